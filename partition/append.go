@@ -211,15 +211,8 @@ func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *
 		}
 		return p.ioFailed(err)
 	}
-	if p.mu.unflushed += int64(len(batches)); p.mu.unflushed >= flushHint {
-		p.mu.unflushed, res.Rolled = 0, true
-	}
 	return nil
 }
-
-// flushHint is the number of appended bytes that triggers a background flush. Syncing a whole large segment at once would
-// starve all other I/O.
-const flushHint = 64 << 20
 
 // maybeAssignEpochLocked records the epoch of a leader's batch if it is newer than the log's latest.
 func (p *Partition) maybeAssignEpochLocked(leaderEpoch int32, base int64) {

@@ -37,7 +37,7 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 	defer p.mu.Unlock()
 	p.mu.rollBase, p.mu.flushed = time.Now(), time.Now()
 	p.recovery.Store(o.RecoveryPoint) // clamped once the log end is known
-	p.mu.jitter = rand.Float64()
+	p.mu.jitter = rand.Float32()
 	log, others, err := seglog.Open(&p.in, max(0, o.LogStartOffset), &p.mu.Mutex)
 	if err != nil {
 		return err

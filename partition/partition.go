@@ -47,14 +47,13 @@ type Partition struct {
 		// epochsUnsaved is set while the epoch file is out of date (P7).
 		epochsUnsaved bool
 		closed        bool
-		dirty         bool  // something was appended since Open
-		upkeep        bool  // the owner knows that Upkeep has something to do
-		unflushed     int64 // bytes since a flush was last hinted at
-		snapshots     []int64
-		// rollBase is when the active segment was begun, for rolling by time when its records carry none.
-		rollBase time.Time
+		dirty         bool // something was appended since Open
+		upkeep        bool // the owner knows that Upkeep has something to do
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
-		jitter        float64
+		jitter    float32
+		snapshots []int64
+		// rollBase is when the active segment was begun, for rolling by time when its records carry none.
+		rollBase      time.Time
 		pendingDelete []pendingFile
 		flushed       time.Time
 		closing       *closing // nil before BeginClose

@@ -22,7 +22,7 @@ func (p *Partition) rollIfDueLocked(n, lastOffset, maxTime int64, cfg *config.To
 		if err != nil {
 			return false, err
 		}
-		due = waited > rollAge(cfg, p.mu.jitter)
+		due = waited > rollAge(cfg, float64(p.mu.jitter))
 	}
 	if !due {
 		return false, nil
@@ -71,7 +71,7 @@ func (p *Partition) rollLocked(base int64) error {
 		return err
 	}
 	p.mu.rollBase = time.Now()
-	p.mu.jitter = rand.Float64()
+	p.mu.jitter = rand.Float32()
 	p.publishLocked(func(b *bounds) { b.activeBase, b.endPos = base, 0 })
 	return nil
 }

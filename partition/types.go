@@ -62,7 +62,7 @@ type AppendResult struct {
 	LogStartOffset int64
 	// Committed is set if the high watermark has already passed the records (AppendOptions.OnlyReplica).
 	Committed bool
-	// Rolled asks for a background flush: a segment was rolled, or many bytes were written.
+	// Rolled is set if a segment was rolled. The owner should then call Flush in the background.
 	Rolled bool
 	// RecordErrors lists the refused records, if the error is about single records.
 	RecordErrors []record.RecordError

@@ -10,6 +10,9 @@ import (
 // chunkBytes is the amount that a move copies in one step.
 const chunkBytes = 1 << 20
 
+// copySyncBytes keeps the sync before the swap short. Appends wait while the records that arrive during it are copied.
+const copySyncBytes = 64 << 20
+
 // copyChunk appends the next chunk of the original to the copy and returns its size, 0 if the copy has caught up.
 func (m *dirMove) copyChunk(from *partition.Partition) (int, error) {
 	to := m.future.Load()
@@ -36,8 +39,8 @@ func (m *dirMove) copyChunk(from *partition.Partition) (int, error) {
 			return 0, err
 		}
 		res, err := to.AppendAsFollower(data, math.MaxInt32)
-		if err == nil && res.Rolled { // sync early, or appends would wait for it at the swap
-			err = to.Flush()
+		if m.unsynced += len(data); err == nil && (res.Rolled || m.unsynced >= copySyncBytes) {
+			m.unsynced, err = 0, to.Flush()
 		}
 		if err != nil {
 			return 0, err

@@ -30,7 +30,7 @@ import (
 // ErrMoveCanceled ends a move whose copy is no longer wanted.
 var ErrMoveCanceled = errors.New("the move is over")
 
-// dirMove is one move in progress. Only moveLoop uses path and generation.
+// dirMove is one move in progress. Only moveLoop uses path, generation and unsynced.
 type dirMove struct {
 	log      *Log
 	to       *dir
@@ -40,6 +40,7 @@ type dirMove struct {
 	path   string
 	// generation is that of the original when the copy last matched it.
 	generation uint64
+	unsynced   int // bytes
 }
 
 // dirMoves holds the moves in progress.

@@ -30,7 +30,15 @@ func (f osFile) Size() (int64, error) {
 	return st.Size(), nil
 }
 
-func (f osFile) Sync() error { return datasync(f.File) }
+// MayBlock precedes a system call that may wait for a disk. Go's runtime runs a goroutine on the thread that was polling the network,
+// and takes 10 ms to notice that nobody polls. All connections stand still meanwhile. A new goroutine wakes another thread, which then
+// takes over the polling.
+func MayBlock() { go func() {}() }
+
+func (f osFile) Sync() error {
+	MayBlock()
+	return datasync(f.File)
+}
 
 // Open implements FS.
 func (OS) Open(name string, flag int, perm fs.FileMode) (File, error) {
@@ -45,7 +53,10 @@ func (OS) Open(name string, flag int, perm fs.FileMode) (File, error) {
 func (OS) Remove(name string) error { return os.Remove(name) }
 
 // RemoveAll implements FS.
-func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
+func (OS) RemoveAll(name string) error {
+	MayBlock()
+	return os.RemoveAll(name)
+}
 
 // Rename implements FS.
 func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
@@ -65,6 +76,7 @@ func (OS) SyncDir(name string) error {
 	if err != nil {
 		return err
 	}
+	MayBlock()
 	err = d.Sync()
 	if cerr := d.Close(); err == nil {
 		err = cerr

@@ -21,6 +21,20 @@ func datasync(f *os.File) error {
 	}
 }
 
+// writeBack writes n bytes of the page cache to the disk and waits for them. That does not make them durable.
+func writeBack(f *os.File, off, n int64) error {
+	for {
+		switch err := unix.SyncFileRange(int(f.Fd()), off, n, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT); {
+		case err == nil:
+			return nil
+		case errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EPERM): // from a sandbox
+			return errors.ErrUnsupported
+		case !errors.Is(err, unix.EINTR):
+			return &os.PathError{Op: "sync_file_range", Path: f.Name(), Err: err}
+		}
+	}
+}
+
 // lockFile takes the lock that Java's file locks see, so that Apache Kafka and this program keep out of each other's
 // directories. It belongs to the open file: a process that locks twice is refused, too. Kernels without it, such as gVisor's,
 // get a lock that only this program heeds.

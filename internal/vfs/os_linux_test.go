@@ -27,3 +27,28 @@ func TestOSLockMeetsTheLocksOfJava(t *testing.T) {
 	defer ours.Close()
 	require.Error(t, unix.FcntlFlock(theirs.Fd(), unix.F_SETLK, whole(unix.F_WRLCK)))
 }
+
+// countedSyncs is a file whose Sync always succeeds, as a real one does after its error was reported elsewhere.
+type countedSyncs struct {
+	osFile
+	syncs int
+}
+
+func (f *countedSyncs) Sync() error {
+	f.syncs++
+	return nil
+}
+
+func TestSyncInPiecesEndsWithASyncUnlessAPieceFails(t *testing.T) {
+	raw, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	require.NoError(t, err)
+	f := &countedSyncs{osFile: osFile{raw}}
+	_, err = f.WriteAt([]byte("x"), 2*pieceBytes)
+	require.NoError(t, err)
+	for i, span := range [][2]int64{{0, 2*pieceBytes + 1}, {0, 9 * pieceBytes}, {pieceBytes, 0}} {
+		require.NoError(t, SyncInPieces(f, span[0], span[1]))
+		require.Equal(t, i+1, f.syncs)
+	}
+	require.NoError(t, raw.Close())
+	require.ErrorIs(t, SyncInPieces(f, 0, 2*pieceBytes), unix.EBADF)
+}

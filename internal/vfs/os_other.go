@@ -2,9 +2,14 @@
 
 package vfs
 
-import "os"
+import (
+	"errors"
+	"os"
+)
 
 func datasync(f *os.File) error { return f.Sync() }
+
+func writeBack(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
 func lockFile(f *os.File) error { return flock(f) }
 

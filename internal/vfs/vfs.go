@@ -161,6 +161,25 @@ func SyncFile(fsys FS, name string) error {
 	return errors.Join(err, f.Close())
 }
 
+// pieceBytes is what SyncInPieces hands to the disk at a time. It is large enough for a spinning disk to keep most of its rate.
+const pieceBytes = 4 << 20
+
+// SyncInPieces is File.Sync for a file that may have much to write between two byte positions. A plain sync would queue all of it at
+// once, and every other read and sync on that disk would wait behind it. Wrong positions cost only time.
+func SyncInPieces(f File, from, to int64) error {
+	for raw := f.OSFile(); raw != nil && to-from > pieceBytes; from += pieceBytes {
+		MayBlock()
+		err := writeBack(raw, from, pieceBytes)
+		if errors.Is(err, errors.ErrUnsupported) {
+			break
+		}
+		if err != nil {
+			return err // the system reports a failed write only once, so Sync might succeed now
+		}
+	}
+	return f.Sync()
+}
+
 // MkdirAllDurable creates a folder and its missing parents, all of which survive a crash once this returns.
 func MkdirAllDurable(fsys FS, name string, perm fs.FileMode) error {
 	var created []string // folders that get a new entry, the deepest first

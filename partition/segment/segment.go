@@ -70,18 +70,19 @@ type Segment struct {
 		files    *indexFiles // of a sealed segment, made when first used
 	}
 
-	// Only the appender uses this field.
-	sinceEntry int64 // bytes since the last index entry
-
 	maxTime       atomic.Int64 // the largest time of all batches, -1 for none
 	maxTimeOffset atomic.Int64 // last offset of the batch that holds it
 	firstTime     atomic.Int64 // of the first batch, -1 for none
 	timesKnown    atomic.Bool  // the three above are valid
 	unsynced      atomic.Bool  // index files were written and not synced
 	syncing       sync.Mutex   // held while the index files are synced
+	synced        atomic.Int32 // the size at the last sync; it only paces the next one
 	torn          atomic.Bool  // a failed write may have left bytes behind size
 	// noneAborted caches that a sealed segment has no transaction index, which saves read_committed fetches a file lookup.
 	noneAborted atomic.Bool
+
+	// Only the appender uses this field.
+	sinceEntry int32 // bytes since the last index entry
 }
 
 type entries struct {
@@ -266,14 +267,14 @@ func (s *Segment) indexBatch(lastOffset, maxTime, n, pos int64, indexInterval in
 		s.maxTime.Store(maxTime)
 		s.maxTimeOffset.Store(lastOffset)
 	}
-	if s.sinceEntry > int64(indexInterval) {
+	if s.sinceEntry > indexInterval {
 		s.idx.Lock()
 		s.idx.offsets = append(s.idx.offsets, offsetEntry{uint32(lastOffset - s.base), int32(pos)})
 		s.indexTimeLocked()
 		s.idx.Unlock()
 		s.sinceEntry = 0
 	}
-	s.sinceEntry += n
+	s.sinceEntry += int32(n)
 }
 
 // indexTimeLocked adds the largest time so far to the time index, unless the last entry already has it.
@@ -324,9 +325,11 @@ func (s *Segment) sync(folder bool) error {
 		return err
 	}
 	defer s.log.release()
-	if err := f.Sync(); err != nil {
+	size := s.size.Load()
+	if err := vfs.SyncInPieces(f, int64(s.synced.Load()), size); err != nil {
 		return fmt.Errorf("%w: %w", ErrSync, err)
 	}
+	s.synced.Store(int32(size))
 	return s.syncIndexes(folder)
 }
 
@@ -444,9 +447,9 @@ func (s *Segment) Activate() error {
 	}
 	s.idx.entries = &entries{offsets, times, aborted}
 	s.dropFilesLocked()
-	s.sinceEntry = s.size.Load()
+	s.sinceEntry = int32(s.size.Load())
 	if n := len(offsets); n > 0 {
-		s.sinceEntry -= int64(offsets[n-1].pos)
+		s.sinceEntry -= offsets[n-1].pos
 	}
 	return nil
 }

@@ -201,14 +201,18 @@ func (s *Store) saveIfDirty(d *dir, k kind) error {
 		return nil
 	}
 	logs := slices.DeleteFunc(s.logs(), func(l *Log) bool { return l.dir() != d })
-	offsets, values := checkpoint.Offsets{}, make([]int64, len(logs))
+	room := len(logs)
+	if d.saved(k).Len() < room/2 { // most logs are not listed, and the block stays in memory
+		room = 0
+	}
+	offsets, values := checkpoint.NewBuilder(len(d.saved(k)), room), make([]int64, len(logs))
 	for i, l := range logs {
 		var listed bool
 		if values[i], listed = l.entry(k); listed {
 			offsets.Set(l.name, values[i])
 		}
 	}
-	if err := d.writeLocked(k, offsets); err != nil {
+	if err := d.writeLocked(k, offsets.Offsets()); err != nil {
 		return err
 	}
 	if k == logStarts {

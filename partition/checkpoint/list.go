@@ -26,6 +26,45 @@ func find(list []entry, partition int32) (int, bool) {
 	return slices.BinarySearchFunc(list, partition, func(e entry, p int32) int { return cmp.Compare(e.partition, p) })
 }
 
+// Builder fills Offsets from one block of memory. A broker builds them anew for every checkpoint and every new topic.
+type Builder struct {
+	offsets Offsets
+	topic   string
+	run     []entry // of topic, not in offsets yet
+}
+
+// NewBuilder returns a Builder with room for so many topics and partitions. More only take longer.
+func NewBuilder(topics, partitions int) *Builder {
+	return &Builder{offsets: make(Offsets, topics), run: make([]entry, 0, partitions)}
+}
+
+// Set is Offsets.Set. It is fastest if the partitions of a topic come together and in order.
+func (b *Builder) Set(tp model.TopicPartition, offset int64) {
+	if n := len(b.run); n > 0 && (tp.Topic != b.topic || tp.Partition <= b.run[n-1].partition) {
+		b.endRun()
+	}
+	b.topic, b.run = tp.Topic, append(b.run, entry{offset, tp.Partition})
+}
+
+func (b *Builder) endRun() {
+	if b.offsets[b.topic] == nil {
+		b.offsets[b.topic] = slices.Clip(b.run) // a later Set must not write into the next topic's list
+	} else {
+		for _, e := range b.run {
+			b.offsets.Set(model.TopicPartition{Topic: b.topic, Partition: e.partition}, e.offset)
+		}
+	}
+	b.run = b.run[len(b.run):]
+}
+
+// Offsets returns what was set.
+func (b *Builder) Offsets() Offsets {
+	if len(b.run) > 0 {
+		b.endRun()
+	}
+	return b.offsets
+}
+
 // Get returns the offset of a partition; ok is false when there is none.
 func (o Offsets) Get(tp model.TopicPartition) (offset int64, ok bool) {
 	list := o[tp.Topic]
@@ -68,7 +107,9 @@ func (o Offsets) Len() (n int) {
 // All iterates over the partitions in their order.
 func (o Offsets) All() iter.Seq2[model.TopicPartition, int64] {
 	return func(yield func(model.TopicPartition, int64) bool) {
-		for _, topic := range slices.Sorted(maps.Keys(o)) {
+		topics := slices.AppendSeq(make([]string, 0, len(o)), maps.Keys(o))
+		slices.Sort(topics)
+		for _, topic := range topics {
 			for _, e := range o[topic] {
 				if !yield(model.TopicPartition{Topic: topic, Partition: e.partition}, e.offset) {
 					return

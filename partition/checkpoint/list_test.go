@@ -67,3 +67,16 @@ func TestNoOffsetsReadAsEmpty(t *testing.T) {
 	o.Set(tp("a", 0), 1)
 	require.Equal(t, 1, o.Len())
 }
+
+func TestBuilderEqualsSet(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for range 200 {
+		want, b := Offsets{}, NewBuilder(0, rng.IntN(30))
+		for range rng.IntN(30) {
+			p, offset := tp([]string{"a", "a", "b", "c"}[rng.IntN(4)], rng.Int32N(10)), rng.Int64()
+			want.Set(p, offset)
+			b.Set(p, offset)
+		}
+		require.Equal(t, want, b.Offsets())
+	}
+}

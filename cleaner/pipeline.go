@@ -61,7 +61,7 @@ func newPipeline(helpers int) *pipeline {
 		p.helpers.Go(func() {
 			w := newWorker()
 			for x := range p.queue {
-				x.workOn(w, p.work)
+				p.workOn(x, w)
 			}
 		})
 	}
@@ -74,9 +74,12 @@ func (p *pipeline) close() {
 	p.helpers.Wait()
 }
 
-func (x *piece) workOn(w *worker, work func(*worker, *piece) error) {
-	x.err = work(w, x)
+func (p *pipeline) workOn(x *piece, w *worker) {
+	x.err = p.work(w, x)
 	x.done <- struct{}{}
+	if hasHelpers := cap(p.queue) > 1; hasHelpers { // the pass may occupy every core
+		yieldCore()
+	}
 }
 
 // run takes all batches of the segments through work and use, and reports the bytes read to read. It stops at the first error in log order.
@@ -130,7 +133,7 @@ func (p *pipeline) segment(s *segment.Segment, read func(n int) error, use func(
 
 // useOldest uses the oldest piece, and works on others until that is ready.
 func (p *pipeline) useOldest(use func(*piece) error) error {
-	x := p.await(func(other *piece) { other.workOn(p.own, p.work) })
+	x := p.await(func(other *piece) { p.workOn(other, p.own) })
 	if x.err != nil {
 		return x.err
 	}

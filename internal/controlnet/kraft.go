@@ -55,7 +55,7 @@ func NewKRaft(o peer.Options, d *Directory, wait time.Duration, log *zap.Logger)
 // atKafka runs attempts at Kafka's controllers.
 func (k *KRaft) atKafka(ctx context.Context, attempt func(context.Context) error) error {
 	return k.retry(ctx, 2*k.wait, func(ctx context.Context) error {
-		v, err := k.link.Versions(ctx)
+		v, err := k.link().Versions(ctx)
 		switch {
 		case err != nil:
 		case v.IsKafkaController():
@@ -68,7 +68,7 @@ func (k *KRaft) atKafka(ctx context.Context, attempt func(context.Context) error
 			}
 		default:
 			err = errors.New("no controller serves at this address")
-			k.link.Close() // the versions of a connection never change
+			k.link().Close() // the versions of a connection never change
 		}
 		k.directory.Invalidate(k.asked)
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/peer"
 	"github.com/kbroker/kbroker/internal/telemetry"
 )
@@ -18,8 +19,11 @@ import (
 // goroutine at a time.
 type leaderLink struct {
 	directory *Directory
-	link      *peer.Link
-	asked     Active // the controller at the other end of link
+	o         peer.Options
+	// links holds a connection for each address that the current search has asked. A stopping controller of Apache Kafka logs an error
+	// for a new connection, and its resignation is what starts a search.
+	links map[string]*peer.Link
+	asked Active
 	// named is a leader that a refusal has named, to be asked next. It has no address otherwise.
 	named Active
 	log   *zap.Logger
@@ -28,16 +32,30 @@ type leaderLink struct {
 // fetchBackoff spaces questions while no controller is active.
 const fetchBackoff = 50 * time.Millisecond
 
+// maxLinks exceeds the size of any quorum. Only controllers that keep changing their addresses reach it.
+const maxLinks = 16
+
 func newLeaderLink(o peer.Options, d *Directory, log *zap.Logger) *leaderLink {
-	l := &leaderLink{directory: d, log: telemetry.Limit(log, 10*time.Second, 1)}
 	o.Repeatable = true
-	l.link = peer.NewLink(o, func() (string, error) {
-		if l.asked.Address == "" {
-			return "", errors.New("no controller is known: set controller.quorum.voters or controller.quorum.bootstrap.servers")
+	o.Retry, o.RetryMax = fetchBackoff, fetchBackoff // a longer backoff for a dead controller would delay the questions to the others
+	return &leaderLink{o: o, directory: d, links: map[string]*peer.Link{}, log: telemetry.Limit(log, 10*time.Second, 1)}
+}
+
+// link returns the connection to the controller that is being asked.
+func (l *leaderLink) link() *peer.Link {
+	address := l.asked.Address
+	if l.links[address] == nil {
+		if len(l.links) == maxLinks {
+			l.Close()
 		}
-		return l.asked.Address, nil
-	})
-	return l
+		l.links[address] = peer.NewLink(l.o, func() (string, error) {
+			if address == "" {
+				return "", errors.New("no controller is known: set controller.quorum.voters or controller.quorum.bootstrap.servers")
+			}
+			return address, nil
+		})
+	}
+	return l.links[address]
 }
 
 // errRedirected marks a refusal that has named the active controller. It is part of every first contact.
@@ -62,13 +80,13 @@ func (l *leaderLink) retry(ctx context.Context, timeout time.Duration, attempt f
 			continue
 		}
 		l.log.Warn("no metadata from the controllers; trying again", zap.String("asked", l.asked.Address), zap.Error(err))
-		if !sleep(ctx, fetchBackoff, nil) {
+		if !loop.Sleep(ctx, fetchBackoff, nil) {
 			return ctx.Err()
 		}
 	}
 }
 
-// selectController points the link at the active controller, or at the next controller that may know it.
+// selectController chooses the active controller, or the next controller that may know it.
 func (l *leaderLink) selectController() {
 	active, _ := l.directory.Active()
 	if l.named.Address != "" {
@@ -76,28 +94,36 @@ func (l *leaderLink) selectController() {
 	} else if active.Address == "" {
 		active.Address = l.directory.Any()
 	}
-	if active.Address != l.asked.Address {
-		l.link.Close()
-	}
 	l.asked = active
 }
 
 // do sends a request. A controller that does not answer is no longer taken for the active one.
 func (l *leaderLink) do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	resp, err := l.link.Do(ctx, req)
+	resp, err := l.link().Do(ctx, req)
 	if err != nil {
 		l.directory.Invalidate(l.asked)
 	}
 	return resp, err
 }
 
-// confirm records that the controller which has answered is the active one.
+// confirm records that the controller which has answered is the active one, which ends the search.
 func (l *leaderLink) confirm(id, epoch int32) {
 	l.asked.ID, l.asked.Epoch = id, epoch
 	l.directory.SetActive(l.asked)
+	for address, link := range l.links {
+		if address != l.asked.Address {
+			link.Close()
+			delete(l.links, address)
+		}
+	}
 }
 
-// Close ends the connection.
-func (l *leaderLink) Close() { l.link.Close() }
+// Close ends the connections.
+func (l *leaderLink) Close() {
+	for _, link := range l.links {
+		link.Close()
+	}
+	clear(l.links)
+}
 
 func hostPort(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }

@@ -72,17 +72,3 @@ func (m *Metadata) recordLeader(resp *private.FetchMetadataResponse) {
 		m.directory.Invalidate(m.asked)
 	}
 }
-
-// sleep waits for d, or for a hint, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration, hint <-chan struct{}) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-hint:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

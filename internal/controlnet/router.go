@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/peer"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -83,7 +84,7 @@ func (r *Router) route(ctx context.Context, who sender, req kmsg.Request) (kmsg.
 		if errors.Is(err, kerr.NotController) && r.o.Directory.KafkaAPIs() != nil {
 			pause = kafkaPause
 		}
-		if !sleep(ctx, pause, tenure.Done()) {
+		if !loop.Sleep(ctx, pause, tenure.Done()) {
 			return nil, fmt.Errorf("no active controller has answered in time: %w: %w", context.Cause(ctx), err)
 		}
 		pause = min(2*pause, longestPause)

@@ -54,6 +54,11 @@ func (g *Group) Sleep(ctx context.Context, d time.Duration, hint <-chan struct{}
 	if g.Scheduler != nil {
 		return g.Scheduler.Sleep(ctx, d, hint)
 	}
+	return Sleep(ctx, d, hint)
+}
+
+// Sleep is Group.Sleep for code that the simulator does not run.
+func Sleep(ctx context.Context, d time.Duration, hint <-chan struct{}) (alive bool) {
 	if d <= 0 { // Timers that are due at once can crash the race detector under testing/synctest.
 		select {
 		case <-hint:

@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/kraft/offline"
 	"github.com/kbroker/kbroker/internal/kraft/split"
 	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/quorum"
 	"github.com/kbroker/kbroker/internal/telemetry"
@@ -89,7 +90,7 @@ func (n *Node) hostController(run context.Context) error {
 func (h *controllerHost) run(ctx context.Context) error {
 	log := telemetry.Limit(h.n.log, time.Minute, 1)
 	vacated := time.Now()
-	for pause := hostPoll; sleep(ctx, pause); {
+	for pause := hostPoll; loop.Sleep(ctx, pause, nil); {
 		if pause = hostPoll; !h.wanted(ctx) || h.occupied() {
 			h.n.hostFailure.Store(nil)
 			vacated = time.Now()
@@ -162,7 +163,7 @@ func (h *controllerHost) start(ctx context.Context) (*Node, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watcher.Go(func() {
-		for sleep(ctx, hostPoll) {
+		for loop.Sleep(ctx, hostPoll, nil) {
 			if h.unwanted() {
 				h.n.log.Info("the handover is no longer allowed, so this node leaves its controller to Apache Kafka")
 				cancel()
@@ -172,13 +173,4 @@ func (h *controllerHost) start(ctx context.Context) (*Node, error) {
 	o := h.o
 	o.Registry = prometheus.NewRegistry()
 	return Start(ctx, o)
-}
-
-// sleep reports whether ctx is still alive after d.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

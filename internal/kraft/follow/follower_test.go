@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"runtime"
 	"slices"
 	"sync"
@@ -47,6 +48,7 @@ type rig struct {
 	follower  *Follower
 	logs      *observer.ObservedLogs
 	image     atomic.Pointer[metadata.Image]
+	dials     atomic.Int32
 	published atomic.Int32
 	stop      func() error
 }
@@ -76,11 +78,16 @@ func inRig(t *testing.T, test func(r *rig)) {
 	})
 }
 
+func (r *rig) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	r.dials.Add(1)
+	return r.net.Host("broker").Dial(ctx, network, address)
+}
+
 func (r *rig) start() {
 	core, logs := observer.New(zap.InfoLevel)
 	node := &config.Node{BootstrapServers: []string{host(2) + ":9093"}, ControllerListeners: []string{"CONTROLLER"}}
 	f := New(Options{
-		Peer: peer.Options{Dial: r.net.Host("broker").Dial}, Directory: controlnet.NewDirectory(node, nil, func() []*metadata.Controller { return nil }),
+		Peer: peer.Options{Dial: r.dial}, Directory: controlnet.NewDirectory(node, nil, func() []*metadata.Controller { return nil }),
 		ClusterID: r.clusterID, FS: r.fs, Dir: "/data", Wait: time.Second, Admit: func(*metadata.Image) error { return nil }, Logger: zap.New(core),
 	})
 	r.image.Store(metadata.Empty())
@@ -270,6 +277,18 @@ func TestDynamicQuorumIsFoundAfterItHasLeftTheConfiguredAddress(t *testing.T) {
 		r.Commit(topic("a"))
 		r.start()
 		require.Len(r, r.topics(), 1)
+	})
+}
+
+// A stopping controller of Apache Kafka logs a NullPointerException for the ApiVersions of a new connection.
+func TestSearchForTheLeaderKeepsItsConnections(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.start()
+		r.topics()
+		r.dials.Store(0)
+		r.Resign()
+		r.topics()
+		require.EqualValues(r, 1, r.dials.Load(), "to the configured voter, and none to the one that has resigned")
 	})
 }
 

@@ -62,7 +62,7 @@ func (s *batchedSocket) Read(p []byte) (int, error) {
 	if s.noWait {
 		return 0, wouldBlockError{}
 	}
-	n, err := s.Conn.Read(p)
+	n, err := s.in.Read(p, nil)
 	s.busy = n == len(p)
 	return n, err
 }

@@ -27,6 +27,16 @@ func (r *Receiver) Read(p, next []byte) (int, error) {
 	return r.raw.read(p, next, true)
 }
 
+// Expect promises that the peer is about to send at least n more bytes. It holds until the next Expect. A Read that has to wait is then
+// woken for a large part of them, not for every packet. A false promise makes it wait until the connection ends.
+func (r *Receiver) Expect(n int) {
+	if c, ok := r.src.(*TLSConn); ok {
+		c.socket.in.Expect(n - maxRecordBytes) // crypto/tls may hold the beginning of a record
+	} else if r.raw != nil {
+		r.raw.expect(n)
+	}
+}
+
 // TryRead is a non-blocking Read. It returns ErrNothingYet if no bytes are ready, and always if the source cannot be
 // polled.
 func (r *Receiver) TryRead(p, next []byte) (int, error) {

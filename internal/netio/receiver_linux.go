@@ -20,6 +20,8 @@ type rawReceiver struct {
 	wait bool
 	n    int
 	err  error
+	// lowWater is the socket's SO_RCVLOWAT, and wanted is that for the next wait. The kernel takes 0 for 1.
+	lowWater, wanted int32
 }
 
 func newRawReceiver(src io.Reader) *rawReceiver {
@@ -53,6 +55,19 @@ func (r *rawReceiver) read(p, next []byte, wait bool) (int, error) {
 	return r.n, nil
 }
 
+// expect uses few levels, because each change is a system call.
+func (r *rawReceiver) expect(n int) {
+	const low, high = 64 << 10, 256 << 10
+	switch {
+	case n >= high:
+		r.wanted = high
+	case n >= low:
+		r.wanted = low
+	default:
+		r.wanted = 0
+	}
+}
+
 // pull makes one read. It returns false to be called again when the socket is readable.
 func (r *rawReceiver) pull(fd uintptr) bool {
 	for {
@@ -61,8 +76,15 @@ func (r *rawReceiver) pull(fd uintptr) bool {
 		} else {
 			r.n, r.err = unix.Readv(int(fd), r.into[:])
 		}
-		if !errors.Is(r.err, unix.EINTR) {
-			return !r.wait || !errors.Is(r.err, unix.EAGAIN)
+		switch {
+		case errors.Is(r.err, unix.EINTR):
+		case !r.wait || !errors.Is(r.err, unix.EAGAIN):
+			return true
+		case r.lowWater == r.wanted:
+			return false
+		default: // read again afterwards: an old kernel does not report the bytes that came before the change
+			r.lowWater = r.wanted
+			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVLOWAT, int(r.lowWater)) // without it every packet wakes the reader
 		}
 	}
 }

@@ -6,9 +6,12 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -82,4 +85,36 @@ func TestReadAllocatesNothing(t *testing.T) {
 			t.Error(err)
 		}
 	}))
+}
+
+// A low-water mark that outlasts its message, or exceeds the rest of it, would leave the reader waiting.
+func TestExpectedMessagesOfAnySizeArrive(t *testing.T) {
+	for _, encrypted := range []bool{false, true} {
+		a, b := tcpPair(t)
+		if encrypted {
+			b, a = establish(t, b, a)
+		}
+		require.NoError(t, b.SetReadDeadline(time.Now().Add(time.Minute)))
+		_, content := randomFile(t, 1<<20)
+		r := NewReceiver(b)
+		for _, size := range []int{1 << 20, 1, 256 << 10, 64<<10 - 1, 64 << 10, 5, 256<<10 + maxRecordBytes, 64<<10 + 1} {
+			var sender sync.WaitGroup
+			sender.Go(func() {
+				for piece := range slices.Chunk(content[:size], 30_000) {
+					time.Sleep(time.Millisecond) // the reader waits for every piece
+					_, err := a.Write(piece)
+					assert.NoError(t, err)
+				}
+			})
+			got := make([]byte, size)
+			for rest := got; len(rest) > 0; {
+				r.Expect(len(rest))
+				n, err := r.Read(rest, nil)
+				require.NoError(t, err)
+				rest = rest[n:]
+			}
+			sender.Wait()
+			require.True(t, bytes.Equal(content[:size], got))
+		}
+	}
 }

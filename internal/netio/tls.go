@@ -11,6 +11,9 @@ import (
 // closeTimeout bounds the wait for a peer to take the closing alert.
 const closeTimeout = 50 * time.Millisecond
 
+// maxRecordBytes is the largest TLS record on the wire (RFC 5246, section 6.2.3).
+const maxRecordBytes = 5 + 16<<10 + 2048
+
 // TLSConn is a TLS connection that moves many records with one system call. crypto/tls alone makes at least one call for
 // every record of 16 KiB. One goroutine may read while another writes, and any goroutine may call Close.
 type TLSConn struct {

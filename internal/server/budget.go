@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/kbroker/kbroker/internal/loop"
 )
 
 // These constants bound the large frames of a server's connections together (S11).
@@ -41,7 +43,7 @@ func (s *Server) budgetFor(h frameHead) *budget {
 func (c *conn) watchStall(b *budget) (stop func()) {
 	ctx, cancel := context.WithCancel(c.alive)
 	c.s.group.Go(func() {
-		for pause := stallTimeout; sleep(ctx, pause); pause = limitRecheck {
+		for pause := stallTimeout; loop.Sleep(ctx, pause, nil); pause = limitRecheck {
 			if b.waiters.Load() > 0 {
 				c.close(errStalled)
 			}

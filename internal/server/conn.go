@@ -99,6 +99,10 @@ func (a activeReader) Read(p, next []byte) (n int, err error) {
 	}
 	if c.deferred == 0 || errors.Is(err, netio.ErrNothingYet) {
 		c.sendDeferred()
+		if next != nil { // p is the rest of a frame
+			c.in.Expect(len(p))
+			defer c.in.Expect(0)
+		}
 		n, err = c.in.Read(p, next)
 	}
 	if n > 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/auth/sasl"
 	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/server/api"
 	"github.com/kbroker/kbroker/protocol"
 )
@@ -234,7 +235,7 @@ func (s *saslSession) reply(answer []byte, failure error) (err error) {
 	if failure != nil {
 		s.count("failed")
 		failure = fmt.Errorf("%w: %s: %w", errAuthentication, cmp.Or(s.state.Mechanism(), "SASL"), failure)
-		sleep(c.waiting, c.s.cfg().SASL.FailureDelay)
+		loop.Sleep(c.waiting, c.s.cfg().SASL.FailureDelay, nil)
 	}
 	if answer != nil {
 		if err = setSize(answer, 0); err == nil {

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/netio"
 	"github.com/kbroker/kbroker/internal/telemetry"
 )
@@ -165,7 +166,7 @@ func (s *Server) acceptLoop(l *Listener) {
 			return
 		}
 		s.badPeer.Error("cannot accept connections", zap.String("listener", l.Name), zap.Duration("retry after", delay), zap.Error(err))
-		if !sleep(s.stopping, delay) {
+		if !loop.Sleep(s.stopping, delay, nil) {
 			return
 		}
 		delay = min(2*delay, acceptRetryMax)
@@ -176,7 +177,7 @@ func (s *Server) acceptLoop(l *Listener) {
 // kernel's backlog.
 func (s *Server) admit(l *Listener, socket net.Conn) {
 	host := hostOf(socket.RemoteAddr())
-	if !sleep(s.stopping, s.creationDelay(l, time.Now())) {
+	if !loop.Sleep(s.stopping, s.creationDelay(l, time.Now()), nil) {
 		resetSocket(socket) // the server is stopping
 		return
 	}
@@ -290,7 +291,7 @@ func (s *Server) sweepLoop() {
 		if idle > 0 {
 			pause = min(pause, max(idle/4, time.Millisecond))
 		}
-		if !sleep(s.stopping, pause) {
+		if !loop.Sleep(s.stopping, pause, nil) {
 			return
 		}
 		if idle > 0 {
@@ -314,20 +315,5 @@ func (s *Server) sweep(idle time.Duration) {
 			s.metrics.refused.WithLabelValues("idle").Inc()
 			c.close(errIdle)
 		}
-	}
-}
-
-// sleep waits and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 
@@ -47,7 +48,7 @@ func (c *conn) awaitUnmuted() error {
 // pause blocks the reader for d. It fails early if the server stops or the connection is closed.
 func (c *conn) pause(d time.Duration) error {
 	switch {
-	case sleep(c.waiting, d):
+	case loop.Sleep(c.waiting, d, nil):
 		return nil
 	case c.draining.Load():
 		return errDraining

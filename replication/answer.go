@@ -42,7 +42,7 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 		agrees = true
 		err := appendAnswer(l, p.LeaderEpoch, a, &moved)
 		if err == nil {
-			err = adoptBounds(l, a)
+			err = f.adoptBounds(p, l, a)
 		}
 		moved.setFrom(before, l.Offsets())
 		if l.RecoveryPoint() < synced { // the log start lies inside a batch, so the log restarted at that batch
@@ -102,11 +102,14 @@ func appendAnswer(l *partition.Partition, leaderEpoch int32, a *kmsg.FetchRespon
 }
 
 // adoptBounds copies the leader's high watermark (F5) and log start, as far as this log reaches.
-func adoptBounds(l *partition.Partition, a *kmsg.FetchResponseTopicPartition) error {
+func (f *fetcher) adoptBounds(p *followed, l *partition.Partition, a *kmsg.FetchResponseTopicPartition) error {
 	o := l.Offsets()
 	l.SetHighWatermark(max(o.HighWatermark, isr.FollowerHighWatermark(a.HighWatermark, o.LogEnd)))
-	if start := min(a.LogStartOffset, l.HighWatermark()); start > o.LogStart {
-		return l.SetLogStartOffset(start)
+	if inSync := p.caughtUp && !p.behind && a.HighWatermark <= p.offset; !inSync {
+		return adoptLogStart(l, a.LogStartOffset)
+	}
+	if a.LogStartOffset > o.LogStart {
+		f.trims.request(p, a.LogStartOffset)
 	}
 	return nil
 }

@@ -48,6 +48,7 @@ type fetcher struct {
 	truncated bool          // a recovery point has moved back since the last request
 
 	verifying chan struct{} // holds an element for each running verification
+	trims     trims
 	lane      lane
 	leaving   []*followed // these change lanes after the current response
 
@@ -60,7 +61,7 @@ type fetcher struct {
 		changes []change
 		// interrupt cancels the request in flight. It is nil if there is none.
 		interrupt        context.CancelFunc
-		sent             time.Time
+		interruptAt      time.Time
 		interruptPending bool // an interruption is scheduled
 	}
 }
@@ -72,6 +73,7 @@ type followed struct {
 	lanes       laneHistory
 	backoff     time.Duration
 	pausedUntil time.Time // while it is in fetcher.paused
+	trimTo      int64     // the leader's log start while it is in fetcher.trims, and otherwise 0
 	index       int       // position in fetcher.active, or -1
 	inSession   bool      // the session knows the partition
 	stale       bool      // the session has an outdated position
@@ -102,38 +104,43 @@ func newFetcher(m *Fetchers, p fetcherID, stop context.CancelFunc) *fetcher {
 // linesPerSecond bounds the log lines of one kind: what happens to one partition often happens to thousands.
 const linesPerSecond = 5
 
-// interruptAge is the minimum age of a request before a change of partitions cancels it. A burst of changes then costs few requests, and a
-// partition with a new leader waits at most this long for its first fetch.
-const interruptAge = 50 * time.Millisecond
+// A change of partitions cancels a request that has reached a minimum age. A burst of changes then costs few requests, and a partition
+// with a new leader waits at most that long for its first fetch. The age grows with the time that a new session would take.
+const (
+	interruptAge             = 50 * time.Millisecond
+	interruptAgePerPartition = 20 * time.Microsecond
+)
 
-// submit queues changes for the loop and interrupts the request in flight.
+// submit queues changes for the loop, and interrupts a request that keeps them waiting.
 func (f *fetcher) submit(list []change) {
 	f.mu.Lock()
 	f.mu.changes = append(f.mu.changes, list...)
-	inFlight, age := f.mu.interrupt != nil, time.Since(f.mu.sent)
-	wait := inFlight && age < interruptAge && !f.mu.interruptPending
-	f.mu.interruptPending = f.mu.interruptPending || wait
+	watch := f.mu.interrupt != nil && !f.mu.interruptPending
+	f.mu.interruptPending = f.mu.interruptPending || watch
 	f.mu.Unlock()
-	switch {
-	case wait:
+	if watch {
 		f.m.loops.Go("interruption", func() {
-			f.m.loops.Sleep(f.m.ctx, interruptAge-age, nil)
-			f.interrupt()
+			for wait := f.interrupt(); wait > 0 && f.m.loops.Sleep(f.m.ctx, wait, nil); {
+				wait = f.interrupt()
+			}
 		})
-	case inFlight && age >= interruptAge:
-		f.interrupt()
 	}
 	f.hint.Wake()
 }
 
-// interrupt ends the request in flight if it does not know of all changes.
-func (f *fetcher) interrupt() {
+// interrupt ends the request in flight if it does not know of all changes. For a young request it returns how long to wait instead. An
+// interruption costs the connection and the session, and a busy fetcher gets its answer before long.
+func (f *fetcher) interrupt() (wait time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.mu.interruptPending = false
 	if f.mu.interrupt != nil && len(f.mu.changes) > 0 {
+		if wait = time.Until(f.mu.interruptAt); wait > 0 {
+			return wait
+		}
 		f.mu.interrupt()
 	}
+	f.mu.interruptPending = false
+	return 0
 }
 
 // run fetches until ctx ends. It first waits for the fetchers that it replaces (F7), even if it is itself replaced meanwhile.
@@ -150,6 +157,7 @@ func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 		f.applyChanges()
 		now := time.Now()
 		f.resumeDue(now)
+		f.advanceTrims()
 		f.syncLogStarts()
 		if len(f.active) == 0 {
 			f.m.loops.Sleep(ctx, f.nextWake(now), f.hint)
@@ -167,7 +175,10 @@ func (f *fetcher) syncLogStarts() {
 		if p.index < 0 {
 			continue
 		}
-		err := p.Replica.SyncLogStart()
+		var err error
+		if p.trimTo == 0 {
+			err = p.Replica.SyncLogStart()
+		}
 		if err == nil && p.Verifiable != nil { // the request may put the replica into the ISR, and then F9 must not truncate it
 			err = p.Verifiable.SyncUnverified()
 		}
@@ -318,6 +329,9 @@ func (f *fetcher) resumeDue(now time.Time) {
 
 func (f *fetcher) nextWake(now time.Time) time.Duration {
 	d := loop.Forever
+	if f.trims.done != nil {
+		d = trimPoll
+	}
 	for _, p := range f.paused {
 		d = min(d, p.pausedUntil.Sub(now))
 	}
@@ -346,7 +360,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 	req := f.request()
 	flight, interrupt := context.WithTimeout(ctx, f.m.o.Config().SocketTimeout)
 	f.mu.Lock()
-	f.mu.interrupt, f.mu.sent = interrupt, time.Now()
+	f.mu.interrupt, f.mu.interruptAt = interrupt, time.Now().Add(interruptAge+time.Duration(len(f.active))*interruptAgePerPartition)
 	if len(f.mu.changes) > 0 { // they came while the request was built, and found nothing to interrupt
 		req.MaxWaitMillis = 0
 	}

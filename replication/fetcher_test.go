@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,7 +36,18 @@ type leader struct {
 }
 
 // follower is a replica that follows in leader epoch 0 for ever.
-type follower struct{ log *partition.Partition }
+type follower struct {
+	log *partition.Partition
+	// disk, if set, delays the sync of a log start above 0 until it is closed.
+	disk chan struct{}
+}
+
+func (f *follower) SyncLogStart() error {
+	if f.disk != nil && f.log.LogStartOffset() > 0 {
+		<-f.disk
+	}
+	return nil
+}
 
 func (f *follower) WhileFollowing(_ int32, fn func(*partition.Partition)) bool {
 	fn(f.log)
@@ -45,7 +57,6 @@ func (*follower) LogChanged(LogChange)         {}
 func (*follower) CaughtUp()                    {}
 func (*follower) MatchedLeader(int32)          {}
 func (*follower) ThrottleDelay() time.Duration { return 0 }
-func (*follower) SyncLogStart() error          { return nil }
 func (*follower) FetchFailed(error)            {}
 
 func (l *leader) Peer(int32) Peer { return l }
@@ -112,7 +123,7 @@ func following(t *testing.T, partitions int, fn func(l *leader)) {
 			log, err := partition.Open(t.Context(), partition.Options{FS: fs, Dir: dir, Config: topic, Files: files, CleanShutdown: true})
 			require.NoError(t, err)
 			defer log.Close()
-			l.logs = append(l.logs, &follower{log})
+			l.logs = append(l.logs, &follower{log: log})
 		}
 		l.fetchers.Change(nil, l.assignments())
 		fn(l)
@@ -202,7 +213,7 @@ func TestAssignmentChangeInterruptsTheFetch(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 		l.fetchers.Change([]Key{{topicID, 1}}, nil)
 		req, named, forgotten := l.next()
-		require.Equal(t, interruptAge, time.Since(begin))
+		require.Equal(t, interruptAge+3*interruptAgePerPartition, time.Since(begin))
 		require.Equal(t, []int32{2}, named)
 		require.Empty(t, forgotten, "it is another session")
 		require.Zero(t, req.SessionEpoch)
@@ -212,6 +223,35 @@ func TestAssignmentChangeInterruptsTheFetch(t *testing.T) {
 		_, named, _ = l.next()
 		require.Zero(t, time.Since(begin), "an old request is ended at once")
 		require.ElementsMatch(t, []int32{0, 2}, named)
+	})
+}
+
+func TestBusyFetcherKeepsItsSessionThroughChanges(t *testing.T) {
+	following(t, 2, func(l *leader) {
+		for epoch := range int32(30) {
+			req, _, _ := l.next()
+			require.Equal(t, epoch, req.SessionEpoch)
+			l.fetchers.Change(nil, l.assignments(1))
+			time.Sleep(7 * time.Millisecond)
+			l.answer()
+		}
+	})
+}
+
+func TestLargeSessionIsBuiltInSteps(t *testing.T) {
+	following(t, maxAdditions+2, func(l *leader) {
+		req, first, _ := l.next()
+		require.Len(t, first, maxAdditions)
+		require.Zero(t, req.MaxWaitMillis, "the others must not wait")
+		l.answer(about(first[0], func(a *kmsg.FetchResponseTopicPartition) { a.RecordBatches = batchAt(t, 0) }))
+		req, second, _ := l.next()
+		require.Len(t, second, 3, "the rest, and the one that has moved")
+		require.Len(t, slices.Compact(slices.Sorted(slices.Values(append(first, second...)))), len(l.logs))
+		require.Positive(t, req.MaxWaitMillis)
+
+		l.answers <- kmsg.NewPtrFetchResponse()
+		_, all, _ := l.next()
+		require.Len(t, all, len(l.logs), "a leader without a session must hear of all at once")
 	})
 }
 

@@ -18,6 +18,7 @@ const fetchVersion = 17
 type session struct {
 	id, epoch int32
 	forgotten []Key // in the leader's session, but no longer fetched
+	refused   bool  // the last answer had no session
 }
 
 // forget takes a partition out.
@@ -44,7 +45,7 @@ func (s *session) update(r *kmsg.FetchResponse, parts []*followed) error {
 	}
 	s.forgotten = nil
 	s.id = r.SessionID
-	if s.id == 0 {
+	if s.refused = s.id == 0; s.refused {
 		s.reset(parts)
 		return nil
 	}
@@ -53,6 +54,10 @@ func (s *session) update(r *kmsg.FetchResponse, parts []*followed) error {
 	}
 	return nil
 }
+
+// maxAdditions bounds the partitions that one request adds to a session. Each takes more than a kilobyte on both sides until it is
+// answered, and a failover brings tens of thousands.
+const maxAdditions = 5000
 
 // request builds the next Fetch. An incremental request includes only the partitions that have changed.
 func (f *fetcher) request() *kmsg.FetchRequest {
@@ -64,24 +69,41 @@ func (f *fetcher) request() *kmsg.FetchRequest {
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32((wait + time.Millisecond - 1).Milliseconds()), c.FetchMinBytes, c.ResponseMaxBytes
 	req.SessionID, req.SessionEpoch = f.session.id, f.session.epoch
 	if f.session.epoch == 0 {
-		f.first++ // rotate the start, so that the byte limit starves no partition
-		for i := range f.active {
-			f.addPartition(req, f.active[(f.first+i)%len(f.active)], c.FetchMaxBytes)
-		}
+		f.markAll()
 	}
+	room, later := maxAdditions, f.changed[:0]
 	for _, p := range f.changed {
+		if p.index >= 0 && !p.inSession && !f.session.refused {
+			if room--; room < 0 {
+				later, req.MaxWaitMillis = append(later, p), 0
+				continue
+			}
+		}
 		if p.marked = false; p.index >= 0 && (!p.inSession || p.stale) {
 			f.addPartition(req, p, c.FetchMaxBytes)
 		}
 	}
-	clear(f.changed)
-	f.changed = f.changed[:0]
+	clear(f.changed[len(later):])
+	f.changed = later
 	for _, k := range f.session.forgotten {
 		if p := f.parts[k]; p == nil || !p.inSession { // otherwise it was removed and added again since the last request
 			forget(req, k)
 		}
 	}
 	return req
+}
+
+// markAll marks every active partition. It rotates the start, so that the byte limit starves no partition.
+func (f *fetcher) markAll() {
+	for _, p := range f.changed {
+		p.marked = false
+	}
+	clear(f.changed)
+	f.changed = f.changed[:0]
+	f.first++
+	for i := range f.active {
+		f.markChanged(f.active[(f.first+i)%len(f.active)])
+	}
 }
 
 func (f *fetcher) addPartition(req *kmsg.FetchRequest, p *followed, maxBytes int32) {
@@ -97,6 +119,9 @@ func (f *fetcher) addPartition(req *kmsg.FetchRequest, p *followed, maxBytes int
 	q := kmsg.NewFetchRequestTopicPartition()
 	q.Partition, q.CurrentLeaderEpoch, q.FetchOffset, q.LastFetchedEpoch = p.Partition, p.LeaderEpoch, p.offset, p.lastEpoch
 	q.LogStartOffset, q.PartitionMaxBytes, q.ReplicaDirectoryID = p.logStart, maxBytes, p.Directory
+	if p.trimTo > 0 {
+		q.LogStartOffset = model.NoOffset
+	}
 	q.UnknownTags = f.tags.of(p.Incarnation)
 	t.Partitions = append(t.Partitions, q)
 	p.inSession, p.stale = true, false

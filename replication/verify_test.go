@@ -77,7 +77,7 @@ func openTinyLog(t *testing.T, fs vfs.FS) *partition.Partition {
 }
 
 func newHastyLeader(t *testing.T, followers vfs.FS) *hastyLeader {
-	return &hastyLeader{T: t, log: openTinyLog(t, memfs.New()), follower: &markedFollower{follower: follower{openTinyLog(t, followers)}},
+	return &hastyLeader{T: t, log: openTinyLog(t, memfs.New()), follower: &markedFollower{follower: follower{log: openTinyLog(t, followers)}},
 		before: func(int64) error { return nil }, sequences: map[int64]int32{}, open: map[int64][]int64{}}
 }
 

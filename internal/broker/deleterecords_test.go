@@ -26,7 +26,7 @@ func TestDeleteRecordsWaitsForAllLiveReplicas(t *testing.T) {
 		n.must("t", "a", "b", "c", "d")
 		begin := time.Now()
 		require.Equal(t, DeletedRecords{LowWatermark: 2}, n.deleteRecords("t", 2, time.Minute))
-		require.Zero(t, time.Since(begin), "followers are told at once")
+		require.Equal(t, 10*time.Millisecond, time.Since(begin), "followers are told at once, and report after one short fetch")
 		for id := int32(2); id <= 3; id++ {
 			require.EqualValues(t, 2, c.nodes[id].replica("t").log().LogStartOffset())
 		}

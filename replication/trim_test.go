@@ -1,0 +1,57 @@
+package replication
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// send answers with batches of one record and the leader's bounds. It returns the log end and the log start of the next request.
+func (l *leader) send(start, highWatermark int64, offsets ...int64) []int64 {
+	l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) {
+		a.LogStartOffset, a.HighWatermark = start, highWatermark
+		for _, o := range offsets {
+			a.RecordBatches = slices.Concat(a.RecordBatches, batchAt(l.T, o))
+		}
+	}))
+	req, _, _ := l.next()
+	return reported(req)
+}
+
+func reported(req *kmsg.FetchRequest) []int64 {
+	p := req.Topics[0].Partitions[0]
+	return []int64{p.FetchOffset, p.LogStartOffset}
+}
+
+// F6
+func TestFetchingGoesOnWhileALogStartIsSynced(t *testing.T) {
+	following(t, 1, func(l *leader) {
+		l.next()
+		l.logs[0].disk = make(chan struct{})
+		require.Equal(t, []int64{2, 0}, l.send(0, 0, 0, 1))
+		require.Equal(t, []int64{3, -1}, l.send(1, 2, 2))
+		require.Equal(t, []int64{4, -1}, l.send(2, 3, 3), "the start has moved again")
+		close(l.logs[0].disk)
+		synctest.Wait()
+		l.answer()
+		req, named, _ := l.next()
+		require.Empty(t, named, "the second trim has begun")
+		require.EqualValues(t, trimPoll.Milliseconds(), req.MaxWaitMillis)
+		synctest.Wait()
+		l.answer()
+		req, _, _ = l.next()
+		require.Equal(t, []int64{4, 2}, reported(req))
+		require.EqualValues(t, 500, req.MaxWaitMillis)
+	})
+}
+
+func TestFollowerThatWasBehindTrimsBeforeItsNextRequest(t *testing.T) {
+	following(t, 1, func(l *leader) {
+		l.next()
+		l.send(0, 0, 0)
+		require.Equal(t, []int64{3, 1}, l.send(1, 3, 1, 2))
+	})
+}

@@ -19,8 +19,10 @@ func gcPercent(liveBytes uint64) int {
 		return 150
 	case liveBytes < largeHeap:
 		return 100
-	default:
+	case liveBytes < largeHeap*7/4:
 		return 50
+	default:
+		return 25
 	}
 }
 

@@ -24,7 +24,10 @@ func TestCollectorGivesALargeHeapLessHeadroom(t *testing.T) {
 	paceCollector(t.Context())
 	large := make([]byte, 128<<20)
 	require.Eventually(t, func() bool { return percentAfterCollection() == 50 }, time.Minute, time.Millisecond)
+	larger := make([]byte, 96<<20)
+	require.Eventually(t, func() bool { return percentAfterCollection() == 25 }, time.Minute, time.Millisecond)
 	runtime.KeepAlive(large)
+	runtime.KeepAlive(larger)
 	require.Eventually(t, func() bool { return percentAfterCollection() >= 100 }, time.Minute, time.Millisecond)
 }
 

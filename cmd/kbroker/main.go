@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -180,6 +181,9 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	defer func() { _ = log.Sync() }() // standard error of a terminal cannot be synced
 	logReport(log, report)
 	paceCollector(ctx)
+	if !cfg.HTTP.Profiles {
+		runtime.MemProfileRate = 0 // nobody can read the samples, and their table takes over a megabyte
+	}
 	executable, _ := os.Executable() // without it the banner uses the plain name
 	n, err := node.Start(ctx, node.Options{
 		Config: cfg, FS: vfs.OS{}, Listen: net.Listen, Logger: log,

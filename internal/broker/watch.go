@@ -54,6 +54,23 @@ type Watched struct {
 // Add makes p a partition of the Watch.
 func (w *Watch) Add(p *Watched) { p.watch, p.entry.v, p.movedEntry.v = w, p, p }
 
+// SetRequest stores what the session asks of the partition.
+func (p *Watched) SetRequest(asked *FetchPartition) {
+	p.watch.mu.Lock()
+	defer p.watch.mu.Unlock()
+	p.last = *asked
+	p.last.Watched = p
+}
+
+// Request returns what was last asked of the partition. It leaves out the error, which applies to one request only.
+func (p *Watched) Request() FetchPartition {
+	p.watch.mu.Lock()
+	defer p.watch.mu.Unlock()
+	asked := p.last
+	asked.Err = nil
+	return asked
+}
+
 // Remove takes a partition out.
 func (w *Watch) Remove(p *Watched) {
 	w.mu.Lock()

@@ -27,7 +27,7 @@ func (v *view) alterPartition(req *kmsg.AlterPartitionRequest) decision {
 		topic     *metadata.Topic
 		partition int32
 	}
-	seen := map[place]bool{}
+	answers := map[place]*kmsg.AlterPartitionResponseTopicPartition{}
 	for i := range req.Topics {
 		rt := &req.Topics[i]
 		out := kmsg.NewAlterPartitionResponseTopic()
@@ -36,24 +36,36 @@ func (v *view) alterPartition(req *kmsg.AlterPartitionRequest) decision {
 		if req.Version < 2 {
 			t, unknown = v.img.Topic(rt.Topic), kerr.UnknownTopicOrPartition
 		}
+		out.Partitions = make([]kmsg.AlterPartitionResponseTopicPartition, len(rt.Partitions))
 		for j := range rt.Partitions {
-			p := kmsg.NewAlterPartitionResponseTopicPartition()
+			p := &out.Partitions[j]
+			p.Default()
 			p.Partition = rt.Partitions[j].Partition
 			at := place{t, p.Partition}
 			switch {
 			case t == nil:
 				p.ErrorCode = unknown.Code
-			case seen[at]:
+			case answers[at] != nil:
 				p.ErrorCode = kerr.InvalidRequest.Code
 			default:
-				seen[at] = true
-				if r := v.alterISR(req.BrokerID, t, &rt.Partitions[j], &p); r != nil {
+				answers[at] = p
+				if r := v.alterISR(req.BrokerID, t, &rt.Partitions[j], p); r != nil {
 					records = append(records, r)
 				}
 			}
-			out.Partitions = append(out.Partitions, p)
 		}
 		resp.Topics = append(resp.Topics, out)
+	}
+	after, err := v.with(records...) // once for all: an image copies the partition list of every topic that it changes
+	if err != nil {
+		resp.Topics = nil
+		resp.ErrorCode, _ = answerOf(err)
+		return decision{response: resp}
+	}
+	for at, out := range answers {
+		if out.ErrorCode == 0 {
+			fillPartition(out, req.BrokerID, after.img.TopicByID(at.topic.ID).Partition(at.partition))
+		}
 	}
 	return decision{response: resp, records: records}
 }
@@ -72,26 +84,18 @@ func (v *view) alterISR(leader int32, t *metadata.Topic, req *kmsg.AlterPartitio
 	}
 	c := v.newPartitionChange(t, req.Partition)
 	c.isr, c.recovering = isr, req.LeaderRecoveryState == recovering
-	r := c.record()
-	if r == nil {
-		fillPartition(out, p)
-		return nil
-	}
-	after, err := v.with(r)
-	if err != nil {
-		out.ErrorCode, _ = answerOf(err)
-		return nil
-	}
-	now := after.img.TopicByID(t.ID).Partition(req.Partition)
-	if now.Leader != leader {
-		out.ErrorCode = kerr.NewLeaderElected.Code // the change completed a reassignment that the leader is not part of
+	if r := c.record(); r != nil {
 		return r
 	}
-	fillPartition(out, now)
-	return r
+	return nil
 }
 
-func fillPartition(out *kmsg.AlterPartitionResponseTopicPartition, p *metadata.Partition) {
+// fillPartition tells the leader that has asked the state after its change.
+func fillPartition(out *kmsg.AlterPartitionResponseTopicPartition, leader int32, p *metadata.Partition) {
+	if p.Leader != leader {
+		out.ErrorCode = kerr.NewLeaderElected.Code // the change completed a reassignment that the leader is not part of
+		return
+	}
 	out.LeaderID, out.LeaderEpoch, out.PartitionEpoch = p.Leader, p.LeaderEpoch, p.PartitionEpoch
 	out.ISR = slices.Clone(p.ISR)
 	out.LeaderRecoveryState = recovered

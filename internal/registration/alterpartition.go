@@ -56,13 +56,22 @@ func (q *proposalQueue) add(p proposal, retry bool) {
 	q.mu.newest[p.leader] = p.Proposal
 }
 
-func (q *proposalQueue) drain() (batch []proposal) {
+// maxProposals bounds a request. A broker that returns changes every ISR, and the controller decides nothing else during a request.
+const maxProposals = 5000
+
+// take removes the oldest proposals. It wakes the loop again if more are left.
+func (q *proposalQueue) take() (batch []proposal) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, l := range q.mu.order {
+	for _, l := range q.mu.order[:min(len(q.mu.order), maxProposals)] {
 		batch = append(batch, proposal{l, q.mu.newest[l]})
+		delete(q.mu.newest, l)
 	}
-	q.mu.order, q.mu.newest = nil, map[Leader]*isr.Proposal{}
+	if q.mu.order = q.mu.order[len(batch):]; len(q.mu.order) > 0 {
+		q.hint.Wake()
+	} else {
+		q.mu.order, q.mu.newest = nil, map[Leader]*isr.Proposal{} // a map never shrinks
+	}
 	return batch
 }
 
@@ -89,7 +98,7 @@ func (c *Client) alterPartitionLoop(ctx context.Context) {
 
 // sendProposals sends the queued proposals and reports whether any of them needs a retry.
 func (c *Client) sendProposals(ctx context.Context) (retry bool) {
-	batch := c.proposals.drain()
+	batch := c.proposals.take()
 	if len(batch) == 0 {
 		return false
 	}

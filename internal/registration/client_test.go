@@ -189,3 +189,21 @@ func TestProducerIDErrorWithoutAController(t *testing.T) {
 	_, err = c.NextProducerID(ended)
 	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, protocol.CodeOf(err))
 }
+
+func TestManyProposalsAreSentInParts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := slow(kmsg.AlterPartition)
+		c := registered(t, f)
+		c.ProposeISR(&fakeReplica{}, &isr.Proposal{})
+		synctest.Wait()
+		for i := range int32(2*maxProposals + 3) {
+			c.ProposeISR(&fakeReplica{partition: i + 1}, &isr.Proposal{})
+		}
+		time.Sleep(time.Minute)
+		var sizes []int
+		for _, req := range received[*kmsg.AlterPartitionRequest](f) {
+			sizes = append(sizes, len(req.Topics[0].Partitions))
+		}
+		require.Equal(t, []int{1, maxProposals, maxProposals, 3}, sizes)
+	})
+}

@@ -48,7 +48,6 @@ func keyOf(p *broker.FetchPartition) partitionKey {
 
 // cachedPartition is a partition of a session, with its last request and the offsets last sent for it.
 type cachedPartition struct {
-	request       broker.FetchPartition
 	watched       broker.Watched
 	highWatermark int64
 	logStart      int64
@@ -104,9 +103,7 @@ func (s *session) putLocked(p *broker.FetchPartition) *cachedPartition {
 		c.highWatermark = model.NoOffset
 	}
 	s.wakeLocked(c)
-	c.request = *p
-	c.request.Err = nil // an error applies to one request only
-	c.request.Watched = &c.watched
+	c.watched.SetRequest(p)
 	return c
 }
 
@@ -193,7 +190,7 @@ func (s *session) begin(f *fetchStart) (r readSet, err error) {
 	n := len(s.mu.partitions) - r.quiet
 	r.parts, r.cached = make([]broker.FetchPartition, 0, n), make([]*cachedPartition, 0, n)
 	for c := s.mu.ring.next; c != &s.mu.ring; c = c.next {
-		r.parts, r.cached = append(r.parts, c.request), append(r.cached, c)
+		r.parts, r.cached = append(r.parts, c.watched.Request()), append(r.cached, c)
 	}
 	return r, nil
 }

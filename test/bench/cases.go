@@ -31,6 +31,7 @@ type env struct {
 	workspace *kafka.Workspace
 	// standing holds the clusters that are reused across cases. It is nil when each load gets new ones.
 	standing *standing
+	cache    *warmCache
 	// profiles is the directory for profiles, or empty. name is the current case.
 	profiles, name string
 	n              int
@@ -53,6 +54,7 @@ var cases = []benchCase{
 	{"T4 acknowledgement by three replicas", acknowledgeReplicated},
 	{"T5 fetch", fetchLarge},
 	{"T6 small requests", smallRequests},
+	{"TLS produce and consume", encrypted},
 	{"T7 synced produce", syncedProduce},
 	compaction("plain", kgo.NoCompression()), compaction("zstd", kgo.ZstdCompression()),
 	{"T9 recovery", recovery},
@@ -114,6 +116,8 @@ type sample struct {
 	bytes          int64
 	wall, cpu      time.Duration
 	rss, anonymous int64
+	// clientCPU is the processor time of this process.
+	clientCPU time.Duration
 }
 
 func (s sample) mbPerSecond() float64 { return float64(s.bytes) / 1e6 / s.wall.Seconds() }
@@ -146,11 +150,11 @@ func (e *env) measure(c *cluster, load func() (int64, error)) (s sample, err err
 	if err != nil {
 		return s, err
 	}
-	begin := time.Now()
+	begin, client := time.Now(), ownCPU()
 	if s.bytes, err = load(); err != nil {
 		return s, err
 	}
-	s.wall = time.Since(begin)
+	s.wall, s.clientCPU = time.Since(begin), ownCPU()-client
 	after, err := sum(c.nodes, (*broker).cpu)
 	if err != nil {
 		return s, err
@@ -185,10 +189,8 @@ func (e *env) withCluster(k kind, topic map[string]*string, fn func(*cluster) er
 // withNewCluster calls fn with a cluster that is prepared but not started, and stops it afterwards. No other cluster runs
 // meanwhile.
 func (e *env) withNewCluster(k kind, fn func(*cluster) error, settings ...string) error {
-	if e.standing != nil {
-		if err := e.standing.stop(); err != nil {
-			return err
-		}
+	if err := e.standing.stop(); err != nil {
+		return err
 	}
 	dir, err := e.fresh()
 	if err != nil {
@@ -263,10 +265,10 @@ func (e *env) inTurn(kinds []kind, fn func(kind) error) error {
 
 // warmMemory prepares memory, so that the next load does not pay for page faults in the host.
 func (e *env) warmMemory() error {
-	if e.standing != nil {
-		return e.standing.cache.fill()
+	if inMemory(e.cache.hole) {
+		return touchMemory(e.dir, e.writes)
 	}
-	return touchMemory(e.dir, e.writes)
+	return e.cache.fill()
 }
 
 // pair runs a load alternately on kbroker and on the yardstick, each time on a new topic with one partition. prepare, if set,

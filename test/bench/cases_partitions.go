@@ -168,5 +168,9 @@ func (t *denseTrial) restart() error {
 		return err
 	}
 	t.cost("from that kill until all replicas are in sync", time.Since(begin).Seconds(), "s", 0)
-	return t.weigh("RSS of the largest node at that moment")
+	if err := t.weigh("RSS of the largest node at that moment"); err != nil {
+		return err
+	}
+	_, err = t.e.measure(t.cluster, func() (int64, error) { return 0, nil }) // takes the profiles, if any are asked for
+	return err
 }

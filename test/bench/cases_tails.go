@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -42,12 +43,9 @@ func tails(e *env) (rows, error) {
 	}
 	e.nodes = clusterNodes
 	e.once()
-	if e.standing == nil { // memory that was only touched goes back to the host within seconds, and its next use stalls a whole core
-		e.standing = &standing{}
-		if e.standing.cache, err = newWarmCache(e.dir); err != nil {
-			return nil, err
-		}
-	}
+	// A goroutine keeps its processor while it sleeps in the kernel. The writer and the timer would hold up this process's other
+	// goroutines, and each other, for 20 ms at a time.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 4))
 	list := slices.DeleteFunc(e.disturbances(), func(d disturbance) bool { return d.target > 0 && !match.MatchString(d.name) })
 	figures := make([]tailFigures, len(list))
 	var full series

@@ -25,24 +25,25 @@ type tlsLoad struct {
 	reads bool
 	run   func(*cluster, route) (int64, error)
 
-	rate, cpu           series
+	rate, cpu, client   series
 	plainRate, plainCPU []float64
 }
 
 // tlsLoads use kgo, as an application would, and the raw client, which leaves more of a small machine to the broker.
 func (e *env) tlsLoads() []*tlsLoad {
-	const total = tlsRecord * tlsRecords
+	count := e.scaled(tlsRecords)
+	total := int64(count) * tlsRecord
 	b := batch(largeBatch, tlsRecord)
 	return []*tlsLoad{
 		{what: "produce, kgo", run: func(c *cluster, r route) (int64, error) {
-			return produceWithKgo(e.ctx, c, tlsRecord, tlsRecords, r.kgo()...)
+			return produceWithKgo(e.ctx, c, tlsRecord, count, r.kgo()...)
 		}},
 		{what: "consume, kgo", reads: true, run: func(c *cluster, r route) (int64, error) {
-			_, err := consumeWithKgo(e.ctx, c, tlsRecords, r.kgo()...)
+			_, err := consumeWithKgo(e.ctx, c, count, r.kgo()...)
 			return total, err
 		}},
 		{what: "produce, raw client", run: func(c *cluster, r route) (int64, error) {
-			return r.raw(func(conn *rawConn) (int64, error) { return conn.produce(c.topic, b, total/largeBatch, 8) })
+			return r.raw(func(conn *rawConn) (int64, error) { return conn.produce(c.topic, b, int(total/largeBatch), 8) })
 		}},
 		{what: "consume, raw client", reads: true, run: func(c *cluster, r route) (int64, error) {
 			return r.raw(func(conn *rawConn) (int64, error) { return conn.fetch(c.topic, fetchPiece, total) })
@@ -79,8 +80,12 @@ func encrypted(e *env) (out rows, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, e.standing.stop()) }()
+	e.writes = tlsRecord * int64(e.scaled(tlsRecords))
 	loads := e.tlsLoads()
 	for _, l := range loads { // Java compiles its ciphers only after gigabytes
+		if e.beside != apacheKafka {
+			break
+		}
 		if _, err := e.sampleTLS(l, apacheKafka, client); err != nil {
 			return nil, fmt.Errorf("warm up with %s: %w", l.what, err)
 		}
@@ -98,6 +103,7 @@ func (e *env) measureTLS(l *tlsLoad, k kind, client *tls.Config) error {
 	s, err := e.sampleTLS(l, k, client)
 	l.rate.add(k, s.mbPerSecond())
 	l.cpu.add(k, s.cpuPerGB())
+	l.client.add(k, sample{bytes: s.bytes, cpu: s.clientCPU}.cpuPerGB())
 	if err != nil || k != kbrokers {
 		return err
 	}
@@ -113,7 +119,7 @@ func (e *env) sampleTLS(l *tlsLoad, k kind, client *tls.Config) (s sample, err e
 	}
 	err = e.withCluster(k, nil, func(c *cluster) (err error) {
 		if l.reads {
-			if _, err := produceWithKgo(e.ctx, c, tlsRecord, tlsRecords); err != nil {
+			if _, err := produceWithKgo(e.ctx, c, tlsRecord, e.scaled(tlsRecords)); err != nil {
 				return err
 			}
 		}
@@ -133,6 +139,7 @@ func (l *tlsLoad) rows() rows {
 	return rows{
 		l.rate.in(row{id: id, what: what, unit: "MB/s", kafkaTarget: 2}),
 		l.cpu.in(row{id: id, what: what, unit: "CPU-s/GB", lower: true, kafkaTarget: 0.5}),
+		l.client.in(row{id: id, what: what + ", the client's own", unit: "CPU-s/GB", lower: true}),
 		(&series{l.rate.ours, l.plainRate}).in(row{id: id, what: what, unit: "MB/s", yardstickName: plain}),
 		(&series{l.cpu.ours, l.plainCPU}).in(row{id: id, what: what, unit: "CPU-s/GB", lower: true, yardstickName: plain}),
 	}

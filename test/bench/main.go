@@ -166,15 +166,14 @@ func run(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
+	if shared.cache, err = newWarmCache(w.Dir()); err != nil {
+		return err
+	}
 	list := cases
 	switch o.beside {
 	case "prototype":
 	case "kafka":
-		cache, err := newWarmCache(w.Dir())
-		if err != nil {
-			return err
-		}
-		shared.beside, shared.standing, list = apacheKafka, &standing{cache: cache}, kafkaCases
+		shared.beside, shared.standing, list = apacheKafka, &standing{}, kafkaCases
 		defer func() { err = errors.Join(err, shared.standing.stop()) }()
 	default:
 		shared.beside = baselines

@@ -2,9 +2,12 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/netio"
 )
 
 // route is the way to a broker. A nil tls is plaintext.
@@ -21,10 +24,13 @@ func (r route) raw(load func(*rawConn) (int64, error)) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if r.tls != nil {
-		c.Conn = tls.Client(c.Conn, r.tls)
-		c.r = bufio.NewReaderSize(c.Conn, c.r.Size())
+	defer func() { _ = c.Close() }()
+	if r.tls != nil { // crypto/tls alone makes a system call for every 16 KiB, and the client would be the limit
+		encrypted := netio.NewTLS(c.Conn, tls.Client, r.tls)
+		if err := encrypted.Establish(context.Background()); err != nil {
+			return 0, err
+		}
+		c.Conn, c.r = encrypted, bufio.NewReaderSize(encrypted, c.r.Size())
 	}
-	defer c.Close()
 	return load(c)
 }

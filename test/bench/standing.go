@@ -17,7 +17,6 @@ type standing struct {
 	nodes    int
 	clusters map[kind]*cluster
 	topics   int
-	cache    *warmCache
 }
 
 // fastDeletion makes both brokers remove a deleted topic's files soon, which frees the page cache for the next topic.
@@ -66,8 +65,11 @@ func (s *standing) restart(e *env, nodes int) error {
 	return nil
 }
 
-// stop shuts the clusters down. Call it before a measurement that they would disturb.
+// stop shuts the clusters down. Call it before a measurement that they would disturb. s may be nil.
 func (s *standing) stop() error {
+	if s == nil {
+		return nil
+	}
 	var errs []error
 	for _, c := range s.clusters {
 		errs = append(errs, c.kill())

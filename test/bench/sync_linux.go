@@ -22,3 +22,9 @@ func sleepUntil(t time.Time) {
 
 // dropCache takes the clean pages of a file out of the page cache.
 func dropCache(f *os.File) error { return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
+
+// inMemory reports whether a file is on tmpfs, which caches no holes.
+func inMemory(f *os.File) bool {
+	var fs unix.Statfs_t
+	return unix.Fstatfs(int(f.Fd()), &fs) == nil && fs.Type == unix.TMPFS_MAGIC
+}

@@ -13,3 +13,5 @@ func datasync(f *os.File) error { return f.Sync() }
 func sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
 
 func dropCache(*os.File) error { return errors.New("only Linux can take a file out of the page cache") }
+
+func inMemory(*os.File) bool { return false }

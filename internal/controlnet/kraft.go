@@ -113,6 +113,9 @@ func (k *KRaft) ClusterID(ctx context.Context) (id string, err error) {
 	return id, err
 }
 
+// errNotActiveYet describes a leader that logs an error for every heartbeat. One that was elected by a stopping voter stays so for seconds.
+var errNotActiveYet = errors.New("the new leader has not committed a record yet")
+
 // Fetch returns the active controller's answer for a position. Its records may be uncommitted, and they are valid until the
 // next call. With wait set, the controller holds the request while it has no records.
 func (k *KRaft) Fetch(ctx context.Context, clusterID string, from kraft.Position, wait bool) (p *kmsg.FetchResponseTopicPartition, err error) {
@@ -129,6 +132,10 @@ func (k *KRaft) Fetch(ctx context.Context, clusterID string, from kraft.Position
 		resp := answer.(*kmsg.FetchResponse)
 		if p, err = onlyPartition(resp); err != nil {
 			return k.refused(resp, p, err)
+		}
+		if p.HighWatermark < 0 {
+			k.named = k.asked
+			return errNotActiveYet
 		}
 		k.confirm(p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch)
 		return nil

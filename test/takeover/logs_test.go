@@ -32,6 +32,10 @@ var ownErrors = []*regexp.Regexp{
 	regexp.MustCompile(`Exceptionally slow controller event|controller event queue overloaded`),
 }
 
+// refusedByController matches a request of kbroker at a controller that is not active. Each broker may have one under way when the
+// controller resigns. More of them mean that kbroker keeps asking the wrong one.
+var refusedByController = regexp.MustCompile(`clientId=broker-.*\n.*NotControllerException`)
+
 // badInput matches the errors by which Kafka rejects a request, a record or a file. They do not depend on timing.
 var badInput = regexp.MustCompile(`FATAL|\bfault\b|Closing socket|[Cc]orrupt|index file|Error (parsing|getting) request|` +
 	`(InvalidRequest|UnsupportedVersion|InvalidRecord|Schema|BufferUnderflow|Authorization|UnknownRecord\w+|OffsetsOutOfOrder|UnexpectedAppendOffset)Exception`)
@@ -55,6 +59,9 @@ func (c *cluster) checkKafkaLogs(expected ...*regexp.Regexp) {
 		entries := kafkaErrors(n.Output())
 		for _, e := range expected {
 			entries = slices.DeleteFunc(entries, e.MatchString)
+		}
+		if refused := refusedByController.FindAllString(n.Output(), -1); len(refused) > len(c.Nodes()) {
+			entries = append(entries, refused...)
 		}
 		report := c.t.Logf
 		if !testing.Short() || slices.ContainsFunc(entries, badInput.MatchString) {

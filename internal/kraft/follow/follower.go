@@ -144,7 +144,7 @@ func (f *Follower) follow(ctx context.Context, publish quorum.Subscriber) error 
 			return err
 		}
 		if goal < 0 {
-			goal = p.HighWatermark // a new leader has none yet
+			goal = p.HighWatermark
 		}
 		idle := f.admitted && len(p.RecordBatches) == 0 && p.SnapshotID.EndOffset < 0
 		if err := f.advance(ctx, p, publish); err != nil {
@@ -215,7 +215,7 @@ func (f *Follower) settle(goal int64, publish quorum.Subscriber) error {
 	end := f.state.Position().EndOffset
 	if !f.admitted {
 		bootstrapped := f.state.Image().Feature(metadata.FeatureMetadataVersion) > 0
-		if goal < 0 || end < goal || !bootstrapped {
+		if end < goal || !bootstrapped {
 			return nil
 		}
 		if err := f.admit(); err != nil {

@@ -303,6 +303,9 @@ func TestResignedLeaderIsNotTakenForTheActiveController(t *testing.T) {
 		require.Empty(r, active.Address)
 		require.NoError(r, tenure.Err())
 		r.Elect(3)
+		r.topics()
+		require.NoError(r, tenure.Err(), "a leader is not active before its first commit")
+		r.Commit(&kraft.NoOp{})
 		time.Sleep(300 * time.Millisecond) // less than a fetch may wait
 		active, _ = r.follower.o.Directory.Active()
 		require.EqualValues(r, 3, active.ID)

@@ -108,7 +108,7 @@ func (f *fetcher) adoptBounds(p *followed, l *partition.Partition, a *kmsg.Fetch
 	if inSync := p.caughtUp && !p.behind && a.HighWatermark <= p.offset; !inSync {
 		return adoptLogStart(l, a.LogStartOffset)
 	}
-	if a.LogStartOffset > o.LogStart {
+	if a.LogStartOffset > o.LogStart || p.trimTo > 0 {
 		f.trims.request(p, a.LogStartOffset)
 	}
 	return nil

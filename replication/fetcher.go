@@ -74,6 +74,7 @@ type followed struct {
 	backoff     time.Duration
 	pausedUntil time.Time // while it is in fetcher.paused
 	trimTo      int64     // the leader's log start while it is in fetcher.trims, and otherwise 0
+	trimmedTo   int64     // see takeLogStart
 	index       int       // position in fetcher.active, or -1
 	inSession   bool      // the session knows the partition
 	stale       bool      // the session has an outdated position

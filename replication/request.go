@@ -118,10 +118,7 @@ func (f *fetcher) addPartition(req *kmsg.FetchRequest, p *followed, maxBytes int
 	}
 	q := kmsg.NewFetchRequestTopicPartition()
 	q.Partition, q.CurrentLeaderEpoch, q.FetchOffset, q.LastFetchedEpoch = p.Partition, p.LeaderEpoch, p.offset, p.lastEpoch
-	q.LogStartOffset, q.PartitionMaxBytes, q.ReplicaDirectoryID = p.logStart, maxBytes, p.Directory
-	if p.trimTo > 0 {
-		q.LogStartOffset = model.NoOffset
-	}
+	q.LogStartOffset, q.PartitionMaxBytes, q.ReplicaDirectoryID = p.takeLogStart(), maxBytes, p.Directory
 	q.UnknownTags = f.tags.of(p.Incarnation)
 	t.Partitions = append(t.Partitions, q)
 	p.inSession, p.stale = true, false

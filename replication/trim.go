@@ -1,9 +1,11 @@
 package replication
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -14,11 +16,11 @@ import (
 // trimPoll bounds the leader's wait while logs are trimmed, so that DeleteRecords learns of the end soon.
 const trimPoll = 10 * time.Millisecond
 
-// trim is a move of one log start. The job owns err while it runs, and reads only the partition's Assignment.
+// trim is a move of one log start. The job owns reached and err while it runs, and reads only the partition's Assignment.
 type trim struct {
-	p   *followed
-	to  int64
-	err error
+	p           *followed
+	to, reached int64
+	err         error
 }
 
 // trims runs one job at a time, so that one checkpoint covers many logs.
@@ -32,7 +34,7 @@ func (t *trims) request(p *followed, to int64) {
 	if p.trimTo == 0 {
 		t.waiting = append(t.waiting, trim{p: p, to: to})
 	}
-	p.trimTo, p.stale = to, true
+	p.trimTo, p.stale = max(to, p.trimTo), true
 }
 
 // advanceTrims collects the job that has ended, and starts the next one.
@@ -65,6 +67,7 @@ func (f *fetcher) advanceTrims() {
 func (x *trim) moveStart() {
 	own := followed{Assignment: x.p.Assignment}
 	x.err = own.withLog(func(l *partition.Partition) error { return adoptLogStart(l, x.to) })
+	x.reached = own.logStart
 	if !errors.Is(x.err, errNotFollowing) {
 		own.Replica.LogChanged(LogChange{LogStart: true})
 	}
@@ -73,17 +76,30 @@ func (x *trim) moveStart() {
 // trimmed has the next request report the new log start.
 func (f *fetcher) trimmed(x trim) {
 	p, wanted := x.p, x.p.trimTo
-	p.trimTo = 0
+	p.trimTo, p.trimmedTo = 0, 0
 	switch {
 	case p.index < 0: // a paused partition reads its position when it resumes
 	case x.err != nil:
 		f.handleError(p, x.err)
 	case wanted > x.to:
+		p.trimmedTo = x.reached
 		f.trims.request(p, wanted)
+		f.markChanged(p)
 	case p.readPosition():
 		p.stale = true
 		f.markChanged(p)
 	}
+}
+
+// takeLogStart returns the log start for the next request. Between two trims it returns the result of the first one once. A start that
+// keeps moving would otherwise never be reported. A repetition would make the leader answer every request at once.
+func (p *followed) takeLogStart() int64 {
+	if p.trimTo == 0 {
+		return p.logStart
+	}
+	start := cmp.Or(p.trimmedTo, model.NoOffset)
+	p.trimmedTo = 0
+	return start
 }
 
 // adoptLogStart copies the leader's log start, as far as the log is committed.

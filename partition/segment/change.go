@@ -166,7 +166,7 @@ func (s *Segment) Path(suffix string) string { return s.path(suffix) }
 // Files returns the suffixes of the segment's existing files.
 func (s *Segment) Files() (present []string, err error) {
 	for _, suffix := range suffixes {
-		_, err := s.in.FS.Stat(s.path(suffix))
+		_, err := s.stat(suffix)
 		if err == nil {
 			present = append(present, suffix)
 		} else if !errors.Is(err, fs.ErrNotExist) {

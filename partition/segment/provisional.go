@@ -1,6 +1,11 @@
 package segment
 
-import "path/filepath"
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strings"
+)
 
 // A segment is provisional while earlier segments may not be durable. Its log file is then named x.log.swap, which warns
 // recovery that a power failure may have lost records before it. Kafka treats such a file as a finished replacement and
@@ -44,6 +49,26 @@ func (s *Segment) Promote() error {
 	}
 	s.stage.Store(promoted)
 	return nil
+}
+
+// byName calls use with the path of a file. A sync may promote the segment meanwhile, so a provisional name that is missing is tried
+// again without its suffix. A lock would make the caller wait for the rename.
+func (s *Segment) byName(suffix string, use func(path string) error) error {
+	mayMove := suffix == LogSuffix && s.stage.Load() == provisional
+	path := s.path(suffix)
+	err := use(path)
+	if mayMove && errors.Is(err, fs.ErrNotExist) {
+		return use(strings.TrimSuffix(path, SwapSuffix))
+	}
+	return err
+}
+
+func (s *Segment) stat(suffix string) (info fs.FileInfo, err error) {
+	err = s.byName(suffix, func(path string) (err error) {
+		info, err = s.in.FS.Stat(path)
+		return err
+	})
+	return info, err
 }
 
 // MarkDurable records that the folder was synced after Promote.

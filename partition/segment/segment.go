@@ -193,7 +193,7 @@ func (s *Segment) FirstTime() (int64, error) {
 
 // ModTime returns the modification time of the log file.
 func (s *Segment) ModTime() (time.Time, error) {
-	st, err := s.in.FS.Stat(s.log.path())
+	st, err := s.stat(LogSuffix)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -201,7 +201,9 @@ func (s *Segment) ModTime() (time.Time, error) {
 }
 
 // SetModTime sets what ModTime returns, for a segment that takes the place of an older one.
-func (s *Segment) SetModTime(t time.Time) error { return s.in.FS.Chtimes(s.log.path(), t) }
+func (s *Segment) SetModTime(t time.Time) error {
+	return s.byName(LogSuffix, func(path string) error { return s.in.FS.Chtimes(path, t) })
+}
 
 // FitsOffset reports whether this segment's indexes can represent an offset.
 func (s *Segment) FitsOffset(offset int64) bool {

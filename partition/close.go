@@ -32,10 +32,10 @@ func (p *Partition) beginCloseLocked() {
 	if c.err = p.Err(); c.err != nil {
 		return
 	}
-	for _, d := range p.mu.pendingDelete {
+	for _, d := range p.mu.pendingDelete.all() {
 		_ = p.in.FS.Remove(d.path) // as in Upkeep
 	}
-	p.mu.pendingDelete = nil
+	p.mu.pendingDelete.set(nil)
 	if p.mu.dirty {
 		if err := p.writeLastLocked(); err != nil {
 			c.err = fmt.Errorf("close %s: %w", p.tp, err)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -205,7 +206,7 @@ func TestAClosedLogTakesNothing(t *testing.T) {
 func TestRetentionBySizeTakesTheActiveSegmentToo(t *testing.T) {
 	b := newBench(t, func(c *config.Topic) { c.Retention, c.RetentionBytes = -1, 0 })
 	b.produce("a")
-	freed, err := b.part.Retain(b.part.mu.rollBase)
+	freed, err := b.part.Retain(time.UnixMilli(b.part.mu.rollBase))
 	require.NoError(t, err)
 	require.Positive(t, freed)
 	require.Equal(t, Offsets{1, 1, 1, 1}, b.part.Offsets())

@@ -35,7 +35,7 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.rollBase, p.mu.flushed = time.Now(), time.Now()
+	p.mu.rollBase, p.mu.flushed = time.Now().UnixMilli(), time.Now()
 	p.recovery.Store(o.RecoveryPoint) // clamped once the log end is known
 	p.mu.jitter = rand.Float32()
 	log, others, err := seglog.Open(&p.in, max(0, o.LogStartOffset), &p.mu.Mutex)

@@ -52,11 +52,27 @@ type Partition struct {
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
 		jitter    float32
 		snapshots []int64
-		// rollBase is when the active segment was begun, for rolling by time when its records carry none.
-		rollBase      time.Time
-		pendingDelete []pendingFile
+		// rollBase is when the active segment was begun, in Unix ms, for rolling by time when its records carry none.
+		rollBase      int64
+		pendingDelete pendingFiles
 		flushed       time.Time
 		closing       *closing // nil before BeginClose
+	}
+}
+
+// pendingFiles is a list that takes one word while it is empty, as it is in most partitions.
+type pendingFiles struct{ list *[]pendingFile }
+
+func (f *pendingFiles) all() []pendingFile {
+	if f.list == nil {
+		return nil
+	}
+	return *f.list
+}
+
+func (f *pendingFiles) set(list []pendingFile) {
+	if f.list = nil; len(list) > 0 {
+		f.list = new(list)
 	}
 }
 
@@ -267,7 +283,7 @@ func (p *Partition) collectUpkeep(now time.Time) (pendingDelete []string, flushD
 	pendingDelete = p.popDueDeletesLocked(now)
 	interval := p.cfg.Load().FlushInterval
 	unflushed := interval != math.MaxInt64 && p.recovery.Load() < p.LogEndOffset()
-	p.mu.upkeep = unflushed || len(p.mu.pendingDelete) > 0
+	p.mu.upkeep = unflushed || len(p.mu.pendingDelete.all()) > 0
 	return pendingDelete, unflushed && now.Sub(p.mu.flushed) >= interval, p.mu.upkeep
 }
 

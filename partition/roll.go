@@ -52,7 +52,7 @@ func (p *Partition) ageLocked(s *segment.Segment, maxTime int64) (time.Duration,
 		return 0, err
 	}
 	if first < 0 || maxTime < 0 {
-		return time.Since(p.mu.rollBase), nil
+		return time.Since(time.UnixMilli(p.mu.rollBase)), nil
 	}
 	ms := maxTime - first
 	if ms > math.MaxInt64/int64(time.Millisecond) {
@@ -70,7 +70,7 @@ func (p *Partition) rollLocked(base int64) error {
 	if err := p.log.Roll(base); err != nil {
 		return err
 	}
-	p.mu.rollBase = time.Now()
+	p.mu.rollBase = time.Now().UnixMilli()
 	p.mu.jitter = rand.Float32()
 	p.publishLocked(func(b *bounds) { b.activeBase, b.endPos = base, 0 })
 	return nil

@@ -263,28 +263,27 @@ func (p *Partition) scheduleDeleteLocked(paths []string) {
 	at := time.Now().Add(p.cfg.Load().FileDeleteDelay)
 	// A rename has overwritten any file of the same name that was still waiting.
 	sorted := slices.Sorted(slices.Values(paths))
-	p.mu.pendingDelete = slices.DeleteFunc(p.mu.pendingDelete, func(d pendingFile) bool {
+	list := slices.DeleteFunc(p.mu.pendingDelete.all(), func(d pendingFile) bool {
 		_, overwritten := slices.BinarySearch(sorted, d.path)
 		return overwritten
 	})
 	for _, path := range paths {
-		p.mu.pendingDelete = append(p.mu.pendingDelete, pendingFile{path, at})
+		list = append(list, pendingFile{path, at})
 		p.needsUpkeepLocked()
 	}
+	p.mu.pendingDelete.set(list)
 }
 
 // popDueDeletesLocked returns the files whose delay has passed, to be removed by the caller.
 func (p *Partition) popDueDeletesLocked(now time.Time) (paths []string) {
-	keep := p.mu.pendingDelete[:0]
-	for _, d := range p.mu.pendingDelete {
+	keep := p.mu.pendingDelete.all()[:0]
+	for _, d := range p.mu.pendingDelete.all() {
 		if d.at.After(now) {
 			keep = append(keep, d)
 		} else {
 			paths = append(paths, d.path)
 		}
 	}
-	if p.mu.pendingDelete = keep; len(keep) == 0 {
-		p.mu.pendingDelete = nil
-	}
+	p.mu.pendingDelete.set(keep)
 	return paths
 }

@@ -95,7 +95,7 @@ func (a appended) end() int64 { return a.LastOffset + 1 }
 // appendAsLeader appends client or coordinator batches. With acks -1 it is refused while too few replicas are in sync.
 func (r *replica) appendAsLeader(recs []byte, acks int16, o partition.AppendOptions) (appended, error) {
 	return r.append(acks, func() (partition.AppendResult, error) {
-		o.OnlyReplica = len(r.role.replicas) < 2 && r.log().Config().FlushMessages == math.MaxInt64
+		o.OnlyReplica = len(r.role.state.Replicas) < 2 && r.log().Config().FlushMessages == math.MaxInt64
 		return r.log().AppendAsLeader(recs, r.role.epoch, o)
 	})
 }
@@ -140,7 +140,7 @@ func (r *replica) append(acks int16, write func() (partition.AppendResult, error
 
 // enoughInSyncLocked refuses a write that asks for all replicas while too few are in sync.
 func (r *replica) enoughInSyncLocked() error {
-	if len(r.role.replicas) < 2 {
+	if len(r.role.state.Replicas) < 2 {
 		return nil
 	}
 	r.insync.Lock()

@@ -36,10 +36,10 @@ type replica struct {
 		sync.RWMutex
 		retired    bool
 		leading    bool
-		leader     int32   // node id, or model.NoLeader
-		epoch      int32   // leader epoch
-		epochStart int64   // the log end when this broker became leader in that epoch
-		replicas   []int32 // the assignment
+		leader     int32               // node id, or model.NoLeader
+		epoch      int32               // leader epoch
+		epochStart int64               // the log end when this broker became leader in that epoch
+		state      *metadata.Partition // of the last image
 	}
 
 	// insync tracks the followers. Its leader is nil on a follower, and for a partition with one replica.
@@ -60,10 +60,13 @@ type replica struct {
 	}
 }
 
+// unassigned is the state of a replica before its first role.
+var unassigned = &metadata.Partition{}
+
 // newReplica returns a replica without a log or a role.
 func newReplica(b *Broker, h *hostedTopic, partition int32) *replica {
 	r := &replica{b: b, topic: h, tp: model.TopicPartition{Topic: h.name, Partition: partition}}
-	r.role.leader = model.NoLeader
+	r.role.leader, r.role.state = model.NoLeader, unassigned
 	return r
 }
 
@@ -94,7 +97,7 @@ func (r *replica) setRole(self int32, p *metadata.Partition) roleChange {
 			r.stored.HandleError(err)
 		}
 	}
-	r.role.leading, r.role.leader, r.role.epoch, r.role.replicas = leading, p.Leader, p.LeaderEpoch, p.Replicas
+	r.role.leading, r.role.leader, r.role.epoch, r.role.state = leading, p.Leader, p.LeaderEpoch, p
 	if r.log() != nil {
 		r.updateISRLocked(p)
 	}
@@ -166,5 +169,5 @@ func (r *replica) notLeaderLocked() error {
 func (r *replica) hasReplica(id int32) bool {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	return slices.Contains(r.role.replicas, id)
+	return slices.Contains(r.role.state.Replicas, id)
 }

@@ -205,5 +205,9 @@ func (d *Dir) ReadCheckpoint(k Kind) (checkpoint.Offsets, error) {
 
 // WriteCheckpoint replaces one checkpoint file, durably.
 func (d *Dir) WriteCheckpoint(k Kind, offsets checkpoint.Offsets) error {
-	return checkpoint.WriteOffsets(d.fs, filepath.Join(d.path, string(k)), offsets)
+	write := checkpoint.WriteOffsets
+	if k == Incarnations { // every new topic waits for it
+		write = checkpoint.WriteUnsorted
+	}
+	return write(d.fs, filepath.Join(d.path, string(k)), offsets)
 }

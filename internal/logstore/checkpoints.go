@@ -162,23 +162,6 @@ func (l *Log) SyncLogStart() error {
 	return nil
 }
 
-// saveIncarnations lists the replicas of every directory. In a full directory the replicas that are not listed yet go offline, because
-// their loss would go unnoticed.
-func (s *Store) saveIncarnations() {
-	s.markDirty(incarnations)
-	for _, d := range s.dirs {
-		err := s.save(d, incarnations)
-		if err == nil {
-			continue
-		}
-		for _, l := range s.openLogsIn(d) {
-			if d.savedIncarnation(l.name) != l.incarnation {
-				l.fail(err)
-			}
-		}
-	}
-}
-
 // save brings one checkpoint file up to date. A failure is logged, and a permanent one takes the directory offline.
 func (s *Store) save(d *dir, k kind) error {
 	if d.offline() || !s.loaded.Load() { // L3

@@ -39,10 +39,14 @@ func (s *Store) Delete(logs []*Log) {
 		}
 		d.trash.add(renamed[d]...)
 	}
-	s.forgetDeleted()
+	s.forget(logs)
 }
 
-func (s *Store) forgetDeleted() {
+// forget drops logs that are marked as deleted.
+func (s *Store) forget(logs []*Log) {
+	for _, l := range logs {
+		s.gone = append(s.gone, goneLog{l.dir(), l.name})
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.logs = slices.DeleteFunc(s.mu.logs, func(l *Log) bool { return l.deleted.Load() })

@@ -46,8 +46,6 @@ type Log struct {
 	rewriting    atomic.Bool
 	moves        atomic.Int32 // in progress, including canceled ones that have not ended yet
 	upkeepQueued atomic.Bool
-	// staleCheckpoint is set on a new log while a checkpoint still describes an older log of the same name (L2).
-	staleCheckpoint bool
 }
 
 // location is where a log is now. The partition is nil if the log could not be opened.
@@ -57,6 +55,8 @@ type location struct {
 	// failed is set once the partition has gone offline and that was reported. It must not outlive a move: the original can fail when
 	// its folder is renamed, and a later failure of the copy would then go unreported.
 	failed atomic.Bool
+	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (L2).
+	staleCheckpoint bool
 }
 
 type openFailure struct {

@@ -41,6 +41,7 @@ func (s *Store) Open(ctx context.Context, specs []Spec) []*Log {
 		h, err := s.claim(spec)
 		at := &location{dir: h.dir}
 		if err == nil {
+			at.staleCheckpoint = (h.isNew || h.repaired) && h.dir.hasOffsetsOf(l.name)
 			at.partition, err = l.open(ctx, spec, h, recoveries)
 		}
 		if err != nil {
@@ -71,7 +72,6 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 	o := partition.Options{Config: cfg, CleanShutdown: h.isNew || h.dir.CleanShutdown().Clean, NeedsUpkeep: l.needsUpkeep} // mutant: skip-recovery
 	if h.isNew || h.repaired {
 		o.CleanShutdown = h.isNew
-		l.staleCheckpoint = h.dir.hasOffsetsOf(l.name)
 	} else {
 		o.RecoveryPoint, _ = h.dir.saved(recoveryPoints).Get(l.name)
 		o.LogStartOffset, _ = h.dir.saved(logStarts).Get(l.name)
@@ -108,13 +108,14 @@ func (s *Store) Activate(logs []*Log) {
 	s.mu.Unlock()
 	if first {
 		s.quarantineStrays()
+		s.markDirty(incarnations) // the lists are those of the last process
 		s.loaded.Store(true)
 		close(s.whenLoaded)
 	}
-	if slices.ContainsFunc(logs, func(l *Log) bool { return l.staleCheckpoint }) {
+	if slices.ContainsFunc(logs, func(l *Log) bool { return l.at.Load().staleCheckpoint }) {
 		s.rewriteCheckpoints()
 	}
-	s.saveIncarnations()
+	s.addIncarnations(logs)
 	for _, l := range logs {
 		switch {
 		case l.Partition() == nil:

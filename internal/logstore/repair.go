@@ -99,5 +99,5 @@ func (s *Store) Release(logs []*Log) {
 			l.dir().folders.Add(-1)
 		}
 	}
-	s.forgetDeleted()
+	s.forget(logs)
 }

@@ -39,7 +39,8 @@ type Store struct {
 	dirs      []*dir
 	unclaimed unclaimed
 	moves     dirMoves
-	repair    *repair // nil unless one is under way
+	repair    *repair   // nil unless one is under way
+	gone      []goneLog // since the last Activate
 	// loaded is set by the first Activate: every log from before the start has been looked for.
 	loaded atomic.Bool
 	// whenLoaded is closed at that moment.

@@ -216,7 +216,7 @@ func FuzzOffsets(f *testing.F) {
 			require.Positive(t, line)
 			return
 		}
-		again, err := appendOffsets(nil, m)
+		again, err := appendOffsets(nil, m, m.All())
 		require.NoError(t, err)
 		back, _, err := parseOffsets(again)
 		require.NoError(t, err)
@@ -243,14 +243,15 @@ func BenchmarkWrite100kPartitions(b *testing.B) {
 	var dst []byte
 	for b.Loop() {
 		var err error
-		if dst, err = appendOffsets(dst[:0], o); err != nil {
+		if dst, err = appendOffsets(dst[:0], o, o.All()); err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
 func BenchmarkRead100kPartitions(b *testing.B) {
-	text, err := appendOffsets(nil, manyPartitions())
+	o := manyPartitions()
+	text, err := appendOffsets(nil, o, o.All())
 	require.NoError(b, err)
 	b.ReportAllocs()
 	for b.Loop() {

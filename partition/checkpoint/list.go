@@ -26,7 +26,7 @@ func find(list []entry, partition int32) (int, bool) {
 	return slices.BinarySearchFunc(list, partition, func(e entry, p int32) int { return cmp.Compare(e.partition, p) })
 }
 
-// Builder fills Offsets from one block of memory. A broker builds them anew for every checkpoint and every new topic.
+// Builder fills Offsets from one block of memory. A broker builds them anew for every checkpoint.
 type Builder struct {
 	offsets Offsets
 	topic   string
@@ -106,10 +106,14 @@ func (o Offsets) Len() (n int) {
 
 // All iterates over the partitions in their order.
 func (o Offsets) All() iter.Seq2[model.TopicPartition, int64] {
+	topics := slices.AppendSeq(make([]string, 0, len(o)), maps.Keys(o))
+	slices.Sort(topics)
+	return o.of(slices.Values(topics))
+}
+
+func (o Offsets) of(topics iter.Seq[string]) iter.Seq2[model.TopicPartition, int64] {
 	return func(yield func(model.TopicPartition, int64) bool) {
-		topics := slices.AppendSeq(make([]string, 0, len(o)), maps.Keys(o))
-		slices.Sort(topics)
-		for _, topic := range topics {
+		for topic := range topics {
 			for _, e := range o[topic] {
 				if !yield(model.TopicPartition{Topic: topic, Partition: e.partition}, e.offset) {
 					return

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/kbroker/kbroker/internal/model"
@@ -34,23 +37,36 @@ func ReadOffsets(fsys vfs.FS, path string) (Offsets, error) {
 // cannot hold (empty, or with white space; no Kafka topic has one) and a negative number are errors, and nothing is
 // written.
 func WriteOffsets(fsys vfs.FS, path string, offsets Offsets) error {
-	text, err := appendOffsets(nil, offsets)
-	if err != nil {
-		return fmt.Errorf("checkpoint file %s: %w", path, err)
-	}
-	return vfs.WriteFileAtomic(fsys, path, text)
+	return writeOffsets(fsys, path, offsets, offsets.All())
 }
 
-func appendOffsets(dst []byte, offsets Offsets) ([]byte, error) {
+// WriteUnsorted is WriteOffsets with the topics in any order. It is for a file that is written often, because sorting takes longest.
+func WriteUnsorted(fsys vfs.FS, path string, offsets Offsets) error {
+	return writeOffsets(fsys, path, offsets, offsets.of(maps.Keys(offsets)))
+}
+
+var texts = sync.Pool{New: func() any { return new([]byte) }}
+
+func writeOffsets(fsys vfs.FS, path string, offsets Offsets, lines iter.Seq2[model.TopicPartition, int64]) (err error) {
+	text := texts.Get().(*[]byte)
+	defer texts.Put(text)
+	if *text, err = appendOffsets((*text)[:0], offsets, lines); err != nil {
+		return fmt.Errorf("checkpoint file %s: %w", path, err)
+	}
+	return vfs.WriteFileAtomic(fsys, path, *text)
+}
+
+func appendOffsets(dst []byte, offsets Offsets, lines iter.Seq2[model.TopicPartition, int64]) ([]byte, error) {
 	const usualNumbers = 16 // bytes of a line after the topic
-	size := 0
+	size, count := 0, 0
 	for topic, list := range offsets {
 		size += len(list) * (len(topic) + usualNumbers)
+		count += len(list)
 	}
 	dst = append(slices.Grow(dst, size), "0\n"...)
-	dst = strconv.AppendInt(dst, int64(offsets.Len()), 10)
+	dst = strconv.AppendInt(dst, int64(count), 10)
 	dst = append(dst, '\n')
-	for tp, offset := range offsets.All() {
+	for tp, offset := range lines {
 		if tp.Topic == "" || strings.ContainsFunc(tp.Topic, unicode.IsSpace) || tp.Partition < 0 || offset < 0 {
 			return nil, fmt.Errorf("topic %q partition %d offset %d cannot be written", tp.Topic, tp.Partition, offset)
 		}

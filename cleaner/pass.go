@@ -24,6 +24,9 @@ type Settings struct {
 	Helpers int
 	// Throttle is called with the bytes that were read or written and may wait. It returns an error when the pass is to end.
 	Throttle func(ctx context.Context, n int) error
+	// GivingWay reports whether the pass gives way to other work. New segments then go to the disk as they grow, not in one burst at their
+	// swap. It may be nil.
+	GivingWay func() bool
 	// KeepTransactional leaves the transactional bits set, for Apache Kafka's followers. Limits.MarkersBelow must not exceed this log's own
 	// TxnFreeUpTo then.
 	KeepTransactional bool

@@ -84,6 +84,11 @@ func (w *rewriting) append(ctx context.Context, r *remains) error {
 	for _, a := range r.aborted {
 		s.AddAborted(a)
 	}
+	if w.changed && w.GivingWay != nil {
+		if err := s.WriteBack(func(int) bool { return w.GivingWay() }); err != nil {
+			return err
+		}
+	}
 	w.result.BytesWritten += int64(len(r.out))
 	return w.Throttle(ctx, len(r.out))
 }

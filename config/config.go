@@ -133,6 +133,7 @@ type Log struct {
 	ProducerIDExpiration       time.Duration `key:"producer.id.expiration.ms"`
 	ProducerIDCheckInterval    time.Duration `key:"producer.id.expiration.check.interval.ms"`
 	MaxDecompressedBytes       int32         `key:"max.decompressed.message.bytes"`
+	BackgroundBytesPerSecond   int64         `key:"background.io.bytes.per.second"` // 0: by the number of cores
 }
 
 // Cleaner configures log compaction.

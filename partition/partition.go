@@ -228,6 +228,16 @@ func (p *Partition) Flush() error {
 	return nil
 }
 
+// WriteBack does most of the work of the next Flush at the caller's pace; see segment.Segment.WriteBack. That Flush reports any failure.
+func (p *Partition) WriteBack(more func(n int) bool) {
+	segs := p.log.Unsynced(p.recovery.Load())
+	for _, s := range segs[:max(0, len(segs)-1)] {
+		if err := s.WriteBack(more); errors.Is(err, segment.ErrSync) {
+			_ = p.fail(err)
+		}
+	}
+}
+
 // flush is one attempt of Flush. done is false if the log was truncated meanwhile, because unsynced records may then have
 // taken the synced offsets.
 func (p *Partition) flush() (done bool, err error) {

@@ -51,6 +51,7 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 		return err
 	})
 	if moved != (LogChange{}) {
+		moved.Behind = a.HighWatermark > p.offset
 		p.Replica.LogChanged(moved)
 	}
 	if err != nil {
@@ -61,9 +62,7 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 		p.matched = true
 		p.Replica.MatchedLeader(p.LeaderEpoch)
 	}
-	if p.behind = a.HighWatermark > p.offset; p.behind && moved.Bytes > 0 {
-		f.throttle(p)
-	}
+	f.pace(p, a.HighWatermark, moved.Bytes)
 	if agrees && !p.behind && !p.caughtUp {
 		p.caughtUp = true
 		p.Replica.CaughtUp()

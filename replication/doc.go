@@ -29,4 +29,5 @@
 //	    unverified and does not join the ISR. The gap shows that it lacked committed records, so it was not electable before either.
 //	F9  A verification that is interrupted is undone by a truncation to its first gap. The next leader may still have the data whose
 //	    tombstone the former one had removed.
+//	F10 A partition that is behind gives way to other work only while it advances at least twice as fast as its leader.
 package replication

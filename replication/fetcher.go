@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/telemetry"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -45,6 +46,8 @@ type fetcher struct {
 	session   session
 	tags      incarnationTags
 	backoff   time.Duration // after a failure of the whole request
+	changedAt time.Time     // when partitions were last added or released
+	unsettled bool          // that was within settleTime of the change before
 	truncated bool          // a recovery point has moved back since the last request
 
 	verifying chan struct{} // holds an element for each running verification
@@ -75,6 +78,7 @@ type followed struct {
 	pausedUntil time.Time // while it is in fetcher.paused
 	trimTo      int64     // the leader's log start while it is in fetcher.trims, and otherwise 0
 	trimmedTo   int64     // see takeLogStart
+	meetAt      int64     // while it is behind: the offset where it would catch up at twice the leader's speed
 	index       int       // position in fetcher.active, or -1
 	inSession   bool      // the session knows the partition
 	stale       bool      // the session has an outdated position
@@ -110,6 +114,13 @@ const linesPerSecond = 5
 const (
 	interruptAge             = 50 * time.Millisecond
 	interruptAgePerPartition = 20 * time.Microsecond
+)
+
+// While changes follow each other within settleTime, requests wait only unsettledWait. They then return before they would be
+// interrupted, which saves a connection and a session each time.
+const (
+	settleTime    = 500 * time.Millisecond
+	unsettledWait = interruptAge / 2
 )
 
 // submit queues changes for the loop, and interrupts a request that keeps them waiting.
@@ -195,6 +206,10 @@ func (f *fetcher) applyChanges() {
 	list := f.mu.changes
 	f.mu.changes = nil
 	f.mu.Unlock()
+	if len(list) > 0 {
+		f.unsettled = time.Since(f.changedAt) < settleTime
+		f.changedAt = time.Now()
+	}
 	for _, c := range list {
 		if c.returned != nil {
 			f.reattach(c.returned, c.err)
@@ -291,17 +306,6 @@ func (f *fetcher) pause(p *followed, backoff time.Duration) {
 	f.paused = append(f.paused, p)
 }
 
-// maxPause is how often a throttled partition checks whether its rate has changed.
-const maxPause = time.Second
-
-// throttle pauses a partition for as long as its throttle requires. It is not called for a partition in sync, which would drop out of the
-// ISR.
-func (f *fetcher) throttle(p *followed) {
-	if d := p.Replica.ThrottleDelay(); d > 0 {
-		f.pause(p, min(d, maxPause))
-	}
-}
-
 // nextBackoff returns the backoff after one more failure.
 func (f *fetcher) nextBackoff(backoff time.Duration) time.Duration {
 	return min(max(minBackoff, 2*backoff), max(minBackoff, f.m.o.Config().FetchBackoff))
@@ -390,6 +394,9 @@ func (f *fetcher) fetch(ctx context.Context) error {
 		return err
 	}
 	f.backoff = 0
+	if f.lane.bulk && len(r.Topics) > 0 { // the twin's responses must be noticed meanwhile
+		vfs.MayBlock()
+	}
 	err = f.handleResponse(ctx, r)
 	if f.truncated {
 		f.truncated = false

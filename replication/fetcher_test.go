@@ -39,7 +39,8 @@ type leader struct {
 type follower struct {
 	log *partition.Partition
 	// disk, if set, delays the sync of a log start above 0 until it is closed.
-	disk chan struct{}
+	disk  chan struct{}
+	pause time.Duration
 }
 
 func (f *follower) SyncLogStart() error {
@@ -53,11 +54,12 @@ func (f *follower) WhileFollowing(_ int32, fn func(*partition.Partition)) bool {
 	fn(f.log)
 	return true
 }
-func (*follower) LogChanged(LogChange)         {}
-func (*follower) CaughtUp()                    {}
-func (*follower) MatchedLeader(int32)          {}
-func (*follower) ThrottleDelay() time.Duration { return 0 }
-func (*follower) FetchFailed(error)            {}
+func (*follower) LogChanged(LogChange)             {}
+func (*follower) CaughtUp()                        {}
+func (*follower) MatchedLeader(int32)              {}
+func (*follower) ThrottleDelay() time.Duration     { return 0 }
+func (f *follower) CatchUpPause(int) time.Duration { return f.pause }
+func (*follower) FetchFailed(error)                {}
 
 func (l *leader) Peer(int32) Peer { return l }
 func (*leader) Close()            {}

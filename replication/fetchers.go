@@ -49,6 +49,8 @@ type Follower interface {
 	// ThrottleDelay returns how long the replication throttle pauses the partition. It is called only while the log ends below the leader's
 	// high watermark.
 	ThrottleDelay() time.Duration
+	// CatchUpPause records bytes of a backlog, and returns how long the partition should give way to other work.
+	CatchUpPause(bytes int) time.Duration
 	// FetchFailed is called when the log has gone offline. The partition is no longer fetched.
 	FetchFailed(error)
 }
@@ -62,6 +64,8 @@ type LogChange struct {
 	FlushDue bool
 	// Bytes were received.
 	Bytes int
+	// Behind is set if the log still ends below the leader's high watermark.
+	Behind bool
 }
 
 // Key names a partition by its topic's id, as the requests do.

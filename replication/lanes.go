@@ -67,7 +67,7 @@ func (f *fetcher) weigh(p *followed, bytes int, begin time.Time) {
 // changeLanes hands the partitions that the last response has singled out to the twin fetcher. No request names them at this moment (F7).
 func (f *fetcher) changeLanes() {
 	for _, p := range f.leaving {
-		if p.index >= 0 && p.trimTo == 0 {
+		if f.parts[p.Key] == p && p.cancelJob == nil && p.trimTo == 0 { // it may be paused
 			f.drop(p)
 			f.m.changeLane(*p)
 		}

@@ -66,6 +66,9 @@ func (f *fetcher) request() *kmsg.FetchRequest {
 	req.Version = fetchVersion
 	req.ReplicaState.ID, req.ReplicaState.Epoch = f.m.o.NodeID, f.m.o.Epoch()
 	wait := min(c.FetchWaitMax, f.nextWake(time.Now())) // return in time to resume a paused partition
+	if f.unsettled = f.unsettled && time.Since(f.changedAt) < settleTime; f.unsettled && !f.session.refused {
+		wait = min(wait, unsettledWait)
+	}
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32((wait + time.Millisecond - 1).Milliseconds()), c.FetchMinBytes, c.ResponseMaxBytes
 	req.SessionID, req.SessionEpoch = f.session.id, f.session.epoch
 	if f.session.epoch == 0 {

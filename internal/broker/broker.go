@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/registration"
+	"github.com/kbroker/kbroker/internal/throttle"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/replication"
 	"github.com/kbroker/kbroker/replication/isr"
@@ -68,9 +69,10 @@ type Broker struct {
 	owners      sync.Map // topic name -> coordrt.Owner
 	markerOrder markerOrder
 
-	isr       isr.Options
-	throttles throttles
-	stats     stats
+	isr        isr.Options
+	throttles  throttles
+	background *throttle.Background
+	stats      stats
 
 	loops  loop.Group
 	ctx    context.Context // ends with Close
@@ -85,8 +87,10 @@ func New(o Options) (*Broker, error) {
 	b.config.Store(o.Config)
 	b.image.Store(metadata.Empty())
 	b.newest.Store(metadata.Empty())
+	b.background = b.newBackground()
 	var err error
-	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log, Loops: &b.loops, DirFailed: b.dirFailed})
+	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log, Loops: &b.loops, DirFailed: b.dirFailed,
+		Background: b.background})
 	if err != nil {
 		return nil, err
 	}

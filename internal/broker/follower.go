@@ -85,6 +85,9 @@ func (r *replica) LogChanged(m replication.LogChange) {
 	}
 	r.b.stats.bytesReplicated.Add(int64(m.Bytes))
 	r.recordReceived(m.Bytes)
+	if !m.Behind {
+		r.wrote(m.Bytes)
+	}
 	r.wakeReaders(anything)
 }
 

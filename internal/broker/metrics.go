@@ -35,6 +35,7 @@ var (
 	descBytesIn    = newDesc("kbroker_produced_bytes_total", "Record bytes received by Produce, before validation.")
 	descBytesOut   = newDesc("kbroker_fetched_bytes_total", "Record bytes in Fetch responses to consumers and followers.")
 	descReplicated = newDesc("kbroker_replicated_bytes_total", "Record bytes that this broker has fetched from leaders.")
+	descPaused     = newDesc("kbroker_background_pause_seconds_total", "Pauses of background transfers in favor of small writes; see background.io.bytes.per.second.")
 	descParked     = newDesc("kbroker_purgatory_requests", "Requests that wait for data or for replication, by kind.", "kind")
 
 	descPartitions      = newDesc("kbroker_partitions", "Replicas on this broker: leader, follower or offline.", "state")
@@ -88,6 +89,7 @@ func (b *Broker) Collect(ch chan<- prometheus.Metric) {
 	s.counter(descReplicated, &b.stats.bytesReplicated)
 	s.counter(descISRShrinks, &b.stats.isrShrinks)
 	s.counter(descISRExpands, &b.stats.isrExpands)
+	s <- prometheus.MustNewConstMetric(descPaused, prometheus.CounterValue, b.background.Paused().Seconds())
 	s.gauge(descParked, b.stats.parkedProduces.Load(), "produce")
 	s.gauge(descParked, b.stats.parkedFetches.Load(), "fetch")
 	b.collectReplicas(s)

@@ -13,7 +13,11 @@ import (
 // because they would drop out of the ISR.
 
 // throttles tracks the bytes that throttled replicas send and receive.
-type throttles struct{ leader, follower throttle.Pace }
+type throttles struct {
+	leader, follower throttle.Pace
+	// catchUp is shared by the other replicas that are behind.
+	catchUp throttle.Stream
+}
 
 // listsReplica reports whether a topic's list of throttled replicas includes one.
 func listsReplica(list []string, partition, broker int32) bool {

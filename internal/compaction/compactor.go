@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/throttle"
 )
 
 // Peer is a connection to another broker. One goroutine uses it at a time.
@@ -34,6 +35,8 @@ type Options struct {
 	Logger *zap.Logger
 	// Loops runs the background work. The caller waits for it.
 	Loops *loop.Group
+	// Background paces the passes. It may be nil.
+	Background *throttle.Background
 	// Dial returns a new connection, without waiting for the network. It is nil if there are no other brokers.
 	Dial func(broker int32) Peer
 	// Lookup finds an online replica. The code of its error is sent to the broker that asked.
@@ -71,6 +74,20 @@ func (c *Compactor) Start(ctx context.Context) {
 		c.o.Loops.Go("log cleaning", func() { c.scheduleLoop(ctx) })
 	}
 	c.o.Loops.Go("blocked compaction", func() { c.warnLoop(ctx) })
+}
+
+// pace returns the throttle of one pass. The operator's limit replaces the background rate.
+func (c *Compactor) pace() func(context.Context, int) error {
+	var stream throttle.Stream
+	return func(ctx context.Context, n int) error {
+		if cleaner.IsLimit(c.throttle.Rate()) {
+			return c.throttle.Wait(ctx, n)
+		}
+		if pause := c.o.Background.Pause(&stream, n, time.Now()); pause > 0 {
+			c.throttle.Sleep(ctx, pause)
+		}
+		return ctx.Err()
+	}
 }
 
 // compactedReplicas iterates over the replicas of compacted topics.

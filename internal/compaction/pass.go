@@ -124,7 +124,7 @@ func (r *Replica) runPass(ctx context.Context, now time.Time) (cleaner.Result, e
 	}
 	return cleaner.Run(ctx, log, a, limits, now, cleaner.Settings{
 		MapBytes: cfg.DedupeBuffer / int64(max(cfg.Threads, 1)), LoadFactor: cfg.LoadFactor, Throttle: r.throttleFor(progress), Helpers: helpers,
-		KeepTransactional: r.c.o.Image().UnderKRaft(),
+		KeepTransactional: r.c.o.Image().UnderKRaft(), GivingWay: func() bool { return r.c.o.Background.Holding(time.Now()) },
 	})
 }
 

@@ -22,8 +22,9 @@ func (c *Compactor) takeoverRate() float64 {
 // throttleFor returns the throttle of a pass that starts from the given progress. It also ends the pass when a verification waits for the
 // log, because the replica is out of sync until that is done.
 func (r *Replica) throttleFor(p coord.Progress) func(context.Context, int) error {
+	wait := r.c.pace()
 	if !r.c.o.Image().FromKafka() {
-		return r.c.throttle.Wait
+		return wait
 	}
 	paced := p.CleanUpTo < r.inherited || r.hasKeptBits(p)
 	return func(ctx context.Context, n int) error {
@@ -35,7 +36,7 @@ func (r *Replica) throttleFor(p coord.Progress) func(context.Context, int) error
 				return err
 			}
 		}
-		return r.c.throttle.Wait(ctx, n)
+		return wait(ctx, n)
 	}
 }
 

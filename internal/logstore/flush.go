@@ -3,9 +3,13 @@ package logstore
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/throttle"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -13,6 +17,9 @@ import (
 // Several goroutines share the queue, so a log with much to write delays no other.
 type flusher struct {
 	hint loop.Hint
+	// pacing is set while a goroutine is in writeBack. The others must stay free for the syncs that requests wait for.
+	pacing atomic.Bool
+	stream throttle.Stream
 
 	mu struct {
 		sync.Mutex
@@ -80,10 +87,29 @@ func (f *flusher) run(ctx context.Context, loops *loop.Group) {
 	for alive := true; alive; {
 		alive = loops.Sleep(ctx, loop.Forever, f.hint)
 		for l := f.next(); l != nil; l = f.next() {
+			f.writeBack(ctx, l)
 			l.Flush()
 			f.done(l)
 		}
 	}
+}
+
+// writeBack writes a log's rolled segments at the background rate, which leaves little for the sync. It ends when another flush is
+// requested, so the unsynced data cannot pile up.
+func (f *flusher) writeBack(ctx context.Context, l *Log) {
+	o, cfg := &l.s.o, l.Partition().Config()
+	if cfg.FlushMessages != math.MaxInt64 || cfg.FlushInterval != math.MaxInt64 || !o.Background.Holding(time.Now()) || f.pacing.Swap(true) {
+		return
+	}
+	defer f.pacing.Store(false)
+	l.Partition().WriteBack(func(n int) bool {
+		if pause := o.Background.Pause(&f.stream, n, time.Now()); pause > 0 && !o.Loops.Sleep(ctx, pause, nil) {
+			return false
+		}
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		return !f.mu.requested[l]
+	})
 }
 
 // RequestFlush schedules a Flush in the background. It does not block.

@@ -14,10 +14,11 @@ import (
 	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/throttle"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// Options are the dependencies of a Store. All are required.
+// Options are the dependencies of a Store. All are required unless noted.
 type Options struct {
 	// Dirs are the claimed log directories, at least one. The caller closes them after the Store.
 	Dirs []*logdir.Dir
@@ -28,6 +29,8 @@ type Options struct {
 	Logger *zap.Logger
 	// Loops runs the background work. The caller waits for it before Close.
 	Loops *loop.Group
+	// Background paces the sync after a roll. It may be nil.
+	Background *throttle.Background
 	// DirFailed is called once for a directory that fails, after all logs in it have gone offline.
 	DirFailed func(*logdir.Dir)
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/throttle"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/internal/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/vfs/memfs"
 	"github.com/kbroker/kbroker/partition"
@@ -30,6 +32,8 @@ type fixture struct {
 	fs     *memfs.FS
 	faults *faultfs.FS
 	stop   func()
+
+	background *throttle.Background
 }
 
 func (*fixture) Flushed(error)                   {}
@@ -39,11 +43,18 @@ func (*fixture) SwapLog(swap func() error) error { return swap() }
 
 func start(t *testing.T, fs *memfs.FS, settings ...string) *fixture {
 	f := &fixture{t: t, fs: fs, faults: faultfs.New(fs, 1)}
-	cfg, _, err := config.Load(config.Options{Overrides: append(settings, "log.dirs=a,b")})
+	f.startOn(f.faults, append(settings, "log.dirs=a,b"))
+	return f
+}
+
+func (f *fixture) startOn(fsys vfs.FS, settings []string) {
+	t := f.t
+	cfg, _, err := config.Load(config.Options{Overrides: settings})
 	require.NoError(t, err)
-	o := Options{Files: segment.NewCache(100), Config: func() *config.Config { return cfg }, Logger: zap.NewNop(), Loops: &loop.Group{}, DirFailed: func(*logdir.Dir) {}}
+	o := Options{Files: segment.NewCache(100), Config: func() *config.Config { return cfg }, Logger: zap.NewNop(), Loops: &loop.Group{}, DirFailed: func(*logdir.Dir) {},
+		Background: f.background}
 	for _, path := range cfg.Node.LogDirs {
-		d, err := logdir.Open(f.faults, path)
+		d, err := logdir.Open(fsys, path)
 		require.NoError(t, err)
 		require.NoError(t, d.Claim("5L6g3nShT-eMCtK--X86sw", 1))
 		o.Dirs = append(o.Dirs, d)
@@ -54,7 +65,6 @@ func start(t *testing.T, fs *memfs.FS, settings ...string) *fixture {
 	f.stop = func() { cancel(); o.Loops.Wait() }
 	t.Cleanup(f.stop)
 	f.Start(ctx)
-	return f
 }
 
 // startEmpty starts a store on new disks.

@@ -65,7 +65,7 @@ func (n *Node) startServer() error {
 	n.o.Registry.MustRegister(service)
 	var err error
 	n.server, err = server.New(server.Options{Listeners: n.sockets, Service: service, Config: n.cfg.Load, Logger: n.log.Named("server"), Registerer: n.o.Registry,
-		Beside: n.controllerServer, ConnectionQuota: n.admitConnection})
+		Beside: n.controllerServer, ConnectionQuota: n.admitConnection, Background: n.broker.Background()})
 	if err != nil {
 		return err
 	}

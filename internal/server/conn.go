@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/identity"
 	"github.com/kbroker/kbroker/internal/netio"
 	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/internal/throttle"
 )
 
 // drainTimeout bounds how long a connection stays open for pending answers after its peer has stopped sending.
@@ -53,6 +54,8 @@ type conn struct {
 	used atomic.Int64
 	// mutedUntil is the end of the current throttle, as time since the server's start. It is 0 without a throttle.
 	mutedUntil atomic.Int64
+	// background is the account of giveWay.
+	background throttle.Stream
 	// served is set once the peer has received an answer other than ApiVersions.
 	served atomic.Bool
 	// cause is the first reason for closing. closeOnce guards it.

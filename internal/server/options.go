@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/auth/sasl"
 	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/internal/throttle"
 )
 
 // Service answers requests. *api.Service implements it.
@@ -51,6 +52,8 @@ type Options struct {
 	// ConnectionQuota is asked once for each new connection, concurrently. The connection waits for delay and is then
 	// served if admit is set, and closed otherwise. Nil admits every connection at once.
 	ConnectionQuota func(listener, host string) (delay time.Duration, admit bool)
+	// Background paces the records for consumers, and requests with a Weight. It may be nil.
+	Background *throttle.Background
 	// Registerer takes the server's metrics; nil for none.
 	Registerer prometheus.Registerer
 	// Beside is another server of this process. This one then shares its metrics and buffer pool, and ignores Registerer. Each

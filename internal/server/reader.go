@@ -155,6 +155,9 @@ func (c *conn) handle(p *pending) {
 	if p.intercepted {
 		c.answer(p, p.reply)
 	} else {
+		if p.api.Weight > 0 {
+			c.giveWay(p.api.Weight)
+		}
 		ctx := c.waiting
 		if p.overlaps() {
 			ctx = c.alive

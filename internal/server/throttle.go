@@ -45,7 +45,14 @@ func (c *conn) awaitUnmuted() error {
 	return nil
 }
 
-// pause blocks the reader for d. It fails early if the server stops or the connection is closed.
+// giveWay precedes n bytes of background work, and waits while the connection is ahead of its rate.
+func (c *conn) giveWay(n int) {
+	if d := c.s.o.Background.Pause(&c.background, n, time.Now()); d > 0 {
+		_ = c.pause(d) // a connection that ends finishes its work at full speed
+	}
+}
+
+// pause blocks for d. It fails early if the server stops or the connection is closed.
 func (c *conn) pause(d time.Duration) error {
 	switch {
 	case loop.Sleep(c.waiting, d, nil):

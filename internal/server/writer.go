@@ -181,7 +181,7 @@ func (c *conn) encodeFetch(out *outBuffer, r *api.Reply, start int) error {
 		}
 		c.moved(cut.At - at)
 		at = cut.At
-		if err := c.sendRecords(cut); err != nil {
+		if err := c.sendRecords(cut, r.Background); err != nil {
 			return err
 		}
 	}
@@ -243,7 +243,7 @@ func (c *conn) sendMessages(set []byte) error {
 }
 
 // sendRecords sends the records of a cut from their file.
-func (c *conn) sendRecords(cut api.Cut) error {
+func (c *conn) sendRecords(cut api.Cut, background bool) error {
 	if cut.Records == nil {
 		return c.sendMessages(cut.Messages)
 	}
@@ -251,6 +251,9 @@ func (c *conn) sendRecords(cut api.Cut) error {
 	f := file.OSFile()
 	for left := int64(cut.Records.Len()); left > 0; {
 		n := min(left, progressBytes)
+		if background {
+			c.giveWay(int(n))
+		}
 		var err error
 		if f != nil {
 			err = c.out.SendFile(f, pos, n)

@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -51,4 +52,17 @@ func TestSyncInPiecesEndsWithASyncUnlessAPieceFails(t *testing.T) {
 	}
 	require.NoError(t, raw.Close())
 	require.ErrorIs(t, SyncInPieces(f, 0, 2*pieceBytes), unix.EBADF)
+}
+
+func TestWriteBackEndsWhenItIsToldTo(t *testing.T) {
+	raw, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	require.NoError(t, err)
+	defer raw.Close()
+	if errors.Is(writeBack(raw, 0, 1), errors.ErrUnsupported) {
+		t.Skip("this system has no sync_file_range")
+	}
+	left := 2 * pieceBytes
+	reached, err := WriteBack(osFile{raw}, 5, 9*pieceBytes, func(n int) bool { left -= n; return left >= 0 })
+	require.NoError(t, err)
+	require.EqualValues(t, 5+2*pieceBytes, reached)
 }

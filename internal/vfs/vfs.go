@@ -167,17 +167,26 @@ const pieceBytes = 4 << 20
 // SyncInPieces is File.Sync for a file that may have much to write between two byte positions. A plain sync would queue all of it at
 // once, and every other read and sync on that disk would wait behind it. Wrong positions cost only time.
 func SyncInPieces(f File, from, to int64) error {
-	for raw := f.OSFile(); raw != nil && to-from > pieceBytes; from += pieceBytes {
+	if _, err := WriteBack(f, from, to, func(int) bool { return true }); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
+// WriteBack is SyncInPieces without the last piece and the sync, so it makes nothing durable. It asks more before each piece of n bytes, and
+// returns the position that it has reached. An error counts as a failed sync: the system reports a failed write only once.
+func WriteBack(f File, from, to int64, more func(n int) bool) (int64, error) {
+	for raw := f.OSFile(); raw != nil && to-from > pieceBytes && more(pieceBytes); from += pieceBytes {
 		MayBlock()
 		err := writeBack(raw, from, pieceBytes)
 		if errors.Is(err, errors.ErrUnsupported) {
 			break
 		}
 		if err != nil {
-			return err // the system reports a failed write only once, so Sync might succeed now
+			return from, err
 		}
 	}
-	return f.Sync()
+	return from, nil
 }
 
 // MkdirAllDurable creates a folder and its missing parents, all of which survive a crash once this returns.

@@ -312,62 +312,6 @@ func (s *Segment) Aborted() ([]Aborted, error) {
 	return list, err
 }
 
-// ErrSync marks a failed sync. Any byte written since the previous sync may be lost, even if a later sync succeeds.
-var ErrSync = errors.New("written data may not be on the disk")
-
-// Sync makes the log file durable up to Size, and the index files if they were written since the last time.
-func (s *Segment) Sync() error { return s.sync(true) }
-
-// SyncFiles is Sync without the folder, which the caller must sync next. No other sync may run concurrently.
-func (s *Segment) SyncFiles() error { return s.sync(false) }
-
-func (s *Segment) sync(folder bool) error {
-	f, err := s.log.acquire()
-	if err != nil {
-		return err
-	}
-	defer s.log.release()
-	size := s.size.Load()
-	if err := vfs.SyncInPieces(f, int64(s.synced.Load()), size); err != nil {
-		return fmt.Errorf("%w: %w", ErrSync, err)
-	}
-	s.synced.Store(int32(size))
-	return s.syncIndexes(folder)
-}
-
-// syncIndexes makes the index files durable. A concurrent caller waits until the running sync has finished.
-func (s *Segment) syncIndexes(folder bool) error {
-	s.syncing.Lock()
-	defer s.syncing.Unlock()
-	if !s.unsynced.Swap(false) {
-		return nil
-	}
-	for _, suffix := range suffixes[:len(suffixes)-1] {
-		if err := syncFile(s.in.FS, s.path(suffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			s.unsynced.Store(true)
-			return err
-		}
-	}
-	if !folder {
-		return nil
-	}
-	if err := s.in.FS.SyncDir(s.in.Dir); err != nil {
-		return fmt.Errorf("%w: %w", ErrSync, err)
-	}
-	return nil
-}
-
-func syncFile(fsys vfs.FS, path string) error {
-	f, err := fsys.Open(path, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	if err = f.Sync(); err != nil {
-		err = fmt.Errorf("%w: %w", ErrSync, err)
-	}
-	return errors.Join(err, f.Close())
-}
-
 // Seal writes the indexes to their files and drops them from memory. The time index gets a last entry for the largest
 // time. The segment takes no more appends until Activate.
 func (s *Segment) Seal() error {

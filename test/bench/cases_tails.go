@@ -33,6 +33,8 @@ type tailFigures [len(tailRates)]struct {
 	latency [len(tailPercentiles)]series
 	// timer is the p99.9 of a bare timer's lateness meanwhile. It shows how much of a tail is the machine's own.
 	timer series
+	// seconds is how long the disturbance took. Work that gives way to the writer takes longer.
+	seconds series
 }
 
 // tails times the acknowledgements of a steady writer while something else goes on in the cluster.
@@ -69,6 +71,7 @@ func tails(e *env) (rows, error) {
 					}
 					late := milliseconds(percentile(timer, 0.999))
 					figures[i][r].timer.add(k, late)
+					figures[i][r].seconds.add(k, float64(len(latencies))/perSecond)
 					fmt.Fprintf(os.Stderr, "%s, %.0f/s, %s: %d writes, %.2f ms, timer %.2f ms\n", k, perSecond, d.name, len(latencies), ms, late)
 				}
 			}
@@ -97,7 +100,8 @@ func tailRows(list []disturbance, figures []tailFigures) (out rows) {
 					out = append(out, other)
 				}
 			}
-			out = append(out, figures[i][r].timer.in(row{id: "tail", what: "lateness of a bare timer meanwhile, p99.9", unit: "ms", lower: true}))
+			out = append(out, figures[i][r].timer.in(row{id: "tail", what: "lateness of a bare timer meanwhile, p99.9", unit: "ms", lower: true}),
+				figures[i][r].seconds.in(row{id: "tail", what: "duration", unit: "s", lower: true}))
 		}
 	}
 	return out

@@ -83,7 +83,7 @@ func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 	s.Data.Fetch(ctx, req, func(results []broker.FetchedPartition) {
 		fc.create = fc.create && ctx.Err() == nil // a client that has hung up would never use the session
 		throttle := meter.throttleFetch(results)
-		reply(Reply{Throttle: throttle, Fetch: s.fetchAnswer(fc, version, listener, req.ReadCommitted, results, nil)})
+		reply(Reply{Throttle: throttle, Background: req.ReplicaID < 0, Fetch: s.fetchAnswer(fc, version, listener, req.ReadCommitted, results, nil)})
 	})
 }
 

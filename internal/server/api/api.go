@@ -81,12 +81,17 @@ type Reply struct {
 	Message kmsg.Response
 	// Fetch is sent instead of a Message. The receiver of the Reply must call Release on it.
 	Fetch *FetchAnswer
+	// Background lets the records of Fetch give way to small writes. A follower's must not, because writes wait for them.
+	Background bool
 	// Close ends the connection once the earlier answers and Message, if there is one, are sent.
 	Close bool
 	// Throttle is how long the client must wait because it has exceeded a quota. The server writes it into the answer,
 	// sends the answer at once, and serves no further request of the connection for that long (KIP-219).
 	Throttle time.Duration
 }
+
+// topicChangeWeight is the API.Weight of a request that makes every replica's broker create or remove files and sync them.
+const topicChangeWeight = 2 << 20
 
 // serveFunc answers a request by calling reply exactly once, before it returns or later.
 type serveFunc func(s *Service, ctx context.Context, r *Request, reply func(Reply))
@@ -118,6 +123,8 @@ type API struct {
 	Legacy int16
 	// Overlaps lets the connection's next request be served before this one has its reply.
 	Overlaps bool
+	// Weight makes a series of these requests give way to small writes. Each counts like a transfer of so many bytes.
+	Weight int
 	// Since lists what each version added, for docs/apis.md.
 	Since []string
 	// Deviations lists the differences from Apache Kafka, for docs/apis.md.

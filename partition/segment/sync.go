@@ -1,0 +1,85 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/kbroker/kbroker/internal/vfs"
+)
+
+// ErrSync marks a failed sync. Any byte written since the previous sync may be lost, even if a later sync succeeds.
+var ErrSync = errors.New("written data may not be on the disk")
+
+// Sync makes the log file durable up to Size, and the index files if they were written since the last time.
+func (s *Segment) Sync() error { return s.sync(true) }
+
+// SyncFiles is Sync without the folder, which the caller must sync next. No other sync may run concurrently.
+func (s *Segment) SyncFiles() error { return s.sync(false) }
+
+func (s *Segment) sync(folder bool) error {
+	f, err := s.log.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.log.release()
+	size := s.size.Load()
+	if err := vfs.SyncInPieces(f, int64(s.synced.Load()), size); err != nil {
+		return fmt.Errorf("%w: %w", ErrSync, err)
+	}
+	s.synced.Store(int32(size))
+	return s.syncIndexes(folder)
+}
+
+// syncIndexes makes the index files durable. A concurrent caller waits until the running sync has finished.
+func (s *Segment) syncIndexes(folder bool) error {
+	s.syncing.Lock()
+	defer s.syncing.Unlock()
+	if !s.unsynced.Swap(false) {
+		return nil
+	}
+	for _, suffix := range suffixes[:len(suffixes)-1] {
+		if err := syncFile(s.in.FS, s.path(suffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			s.unsynced.Store(true)
+			return err
+		}
+	}
+	if !folder {
+		return nil
+	}
+	if err := s.in.FS.SyncDir(s.in.Dir); err != nil {
+		return fmt.Errorf("%w: %w", ErrSync, err)
+	}
+	return nil
+}
+
+func syncFile(fsys vfs.FS, path string) error {
+	f, err := fsys.Open(path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	if err = f.Sync(); err != nil {
+		err = fmt.Errorf("%w: %w", ErrSync, err)
+	}
+	return errors.Join(err, f.Close())
+}
+
+// WriteBack hands the log file to the disk piece by piece, so that the next Sync has little left to do. more is asked before each piece of
+// n bytes, and may wait. A failed write is an ErrSync.
+func (s *Segment) WriteBack(more func(n int) bool) error {
+	f, err := s.log.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.log.release()
+	reached, err := vfs.WriteBack(f, int64(s.synced.Load()), s.size.Load(), func(n int) bool { return !s.Retired() && more(n) })
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrSync, err)
+	}
+	s.synced.Store(int32(reached))
+	return nil
+}
+
+// UnsyncedBytes estimates how much the next Sync has to write. All of a segment counts until its first sync since it was opened.
+func (s *Segment) UnsyncedBytes() int64 { return s.size.Load() - int64(s.synced.Load()) }

@@ -43,6 +43,7 @@ func (c *conn) setPrincipal(p identity.Principal, byToken bool) {
 // checkpoint stands between decoding and serving (S8). It waits for the request's turn and for the end of a throttle, and
 // then asks the session. An error closes the connection.
 func (c *conn) checkpoint(p *pending) error {
+	c.aside.Wait()
 	if err := c.await(c.q.isTurn); err != nil {
 		return err
 	}

@@ -40,6 +40,7 @@ type conn struct {
 	out       *netio.Sender
 	q         *queue
 	writers   sync.WaitGroup
+	aside     sync.WaitGroup // the goroutine of serveAside
 
 	// waiting ends when requests should stop waiting, because the peer has stopped sending or the server is stopping. alive
 	// ends when the connection is closed.
@@ -120,6 +121,7 @@ func (c *conn) touch() { c.used.Store(int64(time.Since(c.s.started))) }
 // run serves the connection until it ends, and cleans up.
 func (c *conn) run() {
 	err := c.readLoop()
+	c.aside.Wait()
 	c.sendDeferred()
 	c.endWait()
 	if errors.Is(err, io.EOF) || errors.Is(err, errDraining) {

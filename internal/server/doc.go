@@ -33,4 +33,5 @@
 //	S9  A throttled answer leaves at once. No later request of its connection is served until the throttle time is over.
 //	S10 A listening socket has at most maxLogins connections that have not authenticated, each for at most loginTimeout.
 //	S11 The unanswered frames above largeFrame are bounded over all connections, whatever the configuration.
+//	S12 The handlers of a connection run one at a time, in the order of the requests.
 package server

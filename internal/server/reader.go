@@ -144,7 +144,8 @@ const maxDeferredBytes = 64 << 10
 // handle serves a request. If the answer is ready when the handler returns, the reader sends it itself. It defers the answer
 // to a small Produce, so that one write covers the requests that have arrived behind it (S7).
 func (c *conn) handle(p *pending) {
-	if !p.overlaps() {
+	aside := c.encrypted != nil && p.overlaps() && p.size >= asideBytes
+	if aside || !p.overlaps() {
 		c.sendDeferred()
 	}
 	if !c.q.push(p) {
@@ -152,21 +153,43 @@ func (c *conn) handle(p *pending) {
 		return
 	}
 	c.s.metrics.begun(p)
-	if p.intercepted {
-		c.answer(p, p.reply)
-	} else {
-		if p.api.Weight > 0 {
-			c.giveWay(p.api.Weight)
-		}
-		ctx := c.waiting
-		if p.overlaps() {
-			ctx = c.alive
-		}
-		c.s.o.Service.Serve(ctx, p.api, &p.request, func(r api.Reply) { c.answer(p, r) })
+	if aside {
+		c.serveAside(p)
+		return
 	}
+	c.serve(p)
 	if c.deferred += p.size; !p.overlaps() || c.deferred >= maxDeferredBytes {
 		c.sendDeferred()
 	}
+}
+
+func (c *conn) serve(p *pending) {
+	if p.intercepted {
+		c.answer(p, p.reply)
+		return
+	}
+	if p.api.Weight > 0 {
+		c.giveWay(p.api.Weight)
+	}
+	ctx := c.waiting
+	if p.overlaps() {
+		ctx = c.alive
+	}
+	c.s.o.Service.Serve(ctx, p.api, &p.request, func(r api.Reply) { c.answer(p, r) })
+}
+
+// asideBytes is the size from which a Produce takes much longer than the start of a goroutine on another core.
+const asideBytes = 256 << 10
+
+// serveAside serves a request on another goroutine, so that the reader can decrypt the next one meanwhile. One core would otherwise
+// limit the connection. The checkpoint waits for that goroutine (S12).
+func (c *conn) serveAside(p *pending) {
+	c.aside.Go(func() {
+		c.serve(p)
+		if c.q.handled() {
+			c.send()
+		}
+	})
 }
 
 // sendDeferred sends the answers that the reader has deferred. The reader must call it before it blocks (S7).

@@ -5,11 +5,13 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/auth/pki"
 	"github.com/kbroker/kbroker/internal/auth/tlsconfig"
@@ -90,5 +92,53 @@ func TestLoginsAreBoundedInTimeAndNumber(t *testing.T) { // S10
 		require.ErrorIs(t, err, io.EOF)
 		require.Equal(t, loginTimeout, time.Since(begin))
 		socket.dial(t, "10.0.0.1") // Shutdown must not wait for it
+	})
+}
+
+func TestTheNextFrameIsDecryptedWhileALargeProduceIsServed(t *testing.T) { // S12
+	synctest.Test(t, func(t *testing.T) {
+		f, socket, client := startTLS(t)
+		served, proceed := make(chan int, 3), make(chan struct{})
+		f.service.serve = func(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply)) {
+			served <- len(r.Body.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records)
+			<-proceed
+			echo(ctx, a, r, reply)
+		}
+		c := tls.Client(socket.dial(t, "10.0.0.1"), client)
+		sizes := []int{asideBytes, 2 * asideBytes, 1}
+		var read atomic.Int32 // a write to a pipe returns when the server has read it
+		go func() {
+			for i, size := range sizes {
+				send(t, c, int32(i), produceRequest(make([]byte, size)))
+				read.Add(1)
+			}
+		}()
+		for i, size := range sizes {
+			synctest.Wait()
+			require.EqualValues(t, min(i+2, len(sizes)), read.Load(), "the reader is one frame ahead")
+			require.Len(t, served, 1, "the next handler waits for this one")
+			require.Equal(t, size, <-served)
+			proceed <- struct{}{}
+			corr, _ := readAnswer(t, c)
+			require.EqualValues(t, i, corr)
+		}
+	})
+}
+
+func TestALargeProduceIsAnsweredWhenTheServerStops(t *testing.T) { // S6
+	synctest.Test(t, func(t *testing.T) {
+		f, socket, client := startTLS(t)
+		f.service.serve = func(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply)) {
+			time.Sleep(2 * drainTimeout)
+			echo(ctx, a, r, reply)
+		}
+		c := tls.Client(socket.dial(t, "10.0.0.1"), client)
+		send(t, c, 7, produceRequest(make([]byte, asideBytes)))
+		synctest.Wait()
+		stopped := make(chan error)
+		go func() { stopped <- f.Shutdown(t.Context()) }()
+		corr, _ := readAnswer(t, c)
+		require.EqualValues(t, 7, corr)
+		require.NoError(t, <-stopped)
 	})
 }

@@ -35,6 +35,18 @@ func writeBack(f *os.File, off, n int64) error {
 	}
 }
 
+// allocate gives a range of a file its blocks, on ext4 only. XFS allocates ahead by itself, and btrfs would stop compressing the file.
+func allocate(f *os.File, off, n int64) {
+	if onExt4(f) {
+		_ = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, off, n) // the write reports a full or broken disk
+	}
+}
+
+func onExt4(f *os.File) bool {
+	var volume unix.Statfs_t
+	return unix.Fstatfs(int(f.Fd()), &volume) == nil && volume.Type == unix.EXT4_SUPER_MAGIC
+}
+
 // lockFile takes the lock that Java's file locks see, so that Apache Kafka and this program keep out of each other's
 // directories. It belongs to the open file: a process that locks twice is refused, too. Kernels without it, such as gVisor's,
 // get a lock that only this program heeds.

@@ -66,3 +66,32 @@ func TestWriteBackEndsWhenItIsToldTo(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 5+2*pieceBytes, reached)
 }
+
+func TestReserveAllocatesAheadOfLargeAppendsOnly(t *testing.T) {
+	const mib = 1 << 20
+	for name, c := range map[string]struct {
+		pos       int64
+		n         int
+		allocated int64
+	}{
+		"small append":         {64*mib - 1, reservedAppend - 1, 0},
+		"short file":           {31 * mib, mib, 0},
+		"within the last step": {64*mib + 4096, mib, 0},
+		"next step":            {65 * mib, 2 * mib, 3 * mib},
+		"largest step":         {1024 * mib, mib, 8 * mib},
+	} {
+		t.Run(name, func(t *testing.T) {
+			raw, err := os.Create(filepath.Join(t.TempDir(), "log"))
+			require.NoError(t, err)
+			defer raw.Close()
+			if !onExt4(raw) {
+				c.allocated = 0
+			}
+			Reserve(osFile{raw}, c.pos, c.n)
+			var st unix.Stat_t
+			require.NoError(t, unix.Fstat(int(raw.Fd()), &st))
+			require.Zero(t, st.Size, "a reader would take the reserve for a torn tail")
+			require.InDelta(t, c.allocated, st.Blocks*512, 64<<10) // the file's map of extents takes blocks, too
+		})
+	}
+}

@@ -11,6 +11,8 @@ func datasync(f *os.File) error { return f.Sync() }
 
 func writeBack(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
+func allocate(*os.File, int64, int64) {}
+
 func lockFile(f *os.File) error { return flock(f) }
 
 func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {

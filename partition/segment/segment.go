@@ -234,6 +234,7 @@ func (s *Segment) Append(batches []byte, indexInterval int32) error {
 			return err
 		}
 	}
+	vfs.Reserve(f, pos, len(batches))
 	if _, err := f.WriteAt(batches, pos); err != nil {
 		s.torn.Store(true)
 		return errors.Join(err, s.truncateTornTail(f))

@@ -1,0 +1,27 @@
+package vfs
+
+import "math/bits"
+
+// These sizes are in bytes.
+const (
+	// reservedAppend is the smallest append that reserves blocks. A reservation may wait for the disk, which a small write must not.
+	reservedAppend = 64 << 10
+	// A file reserves a reserveShare of its size at a time, within these bounds. Smaller steps would fragment it.
+	minReserveStep = 1 << 20
+	maxReserveStep = 8 << 20
+	reserveShare   = 32
+)
+
+// Reserve precedes an append of n bytes at pos. It allocates blocks ahead of a file that grows quickly, and leaves its length alone.
+// ext4 otherwise accounts for every block by itself, which is a sixth of the cost of a large write.
+// Blocks that are never written stay with the file: at most 8 MiB and 1/32 of its length.
+func Reserve(f File, pos int64, n int) {
+	if n < reservedAppend || pos < reserveShare*minReserveStep {
+		return
+	}
+	step := min(maxReserveStep, int64(1)<<(bits.Len64(uint64(pos/reserveShare))-1))
+	roundUp := func(at int64) int64 { return (at + step - 1) / step * step }
+	if raw, end := f.OSFile(), roundUp(pos+int64(n)); raw != nil && end > roundUp(pos) {
+		allocate(raw, pos, end-pos)
+	}
+}

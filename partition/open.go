@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -54,9 +55,11 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 	start := max(o.LogStartOffset, p.FirstSegmentBase())
 	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
 	var end int64
+	scannedFrom := model.NoOffset
 	if o.CleanShutdown {
 		end, err = p.findEnd()
 	} else {
+		scannedFrom = p.unsynced(start)[0].Base()
 		end, err = p.recover(ctx, start)
 	}
 	if err != nil {
@@ -68,13 +71,13 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 		if err != nil {
 			return err
 		}
-		end = start
+		end, scannedFrom = start, model.NoOffset
 	}
-	return p.finishOpen(o, start, end)
+	return p.finishOpen(o, start, end, scannedFrom)
 }
 
-// finishOpen publishes the bounds and loads the producers.
-func (p *Partition) finishOpen(o *Options, start, end int64) error {
+// finishOpen publishes the bounds and loads the producers. If a recovery has rebuilt them up to the end, scannedFrom is where it began.
+func (p *Partition) finishOpen(o *Options, start, end, scannedFrom int64) error {
 	hw := min(max(o.HighWatermark, start), end)
 	active := p.log.Active()
 	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: hw, LastStable: hw, LogEnd: end}, activeBase: active.Base(), endPos: active.Size()})
@@ -95,7 +98,14 @@ func (p *Partition) finishOpen(o *Options, start, end int64) error {
 	if err := p.dropSnapshotsLocked(end); err != nil {
 		return err
 	}
-	if err := p.reloadProducersLocked(hw, end); err != nil { // even for an empty log, because the last batches may be retried
+	// Even an empty log has producers, because the last batches may be retried. A replay from the recovery's own snapshot would only
+	// read the log a second time.
+	if scannedFrom == model.NoOffset || p.snapshotsUpToLocked(scannedFrom) != p.snapshotsUpToLocked(hw) {
+		if err := p.loadProducersLocked(hw, end); err != nil {
+			return err
+		}
+	}
+	if err := p.correctOpenTxnsLocked(); err != nil {
 		return err
 	}
 	p.publishLocked(func(b *bounds) { b.LastStable = max(start, p.mu.producers.LastStable(hw)) })
@@ -159,11 +169,16 @@ func (p *Partition) findEnd() (int64, error) {
 	return end, err
 }
 
+// unsynced returns the segments that a recovery has to scan.
+func (p *Partition) unsynced(start int64) []*segment.Segment {
+	return p.log.Unsynced(max(p.RecoveryPoint(), start))
+}
+
 // recover scans the segments that may hold what was not synced, and those whose indexes are not sane.
 func (p *Partition) recover(ctx context.Context, start int64) (end int64, err error) {
 	segs := p.log.Segments()
 	// The producer state at the first scanned segment determines which transactions its markers abort.
-	first := len(segs) - len(p.log.Unsynced(max(p.RecoveryPoint(), start)))
+	first := len(segs) - len(p.unsynced(start))
 	buf, release := borrowRecoveryBuffer(p.log.Size())
 	defer release()
 	for _, s := range segs[:first] {

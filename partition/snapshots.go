@@ -140,11 +140,24 @@ func (p *Partition) readSnapshotLocked(at int64) error {
 	return nil
 }
 
-// reloadProducersLocked is loadProducersLocked for the log end. A transaction that is still open after the replay may have
-// lost its marker to compaction. That happens only after all replicas have cleared the transactional bit of its batches,
-// so those bits show whether it is really open.
+// snapshotsUpToLocked counts the snapshots at or below an offset.
+func (p *Partition) snapshotsUpToLocked(offset int64) int {
+	n, _ := slices.BinarySearch(p.mu.snapshots, offset+1)
+	return n
+}
+
+// reloadProducersLocked is loadProducersLocked for the log end.
 func (p *Partition) reloadProducersLocked(limit, end int64) error {
-	err := p.loadProducersLocked(limit, end)
+	if err := p.loadProducersLocked(limit, end); err != nil {
+		return err
+	}
+	return p.correctOpenTxnsLocked()
+}
+
+// correctOpenTxnsLocked follows a replay up to the log end. A transaction that is still open then may have lost its marker to
+// compaction. That happens only after all replicas have cleared the transactional bit of its batches, so those bits show whether it
+// is really open.
+func (p *Partition) correctOpenTxnsLocked() (err error) {
 	p.mu.producers.CorrectOpen(func(id, first int64) (at int64, ok bool) {
 		if err == nil {
 			at, ok, err = p.firstTxnBatchLocked(id, first)

@@ -62,13 +62,50 @@ func lockFile(f *os.File) error {
 // openFile is os.OpenFile without the attempt to add the file to the network poller. That fails for regular files after five
 // system calls, and a start opens several files for each partition.
 func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {
-	for {
-		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, uint32(perm.Perm()))
-		if err == nil {
-			return os.NewFile(uintptr(fd), name), nil
-		}
-		if !errors.Is(err, unix.EINTR) {
-			return nil, &os.PathError{Op: "open", Path: name, Err: err}
+	fd, err := open(name, flag, perm)
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), name), nil
+}
+
+// open asks the system to keep no access times. The first read after every append would otherwise write to the journal.
+func open(name string, flag int, perm os.FileMode) (int, error) {
+	for noAtime := unix.O_NOATIME; ; {
+		fd, err := unix.Open(name, flag|noAtime|unix.O_CLOEXEC, uint32(perm.Perm()))
+		switch {
+		case err == nil:
+			return fd, nil
+		case errors.Is(err, unix.EPERM) && noAtime != 0: // only the owner of a file may ask for it
+			noAtime = 0
+		case !errors.Is(err, unix.EINTR):
+			return -1, &os.PathError{Op: "open", Path: name, Err: err}
 		}
 	}
+}
+
+// readFile makes no os.File, which would cost as much as reading a small file.
+func readFile(name string) ([]byte, error) {
+	fd, err := open(name, os.O_RDONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = unix.Close(fd) }() // read only: nothing can be lost
+	var st unix.Stat_t
+	if err := unix.Fstat(fd, &st); err != nil {
+		return nil, &os.PathError{Op: "stat", Path: name, Err: err}
+	}
+	b := make([]byte, st.Size)
+	for got := 0; got < len(b); {
+		switch n, err := unix.Read(fd, b[got:]); {
+		case errors.Is(err, unix.EINTR):
+		case err != nil:
+			return nil, &os.PathError{Op: "read", Path: name, Err: err}
+		case n == 0:
+			return b[:got], nil
+		default:
+			got += n
+		}
+	}
+	return b, nil
 }

@@ -5,7 +5,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
@@ -94,4 +97,42 @@ func TestReserveAllocatesAheadOfLargeAppendsOnly(t *testing.T) {
 			require.InDelta(t, c.allocated, st.Blocks*512, 64<<10) // the file's map of extents takes blocks, too
 		})
 	}
+}
+
+func TestReadsLeaveTheAccessTimeAlone(t *testing.T) {
+	name, past := filepath.Join(t.TempDir(), "log"), time.Unix(1_600_000_000, 0)
+	require.NoError(t, os.WriteFile(name, []byte("x"), 0o600))
+	require.NoError(t, os.Chtimes(name, past, time.Now()))
+	f, err := OS{}.Open(name, os.O_RDWR, 0)
+	require.NoError(t, err)
+	defer f.Close()
+	_, err = f.ReadAt(make([]byte, 1), 0)
+	require.NoError(t, err)
+	var st unix.Stat_t
+	require.NoError(t, unix.Stat(name, &st))
+	require.EqualValues(t, past.Unix(), st.Atim.Sec)
+}
+
+// The group may have a volume that root owns, as under Kubernetes' fsGroup.
+func TestFilesOfAnotherOwnerAreRead(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("acting as another user takes root")
+	}
+	dir, err := os.MkdirTemp("", "owner") // the parent of t.TempDir is closed to others
+	require.NoError(t, err)
+	defer os.RemoveAll(dir)
+	name := filepath.Join(dir, "log")
+	require.NoError(t, errors.Join(os.WriteFile(name, []byte("x"), 0o600), os.Chmod(name, 0o644), os.Chmod(dir, 0o755)))
+	var text []byte
+	var asOther sync.WaitGroup
+	asOther.Go(func() {
+		runtime.LockOSThread() // the thread ends with the goroutine, and its user with it
+		const nobody = 65534
+		if err = unix.Setfsuid(nobody); err == nil {
+			text, err = ReadFile(OS{}, name)
+		}
+	})
+	asOther.Wait()
+	require.NoError(t, err)
+	require.Equal(t, "x", string(text))
 }

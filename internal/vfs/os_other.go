@@ -18,3 +18,5 @@ func lockFile(f *os.File) error { return flock(f) }
 func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {
 	return os.OpenFile(name, flag, perm)
 }
+
+func readFile(name string) ([]byte, error) { return os.ReadFile(name) }

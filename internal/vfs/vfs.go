@@ -78,6 +78,9 @@ func IsPassing(err error) bool {
 
 // ReadFile returns the whole content of a file. Meant for small files such as checkpoints.
 func ReadFile(fsys FS, name string) ([]byte, error) {
+	if _, ok := fsys.(OS); ok {
+		return readFile(name)
+	}
 	f, err := fsys.Open(name, os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -351,4 +353,27 @@ func TestSendfileLoop(t *testing.T) {
 	require.NoError(t, l.Close())
 	require.NoError(t, c.Close())
 	require.ErrorIs(t, <-served, net.ErrClosed)
+}
+
+func TestTheSteadyWriterBatchesBehindAFullWindow(t *testing.T) {
+	k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	require.NoError(t, err)
+	defer k.Close()
+	var requests atomic.Int32
+	k.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
+		k.KeepControl()
+		requests.Add(1)
+		time.Sleep(20 * time.Millisecond)
+		return nil, nil, false
+	})
+	const count = 1000
+	latencies, err := produceSteadily(k.ListenAddrs()[0], "t", count, time.Microsecond)
+	require.NoError(t, err)
+	require.Len(t, latencies, count)
+	require.GreaterOrEqual(t, slices.Min(latencies), 20*time.Millisecond)
+	require.EqualValues(t, count, k.PartitionInfo("t", 0).HighWatermark)
+	require.Less(t, requests.Load(), int32(count/10))
+
+	_, err = produceSteadily(k.ListenAddrs()[0], "unknown", count, time.Microsecond)
+	require.ErrorContains(t, err, "error code 3")
 }

@@ -1,12 +1,8 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -46,11 +42,10 @@ func acknowledgeReplicated(e *env) (rows, error) {
 
 // acknowledge times acknowledgements at a steady rate.
 func acknowledge(e *env) (rows, error) {
-	b := batch(replicatedRecord, replicatedRecord)
 	var steps []time.Duration
 	load := func(c *cluster) (n int64, err error) {
-		steps, err = produceSteadily(c.leader.addr, c.topic, b, steadyCount, time.Second/steadyRate)
-		return int64(len(b)) * steadyCount, err
+		steps, err = produceSteadily(c.leader.addr, c.topic, steadyCount, time.Second/steadyRate)
+		return replicatedRecord * steadyCount, err
 	}
 	at := func(p float64) func(sample) float64 {
 		return func(sample) float64 { return milliseconds(percentile(steps[steadyWarm:], p)) }
@@ -67,64 +62,4 @@ func acknowledge(e *env) (rows, error) {
 		p99.target, p99.kafkaTarget = 3, 0.2
 	}
 	return rows{s[0].in(p50), s[1].in(p99), s[2].in(row{id: "T4", what: what + "all brokers", unit: "% of a core", lower: true})}, nil
-}
-
-// produceSteadily sends a batch every interval, without waiting for earlier ones. It measures each latency from the time the
-// batch was due, so that a stall counts against every batch that it delays.
-func produceSteadily(addr, topic string, records []byte, count int, every time.Duration) ([]time.Duration, error) {
-	return produceWhile(addr, topic, records, every, func(i int) bool { return i < count })
-}
-
-// produceWhile is produceSteadily for as long as more accepts the index of the next batch.
-func produceWhile(addr, topic string, records []byte, every time.Duration, more func(int) bool) ([]time.Duration, error) {
-	c, err := dialRaw(addr)
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	frame := c.frame(produceRequest(topic, 0, records))
-	begin := time.Now()
-	due := func(i int) time.Time { return begin.Add(time.Duration(i+1) * every) }
-	var steps []time.Duration
-	var count atomic.Int64 // set before the last batch is sent
-	failed := make(chan error, 1)
-	go func() {
-		for i := 0; i == 0 || int64(i) != count.Load(); i++ {
-			b, err := c.answer()
-			if err == nil {
-				steps = append(steps, time.Since(due(i)))
-				err = acknowledged(b)
-			}
-			if err != nil {
-				failed <- errors.Join(err, c.Close())
-				return
-			}
-		}
-		failed <- nil
-	}()
-	for i := 0; count.Load() == 0; i++ {
-		sleepUntil(due(i))
-		if !more(i + 1) {
-			count.Store(int64(i + 1))
-		}
-		if _, err := c.Write(frame); err != nil {
-			return nil, errors.Join(err, <-failed)
-		}
-	}
-	err = <-failed
-	return steps, err
-}
-
-// acknowledged reads the answer to a Produce for one partition.
-func acknowledged(b []byte) error {
-	resp := kmsg.NewPtrProduceResponse()
-	resp.Version = produceVersion
-	const header = 5 // correlation id, tags
-	if err := resp.ReadFrom(b[min(header, len(b)):]); err != nil {
-		return err
-	}
-	if code := resp.Topics[0].Partitions[0].ErrorCode; code != 0 {
-		return fmt.Errorf("produce refused with error code %d", code)
-	}
-	return nil
 }

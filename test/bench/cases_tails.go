@@ -12,16 +12,14 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 var onlyWhile = flag.String("while", "", "regular expression: only these disturbances in the case of tails")
 
-const (
-	// tailWindow is how long a state without an end of its own is measured, at full scale.
-	tailWindow = 20 * time.Second
-	// clientWindow is the number of requests that Kafka's clients keep in flight. It determines the full rate.
-	clientWindow = 5
-)
+// tailWindow is how long a state without an end of its own is measured, at full scale.
+const tailWindow = 20 * time.Second
 
 var (
 	tailRates       = [...]string{"500/s", "60 % of full rate"}
@@ -35,6 +33,14 @@ type tailFigures [len(tailRates)]struct {
 	timer series
 	// seconds is how long the disturbance took. Work that gives way to the writer takes longer.
 	seconds series
+	// stolen is the percentage of that time in which the host of a virtual machine withheld the cores.
+	stolen series
+}
+
+// tailSample is one measurement under a disturbance.
+type tailSample struct {
+	latencies, timer []time.Duration
+	took, stolen     time.Duration
 }
 
 // tails times the acknowledgements of a steady writer while something else goes on in the cluster.
@@ -60,19 +66,20 @@ func tails(e *env) (rows, error) {
 			full.add(k, rate)
 			for i, d := range list {
 				for r, perSecond := range []float64{steadyRate, 0.6 * rate} {
-					latencies, timer, err := e.disturb(c, d, time.Duration(float64(time.Second)/perSecond))
+					s, err := e.disturb(c, d, time.Duration(float64(time.Second)/perSecond))
 					if err != nil {
 						return fmt.Errorf("%s: %w", d.name, err)
 					}
 					var ms [len(tailPercentiles)]float64
 					for p, percent := range tailPercentiles {
-						ms[p] = milliseconds(percentile(latencies, percent/100))
+						ms[p] = milliseconds(percentile(s.latencies, percent/100))
 						figures[i][r].latency[p].add(k, ms[p])
 					}
-					late := milliseconds(percentile(timer, 0.999))
+					late, stolen := milliseconds(percentile(s.timer, 0.999)), 100*s.stolen.Seconds()/s.took.Seconds()
 					figures[i][r].timer.add(k, late)
-					figures[i][r].seconds.add(k, float64(len(latencies))/perSecond)
-					fmt.Fprintf(os.Stderr, "%s, %.0f/s, %s: %d writes, %.2f ms, timer %.2f ms\n", k, perSecond, d.name, len(latencies), ms, late)
+					figures[i][r].seconds.add(k, s.took.Seconds())
+					figures[i][r].stolen.add(k, stolen)
+					fmt.Fprintf(os.Stderr, "%s, %.0f/s, %s: %d writes, %.2f ms, timer %.2f ms, %.1f %% stolen\n", k, perSecond, d.name, len(s.latencies), ms, late, stolen)
 				}
 			}
 			return nil
@@ -101,6 +108,7 @@ func tailRows(list []disturbance, figures []tailFigures) (out rows) {
 				}
 			}
 			out = append(out, figures[i][r].timer.in(row{id: "tail", what: "lateness of a bare timer meanwhile, p99.9", unit: "ms", lower: true}),
+				figures[i][r].stolen.in(row{id: "tail", what: "time stolen by the host meanwhile", unit: "%", lower: true}),
 				figures[i][r].seconds.in(row{id: "tail", what: "duration", unit: "s", lower: true}))
 		}
 	}
@@ -178,33 +186,37 @@ func (t *trial) end() (err error) {
 	return err
 }
 
-// disturb returns the latencies of the writes that were due while a disturbance lasted, and the lateness of a timer.
-func (e *env) disturb(c *cluster, d disturbance, every time.Duration) (latencies, timer []time.Duration, err error) {
+// disturb measures the writes that are due while a disturbance lasts.
+func (e *env) disturb(c *cluster, d disturbance, every time.Duration) (s tailSample, err error) {
 	t := &trial{env: e, cluster: c}
 	if err := t.begin(); err != nil {
-		return nil, nil, err
+		return s, err
 	}
 	run, err := d.prepare(t)
 	if err != nil {
-		return nil, nil, err
+		return s, err
 	}
 	syscall.Sync()
 	if err := e.warmMemory(); err != nil {
-		return nil, nil, err
+		return s, err
 	}
 	var over atomic.Bool
 	ended, late := make(chan error, 1), make(chan []time.Duration, 1)
 	go func() {
 		time.Sleep(steadyWarm * every)
 		go func() { late <- timerLateness(&over) }()
-		ended <- run()
+		begin, stolen := time.Now(), stolenTime()
+		err := run()
+		s.took, s.stolen = time.Since(begin), stolenTime()-stolen
+		ended <- err
 		over.Store(true)
 	}()
-	latencies, err = produceWhile(t.leader.addr, t.topic, batch(replicatedRecord, replicatedRecord), every, func(i int) bool { return i <= steadyWarm || !over.Load() })
+	latencies, err := produceWhile(t.leader.addr, t.topic, every, func(i int) bool { return i <= steadyWarm || !over.Load() })
 	if err = errors.Join(err, <-ended); err != nil {
-		return nil, nil, err
+		return s, err
 	}
-	return latencies[steadyWarm:], <-late, t.end()
+	s.latencies, s.timer = latencies[steadyWarm:], <-late
+	return s, t.end()
 }
 
 // timerLateness sleeps from one deadline to the next until over is set, and returns how late it woke each time.
@@ -214,4 +226,17 @@ func timerLateness(over *atomic.Bool) (late []time.Duration) {
 		late = append(late, time.Since(due))
 	}
 	return late
+}
+
+// stolenTime returns how long the host has withheld a core since the boot, on average. It is 0 where the system does not tell.
+func stolenTime() time.Duration {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return 0
+	}
+	stat, err := proc.Stat()
+	if err != nil {
+		return 0
+	}
+	return time.Duration(stat.CPUTotal.Steal / float64(len(stat.CPU)) * float64(time.Second))
 }

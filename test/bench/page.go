@@ -20,7 +20,7 @@ records, no indexes, no recovery, no segments and no metrics. A ratio to it is w
 	apacheKafka: `Both brokers run with the same server.properties, Apache Kafka's virtual machine with the flags of its own start script (1 GB
 of heap, G1). Both are up and warm while their loads take turns, and before each load the free memory is filled with clean
 page cache, whose place the load takes: new memory would cost it more than all that the brokers do. Clients run on the same
-machine and take most of its time in the tests of throughput. Latency is counted from the moment when a request was due,
+machine and take most of its time in the tests of throughput. Latency is counted from the moment when a record was due,
 whether or not earlier ones were answered.
 `,
 }

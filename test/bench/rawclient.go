@@ -76,13 +76,22 @@ func (c *rawConn) skipAnswer() (int, error) {
 
 // batch builds a valid uncompressed record batch of about size bytes with records of valueSize bytes.
 func batch(size, valueSize int) []byte {
-	b := make([]byte, 61, size+valueSize+32)
+	return buildBatch(valueSize, func(bytes, _ int) bool { return bytes < size })
+}
+
+// batchOf is batch for a number of records.
+func batchOf(count, valueSize int) []byte {
+	return buildBatch(valueSize, func(_, records int) bool { return records < count })
+}
+
+func buildBatch(valueSize int, more func(bytes, records int) bool) []byte {
+	b := make([]byte, batchHeader)
 	value := make([]byte, valueSize)
 	for i := range value {
 		value[i] = byte('a' + i%23)
 	}
 	n := 0
-	for len(b) < size {
+	for more(len(b), n) {
 		rec := []byte{0}                                  // attributes
 		rec = binary.AppendVarint(rec, 0)                 // timestamp delta
 		rec = binary.AppendVarint(rec, int64(n))          // offset delta

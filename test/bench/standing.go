@@ -93,7 +93,7 @@ func warmUp(ctx context.Context, c *cluster) error {
 	if _, err := produceRaw(c.leader.addr, c.topic, batch(smallBatch, 1000), requests, 4); err != nil {
 		return err
 	}
-	if _, err := produceSteadily(c.leader.addr, c.topic, batch(1000, 1000), steadyCount/2, time.Second/steadyRate); err != nil {
+	if _, err := produceSteadily(c.leader.addr, c.topic, steadyCount/2, time.Second/steadyRate); err != nil {
 		return err
 	}
 	_, err := fetchRaw(c.leader.addr, c.topic, fetchPiece, fetchTotal)

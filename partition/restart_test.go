@@ -37,12 +37,12 @@ func TestARecoveryReadsTheLogOnce(t *testing.T) {
 
 // The snapshot at the start of the scan has forgotten the transaction, but its marker is not replicated yet.
 func TestARecoveryReplaysFromBelowTheHighWatermark(t *testing.T) {
-	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 200 })
+	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 120 })
 	b.transactional(7, 0, 0, "undecided")
 	b.end(7, 0, true)
-	b.produce("in the next segment")
+	b.produce("scanned")
 	require.NoError(t, b.part.Flush())
-	require.Len(t, b.part.Segments(), 2)
+	require.Len(t, b.part.Segments(), 3)
 	o := b.options(false)
 	o.HighWatermark = 1
 	p, err := Open(t.Context(), o)

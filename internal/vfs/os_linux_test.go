@@ -118,12 +118,14 @@ func TestFilesOfAnotherOwnerAreRead(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("acting as another user takes root")
 	}
-	dir, err := os.MkdirTemp("", "owner") // the parent of t.TempDir is closed to others
-	require.NoError(t, err)
-	defer os.RemoveAll(dir)
+	dir := t.TempDir()
 	name := filepath.Join(dir, "log")
-	require.NoError(t, errors.Join(os.WriteFile(name, []byte("x"), 0o600), os.Chmod(name, 0o644), os.Chmod(dir, 0o755)))
+	require.NoError(t, os.WriteFile(name, []byte("x"), 0o600))
+	for _, path := range []string{name, dir, filepath.Dir(dir)} {
+		require.NoError(t, os.Chmod(path, 0o755))
+	}
 	var text []byte
+	var err error
 	var asOther sync.WaitGroup
 	asOther.Go(func() {
 		runtime.LockOSThread() // the thread ends with the goroutine, and its user with it

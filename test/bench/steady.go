@@ -62,7 +62,7 @@ func (w *steadyWriter) send(more func(int) bool) error {
 		n := 1
 		full := len(w.window) == clientWindow
 		w.window <- struct{}{}
-		for now := time.Now(); full && n < steadyBatch && !w.due(next+n).After(now) && more(next+n); {
+		for opened := time.Now(); full && n < steadyBatch && !w.due(next+n).After(opened) && more(next+n); {
 			n++
 		}
 		if frames[n] == nil {

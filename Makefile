@@ -60,6 +60,8 @@ test: ## everything that needs only Go; with the race detector where a C compile
 short: ## the quick half of the tests, without the race detector
 	$(GO) test -short $(PKGS)
 
+# The linter's cache holds findings with their paths. Those of another checkout would escape the exclusions in .golangci.yml.
+lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
 lint: ## golangci-lint over code and tests, see .golangci.yml; builds the linter unless it is installed
 	$(LINTER) run ./...
 

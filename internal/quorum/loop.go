@@ -406,8 +406,8 @@ func (q *Quorum) stepDown(now Leadership, why error) {
 	}
 }
 
-// smallLog is what a log may have before there is any need for a snapshot.
-const smallLog = 1 << 20
+// smallLog is how many bytes a log may have before there is any need for a snapshot. Its entries take twice as much in memory.
+const smallLog = 256 << 10
 
 // maybeSnapshot starts a snapshot once the log has grown by twice the size of the last one. That keeps memory and start time in
 // proportion to the cluster's size instead of its history. It waits until the node has caught up, because an earlier snapshot

@@ -151,7 +151,7 @@ func TestNothingProposedNoSecondImage(t *testing.T) {
 func TestTheLogOfASmallClusterStaysSmall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := memfs.New()
-		written, value := 0, strings.Repeat("x", 50_000)
+		written, value := 0, strings.Repeat("x", smallLog/20)
 		for range 10 {
 			n := start(t, single(fsys)).caught()
 			for range 10 { // half of smallLog in each life

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -163,8 +164,8 @@ func (c *chaos) medianUsage() usage {
 	samples := map[string][]float64{}
 	for range 9 {
 		time.Sleep(time.Second)
-		c.get("/debug/pprof/heap?gc=1") // collects garbage
-		u, err := parseUsage(c.get("/metrics"))
+		heap := c.get("/debug/pprof/heap?gc=1&debug=1")
+		u, err := parseUsage(c.get("/metrics"), heap)
 		require.NoError(c, err)
 		for series, v := range u {
 			samples[series] = append(samples[series], v)
@@ -178,8 +179,12 @@ func (c *chaos) medianUsage() usage {
 	return median
 }
 
-// parseUsage reads Prometheus' text format. A missing metric is an error, because it could never be seen to grow.
-func parseUsage(text string) (usage, error) {
+// heapAlloc finds the bytes in use in a heap profile. Go reads them after its collection and before it builds the profile. The
+// metrics are read later, when the heap includes the profiler's own buffers, which grow with the stacks that it has seen.
+var heapAlloc = regexp.MustCompile(`(?m)^# HeapAlloc = (\d+)$`)
+
+// parseUsage reads Prometheus' text format and a heap profile. A missing metric is an error, because it could never be seen to grow.
+func parseUsage(text, heapProfile string) (usage, error) {
 	u := usage{}
 	for line := range strings.Lines(text) {
 		if i := strings.LastIndexByte(line, ' '); i > 0 && line[0] != '#' {
@@ -191,16 +196,18 @@ func parseUsage(text string) (usage, error) {
 		}
 	}
 	for name := range soakSlack {
-		if name == liveHeap {
-			name = "go_memstats_next_gc_bytes" // unlike the allocated bytes, it leaves out the garbage of the sampling
-			u[liveHeap] = u[name]/(1+u["go_gc_gogc_percent"]/100) - u["kbroker_frame_pool_bytes"]
-		}
-		if !strings.Contains(text, "\n"+name) {
+		if name != liveHeap && !strings.Contains(text, "\n"+name) {
 			return nil, fmt.Errorf("the node has no metric %s", name)
 		}
 	}
+	m := heapAlloc.FindStringSubmatch(heapProfile)
+	if m == nil {
+		return nil, errors.New("the heap profile has no HeapAlloc")
+	}
+	inUse, err := strconv.ParseFloat(m[1], 64)
+	u[liveHeap] = inUse - u["kbroker_frame_pool_bytes"]
 	maps.DeleteFunc(u, func(series string, _ float64) bool { _, watched := slackOf(series); return !watched })
-	return u, nil
+	return u, err
 }
 
 func (c *chaos) get(path string) string {
@@ -220,6 +227,6 @@ func TestSoakReportsGrowthBeyondTheSlack(t *testing.T) {
 	after := usage{"go_goroutines": 141, "process_open_fds": 80, queue: 6}
 	require.Equal(t, []string{"go_goroutines", queue}, after.grownSince(before))
 	require.Empty(t, before.grownSince(after))
-	_, err := parseUsage("\ngo_goroutines 7\n")
+	_, err := parseUsage("\ngo_goroutines 7\n", "# HeapAlloc = 1\n")
 	require.ErrorContains(t, err, "has no metric")
 }

@@ -59,6 +59,10 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 	if o.CleanShutdown {
 		end, err = p.findEnd()
 	} else {
+		if o.Recoveries != nil && p.log.Size() >= tinyLog {
+			o.Recoveries <- struct{}{}
+			defer func() { <-o.Recoveries }()
+		}
 		scannedFrom = p.unsynced(start)[0].Base()
 		end, err = p.recover(ctx, start)
 	}
@@ -213,12 +217,15 @@ func (p *Partition) recover(ctx context.Context, start int64) (end int64, err er
 	return end, err
 }
 
+// tinyLog is the size in bytes below which opening a log's files costs more than scanning them.
+const tinyLog = 16 << 10
+
 // recoveryBuffers saves a start with many logs from allocating and clearing a buffer for each.
 var recoveryBuffers = sync.Pool{New: func() any { return new([segment.ScanSize]byte) }}
 
 // borrowRecoveryBuffer returns nil for a tiny log. A scan then allocates what it needs.
 func borrowRecoveryBuffer(logBytes int64) (buf []byte, release func()) {
-	if logBytes < 16<<10 {
+	if logBytes < tinyLog {
 		return nil, func() {}
 	}
 	b := recoveryBuffers.Get().(*[segment.ScanSize]byte)

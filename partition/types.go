@@ -23,6 +23,9 @@ type Options struct {
 	RecoveryPoint, LogStartOffset, HighWatermark int64
 	// CleanShutdown is set if the log was closed cleanly and needs no scan.
 	CleanShutdown bool
+	// Recoveries, if set, is a semaphore that bounds the logs that are scanned at once. A tiny log takes no slot: it costs a few waits
+	// for the disk, which should overlap.
+	Recoveries chan struct{}
 	// ProducerIDExpiration is how long a silent producer is remembered.
 	ProducerIDExpiration time.Duration
 	// NeedsUpkeep, if set, is called when Upkeep gets timed work. It is not called again until Upkeep has reported that

@@ -156,26 +156,35 @@ func (b *Broker) detach(rs []*replica) []*logstore.Log {
 
 // openAssigned opens and hosts the replicas and incarnations that are new on this broker, and returns their number.
 func (b *Broker) openAssigned(d *metadata.Delta) int {
-	var specs []logstore.Spec
+	type topicReplicas struct {
+		topic *metadata.Topic
+		fresh []*replica
+	}
+	var topics []topicReplicas
 	var fresh []*replica
-	byTopic := map[*hostedTopic][]*replica{}
 	for i := range d.Topics {
 		t := d.Topics[i].New
 		if t == nil {
 			continue
 		}
-		h := b.hostTopic(t)
-		cfg := sync.OnceValues(func() (*config.Topic, error) { return b.topicConfig(d.New, t.Name) })
+		h, before := b.hostTopic(t), len(fresh)
 		for _, p := range d.Topics[i].Partitions {
-			old, incarnation := h.replica(p), t.Partitions[p].Incarnation(b.o.NodeID)
-			if incarnation <= 0 || old != nil && !old.obsolete(d.New, t) {
-				continue
+			if old := h.replica(p); t.Partitions[p].Incarnation(b.o.NodeID) > 0 && (old == nil || old.obsolete(d.New, t)) {
+				fresh = append(fresh, newReplica(b, h, p))
 			}
-			r := newReplica(b, h, p)
-			fresh, byTopic[h] = append(fresh, r), append(byTopic[h], r)
+		}
+		if len(fresh) > before {
+			topics = append(topics, topicReplicas{t, fresh[before:]})
+		}
+	}
+	specs := make([]logstore.Spec, 0, len(fresh)) // growing it would take five times its size
+	for _, t := range topics {
+		cfg := sync.OnceValues(func() (*config.Topic, error) { return b.topicConfig(d.New, t.topic.Name) })
+		for _, r := range t.fresh {
+			p := t.topic.Partitions[r.tp.Partition]
 			specs = append(specs, logstore.Spec{
-				Name: r.tp, TopicID: t.ID, Incarnation: incarnation, AssignedDir: t.Partitions[p].Directory(b.o.NodeID), Config: cfg, Owner: r,
-				ReplaceLost: b.mayReplaceLostLog(d.New, t, p),
+				Name: r.tp, TopicID: t.topic.ID, Incarnation: p.Incarnation(b.o.NodeID), AssignedDir: p.Directory(b.o.NodeID), Config: cfg, Owner: r,
+				ReplaceLost: b.mayReplaceLostLog(d.New, t.topic, r.tp.Partition),
 			})
 		}
 	}
@@ -186,8 +195,8 @@ func (b *Broker) openAssigned(d *metadata.Delta) int {
 			r.refilling.Store(r.electableThoughEmpty(d.New))
 		}
 	}
-	for h, rs := range byTopic {
-		h.update(rs, nil)
+	for _, t := range topics {
+		b.hostTopic(t.topic).update(t.fresh, nil)
 	}
 	b.store.Activate(logs)
 	return len(logs)

@@ -139,7 +139,7 @@ func (op *fetchOp) read(arrival bool) (out []FetchedPartition, bytes int, urgent
 		op.asked = len(op.req.Partitions)
 	}
 	if op.watch != nil {
-		op.req.Partitions = append(op.req.Partitions, op.watch.drainMoved(op)...)
+		op.req.Partitions = op.watch.drainMoved(op, op.req.Partitions)
 	}
 	op.results = slices.Grow(op.results[:0], len(op.req.Partitions))
 	out = op.results[:len(op.req.Partitions)]

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"slices"
+
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication"
@@ -15,14 +17,14 @@ func (b *Broker) follow(rs ...*replica) {
 	defer b.assigning.Unlock()
 	var release []replication.Key
 	var follow []replication.Assignment
-	for _, r := range rs {
+	for i, r := range rs {
 		r.role.RLock()
 		switch {
 		case r.role.retired: // its key may already belong to the next incarnation
 		case r.log() == nil || r.log().Err() != nil || r.role.leading || r.role.leader == model.NoLeader:
 			release = append(release, r.key())
 		default:
-			follow = append(follow, replication.Assignment{
+			follow = append(slices.Grow(follow, len(rs)-i), replication.Assignment{
 				Key: r.key(), Name: r.tp, Leader: r.role.leader, LeaderEpoch: r.role.epoch, Incarnation: r.stored.Incarnation(),
 				Directory: r.stored.Dir().ID(), Replica: r, Verifiable: r.verifiable(),
 			})

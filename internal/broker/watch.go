@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -88,8 +89,9 @@ func (w *Watch) Remove(p *Watched) {
 func (w *Watch) Moved() []FetchPartition {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var out []FetchPartition
-	for _, p := range w.mu.moved.removeIf(func(*Watched) bool { return true }) {
+	moved := w.mu.moved.removeIf(func(*Watched) bool { return true })
+	out := slices.Grow([]FetchPartition(nil), len(moved))
+	for _, p := range moved {
 		out = append(out, p.last)
 	}
 	return out
@@ -108,21 +110,22 @@ func (w *Watch) begin(op *fetchOp) {
 	}
 }
 
-// drainMoved returns the changed partitions that are not in the request yet. A later change wakes the request or makes park fail.
-func (w *Watch) drainMoved(op *fetchOp) (out []FetchPartition) {
+// drainMoved appends to parts the changed partitions that are not in the request yet. A later change wakes the request or makes park fail.
+func (w *Watch) drainMoved(op *fetchOp, parts []FetchPartition) []FetchPartition {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.op != op {
-		return nil
+		return parts
 	}
 	w.mu.missed = false
-	for _, p := range w.mu.moved.removeIf(func(*Watched) bool { return true }) {
+	moved := w.mu.moved.removeIf(func(*Watched) bool { return true })
+	for i, p := range moved {
 		if p.request != w.mu.number {
 			p.request = w.mu.number
-			out = append(out, p.last)
+			parts = append(slices.Grow(parts, len(moved)-i), p.last)
 		}
 	}
-	return out
+	return parts
 }
 
 // park lets a request wait, unless a partition has changed since drainMoved.

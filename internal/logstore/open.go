@@ -62,8 +62,7 @@ func (s *Store) Open(ctx context.Context, specs []Spec) []*Log {
 // maxLostLines keeps a replaced disk from logging an error for each of its partitions.
 const maxLostLines = 3
 
-// open opens the log in its folder. A log that needs recovery occupies a slot of recoveries meanwhile, which enforces
-// num.recovery.threads.per.data.dir.
+// open opens the log in its folder. The semaphore recoveries enforces num.recovery.threads.per.data.dir.
 func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan struct{}) (*partition.Partition, error) {
 	cfg, err := spec.Config()
 	if err != nil {
@@ -81,10 +80,7 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 		l.trustedFrom.set(h.dir.saved(trusted).Get(l.name))
 		l.unverifiedFrom.set(h.dir.saved(unverified).Get(l.name))
 	}
-	if !o.CleanShutdown {
-		recoveries <- struct{}{}
-		defer func() { <-recoveries }()
-	}
+	o.Recoveries = recoveries
 	return l.openFolder(ctx, h.dir, h.path, o)
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -216,10 +218,22 @@ func occupyCleaner(r *effectRig) {
 	overwriteKey(r)
 }
 
-// recoversOneByOne needs a restart, as in Kafka: only a start recovers logs.
-func recoversOneByOne(r *effectRig) bool {
+// Tiny logs are recovered together whatever the limit, because their time is spent waiting for the disk.
+func TestTinyLogsAreRecoveredTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newEffectRig(t, &keyEffect{brokers: "num.recovery.threads.per.data.dir=1", partitions: 2})
+		defer r.close()
+		defer close(r.finished)
+		require.False(t, recoversInTurn(r, "1"))
+	})
+}
+
+func recoversOneByOne(r *effectRig) bool { return recoversInTurn(r, noise(20_000)) }
+
+// recoversInTurn needs a restart, as in Kafka: only a start recovers logs.
+func recoversInTurn(r *effectRig, value string) bool {
 	for r.partition = range int32(2) {
-		r.put("k=1")
+		r.put("k=" + value)
 	}
 	r.nodes[1].kill(1, 100)
 	r.onOpen(func(name string) {

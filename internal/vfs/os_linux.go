@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -108,4 +109,27 @@ func readFile(name string) ([]byte, error) {
 		}
 	}
 	return b, nil
+}
+
+// readNames makes no os.File and no fs.DirEntry, because a start lists the folder of every partition.
+func readNames(dir string) ([]string, error) {
+	fd, err := open(dir, os.O_RDONLY|unix.O_DIRECTORY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = unix.Close(fd) }() // read only: nothing can be lost
+	var buf [4 << 10]byte
+	names := make([]string, 0, 4)
+	for {
+		switch n, err := unix.Getdents(fd, buf[:]); {
+		case errors.Is(err, unix.EINTR):
+		case err != nil:
+			return nil, &os.PathError{Op: "readdirent", Path: dir, Err: err}
+		case n == 0:
+			slices.Sort(names)
+			return names, nil
+		default:
+			_, _, names = unix.ParseDirent(buf[:n], -1, names)
+		}
+	}
 }

@@ -2,10 +2,12 @@ package vfs
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -137,4 +139,21 @@ func TestFilesOfAnotherOwnerAreRead(t *testing.T) {
 	asOther.Wait()
 	require.NoError(t, err)
 	require.Equal(t, "x", string(text))
+}
+
+func TestReadNamesAgreesWithReadDir(t *testing.T) {
+	dir := t.TempDir()
+	for i := range 300 { // many times the buffer
+		require.NoError(t, os.WriteFile(filepath.Join(dir, fmt.Sprint(strings.Repeat("é", i%120), i)), nil, 0o644))
+	}
+	want, err := namesOf(os.ReadDir(dir))
+	require.NoError(t, err)
+	got, err := ReadNames(OS{}, dir)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+
+	_, err = ReadNames(OS{}, filepath.Join(dir, "missing"))
+	require.ErrorIs(t, err, os.ErrNotExist)
+	_, err = ReadNames(OS{}, filepath.Join(dir, want[0]))
+	require.ErrorIs(t, err, unix.ENOTDIR)
 }

@@ -20,3 +20,5 @@ func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {
 }
 
 func readFile(name string) ([]byte, error) { return os.ReadFile(name) }
+
+func readNames(dir string) ([]string, error) { return namesOf(os.ReadDir(dir)) }

@@ -76,6 +76,22 @@ func IsPassing(err error) bool {
 	return false
 }
 
+// ReadNames returns the names in a folder, sorted. It is cheaper than FS.ReadDir.
+func ReadNames(fsys FS, dir string) ([]string, error) {
+	if _, ok := fsys.(OS); ok {
+		return readNames(dir)
+	}
+	return namesOf(fsys.ReadDir(dir))
+}
+
+func namesOf(entries []fs.DirEntry, err error) ([]string, error) {
+	names := make([]string, len(entries))
+	for i, e := range entries {
+		names[i] = e.Name()
+	}
+	return names, err
+}
+
 // ReadFile returns the whole content of a file. Meant for small files such as checkpoints.
 func ReadFile(fsys FS, name string) ([]byte, error) {
 	if _, ok := fsys.(OS); ok {

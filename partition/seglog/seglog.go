@@ -92,14 +92,7 @@ func (l *Log) recoverFiles() ([]string, error) {
 }
 
 // list returns the names of the files in the folder, sorted.
-func (l *Log) list() ([]string, error) {
-	entries, err := l.in.FS.ReadDir(l.in.Dir)
-	names := make([]string, len(entries))
-	for i, e := range entries {
-		names[i] = e.Name()
-	}
-	return names, err
-}
+func (l *Log) list() ([]string, error) { return vfs.ReadNames(l.in.FS, l.in.Dir) }
 
 func (l *Log) syncFolder() error {
 	if err := l.in.FS.SyncDir(l.in.Dir); err != nil {

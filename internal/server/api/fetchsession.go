@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -207,8 +208,8 @@ func (s *session) finish(epoch int32, r *readSet, results []broker.FetchedPartit
 	for i := range results {
 		res := &results[i]
 		if res.Added != nil {
-			r.parts = append(r.parts, *res.Added)
-			r.cached = append(r.cached, s.mu.partitions[keyOf(res.Added)])
+			r.parts = append(slices.Grow(r.parts, len(results)-i), *res.Added)
+			r.cached = append(slices.Grow(r.cached, len(results)-i), s.mu.partitions[keyOf(res.Added)])
 		}
 		c := r.cached[i]
 		include[i] = c.update(res)

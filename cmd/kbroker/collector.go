@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math/bits"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -9,13 +10,23 @@ import (
 	"time"
 )
 
-const largeHeap = 128 << 20
+// These sizes are in bytes.
+const (
+	largeHeap = 128 << 20
+	// smallWriteHeadroom is about how far a small heap may grow while small writes arrive.
+	smallWriteHeadroom = 32 << 20
+	// minGoal is the runtime's smallest heap goal at 100 percent. It grows with the percentage.
+	minGoal = 4 << 20
+)
 
 // gcPercent returns how far a heap may grow between two collections. Go's default of 100 collects a small heap dozens of times a
-// second. It doubles a large one, which consists of metadata and partitions that rarely change.
-func gcPercent(liveBytes uint64) int {
+// second. It doubles a large one, which consists of metadata and partitions that rarely change. Even the smallest collection delays
+// the requests of some milliseconds, so it must be rare while writers wait for each answer.
+func gcPercent(liveBytes uint64, smallWrites bool) int {
 	switch {
-	case liveBytes < 4<<20:
+	case smallWrites && liveBytes < smallWriteHeadroom/2:
+		return 100 * smallWriteHeadroom / max(minGoal, 1<<bits.Len64(liveBytes)) // in steps, because each change stops all goroutines
+	case liveBytes < minGoal:
 		return 150
 	case liveBytes < largeHeap:
 		return 100
@@ -27,14 +38,15 @@ func gcPercent(liveBytes uint64) int {
 }
 
 // paceCollector applies gcPercent after every collection until ctx ends, and starts releaseAtRest. GOGC in the environment takes precedence.
-func paceCollector(ctx context.Context) {
+// Any goroutine may call smallWrites.
+func paceCollector(ctx context.Context, smallWrites func() bool) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
 	go releaseAtRest(ctx, readHeap, debug.FreeOSMemory)
 	var adjust func(current int)
 	adjust = func(current int) {
-		wanted := gcPercent(readHeap().live)
+		wanted := gcPercent(readHeap().live, smallWrites())
 		if wanted != current { // a change stops all goroutines
 			debug.SetGCPercent(wanted)
 		}
@@ -45,13 +57,13 @@ func paceCollector(ctx context.Context) {
 	adjust(0)
 }
 
-// heapBytes describes the heap. allocated counts everything since the start of the process.
-type heapBytes struct{ live, allocated uint64 }
+// heapBytes describes the heap. allocated counts everything since the start of the process. The next collection is due at goal.
+type heapBytes struct{ live, allocated, goal uint64 }
 
 func readHeap() heapBytes {
-	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/goal:bytes"}}
 	metrics.Read(s)
-	return heapBytes{live: s[0].Value.Uint64(), allocated: s[1].Value.Uint64()}
+	return heapBytes{live: s[0].Value.Uint64(), allocated: s[1].Value.Uint64(), goal: s[2].Value.Uint64()}
 }
 
 // A node is at rest if it allocates less than restBytes in restPeriod.
@@ -60,8 +72,11 @@ const (
 	restBytes  = 1 << 20
 )
 
-// releaseAtRest returns the headroom of a large heap to the system once a burst of work, such as a failover, is over. The runtime
-// would keep it for ever. A busy node keeps it, because touching new memory is expensive. A release needs as much garbage as an
+// minRelease is the least headroom, in bytes, that is worth a collection.
+const minRelease = smallWriteHeadroom / 4
+
+// releaseAtRest returns the headroom of the heap to the system once a burst of work, such as a failover, is over. The runtime
+// would keep it for ever. A busy node keeps it, because touching new memory is expensive. A release needs about as much garbage as an
 // ordinary collection, so the collector's work doubles at worst.
 func releaseAtRest(ctx context.Context, read func() heapBytes, release func()) {
 	var before, released heapBytes
@@ -72,7 +87,8 @@ func releaseAtRest(ctx context.Context, read func() heapBytes, release func()) {
 		case <-tick:
 		}
 		now := read()
-		if now.live >= largeHeap && now.allocated-before.allocated < restBytes && now.allocated-released.allocated > now.live/2 {
+		atRest, garbage := now.allocated-before.allocated < restBytes, now.allocated-released.allocated
+		if atRest && now.goal >= now.live+minRelease && garbage > max(minRelease, now.live/2) {
 			release()
 			released = now
 		}

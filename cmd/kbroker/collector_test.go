@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestCollectorGivesALargeHeapLessHeadroom(t *testing.T) {
+func TestCollectorsHeadroomFollowsTheHeapAndTheLoad(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	percentAfterCollection := func() uint64 {
 		runtime.GC()
@@ -21,7 +22,8 @@ func TestCollectorGivesALargeHeapLessHeadroom(t *testing.T) {
 		return s[0].Value.Uint64()
 	}
 	t.Setenv("GOGC", "")
-	paceCollector(t.Context())
+	var smallWrites atomic.Bool
+	paceCollector(t.Context(), smallWrites.Load)
 	large := make([]byte, 128<<20)
 	require.Eventually(t, func() bool { return percentAfterCollection() == 50 }, time.Minute, time.Millisecond)
 	larger := make([]byte, 96<<20)
@@ -29,20 +31,33 @@ func TestCollectorGivesALargeHeapLessHeadroom(t *testing.T) {
 	runtime.KeepAlive(large)
 	runtime.KeepAlive(larger)
 	require.Eventually(t, func() bool { return percentAfterCollection() >= 100 }, time.Minute, time.Millisecond)
+	smallWrites.Store(true)
+	require.Eventually(t, func() bool { return percentAfterCollection() >= 200 }, time.Minute, time.Millisecond)
+	smallWrites.Store(false)
+	require.Eventually(t, func() bool { return percentAfterCollection() <= 150 }, time.Minute, time.Millisecond)
 }
 
-func TestMemoryIsReleasedOnceAfterEachBurstOnALargeHeap(t *testing.T) {
+func TestSmallWritesWidenOnlyASmallHeap(t *testing.T) {
+	for live, want := range map[uint64]int{0: 800, 3 << 20: 800, 5 << 20: 400, 15 << 20: 200, 16 << 20: 100, largeHeap: 50} {
+		require.Equal(t, want, gcPercent(live, true), "%d bytes", live)
+	}
+}
+
+func TestMemoryIsReleasedOnceAfterEachBurstWithMuchHeadroom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const burst = largeHeap
+		small := func(allocated uint64) heapBytes { return heapBytes{1 << 20, allocated, 6 << 20} }
+		wide := func(allocated uint64) heapBytes { return heapBytes{1 << 20, allocated, smallWriteHeadroom} }
+		large := func(allocated uint64) heapBytes { return heapBytes{largeHeap, allocated, largeHeap * 3 / 2} }
 		periods := []heapBytes{
-			{1 << 20, burst}, {1 << 20, burst}, // a small heap
-			{largeHeap, 2 * burst}, {largeHeap, 3 * burst}, {largeHeap, 3 * burst}, {largeHeap, 3*burst + 100},
-			{largeHeap, 4 * burst}, {largeHeap, 4 * burst},
+			small(burst), small(burst),
+			large(2 * burst), large(3 * burst), large(3 * burst), large(3*burst + 100), large(4 * burst), large(4 * burst),
+			wide(5 * burst), wide(5 * burst), wide(5*burst + restBytes - 1),
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(periods))*restPeriod+time.Second)
 		defer cancel()
 		at, released := -1, []int{}
 		releaseAtRest(ctx, func() heapBytes { at++; return periods[at] }, func() { released = append(released, at) })
-		require.Equal(t, []int{4, 7}, released)
+		require.Equal(t, []int{4, 7, 9}, released)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -180,7 +181,8 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	}
 	defer func() { _ = log.Sync() }() // standard error of a terminal cannot be synced
 	logReport(log, report)
-	paceCollector(ctx)
+	var started atomic.Pointer[node.Node]
+	paceCollector(ctx, func() bool { n := started.Load(); return n != nil && n.TakesSmallWrites() })
 	if !cfg.HTTP.Profiles {
 		runtime.MemProfileRate = 0 // nobody can read the samples, and their table takes over a megabyte
 	}
@@ -192,6 +194,7 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	if err != nil {
 		return err
 	}
+	started.Store(n)
 	for _, w := range advertisedWarnings(ctx, cfg) {
 		log.Warn(w)
 	}

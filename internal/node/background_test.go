@@ -43,10 +43,12 @@ func TestBackgroundWorkGivesWayToSmallWrites(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		read := func() { require.Len(t, c.consume("backlog", backlogRecords), backlogRecords) }
 		require.Zero(t, c.pausedDuring(1, read))
+		require.False(t, c.nodes[1].node.TakesSmallWrites())
 
 		writer := c.produceTo("small")
 		defer writer.end()
 		time.Sleep(time.Second)
+		require.True(t, c.nodes[1].node.TakesSmallWrites())
 		require.Greater(t, c.pausedDuring(1, read), 3*time.Second)
 		create := func(n int) func() {
 			return func() {

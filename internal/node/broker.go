@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/dataplane"
@@ -73,4 +74,9 @@ func (n *Node) startServer() error {
 	n.certificates.reload() // dynamic configs may name other stores than the file does
 	n.server.Start()
 	return nil
+}
+
+// TakesSmallWrites reports whether writes are arriving whose senders wait for each answer. It is safe for concurrent use.
+func (n *Node) TakesSmallWrites() bool {
+	return n.broker != nil && n.broker.Background().Holding(time.Now())
 }

@@ -39,8 +39,9 @@ func soakSettings(host string) []string {
 // soakSlack is how far each metric may rise. Roles move between the nodes, so no figure is constant. An hour has some 500
 // faults and as many visits, so a leak of one goroutine or file at every tenth of them exceeds the slack.
 var soakSlack = map[string]float64{
-	"process_resident_memory_bytes": 16 << 20,
-	liveHeap:                        2 << 20,
+	"process_resident_memory_bytes": 48 << 20, // a node at rest gives back 32 MiB of headroom
+	residentInUse:                   8 << 20,
+	liveHeap:                        1 << 20,
 	"process_open_fds":              30,
 	"go_goroutines":                 40,
 	"kbroker_queue_depth":           5,
@@ -50,8 +51,13 @@ var soakSlack = map[string]float64{
 	"kbroker_transaction_markers_pending": 5,
 }
 
-// liveHeap is the heap after a collection, without the pool of frames. That pool has a bound and fills whenever a large frame comes.
-const liveHeap = "live_heap_bytes"
+// These series are derived. They leave out the pool of frames, which has a bound and fills whenever a large frame comes.
+const (
+	// liveHeap is the heap after a collection.
+	liveHeap = "live_heap_bytes"
+	// residentInUse is the resident memory without the free part of the heap.
+	residentInUse = "resident_in_use_bytes"
+)
 
 // usage maps a metric with its labels to a value.
 type usage map[string]float64
@@ -179,9 +185,9 @@ func (c *chaos) medianUsage() usage {
 	return median
 }
 
-// heapAlloc finds the bytes in use in a heap profile. Go reads them after its collection and before it builds the profile. The
+// heapStats finds the runtime's figures in a heap profile. Go reads them after its collection and before it builds the profile. The
 // metrics are read later, when the heap includes the profiler's own buffers, which grow with the stacks that it has seen.
-var heapAlloc = regexp.MustCompile(`(?m)^# HeapAlloc = (\d+)$`)
+var heapStats = regexp.MustCompile(`(?m)^# Heap(?:Alloc|Idle|Released) = (\d+)$`)
 
 // parseUsage reads Prometheus' text format and a heap profile. A missing metric is an error, because it could never be seen to grow.
 func parseUsage(text, heapProfile string) (usage, error) {
@@ -196,18 +202,22 @@ func parseUsage(text, heapProfile string) (usage, error) {
 		}
 	}
 	for name := range soakSlack {
-		if name != liveHeap && !strings.Contains(text, "\n"+name) {
+		if name != liveHeap && name != residentInUse && !strings.Contains(text, "\n"+name) {
 			return nil, fmt.Errorf("the node has no metric %s", name)
 		}
 	}
-	m := heapAlloc.FindStringSubmatch(heapProfile)
-	if m == nil {
-		return nil, errors.New("the heap profile has no HeapAlloc")
+	var heap []float64
+	for _, m := range heapStats.FindAllStringSubmatch(heapProfile, -1) {
+		v, _ := strconv.ParseFloat(m[1], 64) // only digits match
+		heap = append(heap, v)
 	}
-	inUse, err := strconv.ParseFloat(m[1], 64)
-	u[liveHeap] = inUse - u["kbroker_frame_pool_bytes"]
+	if len(heap) != 3 {
+		return nil, errors.New("the heap profile lacks HeapAlloc, HeapIdle or HeapReleased")
+	}
+	allocated, idle, released, pool := heap[0], heap[1], heap[2], u["kbroker_frame_pool_bytes"]
+	u[liveHeap], u[residentInUse] = allocated-pool, u["process_resident_memory_bytes"]-(idle-released)-pool
 	maps.DeleteFunc(u, func(series string, _ float64) bool { _, watched := slackOf(series); return !watched })
-	return u, err
+	return u, nil
 }
 
 func (c *chaos) get(path string) string {
@@ -227,6 +237,6 @@ func TestSoakReportsGrowthBeyondTheSlack(t *testing.T) {
 	after := usage{"go_goroutines": 141, "process_open_fds": 80, queue: 6}
 	require.Equal(t, []string{"go_goroutines", queue}, after.grownSince(before))
 	require.Empty(t, before.grownSince(after))
-	_, err := parseUsage("\ngo_goroutines 7\n", "# HeapAlloc = 1\n")
+	_, err := parseUsage("\ngo_goroutines 7\n", "")
 	require.ErrorContains(t, err, "has no metric")
 }

@@ -50,7 +50,10 @@ func (OS) Open(name string, flag int, perm fs.FileMode) (File, error) {
 }
 
 // Remove implements FS.
-func (OS) Remove(name string) error { return os.Remove(name) }
+func (OS) Remove(name string) error {
+	MayBlock() // the file's blocks are freed, and may be discarded
+	return os.Remove(name)
+}
 
 // RemoveAll implements FS.
 func (OS) RemoveAll(name string) error {
@@ -59,7 +62,10 @@ func (OS) RemoveAll(name string) error {
 }
 
 // Rename implements FS.
-func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
+func (OS) Rename(oldName, newName string) error {
+	MayBlock() // it may remove a file
+	return os.Rename(oldName, newName)
+}
 
 // MkdirAll implements FS.
 func (OS) MkdirAll(name string, perm fs.FileMode) error { return os.MkdirAll(name, perm) }

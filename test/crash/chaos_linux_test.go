@@ -163,6 +163,7 @@ func newChaos(t *testing.T) *chaos {
 	require.NoError(t, err)
 	t.Cleanup(c.client.Close)
 	c.admin = kadm.NewClient(c.client)
+	t.Cleanup(c.reportFailure)
 	created, err := c.admin.CreateTopics(t.Context(), chaosPartitions, chaosNodes, nil, "t")
 	require.NoError(t, err)
 	require.NoError(t, created.Error())

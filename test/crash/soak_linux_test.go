@@ -28,7 +28,7 @@ const soakHTTPPort = ":9644"
 // soakSettings shorten the timers that free resources, so that a node reaches its steady state within the warm-up.
 func soakSettings(host string) []string {
 	if !isSoak() {
-		return nil
+		return []string{"metadata.log.max.record.bytes.between.snapshots=2048"} // a node that was away often needs a snapshot
 	}
 	return []string{"http.listener=" + host + soakHTTPPort, "http.pprof.enable=true",
 		"log.initial.task.delay.ms=1000", "log.retention.check.interval.ms=5000", "log.segment.delete.delay.ms=1000", "log.cleaner.backoff.ms=1000",

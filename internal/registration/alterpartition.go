@@ -44,13 +44,14 @@ type proposalQueue struct {
 	}
 }
 
-// add queues a proposal. A retry does not replace a queued one, which is newer.
-func (q *proposalQueue) add(p proposal, retry bool) {
+// add queues a proposal unless a newer one waits. Proposals may arrive in any order. The leader makes no other while its newest is
+// unanswered, so losing that one would freeze the ISR.
+func (q *proposalQueue) add(p proposal) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.mu.newest[p.leader] == nil {
+	if queued := q.mu.newest[p.leader]; queued == nil {
 		q.mu.order = append(q.mu.order, p.leader)
-	} else if retry {
+	} else if !p.NewerThan(queued) {
 		return
 	}
 	q.mu.newest[p.leader] = p.Proposal
@@ -78,7 +79,7 @@ func (q *proposalQueue) take() (batch []proposal) {
 // ProposeISR queues a proposal for the controller, and ignores nil. It does not block.
 func (c *Client) ProposeISR(l Leader, p *isr.Proposal) {
 	if p != nil {
-		c.proposals.add(proposal{l, p}, false)
+		c.proposals.add(proposal{l, p})
 		c.proposals.hint.Wake()
 	}
 }
@@ -112,7 +113,7 @@ func (c *Client) sendProposals(ctx context.Context) (retry bool) {
 			a.Err = cmp.Or(err, errNoAnswer)
 		}
 		if p.leader.ProposalAnswered(p.Proposal, a) {
-			c.proposals.add(p, true)
+			c.proposals.add(p)
 			retry = true
 		}
 	}

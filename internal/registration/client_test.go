@@ -162,6 +162,30 @@ func TestProposalsShareARequestAndTheNewestWins(t *testing.T) {
 	})
 }
 
+// A fetch hands its proposal over after it has released the replica. If a late one replaced the pending one, nobody would send that,
+// and the ISR could neither grow nor shrink.
+func TestALateProposalDoesNotReplaceANewerOne(t *testing.T) {
+	pending := &isr.Proposal{LeaderEpoch: 2, PartitionEpoch: 5, ID: 3, ISR: []isr.Member{{Broker: 1}}}
+	for _, late := range []*isr.Proposal{
+		{LeaderEpoch: 1, PartitionEpoch: 4, ID: 9},
+		{LeaderEpoch: 2, PartitionEpoch: 4, ID: 9},
+		{LeaderEpoch: 2, PartitionEpoch: 5, ID: 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, r := slow(kmsg.AlterPartition), &fakeReplica{}
+			c := registered(t, f)
+			c.ProposeISR(&fakeReplica{partition: 1}, &isr.Proposal{}) // keeps the sender busy
+			synctest.Wait()
+			c.ProposeISR(r, pending)
+			c.ProposeISR(r, late)
+			time.Sleep(time.Minute)
+			sent := received[*kmsg.AlterPartitionRequest](f)
+			require.Len(t, sent, 2)
+			require.Len(t, sent[1].Topics[0].Partitions[0].NewEpochISR, 1, "%+v was sent", late)
+		})
+	}
+}
+
 // G4.
 func TestProducerIDsAreUniqueAndUseWholeBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package isr
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -22,6 +23,11 @@ type Proposal struct {
 	ID                          uint64
 	LeaderEpoch, PartitionEpoch int32
 	ISR                         []Member
+}
+
+// NewerThan reports whether p was made after q. Both must come from one replica, in any of its leaderships.
+func (p *Proposal) NewerThan(q *Proposal) bool {
+	return cmp.Or(cmp.Compare(p.LeaderEpoch, q.LeaderEpoch), cmp.Compare(p.PartitionEpoch, q.PartitionEpoch), cmp.Compare(p.ID, q.ID)) > 0
 }
 
 // propose makes the ISR pending (R7).

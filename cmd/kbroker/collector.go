@@ -21,7 +21,7 @@ const (
 
 // gcPercent returns how far a heap may grow between two collections. Go's default of 100 collects a small heap dozens of times a
 // second. It doubles a large one, which consists of metadata and partitions that rarely change. Even the smallest collection delays
-// the requests of some milliseconds, so it must be rare while writers wait for each answer.
+// requests by some milliseconds, so it must be rare while writers wait for each answer.
 func gcPercent(liveBytes uint64, smallWrites bool) int {
 	switch {
 	case smallWrites && liveBytes < smallWriteHeadroom/2:

@@ -35,10 +35,7 @@ func (f osFile) Size() (int64, error) {
 // takes over the polling.
 func MayBlock() { go func() {}() }
 
-func (f osFile) Sync() error {
-	MayBlock()
-	return datasync(f.File)
-}
+func (f osFile) Sync() error { return datasync(f.File) }
 
 // Open implements FS.
 func (OS) Open(name string, flag int, perm fs.FileMode) (File, error) {
@@ -50,25 +47,38 @@ func (OS) Open(name string, flag int, perm fs.FileMode) (File, error) {
 }
 
 // Remove implements FS.
-func (OS) Remove(name string) error {
-	MayBlock() // the file's blocks are freed, and may be discarded
-	return os.Remove(name)
-}
+func (OS) Remove(name string) error { return remove(name) }
 
 // RemoveAll implements FS.
 func (OS) RemoveAll(name string) error {
-	MayBlock()
-	return os.RemoveAll(name)
+	if name == filepath.Clean(name) && name != "." && isFolder(name) { // the standard library refuses some other spellings
+		names, _ := readNames(name)
+		for _, n := range names {
+			_ = remove(name + "/" + n)
+		}
+	}
+	if remove(name) == nil {
+		return nil
+	}
+	return os.RemoveAll(name) // it takes deeper trees, and reports what has failed
+}
+
+// isFolder does not follow a link.
+func isFolder(name string) bool {
+	st, err := os.Lstat(name)
+	return err == nil && st.IsDir()
 }
 
 // Rename implements FS.
-func (OS) Rename(oldName, newName string) error {
-	MayBlock() // it may remove a file
-	return os.Rename(oldName, newName)
-}
+func (OS) Rename(oldName, newName string) error { return rename(oldName, newName) }
 
 // MkdirAll implements FS.
-func (OS) MkdirAll(name string, perm fs.FileMode) error { return os.MkdirAll(name, perm) }
+func (OS) MkdirAll(name string, perm fs.FileMode) error {
+	if isFolder(name) || mkdir(name, perm) == nil {
+		return nil
+	}
+	return os.MkdirAll(name, perm)
+}
 
 // ReadDir implements FS.
 func (OS) ReadDir(name string) ([]fs.DirEntry, error) { return os.ReadDir(name) }
@@ -82,8 +92,7 @@ func (OS) SyncDir(name string) error {
 	if err != nil {
 		return err
 	}
-	MayBlock()
-	err = d.Sync()
+	err = syncFolder(d)
 	if cerr := d.Close(); err == nil {
 		err = cerr
 	}

@@ -9,33 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// datasync flushes content and length but not the access times: one journal commit less than fsync.
-func datasync(f *os.File) error {
-	for {
-		err := unix.Fdatasync(int(f.Fd()))
-		if err == nil {
-			return nil
-		}
-		if !errors.Is(err, unix.EINTR) {
-			return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: err}
-		}
-	}
-}
-
-// writeBack writes n bytes of the page cache to the disk and waits for them. That does not make them durable.
-func writeBack(f *os.File, off, n int64) error {
-	for {
-		switch err := unix.SyncFileRange(int(f.Fd()), off, n, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT); {
-		case err == nil:
-			return nil
-		case errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EPERM): // from a sandbox
-			return errors.ErrUnsupported
-		case !errors.Is(err, unix.EINTR):
-			return &os.PathError{Op: "sync_file_range", Path: f.Name(), Err: err}
-		}
-	}
-}
-
 // allocate gives a range of a file its blocks, on ext4 only. XFS allocates ahead by itself, and btrfs would stop compressing the file.
 func allocate(f *os.File, off, n int64) {
 	if onExt4(f) {

@@ -2,14 +2,7 @@
 
 package vfs
 
-import (
-	"errors"
-	"os"
-)
-
-func datasync(f *os.File) error { return f.Sync() }
-
-func writeBack(*os.File, int64, int64) error { return errors.ErrUnsupported }
+import "os"
 
 func allocate(*os.File, int64, int64) {}
 

@@ -196,7 +196,6 @@ func SyncInPieces(f File, from, to int64) error {
 // returns the position that it has reached. An error counts as a failed sync: the system reports a failed write only once.
 func WriteBack(f File, from, to int64, more func(n int) bool) (int64, error) {
 	for raw := f.OSFile(); raw != nil && to-from > pieceBytes && more(pieceBytes); from += pieceBytes {
-		MayBlock()
 		err := writeBack(raw, from, pieceBytes)
 		if errors.Is(err, errors.ErrUnsupported) {
 			break

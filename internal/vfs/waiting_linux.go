@@ -28,40 +28,39 @@ func exitsyscall()
 //
 //go:nosplit
 //go:norace
-func withoutProcessor(trap, a1, a2, a3, a4 uintptr) (uintptr, syscall.Errno) {
+func withoutProcessor(trap, a1, a2, a3, a4 uintptr) syscall.Errno {
 	entersyscallblock()
-	r, _, errno := syscall.RawSyscall6(trap, a1, a2, a3, a4, 0, 0)
+	_, _, errno := syscall.RawSyscall6(trap, a1, a2, a3, a4, 0, 0)
 	exitsyscall()
-	return r, errno
+	return errno
 }
 
 // waitingCall makes a system call, and repeats it after a signal. A pointer must become a uintptr in the list of arguments itself.
 // Only then does the compiler keep its target alive and in place.
 //
 //go:uintptrescapes
-func waitingCall(trap, a1, a2, a3, a4 uintptr) (int, error) {
+func waitingCall(trap, a1, a2, a3, a4 uintptr) error {
 	for {
-		switch r, errno := withoutProcessor(trap, a1, a2, a3, a4); errno {
+		switch errno := withoutProcessor(trap, a1, a2, a3, a4); errno {
 		case 0:
-			return int(r), nil
+			return nil
 		case unix.EINTR:
 		default:
-			return 0, errno
+			return errno
 		}
 	}
 }
 
 // onFile makes a waiting call whose first argument is an open file.
 func onFile(op string, f *os.File, trap, a2, a3, a4 uintptr) error {
-	_, err := waitingCall(trap, f.Fd(), a2, a3, a4)
-	return pathError(op, f.Name(), err)
+	return pathError(op, f.Name(), waitingCall(trap, f.Fd(), a2, a3, a4))
 }
 
 // onPath makes a waiting call that takes a folder, a name and one more argument.
 func onPath(op, name string, trap, arg uintptr) error {
 	p, err := unix.BytePtrFromString(name)
 	if err == nil {
-		_, err = waitingCall(trap, workingDir, uintptr(unsafe.Pointer(p)), arg, 0)
+		err = waitingCall(trap, workingDir, uintptr(unsafe.Pointer(p)), arg, 0)
 	}
 	return pathError(op, name, err)
 }
@@ -111,7 +110,7 @@ func rename(oldName, newName string) error {
 	if errFrom != nil || errTo != nil || isFolder(newName) {
 		return os.Rename(oldName, newName) // it refuses these, whereas the system would replace an empty folder
 	}
-	if _, err := waitingCall(unix.SYS_RENAMEAT, workingDir, uintptr(unsafe.Pointer(from)), workingDir, uintptr(unsafe.Pointer(to))); err != nil {
+	if err := waitingCall(unix.SYS_RENAMEAT, workingDir, uintptr(unsafe.Pointer(from)), workingDir, uintptr(unsafe.Pointer(to))); err != nil {
 		return &os.LinkError{Op: "rename", Old: oldName, New: newName, Err: err}
 	}
 	return nil

@@ -22,6 +22,7 @@ var (
 
 // handlePartition applies the response for one partition.
 func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartition) error {
+	p.steady = false
 	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func appendAnswer(l *partition.Partition, leaderEpoch int32, a *kmsg.FetchRespon
 func (f *fetcher) adoptBounds(p *followed, l *partition.Partition, a *kmsg.FetchResponseTopicPartition) error {
 	o := l.Offsets()
 	l.SetHighWatermark(max(o.HighWatermark, isr.FollowerHighWatermark(a.HighWatermark, o.LogEnd)))
-	if inSync := p.caughtUp && !p.behind && a.HighWatermark <= p.offset; !inSync {
+	if p.steady = p.caughtUp && !p.behind && a.HighWatermark <= p.offset; !p.steady {
 		return adoptLogStart(l, a.LogStartOffset)
 	}
 	if a.LogStartOffset > o.LogStart || p.trimTo > 0 {

@@ -87,6 +87,8 @@ type followed struct {
 	matched bool
 	// behind is set while the log lacks what the leader has committed.
 	behind bool
+	// steady is set if the log already had all that was committed when the last response came.
+	steady bool
 	// caughtUp is set once CaughtUp has been called. oneLeader is that of coord.Trust.
 	caughtUp, oneLeader bool
 	// cancelJob is nil unless the partition has been detached.
@@ -169,8 +171,9 @@ func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 		f.applyChanges()
 		now := time.Now()
 		f.resumeDue(now)
-		f.advanceTrims()
+		f.collectTrims()
 		f.syncLogStarts()
+		f.startTrims()
 		if len(f.active) == 0 {
 			f.m.loops.Sleep(ctx, f.nextWake(now), f.hint)
 			continue
@@ -187,10 +190,7 @@ func (f *fetcher) syncLogStarts() {
 		if p.index < 0 {
 			continue
 		}
-		var err error
-		if p.trimTo == 0 {
-			err = p.Replica.SyncLogStart()
-		}
+		err := f.saveLogStart(p)
 		if err == nil && p.Verifiable != nil { // the request may put the replica into the ISR, and then F9 must not truncate it
 			err = p.Verifiable.SyncUnverified()
 		}

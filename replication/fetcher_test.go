@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,15 +41,20 @@ type follower struct {
 	log *partition.Partition
 	// disk, if set, delays the sync of a log start above 0 until it is closed.
 	disk  chan struct{}
+	saved atomic.Int64
 	pause time.Duration
 }
 
 func (f *follower) SyncLogStart() error {
-	if f.disk != nil && f.log.LogStartOffset() > 0 {
+	start := f.log.LogStartOffset()
+	if f.disk != nil && start > 0 {
 		<-f.disk
 	}
+	f.saved.Store(start)
 	return nil
 }
+
+func (f *follower) SavedLogStart() int64 { return f.saved.Load() }
 
 func (f *follower) WhileFollowing(_ int32, fn func(*partition.Partition)) bool {
 	fn(f.log)

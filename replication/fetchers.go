@@ -40,8 +40,9 @@ type Follower interface {
 	// LogChanged is called after a response has moved the log end, the high watermark or the log start. When it returns, the appended
 	// records must be as durable as the topic requires.
 	LogChanged(LogChange)
-	// SyncLogStart makes the log start durable (F6). It must be cheap if the start has not moved.
+	// SyncLogStart makes the log start durable (F6), and SavedLogStart returns the durable one without blocking.
 	SyncLogStart() error
+	SavedLogStart() int64
 	// MatchedLeader is called once the log is known to be a prefix of the leader's log in that epoch.
 	MatchedLeader(leaderEpoch int32)
 	// CaughtUp is called once per assignment, when the log has reached the leader's high watermark.

@@ -37,8 +37,22 @@ func (t *trims) request(p *followed, to int64) {
 	p.trimTo, p.stale = max(to, p.trimTo), true
 }
 
-// advanceTrims collects the job that has ended, and starts the next one.
-func (f *fetcher) advanceTrims() {
+// saveLogStart makes sure that the next request reports no log start that a crash could undo (F6). The follower's own retention moves
+// the start too, so the answers of the leader do not announce every move.
+func (f *fetcher) saveLogStart(p *followed) error {
+	switch {
+	case p.trimTo > 0 || p.logStart == p.Replica.SavedLogStart():
+		return nil
+	case p.steady && p.logStart > 0:
+		f.trims.request(p, p.logStart)
+		return nil
+	default:
+		return p.Replica.SyncLogStart()
+	}
+}
+
+// collectTrims takes the results of a job that has ended.
+func (f *fetcher) collectTrims() {
 	t := &f.trims
 	select {
 	case <-t.done:
@@ -48,6 +62,11 @@ func (f *fetcher) advanceTrims() {
 		t.running, t.done = nil, nil
 	default:
 	}
+}
+
+// startTrims starts the next job if none runs.
+func (f *fetcher) startTrims() {
+	t := &f.trims
 	if t.done != nil || len(t.waiting) == 0 {
 		return
 	}

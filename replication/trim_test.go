@@ -48,10 +48,27 @@ func TestFetchingGoesOnWhileALogStartIsSynced(t *testing.T) {
 	})
 }
 
+// F6. A follower applies retention itself, and may do so before its leader.
+func TestFetchingGoesOnWhileTheResultOfRetentionIsSynced(t *testing.T) {
+	following(t, 1, func(l *leader) {
+		l.next()
+		l.logs[0].disk = make(chan struct{})
+		require.Equal(t, []int64{2, 0}, l.send(0, 2, 0, 1))
+		require.NoError(t, l.logs[0].log.SetLogStartOffset(1))
+		require.Equal(t, []int64{3, -1}, l.send(0, 2, 2))
+		require.Equal(t, []int64{4, -1}, l.send(0, 3, 3))
+		close(l.logs[0].disk)
+		synctest.Wait()
+		require.EqualValues(t, 1, l.logs[0].SavedLogStart())
+		require.Equal(t, []int64{5, 1}, l.send(0, 4, 4))
+	})
+}
+
 func TestFollowerThatWasBehindTrimsBeforeItsNextRequest(t *testing.T) {
 	following(t, 1, func(l *leader) {
 		l.next()
 		l.send(0, 0, 0)
 		require.Equal(t, []int64{3, 1}, l.send(1, 3, 1, 2))
+		require.EqualValues(t, 1, l.logs[0].SavedLogStart())
 	})
 }

@@ -101,3 +101,6 @@ func (r *replica) FetchFailed(err error) { r.stored.HandleError(err) }
 
 // SyncLogStart implements replication.Follower.
 func (r *replica) SyncLogStart() error { return r.stored.SyncLogStart() }
+
+// SavedLogStart implements replication.Follower.
+func (r *replica) SavedLogStart() int64 { return r.stored.SavedLogStart() }

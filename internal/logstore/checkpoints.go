@@ -148,6 +148,9 @@ func (s *Store) checkpointDir(d *dir, kinds ...kind) {
 	}
 }
 
+// SavedLogStart returns the log start that the last checkpoint has made durable. It does not block.
+func (l *Log) SavedLogStart() int64 { return l.savedStart.Load() }
+
 // SyncLogStart makes the current log start durable (L6), or fails with KAFKA_STORAGE_ERROR. One write covers all logs of the directory.
 // The call costs a few atomic loads if the start has not moved. The caller must not hold the lock of Owner.SwapLog.
 func (l *Log) SyncLogStart() error {

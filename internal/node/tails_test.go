@@ -3,15 +3,19 @@ package node
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/vfs/faultfs"
 )
 
 // longestWriteDuring writes one record after another to a topic while job runs, and returns the longest wait for an acknowledgement.
@@ -83,4 +87,96 @@ func TestOtherTopicsNeverMakeAWriteWaitForATimer(t *testing.T) {
 			})
 		}
 	}
+}
+
+// syncGate makes every sync last until further writes have been acknowledged.
+type syncGate struct {
+	*testing.T
+	shut         atomic.Bool
+	acknowledged atomic.Int64
+	passed       sync.Map // "node path"
+}
+
+// restart starts a stopped node with its disk behind the gate.
+func (g *syncGate) restart(n *clusterNode, settings ...string) error {
+	o, err := n.options(settings...)
+	if err != nil {
+		return err
+	}
+	disk := faultfs.New(n.disk, 1)
+	disk.SetHook(func(call faultfs.Call) error {
+		if call.Op&(faultfs.OpSync|faultfs.OpSyncDir) != 0 && g.shut.Load() {
+			g.hold(fmt.Sprint(n.id, " ", call.Path))
+		}
+		return nil
+	})
+	o.FS = disk
+	n.node, err = Start(context.Background(), o)
+	return err
+}
+
+func (g *syncGate) hold(what string) {
+	const writes = 2 // the first may have been on its way
+	for until, begin := g.acknowledged.Load()+writes, time.Now(); g.shut.Load() && g.acknowledged.Load() < until; time.Sleep(time.Millisecond) {
+		if time.Since(begin) > time.Minute {
+			g.Errorf("no write is acknowledged while node %s is synced", what)
+			g.shut.Store(false)
+		}
+	}
+	g.passed.Store(what, true)
+}
+
+// saw reports whether a node has synced a file with that part in its name.
+func (g *syncGate) saw(node int32, part string) (found bool) {
+	for what := range g.passed.Range {
+		found = found || strings.HasPrefix(what.(string), fmt.Sprint(node, " ")) && strings.Contains(what.(string), part)
+	}
+	return found
+}
+
+// A write that waits for a sync, or for a lock or a loop that does, waits for ever here. The clock is the real one, because virtual time
+// stands still while a goroutine waits for a lock.
+func TestNoWriteWaitsForASync(t *testing.T) {
+	const leader, earlyFollower = 1, 2
+	c := newCluster(t, []string{combined, brokerOnly, brokerOnly}, "log.segment.bytes=1048576", "log.cleaner.backoff.ms=10")
+	defer c.close()
+	gate := &syncGate{T: t}
+	for _, id := range []int32{3, 2, 1} {
+		require.NoError(t, c.nodes[id].stop())
+	}
+	c.each(func(n *clusterNode) error {
+		if n.id == earlyFollower {
+			return gate.restart(n, "log.retention.check.interval.ms=100")
+		}
+		return gate.restart(n, "log.initial.task.delay.ms=3600000")
+	})
+	c.expectCommand(0, "topic create busy --replication-factor 3 --config cleanup.policy=compact,delete --config min.cleanable.dirty.ratio=0 --config retention.bytes=1")
+	c.expectCommand(0, "reassign start busy:0=1,2,3")
+	c.await("the first replica as the leader", func() bool {
+		c.commandLine("leader elect")
+		return c.leader("busy", 0).id == leader
+	})
+	cl := c.client(kgo.DefaultProduceTopic("busy"), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	defer cl.Close()
+	var over atomic.Bool
+	var writer sync.WaitGroup
+	defer func() { gate.shut.Store(false); over.Store(true); writer.Wait() }()
+	writer.Go(func() {
+		for !over.Load() && assert.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Key: []byte("k"), Value: make([]byte, 30_000)}).FirstErr()) {
+			gate.acknowledged.Add(1)
+		}
+	})
+	c.await("followers that keep up", func() bool { return t.Failed() || gate.acknowledged.Load() > 10 })
+	gate.shut.Store(true)
+	awaitSync := func(node int32, part string) {
+		c.await("a sync of "+part, func() bool { return t.Failed() || gate.saw(node, part) })
+	}
+	awaitSync(earlyFollower, "log-start-offset-checkpoint")
+	awaitSync(leader, ".cleaned")
+	awaitSync(3, ".cleaned")
+	for _, line := range []string{"topic delete-records busy --all --execute", "topic create other --partitions 3 --replication-factor 3", "topic delete other"} {
+		c.expectCommand(0, line)
+	}
+	awaitSync(3, "log-start-offset-checkpoint")
+	awaitSync(3, "other-0")
 }

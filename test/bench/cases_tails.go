@@ -12,11 +12,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"github.com/prometheus/procfs"
 )
 
-var onlyWhile = flag.String("while", "", "regular expression: only these disturbances in the case of tails")
+var (
+	onlyWhile = flag.String("while", "", "regular expression: only these disturbances in the case of tails")
+	patience  = flag.Duration("patience", 0, "time that the case of tails may spend, for each broker, on waiting for a calm host and on repeating what the host has disturbed")
+)
 
 // tailWindow is how long a state without an end of its own is measured, at full scale.
 const tailWindow = 20 * time.Second
@@ -43,6 +44,8 @@ type tailSample struct {
 	took, stolen     time.Duration
 }
 
+func (s tailSample) stolenShare() float64 { return s.stolen.Seconds() / s.took.Seconds() }
+
 // tails times the acknowledgements of a steady writer while something else goes on in the cluster.
 func tails(e *env) (rows, error) {
 	match, err := regexp.Compile(*onlyWhile)
@@ -59,14 +62,17 @@ func tails(e *env) (rows, error) {
 	var full series
 	err = e.inTurn(e.brokers(), func(k kind) error {
 		return e.withNewCluster(k, func(c *cluster) error {
-			rate, err := e.startAndMeasureFullRate(c)
+			host := &sharedHost{patience: *patience}
+			rate, err := e.startAndMeasureFullRate(c, host)
 			if err != nil {
 				return err
 			}
 			full.add(k, rate)
 			for i, d := range list {
 				for r, perSecond := range []float64{steadyRate, 0.6 * rate} {
-					s, err := e.disturb(c, d, time.Duration(float64(time.Second)/perSecond))
+					s, err := host.calmest(func() (tailSample, error) {
+						return e.disturb(c, d, time.Duration(float64(time.Second)/perSecond), host)
+					})
 					if err != nil {
 						return fmt.Errorf("%s: %w", d.name, err)
 					}
@@ -75,7 +81,7 @@ func tails(e *env) (rows, error) {
 						ms[p] = milliseconds(percentile(s.latencies, percent/100))
 						figures[i][r].latency[p].add(k, ms[p])
 					}
-					late, stolen := milliseconds(percentile(s.timer, 0.999)), 100*s.stolen.Seconds()/s.took.Seconds()
+					late, stolen := milliseconds(percentile(s.timer, 0.999)), 100*s.stolenShare()
 					figures[i][r].timer.add(k, late)
 					figures[i][r].seconds.add(k, s.took.Seconds())
 					figures[i][r].stolen.add(k, stolen)
@@ -116,7 +122,7 @@ func tailRows(list []disturbance, figures []tailFigures) (out rows) {
 }
 
 // startAndMeasureFullRate returns the requests per second of one client. It repeats the load until the rate stops rising, which warms a JVM up.
-func (e *env) startAndMeasureFullRate(c *cluster) (rate float64, err error) {
+func (e *env) startAndMeasureFullRate(c *cluster, host *sharedHost) (rate float64, err error) {
 	if err := c.start(e.ctx); err != nil {
 		return 0, err
 	}
@@ -126,6 +132,7 @@ func (e *env) startAndMeasureFullRate(c *cluster) (rate float64, err error) {
 	}
 	count := max(5000, e.scaled(50_000))
 	for before := -1.0; rate > 1.1*before; {
+		host.awaitCalm()
 		begin := time.Now()
 		if _, err := produceRaw(t.leader.addr, t.topic, batch(replicatedRecord, replicatedRecord), count, clientWindow); err != nil {
 			return 0, err
@@ -187,7 +194,7 @@ func (t *trial) end() (err error) {
 }
 
 // disturb measures the writes that are due while a disturbance lasts.
-func (e *env) disturb(c *cluster, d disturbance, every time.Duration) (s tailSample, err error) {
+func (e *env) disturb(c *cluster, d disturbance, every time.Duration, host *sharedHost) (s tailSample, err error) {
 	t := &trial{env: e, cluster: c}
 	if err := t.begin(); err != nil {
 		return s, err
@@ -200,6 +207,7 @@ func (e *env) disturb(c *cluster, d disturbance, every time.Duration) (s tailSam
 	if err := e.warmMemory(); err != nil {
 		return s, err
 	}
+	host.awaitCalm()
 	var over atomic.Bool
 	ended, late := make(chan error, 1), make(chan []time.Duration, 1)
 	go func() {
@@ -217,26 +225,4 @@ func (e *env) disturb(c *cluster, d disturbance, every time.Duration) (s tailSam
 	}
 	s.latencies, s.timer = latencies[steadyWarm:], <-late
 	return s, t.end()
-}
-
-// timerLateness sleeps from one deadline to the next until over is set, and returns how late it woke each time.
-func timerLateness(over *atomic.Bool) (late []time.Duration) {
-	for due := time.Now(); len(late) == 0 || !over.Load(); due = due.Add(time.Second / steadyRate) {
-		sleepUntil(due)
-		late = append(late, time.Since(due))
-	}
-	return late
-}
-
-// stolenTime returns how long the host has withheld a core since the boot, on average. It is 0 where the system does not tell.
-func stolenTime() time.Duration {
-	proc, err := procfs.NewDefaultFS()
-	if err != nil {
-		return 0
-	}
-	stat, err := proc.Stat()
-	if err != nil {
-		return 0
-	}
-	return time.Duration(stat.CPUTotal.Steal / float64(len(stat.CPU)) * float64(time.Second))
 }

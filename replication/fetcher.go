@@ -87,7 +87,7 @@ type followed struct {
 	matched bool
 	// behind is set while the log lacks what the leader has committed.
 	behind bool
-	// steady is set if the log already had all that was committed when the last response came.
+	// steady is set if the log already had all that was committed when the last response came, and has not been paused since.
 	steady bool
 	// caughtUp is set once CaughtUp has been called. oneLeader is that of coord.Trust.
 	caughtUp, oneLeader bool
@@ -257,6 +257,7 @@ func (f *fetcher) markChanged(p *followed) {
 // remove stops fetching p. The last active partition takes its index, so the order changes.
 func (f *fetcher) remove(p *followed) {
 	f.session.forget(p)
+	p.steady = false // it may leave the ISR meanwhile
 	if p.index < 0 {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +42,7 @@ type follower struct {
 	log *partition.Partition
 	// disk, if set, delays the sync of a log start above 0 until it is closed.
 	disk  chan struct{}
+	full  atomic.Bool // that sync fails
 	saved atomic.Int64
 	pause time.Duration
 }
@@ -49,6 +51,9 @@ func (f *follower) SyncLogStart() error {
 	start := f.log.LogStartOffset()
 	if f.disk != nil && start > 0 {
 		<-f.disk
+	}
+	if f.full.Load() {
+		return syscall.ENOSPC
 	}
 	f.saved.Store(start)
 	return nil

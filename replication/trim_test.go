@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,6 +62,24 @@ func TestFetchingGoesOnWhileTheResultOfRetentionIsSynced(t *testing.T) {
 		synctest.Wait()
 		require.EqualValues(t, 1, l.logs[0].SavedLogStart())
 		require.Equal(t, []int64{5, 1}, l.send(0, 4, 4))
+	})
+}
+
+// A paused follower may have left the ISR, and its next request may bring it back.
+func TestFollowerWhoseTrimHasFailedAsksAgainOnlyOnceItsStartIsDurable(t *testing.T) {
+	following(t, 1, func(l *leader) {
+		l.next()
+		l.send(0, 0, 0, 1)
+		l.logs[0].disk = make(chan struct{})
+		l.logs[0].full.Store(true)
+		require.Equal(t, []int64{3, -1}, l.send(1, 2, 2))
+		close(l.logs[0].disk)
+		synctest.Wait()
+		l.answer()
+		time.Sleep(time.Minute)
+		l.logs[0].full.Store(false)
+		req, _, _ := l.next()
+		require.Equal(t, []int64{3, 1}, reported(req))
 	})
 }
 

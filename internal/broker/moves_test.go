@@ -3,9 +3,12 @@ package broker
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -127,6 +130,70 @@ func TestMoveIsCanceled(t *testing.T) {
 	})
 }
 
+// The last request decides where a replica ends up, at whichever file operation of an earlier move it arrives.
+func TestLastRequestOfAMoveWins(t *testing.T) {
+	for name, later := range map[string][]string{
+		"canceled":               {"data"},
+		"canceled and resumed":   {"data", "more"},
+		"redirected":             {"third"},
+		"redirected, then ended": {"third", "data"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			at := 0
+			for reached := true; reached; at++ {
+				run(t, func(t *testing.T) {
+					n := movable(t, "data", "more", "third")
+					var operations atomic.Int64
+					reached = n.moveInterrupted(func(faultfs.Call) bool { return operations.Add(1) > int64(at) }, later...)
+					if !reached {
+						return
+					}
+					r := n.replica("t")
+					require.Equal(t, later[len(later)-1], r.stored.Dir().Path(), "asked at operation %d", at)
+					require.False(t, r.stored.Busy())
+					require.EqualValues(t, 5, r.log().LogEndOffset())
+					require.Equal(t, r.stored.Dir().ID(), n.c.partition("t").Directory(1), "the controller knows")
+					require.Equal(t, []string{"t-0"}, n.folders("t-0"), "nothing is left behind")
+				})
+			}
+			require.Greater(t, at, 30)
+		})
+	}
+}
+
+// Syncing the copy can take seconds. A move that is canceled meanwhile must not swap the logs and then copy everything back.
+func TestMoveCanceledWhileTheCopyIsSyncedKeepsTheOriginal(t *testing.T) {
+	run(t, func(t *testing.T) {
+		n := movable(t, "data", "more")
+		original := n.replica("t").log()
+		require.True(t, n.moveInterrupted(syncsCopy, "data"))
+		require.True(t, original == n.replica("t").log(), "the log was swapped")
+	})
+}
+
+// moveInterrupted moves the replica of "t" to "more". Before the first file operation that when accepts, it asks for the later directories
+// in turn. It reports whether there was such an operation, and returns once deleted folders are gone.
+func (n *clusterNode) moveInterrupted(when func(faultfs.Call) bool, later ...string) bool {
+	var interrupted atomic.Bool
+	n.faults.SetHook(func(c faultfs.Call) error {
+		if when(c) && !interrupted.Swap(true) {
+			for _, dir := range later {
+				assert.NoError(n.c.t, n.move("t", dir))
+			}
+		}
+		return nil
+	})
+	require.NoError(n.c.t, n.move("t", "more"))
+	synctest.Wait()
+	n.faults.SetHook(nil)
+	time.Sleep(2 * time.Minute)
+	return interrupted.Load()
+}
+
+func syncsCopy(c faultfs.Call) bool {
+	return c.Op == faultfs.OpSync && strings.Contains(c.Path, "-future") && strings.HasSuffix(c.Path, ".log")
+}
+
 // The expected answers are those of Apache Kafka 4.4.0.
 func TestMoveErrors(t *testing.T) {
 	run(t, func(t *testing.T) {
@@ -193,15 +260,22 @@ func TestCrashWhileAReplicaMoves(t *testing.T) {
 // moveWatched moves a replica and counts the file operations that change something. Before the one of the given number the
 // broker loses power.
 func moveWatched(t *testing.T, crashAt int) (operations int, c *cluster) {
-	c = newCluster(t, 1)
+	n := movable(t, "data", "more")
+	return n.losesPower(crashAt, func() { require.NoError(t, n.move("t", "more")) }), n.c
+}
+
+// movable starts a single broker with the given directories. The first holds five synced records of the topic "t".
+func movable(t *testing.T, dirs ...string) *clusterNode {
+	c := newCluster(t, 1)
 	n := c.nodes[1]
 	n.shutDown(false)
-	n.dirs = []string{"data", "more"}
+	n.dirs = dirs
 	n.faults = faultfs.New(n.fs, 1)
 	n.start()
 	c.createTopic("t", []int32{1}, "flush.messages", "1")
 	n.must("t", "a", "b", "c", "d", "e")
-	return n.losesPower(crashAt, func() { require.NoError(t, n.move("t", n.elsewhere("t"))) }), c
+	require.Equal(t, dirs[0], n.replica("t").stored.Dir().Path())
+	return n
 }
 
 // The copy is synced while the original still serves, because syncing a whole segment takes seconds.
@@ -212,7 +286,7 @@ func TestAppendsDoNotWaitForTheCopyToBeSynced(t *testing.T) {
 		r := n.replica(topic)
 		var synced []string
 		n.faults.SetHook(func(c faultfs.Call) error {
-			if c.Op == faultfs.OpSync && strings.Contains(c.Path, "-future") && strings.HasSuffix(c.Path, ".log") {
+			if syncsCopy(c) {
 				free := r.role.TryRLock()
 				if free {
 					r.role.RUnlock()

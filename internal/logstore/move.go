@@ -59,7 +59,8 @@ func (ms *dirMoves) all() []*dirMove {
 	return slices.Clone(ms.mu.list)
 }
 
-// request makes m the only wanted move of its log. It only cancels the others if the log is already there.
+// request makes m the only wanted move of its log. A canceled move may be too far into its swap to stop, and m must then bring the log
+// back. So m is queued behind it even if the log is still in m's directory.
 func (ms *dirMoves) request(m *dirMove) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -72,7 +73,7 @@ func (ms *dirMoves) request(m *dirMove) {
 		}
 		other.canceled.Store(true)
 	}
-	if m.log.dir() != m.to {
+	if m.log.moves.Load() > 0 || m.log.dir() != m.to {
 		m.log.moves.Add(1)
 		ms.mu.list = append(ms.mu.list, m)
 	}
@@ -86,7 +87,8 @@ func (ms *dirMoves) remove(m *dirMove) {
 	m.log.moves.Add(-1)
 }
 
-// Move starts to move an open log and returns at once. A move to the log's own directory cancels the move in progress.
+// Move starts to move an open log and returns at once. The log ends up in the directory of the last call, so a move to the log's own
+// directory cancels the move in progress.
 func (l *Log) Move(to Target) { l.s.moves.request(&dirMove{log: l, to: to.dir}) }
 
 // BeginRewrite reserves the log for a change of its segments, until EndRewrite. It fails while the log is Busy: a copy could hold a value
@@ -144,7 +146,7 @@ func (s *Store) moveLoop(ctx context.Context) {
 
 // stepMove copies the next chunk, or swaps the logs after the last one. It returns the time until the next step.
 func (s *Store) stepMove(ctx context.Context, m *dirMove) time.Duration {
-	if m.canceled.Load() || m.log.deleted.Load() {
+	if m.canceled.Load() || m.log.deleted.Load() || m.log.dir() == m.to { // earlier moves of the log have ended, so its directory is final
 		s.endMove(m, ErrMoveCanceled)
 		return loop.Forever
 	}

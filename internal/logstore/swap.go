@@ -30,6 +30,9 @@ func (s *Store) completeMove(ctx context.Context, m *dirMove) error {
 
 // swap runs while nothing else changes the log.
 func (m *dirMove) swap(ctx context.Context) error {
+	if m.canceled.Load() { // during the sync of the copy, which can take seconds
+		return ErrMoveCanceled
+	}
 	l, old := m.log, m.log.Partition()
 	if err := m.finishCopy(old); err != nil {
 		return err

@@ -368,22 +368,32 @@ func (q *Quorum) updateLeadership() {
 	if now.Active {
 		now.Before = l.before
 	}
-	// An entry of this leader's own term comes after everything that was committed before it.
+	was := *q.leader.Load()
+	if was != now {
+		q.storeLeadership(was, now)
+	}
+	// An entry of this leader's own term comes after everything that was committed before it. The leadership is stored first, or a
+	// goroutine that CaughtUp wakes could find no leader.
 	if !q.pub.opened() && (now.Active || l.readIndex > 0 && l.applied.index >= l.readIndex) {
 		close(q.caughtUp)
 		q.pub.open()
 	}
-	was := *q.leader.Load()
-	if was == now {
-		return
+	if was != now {
+		q.announceLeadership(was, now)
 	}
+}
+
+func (q *Quorum) storeLeadership(was, now Leadership) {
 	if was.Active && (!now.Active || now.Epoch != was.Epoch) {
 		q.stepDown(now, ErrNotLeader)
 	}
-	if now.Active && l.ahead == nil {
-		l.ahead = q.Image()
+	if now.Active && q.loop.ahead == nil {
+		q.loop.ahead = q.Image()
 	}
 	q.leader.Store(&now)
+}
+
+func (q *Quorum) announceLeadership(was, now Leadership) {
 	for _, fn := range q.watchers {
 		fn()
 	}

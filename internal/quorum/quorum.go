@@ -226,7 +226,7 @@ func (q *Quorum) Leadership() Leadership { return *q.leader.Load() }
 func (q *Quorum) Voters() []int32 { return *q.voters.Load() }
 
 // CaughtUp is closed once this node has applied everything that was committed before it started. Before that its image
-// may be arbitrarily old.
+// may be arbitrarily old. Leadership reports the leader that it caught up with by then.
 func (q *Quorum) CaughtUp() <-chan struct{} { return q.caughtUp }
 
 // Watch makes fn be called whenever Leadership changes. It must be called before Run; fn runs on the loop's goroutine

@@ -108,6 +108,7 @@ func TestObserverFollows(t *testing.T) {
 		id, epoch := w.Leader()
 		require.Equal(t, []int32{0, n.Leadership().Epoch}, []int32{id, epoch})
 
+		synctest.Wait() // the leader learns the observer's position from its next fetch
 		d, err := n.Describe(t.Context())
 		require.NoError(t, err)
 		require.Len(t, d.Observers, 1)

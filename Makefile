@@ -28,7 +28,7 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 # build, cross and dist use the same flags, so that they share the build cache.
 BUILD    := CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)'
 
-.PHONY: help build image dist dist-check test short lint sim sim-seeds scenarios scenarios-kafka chaos eos upgrade takeover fuzz bench bench-kafka generate cross tidy-check clean
+.PHONY: help build image dist dist-check test short jitter lint sim sim-seeds scenarios scenarios-kafka chaos eos upgrade takeover fuzz bench bench-kafka generate cross tidy-check clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 16
@@ -59,6 +59,9 @@ test: ## everything that needs only Go; with the race detector where a C compile
 
 short: ## the quick half of the tests, without the race detector
 	$(GO) test -short $(PKGS)
+
+jitter: ## repeat tests while their goroutines pause at random, to find what depends on their order: PKGS=./internal/quorum RUN=Observer FOR=5m
+	$(GO) run ./test/jitter -for $(FOR) $(if $(RUN),-run '$(RUN)',-skip '$(call tests,$(LONG))') $(PKGS)
 
 # The linter's cache holds findings with their paths. Those of another checkout would escape the exclusions in .golangci.yml.
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache

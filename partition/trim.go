@@ -136,7 +136,7 @@ func (p *Partition) startFrom(to int64) error {
 	}
 	var paths []string
 	var err error
-	if n := slices.Index(p.log.Segments(), p.log.From(to)[0]); n > 0 {
+	if n := p.log.CountBelow(to); n > 0 {
 		paths, err = p.log.DropFirst(n)
 	}
 	p.mu.Lock()

@@ -173,8 +173,15 @@ func (l *Log) Active() *segment.Segment {
 // first.
 func (l *Log) From(offset int64) []*segment.Segment {
 	segs := l.Segments()
-	i := sort.Search(len(segs), func(i int) bool { return segs[i].Base() > offset })
-	return segs[max(0, i-1):]
+	return segs[countBelow(segs, offset):]
+}
+
+// CountBelow returns how many segments lie wholly below offset. The active segment never does.
+func (l *Log) CountBelow(offset int64) int { return countBelow(l.Segments(), offset) }
+
+// countBelow takes the list from its caller, because the result is an index into that list only. The log may roll at any moment.
+func countBelow(segs []*segment.Segment, offset int64) int {
+	return max(0, sort.Search(len(segs), func(i int) bool { return segs[i].Base() > offset })-1)
 }
 
 // Size is the number of bytes of all segments.
@@ -204,7 +211,7 @@ func (l *Log) Roll(base int64) error {
 // the predecessor of a provisional segment.
 func (l *Log) Unsynced(from int64) []*segment.Segment {
 	segs := l.Segments()
-	i := len(segs) - len(l.From(from))
+	i := countBelow(segs, from)
 	for i > 0 && segs[i].Provisional() {
 		i--
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -385,4 +386,25 @@ func FuzzParsePlan(f *testing.F) {
 		require.NoError(t, fsys.RemoveAll(dir))
 		require.Equal(t, "/data/\n", fsys.String())
 	})
+}
+
+// A flush asks for the unsynced segments without a lock, while appends roll the log.
+func TestUnsyncedWhileTheLogRolls(t *testing.T) {
+	l := open(t, newFS(t))
+	var rolled atomic.Bool
+	var flusher sync.WaitGroup
+	flusher.Go(func() {
+		for !rolled.Load() {
+			if first := l.Unsynced(0)[0].Base(); first != 0 {
+				t.Errorf("the unsynced segments begin at %d, not at 0", first)
+				return
+			}
+		}
+	})
+	defer flusher.Wait()
+	defer rolled.Store(true)
+	for o := range int64(1000) {
+		require.NoError(t, l.Active().Append(batch(t, o, "v"), 10))
+		require.NoError(t, l.Roll(o+1))
+	}
 }

@@ -167,7 +167,7 @@ func (w *topicWriter) transact(ctx context.Context, feed func(context.Context, *
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.r.timeout)
 	defer cancel()
 	if err == nil {
-		if err := w.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
+		if err := w.commit(ctx); err != nil {
 			return fmt.Errorf("the commit was not confirmed: %w", w.r.produceError(w.topic, err))
 		}
 		return nil
@@ -176,6 +176,18 @@ func (w *topicWriter) transact(ctx context.Context, feed func(context.Context, *
 		return fmt.Errorf("%w; nothing is committed, and the cluster aborts the transaction after --transaction-timeout", err)
 	}
 	return fmt.Errorf("%w; the transaction was aborted", err)
+}
+
+// commit ends a transaction whose records are all acknowledged.
+//
+// The client sends a topic's first records before it lists the topic's partitions. EndTransaction would find no partition in
+// that moment, abort instead, and report success. AbortBufferedRecords waits for the list, and has nothing left to abort.
+// franz-go 1.22.4 waits by itself.
+func (w *topicWriter) commit(ctx context.Context) error {
+	if err := w.cl.AbortBufferedRecords(ctx); err != nil {
+		return err
+	}
+	return w.cl.EndTransaction(ctx, kgo.TryCommit)
 }
 
 // beginTransaction waits for the coordinator, whose topic a new cluster creates at the first request.

@@ -244,7 +244,8 @@ func TestFollowerStaysInSyncForOmittedPartitions(t *testing.T) {
 		n := c.nodes[1]
 		n.must("a", "x")
 		time.Sleep(time.Second)
-		c.setCut(2, 1, true) // from now on the test fetches in its place
+		c.setCut(2, 1, true)    // from now on the test fetches in its place
+		time.Sleep(time.Second) // a request that is under way would replace the test's session
 		w := n.watcher(asFollower, "a")
 		w.parts["a"].Offset, w.parts["a"].FollowerIncarnation = 1, c.nodes[2].replica("a").stored.Incarnation()
 		w.settle()

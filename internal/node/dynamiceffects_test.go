@@ -200,9 +200,12 @@ func exchangeRetriesOften(r *effectRig) bool {
 	r.nodes[2].kill(1, 100)
 	overwriteKey(r)
 	require.NoError(r, r.nodes[1].stop()) // a new leader asks every replica for its progress
+	// Earlier failures do not count. There are some only if the kill came before the first exchange.
+	r.logs.TakeAll()
 	r.startFirst()
 	time.Sleep(effectWait)
-	return r.logs.FilterMessage("compaction offsets were not exchanged").Len() > 20
+	// The default doubles its pause from 1 s and tries 4 times. A short interval tries whenever the connection does, once a second.
+	return r.logs.FilterMessage("compaction offsets were not exchanged").Len() > 10
 }
 
 // occupyCleaner keeps one cleaner thread busy with partition 1, then gives partition 0 work.

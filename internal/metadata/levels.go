@@ -12,8 +12,10 @@ const (
 	LevelSecurity int16 = 1
 	// LevelProbes adds the Probe request and the suspicions in heartbeats.
 	LevelProbes int16 = 1
+	// LevelRecovery adds the records and messages that recover from crashes, full disks and damaged files.
+	LevelRecovery int16 = 2
 	// LatestLevel is the highest level that this binary supports.
-	LatestLevel = LevelSecurity
+	LatestLevel = LevelRecovery
 )
 
 // RequireLevel returns nil when the cluster has finalized at least that level of FeatureKbrokerVersion. Otherwise the error

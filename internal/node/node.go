@@ -105,6 +105,7 @@ type Node struct {
 	certificates *certificates
 	audit        *authorizer.Audit
 	sasl         saslSetup
+	problems     problemSources
 	// sockets and controllerSockets are open, and belong to the node until a server takes them over.
 	sockets, controllerSockets []server.Listener
 	ready, caughtUp            atomic.Bool

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/peer"
@@ -79,14 +78,10 @@ func (c *Client) Handover(ctx context.Context) (*Handover, error) {
 }
 
 func describeHandover(ctx context.Context, pool *peer.Pool, address string) (*private.DescribeHandoverResponse, error) {
-	resp, err := pool.Do(ctx, address, &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "kbroker", ClientSoftwareVersion: "1"})
-	if err != nil {
-		return nil, err
-	}
-	if softwareOf(resp.(*kmsg.ApiVersionsResponse)).Supported[metadata.FeatureKbrokerVersion] == 0 {
+	resp, err := pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, 1, &private.DescribeHandoverRequest{})
+	if errors.Is(err, peer.ErrUnsupported) {
 		return nil, errKafkaBroker
-	}
-	if resp, err = pool.Do(ctx, address, &private.DescribeHandoverRequest{}); err != nil {
+	} else if err != nil {
 		return nil, err
 	}
 	view := resp.(*private.DescribeHandoverResponse)

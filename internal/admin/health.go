@@ -22,7 +22,7 @@ const (
 // Finding is one thing that is wrong with a cluster.
 type Finding struct {
 	Severity string `json:"severity"`
-	// Check is "brokers", "quorum", "partitions" or "disks".
+	// Check is "brokers", "quorum", "partitions", "disks", "coordinators" or "config".
 	Check   string `json:"check"`
 	Message string `json:"message"`
 }
@@ -55,10 +55,11 @@ type healthFacts struct {
 	dirsErr   error
 	moving    []Reassignment
 	minISR    map[string]int
+	problems  []Finding
 }
 
-// Health checks brokers, quorum, partitions and disks. It fails only if no broker describes the cluster. A check for which the
-// user lacks the right becomes a warning.
+// Health checks brokers, quorum, partitions and disks, and asks each node for its problems. It fails only if no broker describes
+// the cluster. A check for which the user lacks the permission becomes a warning.
 func (c *Client) Health(ctx context.Context) (*Health, error) {
 	cluster, err := c.Cluster(ctx)
 	if err != nil {
@@ -71,6 +72,7 @@ func (c *Client) Health(ctx context.Context) (*Health, error) {
 	if f.quorum, f.quorumErr = c.Quorum(ctx); f.quorumErr == nil {
 		f.moving, f.quorumErr = c.listReassignments(ctx)
 	}
+	f.problems = c.problems(ctx, cluster.Brokers, f.quorum)
 	wg.Wait()
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
@@ -107,6 +109,9 @@ func (f *healthFacts) judge() *Health {
 	h.checkBrokers()
 	h.checkPartitions(f)
 	h.checkDisks(f.dirs, f.dirsErr)
+	for _, p := range f.problems {
+		h.report(p.Severity, p.Check, "%s", p.Message)
+	}
 	return h
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+	"unicode"
 )
 
 // writeJSON writes one indented value.
@@ -51,9 +52,29 @@ func (t *table) row(cells ...any) {
 }
 
 func (t *table) line(cells []string) {
+	for i, cell := range cells {
+		cells[i] = escapeControls(cell)
+	}
 	if t.err == nil {
 		_, t.err = fmt.Fprintln(t.w, strings.Join(cells, "\t"))
 	}
+}
+
+// escapeControls writes control characters as Go escapes. Clients choose the names of groups and transactions, and could
+// otherwise forge rows or send commands to the operator's terminal.
+func escapeControls(s string) string {
+	if !strings.ContainsFunc(s, unicode.IsControl) {
+		return s
+	}
+	var b strings.Builder
+	for _, r := range s {
+		if unicode.IsControl(r) {
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
 }
 
 func (t *table) flush() error {

@@ -62,6 +62,7 @@ func (n *Node) startServer() error {
 		NodeID: n.o.Config.Node.ID, Logger: n.log.Named("api"), Data: n.broker, Cluster: clusterView{n}, Controller: n.router, Groups: n.groups,
 		ProducerIDs: n.broker.Registration(), Transactions: n.txns, Quotas: n.quotas, Authorizer: n.newAuthorizer(n.broker.Image, nil),
 		BrokerConfigs: brokerConfigs{n}, Shares: n.shares, ShareStates: n.shareStates, Handover: handoverView{n}, KafkaAPIs: n.directory.KafkaAPIs,
+		Problems: problemsView{n},
 	}, newRand())
 	n.o.Registry.MustRegister(service)
 	var err error

@@ -233,6 +233,7 @@ func (n *Node) startControllerServer() error {
 	service := api.NewService(api.AtControllers, api.Backends{
 		NodeID: n.o.Config.Node.ID, Cluster: controllerView{n}, Controller: localController{n}, Quorum: member{n, controlnet.NewInbox(n.o.Config.Node.ID, n.knownCluster, n.quorum)},
 		Quotas: n.quotas, Authorizer: n.newAuthorizer(n.quorum.Image, n.quorum.CaughtUp()), Logger: n.log.Named("api"), Handover: handoverView{n},
+		Problems: problemsView{n},
 	}, newRand())
 	var err error
 	n.controllerServer, err = server.New(server.Options{

@@ -1,11 +1,26 @@
 package node
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"sync"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/peer"
+	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/protocol/private"
 )
+
+// controllerProblemsTimeout keeps a dead controller from using up the time that `kbroker health` has.
+const controllerProblemsTimeout = 2 * time.Second
 
 // problemSources are the components that can tell `kbroker health` what is wrong with them.
 type problemSources struct {
@@ -29,4 +44,50 @@ func (s *problemSources) Problems() (problems []model.Problem) {
 		problems = append(problems, source()...)
 	}
 	return problems
+}
+
+// problemsView implements api.Problems.
+type problemsView struct{ n *Node }
+
+// Describe implements api.Problems.
+func (v problemsView) Describe(ctx context.Context, req *private.DescribeProblemsRequest) (problems []private.Problem) {
+	own := v.n.problems.Problems()
+	if hosted := v.n.hosted.Load(); hosted != nil {
+		own = append(own, hosted.problems.Problems()...)
+	}
+	for _, p := range own {
+		problems = append(problems, private.Problem(p))
+	}
+	if !req.AskControllers || v.n.metadata.Image().UnderKRaft() {
+		return problems
+	}
+	controllers := slices.DeleteFunc(v.n.controllers(v.n.o.Config.Node.ControllerListeners[0]), func(m api.QuorumMember) bool {
+		return slices.Contains(req.Except, m.ID)
+	})
+	answers := make([][]private.Problem, len(controllers))
+	var wg sync.WaitGroup
+	for i, m := range controllers {
+		wg.Go(func() { answers[i] = v.askController(ctx, m) })
+	}
+	wg.Wait()
+	return append(problems, slices.Concat(answers...)...)
+}
+
+func (v problemsView) askController(ctx context.Context, m api.QuorumMember) []private.Problem {
+	ctx, cancel := context.WithTimeout(ctx, controllerProblemsTimeout)
+	defer cancel()
+	address := net.JoinHostPort(m.Host, strconv.Itoa(int(m.Port)))
+	req := &private.DescribeProblemsRequest{}
+	resp, err := v.n.surveys.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery, req)
+	if errors.Is(err, peer.ErrUnsupported) {
+		return nil // an older version keeps no list
+	}
+	if err == nil {
+		answer := resp.(*private.DescribeProblemsResponse)
+		if err = kerr.ErrorForCode(answer.ErrorCode); err == nil {
+			return answer.Problems
+		}
+	}
+	message := fmt.Sprintf("controller %d at %s did not list its problems: %v", m.ID, address, err)
+	return []private.Problem{{Warning: true, Check: "quorum", Message: message}}
 }

@@ -62,6 +62,8 @@ func examples() []message {
 			Promised: 7, Accepted: 6, Seed: []byte("seed")},
 		&DescribeHandoverRequest{},
 		&DescribeHandoverResponse{ErrorCode: 31, Switched: true, Split: true, Obstacle: "why", Controllers: []HandoverController{{ID: 1, Address: "h:1", State: ControllerDown}}},
+		&DescribeProblemsRequest{AskControllers: true, Except: []int32{1, 2}},
+		&DescribeProblemsResponse{ErrorCode: 31, Problems: []Problem{{Warning: true, Check: "disks", Message: "why"}}},
 	}
 }
 

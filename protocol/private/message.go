@@ -20,9 +20,10 @@ const (
 	KeyProbe              = FirstKey + 5
 	KeyHandover           = FirstKey + 6
 	KeyDescribeHandover   = FirstKey + 7
+	KeyDescribeProblems   = FirstKey + 8
 
 	// KeysEnd is one more than the last private key.
-	KeysEnd = FirstKey + 8
+	KeysEnd = FirstKey + 9
 )
 
 // New returns an empty request for a private key, and nil for any other key.
@@ -42,6 +43,8 @@ func New(key int16) kmsg.Request {
 		return &HandoverRequest{}
 	case KeyDescribeHandover:
 		return &DescribeHandoverRequest{}
+	case KeyDescribeProblems:
+		return &DescribeProblemsRequest{}
 	default:
 		return nil
 	}
@@ -64,6 +67,8 @@ func Name(key int16) string {
 		return "Handover"
 	case KeyDescribeHandover:
 		return "DescribeHandover"
+	case KeyDescribeProblems:
+		return "DescribeProblems"
 	default:
 		return "Unknown"
 	}

@@ -50,6 +50,8 @@ type Backends struct {
 	Handover Handover
 	// HandoverOnly is set for a controller that has no quorum yet. It needs only Cluster, Handover and Authorizer.
 	HandoverOnly bool
+	// Problems tells what is wrong with this node.
+	Problems Problems
 	// Transactions coordinates the transactional ids whose partition of the transaction topic this broker leads.
 	Transactions Transactions
 	// Authorizer is never nil. It is AllowAll when access control is off.

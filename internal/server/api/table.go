@@ -114,6 +114,7 @@ func laterAPIs() []API {
 		describeCompactionAPI(),
 		handoverAPI(),
 		describeHandoverAPI(),
+		describeProblemsAPI(),
 	}
 }
 

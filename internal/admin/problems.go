@@ -1,0 +1,98 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/peer"
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+// problems asks the brokers that are up for what only they can see. One of them also asks the controllers. Findings that several
+// nodes report are listed once. quorum is nil if it could not be described.
+func (c *Client) problems(ctx context.Context, brokers []Broker, quorum *Quorum) []Finding {
+	brokers = slices.DeleteFunc(slices.Clone(brokers), func(b Broker) bool { return b.State != BrokerUp })
+	ctx, cancel := halfOfDeadline(ctx)
+	defer cancel()
+	pool := peer.NewPool(peerOptions(c.Kgo))
+	defer pool.Close()
+
+	answers, errs := make([][]Finding, len(brokers)), make([]error, len(brokers))
+	var wg sync.WaitGroup
+	for i, b := range brokers {
+		wg.Go(func() { answers[i], errs[i] = askProblems(ctx, pool, b, &private.DescribeProblemsRequest{}) })
+	}
+	wg.Wait()
+	if i := slices.Index(errs, nil); i >= 0 {
+		if except, all := coveredControllers(brokers, quorum); !all {
+			req := &private.DescribeProblemsRequest{AskControllers: true, Except: except}
+			more, err := askProblems(ctx, pool, brokers[i], req)
+			answers[i], errs[i] = append(answers[i], more...), err
+		}
+	}
+
+	var findings []Finding
+	seen := map[Finding]bool{}
+	for i, b := range brokers {
+		for _, f := range append(answers[i], notAsked(b, errs[i])...) {
+			if !seen[f] {
+				seen[f] = true
+				findings = append(findings, f)
+			}
+		}
+	}
+	return findings
+}
+
+// coveredControllers lists the nodes that need not be asked as controllers: those that have answered as brokers, and the voters
+// that are reported as silent anyway. all is set if that leaves no controller.
+func coveredControllers(brokers []Broker, quorum *Quorum) (ids []int32, all bool) {
+	for _, b := range brokers {
+		ids = append(ids, b.ID)
+	}
+	if quorum == nil {
+		return ids, false
+	}
+	all = true
+	for _, v := range quorum.Voters {
+		if !v.Responsive() {
+			ids = append(ids, v.ID)
+		}
+		all = all && slices.Contains(ids, v.ID)
+	}
+	return ids, all
+}
+
+func askProblems(ctx context.Context, pool *peer.Pool, b Broker, req *private.DescribeProblemsRequest) ([]Finding, error) {
+	resp, err := pool.DoIfSupported(ctx, b.Address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery, req)
+	if err != nil {
+		return nil, err
+	}
+	answer := resp.(*private.DescribeProblemsResponse)
+	findings := make([]Finding, len(answer.Problems))
+	for i, p := range answer.Problems {
+		findings[i] = Finding{Severity: SeverityError, Check: p.Check, Message: p.Message}
+		if p.Warning {
+			findings[i].Severity = SeverityWarning
+		}
+	}
+	return findings, kerr.ErrorForCode(answer.ErrorCode)
+}
+
+// notAsked returns the finding about a broker that did not list its problems, because silence must not pass for good health.
+// Apache Kafka and older versions of kbroker keep no such list.
+func notAsked(b Broker, err error) []Finding {
+	switch {
+	case err == nil || errors.Is(err, peer.ErrUnsupported):
+		return nil
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		return []Finding{{SeverityWarning, "brokers", "not checked: that needs the right to describe the cluster"}}
+	}
+	return []Finding{{SeverityError, "brokers", fmt.Sprintf("broker %d did not list its problems: %v", b.ID, err)}}
+}

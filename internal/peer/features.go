@@ -1,0 +1,31 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// DoIfSupported is Do for a request that only nodes with a level of a feature know. Other nodes would close the connection and
+// log an error, so they are not asked, and the error wraps ErrUnsupported.
+func (p *Pool) DoIfSupported(
+	ctx context.Context, address, feature string, level int16, req kmsg.Request,
+) (kmsg.Response, error) {
+	ask := &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "kbroker", ClientSoftwareVersion: "1"}
+	resp, err := p.Do(ctx, address, ask)
+	if err != nil {
+		return nil, err
+	}
+	versions := resp.(*kmsg.ApiVersionsResponse)
+	if code := versions.ErrorCode; code != 0 && code != kerr.UnsupportedVersion.Code {
+		return nil, kerr.ErrorForCode(code)
+	}
+	for _, f := range versions.SupportedFeatures {
+		if f.Name == feature && f.MaxVersion >= level {
+			return p.Do(ctx, address, req)
+		}
+	}
+	return nil, fmt.Errorf("%w: it needs %s %d", ErrUnsupported, feature, level)
+}

@@ -1,0 +1,13 @@
+package api
+
+import (
+	"context"
+
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+type noProblems struct{}
+
+func (noProblems) Describe(context.Context, *private.DescribeProblemsRequest) []private.Problem {
+	return nil
+}

@@ -28,16 +28,33 @@ type faultPlan struct {
 	safe bool
 }
 
+// faultKind is a fault and its usual weight.
+type faultKind struct {
+	weight int
+	strike fault
+}
+
+// faultKinds lists all faults. One that destroys records asks mayLoseRecords first, and acts inside node.destroy.
+func (w *world) faultKinds() []faultKind {
+	return []faultKind{
+		{4, w.crash},
+		{2, w.freeze},
+		{1, w.shutDown},
+		{4, w.cutLinks},
+		{3, w.stallConnection},
+		{1, w.slowDisk},
+		{2, w.reassign},
+		{1, w.electPreferred},
+		{1, w.changeMinISR},
+		{1, w.unregister},
+		{1, w.toggleELR},
+	}
+}
+
 // drawFaults leaves some kinds of faults out and makes others frequent. Such lopsided runs reach states that an even mix
 // hardly ever does (swarm testing).
 func (w *world) drawFaults() {
-	for _, f := range []struct {
-		weight int
-		strike fault
-	}{
-		{4, w.crash}, {2, w.freeze}, {1, w.shutDown}, {4, w.cutLinks}, {3, w.stallConnection}, {1, w.slowDisk},
-		{2, w.reassign}, {1, w.electPreferred}, {1, w.changeMinISR}, {1, w.unregister}, {1, w.toggleELR},
-	} {
+	for _, f := range w.faultKinds() {
 		w.faults = append(w.faults, slices.Repeat([]fault{f.strike}, pick(w, 0, f.weight, f.weight, 10))...)
 	}
 	w.faults = append(w.faults, w.crash)
@@ -87,17 +104,16 @@ func (w *world) strike(f fault, n *node) {
 // the two apart. So in a run with power failures only one node at a time goes down; in other runs any number may.
 func (w *world) crash(n *node) func() {
 	if !w.powerFails {
-		n.crash(100)
+		n.kill()
 		return n.restart
 	}
 	if !w.mayLoseRecords(n) {
 		return nil
 	}
-	n.damaged, n.sinceLoss = true, nil
-	n.crash(w.rng.IntN(101))
+	n.losePower(w.rng.IntN(101))
 	if w.chance(200) {
 		w.note(n, "gets a new disk")
-		n.data = newDisk(logDir)
+		n.destroy(func() { n.data = newDisk(logDir) })
 	}
 	return n.restart
 }

@@ -136,12 +136,25 @@ func (n *node) restart() {
 	}
 }
 
-// crash ends the process. percent of the unsynced data stays on the disks: 100 if only the process was killed.
-func (n *node) crash(percent int) {
-	n.w.note(n, "crashes, %d%% of what was not synced stays", percent)
-	data, meta := n.data.CrashClone(n.w.rng.Uint64(), percent), n.meta.CrashClone(n.w.rng.Uint64(), percent)
+// kill ends the process. Nothing is lost, but what it has not synced stays exposed to a later power failure.
+func (n *node) kill() {
+	n.w.note(n, "is killed")
+	data, meta := n.data.KillClone(), n.meta.KillClone()
 	n.discard()
 	n.data, n.meta = data, meta
+}
+
+// losePower ends the process, if one runs. percent of the unsynced data stays on the disks.
+func (n *node) losePower(percent int) {
+	n.w.note(n, "loses power, %d%% of what was not synced stays", percent)
+	n.damaged, n.sinceLoss = true, nil
+	n.destroy(func() {
+		data, meta := n.data.CrashClone(n.w.rng.Uint64(), percent), n.meta.CrashClone(n.w.rng.Uint64(), percent)
+		if n.life != nil {
+			n.discard()
+		}
+		n.data, n.meta = data, meta
+	})
 }
 
 // discard ends the process and ruins its disks. Full disks make the teardown quick.

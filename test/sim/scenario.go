@@ -16,6 +16,8 @@ type scenario struct {
 	workloads []func(*world)
 	// unreplicated scenarios have topics with one replica, so they cannot survive a power failure.
 	unreplicated bool
+	// lossy scenarios let faults destroy every copy of a record. Their clients cope with that.
+	lossy bool
 }
 
 func scenarios() []scenario {

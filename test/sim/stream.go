@@ -20,8 +20,16 @@ import (
 type stream struct {
 	w  *world
 	tp model.TopicPartition
-	// known holds, by offset, the records that were acknowledged or read. They must stay there for ever.
+	// known holds, by offset, the records that were acknowledged or read. They must stay there (losses.go).
 	known []consumed
+	lossAccount
+}
+
+// newStream begins to check a partition.
+func (w *world) newStream(topic string, partition int32) *stream {
+	s := &stream{w: w, tp: model.TopicPartition{Topic: topic, Partition: partition}, lossAccount: newLossAccount()}
+	w.streams[s.tp], w.finalChecks = s, append(w.finalChecks, s.verify)
+	return s
 }
 
 // plainTopic undoes the short segments that the nodes have by default.
@@ -39,8 +47,7 @@ func startStreams(w *world) {
 	w.spawn("streams", func(c *client) {
 		c.createTopics(newTopic(name, partitions, 3, pick(w, plainTopic, plainTopic, "segment.ms=4000")))
 		for i := range int32(partitions) {
-			s := &stream{w: w, tp: model.TopicPartition{Topic: name, Partition: i}}
-			w.streams[s.tp], w.finalChecks = s, append(w.finalChecks, s.verify)
+			s := w.newStream(name, i)
 			p := w.spawn(fmt.Sprint("producer ", i), func(c *client) { (&producer{client: c, stream: s, leader: 1}).run() })
 			w.spawn(fmt.Sprint("careless producer ", i), s.produceCarelessly)
 			w.spawn(fmt.Sprint("consumer ", i), func(c *client) { s.consume(c, p) })
@@ -85,10 +92,20 @@ func (s *stream) promise(r consumed, how string) {
 	for int64(len(s.known)) <= r.offset {
 		s.known = append(s.known, consumed{})
 	}
-	if was := s.known[r.offset]; was != (consumed{}) && was != r {
+	switch was := s.known[r.offset]; {
+	case was == r:
+		return
+	case was == consumed{}:
+	case s.w.scenario.lossy && s.destroyed[r]: // a late answer about a record that is lost
+		return
+	case !s.w.scenario.lossy || !s.destroyed[was] || s.holder(was) != nil:
 		s.w.fail("%s: %v is %s where %v was before", s.tp, r, how, was)
 	}
 	s.known[r.offset] = r
+	if s.ordinal[r] == 0 {
+		s.ordinal[r] = len(s.ordinal) + 1
+	}
+	s.noteWitnesses(s.w.image.Partition(s.tp))
 }
 
 // verifyCandidates checks that every replica that could win a clean election has all promised records. That finds a wrong ISR
@@ -99,31 +116,34 @@ func (s *stream) verifyCandidates(p *metadata.Partition) {
 			s.verifyReplica(n)
 		}
 	}
+	s.noteWitnesses(p)
 }
 
-// verifyReplica checks that a node's disk holds all promised records, and returns its records.
-func (s *stream) verifyReplica(n *node) []consumed {
-	var log span
-	if err := log.add(n.segments(s.tp), nil); err != nil {
-		s.w.fail("%s on node %d: %v", s.tp, n.id, err)
-	}
-	for i, r := range s.known {
-		if r != (consumed{}) && (i >= len(log.records) || log.records[i] != r) {
-			s.w.fail("%s: node %d may lead but lacks %v, which was acknowledged or read", s.tp, n.id, r)
+// verifyReplica checks that a node's disk holds all promised records.
+func (s *stream) verifyReplica(n *node) {
+	held := n.holds(s.tp)
+	for _, r := range s.known {
+		if r != (consumed{}) && held[r.offset] != r {
+			s.verifyLoss(n, r)
 		}
 	}
-	return log.records
 }
 
 // verify checks the final log for gaps, duplicates and reordered records.
 func (s *stream) verify() {
-	next, seen := 0, map[string]bool{}
-	for i, r := range s.verifyReplica(s.w.node(s.w.image.Partition(s.tp).Leader)) {
+	leader := s.w.node(s.w.image.Partition(s.tp).Leader)
+	s.verifyReplica(leader)
+	var log span
+	if err := log.add(leader.segments(s.tp), nil); err != nil {
+		s.w.fail("%s on node %d: %v", s.tp, leader.id, err)
+	}
+	next, seen := 0, map[[2]string]bool{}
+	for i, r := range log.records {
 		switch {
 		case r.offset != int64(i):
 			s.w.fail("%s: offset %d follows %d", s.tp, r.offset, i-1)
-		case r.key == carelessKey && !seen[r.value]:
-			seen[r.value] = true
+		case r.key != idempotentKey && !seen[[2]string{r.key, r.value}]:
+			seen[[2]string{r.key, r.value}] = true
 		case r.key == idempotentKey && r.value == strconv.Itoa(next):
 			next++
 		default:

@@ -63,6 +63,10 @@ func (q *Quorum) readEntries(req *private.FetchMetadataRequest) (*private.FetchM
 	if !q.leader.Load().Active {
 		return nil, ErrNotLeader // a member that lags behind would send the observer back in time
 	}
+	if epoch := q.leader.Load().Epoch; req.Epoch > epoch {
+		// A later leader exists. A leader that was replaced must not give the final verdict of errHistory.
+		return nil, fmt.Errorf("the sender has metadata of epoch %d, and this controller is in epoch %d: %w", req.Epoch, epoch, ErrNotLeader)
+	}
 	resp, at := q.newFetchResponse(), uint64(max(0, req.Index))
 	if at > l.applied.index {
 		return nil, errHistory

@@ -175,7 +175,7 @@ func TestObserverDoesNotFollowAnotherHistory(t *testing.T) {
 		require.Same(t, known, w.Image())
 		w.cancel()
 
-		_, err := fresh.Fetch(t.Context(), &private.FetchMetadataRequest{Index: 1, Epoch: 77})
+		_, err := fresh.Fetch(t.Context(), &private.FetchMetadataRequest{Index: 1, Epoch: 2})
 		require.ErrorIs(t, err, kerr.InconsistentClusterID, "the same index in another epoch")
 		n.stop()
 		fresh.stop()

@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/telemetry"
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.etcd.io/raft/v3"
@@ -28,6 +29,8 @@ var (
 type Quorum struct {
 	opts Options
 	log  *zap.Logger
+	// rare logs what may repeat with every message.
+	rare *zap.Logger
 	self model.MemberID
 
 	group loop.Group
@@ -77,6 +80,7 @@ func Open(o Options) (*Quorum, error) {
 		return nil, err
 	}
 	q := &Quorum{opts: o, log: o.Logger, group: loop.Group{Scheduler: o.Scheduler}, wake: loop.NewHint(), caughtUp: make(chan struct{})}
+	q.rare = telemetry.Limit(o.Logger, 10*time.Second, 1)
 	q.inbox = loop.NewQueue[*pb.Message](&q.group, queueLength, q.wake)
 	q.proposals = loop.NewQueue[*proposal](&q.group, queueLength, q.wake)
 	q.calls = loop.NewQueue[*loopCall](&q.group, queueLength, q.wake)
@@ -128,7 +132,7 @@ func (q *Quorum) open() error {
 
 // restore reconciles the log with the snapshot and builds raft's state and the image from them.
 func (q *Quorum) restore(w *wal, log *replayed, snap *snapshot) error {
-	st := &storage{fs: q.opts.FS, dir: q.opts.Dir, hard: log.hard, conf: &pb.ConfState{}}
+	st := &storage{fs: q.opts.FS, dir: q.opts.Dir, hard: log.hard, conf: &pb.ConfState{}, unreadable: q.snapshotUnreadable}
 	img := metadata.Empty()
 	if snap != nil {
 		st.snap, st.before, st.conf, img = snap.position, snap.position, snap.conf, snap.image

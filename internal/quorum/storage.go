@@ -1,9 +1,6 @@
 package quorum
 
 import (
-	"errors"
-	"io/fs"
-
 	"github.com/kbroker/kbroker/internal/vfs"
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -15,6 +12,8 @@ import (
 type storage struct {
 	fs  vfs.FS
 	dir string
+	// unreadable is told why the snapshot could not be read for a follower.
+	unreadable func(error)
 	// hard and conf are what raft starts with; they are not kept up to date.
 	hard *pb.HardState
 	conf *pb.ConfState
@@ -79,16 +78,14 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	if s.snap.index == 0 || s.snap.index < s.joined {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
+	var conf *pb.ConfState
 	b, err := vfs.ReadFile(s.fs, snapshotPath(s.dir, s.snap))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, raft.ErrSnapshotTemporarilyUnavailable
+	if err == nil {
+		conf, err = snapshotConf(b)
 	}
 	if err != nil {
-		return nil, err
-	}
-	conf, err := snapshotConf(b)
-	if err != nil {
-		return nil, err
+		s.unreadable(err)
+		return nil, raft.ErrSnapshotTemporarilyUnavailable // raft panics on any other error
 	}
 	return &pb.Snapshot{
 		Data:     b,

@@ -110,6 +110,10 @@ func openWAL(fsys vfs.FS, dir string, nodeID int32) (w *wal, r *replayed, found 
 	if err := w.openLast(r.dropped > 0); err != nil {
 		return nil, nil, false, err
 	}
+	// A killed process may have left a frame or a file name that can be read but is not durable (Q1).
+	if err := errors.Join(w.file.Sync(), fsys.SyncDir(dir)); err != nil {
+		return nil, nil, false, errors.Join(fmt.Errorf("sync metadata log: %w", err), w.close())
+	}
 	return w, r, true, nil
 }
 

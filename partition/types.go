@@ -32,6 +32,9 @@ type Options struct {
 	// none is left. It runs under the log's lock and must not call back. Open does not call it, so the owner must call
 	// Upkeep once after Open.
 	NeedsUpkeep func()
+	// Damaged, if set, is called when Partition.Damage has grown. It may run under the log's locks, so it must not block or
+	// call back. Open does not call it, so the owner must look at Partition.Damage once after Open.
+	Damaged func()
 }
 
 // Origin is the source of an append.

@@ -65,8 +65,8 @@ func (f *filter) matches(e *entry, now time.Time) bool {
 	return f.pattern == nil || f.pattern.MatchString(e.id)
 }
 
-// ListTransactions handles ListTransactions 0-2 for the ids that this broker coordinates. It fails while a partition is loading,
-// because the list would be incomplete.
+// ListTransactions handles ListTransactions 0-2 for the ids that this broker coordinates. It fails while a partition is not
+// loaded, because the list would be incomplete.
 func (c *Coordinator) ListTransactions(ctx context.Context, q *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	resp.Version = q.Version
@@ -91,16 +91,13 @@ func (c *Coordinator) ListTransactions(ctx context.Context, q *kmsg.ListTransact
 			return resp
 		}
 	}
-	coordrt.PeekAll(ctx, c.rt, func(s *Shard, now time.Time) []kmsg.ListTransactionsResponseTransactionState { return s.list(now, &f) },
-		func(found []kmsg.ListTransactionsResponseTransactionState, err error) {
-			if e := coordrt.ErrorOf(err); e != nil && e != kerr.NotCoordinator {
-				resp.ErrorCode = e.Code
-			}
-			resp.TransactionStates = append(resp.TransactionStates, found...)
-		})
-	if resp.ErrorCode != 0 {
-		resp.TransactionStates = nil
+	list := func(s *Shard, now time.Time) []kmsg.ListTransactionsResponseTransactionState { return s.list(now, &f) }
+	found, err := coordrt.PeekAll(ctx, c.rt, list)
+	if err != nil {
+		resp.ErrorCode = coordrt.ErrorOf(err).Code
+		return resp
 	}
+	resp.TransactionStates = slices.Concat(found...)
 	return resp
 }
 

@@ -20,12 +20,14 @@ type ProducerIDs interface {
 	NextProducerID(ctx context.Context) (int64, error)
 }
 
-// Options configures a Coordinator. All fields but Scheduler are required.
+// Options configures a Coordinator. All fields but Led and Scheduler are required.
 type Options struct {
 	Log    coordrt.Log
 	Config config.Transactions
 	// Partitions returns the number of partitions that the transaction topic has, or will be created with.
 	Partitions func() int32
+	// Led returns the partitions of the transaction topic that the newest metadata gives this broker, in order.
+	Led func() []int32
 	// Version returns the finalized level of the feature transaction.version.
 	Version     func() int16
 	ProducerIDs ProducerIDs
@@ -61,7 +63,7 @@ func New(o Options) (*Coordinator, error) {
 	c.sender = newMarkerSender(&o, c.complete)
 	rt, err := coordrt.New(coordrt.Options[*Shard]{
 		Topic: model.TransactionStateTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, LoadBytes: int(o.Config.LoadBuffer),
-		Scheduler: o.Scheduler,
+		Scheduler: o.Scheduler, Led: o.Led,
 	})
 	c.rt = rt
 	return c, err

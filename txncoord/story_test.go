@@ -565,7 +565,7 @@ func TestATransactionIsDescribedWhileTheLogStandsStill(t *testing.T) {
 	})
 }
 
-// One partition that this broker is losing, or cannot read, does not hide the transactions of the others.
+// A list fails while this broker leads a partition that it cannot read. It works again once another broker leads that one.
 func TestListWithoutAPartition(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
 		l.mustInit("a")
@@ -573,6 +573,9 @@ func TestListWithoutAPartition(t *testing.T) {
 		l.Elected(1, 1)
 		synctest.Wait()
 		r := l.ListTransactions(t.Context(), kmsg.NewPtrListTransactionsRequest())
+		require.Equal(t, kerr.CoordinatorNotAvailable.Code, r.ErrorCode)
+		l.Resigned(1, 2)
+		r = l.ListTransactions(t.Context(), kmsg.NewPtrListTransactionsRequest())
 		require.Zero(t, r.ErrorCode)
 		require.Len(t, r.TransactionStates, 1)
 	})

@@ -74,6 +74,14 @@ groups:
           summary: "{{ $value }} partitions of {{ $labels.job }} have no leader."
           description: They cannot be read or written. Start the brokers that hold their replicas.
 
+      - alert: KbrokerCoordinatorCannotLoad
+        expr: kbroker_coordinator_partitions{state="failed"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot load {{ $value }} partitions of {{ $labels.topic }}."
+          description: Their groups or transactional ids are not served. kbroker health gives the cause and the remedy.
+
       - alert: KbrokerUnderMinISR
         expr: sum by (job) (kbroker_under_min_isr_partitions) > 0
         for: 2m

@@ -41,4 +41,5 @@
 //	    The bound on uncommitted operations does not affect operations that need no commit.
 //	C8  Start, Write and Peek return a read or a refusal only after this broker was confirmed as the leader, unless the Result is
 //	    marked Immediate. The confirmation begins after the request has arrived.
+//	C9  PeekAll and Stats account for every partition that the metadata gives this broker, whether it is loaded or not.
 package coordrt

@@ -25,6 +25,12 @@ type LoadStats struct {
 	Records, Bytes int64
 }
 
+// LoadFailure describes a partition whose newest attempt to load has failed.
+type LoadFailure struct {
+	Partition int32
+	Err       error
+}
+
 func (p *part[S]) startLoad(ctx context.Context, now time.Time) {
 	p.timers = &Timers{}
 	p.shard = p.rt.opts.NewShard(p.tp.Partition, p.timers)
@@ -82,6 +88,7 @@ func (p *part[S]) finishLoad(ctx context.Context, now time.Time) {
 	}
 	p.written, p.committed = max(l.at, l.end), committed
 	p.backoff = 0
+	p.failure.Store(nil)
 	stats := LoadStats{Took: now.Sub(l.began), Records: l.records, Bytes: l.bytes}
 	p.lastLoad.Store(&stats)
 	level := zap.InfoLevel
@@ -102,6 +109,7 @@ func (p *part[S]) loadFailed(now time.Time, err error) {
 	p.backoff = min(max(2*p.backoff, minLoadRetry), maxLoadRetry)
 	p.logger().Error("a coordinator partition cannot be loaded", epochField(p.epoch), zap.Int64("offset", p.load.at),
 		zap.Duration("retry_in", p.backoff), errField(fmt.Errorf("load %s: %w", p.tp, err)))
+	p.failure.Store(&LoadFailure{Partition: p.tp.Partition, Err: err})
 	p.unload(statusFailed)
 	p.runtimeTimers.Set(&p.retryTimer, now.Add(p.backoff))
 }

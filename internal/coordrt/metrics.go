@@ -5,8 +5,10 @@ import "time"
 // Stats is a snapshot of a runtime for telemetry.
 type Stats struct {
 	// Loading, Active and Failed count the partitions that this broker leads by what they are doing. Operations on a
-	// failed one are refused until another attempt to load it succeeds.
+	// failed one are refused until another attempt to load it succeeds. It counts as failed during those attempts.
 	Loading, Active, Failed int
+	// Failures describes the failed partitions, in order.
+	Failures []LoadFailure
 	// Queued are operations that wait for their turn, in the fullest partition and in all; QueueLimit bounds a partition.
 	Queued, FullestQueue, QueueLimit int
 	// Uncommitted are operations that wait for the high watermark; UncommittedLimit bounds a partition.
@@ -16,19 +18,27 @@ type Stats struct {
 	LoadedRecords, LoadedBytes int64
 }
 
+// Complete reports whether all partitions are loaded, so that counts of their state miss nothing.
+func (s Stats) Complete() bool { return s.Loading+s.Failed == 0 }
+
 // Stats returns a snapshot. It does not wait for any operation.
 func (rt *Runtime[S]) Stats() Stats {
 	s := Stats{QueueLimit: maxQueued, UncommittedLimit: maxUncommitted}
-	for _, p := range rt.all() {
-		switch p.status() {
-		case statusLoading:
+	for _, partition := range rt.expected() {
+		switch p := rt.part(partition); {
+		case p == nil:
 			s.Loading++
-		case statusActive:
+		case p.status() == statusActive:
 			s.Active++
-		case statusFailed:
-			s.Failed++
-		case statusIdle:
+		default:
+			if failure := p.failure.Load(); failure != nil {
+				s.Failed, s.Failures = s.Failed+1, append(s.Failures, *failure)
+			} else {
+				s.Loading++
+			}
 		}
+	}
+	for _, p := range rt.all() {
 		p.mu.Lock()
 		n := len(p.mu.ops)
 		p.mu.Unlock()

@@ -2,8 +2,12 @@ package coordrt
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
@@ -152,14 +156,36 @@ func Peek[S Shard, T any](ctx context.Context, rt *Runtime[S], partition int32, 
 	return StartPeek(rt, partition, fn).Wait(ctx)
 }
 
-// PeekAll runs fn on every shard of this broker and passes the outcomes to each, in partition order.
-func PeekAll[S Shard, T any](ctx context.Context, rt *Runtime[S], fn func(s S, now time.Time) T, each func(T, error)) {
-	parts := rt.Partitions()
+// PeekAll runs fn on every shard of this broker and returns the values in partition order. The error is set if a partition
+// that this broker leads gave no value, so that an incomplete list cannot pass for a complete one (C9).
+func PeekAll[S Shard, T any](ctx context.Context, rt *Runtime[S], fn func(s S, now time.Time) T) (values []T, incomplete error) {
+	parts := rt.expected()
 	ps := make([]Pending[T], len(parts))
 	for i, p := range parts {
 		ps[i] = StartPeek(rt, p, fn)
 	}
-	for _, p := range ps {
-		each(p.Wait(ctx))
+	for i, p := range ps {
+		value, err := p.Wait(ctx)
+		if err == nil {
+			values = append(values, value)
+		} else if incomplete == nil {
+			incomplete = rt.missing(parts[i], err)
+		}
 	}
+	return values, incomplete
+}
+
+// missing returns the error of a list that lacks a partition, or nil if another broker lists that partition. Clients do not
+// repeat a list after NOT_COORDINATOR, so that error is replaced.
+func (rt *Runtime[S]) missing(partition int32, err error) error {
+	tp, p := model.TopicPartition{Topic: rt.opts.Topic, Partition: partition}, rt.part(partition)
+	switch {
+	case p != nil && p.failure.Load() != nil:
+		return fmt.Errorf("%s cannot be loaded: %w", tp, kerr.CoordinatorNotAvailable)
+	case ErrorOf(err) != kerr.NotCoordinator:
+		return err
+	case slices.Contains(rt.opts.Led(), partition):
+		return errLoading(tp)
+	}
+	return nil
 }

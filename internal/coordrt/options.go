@@ -34,7 +34,10 @@ type Options[S Shard] struct {
 	// NewShard returns the empty state of a partition, which owns the timers. It may be called concurrently. A shard of partition -1
 	// only validates records: it gets calls of Replay, ReplayMarker and Unloaded.
 	NewShard func(partition int32, timers *Timers) S
-	Logger   *zap.Logger
+	// Led returns the partitions that this broker leads according to the newest metadata, in order. Clients can know of an
+	// election before Elected is called. It may be nil, and it may be called concurrently.
+	Led    func() []int32
+	Logger *zap.Logger
 	// Workers is how many partitions are worked on at the same time. Default 4.
 	Workers int
 	// CommitTimeout is how long an operation waits for its records to be committed. Default 5 s.
@@ -51,6 +54,9 @@ type Options[S Shard] struct {
 func (o *Options[S]) EnsureDefaults() {
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
+	}
+	if o.Led == nil {
+		o.Led = func() []int32 { return nil }
 	}
 	if o.Workers == 0 {
 		o.Workers = 4

@@ -58,6 +58,8 @@ type part[S Shard] struct {
 	state       atomic.Int32 // a status; written by the worker
 	uncommitted atomic.Int32 // len(deferred), for metrics
 	lastLoad    atomic.Pointer[LoadStats]
+	// failure is set from a failed load until one succeeds or the leadership ends, also while a retry is running.
+	failure atomic.Pointer[LoadFailure]
 
 	// The remaining fields belong to the worker that runs the partition.
 
@@ -210,6 +212,9 @@ func (p *part[S]) applyRole(ctx context.Context, now time.Time) {
 	p.mu.Unlock()
 	if !changed {
 		return
+	}
+	if want.deleted || !want.lead {
+		p.failure.Store(nil)
 	}
 	if want.deleted {
 		p.unload(statusIdle)

@@ -157,3 +157,10 @@ func (rt *Runtime[S]) Partitions() []int32 {
 	}
 	return out
 }
+
+// expected returns Partitions and those whose election has not arrived yet, in order.
+func (rt *Runtime[S]) expected() []int32 {
+	partitions := append(rt.Partitions(), rt.opts.Led()...)
+	slices.Sort(partitions)
+	return slices.Compact(partitions)
+}

@@ -594,11 +594,8 @@ func TestPeekAllKeepsTheOrderOfPartitions(t *testing.T) {
 			w.elect(p, 1)
 			w.put(p, rec(fmt.Sprint("p", p), "1")).ok()
 		}
-		var got []string
-		coordrt.PeekAll(w.t.Context(), w.rt, func(d *dict, _ time.Time) string { return d.String() }, func(s string, err error) {
-			require.NoError(t, err)
-			got = append(got, s)
-		})
+		got, err := w.list()
+		require.NoError(t, err)
 		require.Equal(t, []string{"p1=1", "p2=1", "p3=1"}, got)
 	})
 }

@@ -51,6 +51,7 @@ func New(o Options) (p *Plane, err error) {
 	p.Groups, err = groupcoord.New(groupcoord.Options{
 		Log: p.Broker.CoordinatorLog(), Config: config, Image: p.Broker.Image, Verifier: router, ShareStates: shares, Logger: log.Named("groups"), Scheduler: b.Scheduler,
 		Partitions: func() int32 { return p.partitionCount(model.GroupMetadataTopic, config().Offsets.TopicPartitions) },
+		Led:        o.led(model.GroupMetadataTopic),
 	})
 	if err != nil {
 		return p, err
@@ -62,6 +63,7 @@ func New(o Options) (p *Plane, err error) {
 			return p.partitionCount(model.TransactionStateTopic, config().Transactions.TopicPartitions)
 		},
 		Version: func() int16 { return p.Broker.Image().Feature(metadata.FeatureTransactionVersion) },
+		Led:     o.led(model.TransactionStateTopic),
 	})
 	router.Client = txncoord.NewClient(txncoord.ClientOptions{
 		NodeID: b.NodeID, Local: p.Transactions, Leaders: router, Peers: o.Peers, Timeout: func() time.Duration { return config().Sockets.RequestTimeout },
@@ -80,4 +82,17 @@ func (p *Plane) partitionCount(topic string, configured int32) int32 {
 		return int32(len(t.Partitions))
 	}
 	return configured
+}
+
+// led returns a function that lists the partitions of a topic that the newest metadata gives this broker to lead.
+func (o *Options) led(topic string) func() []int32 {
+	return func() (led []int32) {
+		t := o.Image().Topic(topic)
+		for i := 0; t != nil && i < len(t.Partitions); i++ {
+			if t.Partitions[i].Leader == o.Broker.NodeID {
+				led = append(led, int32(i))
+			}
+		}
+		return led
+	}
 }

@@ -62,23 +62,20 @@ func (c *Coordinator) DescribeGroups(ctx context.Context, _ identity.Caller, req
 	return &kmsg.DescribeGroupsResponse{Version: req.Version, Groups: peekGroups(ctx, c, req.Groups, describe, failed)}
 }
 
-// ListGroups handles ListGroups 0-5 for all partitions that this broker leads. It fails while one of them loads, because the
-// list would be incomplete.
+// ListGroups handles ListGroups 0-5 for all partitions that this broker leads. It fails while one of them is not loaded, because
+// the list would be incomplete.
 func (c *Coordinator) ListGroups(ctx context.Context, _ identity.Caller, req *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	resp := kmsg.NewPtrListGroupsResponse()
 	resp.Version = req.Version
 	list := func(s *shard, _ time.Time) []kmsg.ListGroupsResponseGroup {
 		return s.listGroups(req)
 	}
-	coordrt.PeekAll(ctx, c.rt, list, func(groups []kmsg.ListGroupsResponseGroup, err error) {
-		if e := coordrt.ErrorOf(err); e != nil && e != kerr.NotCoordinator {
-			resp.ErrorCode = e.Code
-		}
-		resp.Groups = append(resp.Groups, groups...)
-	})
-	if resp.ErrorCode != 0 {
-		resp.Groups = nil
+	groups, err := coordrt.PeekAll(ctx, c.rt, list)
+	if err != nil {
+		resp.ErrorCode = coordrt.ErrorOf(err).Code
+		return resp
 	}
+	resp.Groups = slices.Concat(groups...)
 	return resp
 }
 

@@ -2,6 +2,7 @@ package groupcoord
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/coordrt"
@@ -10,8 +11,8 @@ import (
 
 // AllCommits returns the offsets of the groups that this broker coordinates, for monitoring. It skips the partitions that are
 // loading or do not answer before ctx ends.
-func (c *Coordinator) AllCommits(ctx context.Context) (all []offsets.TopicCommits) {
+func (c *Coordinator) AllCommits(ctx context.Context) []offsets.TopicCommits {
 	read := func(s *shard, _ time.Time) []offsets.TopicCommits { return s.offsets.AllCommits() }
-	coordrt.PeekAll(ctx, c.rt, read, func(commits []offsets.TopicCommits, _ error) { all = append(all, commits...) })
-	return all
+	found, _ := coordrt.PeekAll(ctx, c.rt, read) // the lag of the other groups is still worth showing
+	return slices.Concat(found...)
 }

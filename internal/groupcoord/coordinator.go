@@ -35,6 +35,8 @@ type Options struct {
 	Scheduler loop.Scheduler
 	// Partitions returns how many partitions the offsets topic has, or will have when it is created.
 	Partitions func() int32
+	// Led returns the partitions of the offsets topic that the newest metadata gives this broker. It may be nil.
+	Led func() []int32
 	// ShareStates is needed only for share groups.
 	ShareStates ShareStates
 	// Verifier may be nil. Transactional commits are then accepted without verification.
@@ -94,7 +96,7 @@ func New(o Options) (*Coordinator, error) {
 	rt, err := coordrt.New(coordrt.Options[*shard]{
 		Topic: model.GroupMetadataTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, Scheduler: o.Scheduler,
 		Workers: int(cfg.Groups.Threads), CommitTimeout: cfg.Offsets.CommitTimeout, LoadBytes: int(cfg.Offsets.LoadBuffer),
-		Codec: record.Codec(cfg.Offsets.Codec),
+		Codec: record.Codec(cfg.Offsets.Codec), Led: o.Led,
 	})
 	if err != nil {
 		return nil, err

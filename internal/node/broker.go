@@ -32,6 +32,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	n.o.Registry.MustRegister(n.broker, groupMetrics{n.groups}, transactionMetrics{n.txns}, queueMetrics{n})
 	plane.Start()
 	n.o.Registry.MustRegister(n.shares)
+	n.watchCoordinators()
 	n.run("share coordinator", func() error { return n.shareStates.Run(ctx) })
 	n.run("share sessions", func() error { return n.shares.Run(ctx) })
 	n.run("group coordinator", func() error { return n.groups.Run(ctx) })

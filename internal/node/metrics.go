@@ -35,7 +35,9 @@ func (groupMetrics) Describe(ch chan<- *prometheus.Desc) {
 func (g groupMetrics) Collect(ch chan<- prometheus.Metric) {
 	s := g.groups.Stats()
 	gauge := func(d *prometheus.Desc, v int64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v), labels...)
+		if s.Runtime.Complete() { // a partial count would look as if groups had vanished
+			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v), labels...)
+		}
 	}
 	for state, n := range s.Groups {
 		gauge(descGroups, n, state.String())

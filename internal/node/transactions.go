@@ -55,7 +55,9 @@ func (transactionMetrics) Describe(ch chan<- *prometheus.Desc) {
 func (t transactionMetrics) Collect(ch chan<- prometheus.Metric) {
 	s := t.txns.Stats()
 	for state, n := range s.IDs {
-		ch <- prometheus.MustNewConstMetric(descTransactions, prometheus.GaugeValue, float64(n), state.String())
+		if s.Runtime.Complete() { // a partial count would look as if ids had vanished
+			ch <- prometheus.MustNewConstMetric(descTransactions, prometheus.GaugeValue, float64(n), state.String())
+		}
 	}
 	for outcome, n := range map[string]int64{"commit": s.Commits, "abort": s.Aborts, "timeout": s.Timeouts} {
 		ch <- prometheus.MustNewConstMetric(descTxnEvents, prometheus.CounterValue, float64(n), outcome)

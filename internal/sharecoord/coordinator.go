@@ -19,11 +19,13 @@ import (
 	"github.com/kbroker/kbroker/protocol"
 )
 
-// Options configures a Coordinator. All fields but Scheduler are required.
+// Options configures a Coordinator. All fields but Led and Scheduler are required.
 type Options struct {
 	Log coordrt.Log
 	// DeleteRecords moves the start of a partition that this broker leads.
 	DeleteRecords func(ctx context.Context, tp model.TopicPartition, below int64) error
+	// Led returns the partitions of the state topic that the newest metadata gives this broker.
+	Led func() []int32
 	// Config returns the configuration in force. Image returns the newest metadata that the broker has applied.
 	Config    func() *config.Config
 	Image     func() *metadata.Image
@@ -43,7 +45,7 @@ type Coordinator struct {
 func New(o Options) (*Coordinator, error) {
 	cfg := o.Config().ShareCoordinator
 	rt, err := coordrt.New(coordrt.Options[*shard]{
-		Topic: model.ShareGroupStateTopic, Log: o.Log, Logger: o.Logger, Scheduler: o.Scheduler,
+		Topic: model.ShareGroupStateTopic, Log: o.Log, Logger: o.Logger, Scheduler: o.Scheduler, Led: o.Led,
 		NewShard: func(int32, *coordrt.Timers) *shard { return newShard(o.Config, o.Image) },
 		Workers:  min(int(cfg.Threads), runtime.NumCPU()), CommitTimeout: cfg.WriteTimeout, LoadBytes: int(cfg.LoadBuffer),
 	})

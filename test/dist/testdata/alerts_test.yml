@@ -125,6 +125,17 @@ tests:
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
 
+  - name: KbrokerCoordinatorCannotLoad
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_coordinator_partitions{job="bad", state="failed"}', values: 1x90}
+      - {series: 'kbroker_coordinator_partitions{job="good", state="failed"}', values: 0x90}
+      - {series: 'kbroker_coordinator_partitions{job="good", state="active"}', values: 50x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerCoordinatorCannotLoad", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
   - name: KbrokerLogDirOffline
     interval: 1m
     input_series:

@@ -14,21 +14,34 @@ import (
 )
 
 const (
-	lockFile = ".lock"
-	tryFile  = ".try"
+	lockFile  = ".lock"
+	tryFile   = ".try"
+	probeFile = ".probe"
 )
 
 // Dir is one open log directory. It is safe for concurrent use, except for calls about the same partition or checkpoint.
 type Dir struct {
-	fs   vfs.FS
-	path string
-	lock io.Closer
+	// fs is base with the handling of shortages (shortage.go).
+	fs, base vfs.FS
+	path     string
+	lock     io.Closer
 
 	meta  Meta
 	known bool // meta came from the disk
 	clean CleanShutdown
 
 	offline atomic.Pointer[error]
+
+	space     space
+	ballast   ballast
+	closeIdle atomic.Pointer[func() bool]
+}
+
+func newDir(fsys vfs.FS, path string, lock io.Closer) *Dir {
+	d := &Dir{base: fsys, path: path, lock: lock}
+	d.fs = dirFS{fsys, d}
+	d.space.init()
+	return d
 }
 
 // Open creates the directory if it is missing, locks it and reads meta.properties. It consumes the clean-shutdown file (D3).
@@ -52,7 +65,7 @@ func OpenAny(fsys vfs.FS, path string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dir{fs: fsys, path: path, lock: lock}
+	d := newDir(fsys, path, lock)
 	if err := d.load(); err != nil {
 		_ = lock.Close() // the load error is the one to report
 		return nil, err
@@ -75,12 +88,13 @@ func lockDir(fsys vfs.FS, path, remedy string) (io.Closer, error) {
 // Unavailable returns an offline Dir for a directory that could not be opened. Logs that may be in it then count as offline,
 // not as lost.
 func Unavailable(fsys vfs.FS, path string, cause error) *Dir {
-	d := &Dir{fs: fsys, path: path}
+	d := newDir(fsys, path, nil)
 	d.Fail(cause)
 	return d
 }
 
 func (d *Dir) load() error {
+	d.findBallast()
 	var err error
 	if d.meta, d.known, err = ReadMeta(d.fs, d.path); err != nil {
 		return err

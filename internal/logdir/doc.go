@@ -3,6 +3,7 @@
 //
 //	DIR/
 //	  .lock                                 held while a process uses the directory
+//	  .ballast                              zeros that are given up when something else has filled the disk
 //	  meta.properties                       cluster.id, node.id, directory.id
 //	  .kafka_cleanshutdown                  JSON; there only between a clean stop and the next start
 //	  recovery-point-offset-checkpoint      per partition: synced below
@@ -28,4 +29,5 @@
 //	D4  A partition's folder is used only after its partition.metadata is durable.
 //	D5  An error on one directory takes only that directory offline.
 //	D6  A directory with data that Apache Kafka has written is used only with the metadata of Kafka's cluster.
+//	D7  Records are refused while a reserve is still free (space.go), and never get space from the ballast.
 package logdir

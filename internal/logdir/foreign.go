@@ -61,7 +61,12 @@ func (d *Dir) Foreign() error {
 var ownCheckpoints = []Kind{Incarnations, Compacted, Verified, Unverified}
 
 // DropOwnCheckpoints durably removes the checkpoints that only kbroker keeps. They describe other logs once Kafka has run here.
+// The ballast goes too, because Kafka would never give it up.
 func (d *Dir) DropOwnCheckpoints() error {
+	if err := d.fs.RemoveAll(d.ballastPath()); err != nil {
+		return err
+	}
+	d.ballast.size.Store(0)
 	for _, k := range ownCheckpoints {
 		if err := d.fs.RemoveAll(filepath.Join(d.path, string(k))); err != nil {
 			return err

@@ -13,7 +13,7 @@ func Hold(fsys vfs.FS, path string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dir{fs: fsys, path: path, lock: lock}
+	d := newDir(fsys, path, lock)
 	if d.meta, d.known, err = ReadMeta(fsys, path); err != nil {
 		return nil, errors.Join(err, d.Release())
 	}

@@ -19,17 +19,22 @@ func MkdirPrivate(fsys FS, name string) error {
 
 // MakePrivate closes an existing file or folder to other users. It does nothing on a file system without permissions.
 func MakePrivate(fsys FS, name string) error {
+	info, err := fsys.Stat(name)
+	if err != nil || info.Mode()&othersBits == 0 {
+		return err
+	}
+	return Chmod(fsys, name, info.Mode()&^othersBits)
+}
+
+// Chmod sets the permissions of a file or folder. It does nothing on a file system without permissions.
+func Chmod(fsys FS, name string, mode fs.FileMode) error {
 	changer, ok := fsys.(interface {
 		Chmod(name string, mode fs.FileMode) error
 	})
 	if !ok {
 		return nil
 	}
-	info, err := fsys.Stat(name)
-	if err != nil || info.Mode()&othersBits == 0 {
-		return err
-	}
-	return changer.Chmod(name, info.Mode()&^othersBits)
+	return changer.Chmod(name, mode)
 }
 
 // Chmod sets the permissions of a file or folder.

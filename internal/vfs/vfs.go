@@ -76,10 +76,19 @@ func IsPassing(err error) bool {
 	return false
 }
 
+// shortcuts is implemented by wrappers of an FS that pass ReadNames and ReadFile on, which keeps them cheap on an OS.
+type shortcuts interface {
+	ReadNames(dir string) ([]string, error)
+	ReadFile(name string) ([]byte, error)
+}
+
 // ReadNames returns the names in a folder, sorted. It is cheaper than FS.ReadDir.
 func ReadNames(fsys FS, dir string) ([]string, error) {
-	if _, ok := fsys.(OS); ok {
+	switch fsys := fsys.(type) {
+	case OS:
 		return readNames(dir)
+	case shortcuts:
+		return fsys.ReadNames(dir)
 	}
 	return namesOf(fsys.ReadDir(dir))
 }
@@ -94,8 +103,11 @@ func namesOf(entries []fs.DirEntry, err error) ([]string, error) {
 
 // ReadFile returns the whole content of a file. Meant for small files such as checkpoints.
 func ReadFile(fsys FS, name string) ([]byte, error) {
-	if _, ok := fsys.(OS); ok {
+	switch fsys := fsys.(type) {
+	case OS:
 		return readFile(name)
+	case shortcuts:
+		return fsys.ReadFile(name)
 	}
 	f, err := fsys.Open(name, os.O_RDONLY, 0)
 	if err != nil {
@@ -130,6 +142,9 @@ func WriteFileAtomic(fsys FS, name string, data []byte) error {
 // content back.
 func ReplaceFile(fsys FS, name string, data []byte) error {
 	if err := write(fsys, name+tmpSuffix, data, true); err != nil {
+		if IsNoSpace(err) {
+			_ = fsys.Remove(name + tmpSuffix) // it would keep the last free blocks
+		}
 		return err
 	}
 	return fsys.Rename(name+tmpSuffix, name)

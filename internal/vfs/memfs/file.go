@@ -1,6 +1,7 @@
 package memfs
 
 import (
+	"bytes"
 	"io"
 	"io/fs"
 	"math/rand/v2"
@@ -18,6 +19,9 @@ const (
 
 // page is pageSize bytes; nil stands for a page of zeros that was never written.
 type page []byte
+
+// zeroPage is shared by all pages that were filled with zeros in one write. They count as used, but cost no memory.
+var zeroPage = make(page, pageSize)
 
 // content is the bytes, the length and the modification time of a file at one moment. Pages past the end are absent.
 type content struct {
@@ -80,11 +84,22 @@ func (f *FS) writableLocked(n *inode, i int) (page, bool) {
 		}
 		f.mu.used += pageSize
 		p = make(page, pageSize)
-	} else if samePage(p, n.durable.page(i)) {
+	} else if samePage(p, n.durable.page(i)) || samePage(p, zeroPage) {
 		p = append(page(nil), p...)
 	}
 	n.live.pages[i] = p
 	return p, true
+}
+
+// appendZerosLocked makes zeroPage the new last page i, if b begins with a page of zeros and there is room.
+func (f *FS) appendZerosLocked(n *inode, i int, b []byte) bool {
+	if i != len(n.live.pages) || !bytes.HasPrefix(b, zeroPage) || f.mu.used+pageSize > f.mu.capacity {
+		return false
+	}
+	f.mu.used += pageSize
+	n.live.pages = append(n.live.pages, zeroPage)
+	n.markDirty(i, i+1)
+	return true
 }
 
 func (f *FS) writeLocked(n *inode, b []byte, off int64) (int, error) {
@@ -92,6 +107,10 @@ func (f *FS) writeLocked(n *inode, b []byte, off int64) (int, error) {
 	for done < len(b) {
 		at := off + int64(done)
 		i, in := int(at/pageSize), int(at%pageSize)
+		if in == 0 && f.appendZerosLocked(n, i, b[done:]) {
+			done += pageSize
+			continue
+		}
 		p, ok := f.writableLocked(n, i)
 		if !ok {
 			break

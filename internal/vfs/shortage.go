@@ -1,0 +1,34 @@
+package vfs
+
+import (
+	"errors"
+	"syscall"
+)
+
+// IsNoSpace reports whether an error means that a disk or a quota is used up.
+func IsNoSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// IsFileLimit reports whether an error means that the process or the system can open no more files.
+func IsFileLimit(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+}
+
+// allocateChunk is how many zeros Allocate writes at a time.
+const allocateChunk = 1 << 20
+
+// Allocate grows a file with zeros to a size, so that they occupy disk space. It writes them only where the file system
+// cannot allocate blocks otherwise.
+func Allocate(f File, size int64) error {
+	if raw := f.OSFile(); raw != nil {
+		if err := fallocate(raw, size); !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+	}
+	pos, err := f.Size()
+	for zeros := make([]byte, min(size, allocateChunk)); err == nil && pos < size; pos += allocateChunk {
+		_, err = f.WriteAt(zeros[:min(size-pos, allocateChunk)], pos)
+	}
+	return err
+}

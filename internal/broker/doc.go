@@ -12,7 +12,7 @@
 // Where to read:
 //
 //	a produce    produce.go up to the append, commit.go from there to the answer; txnverify.go if it begins a transaction
-//	a fetch      fetch.go; watch.go if it waits
+//	a fetch      fetch.go; fetchwait.go and watch.go if it waits
 //	an election  apply.go, then setRole in replica.go
 //
 // Invariants:
@@ -24,6 +24,6 @@
 //	B4  A parked request is answered exactly once. It checks its condition under the locks that a change takes to find waiters.
 //	B5  An idle replica owns no goroutine, timer or open file.
 //
-// Lock order: markerSource, Broker.assigning or fetchOp.mu, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the four
+// Lock order: markerSource, Broker.assigning, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the four
 // packages above come after replica.role. Waiters are woken with no lock of the replica held.
 package broker

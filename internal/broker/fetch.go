@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,23 +13,22 @@ import (
 	"github.com/kbroker/kbroker/partition"
 )
 
-// Fetch answers at once if there are enough bytes, there is something to report, or the request may not wait. Otherwise the request parks,
-// and is retried whenever one of its partitions changes.
+// Fetch answers at once if there are enough bytes, there is something to report, or the request may not wait.
+// Otherwise the request parks (fetchwait.go).
 func (b *Broker) Fetch(ctx context.Context, req FetchRequest, done func([]FetchedPartition)) {
-	op := &fetchOp{b: b, req: req, done: done, watch: req.Watch}
+	op := &fetchOp{b: b, req: req, done: done, watch: req.Watch, asked: len(req.Partitions)}
 	if op.watch != nil {
 		op.watch.begin(op)
 	}
-	out, bytes, urgent := op.read(true)
-	if urgent || bytes >= int(req.MinBytes) || req.MaxWait <= 0 || len(req.Partitions)+req.Quiet == 0 || ctx.Err() != nil {
-		op.answer(out)
+	if op.read(true) || req.MaxWait <= 0 || len(req.Partitions)+req.Quiet == 0 || ctx.Err() != nil {
+		op.answer()
 		return
 	}
-	releaseAll(out)
+	releaseAll(op.results)
 	op.park(ctx)
 }
 
-// fetchOp is one Fetch request.
+// fetchOp is one Fetch request. One goroutine at a time works on it, see claim.
 type fetchOp struct {
 	b    *Broker
 	req  FetchRequest
@@ -37,17 +36,17 @@ type fetchOp struct {
 	// watch is nil as long as a request without a session does not wait.
 	watch *Watch
 	asked int // partitions that were in the request from its beginning
-	// results is the memory that every read of the request uses.
+	// results has the last read of each partition, and bytes is the sum of their sizes. A parked request has released
+	// their records, so that it keeps no file open.
 	results []FetchedPartition
+	bytes   int
 
-	// mu serializes the attempts to complete a parked request. An attempt takes the locks of replicas, so a replica releases its locks
-	// before it wakes a request.
-	mu struct {
-		sync.Mutex
-		done  bool
-		timer *time.Timer
-		stop  func() bool
-	}
+	// These fields are used once the request has parked.
+	claims  atomic.Int32
+	expired atomic.Bool
+	retried bool // it was woken before
+	timer   *time.Timer
+	stop    func() bool
 }
 
 func releaseAll(parts []FetchedPartition) {
@@ -56,66 +55,8 @@ func releaseAll(parts []FetchedPartition) {
 	}
 }
 
-// park makes the request wait. It reads once more if a change could have been missed.
-func (op *fetchOp) park(ctx context.Context) {
-	op.mu.Lock()
-	defer op.mu.Unlock()
-	op.mu.timer = time.AfterFunc(op.req.MaxWait, op.expire)
-	op.mu.stop = context.AfterFunc(ctx, op.expire)
-	op.b.stats.parkedFetches.Add(1)
-	if op.watch == nil {
-		op.watchWithoutSession()
-	} else if op.watch.park(op) {
-		return
-	}
-	op.tryCompleteLocked(false)
-}
-
-// watchWithoutSession gives a request without a session a Watch of its own.
-func (op *fetchOp) watchWithoutSession() {
-	op.watch = &Watch{}
-	own := make([]Watched, len(op.req.Partitions))
-	for i := range own {
-		op.watch.Add(&own[i])
-		op.req.Partitions[i].Watched = &own[i]
-	}
-	op.watch.begin(op)
-}
-
-// expire answers with what there is.
-func (op *fetchOp) expire() { op.tryComplete(true) }
-
-// tryComplete reads again and answers if there is enough. With last it answers in any case.
-func (op *fetchOp) tryComplete(last bool) {
-	op.mu.Lock()
-	defer op.mu.Unlock()
-	if !op.mu.done {
-		op.tryCompleteLocked(last)
-	}
-}
-
-func (op *fetchOp) tryCompleteLocked(last bool) {
-	for {
-		out, bytes, urgent := op.read(false)
-		if last || urgent || bytes >= int(op.req.MinBytes) {
-			op.mu.done = true
-			op.mu.timer.Stop()
-			op.mu.stop()
-			if op.req.Watch == nil {
-				op.unwatchAll()
-			}
-			op.b.stats.parkedFetches.Add(-1)
-			op.answer(out)
-			return
-		}
-		releaseAll(out)
-		if op.watch.park(op) {
-			return
-		}
-	}
-}
-
-func (op *fetchOp) answer(out []FetchedPartition) {
+func (op *fetchOp) answer() {
+	out := op.results
 	if op.req.ReplicaID >= 0 {
 		op.b.recordSent(out)
 	}
@@ -124,45 +65,68 @@ func (op *fetchOp) answer(out []FetchedPartition) {
 	op.done(out)
 }
 
-// unwatchAll ends the Watch of a request without a session.
-func (op *fetchOp) unwatchAll() {
-	for i := range op.req.Partitions {
-		op.watch.Remove(op.req.Partitions[i].Watched)
+// read reads each partition within the request's budget, including changed partitions of the session. It reports
+// whether the result is to be sent without waiting. Partitions that the API refused end the wait only if there are no
+// others, so the consumer still long-polls the rest. arrival marks the first read, which records a follower's positions.
+func (op *fetchOp) read(arrival bool) (ready bool) {
+	if op.watch != nil {
+		op.watch.drainMoved(op, nil)
 	}
+	op.results = slices.Grow(op.results[:0], len(op.req.Partitions))[:len(op.req.Partitions)]
+	op.bytes = 0
+	asked := op.req.Quiet > 0
+	for i := range op.req.Partitions {
+		urgent := op.readOne(i, op.bytes == 0, arrival)
+		ready = ready || urgent
+		asked = asked || op.req.Partitions[i].Err == nil
+	}
+	return ready || !asked || op.missingBytes() <= 0
 }
 
-// read reads each partition within the request's budget, including changed partitions of the session. urgent means that the result must not
-// wait: it holds an error, a divergence, a preferred replica or a new log start. Partitions that the API refused are not urgent unless
-// there are no others, so the consumer still long-polls the rest. arrival marks the first read, which records a follower's positions.
-func (op *fetchOp) read(arrival bool) (out []FetchedPartition, bytes int, urgent bool) {
-	if arrival {
-		op.asked = len(op.req.Partitions)
+// missingBytes returns how many more bytes the request waits for.
+func (op *fetchOp) missingBytes() int { return int(op.req.MinBytes) - op.bytes }
+
+// readOne reads partition i into its result and adds its size to the request's. urgent means that the result must not
+// wait: it holds an error, a divergence, a preferred replica, a new log start, or the rest of a segment.
+func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
+	p, res := &op.req.Partitions[i], &op.results[i]
+	*res = FetchedPartition{DivergingEpoch: model.NoEpoch, DivergingEndOffset: model.NoOffset,
+		PreferredReadReplica: model.NoLeader, LeaderID: model.NoLeader, LeaderEpoch: model.NoEpoch}
+	res.Read.HighWatermark, res.Read.LastStableOffset, res.Read.LogStartOffset = model.NoOffset, model.NoOffset, model.NoOffset
+	if i >= op.asked {
+		res.Added = p
 	}
-	if op.watch != nil {
-		op.req.Partitions = op.watch.drainMoved(op, op.req.Partitions)
+	if p.Err != nil {
+		res.Err = p.Err
+		return false
 	}
-	op.results = slices.Grow(op.results[:0], len(op.req.Partitions))
-	out = op.results[:len(op.req.Partitions)]
-	budget, asked := int(op.req.MaxBytes), op.req.Quiet > 0
-	for i := range op.req.Partitions {
-		p, res := &op.req.Partitions[i], &out[i]
-		*res = FetchedPartition{DivergingEpoch: model.NoEpoch, DivergingEndOffset: model.NoOffset,
-			PreferredReadReplica: model.NoLeader, LeaderID: model.NoLeader, LeaderEpoch: model.NoEpoch}
-		res.Read.HighWatermark, res.Read.LastStableOffset, res.Read.LogStartOffset = model.NoOffset, model.NoOffset, model.NoOffset
-		if i >= op.asked {
-			res.Added = p
-		}
-		op.readPartition(p, res, budget, bytes == 0 || op.req.OneBatchEach, arrival)
-		res.Quiet = op.isQuiet(p, res)
-		n := res.Read.Len()
-		bytes += n
-		budget -= n
-		if p.Err == nil {
-			asked = true
-			urgent = urgent || res.Err != nil || res.DivergingEpoch >= 0 || res.PreferredReadReplica >= 0 || op.logStartLags(p, res)
-		}
+	r, err := op.b.lookup(p.Topic, p.Partition)
+	if err != nil {
+		res.Err = err
+		res.LeaderID, res.LeaderEpoch = op.b.leaderHint(p.Topic, p.Partition, err)
+		return true
 	}
-	return out, bytes, urgent || !asked
+	if p.Watched != nil {
+		p.Watched.subscribe(op, r)
+	}
+	op.readPartition(r, p, res, int(op.req.MaxBytes)-op.bytes, first || op.req.OneBatchEach, arrival)
+	if p.Watched != nil {
+		p.Watched.setSeen(op, r, op.seenIn(r, p, res))
+	}
+	res.Quiet, res.size = op.isQuiet(p, res), res.Read.Len()
+	op.bytes += res.size
+	return res.Err != nil || res.DivergingEpoch >= 0 || res.PreferredReadReplica >= 0 ||
+		op.logStartLags(p, res) || op.continuesInNextSegment(r, p, res)
+}
+
+// continuesInNextSegment reports whether there are readable records in a later segment. A read stays in one segment, so
+// waiting would add nothing to it.
+func (op *fetchOp) continuesInNextSegment(r *replica, p *FetchPartition, res *FetchedPartition) bool {
+	if res.size == 0 || op.missingBytes() <= 0 {
+		return false
+	}
+	next, ok := r.log().NextSegment(p.Offset)
+	return ok && next < res.Read.End(op.bound())
 }
 
 // isQuiet reports whether later requests can skip a partition until it changes. A follower outside the ISR is never quiet, because it may
@@ -179,22 +143,10 @@ func (op *fetchOp) logStartLags(p *FetchPartition, res *FetchedPartition) bool {
 
 // readPartition reads one partition. If first is set, nothing was read yet, and one whole batch is returned even if it exceeds the limits.
 // Otherwise a consumer could never get past it (KIP-74).
-func (op *fetchOp) readPartition(p *FetchPartition, res *FetchedPartition, budget int, first, arrival bool) {
-	if p.Err != nil {
-		res.Err = p.Err
-		return
-	}
-	r, err := op.b.lookup(p.Topic, p.Partition)
-	if err != nil {
-		res.Err = err
-		res.LeaderID, res.LeaderEpoch = op.b.leaderHint(p.Topic, p.Partition, err)
-		return
-	}
-	if p.Watched != nil {
-		p.Watched.subscribe(r, op.bound())
-	}
+func (op *fetchOp) readPartition(r *replica, p *FetchPartition, res *FetchedPartition, budget int, first, arrival bool) {
 	follower := op.req.ReplicaID >= 0
-	if err = r.checkLeaderEpoch(p.CurrentLeaderEpoch, follower || !op.req.AnyReplica); err == nil && follower && !r.hasReplica(op.req.ReplicaID) {
+	err := r.checkLeaderEpoch(p.CurrentLeaderEpoch, follower || !op.req.AnyReplica)
+	if err == nil && follower && !r.hasReplica(op.req.ReplicaID) {
 		err = fmt.Errorf("%s: node %d is none of its replicas: %w", r.tp, op.req.ReplicaID, kerr.NotLeaderForPartition)
 	}
 	if err != nil {

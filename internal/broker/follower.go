@@ -90,7 +90,11 @@ func (r *replica) LogChanged(m replication.LogChange) {
 	if !m.Behind {
 		r.wrote(m.Bytes)
 	}
-	r.wakeReaders(anything)
+	if m.LogStart || m.Truncated {
+		r.wakeReaders(anything)
+	} else {
+		r.wakeReaders(replicated)
+	}
 }
 
 // MatchedLeader implements replication.Follower.

@@ -3,7 +3,6 @@ package broker
 import (
 	"cmp"
 
-	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/partition"
 )
@@ -65,9 +64,10 @@ func (l LeaderLog) OffsetAt(unixMs int64, committed bool) (int64, error) {
 	return end.Offset, end.Err
 }
 
-// Observe wakes the hint whenever the high watermark or the role changes, until stop is called.
-func (l LeaderLog) Observe(hint loop.Hint) (stop func()) {
-	w, waits := &wait[loop.Hint]{v: hint}, &l.r.waits
+// Observe calls changed whenever the high watermark or the role changes, until stop is called. changed runs under a
+// lock of the replica, on the goroutine of a writer.
+func (l LeaderLog) Observe(changed func()) (stop func()) {
+	w, waits := &wait[func()]{v: changed}, &l.r.waits
 	waits.Lock()
 	defer waits.Unlock()
 	waits.observers.push(w)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/compaction"
 	"github.com/kbroker/kbroker/internal/logstore"
-	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/partition"
@@ -29,6 +28,8 @@ type replica struct {
 	deleting atomic.Int32
 	// refilling is set while the controller must take the replica for offline (kraft.go).
 	refilling atomic.Bool
+	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
+	throttled atomic.Pointer[throttledSides]
 
 	// role is held shared by everything that appends to the log or relies on its end (B3). A change of role and the swap at the end of a
 	// move hold it exclusively.
@@ -56,7 +57,7 @@ type replica struct {
 		reads   waitList[*Watched]   // for the high watermark or the last stable offset
 		tails   waitList[*Watched]   // for the log end
 		// observers are share sessions. Unlike the others, they stay listed when they are woken.
-		observers waitList[loop.Hint]
+		observers waitList[func()]
 	}
 }
 

@@ -111,6 +111,7 @@ type FetchedPartition struct {
 	PreferredReadReplica  int32
 	LeaderID, LeaderEpoch int32
 	throttled             bool         // what is read counts for the throttles of replication
+	size                  int          // of the records, also after their release
 	topic                 *hostedTopic // set if records were read
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/throttle"
 )
 
@@ -24,10 +25,32 @@ func listsReplica(list []string, partition, broker int32) bool {
 	return len(list) > 0 && (slices.Contains(list, "*") || slices.Contains(list, fmt.Sprintf("%d:%d", partition, broker)))
 }
 
-// throttlesLeader reports whether fetches from this replica count against the leader's rate.
-func (r *replica) throttlesLeader() bool {
-	return listsReplica(r.log().Config().LeaderThrottledReplicas, r.tp.Partition, r.b.o.NodeID)
+// throttledSides says which of the lists in a topic's configuration include a replica.
+type throttledSides struct {
+	config           *config.Topic
+	leader, follower bool
 }
+
+// throttledSides searches the lists once for each configuration, because every fetch asks for each of its partitions.
+func (r *replica) throttledSides() throttledSides {
+	cfg := r.log().Config()
+	if len(cfg.LeaderThrottledReplicas)+len(cfg.FollowerThrottledReplicas) == 0 {
+		return throttledSides{}
+	}
+	sides := r.throttled.Load()
+	if sides == nil || sides.config != cfg {
+		sides = &throttledSides{
+			config:   cfg,
+			leader:   listsReplica(cfg.LeaderThrottledReplicas, r.tp.Partition, r.b.o.NodeID),
+			follower: listsReplica(cfg.FollowerThrottledReplicas, r.tp.Partition, r.b.o.NodeID),
+		}
+		r.throttled.Store(sides)
+	}
+	return *sides
+}
+
+// throttlesLeader reports whether fetches from this replica count against the leader's rate.
+func (r *replica) throttlesLeader() bool { return r.throttledSides().leader }
 
 // shouldThrottle reports whether the throttle withholds records from a follower.
 func (r *replica) shouldThrottle(follower int32) bool {
@@ -45,9 +68,7 @@ func (b *Broker) recordSent(out []FetchedPartition) {
 	b.throttles.leader.Record(n, b.Config().Replication.LeaderRate, time.Now())
 }
 
-func (r *replica) throttlesFollower() bool {
-	return listsReplica(r.log().Config().FollowerThrottledReplicas, r.tp.Partition, r.b.o.NodeID)
-}
+func (r *replica) throttlesFollower() bool { return r.throttledSides().follower }
 
 // recordReceived counts fetched bytes if this replica is throttled.
 func (r *replica) recordReceived(bytes int) {

@@ -94,3 +94,19 @@ func TestThrottleIsLifted(t *testing.T) {
 		require.Less(t, c.replicated("t"), 3*time.Second)
 	})
 }
+
+// Every fetch of a follower asks for each of its partitions, so the list is searched only when it has changed.
+func TestThrottledReplicasAreLookedUpOncePerChange(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		c.createTopic("a", []int32{1}, "leader.replication.throttled.replicas", "1:1,0:1")
+		r := c.nodes[1].replica("a")
+		require.True(t, r.throttlesLeader())
+		found := r.throttled.Load()
+		require.False(t, r.throttlesFollower())
+		require.Same(t, found, r.throttled.Load())
+		c.configure("a", "leader.replication.throttled.replicas", "1:1")
+		time.Sleep(time.Second)
+		require.False(t, r.throttlesLeader())
+	})
+}

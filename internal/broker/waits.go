@@ -41,6 +41,14 @@ func (l *waitList[T]) remove(w *wait[T]) {
 	w.next, w.prev, w.parked = nil, nil, false
 }
 
+// len counts the waits one by one.
+func (l *waitList[T]) len() (n int) {
+	for w := l.head; w != nil; w = w.next {
+		n++
+	}
+	return n
+}
+
 // removeIf removes the matching waits and returns their values.
 func (l *waitList[T]) removeIf(which func(T) bool) []T {
 	var out []T

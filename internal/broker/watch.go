@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -21,7 +22,8 @@ import (
 // Invariants:
 //
 //	W1  A partition is on its replica's list before the read that finds it quiet, so no later change is missed.
-//	W2  A waiting request is woken once, and then reads every partition that has changed.
+//	W2  A write costs a waiting request constant time and no read. It adds the bytes that it may have made readable to a
+//	    count, and wakes the request once that is enough. The count may be too high but never too low.
 //	W3  Only the newest request of a session receives changes. The client never reads the answer to an older one.
 //
 // The zero value is ready and safe for concurrent use. Its lock is a leaf: take it last and call nothing under it.
@@ -32,8 +34,10 @@ type Watch struct {
 		number uint64    // of that request, from 1
 		begun  time.Time // when that came
 		parked bool      // it waits to be woken
-		missed bool      // something moved while it was not waiting
+		missed bool      // it would have been woken, but it was not waiting
 		moved  waitList[*Watched]
+		// gained is the sum of Watched.gained. The request is woken when that reaches missing, which is positive.
+		gained, missing int64
 	}
 }
 
@@ -48,9 +52,25 @@ type Watched struct {
 	request    uint64         // the number of the last request that it was part of; a pointer would keep that request in memory
 	lastFetch  time.Time      // see LastFetch
 	replica    *replica
-	tail       bool // waits for the log end
+	seen       seen
+	gained     int64 // at most so many bytes have become readable since the last read; 0 unless it has moved
+	index      int32 // in the partitions of that request
+	bound      partition.Bound
 	removed    bool
 }
+
+// seen is where the last read of a partition has ended.
+type seen struct {
+	// offset is the bound of that read. A change that does not raise it brings no records.
+	offset int64
+	// next is the position of the first byte that was not read.
+	next partition.Position
+	// full is set if the read has reached the partition's limit, so that more records add nothing.
+	full bool
+}
+
+// unseen makes any change wake the request.
+var unseen = seen{offset: model.NoOffset, next: partition.Position{Byte: -1}}
 
 // Add makes p a partition of the Watch.
 func (w *Watch) Add(p *Watched) { p.watch, p.entry.v, p.movedEntry.v = w, p, p }
@@ -77,22 +97,29 @@ func (w *Watch) Remove(p *Watched) {
 	w.mu.Lock()
 	p.lastFetch = p.lastFetchLocked()
 	p.removed = true
-	w.mu.moved.remove(&p.movedEntry)
-	r, tail := p.replica, p.tail
+	p.clearMovedLocked()
+	r, bound := p.replica, p.bound
 	w.mu.Unlock()
 	if r != nil {
-		r.unsubscribe(p, tail)
+		r.unsubscribe(p, bound)
 	}
+}
+
+// clearMovedLocked takes a partition off the list of those that have moved.
+func (p *Watched) clearMovedLocked() {
+	p.watch.mu.moved.remove(&p.movedEntry)
+	p.watch.mu.gained -= p.gained
+	p.gained = 0
 }
 
 // Moved returns the partitions, as they were last asked for, that have moved since the last call.
 func (w *Watch) Moved() []FetchPartition {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	moved := w.mu.moved.removeIf(func(*Watched) bool { return true })
-	out := slices.Grow([]FetchPartition(nil), len(moved))
-	for _, p := range moved {
-		out = append(out, p.last)
+	out := slices.Grow([]FetchPartition(nil), w.mu.moved.len())
+	for e := w.mu.moved.head; e != nil; e = w.mu.moved.head {
+		e.v.clearMovedLocked()
+		out = append(out, e.v.last)
 	}
 	return out
 }
@@ -102,61 +129,113 @@ func (w *Watch) begin(op *fetchOp) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.op, w.mu.begun, w.mu.parked, w.mu.missed = op, time.Now(), false, false
+	w.mu.missing = max(1, int64(op.req.MinBytes))
 	w.mu.number++
 	for i := range op.req.Partitions {
 		if p := &op.req.Partitions[i]; p.Watched != nil {
-			p.Watched.request, p.Watched.last = w.mu.number, *p
+			p.Watched.request, p.Watched.index, p.Watched.last = w.mu.number, int32(i), *p
 		}
 	}
 }
 
-// drainMoved appends to parts the changed partitions that are not in the request yet. A later change wakes the request or makes park fail.
-func (w *Watch) drainMoved(op *fetchOp, parts []FetchPartition) []FetchPartition {
+// drainMoved adds to a request the changed partitions that it lacks. Unless indexes is nil, it appends the index of
+// every changed partition to it. A later change wakes the request or makes park fail.
+func (w *Watch) drainMoved(op *fetchOp, indexes *[]int32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.op != op {
-		return parts
+		return
 	}
 	w.mu.missed = false
-	moved := w.mu.moved.removeIf(func(*Watched) bool { return true })
-	for i, p := range moved {
+	for left := w.mu.moved.len(); left > 0; left-- {
+		p := w.mu.moved.head.v
+		p.clearMovedLocked()
 		if p.request != w.mu.number {
-			p.request = w.mu.number
-			parts = append(slices.Grow(parts, len(moved)-i), p.last)
+			p.request, p.index = w.mu.number, int32(len(op.req.Partitions))
+			op.req.Partitions = append(slices.Grow(op.req.Partitions, left), p.last)
+		}
+		if indexes != nil {
+			*indexes = append(*indexes, p.index)
 		}
 	}
-	return parts
 }
 
-// park lets a request wait, unless a partition has changed since drainMoved.
+// park lets a request wait, unless the changes since drainMoved may be enough for it.
 func (w *Watch) park(op *fetchOp) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.op != op {
 		return true // a superseded request ends by its timeout (W3)
 	}
-	w.mu.parked = !w.mu.missed
+	w.mu.missing = int64(op.missingBytes())
+	w.mu.parked = !w.mu.missed && w.mu.gained < w.mu.missing
 	return w.mu.parked
 }
 
-// markMoved records a change. If wake is set, it returns the parked request, which the caller must retry.
-func (p *Watched) markMoved(wake bool) *fetchOp {
+// markMoved records a change that the session learns with its next answer.
+func (p *Watched) markMoved() {
+	p.watch.mu.Lock()
+	defer p.watch.mu.Unlock()
+	p.markMovedLocked()
+}
+
+func (p *Watched) markMovedLocked() {
+	if !p.movedEntry.parked && !p.removed {
+		p.lastFetch = p.lastFetchLocked()
+		p.watch.mu.moved.push(&p.movedEntry)
+	}
+}
+
+// logEndState is the end of a log after a change that has only added records or raised its bounds.
+type logEndState struct {
+	offsets  partition.Offsets
+	position partition.Position
+}
+
+// notify records a change. end is nil unless the change can be counted in bytes. due is set if the partition must be
+// read again. op is then the parked request, if there is one, and the caller must wake it.
+func (p *Watched) notify(end *logEndState) (op *fetchOp, due bool) {
 	w := p.watch
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !p.movedEntry.parked && !p.removed {
-		p.lastFetch = p.lastFetchLocked()
-		w.mu.moved.push(&p.movedEntry)
-	}
+	p.markMovedLocked()
 	switch {
-	case !wake:
-		return nil
+	case p.removed:
+	case end != nil && p.countLocked(end) && w.mu.gained < w.mu.missing:
+		return nil, false
 	case w.mu.parked:
 		w.mu.parked = false
-		return w.mu.op
+		return w.mu.op, true
+	default:
+		w.mu.missed = true
 	}
-	w.mu.missed = true
-	return nil
+	return nil, true
+}
+
+// countLocked updates the bytes that the partition has gained, or reports that only a read can tell. It counts up to the
+// log end, because the positions of the other bounds are not known without a read.
+func (p *Watched) countLocked(end *logEndState) bool {
+	readable := end.offsets.HighWatermark
+	switch p.bound {
+	case partition.LogEnd:
+		readable = end.offsets.LogEnd
+	case partition.LastStable:
+		readable = end.offsets.LastStable
+	case partition.HighWatermark:
+	}
+	if readable <= p.seen.offset {
+		return true
+	}
+	next := p.seen.next
+	if next.Byte < 0 || next.Segment != end.position.Segment || next.Byte > end.position.Byte {
+		return false
+	}
+	if !p.seen.full {
+		gained := end.position.Byte - next.Byte
+		p.watch.mu.gained += gained - p.gained
+		p.gained = gained
+	}
+	return true
 }
 
 // LastFetch implements isr.Session.
@@ -173,41 +252,52 @@ func (p *Watched) lastFetchLocked() time.Time {
 	return p.watch.mu.begun
 }
 
-// subscribe adds the partition to its replica's list. It must precede the read (W1).
-func (p *Watched) subscribe(r *replica, b partition.Bound) {
-	tail := b == partition.LogEnd
+// subscribe adds the partition to its replica's list. It must precede the read (W1), and setSeen must follow that.
+func (p *Watched) subscribe(op *fetchOp, r *replica) {
+	b := op.bound()
 	p.watch.mu.Lock()
-	p.watch.mu.moved.remove(&p.movedEntry)
-	old, wasTail := p.replica, p.tail
-	p.replica, p.tail = r, tail
+	if p.watch.mu.op != op { // W3
+		p.watch.mu.Unlock()
+		return
+	}
+	p.clearMovedLocked()
+	old, oldBound := p.replica, p.bound
+	p.replica, p.bound, p.seen = r, b, unseen
 	p.watch.mu.Unlock()
-	if old != nil && (old != r || wasTail != tail) {
-		old.unsubscribe(p, wasTail)
+	if old != nil && (old != r || oldBound != b) {
+		old.unsubscribe(p, oldBound)
 	}
 	r.waits.Lock()
 	if !p.entry.parked {
-		r.readers(tail).push(&p.entry)
+		r.readers(b).push(&p.entry)
 	}
 	r.waits.Unlock()
+}
+
+// setSeen stores where a read of the replica has ended.
+func (p *Watched) setSeen(op *fetchOp, r *replica, s seen) {
 	p.watch.mu.Lock()
-	removed := p.removed
+	if p.watch.mu.op == op {
+		p.seen = s
+	}
+	removed, bound := p.removed, p.bound
 	p.watch.mu.Unlock()
-	if removed { // removed meanwhile
-		r.unsubscribe(p, tail)
+	if removed { // Remove may have come before subscribe
+		r.unsubscribe(p, bound)
 	}
 }
 
-// readers returns the list of fetches that wait for the log end (tail) or for the high watermark.
-func (r *replica) readers(tail bool) *waitList[*Watched] {
-	if tail {
+// readers returns the list of fetches that wait for a bound.
+func (r *replica) readers(b partition.Bound) *waitList[*Watched] {
+	if b == partition.LogEnd {
 		return &r.waits.tails
 	}
 	return &r.waits.reads
 }
 
-func (r *replica) unsubscribe(p *Watched, tail bool) {
+func (r *replica) unsubscribe(p *Watched, b partition.Bound) {
 	r.waits.Lock()
-	r.readers(tail).remove(&p.entry)
+	r.readers(b).remove(&p.entry)
 	r.waits.Unlock()
 }
 
@@ -215,41 +305,54 @@ func (r *replica) unsubscribe(p *Watched, tail bool) {
 type movement int
 
 const (
-	logEnd    movement = iota // records were appended
-	committed                 // the high watermark moved
-	outOfSync                 // a follower may have left the ISR, and its session must read the partition again for it to rejoin
-	anything                  // the role or the log start changed, or the log failed
+	logEnd     movement = iota // records were appended
+	committed                  // the high watermark moved
+	replicated                 // a follower has appended records or moved its high watermark
+	outOfSync                  // a follower may have left the ISR, and its session must read the partition again for it to rejoin
+	anything                   // the role or the log start changed, or the log failed
 )
 
-// wakeReaders retries the fetches that wait for such a change. Call it without locks.
+// wakeReaders tells the fetches that wait for such a change. It takes constant time for each of them and reads nothing
+// (W2). Call it without locks.
 func (r *replica) wakeReaders(m movement) {
 	var few [4]*fetchOp
 	ops := few[:0]
+	var end *logEndState
 	r.waits.Lock()
-	if m == committed || m == anything {
-		ops = wakeList(&r.waits.reads, ops)
+	if m != anything {
+		end = &logEndState{}
+		end.offsets, end.position = r.log().End()
+	}
+	if m != logEnd && m != outOfSync {
+		ops = notifyAll(&r.waits.reads, end, ops)
 		for e := r.waits.observers.head; e != nil; e = e.next {
-			e.v.Wake()
+			e.v()
 		}
 	}
-	if m == logEnd || m == anything {
-		ops = wakeList(&r.waits.tails, ops)
+	if m != committed && m != outOfSync {
+		ops = notifyAll(&r.waits.tails, end, ops)
 	} else {
 		for e := r.waits.tails.head; e != nil; e = e.next {
-			e.v.markMoved(false) // followers hear of it with the next answer
+			e.v.markMoved() // followers hear of it with the next answer
 		}
 	}
 	r.waits.Unlock()
 	for _, op := range ops {
-		op.tryComplete(false)
+		op.wake()
 	}
 }
 
-// wakeList empties a list and appends the requests to retry. They subscribe again before they read.
-func wakeList(l *waitList[*Watched], ops []*fetchOp) []*fetchOp {
-	for e := l.head; e != nil; e = l.head {
-		l.remove(e)
-		if op := e.v.markMoved(true); op != nil {
+// notifyAll passes a change to the partitions of a list, and appends the requests to wake. A partition that must be read
+// again leaves the list until then, so the session of a client that has gone costs later writes nothing.
+func notifyAll(l *waitList[*Watched], end *logEndState, ops []*fetchOp) []*fetchOp {
+	for next := l.head; next != nil; {
+		e := next
+		next = e.next
+		op, due := e.v.notify(end)
+		if due {
+			l.remove(e)
+		}
+		if op != nil {
 			ops = append(ops, op)
 		}
 	}

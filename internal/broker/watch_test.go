@@ -47,7 +47,7 @@ func (w *watcher) begin(maxWait time.Duration) (answer func() []FetchedPartition
 		w.parts[p.Topic.Name].quiet = false
 	}
 	r := w.request
-	r.MaxWait, r.MinBytes, r.MaxBytes, r.Watch = maxWait, 1, 1<<20, &w.watch
+	r.MaxWait, r.MinBytes, r.MaxBytes, r.Watch = maxWait, max(1, r.MinBytes), 1<<20, &w.watch
 	for _, name := range w.topics {
 		if p := w.parts[name]; p.quiet {
 			r.Quiet++

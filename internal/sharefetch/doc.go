@@ -2,7 +2,7 @@
 // ShareAcknowledge. As in Kafka, it knows sessions, not members or assignments.
 //
 //	Manager
-//	  +-- session          one for each group and member; runs its requests in order         session.go, request.go
+//	  +-- session          one for each group and member; runs its requests in order         session.go, request.go, changes.go
 //	  +-- sharePartition   one for each group and partition that a session uses              partition.go, acquire.go
 //	        +-- inflight.Window   the states of the records
 //	        +-- a loop            rounds with the share coordinator, lock expiry             rounds.go, deadletter.go

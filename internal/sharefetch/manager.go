@@ -42,8 +42,9 @@ type Log interface {
 	CountSent(n int)
 	// OffsetAt returns the first offset whose time is at least unixMs, or else the end of what a consumer can read.
 	OffsetAt(unixMs int64, committed bool) (int64, error)
-	// Observe wakes the hint whenever the high watermark or the role changes, until stop is called.
-	Observe(loop.Hint) (stop func())
+	// Observe calls changed whenever the high watermark or the role changes, until stop is called. changed must not
+	// block, and the locks that it takes must be leaves.
+	Observe(changed func()) (stop func())
 }
 
 // Cluster is what a Manager needs of this broker and the others. It is safe for concurrent use. Errors wrap a *kerr.Error.

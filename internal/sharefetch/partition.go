@@ -68,7 +68,7 @@ func (p *sharePartition) closeLocked() {
 
 func (p *sharePartition) wakeSessionsLocked() {
 	for s := range p.sessions {
-		s.wake.Wake()
+		s.changes.anything()
 	}
 }
 

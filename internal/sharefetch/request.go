@@ -66,6 +66,8 @@ type operation struct {
 	req     *Request
 	arrival uint64
 	rights  map[model.UUID]error
+	// bytes is the sum of slot.bytes.
+	bytes int
 }
 
 // pendingAck is an acknowledgement that waits for a round (H9).
@@ -169,6 +171,7 @@ func (op *operation) acknowledge(sl *slot, acks []inflight.Ack) (at uint64, err 
 func (op *operation) fetch(ctx context.Context) {
 	deadline := time.Now().Add(op.req.MaxWait)
 	for attempt := 0; ctx.Err() == nil; attempt++ {
+		op.s.changes.take() // candidates looks at all partitions
 		ready, urgent := op.candidates()
 		last := urgent || !time.Now().Before(deadline)
 		acquired, again := false, false
@@ -180,7 +183,7 @@ func (op *operation) fetch(ctx context.Context) {
 			return
 		}
 		if !again {
-			op.m.loops.Sleep(ctx, time.Until(deadline), op.s.wake)
+			op.await(ctx, deadline)
 		}
 	}
 }
@@ -207,15 +210,48 @@ func (op *operation) candidates() (ready []*slot, urgent bool) {
 	return ready, urgent
 }
 
+// haveMinBytes counts the bytes of the candidates, until there are enough.
 func (op *operation) haveMinBytes(ready []*slot) bool {
-	missing := int(op.req.MinBytes)
-	if missing <= 1 {
+	if op.req.MinBytes <= 1 {
 		return true
 	}
-	for i := 0; i < len(ready) && missing > 0; i++ {
-		missing -= ready[i].shared.readableBytes(op.s.settings, missing)
+	op.bytes = 0
+	for _, sl := range op.s.order {
+		sl.bytes = 0
 	}
-	return missing <= 0
+	return slices.ContainsFunc(ready, op.recount)
+}
+
+// recount updates the bytes of one partition, and reports whether the request has enough.
+func (op *operation) recount(sl *slot) bool {
+	op.bytes -= sl.bytes
+	sl.bytes = sl.shared.readableBytes(op.s.settings, int(op.req.MinBytes)-op.bytes)
+	op.bytes += sl.bytes
+	return op.bytes >= int(op.req.MinBytes)
+}
+
+// await returns when it is worth looking at all partitions again. Until then, a write costs one look at its own partition.
+func (op *operation) await(ctx context.Context, deadline time.Time) {
+	for op.m.loops.Sleep(ctx, time.Until(deadline), op.s.changes.wake) && time.Now().Before(deadline) {
+		slots, all := op.s.changes.take()
+		if all {
+			return
+		}
+		for sl := range slots {
+			if op.mayEndWait(sl) {
+				return
+			}
+		}
+	}
+}
+
+// mayEndWait looks at a partition whose log has changed.
+func (op *operation) mayEndWait(sl *slot) bool {
+	if !sl.fetching {
+		return false
+	}
+	records, err := sl.shared.prepare(op.s.settings, op.arrival)
+	return err != nil || records > 0 && (op.req.MinBytes <= 1 || op.recount(sl))
 }
 
 // acquire takes records from the candidates. again is set if things have changed so that another attempt may find more.

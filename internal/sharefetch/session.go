@@ -26,8 +26,8 @@ type sessionKey struct{ group, member string }
 type session struct {
 	key   sessionKey
 	owner inflight.Owner
-	// wake tells a waiting fetch that a partition may have records.
-	wake loop.Hint
+	// changes tells a waiting fetch which partitions may have records.
+	changes changes
 
 	// Manager.mu guards these fields.
 	nextEpoch int32
@@ -58,6 +58,8 @@ type slot struct {
 
 	// These fields belong to the running request.
 	result Result
+	// bytes is how much could be read when the request last looked. It is counted only for MinBytes above 1.
+	bytes int
 	// reported is set if the response has the partition even without records or an error.
 	reported bool
 }
@@ -99,7 +101,8 @@ func (m *Manager) sessionLocked(ctx context.Context, req *Request) (*session, er
 		m.logger.Warn("a share consumer is refused: raise group.share.max.share.sessions", zap.String("group", req.Group))
 		return nil, kerr.ShareSessionLimitReached
 	case s == nil:
-		s = &session{key: key, owner: inflight.Owner(m.clock.Add(1)), wake: loop.NewHint(), slots: map[sharestate.Partition]*slot{}}
+		s = &session{key: key, owner: inflight.Owner(m.clock.Add(1)), slots: map[sharestate.Partition]*slot{}}
+		s.changes.wake = loop.NewHint()
 		m.sessions[key] = s
 	}
 	if s.nextEpoch = req.Epoch%math.MaxInt32 + 1; req.Epoch == OpenEpoch {
@@ -176,7 +179,7 @@ func (m *Manager) connect(s *session, sl *slot) (err error) {
 	}
 	s.disconnect(sl)
 	if sl.shared, err = m.attach(sharestate.Key{Group: s.key.group, Partition: sl.id}, s); err == nil {
-		sl.unobserve = sl.shared.log.Observe(s.wake)
+		sl.unobserve = sl.shared.log.Observe(func() { s.changes.logOf(sl) })
 		if sl.refused && m.slots.Load() < maxSlots {
 			m.countSlot(s, sl, -1)
 			sl.refused = false
@@ -190,6 +193,7 @@ func (m *Manager) connect(s *session, sl *slot) (err error) {
 func (s *session) disconnect(sl *slot) {
 	if sl.shared != nil {
 		sl.unobserve()
+		s.changes.forget(sl)
 		sl.shared.detach(s)
 		sl.shared, sl.unobserve = nil, nil
 	}

@@ -136,6 +136,7 @@ func (f *fetcher) handleDivergence(p *followed, epoch int32, end int64) error {
 			to = min(to, own)
 		}
 		err := l.Truncate(to)
+		f.reportLoss(p, before, l.Offsets())
 		moved.setFrom(before, l.Offsets())
 		return err
 	})
@@ -192,6 +193,7 @@ func (f *fetcher) truncateIntoRange(p *followed, start, end int64) error {
 		switch {
 		case end < before.LogEnd:
 			err = l.Truncate(end)
+			f.reportLoss(p, before, l.Offsets())
 		case start > before.LogEnd, start == before.LogEnd && before.LogStart < before.LogEnd:
 			err = l.TruncateFullyAndStartAt(start)
 		}

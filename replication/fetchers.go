@@ -102,6 +102,9 @@ type Options struct {
 	// Truncated is called after logs were truncated and before the next append, so that the owner can correct its saved recovery points. It
 	// may block.
 	Truncated func()
+	// CommittedTruncated is called when a follower has removed the committed offsets from from up to its high watermark. It must
+	// not block. If it is nil, the fetcher logs an error instead.
+	CommittedTruncated func(tp model.TopicPartition, from, highWatermark int64)
 	// Scheduler runs the loops; nil in production.
 	Scheduler loop.Scheduler
 }

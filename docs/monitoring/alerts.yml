@@ -74,6 +74,13 @@ groups:
           summary: "{{ $value }} partitions of {{ $labels.job }} have no leader."
           description: They cannot be read or written. Start the brokers that hold their replicas.
 
+      - alert: KbrokerDataLoss
+        expr: max by (job) (kbroker_data_loss_last_timestamp_seconds) > time() - 3600
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} may have lost acknowledged records within the last hour."
+          description: kbroker health names the cause, the partitions and the offsets. Produce those records again.
+
       - alert: KbrokerCoordinatorCannotLoad
         expr: kbroker_coordinator_partitions{state="failed"} > 0
         for: 2m

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/compaction"
+	"github.com/kbroker/kbroker/internal/dataloss"
 	"github.com/kbroker/kbroker/internal/leadercheck"
 	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/logstore"
@@ -40,6 +41,8 @@ type Options struct {
 	ImageChanged func(*metadata.Delta)
 	// ConfigChanged is called with the new effective configuration when a dynamic setting changed; may be nil.
 	ConfigChanged func(*config.Config)
+	// DataLost is called when a follower has removed committed records. It must not block, and may be nil.
+	DataLost func(dataloss.Event)
 	// Scheduler runs the loops; nil in production.
 	Scheduler loop.Scheduler
 }
@@ -105,6 +108,7 @@ func New(o Options) (*Broker, error) {
 		b.fetchers = replication.New(replication.Options{
 			NodeID: o.NodeID, Epoch: b.Epoch, Config: func() *config.Replication { return &b.Config().Replication },
 			Peers: o.Peers, Logger: o.Logger.Named("replication"), Truncated: b.store.Checkpoint, Scheduler: o.Scheduler,
+			CommittedTruncated: b.truncationReporter(),
 		})
 	}
 	return b, nil

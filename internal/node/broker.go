@@ -22,7 +22,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	n.brokerPool = peer.NewPool(n.brokerPeerOptions())
 	plane, err := dataplane.New(dataplane.Options{Image: n.metadata.Image, Peers: brokerPeers{n}, Broker: broker.Options{
 		NodeID: n.o.Config.Node.ID, Config: n.o.Config, Logger: n.log, Dirs: n.dirs, Files: segment.NewCache(openFiles),
-		Controller: brokerLink{n}, Peers: brokerPeers{n}, ConfigChanged: n.cfg.Store,
+		Controller: brokerLink{n}, Peers: brokerPeers{n}, ConfigChanged: n.cfg.Store, DataLost: n.losses.Record,
 	}})
 	n.broker, n.groups, n.txns = plane.Broker, plane.Groups, plane.Transactions
 	n.shares, n.shareStates = plane.Shares, plane.ShareStates

@@ -24,6 +24,7 @@ import (
 	"github.com/kbroker/kbroker/internal/console"
 	"github.com/kbroker/kbroker/internal/controller"
 	"github.com/kbroker/kbroker/internal/controlnet"
+	"github.com/kbroker/kbroker/internal/dataloss"
 	"github.com/kbroker/kbroker/internal/groupcoord"
 	"github.com/kbroker/kbroker/internal/kraft/follow"
 	"github.com/kbroker/kbroker/internal/kraft/offline"
@@ -106,6 +107,7 @@ type Node struct {
 	audit        *authorizer.Audit
 	sasl         saslSetup
 	problems     problemSources
+	losses       *dataloss.Journal
 	// sockets and controllerSockets are open, and belong to the node until a server takes them over.
 	sockets, controllerSockets []server.Listener
 	ready, caughtUp            atomic.Bool
@@ -178,6 +180,7 @@ func (n *Node) start(ctx context.Context) error {
 		n.openDirs,
 		n.openSockets, // early, so that a port in use is reported before anything is written
 		n.findCluster,
+		func() error { return n.openLossJournal(run) },
 		n.startConsole,
 		n.banner,
 		func() error { return n.awaitHandover(ctx) },

@@ -125,6 +125,17 @@ tests:
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
 
+  - name: KbrokerDataLoss
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_data_loss_last_timestamp_seconds{job="bad"}', values: 0x69 4200x20}
+      - {series: 'kbroker_data_loss_last_timestamp_seconds{job="good"}', values: 60x90}
+      - {series: 'kbroker_data_loss_last_timestamp_seconds{job="good",instance="b"}', values: 0x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerDataLoss", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
   - name: KbrokerCoordinatorCannotLoad
     interval: 1m
     input_series:

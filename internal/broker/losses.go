@@ -1,0 +1,19 @@
+package broker
+
+import (
+	"github.com/kbroker/kbroker/internal/dataloss"
+	"github.com/kbroker/kbroker/internal/model"
+)
+
+// truncationReporter returns the fetchers' link to Options.DataLost, or nil if there is none.
+func (b *Broker) truncationReporter() func(tp model.TopicPartition, from, highWatermark int64) {
+	if b.o.DataLost == nil {
+		return nil
+	}
+	return func(tp model.TopicPartition, from, highWatermark int64) {
+		b.o.DataLost(dataloss.Event{
+			Kind: dataloss.Truncation, Topic: tp.Topic, Partition: tp.Partition, Broker: b.o.NodeID,
+			From: from, Committed: highWatermark,
+		})
+	}
+}

@@ -53,7 +53,7 @@ func (c *cluster) loseTopic() model.UUID {
 	c.write(victim, 2, "old 4")
 	c.run("topic create a-lower")
 	c.eventually(func(t *assert.CollectT) {
-		_, err := c.try(released, "topic describe %s", victim)
+		_, err := c.try(first.binary, "topic describe %s", victim)
 		require.ErrorContains(t, err, "does not exist")
 	})
 	return id
@@ -100,9 +100,9 @@ func (c *cluster) requireHealthy() {
 }
 
 func TestLostTopicIsBack(t *testing.T) {
-	c := start(t, released, 1)
+	c := start(t, first.binary, 1)
 	c.loseTopic()
-	c.restart(released) // elections enter the lost topic a second time
+	c.restart(first.binary) // elections enter the lost topic a second time
 	c.forceSnapshot()
 	c.stop(c.Nodes()...)
 	require.ErrorContains(t, c.Nodes()[0].Start(t.Context()), "record does not fit the cluster image")
@@ -119,7 +119,7 @@ func TestLostTopicWhoseNameWasTaken(t *testing.T) {
 	} {
 		for _, nodes := range []int{1, 3} {
 			t.Run(fmt.Sprintf("%s, %d nodes", name, nodes), func(t *testing.T) {
-				c := start(t, released, nodes)
+				c := start(t, first.binary, nodes)
 				id := c.loseTopic()
 				c.takeName()
 				afterwards(c)
@@ -154,10 +154,10 @@ func (c *cluster) surviving(texts []string) (found []string) {
 }
 
 func TestLostTopicAfterARestartOfTheRelease(t *testing.T) {
-	c := start(t, released, 1)
+	c := start(t, first.binary, 1)
 	id := c.loseTopic()
 	c.takeName()
-	c.restart(released)
+	c.restart(first.binary)
 	left := c.surviving(newValues)
 	c.start(current, c.Nodes()...)
 	require.Equal(t, map[string][]string{victim: left, victim + "-recovered-" + id.String(): oldValues}, c.family())
@@ -166,10 +166,10 @@ func TestLostTopicAfterARestartOfTheRelease(t *testing.T) {
 
 // After a restart the two topics displace each other in the release's index, and its next snapshot has only one of them.
 func TestLostTopicThatNoSnapshotHas(t *testing.T) {
-	c := start(t, released, 1)
+	c := start(t, first.binary, 1)
 	c.loseTopic()
 	c.takeName()
-	c.restart(released)
+	c.restart(first.binary)
 	c.forceSnapshot()
 	isEmpty := func(texts []string) bool { return len(texts) == 0 }
 	want := slices.DeleteFunc([][]string{oldValues, c.surviving(newValues)}, isEmpty)
@@ -183,9 +183,9 @@ func TestLostTopicThatNoSnapshotHas(t *testing.T) {
 
 // An old controller can still hand a name out twice while upgraded brokers serve the first topic.
 func TestTopicIsLostDuringTheUpgrade(t *testing.T) {
-	c := prepare(t, released, 2)
+	c := prepare(t, first.binary, 2)
 	controller, broker := c.splitRoles()
-	c.start(released, controller, broker)
+	c.start(first.binary, controller, broker)
 	c.stop(broker)
 	c.start(current, broker)
 	older := victim + "-recovered-" + c.loseTopic().String()
@@ -278,10 +278,10 @@ func (c *cluster) deleteTopics(order []string, ids map[string]kadm.TopicID) {
 
 // The release takes the folders of such a topic for hidden ones, and reports them as lost at every start.
 func TestLostTopicWithALeadingDot(t *testing.T) {
-	c := start(t, released, 1)
+	c := start(t, first.binary, 1)
 	c.run("topic create .orders")
 	c.write(".orders", 0, oldValues...)
-	c.restart(released)
+	c.restart(first.binary)
 	require.Contains(t, c.Nodes()[0].Output(), "partition is offline")
 	c.restart(current)
 	require.Equal(t, oldValues, values(c.read(".orders", false)))

@@ -25,16 +25,36 @@ import (
 	"github.com/kbroker/kbroker/test/load"
 )
 
-// releasedCommit is the version whose data, messages and interfaces every later one has to keep working.
-const releasedCommit = "38909b043078b0493155c07a12064d94f9bee8d7"
+// release is a version whose data, messages and interfaces every later one has to keep working.
+type release struct {
+	commit string
+	// level is the highest kbroker.version that it supports.
+	level int
+	// binary lies in a directory with the release's source.
+	binary string
+}
+
+var (
+	first    = &release{commit: "38909b043078b0493155c07a12064d94f9bee8d7", level: 0}
+	second   = &release{commit: "10da8db1b20a612bd53684a0d371a6f1a4e434e0", level: 1}
+	releases = []*release{first, second}
+)
+
+func (r *release) name() string { return r.commit[:7] }
+
+func forEachRelease(t *testing.T, test func(t *testing.T, r *release)) {
+	for _, r := range releases {
+		t.Run(r.name(), func(t *testing.T) { test(t, r) })
+	}
+}
 
 // patience bounds every wait. It only has to be long enough for a busy machine.
 const patience = load.Patience
 
 var (
 	workspace *kafka.Workspace
-	// released and current are the paths of the two binaries.
-	released, current string
+	// current is the binary of this tree.
+	current string
 )
 
 func TestMain(m *testing.M) {
@@ -57,21 +77,25 @@ func build() (err error) {
 	if current, err = workspace.Broker(""); err != nil {
 		return err
 	}
-	dir, err := kafka.Installed("kbroker-"+releasedCommit, func(dir string) error {
-		const script = `git -C ../.. archive -o "$2/source.tar" "$1" && cd "$2" && tar xf source.tar && go build -o kbroker ./cmd/kbroker`
-		return kafka.Run(kafka.Command(context.Background(), "sh", "-c", script, "sh", releasedCommit, dir), io.Discard)
-	})
-	if err != nil {
-		return fmt.Errorf("build commit %s (a shallow clone needs git fetch --unshallow): %w", releasedCommit, err)
+	for _, r := range releases {
+		dir, err := kafka.Installed("kbroker-"+r.commit, func(dir string) error {
+			const script = `git -C ../.. archive -o "$2/source.tar" "$1" && cd "$2" && tar xf source.tar && go build -trimpath -o kbroker ./cmd/kbroker`
+			return kafka.Run(kafka.Command(context.Background(), "sh", "-c", script, "sh", r.commit, dir), io.Discard)
+		})
+		if err != nil {
+			return fmt.Errorf("build commit %s (a shallow clone needs git fetch --unshallow): %w", r.commit, err)
+		}
+		r.binary = filepath.Join(dir, "kbroker")
 	}
-	released = filepath.Join(dir, "kbroker")
 	return nil
 }
 
-// cluster is a set of real nodes, each of which runs one of the two binaries.
+// cluster is a set of real nodes, each of which runs a release or the current binary.
 type cluster struct {
 	*kafka.Cluster
 	t *testing.T
+	// founder is the binary with which the cluster began.
+	founder string
 }
 
 // prepare writes the configuration of a cluster and starts nothing. settings are key=value.
@@ -89,7 +113,7 @@ func prepare(t *testing.T, binary string, nodes int, settings ...string) *cluste
 		}
 		c.Close()
 	})
-	return &cluster{c, t}
+	return &cluster{c, t, binary}
 }
 
 func start(t *testing.T, binary string, nodes int, settings ...string) *cluster {
@@ -171,10 +195,10 @@ func (c *cluster) try(binary, format string, a ...any) (string, error) {
 	return execute(c.t.Context(), binary, "a line\n", append(strings.Fields(fmt.Sprintf(format, a...)), "--bootstrap", c.Bootstrap())...)
 }
 
-// run is try with the released command line, which has to work with both versions.
+// run is try with the founder's command line, which has to work with later versions.
 func (c *cluster) run(format string, a ...any) string {
 	c.t.Helper()
-	out, err := c.try(released, format, a...)
+	out, err := c.try(c.founder, format, a...)
 	require.NoError(c.t, err)
 	return out
 }

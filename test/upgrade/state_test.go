@@ -37,6 +37,10 @@ func (c *cluster) populate() *kgo.Client {
 	deleted, err := c.admin().DeleteRecords(ctx, offsets)
 	require.NoError(t, errors.Join(err, deleted.Error()))
 	c.compact("compacted")
+	if c.founder != first.binary {
+		c.run("user set alice")
+		c.run("quota set --user alice producer_byte_rate=1000000000")
+	}
 
 	require.NoError(t, c.beginTransaction("committed").EndTransaction(ctx, kgo.TryCommit))
 	require.NoError(t, c.beginTransaction("aborted").EndTransaction(ctx, kgo.TryAbort))
@@ -109,6 +113,9 @@ func (c *cluster) capture() (s state) {
 	for _, x := range transactions.Sorted() {
 		require.NoError(t, x.Err)
 		note(x.TxnID, x.State, x.ProducerID, x.ProducerEpoch, x.TimeoutMillis, x.Topics.Sorted())
+	}
+	if c.founder != first.binary {
+		note(c.run("user list alice"), c.run("quota list"))
 	}
 	c.run("audit --topic compacted") // fails when replicas differ
 	require.NoError(t, json.Unmarshal([]byte(c.run("compaction describe compacted --json")), &s.limits))

@@ -24,23 +24,25 @@ import (
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 
-var rewrite = flag.Bool("rewrite", false, "record the surface of the released binary anew")
+var rewrite = flag.Bool("rewrite", false, "record the surface of the releases anew")
 
-const surfaceFile = "testdata/surface.txt"
-
-// Commands, flags, JSON fields, configuration keys, metrics and API versions of the release are all still there.
+// Commands, flags, JSON fields, configuration keys, metrics, routes and API versions of the releases are all still there.
 func TestReleasedSurfaceStillWorks(t *testing.T) {
-	if *rewrite {
-		require.NoError(t, os.WriteFile(surfaceFile, []byte(strings.Join(slices.Sorted(maps.Keys(surfaceOf(t, released))), "\n")+"\n"), 0o644))
-	}
-	recorded, err := os.ReadFile(surfaceFile)
-	require.NoError(t, err)
 	now := surfaceOf(t, current)
-	for line := range strings.Lines(string(recorded)) {
-		if !now[strings.TrimSpace(line)] {
-			t.Errorf("gone: %s", line)
+	forEachRelease(t, func(t *testing.T, r *release) {
+		file := "testdata/surface-" + r.name() + ".txt"
+		if *rewrite {
+			lines := slices.Sorted(maps.Keys(surfaceOf(t, r.binary)))
+			require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 		}
-	}
+		recorded, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for line := range strings.Lines(string(recorded)) {
+			if !now[strings.TrimSpace(line)] {
+				t.Errorf("gone: %s", line)
+			}
+		}
+	})
 }
 
 // surface is a set of lines, each of which names something that a user may rely on.
@@ -59,6 +61,9 @@ func surfaceOf(t *testing.T, binary string) surface {
 	s.addOutputs(c, binary)
 	s.addKeys(c)
 	s.addMetrics(t, console)
+	if binary != first.binary {
+		s.addRoutes(t, console)
+	}
 	versions, err := c.admin().ApiVersions(t.Context())
 	require.NoError(t, err)
 	node := versions[1]
@@ -112,6 +117,49 @@ var commandLines = []string{
 	"topic delete t",
 }
 
+// laterCommandLines are those that the first release lacks. They must succeed in this order too.
+var laterCommandLines = []string{
+	"health --wait 1m",
+	"broker list",
+	"broker cordon 1",
+	"broker uncordon 1",
+	"logdir list",
+	"logdir describe",
+	"quorum describe",
+	"feature list",
+	"leader elect",
+	"reassign status",
+	"balance",
+	"topic delete-records plain:2 --before-offset 1 --execute",
+	"transaction list",
+	"transaction describe open",
+	"transaction hanging",
+	"user list",
+	"quota list",
+	"takeover status",
+}
+
+// routes are pages of the HTTP listener that the first release lacks.
+var routes = []string{"/api/session", "/api/health", "/api/brokers", "/api/topics", "/api/groups", "/api/compaction", "/api/transactions"}
+
+func (s surface) addRoutes(t *testing.T, console string) {
+	for _, route := range routes {
+		var v any
+		require.NoError(t, json.Unmarshal(get(t, console, route), &v), route)
+		s.addJSON(route+": ", v)
+	}
+}
+
+func get(t *testing.T, console, route string) []byte {
+	resp, err := http.Get("http://" + console + route)
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusOK, resp.StatusCode, "%s: %s", route, page)
+	return page
+}
+
 func (s surface) addOutputs(c *cluster, binary string) {
 	addOutput := func(line, out string, err error) {
 		require.NoError(c.t, err)
@@ -121,7 +169,11 @@ func (s surface) addOutputs(c *cluster, binary string) {
 			s.addJSON(line+": ", v)
 		}
 	}
-	for _, line := range commandLines {
+	lines := commandLines
+	if binary != first.binary {
+		lines = slices.Concat(lines, laterCommandLines)
+	}
+	for _, line := range lines {
 		out, err := c.try(binary, "%s --json", line)
 		addOutput(line, out, err)
 	}
@@ -157,11 +209,7 @@ func (s surface) addKeys(c *cluster) {
 }
 
 func (s surface) addMetrics(t *testing.T, console string) {
-	resp, err := http.Get("http://" + console + "/metrics")
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	page, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
+	page := get(t, console, "/metrics")
 	unlabelled := regexp.MustCompile(`="[^"]*"`).ReplaceAllString(string(page), "")
 	for _, series := range regexp.MustCompile(`(?m)^(kbroker_\S+|# TYPE kbroker_.*)`).FindAllString(unlabelled, -1) {
 		s.add("metric", strings.TrimPrefix(series, "# TYPE "))
@@ -169,7 +217,9 @@ func (s surface) addMetrics(t *testing.T, console string) {
 }
 
 // Hidden keys, and metrics that only a fault brings out, stand in the tables that tests hold equal to the code.
-func TestReleasedKeysAndMetricsAreStillDeclared(t *testing.T) {
+func TestReleasedKeysAndMetricsAreStillDeclared(t *testing.T) { forEachRelease(t, testDeclarations) }
+
+func testDeclarations(t *testing.T, old *release) {
 	key, metric := regexp.MustCompile(`(?m)^[^\t]+\t[A-Z]+\t`), regexp.MustCompile("(?m)^\\| `kbroker_\\w+` \\|[^|]*\\|")
 	for file, row := range map[string]*regexp.Regexp{"config/keys/broker.tsv": key, "config/keys/topic.tsv": key, "config/keys/group.tsv": key, "docs/metrics.md": metric} {
 		rows := func(root string) []string {
@@ -177,7 +227,7 @@ func TestReleasedKeysAndMetricsAreStillDeclared(t *testing.T) {
 			require.NoError(t, err)
 			return row.FindAllString(string(text), -1)
 		}
-		before, now := rows(filepath.Dir(released)), rows("../..")
+		before, now := rows(filepath.Dir(old.binary)), rows("../..")
 		require.NotEmpty(t, before)
 		require.Empty(t, slices.DeleteFunc(before, func(r string) bool { return slices.Contains(now, r) }), file)
 	}

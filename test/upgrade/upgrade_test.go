@@ -21,29 +21,33 @@ import (
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 
-func TestOneNode(t *testing.T) {
+func TestOneNode(t *testing.T) { forEachRelease(t, testOneNode) }
+
+func testOneNode(t *testing.T, r *release) {
 	// Without a list of voters the quorum is a dynamic one, as that of kbroker without arguments.
-	c := start(t, released, 1, "controller.quorum.voters=", smallSnapshots)
+	c := start(t, r.binary, 1, "controller.quorum.voters=", smallSnapshots)
 	open := c.populate()
 	before, load := c.capture(), c.startLoad()
-	for _, binary := range []string{current, released, current} {
+	for _, binary := range []string{current, r.binary, current} {
 		c.restart(binary)
 		load.awaitProgress()
 		c.requireState(before)
 		c.forceSnapshot()
 	}
-	c.finalize()
+	c.finalize(r)
 	c.requireDowngradeRefused(c.Nodes()[0])
 	load.finish()
 	c.requireState(before)
 	c.commit(open)
 }
 
-func TestAfterACrashOfTheRelease(t *testing.T) {
-	c := start(t, released, 1)
+func TestAfterACrashOfTheRelease(t *testing.T) { forEachRelease(t, testAfterACrashOfTheRelease) }
+
+func testAfterACrashOfTheRelease(t *testing.T, r *release) {
+	c := start(t, r.binary, 1)
 	open := c.populate()
 	before := c.capture()
-	c.restart(released) // the release saves the log start of DeleteRecords only from time to time
+	c.restart(r.binary) // the first release saves the log start of DeleteRecords only from time to time
 	load := c.startLoad()
 	c.Nodes()[0].Kill()
 	c.start(current, c.Nodes()...)
@@ -52,15 +56,17 @@ func TestAfterACrashOfTheRelease(t *testing.T) {
 	c.commit(open)
 }
 
-func TestRollingUpgrade(t *testing.T) {
-	c := start(t, released, 3, smallSnapshots)
+func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
+
+func testRollingUpgrade(t *testing.T, r *release) {
+	c := start(t, r.binary, 3, smallSnapshots)
 	open := c.populate()
 	before, load, nodes := c.capture(), c.startLoad(), c.Nodes()
 	// The first step gets its snapshot from an old leader, the fourth gives one to an old follower.
 	steps := []struct {
 		node   *kafka.Node
 		binary string
-	}{{nodes[0], current}, {nodes[1], current}, {nodes[2], current}, {nodes[0], released}, {nodes[1], released}, {nodes[0], current}, {nodes[1], current}}
+	}{{nodes[0], current}, {nodes[1], current}, {nodes[2], current}, {nodes[0], r.binary}, {nodes[1], r.binary}, {nodes[0], current}, {nodes[1], current}}
 	for i, step := range steps {
 		if i != 3 {
 			_, err := c.try(current, "feature upgrade")
@@ -79,7 +85,7 @@ func TestRollingUpgrade(t *testing.T) {
 		c.compact(fmt.Sprint("compacted-", i))
 		c.requireState(before)
 	}
-	c.finalize()
+	c.finalize(r)
 	c.requireDowngradeRefused(nodes[2])
 	load.finish()
 	c.requireState(before)
@@ -87,13 +93,15 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 // A broker that is no controller reads the metadata by other messages, and has no metadata log that could lock the release out.
-func TestBrokerThatIsNoController(t *testing.T) {
-	c := prepare(t, released, 2, smallSnapshots)
+func TestBrokerThatIsNoController(t *testing.T) { forEachRelease(t, testBrokerThatIsNoController) }
+
+func testBrokerThatIsNoController(t *testing.T, r *release) {
+	c := prepare(t, r.binary, 2, smallSnapshots)
 	controller, broker := c.splitRoles()
-	c.start(released, controller, broker)
+	c.start(r.binary, controller, broker)
 	open := c.populate()
 	before := c.capture()
-	for _, binaries := range [][2]string{{released, current}, {current, released}, {current, current}} {
+	for _, binaries := range [][2]string{{r.binary, current}, {current, r.binary}, {current, current}} {
 		c.stop(broker)
 		c.stop(controller)
 		controller.SetBinary(binaries[0])
@@ -102,8 +110,26 @@ func TestBrokerThatIsNoController(t *testing.T) {
 		c.start(binaries[1], broker)
 		c.requireState(before)
 	}
-	c.finalize()
+	c.finalize(r)
 	c.requireDowngradeRefused(broker)
+	c.requireState(before)
+	c.commit(open)
+}
+
+// A cluster of the first release that went through the second has the repairs and records of both in its metadata.
+func TestUpgradeThroughEveryRelease(t *testing.T) {
+	c := start(t, first.binary, 1)
+	open := c.populate()
+	before := c.capture()
+	for _, binary := range []string{second.binary, current} {
+		c.restart(binary)
+		c.eventually(func(t *assert.CollectT) {
+			_, err := c.try(binary, "feature upgrade")
+			require.NoError(t, err)
+		})
+		c.requireState(before)
+	}
+	c.restart(current)
 	c.requireState(before)
 	c.commit(open)
 }
@@ -118,15 +144,17 @@ func (c *cluster) splitRoles() (controller, broker *kafka.Node) {
 }
 
 // finalize raises the features, and checks that this is what lets new records in.
-func (c *cluster) finalize() {
+func (c *cluster) finalize(from *release) {
 	user := []kadm.UpsertSCRAM{{User: "u", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"}}
-	refused, err := c.admin().AlterUserSCRAMs(c.t.Context(), nil, slices.Clone(user)) // the call fills in the salt
-	require.NoError(c.t, err)
-	require.Contains(c.t, refused["u"].ErrMessage, "kbroker feature upgrade")
+	if from.level == 0 {
+		refused, err := c.admin().AlterUserSCRAMs(c.t.Context(), nil, slices.Clone(user)) // the call fills in the salt
+		require.NoError(c.t, err)
+		require.Contains(c.t, refused["u"].ErrMessage, "kbroker feature upgrade")
+	}
 	c.eventually(func(t *assert.CollectT) { // a controller that has just started may not have reported yet
 		out, err := c.try(current, "feature upgrade")
 		require.NoError(t, err)
-		require.Contains(t, out, "changed kbroker.version from 0")
+		require.Contains(t, out, fmt.Sprint("changed kbroker.version from ", from.level))
 	})
 	created, err := c.admin().AlterUserSCRAMs(c.t.Context(), nil, user)
 	require.NoError(c.t, errors.Join(err, created.Error()))
@@ -136,12 +164,14 @@ func (c *cluster) finalize() {
 func (c *cluster) requireDowngradeRefused(n *kafka.Node) {
 	c.stop(n)
 	before := checksums(c.t, n.LogDir())
-	n.SetBinary(released)
+	n.SetBinary(c.founder)
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	defer cancel()
 	out, err := n.Command(ctx).CombinedOutput()
 	require.EqualError(c.t, err, "exit status 1")
-	require.Regexp(c.t, "a version that this kbroker does not know|a version of kbroker that this one does not know", string(out))
+	// The last reason is that of a broker without a metadata log, whose features the controller refuses.
+	require.Regexp(c.t, "a version that this kbroker does not know|a version of kbroker that this one does not know|"+
+		"the controller refuses broker .: UNSUPPORTED_VERSION", string(out))
 	require.Equal(c.t, before, checksums(c.t, n.LogDir()))
 	c.start(current, n)
 }

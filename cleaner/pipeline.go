@@ -77,9 +77,6 @@ func (p *pipeline) close() {
 func (p *pipeline) workOn(x *piece, w *worker) {
 	x.err = p.work(w, x)
 	x.done <- struct{}{}
-	if hasHelpers := cap(p.queue) > 1; hasHelpers { // the pass may occupy every core
-		yieldCore()
-	}
 }
 
 // run takes all batches of the segments through work and use, and reports the bytes read to read. It stops at the first error in log order.

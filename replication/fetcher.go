@@ -13,7 +13,6 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/telemetry"
-	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -395,9 +394,6 @@ func (f *fetcher) fetch(ctx context.Context) error {
 		return err
 	}
 	f.backoff = 0
-	if f.lane.bulk && len(r.Topics) > 0 { // the twin's responses must be noticed meanwhile
-		vfs.MayBlock()
-	}
 	err = f.handleResponse(ctx, r)
 	if f.truncated {
 		f.truncated = false

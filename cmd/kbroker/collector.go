@@ -7,54 +7,54 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 )
 
 // These sizes are in bytes.
 const (
-	largeHeap = 128 << 20
-	// smallWriteHeadroom is about how far a small heap may grow while small writes arrive.
-	smallWriteHeadroom = 32 << 20
+	// minHeap is about how large the heap of a busy node may grow before a collection. Go's default would collect a small
+	// heap dozens of times a second.
+	minHeap = 32 << 20
 	// minGoal is the runtime's smallest heap goal at 100 percent. It grows with the percentage.
 	minGoal = 4 << 20
 )
 
-// gcPercent returns how far a heap may grow between two collections. Go's default of 100 collects a small heap dozens of times a
-// second. It doubles a large one, which consists of metadata and partitions that rarely change. Even the smallest collection delays
-// requests by some milliseconds, so it must be rare while writers wait for each answer.
-func gcPercent(liveBytes uint64, smallWrites bool) int {
-	switch {
-	case smallWrites && liveBytes < smallWriteHeadroom/2:
-		return 100 * smallWriteHeadroom / max(minGoal, 1<<bits.Len64(liveBytes)) // in steps, because each change stops all goroutines
-	case liveBytes < minGoal:
-		return 150
-	case liveBytes < largeHeap:
+// gcPercent returns how far a heap may grow between two collections. It is Go's default, except for the small heap of a
+// busy node. It moves in steps, because each change stops all goroutines.
+func gcPercent(liveBytes uint64, busy bool) int {
+	if !busy || liveBytes >= minHeap/2 {
 		return 100
-	case liveBytes < largeHeap*7/4:
-		return 50
-	default:
-		return 25
 	}
+	return 100 * minHeap / max(minGoal, 1<<bits.Len64(liveBytes))
 }
 
-// paceCollector applies gcPercent after every collection until ctx ends, and starts releaseAtRest. GOGC in the environment takes precedence.
-// Any goroutine may call smallWrites.
-func paceCollector(ctx context.Context, smallWrites func() bool) {
-	if os.Getenv("GOGC") != "" {
-		return
+// tuneCollector applies gcPercent after every collection until ctx ends, and starts releaseAtRest. It leaves the collector
+// alone if the user has set GOGC or GOMEMLIMIT, and reports whether it has started.
+func tuneCollector(ctx context.Context) bool {
+	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
+		return false
 	}
-	go releaseAtRest(ctx, readHeap, debug.FreeOSMemory)
+	var busy atomic.Bool
+	go releaseAtRest(ctx, readHeap, busy.Store, debug.FreeOSMemory)
+	followCollections(ctx, busy.Load)
+	return true
+}
+
+// followCollections applies gcPercent after every collection until ctx ends.
+func followCollections(ctx context.Context, busy func() bool) {
 	var adjust func(current int)
 	adjust = func(current int) {
-		wanted := gcPercent(readHeap().live, smallWrites())
-		if wanted != current { // a change stops all goroutines
+		if ctx.Err() != nil {
+			return
+		}
+		wanted := gcPercent(readHeap().live, busy())
+		if wanted != current {
 			debug.SetGCPercent(wanted)
 		}
-		if ctx.Err() == nil {
-			runtime.AddCleanup(new(*byte), adjust, wanted) // the next collection frees this object
-		}
+		runtime.AddCleanup(new(*byte), adjust, wanted) // the next collection frees this object
 	}
-	adjust(0)
+	adjust(100)
 }
 
 // heapBytes describes the heap. allocated counts everything since the start of the process. The next collection is due at goal.
@@ -73,12 +73,12 @@ const (
 )
 
 // minRelease is the least headroom, in bytes, that is worth a collection.
-const minRelease = smallWriteHeadroom / 4
+const minRelease = minHeap / 4
 
 // releaseAtRest returns the headroom of the heap to the system once a burst of work, such as a failover, is over. The runtime
 // would keep it for ever. A busy node keeps it, because touching new memory is expensive. A release needs about as much garbage as an
-// ordinary collection, so the collector's work doubles at worst.
-func releaseAtRest(ctx context.Context, read func() heapBytes, release func()) {
+// ordinary collection, so the collector's work doubles at worst. setBusy is told after each period whether the node has worked.
+func releaseAtRest(ctx context.Context, read func() heapBytes, setBusy func(bool), release func()) {
 	var before, released heapBytes
 	for tick := time.Tick(restPeriod); ; {
 		select {
@@ -88,6 +88,7 @@ func releaseAtRest(ctx context.Context, read func() heapBytes, release func()) {
 		}
 		now := read()
 		atRest, garbage := now.allocated-before.allocated < restBytes, now.allocated-released.allocated
+		setBusy(!atRest)
 		if atRest && now.goal >= now.live+minRelease && garbage > max(minRelease, now.live/2) {
 			release()
 			released = now

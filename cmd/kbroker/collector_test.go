@@ -21,33 +21,40 @@ func TestCollectorsHeadroomFollowsTheHeapAndTheLoad(t *testing.T) {
 		metrics.Read(s)
 		return s[0].Value.Uint64()
 	}
-	t.Setenv("GOGC", "")
-	var smallWrites atomic.Bool
-	paceCollector(t.Context(), smallWrites.Load)
-	large := make([]byte, 128<<20)
-	require.Eventually(t, func() bool { return percentAfterCollection() == 50 }, time.Minute, time.Millisecond)
-	larger := make([]byte, 96<<20)
-	require.Eventually(t, func() bool { return percentAfterCollection() == 25 }, time.Minute, time.Millisecond)
-	runtime.KeepAlive(large)
-	runtime.KeepAlive(larger)
-	require.Eventually(t, func() bool { return percentAfterCollection() >= 100 }, time.Minute, time.Millisecond)
-	smallWrites.Store(true)
+	var busy atomic.Bool
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	followCollections(ctx, busy.Load)
+	busy.Store(true)
 	require.Eventually(t, func() bool { return percentAfterCollection() >= 200 }, time.Minute, time.Millisecond)
-	smallWrites.Store(false)
-	require.Eventually(t, func() bool { return percentAfterCollection() <= 150 }, time.Minute, time.Millisecond)
+	large := make([]byte, minHeap)
+	require.Eventually(t, func() bool { return percentAfterCollection() == 100 }, time.Minute, time.Millisecond)
+	runtime.KeepAlive(large)
 }
 
-func TestSmallWritesWidenOnlyASmallHeap(t *testing.T) {
-	for live, want := range map[uint64]int{0: 800, 3 << 20: 800, 5 << 20: 400, 15 << 20: 200, 16 << 20: 100, largeHeap: 50} {
+func TestOnlyTheSmallHeapOfABusyNodeIsWidened(t *testing.T) {
+	for live, want := range map[uint64]int{0: 800, 3 << 20: 800, 5 << 20: 400, 15 << 20: 200, 16 << 20: 100, 1 << 30: 100} {
 		require.Equal(t, want, gcPercent(live, true), "%d bytes", live)
+		require.Equal(t, 100, gcPercent(live, false), "%d bytes", live)
+	}
+}
+
+func TestTheUsersSettingsOfTheCollectorStay(t *testing.T) {
+	for name, value := range map[string]string{"GOGC": "50", "GOMEMLIMIT": "1GiB"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("GOGC", "")
+			t.Setenv("GOMEMLIMIT", "")
+			t.Setenv(name, value)
+			require.False(t, tuneCollector(t.Context()))
+		})
 	}
 }
 
 func TestMemoryIsReleasedOnceAfterEachBurstWithMuchHeadroom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const burst = largeHeap
+		const burst, largeHeap = 128 << 20, 128 << 20
 		small := func(allocated uint64) heapBytes { return heapBytes{1 << 20, allocated, 6 << 20} }
-		wide := func(allocated uint64) heapBytes { return heapBytes{1 << 20, allocated, smallWriteHeadroom} }
+		wide := func(allocated uint64) heapBytes { return heapBytes{1 << 20, allocated, minHeap} }
 		large := func(allocated uint64) heapBytes { return heapBytes{largeHeap, allocated, largeHeap * 3 / 2} }
 		periods := []heapBytes{
 			small(burst), small(burst),
@@ -57,7 +64,10 @@ func TestMemoryIsReleasedOnceAfterEachBurstWithMuchHeadroom(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(periods))*restPeriod+time.Second)
 		defer cancel()
 		at, released := -1, []int{}
-		releaseAtRest(ctx, func() heapBytes { at++; return periods[at] }, func() { released = append(released, at) })
+		var busy []bool
+		read := func() heapBytes { at++; return periods[at] }
+		releaseAtRest(ctx, read, func(b bool) { busy = append(busy, b) }, func() { released = append(released, at) })
+		require.Equal(t, []bool{true, false, true, true, false, false, true, false, true, false, false}, busy)
 		require.Equal(t, []int{4, 7, 9}, released)
 	})
 }

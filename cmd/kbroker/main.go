@@ -11,7 +11,6 @@ import (
 	"os/signal"
 	"runtime"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -181,8 +180,7 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	}
 	defer func() { _ = log.Sync() }() // standard error of a terminal cannot be synced
 	logReport(log, report)
-	var started atomic.Pointer[node.Node]
-	paceCollector(ctx, func() bool { n := started.Load(); return n != nil && n.TakesSmallWrites() })
+	tuneCollector(ctx)
 	if !cfg.HTTP.Profiles {
 		runtime.MemProfileRate = 0 // nobody can read the samples, and their table takes over a megabyte
 	}
@@ -194,7 +192,6 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	if err != nil {
 		return err
 	}
-	started.Store(n)
 	for _, w := range advertisedWarnings(ctx, cfg) {
 		log.Warn(w)
 	}

@@ -32,6 +32,9 @@ func (b *Broker) Background() *throttle.Background { return b.background }
 // for dirty pages. It then writes all files at once, and an append to any of them may wait for the disk.
 const writeBehindBytes = 64 << 20
 
+// longAppendBytes is the size from which an append counts as part of a flood.
+const longAppendBytes = 256 << 10
+
 // wrote takes note of n new bytes in the log.
 func (r *replica) wrote(n int) {
 	now := time.Now()

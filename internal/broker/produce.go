@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -32,9 +31,6 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 	}
 	op.startWaiting(ctx, req.Timeout)
 }
-
-// longAppendBytes is the size from which an append takes longer than a whole small write.
-const longAppendBytes = 256 << 10
 
 func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, check txnCheck) {
 	p, res := &req.Partitions[i], &op.results[i]
@@ -56,9 +52,6 @@ func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, che
 		if records, res.Err = req.Convert(records, r.log().Config()); res.Err != nil {
 			return
 		}
-	}
-	if len(records) >= longAppendBytes && b.background.Holding(time.Now()) {
-		vfs.MayBlock()
 	}
 	ap, err := r.appendFromClient(records, req.Acks, partition.AppendOptions{Origin: partition.Client, ProduceVersion: req.Version, Verification: check.Verification})
 	if err != nil {

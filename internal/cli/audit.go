@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -20,6 +21,15 @@ import (
 
 // auditGCPercent is the GOGC value during an audit.
 const auditGCPercent = 20
+
+// collectOften applies auditGCPercent until restore is called, unless the user has set GOGC.
+func collectOften() (restore func()) {
+	if os.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	before := debug.SetGCPercent(auditGCPercent)
+	return func() { debug.SetGCPercent(before) }
+}
 
 func (o Options) auditCommand() *cobra.Command {
 	var topics []string
@@ -59,7 +69,7 @@ func (r *remote) audit(ctx context.Context, topics []string) error {
 		return err
 	}
 	// Most memory is in tables without pointers, which are cheap to collect. Frequent collections keep the process small.
-	defer debug.SetGCPercent(debug.SetGCPercent(auditGCPercent))
+	defer collectOften()()
 	bar := newProgress(r.Err, partitions)
 	defer bar.clear()
 	auditor := &audit.Auditor{Client: cl, Read: bar.add}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"runtime/debug"
 	"strconv"
 	"strings"
 
@@ -79,7 +78,7 @@ func (m *mending) mend(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(auditGCPercent))
+	defer collectOften()()
 	bar := newProgress(m.Err, partitions)
 	mender.Read, mender.Warn = bar.add, note
 	plan, err := mender.Plan(ctx, partitions)

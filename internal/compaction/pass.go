@@ -118,12 +118,9 @@ func (r *Replica) runPass(ctx context.Context, now time.Time) (cleaner.Result, e
 	if truncated {
 		return cleaner.Result{}, seglog.ErrChanged
 	}
-	helpers := r.c.helpers(&a)
-	if helpers > 0 {
-		defer spare.acquire()()
-	}
 	return cleaner.Run(ctx, log, a, limits, now, cleaner.Settings{
-		MapBytes: cfg.DedupeBuffer / int64(max(cfg.Threads, 1)), LoadFactor: cfg.LoadFactor, Throttle: r.throttleFor(progress), Helpers: helpers,
+		MapBytes: cfg.DedupeBuffer / int64(max(cfg.Threads, 1)), LoadFactor: cfg.LoadFactor, Throttle: r.throttleFor(progress),
+		Helpers:           r.c.helpers(&a),
 		KeepTransactional: r.c.o.Image().UnderKRaft(), GivingWay: func() bool { return r.c.o.Background.Holding(time.Now()) },
 	})
 }

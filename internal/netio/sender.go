@@ -18,7 +18,6 @@ type Sender struct {
 	conn net.Conn
 	tls  *TLSConn   // conn, if it is one
 	raw  *rawSender // nil if only the portable path is available
-	cold coldReads
 }
 
 // NewSender returns a sender on a connection.
@@ -70,9 +69,7 @@ func (s *Sender) Copy(r io.ReaderAt, off, n int64) error {
 	defer buffers.Put(b)
 	for n > 0 {
 		piece := (*b)[:min(n, copyBytes)]
-		begun := s.cold.begin()
 		got, err := r.ReadAt(piece, off)
-		s.cold.end(begun)
 		if got < len(piece) {
 			if err == nil || errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF

@@ -19,7 +19,6 @@ const pieceBytes = 4 << 20
 type rawSender struct {
 	raw  syscall.RawConn
 	step func(fd uintptr) bool
-	cold coldReads
 
 	// The unsent remainder is either bytes or a range of a file.
 	bytes []byte
@@ -88,9 +87,7 @@ func (s *rawSender) once(fd int) error {
 		}
 		return err
 	}
-	begun := s.cold.begin()
 	n, err := unix.Sendfile(fd, s.file, &s.off, int(min(s.left, pieceBytes)))
-	s.cold.end(begun)
 	switch {
 	case n > 0:
 		s.left -= int64(n)

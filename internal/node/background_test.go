@@ -43,12 +43,10 @@ func TestBackgroundWorkGivesWayToSmallWrites(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		read := func() { require.Len(t, c.consume("backlog", backlogRecords), backlogRecords) }
 		require.Zero(t, c.pausedDuring(1, read))
-		require.False(t, c.nodes[1].node.TakesSmallWrites())
 
 		writer := c.produceTo("small")
 		defer writer.end()
 		time.Sleep(time.Second)
-		require.True(t, c.nodes[1].node.TakesSmallWrites())
 		require.Greater(t, c.pausedDuring(1, read), 3*time.Second)
 		create := func(n int) func() {
 			return func() {
@@ -67,6 +65,27 @@ func TestBackgroundWorkGivesWayToSmallWrites(t *testing.T) {
 			time.Sleep(15 * time.Second)
 		}), 8*time.Second, "a pass reads the log twice")
 	}, "log.segment.bytes=2097152", "log.cleaner.backoff.ms=100")
+}
+
+func TestClientsAreNotPacedByDefault(t *testing.T) {
+	operate(t, 1, func(t *testing.T, c *cluster) {
+		c.createTopic("small", 1, 1)
+		c.createTopic("backlog", 1, 1)
+		c.writeBacklog()
+		writer := c.produceEvery("small", time.Millisecond)
+		defer writer.end()
+		time.Sleep(time.Second)
+		require.True(t, c.nodes[1].node.broker.Background().Holding(time.Now()))
+		require.Zero(t, c.pausedDuring(1, func() {
+			require.Len(t, c.consume("backlog", backlogRecords), backlogRecords)
+			c.admin(func(ctx context.Context, a *kadm.Client) {
+				for i := range 10 {
+					_, err := a.CreateTopic(ctx, 1, 1, nil, fmt.Sprint("t", i))
+					require.NoError(t, err)
+				}
+			})
+		}))
+	})
 }
 
 func TestACatchUpGivesWayUnlessThePartitionNeedsTheReplica(t *testing.T) {

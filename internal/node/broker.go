@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"time"
 
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/dataplane"
@@ -76,9 +75,4 @@ func (n *Node) startServer() error {
 	n.certificates.reload() // dynamic configs may name other stores than the file does
 	n.server.Start()
 	return nil
-}
-
-// TakesSmallWrites reports whether writes are arriving whose senders wait for each answer. It is safe for concurrent use.
-func (n *Node) TakesSmallWrites() bool {
-	return n.broker != nil && n.broker.Background().Holding(time.Now())
 }

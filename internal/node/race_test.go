@@ -3,7 +3,6 @@
 package node
 
 import (
-	"os"
 	"runtime"
 	"testing"
 )
@@ -11,7 +10,6 @@ import (
 // TestMain keeps the tests on one thread. In Go 1.26 all timers of a synctest bubble share one context of the race detector, which
 // crashes when two threads fire them at once. The detector finds races without parallel threads, too.
 func TestMain(m *testing.M) {
-	_ = os.Setenv("GOMAXPROCS", "1") // Compaction would otherwise return to the default.
 	runtime.GOMAXPROCS(1)
 	m.Run()
 }

@@ -45,8 +45,12 @@ func (c *conn) awaitUnmuted() error {
 	return nil
 }
 
-// giveWay precedes n bytes of background work, and waits while the connection is ahead of its rate.
+// giveWay precedes n bytes of background work, and waits while the connection is ahead of its rate. People wait for
+// the work of clients, so it is paced only if the operator has set a rate.
 func (c *conn) giveWay(n int) {
+	if c.s.cfg().Log.BackgroundBytesPerSecond == 0 {
+		return
+	}
 	if d := c.s.o.Background.Pause(&c.background, n, time.Now()); d > 0 {
 		_ = c.pause(d) // a connection that ends finishes its work at full speed
 	}

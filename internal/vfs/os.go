@@ -30,11 +30,6 @@ func (f osFile) Size() (int64, error) {
 	return st.Size(), nil
 }
 
-// MayBlock precedes a system call that may wait for a disk. Go's runtime runs a goroutine on the thread that was polling the network,
-// and takes 10 ms to notice that nobody polls. All connections stand still meanwhile. A new goroutine wakes another thread, which then
-// takes over the polling.
-func MayBlock() { go func() {}() }
-
 func (f osFile) Sync() error { return datasync(f.File) }
 
 // Open implements FS.
@@ -47,38 +42,16 @@ func (OS) Open(name string, flag int, perm fs.FileMode) (File, error) {
 }
 
 // Remove implements FS.
-func (OS) Remove(name string) error { return remove(name) }
+func (OS) Remove(name string) error { return os.Remove(name) }
 
 // RemoveAll implements FS.
-func (OS) RemoveAll(name string) error {
-	if name == filepath.Clean(name) && name != "." && isFolder(name) { // the standard library refuses some other spellings
-		names, _ := readNames(name)
-		for _, n := range names {
-			_ = remove(name + "/" + n)
-		}
-	}
-	if remove(name) == nil {
-		return nil
-	}
-	return os.RemoveAll(name) // it takes deeper trees, and reports what has failed
-}
-
-// isFolder does not follow a link.
-func isFolder(name string) bool {
-	st, err := os.Lstat(name)
-	return err == nil && st.IsDir()
-}
+func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
 
 // Rename implements FS.
-func (OS) Rename(oldName, newName string) error { return rename(oldName, newName) }
+func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
 
 // MkdirAll implements FS.
-func (OS) MkdirAll(name string, perm fs.FileMode) error {
-	if isFolder(name) || mkdir(name, perm) == nil {
-		return nil
-	}
-	return os.MkdirAll(name, perm)
-}
+func (OS) MkdirAll(name string, perm fs.FileMode) error { return os.MkdirAll(name, perm) }
 
 // ReadDir implements FS.
 func (OS) ReadDir(name string) ([]fs.DirEntry, error) { return os.ReadDir(name) }

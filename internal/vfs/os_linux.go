@@ -16,6 +16,14 @@ func allocate(f *os.File, off, n int64) {
 	}
 }
 
+// deallocate frees the blocks behind the end of a file. It keeps the modification time, which retention may go by.
+func deallocate(f *os.File) {
+	if st, err := f.Stat(); err == nil && onExt4(f) && f.Truncate(st.Size()) == nil {
+		modified := unix.NsecToTimeval(st.ModTime().UnixNano())
+		_ = unix.Futimes(int(f.Fd()), []unix.Timeval{modified, modified}) // a later time only delays retention
+	}
+}
+
 func onExt4(f *os.File) bool {
 	var volume unix.Statfs_t
 	return unix.Fstatfs(int(f.Fd()), &volume) == nil && volume.Type == unix.EXT4_SUPER_MAGIC

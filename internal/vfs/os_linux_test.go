@@ -101,6 +101,24 @@ func TestReserveAllocatesAheadOfLargeAppendsOnly(t *testing.T) {
 	}
 }
 
+func TestReleaseReserveChangesNothingButTheBlocks(t *testing.T) {
+	const size = 64 << 20
+	name, past := filepath.Join(t.TempDir(), "log"), time.Unix(1_600_000_000, 0)
+	raw, err := os.Create(name)
+	require.NoError(t, err)
+	defer raw.Close()
+	Reserve(osFile{raw}, size, reservedAppend)
+	_, err = raw.WriteAt([]byte("x"), size)
+	require.NoError(t, err)
+	require.NoError(t, os.Chtimes(name, past, past))
+	ReleaseReserve(osFile{raw})
+	var st unix.Stat_t
+	require.NoError(t, unix.Fstat(int(raw.Fd()), &st))
+	require.EqualValues(t, size+1, st.Size)
+	require.EqualValues(t, past.Unix(), st.Mtim.Sec)
+	require.Less(t, st.Blocks*512, int64(minReserveStep))
+}
+
 func TestReadsLeaveTheAccessTimeAlone(t *testing.T) {
 	name, past := filepath.Join(t.TempDir(), "log"), time.Unix(1_600_000_000, 0)
 	require.NoError(t, os.WriteFile(name, []byte("x"), 0o600))

@@ -6,6 +6,8 @@ import "os"
 
 func allocate(*os.File, int64, int64) {}
 
+func deallocate(*os.File) {}
+
 func lockFile(f *os.File) error { return flock(f) }
 
 func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {

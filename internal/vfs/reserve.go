@@ -14,14 +14,25 @@ const (
 
 // Reserve precedes an append of n bytes at pos. It allocates blocks ahead of a file that grows quickly, and leaves its length alone.
 // ext4 otherwise accounts for every block by itself, which is a sixth of the cost of a large write.
-// Blocks that are never written stay with the file: at most 8 MiB and 1/32 of its length.
+// The reservation is at most 8 MiB and 1/32 of the length.
 func Reserve(f File, pos int64, n int) {
-	if n < reservedAppend || pos < reserveShare*minReserveStep {
+	if n < reservedAppend || !MayHaveReserve(pos) {
 		return
 	}
 	step := min(maxReserveStep, int64(1)<<(bits.Len64(uint64(pos/reserveShare))-1))
 	roundUp := func(at int64) int64 { return (at + step - 1) / step * step }
 	if raw, end := f.OSFile(), roundUp(pos+int64(n)); raw != nil && end > roundUp(pos) {
 		allocate(raw, pos, end-pos)
+	}
+}
+
+// MayHaveReserve reports whether Reserve can have allocated blocks behind the end of a file of that size.
+func MayHaveReserve(size int64) bool { return size >= reserveShare*minReserveStep }
+
+// ReleaseReserve frees the blocks that Reserve has allocated behind the end of a file. Nothing may write to the file
+// meanwhile. A failure only leaves the blocks where they are.
+func ReleaseReserve(f File) {
+	if raw := f.OSFile(); raw != nil {
+		deallocate(raw)
 	}
 }

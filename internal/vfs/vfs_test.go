@@ -1,8 +1,6 @@
 package vfs
 
 import (
-	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -52,39 +50,6 @@ func TestOSFiles(t *testing.T) {
 	require.ErrorContains(t, err, name)
 	require.NoError(t, fsys.RemoveAll(dir))
 	require.ErrorIs(t, fsys.SyncDir(dir), fs.ErrNotExist)
-}
-
-// OS makes these system calls itself, so each must end as the standard library's does.
-func TestOSChangesNamesAsPackageOSDoes(t *testing.T) {
-	type calls struct {
-		remove, removeAll func(string) error
-		rename            func(string, string) error
-		mkdirAll          func(string, fs.FileMode) error
-	}
-	ours, theirs := calls{OS{}.Remove, OS{}.RemoveAll, OS{}.Rename, OS{}.MkdirAll}, calls{os.Remove, os.RemoveAll, os.Rename, os.MkdirAll}
-	names := []string{"file", "empty", "full", "full/", "full/.", "full/deep/f", "link", "dangling", "missing", "missing/a/b", "file/a", "nul\x00", ""}
-	outcome := func(c calls, change func(calls) error) (tree []string) {
-		t.Chdir(t.TempDir())
-		require.NoError(t, errors.Join(os.MkdirAll("full/deep", 0o755), os.Mkdir("empty", 0o755), os.Symlink("full", "link"), os.Symlink("gone", "dangling"),
-			os.WriteFile("file", nil, 0o600), os.WriteFile("full/f", nil, 0o640), os.WriteFile("full/deep/f", nil, 0o644)))
-		tree = append(tree, fmt.Sprint(change(c)))
-		require.NoError(t, filepath.Walk(".", func(path string, st fs.FileInfo, err error) error {
-			tree = append(tree, fmt.Sprint(path, " ", st.Mode()))
-			return err
-		}))
-		return tree
-	}
-	same := func(what string, change func(calls) error) {
-		require.Equal(t, outcome(theirs, change), outcome(ours, change), what)
-	}
-	for _, name := range names {
-		same("Remove "+name, func(c calls) error { return c.remove(name) })
-		same("RemoveAll "+name, func(c calls) error { return c.removeAll(name) })
-		same("MkdirAll "+name, func(c calls) error { return c.mkdirAll(name, 0o750) })
-		for _, from := range []string{"file", "full", "missing"} {
-			same("Rename "+from+" to "+name, func(c calls) error { return c.rename(from, name) })
-		}
-	}
 }
 
 func TestOSLockIsExclusive(t *testing.T) {

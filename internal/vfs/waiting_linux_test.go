@@ -1,4 +1,4 @@
-//go:build linux && (amd64 || arm64)
+//go:build linux && (amd64 || arm64) && !nolinkname
 
 package vfs
 
@@ -61,7 +61,7 @@ func BenchmarkRoundTripBesideSyncs(b *testing.B) {
 	}
 	var ordinary, waiting time.Duration
 	for b.Loop() {
-		ordinary += measure(func(f *os.File) error { MayBlock(); return unix.Fdatasync(int(f.Fd())) })
+		ordinary += measure(func(f *os.File) error { return unix.Fdatasync(int(f.Fd())) })
 		waiting += measure(datasync)
 	}
 	b.ReportMetric(float64(ordinary.Microseconds())/float64(b.N), "µs-ordinary")

@@ -331,6 +331,7 @@ func (s *Segment) Seal() error {
 			return err
 		}
 	}
+	s.releaseReserve()
 	s.indexTimeLocked()
 	if err := s.writeIndexesLocked(); err != nil {
 		return err

@@ -30,6 +30,7 @@
 //	Q4  A batch that does not fit the image is refused when it is proposed, because once in the log it would stop every
 //	    node for good.
 //	Q5  Subscribers see images in log order, none twice, and never one from before the node has caught up.
-//	Q6  The first error of a write or sync ends Run: what is on disk is no longer known, so nothing may be built on it.
+//	Q6  The first error of a write or sync ends Run: what is on disk is no longer known, so nothing may be built on it. A lack
+//	    of space or file descriptors only suspends the member, until the log is cut back to its last sync (shortage.go).
 //	Q7  A node without peers does not tick: an idle single voter costs no CPU.
 package quorum

@@ -76,7 +76,7 @@ func (q *Quorum) Run(ctx context.Context) error {
 		return errors.New("quorum: Run was called before")
 	}
 	q.group.Go("metadata publisher", q.pub.run)
-	err := q.guarded(func() error { return q.run(ctx) })
+	err := q.guarded(func() error { return q.runThroughShortages(ctx) })
 	q.stepDown(Leadership{LeaderID: model.NoLeader, Epoch: q.leader.Load().Epoch}, ErrClosed)
 	q.proposals.Close(func(p *proposal) { p.done(model.NoOffset, ErrClosed) })
 	q.calls.Close(func(c *loopCall) { c.cancel(ErrClosed) })
@@ -206,8 +206,9 @@ func (q *Quorum) alone() bool {
 // handleReady is the one place that writes, sends and applies, in this order (Q1).
 func (q *Quorum) handleReady() error {
 	l := &q.loop
-	rd := l.node.Ready()
+	rd, hard := l.node.Ready(), l.hard
 	if err := q.persist(rd); err != nil {
+		l.hard = hard // raft may restart from it
 		return err
 	}
 	if rd.SoftState != nil {
@@ -313,8 +314,13 @@ func (q *Quorum) recordLevel() error {
 	if level <= l.wal.level {
 		return nil
 	}
+	recorded := l.wal.level
 	l.wal.level = level
-	return l.wal.roll(&appended{hard: l.hard})
+	err := l.wal.roll(&appended{hard: l.hard})
+	if err != nil {
+		l.wal.level = recorded
+	}
+	return err
 }
 
 func (q *Quorum) applyEntry(e *pb.Entry) error {

@@ -48,6 +48,7 @@ type Quorum struct {
 	pub      publisher
 	running  atomic.Bool
 	watchers []func()
+	writeErr atomic.Pointer[error]
 
 	// loop is what only the loop's goroutine touches (after Open).
 	loop loopState

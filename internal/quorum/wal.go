@@ -18,7 +18,7 @@ import (
 const segmentSuffix = ".raftlog"
 
 // wal is the log on disk, open for appending. It belongs to the loop and is for one goroutine. After an error it must
-// not be used again (Q6).
+// not be used again before repair has succeeded (Q6).
 type wal struct {
 	fs  vfs.FS
 	dir string

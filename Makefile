@@ -73,6 +73,10 @@ sim: ## a cluster under simulated faults: SEEDS=5000 [SCENARIO=groups], or SEED=
 	SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) $(GO) test -v -count=1 -timeout 0 -run '^TestSimulation$$' ./txncoord
 	SIM_SEEDS=500 $(GO) test -count=1 -timeout 0 -run 'GroupSimulation$$' ./internal/groupcoord
 
+.PHONY: audit-histories
+audit-histories: ## the audit and the repair of compacted topics against 100,000 random histories whose truth is known
+	$(GO) test -v -count=1 -timeout 0 -run '^TestAuditIsSound$$' ./internal/audit -histories 100000
+
 sim-seeds: ## record a seed for each deliberate fault of the simulator; stale seeds only make their test slower
 	$(GO) test -v -count=1 -timeout 0 -run '^TestDeliberateFaultsAreFound$$' ./test/sim -record
 

@@ -12,8 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/kbroker/kbroker/protocol/record"
+	"golang.org/x/time/rate"
 )
 
 // maxSuspects bounds how many keys of a partition are read again and reported one by one.
@@ -38,6 +37,13 @@ func (p *Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.ID)
 // Report is the result of auditing one partition.
 type Report struct {
 	Findings []Finding
+	// Notes are differences that healthy replicas can have too, and that leave the newest values alone.
+	Notes []Finding
+	// Likeliest lists the replicas that agree with each other and are most likely right. It is empty if there is no finding, or
+	// if the logs favor none.
+	Likeliest []int32
+	// BorneOut is set if nothing speaks against the likeliest replicas, and they are a majority or all others are proven wrong.
+	BorneOut bool
 	// Uncounted is the number of further keys that differed in the first scan but exceeded maxSuspects, so they were not
 	// confirmed.
 	Uncounted int
@@ -85,6 +91,8 @@ type Auditor struct {
 	Client *kgo.Client
 	// Read, when set, is told how many offsets were read of a partition since the last call. Several goroutines call it.
 	Read func(offsets int64)
+	// Throttle, when set, limits the bytes that are read from all replicas together.
+	Throttle *rate.Limiter
 
 	// down are brokers that could not be reached. They are not tried again: each attempt takes as long as a connection may.
 	down map[int32]error
@@ -92,6 +100,7 @@ type Auditor struct {
 	// Tests set these fields; zero selects the default.
 	tableLimit int
 	stuckAfter time.Duration
+	connect    func(broker int32) connection
 }
 
 // Audit reads and compares all replicas of a partition. The report lists single replicas that could not be read. An error
@@ -107,9 +116,7 @@ func (a *Auditor) Audit(ctx context.Context, p Partition) (rep *Report, err erro
 			w.report.Unread[b] = err
 			continue
 		}
-		s := &survey{hasher: w.hasher, compacted: p.Compacted, decoder: record.NewDecoder(maxBatchBytes)}
-		s.keys.limit = a.tableLimit
-		w.surveys, w.readings = append(w.surveys, s), append(w.readings, w.reading(b, p.Start))
+		w.surveys, w.readings = append(w.surveys, w.newSurvey()), append(w.readings, w.reading(b, p.Start))
 	}
 	defer func(all []*survey) {
 		for _, s := range all {
@@ -133,10 +140,11 @@ type work struct {
 }
 
 func (w *work) reading(broker int32, from int64) *reading {
-	return &reading{
-		replica:  &Replica{Client: w.Client, Topic: w.p.Topic, TopicID: w.p.TopicID, Partition: w.p.ID, Broker: broker},
-		logStart: w.logStart, stuckAfter: cmp.Or(w.stuckAfter, defaultSettling), span: span{from, from},
+	r := &Replica{
+		Client: w.Client, Topic: w.p.Topic, TopicID: w.p.TopicID, Partition: w.p.ID, Broker: broker,
+		Throttle: w.Throttle, connect: w.connect,
 	}
+	return &reading{replica: r, logStart: w.logStart, stuckAfter: cmp.Or(w.stuckAfter, defaultSettling), span: span{from, from}}
 }
 
 // logStart returns a replica's log start offset. Every response for a valid offset carries it, so it fetches the last one.
@@ -179,8 +187,12 @@ func (w *work) survey(ctx context.Context) error {
 	g := furthest(w.readings)
 	each(w.readings, func(_ int, r *reading) { r.reach(ctx, g) })
 	w.dropUnread()
-	if len(w.readings) < 2 || ctx.Err() != nil {
+	if len(w.readings) == 0 || ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if len(w.readings) == 1 {
+		w.judge(nil) // the others may be stuck
+		return nil
 	}
 	w.findHangingTxn(ctx)
 	for _, s := range w.surveys {
@@ -193,7 +205,11 @@ func (w *work) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return w.confirm(ctx, suspects)
+	disputes, err := w.confirm(ctx, suspects)
+	if err == nil {
+		w.judge(disputes)
+	}
+	return err
 }
 
 // dropUnread leaves the replicas that can be compared.

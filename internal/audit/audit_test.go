@@ -3,12 +3,14 @@ package audit
 import (
 	"context"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -20,7 +22,7 @@ import (
 // summary writes a report in lines.
 func summary(r *Report) string {
 	var lines []string
-	for _, f := range r.Findings {
+	for _, f := range slices.Concat(r.Findings, r.Notes) {
 		text := string(f.Kind)
 		if f.Key != nil {
 			text += " " + string(f.Key)
@@ -87,7 +89,7 @@ func TestAudit(t *testing.T) {
 			"3 c=newer \n 5 abort p5 from 0 \n 6 x=1",
 			"3 c=newer \n 4 p5 c=bad \n 5 abort p5 \n 6 x=1",
 			"3 c=newer \n 5 abort p5 from 4 \n 6 x=1",
-		}, "committed data is aborted | beginning of the aborted transaction 0 | beginning of the aborted transaction 4 | beginning of the aborted transaction 4"},
+		}, "aborted transaction begins earlier | beginning of the aborted transaction 0 | beginning of the aborted transaction 4 | beginning of the aborted transaction 4"},
 		{"COMMIT missed, its data is nowhere superseded", []string{
 			"0 p5 c=good \n 5 abort p5 \n 6 x=1",
 			"0 p5 c=good \n 1 commit p5 \n 5 abort p5 from 4 \n 6 x=1",
@@ -254,4 +256,48 @@ func TestManyKeys(t *testing.T) {
 	r := c.audit(t, Auditor{tableLimit: firstSlots}, c.partition())
 	require.Equal(t, "deleted key is alive k722 | value 2222 | nothing", summary(r))
 	require.Equal(t, int64(2500+1499), r.Records)
+}
+
+// Replicas that were copied after the cleaner had removed the first aborted batch begin that transaction later.
+func TestLateCopiesOfAnAbortedTransactionAreNoFinding(t *testing.T) {
+	c := newFakeCluster(t, "2 abort p5 from 0 \n 3 x=1", "2 abort p5 from 1 \n 3 x=1", "2 abort p5 from 1 \n 3 x=1")
+	r := c.audit(t, Auditor{}, c.partition())
+	require.Empty(t, r.Findings)
+	require.Len(t, r.Notes, 1)
+}
+
+// Tiered storage answers without records until it has fetched them.
+func TestEmptyAnswerIsNotTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		logs := []*fakeLog{parseLog(t, "0 a=1 \n 1 b=1"), parseLog(t, "0 a=1 \n 1 b=1")}
+		a := Auditor{connect: func(id int32) connection { return modelBroker{log: logs[id]} }}
+		p := Partition{Replicas: []int32{0, 1}, Compacted: true}
+		logs[0].notYet = 5
+		r, err := a.Audit(t.Context(), p)
+		require.NoError(t, err)
+		require.Equal(t, &Report{Records: 4, Unread: map[int32]error{}}, r)
+
+		logs[0].notYet, logs[1].notYet = math.MaxInt, math.MaxInt
+		r, err = a.Audit(t.Context(), p)
+		require.NoError(t, err)
+		require.Empty(t, r.Findings)
+		require.ErrorIs(t, r.Unread[0], errNotYet)
+		require.ErrorIs(t, r.Unread[1], errNotYet)
+	})
+}
+
+func TestThrottleCoversAllReplicasTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var text strings.Builder
+		for i := range 100 {
+			fmt.Fprintf(&text, "%d k%d=%01500d\n", i, i, 0)
+		}
+		log := parseLog(t, text.String())
+		a := Auditor{Throttle: NewThrottle(1000), connect: func(int32) connection { return modelBroker{log: log} }}
+		begin := time.Now()
+		r, err := a.Audit(t.Context(), Partition{Replicas: []int32{0, 1, 2}, Compacted: true})
+		require.NoError(t, err)
+		require.Equal(t, int64(300), r.Records)
+		require.InDelta(t, 300*len(log.batches[50])/1000, time.Since(begin).Seconds(), 5)
+	})
 }

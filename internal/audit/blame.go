@@ -12,7 +12,7 @@ type Blame struct {
 	Wrong []int32 `json:"wrong"`
 	// Why is what happened to them, or why that cannot be told.
 	Why string `json:"why"`
-	// Doubt is the other history that fits the logs. It is empty if the logs rule that out, or if most replicas contradict the wrong ones.
+	// Doubt is the other history that fits the logs. It is empty only if the logs prove that the replicas are wrong.
 	Doubt string `json:"doubt,omitempty"`
 }
 
@@ -28,85 +28,123 @@ func (b *Blame) Verdict() string {
 	return fmt.Sprintf("broker %s is wrong: %s", brokers, b.Why)
 }
 
-// cause is an explanation of a difference. wrong selects replicas by their index.
-type cause struct {
-	why, doubt string
-	wrong      func(i int) bool
-	// weak keeps the doubt even if most replicas contradict the wrong ones.
-	weak bool
-}
-
 const (
-	missedTombstone = "missed a tombstone that another replica still has"
-	missedAbort     = "missed an ABORT marker and took a later COMMIT for it"
-	missedCommit    = "missed a COMMIT marker and took a later ABORT for it"
-	othersLost      = "the others have lost the value"
+	missedAbort  = "missed an ABORT marker and took a later COMMIT for it"
+	missedCommit = "missed a COMMIT marker and took a later ABORT for it"
+	divergedLogs = "the logs have diverged, and either record may have been acknowledged"
+	hangsOnAll   = "no replica has the marker any more; kbroker transaction abort ends the transaction"
 )
 
-// blame applies a cause to the replicas of a finding.
-func (c cause) blame(replicas []Standing) Blame {
-	b := Blame{Wrong: []int32{}, Why: c.why}
-	for i, s := range replicas {
-		if c.wrong != nil && c.wrong(i) {
-			b.Wrong = append(b.Wrong, s.Broker)
+// suspicion is how strongly one key speaks against a replica.
+type suspicion int8
+
+const (
+	unsuspected suspicion = iota
+	// hasMore is a replica with a value that others lack. A missed tombstone leads to that, and it is the most common fault.
+	hasMore
+	// endedLater is a replica that ends a transaction at a later marker than another replica. It has missed a marker, but both
+	// may have missed the true one.
+	endedLater
+	// provenWrong is a replica whose value no history makes right.
+	provenWrong
+)
+
+// dispute is one key about which the replicas disagree. Its slices have an element for each replica that was compared.
+type dispute struct {
+	seen []sighting
+	read []span
+}
+
+// agree reports whether two replicas can both be right about the key.
+func (d *dispute) agree(i, j int) bool {
+	return agree([]newest{d.seen[i].committed.newest, d.seen[j].committed.newest}, []span{d.read[i], d.read[j]})
+}
+
+// disprover returns a replica that proves the value of replica i wrong, or -1. The lack of a value is never proven wrong, because
+// a later tombstone may be gone from every log.
+func (d *dispute) disprover(i int) int {
+	mine := &d.seen[i].committed
+	if !mine.alive() {
+		return -1
+	}
+	return slices.IndexFunc(d.seen, func(other sighting) bool {
+		superseded := other.committed.certain && other.committed.next > mine.next && d.read[i].covers(other.committed.offset())
+		return superseded || other.void.certain && other.void.next == mine.next
+	})
+}
+
+// suspicionOf weighs the key against replica i.
+func (d *dispute) suspicionOf(i int) suspicion {
+	if d.disprover(i) >= 0 {
+		return provenWrong
+	}
+	mine, level := &d.seen[i], unsuspected
+	for j := range d.seen {
+		other := &d.seen[j]
+		switch {
+		case d.agree(i, j):
+		case mine.committed.endsAfter(&other.void) || mine.void.endsAfter(&other.committed):
+			return endedLater
+		case other.committed.endsAfter(&mine.void) || other.void.endsAfter(&mine.committed) || d.disprover(j) >= 0:
+			// The other replica explains the difference.
+		case mine.committed.alive() && (!other.committed.alive() || mine.committed.next > other.committed.next):
+			level = hasMore
 		}
 	}
-	if c.weak || 2*len(b.Wrong) >= len(replicas) {
-		b.Doubt = c.doubt
+	return level
+}
+
+// historyOf says what must have happened to a replica that shows mine, if a replica that shows right is right.
+func historyOf(mine, right *sighting) string {
+	m, r := &mine.committed, &right.committed
+	switch {
+	case r.alive() && mine.void.next == r.next:
+		return missedCommit
+	case !m.alive():
+		return "missed the ABORT marker of a transaction that deleted the key, or lost the value"
+	case right.void.next == m.next || r.alive() && r.next < m.next:
+		return missedAbort
+	case r.alive():
+		return "lost the newest value"
+	case r.next > m.next:
+		return "missed a tombstone that another replica still has"
+	case m.mayBeAborted():
+		return "missed an ABORT marker or a tombstone that has since been removed"
+	}
+	return "missed a tombstone that has since been removed"
+}
+
+// blame returns the verdict on one key. right is the replica that the whole partition speaks for, or -1.
+func (d *dispute) blame(brokers []int32, right int) Blame {
+	b := Blame{Wrong: []int32{}}
+	for i := range d.seen {
+		if j := d.disprover(i); j >= 0 {
+			witness := d.seen[j]
+			b.Wrong, b.Why = append(b.Wrong, brokers[i]), historyOf(&d.seen[i], &witness)
+		}
+	}
+	if len(b.Wrong) > 0 {
+		return b
+	}
+	if right < 0 {
+		right = d.leastSuspected()
+	}
+	b.Why = "the logs fit either history"
+	for i := range d.seen {
+		if !d.agree(i, right) {
+			b.Wrong = append(b.Wrong, brokers[i])
+			b.Why = historyOf(&d.seen[i], &d.seen[right])
+			b.Doubt = "the others " + historyOf(&d.seen[right], &d.seen[i])
+		}
 	}
 	return b
 }
 
-var (
-	divergedLogs = cause{why: "the logs have diverged, and either record may have been acknowledged"}
-	hangsOnAll   = cause{why: "no replica has the marker any more; kbroker transaction abort ends the transaction"}
-)
-
-func swallowedTransaction(wrong []int) cause {
-	return cause{why: missedCommit, doubt: "the others were copied after a part of the aborted data had been removed",
-		wrong: func(i int) bool { return slices.Contains(wrong, i) }}
-}
-
-// causeOf explains a difference about a key. A replica that misses a tombstone or a marker keeps too much, so the one with the newest
-// record is usually wrong.
-func causeOf(kind Kind, seen []sighting) cause {
-	top := newestValue(seen)
-	hasTop := func(i int) bool { return seen[i].committed.next == top.next }
-	lacksTop := func(i int) bool { return !hasTop(i) }
-	alive := func(i int) bool { return seen[i].committed.alive() }
-	tombstone := slices.IndexFunc(seen, func(s sighting) bool { return s.committed.next > top.next })
-	older := slices.ContainsFunc(seen, func(s sighting) bool { return s.committed.alive() && s.committed.next < top.next })
-	voidable := tombstone >= 0 && seen[tombstone].committed.mayBeAborted()
-	switch {
-	case kind == RecordsDiffer:
-		return divergedLogs
-	case kind == AbortedIsCommitted:
-		return cause{why: missedAbort, wrong: hasTop}
-	case kind == CommittedIsAborted:
-		return cause{why: missedCommit, wrong: lacksTop}
-	case voidable && most(seen, alive):
-		return cause{why: "missed the ABORT marker of the transaction that deleted the key", wrong: func(i int) bool { return !alive(i) }}
-	case voidable:
-		return cause{why: missedTombstone, doubt: "the others have missed the ABORT marker of that tombstone", wrong: alive}
-	case tombstone >= 0:
-		return cause{why: missedTombstone, wrong: alive}
-	case older && !top.mayBeAborted() && most(seen, hasTop):
-		return cause{why: "lost the newest value", wrong: lacksTop}
-	case older: // kbroker's cleaner clears the transactional bit, also of data that was wrongly taken for committed
-		return cause{why: missedAbort, doubt: othersLost, wrong: hasTop, weak: !top.mayBeAborted()}
-	case top.mayBeAborted():
-		return cause{why: "missed an ABORT marker or a tombstone that the others have since removed", doubt: othersLost, wrong: hasTop}
-	}
-	return cause{why: "missed a tombstone that the others have since removed", doubt: othersLost, wrong: hasTop}
-}
-
-// most reports whether more than half of the replicas are selected.
-func most(seen []sighting, selects func(i int) bool) bool {
-	n := 0
-	for i := range seen {
-		if selects(i) {
-			n++
+func (d *dispute) leastSuspected() (best int) {
+	for i := range d.seen {
+		if d.suspicionOf(i) < d.suspicionOf(best) {
+			best = i
 		}
 	}
-	return 2*n > len(seen)
+	return best
 }

@@ -9,36 +9,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// compareAborts finds aborted transactions that have swallowed a committed one.
-func (w *work) compareAborts() error {
-	tables := make([]*table, len(w.surveys))
-	for i, s := range w.surveys {
-		tables[i] = &s.aborts
-	}
-	first := make([]int64, len(tables))
-	return merge(tables, func(marker id, states []newest) {
-		for i, s := range states {
-			if first[i] = -1; s.next > 0 {
-				first[i] = int64(s.value)
-			}
-		}
-		wrong := wrongTxnStarts(first)
-		if len(wrong) == 0 {
-			return
-		}
-		f := Finding{Kind: CommittedIsAborted, Producer: int64(marker.hi)}
-		for i, r := range w.readings {
-			s := Standing{Broker: r.replica.Broker, Offset: first[i], Has: Beginning}
-			if s.Offset < 0 {
-				s.Has = Nothing
-			}
-			f.Replicas = append(f.Replicas, s)
-		}
-		f.Blame = swallowedTransaction(wrong).blame(f.Replicas)
-		w.report.Findings = append(w.report.Findings, f)
-	})
-}
-
 // suspect is a key about which replicas disagree, and where each has a value of it.
 type suspect struct {
 	id
@@ -62,21 +32,27 @@ func (w *work) compareKeys() (suspects []suspect, err error) {
 	return suspects, err
 }
 
-// confirm reads the suspects again and reports those about which nothing has changed (A2).
-func (w *work) confirm(ctx context.Context, suspects []suspect) error {
+// confirm reads the suspects again and returns those about which nothing has changed (A2).
+func (w *work) confirm(ctx context.Context, suspects []suspect) (disputes []dispute, err error) {
 	if len(suspects) == 0 {
-		return nil
+		return nil, nil
 	}
 	found, err := w.inspect(ctx, suspects, furthest(w.readings))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for i, s := range suspects {
-		if w.same(s, found[i]) {
-			w.report.Findings = append(w.report.Findings, w.finding(found[i]))
+	read := make([]span, len(w.readings))
+	for i, r := range w.readings {
+		if r.err == nil {
+			read[i] = r.span
 		}
 	}
-	return nil
+	for i, s := range suspects {
+		if d := (dispute{seen: found[i], read: read}); d.repeats(s) {
+			disputes = append(disputes, d)
+		}
+	}
+	return disputes, nil
 }
 
 // inspect reads all replicas from the first value of a suspect on. The result has a row for each suspect and a column for each replica.
@@ -95,8 +71,12 @@ func (w *work) inspect(ctx context.Context, suspects []suspect, g goal) ([][]sig
 	for i, r := range w.readings {
 		readings[i] = w.reading(r.replica.Broker, max(from, r.start))
 	}
+	cleared := slices.ContainsFunc(readings, func(r *reading) bool { return r.replica.mayRunKbroker(ctx) })
 	each(readings, func(i int, r *reading) {
-		in := &inspection{hasher: w.hasher, compacted: w.p.Compacted, decoder: record.NewDecoder(maxBatchBytes), watched: map[id]*sighting{}, open: map[int64][]*version{}}
+		in := &inspection{
+			hasher: w.hasher, compacted: w.p.Compacted, cleared: cleared, decoder: record.NewDecoder(maxBatchBytes),
+			watched: map[id]*sighting{}, open: map[int64][]*version{},
+		}
 		defer in.decoder.Release()
 		for j, s := range suspects {
 			in.watched[s.id] = &found[j][i]
@@ -117,18 +97,16 @@ func (w *work) inspect(ctx context.Context, suspects []suspect, g goal) ([][]sig
 	return found, ctx.Err()
 }
 
-// same reports whether the replicas disagree about a key as they did before.
-func (w *work) same(s suspect, seen []sighting) bool {
-	states, read := make([]newest, len(w.readings)), make([]span, len(w.readings))
-	for i, r := range w.readings {
-		if states[i] = seen[i].committed.newest; r.err == nil {
-			read[i] = r.span
-		}
+// repeats reports whether the replicas disagree about the key as they did in the first scan.
+func (d *dispute) repeats(s suspect) bool {
+	states := make([]newest, len(d.seen))
+	for i := range d.seen {
+		states[i] = d.seen[i].committed.newest
 	}
-	return !agree(states, read) && slices.Equal(s.liveOffsets, liveOffsets(states))
+	return !agree(states, d.read) && slices.Equal(s.liveOffsets, liveOffsets(states))
 }
 
-// finding builds the Finding for one key.
+// finding describes one key, without a blame.
 func (w *work) finding(seen []sighting) Finding {
 	f := Finding{Kind: kindOf(seen), Producer: -1}
 	if !w.p.Compacted {
@@ -150,6 +128,5 @@ func (w *work) finding(seen []sighting) Finding {
 		}
 		f.Replicas = append(f.Replicas, standing)
 	}
-	f.Blame = causeOf(f.Kind, seen).blame(f.Replicas)
 	return f
 }

@@ -9,7 +9,8 @@
 //	replica 2 --Fetch-->        "          -->          "           ----> merge by key -> suspects -> read again -> findings
 //	replica 3 --Fetch-->        "          -->          "           --/
 //
-// Each finding blames replicas, as far as the logs still show what happened (blame.go). Package mend repairs them.
+// Each key raises suspicions (blame.go), and all keys together decide which replicas are right (verdict.go). Package mend repairs
+// the others.
 //
 // Invariants:
 //
@@ -20,4 +21,6 @@
 //	    the second scan does not find it.
 //	A3  Memory is bounded, whatever the size of the log: keys are kept as hashes, in tables of fixed size that are sorted and
 //	    written to a temporary file when they are full.
+//	A4  A replica "is wrong" only if no history makes it right. Otherwise it is "probably wrong", and the other history is named.
+//	A5  An answer without records is never taken for the end of a log.
 package audit

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/kbroker/kbroker/protocol/record"
@@ -74,11 +75,11 @@ func entry(b record.Batch, void map[int64]int64) (Entry, error) {
 	return e, nil
 }
 
-// Read visits a replica's batches from an offset on until there is nothing more to read, and returns the offset after the
-// last one and the bounds that the replica gave last. The first batch may begin before the offset. A batch holds until visit
-// returns.
+// Read visits a replica's batches from an offset up to the end that the log had when the reading began, so that fast writers
+// cannot keep a throttled reader for ever. It returns the offset up to which it has read and the bounds that the replica gave
+// last. The first batch may begin before the offset. A batch holds until visit returns.
 func (r *Replica) Read(ctx context.Context, from int64, visit func(Entry) error) (next int64, b Bounds, err error) {
-	for {
+	for end := int64(math.MaxInt64); ; {
 		c, err := r.Fetch(ctx, from)
 		if err != nil {
 			return from, b, err
@@ -92,9 +93,9 @@ func (r *Replica) Read(ctx context.Context, from int64, visit func(Entry) error)
 				return from, b, err
 			}
 		}
-		if c.Next == from {
+		end = min(end, r.end(b))
+		if from = c.Next; from >= end {
 			return from, b, nil
 		}
-		from = c.Next
 	}
 }

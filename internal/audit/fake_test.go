@@ -31,6 +31,7 @@ type fakeLog struct {
 	start, end int64
 	stable     int64
 	fail       int16 // an error code in place of all this
+	notYet     int   // how many of the next answers lack their records
 }
 
 type abortedRange struct{ producer, first, last int64 }
@@ -77,6 +78,10 @@ func parseLog(t *testing.T, text string) *fakeLog {
 			l.batches = append(l.batches, batchOf(t, o, f[len(f)-1]))
 		}
 	}
+	if n := len(l.batches); l.end > l.start && (n == 0 || l.batches[n-1].NextOffset() < l.end) { // a cleaner keeps the last batch
+		last := batchOf(t, record.Options{BaseOffset: l.end - 1, ProducerID: -1}, "removed")
+		l.batches = append(l.batches, record.AppendRemnant(nil, last, false))
+	}
 	l.stable = l.end
 	for _, first := range open {
 		l.stable = min(l.stable, first)
@@ -113,6 +118,10 @@ func (l *fakeLog) answer(from int64, level int8) kmsg.FetchResponseTopicPartitio
 		p.ErrorCode = kerr.OffsetOutOfRange.Code
 	}
 	if p.ErrorCode != 0 {
+		return p
+	}
+	if l.notYet > 0 {
+		l.notYet--
 		return p
 	}
 	end, upTo := l.end, from

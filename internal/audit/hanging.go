@@ -34,7 +34,7 @@ func (w *work) findHangingTxn(ctx context.Context) {
 	}
 	if after, ok := w.openAt(ctx, stable[0].Offset); ok && after.ProducerID == before.ProducerID {
 		w.report.Findings = append(w.report.Findings,
-			Finding{Kind: StableOffsetIsStuck, Producer: before.ProducerID, Replicas: stable, Blame: hangsOnAll.blame(stable)})
+			Finding{Kind: StableOffsetIsStuck, Producer: before.ProducerID, Replicas: stable, Blame: Blame{Wrong: []int32{}, Why: hangsOnAll}})
 	}
 }
 

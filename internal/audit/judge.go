@@ -59,6 +59,8 @@ const (
 	// StableOffsetIsStuck: a replica waits for a transaction that has already ended, which blocks read_committed
 	// consumers.
 	StableOffsetIsStuck Kind = "last stable offset is stuck"
+	// AbortBeginsEarlier is only ever a note: a replica may have missed the COMMIT marker of data that is superseded.
+	AbortBeginsEarlier Kind = "aborted transaction begins earlier"
 )
 
 // sighting is what a second reading finds out about a key on one replica.
@@ -77,14 +79,23 @@ type version struct {
 	// end is the offset of the marker that ended the transaction on this replica, -1 when there is none any more.
 	end      int64
 	endEpoch int16
+	// certain is set if this replica cannot be mistaken about the record's outcome: it belongs to no transaction, or no offset
+	// is missing between it and its marker.
+	certain bool
+}
+
+// endsAfter reports whether another replica has the same record, and ends its transaction at an earlier marker. A marker that
+// is gone was the earlier one, because its replica has cleaned past it.
+func (v *version) endsAfter(other *version) bool {
+	return v.next > 0 && v.next == other.next && v.end > other.end
 }
 
 // endedByOwnMarker reports whether the marker belongs to the record's own transaction. With transaction version 2 a marker
-// has its transaction's epoch plus one. In older versions a later marker looks the same.
+// has its transaction's epoch plus one. In older versions a later marker can look the same, so this is no proof.
 func (v *version) endedByOwnMarker() bool { return v.endEpoch == v.epoch+1 }
 
 // mayBeAborted reports whether the replica may have taken a later COMMIT for the record's own marker.
-func (v *version) mayBeAborted() bool { return v.transactional && !v.endedByOwnMarker() }
+func (v *version) mayBeAborted() bool { return v.transactional && !v.certain && !v.endedByOwnMarker() }
 
 // newestValue returns the newest value that any replica serves.
 func newestValue(seen []sighting) *version {
@@ -127,29 +138,4 @@ func kindOf(seen []sighting) Kind {
 		return DroppedIsCommitted
 	}
 	return DeletedIsAlive
-}
-
-// wrongTxnStarts returns the replicas with a wrong first offset for an aborted transaction; -1 means that a replica has
-// none. A replica that missed a COMMIT marker starts the next, aborted transaction where the committed one started. A
-// later start is no fault: that replica was copied after the first data had been compacted away. So the earliest start is
-// wrong, unless most replicas have it.
-func wrongTxnStarts(first []int64) (wrong []int) {
-	least, known := int64(-1), 0
-	for _, f := range first {
-		if f >= 0 {
-			known++
-			if least < 0 || f < least {
-				least = f
-			}
-		}
-	}
-	for i, f := range first {
-		if f == least && f >= 0 {
-			wrong = append(wrong, i)
-		}
-	}
-	if 2*len(wrong) > known {
-		return nil
-	}
-	return wrong
 }

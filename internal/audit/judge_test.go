@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWrongTxnStarts(t *testing.T) {
+func TestEarliestMinority(t *testing.T) {
 	for _, tc := range []struct {
 		first []int64
 		wrong []int
@@ -20,7 +20,11 @@ func TestWrongTxnStarts(t *testing.T) {
 		{[]int64{0, -1, -1}, nil, "nobody to compare with"},
 		{[]int64{-1, -1}, nil, "nothing there"},
 	} {
-		require.Equal(t, tc.wrong, wrongTxnStarts(tc.first), tc.why)
+		var aborts []abort
+		for _, first := range tc.first {
+			aborts = append(aborts, abort{first: first, commit: -1})
+		}
+		require.Equal(t, tc.wrong, earliestMinority(aborts), tc.why)
 	}
 }
 

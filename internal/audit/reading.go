@@ -51,7 +51,7 @@ func (r *reading) advance(ctx context.Context) {
 		var next int64
 		next, r.bounds, r.err = r.replica.Read(ctx, r.end, r.consume)
 		if r.err == nil {
-			r.end = max(next, r.bounds.LastStable) // there is nothing between the two
+			r.end = next
 			return
 		}
 		if !errors.Is(r.err, ErrOutOfRange) {

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/time/rate"
 
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -22,6 +25,8 @@ const (
 	// retryFor bounds how long transient errors are retried, with retryPause between the attempts.
 	retryFor   = 10 * time.Second
 	retryPause = 100 * time.Millisecond
+	// retryWait is how long a repeated request lets the broker look for the records, as in tiered storage.
+	retryWait = 500 * time.Millisecond
 )
 
 // ErrOutOfRange is returned for an offset that the replica does not have: below its log start, or above its end.
@@ -41,6 +46,47 @@ type Replica struct {
 	Uncommitted bool
 	// MaxBytes is what one request asks for. Zero means 8 MiB.
 	MaxBytes int32
+	// Throttle, when set, limits the bytes that are read. Its burst is the size of a request.
+	Throttle *rate.Limiter
+
+	connect func(broker int32) connection // tests set it in place of Client
+}
+
+// connection sends requests to one broker.
+type connection interface {
+	RetriableRequest(context.Context, kmsg.Request) (kmsg.Response, error)
+}
+
+func (r *Replica) connection() connection {
+	if r.connect != nil {
+		return r.connect(r.Broker)
+	}
+	return r.Client.Broker(int(r.Broker))
+}
+
+// NewThrottle returns a limit in bytes per second for Replica and Auditor. It returns nil for 0, which is no limit.
+func NewThrottle(bytesPerSecond int64) *rate.Limiter {
+	if bytesPerSecond <= 0 {
+		return nil
+	}
+	return rate.NewLimiter(rate.Limit(bytesPerSecond), int(min(bytesPerSecond, fetchBytes)))
+}
+
+// end returns the offset up to which this reader is served.
+func (r *Replica) end(b Bounds) int64 {
+	if r.Uncommitted {
+		return b.HighWatermark
+	}
+	return b.LastStable
+}
+
+// mayRunKbroker reports whether the replica's broker is kbroker, or does not tell.
+func (r *Replica) mayRunKbroker(ctx context.Context) bool {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "kbroker", "1"
+	resp, err := r.connection().RetriableRequest(ctx, req)
+	return err != nil || slices.ContainsFunc(resp.(*kmsg.ApiVersionsResponse).SupportedFeatures,
+		func(f kmsg.ApiVersionsResponseSupportedFeature) bool { return strings.HasPrefix(f.Name, "kbroker.") })
 }
 
 // Bounds are the offsets that a replica gives with every answer.
@@ -63,22 +109,24 @@ type Chunk struct {
 	Batches []record.Batch
 	// Aborted lists the aborted transactions that touch the chunk, as the replica has them.
 	Aborted []Aborted
-	// Next is the offset to go on with. It is the one asked for when there is nothing to read.
+	// Next is the offset to go on with. Without batches it is the end of what this reader is served, or the offset asked for if
+	// that is higher.
 	Next int64
 }
+
+// errNotYet is an answer without records below the end of the log. A quota or tiered storage causes it. It must not pass for the
+// end, because a broker keeps the last batch of a log even when the cleaner has emptied it.
+var errNotYet = errors.New("the broker answers without the records that it has there; is there a quota on reading, or tiered storage?")
 
 // Fetch reads from an offset on. It retries transient errors, such as those of a starting broker, for a few seconds.
 func (r *Replica) Fetch(ctx context.Context, from int64) (*Chunk, error) {
 	deadline := time.Now().Add(retryFor)
-	for {
-		p, err := r.request(ctx, from)
-		if err == nil && p != nil {
-			return r.chunk(p, from)
+	for wait := time.Duration(0); ; wait = retryWait {
+		c, err := r.fetchOnce(ctx, from, wait)
+		if err == nil {
+			return c, nil
 		}
-		if err != nil && !kerr.IsRetriable(err) || ctx.Err() != nil || time.Now().After(deadline) {
-			if err == nil {
-				err = errors.New("the broker puts off its answers; is there a quota on reading?")
-			}
+		if !kerr.IsRetriable(err) && !errors.Is(err, errNotYet) || ctx.Err() != nil || time.Now().After(deadline) {
 			return nil, fmt.Errorf("%s-%d on broker %d, offset %d: %w", r.Topic, r.Partition, r.Broker, from, err)
 		}
 		select {
@@ -88,10 +136,56 @@ func (r *Replica) Fetch(ctx context.Context, from int64) (*Chunk, error) {
 	}
 }
 
-// request returns nil without an error when the broker throttles by an empty answer.
-func (r *Replica) request(ctx context.Context, from int64) (*kmsg.FetchResponseTopicPartition, error) {
+func (r *Replica) fetchOnce(ctx context.Context, from int64, wait time.Duration) (*Chunk, error) {
+	p, err := r.request(ctx, from, wait)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.pace(ctx, len(p.RecordBatches)); err != nil {
+		return nil, err
+	}
+	c, err := chunkOf(p, from)
+	if err != nil || len(c.Batches) > 0 || from >= r.end(c.Bounds) {
+		return c, err
+	}
+	if r.Uncommitted || c.LastStable >= c.HighWatermark {
+		return nil, errNotYet
+	}
+	// The cleaner may have removed everything up to an open transaction. The next batch of the log shows that.
+	all := *r
+	all.Uncommitted, all.MaxBytes = true, 1
+	next, err := all.fetchOnce(ctx, from, wait)
+	if err != nil {
+		return nil, err
+	}
+	if len(next.Batches) == 0 || next.Batches[0].BaseOffset() < c.LastStable {
+		return nil, errNotYet
+	}
+	c.Next = c.LastStable
+	return c, nil
+}
+
+// pace waits until the throttle allows the bytes that were just read. One batch may be larger than its burst.
+func (r *Replica) pace(ctx context.Context, bytes int) error {
+	for r.Throttle != nil && bytes > 0 {
+		n := min(bytes, r.Throttle.Burst())
+		if err := r.Throttle.WaitN(ctx, n); err != nil {
+			return err
+		}
+		bytes -= n
+	}
+	return nil
+}
+
+func (r *Replica) request(ctx context.Context, from int64, wait time.Duration) (*kmsg.FetchResponseTopicPartition, error) {
 	req := kmsg.NewPtrFetchRequest()
-	req.MaxBytes, req.MinBytes, req.SessionEpoch = cmp.Or(r.MaxBytes, fetchBytes), 0, -1
+	req.MaxBytes, req.SessionEpoch = cmp.Or(r.MaxBytes, fetchBytes), -1
+	if r.Throttle != nil {
+		req.MaxBytes = min(req.MaxBytes, int32(r.Throttle.Burst()))
+	}
+	if wait > 0 {
+		req.MinBytes, req.MaxWaitMillis = 1, int32(wait.Milliseconds())
+	}
 	if !r.Uncommitted {
 		req.IsolationLevel = 1
 	}
@@ -100,7 +194,7 @@ func (r *Replica) request(ctx context.Context, from int64) (*kmsg.FetchResponseT
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = r.Partition, from, req.MaxBytes
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
-	answer, err := r.Client.Broker(int(r.Broker)).RetriableRequest(ctx, req)
+	answer, err := r.connection().RetriableRequest(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +206,7 @@ func (r *Replica) request(ctx context.Context, from int64) (*kmsg.FetchResponseT
 		return nil, err
 	}
 	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
-		return nil, nil
+		return nil, errNotYet // a quota does that
 	}
 	got := &resp.Topics[0].Partitions[0]
 	err = kerr.ErrorForCode(got.ErrorCode)
@@ -122,7 +216,7 @@ func (r *Replica) request(ctx context.Context, from int64) (*kmsg.FetchResponseT
 	return got, err
 }
 
-func (r *Replica) chunk(p *kmsg.FetchResponseTopicPartition, from int64) (*Chunk, error) {
+func chunkOf(p *kmsg.FetchResponseTopicPartition, from int64) (*Chunk, error) {
 	c := &Chunk{Bounds: Bounds{LogStart: p.LogStartOffset, LastStable: p.LastStableOffset, HighWatermark: p.HighWatermark}, Next: from}
 	for _, a := range p.AbortedTransactions {
 		c.Aborted = append(c.Aborted, Aborted{ProducerID: a.ProducerID, First: a.FirstOffset})
@@ -140,7 +234,7 @@ func (r *Replica) chunk(p *kmsg.FetchResponseTopicPartition, from int64) (*Chunk
 			err = b.VerifyCRC()
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s-%d on broker %d, after offset %d: %w", r.Topic, r.Partition, r.Broker, c.Next, err)
+			return nil, fmt.Errorf("batch after offset %d: %w", c.Next, err)
 		}
 		if rest = rest[len(b):]; b.NextOffset() > c.Next {
 			c.Batches, c.Next = append(c.Batches, b), b.NextOffset()

@@ -91,7 +91,7 @@ func TestDamagedBatch(t *testing.T) {
 	b := c.logs[0].batches[1]
 	b[len(b)-1] ^= 1
 	_, err := c.replica(0).Fetch(t.Context(), 0)
-	require.ErrorContains(t, err, "t-0 on broker 0, after offset 1: corrupt record batch: checksum")
+	require.ErrorContains(t, err, "t-0 on broker 0, offset 0: batch after offset 1: corrupt record batch: checksum")
 }
 
 func TestVisitorEndsTheReading(t *testing.T) {

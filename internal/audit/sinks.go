@@ -37,6 +37,15 @@ type survey struct {
 	decoder      *record.Decoder
 	keys, aborts table
 	records      int64
+	// commits has the offset after each producer's last COMMIT marker.
+	commits map[int64]int64
+}
+
+func (w *work) newSurvey() *survey {
+	return &survey{
+		hasher: w.hasher, compacted: w.p.Compacted, decoder: record.NewDecoder(maxBatchBytes),
+		keys: table{limit: w.tableLimit}, commits: map[int64]int64{},
+	}
 }
 
 func (s *survey) consume(e Entry) error {
@@ -44,8 +53,12 @@ func (s *survey) consume(e Entry) error {
 		s.records += int64(e.Count())
 		return s.keys.put(plain(e))
 	}
-	if e.Marker == Abort && e.First >= 0 {
-		return s.aborts.put(row{id{uint64(e.ProducerID()), uint64(e.BaseOffset())}, newest{e.NextOffset(), uint64(e.First)}})
+	switch e.Marker {
+	case Abort:
+		return s.aborts.put(abort{first: e.First, commit: s.commits[e.ProducerID()] - 1}.row(e.ProducerID(), e.BaseOffset()))
+	case Commit:
+		s.commits[e.ProducerID()] = e.NextOffset()
+	case NoMarker:
 	}
 	if e.IsControl() || e.Aborted {
 		return nil
@@ -86,6 +99,11 @@ type inspection struct {
 	watched   map[id]*sighting
 	// open are the versions whose transactions have not ended yet, by producer.
 	open map[int64][]*version
+	// cleared is set if kbroker may have cleaned the log. Its cleaner clears the transactional bit, also of data that Apache Kafka
+	// had wrongly taken for committed, so any batch with a producer id may come from a transaction.
+	cleared bool
+	// No marker can be missing from the offset unbroken up to next, the end of the last batch.
+	unbroken, next int64
 }
 
 func (s *inspection) consume(e Entry) error {
@@ -95,10 +113,14 @@ func (s *inspection) consume(e Entry) error {
 		}
 		return nil
 	}
+	if e.BaseOffset() > s.next || e.IsControl() && e.Marker == NoMarker { // the latter is what remains of a marker
+		s.unbroken = e.BaseOffset()
+	}
+	s.next = e.NextOffset()
 	if e.Marker != NoMarker {
 		for _, v := range s.open[e.ProducerID()] {
-			if v.producer == e.ProducerID() && v.end < 0 {
-				v.end, v.endEpoch = e.BaseOffset(), e.ProducerEpoch()
+			if v.transactional && v.producer == e.ProducerID() && v.end < 0 {
+				v.end, v.endEpoch, v.certain = e.BaseOffset(), e.ProducerEpoch(), s.unbroken <= v.offset()
 			}
 		}
 		delete(s.open, e.ProducerID())
@@ -127,6 +149,7 @@ func (s *inspection) recordVersion(seen *sighting, r *record.Record, e Entry) {
 		v = &seen.void
 	}
 	*v = version{newest: s.newest(r.Offset, r.Value), transactional: e.IsTransactional(), producer: e.ProducerID(), epoch: e.ProducerEpoch(), end: -1}
+	v.certain = !v.transactional && (v.producer < 0 || !s.cleared)
 	if v.transactional {
 		s.open[v.producer] = append(s.open[v.producer], v)
 	}

@@ -14,6 +14,8 @@ type Summary struct {
 	Differences []Difference    `json:"differences"`
 	NotListed   int             `json:"notListed,omitempty"`
 	Unread      []UnreadReplica `json:"unread"`
+	// Notes are differences that healthy replicas can have too.
+	Notes []Difference `json:"notes,omitempty"`
 }
 
 // Difference is a Finding with its partition. A key that is not UTF-8 is in KeyBase64.
@@ -53,26 +55,33 @@ func (t *Summary) Add(p *Partition, rep *Report) {
 	if len(p.Replicas)-len(rep.Unread) > 1 {
 		t.Partitions++
 	}
-	for _, f := range rep.Findings {
-		d := Difference{Topic: p.Topic, Partition: p.ID, Kind: f.Kind, Blame: f.Blame}
-		if f.Key != nil && utf8.Valid(f.Key) {
-			d.Key = new(string(f.Key))
-		} else {
-			d.KeyBase64 = f.Key
-		}
-		if f.Producer >= 0 {
-			d.Producer = &f.Producer
-		}
-		for _, s := range f.Replicas {
-			one := ReplicaState{Broker: s.Broker, Has: s.Has}
-			if s.Offset >= 0 {
-				one.Offset = &s.Offset
-			}
-			d.Replicas = append(d.Replicas, one)
-		}
-		t.Differences = append(t.Differences, d)
+	for i := range rep.Findings {
+		t.Differences = append(t.Differences, differenceOf(p, &rep.Findings[i]))
+	}
+	for i := range rep.Notes {
+		t.Notes = append(t.Notes, differenceOf(p, &rep.Notes[i]))
 	}
 	for _, broker := range slices.Sorted(maps.Keys(rep.Unread)) {
 		t.Unread = append(t.Unread, UnreadReplica{p.Topic, p.ID, broker, rep.Unread[broker].Error()})
 	}
+}
+
+func differenceOf(p *Partition, f *Finding) Difference {
+	d := Difference{Topic: p.Topic, Partition: p.ID, Kind: f.Kind, Blame: f.Blame}
+	if f.Key != nil && utf8.Valid(f.Key) {
+		d.Key = new(string(f.Key))
+	} else {
+		d.KeyBase64 = f.Key
+	}
+	if f.Producer >= 0 {
+		d.Producer = &f.Producer
+	}
+	for _, s := range f.Replicas {
+		one := ReplicaState{Broker: s.Broker, Has: s.Has}
+		if s.Offset >= 0 {
+			one.Offset = &s.Offset
+		}
+		d.Replicas = append(d.Replicas, one)
+	}
+	return d
 }

@@ -45,8 +45,9 @@ func (o Options) auditCommand() *cobra.Command {
 	}
 	r := o.remote(c)
 	c.Flags().StringSliceVar(&topics, "topic", nil, "look only at this topic, repeatable; one that is not compacted is compared record by record (default all compacted topics)")
+	throttle := readThrottleFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		err := r.audit(c.Context(), topics)
+		err := r.audit(c.Context(), topics, *throttle)
 		if err == nil || errors.As(err, new(*exitError)) {
 			return err
 		}
@@ -55,10 +56,17 @@ func (o Options) auditCommand() *cobra.Command {
 	return c
 }
 
+// readThrottleFlag adds the flag of every command that compares replicas.
+func readThrottleFlag(c *cobra.Command) *byteRate {
+	limit := new(byteRate)
+	c.Flags().Var(limit, "read-throttle", "bytes per second that the comparison of replicas reads in all, such as 50MiB; 0 is no limit")
+	return limit
+}
+
 // auditReport is what --json writes.
 type auditReport struct{ audit.Summary }
 
-func (r *remote) audit(ctx context.Context, topics []string) error {
+func (r *remote) audit(ctx context.Context, topics []string, throttle byteRate) error {
 	cl, err := r.connect(ctx)
 	if err != nil {
 		return err
@@ -72,7 +80,7 @@ func (r *remote) audit(ctx context.Context, topics []string) error {
 	defer collectOften()()
 	bar := newProgress(r.Err, partitions)
 	defer bar.clear()
-	auditor := &audit.Auditor{Client: cl, Read: bar.add}
+	auditor := &audit.Auditor{Client: cl, Read: bar.add, Throttle: audit.NewThrottle(int64(throttle))}
 	total := auditReport{audit.NewSummary()}
 	for i := range partitions {
 		p := &partitions[i]
@@ -120,6 +128,12 @@ func (t *auditReport) add(p *audit.Partition, rep *audit.Report) string {
 	}
 	for _, v := range verdicts {
 		fmt.Fprintf(&b, "  %s\n", v)
+	}
+	for _, f := range rep.Notes {
+		fmt.Fprintf(&b, "%s: note: %s%s: %s\n", p, f.Kind, findingSubject(p.Topic, &f), standings(f.Replicas))
+	}
+	if len(rep.Notes) > 0 {
+		fmt.Fprintln(&b, "  this needs no repair: either replicas were copied late, or one hides committed values that are superseded")
 	}
 	for _, broker := range slices.Sorted(maps.Keys(rep.Unread)) {
 		fmt.Fprintf(&b, "%s: broker %d not read: %v\n", p, broker, rep.Unread[broker])

@@ -36,6 +36,8 @@ func replicated(t *testing.T, denies int32, alive ...int32) *shell {
 			p.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		} else if slices.Contains(alive, c.CurrentNode()) && req.Topics[0].Partitions[0].FetchOffset == 0 {
 			p.RecordBatches = batch
+		} else if req.Topics[0].Partitions[0].FetchOffset == 0 {
+			p.RecordBatches = record.AppendRemnant(nil, batch, false)
 		}
 		topic.Topic, topic.TopicID = req.Topics[0].Topic, req.Topics[0].TopicID
 		topic.Partitions = append(topic.Partitions, p)
@@ -51,7 +53,7 @@ func TestAuditFindsWhatDiffers(t *testing.T) {
 	require.Equal(t, ExitFailed, r.code)
 	require.Empty(t, r.err)
 	require.Regexp(t, `^t-0: deleted key is alive, key "k": (nothing on broker \d,\d; value at 0 on broker 2|value at 0 on broker 2; nothing on broker \d,\d)
-  broker 2 is wrong: missed a tombstone that the others have since removed
+  broker 2 is probably wrong: missed a tombstone that has since been removed, unless the others .*
 1 record of 1 partition compared: 1 difference
 $`, r.out)
 
@@ -116,7 +118,7 @@ func TestInternalKeysAreReadable(t *testing.T) {
 
 func TestProgressBar(t *testing.T) {
 	var out bytes.Buffer
-	p := &progress{w: &out, total: 4}
+	p := &progress{w: &out, terminal: true, total: 4}
 	p.add(1)
 	p.add(1) // too soon to be drawn
 	p.clear()
@@ -124,6 +126,11 @@ func TestProgressBar(t *testing.T) {
 	require.Equal(t, "\r"+bar(1, 4)+"\r\x1b[K", out.String())
 	newProgress(&out, nil).add(1) // no terminal
 	require.Equal(t, "\r"+bar(1, 4)+"\r\x1b[K", out.String())
+	out.Reset()
+	p = &progress{w: &out, total: 4} // it has been silent for long
+	p.add(1)
+	p.add(1)
+	require.Equal(t, "comparing replicas: 25% read\n", out.String())
 	require.Equal(t, fmt.Sprintf("[%40s]   0%%", ""), bar(0, 0))
 	require.Equal(t, "[##########                              ]  25%", bar(1, 4))
 	require.Equal(t, "[########################################] 100%", bar(9, 4))

@@ -14,25 +14,27 @@ const (
 	eraseLine = "\r\x1b[K"
 	barWidth  = 40
 	barPeriod = 100 * time.Millisecond
+	// linePeriod keeps short runs silent, and the log of a long one small.
+	linePeriod = 30 * time.Second
 )
 
-// progress draws a bar on a terminal, and nothing elsewhere. It is safe for concurrent use.
+// progress draws a bar on a terminal. Elsewhere it writes a line now and then. It is safe for concurrent use.
 type progress struct {
-	w     io.Writer // nil when it is no terminal
-	total int64
+	w        io.Writer
+	terminal bool
+	total    int64
 
 	mu struct {
 		sync.Mutex
 		done  int64
 		drawn time.Time // zero when there is no bar on the screen
+		told  time.Time // the start, or the last line
 	}
 }
 
 func newProgress(w io.Writer, partitions []audit.Partition) *progress {
-	p := &progress{}
-	if isTerminal(w) {
-		p.w = w
-	}
+	p := &progress{w: w, terminal: isTerminal(w)}
+	p.mu.told = time.Now()
 	for i := range partitions {
 		if n := len(partitions[i].Replicas) - len(partitions[i].Offline); n > 1 {
 			p.total += int64(n) * (partitions[i].End - partitions[i].Start)
@@ -43,15 +45,17 @@ func newProgress(w io.Writer, partitions []audit.Partition) *progress {
 
 // add notes that offsets were read.
 func (p *progress) add(offsets int64) {
-	if p.w == nil {
-		return
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.done += offsets
-	if now := time.Now(); now.Sub(p.mu.drawn) >= barPeriod {
+	// Progress that cannot be shown is no failure.
+	switch now := time.Now(); {
+	case p.terminal && now.Sub(p.mu.drawn) >= barPeriod:
 		p.mu.drawn = now
-		_, _ = io.WriteString(p.w, "\r"+bar(p.mu.done, p.total)) // a bar that cannot be drawn is no failure
+		_, _ = io.WriteString(p.w, "\r"+bar(p.mu.done, p.total))
+	case !p.terminal && now.Sub(p.mu.told) >= linePeriod:
+		p.mu.told = now
+		_, _ = fmt.Fprintf(p.w, "comparing replicas: %d%% read\n", min(100*p.mu.done/max(p.total, 1), 100))
 	}
 }
 

@@ -27,6 +27,7 @@ func (o Options) takeoverCheck() *cobra.Command {
 	r := o.remote(c)
 	file := c.Flags().StringP("config", "c", "", "the server.properties `file` of this node")
 	skipAudit := c.Flags().Bool("skip-audit", false, "do not compare replicas, which reads every compacted topic from each of them")
+	throttle := readThrottleFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		var local *takeover.LocalNode
 		if *file != "" {
@@ -43,7 +44,7 @@ func (o Options) takeoverCheck() *cobra.Command {
 			survey.ReadSettings(ctx, a)
 			if report = survey.Check(local); report.Ready && report.Phase != takeover.PhaseDone && !*skipAudit {
 				r.warnf("comparing the replicas of compacted topics; --skip-audit leaves that out")
-				auditBeforeMove(c.Context(), a, report) // --timeout is for requests, and an audit takes as long as the topics need
+				r.auditBeforeMove(c.Context(), a, report, *throttle) // --timeout is for requests, and an audit takes as long as the topics need
 			}
 			return c.Context().Err()
 		})
@@ -55,15 +56,15 @@ func (o Options) takeoverCheck() *cobra.Command {
 	return c
 }
 
-// auditBeforeMove warns of replicas that differ already. They are no obstacle, because the move makes them no worse.
-func auditBeforeMove(ctx context.Context, a *admin.Client, report *takeover.Report) {
-	plan, err := mend.Check(ctx, a.Kgo)
-	if err == nil {
-		err = plan.Err()
-	}
-	if err != nil {
+// auditBeforeMove makes replicas that differ an obstacle. Each step of a takeover moves leaders, and a replica that then copies
+// from a wrong leader is wrong too.
+func (r *remote) auditBeforeMove(ctx context.Context, a *admin.Client, report *takeover.Report, throttle byteRate) {
+	switch err := r.requireAgreement(ctx, a.Kgo, throttle); {
+	case errors.Is(err, mend.ErrNotMended):
 		reason := strings.TrimSuffix(err.Error(), ": "+mend.ErrNotMended.Error())
-		report.Warn("audit", reason, "run kbroker takeover mend, at the latest before the controllers are replaced")
+		report.Refuse("audit", reason, "run kbroker takeover mend, and repair them before you replace a broker")
+	case err != nil:
+		report.Refuse("audit", "the replicas could not be compared: "+err.Error(), "fix that; --skip-audit goes on without the comparison")
 	}
 }
 

@@ -10,14 +10,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/mend"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // handoverPoll is the time between two looks at the controllers.
 const handoverPoll = 500 * time.Millisecond
 
-type handoverFlags struct{ noWait, cancel, ignoreDown, skipAudit bool }
+type handoverFlags struct {
+	noWait, cancel, ignoreDown, skipAudit bool
+	readThrottle                          *byteRate
+}
 
 func (o Options) takeoverControllers() *cobra.Command {
 	c := &cobra.Command{
@@ -32,6 +34,7 @@ func (o Options) takeoverControllers() *cobra.Command {
 	c.Flags().BoolVar(&f.cancel, "cancel", false, "withdraw the approval; possible until a majority of the controllers is replaced")
 	c.Flags().BoolVar(&f.ignoreDown, "ignore-down", false, "approve although a minority of the controllers is down")
 	c.Flags().BoolVar(&f.skipAudit, "skip-audit", false, "approve without comparing the replicas of compacted topics")
+	f.readThrottle = readThrottleFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		h, err := r.describeHandover(c.Context())
 		switch {
@@ -65,7 +68,7 @@ func (r *remote) approveHandover(ctx context.Context, h *admin.Handover, f hando
 		return fmt.Errorf("controller %d (%s) is down, so stopping another one may leave no majority: start it, or pass --ignore-down", down[0].ID, down[0].Address)
 	}
 	if !f.skipAudit {
-		if err := r.requireMended(ctx); err != nil {
+		if err := r.requireMended(ctx, *f.readThrottle); err != nil {
 			return fmt.Errorf("%w; --skip-audit approves all the same", err)
 		}
 	}
@@ -74,17 +77,13 @@ func (r *remote) approveHandover(ctx context.Context, h *admin.Handover, f hando
 }
 
 // requireMended reads every replica of the compacted topics, so --timeout does not bound it.
-func (r *remote) requireMended(ctx context.Context) error {
+func (r *remote) requireMended(ctx context.Context, throttle byteRate) error {
 	cl, err := r.connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	plan, err := mend.Check(ctx, cl)
-	if err != nil {
-		return err
-	}
-	return plan.Err()
+	return r.requireAgreement(ctx, cl, throttle)
 }
 
 var errHandedOver = errors.New("kbroker's controllers have taken the metadata over; the way back is kbroker takeover export")

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/mend"
@@ -20,14 +22,17 @@ type mending struct {
 	*mover
 	topics, sources       []string
 	acceptLikely, perform bool
+	saveDir               string
+	readThrottle          *byteRate
 }
 
 func (o Options) takeoverMendCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "mend", Short: "Have the replicas that Apache Kafka's compaction has damaged copied anew",
+		Use: "mend", Aliases: []string{"repair"}, Short: "Have the replicas that Apache Kafka's compaction has damaged copied anew",
 		Long: "Audit the compacted topics, and show which replicas are wrong and where they would be copied from. With --execute a\n" +
 			"right replica leads, and each wrong one is removed, added again and audited. This works on Apache Kafka, on kbroker\n" +
 			"and during a takeover. After an interruption, run it again from any machine.\n\n" +
+			"Before a log is deleted, the values that only it has are saved in a file that kbroker produce --format json reads.\n\n" +
 			"Exit code 0: all replicas agree. 1: something is left to mend.",
 		Example: "  kbroker takeover mend\n  kbroker takeover mend --execute --from orders-3=2",
 		Args:    args(0, 0, "no argument; --topic names topics"),
@@ -37,6 +42,8 @@ func (o Options) takeoverMendCommand() *cobra.Command {
 	c.Flags().StringSliceVar(&m.sources, "from", nil, "`TOPIC-PARTITION=BROKER`: if the replicas differ, keep this one and copy all others from it; repeatable")
 	c.Flags().BoolVar(&m.acceptLikely, "accept-likely", false, "where two histories fit the logs, act on the likelier one")
 	c.Flags().BoolVar(&m.perform, "execute", false, "make the repairs")
+	c.Flags().StringVar(&m.saveDir, "save-dir", ".", "`directory` for the values that a repair removes")
+	m.readThrottle = readThrottleFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error { return m.mend(c.Context()) }
 	return c
 }
@@ -73,17 +80,15 @@ func (m *mending) mend(ctx context.Context) error {
 	}
 	defer cl.Close()
 	note := func(sentence string) { _ = say(m.Err, "%s", sentence) } // a repair must not stop halfway for a lost line
-	mender := &mend.Mender{Client: admin.New(cl), Choices: choices, Throttle: int64(m.throttle), Timeout: m.timeout, Step: note}
-	partitions, err := auditedPartitions(ctx, mender.Kadm, m.topics)
+	mender := &mend.Mender{
+		Client: admin.New(cl), Choices: choices, Throttle: int64(m.throttle), ReadThrottle: int64(*m.readThrottle),
+		Timeout: m.timeout, Step: note, Save: m.save,
+	}
+	mender.Warn = note
+	defer collectOften()()
+	plan, err := m.planRepairs(ctx, mender, m.topics)
 	if err != nil {
 		return err
-	}
-	defer collectOften()()
-	bar := newProgress(m.Err, partitions)
-	mender.Read, mender.Warn = bar.add, note
-	plan, err := mender.Plan(ctx, partitions)
-	if bar.clear(); err != nil {
-		return explain(err)
 	}
 	if err := m.show(plan); err != nil {
 		return err
@@ -102,6 +107,38 @@ func (m *mending) mend(ctx context.Context) error {
 		return &exitError{code: ExitFailed}
 	}
 	return nil
+}
+
+// planRepairs compares the replicas of the named topics, or else of all compacted ones, and shows its progress. It changes nothing.
+func (r *remote) planRepairs(ctx context.Context, mender *mend.Mender, topics []string) (*mend.Plan, error) {
+	partitions, err := auditedPartitions(ctx, mender.Kadm, topics)
+	if err != nil {
+		return nil, err
+	}
+	bar := newProgress(r.Err, partitions)
+	defer bar.clear()
+	mender.Read = bar.add
+	plan, err := mender.Plan(ctx, partitions)
+	return plan, explain(err)
+}
+
+// requireAgreement returns an error unless the replicas of all compacted topics were compared and agree.
+func (r *remote) requireAgreement(ctx context.Context, cl *kgo.Client, throttle byteRate) error {
+	plan, err := r.planRepairs(ctx, &mend.Mender{Client: admin.New(cl), ReadThrottle: int64(throttle)}, nil)
+	if err != nil {
+		return err
+	}
+	return plan.Err()
+}
+
+// save implements mend.Mender.Save.
+func (m *mending) save(tp model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error {
+	file := newSavedValues(m.saveDir, tp, broker)
+	if err := errors.Join(read(file.add), file.close()); err != nil || file.count == 0 {
+		return err
+	}
+	return say(m.Err, "%s: warning: the copy removes %s that only broker %d has. Should they be right, restore them with:"+
+		" kbroker produce %s --format json < %s", tp, plural(file.count, "value"), broker, tp.Topic, shellWord(file.path))
 }
 
 func (m *mending) show(plan *mend.Plan) error {

@@ -26,16 +26,15 @@ type Mender struct {
 	// Read is as in audit.Auditor. Step receives a sentence before each step of a repair. Both may be nil.
 	Read func(offsets int64)
 	Step func(sentence string)
+	// ReadThrottle bounds the reading of all audits, in bytes per second. 0 is no limit.
+	ReadThrottle int64
+	// Save durably stores the values that a repair is about to remove from a replica (N5). read hands them to its argument.
+	// Execute needs it.
+	Save func(tp model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error
 }
 
-// Check returns the plan for all compacted topics. It reads every replica of them whole, and changes nothing.
-func Check(ctx context.Context, cl *kgo.Client) (*Plan, error) {
-	m := &Mender{Client: admin.New(cl)}
-	partitions, err := audit.Partitions(ctx, m.Kadm)
-	if err != nil {
-		return nil, err
-	}
-	return m.Plan(ctx, partitions)
+func (m *Mender) auditor() *audit.Auditor {
+	return &audit.Auditor{Client: m.Kgo, Throttle: audit.NewThrottle(m.ReadThrottle)}
 }
 
 // Plan audits partitions and changes nothing. The plan begins with all interrupted repairs, also those of other partitions.
@@ -47,7 +46,8 @@ func (m *Mender) Plan(ctx context.Context, partitions []audit.Partition) (*Plan,
 	if err != nil {
 		return nil, err
 	}
-	plan, auditor := &Plan{Repairs: unfinished, Undecided: []Undecided{}}, &audit.Auditor{Client: m.Kgo, Read: m.Read}
+	plan, auditor := &Plan{Repairs: unfinished, Undecided: []Undecided{}}, m.auditor()
+	auditor.Read = m.Read
 	for i := range partitions {
 		p := &partitions[i]
 		if len(p.Replicas) < 2 || slices.ContainsFunc(unfinished, func(r Repair) bool { return r.Topic == p.Topic && r.Partition == p.ID }) {

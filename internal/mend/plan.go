@@ -86,64 +86,59 @@ type Choices struct {
 	AcceptLikely bool
 }
 
-// evidence sums up the findings of one partition.
-type evidence struct {
-	wrong   []int32
-	reasons []string
-	// unexplained is set if some finding blames no replica, and hanging if that is because all have the same fault.
-	doubtful, unexplained, hanging bool
-}
-
-func weigh(rep *audit.Report) (e evidence) {
-	for _, f := range rep.Findings {
-		e.wrong = append(e.wrong, without(f.Wrong, e.wrong...)...)
-		e.doubtful = e.doubtful || f.Doubt != ""
-		e.unexplained = e.unexplained || len(f.Wrong) == 0
-		e.hanging = e.hanging || len(f.Wrong) == 0 && f.Kind == audit.StableOffsetIsStuck
-		if text := fmt.Sprintf("%s; %s", f.Kind, f.Verdict()); !slices.Contains(e.reasons, text) {
-			e.reasons = append(e.reasons, text)
+// reasonsOf says in sentences what an audit has found, and what it could not read.
+func reasonsOf(part *audit.Partition, rep *audit.Report, findings []audit.Finding) (reasons []string) {
+	for _, f := range findings {
+		if text := fmt.Sprintf("%s; %s", f.Kind, f.Verdict()); !slices.Contains(reasons, text) {
+			reasons = append(reasons, text)
 		}
 	}
 	if rep.Uncounted > 0 {
-		e.doubtful = true
-		e.reasons = append(e.reasons, fmt.Sprintf("%d more keys differ, and other replicas may be wrong about them", rep.Uncounted))
+		reasons = append(reasons, fmt.Sprintf("%d more keys differ, and other replicas may be wrong about them", rep.Uncounted))
 	}
-	return e
-}
-
-// add decides about one audited partition.
-func (p *Plan) add(part *audit.Partition, rep *audit.Report, c Choices) {
-	e := weigh(rep)
 	for _, id := range part.Replicas {
 		if err := rep.Unread[id]; err != nil {
-			e.reasons = append(e.reasons, fmt.Sprintf("broker %d was not read: %v", id, err))
+			reasons = append(reasons, fmt.Sprintf("broker %d was not read: %v", id, err))
 		}
 	}
-	if len(e.reasons) == 0 {
+	return reasons
+}
+
+// hangsEverywhere reports whether all replicas wait for the same marker.
+func hangsEverywhere(f audit.Finding) bool {
+	return len(f.Wrong) == 0 && f.Kind == audit.StableOffsetIsStuck
+}
+
+// add decides about one audited partition. A note needs no repair, but the operator may choose one.
+func (p *Plan) add(part *audit.Partition, rep *audit.Report, c Choices) {
+	source, chosen := c.Sources[model.TopicPartition{Topic: part.Topic, Partition: part.ID}]
+	findings := rep.Findings
+	if chosen {
+		findings = slices.Concat(findings, rep.Notes)
+	}
+	reasons := reasonsOf(part, rep, findings)
+	if len(reasons) == 0 {
 		return
 	}
-	right := without(part.Replicas, e.wrong...)
-	source, chosen := c.Sources[model.TopicPartition{Topic: part.Topic, Partition: part.ID}]
+	right := rep.Likeliest
 	choose, remedy := fmt.Sprintf("--from %s=BROKER names the replica to keep", part), ""
 	switch {
 	case len(rep.Unread) > 0:
 		remedy = "try again when all replicas are in sync"
-	case e.hanging:
+	case slices.ContainsFunc(findings, hangsEverywhere):
 		remedy = "a copy would not help"
 	case chosen:
 		right = []int32{source}
 	case len(right) == 0:
-		remedy = "every replica is wrong about something; " + choose
-	case e.unexplained || len(e.wrong) == 0:
-		remedy = choose
-	case e.doubtful && !c.AcceptLikely:
+		remedy = "the logs favor no replica; " + choose
+	case !rep.BorneOut && !c.AcceptLikely:
 		remedy = fmt.Sprintf("--accept-likely copies from broker %d; %s", right[0], choose)
 	}
 	if remedy != "" {
-		p.Undecided = append(p.Undecided, Undecided{part.Topic, part.ID, e.reasons, remedy})
+		p.Undecided = append(p.Undecided, Undecided{part.Topic, part.ID, reasons, remedy})
 		return
 	}
-	p.Repairs = append(p.Repairs, Repair{Topic: part.Topic, Partition: part.ID, Reasons: e.reasons,
+	p.Repairs = append(p.Repairs, Repair{Topic: part.Topic, Partition: part.ID, Reasons: reasons,
 		Steps: Steps{Replicas: part.Replicas, Source: right[0], Wrong: without(part.Replicas, right...)}})
 }
 

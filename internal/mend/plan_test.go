@@ -13,11 +13,8 @@ import (
 )
 
 func TestPlanDiscardsNothingThatMayBeTheOnlyRightCopy(t *testing.T) {
-	blames := func(doubt string, wrong ...[]int32) (rep audit.Report) {
-		for _, brokers := range wrong {
-			rep.Findings = append(rep.Findings, audit.Finding{Blame: audit.Blame{Wrong: brokers, Doubt: doubt}})
-		}
-		return rep
+	favors := func(borneOut bool, likeliest ...int32) audit.Report {
+		return audit.Report{Findings: []audit.Finding{{}}, Likeliest: likeliest, BorneOut: borneOut}
 	}
 	from3 := Choices{Sources: map[model.TopicPartition]int32{{Topic: "t"}: 3}}
 	for _, tc := range []struct {
@@ -26,14 +23,15 @@ func TestPlanDiscardsNothingThatMayBeTheOnlyRightCopy(t *testing.T) {
 		want    string
 	}{
 		{audit.Report{}, from3, ""},
-		{blames("", []int32{1}), Choices{}, "[1] from 2 in [2 3 1]"},
-		{blames("", []int32{1}, []int32{2}), Choices{}, "[1 2] from 3 in [3 1 2]"},
-		{blames("lost", []int32{1, 2}), Choices{}, "--accept-likely copies from broker 3; --from t-0=BROKER names the replica to keep"},
-		{blames("lost", []int32{1, 2}), Choices{AcceptLikely: true}, "[1 2] from 3 in [3 1 2]"},
-		{blames("", []int32{1, 2}, []int32{3}), Choices{AcceptLikely: true}, "every replica is wrong about something; --from t-0=BROKER names the replica to keep"},
-		{blames("", []int32{1}, nil), Choices{AcceptLikely: true}, "--from t-0=BROKER names the replica to keep"},
-		{blames("", []int32{3}), from3, "[1 2] from 3 in [3 1 2]"},
-		{audit.Report{Uncounted: 1}, Choices{AcceptLikely: true}, "--from t-0=BROKER names the replica to keep"},
+		{favors(true, 2, 3), Choices{}, "[1] from 2 in [2 3 1]"},
+		{favors(true, 3), Choices{}, "[1 2] from 3 in [3 1 2]"},
+		{favors(false, 3), Choices{}, "--accept-likely copies from broker 3; --from t-0=BROKER names the replica to keep"},
+		{favors(false, 3), Choices{AcceptLikely: true}, "[1 2] from 3 in [3 1 2]"},
+		{favors(false), Choices{AcceptLikely: true}, "the logs favor no replica; --from t-0=BROKER names the replica to keep"},
+		{favors(true, 1, 2), from3, "[1 2] from 3 in [3 1 2]"},
+		{audit.Report{Notes: []audit.Finding{{}}}, Choices{AcceptLikely: true}, ""},
+		{audit.Report{Notes: []audit.Finding{{}}}, from3, "[1 2] from 3 in [3 1 2]"},
+		{audit.Report{Uncounted: 1}, Choices{AcceptLikely: true}, "the logs favor no replica; --from t-0=BROKER names the replica to keep"},
 		{audit.Report{Unread: map[int32]error{2: errors.New("offline")}}, from3, "try again when all replicas are in sync"},
 		{audit.Report{Findings: []audit.Finding{{Kind: audit.StableOffsetIsStuck}}}, from3, "a copy would not help"},
 	} {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
@@ -74,6 +75,11 @@ func (m *Mender) empty(ctx context.Context, r *Repair) error {
 	if err := m.assignUnderSource(ctx, r, without(r.working(), absent...)); err != nil {
 		return err
 	}
+	if !slices.Contains(absent, wrong) {
+		if err := m.saveSurplus(ctx, r, wrong); err != nil {
+			return fmt.Errorf("the values that only broker %d has could not be saved, so its log was kept: %w", wrong, err)
+		}
+	}
 	// A spare broker takes its place in one reassignment, which removes the wrong replica only when the spare is in sync.
 	m.stepf(r, "broker %d deletes its log", wrong)
 	if err := m.assignUnderSource(ctx, r, without(r.working(), wrong)); err != nil {
@@ -85,6 +91,26 @@ func (m *Mender) empty(ctx context.Context, r *Repair) error {
 	r.Emptied = true
 	return m.note(ctx, r)
 }
+
+func (m *Mender) saveSurplus(ctx context.Context, r *Repair, broker int32) error {
+	p, err := m.auditedPartition(ctx, r)
+	if err != nil {
+		return err
+	}
+	return m.Save(r.Key(), broker, func(add func(*kgo.Record) error) error {
+		return m.auditor().Surplus(ctx, *p, broker, r.Source, add)
+	})
+}
+
+func (m *Mender) auditedPartition(ctx context.Context, r *Repair) (*audit.Partition, error) {
+	partitions, err := audit.Partitions(ctx, m.Kadm, r.Topic)
+	if p := findPartition(partitions, r.Key()); p != nil {
+		return p, nil
+	}
+	return nil, cmp.Or(err, errNotListed)
+}
+
+var errNotListed = errors.New("the cluster does not list the partition")
 
 func (m *Mender) checkGone(ctx context.Context, r *Repair, broker int32) error {
 	dirs, err := m.Kadm.DescribeBrokerLogDirs(ctx, broker, r.set())
@@ -104,12 +130,11 @@ func (m *Mender) restore(ctx context.Context, r *Repair) error {
 
 // confirm audits the partition again. A wrong replica may have led during a copy, if the source failed.
 func (m *Mender) confirm(ctx context.Context, r *Repair) error {
-	partitions, err := audit.Partitions(ctx, m.Kadm, r.Topic)
-	p := findPartition(partitions, r.Key())
-	if p == nil {
+	p, err := m.auditedPartition(ctx, r)
+	if err != nil {
 		return err
 	}
-	rep, err := (&audit.Auditor{Client: m.Kgo}).Audit(ctx, *p)
+	rep, err := m.auditor().Audit(ctx, *p)
 	if err == nil && len(rep.Findings)+len(rep.Unread) > 0 {
 		return errors.New("it was copied, but its replicas still differ or could not be compared")
 	}
@@ -158,7 +183,7 @@ func (m *Mender) describe(ctx context.Context, r *Repair) (p kadm.PartitionDetai
 			}
 		}
 	}
-	return p, errors.New("the cluster does not list the partition")
+	return p, errNotListed
 }
 
 // await calls try until it succeeds. After Timeout it returns the last error.

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,7 +26,7 @@ func (c *cluster) audited(away *clusterNode, topics []string) {
 		require.NoError(c, err)
 		require.Empty(c, rep.Unread, p.Topic)
 		require.Positive(c, rep.Records, p.Topic)
-		for _, f := range rep.Findings {
+		for _, f := range slices.Concat(rep.Findings, rep.Notes) {
 			var others []audit.Standing
 			text := fmt.Sprintf("%s %s", f.Kind, f.Key)
 			for _, s := range f.Replicas {
@@ -46,8 +47,8 @@ func (c *cluster) audited(away *clusterNode, topics []string) {
 			// The cleaner has taken the transactional mark off, so that aborted data looks like any other.
 			"aborted": {"deleted key is alive k: value at 0, others nothing at -1"},
 			"committed": {
-				"committed data is aborted : beginning of the aborted transaction at 0, others beginning of the aborted transaction at 5",
-				"newest value is missing k: nothing at -1, others value at 0"},
+				"newest value is missing k: nothing at -1, others value at 0",
+				"aborted transaction begins earlier : beginning of the aborted transaction at 0, others beginning of the aborted transaction at 5"},
 			"stuck": {"last stable offset is stuck : last stable offset at 0, others last stable offset at 5"},
 		}
 	}

@@ -4,15 +4,19 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/mend"
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
 )
 
@@ -74,10 +78,23 @@ func TestMendUnderKRaftWithAWrongLeaderAndNoSpareBroker(t *testing.T) {
 		defer c.close()
 		ids := c.bite(3, 1)
 		require.Contains(t, c.expect(1, "takeover mend"), fmt.Sprintf("t-0: copy anew on broker %d, from broker %d\n"+
-			"  deleted key is alive; broker %[1]d is wrong: missed a tombstone", ids[0], ids[1]))
+			"  deleted key is alive; broker %[1]d is probably wrong: missed a tombstone", ids[0], ids[1]))
 		require.Nil(t, c.kafka.Image().Topic("__consumer_offsets"), "a plan changes nothing")
-		require.Contains(t, c.expect(0, "takeover mend --execute"), "t-0: mended")
+		require.Contains(t, c.expect(1, "takeover check"), "obstacle: audit: the replicas of t-0 differ")
+		dir := t.TempDir()
+		require.Contains(t, c.expect(1, "takeover mend --execute --save-dir "+filepath.Join(dir, "missing")), "so its log was kept")
+		require.Contains(t, c.expect(1, "audit --topic t"), `key "deleted"`)
+		out := c.expect(0, "takeover mend --execute --read-throttle 1MB --save-dir "+dir)
+		require.Contains(t, out, "t-0: mended")
+		require.Contains(t, out, fmt.Sprintf("the copy removes 1 value that only broker %d has", ids[0]))
 		c.requireMended(ids)
+
+		files, err := filepath.Glob(filepath.Join(dir, "*"))
+		require.NoError(t, err)
+		require.Len(t, files, 1)
+		saved, err := os.ReadFile(files[0])
+		require.NoError(t, err)
+		require.Regexp(t, `^\{"topic":"t","partition":0,"offset":0,.*"key":"deleted","value":"old"\}\n$`, string(saved))
 	})
 }
 
@@ -89,7 +106,7 @@ func TestMendOfTwoReplicasNeedsAChoiceAndBorrowsABroker(t *testing.T) {
 		require.Contains(t, c.expect(1, "takeover mend --execute"), "t-0: undecided: --accept-likely")
 		require.Contains(t, c.expect(2, "takeover mend --from t=1"), "want TOPIC-PARTITION=BROKER")
 		require.Contains(t, c.expect(1, "takeover mend --from t-0=9"), "its replicas are on brokers")
-		require.Contains(t, c.expect(0, fmt.Sprint("takeover mend --execute --from t-0=", ids[1])), "holds an extra copy")
+		require.Contains(t, c.expect(0, fmt.Sprintf("takeover mend --execute --from t-0=%d --save-dir %s", ids[1], t.TempDir())), "holds an extra copy")
 		c.requireMended(ids)
 	})
 }
@@ -102,6 +119,13 @@ func TestMendResumesAfterInterruptions(t *testing.T) {
 		ids, cl := c.bite(3, 2), c.client()
 		defer cl.Close()
 		m := &mend.Mender{Client: admin.New(cl), Timeout: time.Minute}
+		saved := map[int32]string{}
+		m.Save = func(_ model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error {
+			return read(func(r *kgo.Record) error {
+				saved[broker] = string(r.Key)
+				return nil
+			})
+		}
 		repair, runs := mend.Repair{Topic: "t", Steps: mend.Steps{Replicas: ids, Source: ids[2], Wrong: ids[:2]}}, 0
 		for lastStep := 1; ; runs++ {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -122,6 +146,7 @@ func TestMendResumesAfterInterruptions(t *testing.T) {
 			repair, lastStep = plan.Repairs[0], lastStep%3+1
 		}
 		require.GreaterOrEqual(t, runs, 6)
+		require.Equal(t, map[int32]string{ids[0]: "deleted", ids[1]: "deleted"}, saved)
 		c.requireMended(ids)
 	})
 }

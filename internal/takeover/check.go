@@ -59,6 +59,12 @@ func (r *Report) refuseFor(subject, message, remedy string) {
 	r.refuse(subject, reason, cmp.Or(own, remedy))
 }
 
+// Refuse adds an obstacle to a finished report, which then has no steps.
+func (r *Report) Refuse(subject, reason, remedy string) {
+	r.refuse(subject, reason, remedy)
+	r.Steps = r.Steps[:0]
+}
+
 // Warn adds a warning.
 func (r *Report) Warn(subject, reason, remedy string) {
 	r.Warnings = merge(r.Warnings, kraft.Obstacle{Subject: subject, Reason: reason, Remedy: remedy})

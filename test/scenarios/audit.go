@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/kbroker/kbroker/internal/audit"
 )
@@ -24,7 +25,7 @@ func (p *play) audit(ctx context.Context) error {
 		for node, err := range rep.Unread {
 			return fmt.Errorf("audit of %s: replica %d: %w", &partition, node, err)
 		}
-		for _, f := range rep.Findings {
+		for _, f := range slices.Concat(rep.Findings, rep.Notes) {
 			found[partition.Topic] = append(found[partition.Topic], string(f.Kind))
 		}
 	}

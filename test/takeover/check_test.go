@@ -26,7 +26,7 @@ func TestCheckFindsObstacles(t *testing.T) {
 	}
 	out := c.run("takeover check")
 	require.Contains(t, out, "use kbroker takeover import")
-	require.NotContains(t, out, "warning: audit", "a cluster without __consumer_offsets has nothing to compare")
+	require.NotContains(t, out, ": audit", "a cluster without __consumer_offsets has nothing to compare")
 	refused("--bootstrap "+n.Addr+" --command-config "+c.application.file, "this user sees only some", "the settings of broker 1 cannot be described")
 
 	c.run("config alter broker 1 --set listeners=SECURE://%s,CONTROLLER://%s", n.Addr, n.ControllerAddr())

@@ -291,8 +291,10 @@ func TestBittenClusterIsMended(t *testing.T) {
 		for _, d := range found.Differences {
 			blamed[d.Partition] = append(blamed[d.Partition], d.Wrong...)
 		}
-		require.Equal(t, map[int32][]int32{missedTombstone: {3}, missedAbort: {3}, missedCommit: {3}, missedLastMarker: {3}}, blamed, out)
-		t.Log(c.run("takeover mend --execute --topic %s", a.topic))
+		require.Equal(t, map[int32][]int32{missedTombstone: {3}, missedAbort: {3}, missedLastMarker: {3}}, blamed, out)
+		require.Len(t, found.Notes, 1, "the newest values agree after a missed COMMIT")
+		require.Equal(t, missedCommit, found.Notes[0].Partition)
+		t.Log(c.run("takeover mend --execute --topic %s --save-dir %s", a.topic, t.TempDir()))
 		a.requireRight()
 	}
 	mend(before)

@@ -28,7 +28,7 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 # build, cross and dist use the same flags, so that they share the build cache.
 BUILD    := CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)'
 
-.PHONY: help build image dist dist-check test short jitter lint sim sim-seeds scenarios scenarios-kafka chaos eos upgrade takeover fuzz bench bench-kafka generate cross tidy-check clean
+.PHONY: help build image dist dist-check test short jitter lint sim sim-seeds scenarios scenarios-kafka chaos eos upgrade takeover fuzz bench bench-kafka bench-cost generate cross tidy-check clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 16
@@ -112,13 +112,16 @@ fuzz: ## every fuzz target for T (default 30s) each
 	done
 
 # Whole runs write their table into the documentation; RUN=T1 runs the cases whose name matches and only prints.
-MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',-page docs/performance.md)
+MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',$(if $(QUICK),-quick,-page docs/performance.md))
 
 bench: ## throughput, latency and footprint beside yardsticks measured in the same run: RUN='T1 |T2'
 	$(MEASURE)
 
-bench-kafka: ## the same beside Apache Kafka, with the clients that people use: RUN='T1 |T2'
-	$(MEASURE) -beside kafka
+bench-kafka: ## mixed load beside Apache Kafka, about 15 minutes; QUICK=1 for its targets; single clients with RUN='T1 |T2'
+	$(MEASURE) -beside kafka $(if $(RUN),,-run mixed)
+
+bench-cost: ## CPU time of produce and fetch beside an older build, about 2 minutes: OLD=path/to/kbroker
+	$(GO) run ./test/bench -beside '$(OLD)' -run '^cost'
 
 generate: ## rewrite generated documents and golden files; read the diff before committing it
 	$(GO) generate ./...

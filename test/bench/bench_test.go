@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,20 +18,19 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/kbrokertest"
 )
 
-func TestParseCPU(t *testing.T) {
-	const line = "42 (a (strange) name) S 1 42 42 0 -1 4194304 1 0 0 0 150 25 7 8 20 0 9 0 100 1000 10 0"
-	d, err := parseCPU(line)
+func TestProcessCPUAgreesWithGetrusage(t *testing.T) {
+	before := ownCPU()
+	got, err := processCPU(os.Getpid())
 	require.NoError(t, err)
-	require.Equal(t, 1750*time.Millisecond, d)
-	for _, bad := range []string{"", "42 (x) S 1 2 3", strings.Replace(line, "150", "many", 1)} {
-		_, err := parseCPU(bad)
-		require.Error(t, err, bad)
-	}
+	require.GreaterOrEqual(t, got, before-time.Millisecond)
+	require.LessOrEqual(t, got, ownCPU()+time.Millisecond)
 }
 
 func TestKilobytes(t *testing.T) {
@@ -79,7 +79,7 @@ func TestTables(t *testing.T) {
 	var text bytes.Buffer
 	require.NoError(t, rs.print(&text))
 	require.Contains(t, text.String(), machine())
-	md := rs.section(apacheKafka, "bench -page x")
+	md := rs.sections(apacheKafka, "bench -page x")[0]
 	require.Contains(t, md, "| T1 | produce | 1.5 CPU-s/GB | 2 (prototype) | 0.75 | <= 1.30x | met |\n")
 	require.Contains(t, md, "| T12 | RSS | 20.0 MB | - | - | <= 30 MB | met |\n")
 	require.Contains(t, md, "`bench -page x` on "+machine())
@@ -88,6 +88,40 @@ func TestTables(t *testing.T) {
 	}
 	o := options{rounds: 2, match: "T1 ", beside: "kafka"}
 	require.Equal(t, `go run ./test/bench -beside kafka -rounds 2 -run "T1 "`, o.command())
+}
+
+// A run of some cases leaves the sections of the others alone.
+func TestRowsGoToTheirOwnSections(t *testing.T) {
+	page, err := os.ReadFile("../../docs/performance.md")
+	require.NoError(t, err)
+	sweep := rows{{id: sweepID, what: "a", kbroker: 1, yardstick: 4}, {id: sweepID, what: "b", kbroker: 1, yardstick: 2}}
+	sections := append(sweep, worstOfSweep(sweep)...).sections(apacheKafka, "bench")
+	require.Len(t, sections, 2)
+	require.Contains(t, sections[0], "the worst of 2 cells of the sweep, b |")
+	require.NotContains(t, sections[1], "the worst")
+	_, rest, _ := strings.Cut(string(page), "\n## ")
+	require.True(t, strings.HasPrefix("## "+rest, mixedSection.heading), "the mixed load comes first")
+	for _, s := range []section{sweepSection, kafkaSection, prototypeSection} {
+		require.Contains(t, string(page), "\n"+s.heading)
+	}
+}
+
+// A mix counts the records of its time exactly, and every kind of client takes part.
+func TestAMixRunsAllItsClients(t *testing.T) {
+	k := kbrokertest.Start(t, "node.id=1", "group.initial.rebalance.delay.ms=0")
+	self := &broker{addr: k.Addr(), cmd: &exec.Cmd{Process: &os.Process{Pid: os.Getpid()}}}
+	on := &mixCluster{cluster: &cluster{nodes: []*broker{self}, leader: self}, created: map[string]bool{}}
+	m := varied(everything, func(m *mix) { m.writers, m.rate, m.partitions, m.batchers = 2, 200, 3, 1 })
+	s, err := (&env{ctx: t.Context(), scale: 0.001}).runMix(on, m, time.Second/2)
+	require.NoError(t, err)
+	require.EqualValues(t, 100, s.records)
+	require.Positive(t, s.writeP99)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(k.Addr()))
+	require.NoError(t, err)
+	defer cl.Close()
+	ends, err := kadm.NewClient(cl).ListEndOffsets(t.Context(), compactedTopic)
+	require.NoError(t, err)
+	require.Positive(t, ends[compactedTopic][0].Offset)
 }
 
 // Each yardstick has its own targets.

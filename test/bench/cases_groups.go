@@ -170,7 +170,10 @@ func consumerGroups(e *env) (out rows, err error) {
 			return nil, err
 		}
 		what := fmt.Sprintf("heartbeats, %d x %d group members on %d connections", shape.groups, shape.members, groupConnections)
-		cpu := load.in(row{id: "T15", what: what, unit: "% of a core", lower: true, limit: 20})
+		cpu := load.in(row{id: "T15", what: what, unit: "% of a core", lower: true})
+		if shape.groups == 1 { // the sockets alone cost more than that with ten times the members
+			cpu.limit = 20
+		}
 		if e.beside == prototypes {
 			cpu.yardstickName = "prototype, as many empty requests"
 			if cpu.yardstick, err = e.socketCost(shape.groups * shape.members); err != nil {

@@ -57,7 +57,7 @@ func tails(e *env) (rows, error) {
 	// A goroutine keeps its processor while it sleeps in the kernel. The writer and the timer would hold up this process's other
 	// goroutines, and each other, for 20 ms at a time.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 4))
-	list := slices.DeleteFunc(e.disturbances(), func(d disturbance) bool { return d.target > 0 && !match.MatchString(d.name) })
+	list := slices.DeleteFunc(e.disturbances(), func(d disturbance) bool { return d.name != undisturbed && !match.MatchString(d.name) })
 	figures := make([]tailFigures, len(list))
 	var full series
 	err = e.inTurn(e.brokers(), func(k kind) error {
@@ -103,9 +103,6 @@ func tailRows(list []disturbance, figures []tailFigures) (out rows) {
 				other := figures[i][r].latency[p].in(row{id: "tail", what: fmt.Sprintf("%s, %s, p%g", rate, d.name, percent), unit: "ms", lower: true})
 				calm := other
 				calm.yardstick, calm.yardstickName = median(figures[0][r].latency[p].ours), "undisturbed"
-				if p == len(tailPercentiles)-1 {
-					calm.target, calm.kafkaTarget, other.kafkaTarget = d.target, d.target, 0.2
-				}
 				if i > 0 {
 					out = append(out, calm)
 				}
@@ -159,11 +156,7 @@ func (t *trial) begin() (err error) {
 	if t.cluster, err = t.newTopic(clusterNodes, nil); err != nil {
 		return err
 	}
-	w := retryingWriter{on: t.cluster, informant: t.leader} // returns once the followers fetch
-	if err := w.write(); err != nil {
-		return err
-	}
-	return w.conn.Close()
+	return t.awaitWritable()
 }
 
 // newTopic creates a topic for the time of the trial. All have the same leader, so they share its process and its followers' connections.

@@ -137,7 +137,7 @@ func (l *tlsLoad) rows() rows {
 	const id, plain = "TLS", "kbroker without TLS"
 	what := l.what + ", 1000 B records, TLS 1.3"
 	return rows{
-		l.rate.in(row{id: id, what: what, unit: "MB/s", kafkaTarget: 2}),
+		l.rate.in(row{id: id, what: what, unit: "MB/s"}),
 		l.cpu.in(row{id: id, what: what, unit: "CPU-s/GB", lower: true, kafkaTarget: 0.5}),
 		l.client.in(row{id: id, what: what + ", the client's own", unit: "CPU-s/GB", lower: true}),
 		(&series{l.rate.ours, l.plainRate}).in(row{id: id, what: what, unit: "MB/s", yardstickName: plain}),

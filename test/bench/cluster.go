@@ -122,6 +122,15 @@ func (c *cluster) createTopic(ctx context.Context, configs map[string]*string, p
 	return fmt.Errorf("the leader of topic %s does not know of it after %s", c.topic, startLimit)
 }
 
+// awaitWritable writes one record to partition 0, and so returns once the followers fetch.
+func (c *cluster) awaitWritable() error {
+	w := retryingWriter{on: c, informant: c.leader}
+	if err := w.write(); err != nil {
+		return err
+	}
+	return w.conn.Close()
+}
+
 // leaders asks a broker for the leaders of a topic's partitions.
 func (b *broker) leaders(topic string) ([]int32, error) {
 	conn, err := dialRaw(b.addr)

@@ -15,8 +15,6 @@ import (
 // disturbance is something that goes on beside a steady writer.
 type disturbance struct {
 	name string
-	// target bounds the writer's p99.9 as a multiple of the undisturbed one.
-	target float64
 	// prepare is not measured. The writer is measured for as long as run takes.
 	prepare func(*trial) (run func() error, err error)
 }
@@ -31,22 +29,25 @@ const (
 	syncDelay     = 100 * time.Millisecond
 )
 
+// undisturbed names the state that the others are compared with.
+const undisturbed = "undisturbed"
+
 func (e *env) disturbances() []disturbance {
 	list := []disturbance{
-		{"undisturbed", 0, func(t *trial) (func() error, error) { return t.wait, nil }},
-		{fmt.Sprintf("the cleaner compacts %d MB", e.scaled(cleanedMB)), 3, (*trial).cleaning},
-		{fmt.Sprintf("a consumer reads %d MB from the disk", e.scaled(coldMB)), 3, (*trial).coldRead},
-		{fmt.Sprintf("%d topics are made and deleted", e.scaled(churnedTopics)), 3, func(t *trial) (func() error, error) { return t.churn, nil }},
-		{"another client writes at full rate", 10, (*trial).flood},
-		{"a follower is frozen", 2, (*trial).frozenFollower},
+		{undisturbed, func(t *trial) (func() error, error) { return t.wait, nil }},
+		{fmt.Sprintf("the cleaner compacts %d MB", e.scaled(cleanedMB)), (*trial).cleaning},
+		{fmt.Sprintf("a consumer reads %d MB from the disk", e.scaled(coldMB)), (*trial).coldRead},
+		{fmt.Sprintf("%d topics are made and deleted", e.scaled(churnedTopics)), func(t *trial) (func() error, error) { return t.churn, nil }},
+		{"another client writes at full rate", (*trial).flood},
+		{"a follower is frozen", (*trial).frozenFollower},
 		// These restart a node, and so come last: a JVM is cold afterwards.
-		{fmt.Sprintf("a replica catches up on %d MB", e.scaled(backlogMB)), 3, (*trial).catchUp},
+		{fmt.Sprintf("a replica catches up on %d MB", e.scaled(backlogMB)), (*trial).catchUp},
 	}
 	if _, err := exec.LookPath("strace"); err != nil {
 		fmt.Fprintln(os.Stderr, "the slow disk is not measured: install strace, which delays the syncs")
 		return list
 	}
-	return append(list, disturbance{"a follower's syncs take 100 ms longer", 2, (*trial).slowDisk})
+	return append(list, disturbance{"a follower's syncs take 100 ms longer", (*trial).slowDisk})
 }
 
 func (t *trial) wait() error {

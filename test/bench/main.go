@@ -3,12 +3,14 @@
 // are the ratios and the processor seconds per gigabyte. Every case is run several times, kbroker and yardstick in turn, and
 // the median stands in the table.
 //
-//	make bench                                   beside the prototype
-//	make bench-kafka                             beside Apache Kafka
-//	go run ./test/bench -run T1                  the cases whose name matches
-//	go run ./test/bench -beside kafka -run T1    likewise
-//	go run ./test/bench -beside ./old-kbroker    beside another build, to see what a change costs
-//	-page docs/performance.md                    puts the table there
+//	make bench-kafka                                         the mixed load and its sweep, beside Apache Kafka
+//	make bench-kafka QUICK=1                                 only their cells with targets and extremes
+//	make bench-kafka RUN=T1                                  the cases whose name matches
+//	make bench                                               beside the prototype
+//	make bench-cost OLD=./old-kbroker                        what produce and fetch cost beside another build
+//	go run ./test/bench -beside ./old-kbroker -run mixed     any other case beside it
+//	-cells 'groups|linger'                                   only these cells of the mixed load
+//	-page docs/performance.md                                puts the tables there
 //
 // It starts the processes that it measures, on ports of the kernel's choice and in a temporary directory, and ends them.
 //
@@ -18,6 +20,7 @@
 //     c.leader and returns the bytes of its records, and give it to env.pair with the figures to make of each sample.
 //   - Anything else, such as brokers with settings of their own, several steps, a restart: use env.inTurn over
 //     env.brokers, take a cluster from env.withNewCluster or env.withCluster, and put what you measure into a series.
+//   - Clients that run at the same time: a cell in cases_mixed.go.
 //   - series.in completes a row with the medians; row.kafkaTarget is what the ratio to Apache Kafka must be.
 package main
 
@@ -60,7 +63,7 @@ func main() {
 		return nil
 	})
 	flag.StringVar(&o.profiles, "profiles", "", "directory for CPU and heap profiles of kbroker under each load; the figures are a little worse with them")
-	flag.StringVar(&o.page, "page", "", "Markdown file whose section for this table is replaced")
+	flag.StringVar(&o.page, "page", "", "Markdown file whose sections for these tables are replaced")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -82,6 +85,12 @@ func (o *options) command() string {
 	}
 	if o.scale != 0 && o.scale != 1 {
 		c += fmt.Sprint(" -scale ", o.scale)
+	}
+	if *onlyCells != "" {
+		c += fmt.Sprintf(" -cells %q", *onlyCells)
+	}
+	if *quick {
+		c += " -quick"
 	}
 	if *onlyWhile != "" {
 		c += fmt.Sprintf(" -while %q", *onlyWhile)
@@ -173,17 +182,19 @@ func run(ctx context.Context, o options) (err error) {
 	switch o.beside {
 	case "prototype":
 	case "kafka":
-		shared.beside, shared.standing, list = apacheKafka, &standing{}, kafkaCases
+		shared.beside, shared.standing, list = apacheKafka, &standing{}, slices.Concat(mixedCases, kafkaCases)
 		defer func() { err = errors.Join(err, shared.standing.stop()) }()
 	default:
-		shared.beside = baselines
+		shared.beside, list = baselines, slices.Concat([]benchCase{{"cost of produce and fetch", costBeside}}, mixedCases, cases)
 		if shared.baseline, err = o.baseline(); err != nil {
 			return err
 		}
 	}
 	table, err := shared.runAll(list, match)
-	if o.page != "" && len(table) > 0 {
-		err = errors.Join(err, updatePage(o.page, table.section(shared.beside, o.command())))
+	if o.page != "" {
+		for _, text := range table.sections(shared.beside, o.command()) {
+			err = errors.Join(err, updatePage(o.page, text))
+		}
 	}
 	return errors.Join(table.print(os.Stdout), err)
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -216,35 +215,7 @@ func (b *broker) kill() error {
 }
 
 // cpu returns the processor time that the process has used, all threads, user and system.
-func (b *broker) cpu() (time.Duration, error) {
-	if runtime.GOOS != "linux" {
-		return 0, errors.New("processor time of another process is read from /proc, which only Linux has")
-	}
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", b.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	return parseCPU(string(data))
-}
-
-// parseCPU reads user and system time from a line of /proc/PID/stat.
-func parseCPU(stat string) (time.Duration, error) {
-	// The command in brackets may hold spaces: count fields behind the last bracket. utime and stime are fields 14 and 15.
-	f := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(f) < 13 {
-		return 0, fmt.Errorf("%d fields in the process's stat", len(f))
-	}
-	var ticks int64
-	for _, s := range f[11:13] {
-		n, err := strconv.ParseInt(s, 10, 64)
-		if err != nil {
-			return 0, err
-		}
-		ticks += n
-	}
-	const tick = time.Second / 100 // USER_HZ, fixed by Linux's interface
-	return time.Duration(ticks) * tick, nil
-}
+func (b *broker) cpu() (time.Duration, error) { return processCPU(b.cmd.Process.Pid) }
 
 // rss returns the resident memory of the process in bytes.
 func (b *broker) rss() (int64, error) { return b.status("VmRSS:") }

@@ -221,6 +221,7 @@ type Controller struct {
 	RequestTimeout      time.Duration `key:"controller.quorum.request.timeout.ms"`
 	ElectionBackoffMax  time.Duration `key:"controller.quorum.election.backoff.max.ms"`
 	RetryBackoff        time.Duration `key:"controller.quorum.retry.backoff.ms"`
+	FoundingTimeout     time.Duration `key:"controller.quorum.founding.timeout.ms"`
 	AutoJoin            bool          `key:"controller.quorum.auto.join.enable"`
 	HeartbeatInterval   time.Duration `key:"broker.heartbeat.interval.ms"`
 	SessionTimeout      time.Duration `key:"broker.session.timeout.ms"`

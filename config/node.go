@@ -23,6 +23,7 @@ func (l *loader) buildNode(c *Config) {
 	if d := c.Value("metadata.log.dir"); d != nil {
 		n.MetadataLogDir = strings.TrimSpace(*d)
 	}
+	l.warnOfOddPaths(n)
 	n.Voters, _ = parseVoters("controller.quorum.voters", c.list("controller.quorum.voters")) // checked with all values
 	n.BootstrapServers = c.list("controller.quorum.bootstrap.servers")
 	alone := n.Broker && n.Controller && len(n.Voters) == 0 && len(n.BootstrapServers) == 0

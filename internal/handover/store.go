@@ -92,7 +92,7 @@ func (s store) readBallot(o *offer) error {
 	}
 	end := len(b) - crc32.Size
 	if end < ballotHead || b[0] != ballotVersion || crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
-		return fmt.Errorf("%s is damaged or of a later version: let the other controllers complete the handover, then start this one with an empty directory", name)
+		return fmt.Errorf("%s is damaged or of a later version: let the other controllers complete the handover, then keep this directory and start this one with a new one", name)
 	}
 	if o.Promised, o.Accepted = int64(binary.BigEndian.Uint64(b[1:])), int64(binary.BigEndian.Uint64(b[9:])); o.Accepted > 0 {
 		o.seed = b[ballotHead:end]

@@ -56,6 +56,8 @@ func (b *Builder) Apply(r Record) error {
 		err = b.feature(r)
 	case *KafkaOriginRecord:
 		b.next.kafkaOrigin = true
+	case *HistoryRecord:
+		err = b.setHistory(r)
 	case *UpgradedRecord:
 		b.next.upgraded = true
 	case *RegisterBrokerRecord:

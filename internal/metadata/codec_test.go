@@ -32,6 +32,7 @@ func everyRecord() []Record {
 		&FeatureRecord{Name: "metadata.version", Level: 33},
 		&UpgradedRecord{},
 		&KafkaOriginRecord{},
+		&HistoryRecord{ID: id(1), Ancestors: []string{"a", "b"}, SourceOffset: 7, SourceEpoch: 4, FirstBrokerEpoch: 1 << 40},
 		register(1, 5),
 		&RegisterBrokerRecord{ID: math.MaxInt32, Epoch: math.MaxInt64, Listeners: []Listener{{"A", "", math.MaxUint16, 3}}, InControlledShutdown: true},
 		&BrokerChangeRecord{ID: 1, Epoch: 5},

@@ -24,6 +24,7 @@ type Image struct {
 	// kafkaOrigin is set under KRaft, and by a KafkaOriginRecord.
 	kafkaOrigin bool
 	repairs     []Repair
+	history     *HistoryRecord
 
 	byName  sortedMap[string, *Topic]
 	byID    sortedMap[model.UUID, *Topic]
@@ -209,6 +210,9 @@ func (img *Image) yieldCluster(yield func(Record) bool) bool {
 		}
 	}
 	if img.upgraded && !yield(&UpgradedRecord{}) || img.kafkaOrigin && !yield(&KafkaOriginRecord{}) {
+		return false
+	}
+	if img.history != nil && !yield(img.history) {
 		return false
 	}
 	for _, c := range img.controllers {

@@ -159,6 +159,8 @@ func newRecord(k recordKind) Record {
 		return &FeatureRecord{}
 	case kindKafkaOrigin:
 		return &KafkaOriginRecord{}
+	case kindHistory:
+		return &HistoryRecord{}
 	case kindUpgraded:
 		return &UpgradedRecord{}
 	case kindRegisterBroker:

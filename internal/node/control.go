@@ -88,8 +88,7 @@ func (n *Node) startObserver(run context.Context) {
 		defer source.Close()
 		err := observer.Run(run)
 		if errors.Is(err, kerr.InconsistentClusterID) {
-			return fmt.Errorf("meta.properties in log.dirs names another cluster than the controllers do; correct the addresses of the controllers, "+
-				"or start with empty log.dirs: %w", err)
+			return fmt.Errorf("meta.properties in log.dirs names another cluster than the controllers do: %w; %s", err, otherClusterAdvice)
 		}
 		return err
 	})
@@ -111,7 +110,7 @@ func (n *Node) startController(run context.Context) error {
 	if err != nil {
 		return err
 	}
-	if n.quorum, err = quorum.Open(o); err != nil {
+	if err := n.openQuorum(o, bootstrap); err != nil {
 		return err
 	}
 	n.metadata = n.quorum
@@ -139,7 +138,7 @@ func (n *Node) startController(run context.Context) error {
 	n.o.Registry.MustRegister(evictionMetrics{n.controller})
 	n.watchQuorumLeader(run)
 	n.run("controller", func() error { return n.controller.Run(run) })
-	n.run("metadata quorum", func() error { return n.quorum.Run(run) })
+	n.run("metadata quorum", func() error { return n.runQuorum(run) })
 	return nil
 }
 
@@ -184,7 +183,8 @@ func (n *Node) refuseRecords(metadata string) error {
 		}
 		if folder != "" {
 			return fmt.Errorf("the cluster's metadata log is missing in %s, and without it nobody knows the topics whose records are here, such as %s: "+
-				"put it back (metadata.log.dir says where it is looked for), or give a new cluster empty directories with log.dirs", metadata, folder)
+				"put it back (metadata.log.dir says where it is looked for), or rebuild it from the partitions with 'kbroker recover'; a new "+
+				"cluster needs other directories in log.dirs", metadata, folder)
 		}
 	}
 	return nil

@@ -1,11 +1,18 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"go.uber.org/zap"
 )
+
+// otherClusterAdvice ends the errors of a node whose directories do not belong to the cluster that it has found. That node may be
+// the only one with data, so the advice deletes nothing.
+const otherClusterAdvice = "check log.dirs and the addresses of the controllers (controller.quorum.voters or " +
+	"controller.quorum.bootstrap.servers). If they are right, the others have founded or recovered a cluster without this node. " +
+	"Keep its directories, which may hold the only copy of the data: docs/recovery.md shows how 'kbroker recover' goes on from there"
 
 // knownCluster returns the id of this node's cluster, or an empty string until it is known.
 func (n *Node) knownCluster() string { return *n.clusterID.Load() }
@@ -23,7 +30,7 @@ func (n *Node) withJoinTimeout(ctx context.Context) (context.Context, context.Ca
 func (n *Node) joinCluster(ctx, run context.Context) error {
 	if n.o.Config.Node.Broker || n.knownCluster() == "" && len(n.o.Config.Node.Voters) == 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = n.withJoinTimeout(ctx)
+		ctx, cancel = n.withMetadataTimeout(ctx)
 		defer cancel()
 	}
 	if c := &n.o.Config.Node; n.quorum != nil && n.knownCluster() == "" && len(c.Voters) == 0 && !c.Standalone {
@@ -34,12 +41,12 @@ func (n *Node) joinCluster(ctx, run context.Context) error {
 	introduced := n.startMembership(run)
 	for offset := int64(0); n.metadata.Image().ClusterID() == ""; offset = n.metadata.Image().Offset() + 1 {
 		if err := n.metadata.WaitPublished(ctx, offset); err != nil {
-			return fmt.Errorf("the cluster's metadata are not there: no majority of the controllers could be reached: %w", err)
+			return fmt.Errorf("the cluster's metadata are not there: %s: %w", cmp.Or(n.quorumObstacle(), noMajority), err)
 		}
 	}
 	id := n.metadata.Image().ClusterID()
 	if own := n.knownCluster(); own != "" && own != id {
-		return fmt.Errorf("this node belongs to cluster %s, the controllers to cluster %s: check controller.quorum.voters and log.dirs", own, id)
+		return fmt.Errorf("this node belongs to cluster %s, the controllers to cluster %s: %s", own, id, otherClusterAdvice)
 	}
 	if n.knownCluster() != id {
 		n.identifyMetadataDir()
@@ -66,6 +73,6 @@ func (n *Node) refusedBy(id int32, err error) {
 	}
 	n.refusals.by[id] = true
 	if len(n.refusals.by) > len(n.quorum.Voters())/2 {
-		n.fail(fmt.Errorf("the other controllers refuse this node: %w", err))
+		n.fail(fmt.Errorf("the other controllers refuse this node: %w; %s", err, otherClusterAdvice))
 	}
 }

@@ -74,13 +74,17 @@ func (s *membershipState) next() (next step, rival *metadata.Controller) {
 	if own.Voter = known.Voter; !known.Equal(&own) {
 		return announce, nil
 	}
-	if known.Voter || !s.autoJoin {
+	if known.Voter {
 		return rest, nil
 	}
 	for _, c := range s.img.Controllers() {
-		if c.Voter && c.Member.Node() == own.Member.Node() {
+		// A voter with this node's directory id is the damaged log that this one replaces.
+		if c.Voter && c.Member.Node() == own.Member.Node() && (s.autoJoin || c.Directory == own.Directory) {
 			return replace, c
 		}
+	}
+	if !s.autoJoin {
+		return rest, nil
 	}
 	return vote, nil
 }
@@ -91,7 +95,7 @@ func (n *Node) startMembership(run context.Context) bool {
 		return n.quorum == nil
 	}
 	m := &membership{n: n, self: *n.describeSelf(), announced: -1, heard: time.Now(), changed: make(chan struct{}, 1)}
-	m.self.Member = n.quorum.Member()
+	m.self.Member, m.owedVote = n.quorum.Member(), n.isOwedVote()
 	n.quorum.Subscribe(func(_ *metadata.Image, d *metadata.Delta) {
 		if d.Controllers || len(d.Features) > 0 {
 			m.signal()
@@ -108,6 +112,7 @@ type membership struct {
 	announced int32
 	heard     time.Time // when a leader was last heard of
 	changed   chan struct{}
+	owedVote  bool // see voteFile
 }
 
 func (m *membership) signal() {
@@ -125,8 +130,8 @@ func (m *membership) run(ctx context.Context) error {
 		_, reign := m.n.directory.Active()
 		wait, err := m.step(ctx)
 		if errors.Is(err, kerr.InvalidVoterKey) {
-			return fmt.Errorf("another disk of this node is a member of the metadata quorum, and this one was taken for it: remove its metadata log and "+
-				"start with controller.quorum.bootstrap.servers in the place of controller.quorum.voters: %w", err)
+			return fmt.Errorf("another disk of this node is a member of the metadata quorum, and this one was taken for it: move its directory "+
+				"__cluster_metadata-0 to a safe place and start with controller.quorum.bootstrap.servers in the place of controller.quorum.voters: %w", err)
 		}
 		if errors.Is(err, kerr.VoterNotFound) && m.self.Member.Log() != 0 {
 			return fmt.Errorf("the metadata quorum takes no new members: finalize kraft.version 1 first (kbroker feature upgrade kraft.version=1): %w", err)
@@ -157,7 +162,10 @@ func (m *membership) step(ctx context.Context) (time.Duration, error) {
 	s := membershipState{
 		// A standalone node is about to read its membership from its own log, and has no other node to ask.
 		self: m.self, img: m.n.quorum.Image(), empty: len(m.n.quorum.Voters()) == 0 && !m.n.o.Config.Node.Standalone, led: lead.LeaderID != model.NoLeader, silentFor: time.Since(m.heard), epoch: lead.Epoch,
-		announced: m.announced, autoJoin: m.n.o.Config.Controller.AutoJoin,
+		announced: m.announced, autoJoin: m.n.o.Config.Controller.AutoJoin || m.owedVote,
+	}
+	if known := s.img.Controller(m.self.Member); m.owedVote && known != nil && known.Voter {
+		m.owedVote = m.n.settleVote() != nil
 	}
 	next, rival := s.next()
 	switch next {
@@ -176,6 +184,12 @@ func (m *membership) step(ctx context.Context) (time.Duration, error) {
 		}
 		return membershipRetry, err
 	case replace:
+		if !s.autoJoin {
+			if err := m.n.oweVote(); err != nil {
+				return membershipRetry, err
+			}
+			m.owedVote = true
+		}
 		req := kmsg.NewPtrRemoveRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = rival.Member.Node(), rival.Directory
 		return membershipRetry, m.ask(ctx, req)

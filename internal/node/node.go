@@ -108,6 +108,8 @@ type Node struct {
 	sasl         saslSetup
 	problems     problemSources
 	losses       *dataloss.Journal
+	// obstacle, if set, says what the start is waiting for.
+	obstacle atomic.Pointer[func() string]
 	// sockets and controllerSockets are open, and belong to the node until a server takes them over.
 	sockets, controllerSockets []server.Listener
 	ready, caughtUp            atomic.Bool

@@ -13,7 +13,7 @@ import (
 // returns the reason. The result is only a report: the node keeps serving whatever it can. It is safe for concurrent use.
 func (n *Node) Ready() error {
 	if !n.ready.Load() {
-		return errors.New("starting or stopping")
+		return n.whyNotStarted()
 	}
 	if leader, _ := n.quorumLeader(); leader == model.NoLeader {
 		return errors.New("no quorum: this node is in contact with no active controller; a majority of the controllers must run and be reachable")

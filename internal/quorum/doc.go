@@ -17,6 +17,7 @@
 //	%020d.raftlog            segments of the log, numbered from 1 in order of creation
 //	%020d-%010d.snapshot     the image after the entry of that index and term
 //	quorum-state             keeps Apache Kafka from starting here (keepKafkaOut)
+//	incomplete               this voter is still fetching a log that it has lost (rollcall.go)
 //	*.tmp                    unfinished; removed at open
 //
 // Invariants (tests cite them):
@@ -33,4 +34,6 @@
 //	Q6  The first error of a write or sync ends Run: what is on disk is no longer known, so nothing may be built on it. A lack
 //	    of space or file descriptors only suspends the member, until the log is cut back to its last sync (shortage.go).
 //	Q7  A node without peers does not tick: an idle single voter costs no CPU.
+//	Q8  A voter that may have lost its log neither votes nor acknowledges before it knows what it may have promised (rollcall.go).
+//	Q9  Members of different histories ignore each other, also with the same cluster id (history.go).
 package quorum

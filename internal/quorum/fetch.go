@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,6 +32,9 @@ var errHistory = fmt.Errorf("the metadata known to this node are not those of th
 // Fetch answers an Observer, and waits if there are no new entries. The answer lacks the leader's address, which this package
 // does not know. Errors wrap a *kerr.Error or come from ctx.
 func (q *Quorum) Fetch(ctx context.Context, req *private.FetchMetadataRequest) (*private.FetchMetadataResponse, error) {
+	if q.Image().HistoryID().Contradicts(metadata.HistoryID(req.History)) && q.leader.Load().Active {
+		return nil, errHistory
+	}
 	if req.SnapshotIndex > 0 {
 		return q.fetchSnapshot(req)
 	}
@@ -100,7 +104,18 @@ func (q *Quorum) readEntries(req *private.FetchMetadataRequest) (*private.FetchM
 // data: the observer begins again.
 func (q *Quorum) fetchSnapshot(req *private.FetchMetadataRequest) (*private.FetchMetadataResponse, error) {
 	resp := q.newFetchResponse()
-	f, err := q.opts.FS.Open(snapshotPath(q.opts.Dir, position{uint64(req.SnapshotIndex), uint64(req.SnapshotEpoch)}), os.O_RDONLY, 0)
+	at := position{uint64(req.SnapshotIndex), uint64(req.SnapshotEpoch)}
+	if req.SnapshotOffset == 0 { // a damaged snapshot would end the observer
+		if _, err := readSnapshotFile(q.opts.FS, q.opts.Dir, at); isDamage(err) {
+			q.post(func() {
+				if q.loop.storage.snap == at {
+					q.snapshotUnreadable(err)
+				}
+			})
+			return resp, nil
+		}
+	}
+	f, err := q.opts.FS.Open(snapshotPath(q.opts.Dir, at), os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return resp, nil
 	}

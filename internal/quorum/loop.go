@@ -50,6 +50,15 @@ type loopState struct {
 	// this member's log (lost.go).
 	knownCommit, ignoredTerm uint64
 
+	roll rollCall
+	// damaged is nil unless a damaged copy of the log waits for its removal.
+	damaged *damagedCopies
+	// foreign are the voters whose last message came from another history.
+	foreign []uint64
+	// mustRewrite is set when a file was found damaged. awaitRewrite are the calls of Check that wait for its replacement.
+	mustRewrite  bool
+	awaitRewrite []chan<- error
+
 	snapshotting bool
 	// sinceSnapshot counts the log bytes written since the last snapshot was begun, snapshotBytes those of that snapshot.
 	sinceSnapshot, snapshotBytes int64
@@ -80,6 +89,7 @@ func (q *Quorum) Run(ctx context.Context) error {
 	q.stepDown(Leadership{LeaderID: model.NoLeader, Epoch: q.leader.Load().Epoch}, ErrClosed)
 	q.proposals.Close(func(p *proposal) { p.done(model.NoOffset, ErrClosed) })
 	q.calls.Close(func(c *loopCall) { c.cancel(ErrClosed) })
+	q.answerRewrite(ErrClosed)
 	q.pub.close()
 	q.group.Wait()
 	return errors.Join(err, q.loop.wal.close())
@@ -104,12 +114,26 @@ func (q *Quorum) run(ctx context.Context) error {
 	if err := q.processReady(); err != nil {
 		return err
 	}
-	for q.group.Sleep(ctx, min(q.untilTick(), q.untilCampaign()), q.wake) {
-		if err := q.turn(); err != nil {
-			return err
+	q.loop.roll.began = time.Now()
+	if q.loop.roll.waiting {
+		q.callRoll()
+	}
+	err := q.upkeep()
+	for err == nil && q.group.Sleep(ctx, min(q.untilTick(), q.untilCampaign()), q.wake) {
+		if err = q.turn(); err == nil {
+			err = q.upkeep()
 		}
 	}
-	return nil
+	return err
+}
+
+// upkeep looks after this member's own log once a turn has been written.
+func (q *Quorum) upkeep() error {
+	if err := q.advanceRollCall(); err != nil {
+		return err
+	}
+	q.dropDamaged()
+	return errors.Join(q.rewriteIfDamaged(), q.checkHistory())
 }
 
 // turn handles what has arrived. Items that are drained together share one write and one sync. Raft's output is processed
@@ -187,6 +211,10 @@ func (q *Quorum) processReady() error {
 // tick advances raft's clock. A follower that has not caught up also asks for the read index, on every tick because messages may
 // be lost.
 func (q *Quorum) tick() {
+	if q.loop.roll.waiting {
+		q.callRoll()
+		return
+	}
 	q.loop.node.Tick()
 	if q.loop.readIndex == 0 && !q.pub.opened() && q.loop.soft.Lead != raft.None {
 		// Requests are told apart by their context, also those of different members.
@@ -218,9 +246,7 @@ func (q *Quorum) handleReady() error {
 		l.readIndex = max(r.Index, 1)
 	}
 	q.updateLeadership()
-	if messages := q.dropUnsafeCampaign(rd.Messages); len(messages) > 0 && q.opts.Transport != nil {
-		q.opts.Transport.Send(messages)
-	}
+	q.send(q.dropUnsafeCampaign(rd.Messages)...)
 	if len(rd.Entries) > 0 {
 		q.indexProposals(rd.Entries)
 	}

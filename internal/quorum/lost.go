@@ -25,12 +25,15 @@ func (q *Quorum) safeToStep(m *pb.Message) bool {
 	l := &q.loop
 	switch m.GetType() {
 	case pb.MsgHeartbeat:
+		if m.GetTerm() < l.hard.GetTerm() {
+			return true // raft's answer deposes the sender, which would otherwise pass its leadership between two such members for ever
+		}
 		if commit, last := m.GetCommit(), l.storage.last(); commit > last { // the leader names nothing that was not confirmed
 			q.reportLoss(m, last)
 		}
 	case pb.MsgApp, pb.MsgSnap:
 	case pb.MsgVote, pb.MsgPreVote:
-		return m.GetIndex() >= l.knownCommit
+		return m.GetIndex() >= l.knownCommit && l.roll.mayVoteFor(m)
 	default:
 		return true
 	}
@@ -46,9 +49,9 @@ func (q *Quorum) reportLoss(m *pb.Message, last uint64) {
 		q.log.Error("this controller has lost a part of the metadata log: the disk was replaced, or has lost what was synced. It gets everything anew "+
 			"from the next leader", zap.Int32("leader", nodeOf(m.GetFrom())), zap.Uint64("had", m.GetCommit()), zap.Uint64("has", last))
 	}
-	q.opts.Transport.Send([]*pb.Message{{
+	q.send(&pb.Message{
 		Type: pb.MsgHeartbeatResp.Enum(), From: new(uint64(q.self)), To: new(m.GetFrom()), Term: new(m.GetTerm()), Context: lostLog,
-	}})
+	})
 }
 
 // handleLossReport reports whether a message is a loss report. A leader that receives one transfers leadership.
@@ -65,7 +68,8 @@ func (q *Quorum) handleLossReport(m *pb.Message) bool {
 
 // dropUnsafeCampaign drops the vote requests of a member that lacks committed entries.
 func (q *Quorum) dropUnsafeCampaign(messages []*pb.Message) []*pb.Message {
-	if q.loop.storage.last() >= q.loop.knownCommit {
+	l := &q.loop
+	if l.storage.last() >= l.knownCommit && !l.roll.waiting && l.storage.end().compare(l.roll.newest) >= 0 {
 		return messages
 	}
 	return slices.DeleteFunc(slices.Clone(messages), func(m *pb.Message) bool {

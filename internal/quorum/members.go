@@ -93,7 +93,7 @@ func (q *Quorum) create(w *wal, blank bool) (*replayed, error) {
 	for _, f := range founders {
 		if f.Voter = true; f.Member.Node() == q.opts.NodeID {
 			if blank && f.Member != w.member {
-				return nil, errors.New("this node has been started as another member of the quorum: empty its directories and format it again")
+				return nil, errors.New("this node has been started as another member of the quorum: if its cluster has never run, format it again in new directories")
 			}
 			w.member = f.Member
 		}

@@ -100,6 +100,7 @@ func (b *Observer) follow(ctx context.Context) error {
 		at := b.Image()
 		resp, err := b.o.Source.FetchMetadata(ctx, &private.FetchMetadataRequest{
 			NodeID: b.o.NodeID, Index: max(0, at.Offset()), Epoch: at.Epoch(), MaxBytes: maxFetchBytes, MaxWaitMillis: int32(b.o.Wait / time.Millisecond),
+			History: uint64(at.HistoryID()),
 		})
 		if err != nil {
 			if ctx.Err() != nil {

@@ -58,6 +58,13 @@ type Options struct {
 	// Founders takes the place of Founder if a new quorum has several voters. It includes this node, has the member ids filled
 	// in, and must be the same on all founders except for its order.
 	Founders []metadata.Controller
+	// Refetch lets Open replace a damaged log by a new one, which other voters refill. Without it Open fails.
+	Refetch bool
+	// HasRecords, if set, reports whether the node holds records of partitions. A voter with a new log then founds no cluster,
+	// nor lets the others.
+	HasRecords func() bool
+	// VoterWait is how long a voter with a new log waits for all other voters before it goes on with a majority (Q8).
+	VoterWait time.Duration
 	// Transport may be nil when this node is the only voter.
 	Transport Transport
 	Logger    *zap.Logger

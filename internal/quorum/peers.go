@@ -32,6 +32,9 @@ func (q *Quorum) step(m *pb.Message) {
 		q.log.Debug("dropped a metadata quorum message for another member", zap.Uint64("to", m.GetTo()))
 		return
 	}
+	if q.isForeign(m) || q.handleRollCall(m) {
+		return
+	}
 	if s := m.GetSnapshot(); m.GetType() == pb.MsgSnap {
 		// Checked here so that a damaged one costs a message and not this node.
 		if _, err := decodeSnapshot(s.GetData()); err != nil {

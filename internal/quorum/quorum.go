@@ -49,6 +49,9 @@ type Quorum struct {
 	running  atomic.Bool
 	watchers []func()
 	writeErr atomic.Pointer[error]
+	// waiting and refetching hold the results of Waiting and Refetching.
+	waiting    atomic.Pointer[string]
+	refetching atomic.Bool
 
 	// loop is what only the loop's goroutine touches (after Open).
 	loop loopState
@@ -87,7 +90,13 @@ func Open(o Options) (*Quorum, error) {
 	q.calls = loop.NewQueue[*loopCall](&q.group, queueLength, q.wake)
 	q.pub.init(&q.group)
 	q.leader.Store(&Leadership{LeaderID: model.NoLeader})
-	if err := q.open(); err != nil {
+	err := q.open()
+	if errors.Is(err, ErrCorrupt) && o.Refetch {
+		if err = q.setAside(err); err == nil {
+			err = q.open()
+		}
+	}
+	if err != nil {
 		return nil, fmt.Errorf("open metadata log in %s: %w", o.Dir, err)
 	}
 	return q, nil
@@ -126,6 +135,9 @@ func (q *Quorum) open() error {
 		q.log.Warn("cut a torn write off the metadata log", zap.String("dir", q.opts.Dir), zap.Int64("bytes", log.dropped))
 	}
 	if err := q.restore(w, log, snap); err != nil {
+		return errors.Join(err, w.close())
+	}
+	if err := errors.Join(q.findDamaged(), q.beginRollCall()); err != nil {
 		return errors.Join(err, w.close())
 	}
 	return nil

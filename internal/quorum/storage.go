@@ -79,7 +79,7 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	var conf *pb.ConfState
-	b, err := vfs.ReadFile(s.fs, snapshotPath(s.dir, s.snap))
+	b, err := readSnapshotFile(s.fs, s.dir, s.snap)
 	if err == nil {
 		conf, err = snapshotConf(b)
 	}

@@ -90,22 +90,12 @@ func (r *replayed) add(a *appended) error {
 // openWAL reads all segments and opens the last one for appending. For a folder without segments, found is false and the caller
 // must call create; the wal then has the node's static member id.
 func openWAL(fsys vfs.FS, dir string, nodeID int32) (w *wal, r *replayed, found bool, err error) {
-	w = &wal{fs: fsys, dir: dir, member: model.NewMemberID(nodeID, 0), nextFrame: 1}
-	numbers, err := listNumbered(fsys, dir, segmentSuffix)
+	w, r, err = replayWAL(fsys, dir, nodeID)
 	if err != nil {
 		return nil, nil, false, err
 	}
-	if len(numbers) == 0 {
+	if len(w.segments) == 0 {
 		return w, nil, false, nil
-	}
-	r = &replayed{}
-	for i, n := range numbers {
-		if i > 0 && n != numbers[i-1]+1 {
-			return nil, nil, false, fmt.Errorf("%s: segment %d is missing: %w", dir, numbers[i-1]+1, ErrCorrupt)
-		}
-		if err := w.replaySegment(n, i == 0, i == len(numbers)-1, r); err != nil {
-			return nil, nil, false, fmt.Errorf("%s: %w", w.path(n), err)
-		}
 	}
 	if err := w.openLast(r.dropped > 0); err != nil {
 		return nil, nil, false, err
@@ -115,6 +105,24 @@ func openWAL(fsys vfs.FS, dir string, nodeID int32) (w *wal, r *replayed, found 
 		return nil, nil, false, errors.Join(fmt.Errorf("sync metadata log: %w", err), w.close())
 	}
 	return w, r, true, nil
+}
+
+// replayWAL reads all segments and changes nothing. Beside an error it returns what came before it.
+func replayWAL(fsys vfs.FS, dir string, nodeID int32) (*wal, *replayed, error) {
+	w, r := &wal{fs: fsys, dir: dir, member: model.NewMemberID(nodeID, 0), nextFrame: 1}, &replayed{}
+	numbers, err := listNumbered(fsys, dir, segmentSuffix)
+	if err != nil {
+		return w, r, err
+	}
+	for i, n := range numbers {
+		if i > 0 && n != numbers[i-1]+1 {
+			return w, r, fmt.Errorf("%s: segment %d is missing: %w", dir, numbers[i-1]+1, ErrCorrupt)
+		}
+		if err := w.replaySegment(n, i == 0, i == len(numbers)-1, r); err != nil {
+			return w, r, fmt.Errorf("%s: %w", w.path(n), err)
+		}
+	}
+	return w, r, nil
 }
 
 // removeUnfinished deletes the temporary files that a crash has left.

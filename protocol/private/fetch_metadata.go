@@ -1,6 +1,9 @@
 package private
 
 import (
+	"bytes"
+	"encoding/binary"
+
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -24,7 +27,12 @@ type FetchMetadataRequest struct {
 	MaxBytes int32
 	// MaxWaitMillis is how long the answer may take when there is nothing new.
 	MaxWaitMillis int32
+	// History identifies the log that the requester's entries come from; 0 if it has none. It is a tagged field.
+	History uint64
 }
+
+// historyTag is the tag of FetchMetadataRequest.History.
+const historyTag = 0
 
 // FetchMetadataResponse carries entries. If the entries that the requester needs are deleted, it carries a piece of a
 // snapshot.
@@ -83,7 +91,11 @@ func (m *FetchMetadataRequest) AppendTo(b []byte) []byte {
 	b = kbin.AppendInt32(b, m.SnapshotEpoch)
 	b = kbin.AppendInt64(b, m.SnapshotOffset)
 	b = kbin.AppendInt32(b, m.MaxBytes)
-	return noTags(kbin.AppendInt32(b, m.MaxWaitMillis))
+	b = kbin.AppendInt32(b, m.MaxWaitMillis)
+	if m.History == 0 {
+		return noTags(b)
+	}
+	return kbin.AppendInt64(append(b, 1, historyTag, 8), int64(m.History)) // one tag of 8 bytes
 }
 
 // ReadFrom implements kmsg.Request.
@@ -93,6 +105,11 @@ func (m *FetchMetadataRequest) ReadFrom(src []byte) error {
 	m.Index, m.Epoch = r.Int64(), r.Int32()
 	m.SnapshotIndex, m.SnapshotEpoch, m.SnapshotOffset = r.Int64(), r.Int32(), r.Int64()
 	m.MaxBytes, m.MaxWaitMillis = r.Int32(), r.Int32()
+	m.History = 0
+	if tags := []byte{1, historyTag, 8}; len(r.Src) == len(tags)+8 && bytes.HasPrefix(r.Src, tags) {
+		m.History = binary.BigEndian.Uint64(r.Src[len(tags):])
+		return nil
+	}
 	return r.end("FetchMetadata request")
 }
 

@@ -44,8 +44,8 @@ type fetchOp struct {
 	// These fields are used once the request has parked.
 	claims  atomic.Int32
 	expired atomic.Bool
-	retried bool // it was woken before
-	timer   *time.Timer
+	retried bool        // it was woken before
+	timer   *time.Timer // nil if it uses its session's
 	stop    func() bool
 }
 

@@ -4,13 +4,18 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/kbroker/kbroker/internal/loop"
 )
 
 // park makes a request wait until its Watch wakes it, its time is over or ctx ends.
 func (op *fetchOp) park(ctx context.Context) {
 	op.claim()
 	expire := op.expire
-	op.timer, op.stop = time.AfterFunc(op.req.MaxWait, expire), context.AfterFunc(ctx, expire)
+	if op.watch == nil || !op.watch.timer.start(op) {
+		op.timer = time.AfterFunc(op.req.MaxWait, expire)
+	}
+	op.stop = context.AfterFunc(ctx, expire)
 	op.b.stats.parkedFetches.Add(1)
 	if op.watch == nil {
 		op.watchWithoutSession()
@@ -46,7 +51,10 @@ func (op *fetchOp) wake() {
 	case op.b.o.Scheduler != nil: // the simulator runs one thing at a time, and its reads do not wait
 		op.run()
 	default:
-		go op.run()
+		go func() {
+			loop.GrowStack()
+			op.run()
+		}()
 	}
 }
 
@@ -89,7 +97,11 @@ func (op *fetchOp) attempt(last bool) (answered bool) {
 		releaseAll(op.results)
 		return false
 	}
-	op.timer.Stop()
+	if op.timer != nil {
+		op.timer.Stop()
+	} else {
+		op.watch.timer.stop(op)
+	}
 	op.stop()
 	if op.req.Watch == nil {
 		for i := range op.req.Partitions {

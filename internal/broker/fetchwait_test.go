@@ -304,3 +304,30 @@ func TestAnErrorEndsTheWaitForMinBytes(t *testing.T) {
 		require.Equal(t, begin, time.Now())
 	})
 }
+
+// The requests of a session share a timer. Each still gets exactly its own time, whatever the earlier ones asked for.
+func TestEachFetchOfASessionHasItsOwnDeadline(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		n := c.nodes[1]
+		c.createTopic("a", []int32{1})
+		w, rng := n.watcher(asConsumer, "a"), rand.New(rand.NewPCG(1, 2))
+		for range 200 {
+			wait := time.Duration(1+rng.IntN(6000)) * time.Millisecond
+			begin, answer := time.Now(), w.begin(wait)
+			if rng.IntN(3) > 0 {
+				wait /= 10
+				time.Sleep(wait)
+				n.must("a", "x")
+			}
+			answer()
+			require.Equal(t, wait, time.Since(begin))
+			time.Sleep(time.Duration(rng.IntN(2)) * time.Second)
+		}
+		begin, superseded, newer := time.Now(), w.begin(2*time.Second), w.begin(time.Second)
+		newer()
+		require.Equal(t, time.Second, time.Since(begin))
+		superseded()
+		require.Equal(t, 2*time.Second, time.Since(begin))
+	})
+}

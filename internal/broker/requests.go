@@ -171,6 +171,7 @@ type DeletedRecords struct {
 
 // DataPlane is the interface for request handlers. Its methods are safe for concurrent use. A done callback runs exactly once, on any
 // goroutine including the caller's, and must not block. When ctx ends, a request completes early with what it has.
+// Only the callback of Fetch may block: it runs on the caller's goroutine, or on one that has nothing else to do.
 type DataPlane interface {
 	Produce(ctx context.Context, r ProduceRequest, done func([]ProduceResult))
 	Fetch(ctx context.Context, r FetchRequest, done func([]FetchedPartition))

@@ -28,6 +28,8 @@ import (
 //
 // The zero value is ready and safe for concurrent use. Its lock is a leaf: take it last and call nothing under it.
 type Watch struct {
+	timer sessionTimer
+
 	mu struct {
 		sync.Mutex
 		op     *fetchOp  // the newest request

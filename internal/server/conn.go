@@ -69,8 +69,7 @@ func (s *Server) newConn(l *Listener, socket net.Conn, host string) *conn {
 		s: s, listener: l, socket: socket,
 		peer: &api.Peer{Listener: l.Name, Host: host, Principal: identity.Anonymous()},
 	}
-	send := c.send
-	c.q = newQueue(func() { c.writers.Go(send) })
+	c.q = newQueue(c.startWriter)
 	if l.TLS != nil {
 		c.encrypted = netio.NewTLS(socket, tls.Server, l.TLS.ServerConfig())
 	}

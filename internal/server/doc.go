@@ -13,7 +13,8 @@
 // An idle connection has one goroutine, its reader. The reader authenticates the peer, and then reads, decodes and serves one
 // request after another. A writer starts when another goroutine answers the request at the head of the queue, and ends when no
 // answer is ready. Only the holder of the queue's write token sends. The reader takes the token for answers that are ready when
-// their handler returns, which saves a goroutine switch. Under TLS, another goroutine serves a large Produce in the reader's place.
+// their handler returns, which saves a goroutine switch. So does the goroutine of a Fetch that has waited (api.Reply.Direct).
+// Under TLS, another goroutine serves a large Produce in the reader's place.
 //
 // A connection holds at most pendingRequests unanswered requests of together pendingBytes, one frame read ahead, and one
 // answer to a request other than Produce. A frame has at most socket.request.max.bytes.

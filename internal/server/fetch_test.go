@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -135,6 +136,8 @@ func TestFetchAnswersArriveAsIfEncodedWhole(t *testing.T) {
 		"tail":     {{0, 0}, {0, 3 << 20}},
 		"many":     {{0, 9000}, {1, 9000}, {2, 9000}, {3, 1}},
 		"last one": {{3<<20 - 1, 1}},
+		"copied":   slices.Repeat([][2]int{{3, 700}, {9, copiedBytes}}, 40),
+		"in turn":  slices.Repeat([][2]int{{3, 700}, {9, copiedBytes + 1}, {0, 0}}, 5),
 	} {
 		for _, version := range []int16{4, 11, 12, 18} {
 			for _, file := range []vfs.File{osFile, memFile{content: content}} {
@@ -235,6 +238,34 @@ func TestRecordsAreReleasedWhenTheConnectionEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A late answer with small ranges of many partitions takes no writer and one write. A pipe delivers each write by itself.
+func TestADirectAnswerIsWrittenByItsGoroutineInOnePiece(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		content := testContent(1000)
+		f := start(t, nil)
+		res := &fetchResult{file: memFile{content: content}, ranges: slices.Repeat([][2]int{{0, 1000}}, 50)}
+		reply, whole := res.answer(11, content)
+		reply.Direct = true
+		var give func(api.Reply)
+		f.service.serve = func(_ context.Context, _ *api.API, _ *api.Request, r func(api.Reply)) { give = r }
+		c := f.pipes.dial(t, "10.0.0.1")
+		send(t, c, 1, fetchRequest(11))
+		synctest.Wait()
+		var returned atomic.Bool
+		go func() {
+			give(reply)
+			returned.Store(true)
+		}()
+		synctest.Wait()
+		require.False(t, returned.Load())
+		n, err := c.Read(make([]byte, 1<<20))
+		require.NoError(t, err)
+		require.Equal(t, 8+len(whole.AppendTo(nil)), n)
+		synctest.Wait()
+		require.True(t, returned.Load())
+	})
 }
 
 // A file that cannot be read ends the connection: the answer's length was sent already.

@@ -26,6 +26,8 @@ type pending struct {
 	received time.Time
 	// intercepted means that reply was set before the request was queued, and the service never sees the request.
 	intercepted bool
+	// direct means that the goroutine that has answered holds the write token. Only that goroutine uses the field.
+	direct bool
 
 	// Guarded by the queue.
 	next     *pending
@@ -40,8 +42,8 @@ func (p *pending) overlaps() bool { return p.api != nil && p.api.Overlaps }
 type queue struct {
 	// changed wakes the reader when there is room or its turn has come. It has capacity 1.
 	changed chan struct{}
-	// startWriter passes the write token to a new goroutine. It is called under mu, and never after close.
-	startWriter func()
+	// startWriter passes the write token on when the head has been answered. It is called under mu, and never after close.
+	startWriter func(head *pending)
 
 	mu struct {
 		sync.Mutex
@@ -56,7 +58,7 @@ type queue struct {
 	}
 }
 
-func newQueue(startWriter func()) *queue {
+func newQueue(startWriter func(*pending)) *queue {
 	return &queue{changed: make(chan struct{}, 1), startWriter: startWriter}
 }
 
@@ -130,7 +132,7 @@ func (q *queue) answer(p *pending, r api.Reply) bool {
 	readerSends := q.mu.reading && q.mu.tail == p
 	if q.mu.head == p && !q.mu.writing && !readerSends {
 		q.mu.writing = true
-		q.startWriter()
+		q.startWriter(p)
 	}
 	return true
 }

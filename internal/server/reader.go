@@ -208,7 +208,7 @@ func (c *conn) releaseFrame(f *frame, size int) {
 	f.budget.release(size)
 }
 
-// answer queues the answer to a request. Any goroutine may call it, and it does not block.
+// answer queues the answer to a request. Any goroutine may call it. It blocks only if the reply is Direct.
 func (c *conn) answer(p *pending, r api.Reply) {
 	c.releaseFrame(&p.frame, p.size)
 	if r.Throttle > 0 {
@@ -216,6 +216,9 @@ func (c *conn) answer(p *pending, r api.Reply) {
 	}
 	if !c.q.answer(p, r) && r.Fetch != nil {
 		r.Fetch.Release()
+	}
+	if p.direct {
+		c.runWriter()
 	}
 }
 

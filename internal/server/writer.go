@@ -12,14 +12,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 
 const (
 	// coalescedBytes is the size up to which ready answers share one write.
 	coalescedBytes = 64 << 10
-	// copiedBytes is the size up to which the records of a Fetch answer are copied instead of sent from the file. Up to there
-	// the copy costs less than another system call.
+	// copiedBytes is the size up to which the records of one partition are copied instead of sent from the file. Up to there
+	// the copy costs less than the system calls that it saves.
 	copiedBytes = 8 << 10
 )
 
@@ -43,15 +44,37 @@ type outBuffer struct {
 	done  []*pending // whose answers are in bytes
 }
 
+// release returns a buffer to the pool, unless it has grown large.
+func (b *outBuffer) release() {
+	if cap(b.bytes) <= 2*coalescedBytes {
+		b.bytes, b.done = b.bytes[:0], b.done[:0]
+		outBuffers.Put(b)
+	}
+}
+
+// startWriter hands the write token to the goroutine that has answered the head of the queue, or to a new one.
+func (c *conn) startWriter(head *pending) {
+	c.writers.Add(1)
+	if head.reply.Direct {
+		head.direct = true
+		return
+	}
+	go func() {
+		loop.GrowStack()
+		c.runWriter()
+	}()
+}
+
+// runWriter is the work of the goroutine that startWriter has chosen.
+func (c *conn) runWriter() {
+	defer c.writers.Done()
+	c.send()
+}
+
 // send writes all ready answers in order. The caller must hold the write token, and send releases it.
 func (c *conn) send() {
 	out := outBuffers.Get().(*outBuffer)
-	defer func() {
-		if cap(out.bytes) <= 2*coalescedBytes {
-			out.bytes, out.done = out.bytes[:0], out.done[:0]
-			outBuffers.Put(out)
-		}
-	}()
+	defer out.release()
 	for {
 		if p := c.q.pop(); p != nil {
 			out.done = append(out.done, p)
@@ -157,60 +180,60 @@ func setSize(answer []byte, more int) error {
 	return nil
 }
 
-// encodeFetch appends a Fetch answer. Its records are read into the buffer when they are few; otherwise everything up to
-// the last record is sent.
+// encodeFetch appends a Fetch answer, and sends its beginning if it is long. The last bytes stay in the buffer.
 func (c *conn) encodeFetch(out *outBuffer, r *api.Reply, start int) error {
 	head, cuts := r.Fetch.AppendTo(out.bytes)
-	records := r.Fetch.RecordBytes()
-	if err := setSize(head[start:], records); err != nil {
+	if err := setSize(head[start:], r.Fetch.RecordBytes()); err != nil {
 		return err
 	}
-	if len(cuts) == 0 {
-		out.bytes = head
-		r.Fetch.Release()
-		r.Fetch = nil
-		return nil
-	}
-	if records <= copiedBytes {
-		return c.inlineRecords(out, r, head, cuts, records)
-	}
-	at := 0
-	for _, cut := range cuts {
-		if err := c.out.Write(head[at:cut.At], true); err != nil {
-			return err
-		}
-		c.moved(cut.At - at)
-		at = cut.At
-		if err := c.sendRecords(cut, r.Background); err != nil {
+	out.bytes = head
+	if len(cuts) > 0 {
+		encoded := outBuffers.Get().(*outBuffer)
+		defer encoded.release()
+		encoded.bytes, out.bytes = head, encoded.bytes
+		if err := c.insertRecords(out, head, cuts, r.Background); err != nil {
 			return err
 		}
 	}
 	r.Fetch.Release()
 	r.Fetch = nil
-	if out.bytes = append(head[:0], head[at:]...); len(out.bytes) == 0 {
+	if len(out.bytes) == 0 {
 		return c.out.Flush() // no later write is certain to follow
 	}
 	return nil
 }
 
-// inlineRecords inserts the records into the encoded answer. It works backwards, so that every byte moves once.
-func (c *conn) inlineRecords(out *outBuffer, r *api.Reply, head []byte, cuts []api.Cut, records int) error {
-	end := len(head)
-	head = append(head, make([]byte, records)...)
-	to := len(head)
-	for i := len(cuts) - 1; i >= 0; i-- {
-		cut := cuts[i]
-		to -= copy(head[to-(end-cut.At):], head[cut.At:end])
-		end = cut.At
+// insertRecords merges an encoded answer with its records. Small ranges are read into the buffer, so that many partitions
+// share one write. Large ones are sent from their files.
+func (c *conn) insertRecords(out *outBuffer, head []byte, cuts []api.Cut, background bool) error {
+	at := 0
+	for _, cut := range cuts {
+		out.bytes = append(out.bytes, head[at:cut.At]...)
+		at = cut.At
 		n := cut.Len()
-		to -= n
-		if err := readRecords(head[to:to+n], cut); err != nil {
+		if n > copiedBytes || len(out.bytes) >= coalescedBytes {
+			if err := c.out.Write(out.bytes, true); err != nil {
+				return err
+			}
+			c.moved(len(out.bytes))
+			out.bytes = out.bytes[:0]
+		}
+		if n > copiedBytes {
+			if err := c.sendRecords(cut, background); err != nil {
+				return err
+			}
+			continue
+		}
+		if background {
+			c.giveWay(n)
+		}
+		end := len(out.bytes)
+		out.bytes = slices.Grow(out.bytes, n)[:end+n]
+		if err := readRecords(out.bytes[end:], cut); err != nil {
 			return err
 		}
 	}
-	out.bytes = head
-	r.Fetch.Release()
-	r.Fetch = nil
+	out.bytes = append(out.bytes, head[at:]...)
 	return nil
 }
 

@@ -222,6 +222,9 @@ func (e *env) measureCell(on map[kind]*mixCluster, c cell) (rows, error) {
 		return nil, fmt.Errorf("%s: %w", c.name, err)
 	}
 	fmt.Fprintf(os.Stderr, "%s took %.0fs\n", c.name, time.Since(begin).Seconds())
+	if reached := backfill.in(row{}); c.mix.backfill > 0 && min(reached.kbroker, reached.yardstick) < 0.9*c.mix.backfill/1e6 {
+		c.name += fmt.Sprintf(" (unequal work: the backfills reached %.0f and %.0f MB/s)", reached.kbroker, reached.yardstick)
+	}
 	first := cpu.in(row{id: c.id, what: c.name + ": CPU for each record", unit: "µs", lower: true, kafkaTarget: c.target})
 	if c.id == sweepID {
 		return rows{first}, nil

@@ -80,10 +80,12 @@ func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 	}
 	q.Topics = nil // a follower's take several times the memory of fc.parts, and the request may wait
 	version, listener, meter := q.Version, r.Peer.Listener, r.meter
+	consumer, committed := req.ReplicaID < 0, req.ReadCommitted
 	s.Data.Fetch(ctx, req, func(results []broker.FetchedPartition) {
 		fc.create = fc.create && ctx.Err() == nil // a client that has hung up would never use the session
 		throttle := meter.throttleFetch(results)
-		reply(Reply{Throttle: throttle, Background: req.ReplicaID < 0, Fetch: s.fetchAnswer(fc, version, listener, req.ReadCommitted, results, nil)})
+		answer := s.fetchAnswer(fc, version, listener, committed, results, nil)
+		reply(Reply{Throttle: throttle, Background: consumer, Direct: true, Fetch: answer})
 	})
 }
 
@@ -183,7 +185,14 @@ func (s *Service) fetchAnswer(fc *fetchContext, version int16, listener string, 
 		}
 		return a
 	}
-	a.records = make([]Records, 0, len(results))
+	count := len(results)
+	for _, included := range include {
+		if !included {
+			count--
+		}
+	}
+	a.records = make([]Records, 0, count)
+	room := make([]kmsg.FetchResponseTopicPartition, count) // shared by all topics, whose partitions are added in order
 	leaders := newLeaderHints(s.Cluster.Image(), listener)
 	add := func(i int) {
 		res := &results[i]
@@ -192,6 +201,9 @@ func (s *Service) fetchAnswer(fc *fetchContext, version int16, listener string, 
 			return
 		}
 		t := fetchTopic(resp, fc.parts[i].Topic)
+		if t.Partitions == nil {
+			t.Partitions = room[len(a.records):][:0]
+		}
 		t.Partitions = append(t.Partitions, fetchedPartition(version, committed, fc.parts[i].Partition, res))
 		if sets != nil {
 			t.Partitions[len(t.Partitions)-1].RecordBatches = sets[i]

@@ -83,6 +83,9 @@ type Reply struct {
 	Fetch *FetchAnswer
 	// Background lets the records of Fetch give way to small writes. A follower's must not, because writes wait for them.
 	Background bool
+	// Direct lets the server write the answer before the reply function returns. The calling goroutine must hold no lock and
+	// have nothing else to do. That saves starting a writer.
+	Direct bool
 	// Close ends the connection once the earlier answers and Message, if there is one, are sent.
 	Close bool
 	// Throttle is how long the client must wait because it has exceeded a quota. The server writes it into the answer,

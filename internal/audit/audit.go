@@ -26,6 +26,8 @@ type Partition struct {
 	Replicas []int32
 	// Offline are those of the replicas whose brokers do not answer.
 	Offline []int32
+	// Removed are those of the offline replicas whose brokers are no longer registered. The caller may fill it in.
+	Removed []int32
 	// Start and End are where committed data begins and ends on the leader.
 	Start, End int64
 	// Compacted is false for a topic whose replicas have to be equal record for record.

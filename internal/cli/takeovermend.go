@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/audit"
 	"github.com/kbroker/kbroker/internal/mend"
 	"github.com/kbroker/kbroker/internal/model"
 )
@@ -115,11 +117,33 @@ func (r *remote) planRepairs(ctx context.Context, mender *mend.Mender, topics []
 	if err != nil {
 		return nil, err
 	}
+	if err := noteRemovedBrokers(ctx, mender.Client, partitions); err != nil {
+		return nil, explain(err)
+	}
 	bar := newProgress(r.Err, partitions)
 	defer bar.clear()
 	mender.Read = bar.add
 	plan, err := mender.Plan(ctx, partitions)
 	return plan, explain(err)
+}
+
+// noteRemovedBrokers fills in the replicas whose brokers are no longer registered.
+func noteRemovedBrokers(ctx context.Context, a *admin.Client, partitions []audit.Partition) error {
+	if !slices.ContainsFunc(partitions, func(p audit.Partition) bool { return len(p.Offline) > 0 }) {
+		return nil
+	}
+	cluster, err := a.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range partitions {
+		for _, id := range partitions[i].Replicas {
+			if b := cluster.Broker(id); b != nil && b.State == admin.BrokerUnregistered {
+				partitions[i].Removed = append(partitions[i].Removed, id)
+			}
+		}
+	}
+	return nil
 }
 
 // requireAgreement returns an error unless the replicas of all compacted topics were compared and agree.

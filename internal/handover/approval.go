@@ -28,7 +28,8 @@ func Obstacle(img *metadata.Image) string {
 		return ""
 	}
 	return "Apache Kafka is still registered as broker " + strings.Join(ids, ", ") +
-		": start kbroker in its place, or run 'kbroker broker remove ID' for a broker that is gone for good"
+		": start kbroker in its place, or run 'kbroker broker remove ID --force' for a broker that is down. " +
+		"It can return later with kbroker on the same directories"
 }
 
 // objection returns why a log does not allow the handover, or an empty string.

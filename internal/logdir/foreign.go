@@ -88,7 +88,8 @@ func firstWithRecords(fsys vfs.FS, path string) (string, error) {
 	}
 	for _, e := range entries {
 		tp, state, ok := parseName(e.Name())
-		if !e.IsDir() || !ok || state != Live || tp.Topic == model.ClusterMetadataTopic {
+		isDir, _ := isDirectory(fsys, path, e) // HasRecords holds for a broken link
+		if !isDir || !ok || state != Live || tp.Topic == model.ClusterMetadataTopic {
 			continue
 		}
 		if folder := filepath.Join(path, e.Name()); HasRecords(fsys, folder) {

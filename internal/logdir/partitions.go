@@ -91,7 +91,8 @@ func (d *Dir) ScanWith(each func(n int, read func(i int))) (found []Found, stran
 	}
 	found = slices.Grow(found, len(entries))
 	for _, e := range entries {
-		if !e.IsDir() || d.ignores(e.Name()) {
+		isDir, broken := isDirectory(d.fs, d.path, e)
+		if !isDir || d.ignores(e.Name()) {
 			continue
 		}
 		tp, state, ok := parseName(e.Name())
@@ -99,14 +100,18 @@ func (d *Dir) ScanWith(each func(n int, read func(i int))) (found []Found, stran
 			strange = append(strange, e.Name())
 			continue
 		}
-		found = append(found, Found{TopicPartition: tp, State: state, Path: filepath.Join(d.path, e.Name())})
+		found = append(found, Found{TopicPartition: tp, State: state, Path: filepath.Join(d.path, e.Name()), Damage: broken})
 	}
-	each(len(found), func(i int) { found[i].TopicID, found[i].Damage = checkpoint.ReadTopicID(d.fs, found[i].Path) })
+	each(len(found), func(i int) {
+		if f := &found[i]; f.Damage == nil {
+			f.TopicID, f.Damage = checkpoint.ReadTopicID(d.fs, f.Path)
+		}
+	})
 	for i := range found {
 		switch err := found[i].Damage; {
 		case errors.Is(err, fs.ErrNotExist):
 			found[i].Damage = nil
-		case err != nil && !errors.Is(err, checkpoint.ErrDamaged):
+		case err != nil && !errors.Is(err, checkpoint.ErrDamaged) && !errors.Is(err, errBrokenLink):
 			return nil, nil, err
 		}
 	}
@@ -186,7 +191,12 @@ func (d *Dir) rename(tp model.TopicPartition, path, name string) (string, error)
 }
 
 // Remove deletes a folder that Mark or Scan returned.
-func (d *Dir) Remove(path string) error { return d.fs.RemoveAll(path) }
+func (d *Dir) Remove(path string) error {
+	if err := removeContent(d.fs, path); err != nil {
+		return err
+	}
+	return d.fs.RemoveAll(path)
+}
 
 // FS returns the file system of the directory.
 func (d *Dir) FS() vfs.FS { return d.fs }

@@ -3,6 +3,7 @@ package mend
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/admin"
@@ -116,10 +117,12 @@ func (p *Plan) add(part *audit.Partition, rep *audit.Report, c Choices) {
 	if chosen {
 		findings = slices.Concat(findings, rep.Notes)
 	}
-	reasons := reasonsOf(part, rep, findings)
-	if len(reasons) == 0 {
+	// A broker that was removed copies its partitions anew if it ever returns, so it need not be compared.
+	unread := without(slices.Collect(maps.Keys(rep.Unread)), part.Removed...)
+	if len(findings)+rep.Uncounted+len(unread) == 0 {
 		return
 	}
+	reasons := reasonsOf(part, rep, findings)
 	right := rep.Likeliest
 	choose, remedy := fmt.Sprintf("--from %s=BROKER names the replica to keep", part), ""
 	switch {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -23,19 +24,52 @@ func (n *Node) handedOver() bool {
 	return n.combined == nil && handover.ClosedToKafka(n.o.FS, n.o.Config.Node.MetadataLogDir)
 }
 
-// retireKRaft makes handedOver true before the broker acts on the first image of kbroker's quorum. A split node keeps its mark
-// until reunite has run.
+// retireKRaft notices the handover while the broker runs. leaveKRaft notices it at a start.
 func (n *Node) retireKRaft(img *metadata.Image, d *metadata.Delta) {
-	dir := n.o.Config.Node.MetadataLogDir
-	first := d.Old.UnderKRaft() || d.Old.ClusterID() == ""
-	if !first || img.UnderKRaft() || !follow.HasImage(n.o.FS, dir) {
-		return
+	if d.Old.UnderKRaft() && !img.UnderKRaft() {
+		n.closeToKafka(img)
 	}
+}
+
+// leaveKRaft takes in a broker that was down during the handover, whichever program it ran last. It refuses directories of Kafka
+// in a cluster that never was Kafka's, which may only have been given the same id.
+func (n *Node) leaveKRaft() error {
+	img, dir := n.metadata.Image(), n.o.Config.Node.MetadataLogDir
+	if n.kraft == nil || img.UnderKRaft() {
+		return nil
+	}
+	followed := follow.HasImage(n.o.FS, dir)
+	var foreign error
+	for _, d := range n.dirs {
+		foreign = cmp.Or(foreign, d.Foreign())
+	}
+	switch {
+	case !followed && (foreign == nil || n.handedOver()):
+		return nil
+	case !followed && !img.FromKafka():
+		return fmt.Errorf("the controllers are kbroker's, and %w", foreign)
+	}
+	ranKbroker := n.handedOver() || offline.IsMarkedInUse(n.o.FS, dir) || followed && n.combined != nil
+	if !ranKbroker && !img.RunsKbroker(n.o.Config.Node.ID) {
+		if err := n.o.Config.CheckTakeover(); err != nil {
+			return err
+		}
+		if err := n.adoptKafkasLogs(); err != nil {
+			return err
+		}
+	}
+	n.closeToKafka(img)
+	return nil
+}
+
+// closeToKafka makes handedOver true before the broker acts on the first image of kbroker's quorum. A split node keeps its mark
+// until reunite has run.
+func (n *Node) closeToKafka(img *metadata.Image) {
 	n.log.Info("this broker follows kbroker's controllers from now on", zap.Int64("offset", img.Offset()))
 	if n.combined != nil {
 		return
 	}
-	err := offline.RetireObserver(n.o.FS, dir)
+	err := offline.RetireObserver(n.o.FS, n.o.Config.Node.MetadataLogDir)
 	if err == nil {
 		err = n.removeKRaftImage()
 	}

@@ -12,11 +12,13 @@ import (
 
 	"github.com/kbroker/kbroker/internal/kraft"
 	"github.com/kbroker/kbroker/internal/kraft/follow"
+	"github.com/kbroker/kbroker/internal/kraft/offline"
 	"github.com/kbroker/kbroker/internal/kraft/split"
 	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/quorum"
+	"github.com/kbroker/kbroker/partition/seglog"
 )
 
 // A broker outside the quorum learns from its first contact whether the controllers are Apache Kafka's. This file holds what
@@ -33,7 +35,7 @@ func (n *Node) detectSplit() error {
 	return nil
 }
 
-// openDir opens a log directory. A broker may open one of Kafka's if it names its cluster: followKRaft decides whether it is used.
+// openDir opens a log directory. A broker may open one of Kafka's if it names its cluster: admitKRaft or leaveKRaft decides on it.
 func (n *Node) openDir(path string) (*logdir.Dir, error) {
 	if meta, _, err := logdir.ReadMeta(n.o.FS, path); err == nil && meta.ClusterID != "" && (!n.o.Config.Node.Controller || n.succeedsKafka()) {
 		return logdir.OpenAny(n.o.FS, path)
@@ -46,19 +48,33 @@ func (n *Node) followKRaft(ctx context.Context, publish quorum.Subscriber) error
 	if n.handedOver() {
 		return nil
 	}
-	err := n.kraft.Run(ctx, publish)
-	if !errors.Is(err, follow.ErrTakenOver) {
+	if err := n.kraft.Run(ctx, publish); !errors.Is(err, follow.ErrTakenOver) {
 		return err
 	}
-	if n.metadata.Image().UnderKRaft() || follow.HasImage(n.o.FS, n.o.Config.Node.MetadataLogDir) {
+	return nil
+}
+
+// keepKafkaOut marks the node before the broker opens a log under Kafka's controllers.
+func (n *Node) keepKafkaOut() error {
+	if !n.metadata.Image().UnderKRaft() {
+		return nil
+	}
+	return offline.MarkInUse(n.o.FS, n.o.Config.Node.MetadataLogDir)
+}
+
+// letKafkaIn removes the mark of keepKafkaOut at a stop, unless a log is left in a state that only kbroker can recover. Logs that
+// were closed cleanly are not.
+func (n *Node) letKafkaIn(clean map[*logdir.Dir]bool) error {
+	c := &n.o.Config.Node
+	if !offline.IsMarkedInUse(n.o.FS, c.MetadataLogDir) {
 		return nil
 	}
 	for _, d := range n.dirs {
-		if err := d.Foreign(); err != nil {
-			return fmt.Errorf("the controllers are kbroker's, and %w", err)
+		if !clean[d] && seglog.FirstNeedingOwnRecovery(n.o.FS, []string{d.Path()}) != "" {
+			return nil
 		}
 	}
-	return nil
+	return offline.ReleaseForKafka(n.o.FS, c.MetadataLogDir)
 }
 
 // admitKRaft decides on the first image of Kafka's controllers, before the broker reads its directories.

@@ -193,7 +193,9 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	if n.o.Config.Node.Broker {
 		steps = append(steps,
+			n.leaveKRaft,
 			n.claimMetadataDir,
+			n.keepKafkaOut,
 			func() error { return n.startBroker(run) },
 			n.registerLagMetrics,
 			func() error { return n.register(ctx, run) },

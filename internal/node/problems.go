@@ -46,12 +46,31 @@ func (s *problemSources) Problems() (problems []model.Problem) {
 	return problems
 }
 
+// pendingUpgrade reminds of the last step of an upgrade. Until then the cluster lacks the safeguards of the new level.
+func pendingUpgrade(img *metadata.Image) []model.Problem {
+	level := img.Feature(metadata.FeatureKbrokerVersion)
+	if img.UnderKRaft() || level >= metadata.LatestLevel {
+		return nil
+	}
+	supportsLatest := func(f metadata.FeatureRange) bool {
+		return f.Name == metadata.FeatureKbrokerVersion && f.Max >= metadata.LatestLevel
+	}
+	for b := range img.Brokers() {
+		if !slices.ContainsFunc(b.Features, supportsLatest) {
+			return nil
+		}
+	}
+	message := fmt.Sprintf("%s is %d, so some safeguards against crashes and failing disks are off; once every node is upgraded and "+
+		"you will not go back, run kbroker feature upgrade", metadata.FeatureKbrokerVersion, level)
+	return []model.Problem{{Warning: true, Check: "config", Message: message}}
+}
+
 // problemsView implements api.Problems.
 type problemsView struct{ n *Node }
 
 // Describe implements api.Problems.
 func (v problemsView) Describe(ctx context.Context, req *private.DescribeProblemsRequest) (problems []private.Problem) {
-	own := v.n.problems.Problems()
+	own := append(v.n.problems.Problems(), pendingUpgrade(v.n.metadata.Image())...)
 	if hosted := v.n.hosted.Load(); hosted != nil {
 		own = append(own, hosted.problems.Problems()...)
 	}

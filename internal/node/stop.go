@@ -106,6 +106,7 @@ func (n *Node) closeLogs() error {
 	if n.broker != nil {
 		clean, err = n.broker.Close()
 		epoch = n.broker.Epoch()
+		err = errors.Join(err, n.letKafkaIn(clean))
 	}
 	for _, d := range n.dirs {
 		untouched := n.broker == nil && d.CleanShutdown().Clean // a port in use must not cost a scan of all logs

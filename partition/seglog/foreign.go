@@ -38,3 +38,16 @@ func CreateLastIndex(fsys vfs.FS, dir string) {
 		return
 	}
 }
+
+// FirstNeedingOwnRecovery returns a log in one of the log directories for which NeedsOwnRecovery holds, or "".
+func FirstNeedingOwnRecovery(fsys vfs.FS, logDirs []string) string {
+	for _, dir := range logDirs {
+		names, _ := vfs.ReadNames(fsys, dir) // Kafka reports a directory that cannot be read
+		for _, name := range names {
+			if path := filepath.Join(dir, name); NeedsOwnRecovery(fsys, path) {
+				return path
+			}
+		}
+	}
+	return ""
+}

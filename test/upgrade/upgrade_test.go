@@ -151,6 +151,12 @@ func (c *cluster) finalize(from *release) {
 		require.NoError(c.t, err)
 		require.Contains(c.t, refused["u"].ErrMessage, "kbroker feature upgrade")
 	}
+	health := func() string {
+		out, err := c.try(current, "health --wait 1m")
+		require.NoError(c.t, err, out)
+		return out
+	}
+	require.Contains(c.t, health(), "run kbroker feature upgrade")
 	c.eventually(func(t *assert.CollectT) { // a controller that has just started may not have reported yet
 		out, err := c.try(current, "feature upgrade")
 		require.NoError(t, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/quorum"
 	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/seglog"
 )
 
 // PropertiesFile is the configuration with which Kafka runs the controller. It lies in the controller's directory.
@@ -115,6 +116,10 @@ func Undo(fsys vfs.FS, node *config.Node) error {
 	return whileLocked(fsys, []string{home, dir}, func() error {
 		if err := checkKafkasLog(fsys, dir); err != nil {
 			return err
+		}
+		if log := seglog.FirstNeedingOwnRecovery(fsys, node.LogDirs); log != "" {
+			return fmt.Errorf("a crash has interrupted a change of the segments in %s, and Apache Kafka would lose records there: "+
+				"start kbroker on this node once more, and stop it with SIGTERM", log)
 		}
 		if err := removeFiles(fsys, dir, metaFile); err != nil { // S1
 			return err

@@ -10,10 +10,11 @@ import (
 // CodeOf returns Kafka's error code for an error: 0 for nil, that of the first *kerr.Error in its chain,
 // REQUEST_TIMED_OUT for an expired or cancelled context, and UNKNOWN_SERVER_ERROR for anything else.
 func CodeOf(err error) int16 {
+	if err == nil {
+		return 0 // before ke, which is allocated
+	}
 	var ke *kerr.Error
 	switch {
-	case err == nil:
-		return 0
 	case errors.As(err, &ke):
 		return ke.Code
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):

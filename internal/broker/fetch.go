@@ -106,10 +106,13 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 		res.LeaderID, res.LeaderEpoch = op.b.leaderHint(p.Topic, p.Partition, err)
 		return true
 	}
+	next := unseen.next
 	if p.Watched != nil {
-		p.Watched.subscribe(op, r)
+		next = p.Watched.subscribe(op, r)
 	}
-	op.readPartition(r, p, res, int(op.req.MaxBytes)-op.bytes, first || op.req.OneBatchEach, arrival)
+	if op.admit(r, p, res, arrival) {
+		op.readLog(r, p, res, next, first || op.req.OneBatchEach)
+	}
 	if p.Watched != nil {
 		p.Watched.setSeen(op, r, op.seenIn(r, p, res))
 	}
@@ -141,9 +144,9 @@ func (op *fetchOp) logStartLags(p *FetchPartition, res *FetchedPartition) bool {
 	return op.req.ReplicaID >= 0 && p.FollowerLogStartOffset >= 0 && p.FollowerLogStartOffset < res.Read.LogStartOffset
 }
 
-// readPartition reads one partition. If first is set, nothing was read yet, and one whole batch is returned even if it exceeds the limits.
-// Otherwise a consumer could never get past it (KIP-74).
-func (op *fetchOp) readPartition(r *replica, p *FetchPartition, res *FetchedPartition, budget int, first, arrival bool) {
+// admit checks a request for a partition against the replica's role. It reports whether the log is to be read. Otherwise it
+// has filled in the result.
+func (op *fetchOp) admit(r *replica, p *FetchPartition, res *FetchedPartition, arrival bool) bool {
 	follower := op.req.ReplicaID >= 0
 	err := r.checkLeaderEpoch(p.CurrentLeaderEpoch, follower || !op.req.AnyReplica)
 	if err == nil && follower && !r.hasReplica(op.req.ReplicaID) {
@@ -151,30 +154,38 @@ func (op *fetchOp) readPartition(r *replica, p *FetchPartition, res *FetchedPart
 	}
 	if err != nil {
 		res.fail(r, err)
-		return
+		return false
 	}
 	if r.diverges(p, res) {
-		return
+		return false
 	}
 	if res.PreferredReadReplica = r.preferredReadReplica(&op.req, p.Offset); res.PreferredReadReplica >= 0 {
 		res.setBounds(r)
-		return
+		return false
 	}
 	if o := r.log().Offsets(); arrival && follower && p.Offset >= o.LogStart && p.Offset <= o.LogEnd {
 		if err := r.fetchedBy(&op.req, p); err != nil {
 			res.fail(r, err)
-			return
+			return false
 		}
 	}
 	if follower && !arrival {
 		p.behind = r.outsideISR(op.req.ReplicaID)
 	}
-	if follower && r.throttlesLeader() {
+	return true
+}
+
+// readLog reads what the request's budget leaves, given where the last read of the partition has ended. If first is set,
+// nothing was read yet, and one whole batch is returned even if it exceeds the limits. Otherwise a consumer could never
+// get past it (KIP-74).
+func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition, next partition.Position, first bool) {
+	budget := int(op.req.MaxBytes) - op.bytes
+	if op.req.ReplicaID >= 0 && r.throttlesLeader() {
 		if res.throttled = true; r.shouldThrottle(op.req.ReplicaID) {
 			budget, first = 0, false
 		}
 	}
-	res.Read, res.Err = r.log().Read(partition.ReadRequest{
+	res.Read, res.Err = r.log().ReadAfter(next, partition.ReadRequest{
 		Offset:      p.Offset,
 		MaxBytes:    max(0, min(budget, int(p.MaxBytes))),
 		MinOneBatch: first,

@@ -133,11 +133,11 @@ func (op *fetchOp) recount() bool {
 	return false
 }
 
-// seenIn returns where a read of a replica has ended. Only a request that waits for more than one byte needs a position.
+// seenIn returns where a read of a replica has ended.
 func (op *fetchOp) seenIn(r *replica, p *FetchPartition, res *FetchedPartition) seen {
 	s := unseen
 	s.offset = res.Read.End(op.bound())
-	if res.Err != nil || op.req.MinBytes <= 1 {
+	if res.Err != nil {
 		return s
 	}
 	offsets, end := r.log().End()

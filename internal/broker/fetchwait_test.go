@@ -122,6 +122,9 @@ func TestWritesOnlyCountForAWaitingFetch(t *testing.T) {
 					leader.must(topics[0], "x")
 					require.EqualValues(t, req.MinBytes, <-f.bytes)
 					require.LessOrEqual(t, time.Since(begin), time.Second)
+					if !req.ReadCommitted {
+						require.Zero(t, reads.Load(), "the records begin where the log ended")
+					}
 					require.LessOrEqual(t, reads.Load(), int64(2*len(topics)))
 				})
 			})

@@ -254,16 +254,17 @@ func (p *Watched) lastFetchLocked() time.Time {
 	return p.watch.mu.begun
 }
 
-// subscribe adds the partition to its replica's list. It must precede the read (W1), and setSeen must follow that.
-func (p *Watched) subscribe(op *fetchOp, r *replica) {
+// subscribe adds the partition to its replica's list. It must precede the read (W1), and setSeen must follow that. It
+// returns where the last read has ended.
+func (p *Watched) subscribe(op *fetchOp, r *replica) (next partition.Position) {
 	b := op.bound()
 	p.watch.mu.Lock()
 	if p.watch.mu.op != op { // W3
 		p.watch.mu.Unlock()
-		return
+		return unseen.next
 	}
 	p.clearMovedLocked()
-	old, oldBound := p.replica, p.bound
+	old, oldBound, next := p.replica, p.bound, p.seen.next
 	p.replica, p.bound, p.seen = r, b, unseen
 	p.watch.mu.Unlock()
 	if old != nil && (old != r || oldBound != b) {
@@ -274,6 +275,7 @@ func (p *Watched) subscribe(op *fetchOp, r *replica) {
 		r.readers(b).push(&p.entry)
 	}
 	r.waits.Unlock()
+	return next
 }
 
 // setSeen stores where a read of the replica has ended.

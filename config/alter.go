@@ -84,14 +84,20 @@ func (c *Config) alterList(r kmsg.ConfigResourceType, current map[string]string,
 		text = orEmpty(c.topicDefault(k).Value)
 	}
 	list := splitList(strings.TrimSpace(text))
-	for _, e := range strings.Split(*op.Value, ",") {
-		e = strings.TrimSpace(e)
-		has := slices.Contains(list, e)
-		switch {
-		case op.Op == kmsg.IncrementalAlterConfigOpAppend && !has:
-			list = append(list, e)
-		case op.Op == kmsg.IncrementalAlterConfigOpSubtract && has:
-			list = slices.DeleteFunc(list, func(x string) bool { return x == e })
+	if op.Op == kmsg.IncrementalAlterConfigOpSubtract {
+		removed := map[string]bool{}
+		for e := range strings.SplitSeq(*op.Value, ",") {
+			removed[strings.TrimSpace(e)] = true
+		}
+		return strings.Join(slices.DeleteFunc(list, func(e string) bool { return removed[e] }), ","), nil
+	}
+	has := make(map[string]bool, len(list))
+	for _, e := range list {
+		has[e] = true
+	}
+	for e := range strings.SplitSeq(*op.Value, ",") {
+		if e = strings.TrimSpace(e); !has[e] {
+			list, has[e] = append(list, e), true
 		}
 	}
 	return strings.Join(list, ","), nil

@@ -3,6 +3,7 @@ package protocol
 import (
 	"context"
 	"errors"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -40,7 +41,23 @@ func MessageOf(err error) *string {
 			text = text[:len(text)-len(suffix)]
 		}
 	}
+	text = Truncate(text)
 	return &text
+}
+
+// TruncationMark ends a string that Truncate has shortened.
+const TruncationMark = "...(truncated)"
+
+// Truncate shortens a string of more than MaxStringBytes, so that clients can read it. It splits no character.
+func Truncate(s string) string {
+	if len(s) <= MaxStringBytes {
+		return s
+	}
+	end := MaxStringBytes - len(TruncationMark)
+	for lowest := end - utf8.UTFMax; end > lowest && !utf8.RuneStart(s[end]); {
+		end--
+	}
+	return s[:end] + TruncationMark
 }
 
 // description returns Kafka's text for an error code. kerr has other words for two codes.

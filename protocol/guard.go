@@ -1,8 +1,10 @@
 package protocol
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math"
 )
 
 // These constants bound the memory that decoding one request may take. kmsg checks that an array's elements fit into the rest
@@ -15,8 +17,12 @@ const (
 	// worstExpansion is the most memory that one encoded byte turns into. A tag of two bytes, which makes kmsg allocate a
 	// map, comes closest.
 	worstExpansion = 192
-	// measuredFrom is the size below which a request cannot exceed the allowance.
-	measuredFrom = decodeAllowance / worstExpansion
+
+	// MaxStringBytes bounds every string of the protocol. Flexible versions could encode longer ones, but older versions and
+	// the keys of stored records cannot, and Kafka's clients and brokers refuse to read them.
+	MaxStringBytes = math.MaxInt16
+	// measuredFrom is the size below which a request can exceed no limit, and cannot make a handler use much memory.
+	measuredFrom = 8 << 10
 
 	// MaxPrivateBytes bounds the body of a private message. Nodes split what is larger.
 	MaxPrivateBytes = 8 << 20
@@ -31,56 +37,81 @@ const (
 	produceTransactionFrom = 3
 )
 
-// Guard refuses a request body whose decoding could take memory out of proportion. It looks at lengths only; a body that
-// passes may still be malformed.
-func Guard(key, version int16, body []byte) error {
-	if key == keyProduce {
-		return guardProduce(version, body)
-	}
-	if len(body) < measuredFrom {
-		return nil
-	}
-	l, flexible, ok := layoutOf(key, version)
-	if !ok {
-		if len(body) > MaxPrivateBytes {
-			return fmt.Errorf("%w: %d bytes, a message between nodes has at most %d", ErrMalformed, len(body), MaxPrivateBytes)
-		}
-		return nil
-	}
-	w := newWalker(body, flexible)
-	w.skipField(&l)
-	return w.err
+// Footprint describes the size of a request that is not decoded yet.
+type Footprint struct {
+	// Entries counts the elements of all its arrays.
+	Entries int
+	// TextBytes is the length of all its strings. A string counts again for each element of an array that follows it in the same
+	// struct, at any depth: a topic's name may appear in the error message of each of its partitions.
+	TextBytes int
+	// DecodedBytes is the most memory that decoding takes beside the frame. For Produce it counts only the tags.
+	DecodedBytes int
 }
 
-// guardProduce is written by hand because it runs for every Produce request.
-func guardProduce(version int16, body []byte) error {
+// Guard refuses a request body whose decoding could take memory out of proportion, or that has a string of more than
+// MaxStringBytes. It looks at lengths only; a body that passes may still be malformed.
+func Guard(key, version int16, body []byte) error {
+	_, err := Measure(key, version, body)
+	return err
+}
+
+// Measure is Guard that also returns what it has counted. It counts nothing in a private message, or in a body below 8 KiB
+// other than that of Produce.
+func Measure(key, version int16, body []byte) (Footprint, error) {
+	if key == keyProduce {
+		return measureProduce(version, body)
+	}
+	if len(body) < measuredFrom {
+		return Footprint{}, nil
+	}
+	l := knownLayout(key, version)
+	if l == nil {
+		if len(body) > MaxPrivateBytes {
+			return Footprint{}, fmt.Errorf("%w: %d bytes, a message between nodes has at most %d", ErrMalformed, len(body), MaxPrivateBytes)
+		}
+		return Footprint{}, nil
+	}
+	w := newWalker(body, l.flexible)
+	allowed := w.budget
+	w.skipField(&l.layout)
+	return Footprint{Entries: w.seen, TextBytes: w.text, DecodedBytes: int(allowed - w.budget)}, w.err
+}
+
+// measureProduce is written by hand because it runs for every Produce request.
+func measureProduce(version int16, body []byte) (Footprint, error) {
 	w := newWalker(body, version >= produceFlexibleFrom)
+	allowed := w.budget
 	if version >= produceTransactionFrom {
 		w.skipString()
 	}
 	w.skip(2 + 4) // acks, timeout
+	transactionalID := w.context
 	for range w.elements() {
+		w.context = transactionalID
 		if version >= produceTopicIDsFrom {
 			w.skip(16)
 		} else {
 			w.skipString()
 		}
 		for range w.elements() {
+			w.text += w.context
 			w.skip(4)
 			w.skipBytes()
-			w.skipTags(0)
+			w.skipTags(tagKinds{})
 		}
-		w.skipTags(0)
+		w.skipTags(tagKinds{})
 	}
-	w.skipTags(0)
-	return w.err
+	w.skipTags(tagKinds{})
+	return Footprint{Entries: w.seen, TextBytes: w.text, DecodedBytes: int(allowed - w.budget)}, w.err
 }
 
 // walker steps over fields. After the first error it reads nothing more.
 type walker struct {
 	b        []byte
 	flexible bool
-	seen     int   // topics and partitions of a Produce request so far
+	seen     int   // elements of arrays so far
+	text     int   // Footprint.TextBytes so far
+	context  int   // bytes of the strings that precede this position in the structs around it
 	budget   int64 // bytes that decoding may still allocate
 	err      error
 }
@@ -102,9 +133,7 @@ func (w *walker) skipField(l *layout) {
 	case wireFixed:
 		w.skip(l.size)
 	case wireString:
-		n := max(0, w.length(2))
-		w.skip(n)
-		w.charge(int64(n) + stringHeader)
+		w.charge(int64(w.skipString()) + stringHeader)
 	case wireBytes:
 		w.skipBytes() // decoded bytes point into the frame
 	case wireArray:
@@ -119,14 +148,17 @@ func (w *walker) skipField(l *layout) {
 		for i := range l.parts {
 			w.skipField(&l.parts[i])
 		}
-		w.skipTags(l.fixedTags)
+		w.skipTags(l.tags)
 	}
 }
 
 func (w *walker) skipElements(l *layout, n int) {
+	w.seen += n
 	w.charge(int64(n) * int64(l.size))
-	for ; n > 0 && w.err == nil; n-- {
+	for context := w.context; n > 0 && w.err == nil; n-- {
+		w.text += context
 		w.skipField(l)
+		w.context = context
 	}
 }
 
@@ -168,8 +200,23 @@ func (w *walker) length(width int) int {
 	return n
 }
 
-func (w *walker) skipString() { w.skip(max(0, w.length(2))) }
-func (w *walker) skipBytes()  { w.skip(max(0, w.length(4))) }
+// skipString returns the length of the string that it has skipped.
+func (w *walker) skipString() int {
+	n := max(0, w.length(2))
+	if n > MaxStringBytes {
+		w.err, w.b = cmp.Or(w.err, errLongString(uint64(n))), nil
+	}
+	w.skip(n)
+	w.text += n
+	w.context += n
+	return n
+}
+
+func errLongString(n uint64) error {
+	return fmt.Errorf("%w: a string of %d bytes, the protocol allows %d", ErrMalformed, n, MaxStringBytes)
+}
+
+func (w *walker) skipBytes() { w.skip(max(0, w.length(4))) }
 
 // elements reads an array's length and counts its elements against the bound.
 func (w *walker) elements() int {
@@ -187,11 +234,11 @@ func (w *walker) elements() int {
 	return n
 }
 
-func (w *walker) skipTags(fixed uint64) {
+func (w *walker) skipTags(kinds tagKinds) {
 	if !w.flexible || w.err != nil {
 		return
 	}
-	rest, cost, err := skipTags(w.b, fixed)
+	rest, cost, err := skipTags(w.b, kinds)
 	if err != nil {
 		w.err, w.b = err, nil
 		return

@@ -20,9 +20,8 @@ type RequestHeader struct {
 }
 
 const (
-	fixedHeader    = 8
-	maxHeaderTags  = 10_000 // Kafka's own bound
-	maxClientIDLen = 32_767
+	fixedHeader   = 8
+	maxHeaderTags = 10_000 // Kafka's own bound
 )
 
 // ParseRequestHeader reads the header of a frame, which excludes the length prefix. flexibleFrom returns the first version of
@@ -43,7 +42,7 @@ func ParseRequestHeader(frame []byte, flexibleFrom func(key int16) int16) (Reque
 	n := int(int16(binary.BigEndian.Uint16(rest)))
 	rest = rest[2:]
 	switch {
-	case n < -1 || n > maxClientIDLen || n > len(rest):
+	case n < -1 || n > len(rest):
 		return h, fmt.Errorf("%w: client id of %d bytes, %d left", ErrMalformed, n, len(rest))
 	case n >= 0:
 		id := string(rest[:n])
@@ -51,7 +50,7 @@ func ParseRequestHeader(frame []byte, flexibleFrom func(key int16) int16) (Reque
 	}
 	if from := flexibleFrom(h.Key); from >= 0 && h.Version >= from {
 		var err error
-		if rest, _, err = skipTags(rest, 0); err != nil {
+		if rest, _, err = skipTags(rest, tagKinds{}); err != nil {
 			return h, err
 		}
 	}
@@ -59,8 +58,8 @@ func ParseRequestHeader(frame []byte, flexibleFrom func(key int16) int16) (Reque
 	return h, nil
 }
 
-// skipTags steps over a tag section. cost is the most memory that decoding it takes, given the layout's fixedTags.
-func skipTags(b []byte, fixed uint64) (rest []byte, cost int64, err error) {
+// skipTags steps over a tag section. cost is the most memory that decoding it takes, given the layout's tags.
+func skipTags(b []byte, kinds tagKinds) (rest []byte, cost int64, err error) {
 	count, n := binary.Uvarint(b)
 	if n <= 0 || count > maxHeaderTags {
 		return nil, 0, fmt.Errorf("%w: bad number of tags", ErrMalformed)
@@ -75,7 +74,12 @@ func skipTags(b []byte, fixed uint64) (rest []byte, cost int64, err error) {
 		if m <= 0 || size > uint64(len(b)-n-m) {
 			return nil, 0, fmt.Errorf("%w: bad tag size", ErrMalformed)
 		}
-		cost += tagCost(tag, size, fixed)
+		if kinds.text&(1<<tag) != 0 {
+			if length, _ := binary.Uvarint(b[n+m:][:size]); length > MaxStringBytes+1 { // a compact length counts from 1
+				return nil, 0, errLongString(length - 1)
+			}
+		}
+		cost += tagCost(tag, size, kinds.fixed)
 		b = b[n+m+int(size):]
 	}
 	return b, cost, nil

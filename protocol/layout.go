@@ -3,6 +3,7 @@ package protocol
 import (
 	"math"
 	"reflect"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -26,15 +27,45 @@ type layout struct {
 	size int
 	// parts are the untagged fields of a struct, or the one element type of an array or a nullable struct.
 	parts []layout
-	// fixedTags has bit n set if tag n of a struct is a field of fixed size. Decoding such a tag allocates nothing.
-	fixedTags uint64
+	tags  tagKinds
+}
+
+// tagKinds describes the tagged fields of a struct. Bit n stands for tag n.
+type tagKinds struct {
+	// fixed marks the fields of fixed size. Decoding such a tag allocates nothing.
+	fixed uint64
+	// text marks the strings. No tagged struct or array of a request holds any, which a test checks.
+	text uint64
+}
+
+type requestLayout struct {
+	layout
+	flexible bool
+}
+
+// layouts holds a *requestLayout for each key and version that was needed so far.
+var layouts sync.Map
+
+// knownLayout is layoutOf with a cache. It returns nil for a key that kmsg does not know.
+func knownLayout(key, version int16) *requestLayout {
+	if known, ok := layouts.Load([2]int16{key, version}); ok {
+		return known.(*requestLayout)
+	}
+	l, flexible, ok := layoutOf(key, version)
+	if !ok {
+		return nil
+	}
+	learned := &requestLayout{l, flexible}
+	if version >= 0 && version <= kmsg.RequestForKey(key).MaxVersion() { // invented versions must not fill the cache
+		layouts.Store([2]int16{key, version}, learned)
+	}
+	return learned
 }
 
 // layoutOf returns the layout of a request version. It reports false for a key that kmsg does not know.
 //
 // kmsg publishes no schema, and a copy of Kafka's schemas could drift from the decoder that it has to guard. So the layout is
-// learned from kmsg's encoder: a field belongs to a version if changing it changes the bytes. That takes microseconds, and
-// only large requests need it.
+// learned from kmsg's encoder: a field belongs to a version if changing it changes the bytes.
 func layoutOf(key, version int16) (l layout, flexible, ok bool) {
 	req := kmsg.RequestForKey(key)
 	if req == nil {
@@ -52,7 +83,7 @@ func (p prober) layout(v reflect.Value) layout {
 	t := v.Type()
 	l := layout{size: int(t.Size())}
 	switch {
-	case t.Kind() == reflect.String || t == reflect.TypeFor[*string]():
+	case isString(t):
 		l.kind = wireString
 	case t == reflect.TypeFor[[]byte]():
 		l.kind = wireBytes
@@ -67,6 +98,10 @@ func (p prober) layout(v reflect.Value) layout {
 		p.addFields(&l, v)
 	}
 	return l
+}
+
+func isString(t reflect.Type) bool {
+	return t.Kind() == reflect.String || t == reflect.TypeFor[*string]()
 }
 
 // addFields describes the fields of the struct v in l.
@@ -85,7 +120,9 @@ func (p prober) addFields(l *layout, v reflect.Value) {
 		case at < tags:
 			l.parts = append(l.parts, p.layout(f))
 		case changed != nil && (f.CanInt() || f.Kind() == reflect.Array):
-			l.fixedTags |= 1 << changed[1] // the tag's number follows the count
+			l.tags.fixed |= 1 << changed[1] // the tag's number follows the count
+		case changed != nil && isString(f.Type()):
+			l.tags.text |= 1 << changed[1]
 		}
 	}
 }

@@ -1,12 +1,14 @@
 package protocol
 
 import (
+	"errors"
 	"math/rand/v2"
 	"reflect"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -96,4 +98,74 @@ func TestGuardRefusesRequestsThatDecodeOutOfProportion(t *testing.T) { // F1
 		req.GroupAssignment = append(req.GroupAssignment, tagged)
 	}
 	require.ErrorContains(t, Guard(req.Key(), 5, req.AppendTo(nil)), "split it")
+}
+
+// eachString gives every string below v the value of text in turn, with one element in every array, and calls visit.
+func eachString(v reflect.Value, path, text string, visit func(path string)) {
+	switch t := v.Type(); {
+	case isString(t):
+		saved := reflect.ValueOf(v.Interface())
+		change(v)
+		reflect.Indirect(v).SetString(text)
+		visit(path)
+		v.Set(saved)
+	case t.Kind() == reflect.Slice:
+		change(v)
+		eachString(v.Index(0), path, text, visit)
+	case t.Kind() == reflect.Pointer:
+		change(v)
+		eachString(v.Elem(), path, text, visit)
+	case t.Kind() == reflect.Struct && t != reflect.TypeFor[kmsg.Tags]():
+		for i := range v.NumField() {
+			eachString(v.Field(i), path+"."+t.Field(i).Name, text, visit)
+		}
+	}
+}
+
+func TestGuardBoundsEveryString(t *testing.T) { // F3
+	checked := 0
+	for key := range int16(kmsg.MaxKey + 1) {
+		for version := int16(0); kmsg.RequestForKey(key) != nil && version <= kmsg.RequestForKey(key).MaxVersion(); version++ {
+			for _, size := range []int{MaxStringBytes, MaxStringBytes + 1} {
+				req := kmsg.RequestForKey(key)
+				req.SetVersion(version)
+				if size > MaxStringBytes && !req.IsFlexible() {
+					continue // such a length cannot be encoded
+				}
+				eachString(reflect.ValueOf(req).Elem(), kmsg.NameForKey(key), strings.Repeat("s", size), func(path string) {
+					body := req.AppendTo(nil)
+					if len(body) < size {
+						return // the version lacks the field
+					}
+					checked++
+					if err := Guard(key, version, body); size > MaxStringBytes {
+						require.ErrorContains(t, err, "a string of 32768 bytes", "%s v%d", path, version)
+					} else {
+						require.NoError(t, err, "%s v%d", path, version)
+					}
+				})
+			}
+		}
+	}
+	require.Greater(t, checked, 1000)
+}
+
+func TestMeasureCountsANameForEachEntryBelowIt(t *testing.T) {
+	name := strings.Repeat("t", 10_000)
+	for _, req := range []kmsg.Request{
+		&kmsg.ProduceRequest{Version: 9, Topics: []kmsg.ProduceRequestTopic{{Topic: name, Partitions: make([]kmsg.ProduceRequestTopicPartition, 9)}, {}}},
+		&kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: name, Partitions: make([]int32, 9)}, {}}},
+	} {
+		f, err := Measure(req.Key(), req.GetVersion(), req.AppendTo(nil))
+		require.NoError(t, err)
+		require.Equal(t, []int{11, 10 * len(name)}, []int{f.Entries, f.TextBytes}, "%T", req)
+	}
+}
+
+func TestLongMessagesAreTruncated(t *testing.T) { // F3
+	for _, text := range []string{strings.Repeat("é", 20_000), "x" + strings.Repeat("é", 20_000)} {
+		message := *MessageOf(errors.New(text))
+		require.InDelta(t, MaxStringBytes-1, len(message), 1)
+		require.True(t, utf8.ValidString(message) && strings.HasSuffix(message, TruncationMark))
+	}
 }

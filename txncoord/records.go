@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol"
 )
 
 // Versions of keys and values. Value version 1 has the tagged fields that transaction version 2 needs. It is written once
@@ -26,6 +27,15 @@ var errRecord = errors.New("unreadable transaction record")
 func encodeKey(id string) []byte {
 	k := kmsg.TxnMetadataKey{Version: keyVersion, TransactionalID: id}
 	return k.AppendTo(nil)
+}
+
+// hasOverlongID reports whether a key holds an id that is too long for its length field. Releases up to kbroker.version 1 wrote
+// such keys, with the low 16 bits of the length. A damaged key does not match them.
+func hasOverlongID(key []byte) bool {
+	const header = 4 // version and length
+	idBytes := len(key) - header
+	return idBytes > protocol.MaxStringBytes && int16(binary.BigEndian.Uint16(key)) == keyVersion &&
+		binary.BigEndian.Uint16(key[2:]) == uint16(idBytes)
 }
 
 // decodeKey returns the transactional id of a key. ok is false for an unknown kind of key, which the caller skips.

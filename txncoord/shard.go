@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol"
 )
 
 // maxExpired bounds the tombstones of one round of expiry. The next round follows as soon as queued operations have run.
@@ -92,8 +93,26 @@ func (s *Shard) write(id string, ts ...*txn) (r coordrt.Result) {
 	return r
 }
 
-// Replay implements coordrt.Shard.
-func (s *Shard) Replay(_ coordrt.Position, r coordrt.Record) error {
+// Check implements coordrt.Shard.
+func (s *Shard) Check(r coordrt.Record) error {
+	if hasOverlongID(r.Key) {
+		return fmt.Errorf("%w: the transactional id has more than %d bytes", errRecord, protocol.MaxStringBytes)
+	}
+	_, ours, err := decodeKey(r.Key)
+	if err == nil && ours && r.Value != nil {
+		_, err = decodeValue(r.Value)
+	}
+	return err
+}
+
+// Replay implements coordrt.Shard. It skips the record of an overlong id. No transaction can have begun under such an id,
+// and its key would be unreadable or name another id.
+func (s *Shard) Replay(at coordrt.Position, r coordrt.Record) error {
+	if hasOverlongID(r.Key) {
+		s.o.Logger.Warn("the record of a transactional id that is too long for the protocol is ignored",
+			zap.Int64("offset", at.Offset), zap.Int("key_bytes", len(r.Key)))
+		return nil
+	}
 	id, ours, err := decodeKey(r.Key)
 	if err != nil || !ours {
 		return err

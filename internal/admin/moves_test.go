@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/balancer"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol"
 )
 
 func TestThrottleIsReleasedOnlyFromEndedMoves(t *testing.T) {
@@ -60,4 +62,30 @@ func TestDrainReportsReplicasThatTheUserCannotSee(t *testing.T) {
 	}
 	require.Empty(t, s.propose(&Goal{Drain: []int32{2}}).Obstacles)
 	require.Empty(t, s.propose(&Goal{}).Obstacles)
+}
+
+func TestThrottleListsFitAConfigValue(t *testing.T) {
+	lists := func(partitions int32) throttledReplicas {
+		var moves []balancer.Move
+		for p := range partitions {
+			moves = append(moves, balancer.Move{Topic: "t", Partition: p, From: []int32{1, 2, 3}, To: []int32{1, 2, 4}})
+		}
+		return replicasOf(moves)
+	}
+	senders, receivers := throttleList{"t", leaderReplicasKey}, throttleList{"t", followerReplicasKey}
+	few := lists(1000)
+	shortened, err := few.fit()
+	require.NoError(t, err)
+	require.Empty(t, shortened)
+	require.Len(t, few[senders], 3000)
+
+	many := lists(4000)
+	shortened, err = many.fit()
+	require.NoError(t, err)
+	require.Equal(t, []string{"t"}, shortened)
+	require.InDelta(t, protocol.MaxStringBytes-3, len(strings.Join(many[senders], ",")), 3)
+	require.Len(t, many[receivers], 4000)
+
+	_, err = lists(6000).fit()
+	require.ErrorContains(t, err, "move fewer at a time")
 }

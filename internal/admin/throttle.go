@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/balancer"
+	"github.com/kbroker/kbroker/protocol"
 )
 
 // A throttle (KIP-73) has two parts: topics list their throttled replicas, and brokers have a rate. The lists are written first
@@ -81,6 +82,28 @@ func replicasOf(moves []balancer.Move) throttledReplicas {
 	return lists
 }
 
+// fit makes every list short enough for a config value, and returns the topics whose list of senders it had to shorten. A move
+// stays throttled as long as its receiver is listed, so a list of receivers that does not fit is an error.
+func (t throttledReplicas) fit() (shortened []string, err error) {
+	for l, entries := range t {
+		entries = slices.Compact(slices.Sorted(slices.Values(entries)))
+		fitting, size := 0, -1 // the first entry has no comma
+		for ; fitting < len(entries) && size+1+len(entries[fitting]) <= protocol.MaxStringBytes; fitting++ {
+			size += 1 + len(entries[fitting])
+		}
+		switch {
+		case fitting == len(entries):
+		case l.key == followerReplicasKey:
+			return nil, fmt.Errorf("%d new replicas of topic %s are too many to throttle, because its %s has room for %d: "+
+				"move fewer at a time, or set that config to * and the brokers' rates yourself", len(entries), l.topic, l.key, fitting)
+		default:
+			t[l], shortened = entries[:fitting], append(shortened, l.topic)
+		}
+	}
+	slices.Sort(shortened)
+	return shortened, nil
+}
+
 // readThrottledReplicas returns the lists that are not empty.
 func (c *Client) readThrottledReplicas(ctx context.Context, cluster *Cluster) (throttledReplicas, error) {
 	lists, req := throttledReplicas{}, kmsg.NewPtrDescribeConfigsRequest()
@@ -101,7 +124,11 @@ func (c *Client) readThrottledReplicas(ctx context.Context, cluster *Cluster) (t
 	for _, r := range resp.Resources {
 		for _, setting := range r.Configs {
 			if value := strings.ReplaceAll(orEmpty(setting.Value), " ", ""); value != "" {
-				lists[throttleList{r.ResourceName, setting.Name}] = strings.Split(value, ",")
+				entries := strings.Split(value, ",")
+				if strings.HasSuffix(value, protocol.TruncationMark) { // the next write replaces a list that is too long to read
+					entries = entries[:len(entries)-1]
+				}
+				lists[throttleList{r.ResourceName, setting.Name}] = entries
 			}
 		}
 	}
@@ -155,6 +182,13 @@ func (c *Client) Throttle(ctx context.Context, moves []balancer.Move, rate int64
 		} else if lists[l] != nil {
 			lists[l] = append(lists[l], entries...)
 		}
+	}
+	shortened, err := lists.fit()
+	if err != nil {
+		return err
+	}
+	for _, topic := range shortened {
+		c.warnf("so many partitions of topic %s move that some are throttled only at the brokers that receive them", topic)
 	}
 	if err := c.writeThrottledReplicas(ctx, lists); err != nil {
 		return err

@@ -12,9 +12,6 @@ import (
 	"github.com/kbroker/kbroker/protocol"
 )
 
-// maxText is the longest string of the protocol. A longer one in an ACL would break DescribeAcls for every client.
-const maxText = 1<<15 - 1
-
 // Validate returns nil if the ACL may be created. The error wraps kerr.InvalidRequest. Like Kafka, it accepts ACLs that can
 // never match, such as an operation that the resource type lacks.
 func Validate(a *metadata.ACL) error {
@@ -31,8 +28,6 @@ func Validate(a *metadata.ACL) error {
 		return invalid("Invalid operation %s", a.Operation)
 	case !within(a.Permission, kmsg.ACLPermissionTypeDeny, kmsg.ACLPermissionTypeAllow):
 		return invalid("Invalid permissionType %s", a.Permission)
-	case max(len(a.ResourceName), len(a.Principal), len(a.Host)) > maxText:
-		return invalid("The resource name, principal and host of an ACL may have at most %d bytes each", maxText)
 	case !strings.Contains(a.Principal, ":"):
 		return invalid("Could not parse principal from `%.300s` (no colon is present separating the principal type from the principal name)", a.Principal)
 	case a.Host == "":

@@ -88,8 +88,6 @@ func quotaEntity(components []kmsg.AlterClientQuotasRequestEntryEntity) (e metad
 			return e, refuse(kerr.InvalidRequest, "Unhandled client quota entity type: %s", c.Type)
 		case c.Name != nil && *c.Name == "":
 			return e, refuse(kerr.InvalidRequest, "Empty %s not supported", c.Type)
-		case c.Name != nil && len(*c.Name) > math.MaxInt16: // version 0 of DescribeClientQuotas could not encode it
-			return e, refuse(kerr.InvalidRequest, "The name of a %s may have at most %d bytes.", c.Type, math.MaxInt16)
 		}
 		*slot = quota.Name(c.Name)
 	}

@@ -2,7 +2,6 @@ package controller
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,7 +35,6 @@ func TestCreateACLsNeedsTheFeatureLevel(t *testing.T) {
 
 func TestACLRequestLimits(t *testing.T) {
 	w := newWorld(t, 1)
-	require.Equal(t, kerr.InvalidRequest.Code, w.createACLs(strings.Repeat("x", 1<<15), 1).code)
 	require.Equal(t, kerr.PolicyViolation.Code, w.createACLs("t", maxACLsPerRequest+1).code)
 	require.Zero(t, w.v.img.ACLCount())
 	require.Zero(t, w.createACLs("t", maxACLsPerRequest))

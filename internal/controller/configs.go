@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -55,7 +57,7 @@ func (v *view) alterConfig(kind kmsg.ConfigResourceType, name string, ops []conf
 	if err != nil {
 		return nil, err
 	}
-	if err := v.checkStrictISR(res, current, next); err != nil {
+	if err := cmp.Or(checkValueLengths(ops, current, next), v.checkStrictISR(res, current, next)); err != nil {
 		return nil, err
 	}
 	if err := v.validateConfig(res, next); err != nil {
@@ -66,6 +68,17 @@ func (v *view) alterConfig(kind kmsg.ConfigResourceType, name string, ops []conf
 		return records, nil
 	}
 	return v.afterElectionConfig(res, records)
+}
+
+// checkValueLengths refuses a list that APPEND has made too long for DescribeConfigs. A stored one may still shrink.
+func checkValueLengths(ops []config.Op, current, next map[string]string) error {
+	for _, op := range ops {
+		if n := len(next[op.Name]); n > protocol.MaxStringBytes && n > len(current[op.Name]) {
+			return refuse(kerr.InvalidConfig, "The value of %s would have %d bytes, but a config value can have at most %d.",
+				op.Name, n, protocol.MaxStringBytes)
+		}
+	}
+	return nil
 }
 
 // afterElectionConfig returns config records, followed by their effect on partitions. When min.insync.replicas falls to the size

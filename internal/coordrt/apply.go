@@ -69,6 +69,11 @@ func (p *part[S]) finish(ctx context.Context, now time.Time, then func(time.Time
 
 // appendRecords appends and replays the records of a result, in as many batches as it allows.
 func (p *part[S]) appendRecords(ctx context.Context, now time.Time, r *Result) error {
+	for _, rec := range r.Records {
+		if err := p.shard.Check(rec); err != nil { // C10
+			return fmt.Errorf("%s could not load the record again (%s): %w", p.tp, err.Error(), kerr.InvalidRequest)
+		}
+	}
 	limit := p.rt.opts.Log.MaxBatchBytes(p.tp)
 	for rest := r.Records; len(rest) > 0; {
 		n := len(rest)

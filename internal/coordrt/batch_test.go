@@ -17,6 +17,7 @@ func (s *tape) Replay(at Position, _ Record) error {
 	s.offsets = append(s.offsets, at.Offset)
 	return nil
 }
+func (s *tape) Check(Record) error               { return nil }
 func (s *tape) ReplayMarker(at Position, _ bool) { s.offsets = append(s.offsets, at.Offset) }
 func (s *tape) Loaded(time.Time) Result          { return Result{} }
 func (s *tape) Unloaded()                        {}

@@ -42,4 +42,5 @@
 //	C8  Start, Write and Peek return a read or a refusal only after this broker was confirmed as the leader, unless the Result is
 //	    marked Immediate. The confirmation begins after the request has arrived.
 //	C9  PeekAll and Stats account for every partition that the metadata gives this broker, whether it is loaded or not.
+//	C10 The records of a Result are appended only if Shard.Check accepts them all.
 package coordrt

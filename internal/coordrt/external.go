@@ -20,11 +20,21 @@ type Owner interface {
 // scratchPartition is the partition of a shard that only tries out records.
 const scratchPartition = -1
 
+// checkedShard also refuses the records that a load would skip.
+type checkedShard struct{ Shard }
+
+func (s checkedShard) Replay(at Position, r Record) error {
+	if err := s.Check(r); err != nil {
+		return err
+	}
+	return s.Shard.Replay(at, r)
+}
+
 // CheckExternal implements Owner.
 func (rt *Runtime[S]) CheckExternal(batches []byte) error {
 	scratch := rt.opts.NewShard(scratchPartition, &Timers{})
 	defer scratch.Unloaded()
-	if _, err := replayBatches(scratch, batches, math.MinInt64); err != nil {
+	if _, err := replayBatches(checkedShard{scratch}, batches, math.MinInt64); err != nil {
 		return fmt.Errorf("the coordinator of %s could not load these records (%s): %w", rt.opts.Topic, err.Error(), kerr.InvalidRecord)
 	}
 	return nil

@@ -62,6 +62,13 @@ func (d *dict) Replay(at coordrt.Position, r coordrt.Record) error {
 	return nil
 }
 
+func (d *dict) Check(r coordrt.Record) error {
+	if string(r.Key) == "refused" {
+		return errors.New("refused record")
+	}
+	return nil
+}
+
 func (d *dict) ReplayMarker(at coordrt.Position, commit bool) {
 	d.offsets = append(d.offsets, at.Offset)
 	if commit {

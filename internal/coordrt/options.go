@@ -32,7 +32,7 @@ type Options[S Shard] struct {
 	Topic string
 	Log   Log
 	// NewShard returns the empty state of a partition, which owns the timers. It may be called concurrently. A shard of partition -1
-	// only validates records: it gets calls of Replay, ReplayMarker and Unloaded.
+	// only validates records: it gets calls of Check, Replay, ReplayMarker and Unloaded.
 	NewShard func(partition int32, timers *Timers) S
 	// Led returns the partitions that this broker leads according to the newest metadata, in order. Clients can know of an
 	// election before Elected is called. It may be nil, and it may be called concurrently.

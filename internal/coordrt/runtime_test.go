@@ -729,3 +729,15 @@ func TestDamagedLog(t *testing.T) {
 		}
 	})
 }
+
+func TestRecordThatFailsItsCheckIsNotAppended(t *testing.T) { // C10
+	bubble(t, func(w *world) {
+		w.elect(0, 0)
+		w.log.LimitBatches(100)
+		w.submit(0, func(*dict, time.Time) coordrt.Result {
+			return coordrt.Result{Records: []coordrt.Record{rec("a", "1"), rec("refused", "2")}, Split: true}
+		}).failed(kerr.InvalidRequest)
+		require.Empty(t, w.log.Batches(tp(0)))
+		w.put(0, rec("a", "1")).ok()
+	})
+}

@@ -7,6 +7,8 @@ type Shard interface {
 	// Replay applies one record of the log. The record's slices are valid only during the call. An error means that the record is
 	// unreadable; the partition is then unavailable until a later load succeeds.
 	Replay(at Position, r Record) error
+	// Check returns an error unless a later load would read the record as it is meant. It does not touch the state.
+	Check(r Record) error
 	// ReplayMarker ends the transaction of at.ProducerID.
 	ReplayMarker(at Position, commit bool)
 	// Loaded is called once, after the last record of the log was replayed and before the first operation.

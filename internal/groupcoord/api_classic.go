@@ -3,7 +3,6 @@ package groupcoord
 import (
 	"cmp"
 	"context"
-	"math"
 	"sync"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/groupcoord/kind"
-	"github.com/kbroker/kbroker/internal/groupcoord/modern"
 	"github.com/kbroker/kbroker/internal/identity"
 )
 
@@ -65,10 +63,8 @@ func (c *Coordinator) Join(ctx context.Context, client identity.Caller, req *kms
 func (c *Coordinator) join(ctx context.Context, client identity.Caller, req *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
 	session := time.Duration(req.SessionTimeoutMillis) * time.Millisecond
 	switch cfg := c.opts.Config(); {
-	case req.Group == "" || len(req.Group) > modern.MaxKeyString:
+	case req.Group == "":
 		return kind.JoinError(kerr.InvalidGroupID, req.MemberID)
-	case !fitsClassicRecord(client, req):
-		return kind.JoinError(kerr.InvalidRequest, req.MemberID)
 	case session < cfg.Groups.MinSessionTimeout || session > cfg.Groups.MaxSessionTimeout:
 		return kind.JoinError(kerr.InvalidSessionTimeout, req.MemberID)
 	}
@@ -82,17 +78,6 @@ func (c *Coordinator) join(ctx context.Context, client identity.Caller, req *kms
 		return kind.JoinError(coordrt.ErrorOf(err), "")
 	}
 	return r
-}
-
-// fitsClassicRecord reports whether the strings of a join fit the int16 lengths in the group's record. A longer one would make
-// the record unreadable, and with it the partition.
-func fitsClassicRecord(client identity.Caller, req *kmsg.JoinGroupRequest) bool {
-	const memberIDSuffix = 37 // a dash and a UUID
-	longest := max(len(req.ProtocolType), len(modern.Or(req.InstanceID, client.ClientID))+memberIDSuffix)
-	for _, p := range req.Protocols {
-		longest = max(longest, len(p.Name))
-	}
-	return longest <= math.MaxInt16
 }
 
 // join routes a JoinGroup. An empty group of another kind is deleted first. Its offsets stay.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/groupcoord/kind"
-	"github.com/kbroker/kbroker/internal/groupcoord/modern"
 	"github.com/kbroker/kbroker/internal/groupcoord/offsets"
 	"github.com/kbroker/kbroker/internal/identity"
 	"github.com/kbroker/kbroker/internal/model"
@@ -44,9 +43,6 @@ func (o *commitOutcome) next() int16 {
 }
 
 func (c *Coordinator) commit(ctx context.Context, in *offsets.Commit, guard verificationGuard) commitOutcome {
-	if len(in.Group) > modern.MaxKeyString {
-		return commitOutcome{err: kerr.InvalidGroupID}
-	}
 	codes, err := coordrt.Write(ctx, c.rt, c.PartitionFor(in.Group), func(s *shard, now time.Time) (coordrt.Result, []int16, error) {
 		switch {
 		case guard.isStale():

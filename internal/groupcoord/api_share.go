@@ -13,7 +13,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/groupcoord/kind"
-	"github.com/kbroker/kbroker/internal/groupcoord/modern"
 	"github.com/kbroker/kbroker/internal/groupcoord/share"
 	"github.com/kbroker/kbroker/internal/identity"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -103,7 +102,7 @@ func firstError(answers []sharestate.Entry) (err error) {
 
 // changeShareState runs an administrator's job. It fails as a whole, so that clients repeat it as a whole.
 func (c *Coordinator) changeShareState(ctx context.Context, id string, start jobStart) ([]sharestate.Entry, error) {
-	if strings.TrimSpace(id) == "" || len(id) > modern.MaxKeyString {
+	if strings.TrimSpace(id) == "" {
 		return nil, kerr.InvalidGroupID
 	}
 	job, err := c.beginJob(ctx, id, start)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/groupcoord/consumer"
 	"github.com/kbroker/kbroker/internal/identity"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -201,7 +202,6 @@ func TestConsumerAnswersFollowTheLog(t *testing.T) {
 func TestConsumerRegularExpressions(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.beat("A", 0, "INVALID_REGULAR_EXPRESSION", matching(`(t)\1`))
-		l.beat("A", 0, "INVALID_REGULAR_EXPRESSION", matching(strings.Repeat("t", 1<<15)))
 		l.beat("A", 0, "1:", matching(`t|t2|\Q__x`))
 		l.beat("A", 1, "2: t[0 1]")
 		for _, name := range []string{"t2", "t22", "at", "__x"} {
@@ -341,5 +341,46 @@ func TestLargeConsumerGroupTakesSeveralBatches(t *testing.T) {
 		s := &scene{peer: &localPeer{l: l}, group: "g"}
 		require.Equal(l.t, "ok", s.outcome(s.leaveReq(members...)))
 		l.is("consumer Empty")
+	})
+}
+
+func TestMatchesThatExceedABatchAreReported(t *testing.T) {
+	inLab(t, func(l *lab) {
+		for i := range 10 {
+			name := fmt.Sprint(i, strings.Repeat("x", 200))
+			l.co.ImageChanged(l.apply(topicRecords(name, topicID(name), 0, 1)...))
+		}
+		l.log.LimitBatches(1000)
+		l.beat("A", 0, "1:", matching(".*x"))
+		l.beat("B", 0, "1:", matching("t"))
+		require.Contains(t, *l.beat("A", 1, "INVALID_REGULAR_EXPRESSION").ErrorMessage, "matches 10 topics")
+		time.Sleep(10 * time.Second)
+		l.beat("B", 1, "1")
+		l.beat("B", 1, "2: t[0 1]") // The other expressions of the group are resolved all the same.
+
+		synctest.Wait()
+		l.log.LimitBatches(10_000)
+		l.beat("B", 2, "2") // This heartbeat resolves the expression again.
+		r := l.request(identity.Caller{}, consumerHeartbeat("A", 1)).(*kmsg.ConsumerGroupHeartbeatResponse)
+		require.Len(t, r.Assignment.Topics, 10)
+	}, noAssignmentInterval)
+}
+
+func TestAssignmentIntervalCountsFromTheEndOfTheRun(t *testing.T) {
+	inLab(t, func(l *lab) {
+		const run = 3 * time.Second // longer than the interval
+		l.beat("A", 0, "2: t[0 1]")
+		time.Sleep(time.Second)
+		l.co.rt.Post(0, func(s *shard, _ time.Time) coordrt.Result {
+			s.env.Clock = func() time.Time {
+				time.Sleep(run)
+				return time.Now()
+			}
+			return coordrt.Result{}
+		})
+		for _, member := range []string{"B", "C", "D"} {
+			l.beat(member, 0, "3:")
+		}
+		require.EqualValues(t, 2, l.co.Stats().Modern["consumer"].Assignments)
 	})
 }

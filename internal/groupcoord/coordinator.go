@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -68,7 +71,12 @@ func (o *Options) Validate() error {
 	return nil
 }
 
+// randomMemberID shortens a prefix that would make the id too long for the protocol.
 func randomMemberID(prefix string) string {
+	const suffixBytes = 37 // a dash and a UUID
+	if room := protocol.MaxStringBytes - suffixBytes; len(prefix) > room {
+		prefix = strings.ToValidUTF8(prefix[:room], "")
+	}
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // documented never to fail
 	b[6] = b[6]&0x0f | 0x40
@@ -108,6 +116,7 @@ func New(o Options) (*Coordinator, error) {
 func (c *Coordinator) newShard(partition int32, timers *coordrt.Timers) *shard {
 	return newShard(&kind.Env{
 		Timers: timers, Logger: c.opts.Logger, Config: c.opts.Config, Image: c.opts.Image, NewMemberID: c.opts.NewMemberID,
+		Clock:         time.Now,
 		HighWatermark: func() int64 { return c.rt.HighWatermark(partition) },
 		MaxBatchBytes: func() int {
 			return c.opts.Log.MaxBatchBytes(model.TopicPartition{Topic: model.GroupMetadataTopic, Partition: partition})

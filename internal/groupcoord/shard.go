@@ -111,6 +111,23 @@ func (s *shard) Unloaded() {
 // ReplayMarker implements coordrt.Shard.
 func (s *shard) ReplayMarker(at coordrt.Position, commit bool) { s.offsets.ReplayMarker(at, commit) }
 
+// Check implements coordrt.Shard.
+func (s *shard) Check(r coordrt.Record) error {
+	if len(r.Key) < 2 {
+		return nil
+	}
+	recordType := int16(binary.BigEndian.Uint16(r.Key))
+	if offsets.Owns(recordType) {
+		return offsets.Check(r)
+	}
+	for _, k := range s.kinds {
+		if k.Owns(recordType) {
+			return k.Check(r)
+		}
+	}
+	return nil
+}
+
 // Replay implements coordrt.Shard.
 func (s *shard) Replay(at coordrt.Position, r coordrt.Record) error {
 	if len(r.Key) < 2 {

@@ -2,6 +2,7 @@ package sharecoord
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/groupcoord/kind"
-	"github.com/kbroker/kbroker/internal/groupcoord/modern"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/sharestate"
@@ -61,6 +61,15 @@ func (s *shard) Replay(at coordrt.Position, r coordrt.Record) error {
 	return nil
 }
 
+// Check implements coordrt.Shard.
+func (*shard) Check(r coordrt.Record) error {
+	key, v, err := decode(r)
+	if err == nil && (v.recordType == snapshotRecord || v.recordType == updateRecord) && len(encodeKey(v.recordType, key)) != len(r.Key) {
+		return fmt.Errorf("a share state key of %d bytes has bytes left over", len(r.Key))
+	}
+	return err
+}
+
 // ReplayMarker implements coordrt.Shard. Share state is not transactional.
 func (*shard) ReplayMarker(coordrt.Position, bool) {}
 
@@ -101,8 +110,6 @@ func (s *shard) serve(now time.Time, op kmsg.Key, key sharestate.Key, in sharest
 
 func (s *shard) validate(op kmsg.Key, key sharestate.Key, in *sharestate.State) error {
 	switch t := s.image().TopicByID(key.Topic); {
-	case len(key.Group) > modern.MaxKeyString:
-		return kerr.InvalidGroupID
 	case key.Index < 0:
 		return kind.Refuse(kerr.InvalidRequest, "The partition id cannot be a negative number.")
 	case in.LeaderEpoch < 0 && (op == sharestate.Read || op == sharestate.Write):

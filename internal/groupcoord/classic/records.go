@@ -19,6 +19,15 @@ const (
 // Owns implements kind.Groups.
 func (*Groups) Owns(recordType int16) bool { return recordType == kind.ClassicRecordType }
 
+// Check implements kind.Groups.
+func (*Groups) Check(r coordrt.Record) error {
+	err := kind.CheckKey(r.Key, 1, 0)
+	if err == nil && r.Value != nil {
+		_, err = decodeGroup("", r.Value)
+	}
+	return err
+}
+
 // Replay implements kind.Groups. A record holds the whole group, so it replaces what was there.
 func (s *Groups) Replay(_ coordrt.Position, r coordrt.Record) (string, error) {
 	var k kmsg.GroupMetadataKey

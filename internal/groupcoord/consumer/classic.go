@@ -82,8 +82,6 @@ func (g *group) admitClassic(h *modern.Heartbeat, version int16, resp *kmsg.Join
 		h.MemberID = g.Env.NewMemberID(cmp.Or(instance, h.Caller.ClientID))
 	}
 	switch {
-	case len(h.MemberID) > modern.MaxKeyString:
-		return kerr.InvalidRequest
 	case !isNew && instance != "":
 		_, err := g.Member(h.MemberID, h.InstanceID)
 		return err

@@ -77,7 +77,7 @@ func (g *group) targetIsComplete() bool {
 func (g *group) importMember(old *kind.ClassicGroup, m *kind.ClassicMember) bool {
 	sub, subscriptionOK := g.readSubscription(m.Protocols[0].Metadata)
 	assigned, assignmentOK := g.readAssignment(m.Assignment)
-	if !subscriptionOK || !assignmentOK || len(m.ID) > modern.MaxKeyString {
+	if !subscriptionOK || !assignmentOK {
 		return false
 	}
 	g.SetMetadata(m.ID, modern.Metadata[details]{

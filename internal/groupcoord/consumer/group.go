@@ -65,6 +65,8 @@ type group struct {
 	// hashedAt is the TopicsVersion at which topicsHash was last found current. It is not replicated, and neither is refresh.
 	hashedAt int64
 	refresh  regexRefresh
+	// oversized holds the regular expressions whose matches the log has refused. It is not replicated either.
+	oversized map[string]oversizedMatches
 }
 
 func newGroup(host *modern.Host, id string) *group {

@@ -98,6 +98,9 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, a *Answer) error {
 	if err := g.CheckSize(&h.Heartbeat, settings.MaxSize); err != nil {
 		return err
 	}
+	if err := g.checkMatchesFit(now, h); err != nil {
+		return err
+	}
 	if err := g.Admit(now, &h.Heartbeat, h.owned); err != nil {
 		return err
 	}

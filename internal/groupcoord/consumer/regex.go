@@ -3,6 +3,7 @@ package consumer
 import (
 	"errors"
 	"iter"
+	"maps"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -15,6 +16,8 @@ import (
 	"github.com/kbroker/kbroker/internal/groupcoord/kind"
 	"github.com/kbroker/kbroker/internal/groupcoord/modern"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol"
 )
 
 // minRefreshInterval is the shortest time between two refreshes of a group's regular expressions, as in Kafka. A burst of
@@ -24,9 +27,6 @@ const minRefreshInterval = 10 * time.Second
 func validateRegex(regex string) error {
 	if regex == "" {
 		return nil
-	}
-	if len(regex) > modern.MaxKeyString {
-		return kind.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex can't be longer than %d bytes.", modern.MaxKeyString)
 	}
 	parsed, err := syntax.Parse(regex, syntax.Perl)
 	if bad, ok := errors.AsType[*syntax.Error](err); ok {
@@ -39,7 +39,7 @@ func validateRegex(regex string) error {
 }
 
 // maxRegexSize admits the longest list of names. Counted repetitions could otherwise compile to hundreds of megabytes.
-const maxRegexSize = 2 * modern.MaxKeyString
+const maxRegexSize = 2 * protocol.MaxStringBytes
 
 // expandedSize estimates the instructions of the compiled expression.
 func expandedSize(re *syntax.Regexp) int {
@@ -160,18 +160,9 @@ func (s *Groups) Resolved(now time.Time, job *Resolution) coordrt.Result {
 	if job.complete {
 		g.refresh.at, g.refresh.topicsVersion = now, job.topicsVersion
 	}
+	var written []string
 	r, _ := g.Change(now, func() error {
-		bump := false
-		for _, regex := range kind.SortedKeys(job.matches) {
-			changed := !slices.Equal(job.matches[regex], g.matches[regex])
-			if g.regexes[regex] > 0 && (changed || !g.isResolved(regex)) {
-				g.Write(regexRecord, regex, (&regexValue{job.matches[regex], job.imageOffset, now.UnixMilli()}).layout)
-				bump = bump || changed
-			}
-		}
-		if bump {
-			g.BumpEpoch()
-		}
+		written = g.writeMatches(now, job)
 		return nil
 	})
 	r.Then = func(now time.Time, err error) coordrt.Result {
@@ -179,7 +170,71 @@ func (s *Groups) Resolved(now time.Time, job *Resolution) coordrt.Result {
 			s.Env.Logger.Warn("the topics of a regular expression could not be written", zap.String("group", g.ID), zap.Error(err))
 			g.refresh = regexRefresh{busyUntil: now.Add(minRefreshInterval)}
 		}
+		if errors.Is(err, kerr.MessageTooLarge) && len(written) == 1 {
+			g.markOversized(now, written[0], len(job.matches[written[0]]))
+		}
 		return kind.Soft()
 	}
 	return r
+}
+
+// writeMatches writes the changed matches that fit into one batch, but at least the first, and returns their expressions. The
+// next heartbeat resolves the rest again.
+func (g *group) writeMatches(now time.Time, job *Resolution) (written []string) {
+	bump := false
+	for _, regex := range kind.SortedKeys(job.matches) {
+		changed := !slices.Equal(job.matches[regex], g.matches[regex])
+		if g.regexes[regex] == 0 || !changed && g.isResolved(regex) || g.isOversized(now, regex) {
+			continue
+		}
+		value := &regexValue{job.matches[regex], job.imageOffset, now.UnixMilli()}
+		record := g.Tombstone(regexRecord, regex)
+		record.Value = modern.Encode(value.layout)
+		if len(written) > 0 && !g.FitsOneBatch(record, g.Tombstone(groupRecord, "")) {
+			g.refresh.at = time.Time{}
+			continue
+		}
+		g.Write(regexRecord, regex, value.layout)
+		written, bump = append(written, regex), bump || changed
+	}
+	if bump {
+		g.BumpEpoch()
+	}
+	return written
+}
+
+// oversizedRetry is how long the subscribers of an oversized expression are refused. It covers several heartbeats.
+const oversizedRetry = time.Minute
+
+// oversizedMatches describes matches that did not fit into a batch of batchBytes.
+type oversizedMatches struct {
+	topics, batchBytes int
+	until              time.Time
+}
+
+func (g *group) markOversized(now time.Time, regex string, topics int) {
+	maps.DeleteFunc(g.oversized, func(other string, _ oversizedMatches) bool { return !g.isOversized(now, other) })
+	if g.oversized == nil {
+		g.oversized = map[string]oversizedMatches{}
+	}
+	g.oversized[regex] = oversizedMatches{topics, g.Env.MaxBatchBytes(), now.Add(oversizedRetry)}
+}
+
+func (g *group) isOversized(now time.Time, regex string) bool {
+	o, ok := g.oversized[regex]
+	return ok && now.Before(o.until) && o.batchBytes == g.Env.MaxBatchBytes()
+}
+
+// checkMatchesFit refuses a member whose expression matches more topics than can be stored. It would otherwise wait for them forever.
+func (g *group) checkMatchesFit(now time.Time, h *Heartbeat) error {
+	regex := ""
+	if m := g.Members[h.MemberID]; m != nil {
+		regex = m.Details.regex
+	}
+	regex = modern.Or(h.req.SubscribedTopicRegex, regex)
+	if !g.isOversized(now, regex) {
+		return nil
+	}
+	return kind.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex matches %d topics, whose names take more than %d bytes: "+
+		"narrow it, or raise max.message.bytes of %s.", g.oversized[regex].topics, g.oversized[regex].batchBytes, model.GroupMetadataTopic)
 }

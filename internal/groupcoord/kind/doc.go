@@ -7,5 +7,5 @@
 // Invariants:
 //
 //	K1  A group id belongs to at most one kind. The kind of the newest record that is not a tombstone wins.
-//	K2  Nothing here blocks or reads the clock. One goroutine at a time uses it (coordrt's C1).
+//	K2  Nothing here blocks, and only Env.Clock reads the clock. One goroutine at a time uses it (coordrt's C1).
 package kind

@@ -29,6 +29,8 @@ type Env struct {
 	NewMemberID func(prefix string) string
 	// MaxBatchBytes returns the size of the largest batch that the partition accepts.
 	MaxBatchBytes func() int
+	// Clock returns the present time, for an operation that takes long. Without it, operations take no time.
+	Clock func() time.Time
 	// WriteTime is the time of the operation whose records are being replayed, so that Replay can start timers. An operation
 	// that relies on this sets it. It is zero while the partition loads.
 	WriteTime time.Time

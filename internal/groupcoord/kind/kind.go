@@ -23,6 +23,8 @@ type Groups interface {
 	Len() int
 	// Owns reports whether records of this type belong to the kind.
 	Owns(recordType int16) bool
+	// Check returns an error unless Replay would read a record of this kind as it is meant.
+	Check(r coordrt.Record) error
 	// Replay applies one record and returns the id of its group. Compaction may have removed any record that a later one
 	// supersedes, so only unreadable bytes are an error. The record's slices are valid only during the call.
 	Replay(at coordrt.Position, r coordrt.Record) (id string, err error)

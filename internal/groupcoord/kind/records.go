@@ -4,10 +4,26 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kbin"
 )
 
 // ErrRecord marks a record of a known type that cannot be read.
 var ErrRecord = errors.New("unreadable group record")
+
+// CheckKey returns an error unless a key consists of its type, so many strings and fixedBytes further bytes. A string that was too
+// long for its length field fails, although a decoder might read a part of it.
+func CheckKey(key []byte, strings, fixedBytes int) error {
+	r := kbin.Reader{Src: key}
+	r.Int16()
+	for range strings {
+		r.Span(int(r.Int16()))
+	}
+	if !r.Ok() || len(r.Src) != fixedBytes {
+		return fmt.Errorf("%w: the lengths in a key of %d bytes do not add up", ErrRecord, len(key))
+	}
+	return nil
+}
 
 // ReadValue checks the version in the first two bytes of a record value, then passes the whole value to read. Errors wrap
 // ErrRecord.

@@ -2,7 +2,6 @@ package modern
 
 import (
 	"bytes"
-	"math"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
@@ -12,9 +11,6 @@ import (
 
 // valueVersion is the only version of these record values. Kafka adds fields as tags.
 const valueVersion = 0
-
-// MaxKeyString is the length in bytes of the longest string that a record key can hold.
-const MaxKeyString = math.MaxInt16
 
 // Codec reads or writes the flexible encoding of Kafka's record values. One function describes a layout for both
 // directions, so they cannot differ. Nothing that is read points into the input.

@@ -64,6 +64,14 @@ func (s *Groups[G]) Owns(t int16) bool {
 	return t == s.types.Group || t == s.types.TargetEpoch || s.types.named(t) || slices.Contains(s.types.Other, t)
 }
 
+// Check implements kind.Groups. Group.Write has decoded the value already.
+func (s *Groups[G]) Check(r coordrt.Record) error {
+	if s.types.named((&kbin.Reader{Src: r.Key}).Int16()) {
+		return kind.CheckKey(r.Key, 2, 0)
+	}
+	return kind.CheckKey(r.Key, 1, 0)
+}
+
 // Replay implements kind.Groups. A group exists for as long as any of its keys has a value (N2).
 func (s *Groups[G]) Replay(at coordrt.Position, r coordrt.Record) (string, error) {
 	key := kbin.Reader{Src: r.Key}

@@ -27,12 +27,8 @@ type Heartbeat struct {
 func (h *Heartbeat) Validate() error {
 	names := [...]string{"MemberId", "GroupId", "InstanceId", "RackId"}
 	for i, value := range [...]*string{&h.MemberID, &h.Group, h.InstanceID, h.Rack} {
-		switch {
-		case value == nil:
-		case strings.TrimSpace(*value) == "":
+		if value != nil && strings.TrimSpace(*value) == "" {
 			return kind.Refuse(kerr.InvalidRequest, "%s can't be empty.", names[i])
-		case len(*value) > MaxKeyString:
-			return kind.Refuse(kerr.InvalidRequest, "%s can't be longer than %d bytes.", names[i], MaxKeyString)
 		}
 	}
 	switch {

@@ -25,6 +25,9 @@ func (g *Group[U, D]) Assign(now time.Time, members []*Member[U, D], targets [][
 			g.SetTarget(m.ID, target)
 		}
 	}
+	if g.Env.Clock != nil {
+		now = g.Env.Clock() // The interval counts from the end of the run, or a slow assignor would run for every join.
+	}
 	g.SealTarget(now.UnixMilli())
 	g.change.split = true
 }

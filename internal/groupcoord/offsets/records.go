@@ -70,6 +70,16 @@ func (v *Value) Record(k Key, versions kind.ValueVersions) coordrt.Record {
 	return coordrt.Record{Key: k.Tombstone().Key, Value: out.AppendTo(nil)}
 }
 
+// Check returns an error unless Replay would read an offset's record as it is meant.
+func Check(r coordrt.Record) error {
+	const partitionBytes = 4
+	err := kind.CheckKey(r.Key, 2, partitionBytes)
+	if err == nil && r.Value != nil {
+		_, err = DecodeValue(r.Value)
+	}
+	return err
+}
+
 // DecodeKey reads a record key. Errors wrap kind.ErrRecord.
 func DecodeKey(b []byte) (Key, error) {
 	var k kmsg.OffsetCommitKey

@@ -102,6 +102,7 @@ type Sockets struct {
 	MaxPerIP            int32         `key:"max.connections.per.ip"`
 	MaxCreationRate     int32         `key:"max.connection.creation.rate"` // new connections per second
 	QueuedRequestBytes  int64         `key:"queued.max.request.bytes"`     // -1: no limit
+	ResponseMaxBytes    int64         `key:"socket.response.max.bytes"`    // 0: by the size of the cluster
 	RequestTimeout      time.Duration `key:"request.timeout.ms"`
 	FetchMaxBytes       int32         `key:"fetch.max.bytes"`
 	FetchSessions       int32         `key:"max.incremental.fetch.session.cache.slots"`

@@ -180,6 +180,7 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	}
 	defer func() { _ = log.Sync() }() // standard error of a terminal cannot be synced
 	logReport(log, report)
+	limitMemory(log)
 	tuneCollector(ctx)
 	if !cfg.HTTP.Profiles {
 		runtime.MemProfileRate = 0 // nobody can read the samples, and their table takes over a megabyte

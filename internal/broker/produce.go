@@ -32,6 +32,9 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 	op.startWaiting(ctx, req.Timeout)
 }
 
+// maxRecordErrors bounds the records that one response lists as invalid. A request of small compressed batches can hold millions.
+const maxRecordErrors = 10_000
+
 func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, check txnCheck) {
 	p, res := &req.Partitions[i], &op.results[i]
 	*res = ProduceResult{BaseOffset: model.NoOffset, LogAppendTime: model.NoTimestamp, LogStartOffset: model.NoOffset,
@@ -55,7 +58,9 @@ func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, che
 	}
 	ap, err := r.appendFromClient(records, req.Acks, partition.AppendOptions{Origin: partition.Client, ProduceVersion: req.Version, Verification: check.Verification})
 	if err != nil {
-		res.fail(err, ap.RecordErrors, r)
+		listed := min(len(ap.RecordErrors), maxRecordErrors-op.recordErrors)
+		op.recordErrors += listed
+		res.fail(err, slices.Clone(ap.RecordErrors[:listed]), r)
 		return
 	}
 	r.wrote(len(records))
@@ -179,6 +184,8 @@ type produceOp struct {
 	done    func([]ProduceResult)
 	pending atomic.Int32
 	parked  *atomic.Int64 // the gauge of waiting requests
+	// recordErrors counts those in the results. Only Produce uses it.
+	recordErrors int
 
 	// These are written before Produce releases its count, and read afterwards.
 	waits []expirer

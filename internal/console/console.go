@@ -15,7 +15,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"go.uber.org/zap"
-	"golang.org/x/net/netutil"
 
 	"github.com/kbroker/kbroker/internal/console/web"
 )
@@ -53,8 +52,9 @@ const (
 	readTimeout    = 5 * time.Second
 	writeTimeout   = time.Minute // a profile adds its own duration
 	maxHeaderBytes = 8 << 10
-	// Connections beyond maxConnections wait in the kernel's backlog.
+	// maxConnections are served at a time, and as many wait. From unfairAge on, one gives way to an address that has fewer.
 	maxConnections = 512
+	unfairAge      = 250 * time.Millisecond
 )
 
 // New starts to serve.
@@ -62,7 +62,7 @@ func New(o Options) *Console {
 	c := &Console{web: o.Web, done: make(chan struct{})}
 	c.server = http.Server{Handler: handler(o), ReadHeaderTimeout: readTimeout, ReadTimeout: readTimeout, MaxHeaderBytes: maxHeaderBytes,
 		WriteTimeout: writeTimeout, ErrorLog: zap.NewStdLog(rateLimited(o.Logger))}
-	o.Listener = netutil.LimitListener(o.Listener, maxConnections)
+	o.Listener = newFairListener(o.Listener)
 	if o.TLS != nil {
 		o.Listener = tlsListener{o.Listener, o.TLS}
 	}

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"errors"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -9,16 +11,27 @@ import (
 	"github.com/kbroker/kbroker/protocol"
 )
 
+// maxWideFilters bounds the filters of a request that match too many ACLs, because each costs a search. Later ones delete nothing.
+const maxWideFilters = 10
+
+var errTooManyACLs = refuse(kerr.InvalidRequest, "One request may delete at most %d ACLs; use narrower filters.", maxACLsPerRequest)
+
 // deleteACLs answers DeleteAcls (key 31). Filters that overlap all report the ACL. The feature level needs no check,
 // because no ACL exists below it.
 func (v *view) deleteACLs(req *kmsg.DeleteACLsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.DeleteACLsResponse)
 	var records []metadata.Record
 	deleted := map[*metadata.ACL]bool{}
-	budget := maxACLsPerRequest
+	budget, refusals := maxACLsPerRequest, 0
 	for i := range req.Filters {
 		found, err := v.findACLs((*authorizer.Filter)(&req.Filters[i]), budget)
 		budget -= len(found)
+		if errors.Is(err, errTooManyACLs) {
+			refusals++
+		}
+		if refusals == maxWideFilters {
+			budget = 0
+		}
 		result := kmsg.DeleteACLsResponseResult{ErrorCode: protocol.CodeOf(err), ErrorMessage: protocol.MessageOf(err)}
 		for _, a := range found {
 			result.MatchingACLs = append(result.MatchingACLs, kmsg.DeleteACLsResponseResultMatchingACL{
@@ -43,7 +56,7 @@ func (v *view) findACLs(f *authorizer.Filter, limit int) ([]*metadata.ACL, error
 	var found []*metadata.ACL
 	for a := range f.Find(v.img) {
 		if len(found) == limit {
-			return nil, refuse(kerr.InvalidRequest, "One request may delete at most %d ACLs; use narrower filters.", maxACLsPerRequest)
+			return nil, errTooManyACLs
 		}
 		found = append(found, a)
 	}

@@ -33,7 +33,8 @@ type Controller struct {
 	opts  Options
 	log   *zap.Logger
 	group loop.Group
-	jobs  *loop.Queue[*job]
+	// jobs holds the requests of clients. nodeJobs holds those of other nodes, so that they do not wait behind them.
+	jobs, nodeJobs *loop.Queue[*job]
 	// wake is given when a job is queued, a batch completes or the leadership changes.
 	wake loop.Hint
 	// stateChanged is notified when the leadership changes or Run ends.
@@ -77,6 +78,7 @@ func New(o Options) (*Controller, error) {
 	}
 	c := &Controller{opts: o, log: o.Logger, group: loop.Group{Scheduler: o.Scheduler}, wake: loop.NewHint()}
 	c.jobs = loop.NewQueue[*job](&c.group, queueLength, c.wake)
+	c.nodeJobs = loop.NewQueue[*job](&c.group, queueLength, c.wake)
 	local := int32(-1)
 	if o.Config.Node.Broker {
 		local = o.NodeID
@@ -109,7 +111,7 @@ func (c *Controller) Handle(ctx context.Context, who Caller, req kmsg.Request) (
 		}
 	}
 	j := &job{who: who, req: req, done: make(chan struct{})}
-	err := c.jobs.Put(ctx, j)
+	err := c.queueFor(req).Put(ctx, j)
 	if errors.Is(err, loop.ErrClosed) {
 		return nil, errClosed
 	}
@@ -123,6 +125,16 @@ func (c *Controller) Handle(ctx context.Context, who Caller, req kmsg.Request) (
 		return nil, err
 	}
 	return j.reply.response, nil
+}
+
+// queueFor returns the queue of a request. Only a caller with CLUSTER_ACTION gets this far with one of the nodes' requests.
+func (c *Controller) queueFor(req kmsg.Request) *loop.Queue[*job] {
+	switch req.(type) {
+	case *kmsg.BrokerHeartbeatRequest, *kmsg.BrokerRegistrationRequest, *kmsg.AlterPartitionRequest,
+		*kmsg.AllocateProducerIDsRequest, *kmsg.AssignReplicasToDirsRequest:
+		return c.nodeJobs
+	}
+	return c.jobs
 }
 
 // awaitCommit waits until a reply may be sent. It returns the error to send in its place, if any.
@@ -166,11 +178,15 @@ func (c *Controller) Run(ctx context.Context) error {
 	err := c.run(ctx)
 	c.stopped.Store(true)
 	c.stateChanged.Notify()
-	c.jobs.Close(func(j *job) { j.finish(reply{err: errClosed}) })
+	for _, q := range []*loop.Queue[*job]{c.nodeJobs, c.jobs} {
+		q.Close(func(j *job) { j.finish(reply{err: errClosed}) })
+	}
 	return err
 }
 
 var _ Quorum = (*quorum.Quorum)(nil)
 
 // Backlog returns how many requests wait for the loop, and how many may. It may be called at any time.
-func (c *Controller) Backlog() (depth, limit int) { return c.jobs.Len(), queueLength }
+func (c *Controller) Backlog() (depth, limit int) {
+	return max(c.jobs.Len(), c.nodeJobs.Len()), queueLength
+}

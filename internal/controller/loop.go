@@ -56,7 +56,7 @@ type batch struct {
 	err    error
 }
 
-// run serves one request per turn, so that a long queue cannot delay the tasks.
+// run serves one request of each queue per turn, so that a long queue can delay neither the tasks nor the other queue.
 func (c *Controller) run(ctx context.Context) error {
 	for {
 		err := c.syncLeadership(ctx)
@@ -64,14 +64,18 @@ func (c *Controller) run(ctx context.Context) error {
 			return err
 		}
 		c.runDueTasks(ctx)
-		c.jobs.Drain(1, func(j *job) {
+		serve := func(j *job) {
 			// The caller may have seen a leadership that began after the check above.
 			if err = c.syncLeadership(ctx); err != nil {
 				j.finish(reply{err: errClosed})
 				return
 			}
 			j.finish(c.serve(ctx, j))
-		})
+		}
+		c.nodeJobs.Drain(1, serve)
+		if err == nil {
+			c.jobs.Drain(1, serve)
+		}
 		if err != nil || !c.group.Sleep(ctx, c.untilNextTask(), c.wake) {
 			return err
 		}

@@ -50,6 +50,7 @@ func (n *Node) openListener(l config.Listener) error {
 			port = int32(tcp.Port)
 		}
 		listener := server.Listener{Name: l.Name, Socket: s, TLS: n.certificates.server(l), SASL: n.sasl.offered[l.Name]}
+		listener.ForNodes = l.Name == n.o.Config.Node.InterBroker || slices.Contains(n.o.Config.Node.ControllerListeners, l.Name)
 		if slices.Contains(n.o.Config.Node.ControllerListeners, l.Name) {
 			n.controllerSockets = append(n.controllerSockets, listener)
 		} else {

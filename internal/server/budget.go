@@ -2,57 +2,79 @@ package server
 
 import (
 	"context"
-	"fmt"
+	"runtime/debug"
 	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/semaphore"
-
-	"github.com/kbroker/kbroker/internal/loop"
 )
 
-// These constants bound the large frames of a server's connections together (S11).
+// These constants bound the memory of all requests of a server together (S11). Requests below the thresholds never wait, so
+// heartbeats and most producers and consumers go on whatever others send.
 const (
-	// largeFrame is the size above which a frame counts. Smaller ones never wait, so heartbeats and most producers go on.
+	// largeFrame is the size above which a frame counts. With queued.max.request.bytes it is tinyFrame.
 	largeFrame = 2 << 20
-	// Produce has a budget of its own, because it holds its frame until the requests of followers have been served.
-	largeProduceBytes = 512 << 20
+	tinyFrame  = smallestBuffer
+	// largeProduceBytes and largeOtherBytes bound the frames that count.
+	largeProduceBytes = 256 << 20
 	largeOtherBytes   = 128 << 20
-	// stallTimeout is how long a large frame may hold memory unserved while others wait. It is the default request
-	// timeout of Java clients.
-	stallTimeout = 30 * time.Second
+
+	// smallWork is the most memory that a request may take beside its frame without counting.
+	smallWork = 4 << 20
+	// mediumWorkBytes bounds the requests of up to mediumWork. Larger ones are served one at a time.
+	mediumWork      = 32 << 20
+	mediumWorkBytes = 64 << 20
+
+	// waitingBytes bounds the requests that have returned their share of those budgets while they wait.
+	waitingBytes = 64 << 20
 )
 
-var errStalled = fmt.Errorf("a large request was incomplete or held up for %v while others waited for its memory (queued.max.request.bytes)", stallTimeout)
+// budgets are the memory of one class of peers. Clients and nodes have their own, so that neither waits for the other (S13).
+type budgets struct {
+	// produceFrames and otherFrames bound the frames above countedFrom.
+	produceFrames, otherFrames *budget
+	countedFrom                int
+	// medium and large bound what requests take beside their frames.
+	medium, large *budget
+	// waiting takes over from the others while a request waits. Nothing ever waits for it.
+	waiting *budget
+}
 
-// budgetFor returns the budget that a frame counts against, or nil. queued.max.request.bytes replaces the built-in budgets.
-func (s *Server) budgetFor(h frameHead) *budget {
+// newBudgets returns the built-in budgets, or puts all frames into one of queuedBytes if that is positive.
+func newBudgets(queuedBytes int64) *budgets {
+	processLimit := debug.SetMemoryLimit(-1) // a negative value only reads the limit
+	b := &budgets{
+		produceFrames: newBudget(min(largeProduceBytes, processLimit/4)), otherFrames: newBudget(min(largeOtherBytes, processLimit/8)),
+		countedFrom: largeFrame, medium: newBudget(mediumWorkBytes), large: newBudget(1), waiting: newBudget(waitingBytes),
+	}
+	if queuedBytes > 0 {
+		b.otherFrames = newBudget(queuedBytes)
+		b.produceFrames, b.countedFrom = b.otherFrames, tinyFrame
+	}
+	return b
+}
+
+// forFrame returns the budget that a frame counts against, or nil.
+func (b *budgets) forFrame(h frameHead) *budget {
 	switch {
-	case s.budget != nil || h.size <= largeFrame:
-		return s.budget
+	case h.size <= b.countedFrom:
+		return nil
 	case h.key == int16(kmsg.Produce):
-		return s.largeProduce
+		return b.produceFrames
 	default:
-		return s.largeOther
+		return b.otherFrames
 	}
 }
 
-// watchStall closes the connection if others wait for b after stallTimeout, until stop is called. Otherwise a few peers that
-// vanish in the middle of a frame would block all large requests.
-func (c *conn) watchStall(b *budget) (stop func()) {
-	ctx, cancel := context.WithCancel(c.alive)
-	c.s.group.Go(func() {
-		for pause := stallTimeout; loop.Sleep(ctx, pause, nil); pause = limitRecheck {
-			if b.waiters.Load() > 0 {
-				c.close(errStalled)
-			}
-		}
-	})
-	return cancel
+// budgetsFor returns the budgets for a request of the connection. An Envelope holds a client's request.
+func (c *conn) budgetsFor(key int16) *budgets {
+	if c.listener.ForNodes && key != int16(kmsg.Envelope) && c.s.o.Service.IsNode(c.peer, c.clientID) {
+		return c.s.nodes
+	}
+	return c.s.clients
 }
 
-// budget bounds the bytes of frames that are in memory. A nil budget has no bound.
+// budget bounds a number of bytes. Waiters are served in order.
 type budget struct {
 	size    int64
 	sem     *semaphore.Weighted
@@ -60,18 +82,19 @@ type budget struct {
 }
 
 func newBudget(size int64) *budget {
-	if size <= 0 {
-		return nil
-	}
+	size = max(size, 1)
 	return &budget{size: size, sem: semaphore.NewWeighted(size)}
 }
 
-// cost caps a frame's share at the whole budget, so that an oversized frame waits until it is alone.
+// cost caps a share at the whole budget, so that an oversized request waits until it is alone.
 func (b *budget) cost(n int) int64 { return min(int64(n), b.size) }
 
-// acquire waits until there is room for a frame of n bytes.
+// tryAcquire takes n bytes if that needs no wait.
+func (b *budget) tryAcquire(n int) bool { return b.sem.TryAcquire(b.cost(n)) }
+
+// acquire waits until there is room for n bytes.
 func (b *budget) acquire(ctx context.Context, n int) error {
-	if b == nil || b.sem.TryAcquire(b.cost(n)) {
+	if b.tryAcquire(n) {
 		return nil
 	}
 	b.waiters.Add(1)
@@ -79,9 +102,40 @@ func (b *budget) acquire(ctx context.Context, n int) error {
 	return b.sem.Acquire(ctx, b.cost(n))
 }
 
-// release undoes acquire.
-func (b *budget) release(n int) {
-	if b != nil {
-		b.sem.Release(b.cost(n))
+// claim is a number of bytes that are taken from a budget. The zero value holds nothing.
+type claim struct {
+	from  *budget
+	bytes int
+}
+
+func (c *claim) release() {
+	if c.from != nil {
+		c.from.sem.Release(c.from.cost(c.bytes))
+	}
+	*c = claim{}
+}
+
+// moveTo transfers the claim to a budget that has room for it now, and reports whether it is there.
+func (c *claim) moveTo(to *budget) bool {
+	if c.from == nil || c.from == to {
+		return true
+	}
+	moved := claim{to, c.bytes}
+	if int64(c.bytes) > to.size || !to.tryAcquire(c.bytes) {
+		return false
+	}
+	c.release()
+	*c = moved
+	return true
+}
+
+// shrink gives back all but n bytes.
+func (c *claim) shrink(n int) {
+	if c.from != nil && n < c.bytes {
+		c.from.sem.Release(c.from.cost(c.bytes) - c.from.cost(n))
+		c.bytes = n
 	}
 }
+
+// isWanted reports whether a request waits for the claim's budget.
+func (c *claim) isWanted() bool { return c.from != nil && c.from.waiters.Load() > 0 }

@@ -22,8 +22,12 @@ type session interface {
 
 // authenticate establishes the peer's identity. No request reaches the service before it has succeeded (S8).
 func (c *conn) authenticate() error {
-	if c.endLogin != nil {
-		defer c.endLogin()
+	if c.encrypted != nil || c.session != nil {
+		end, err := c.beginLogin()
+		if err != nil {
+			return err
+		}
+		defer end()
 	}
 	err := c.awaitConnectionQuota()
 	if err == nil && c.encrypted != nil {

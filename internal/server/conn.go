@@ -32,8 +32,8 @@ type conn struct {
 	listener  *Listener
 	socket    net.Conn
 	encrypted *netio.TLSConn // runs over socket; nil without TLS
-	endLogin  func()         // nil on a PLAINTEXT listener
 	peer      *api.Peer      // only the reader uses this field
+	clientID  *string        // of the newest request; only the reader uses this field
 	session   session        // nil on a listener without SASL
 	frames    *frameReader
 	in        *netio.Receiver
@@ -47,6 +47,9 @@ type conn struct {
 	waiting, alive   context.Context
 	endWait, endLife context.CancelFunc
 	draining         atomic.Bool
+	// current is the context that interruptible returns.
+	current    context.Context
+	endCurrent context.CancelFunc
 
 	// deferred counts the bytes of served requests whose answers the reader has not sent yet (S7). Only the reader uses it.
 	deferred int
@@ -117,6 +120,9 @@ func (a activeReader) Read(p, next []byte) (n int, err error) {
 
 func (c *conn) touch() { c.used.Store(int64(time.Since(c.s.started))) }
 
+// silence returns how long no bytes have moved.
+func (c *conn) silence() time.Duration { return time.Since(c.s.started) - time.Duration(c.used.Load()) }
+
 // run serves the connection until it ends, and cleans up.
 func (c *conn) run() {
 	err := c.readLoop()
@@ -164,6 +170,9 @@ func resetSocket(socket net.Conn) {
 
 // discard releases what an unsent answer holds.
 func (p *pending) discard() {
+	if p.answered {
+		p.share.release()
+	}
 	if p.answered && p.reply.Fetch != nil {
 		p.reply.Fetch.Release()
 		p.reply = api.Reply{}

@@ -34,9 +34,8 @@ type frameHead struct {
 
 // frame is an encoded request without its length prefix.
 type frame struct {
-	bytes  []byte
-	pool   *bufferPool // nil when the bytes are not to be reused
-	budget *budget     // nil when the frame counts against none
+	bytes []byte
+	pool  *bufferPool // nil when the bytes are not to be reused
 }
 
 // release returns the frame's buffer to the pool. Its bytes must not be used afterwards.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/auth/sasl"
+	"github.com/kbroker/kbroker/internal/fair"
 	"github.com/kbroker/kbroker/internal/server/api"
 	"github.com/kbroker/kbroker/internal/throttle"
 )
@@ -24,6 +25,10 @@ type Service interface {
 	Serve(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply))
 	// RefuseVersion returns the answer to a version that is not served; false means that the connection is to be closed.
 	RefuseVersion(key int16) (api.Reply, bool)
+	// RefuseCost returns the answer to a request that would take too much memory, and whether it would.
+	RefuseCost(a *api.API, r *api.Request, cost int) (api.Reply, bool)
+	// IsNode reports whether a peer that gives this client id is another node of the cluster.
+	IsNode(p *api.Peer, clientID *string) bool
 }
 
 // Listener is an open socket to accept connections from.
@@ -32,6 +37,8 @@ type Listener struct {
 	Name string
 	// Protected marks the listener between brokers. Its connections are admitted even at max.connections, and evict others.
 	Protected bool
+	// ForNodes marks a listener that other nodes connect to, whether clients use it too or not.
+	ForNodes bool
 	// Socket belongs to the server, which closes it.
 	Socket net.Listener
 	// SASL lists the mechanisms with which a peer must log in. It is empty on a listener without SASL.
@@ -39,7 +46,7 @@ type Listener struct {
 	// TLS is nil on a listener that does not encrypt.
 	TLS TLS
 
-	logins *logins
+	logins *fair.Semaphore
 }
 
 // Options configures a Server. Listeners, Service, Config and Logger are required.

@@ -209,72 +209,53 @@ func TestPendingBytesAreBoundedButOneRequestAlwaysFits(t *testing.T) {
 
 func TestQueuedRequestBytesBoundAllConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := start(t, func(c *config.Config) { c.Sockets.QueuedRequestBytes = 1000 })
+		f := start(t, func(c *config.Config) { c.Sockets.QueuedRequestBytes = 10_000 })
 		var h held
-		f.service.serve = h.serve
+		appended := make(chan struct{})
+		f.service.serve = func(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply)) {
+			h.serve(ctx, a, r, reply)
+			<-appended
+		}
 		a, b := f.pipes.dial(t, "10.0.0.1"), f.pipes.dial(t, "10.0.0.2")
 		for _, c := range []net.Conn{a, b} {
-			go func() { _, _ = c.Write(encode(1, produceRequest(make([]byte, 2000)))) }()
+			go func() { _, _ = c.Write(encode(1, produceRequest(make([]byte, 20_000)))) }()
 		}
 		synctest.Wait()
 		n, _ := h.counts()
 		require.Equal(t, 1, n)
-		var answers sync.WaitGroup
-		for _, c := range []net.Conn{a, b} {
-			answers.Go(func() { readAnswer(t, c) })
-		}
-		h.release(0)
+		close(appended)
 		synctest.Wait()
 		n, _ = h.counts()
-		require.Equal(t, 2, n)
-		h.release(1)
-		answers.Wait()
+		require.Equal(t, 2, n, "the first request waits for followers without its memory")
+		for i, c := range []net.Conn{a, b} {
+			h.release(i)
+			defer readAnswer(t, c)
+		}
 	})
 }
 
-// The frame of a Produce request is used again only after it was answered (S4).
-func TestProduceFramesAreReusedAfterTheAnswerOnly(t *testing.T) {
-	f := start(t, nil)
-	type kept struct {
-		records []byte
-		reply   func(api.Reply)
-	}
-	requests := make(chan kept, 100)
-	f.service.serve = func(_ context.Context, _ *api.API, r *api.Request, reply func(api.Reply)) {
-		requests <- kept{r.Body.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records, reply}
-	}
-	c := f.pipes.dial(t, "10.0.0.1")
-	go func() {
-		for i := range 60 {
-			records := bytes.Repeat([]byte{byte(i)}, 20_000)
-			if _, err := c.Write(encode(int32(i), produceRequest(records))); err != nil {
-				return
+// The frame of a Produce request is used again only after its handler has returned, also if that has answered already (S4).
+func TestProduceFramesAreReusedAfterTheHandlerOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := start(t, nil)
+		f.service.serve = func(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply)) {
+			records := r.Body.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records
+			want := bytes.Clone(records)
+			echo(ctx, a, r, reply)
+			time.Sleep(time.Second)
+			if !bytes.Equal(want, records) {
+				t.Error("a frame was reused while its handler ran")
 			}
 		}
-	}()
-	go func() {
-		var batch []kept
-		for i := range 60 {
-			batch = append(batch, <-requests)
-			if len(batch) < 6 {
-				continue
-			}
-			for k, q := range batch {
-				want := bytes.Repeat([]byte{byte(i - 5 + k)}, 20_000)
-				if !bytes.Equal(want, q.records) {
-					panic("a frame was reused before its answer")
-				}
-				resp := kmsg.NewPtrProduceResponse()
-				resp.Version = 9
-				q.reply(api.Reply{Message: resp})
-			}
-			batch = nil
+		var clients sync.WaitGroup
+		for i := range 6 {
+			c := f.pipes.dial(t, "10.0.0.1")
+			send(t, c, 1, produceRequest(bytes.Repeat([]byte{byte(i)}, 100_000)))
+			clients.Go(func() { readAnswer(t, c) })
+			synctest.Wait()
 		}
-	}()
-	for i := range 60 {
-		corr, _ := readAnswer(t, c)
-		require.Equal(t, int32(i), corr)
-	}
+		clients.Wait()
+	})
 }
 
 func TestRequestWithoutAnswerSendsNothing(t *testing.T) {

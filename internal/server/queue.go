@@ -20,6 +20,7 @@ type pending struct {
 	api      *api.API // nil for a version that is refused
 	request  api.Request
 	frame    frame
+	share    *share // nil for a small Produce or Fetch
 	size     int
 	corr     int32
 	tagged   bool // the response header has tagged fields

@@ -59,31 +59,50 @@ func (c *conn) readOne() error {
 
 // receive reserves memory for a frame, reads it, and returns its request once that may be served.
 func (c *conn) receive(head frameHead) (*pending, error) {
-	memory := c.s.budgetFor(head)
-	if memory != nil {
-		c.sendDeferred() // acquire may block
-	}
-	if err := memory.acquire(c.alive, head.size); err != nil {
+	held, err := c.reserveFrame(head)
+	if err != nil {
 		return nil, err
-	}
-	if head.size > largeFrame {
-		defer c.watchStall(memory)()
 	}
 	f, err := c.frames.body(head)
 	if err != nil {
-		memory.release(head.size)
+		held.release()
 		return nil, err
 	}
-	f.budget = memory
-	p, err := c.decode(&f)
-	if err == nil {
+	p := &pending{frame: f, share: held, size: head.size, received: time.Now()}
+	if err = c.decode(p, c.reserveWork); err == nil {
 		err = c.checkpoint(p)
 	}
 	if err != nil {
-		c.releaseFrame(&f, head.size)
+		p.abandon()
 		return nil, err
 	}
 	return p, nil
+}
+
+// reserveFrame waits for the memory of a frame. The share is nil if the frame does not count.
+func (c *conn) reserveFrame(head frameHead) (*share, error) {
+	if c.s.clients.forFrame(head) == nil { // the budgets of nodes count no smaller frames
+		return nil, nil
+	}
+	all := c.budgetsFor(head.key)
+	from := all.forFrame(head)
+	if from == nil {
+		return nil, nil
+	}
+	if err := c.awaitTurn(); err != nil {
+		return nil, err
+	}
+	held := c.newShare(head.key)
+	return held, held.takeFrame(all, from, head.size)
+}
+
+// awaitTurn precedes a reservation, so that a request holds no budget while it waits for an earlier one or for a throttle.
+func (c *conn) awaitTurn() error {
+	c.sendDeferred()
+	if err := c.await(c.q.isTurn); err != nil {
+		return err
+	}
+	return c.awaitUnmuted()
 }
 
 // classifyFrameError marks a malformed frame as the peer's fault.
@@ -107,35 +126,62 @@ func (c *conn) await(ok func() bool) error {
 	return nil
 }
 
-// decode turns a frame into a pending request. An error closes the connection, as in Kafka.
-func (c *conn) decode(f *frame) (*pending, error) {
+// decode fills in the request of a frame. It calls reserve once the cost is known. An error closes the connection, as in Kafka.
+func (c *conn) decode(p *pending, reserve func(*pending) error) error {
 	table := c.s.o.Service.Table()
-	h, err := protocol.ParseRequestHeader(f.bytes, table.FlexibleFrom)
+	h, err := protocol.ParseRequestHeader(p.frame.bytes, table.FlexibleFrom)
 	if err != nil {
-		return nil, refused("header: %w", err)
+		return refused("header: %w", err)
 	}
-	p := &pending{frame: *f, size: len(f.bytes), corr: h.CorrelationID, received: time.Now()}
+	p.corr, c.clientID = h.CorrelationID, h.ClientID
 	a := table.Find(h.Key)
 	if a == nil {
-		return nil, refused("API key %d (%s) is not served", h.Key, kmsg.NameForKey(h.Key))
+		return refused("API key %d (%s) is not served", h.Key, kmsg.NameForKey(h.Key))
 	}
 	if !a.Serves(h.Version) {
-		reply, ok := c.s.o.Service.RefuseVersion(h.Key)
-		if !ok {
-			return nil, refused("%s version %d is not served, only %d to %d are", a.Name(), h.Version, a.Lowest(), a.Max)
+		if p.reply, p.intercepted = c.s.o.Service.RefuseVersion(h.Key); !p.intercepted {
+			return refused("%s version %d is not served, only %d to %d are", a.Name(), h.Version, a.Lowest(), a.Max)
 		}
-		p.reply, p.intercepted = reply, true
-		return p, nil
+		return nil
 	}
-	body, err := a.Decode(h.Version, h.Body)
+	cost, err := a.Cost(h.Version, h.Body)
 	if err != nil {
-		return nil, refused("%w", err)
+		return refused("%w", err)
 	}
 	p.api = a
-	p.request = api.Request{Peer: c.peer, ClientID: h.ClientID, Version: h.Version, Body: body, Size: p.size}
+	p.request = api.Request{Peer: c.peer, ClientID: h.ClientID, Version: h.Version, Size: p.size, Cost: cost}
 	// The response header of ApiVersions never has tags, because the client does not know the broker's versions yet.
-	p.tagged = body.IsFlexible() && h.Key != int16(kmsg.ApiVersions)
-	return p, nil
+	flexibleFrom := table.FlexibleFrom(h.Key)
+	p.tagged = flexibleFrom >= 0 && h.Version >= flexibleFrom && h.Key != int16(kmsg.ApiVersions)
+	if err := reserve(p); err != nil || p.intercepted {
+		return err
+	}
+	if p.request.Body, err = a.Decode(h.Version, h.Body); err != nil {
+		return refused("%w", err)
+	}
+	return nil
+}
+
+// reserveWork waits for the memory that decoding and serving a request take, or intercepts the request if that is too much.
+func (c *conn) reserveWork(p *pending) error {
+	cost, key := p.request.Cost, p.api.Key
+	if p.share == nil && cost <= smallWork && (key == int16(kmsg.Produce) || key == int16(kmsg.Fetch)) {
+		return nil // their responses never grow, so the hot path needs no share
+	}
+	if p.share == nil {
+		p.share = c.newShare(key)
+	}
+	p.request.Memory = p.share
+	if cost <= smallWork {
+		return nil
+	}
+	if p.reply, p.intercepted = c.s.o.Service.RefuseCost(p.api, &p.request, cost); p.intercepted {
+		return nil
+	}
+	if err := c.awaitTurn(); err != nil {
+		return err
+	}
+	return p.share.Reserve(cost)
 }
 
 // maxDeferredBytes bounds the requests whose answers are deferred while more requests can be read without waiting.
@@ -149,7 +195,7 @@ func (c *conn) handle(p *pending) {
 		c.sendDeferred()
 	}
 	if !c.q.push(p) {
-		c.releaseFrame(&p.frame, p.size)
+		p.abandon()
 		return
 	}
 	c.s.metrics.begun(p)
@@ -165,6 +211,7 @@ func (c *conn) handle(p *pending) {
 
 func (c *conn) serve(p *pending) {
 	if p.intercepted {
+		p.releaseFrame()
 		c.answer(p, p.reply)
 		return
 	}
@@ -175,7 +222,14 @@ func (c *conn) serve(p *pending) {
 	if p.overlaps() {
 		ctx = c.alive
 	}
+	if p.share != nil {
+		ctx = p.share.serving(p.api)
+	}
 	c.s.o.Service.Serve(ctx, p.api, &p.request, func(r api.Reply) { c.answer(p, r) })
+	if p.overlaps() {
+		p.releaseFrame() // S4
+	}
+	p.share.enter(phaseWaiting)
 }
 
 // asideBytes is the size from which a Produce takes much longer than the start of a goroutine on another core.
@@ -202,19 +256,30 @@ func (c *conn) sendDeferred() {
 	}
 }
 
-// releaseFrame returns a frame's memory to the pool and the budget.
-func (c *conn) releaseFrame(f *frame, size int) {
-	f.release()
-	f.budget.release(size)
+// releaseFrame returns the memory of a frame that nothing points into.
+func (p *pending) releaseFrame() {
+	p.frame.release()
+	p.frame.bytes = nil
+	p.share.releaseFrame()
+}
+
+// abandon returns all memory of a request that is never served.
+func (p *pending) abandon() {
+	p.frame.release()
+	p.share.release()
 }
 
 // answer queues the answer to a request. Any goroutine may call it. It blocks only if the reply is Direct.
 func (c *conn) answer(p *pending, r api.Reply) {
-	c.releaseFrame(&p.frame, p.size)
 	if r.Throttle > 0 {
 		c.throttle(r)
 	}
-	if !c.q.answer(p, r) && r.Fetch != nil {
+	p.share.answered()
+	if c.q.answer(p, r) {
+		return
+	}
+	p.share.release()
+	if r.Fetch != nil {
 		r.Fetch.Release()
 	}
 	if p.direct {

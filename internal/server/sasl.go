@@ -97,7 +97,7 @@ func (s *saslSession) readRequest(ctx context.Context) error {
 	if verdict == sasl.Close {
 		return s.reply(nil, reason)
 	}
-	return s.exchange(ctx, head.size, func(f *frame) ([]byte, error) {
+	return s.exchange(head.size, func(f *frame) ([]byte, error) {
 		if verdict == sasl.Reject {
 			return s.illegalState(f), reason
 		}
@@ -115,7 +115,7 @@ func (s *saslSession) readBareToken(ctx context.Context) error {
 }
 
 func (s *saslSession) exchangeBareToken(ctx context.Context, size int) error {
-	return s.exchange(ctx, size, func(f *frame) ([]byte, error) {
+	return s.exchange(size, func(f *frame) ([]byte, error) {
 		resp, err := s.state.Authenticate(ctx, f.bytes, time.Now())
 		if err != nil {
 			return nil, err
@@ -125,25 +125,25 @@ func (s *saslSession) exchangeBareToken(ctx context.Context, size int) error {
 }
 
 // exchange reads a frame within the memory limits of logins, and replies with what decide makes of it.
-func (s *saslSession) exchange(ctx context.Context, size int, decide func(*frame) (answer []byte, failure error)) error {
+func (s *saslSession) exchange(size int, decide func(*frame) (answer []byte, failure error)) error {
 	c := s.c
 	if limit := int(c.s.cfg().ListenerLimit(c.listener.Name, config.SASLMaxReceiveSize)); size < 0 || size > limit {
 		return s.reply(nil, fmt.Errorf("a frame of %d bytes: want at most %d (%s)", size, limit, config.SASLMaxReceiveSize))
 	}
-	var memory *budget
+	release := func() {}
 	if size > smallLoginFrame {
-		memory = c.s.loginBudget
-	}
-	if err := memory.acquire(ctx, size); err != nil {
-		return fmt.Errorf("waiting for memory for a SASL token of %d bytes: %w", size, err)
+		var err error
+		if release, err = c.acquireForLogin(c.s.loginBytes, size); err != nil {
+			return fmt.Errorf("waiting for memory for a SASL token of %d bytes: %w", size, err)
+		}
 	}
 	f, err := c.frames.body(frameHead{size: size, key: int16(kmsg.SASLAuthenticate)}) // never a pooled buffer
 	if err != nil {
-		memory.release(size)
+		release()
 		return err
 	}
 	answer, failure := decide(&f)
-	memory.release(size)
+	release()
 	return s.reply(answer, failure)
 }
 
@@ -152,7 +152,8 @@ func (s *saslSession) negotiate(ctx context.Context, f *frame) ([]byte, error) {
 	if len(f.bytes) > smallLoginFrame && len(f.bytes)-s.tokenBytes(f) > smallLoginFrame {
 		return nil, fmt.Errorf("a SaslAuthenticate request has more than %d bytes beside its token", smallLoginFrame)
 	}
-	p, err := s.c.decode(f)
+	p := &pending{frame: *f, size: len(f.bytes), received: time.Now()}
+	err := s.c.decode(p, func(*pending) error { return nil }) // exchange has reserved the memory
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/fair"
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/netio"
 	"github.com/kbroker/kbroker/internal/telemetry"
@@ -45,17 +46,16 @@ type Server struct {
 	log     *zap.Logger
 	badPeer *zap.Logger // rate-limited
 	pool    *bufferPool
-	budget  *budget
 	limits  *limiter
 	pace    pacer
 	paces   map[string]*pacer // by listener
 	metrics *metrics
 	started time.Time
 	names   atomic.Pointer[overrideNames]
-	// loginBudget bounds the large SASL tokens in memory.
-	loginBudget *budget
-	// largeProduce and largeOther bound the large frames if budget is nil.
-	largeProduce, largeOther *budget
+	// loginBytes bounds the large SASL tokens in memory.
+	loginBytes *fair.Semaphore
+	// clients and nodes bound the memory of requests.
+	clients, nodes *budgets
 
 	group    sync.WaitGroup
 	stopping context.Context
@@ -75,8 +75,8 @@ func New(o Options) (*Server, error) {
 	}
 	s := &Server{
 		o: o, log: o.Logger, badPeer: telemetry.Limit(o.Logger, badPeerPeriod, badPeerBurst), pool: newBufferPool(),
-		budget: newBudget(o.Config().Sockets.QueuedRequestBytes), limits: newLimiter(), started: time.Now(),
-		loginBudget: newBudget(largeLoginBytes), largeProduce: newBudget(largeProduceBytes), largeOther: newBudget(largeOtherBytes),
+		clients: newBudgets(o.Config().Sockets.QueuedRequestBytes), nodes: newBudgets(0), loginBytes: newLoginLimit(largeLoginBytes),
+		limits: newLimiter(), started: time.Now(),
 		paces: map[string]*pacer{},
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
@@ -101,7 +101,7 @@ func (s *Server) Start() {
 	for i := range s.o.Listeners {
 		l := &s.o.Listeners[i]
 		s.paces[l.Name] = &pacer{}
-		l.logins = newLogins()
+		l.logins = newLoginLimit(maxLogins)
 		if s.cfg().Sockets.Backlog == kafkaBacklog {
 			continue
 		}
@@ -227,9 +227,6 @@ func (s *Server) serve(l *Listener, socket net.Conn, host string) {
 		s.log.Debug("socket buffers cannot be set", zap.String("peer", host), zap.Error(err))
 	}
 	c := s.newConn(l, socket, host)
-	if c.encrypted != nil || c.session != nil {
-		c.endLogin = l.logins.begin(s.stopping, c)
-	}
 	s.metrics.opened.WithLabelValues(l.Name).Inc()
 	s.metrics.connections.WithLabelValues(l.Name).Inc()
 	s.mu.Lock()

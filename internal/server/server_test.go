@@ -42,6 +42,14 @@ func (f *fakeService) RefuseVersion(key int16) (api.Reply, bool) {
 	return api.Reply{Message: resp}, true
 }
 
+func (f *fakeService) RefuseCost(*api.API, *api.Request, int) (api.Reply, bool) {
+	return api.Reply{}, false
+}
+
+func (f *fakeService) IsNode(_ *api.Peer, clientID *string) bool {
+	return clientID != nil && *clientID == "node"
+}
+
 // echo answers every request with an empty response of its kind.
 func echo(_ context.Context, _ *api.API, r *api.Request, reply func(api.Reply)) {
 	resp := r.Body.ResponseKind()
@@ -112,7 +120,7 @@ func start(t testing.TB, change func(*config.Config), more ...Listener) *fixture
 	core, logs := observer.New(zapcore.DebugLevel)
 	f := &fixture{service: &fakeService{table: api.NewTable(api.AtBrokers), serve: echo}, config: &c, pipes: newPipes(), logs: logs, metrics: prometheus.NewRegistry()}
 	f.Server, err = New(Options{
-		Listeners: append([]Listener{{Name: "PLAINTEXT", Socket: f.pipes}}, more...), Service: f.service,
+		Listeners: append([]Listener{{Name: "PLAINTEXT", Socket: f.pipes, ForNodes: true}}, more...), Service: f.service,
 		Config: func() *config.Config { return f.config }, Logger: zap.New(core), Registerer: f.metrics,
 	})
 	require.NoError(t, err)
@@ -124,6 +132,12 @@ func start(t testing.TB, change func(*config.Config), more ...Listener) *fixture
 		n, bytes := f.inFlight(t)
 		require.Zero(t, n, "requests left in flight")
 		require.Zero(t, bytes)
+		for _, all := range []*budgets{f.clients, f.nodes} {
+			for _, b := range []*budget{all.produceFrames, all.otherFrames, all.medium, all.large, all.waiting} {
+				require.True(t, b.sem.TryAcquire(b.size), "all memory is returned")
+				b.sem.Release(b.size)
+			}
+		}
 	})
 	return f
 }

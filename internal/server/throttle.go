@@ -58,14 +58,18 @@ func (c *conn) giveWay(n int) {
 
 // pause blocks for d. It fails early if the server stops or the connection is closed.
 func (c *conn) pause(d time.Duration) error {
-	switch {
-	case loop.Sleep(c.waiting, d, nil):
+	if loop.Sleep(c.waiting, d, nil) {
 		return nil
-	case c.draining.Load():
-		return errDraining
-	default:
-		return errClosed
 	}
+	return c.endOfWait()
+}
+
+// endOfWait returns the reason why c.waiting has ended.
+func (c *conn) endOfWait() error {
+	if c.draining.Load() {
+		return errDraining
+	}
+	return errClosed
 }
 
 // awaitConnectionQuota applies Options.ConnectionQuota. It runs on the connection's own goroutine, so one address that is

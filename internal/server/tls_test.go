@@ -82,16 +82,31 @@ func TestLoginsAreBoundedInTimeAndNumber(t *testing.T) { // S10
 		var silent []net.Conn
 		for range maxLogins {
 			silent = append(silent, socket.dial(t, "10.0.0.1"))
+			synctest.Wait()
 		}
 		requireServed(t, f.pipes.dial(t, "10.0.0.2"))
 		require.Zero(t, time.Since(begin), "other listeners do not wait")
-		requireServed(t, tls.Client(socket.dial(t, "10.0.0.2"), client))
+		requireServed(t, tls.Client(socket.dial(t, "10.0.0.1"), client))
 		requireClosed(t, silent[0])
 		require.Equal(t, loginGrace, time.Since(begin))
 		_, err := silent[1].Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF)
 		require.Equal(t, loginTimeout, time.Since(begin))
 		socket.dial(t, "10.0.0.1") // Shutdown must not wait for it
+	})
+}
+
+func TestOneAddressCannotHoldUpTheLoginsOfAnother(t *testing.T) { // S10
+	synctest.Test(t, func(t *testing.T) {
+		f, socket, client := startTLS(t)
+		begin := time.Now()
+		for range maxLogins + maxQueuedLogins + 100 {
+			socket.dial(t, "10.0.0.1")
+		}
+		synctest.Wait()
+		require.EqualValues(t, maxLogins+maxQueuedLogins, f.metric(t, "kbroker_connections"))
+		requireServed(t, tls.Client(socket.dial(t, "10.0.0.2"), client))
+		require.Equal(t, unfairLoginGrace, time.Since(begin))
 	})
 }
 

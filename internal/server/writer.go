@@ -118,14 +118,14 @@ func (c *conn) closeAfterWrite(out *outBuffer, err error) {
 // flush writes the encoded answers and takes their requests off the queue.
 func (c *conn) flush(out *outBuffer) error {
 	if len(out.bytes) > 0 {
-		if err := c.out.Write(out.bytes, false); err != nil {
+		if err := c.sendBytes(out.bytes); err != nil {
 			return err
 		}
-		c.moved(len(out.bytes))
 		out.bytes = out.bytes[:0]
 	}
 	now := time.Now()
 	for _, p := range out.done {
+		p.share.release()
 		c.s.metrics.sent(p, now)
 		c.s.metrics.ended(p)
 		if p.api != nil && p.api.Key != int16(kmsg.ApiVersions) && !c.served.Load() {
@@ -159,11 +159,13 @@ func (c *conn) encode(out *outBuffer, p *pending) error {
 	}
 	if r.Fetch != nil {
 		c.s.metrics.countErrors(p, r.Fetch.Message())
+		p.share.sending(p.request.Cost)
 		return c.encodeFetch(out, r, start)
 	}
 	c.s.metrics.countErrors(p, r.Message)
-	out.bytes = r.Message.AppendTo(out.bytes)
+	out.bytes = r.Message.AppendTo(slices.Grow(out.bytes, r.EncodedBytes))
 	r.Message = nil
+	p.share.sending(p.request.Cost + len(out.bytes))
 	if err := setSize(out.bytes[start:], 0); err != nil || !r.Close {
 		return err
 	}
@@ -254,9 +256,9 @@ func readRecords(b []byte, cut api.Cut) error {
 	return fmt.Errorf("records at %d of %s: %w", pos, file.Name(), err)
 }
 
-// sendMessages sends converted records.
-func (c *conn) sendMessages(set []byte) error {
-	for piece := range slices.Chunk(set, progressBytes) {
+// sendBytes writes in pieces, so that a slow peer shows its progress.
+func (c *conn) sendBytes(b []byte) error {
+	for piece := range slices.Chunk(b, progressBytes) {
 		if err := c.out.Write(piece, false); err != nil {
 			return err
 		}
@@ -268,7 +270,7 @@ func (c *conn) sendMessages(set []byte) error {
 // sendRecords sends the records of a cut from their file.
 func (c *conn) sendRecords(cut api.Cut, background bool) error {
 	if cut.Records == nil {
-		return c.sendMessages(cut.Messages)
+		return c.sendBytes(cut.Messages)
 	}
 	file, pos := cut.Records.File()
 	f := file.OSFile()

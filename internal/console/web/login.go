@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -83,12 +84,13 @@ func (s *Server) verify(ctx context.Context, login sasl.Mechanism) error {
 }
 
 // acceptedMechanism returns the first mechanism with which the broker accepts the credentials.
-func (s *Server) acceptedMechanism(ctx context.Context, c credentials) (sasl.Mechanism, error) {
-	err := s.logins.acquire(ctx)
+func (s *Server) acceptedMechanism(ctx context.Context, remote string, c credentials) (sasl.Mechanism, error) {
+	host, _, _ := net.SplitHostPort(remote) // peers without a usable address share one turn
+	release, err := s.logins.Acquire(ctx, host, 1, nil)
 	if err != nil {
-		return nil, err
+		return nil, errBusy
 	}
-	defer s.logins.release()
+	defer release()
 	for _, m := range c.mechanisms() {
 		if slices.Contains(s.o.Policy.mechanisms, m.Name()) {
 			if err = s.verify(ctx, m); err == nil {
@@ -106,7 +108,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if err := decode(r, &c); err != nil {
 		return nil, err
 	}
-	login, err := s.acceptedMechanism(r.Context(), c)
+	login, err := s.acceptedMechanism(r.Context(), r.RemoteAddr, c)
 	if err == nil && s.o.DependsOnHost(c.User) {
 		err = errHostACLs
 	}

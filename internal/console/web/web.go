@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/fair"
 	"github.com/kbroker/kbroker/internal/peer"
 )
 
@@ -34,6 +35,8 @@ const (
 	maxQueries = 8
 	maxReads   = 2
 	maxLogins  = 2
+	// maxQueuedLogins bounds the logins that wait. They take turns by address.
+	maxQueuedLogins = 1024
 )
 
 // Server serves the page at /, its files under /assets/ and its data under /api/. It is safe for concurrent use.
@@ -44,7 +47,8 @@ type Server struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 
-	queries, reads, logins semaphore
+	queries, reads semaphore
+	logins         *fair.Semaphore
 	// auditing is locked while an audit runs.
 	auditing sync.Mutex
 	// opening keeps concurrent requests from opening several shared sessions.
@@ -56,7 +60,8 @@ var assets embed.FS
 
 // New returns a server, which the caller has to close.
 func New(o Options) *Server {
-	s := &Server{o: o, mux: http.NewServeMux(), queries: make(semaphore, maxQueries), reads: make(semaphore, maxReads), logins: make(semaphore, maxLogins)}
+	s := &Server{o: o, mux: http.NewServeMux(), queries: make(semaphore, maxQueries), reads: make(semaphore, maxReads)}
+	s.logins = fair.New(fair.Options{Size: maxLogins, MaxWaiters: maxQueuedLogins})
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, "assets/index.html") })
 	s.mux.HandleFunc("GET /assets/", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, r.URL.Path[1:]) })
@@ -106,6 +111,8 @@ func serveAsset(w http.ResponseWriter, r *http.Request, name string) {
 	_, _ = w.Write(content) // a client that has left needs no answer
 }
 
+var errBusy = failf(http.StatusServiceUnavailable, "the console is busy: try again")
+
 // semaphore is a counting lock whose wait ends with a context.
 type semaphore chan struct{}
 
@@ -114,7 +121,7 @@ func (s semaphore) acquire(ctx context.Context) error {
 	case s <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return failf(http.StatusServiceUnavailable, "the console is busy: try again")
+		return errBusy
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -124,5 +125,21 @@ func TestSessionsAreBounded(t *testing.T) { // W5
 			}
 		}
 		require.Nil(t, s.sessions.find("b"))
+	})
+}
+
+func TestOneAddressCannotHoldUpTheLoginsOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, levelMetadata)
+		var guesses sync.WaitGroup
+		for i := range 100 {
+			guesses.Go(func() { _, _ = s.acceptedMechanism(t.Context(), fmt.Sprint("10.0.0.1:", i), credentials{}) })
+		}
+		synctest.Wait()
+		began := time.Now()
+		_, err := s.acceptedMechanism(t.Context(), "10.0.0.2:1", credentials{})
+		require.ErrorIs(t, err, errWrongLogin)
+		require.Equal(t, 2*failedLoginDelay, time.Since(began), "one turn, and its own delay")
+		guesses.Wait()
 	})
 }

@@ -23,7 +23,7 @@ const produceMin = 3
 // still leave in order.
 func produceAPI() API {
 	return API{
-		Key: 0, Min: produceMin, Max: 13, Legacy: produceMin, Overlaps: true,
+		Key: 0, Min: produceMin, Max: 13, Legacy: produceMin, Overlaps: true, EntryBytes: 640,
 		Since: []string{
 			"v3 record batches and transactional id (KIP-98)", "v5 log start offset", "v7 zstd (KIP-110)",
 			"v8 per-record errors (KIP-467)", "v10 endpoints of new leaders (KIP-951)",
@@ -62,6 +62,23 @@ func (s *Service) produce(ctx context.Context, r *Request, reply func(Reply)) {
 		job.req.Convert = s.upConverter(ctx, r)
 	}
 	s.Data.Produce(ctx, job.req, func(results []broker.ProduceResult) { reply(s.produceReply(job, listener, results)) })
+	job.dropFrame()
+}
+
+// dropFrame removes all pointers into the frame once the records are appended, so that a request that waits for followers does not keep
+// that memory alive. The reply may be built meanwhile, but it reads none of these fields.
+func (job *produceJob) dropFrame() {
+	for i := range job.req.Partitions {
+		job.req.Partitions[i].Records = nil
+	}
+	job.q.UnknownTags = kmsg.Tags{}
+	for i := range job.q.Topics {
+		t := &job.q.Topics[i]
+		t.UnknownTags = kmsg.Tags{}
+		for j := range t.Partitions {
+			t.Partitions[j].Records, t.Partitions[j].UnknownTags = nil, kmsg.Tags{}
+		}
+	}
 }
 
 // produceJob authorizes the partitions of a request.

@@ -16,7 +16,7 @@ import (
 // Fetch (key 1) reads records, for consumers and for followers. Records are not copied here: see FetchAnswer.
 func fetchAPI() API {
 	return API{
-		Key: 1, Min: fetchMin, Max: 18, Legacy: fetchMin,
+		Key: 1, Min: fetchMin, Max: 18, Legacy: fetchMin, LongPoll: true, EntryBytes: 768,
 		Since: []string{
 			"v4 isolation level and aborted transactions", "v5 log start offset", "v7 fetch sessions (KIP-227)",
 			"v9 current leader epoch (KIP-320)", "v11 rack and preferred read replica (KIP-392)",

@@ -39,6 +39,8 @@ type metadataJob struct {
 	resp *kmsg.MetadataResponse
 	// denied holds the missing topics that the caller may not create.
 	denied map[string]bool
+	// partitions counts those of the response.
+	partitions int
 }
 
 func (s *Service) metadata(ctx context.Context, r *Request, q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
@@ -125,8 +127,17 @@ func (j *metadataJob) describeCluster() {
 	}
 }
 
+// reserve waits for the memory of so many topics and partitions. After a failure, finish refuses the request.
+func (j *metadataJob) reserve(topics, partitions int) bool {
+	const topicBytes, partitionBytes = 128, 120 // with a short name, and with three replicas
+	return j.s.reserve(j.r, j.r.Cost+topics*topicBytes+partitions*partitionBytes) == nil
+}
+
 // addAllTopics lists the topics that the caller may describe.
 func (j *metadataJob) addAllTopics() {
+	if !j.reserve(j.view.img.TopicCount(), j.view.img.PartitionCount()) {
+		return
+	}
 	j.resp.Topics = make([]kmsg.MetadataResponseTopic, 0, j.view.img.TopicCount())
 	for t := range j.view.img.AllTopics() {
 		if j.s.maySeeTopic(j.r, t.Name) {
@@ -220,6 +231,10 @@ func (j *metadataJob) byName(name string) {
 
 // topic appends an existing topic.
 func (j *metadataJob) topic(t *metadata.Topic) {
+	j.partitions += len(t.Partitions)
+	if !j.reserve(0, j.partitions) {
+		return
+	}
 	j.add(0, &t.Name, t.ID)
 	rt := &j.resp.Topics[len(j.resp.Topics)-1]
 	rt.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions))

@@ -32,7 +32,11 @@ func (s *Service) offsetFetch(ctx context.Context, r *Request, q *kmsg.OffsetFet
 	}
 	resp := kmsg.NewPtrOffsetFetchResponse()
 	for i := range q.Groups {
-		resp.Groups = append(resp.Groups, s.offsetsOf(ctx, r, q, &q.Groups[i]))
+		g := &q.Groups[i]
+		fetch := func() kmsg.OffsetFetchResponseGroup { return s.offsetsOf(ctx, r, q, g) }
+		resp.Groups = append(resp.Groups, withinLimit(s, r, fetch, func(err error) kmsg.OffsetFetchResponseGroup {
+			return failedOffsets(r.Version, g, protocol.CodeOf(err))
+		}))
 	}
 	return resp
 }

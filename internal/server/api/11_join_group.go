@@ -10,7 +10,7 @@ import (
 // JoinGroup (key 11) makes a client a member of a group, and waits for the rebalance.
 func joinGroupAPI() API {
 	return API{
-		Key: 11, Min: 0, Max: 9,
+		Key: 11, Min: 0, Max: 9, LongPoll: true,
 		Since: []string{
 			"v1 rebalance timeout (KIP-62)", "v4 MEMBER_ID_REQUIRED (KIP-394)", "v5 static members (KIP-345)",
 			"v7 protocol type (KIP-559)", "v8 reason (KIP-800)", "v9 skip assignment (KIP-814)",

@@ -9,7 +9,10 @@ import (
 
 // SyncGroup (key 14) waits for the group leader's assignment and returns the member's part.
 func syncGroupAPI() API {
-	return API{Key: 14, Min: 0, Max: 5, Since: []string{"v3 static members (KIP-345)", "v5 protocol type (KIP-559)"}, serve: answer((*Service).syncGroup)}
+	return API{
+		Key: 14, Min: 0, Max: 5, LongPoll: true, Since: []string{"v3 static members (KIP-345)", "v5 protocol type (KIP-559)"},
+		serve: answer((*Service).syncGroup),
+	}
 }
 
 func (s *Service) syncGroup(ctx context.Context, r *Request, q *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {

@@ -34,22 +34,35 @@ func (s *Service) describeConfigs(_ context.Context, r *Request, q *kmsg.Describ
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	for i := range q.Resources {
 		qr := &q.Resources[i]
-		rr := kmsg.NewDescribeConfigsResponseResource()
-		rr.ResourceType, rr.ResourceName = qr.ResourceType, qr.ResourceName
-		entries, err := s.configEntries(r, configResource{qr.ResourceType, qr.ResourceName}, qr.ConfigNames)
-		if err != nil {
-			rr.ErrorCode, rr.ErrorMessage = protocol.CodeOf(err), protocol.MessageOf(err)
-		} else {
-			rr.ErrorMessage = text("")
-		}
-		for _, e := range entries {
-			if len(qr.ConfigNames) == 0 || slices.Contains(qr.ConfigNames, e.Name) {
-				rr.Configs = append(rr.Configs, describedConfig(&e, q))
-			}
-		}
-		resp.Resources = append(resp.Resources, rr)
+		describe := func() kmsg.DescribeConfigsResponseResource { return s.describeResource(r, q, qr) }
+		resp.Resources = append(resp.Resources, withinLimit(s, r, describe, func(err error) kmsg.DescribeConfigsResponseResource {
+			return refusedResource(qr, err)
+		}))
 	}
 	return resp
+}
+
+func refusedResource(qr *kmsg.DescribeConfigsRequestResource, err error) kmsg.DescribeConfigsResponseResource {
+	return kmsg.DescribeConfigsResponseResource{
+		ResourceType: qr.ResourceType, ResourceName: qr.ResourceName, ErrorCode: protocol.CodeOf(err), ErrorMessage: protocol.MessageOf(err),
+	}
+}
+
+func (s *Service) describeResource(r *Request, q *kmsg.DescribeConfigsRequest, qr *kmsg.DescribeConfigsRequestResource) kmsg.DescribeConfigsResponseResource {
+	entries, err := s.configEntries(r, configResource{qr.ResourceType, qr.ResourceName}, qr.ConfigNames)
+	if err != nil {
+		return refusedResource(qr, err)
+	}
+	rr := kmsg.DescribeConfigsResponseResource{ResourceType: qr.ResourceType, ResourceName: qr.ResourceName, ErrorMessage: text("")}
+	if len(qr.ConfigNames) == 0 {
+		rr.Configs = slices.Grow(rr.Configs, len(entries))
+	}
+	for _, e := range entries {
+		if len(qr.ConfigNames) == 0 || slices.Contains(qr.ConfigNames, e.Name) {
+			rr.Configs = append(rr.Configs, describedConfig(&e, q))
+		}
+	}
+	return rr
 }
 
 // configEntries returns at least the named keys, or all if none is named.
@@ -120,7 +133,7 @@ func describedConfig(e *config.Entry, q *kmsg.DescribeConfigsRequest) kmsg.Descr
 	c.Name, c.Value, c.ReadOnly, c.IsSensitive = e.Name, e.Value, e.ReadOnly, e.Sensitive
 	c.Source, c.ConfigType, c.IsDefault = e.Source, e.Type, e.Source == kmsg.ConfigSourceDefaultConfig
 	if q.IncludeDocumentation {
-		c.Documentation = &e.Doc
+		c.Documentation = text(e.Doc) // a pointer into e would keep all of it
 	}
 	c.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{}
 	if q.IncludeSynonyms {

@@ -10,7 +10,7 @@ import (
 
 // AlterPartition (key 56) asks the controller to change the ISR. Only partition leaders send it.
 func alterPartitionAPI() API {
-	return API{Key: 56, At: AtControllers, Min: 2, Max: 3, serve: answer((*Service).alterPartition)}
+	return API{Key: 56, EntryBytes: 128, At: AtControllers, Min: 2, Max: 3, serve: answer((*Service).alterPartition)}
 }
 
 func (s *Service) alterPartition(ctx context.Context, r *Request, _ *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {

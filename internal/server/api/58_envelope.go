@@ -45,6 +45,14 @@ func (s *Service) unseal(ctx context.Context, r *Request, q *kmsg.EnvelopeReques
 	if a == nil || a.At != AtAll || !a.Serves(h.Version) {
 		return nil, fmt.Errorf("key %d version %d is not passed on: %w", h.Key, h.Version, kerr.InvalidRequest)
 	}
+	cost, err := a.Cost(h.Version, h.Body)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", kerr.InvalidRequest, err)
+	}
+	if err := s.reserve(r, cost); err != nil {
+		r.tooLarge = nil // the envelope's own response is small
+		return nil, err
+	}
 	inner, err := a.Decode(h.Version, h.Body)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", kerr.InvalidRequest, err)
@@ -57,7 +65,7 @@ func (s *Service) unseal(ctx context.Context, r *Request, q *kmsg.EnvelopeReques
 	if h.ClientID != nil {
 		who.ClientID = *h.ClientID
 	}
-	answer, err := s.serveForwarded(ctx, a, who, inner)
+	answer, err := s.serveForwarded(ctx, a, who, inner, r.Memory)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +87,7 @@ type envelopeState struct {
 
 // serveForwarded runs a forwarded request through its handler. An empty principal marks a request that the broker makes
 // for itself, which the sender's CLUSTER_ACTION covers.
-func (s *Service) serveForwarded(ctx context.Context, a *API, caller Caller, body kmsg.Request) (kmsg.Response, error) {
+func (s *Service) serveForwarded(ctx context.Context, a *API, caller Caller, body kmsg.Request, memory Memory) (kmsg.Response, error) {
 	if caller.Principal == (identity.Principal{}) {
 		return s.Controller.Forward(ctx, caller, body)
 	}
@@ -89,6 +97,7 @@ func (s *Service) serveForwarded(ctx context.Context, a *API, caller Caller, bod
 	r := &Request{
 		Peer:     &Peer{Listener: caller.Listener, Host: caller.Host, Principal: caller.Principal, ByToken: caller.ByToken},
 		ClientID: &caller.ClientID, Version: body.GetVersion(), Body: body, envelope: &envelopeState{broker: caller.Broker},
+		Memory: memory,
 	}
 	replied := make(chan Reply, 1)
 	a.serve(s, ctx, r, func(reply Reply) { replied <- reply })

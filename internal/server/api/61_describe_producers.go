@@ -29,7 +29,11 @@ func (s *Service) describeProducers(_ context.Context, r *Request, q *kmsg.Descr
 			refused = kerr.TopicAuthorizationFailed
 		}
 		for _, p := range qt.Partitions {
-			rt.Partitions = append(rt.Partitions, s.producersOf(model.TopicPartition{Topic: qt.Topic, Partition: p}, refused))
+			tp := model.TopicPartition{Topic: qt.Topic, Partition: p}
+			describe := func(err error) kmsg.DescribeProducersResponseTopicPartition { return s.producersOf(tp, err) }
+			rt.Partitions = append(rt.Partitions, withinLimit(s, r, func() kmsg.DescribeProducersResponseTopicPartition {
+				return describe(refused)
+			}, describe))
 		}
 		resp.Topics = append(resp.Topics, rt)
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/protocol"
 )
 
 // DescribeTransactions (key 65) returns the state of transactional ids (KIP-664).
@@ -16,17 +18,28 @@ func describeTransactionsAPI() API {
 func (s *Service) describeTransactions(ctx context.Context, r *Request, q *kmsg.DescribeTransactionsRequest) *kmsg.DescribeTransactionsResponse {
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
 	for _, id := range q.TransactionalIDs {
-		if !s.may(r, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTransactionalId, id) {
-			st := kmsg.NewDescribeTransactionsResponseTransactionState()
-			st.TransactionalID, st.ErrorCode = id, kerr.TransactionalIDAuthorizationFailed.Code
-			resp.TransactionStates = append(resp.TransactionStates, st)
-			continue
-		}
-		st := s.Transactions.Describe(ctx, id)
-		st.Topics = slices.DeleteFunc(st.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
-			return !s.maySeeTopic(r, t.Topic)
-		})
-		resp.TransactionStates = append(resp.TransactionStates, st)
+		describe := func() transactionState { return s.describeTransaction(ctx, r, id) }
+		refuse := func(err error) transactionState { return refusedTransaction(id, err) }
+		resp.TransactionStates = append(resp.TransactionStates, withinLimit(s, r, describe, refuse))
 	}
 	return resp
+}
+
+type transactionState = kmsg.DescribeTransactionsResponseTransactionState
+
+func (s *Service) describeTransaction(ctx context.Context, r *Request, id string) transactionState {
+	if !s.may(r, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTransactionalId, id) {
+		return refusedTransaction(id, kerr.TransactionalIDAuthorizationFailed)
+	}
+	st := s.Transactions.Describe(ctx, id)
+	st.Topics = slices.DeleteFunc(st.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
+		return !s.maySeeTopic(r, t.Topic)
+	})
+	return st
+}
+
+func refusedTransaction(id string, err error) transactionState {
+	st := kmsg.NewDescribeTransactionsResponseTransactionState()
+	st.TransactionalID, st.ErrorCode = id, protocol.CodeOf(err)
+	return st
 }

@@ -11,7 +11,7 @@ import (
 
 // ConsumerGroupDescribe (key 69) describes consumer groups (KIP-848).
 func consumerGroupDescribeAPI() API {
-	return API{Key: 69, Min: 0, Max: 1, Since: []string{"v1 member type (KIP-1099)"}, serve: answer((*Service).consumerGroupDescribe)}
+	return API{Key: 69, EntryBytes: 768, Min: 0, Max: 1, Since: []string{"v1 member type (KIP-1099)"}, serve: answer((*Service).consumerGroupDescribe)}
 }
 
 const hiddenTopicsMessage = "The group has described topic(s) that the client is not authorized to describe."

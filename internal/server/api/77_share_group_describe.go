@@ -12,7 +12,7 @@ import (
 
 // ShareGroupDescribe (key 77) describes share groups (KIP-932).
 func shareGroupDescribeAPI() API {
-	return API{Key: 77, Min: 1, Max: 1, serve: answer((*Service).shareGroupDescribe)}
+	return API{Key: 77, EntryBytes: 768, Min: 1, Max: 1, serve: answer((*Service).shareGroupDescribe)}
 }
 
 func (s *Service) shareGroupDescribe(ctx context.Context, r *Request, q *kmsg.ShareGroupDescribeRequest) *kmsg.ShareGroupDescribeResponse {

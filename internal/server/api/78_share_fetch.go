@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,7 +21,7 @@ import (
 // ShareFetch (key 78) acknowledges records of a share group and acquires further ones (KIP-932). Records are not copied here.
 func shareFetchAPI() API {
 	return API{
-		Key: 78, Min: 1, Max: 2,
+		Key: 78, Min: 1, Max: 2, LongPoll: true, EntryBytes: 768,
 		Since:      []string{"v2 renewals (KIP-1222), exact record limits (KIP-1206)"},
 		Deviations: []string{"Transaction markers and gaps between batches are never acquired: the broker archives them."},
 		serve:      (*Service).shareFetch,
@@ -81,14 +80,14 @@ func (s *Service) shareRequest(r *Request, group, member *string) (*sharefetch.R
 		}
 		return nil
 	}}
-	invalid := func(id *string) bool { return id == nil || *id == "" || len(*id) > math.MaxInt16 }
+	invalid := func(id *string) bool { return id == nil || *id == "" }
 	switch {
 	case !s.servesShareGroups():
 		return req, errNoShareGroups
 	case group != nil && !s.mayGroup(r, kmsg.ACLOperationRead, *group):
 		return req, kerr.GroupAuthorizationFailed
 	case invalid(group) || invalid(member):
-		return req, fmt.Errorf("the group id and the member id must have 1 to %d bytes: %w", math.MaxInt16, kerr.InvalidRequest)
+		return req, fmt.Errorf("the group id and the member id must not be empty: %w", kerr.InvalidRequest)
 	}
 	req.Group, req.Member = *group, *member
 	return req, nil

@@ -11,7 +11,7 @@ import (
 
 // shareStateAPI describes one of the keys 83 to 87, with which brokers reach a share coordinator (KIP-932).
 func shareStateAPI(op kmsg.Key) API {
-	a := API{Key: op.Int16(), serve: answer((*Service).shareState)}
+	a := API{Key: op.Int16(), EntryBytes: 1024, serve: answer((*Service).shareState)}
 	if op == sharestate.Write || op == sharestate.Summarize {
 		a.Max, a.Since = 1, []string{"v1 count of finished records (KIP-1226)"}
 	}

@@ -12,7 +12,7 @@ import (
 
 // StreamsGroupDescribe (key 89) describes streams groups (KIP-1071).
 func streamsGroupDescribeAPI() API {
-	return API{Key: 89, Min: 0, Max: 1, Since: []string{"v1 assignor, status of the topology description"}, serve: answer((*Service).streamsGroupDescribe)}
+	return API{Key: 89, EntryBytes: 768, Min: 0, Max: 1, Since: []string{"v1 assignor, status of the topology description"}, serve: answer((*Service).streamsGroupDescribe)}
 }
 
 func (s *Service) streamsGroupDescribe(ctx context.Context, r *Request, q *kmsg.StreamsGroupDescribeRequest) *kmsg.StreamsGroupDescribeResponse {

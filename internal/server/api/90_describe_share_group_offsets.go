@@ -14,7 +14,7 @@ import (
 // DescribeShareGroupOffsets (key 90) returns the start offsets and the lag of share groups (KIP-932).
 func describeShareGroupOffsetsAPI() API {
 	return API{
-		Key: 90, Min: 0, Max: 1, Since: []string{"v1 lag (KIP-1226)"},
+		Key: 90, EntryBytes: 768, Min: 0, Max: 1, Since: []string{"v1 lag (KIP-1226)"},
 		Deviations: []string{"The start offset includes the last acknowledgement. Apache Kafka shows the one before it, with the same lag."},
 		serve:      answer((*Service).describeShareGroupOffsets),
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/identity"
-	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -51,12 +50,19 @@ type Request struct {
 	ClientID *string
 	// Version is one that the API serves.
 	Version int16
-	// Body has the API's request type. The records of a Produce request point into the frame and become invalid with the reply.
+	// Body has the API's request type. The records of a Produce request point into the frame and become invalid when Serve returns.
 	// Everything else may be kept.
 	Body kmsg.Request
 	// Size is the length of the request's frame in bytes.
 	Size int
+	// Cost is the result of API.Cost. Memory has reserved that much already.
+	Cost int
+	// Memory may be nil.
+	Memory Memory
 
+	// responseBytes counts the entries that withinLimit has built. tooLarge is set once the response may not grow.
+	responseBytes int
+	tooLarge      error
 	// envelope is set if a broker forwarded the request to this controller.
 	envelope *envelopeState
 	// meter is nil unless a quota applies.
@@ -79,6 +85,8 @@ func (r *Request) Caller() Caller {
 type Reply struct {
 	// Message is sent in its own version.
 	Message kmsg.Response
+	// EncodedBytes is about the size of the encoded Message, or 0 if that is not known.
+	EncodedBytes int
 	// Fetch is sent instead of a Message. The receiver of the Reply must call Release on it.
 	Fetch *FetchAnswer
 	// Background lets the records of Fetch give way to small writes. A follower's must not, because writes wait for them.
@@ -128,6 +136,10 @@ type API struct {
 	Overlaps bool
 	// Weight makes a series of these requests give way to small writes. Each counts like a transfer of so many bytes.
 	Weight int
+	// LongPoll is set if a request may wait for as long as its client or its group wants.
+	LongPoll bool
+	// EntryBytes is the memory that serving one element of a request's arrays takes, if that differs from defaultEntryBytes.
+	EntryBytes int
 	// Since lists what each version added, for docs/apis.md.
 	Since []string
 	// Deviations lists the differences from Apache Kafka, for docs/apis.md.
@@ -155,16 +167,13 @@ func newRequest(key int16) kmsg.Request {
 	return kmsg.RequestForKey(key)
 }
 
-// Decode reads the body of a request. It never panics, and it allocates in proportion to len(body).
+// Decode reads a body that has passed Cost. It never panics, and it allocates in proportion to len(body).
 func (a *API) Decode(version int16, body []byte) (req kmsg.Request, err error) {
 	defer func() {
 		if r := recover(); r != nil { // a panic in kmsg must not end the process
 			req, err = nil, fmt.Errorf("%s version %d: the decoder failed: %v", a.Name(), version, r)
 		}
 	}()
-	if err := protocol.Guard(a.Key, version, body); err != nil {
-		return nil, fmt.Errorf("%s version %d: %w", a.Name(), version, err)
-	}
 	req = newRequest(a.Key)
 	req.SetVersion(version)
 	if err := req.ReadFrom(body); err != nil {
@@ -184,6 +193,6 @@ func answer[Q kmsg.Request, R kmsg.Response](handle func(s *Service, ctx context
 	return func(s *Service, ctx context.Context, r *Request, reply func(Reply)) {
 		resp := handle(s, ctx, r, r.Body.(Q))
 		resp.SetVersion(r.Version)
-		reply(Reply{Message: resp})
+		reply(s.finish(r, resp))
 	}
 }

@@ -22,6 +22,9 @@
 //	A6  A handler authorizes an item before a backend acts on it, on every listener and inside an Envelope.
 //	    testdata/rights.txt lists the rights.
 //	A7  A legacy version passes the same checks as the others. Only its requests wait for conversions or hold their memory.
+//	A8  No response takes more memory than socket.response.max.bytes. API.Cost bounds what grows with the request, withinLimit
+//	    what a request can repeat, and finish the rest before it is encoded. Records in files do not count.
+//	A9  No string of a response is longer than protocol.MaxStringBytes.
 package api
 
 //go:generate go run github.com/kbroker/kbroker/internal/gen/apis -o ../../../docs/apis.md

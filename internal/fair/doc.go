@@ -1,0 +1,10 @@
+// Package fair shares a limited resource between the addresses of peers that have not authenticated yet. One address can use all
+// of it while nobody else needs any, but it cannot keep another address waiting.
+//
+// Invariants (tests cite them):
+//
+//	FA1  The next to be served is the oldest waiter of the address that holds the least.
+//	FA2  The waiters are bounded. Beyond the bound, the address with the most waiters loses its newest.
+//	FA3  A holder is evicted only for a waiter: after UnfairAge if its address holds more than the waiter's would, and otherwise
+//	     after MaxAge.
+package fair

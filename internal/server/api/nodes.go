@@ -1,0 +1,23 @@
+package api
+
+import (
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/authorizer"
+)
+
+// nodeClientID begins the client id of every node's connections, and of the replica fetchers of Apache Kafka.
+const nodeClientID = "broker-"
+
+// IsNode reports whether a peer says that it is another node, and has the permission to act as one.
+func (s *Service) IsNode(p *Peer, clientID *string) bool {
+	if clientID == nil || !strings.HasPrefix(*clientID, nodeClientID) {
+		return false
+	}
+	r := Request{Peer: p, ClientID: clientID}
+	return s.Authorizer.Allowed(r.Caller(), authorizer.Action{
+		Operation: kmsg.ACLOperationClusterAction, ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: clusterName, Quiet: true,
+	})
+}

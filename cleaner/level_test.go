@@ -54,15 +54,14 @@ func (l *lab) fillWith(value func(*rand.Rand) string, batches int) {
 	}
 }
 
-// The kept records are compressed at a cheaper level than the default if that takes no more room. Otherwise, or if the topic sets
-// another level, the topic's level applies.
-func TestPackingIsCheapWhereThatTakesNoRoom(t *testing.T) {
-	const batches = 800 // three or so are tried
+// The kept records are compressed at the topic's level, even where a cheaper one would take no more room.
+func TestKeptRecordsGetTheLevelOfTheTopic(t *testing.T) {
+	const batches = 800
 	for _, c := range []struct {
-		name      string
-		value     func(*rand.Rand) string
-		set, want int
-	}{{"documents", document, 3, 1}, {"prose", prose, 3, 3}, {"tokens", token, 3, record.ZstdRawLiterals}, {"documents and another level", document, 4, 4}} {
+		name  string
+		value func(*rand.Rand) string
+		set   int
+	}{{"documents", document, 3}, {"tokens", token, 3}, {"prose", prose, 4}} {
 		t.Run(c.name, func(t *testing.T) {
 			l := newLab(t, func(t *config.Topic) { t.SegmentBytes, t.ZstdLevel = 64<<10, c.set })
 			l.codec = record.Zstd
@@ -80,7 +79,7 @@ func TestPackingIsCheapWhereThatTakesNoRoom(t *testing.T) {
 					}
 					plain, err := record.Decompress(nil, record.Zstd, b.Payload(), 1<<20)
 					require.NoError(t, err)
-					want, err := record.Compress(nil, record.Zstd, c.want, plain)
+					want, err := record.Compress(nil, record.Zstd, c.set, plain)
 					require.NoError(t, err)
 					require.Equal(t, want, b.Payload())
 					packed++

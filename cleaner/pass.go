@@ -54,7 +54,6 @@ type pass struct {
 	offsets *offsetMap
 	txns    abortedTxns
 	last    lastBatches
-	tried   trial
 	result  Result
 	swaps   swaps
 	*pipeline
@@ -134,7 +133,6 @@ var errFull = errors.New("the map is full")
 func (p *pass) mapKeys(ctx context.Context, dirty []*segment.Segment) error {
 	end := p.end
 	err := p.run(dirty, p.reads(ctx), p.listKeys, func(x *piece) error {
-		p.tried.add(x.tried)
 		if n := p.offsets.insert(x.keys); n < len(x.keys) {
 			end = p.offsets.base + int64(x.keys[n].next) - 1
 			return errFull
@@ -159,18 +157,14 @@ func (p *pass) reads(ctx context.Context) func(n int) error {
 	}
 }
 
-// listKeys hashes the keys of a piece for the map, and samples how well its batches compress.
+// listKeys hashes the keys of a piece for the map.
 func (p *pass) listKeys(w *worker, x *piece) error {
-	x.keys, x.tried = x.keys[:0], trial{}
+	x.keys = x.keys[:0]
 	_, err := x.Each(func(b record.Batch, _ int64) error {
 		if b.NextOffset() <= p.from || b.BaseOffset() >= p.end || b.IsControl() || p.txns.contains(b) {
 			return nil
 		}
-		err := w.records.Scan(b, func(records []record.Outline) { x.keys = p.offsets.entries(x.keys, records, p.end) })
-		if err != nil {
-			return err
-		}
-		return x.tried.batch(b, w.records)
+		return w.records.Scan(b, func(records []record.Outline) { x.keys = p.offsets.entries(x.keys, records, p.end) })
 	})
 	return err
 }

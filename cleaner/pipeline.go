@@ -33,8 +33,7 @@ type pipeline struct {
 // piece is a part of a segment, with the results of the work on it.
 type piece struct {
 	segment.Piece
-	keys  []slot // to be inserted into the map
-	tried trial
+	keys []slot // to be inserted into the map
 	remains
 	err  error
 	done chan struct{} // of capacity 1

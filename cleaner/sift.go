@@ -112,7 +112,7 @@ func (w *sifting) data(b record.Batch) error {
 	return err
 }
 
-// level returns the topic's compression level for a codec, or a faster one that compresses as well.
+// level returns the topic's compression level for a codec.
 func (w *sifting) level(c record.Codec) int {
 	cfg := w.log.Config()
 	switch c {
@@ -121,7 +121,7 @@ func (w *sifting) level(c record.Codec) int {
 	case record.LZ4:
 		return cfg.LZ4Level
 	case record.Zstd:
-		return w.tried.level(cfg.ZstdLevel)
+		return cfg.ZstdLevel
 	default:
 		return 0
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// abortedTxns holds the aborted transactions of a log, by producer and in offset order. Any other transaction below the last stable offset
+// abortedTxns holds the aborted transactions of a log, by producer and in the order of their markers. Any other transaction below the last stable offset
 // is committed. The indexes of all segments are read, because a marker may come long after its data.
 type abortedTxns map[int64][]segment.Aborted
 
@@ -25,9 +25,6 @@ func loadAborted(segs []*segment.Segment) (abortedTxns, error) {
 			out[a.ProducerID] = append(out[a.ProducerID], a)
 		}
 	}
-	for _, list := range out {
-		slices.SortFunc(list, func(a, b segment.Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
-	}
 	return out, nil
 }
 
@@ -36,19 +33,24 @@ func (t abortedTxns) contains(b record.Batch) bool {
 	if !b.IsTransactional() || b.IsControl() {
 		return false
 	}
-	return slices.ContainsFunc(t[b.ProducerID()], func(a segment.Aborted) bool {
-		return a.FirstOffset <= b.BaseOffset() && b.BaseOffset() < a.LastOffset
-	})
+	a, ok := t.next(b.ProducerID(), b.BaseOffset())
+	return ok && a.FirstOffset <= b.BaseOffset()
 }
 
 // endedBy returns the index entry of the ABORT marker at an offset.
 func (t abortedTxns) endedBy(producerID, marker int64) (segment.Aborted, bool) {
-	for _, a := range t[producerID] {
-		if a.LastOffset == marker {
-			return a, true
-		}
+	a, ok := t.next(producerID, marker)
+	return a, ok && a.LastOffset == marker
+}
+
+// next returns the first of a producer's aborted transactions that ends at or after an offset. They do not overlap.
+func (t abortedTxns) next(producerID, offset int64) (segment.Aborted, bool) {
+	list := t[producerID]
+	i, _ := slices.BinarySearchFunc(list, offset, func(a segment.Aborted, o int64) int { return cmp.Compare(a.LastOffset, o) })
+	if i == len(list) {
+		return segment.Aborted{}, false
 	}
-	return segment.Aborted{}, false
+	return list[i], true
 }
 
 // lastBatches are the newest batches of the producers that the partition knows. The next leader learns their sequences from the log.

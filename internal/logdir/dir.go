@@ -223,5 +223,8 @@ func (d *Dir) WriteCheckpoint(k Kind, offsets checkpoint.Offsets) error {
 	if k == Incarnations { // every new topic waits for it
 		write = checkpoint.WriteUnsorted
 	}
+	if k == RecoveryPoints || k == LogStarts || k == HighWatermarks { // Cleaned and Compacted check each other
+		write = checkpoint.WriteChecked
+	}
 	return write(d.fs, filepath.Join(d.path, string(k)), offsets)
 }

@@ -30,6 +30,9 @@ func ReadOffsets(fsys vfs.FS, path string) (Offsets, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w %s, line %d: %w", ErrDamaged, path, line, err)
 	}
+	if err := o.verify(); err != nil {
+		return nil, fmt.Errorf("%w %s: %w", ErrDamaged, path, err)
+	}
 	return o, nil
 }
 

@@ -26,6 +26,12 @@ type Log interface {
 	Replace(generation uint64, old, new []*segment.Segment) error
 }
 
+// damageable is a Log that can have holes; *partition.Partition is one.
+type damageable interface {
+	// CleanableBelow returns the offset up to which a damaged log may be compacted. ok is false if the log has no damage.
+	CleanableBelow() (offset int64, ok bool, err error)
+}
+
 // Why is the reason why a log cannot be cleaned further.
 type Why uint8
 
@@ -35,9 +41,10 @@ const (
 	OpenTransaction
 	NotReplicated
 	TooYoung
+	Damaged
 )
 
-var whyNames = [...]string{"active segment", "open transaction", "high watermark", "min.compaction.lag.ms"}
+var whyNames = [...]string{"active segment", "open transaction", "high watermark", "min.compaction.lag.ms", "damage"}
 
 // String returns the text that kbroker compaction describe shows.
 func (w Why) String() string { return whyNames[w] }
@@ -76,6 +83,19 @@ func (a *Assessment) Due(c *config.Topic) bool {
 	return a.DirtyBytes > 0 && (a.Overdue || a.Ratio() > c.MinCleanableDirtyRatio)
 }
 
+// stopAtDamage keeps a pass, and the progress that it reports, below the first hole (C8).
+func (a *Assessment) stopAtDamage(l Log) error {
+	d, ok := l.(damageable)
+	if !ok {
+		return nil
+	}
+	below, damaged, err := d.CleanableBelow()
+	if damaged && below < max(a.End.Offset, a.From) {
+		a.From, a.End = min(a.From, below), Bound{below, Damaged}
+	}
+	return err
+}
+
 // Assess examines a log that is clean below cleanUpTo.
 func Assess(l Log, cleanUpTo int64, now time.Time) (Assessment, error) {
 	generation := l.Generation()
@@ -86,6 +106,9 @@ func Assess(l Log, cleanUpTo int64, now time.Time) (Assessment, error) {
 		if o == l.HighWatermark() {
 			a.End.Why = NotReplicated
 		}
+	}
+	if err := a.stopAtDamage(l); err != nil {
+		return a, err
 	}
 	oldest := int64(-1)
 	for i, s := range segs[:len(segs)-1] {

@@ -38,4 +38,6 @@
 //	C6  What a pass leaves on the disk does not depend on how many goroutines work on it.
 //	C7  After Prune, no record below the last gap needs a tombstone or a marker that the gaps have hidden. Segments are replaced in
 //	    offset order, so an interrupted Prune never leaves a value without the tombstone that the log had for it.
+//	C8  A pass ends before the first damaged segment, and before any transaction that runs into it. It fails if it meets damage that
+//	    was not known, so it never turns missing or misplaced records into a legitimate gap.
 package cleaner

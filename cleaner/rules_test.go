@@ -156,6 +156,9 @@ func lostPlan(r *rand.Rand, t *testing.T, broken bool) error {
 		return err
 	}
 	defer after.log.Close()
+	if damage := after.log.Damage(); len(damage) > 0 {
+		return &partition.DamageError{Damage: damage[0]}
+	}
 	after.log.SetHighWatermark(after.log.LogEndOffset())
 	return after.sameNewest(want)
 }

@@ -42,7 +42,8 @@ func (p *Partition) AppendAsLeader(recs []byte, leaderEpoch int32, o AppendOptio
 	res.LogAppendTime = v.LogAppendTime
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return res, p.appendLocked(v.Batch, leaderEpoch, o, cfg, &res)
+	err = p.appendLocked(v.Batch, leaderEpoch, o, cfg, &res)
+	return res, err
 }
 
 func (p *Partition) validation(c *config.Topic, produceVersion int16) record.ValidateOptions {
@@ -77,6 +78,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	}
 	bounds := p.bounds.Load()
 	base := bounds.LogEnd
+	leaderEpoch = p.epochToStampLocked(leaderEpoch)
 	b.SetBaseOffset(base)
 	b.SetLeaderEpoch(leaderEpoch)
 	pb := producerBatch(b)
@@ -145,6 +147,7 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 		return res, err
 	}
 	b := record.EndTxnMarker(m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.Commit, time.Now().UnixMilli())
+	leaderEpoch = p.epochToStampLocked(leaderEpoch)
 	b.SetBaseOffset(p.LogEndOffset())
 	b.SetLeaderEpoch(leaderEpoch)
 	pm := producer.MarkerBatch{Marker: m, Offset: b.BaseOffset(), Timestamp: b.MaxTimestamp()}
@@ -155,32 +158,32 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 	if err := p.writeLocked(b, b.LastOffset(), b.MaxTimestamp(), p.cfg.Load(), &res); err != nil {
 		return res, err
 	}
-	p.applyMarkerLocked(&pm, p.log.Active())
+	applyMarker(&p.mu.producers, &pm, p.log.Active())
 	p.publishEndLocked(b.NextOffset(), false)
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = b.BaseOffset(), b.LastOffset(), p.LogStartOffset()
 	return res, nil
 }
 
-// applyMarkerLocked applies a marker in s to the producer state, and adds an aborted transaction to the index of s.
-func (p *Partition) applyMarkerLocked(m *producer.MarkerBatch, s *segment.Segment) {
-	if c, ended := p.mu.producers.AppendMarker(m); ended && c.Aborted {
+// applyMarker applies a marker in s to the producer state, and adds an aborted transaction to the index of s.
+func applyMarker(producers *producer.State, m *producer.MarkerBatch, s *segment.Segment) {
+	if c, ended := producers.AppendMarker(m); ended && c.Aborted {
 		s.AddAborted(segment.Aborted{ProducerID: c.ProducerID, FirstOffset: c.FirstOffset, LastOffset: c.LastOffset, LastStableOffset: c.LastStableOffset})
 	}
 }
 
-// updateProducersLocked applies a batch in s to the producer state, during replication and recovery.
-func (p *Partition) updateProducersLocked(b record.Batch, s *segment.Segment) error {
+// applyBatch applies a batch in s to the producer state, during replication and recovery.
+func applyBatch(producers *producer.State, b record.Batch, s *segment.Segment) error {
 	if !b.HasProducerID() {
 		return nil
 	}
 	if !b.IsControl() {
 		pb := producerBatch(b)
-		p.mu.producers.Append(&pb)
+		producers.Append(&pb)
 		return nil
 	}
 	m, ok, err := markerBatch(b)
 	if ok {
-		p.applyMarkerLocked(&m, s)
+		applyMarker(producers, &m, s)
 	}
 	return err
 }
@@ -200,6 +203,7 @@ func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *
 	}
 	res.Rolled = res.Rolled || rolled
 	p.mu.dirty = true
+	p.beginManifestLocked()
 	if cfg.FlushInterval != math.MaxInt64 {
 		p.needsUpkeepLocked()
 	}
@@ -212,6 +216,14 @@ func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *
 		return p.ioFailed(err)
 	}
 	return nil
+}
+
+// epochToStampLocked returns the epoch for a leader's batch. One below the epoch on record would look like damage.
+func (p *Partition) epochToStampLocked(leaderEpoch int32) int32 {
+	if latest, ok := p.mu.epochs.Latest(); ok {
+		return max(leaderEpoch, latest.Epoch)
+	}
+	return leaderEpoch
 }
 
 // maybeAssignEpochLocked records the epoch of a leader's batch if it is newer than the log's latest.
@@ -227,20 +239,19 @@ func (p *Partition) activateLocked(s *segment.Segment) error {
 	if !errors.Is(err, segment.ErrIndex) {
 		return err
 	}
-	producersReplayed, err := p.reindex(s, nil)
-	if err == nil && producersReplayed {
-		err = p.reloadProducersLocked(p.HighWatermark(), p.LogEndOffset())
-	}
-	if err != nil {
+	if err := p.reindexLocked(s); err != nil {
 		return err
 	}
 	return s.Activate()
 }
 
-// ioFailed handles a failed read or write (P3). A full disk leaves the log intact, so the next append may succeed. Any
-// other error takes the partition offline. So does a failed sync or an interrupted change of segments, even on a full
+// ioFailed handles a failed read or write (P3). A full disk leaves the log intact, so the next append may succeed. Bad
+// bytes concern only their readers. Any other error takes the partition offline. So does a failed sync or an interrupted change of segments, even on a full
 // disk.
 func (p *Partition) ioFailed(err error) error {
+	if errors.Is(err, record.ErrCorrupt) && !errors.Is(err, seglog.ErrInterrupted) {
+		return fmt.Errorf("%s: %w: %w", p.tp, kerr.CorruptMessage, err)
+	}
 	if vfs.IsPassing(err) && !errors.Is(err, segment.ErrSync) && !errors.Is(err, seglog.ErrInterrupted) {
 		return fmt.Errorf("%s: %w: %w", p.tp, kerr.KafkaStorageError, err)
 	}

@@ -72,11 +72,17 @@ func (p *Partition) Close() error {
 	p.beginCloseLocked()
 	p.mu.closed = true
 	defer p.log.Retire()
-	if err := p.mu.closing.err; err != nil || !p.mu.dirty {
+	if err := p.mu.closing.err; err != nil {
 		return err
 	}
-	if err := p.syncLastLocked(); err != nil {
-		return fmt.Errorf("close %s: %w", p.tp, err)
+	if p.mu.dirty {
+		if err := p.syncLastLocked(); err != nil {
+			return fmt.Errorf("close %s: %w", p.tp, err)
+		}
+	}
+	unlisted := !p.mu.manifest.tried && p.log.Size() > 0
+	if p.mu.dirty && p.mu.manifest.tried || unlisted || p.checks.manifestDue.Load() {
+		p.overwriteManifestLocked()
 	}
 	return nil
 }

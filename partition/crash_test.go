@@ -186,32 +186,78 @@ func TestPowerFailsAtEveryFileOperation(t *testing.T) {
 	}
 }
 
+// The process is killed at each file operation of a history. The next one finds what was not synced, writes and flushes records, and
+// then the power fails. What a start can read is not thereby durable, so nothing of the first process may come back.
+func TestAKillIsFollowedByAPowerFailure(t *testing.T) {
+	for name, story := range stories {
+		t.Run(name, func(t *testing.T) {
+			for stopAt := 0; ; stopAt++ {
+				l, killed := stopStory(t, story, stopAt, (*memfs.FS).KillClone)
+				if killed == nil {
+					break
+				}
+				next := &bench{T: t, fs: killed, mem: killed, cfg: l.cfg}
+				next.openFrom(l.start)
+				found := next.values(next.part.LogStartOffset(), LogEnd)
+				next.produce("flushed")
+				if stopAt%2 == 0 {
+					require.NoError(t, next.part.Flush())
+				}
+				want := next.values(next.part.LogStartOffset(), LogEnd)
+				require.Len(t, want, len(found)+1)
+				start := next.part.LogStartOffset()
+				for seed, percent := range []int{0, 50} {
+					disk := killed.CrashClone(uint64(stopAt+seed), percent)
+					after := &bench{T: t, fs: disk, mem: disk, cfg: l.cfg}
+					after.openFrom(start)
+					require.Empty(t, after.scrub().damage, "killed at operation %d", stopAt)
+					require.Equal(t, start, after.part.LogStartOffset(), "killed at operation %d", stopAt)
+					got := after.values(start, LogEnd)
+					if stopAt%2 == 1 {
+						require.LessOrEqual(t, len(got), len(want), "killed at operation %d: %v", stopAt, got)
+						got = append(got, want[len(got):]...)
+					}
+					require.Equal(t, want, got, "killed at operation %d", stopAt)
+				}
+			}
+		})
+	}
+}
+
+// openFrom opens a log after a crash, of whose checkpoints only the log start is left.
+func (b *bench) openFrom(start int64) {
+	o := b.options(false)
+	o.LogStartOffset = start
+	var err error
+	b.part, err = Open(b.Context(), o)
+	require.NoError(b, err)
+}
+
 func crashStory(t *testing.T, story func(*life) error, stopAt, percent int) (finished bool) {
+	l, clone := stopStory(t, story, stopAt, func(mem *memfs.FS) *memfs.FS { return mem.CrashClone(uint64(stopAt), percent) })
+	if clone == nil {
+		return true
+	}
+	l.survives(clone, fmt.Sprintf("power failed at operation %d, %d%% of unsynced data kept", stopAt, percent))
+	return false
+}
+
+// stopStory runs a story up to a file operation, and returns what leave makes of the disk there, or nil if the story ends earlier.
+func stopStory(t *testing.T, story func(*life) error, stopAt int, leave func(*memfs.FS) *memfs.FS) (*life, *memfs.FS) {
 	l := &life{bench: prepareBench(t)}
 	ff := faultfs.New(l.mem, 1)
 	l.fs = ff
 	l.cfg.SegmentBytes, l.cfg.IndexIntervalBytes = 300, 60
-	n := 0
 	var clone *memfs.FS
-	ff.SetHook(func(faultfs.Call) error {
-		if n++; n > stopAt {
-			if clone == nil {
-				clone = l.mem.CrashClone(uint64(stopAt), percent)
-			}
-			return errPower
-		}
-		return nil
-	})
+	ff.SetHook(powerFailsAt(stopAt, func() { clone = leave(l.mem) }))
 	var err error
 	if l.part, err = Open(context.Background(), l.options(true)); err == nil {
 		err = story(l)
 	}
 	if clone == nil {
 		require.NoError(t, err)
-		return true
 	}
-	l.survives(clone, fmt.Sprintf("power failed at operation %d, %d%% of unsynced data kept", stopAt, percent))
-	return false
+	return l, clone
 }
 
 // survives opens what a crash has left.
@@ -223,6 +269,8 @@ func (l *life) survives(disk *memfs.FS, when string) {
 	after.part, err = Open(context.Background(), o)
 	require.NoError(l, err, "%s\n%s", when, disk)
 	defer after.part.Close()
+	require.Empty(l, after.part.Damage(), when)
+	defer func() { require.Empty(l, after.scrub().damage, when) }()
 	after.part.SetHighWatermark(after.part.LogEndOffset())
 	start, end := after.part.LogStartOffset(), after.part.LogEndOffset()
 	got := slices.DeleteFunc(after.values(start, LogEnd), func(v string) bool { return strings.HasSuffix(v, "=aborted") })
@@ -264,10 +312,12 @@ func TestDamageInTheMiddleIsNamedAndNothingIsCut(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 
-	_, err = Open(context.Background(), b.options(false))
-	require.ErrorIs(t, err, record.ErrCorrupt)
+	b.crash()
+	_, err = b.part.Read(ReadRequest{Offset: 2, MaxBytes: 1 << 20})
+	require.ErrorIs(t, err, kerr.CorruptMessage)
 	require.ErrorContains(t, err, name)
 	require.ErrorContains(t, err, fmt.Sprintf("position %d", first.Pos))
+	require.Equal(t, []string{"3=value-3", "4=value-4"}, b.values(3, LogEnd))
 	st, err := b.mem.Stat(name)
 	require.NoError(t, err)
 	require.Equal(t, size, st.Size())
@@ -320,4 +370,17 @@ func TestADiskThatFailsTakesThePartitionOffline(t *testing.T) {
 	b.fs = b.mem
 	b.crash()
 	require.Equal(t, []string{"0=a"}, b.values(0, LogEnd))
+}
+
+// powerFailsAt returns a hook that fails every operation from the n-th on, and calls failing before the first of them.
+func powerFailsAt(n int, failing func()) func(faultfs.Call) error {
+	return func(faultfs.Call) error {
+		if n--; n == -1 {
+			failing()
+		}
+		if n < 0 {
+			return errPower
+		}
+		return nil
+	}
 }

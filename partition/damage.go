@@ -50,6 +50,7 @@ func (e *RefusedError) Unwrap() []error { return []error{kerr.CorruptMessage, e.
 type ScrubCursor struct {
 	// Offset is how far the log has been checked. A cursor that is made from a saved Offset resumes at the start of that segment.
 	Offset int64
+	pass   *scrubPass
 }
 
 // ScrubResult is what one step of a scrub has done.

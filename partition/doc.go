@@ -10,6 +10,8 @@
 //
 //	leader-epoch-checkpoint     where each leader epoch begins
 //	partition.metadata          the topic's id
+//	manifest.tmp                what the log must hold, with a checksum
+//	OFFSET.damaged              the bad bytes of a hole whose segment has been rewritten
 //	OFFSET.snapshot             the producers as they were at OFFSET: at each segment's base and at a clean stop
 //
 // Invariants:
@@ -20,8 +22,13 @@
 //	P4  An offline partition answers every call with KAFKA_STORAGE_ERROR and the cause, and touches nothing.
 //	P5  The recovery point never passes what was synced: log, indexes, and the snapshot at each segment's base. If it is at
 //	    the base of a provisional segment (seglog L6), recovery does not trust the preceding segment either.
-//	P6  After an unclean stop, unreadable bytes above the recovery point are a torn tail and are truncated. Damage below
-//	    the recovery point, or followed by good batches, is corruption: Open fails and truncates nothing.
+//	P6  After an unclean stop, bytes above the recovery point that a power failure explains are a torn tail and are truncated.
+//	    All other damage is a hole (Damage): it moves no bound and takes nothing offline, and no read passes it silently.
 //	P7  The epoch file covers all records below the recovery point. Recovery reads later epochs from the records, so an
 //	    epoch without records may be lost. The file omits deleted records; if a crash brings some back, Open scans them.
+//	P8  The manifest never claims more than the files hold. It is weakened durably before a truncation, a deletion, a swap or a
+//	    new gap, and strengthened only after a sync. So whatever it misses at Open is damage.
+//	P9  A segment's transaction index follows from the snapshot at its base, if there is one, and from its batches. Both may be
+//	    wrong for transactions that are open at a hole, so readers of committed data and the cleaner stop before those. Repair
+//	    corrects them before it closes the hole.
 package partition

@@ -1,10 +1,14 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -112,6 +116,34 @@ func (p *Partition) mustSaveEpochsLocked() error {
 		return p.fail(err)
 	}
 	p.mu.epochsUnsaved = false
+	return nil
+}
+
+// sameEpochs reports whether two lists agree from an offset on.
+func sameEpochs(a, b epoch.Cache, from int64) bool {
+	a, b = a.Clone(), b.Clone()
+	a.TruncateFromStart(from)
+	b.TruncateFromStart(from)
+	return slices.Equal(a.Entries(), b.Entries())
+}
+
+// checkEpochFileLocked rewrites the epoch file if it differs from the epochs in memory. The caller holds changing.
+func (p *Partition) checkEpochFileLocked() error {
+	text, err := vfs.ReadFile(p.in.FS, p.epochPath())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return p.ioFailed(err)
+	}
+	file, err := epoch.Parse(text)
+	synced := p.mu.epochs.Clone()
+	synced.TruncateFromEnd(p.RecoveryPoint())
+	file.TruncateFromEnd(p.RecoveryPoint())
+	if err == nil && sameEpochs(file, synced, p.LogStartOffset()) {
+		return nil
+	}
+	p.mu.epochsUnsaved, p.mu.dirty = true, true
+	if err := vfs.WriteFileAtomic(p.in.FS, p.epochPath(), p.mu.epochs.AppendText(nil)); err != nil {
+		return p.ioFailed(err)
+	}
 	return nil
 }
 

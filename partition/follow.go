@@ -19,16 +19,19 @@ type run struct {
 	idempotent bool // some have a producer id
 }
 
-// AppendAsFollower appends the leader's batches unchanged and returns their offsets. Offsets must increase and may have
-// gaps. A partial batch at the end is ignored. The append stops at a batch with an epoch above leaderEpoch: the sender had
-// lost that leadership when it read the batch, and may have truncated below this log's end. For the same reason, a batch
-// with an epoch below the log's latest is an error.
+// AppendAsFollower appends the leader's batches unchanged and returns their offsets. Offsets must increase and may have the
+// gaps that LimitGaps allows. A partial batch at the end is ignored. The append stops at a batch with an epoch above leaderEpoch:
+// the sender had lost that leadership when it read the batch, and may have truncated below this log's end. A wrong checksum,
+// offset or epoch is a *RefusedError; the batches before it are appended.
 func (p *Partition) AppendAsFollower(recs []byte, leaderEpoch int32) (AppendResult, error) {
 	res := AppendResult{FirstOffset: model.NoOffset, LastOffset: model.NoOffset, LogAppendTime: model.NoTimestamp, LogStartOffset: p.LogStartOffset()}
 	cfg := p.cfg.Load()
 	for {
 		r, err := nextRun(recs, int64(cfg.SegmentBytes)-p.log.Active().Size())
 		if len(r.batches) > 0 {
+			if err := p.checkSuccessor(&r, recs[len(r.batches):]); err != nil {
+				return res, err
+			}
 			if r.epoch > leaderEpoch {
 				return res, nil
 			}
@@ -37,13 +40,37 @@ func (p *Partition) AppendAsFollower(recs []byte, leaderEpoch int32) (AppendResu
 			}
 		}
 		if err != nil {
-			return res, fmt.Errorf("%s: the leader's answer at offset %d: %w: %w", p.tp, p.LogEndOffset(), kerr.CorruptMessage, err)
+			return res, p.refuse(0, err)
 		}
 		if len(r.batches) == 0 {
 			return res, nil
 		}
 		recs = recs[len(r.batches):]
 	}
+}
+
+// refuse returns the error for batches from the log end up to an offset.
+func (p *Partition) refuse(end int64, cause error) *RefusedError {
+	return &RefusedError{Offset: p.LogEndOffset(), End: max(end, p.LogEndOffset()+1), Cause: fmt.Errorf("%s: %w", p.tp, cause)}
+}
+
+// checkSuccessor refuses a single batch after a gap or with a new epoch if the next batch contradicts it. No checksum covers those
+// fields, and once the batch is appended, the good batches after it would be the ones that do not fit.
+func (p *Partition) checkSuccessor(r *run, rest []byte) error {
+	if len(rest) < record.HeaderSize || record.Batch(r.batches).NextOffset() != r.end {
+		return nil
+	}
+	next := record.Batch(rest)
+	if next.Magic() != record.Magic {
+		return nil // it is refused next
+	}
+	if r.base > p.LogEndOffset() && next.BaseOffset() < r.end { // mutant: follow-falling-offsets
+		return p.refuse(r.end, fmt.Errorf("offset %d is followed by offset %d", r.end-1, next.BaseOffset()))
+	}
+	if next.LeaderEpoch() < r.epoch && next.LeaderEpoch() >= max(0, p.LatestEpoch()) {
+		return p.refuse(r.end+1, fmt.Errorf("leader epoch %d is followed by epoch %d at offset %d", r.epoch, next.LeaderEpoch(), r.end))
+	}
+	return nil
 }
 
 // nextRun returns the batches at the beginning of recs that can be written together: at least one, and not more than room
@@ -72,10 +99,11 @@ func nextRun(recs []byte, room int64) (r run, err error) {
 	return r, nil
 }
 
-// restructures reports whether a run needs more than an append: it restarts the log, or needs a segment inside a wide gap.
+// restructures reports whether a run needs more than an append: it restarts the log, needs a segment inside a wide
+// gap, or makes a gap where the manifest allows none.
 func (p *Partition) restructures(r *run) bool {
 	end := p.LogEndOffset()
-	return r.base < end || exceedsSegmentSpan(r.end-1, end)
+	return r.base < end || r.base > max(end, p.GapsBelow()) || exceedsSegmentSpan(r.end-1, end)
 }
 
 func (p *Partition) follow(r *run, cfg *config.Topic, res *AppendResult) error {
@@ -90,21 +118,45 @@ func (p *Partition) follow(r *run, cfg *config.Topic, res *AppendResult) error {
 	return p.followLocked(r, cfg, res)
 }
 
+// acceptGapLocked prepares for a batch at an offset, which may lie above the log end.
+func (p *Partition) acceptGapLocked(base int64) error {
+	if base <= p.LogEndOffset() {
+		return nil
+	}
+	limit := p.checks.gapLimit.Load()
+	if base > limit { // mutant: follow-any-gap
+		refused := p.refuse(base, fmt.Errorf("the leader sent offset %d, and compaction cannot explain the gap", base))
+		refused.Gap = true
+		return refused
+	}
+	p.checks.shape.Add(1)
+	if base <= p.GapsBelow() {
+		return nil
+	}
+	if err := p.allowGapsLocked(limit); err != nil { // at once for all that may follow, since it costs syncs
+		return p.ioFailed(err)
+	}
+	return nil
+}
+
 func (p *Partition) followLocked(r *run, cfg *config.Topic, res *AppendResult) error {
 	if err := p.Err(); err != nil {
 		return err
 	}
 	if o := p.Offsets(); r.base < o.LogEnd {
 		if first := record.Batch(r.batches); o.LogStart < o.LogEnd || first.LastOffset() < o.LogEnd {
-			return fmt.Errorf("%s: the leader sent offset %d, the log ends at %d: %w", p.tp, r.base, o.LogEnd, kerr.OffsetOutOfRange)
+			return p.refuse(0, fmt.Errorf("the leader sent offset %d, the log ends at %d: %w", r.base, o.LogEnd, kerr.OffsetOutOfRange))
 		}
 		// The leader's log start lies inside the first batch, and so does the only offset that this empty log could ask for.
 		if err := p.startAtLocked(r.base); err != nil {
 			return err
 		}
 	}
-	if e, ok := p.mu.epochs.Latest(); ok && r.epoch >= 0 && r.epoch < e.Epoch {
-		return fmt.Errorf("%s: the leader sent a batch of epoch %d for offset %d, the log has records of epoch %d: %w", p.tp, r.epoch, r.base, e.Epoch, kerr.CorruptMessage)
+	if e, ok := p.mu.epochs.Latest(); r.epoch < model.NoEpoch || ok && r.epoch < e.Epoch {
+		return p.refuse(r.end, fmt.Errorf("the leader sent a batch of epoch %d for offset %d, the log has records of epoch %d", r.epoch, r.base, e.Epoch))
+	}
+	if err := p.acceptGapLocked(r.base); err != nil {
+		return err
 	}
 	p.assignEpochLocked(r.epoch, r.base)
 	if err := p.writeLocked(r.batches, r.end-1, r.maxTime, cfg, res); err != nil {
@@ -113,7 +165,7 @@ func (p *Partition) followLocked(r *run, cfg *config.Topic, res *AppendResult) e
 	for rest := r.batches; r.idempotent && len(rest) > 0; {
 		b, err := record.ParseBatch(rest)
 		if err == nil {
-			err = p.updateProducersLocked(b, p.log.Active())
+			err = applyBatch(&p.mu.producers, b, p.log.Active())
 		}
 		if err != nil {
 			return p.fail(err)

@@ -91,7 +91,7 @@ func TestAFollowerWritesAnAnswerAtOnce(t *testing.T) {
 	b.open(true)
 	writes := 0
 	faults.SetHook(func(c faultfs.Call) error {
-		if c.Op == faultfs.OpWrite {
+		if c.Op == faultfs.OpWrite && strings.HasSuffix(c.Path, ".log") {
 			writes++
 		}
 		return nil

@@ -167,10 +167,11 @@ func TestSegmentsThatWereBegunAheadOutliveAKill(t *testing.T) {
 	require.Equal(t, []string{".log", "1.log", "2.log"}, names())
 
 	b.produce("d")
-	require.NoError(t, b.mem.Remove(b.part.Segments()[2].LogPath()))
-	require.Equal(t, []string{".log", "1.log", "3.log.swap"}, names())
+	b.produce("e")
+	require.NoError(t, b.mem.Remove(b.part.Segments()[3].LogPath()))
+	require.Equal(t, []string{".log", "1.log", "2.log", "4.log.swap"}, names())
 	b.part = nil // with what the checkpoints knew long ago
 	b.crash()
-	require.Equal(t, []string{"0=a", "1=b"}, b.values(0, LogEnd), "what follows on lost records goes")
-	require.Equal(t, []string{".log", "1.log"}, names())
+	require.Equal(t, []string{"0=a", "1=b", "2=c"}, b.values(0, LogEnd), "what follows on records that were never synced goes")
+	require.Equal(t, []string{".log", "1.log", "2.log"}, names())
 }

@@ -2,11 +2,11 @@ package partition
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/model"
@@ -14,14 +14,15 @@ import (
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
-	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // Open loads a log. After a clean stop it reads only the tail. Otherwise it scans from the recovery point, truncates a
-// torn tail, and rebuilds indexes and producer state (P6). Corruption is an error that names file and position, and
-// changes nothing. Cancelling ctx ends the scan.
+// torn tail, and rebuilds indexes and producer state (P6). Other damage becomes Partition.Damage, and never moves the log
+// start or the log end. Cancelling ctx ends the scan.
 func Open(ctx context.Context, o Options) (*Partition, error) {
 	p := &Partition{in: segment.Folder{FS: o.FS, Dir: o.Dir, Cache: o.Files}, tp: o.TP, expiration: o.ProducerIDExpiration, needsUpkeep: o.NeedsUpkeep}
+	p.in.Owner, p.damaged = segmentOwner{p}, o.Damaged
+	p.LimitGaps(math.MaxInt64)
 	p.mu.upkeep = true // the owner calls Upkeep after Open
 	p.cfg.Store(o.Config)
 	if err := p.open(ctx, &o); err != nil {
@@ -39,17 +40,11 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 	p.mu.rollBase, p.mu.flushed = time.Now().UnixMilli(), time.Now()
 	p.recovery.Store(o.RecoveryPoint) // clamped once the log end is known
 	p.mu.jitter = rand.Float32()
-	log, others, err := seglog.Open(&p.in, max(0, o.LogStartOffset), &p.mu.Mutex)
+	m, err := p.openFiles(o)
 	if err != nil {
 		return err
 	}
-	p.log = log
-	p.listSnapshots(others)
-	if slices.Contains(others, epochFile) {
-		if err := p.readEpochs(); err != nil {
-			return err
-		}
-	}
+	defer func() { p.checks.opening = nil }()
 	// A clean stop leaves no provisional segment, so one proves that the stop was unclean.
 	o.CleanShutdown = o.CleanShutdown && !p.log.Active().Provisional()
 	start := max(o.LogStartOffset, p.FirstSegmentBase())
@@ -57,19 +52,24 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 	var end int64
 	scannedFrom := model.NoOffset
 	if o.CleanShutdown {
-		end, err = p.findEnd()
+		end, err = p.findEnd(m)
 	} else {
 		if o.Recoveries != nil && p.log.Size() >= tinyLog {
 			o.Recoveries <- struct{}{}
 			defer func() { <-o.Recoveries }()
 		}
 		scannedFrom = p.unsynced(start)[0].Base()
-		end, err = p.recover(ctx, start)
+		if end, err = p.recover(ctx, start); err == nil {
+			err = p.syncRecovered()
+		}
 	}
 	if err != nil {
 		return err
 	}
 	if end < start { // the log start was moved by DeleteRecords beyond what survived
+		if err := p.removeManifestLocked(); err != nil {
+			return err
+		}
 		paths, err := p.log.StartAt(start)
 		p.scheduleDeleteLocked(paths)
 		if err != nil {
@@ -78,6 +78,45 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 		end, scannedFrom = start, model.NoOffset
 	}
 	return p.finishOpen(o, start, end, scannedFrom)
+}
+
+// openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if there is none.
+func (p *Partition) openFiles(o *Options) (*manifest, error) {
+	m, err := p.readManifest()
+	if err != nil {
+		return nil, err
+	}
+	opening := &opening{synced: o.RecoveryPoint, afterKafka: o.AfterKafka && m == nil}
+	p.checks.opening = opening
+	start := max(0, o.LogStartOffset)
+	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
+	p.mu.epochsFrom = math.MaxInt64
+	if m != nil {
+		start = max(start, m.Start)
+		o.LogStartOffset = start // the checkpoint may be lost or damaged
+		p.checks.gapsBelow.Store(m.GapsBelow)
+		p.mu.epochsFrom, opening.end, opening.synced = m.EpochsFrom, m.End, max(m.End, o.RecoveryPoint)
+	}
+	log, others, err := seglog.Open(&p.in, start, &p.mu.Mutex)
+	if err != nil {
+		return nil, err
+	}
+	p.log, opening.unscanned = log, log.Active().Base()
+	p.listSnapshots(others)
+	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
+	if err := p.readEpochs(m, slices.Contains(others, epochFile)); err != nil || m == nil {
+		return nil, err
+	}
+	opening.lost = m.lostSegments(log)
+	for _, d := range m.Damage {
+		opening.lost = append(opening.lost, segment.Hole{From: d[0], To: d[1]})
+	}
+	// Taking the first segment for the log start would make the other replicas delete their copies of the lost ones.
+	if first := p.FirstSegmentBase(); first > start { // mutant: ignore-lost-start
+		opening.lost = append(opening.lost, segment.Hole{From: start, To: first})
+		return m, log.Prepend(start)
+	}
+	return m, nil
 }
 
 // finishOpen publishes the bounds and loads the producers. If a recovery has rebuilt them up to the end, scannedFrom is where it began.
@@ -96,6 +135,11 @@ func (p *Partition) finishOpen(o *Options, start, end, scannedFrom int64) error 
 	if p.mu.epochs.TruncateFromStart(start) {
 		p.mu.epochsUnsaved = true
 	}
+	p.checks.gapsBelow.Store(min(p.GapsBelow(), end))
+	p.mu.epochsFrom = min(p.mu.epochsFrom, end)
+	if err := p.findLost(); err != nil {
+		return err
+	}
 	if err := p.completeEpochs(start, end); err != nil {
 		return err
 	}
@@ -104,12 +148,12 @@ func (p *Partition) finishOpen(o *Options, start, end, scannedFrom int64) error 
 	}
 	// Even an empty log has producers, because the last batches may be retried. A replay from the recovery's own snapshot would only
 	// read the log a second time.
-	if scannedFrom == model.NoOffset || p.snapshotsUpToLocked(scannedFrom) != p.snapshotsUpToLocked(hw) {
+	if scannedFrom == model.NoOffset || len(p.Damage()) > 0 || p.snapshotsUpToLocked(scannedFrom) != p.snapshotsUpToLocked(hw) {
 		if err := p.loadProducersLocked(hw, end); err != nil {
 			return err
 		}
 	}
-	if err := p.correctOpenTxnsLocked(); err != nil {
+	if err := p.correctOpenTxns(&p.mu.producers); err != nil {
 		return err
 	}
 	p.publishLocked(func(b *bounds) { b.LastStable = max(start, p.mu.producers.LastStable(hw)) })
@@ -146,145 +190,31 @@ func (p *Partition) completeEpochs(start, end int64) error {
 	return nil
 }
 
-func (p *Partition) readEpochs() error {
-	path := p.epochPath()
-	text, err := vfs.ReadFile(p.in.FS, path)
-	if err == nil {
-		p.mu.epochs, err = epoch.Parse(text)
+// readEpochs loads the leader epochs. Where the manifest has them too, it decides, because it has a checksum. The epochs of a file
+// that is missing or unreadable are read from the log.
+func (p *Partition) readEpochs(m *manifest, hasFile bool) error {
+	var file epoch.Cache
+	if hasFile {
+		text, err := vfs.ReadFile(p.in.FS, p.epochPath())
+		if err != nil {
+			return err
+		}
+		if file, err = epoch.Parse(text); err != nil {
+			p.mu.epochsUnsaved, p.mu.dirty = true, true
+		}
 	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+	p.mu.epochs = file
+	if m == nil {
+		return nil
+	}
+	p.mu.epochs = m.mergeEpochs(&file) // mutant: trust-epoch-file
+	if !sameEpochs(p.mu.epochs, file, m.Start) {
+		p.mu.epochsUnsaved, p.mu.dirty = true, true
+	}
+	if p.RecoveryPoint() > m.End { // only the file covers the records between the two
+		if latest, _ := file.Latest(); p.mu.epochsUnsaved || latest.Start >= m.End && latest.Start < p.RecoveryPoint() {
+			p.mu.epochsFrom = max(p.mu.epochsFrom, p.RecoveryPoint())
+		}
 	}
 	return nil
-}
-
-// findEnd returns the end of a cleanly closed log. The last index entry leads near it; where the index cannot be used the
-// whole segment is walked.
-func (p *Partition) findEnd() (int64, error) {
-	s := p.log.Active()
-	end := s.Base()
-	if s.Size() == 0 {
-		return end, nil
-	}
-	err := s.Last(func(h record.Header) { end = h.LastOffset() + 1 })
-	if errors.Is(err, segment.ErrIndex) || errors.Is(err, record.ErrCorrupt) {
-		return p.recover(context.Background(), p.bounds.Load().LogStart)
-	}
-	return end, err
-}
-
-// unsynced returns the segments that a recovery has to scan.
-func (p *Partition) unsynced(start int64) []*segment.Segment {
-	return p.log.Unsynced(max(p.RecoveryPoint(), start))
-}
-
-// recover scans the segments that may hold what was not synced, and those whose indexes are not sane.
-func (p *Partition) recover(ctx context.Context, start int64) (end int64, err error) {
-	segs := p.log.Segments()
-	// The producer state at the first scanned segment determines which transactions its markers abort.
-	first := len(segs) - len(p.unsynced(start))
-	buf, release := borrowRecoveryBuffer(p.log.Size())
-	defer release()
-	for _, s := range segs[:first] {
-		if !s.IndexSane() {
-			if _, err := p.reindex(s, buf); err != nil {
-				return 0, err
-			}
-		}
-	}
-	end = segs[first].Base()
-	if err := p.loadProducersLocked(end, end); err != nil {
-		return 0, err
-	}
-	p.mu.dirty = true // the next clean stop must save the rebuilt state
-	for i := first; i < len(segs) && err == nil; i++ {
-		if err := ctx.Err(); err != nil {
-			return 0, err
-		}
-		last := i == len(segs)-1
-		// A gap before a provisional segment means lost records. An empty last segment was rolled for records that never
-		// arrived.
-		if i > first && segs[i].Base() != end && (segs[i].Provisional() || last && segs[i].Size() == 0) {
-			return end, p.log.DropProvisional(i)
-		}
-		if end, err = p.scan(segs[i], last || segs[i+1].Provisional(), end, buf); err != nil {
-			return 0, err
-		}
-		if !last {
-			err = segs[i].Seal()
-		}
-	}
-	return end, err
-}
-
-// tinyLog is the size in bytes below which opening a log's files costs more than scanning them.
-const tinyLog = 16 << 10
-
-// recoveryBuffers saves a start with many logs from allocating and clearing a buffer for each.
-var recoveryBuffers = sync.Pool{New: func() any { return new([segment.ScanSize]byte) }}
-
-// borrowRecoveryBuffer returns nil for a tiny log. A scan then allocates what it needs.
-func borrowRecoveryBuffer(logBytes int64) (buf []byte, release func()) {
-	if logBytes < tinyLog {
-		return nil, func() {}
-	}
-	b := recoveryBuffers.Get().(*[segment.ScanSize]byte)
-	return b[:0], func() { recoveryBuffers.Put(b) }
-}
-
-// scan reads a segment, rebuilding its indexes, and returns the end of the log so far.
-func (p *Partition) scan(s *segment.Segment, mayBeTorn bool, end int64, buf []byte) (int64, error) {
-	s.Reset()
-	interval := p.Config().IndexIntervalBytes
-	good, err := s.Scan(0, buf, func(b record.Batch, pos int64) error {
-		if b.BaseOffset() < end || !s.FitsOffset(b.LastOffset()) {
-			return fmt.Errorf("%w: %s at position %d: offset %d, expected %d or more", record.ErrCorrupt, s.LogPath(), pos, b.BaseOffset(), end)
-		}
-		s.Indexed(b, pos, interval)
-		if e, ok := p.mu.epochs.Latest(); !ok || b.LeaderEpoch() > e.Epoch { // others are known from the file
-			p.assignEpochLocked(b.LeaderEpoch(), b.BaseOffset())
-		}
-		end = b.NextOffset()
-		return p.updateProducersLocked(b, s)
-	})
-	if errors.Is(err, record.ErrCorrupt) {
-		if !mayBeTorn || end < p.RecoveryPoint() || s.DamagedAt(good) {
-			return 0, fmt.Errorf("the log is damaged, nothing was changed; restore the file from another replica or cut it there by hand: %w", err)
-		}
-		err = s.Truncate(good)
-	}
-	return end, err
-}
-
-// reindex rebuilds the indexes of a segment whose log is intact. If the transaction index is lost too, producersReplayed
-// is set and the producer state is that at the end of this segment.
-func (p *Partition) reindex(s *segment.Segment, buf []byte) (producersReplayed bool, err error) {
-	aborted, aerr := s.Aborted()
-	s.Reset()
-	_, err = s.Scan(0, buf, func(b record.Batch, pos int64) error {
-		s.Indexed(b, pos, p.Config().IndexIntervalBytes)
-		return nil
-	})
-	if err != nil {
-		return false, fmt.Errorf("the log is damaged, nothing was changed; restore the file from another replica or cut it there by hand: %w", err)
-	}
-	if aerr != nil {
-		if err := p.rebuildTxnIndex(s); err != nil {
-			return true, err
-		}
-	} else {
-		for _, a := range aborted {
-			s.AddAborted(a)
-		}
-	}
-	return aerr != nil, s.Seal()
-}
-
-// rebuildTxnIndex rebuilds the transaction index of a segment by replaying the log up to the segment's end.
-func (p *Partition) rebuildTxnIndex(s *segment.Segment) error {
-	if err := p.loadProducersLocked(s.Base(), s.Base()); err != nil {
-		return err
-	}
-	_, err := s.Scan(0, nil, func(b record.Batch, _ int64) error { return p.updateProducersLocked(b, s) })
-	return err
 }

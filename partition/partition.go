@@ -23,9 +23,10 @@ import (
 type Partition struct {
 	in segment.Folder
 	tp model.TopicPartition
-	// expiration and needsUpkeep are those of Options.
+	// expiration, needsUpkeep and damaged are those of Options.
 	expiration  time.Duration
 	needsUpkeep func()
+	damaged     func()
 
 	cfg    atomic.Pointer[config.Topic]
 	log    *seglog.Log
@@ -33,6 +34,8 @@ type Partition struct {
 	failed atomic.Pointer[error]
 
 	recovery atomic.Int64 // recovery point: synced below
+
+	checks checks
 
 	// changing is held for every change other than an append, and for writing the epoch file. It may be held across syncs,
 	// because appends do not take it. Lock order: changing, then mu.
@@ -44,9 +47,13 @@ type Partition struct {
 		sync.Mutex
 		producers producer.State
 		epochs    epoch.Cache
+		// epochsFrom is the offset below which the epochs have not been compared with the batches yet.
+		epochsFrom int64
+		manifest   manifestState
 		// epochsUnsaved is set while the epoch file is out of date (P7).
 		epochsUnsaved bool
 		closed        bool
+		hasKeptBytes  bool // there may be files of bad bytes
 		dirty         bool // something was appended since Open
 		upkeep        bool // the owner knows that Upkeep has something to do
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
@@ -225,6 +232,9 @@ func (p *Partition) Flush() error {
 			return err
 		}
 	}
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	p.updateManifest()
 	return nil
 }
 
@@ -273,15 +283,19 @@ func (p *Partition) flush() (done bool, err error) {
 	return true, nil
 }
 
-// Upkeep does the timed work. It removes the files of dropped segments whose delay has passed, and reports whether
-// flush.ms requires a flush. If more is set, it must be called again later. Otherwise it has no work until
+// Upkeep does the timed work. It removes the files of dropped segments whose delay has passed, rebuilds indexes that a
+// read has found wrong, and reports whether flush.ms or new damage requires a flush. If more is set, it must be called again later. Otherwise it has no work until
 // Options.NeedsUpkeep is called.
 func (p *Partition) Upkeep(now time.Time) (flushDue, more bool) {
 	pendingDelete, flushDue, more := p.collectUpkeep(now)
 	for _, path := range pendingDelete { // outside the lock, because removing a large file is slow
 		_ = p.in.FS.Remove(path) // a file that stays is removed by the next start
 	}
-	return flushDue, more
+	if p.Err() != nil {
+		return flushDue, more
+	}
+	_, _ = p.rebuildIndexes() // it is tried again, or the partition is offline
+	return flushDue || p.checks.manifestDue.Load(), more || p.checks.indexesDue.Load()
 }
 
 func (p *Partition) collectUpkeep(now time.Time) (pendingDelete []string, flushDue, more bool) {

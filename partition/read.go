@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"slices"
 
@@ -15,7 +16,7 @@ import (
 
 // Read returns a file range of one segment, starting with the batch that holds the offset. The last batch may be partial.
 // An offset outside [log start, log end] is OFFSET_OUT_OF_RANGE. An offset at or above the bound gives an empty result.
-// The caller must release the result.
+// It ends before damage, and an offset in damage is a *DamageError. The caller must release the result.
 func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
 	if b := p.bounds.Load(); r.Offset == b.LogEnd && b.endPos >= 0 && p.Err() == nil {
 		return b.emptyResult(&r), nil // most reads of idle partitions end here, without an allocation
@@ -42,9 +43,30 @@ type view struct {
 // always succeeds.
 const lockFreeAttempts = 3
 
-// readConsistent repeats run until the log has not changed during it. undo releases the result of a stale run, whose
-// errors are ignored. An I/O error or a corrupt batch in an unchanged log takes the partition offline.
+// readConsistent repeats run until the log has not changed during it. undo releases the result of a stale or failed run.
+// An I/O error takes the partition offline, but damage does not.
 func (p *Partition) readConsistent(run func(*view) error, undo func()) error {
+	for rebuilds := 0; ; {
+		found := p.checks.found.Load()
+		err := p.readUnchanged(run, undo)
+		switch {
+		case err == nil || protocolError(err):
+			return err
+		case errors.Is(err, segment.ErrIndex) && rebuilds > len(p.log.Segments()):
+			return fmt.Errorf("%s: %w: %w", p.tp, kerr.KafkaStorageError, err)
+		case errors.Is(err, segment.ErrIndex):
+			if _, err := p.rebuildIndexes(); err != nil {
+				return err
+			}
+			rebuilds++
+		case errors.Is(err, fs.ErrNotExist) && p.markLost():
+		case p.checks.found.Load() == found:
+			return p.ioFailed(err)
+		}
+	}
+}
+
+func (p *Partition) readUnchanged(run func(*view) error, undo func()) error {
 	for range lockFreeAttempts {
 		if done, err := p.tryRead(run, undo); done {
 			return err
@@ -74,7 +96,6 @@ func (p *Partition) tryRead(run func(*view) error, undo func()) (done bool, err 
 		return false, nil
 	case err != nil && !protocolError(err):
 		undo()
-		return true, p.ioFailed(err)
 	}
 	return true, err
 }
@@ -115,6 +136,12 @@ func (p *Partition) read(v *view, r *ReadRequest) (ReadResult, error) {
 	if r.Offset >= upper || r.MaxBytes <= 0 && !r.MinOneBatch {
 		return res, nil
 	}
+	if r.WithAborted {
+		var err error
+		if upper, err = p.committedEnd(r.Offset, upper); err != nil {
+			return res, err
+		}
+	}
 	segs := v.from(r.Offset)
 	for i, s := range segs {
 		if s.Base() >= b.LogEnd { // rolled after the view was taken
@@ -122,6 +149,9 @@ func (p *Partition) read(v *view, r *ReadRequest) (ReadResult, error) {
 		}
 		v.use(s)
 		first, ok, err := s.Find(r.Offset)
+		if err == nil {
+			err = v.skippedDamage(s, r.Offset, first, ok)
+		}
 		if err == nil && !ok {
 			continue // the offset lies in a gap at the end of this segment
 		}
@@ -131,6 +161,16 @@ func (p *Partition) read(v *view, r *ReadRequest) (ReadResult, error) {
 		return res, err
 	}
 	return res, nil
+}
+
+// skippedDamage returns the error for a hole between an offset and the batch that was found for it, or the end of the segment.
+func (v *view) skippedDamage(s *segment.Segment, offset int64, found segment.Found, ok bool) error {
+	for _, h := range s.Holes() {
+		if h.To > max(h.From, offset) && (!ok || h.Pos <= found.Pos) { // mutant: skip-damage
+			return &DamageError{damageOf(s, h, v.b.LogStart)}
+		}
+	}
+	return nil
 }
 
 func (b *bounds) bound(k Bound) int64 {
@@ -150,6 +190,11 @@ func (v *view) readFrom(segs []*segment.Segment, first segment.Found, upper int6
 	end, err := readEnd(segs, v.b, upper)
 	if err != nil {
 		return err
+	}
+	for _, h := range s.Holes() {
+		if h.Pos > first.Pos {
+			end = min(end, h.Pos)
+		}
 	}
 	n := int64(r.MaxBytes)
 	if r.MinOneBatch {
@@ -185,41 +230,36 @@ func readEnd(segs []*segment.Segment, b *bounds, upper int64) (int64, error) {
 	return min(end, behind.Pos), nil
 }
 
-// aborted collects the aborted transactions that overlap the read. It searches from the first segment until an entry
-// proves that no more can follow.
-func (v *view) aborted(segs []*segment.Segment, pos, end, upper, from int64, res *ReadResult) error {
-	if pos < end {
-		at, err := segs[0].OffsetUpperBound(pos)
-		if err != nil {
-			return err
-		}
-		upper = min(upper, at)
-	}
-	for _, s := range segs {
-		v.use(s)
-		list, err := s.Aborted()
-		if err != nil {
-			return err
-		}
-		for _, a := range list {
-			if a.LastOffset >= from && a.FirstOffset < upper {
-				res.Aborted = append(res.Aborted, AbortedTxn{a.ProducerID, a.FirstOffset}) // mutant: no-aborted-list
-			}
-			if a.LastStableOffset >= upper {
-				return nil
-			}
-		}
-	}
-	return nil
-}
-
-// OffsetForTime returns the first record below upper whose time is at least ms.
+// OffsetForTime returns the first record below upper whose time is at least ms. If damage lies directly before it, or at
+// the end of a log without such a record, the answer may be among the lost records, and the error is a *DamageError.
 func (p *Partition) OffsetForTime(ms, upper int64) (found TimedOffset, ok bool, err error) {
 	err = p.readConsistent(func(v *view) (err error) {
-		found, ok, err = v.offsetForTime(ms, upper)
-		return err
+		if found, ok, err = v.offsetForTime(ms, upper); err != nil {
+			return err
+		}
+		if ok {
+			return p.damageBefore(found.Offset)
+		}
+		return p.damageBefore(min(upper, v.b.LogEnd))
 	}, func() {})
 	return found, ok, err
+}
+
+// damageBefore returns the error for damage that is followed by no good record below an offset.
+func (p *Partition) damageBefore(offset int64) error {
+	list := p.damageIn(0, offset)
+	if len(list) == 0 {
+		return nil
+	}
+	d := list[len(list)-1]
+	next, ok, err := p.firstBatchFrom(d.To)
+	for ok && next.IsControl() && next.BaseOffset < offset { // markers have the broker's time, not the producers'
+		next, ok, err = p.firstBatchFrom(next.LastOffset() + 1)
+	}
+	if err != nil || ok && next.BaseOffset < offset {
+		return err
+	}
+	return &DamageError{d}
 }
 
 func (v *view) offsetForTime(ms, upper int64) (found TimedOffset, ok bool, err error) {

@@ -150,6 +150,7 @@ func TestDeletedRecordsComeBackWithTheirEpochs(t *testing.T) {
 	require.NoError(t, b.part.Flush())
 	o := b.options(false)
 	o.LogStartOffset = 1
+	b.remove(b.part.manifestPath()) // it knows the log start too
 	p, err := Open(t.Context(), o)
 	require.NoError(t, err)
 	b.part = p

@@ -3,6 +3,8 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -27,20 +29,48 @@ func (p *Partition) Discard(segs []*segment.Segment) error { return p.log.Discar
 
 // Replace durably swaps old segments for cleaned ones; see seglog.Log.Replace. seglog.ErrChanged means that the log was
 // truncated or lost some of old, and nothing was changed. seglog.ErrInterrupted takes the partition offline. The next Open
-// then completes the swap, so the new segments must not be discarded.
+// then completes the swap, so the new segments must not be discarded. A *DamageError means that there is damage in or before old.
 func (p *Partition) Replace(generation uint64, old, new []*segment.Segment) error {
 	if err := p.log.Finish(new); err != nil { // appends do not wait for that
 		return fmt.Errorf("%s: %w", p.tp, err)
 	}
 	p.changing.Lock()
 	defer p.changing.Unlock()
+	end := p.LogEndOffset()
+	if len(old) > 0 {
+		if rest := p.log.From(old[len(old)-1].Base()); len(rest) > 1 {
+			end = rest[1].Base()
+		}
+	}
+	if damage := p.damageIn(0, end); len(damage) > 0 { // mutant: compact-across-damage
+		return fmt.Errorf("%s: %w", p.tp, &DamageError{damage[0]})
+	}
+	return p.replace(generation, old, new, end)
+}
+
+// replace swaps segments for finished ones whose gaps end at or below gapsBelow. The caller holds changing.
+func (p *Partition) replace(generation uint64, old, new []*segment.Segment, gapsBelow int64) error {
 	if err := p.Err(); err != nil {
 		return err
 	}
 	if err := p.saveEpochsChanging(); err != nil { // compaction may remove the records that show where an epoch starts (P7)
 		return p.ioFailed(err)
 	}
+	p.checks.gapsBelow.Store(max(gapsBelow, p.GapsBelow()))
+	err := p.weakenManifest(&p.mu, math.MaxInt64, func(m *manifest) {
+		m.Segments = slices.DeleteFunc(m.Segments, func(listed listedSegment) bool {
+			return len(old) > 0 && listed.Base >= old[0].Base() && listed.Base <= old[len(old)-1].Base()
+		})
+	})
+	if err != nil {
+		return p.ioFailed(err)
+	}
+	p.checks.shape.Add(1)
 	paths, err := p.log.Replace(generation, old, new)
+	p.checks.shape.Add(1) // readers may have looked at the old segments meanwhile
+	p.checks.found.Add(1) // the new ones may have holes
+	p.checks.manifestDue.Store(true)
+	defer p.updateManifest()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.scheduleDeleteLocked(paths)

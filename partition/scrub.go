@@ -1,35 +1,253 @@
 package partition
 
 import (
-	"context"
 	"errors"
-	"math"
+	"fmt"
+	"io/fs"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/partition/epoch"
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// Damage returns the known damage between log start and log end, in offset order. It takes no lock and does not allocate for a
-// healthy log.
-func (p *Partition) Damage() []Damage { return nil }
-
-// GapsBelow returns the offset up to which compaction may have left gaps in this log. Above it a gap is damage.
-func (p *Partition) GapsBelow() int64 { return math.MaxInt64 }
-
-// LimitGaps makes AppendAsFollower refuse a gap that ends above an offset. Until the first call it accepts every gap.
-func (p *Partition) LimitGaps(int64) {}
-
-// Check verifies the batches that hold the offsets from from to to, and returns the damage among them.
-func (p *Partition) Check(_, _ int64) ([]Damage, error) { return nil, errors.ErrUnsupported }
-
-// Scrub verifies about maxBytes of the log from the cursor on, and advances the cursor.
-func (p *Partition) Scrub(*ScrubCursor, int64) (ScrubResult, error) {
-	return ScrubResult{}, errors.ErrUnsupported
+// scrubPass is the state of a scrub between two steps.
+type scrubPass struct {
+	p *Partition
+	// goal is the log end when the pass began, and shape the log's at that time. fromStart is set if it began at the log start.
+	goal      int64
+	shape     uint32
+	fromStart bool
+	// These sum up the batches so far. next is the offset after the last one, and lastGap the end of the last gap.
+	next, lastGap int64
+	epochs        epoch.Cache
+	epochsDiffer  bool
+	// These belong to the segment in progress.
+	s       *segment.Segment
+	checker *segment.Checker
+	indexes *segment.IndexCheck
 }
 
-// ReadVerified returns verified batches for another replica's Repair.
-func (p *Partition) ReadVerified(_, _ int64, _ int) (batches []byte, next int64, err error) {
-	return nil, 0, errors.ErrUnsupported
+// errNewHole ends a check that has met damage which the segment does not know yet.
+var errNewHole = errors.New("a new hole")
+
+func stopAtNewHole(_ segment.Hole, known bool) error {
+	if known {
+		return nil
+	}
+	return errNewHole
 }
 
-// Repair replaces one entry of Damage by the batches of another replica.
-func (p *Partition) Repair(context.Context, Damage, RepairOptions) error {
-	return errors.ErrUnsupported
+// Scrub verifies about maxBytes of the log from the cursor on, and advances the cursor. It reads from the disk, past the page cache.
+// Damage is recorded as a read would record it; that step reads the whole segment. Wrong indexes and leader epochs are rebuilt. A
+// pass ends at the offset that was the log end when it began, and the next pass needs a new cursor.
+func (p *Partition) Scrub(c *ScrubCursor, maxBytes int64) (res ScrubResult, err error) {
+	if err := p.Err(); err != nil {
+		return res, err
+	}
+	if c.pass == nil || c.pass.p != p {
+		o := p.Offsets()
+		c.pass = &scrubPass{p: p, goal: o.LogEnd, shape: p.checks.shape.Load(), fromStart: c.Offset <= o.LogStart, next: p.FirstSegmentBase()}
+	}
+	for ; !res.Done && res.Bytes < max(1, maxBytes); res.Bytes = max(res.Bytes, 1) {
+		err := c.pass.step(c, maxBytes-res.Bytes, &res)
+		if err == nil {
+			continue
+		}
+		s := c.pass.s
+		c.pass.s, c.pass.fromStart = nil, false // the segment is begun again
+		if !errors.Is(err, seglog.ErrChanged) && !s.Retired() && (!errors.Is(err, fs.ErrNotExist) || !p.markLost()) {
+			return res, p.ioFailed(err)
+		}
+		break
+	}
+	if res.Done {
+		res.Rebuilt, err = c.pass.finish()
+		c.pass = nil
+	}
+	n, rebuildErr := p.rebuildIndexes()
+	res.Rebuilt += n
+	return res, errors.Join(err, rebuildErr)
+}
+
+// step verifies a part of one segment.
+func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err error) {
+	p := w.p
+	if w.s == nil {
+		w.s = p.log.From(max(c.Offset, p.LogStartOffset()))[0]
+		w.checker = w.s.NewChecker()
+		if w.indexes, err = w.s.NewIndexCheck(); err != nil {
+			return err
+		}
+	}
+	x, ok := p.in.Owner.Expect(w.s)
+	if !ok {
+		return seglog.ErrChanged
+	}
+	sealed := w.s != p.log.Active() && x.End > w.s.Base() && p.log.From(x.End)[0].Base() == x.End
+	p.withEpochs()(&x)
+	f, err := w.s.OpenUncached()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // read only
+	buf, release := borrowRecoveryBuffer(w.s.Size())
+	defer release()
+	from := w.checker.Pos()
+	done, err := w.checker.Run(f, x, segment.Visitor{
+		Buf:   buf[:0:min(int64(cap(buf)), max(tinyLog, maxBytes))],
+		Batch: w.batch, Hole: stopAtNewHole,
+		More: func() bool { return w.checker.Pos()-from < maxBytes },
+	})
+	res.Bytes += w.checker.Pos() - from
+	switch {
+	case !w.checker.Valid():
+		return seglog.ErrChanged
+	case errors.Is(err, errNewHole):
+		res.Bytes += w.s.Size()
+		w.fromStart, done, err = false, true, w.s.Examine(f, p.withEpochs())
+	case done && len(w.s.Holes()) == 0 && w.indexes.Wrong(w.checker.Pos()):
+		w.s.SuspectIndex()
+	}
+	if err != nil {
+		return err
+	}
+	w.epochsDiffer = w.epochsDiffer || w.checker.EpochsDiffer
+	c.Offset = w.checker.Next()
+	if done {
+		c.Offset, w.s = x.End, nil
+	}
+	res.Done = done && !sealed || c.Offset >= w.goal && (done || !sealed)
+	return nil
+}
+
+func (w *scrubPass) batch(b record.Batch, pos int64) error {
+	w.indexes.Add(b, pos)
+	if b.BaseOffset() > w.next {
+		w.lastGap = b.BaseOffset()
+	}
+	w.next = b.NextOffset()
+	w.epochs.Assign(b.LeaderEpoch(), b.BaseOffset())
+	return nil
+}
+
+// finish uses what a pass over the whole log has proved: where its gaps end, and which epochs its batches have. rebuilt is 1 if
+// the epochs on record were wrong.
+func (w *scrubPass) finish() (rebuilt int, err error) {
+	p := w.p
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	defer p.updateManifest()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !w.fromStart || w.shape != p.checks.shape.Load() || len(p.Damage()) > 0 || p.Err() != nil {
+		return 0, nil
+	}
+	if w.next < w.goal {
+		w.lastGap = w.goal
+	}
+	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LogStartOffset() || p.mu.epochsFrom > p.LogStartOffset() {
+		p.checks.manifestDue.Store(true)
+	}
+	p.checks.gapsBelow.Store(min(w.lastGap, p.GapsBelow()))
+	if _, some := w.epochs.First(); w.epochsDiffer && some {
+		for _, e := range p.mu.epochs.Entries() {
+			if latest, _ := w.epochs.Latest(); e.Start >= w.next && e.Epoch > latest.Epoch {
+				w.epochs.Assign(e.Epoch, e.Start)
+			}
+		}
+		w.epochs.TruncateFromStart(p.LogStartOffset())
+		p.mu.epochs, p.mu.epochsUnsaved, p.mu.dirty, rebuilt = w.epochs, true, true, 1
+		p.checks.manifestDue.Store(true)
+	}
+	p.mu.epochsFrom = 0
+	return rebuilt, p.checkEpochFileLocked()
+}
+
+// ReadVerified returns whole batches for another replica's Repair, from the one that holds from on. It stops at to, before damage,
+// at the end of a segment, or after about maxBytes. The log has nothing else between from and next, so there may be no batch at all.
+// Checksums, offsets and leader epochs are verified. If from itself is damaged, the error is a *DamageError.
+func (p *Partition) ReadVerified(from, to int64, maxBytes int) (batches []byte, next int64, err error) {
+	for {
+		found, epochs := p.checks.found.Load(), p.withEpochs()
+		var s *segment.Segment
+		err = p.readConsistent(func(v *view) (err error) {
+			s = v.from(from)[0]
+			batches, next, err = v.readVerified(s, offsetRange{from, to}, maxBytes, epochs)
+			return err
+		}, func() { batches = nil })
+		if !errors.Is(err, errNewHole) {
+			return batches, next, err
+		}
+		if err := s.Examine(nil, p.withEpochs()); err != nil && !s.Retired() {
+			return nil, 0, p.ioFailed(err)
+		}
+		if p.checks.found.Load() == found && !s.Retired() {
+			return nil, 0, err
+		}
+	}
+}
+
+func (v *view) readVerified(s *segment.Segment, want offsetRange, maxBytes int, epochs func(*segment.Expect)) (batches []byte, next int64, err error) {
+	if want.from < v.b.LogStart || want.from >= min(want.to, v.b.LogEnd) {
+		return nil, 0, fmt.Errorf("offsets %d to %d are outside of the log, %d to %d: %w",
+			want.from, want.to, v.b.LogStart, v.b.LogEnd, kerr.OffsetOutOfRange)
+	}
+	v.use(s)
+	checker := s.NewChecker()
+	first, ok, err := s.Find(want.from)
+	if err != nil {
+		return nil, 0, err
+	}
+	x, _ := v.p.in.Owner.Expect(s)
+	epochs(&x)
+	end := min(want.to, x.End, v.b.LogEnd)
+	if damage := v.p.damageIn(want.from, end); len(damage) > 0 {
+		if end = damage[0].From; end <= want.from {
+			return nil, 0, &DamageError{damage[0]}
+		}
+	}
+	if !ok || first.Header.BaseOffset >= end {
+		return nil, end, nil
+	}
+	checker.Seek(first)
+	next = end
+	_, err = checker.Run(nil, x, segment.Visitor{
+		Buf:  make([]byte, 0, min(segment.ScanSize, max(record.HeaderSize, min(int64(maxBytes), s.Size()-first.Pos)))),
+		Hole: stopAtNewHole,
+		Batch: func(b record.Batch, _ int64) error {
+			if b.BaseOffset() < end {
+				batches, next = append(batches, b...), b.NextOffset()
+			}
+			return nil
+		},
+		More: func() bool { return checker.Next() < end && len(batches) < maxBytes },
+	})
+	if errors.Is(err, errNewHole) {
+		err = fmt.Errorf("%s: %w: %w", s.LogPath(), kerr.CorruptMessage, err)
+	}
+	return batches, next, err
+}
+
+// Check verifies the batches that hold the offsets from from to to, as far as the log has them, and returns the damage among them.
+// It is for offsets that another replica has refused.
+func (p *Partition) Check(from, to int64) ([]Damage, error) {
+	for at := from; ; {
+		o := p.Offsets()
+		if at = max(at, o.LogStart); at >= min(to, o.LogEnd) {
+			return p.damageIn(from, to), p.Err()
+		}
+		_, next, err := p.ReadVerified(at, to, segment.ScanSize)
+		var damaged *DamageError
+		switch {
+		case errors.As(err, &damaged):
+			at = damaged.To
+		case err == nil:
+			at = next
+		case !errors.Is(err, kerr.OffsetOutOfRange): // the bounds have moved
+			return nil, err
+		}
+	}
 }

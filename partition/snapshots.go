@@ -78,15 +78,24 @@ func (p *Partition) dropSnapshotsLocked(above int64) error {
 		if last <= above {
 			break
 		}
-		if err := p.in.FS.Remove(p.snapshotPath(last)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := p.removeSnapshotLocked(last); err != nil {
 			return err
 		}
-		p.mu.snapshots = p.mu.snapshots[:len(p.mu.snapshots)-1]
 	}
 	if len(p.mu.snapshots) == had {
 		return nil
 	}
 	return p.in.FS.SyncDir(p.in.Dir) // after a crash, a stale snapshot must not describe other records
+}
+
+// removeSnapshotLocked removes a listed snapshot. The caller syncs the directory.
+func (p *Partition) removeSnapshotLocked(at int64) error {
+	if err := p.in.FS.Remove(p.snapshotPath(at)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	i, _ := slices.BinarySearch(p.mu.snapshots, at)
+	p.mu.snapshots = slices.Delete(p.mu.snapshots, i, i+1)
+	return nil
 }
 
 // listSnapshots finds the snapshots among the files of the folder.
@@ -126,7 +135,16 @@ func (p *Partition) loadProducersLocked(limit, end int64) error {
 		_ = p.in.FS.Remove(p.snapshotPath(at)) // a file that stays is found damaged again
 		p.mu.snapshots = slices.Delete(p.mu.snapshots, i, i+1)
 	}
-	return p.replayLocked(from, end)
+	if err := p.replay(&p.mu.producers, from, end); err != nil {
+		return err
+	}
+	// A snapshot behind a hole knows more than a replay across it (P9).
+	for _, d := range slices.Backward(p.damageIn(from, end)) {
+		if i, _ := slices.BinarySearch(p.mu.snapshots, d.To); i < len(p.mu.snapshots) && p.mu.snapshots[i] <= end {
+			return p.loadProducersLocked(p.mu.snapshots[i], end)
+		}
+	}
+	return nil
 }
 
 func (p *Partition) readSnapshotLocked(at int64) error {
@@ -151,28 +169,31 @@ func (p *Partition) reloadProducersLocked(limit, end int64) error {
 	if err := p.loadProducersLocked(limit, end); err != nil {
 		return err
 	}
-	return p.correctOpenTxnsLocked()
+	return p.correctOpenTxns(&p.mu.producers)
 }
 
-// correctOpenTxnsLocked follows a replay up to the log end. A transaction that is still open then may have lost its marker to
+// correctOpenTxns follows a replay up to the log end. A transaction that is still open then may have lost its marker to
 // compaction. That happens only after all replicas have cleared the transactional bit of its batches, so those bits show whether it
 // is really open.
-func (p *Partition) correctOpenTxnsLocked() (err error) {
-	p.mu.producers.CorrectOpen(func(id, first int64) (at int64, ok bool) {
+func (p *Partition) correctOpenTxns(producers *producer.State) (err error) {
+	producers.CorrectOpen(func(id, first int64) (at int64, ok bool) {
 		if err == nil {
-			at, ok, err = p.firstTxnBatchLocked(id, first)
+			at, ok, err = p.firstTxnBatch(id, first)
 		}
 		return at, ok
 	})
 	return err
 }
 
-// firstTxnBatchLocked finds the first transactional batch of a producer from an offset on.
-func (p *Partition) firstTxnBatchLocked(id, from int64) (at int64, ok bool, err error) {
+// firstTxnBatch finds the first transactional batch of a producer from an offset on. If that offset is damaged, it is taken to be one.
+func (p *Partition) firstTxnBatch(id, from int64) (at int64, ok bool, err error) {
 	for _, s := range p.log.From(from) {
 		first, any, err := s.Find(from)
 		if err != nil {
 			return 0, false, err
+		}
+		if len(p.damageIn(from, from+1)) > 0 {
+			return from, true, nil
 		}
 		if !any {
 			continue
@@ -190,9 +211,9 @@ func (p *Partition) firstTxnBatchLocked(id, from int64) (at int64, ok bool, err 
 	return 0, false, nil
 }
 
-// replayLocked applies the batches in [from, end) to the producer state. The segments' transaction indexes must already be
+// replay applies the good batches in [from, end) to a producer state. The segments' transaction indexes must already be
 // complete.
-func (p *Partition) replayLocked(from, end int64) error {
+func (p *Partition) replay(producers *producer.State, from, end int64) error {
 	if from >= end {
 		return nil
 	}
@@ -206,7 +227,7 @@ func (p *Partition) replayLocked(from, end int64) error {
 				return false
 			}
 			if f.Header.LastOffset() >= from && f.Header.ProducerID >= 0 {
-				inner = p.replayBatchLocked(s, f)
+				inner = replayBatch(producers, s, f)
 			}
 			return inner == nil
 		})
@@ -217,21 +238,24 @@ func (p *Partition) replayLocked(from, end int64) error {
 	return nil
 }
 
-// replayBatchLocked applies one batch to the producer state without touching the transaction index.
-func (p *Partition) replayBatchLocked(s *segment.Segment, f segment.Found) error {
+// replayBatch applies one batch to the producer state without touching the transaction index.
+func replayBatch(producers *producer.State, s *segment.Segment, f segment.Found) error {
 	h := &f.Header
 	if !h.IsControl() {
 		b := headerBatch(h)
-		p.mu.producers.Append(&b)
+		producers.Append(&b)
 		return nil
 	}
 	b, err := s.ReadBatch(f, nil)
+	if errors.Is(err, record.ErrCorrupt) { // it is a hole from here on
+		return nil
+	}
 	if err != nil {
 		return err
 	}
 	m, ok, err := markerBatch(b)
 	if ok {
-		p.mu.producers.AppendMarker(&m)
+		producers.AppendMarker(&m)
 	}
 	return err
 }

@@ -32,6 +32,9 @@ func (p *Partition) Truncate(to int64) error {
 		return p.startAtLocked(to)
 	}
 	p.mu.dirty = true
+	if err := p.prepareTruncationLocked(to); err != nil {
+		return p.ioFailed(err)
+	}
 	// Lower the bounds first, so that no reader is sent to removed bytes.
 	p.publishLocked(func(b *bounds) {
 		b.HighWatermark, b.LastStable, b.LogEnd = min(b.HighWatermark, to), min(b.LastStable, to), to
@@ -83,6 +86,11 @@ func (p *Partition) persistLogEndLocked(end int64) error {
 	if reached >= end {
 		return nil
 	}
+	if !endsWithHole(s) {
+		if err := p.allowGapsLocked(end); err != nil {
+			return err
+		}
+	}
 	return p.rollIntoGapLocked(end)
 }
 
@@ -99,6 +107,10 @@ func (p *Partition) TruncateFullyAndStartAt(offset int64) error {
 }
 
 func (p *Partition) startAtLocked(offset int64) error {
+	if err := p.removeManifestLocked(); err != nil {
+		return p.ioFailed(err)
+	}
+	p.checks.shape.Add(1)
 	p.mu.dirty = true
 	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: offset, LastStable: offset, HighWatermark: offset, LogEnd: offset}, activeBase: offset})
 	p.recovery.Store(offset)
@@ -112,6 +124,8 @@ func (p *Partition) startAtLocked(offset int64) error {
 	}
 	p.mu.producers.Reset()
 	p.mu.epochs.Clear()
+	p.mu.epochsFrom = 0
+	p.checks.gapsBelow.Store(0)
 	return p.mustSaveEpochsLocked()
 }
 
@@ -137,7 +151,9 @@ func (p *Partition) startFrom(to int64) error {
 	var paths []string
 	var err error
 	if n := p.log.CountBelow(to); n > 0 {
-		paths, err = p.log.DropFirst(n)
+		if err = p.weakenManifest(&p.mu, p.LogEndOffset(), nil); err == nil {
+			paths, err = p.log.DropFirst(n)
+		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -245,7 +261,7 @@ func (p *Partition) retentionDue(s *segment.Segment, now time.Time, excess int64
 	if cfg.Retention < 0 {
 		return false, nil
 	}
-	newest, _, err := s.MaxTime()
+	newest, err := p.newestTime(s)
 	if err != nil {
 		return false, err
 	}

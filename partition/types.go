@@ -23,13 +23,16 @@ type Options struct {
 	RecoveryPoint, LogStartOffset, HighWatermark int64
 	// CleanShutdown is set if the log was closed cleanly and needs no scan.
 	CleanShutdown bool
+	// AfterKafka is set if Apache Kafka has written the log last. It syncs a rolled segment in the background, so after an unclean
+	// stop every segment from the recovery point on may be torn.
+	AfterKafka bool
 	// Recoveries, if set, is a semaphore that bounds the logs that are scanned at once. A tiny log takes no slot: it costs a few waits
 	// for the disk, which should overlap.
 	Recoveries chan struct{}
 	// ProducerIDExpiration is how long a silent producer is remembered.
 	ProducerIDExpiration time.Duration
-	// NeedsUpkeep, if set, is called when Upkeep gets timed work. It is not called again until Upkeep has reported that
-	// none is left. It runs under the log's lock and must not call back. Open does not call it, so the owner must call
+	// NeedsUpkeep, if set, is called when Upkeep gets timed work. Unless damage is found, it is not called again until Upkeep
+	// has reported that none is left. It may run under the log's lock and must not call back. Open does not call it, so the owner must call
 	// Upkeep once after Open.
 	NeedsUpkeep func()
 	// Damaged, if set, is called when Partition.Damage has grown. It may run under the log's locks, so it must not block or

@@ -38,6 +38,7 @@ func (m *dirMove) copyChunk(from *partition.Partition) (int, error) {
 		if err != nil {
 			return 0, err
 		}
+		to.LimitGaps(from.GapsBelow())
 		res, err := to.AppendAsFollower(data, math.MaxInt32)
 		if m.unsynced += len(data); err == nil && (res.Rolled || m.unsynced >= copySyncBytes) {
 			m.unsynced, err = 0, to.Flush()

@@ -75,6 +75,7 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 		o.RecoveryPoint, _ = h.dir.saved(recoveryPoints).Get(l.name)
 		o.LogStartOffset, _ = h.dir.saved(logStarts).Get(l.name)
 		o.HighWatermark, _ = h.dir.saved(highWatermarks).Get(l.name)
+		o.AfterKafka = h.dir.saved(incarnations) == nil // a takeover removes that file
 		l.compacted.Store(h.dir.savedCompactedOffset(l.name))
 		l.savedStart.Store(o.LogStartOffset)
 		l.trustedFrom.set(h.dir.saved(trusted).Get(l.name))

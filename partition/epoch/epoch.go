@@ -12,8 +12,8 @@ import (
 
 // Entry is the start offset of a leader epoch.
 type Entry struct {
-	Epoch int32
-	Start int64
+	Epoch int32 `json:"epoch"`
+	Start int64 `json:"start"`
 }
 
 // Cache is a partition's entries. The zero value is empty and ready; it is not safe for concurrent use.
@@ -59,6 +59,24 @@ func (c *Cache) Precede(before Cache) {
 	c.entries = before.entries
 	for _, e := range later {
 		c.Assign(e.Epoch, e.Start)
+	}
+}
+
+// Clone returns an independent copy.
+func (c *Cache) Clone() Cache { return Cache{slices.Clone(c.entries)} }
+
+// Splice replaces the epochs of the records from the first entry of part up to an offset by those of part.
+func (c *Cache) Splice(part Cache, end int64) {
+	first, ok := part.First()
+	if !ok {
+		return
+	}
+	old := c.Clone()
+	c.TruncateFromEnd(first.Start)
+	for _, e := range slices.Concat(part.entries, []Entry{{old.At(end), end}}, old.entries) {
+		if latest, some := c.Latest(); e.Start >= first.Start && (!some || e.Epoch > latest.Epoch && e.Start >= latest.Start) {
+			c.Assign(e.Epoch, e.Start)
+		}
 	}
 }
 

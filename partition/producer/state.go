@@ -336,6 +336,9 @@ func (s *State) LastStable(highWatermark int64) int64 {
 // Reset forgets everything, before a reload or when the log restarts.
 func (s *State) Reset() { s.t = nil }
 
+// Adopt takes over the producers of another state, which must not be used afterwards. Verifications in progress are forgotten.
+func (s *State) Adopt(other *State) { s.t = other.t }
+
 // Empty reports whether there is no producer and no undecided transaction. A truncation then needs no reload.
 func (s *State) Empty() bool {
 	return s.t == nil || s.t.producers.len() == 0 && len(s.t.unreplicated) == 0

@@ -193,11 +193,19 @@ func (l *Log) replay(p *plan) error {
 	return err
 }
 
-// DropPlan durably removes the plan from the folder of a closed log, if there is one.
+// DropPlan durably removes the plan and the manifest from the folder of a closed log, if there are any. Neither is right once Apache
+// Kafka has had the log.
 func DropPlan(fsys vfs.FS, dir string) error {
-	err := fsys.Remove(filepath.Join(dir, planFile))
-	if errors.Is(err, fs.ErrNotExist) {
+	removed := false
+	for _, name := range []string{planFile, ManifestFile} {
+		err := fsys.Remove(filepath.Join(dir, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		removed = removed || err == nil
+	}
+	if !removed {
 		return nil
 	}
-	return errors.Join(err, fsys.SyncDir(dir))
+	return fsys.SyncDir(dir)
 }

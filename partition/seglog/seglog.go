@@ -19,6 +19,10 @@ import (
 // tmpSuffix marks the temporary files of vfs.WriteFileAtomic.
 const tmpSuffix = ".tmp"
 
+// ManifestFile holds what package partition expects of the log. It is right only as long as no other program changes the log. With
+// this suffix, the releases that do not know it remove it when they open the log. DropPlan removes it after Apache Kafka.
+const ManifestFile = "manifest" + tmpSuffix
+
 // Log is a sequence of segments. Readers may run concurrently with two writers: one appends to the active segment and
 // calls Roll, the other changes the older segments. Any goroutine may call Sync.
 type Log struct {
@@ -79,7 +83,10 @@ func Open(in *segment.Folder, start int64, names sync.Locker) (l *Log, others []
 func (l *Log) recoverFiles() ([]string, error) {
 	files, err := l.list()
 	if err == nil && slices.Contains(files, planFile) {
-		if err = l.complete(); err == nil {
+		if err = l.syncFolder(); err == nil { // a killed process may not have synced the plan's name
+			err = l.complete()
+		}
+		if err == nil {
 			files, err = l.list()
 		}
 	}
@@ -115,6 +122,9 @@ func (l *Log) removeLeftovers(files []string) (found, error) {
 	for _, name := range files {
 		switch ext := filepath.Ext(name); ext {
 		case segment.DeletedSuffix, segment.CleanedSuffix, tmpSuffix:
+			if name == ManifestFile {
+				continue
+			}
 			if err := l.remove(l.path(name)); err != nil {
 				return f, err
 			}
@@ -367,10 +377,35 @@ func (l *Log) TruncateTo(offset int64) (paths []string, err error) {
 		return paths, fmt.Errorf("truncate %s to %d: %w", l.in.Dir, offset, err)
 	}
 	found, ok, err := active.Find(offset)
-	if err != nil || !ok {
+	if err != nil {
 		return paths, err
 	}
-	return paths, active.Truncate(found.Pos)
+	pos := active.Size()
+	if ok {
+		pos = found.Pos
+	}
+	if i := slices.IndexFunc(active.Holes(), func(h segment.Hole) bool { return h.From >= offset }); i >= 0 {
+		pos = min(pos, active.Holes()[i].Pos)
+	}
+	active.CutHoles(offset)
+	if pos == active.Size() {
+		return paths, nil
+	}
+	return paths, active.Truncate(pos)
+}
+
+// Prepend durably puts an empty segment in the place of lost first ones. Nobody else may use the log yet.
+func (l *Log) Prepend(base int64) error {
+	s, err := segment.Create(l.in, base)
+	if err == nil {
+		err = s.Seal()
+	}
+	if err != nil {
+		return err
+	}
+	segs := slices.Concat([]*segment.Segment{s}, l.Segments())
+	l.segs.Store(&segs)
+	return l.syncFolder()
 }
 
 // StartAt drops everything and restarts at an offset. The caller holds the names lock.

@@ -3,6 +3,7 @@ package segment
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/model"
@@ -17,6 +18,7 @@ func (s *Segment) Reset() {
 	s.idx.entries = &entries{}
 	s.dropFilesLocked()
 	s.sinceEntry = 0
+	s.indexSuspect.Store(false)
 	s.setTimes(times{model.NoTimestamp, model.NoTimestamp, s.base})
 }
 
@@ -32,7 +34,7 @@ func (s *Segment) Truncate(pos int64) error {
 		return err
 	}
 	defer s.log.release()
-	s.size.Store(pos)
+	s.cutAt(pos)
 	if err := f.Truncate(pos); err != nil {
 		return err
 	}
@@ -66,6 +68,15 @@ func (s *Segment) Truncate(pos int64) error {
 	return err
 }
 
+// cutAt lowers the size, and forgets the holes in the bytes that go.
+func (s *Segment) cutAt(pos int64) {
+	s.idx.Lock()
+	defer s.idx.Unlock()
+	s.size.Store(pos)
+	s.cuts.Add(1)
+	s.SetHoles(slices.DeleteFunc(slices.Clone(s.Holes()), func(h Hole) bool { return h.End > pos }))
+}
+
 // times are what a segment remembers of its records' times, in ms; model.NoTimestamp stands for none.
 type times struct {
 	first int64 // of the first batch
@@ -83,9 +94,10 @@ func (s *Segment) setTimes(t times) {
 // timesOfHeaders finds the times by walking the headers.
 func (s *Segment) timesOfHeaders() (times, error) {
 	t := times{model.NoTimestamp, model.NoTimestamp, s.base}
+	first := true
 	err := s.Headers(0, func(f Found) bool {
-		if f.Pos == 0 {
-			t.first = f.Header.MaxTimestamp
+		if first {
+			t.first, first = f.Header.MaxTimestamp, false
 		}
 		if f.Header.MaxTimestamp > t.top {
 			t.top, t.at = f.Header.MaxTimestamp, f.Header.LastOffset()
@@ -102,11 +114,27 @@ func (s *Segment) timesOfIndex() (times, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return times{}, err
 	}
-	if len(b) == 0 {
+	if len(b) == 0 || s.Size() == 0 {
 		return s.timesOfHeaders()
 	}
 	e := parseTimeEntry(b[len(b)-timeEntrySize:])
 	t := times{model.NoTimestamp, e.ts, s.base + int64(e.rel)}
+	// Retention deletes by this time, so the log has to confirm it (S1).
+	at, ok, err := s.Find(t.at)
+	confirmed := ok && at.Header.MaxTimestamp == t.top
+	if err == nil && confirmed {
+		err = s.search(math.MaxInt64, func(f Found) bool {
+			confirmed = f.Header.MaxTimestamp <= t.top
+			return confirmed
+		})
+	}
+	if err != nil {
+		return t, err
+	}
+	if !confirmed {
+		s.SuspectIndex()
+		return s.timesOfHeaders()
+	}
 	err = s.Headers(0, func(f Found) bool { t.first = f.Header.MaxTimestamp; return false })
 	return t, err
 }
@@ -194,6 +222,6 @@ func (s *Segment) Retire() {
 func (s *Segment) IndexSane() bool {
 	_, oerr := loadOffsets(s.in.FS, s.path(OffsetSuffix), max(1, s.size.Load()))
 	_, terr := loadTimes(s.in.FS, s.path(TimeSuffix))
-	_, aerr := loadAborted(s.in.FS, s.path(AbortedSuffix), s.base)
+	_, aerr := s.loadAborted()
 	return oerr == nil && terr == nil && aerr == nil
 }

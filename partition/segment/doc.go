@@ -18,4 +18,6 @@
 //	S2  Bytes below Size do not change while the segment exists, so readers need no lock.
 //	S3  A file in use by a reader stays readable whatever happens to its segment: files are closed by the last user.
 //	S4  The number of open files is bounded by the Cache, except for those in use.
+//	S5  Damage is a hole: a range of bytes and offsets that readers skip and report. A read of headers that meets a bad length, magic
+//	    or offset examines the whole segment at once. Holes only grow while the segment exists, except by truncation.
 package segment

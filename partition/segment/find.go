@@ -6,8 +6,10 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"sort"
 	"sync"
 
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -26,13 +28,43 @@ const chunkSize = 8 << 10
 
 var chunks = sync.Pool{New: func() any { b := make([]byte, chunkSize); return &b }}
 
-// Find returns the first batch that ends at or after an offset; ok is false when all end before it.
+// Find returns the first good batch that ends at or after an offset; ok is false when all end before it. The caller must look at
+// Holes afterwards, which may lie before that batch.
 func (s *Segment) Find(offset int64) (found Found, ok bool, err error) {
-	pos, err := s.floor(offset)
-	if err != nil {
-		return Found{}, false, err
+	for {
+		holes := s.holes.Load()
+		ok = false
+		err = s.search(offset, func(f Found) bool {
+			if ok || f.Header.LastOffset() < offset {
+				return !ok
+			}
+			found, ok = f, true
+			return f.Header.BaseOffset > offset // only the next batch tells a gap from a wrong base offset
+		})
+		if err != nil || s.holes.Load() == holes {
+			return found, ok && err == nil, err
+		}
 	}
-	return s.firstFrom(pos, func(h record.Header) bool { return h.LastOffset() >= offset })
+}
+
+// search is Headers from a batch on that does not end after an offset. An index entry that leads elsewhere is not followed (S1).
+func (s *Segment) search(offset int64, fn func(Found) bool) error {
+	e, err := s.floor(offset)
+	if err != nil {
+		return err
+	}
+	f, err := s.log.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.log.release()
+	if e.pos != 0 {
+		if err := s.walk(f, int64(e.pos), s.base+int64(e.rel), fn); !errors.Is(err, errEntry) {
+			return err
+		}
+		s.SuspectIndex()
+	}
+	return s.headersIn(f, 0, fn)
 }
 
 // FindTime returns the first batch that holds a record of time ms or later; ok is false when there is none.
@@ -40,13 +72,21 @@ func (s *Segment) FindTime(ms int64) (found Found, ok bool, err error) {
 	if newest, _, err := s.MaxTime(); err != nil || newest < ms {
 		return Found{}, false, err
 	}
-	start, err := s.floorTime(ms)
+	e, err := s.floorTime(ms)
 	if err != nil {
 		return Found{}, false, err
 	}
-	pos, err := s.floor(start)
-	if err != nil {
-		return Found{}, false, err
+	var pos int64
+	if e.ts != model.NoTimestamp {
+		at, ok, err := s.Find(s.base + int64(e.rel))
+		if err != nil {
+			return Found{}, false, err
+		}
+		if ok && at.Header.MaxTimestamp == e.ts {
+			pos = at.Pos
+		} else if len(s.Holes()) == 0 {
+			s.SuspectIndex()
+		}
 	}
 	return s.firstFrom(pos, func(h record.Header) bool { return h.MaxTimestamp >= ms })
 }
@@ -62,7 +102,8 @@ func (s *Segment) firstFrom(pos int64, want func(record.Header) bool) (found Fou
 	return found, ok, err
 }
 
-// Headers calls fn for each batch from position pos on until it returns false. It reads headers, not records.
+// Headers calls fn for each batch from position pos on until it returns false. It reads headers, not records. It skips
+// holes, those that it finds included.
 func (s *Segment) Headers(pos int64, fn func(Found) bool) error {
 	f, err := s.log.acquire()
 	if err != nil {
@@ -73,11 +114,33 @@ func (s *Segment) Headers(pos int64, fn func(Found) bool) error {
 }
 
 func (s *Segment) headersIn(f vfs.File, pos int64, fn func(Found) bool) error {
+	return s.walk(f, pos, model.NoOffset, fn)
+}
+
+// walk reads the headers from pos on. If pos comes from the index, indexed is the offset of that entry.
+func (s *Segment) walk(f vfs.File, pos, indexed int64, fn func(Found) bool) error {
 	chunk := chunks.Get().(*[]byte)
 	defer chunks.Put(chunk)
-	size := s.size.Load()
-	var have []byte // what was read of the file from pos on
-	for pos < size {
+	size, holes := s.size.Load(), holesFrom(s.Holes(), pos)
+	if indexed >= 0 && (pos < 0 || pos >= size || len(holes) > 0 && holes[0].Pos <= pos && holes[0].From > indexed) {
+		return errEntry
+	}
+	next := model.NoOffset // the offset that is due, if known
+	if pos == 0 {
+		next = s.base
+	}
+	var have []byte                // what was read of the file from pos on
+	last, failed := pos, int64(-1) // the positions of the last batch and of the last error
+	for {
+		for ; len(holes) > 0 && holes[0].Pos <= pos; holes = holes[1:] {
+			if holes[0].End > pos {
+				pos, indexed, have = holes[0].End, model.NoOffset, nil
+			}
+			next = model.NoOffset
+		}
+		if pos >= size {
+			break
+		}
 		if len(have) < record.HeaderSize {
 			n, err := f.ReadAt((*chunk)[:min(int64(chunkSize), size-pos)], pos)
 			if err != nil && !errors.Is(err, io.EOF) {
@@ -86,26 +149,43 @@ func (s *Segment) headersIn(f vfs.File, pos int64, fn func(Found) bool) error {
 			have = (*chunk)[:n]
 		}
 		h, err := record.ParseHeader(have)
-		if err == nil && pos+h.Size() > size {
+		switch {
+		case indexed >= 0 && (err != nil || h.LastOffset() > indexed): // mutant: trust-index
+			return errEntry
+		case err != nil:
+		case pos+h.Size() > size:
 			err = fmt.Errorf("%w: %d bytes, %d left", record.ErrCorrupt, h.Size(), size-pos)
+		case h.BaseOffset != next && next >= 0:
+			err = s.checkStep(next, h.BaseOffset)
 		}
 		if err != nil {
-			return fmt.Errorf("%s at position %d: %w", s.log.path(), pos, err)
+			if pos == failed {
+				return fmt.Errorf("%s at position %d: %w", s.log.path(), pos, err)
+			}
+			failed = pos
+			if pos, err = s.passDamage(last, pos, err); err != nil {
+				return err
+			}
+			holes, last, next, indexed, have = holesFrom(s.Holes(), pos), pos, model.NoOffset, model.NoOffset, nil
+			continue
 		}
 		if !fn(Found{h, pos}) {
 			return nil
 		}
-		pos += h.Size()
+		last, pos, next, indexed = pos, pos+h.Size(), h.LastOffset()+1, model.NoOffset
 		have = have[min(int64(len(have)), h.Size()):]
 	}
-	return nil
+	if next < 0 {
+		return nil
+	}
+	return s.checkEnd(last, next, size)
 }
 
-// floor returns a position from which a search for offset may begin: of a batch that does not end after it.
-func (s *Segment) floor(offset int64) (pos int64, err error) {
+// floor returns the last index entry that is not above an offset. Its position is 0 if there is none.
+func (s *Segment) floor(offset int64) (e offsetEntry, err error) {
 	rel := offset - s.base
-	if rel <= 0 {
-		return 0, nil
+	if rel <= 0 || s.IndexSuspect() {
+		return e, nil
 	}
 	s.idx.RLock()
 	if s.idx.entries != nil {
@@ -120,13 +200,15 @@ func (s *Segment) floor(offset int64) (pos int64, err error) {
 		}
 		var buf [timeEntrySize]byte
 		b, err := offsets.entry(i, &buf)
-		pos = int64(parseOffsetEntry(b).pos)
+		if err == nil {
+			e = parseOffsetEntry(b)
+		}
 		return err
 	})
-	return pos, err
+	return e, err
 }
 
-func (s *Segment) floorInMemory(rel int64) int64 {
+func (s *Segment) floorInMemory(rel int64) offsetEntry {
 	lo, hi := 0, len(s.idx.offsets)
 	for lo < hi {
 		if m := (lo + hi) / 2; int64(s.idx.offsets[m].rel) <= rel {
@@ -136,26 +218,28 @@ func (s *Segment) floorInMemory(rel int64) int64 {
 		}
 	}
 	if lo == 0 {
-		return 0
+		return offsetEntry{}
 	}
-	return int64(s.idx.offsets[lo-1].pos)
+	return s.idx.offsets[lo-1]
 }
 
-// floorTime returns an offset from which a search for a time may begin.
-func (s *Segment) floorTime(ms int64) (offset int64, err error) {
+// floorTime returns the last entry of the time index that is not above a time. Its time is -1 if there is none.
+func (s *Segment) floorTime(ms int64) (e timeEntry, err error) {
+	e.ts = model.NoTimestamp
+	if s.IndexSuspect() {
+		return e, nil
+	}
 	s.idx.RLock()
 	if s.idx.entries != nil {
 		defer s.idx.RUnlock()
-		offset = s.base
 		for i := len(s.idx.times) - 1; i >= 0; i-- {
 			if s.idx.times[i].ts <= ms {
-				return s.base + int64(s.idx.times[i].rel), nil
+				return s.idx.times[i], nil
 			}
 		}
-		return offset, nil
+		return e, nil
 	}
 	s.idx.RUnlock()
-	offset = s.base
 	err = s.withIndexes(func(_, times table) error {
 		i, err := lastAtMost(times, func(b []byte) bool { return parseTimeEntry(b).ts > ms })
 		if err != nil || i < 0 {
@@ -163,15 +247,26 @@ func (s *Segment) floorTime(ms int64) (offset int64, err error) {
 		}
 		var buf [timeEntrySize]byte
 		b, err := times.entry(i, &buf)
-		offset = s.base + int64(parseTimeEntry(b).rel)
+		if err == nil {
+			e = parseTimeEntry(b)
+		}
 		return err
 	})
-	return offset, err
+	return e, err
 }
 
 // withIndexes runs fn with the index files of a sealed segment. Files that are missing count as empty: a search then
 // begins at the start of the segment.
 func (s *Segment) withIndexes(fn func(offsets, times table) error) error {
+	err := s.useIndexes(fn)
+	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) { // a file has shrunk or gone since its entries were counted
+		s.SuspectIndex()
+		return fn(fileTable{}, fileTable{})
+	}
+	return err
+}
+
+func (s *Segment) useIndexes(fn func(offsets, times table) error) error {
 	s.idx.Lock()
 	if s.idx.files == nil {
 		files, err := s.openIndexes()
@@ -214,7 +309,8 @@ func (s *Segment) openIndexes() (*indexFiles, error) {
 	return f, err
 }
 
-// ReadBatch reads one whole batch into buf, growing it when needed.
+// ReadBatch reads one whole batch into buf, growing it when needed, and verifies it. After a record.ErrCorrupt the batch lies in a
+// hole, if the segment has an owner.
 func (s *Segment) ReadBatch(at Found, buf []byte) (record.Batch, error) {
 	n := int(at.Header.Size())
 	if cap(buf) < n {
@@ -226,10 +322,18 @@ func (s *Segment) ReadBatch(at Found, buf []byte) (record.Batch, error) {
 		return nil, err
 	}
 	defer s.log.release()
-	if _, err := f.ReadAt(buf, at.Pos); err != nil {
+	n, err = f.ReadAt(buf, at.Pos)
+	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%s at position %d: %w", s.log.path(), at.Pos, err)
 	}
-	return record.ParseBatch(buf)
+	b, err := record.ParseBatch(buf[:n])
+	if err == nil {
+		err = b.VerifyCRC()
+	}
+	if err != nil {
+		return nil, s.corrupt(at.Pos, err)
+	}
+	return b, nil
 }
 
 // Slice is a range of bytes of a log file. It holds whole batches, except that the last one may be cut. The file stays
@@ -291,22 +395,21 @@ func (r *Slice) Release() {
 	}
 }
 
-// Last calls fn with the header of the last batch. The segment must not be empty. ErrIndex means that the index points
-// past the log.
+// Last calls fn with the header of the last good batch, if there is one. ErrIndex means that the index points past the log.
 func (s *Segment) Last(fn func(record.Header)) error {
-	pos, err := s.floor(s.base + 1<<31)
+	e, err := s.floor(math.MaxInt64)
 	if err != nil {
 		return err
 	}
-	if pos >= s.size.Load() {
+	if int64(e.pos) >= s.size.Load() {
 		return fmt.Errorf("%w: %s points behind the end of its log", ErrIndex, s.path(OffsetSuffix))
 	}
 	var last Found
-	if err := s.Headers(pos, func(f Found) bool { last = f; return true }); err != nil {
-		return err
+	err = s.search(math.MaxInt64, func(f Found) bool { last = f; return true })
+	if err == nil && last.Header.Length > 0 {
+		fn(last.Header)
 	}
-	fn(last.Header)
-	return nil
+	return err
 }
 
 // DamagedAt reports whether the bytes where a scan stopped are corruption rather than a torn tail. A crash leaves a short
@@ -318,60 +421,20 @@ func (s *Segment) DamagedAt(pos int64) bool {
 		return false
 	}
 	defer s.log.release()
-	size := s.fileSize(f)
-	var head [record.HeaderSize]byte
-	if n, err := f.ReadAt(head[:], pos); n < len(head) || err != nil && !errors.Is(err, io.EOF) {
+	w := window{f: f, size: s.Size(), buf: make([]byte, 0, chunkSize)}
+	h, ok := w.peek(pos)
+	if !ok {
 		return false
 	}
-	h, err := record.ParseHeader(head[:])
-	if err != nil || pos+h.Size() >= size {
-		return false
-	}
-	b := make([]byte, h.Size())
-	if _, err := f.ReadAt(b, pos); err != nil || hasHole(b, pos) || beginsTorn(b, pos) {
-		return false
-	}
-	next := pos + h.Size()
-	if n, err := f.ReadAt(head[:], next); n < len(head) || err != nil {
-		return false
-	}
-	h, err = record.ParseHeader(head[:])
-	if err != nil || next+h.Size() > size {
-		return false
-	}
-	b = make([]byte, h.Size())
-	if _, err := f.ReadAt(b, next); err != nil {
-		return false
-	}
-	return record.Batch(b).VerifyCRC() == nil
-}
-
-func (s *Segment) fileSize(f vfs.File) int64 {
-	n, err := f.Size()
+	next, err := w.verify(pos + h.Size())
 	if err != nil {
-		return s.size.Load()
+		return false
 	}
-	return n
+	torn, err := s.LooksTorn(Hole{From: next.BaseOffset, Pos: pos, End: pos + h.Size()})
+	return err == nil && !torn
 }
 
 const sectorSize = 512
-
-// hasHole reports whether a whole sector of the file, as far as b holds it, is zero. b was read from pos.
-func hasHole(b []byte, pos int64) bool {
-	for at := (sectorSize - pos%sectorSize) % sectorSize; at+sectorSize <= int64(len(b)); at += sectorSize {
-		if allZero(b[at : at+sectorSize]) {
-			return true
-		}
-	}
-	return false
-}
-
-// beginsTorn reports whether a batch is valid except that its first bytes are zero up to a sector boundary. The sector was
-// written with the previous batch, and its rewrite was lost. The checksum does not cover those bytes.
-func beginsTorn(b []byte, pos int64) bool {
-	n := sectorSize - pos%sectorSize
-	return n < record.LogOverhead && allZero(b[:n]) && record.Batch(b).VerifyCRC() == nil
-}
 
 // NextTime is FindTime for the batches after one that was found.
 func (s *Segment) NextTime(after Found, ms int64) (found Found, ok bool, err error) {
@@ -380,20 +443,36 @@ func (s *Segment) NextTime(after Found, ms int64) (found Found, ok bool, err err
 
 // OffsetUpperBound returns an offset above all batches that start before pos. It need not be the smallest such offset.
 func (s *Segment) OffsetUpperBound(pos int64) (offset int64, err error) {
-	behind := func(rel uint32) int64 { return s.base + int64(rel) + 1 }
+	e, ok, err := s.entryFrom(pos)
+	if err != nil || !ok || s.IndexSuspect() {
+		return math.MaxInt64, err
+	}
+	offset = s.base + int64(e.rel) + 1
+	f, err := s.log.acquire()
+	if err != nil {
+		return 0, err
+	}
+	defer s.log.release()
+	// A bound that is too low would hide aborted transactions, so the log has to confirm it (S1).
+	w := window{f: f, size: s.Size()}
+	if h, ok := w.peek(int64(e.pos)); !ok || h.LastOffset() >= offset {
+		return math.MaxInt64, nil
+	}
+	return offset, nil
+}
+
+// entryFrom returns the first index entry at or after a position.
+func (s *Segment) entryFrom(pos int64) (e offsetEntry, ok bool, err error) {
 	s.idx.RLock()
 	if s.idx.entries != nil {
 		defer s.idx.RUnlock()
-		for i := len(s.idx.offsets) - 1; i >= 0 && int64(s.idx.offsets[i].pos) >= pos; i-- {
-			offset = behind(s.idx.offsets[i].rel)
+		list := s.idx.offsets
+		if i := sort.Search(len(list), func(i int) bool { return int64(list[i].pos) >= pos }); i < len(list) {
+			return list[i], true, nil
 		}
-		if offset == 0 {
-			offset = math.MaxInt64
-		}
-		return offset, nil
+		return e, false, nil
 	}
 	s.idx.RUnlock()
-	offset = math.MaxInt64
 	err = s.withIndexes(func(offsets, _ table) error {
 		i, err := lastAtMost(offsets, func(b []byte) bool { return int64(parseOffsetEntry(b).pos) >= pos })
 		if err != nil || i+1 >= offsets.len() {
@@ -401,8 +480,8 @@ func (s *Segment) OffsetUpperBound(pos int64) (offset int64, err error) {
 		}
 		var buf [timeEntrySize]byte
 		b, err := offsets.entry(i+1, &buf)
-		offset = behind(parseOffsetEntry(b).rel)
+		e, ok = parseOffsetEntry(b), err == nil
 		return err
 	})
-	return offset, err
+	return e, ok && int64(e.pos) >= pos, err
 }

@@ -2,10 +2,7 @@ package segment
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"sort"
 
@@ -194,22 +191,6 @@ func parseAborted(b []byte, base int64) ([]Aborted, error) {
 			return nil, fmt.Errorf("entry %d with marker at %d and first offset %d does not belong to a segment from %d on", len(list), a.LastOffset, a.FirstOffset, base)
 		}
 		list = append(list, a)
-	}
-	return list, nil
-}
-
-// loadAborted reads a transaction index; a missing file is an empty one.
-func loadAborted(fsys vfs.FS, path string, base int64) ([]Aborted, error) {
-	b, err := vfs.ReadFile(fsys, path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	list, err := parseAborted(b, base)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return list, nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -41,13 +42,19 @@ type Reader struct {
 	s         *Segment
 	f         vfs.File
 	pos, size int64
-	ahead     []byte // what was read behind pos, in the memory of the last piece
+	// next is the offset that is due at pos, or -1 if that is not known. last is the position of the batch before.
+	next, last int64
+	ahead      []byte // what was read behind pos, in the memory of the last piece
 }
 
 // Reader returns a reader from position pos on, up to what the segment holds now.
 func (s *Segment) Reader(pos int64) (*Reader, error) {
 	f, err := s.log.acquire()
-	return &Reader{s: s, f: f, pos: pos, size: s.size.Load()}, err
+	r := &Reader{s: s, f: f, pos: pos, last: pos, size: s.size.Load(), next: model.NoOffset}
+	if pos == 0 {
+		r.next = s.base
+	}
+	return r, err
 }
 
 // Close releases the file. It must be called exactly once.
@@ -61,25 +68,29 @@ type Piece struct {
 }
 
 // Next reads as many whole batches as fit into the capacity of buf, which must hold at least a header. A larger batch gets
-// new memory. The piece is empty at the end of the segment. Next checks framing but not checksums. The previous piece's
-// memory must be unchanged, or be buf.
+// new memory. The piece is empty at the end of the segment. Next checks framing and offsets but not checksums. It does
+// not pass a hole above the log start. The previous piece's memory must be unchanged, or be buf.
 func (r *Reader) Next(buf []byte) (Piece, error) {
 	p := Piece{of: r.s, pos: r.pos}
+	limit, err := r.skipHoles()
+	if p.pos = r.pos; err != nil {
+		return p, err
+	}
 	if r.pos >= r.size {
-		return p, nil
+		return p, r.checkEnd()
 	}
 	have, err := r.fill(buf)
 	if err != nil {
 		return p, err
 	}
-	whole := wholeBatches(have)
+	whole := wholeBatches(have[:min(int64(len(have)), limit-r.pos)])
 	if whole == 0 {
 		h, err := record.ParseHeader(have)
 		if err == nil && r.pos+h.Size() > r.size {
 			_, err = record.ParseBatch(have)
 		}
 		if err != nil {
-			return p, p.failed(r.pos, err)
+			return p, r.failed(r.pos, err)
 		}
 		r.ahead = have
 		if have, err = r.fill(make([]byte, h.Size())); err != nil {
@@ -87,9 +98,66 @@ func (r *Reader) Next(buf []byte) (Piece, error) {
 		}
 		whole = len(have)
 	}
+	if err := r.checkOffsets(have[:whole]); err != nil {
+		return p, err
+	}
 	p.Batches, r.ahead = have[:whole], have[whole:]
 	r.pos += int64(whole)
 	return p, nil
+}
+
+// skipHoles passes the holes at the position that hide no record, and returns where the next one begins.
+func (r *Reader) skipHoles() (limit int64, err error) {
+	for _, h := range holesFrom(r.s.Holes(), r.pos) {
+		if h.Pos > r.pos {
+			return h.Pos, nil
+		}
+		if x, _ := r.s.expect(); h.To > max(h.From, x.Start) {
+			return 0, fmt.Errorf("%w: %s %s", record.ErrCorrupt, r.s.log.path(), h.Cause)
+		}
+		r.pos, r.next, r.ahead = h.End, model.NoOffset, nil
+	}
+	return r.size, nil
+}
+
+// checkOffsets verifies that the batches at the position continue the earlier ones. The cleaner would turn a wrong offset into lost
+// records, and missing ones into a legitimate gap.
+func (r *Reader) checkOffsets(batches []byte) error {
+	pos := r.pos
+	for b, err := range record.Split(batches) {
+		if err == nil && r.next >= 0 && b.BaseOffset() != r.next {
+			err = r.s.checkStep(r.next, b.BaseOffset())
+		}
+		if err != nil {
+			return r.failed(pos, err)
+		}
+		r.last, r.next = pos, b.NextOffset()
+		pos += int64(len(b))
+	}
+	return nil
+}
+
+// checkEnd verifies that the last batch reaches the end of the segment.
+func (r *Reader) checkEnd() error {
+	if r.next < 0 {
+		return nil
+	}
+	if err := r.s.checkEnd(r.last, r.next, r.size); err != nil {
+		return err
+	}
+	r.pos = r.last // a hole that was found just now may begin there
+	_, err := r.skipHoles()
+	if r.pos = r.size; err == nil {
+		_, err = r.skipHoles()
+	}
+	return err
+}
+
+func (r *Reader) failed(pos int64, cause error) error {
+	if _, err := r.s.passDamage(r.last, pos, cause); err != nil {
+		return err
+	}
+	return fmt.Errorf("%s at position %d: %w", r.s.log.path(), pos, cause)
 }
 
 // fill reads the file from pos on into buf, of which ahead was read already.
@@ -125,7 +193,7 @@ func (p *Piece) Each(fn func(b record.Batch, pos int64) error) (end int64, err e
 			err = b.VerifyCRC()
 		}
 		if err != nil {
-			return pos, p.failed(pos, err)
+			return pos, p.of.corrupt(pos, err)
 		}
 		if err := fn(b, pos); err != nil {
 			return pos, err
@@ -134,8 +202,4 @@ func (p *Piece) Each(fn func(b record.Batch, pos int64) error) (end int64, err e
 		rest = rest[len(b):]
 	}
 	return pos, nil
-}
-
-func (p *Piece) failed(pos int64, err error) error {
-	return fmt.Errorf("%s at position %d: %w", p.of.log.path(), pos, err)
 }

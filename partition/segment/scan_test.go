@@ -22,7 +22,7 @@ func sized(t *testing.T, base int64, bytes int) record.Batch {
 // Whatever the sizes of batches and buffers are, a reader yields every batch once and whole, also into one buffer again and again, and also
 // when the segment is gone by then.
 func TestAReaderYieldsWholeBatches(t *testing.T) {
-	s, err := Create(&Folder{memfs.New(), "/", NewCache(1)}, 0)
+	s, err := Create(&Folder{FS: memfs.New(), Dir: "/", Cache: NewCache(1)}, 0)
 	require.NoError(t, err)
 	var want []byte
 	for i, n := range []int{10, 500, 20, 20, 3000, 1, 900, 900, 5000, 7} {
@@ -56,7 +56,7 @@ func TestAReaderYieldsWholeBatches(t *testing.T) {
 // one.
 func TestAReaderOfADamagedSegmentThatIsGone(t *testing.T) {
 	fsys := memfs.New()
-	s, err := Create(&Folder{fsys, "/", NewCache(1)}, 0)
+	s, err := Create(&Folder{FS: fsys, Dir: "/", Cache: NewCache(1)}, 0)
 	require.NoError(t, err)
 	first, second := sized(t, 0, 10), sized(t, 1, 10)
 	second[len(second)-1]++

@@ -48,6 +48,8 @@ type Folder struct {
 	Dir string
 	// Cache bounds the open files, of all logs together.
 	Cache *Cache
+	// Owner, if set, lets reads check offsets and turn damage into holes (S5).
+	Owner Owner
 }
 
 // Segment is one segment. Readers may call concurrently with everything; Append, Truncate, Seal and the like have one
@@ -78,8 +80,14 @@ type Segment struct {
 	syncing       sync.Mutex   // held while the index files are synced
 	synced        atomic.Int32 // the size at the last sync; it only paces the next one
 	torn          atomic.Bool  // a failed write may have left bytes behind size
-	// noneAborted caches that a sealed segment has no transaction index, which saves read_committed fetches a file lookup.
-	noneAborted atomic.Bool
+	// abortedCount is one more than the number of entries in the transaction index file, or 0 until that was verified.
+	abortedCount atomic.Int32
+	abortedSum   atomic.Uint64 // of that file, with sumKnown; 0 if unknown
+	indexSuspect atomic.Bool
+
+	holes     atomic.Pointer[[]Hole] // changed under the lock of idx
+	examining sync.Mutex
+	cuts      atomic.Uint32 // counts truncations
 
 	// Only the appender uses this field.
 	sinceEntry int32 // bytes since the last index entry
@@ -296,26 +304,11 @@ func (s *Segment) AddAborted(a Aborted) {
 	s.idx.aborted = append(s.idx.aborted, a)
 }
 
-// Aborted returns the transactions whose ABORT markers are in this segment, in the order of the markers.
-func (s *Segment) Aborted() ([]Aborted, error) {
-	s.idx.RLock()
-	defer s.idx.RUnlock()
-	if s.idx.entries != nil {
-		return s.idx.aborted[:len(s.idx.aborted):len(s.idx.aborted)], nil
-	}
-	if s.noneAborted.Load() {
-		return nil, nil
-	}
-	list, err := loadAborted(s.in.FS, s.path(AbortedSuffix), s.base)
-	if err == nil && len(list) == 0 {
-		s.noneAborted.Store(true)
-	}
-	return list, err
-}
-
 // Seal writes the indexes to their files and drops them from memory. The time index gets a last entry for the largest
 // time. The segment takes no more appends until Activate.
-func (s *Segment) Seal() error {
+func (s *Segment) Seal() error { return s.seal(writeTable) }
+
+func (s *Segment) seal(writeAborted func(vfs.FS, string, []byte) error) error {
 	s.idx.Lock()
 	defer s.idx.Unlock()
 	if s.idx.entries == nil {
@@ -333,15 +326,14 @@ func (s *Segment) Seal() error {
 	}
 	s.releaseReserve()
 	s.indexTimeLocked()
-	if err := s.writeIndexesLocked(); err != nil {
+	if err := s.writeIndexesLocked(writeAborted); err != nil {
 		return err
 	}
-	s.noneAborted.Store(len(s.idx.aborted) == 0)
 	s.idx.entries, s.idx.files = nil, nil
 	return nil
 }
 
-func (s *Segment) writeIndexesLocked() error {
+func (s *Segment) writeIndexesLocked(writeAborted func(vfs.FS, string, []byte) error) error {
 	defer s.unsynced.Store(true) // set last, or a concurrent sync would clear it with files still to be written
 	offsets := make([]byte, 0, len(s.idx.offsets)*offsetEntrySize)
 	for _, e := range s.idx.offsets {
@@ -353,6 +345,7 @@ func (s *Segment) writeIndexesLocked() error {
 	}
 	err := errors.Join(writeTable(s.in.FS, s.path(OffsetSuffix), offsets), writeTable(s.in.FS, s.path(TimeSuffix), times))
 	if len(s.idx.aborted) == 0 {
+		s.noteAborted(nil)
 		if rerr := s.in.FS.Remove(s.path(AbortedSuffix)); rerr != nil && !errors.Is(rerr, fs.ErrNotExist) {
 			return errors.Join(err, rerr)
 		}
@@ -362,7 +355,8 @@ func (s *Segment) writeIndexesLocked() error {
 	for _, a := range s.idx.aborted {
 		aborted = a.append(aborted)
 	}
-	return errors.Join(err, writeTable(s.in.FS, s.path(AbortedSuffix), aborted))
+	s.noteAborted(aborted)
+	return errors.Join(err, writeAborted(s.in.FS, s.path(AbortedSuffix), aborted))
 }
 
 // Activate loads the indexes into memory, so that the segment can be appended to. After ErrIndex the caller must rebuild
@@ -381,23 +375,15 @@ func (s *Segment) Activate() error {
 		s.dropFilesLocked()
 		return nil
 	}
-	offsets, err := loadOffsets(s.in.FS, s.path(OffsetSuffix), s.size.Load())
+	e, err := s.loadIndexes()
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrIndex, err)
+		return err
 	}
-	times, err := loadTimes(s.in.FS, s.path(TimeSuffix))
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrIndex, err)
-	}
-	aborted, err := loadAborted(s.in.FS, s.path(AbortedSuffix), s.base)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrIndex, err)
-	}
-	s.idx.entries = &entries{offsets, times, aborted}
+	s.idx.entries = e
 	s.dropFilesLocked()
 	s.sinceEntry = int32(s.size.Load())
-	if n := len(offsets); n > 0 {
-		s.sinceEntry -= offsets[n-1].pos
+	if n := len(e.offsets); n > 0 {
+		s.sinceEntry -= e.offsets[n-1].pos
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func checkFinds(t *testing.T, s *Segment, base int64, n int) {
 func TestFindInEveryState(t *testing.T) {
 	const base, n = 1000, 40
 	fsys, c := memory(t), NewCache(4)
-	s, err := Create(&Folder{fsys, "/s", c}, base)
+	s, err := Create(&Folder{FS: fsys, Dir: "/s", Cache: c}, base)
 	require.NoError(t, err)
 	fill(t, s, base, n)
 	checkFinds(t, s, base, n)
@@ -75,7 +75,7 @@ func TestFindInEveryState(t *testing.T) {
 	checkFinds(t, s, base, n)
 	s.Retire()
 
-	s, err = Open(&Folder{fsys, "/s", c}, base)
+	s, err = Open(&Folder{FS: fsys, Dir: "/s", Cache: c}, base)
 	require.NoError(t, err)
 	require.True(t, s.IndexSane())
 	checkFinds(t, s, base, n)
@@ -93,7 +93,7 @@ func TestFindInEveryState(t *testing.T) {
 
 	require.NoError(t, fsys.Remove("/s/"+FileName(base, OffsetSuffix)))
 	require.NoError(t, fsys.Remove("/s/"+FileName(base, TimeSuffix)))
-	s, err = Open(&Folder{fsys, "/s", c}, base)
+	s, err = Open(&Folder{FS: fsys, Dir: "/s", Cache: c}, base)
 	require.NoError(t, err)
 	require.False(t, s.IndexSane())
 	checkFinds(t, s, base, n+1)
@@ -106,7 +106,7 @@ func TestFindInEveryState(t *testing.T) {
 // batch at its position.
 func TestIndexBytes(t *testing.T) {
 	fsys, c := memory(t), NewCache(4)
-	s, err := Create(&Folder{fsys, "/s", c}, 50)
+	s, err := Create(&Folder{FS: fsys, Dir: "/s", Cache: c}, 50)
 	require.NoError(t, err)
 	size := len(batch(t, 50, 1, 2, 3))
 	for i := range 5 {
@@ -135,7 +135,7 @@ func TestIndexBytes(t *testing.T) {
 
 func TestTruncateCutsIndexesToo(t *testing.T) {
 	fsys, c := memory(t), NewCache(4)
-	s, err := Create(&Folder{fsys, "/s", c}, 0)
+	s, err := Create(&Folder{FS: fsys, Dir: "/s", Cache: c}, 0)
 	require.NoError(t, err)
 	fill(t, s, 0, 20)
 	s.AddAborted(Aborted{1, 0, 10, 11})
@@ -158,7 +158,7 @@ func TestReadersOutliveTheirSegment(t *testing.T) {
 	fsys, c := memory(t), NewCache(3)
 	var segs []*Segment
 	for i := range 10 {
-		s, err := Create(&Folder{fsys, "/s", c}, int64(100*i))
+		s, err := Create(&Folder{FS: fsys, Dir: "/s", Cache: c}, int64(100*i))
 		require.NoError(t, err)
 		fill(t, s, int64(100*i), 2)
 		segs = append(segs, s)
@@ -190,7 +190,7 @@ func TestConcurrentReadersAndEviction(t *testing.T) {
 	fsys, c := memory(t), NewCache(2)
 	var segs []*Segment
 	for i := range 6 {
-		s, err := Create(&Folder{fsys, "/s", c}, int64(100*i))
+		s, err := Create(&Folder{FS: fsys, Dir: "/s", Cache: c}, int64(100*i))
 		require.NoError(t, err)
 		fill(t, s, int64(100*i), 10)
 		require.NoError(t, s.Seal())
@@ -223,7 +223,7 @@ func TestConcurrentReadersAndEviction(t *testing.T) {
 
 func TestDamageIsToldFromATornEnd(t *testing.T) {
 	fsys, c := memory(t), NewCache(4)
-	s, err := Create(&Folder{fsys, "/s", c}, 0)
+	s, err := Create(&Folder{FS: fsys, Dir: "/s", Cache: c}, 0)
 	require.NoError(t, err)
 	big := record.NewBuilder(record.Options{})
 	big.Add(1, nil, []byte(fmt.Sprintf("%02000d", 7)))
@@ -253,7 +253,7 @@ func TestDamageIsToldFromATornEnd(t *testing.T) {
 func TestABatchThatBeginsInASectorThatWasNotWrittenAgainIsTorn(t *testing.T) {
 	for n := 1; n < record.LogOverhead; n++ { // of its bytes lie in that sector
 		fsys, c := memory(t), NewCache(4)
-		s, err := Create(&Folder{fsys, "/s", c}, 0)
+		s, err := Create(&Folder{FS: fsys, Dir: "/s", Cache: c}, 0)
 		require.NoError(t, err)
 		var first record.Batch
 		for size := 400; len(first) < 512-n; size++ {
@@ -307,7 +307,7 @@ func FuzzScan(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fsys, c := memory(t), NewCache(2)
 		require.NoError(t, writeTable(fsys, "/s/"+FileName(0, LogSuffix), b))
-		s, err := Open(&Folder{fsys, "/s", c}, 0)
+		s, err := Open(&Folder{FS: fsys, Dir: "/s", Cache: c}, 0)
 		require.NoError(t, err)
 		defer s.Retire()
 		s.Reset()

@@ -17,7 +17,7 @@ func TestASyncWhileTheIndexesAreWrittenDoesNotCountForThem(t *testing.T) {
 	mem := memory(t)
 	require.NoError(t, mem.SyncDir("/"))
 	ff := faultfs.New(mem, 1)
-	s, err := Create(&Folder{ff, "/s", NewCache(4)}, 0)
+	s, err := Create(&Folder{FS: ff, Dir: "/s", Cache: NewCache(4)}, 0)
 	require.NoError(t, err)
 	fill(t, s, 0, 3)
 	aborted := []Aborted{{ProducerID: 7, FirstOffset: 0, LastOffset: 8, LastStableOffset: 9}}
@@ -33,7 +33,7 @@ func TestASyncWhileTheIndexesAreWrittenDoesNotCountForThem(t *testing.T) {
 	require.NoError(t, s.Seal())
 	require.True(t, synced)
 	require.NoError(t, s.Sync())
-	left, err := Open(&Folder{mem.CrashClone(1, 0), "/s", NewCache(4)}, 0)
+	left, err := Open(&Folder{FS: mem.CrashClone(1, 0), Dir: "/s", Cache: NewCache(4)}, 0)
 	require.NoError(t, err)
 	list, err := left.Aborted()
 	require.NoError(t, err)
@@ -71,19 +71,19 @@ func (f closeFile) Close() error {
 // segment gets a record with a larger one.
 func TestALateLookAtTheTimesDoesNotTakeThemBack(t *testing.T) {
 	mem := memory(t)
-	s, err := Create(&Folder{mem, "/s", NewCache(4)}, 0)
+	s, err := Create(&Folder{FS: mem, Dir: "/s", Cache: NewCache(4)}, 0)
 	require.NoError(t, err)
 	fill(t, s, 0, 3)
 	require.NoError(t, s.Seal())
 	s.Retire()
 	looked := false
-	s, err = Open(&Folder{closeFS{mem, TimeSuffix, func() {
+	s, err = Open(&Folder{FS: closeFS{mem, TimeSuffix, func() {
 		if !looked {
 			looked = true
 			require.NoError(t, s.Activate())
 			require.NoError(t, s.Append(batch(t, 9, 5000), 200))
 		}
-	}}, "/s", NewCache(4)}, 0)
+	}}, Dir: "/s", Cache: NewCache(4)}, 0)
 	require.NoError(t, err)
 	_, _, err = s.MaxTime()
 	require.NoError(t, err)

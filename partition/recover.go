@@ -1,0 +1,257 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+
+	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// opening is what Open knows about a log before it has read it.
+type opening struct {
+	// unscanned is the base offset from which segments may have a torn tail that is not cut yet.
+	unscanned int64
+	// lost are the offsets that the manifest shows to be damaged or missing.
+	lost []segment.Hole
+	// end is the offset that the log must reach. Bad bytes below synced are damage; only the manifest proves that records are missing,
+	// because a truncation lowers the recovery point before its checkpoint.
+	end, synced int64
+	// afterKafka is Options.AfterKafka.
+	afterKafka bool
+}
+
+// findEnd returns the end of a cleanly closed log. The last index entry leads near it. If anything is wrong there, the segment is
+// scanned.
+func (p *Partition) findEnd(m *manifest) (int64, error) {
+	s := p.log.Active()
+	end := s.Base()
+	var err error
+	if s.Size() > 0 {
+		err = s.Last(func(h record.Header) { end = h.LastOffset() + 1 })
+	}
+	unexpected := m != nil && end != m.End && (s.Size() > 0 || end < m.End)
+	if errors.Is(err, segment.ErrIndex) || errors.Is(err, record.ErrCorrupt) || err == nil && unexpected {
+		return p.recover(context.Background(), p.bounds.Load().LogStart)
+	}
+	return end, err
+}
+
+// unsynced returns the segments that a recovery has to scan.
+func (p *Partition) unsynced(start int64) []*segment.Segment {
+	return p.log.Unsynced(max(p.RecoveryPoint(), start))
+}
+
+// recover scans the segments that may hold what was not synced, and rebuilds the indexes that are not sane.
+func (p *Partition) recover(ctx context.Context, start int64) (end int64, err error) {
+	segs, o := p.log.Segments(), p.checks.opening
+	first := len(segs) - len(p.unsynced(start))
+	o.unscanned = segs[first].Base()
+	for _, s := range segs[:first] {
+		if !s.IndexSane() {
+			if err := p.reindexLocked(s); err != nil {
+				return 0, err
+			}
+		}
+	}
+	buf, release := borrowRecoveryBuffer(p.log.Size())
+	defer release()
+	p.mu.dirty = true // the next clean stop must save the rebuilt state
+	for i, torn := first, false; i < len(segs); i++ {
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		s, last := segs[i], i == len(segs)-1
+		// A gap before a provisional segment means lost records. An empty last segment was rolled for records that never
+		// arrived.
+		if i > first && s.Base() != end && s.Base() > o.end && (s.Provisional() || torn || last && s.Size() == 0) {
+			return end, p.log.DropProvisional(i)
+		}
+		// The producer state at the base of a segment determines which transactions its markers abort (P9).
+		if i == first || len(segs[i-1].Holes()) > 0 {
+			if err := p.loadProducersLocked(s.Base(), s.Base()); err != nil {
+				return 0, err
+			}
+		}
+		if end, torn, err = p.scan(segs[i:], buf); err != nil {
+			return 0, err
+		}
+		if !last {
+			if err := s.Seal(); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return end, p.rollAfterHole(end)
+}
+
+// rollAfterHole records the end of a log whose last records are lost, so that their offsets are never used again.
+func (p *Partition) rollAfterHole(end int64) error {
+	s := p.log.Active()
+	if !endsWithHole(s) || end == s.Base() {
+		return nil
+	}
+	if err := p.log.Roll(end); err != nil {
+		return err
+	}
+	return p.log.SyncProvisional()
+}
+
+func endsWithHole(s *segment.Segment) bool {
+	holes := s.Holes()
+	return len(holes) > 0 && holes[len(holes)-1].End >= s.Size()
+}
+
+// tinyLog is the size in bytes below which opening a log's files costs more than scanning them.
+const tinyLog = 16 << 10
+
+// recoveryBuffers saves a start with many logs from allocating and clearing a buffer for each.
+var recoveryBuffers = sync.Pool{New: func() any { return new([segment.ScanSize]byte) }}
+
+// borrowRecoveryBuffer returns nil for a tiny log. A scan then allocates what it needs.
+func borrowRecoveryBuffer(logBytes int64) (buf []byte, release func()) {
+	if logBytes < tinyLog {
+		return nil, func() {}
+	}
+	b := recoveryBuffers.Get().(*[segment.ScanSize]byte)
+	return b[:0], func() { recoveryBuffers.Put(b) }
+}
+
+// errTorn ends a scan at a torn tail.
+var errTorn = errors.New("a torn tail")
+
+// scan reads the first of some segments, rebuilding its indexes, and returns the end of the log so far. It cuts a torn tail, and
+// records all other damage as holes (P6).
+func (p *Partition) scan(segs []*segment.Segment, buf []byte) (end int64, torn bool, err error) {
+	s, o := segs[0], p.checks.opening
+	mayBeTorn := len(segs) == 1 || segs[1].Provisional() || o.afterKafka
+	x := segment.Expect{Start: p.LogStartOffset(), GapsBelow: p.GapsBelow(), Size: -1, Lost: o.lost, Epoch: p.epochInRecovery}
+	if !mayBeTorn {
+		x.End, x.Size = segs[1].Base(), s.Size()
+	}
+	s.Reset()
+	interval, checker := p.Config().IndexIntervalBytes, s.NewChecker()
+	_, err = checker.Run(nil, x, segment.Visitor{
+		Buf: buf,
+		Batch: func(b record.Batch, pos int64) error {
+			s.Indexed(b, pos, interval)
+			if e, ok := p.mu.epochs.Latest(); !ok || b.LeaderEpoch() > e.Epoch { // others are known from the file
+				p.assignEpochLocked(b.LeaderEpoch(), b.BaseOffset())
+			}
+			return applyBatch(&p.mu.producers, b, s)
+		},
+		Hole: func(h segment.Hole, _ bool) error {
+			if !mayBeTorn || h.From < o.synced {
+				return nil
+			}
+			return tornTail(segs, h)
+		},
+	})
+	holes, end := checker.Holes(), checker.Next()
+	var cut segment.Hole
+	if torn = errors.Is(err, errTorn); torn {
+		cut, holes, err = holes[len(holes)-1], holes[:len(holes)-1], nil
+		end = cut.From
+	}
+	if err != nil {
+		return 0, false, err
+	}
+	if mayBeTorn && !torn {
+		holes, end = o.withLostTail(segs, holes, end)
+	}
+	p.recordHolesLocked(s, holes)
+	if torn {
+		err = s.Truncate(cut.Pos)
+	}
+	return end, torn, err
+}
+
+// tornTail returns errTorn if a hole in bytes that were never synced is where the log ends. Good batches after bytes that no power
+// failure explains may be the last copy of acknowledged records.
+func tornTail(segs []*segment.Segment, h segment.Hole) error {
+	torn := h.End == segs[0].Size() && (len(segs) == 1 || segs[1].Size() == 0)
+	if !torn {
+		var err error
+		if torn, err = segs[0].LooksTorn(h); err != nil {
+			return err
+		}
+	}
+	if torn { // mutant: cut-at-damage
+		return errTorn
+	}
+	return nil
+}
+
+// withLostTail completes the holes of a segment whose end the scan could not know, and returns that end.
+func (o *opening) withLostTail(segs []*segment.Segment, holes []segment.Hole, end int64) ([]segment.Hole, int64) {
+	size := segs[0].Size()
+	badBytes := len(holes) > 0 && holes[len(holes)-1].End == size
+	to := o.end
+	if badBytes {
+		to = o.synced
+	}
+	if len(segs) > 1 {
+		to = segs[1].Base()
+	}
+	switch {
+	case badBytes:
+		holes[len(holes)-1].To = max(end, to)
+	case end < min(to, o.end): // mutant: ignore-lost-tail
+		holes = append(holes, segment.Hole{From: end, To: to, Pos: size, End: size,
+			Cause: "the last records are missing: a file was cut short or removed"})
+	default:
+		return holes, end
+	}
+	return holes, max(end, to)
+}
+
+func (p *Partition) recordHolesLocked(s *segment.Segment, holes []segment.Hole) {
+	if len(holes) == 0 {
+		return
+	}
+	s.SetHoles(holes)
+	p.in.Owner.HolesChanged(s)
+	if end := holes[len(holes)-1].To; end > p.checks.opening.end { // an epoch may have begun in a hole
+		p.mu.epochsFrom = max(p.mu.epochsFrom, end)
+	}
+}
+
+// epochInRecovery is a segment.Expect.Epoch. The files need not have the epochs of records that were not synced (P7).
+func (p *Partition) epochInRecovery(offset int64) (epoch int32, certain bool) {
+	o := p.checks.opening
+	if offset >= o.synced {
+		return model.NoEpoch, false
+	}
+	epoch = p.mu.epochs.At(offset)
+	return epoch, epoch >= 0 && offset >= p.mu.epochsFrom && offset < o.end
+}
+
+// syncRecovered makes durable what a killed process may have left in the page cache only: renames, removals and a truncation.
+// Otherwise a later power failure could bring a plan, a snapshot or cut records back after new records have taken their offsets.
+func (p *Partition) syncRecovered() error {
+	if err := p.log.Active().SyncFiles(); err != nil {
+		return err
+	}
+	return p.syncFolder()
+}
+
+// findLost examines the segments in which the manifest shows damage, once the end of the log is known.
+func (p *Partition) findLost() error {
+	o := p.checks.opening
+	o.unscanned = math.MaxInt64
+	epochs, examined := p.epochsOnRecordLocked(), map[*segment.Segment]bool{}
+	for _, h := range o.lost {
+		s := p.log.From(h.To - 1)[0]
+		if h.To <= p.LogStartOffset() || examined[s] {
+			continue
+		}
+		examined[s] = true
+		if err := s.Examine(nil, func(x *segment.Expect) { x.Epoch = epochs }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+package partition
+
+import (
+	"errors"
+	"io/fs"
+	"math"
+
+	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/producer"
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// snapshotAt returns the producers of the snapshot at an offset, none of them expired, or nil if there is no usable one.
+func (p *Partition) snapshotAt(offset int64) (*producer.State, error) {
+	state := &producer.State{}
+	b, err := vfs.ReadFile(p.in.FS, p.snapshotPath(offset))
+	if err == nil {
+		err = state.Load(b, 0, math.MaxInt64)
+	}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, producer.ErrCorrupt) {
+		return nil, nil
+	}
+	return state, err
+}
+
+// producersAt returns the producers as they were at an offset, from the nearest snapshot at the base of a segment. It takes no lock.
+func (p *Partition) producersAt(offset int64) (*producer.State, error) {
+	for at := offset; ; at-- {
+		base := p.log.From(at)[0].Base()
+		state, err := p.snapshotAt(base)
+		if err != nil {
+			return nil, err
+		}
+		if state == nil && base > p.FirstSegmentBase() {
+			at = base
+			continue
+		}
+		if state == nil {
+			state = &producer.State{}
+		}
+		return state, p.replay(state, base, offset)
+	}
+}
+
+// reindexing derives the indexes of one segment from its good batches, beside the indexes that are in use.
+type reindexing struct {
+	p          *Partition
+	s, indexes *segment.Segment
+	checker    *segment.Checker
+	producers  *producer.State
+}
+
+// newReindexing begins with the producers at the base of the segment, and brings them to its end.
+func (p *Partition) newReindexing(s *segment.Segment, producers *producer.State) *reindexing {
+	return &reindexing{p: p, s: s, indexes: s.NewIndexes(), checker: s.NewChecker(), producers: producers}
+}
+
+// advance reads up to the present end of the segment. It takes no lock.
+func (r *reindexing) advance() error {
+	x, ok := r.p.in.Owner.Expect(r.s)
+	if !ok {
+		return seglog.ErrChanged
+	}
+	buf, release := borrowRecoveryBuffer(r.s.Size() - r.checker.Pos())
+	defer release()
+	interval := r.p.Config().IndexIntervalBytes
+	_, err := r.checker.Run(nil, x, segment.Visitor{
+		Buf: buf,
+		Batch: func(b record.Batch, pos int64) error {
+			r.indexes.Indexed(b, pos, interval)
+			r.producers.AdvanceTo(r.p.HighWatermark())
+			return applyBatch(r.producers, b, r.indexes)
+		},
+		Hole: func(_ segment.Hole, known bool) error {
+			if known {
+				return nil
+			}
+			return r.s.Examine(nil, nil)
+		},
+	})
+	if !r.checker.Valid() {
+		return seglog.ErrChanged
+	}
+	return err
+}
+
+// installLocked reads what was appended meanwhile and puts the new indexes in use.
+func (r *reindexing) installLocked() error {
+	p := r.p
+	if err := p.Err(); err != nil {
+		return err
+	}
+	if err := r.advance(); err != nil {
+		return err
+	}
+	r.s.SetIndexes(r.indexes)
+	p.checks.shape.Add(1)
+	p.checks.manifestDue.Store(true)
+	p.mu.dirty = true
+	if r.s == p.log.Active() {
+		return nil
+	}
+	if err := r.s.Reseal(); err != nil {
+		return err
+	}
+	return r.s.Sync()
+}
+
+// reindexLocked rebuilds the indexes of a segment while appends wait.
+func (p *Partition) reindexLocked(s *segment.Segment) error {
+	producers, err := p.producersAt(s.Base())
+	if err != nil {
+		return err
+	}
+	return p.newReindexing(s, producers).installLocked()
+}
+
+// reindex rebuilds the indexes of a segment while appends go on. then, if set, runs under the locks once they are in use.
+func (p *Partition) reindex(s *segment.Segment, producers *producer.State, then func() error) error {
+	r := p.newReindexing(s, producers)
+	if err := r.advance(); err != nil {
+		return err
+	}
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := r.installLocked(); err != nil || then == nil {
+		return err
+	}
+	return then()
+}
+
+// rebuildIndexes rebuilds the indexes that are suspect, and returns for how many segments.
+func (p *Partition) rebuildIndexes() (n int, err error) {
+	p.checks.rebuilding.Lock()
+	defer p.checks.rebuilding.Unlock()
+	if !p.checks.indexesDue.Swap(false) {
+		return 0, nil
+	}
+	for _, s := range p.log.Segments() {
+		if !s.IndexSuspect() {
+			continue
+		}
+		producers, err := p.producersAt(s.Base())
+		if err == nil {
+			err = p.reindex(s, producers, nil)
+		}
+		switch {
+		case err == nil:
+			n++
+		case errors.Is(err, seglog.ErrChanged) || s.Retired():
+			p.checks.indexesDue.Store(true)
+		default:
+			p.checks.indexesDue.Store(true)
+			return n, p.ioFailed(err)
+		}
+	}
+	return n, nil
+}

@@ -1,0 +1,492 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/epoch"
+	"github.com/kbroker/kbroker/partition/producer"
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// repair is the rewriting of one damaged segment.
+type repair struct {
+	RepairOptions
+	p          *Partition
+	want       offsetRange
+	generation uint64
+	old        *segment.Segment
+	end        int64 // of the old segment
+
+	new       []*segment.Segment
+	unwritten []byte // batches for the last new segment
+	producers *producer.State
+	snapshots []snapshot // what the snapshots after the damage should be, in order
+	epoch     int32      // of the last batch
+	// imported are the epochs of the source's batches, and epochsDiffer is set if the log has others on record.
+	imported     epoch.Cache
+	epochsDiffer bool
+	lastGap      int64 // the end of the last gap in the source's batches
+	// repaired is set once the source has answered for some offsets, and holed once a hole stays.
+	repaired, holed bool
+	lost            error // why the last hole in want stays
+}
+
+type snapshot struct {
+	offset int64
+	data   []byte
+}
+
+// Repair replaces the damage from d.From to d.To, which may be any part of one entry of Damage, by the batches of another replica.
+// It verifies their checksums, offsets and leader epochs, writes a new segment beside the damaged one, brings transaction indexes and
+// producers up to date, and swaps the segments as the cleaner does. Until then, and after any error or crash, the damaged file is
+// untouched. Appends and reads go on, but no other rewriting may run, and a Flush should follow.
+//
+// The source may be compacted less than this log. The owner must therefore lower the progress of compaction to d.From first.
+//
+// A *RefusedError is about the source's batches, and a *DamageError means that the source had none of the offsets. seglog.ErrChanged
+// means that the log or its damage has changed.
+func (p *Partition) Repair(ctx context.Context, d Damage, o RepairOptions) error {
+	r := &repair{RepairOptions: o, p: p, want: offsetRange{d.From, d.To}, generation: p.Generation(), epoch: model.NoEpoch}
+	err := r.sealDamaged()
+	if err == nil {
+		err = r.rewrite(ctx)
+	}
+	if err == nil {
+		err = p.log.Finish(r.new)
+	}
+	if err == nil {
+		err = r.correctLater(ctx)
+	}
+	if err == nil {
+		err = r.swap()
+	}
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, segment.ErrSync) {
+		return p.fail(err)
+	}
+	if r.old != nil && (r.old.Retired() || p.Generation() != r.generation) && p.Err() == nil {
+		err = seglog.ErrChanged
+	}
+	if !errors.Is(err, seglog.ErrInterrupted) { // otherwise the next Open installs them
+		err = errors.Join(err, p.Discard(r.new))
+	}
+	return fmt.Errorf("%s: repair of offsets %d to %d: %w", p.tp, d.From, d.To-1, err)
+}
+
+// sealDamaged finds the damaged segment, and rolls it if it is the active one.
+func (r *repair) sealDamaged() error {
+	p := r.p
+	damage := p.damageIn(r.want.from, r.want.to)
+	if len(damage) == 0 {
+		return errors.Join(p.Err(), seglog.ErrChanged)
+	}
+	r.want.from = max(r.want.from, damage[0].From)
+	if r.old = p.log.From(r.want.from)[0]; r.old == p.log.Active() {
+		if _, err := p.Roll(); err != nil {
+			return err
+		}
+	}
+	return p.Flush() // the swap needs no more than this
+}
+
+// rewrite copies the good batches of the old segment to new ones, with those of the source between them.
+func (r *repair) rewrite(ctx context.Context) (err error) {
+	p := r.p
+	checker := r.old.NewChecker()
+	x, ok := p.in.Owner.Expect(r.old)
+	if !ok || r.old == p.log.Active() {
+		return seglog.ErrChanged
+	}
+	p.withEpochs()(&x)
+	r.end = x.End
+	if r.producers, err = p.producersAt(r.old.Base()); err != nil {
+		return err
+	}
+	if err := r.begin(r.old.Base()); err != nil {
+		return err
+	}
+	_, err = checker.Run(nil, x, segment.Visitor{
+		Batch: func(b record.Batch, _ int64) error { return errors.Join(ctx.Err(), r.add(b)) },
+		Hole: func(h segment.Hole, known bool) error {
+			if !known {
+				return errors.Join(seglog.ErrChanged, r.old.Examine(nil, p.withEpochs()))
+			}
+			return r.fill(ctx, h, x.Start)
+		},
+	})
+	if err != nil {
+		return err
+	}
+	if !r.repaired {
+		return errors.Join(r.lost, ctx.Err())
+	}
+	return errors.Join(r.write(), r.keepModTime())
+}
+
+// keepModTime serves retention, which uses it for segments without timestamps.
+func (r *repair) keepModTime() error {
+	written, err := r.old.ModTime()
+	for _, s := range r.new {
+		if err == nil {
+			err = s.SetModTime(written)
+		}
+	}
+	return err
+}
+
+func (r *repair) current() *segment.Segment { return r.new[len(r.new)-1] }
+
+func (r *repair) begin(base int64) error {
+	s, err := r.p.CreateCleaned(base)
+	if err == nil {
+		r.new = append(r.new, s)
+	}
+	return err
+}
+
+// add appends a batch. Lost segments show as one hole, so it begins a new segment where an append would.
+func (r *repair) add(b record.Batch) error {
+	cfg, s := r.p.Config(), r.current()
+	size := s.Size() + int64(len(r.unwritten))
+	if b.BaseOffset() > s.Base() && (size > 0 && size+int64(len(b)) > int64(cfg.SegmentBytes) || !s.FitsOffset(b.LastOffset())) {
+		if err := errors.Join(r.write(), r.begin(b.BaseOffset()), r.enter(b.BaseOffset())); err != nil {
+			return err
+		}
+	}
+	r.unwritten, r.epoch = append(r.unwritten, b...), b.LeaderEpoch()
+	r.producers.AdvanceTo(r.p.HighWatermark())
+	if err := applyBatch(r.producers, b, r.current()); err != nil || len(r.unwritten) < segment.ScanSize {
+		return err
+	}
+	return r.write()
+}
+
+// enter keeps P9 for a new segment. After a hole, an existing snapshot knows more than the replay.
+func (r *repair) enter(base int64) error {
+	if !r.holed {
+		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
+		return nil
+	}
+	saved, err := r.p.snapshotAt(base)
+	if saved != nil {
+		r.producers = saved
+	}
+	return err
+}
+
+func (r *repair) write() error {
+	if len(r.unwritten) == 0 {
+		return nil
+	}
+	batches := r.unwritten
+	r.unwritten = r.unwritten[:0]
+	return r.current().Append(batches, r.p.Config().IndexIntervalBytes)
+}
+
+// fill appends what the source has for a hole, and keeps a hole for the rest. Offsets below the log start become a gap.
+func (r *repair) fill(ctx context.Context, h segment.Hole, start int64) error {
+	if h.From < start {
+		r.lastGap = max(r.lastGap, min(h.To, start))
+	}
+	at, whole := max(h.From, start), true
+	for at < h.To {
+		next, stays := h.To, true
+		switch {
+		case at < r.want.from:
+			next = min(next, r.want.from)
+		case at < r.want.to:
+			var err error
+			if next, stays, err = r.fetch(ctx, at, h); err != nil {
+				return err
+			}
+		}
+		if stays {
+			whole = false
+			r.keepHole(segment.Hole{From: at, To: next, Cause: h.Cause})
+		}
+		at = next
+	}
+	if whole || h.Pos == h.End {
+		return nil
+	}
+	return r.keepBytes(h)
+}
+
+func (r *repair) keepHole(h segment.Hole) {
+	s := r.current()
+	h.Pos = s.Size() + int64(len(r.unwritten))
+	h.End, r.holed = h.Pos, true
+	holes := s.Holes()
+	if n := len(holes); n > 0 && holes[n-1].Pos == h.Pos {
+		h.From, holes = holes[n-1].From, holes[:n-1]
+	}
+	s.SetHoles(append(holes, h))
+}
+
+// fetch asks the source once, and appends its answer. lost is set if it cannot supply the offsets from from to next.
+func (r *repair) fetch(ctx context.Context, from int64, h segment.Hole) (next int64, lost bool, err error) {
+	to := min(h.To, r.want.to)
+	batches, next, err := r.Source(ctx, from, to)
+	if damaged := (*DamageError)(nil); errors.As(err, &damaged) && damaged.From <= from && damaged.To > from {
+		r.lost = err
+		return min(damaged.To, to), true, nil
+	}
+	if err != nil {
+		return 0, false, err
+	}
+	if next <= from {
+		return 0, false, &RefusedError{Offset: from, End: to, Cause: errors.New("the answer covers no offset")}
+	}
+	check, err := r.newSourceCheck(from, h)
+	if err != nil {
+		return 0, false, err
+	}
+	for b, err := range record.Split(batches) {
+		if err == nil && b.BaseOffset() >= to {
+			err = fmt.Errorf("a batch at offset %d was not asked for", b.BaseOffset())
+		}
+		if err := check.batch(b, err); err != nil {
+			return 0, false, err
+		}
+		if err := r.add(b); err != nil {
+			return 0, false, err
+		}
+	}
+	r.repaired, next = true, max(check.next, min(next, to))
+	return next, false, check.gap(next)
+}
+
+// sourceCheck verifies one answer of the source.
+type sourceCheck struct {
+	*repair
+	// next is the offset that is due. A batch may begin below it, down to floor, only if it holds the log start.
+	next, floor, limit int64
+	onRecord           func(int64) (int32, bool)
+	epochAfter         int32 // of the good batch after the hole
+}
+
+func (r *repair) newSourceCheck(from int64, h segment.Hole) (*sourceCheck, error) {
+	c := &sourceCheck{repair: r, next: from, floor: from, limit: h.To, epochAfter: math.MaxInt32}
+	if from <= r.p.LogStartOffset() && !r.repaired {
+		c.floor = h.From
+	}
+	var x segment.Expect
+	r.p.withEpochs()(&x)
+	if c.onRecord = x.Epoch; x.Epoch == nil {
+		return nil, seglog.ErrChanged
+	}
+	after, ok, err := r.p.firstBatchFrom(h.To)
+	if ok {
+		c.epochAfter = after.LeaderEpoch
+	}
+	return c, err
+}
+
+func (c *sourceCheck) batch(b record.Batch, err error) error {
+	if err == nil {
+		err = b.VerifyCRC() // mutant: unverified-repair
+	}
+	if err == nil && (b.BaseOffset() < c.floor || b.LastOffset() < c.next || b.LastOffset() >= c.limit) {
+		err = fmt.Errorf("a batch of offsets %d to %d does not fit between %d and %d", b.BaseOffset(), b.LastOffset(), c.next, c.limit)
+	}
+	if err == nil {
+		err = c.checkEpoch(b)
+	}
+	if err != nil {
+		return &RefusedError{Offset: c.next, End: c.limit, Cause: err}
+	}
+	if err := c.gap(b.BaseOffset()); err != nil {
+		return err
+	}
+	c.next, c.floor = b.NextOffset(), b.NextOffset()
+	return nil
+}
+
+// checkEpoch compares a batch with the epochs on record. In a copy of a compacted log an epoch may have begun earlier than they say.
+func (c *sourceCheck) checkEpoch(b record.Batch) error {
+	got, at := b.LeaderEpoch(), max(b.BaseOffset(), c.next)
+	want, certain := c.onRecord(at)
+	if certain && (got < want || got > want && at >= c.p.GapsBelow()) || got < c.epoch || got > c.epochAfter {
+		return fmt.Errorf("the batch at offset %d has leader epoch %d, this log has %d there", b.BaseOffset(), got, want)
+	}
+	c.imported.Assign(got, at)
+	c.epochsDiffer = c.epochsDiffer || got != want
+	return nil
+}
+
+// gap accepts that the source has no batch from the due offset to end, if compaction can explain it.
+func (c *sourceCheck) gap(end int64) error {
+	if end <= c.next {
+		return nil
+	}
+	if !c.AcceptGaps && !c.p.Config().CleanupCompact && end > c.p.GapsBelow() {
+		return &RefusedError{Offset: c.next, End: end, Gap: true, Cause: fmt.Errorf("it lacks the offsets up to %d", end)}
+	}
+	c.lastGap = end
+	return nil
+}
+
+// keptSuffix marks the bad bytes of a hole that has outlived its segment.
+const keptSuffix = ".damaged"
+
+// keepBytes saves the bad bytes of a hole that stays, because they may be the last trace of its records.
+func (r *repair) keepBytes(h segment.Hole) error {
+	name := segment.FileName(h.From, keptSuffix)
+	f, err := r.p.in.FS.Open(filepath.Join(r.p.in.Dir, name), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
+	}
+	r.p.mu.Lock()
+	r.p.mu.hasKeptBytes = true
+	r.p.mu.Unlock()
+	if err = r.old.CopyBytes(f, h); err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+// removeKeptBytes removes the files of keepBytes from a log that has no damage any more.
+func (p *Partition) removeKeptBytes() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.mu.hasKeptBytes || p.Err() != nil {
+		return
+	}
+	p.mu.hasKeptBytes = false
+	names, _ := vfs.ReadNames(p.in.FS, p.in.Dir) // the next start tries again
+	for _, name := range names {
+		if filepath.Ext(name) == keptSuffix {
+			_ = p.in.FS.Remove(filepath.Join(p.in.Dir, name))
+		}
+	}
+}
+
+// correctLater corrects what was derived without the damaged batches, or from a more compacted copy of them: the transaction
+// indexes and snapshots of later segments, and the producers in memory. It stops at a snapshot that agrees with the repaired log, or
+// at another hole, whose repair will go on from there. All of this is true of the damaged log too, so it precedes the swap (P9).
+func (r *repair) correctLater(ctx context.Context) error {
+	p := r.p
+	p.checks.rebuilding.Lock()
+	defer p.checks.rebuilding.Unlock()
+	for base, done := r.end, r.holed; !done; {
+		s := p.log.From(base)[0]
+		saved, err := p.snapshotAt(base)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		if saved != nil && r.agreesWith(saved) { // mutant: stale-after-repair
+			break
+		}
+		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
+		err = p.reindex(s, r.producers, func() error {
+			if p.Generation() != r.generation || s.Base() != base {
+				return seglog.ErrChanged
+			}
+			rest := p.log.From(base)[1:]
+			if done = len(rest) == 0 || len(s.Holes()) > 0; !done {
+				base = rest[0].Base()
+			}
+			if len(rest) == 0 && len(s.Holes()) == 0 {
+				return r.adoptProducersLocked()
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	// The last one first: after a crash, a snapshot that agrees must not hide a later one that does not.
+	for _, s := range slices.Backward(r.snapshots) {
+		if err := r.replaceSnapshot(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// agreesWith reports whether a snapshot has the same open transactions as the repaired log, and knows every producer's last batch.
+func (r *repair) agreesWith(saved *producer.State) bool {
+	for theirs := range saved.All() {
+		if ours, ok := r.producers.Get(theirs.ProducerID); theirs.TxnFirstOffset >= 0 && (!ok || ours.TxnFirstOffset < 0) {
+			return false
+		}
+	}
+	r.p.mu.Lock()
+	expiration, now := r.p.expirationMs(), time.Now().UnixMilli()
+	r.p.mu.Unlock()
+	for ours := range r.producers.All() {
+		theirs, ok := saved.Get(ours.ProducerID)
+		if !ok && ours.TxnFirstOffset < 0 && now-ours.LastTimestamp >= expiration {
+			continue
+		}
+		if !ok || theirs.TxnFirstOffset != ours.TxnFirstOffset || theirs.Epoch < ours.Epoch ||
+			theirs.Epoch == ours.Epoch && theirs.LastOffset < ours.LastOffset {
+			return false
+		}
+	}
+	return true
+}
+
+// adoptProducersLocked puts the replay in the place of the producers, once it has reached the log end.
+func (r *repair) adoptProducersLocked() error {
+	p := r.p
+	if err := p.correctOpenTxns(r.producers); err != nil {
+		return err
+	}
+	p.mu.producers.Adopt(r.producers)
+	p.mu.producers.Expire(time.Now().UnixMilli(), p.expirationMs())
+	p.publishLocked(func(b *bounds) { p.commitLocked(b, b.HighWatermark) })
+	// Those of clean stops were taken from the producers in memory.
+	for _, at := range slices.Clone(p.mu.snapshots) {
+		if at > r.want.from && p.log.From(at)[0].Base() != at {
+			if err := p.removeSnapshotLocked(at); err != nil {
+				return err
+			}
+		}
+	}
+	return p.syncFolder()
+}
+
+func (r *repair) replaceSnapshot(s snapshot) error {
+	p := r.p
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	if p.Generation() != r.generation || p.Err() != nil {
+		return errors.Join(p.Err(), seglog.ErrChanged)
+	}
+	if err := vfs.WriteFileAtomic(p.in.FS, p.snapshotPath(s.offset), s.data); err != nil {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i, listed := slices.BinarySearch(p.mu.snapshots, s.offset); !listed {
+		p.mu.snapshots = slices.Insert(p.mu.snapshots, i, s.offset)
+	}
+	return nil
+}
+
+func (r *repair) swap() error {
+	p := r.p
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	p.mu.Lock()
+	if p.Generation() == r.generation && r.epochsDiffer {
+		p.mu.epochs.Splice(r.imported, r.want.to)
+		p.mu.epochsUnsaved = true
+	}
+	p.mu.Unlock()
+	return p.replace(r.generation, []*segment.Segment{r.old}, r.new, r.lastGap)
+}

@@ -83,7 +83,7 @@ func (b *Broker) Apply(d *metadata.Delta) {
 	if d.Old.UnderKRaft() && !d.New.UnderKRaft() {
 		b.leaveKRaft(d.New)
 	}
-	if shutdownBegins(d) {
+	if shutdownBegins(d) || b.expectsLogEndQueries(d) {
 		b.registration.HeartbeatNow()
 	}
 	for _, l := range c.leaderships {

@@ -101,6 +101,7 @@ func New(o Options) (*Broker, error) {
 	b.registration = registration.New(registration.Options{
 		NodeID: o.NodeID, Controller: o.Controller, Config: b.Config, Logger: b.log, Loops: &b.loops, Dirs: o.Dirs,
 		ProbeDirs: b.store.ProbeDirs, MetadataOffset: func() int64 { return b.Image().Offset() },
+		LogEnd: b.logEnd,
 	})
 	b.isr = isr.Options{Self: o.NodeID, SelfEpoch: b.Epoch, Cluster: members{b}, Lag: o.Config.Replication.LagTimeMax, Base: time.Now()}
 	b.compactor, b.leaderCheck = b.newCompactor(), b.newLeaderCheck()

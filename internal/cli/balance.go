@@ -57,7 +57,7 @@ func (o Options) leaderCommand() *cobra.Command {
 	}
 	r := o.remote(c)
 	r.complete(c, -1, topicNames)
-	unclean := c.Flags().Bool("unclean", false, "give partitions without a leader to any running replica; records that it lacks are lost")
+	unclean := c.Flags().Bool("unclean", false, "give partitions without a leader to the running replica with the longest log; records that it lacks are lost")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		how := kadm.ElectPreferredReplica
 		if *unclean {

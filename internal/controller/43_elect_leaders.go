@@ -2,6 +2,7 @@ package controller
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,20 +22,28 @@ var (
 	errNobodyEligible   = refuse(kerr.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.")
 )
 
+// errLogEndsPending makes the sender repeat a request for an unclean election. The wait ends within a broker's session.
+var errLogEndsPending = fmt.Errorf("the running replicas have not all told where their logs end: %w", kerr.NotController)
+
 // electLeaders answers ElectLeaders (key 43). A preferred election picks the first replica of the assignment. An unclean one
-// gives a leaderless partition to any live replica. The answer to a request for all partitions omits those that need no election.
-func (v *view) electLeaders(req *kmsg.ElectLeadersRequest) decision {
+// gives a leaderless partition to the live replica with the most complete log. The answer to a request for all partitions omits
+// those that need no election.
+func (v *view) electLeaders(req *kmsg.ElectLeadersRequest) (decision, error) {
 	resp := req.ResponseKind().(*kmsg.ElectLeadersResponse)
 	kind := req.ElectionType
 	if req.Version == 0 {
 		kind = preferredElection
 	}
 	if kind != preferredElection && kind != uncleanElection {
-		return decision{response: refuseElections(req, resp, refuse(kerr.InvalidRequest, "Unknown election type %d", kind))}
+		return decision{response: refuseElections(req, resp, refuse(kerr.InvalidRequest, "Unknown election type %d", kind))}, nil
 	}
 	var records []metadata.Record
+	var pending error
 	elect := func(out *kmsg.ElectLeadersResponseTopic, index int32, all bool) {
 		r, err := v.electLeader(out.Topic, index, kind)
+		if errors.Is(err, errLogEndsPending) {
+			pending = err
+		}
 		if all && errors.Is(err, errNoElectionNeeded) {
 			return
 		}
@@ -54,7 +63,7 @@ func (v *view) electLeaders(req *kmsg.ElectLeadersRequest) decision {
 			}
 			resp.Topics = append(resp.Topics, out)
 		}
-		return decision{response: resp, records: records, visible: true}
+		return decision{response: resp, records: records, visible: true}, pending
 	}
 	for i := range req.Topics {
 		out := kmsg.ElectLeadersResponseTopic{Topic: req.Topics[i].Topic}
@@ -63,7 +72,7 @@ func (v *view) electLeaders(req *kmsg.ElectLeadersRequest) decision {
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	return decision{response: resp, records: records, visible: true}
+	return decision{response: resp, records: records, visible: true}, pending
 }
 
 // refuseElections gives everything that a request mentions the same error.
@@ -105,11 +114,14 @@ func (v *view) electLeader(topic string, index int32, kind int8) (metadata.Recor
 		}
 		c.election = electUnclean
 	}
-	if r := c.record(); r != nil {
+	if r := c.record(); r != nil && r.Leader >= 0 {
 		return r, nil
 	}
 	if kind == preferredElection {
 		return nil, errPreferredAbsent
+	}
+	if c.awaitsReports {
+		return nil, errLogEndsPending
 	}
 	return nil, errNobodyEligible
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -93,6 +94,9 @@ func (v *view) reassign(topic string, index int32, target []int32, mayResize boo
 // them.
 func (c *partitionChange) superseded(target []int32) []int32 {
 	given := without(c.old.Adding, target)
+	if c.old.Leader == model.NoLeader {
+		return without(given, c.lastInSync()) // one of them may hold the only complete log
+	}
 	if left := without(c.old.ISR, given); len(left) < min(c.minISR, len(c.old.ISR)) {
 		return without(given, c.old.ISR)
 	}

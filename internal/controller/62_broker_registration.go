@@ -130,7 +130,7 @@ func (v *view) registrationRecords(req *kmsg.BrokerRegistrationRequest, old *met
 		return []metadata.Record{next}, nil
 	}
 	clean := req.PreviousBrokerEpoch > 0 && req.PreviousBrokerEpoch == v.img.LastEpoch(next.ID)
-	records, err := v.brokerLeaves(next.ID, next, v.elrEnabled() && !clean)
+	records, err := v.brokerLeaves(next.ID, next, !clean)
 	if err != nil {
 		return nil, fmt.Errorf("registration of broker %d: %w", next.ID, err)
 	}

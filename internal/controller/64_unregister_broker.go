@@ -2,6 +2,7 @@ package controller
 
 import (
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -25,6 +26,9 @@ func (v *view) unregisterBroker(req *kmsg.UnregisterBrokerRequest) decision {
 		}
 		c := after.newPartitionChange(t, index)
 		c.isr = without(p.ISR, []int32{b.ID})
+		if p.Leader == model.NoLeader && len(c.lastInSync()) > 1 {
+			c.lost = []int32{b.ID} // the election has been waiting for it, and goes on with the other last in-sync replicas
+		}
 		return c
 	})
 	if err != nil {

@@ -105,7 +105,9 @@ func (v *view) loseReplica(t *metadata.Topic, index, broker int32) *metadata.Par
 	c.isr = without(c.isr, []int32{broker})
 	c.placed = &placedReplica{broker, model.MissingDirectory}
 	r := c.record()
-	if r != nil {
+	if r != nil && len(c.lastInSync()) > 1 {
+		log.Warn("a broker has lost a replica of a partition that has no leader")
+	} else if r != nil {
 		log.Error("the last complete copy of a partition is in none of its broker's log directories: put its directory back into"+
 			" log.dirs, or give up its records with unclean.leader.election.enable=true for the topic", zap.Stringer("directory", t.Partitions[index].Directory(broker)))
 	}

@@ -46,6 +46,7 @@ func (w *world) alterISR(leader int32, topic string, isr ...int32) kmsg.AlterPar
 
 func TestAlterPartitionShrinksAndExpands(t *testing.T) {
 	w := newWorld(t, 3)
+	w.quiet = true
 	w.create("t", []int32{1, 2, 3})
 	got := w.alterISR(1, "t", 1, 2)
 	require.Zero(t, got.ErrorCode)

@@ -88,9 +88,11 @@ func TestUncleanElectionsAllowedByARestart(t *testing.T) {
 			n := controllerOn(t, disk, settings...)
 			n.join(2, 1)
 			n.join(3, 1)
-			handle[*kmsg.CreateTopicsResponse](n, createRequest(assigned("t", []int32{2, 3})))
+			handle[*kmsg.CreateTopicsResponse](n, createRequest(assigned("t", []int32{3})))
 			leader := func() int32 { return n.q.Image().Topic("t").Partitions[0].Leader }
-			n.beat(10*time.Second, 2) // 3 falls behind, then 2 is gone
+			w := &world{t: t, v: &view{img: n.q.Image()}}
+			lost := w.assignRequest(3, "t", model.LostDirectory, w.part("t", 0).Incarnation(3))
+			handle[*kmsg.AssignReplicasToDirsResponse](n, lost)
 			n.beat(20*time.Second, 3)
 			require.Equal(t, model.NoLeader, leader())
 			n.stop()

@@ -49,7 +49,7 @@ func (v *view) afterBroker(change metadata.Record, edit func(after *view, t *met
 func (v *view) brokerLeaves(id int32, change metadata.Record, lost bool) ([]metadata.Record, error) {
 	return v.afterBroker(change, func(after *view, t *metadata.Topic, index int32) *partitionChange {
 		p := t.Partitions[index]
-		if !slices.Contains(p.ISR, id) && p.Leader != id && (!lost || !slices.Contains(p.ELR, id)) {
+		if !slices.Contains(p.ISR, id) && !mayBeAwaited(p, id) && (!lost || !slices.Contains(p.ELR, id)) {
 			return nil
 		}
 		c := after.newPartitionChange(t, index)
@@ -59,6 +59,11 @@ func (v *view) brokerLeaves(id int32, change metadata.Record, lost bool) ([]meta
 		}
 		return c
 	})
+}
+
+// mayBeAwaited reports whether an election may be waiting for a broker's log end, and could go on once the broker is offline.
+func mayBeAwaited(p *metadata.Partition, id int32) bool {
+	return p.Leader == model.NoLeader && p.HasReplica(id)
 }
 
 // brokerReturns holds elections for the leaderless partitions of a broker that was unfenced.
@@ -77,7 +82,7 @@ func (v *view) brokerReturns(id int32, change metadata.Record) ([]metadata.Recor
 func (v *view) dirsFail(id int32, change metadata.Record, failed []model.UUID) ([]metadata.Record, error) {
 	return v.afterBroker(change, func(after *view, t *metadata.Topic, index int32) *partitionChange {
 		p := t.Partitions[index]
-		if !slices.Contains(p.ISR, id) || !slices.Contains(failed, p.Directory(id)) {
+		if !slices.Contains(p.ISR, id) && !mayBeAwaited(p, id) || !slices.Contains(failed, p.Directory(id)) {
 			return nil
 		}
 		c := after.newPartitionChange(t, index)

@@ -288,7 +288,7 @@ func TestElectionsWithoutELR(t *testing.T) {
 	require.Equal(t, state{leader: -1, isr: []int32{1}, leaderEpoch: 1}, w.state("t"))
 	w.restart(2, 2, true)
 	require.Equal(t, int32(-1), w.state("t").leader)
-	w.restart(1, 2, false)
+	w.restart(1, 2, true)
 	require.Equal(t, state{leader: 1, isr: []int32{1}, leaderEpoch: 2}, w.state("t"))
 }
 

@@ -29,7 +29,7 @@ func (v *view) decide(req kmsg.Request) (decision, error) {
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
 		return v.alterUserSCRAMCredentials(r), nil
 	case *kmsg.ElectLeadersRequest:
-		return v.electLeaders(r), nil
+		return v.electLeaders(r)
 	case *kmsg.IncrementalAlterConfigsRequest:
 		return v.incrementalAlterConfigs(r), nil
 	case *kmsg.AlterPartitionAssignmentsRequest:
@@ -45,7 +45,7 @@ func (v *view) decide(req kmsg.Request) (decision, error) {
 	case *kmsg.BrokerRegistrationRequest:
 		return v.registerBroker(r), nil
 	case *kmsg.BrokerHeartbeatRequest:
-		return v.brokerHeartbeat(r), nil
+		return v.exchangeLogEnds(r, v.brokerHeartbeat(r))
 	case *kmsg.UnregisterBrokerRequest:
 		return v.unregisterBroker(r), nil
 	case *kmsg.AllocateProducerIDsRequest:

@@ -30,9 +30,11 @@
 //	    this loop was running. The broker in this process is never fenced for silence: it shares our fate.
 //	C6  Every request costs at most maxPartitionsPerRequest new partitions.
 //	C7  A replica whose log is gone begins a new incarnation, at the latest when another replica leads. It is in no ISR and no
-//	    ELR then, and not the last known leader: only an unclean election that an operator allows or asks for makes an empty
+//	    ELR then, and not among the last in-sync replicas: only an unclean election that an operator allows or asks for makes an empty
 //	    log lead.
 //	C8  A broker is evicted before its session ends only if two other brokers report it, or the only other one. It stays in every
 //	    partition that would be left with fewer than min.insync.replicas, and is fenced only if there is no such partition. So a
 //	    suspicion never removes a last replica and never causes an unclean election.
+//	C9  A replica outside the ISR and the ELR leads only after its log was compared with that of every replica that was in sync and
+//	    may hold more. An election that goes without such a replica is reported to Options.DataLost.
 package controller

@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -22,6 +23,8 @@ type world struct {
 	t   testing.TB
 	v   *view
 	rng *rand.Rand
+	// quiet keeps brokers from answering queries for log ends by themselves.
+	quiet bool
 }
 
 // newWorld returns a bootstrapped cluster with live brokers 1..n. None of them shares the controller's process.
@@ -70,6 +73,7 @@ func ask[R kmsg.Response](w *world, req kmsg.Request) R {
 	if d.committed != nil && len(d.records) > 0 {
 		d.committed(w.v.img.Offset())
 	}
+	w.answerQueries()
 	return d.response.(R)
 }
 
@@ -122,6 +126,32 @@ func (w *world) silence(id int32) {
 	records, err := w.v.fence(w.broker(id), "test")
 	require.NoError(w.t, err)
 	w.apply(records...)
+	w.answerQueries()
+}
+
+// answerQueries lets the brokers report logs that are all alike, until the controller has no more queries.
+func (w *world) answerQueries() {
+	w.t.Helper()
+	for again := !w.quiet; again; {
+		again = false
+		for b := range w.v.img.Brokers() {
+			s := &w.v.sessions.of(b.ID, b.Epoch, w.v.now).logEndState
+			ends := w.logEnds(b.ID, w.v.queryLogEnds(b.ID, s), private.LogEnd{Offset: 1})
+			w.apply(w.v.takeLogEnds(b.ID, s, ends)...)
+			again = again || len(ends) > 0
+		}
+	}
+}
+
+// logEnds returns the answers of a broker that has applied everything, and whose logs all end alike.
+func (w *world) logEnds(id int32, queries []private.LogEndQuery, end private.LogEnd) (ends []private.LogEnd) {
+	for _, q := range queries {
+		p := w.v.img.TopicByID(q.Topic).Partition(q.Partition)
+		end.Topic, end.Partition, end.Incarnation = q.Topic, q.Partition, p.Incarnation(id)
+		end.LeaderEpoch, end.PartitionEpoch = p.LeaderEpoch, p.PartitionEpoch
+		ends = append(ends, end)
+	}
+	return ends
 }
 
 // restart brings a broker back in a new process, after a clean shutdown or not.
@@ -167,7 +197,11 @@ type state struct {
 
 func (w *world) state(topic string) state {
 	p := w.part(topic, 0)
-	return state{p.Leader, empty(p.ISR), empty(p.ELR), empty(p.LastKnownELR), p.LeaderEpoch, p.Recovering}
+	s := state{p.Leader, empty(p.ISR), empty(p.ELR), empty(p.LastKnownELR), p.LeaderEpoch, p.Recovering}
+	if p.Leader != model.NoLeader {
+		s.last = nil // as DescribeTopicPartitions shows it
+	}
+	return s
 }
 
 func empty(s []int32) []int32 {

@@ -273,6 +273,7 @@ func (c *Controller) submit(ctx context.Context, d decision) (*batch, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.reportElections(l.img, d.records)
 	c.prune()
 	l.turn, l.img, l.inFlight = b.turn, next, append(l.inFlight, b)
 	for _, res := range delta.Configs {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/dataloss"
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/quorum"
@@ -47,6 +48,8 @@ type Options struct {
 	Logger *zap.Logger
 	// Quotas enforces controller_mutation_rate. Nil enforces nothing.
 	Quotas *quota.Manager
+	// DataLost is told of every election that may lose committed records. It must not block, and may be nil.
+	DataLost func(dataloss.Event)
 	// Scheduler is nil except in a simulation, which calls Run and Handle from its own loops.
 	Scheduler loop.Scheduler
 }

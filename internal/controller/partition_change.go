@@ -1,11 +1,12 @@
 package controller
 
 import (
-	"cmp"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/dataloss"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // electionKind selects the candidates of an election.
@@ -25,13 +26,16 @@ const (
 //
 //	ISR member that goes while the ISR is below min.insync.replicas  -> ELR: it still holds all that is committed
 //	ISR empty                                                        -> a member of the ELR may lead
-//	both empty                                                       -> the last leader may lead, as an unclean election
-//	none of these, and unclean elections are allowed                 -> any live replica may lead, older incarnations first,
-//	                                                                    one whose log is missing last, and empty
+//	both empty                                                       -> the most complete log leads, once all replicas that
+//	                                                                    may hold it have reported (log_election.go)
+//	none of these, and unclean elections are allowed                 -> the most complete log of a live replica leads; a
+//	                                                                    replica whose log is missing comes last, and empty
 type partitionChange struct {
-	topic model.UUID
-	index int32
-	old   *metadata.Partition
+	v         *view
+	topicName string
+	topic     model.UUID
+	index     int32
+	old       *metadata.Partition
 
 	// The wanted state; start from newPartitionChange.
 	isr, replicas, adding, removing []int32
@@ -45,6 +49,8 @@ type partitionChange struct {
 	released []int32
 	// placed is the directory that a broker has reported for its replica, or nil.
 	placed *placedReplica
+	// leaderEnd is what the leader has reported about the present state of the partition, or nil.
+	leaderEnd *private.LogEnd
 
 	election electionKind
 	// incarnation is given to newly added replicas (C3).
@@ -56,7 +62,13 @@ type partitionChange struct {
 	// onlyDirectory is where a new replica on a broker will be, zero when the broker has a choice.
 	onlyDirectory func(broker int32) model.UUID
 
-	newELR, newLastKnown []int32
+	// The results of record.
+	newELR []int32
+	// loss is set by an election that may lose committed records. abandoned are the replicas that an unclean one has gone without.
+	loss      dataloss.Kind
+	abandoned []int32
+	// awaitsReports is set if an unclean election only waits for the log ends of live replicas.
+	awaitsReports bool
 }
 
 // placedReplica is a broker's replica in one of its log directories.
@@ -69,7 +81,7 @@ type placedReplica struct {
 func (v *view) newPartitionChange(t *metadata.Topic, index int32) *partitionChange {
 	p := t.Partitions[index]
 	c := &partitionChange{
-		topic: t.ID, index: index, old: p,
+		v: v, topicName: t.Name, topic: t.ID, index: index, old: p,
 		isr: p.ISR, replicas: p.Replicas, adding: p.Adding, removing: p.Removing, recovering: p.Recovering,
 		election: electAny, incarnation: v.img.NextIncarnation(), minISR: v.minISR(t.Name), elr: v.elrEnabled(),
 		usable: v.usable, onlyDirectory: v.onlyDirectory,
@@ -104,6 +116,10 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	c.setISR(r)
 	c.release(r)
 	c.setAssignment(r)
+	c.setSyncHistory(r)
+	if !clean {
+		c.noteElection(r)
+	}
 	if c.recovering != c.old.Recovering {
 		r.Recovering = &c.recovering
 	}
@@ -130,12 +146,12 @@ func (c *partitionChange) completeReassignment() {
 
 // targetELR computes which replicas outside the ISR hold all committed records.
 func (c *partitionChange) targetELR() {
-	c.newELR, c.newLastKnown = c.old.ELR, c.old.LastKnownELR
+	c.newELR = c.old.ELR
 	if !c.elr {
 		return
 	}
 	if c.meetsMinISR() {
-		c.newELR, c.newLastKnown = nil, nil
+		c.newELR = nil
 		return
 	}
 	candidates := append(slices.Clone(c.old.ELR), c.old.ISR...)
@@ -143,14 +159,12 @@ func (c *partitionChange) targetELR() {
 	candidates = slices.Compact(candidates)
 	candidates = keepOnly(without(candidates, c.isr), c.replicas)
 	c.newELR = without(candidates, c.lost)
-	// Kept only for the time without a leader, see setELR.
-	c.newLastKnown = nil
 }
 
 // meetsMinISR reports whether the ISR is large enough to commit anything.
 func (c *partitionChange) meetsMinISR() bool { return len(c.isr) >= min(c.minISR, len(c.replicas)) }
 
-// elect chooses the leader and reports whether the election is clean, that is, loses no committed record.
+// elect chooses the leader and reports whether the election is clean, that is, known to lose no committed record.
 func (c *partitionChange) elect(r *metadata.PartitionChangeRecord) (clean bool) {
 	leader, clean := c.chooseLeader()
 	if leader == c.old.Leader && clean {
@@ -187,22 +201,12 @@ func (c *partitionChange) chooseLeader() (leader int32, clean bool) {
 	if i := slices.IndexFunc(c.replicas, c.isCleanCandidate); i >= 0 {
 		return c.replicas[i], true
 	}
-	if last, ok := c.lastLeader(); ok {
-		return last, false
+	e := c.electByLogs()
+	if e.leader == model.NoLeader && c.election == electUnclean { // mutant: unclean-election
+		e = c.electUncleanly()
 	}
-	if c.election == electUnclean { // mutant: unclean-election
-		// Older incarnations come first, because a newer one probably holds less.
-		oldest := slices.Clone(c.replicas)
-		slices.SortStableFunc(oldest, func(a, b int32) int { return cmp.Compare(c.incarnationOf(a), c.incarnationOf(b)) })
-		if i := slices.IndexFunc(oldest, c.mayLead); i >= 0 {
-			return oldest[i], false
-		}
-		if i := slices.IndexFunc(oldest, c.mayLeadEmpty); i >= 0 {
-			c.renewed = append(c.renewed, oldest[i])
-			return oldest[i], false
-		}
-	}
-	return model.NoLeader, true
+	c.loss = e.loss
+	return e.leader, e.leader == model.NoLeader
 }
 
 // mayLead reports whether a replica is online, whatever records it holds.
@@ -243,47 +247,27 @@ func (c *partitionChange) isCleanCandidate(r int32) bool {
 	return in && slices.Contains(c.replicas, r) && c.mayLead(r)
 }
 
-// lastLeader returns the last known leader. It is the best unclean choice, because no replica had more records.
-func (c *partitionChange) lastLeader() (int32, bool) {
-	if !c.elr || len(c.isr)+len(c.newELR) > 0 || len(c.old.LastKnownELR) != 1 {
-		return 0, false
-	}
-	last := c.old.LastKnownELR[0]
-	return last, slices.Contains(c.replicas, last) && !slices.Contains(c.renewed, last) && c.mayLead(last)
-}
-
 func (c *partitionChange) setELR(r *metadata.PartitionChangeRecord, clean bool) {
 	if !clean || !c.elr {
-		c.newELR, c.newLastKnown = nil, nil
-	}
-	leaderless := r.Leader == model.NoLeader || r.Leader == metadata.NoLeaderChange && c.old.Leader == model.NoLeader
-	if c.elr && leaderless {
-		c.newLastKnown = keepOnly(c.old.LastKnownELR, c.replicas)
-		last := []int32{c.old.Leader}
-		if c.old.Leader == model.NoLeader { // mutant: forget-last-leader
-			last = c.old.ISR // without an ELR, the ISR kept the last leader
-		}
-		if last = keepOnly(last, c.replicas); len(c.isr) == 0 && len(last) == 1 {
-			c.newLastKnown = last
-		}
-		c.newLastKnown = without(c.newLastKnown, c.renewed)
+		c.newELR = nil
 	}
 	if !slices.Equal(c.newELR, c.old.ELR) {
 		r.ELR = present(c.newELR)
 	}
-	if !slices.Equal(c.newLastKnown, c.old.LastKnownELR) {
-		r.LastKnownELR = present(c.newLastKnown)
-	}
 }
 
-// setISR writes the ISR. Without an ELR the last member stays in it, as the only record of which replica may lead, unless that
-// member has lost its log.
+// keepsLastISR reports whether an ISR that would become empty stays as it is. Without an ELR that is the only record of which
+// replica holds every committed record. After an unclean shutdown another replica may hold more, so then the logs decide.
+func (c *partitionChange) keepsLastISR() bool {
+	if c.elr || len(c.isr) > 0 || len(without(c.old.ISR, c.renewed)) == 0 || !containsAll(c.replicas, c.old.ISR) {
+		return false
+	}
+	return len(keepOnly(c.old.ISR, c.lost)) == 0 || !c.othersWereInSync() // mutant: crashed-stays-last-in-isr
+}
+
 func (c *partitionChange) setISR(r *metadata.PartitionChangeRecord) {
-	if len(c.isr) == 0 && !c.elr && len(without(c.old.ISR, c.renewed)) > 0 {
-		if containsAll(c.replicas, c.old.ISR) {
-			return
-		}
-		c.isr = c.replicas[:1] // the last member left the assignment; only an unclean election comes here
+	if c.keepsLastISR() {
+		return
 	}
 	if !slices.Equal(c.isr, c.old.ISR) {
 		r.ISR = present(c.isr)
@@ -330,7 +314,8 @@ func (c *partitionChange) setAssignment(r *metadata.PartitionChangeRecord) {
 
 func isNoChange(r *metadata.PartitionChangeRecord) bool {
 	return r.Leader == metadata.NoLeaderChange && r.Replicas == nil && r.ISR == nil && r.Adding == nil && r.Removing == nil &&
-		r.ELR == nil && r.LastKnownELR == nil && r.Directories == nil && r.Incarnations == nil && r.Recovering == nil
+		r.ELR == nil && r.LastKnownELR == nil && r.Directories == nil && r.Incarnations == nil && r.Recovering == nil &&
+		r.FormerISR == nil
 }
 
 // present makes an empty list differ from an absent one.

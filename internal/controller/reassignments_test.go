@@ -155,7 +155,7 @@ func TestCancelThatWouldLoseData(t *testing.T) {
 				return
 			}
 			require.Equal(t, int32(-1), p.Leader)
-			require.Equal(t, !tc.elr, len(p.ISR) == 1)
+			require.Empty(t, p.ISR, "no replica may pass for complete")
 		})
 	}
 }

@@ -114,7 +114,7 @@ func TestLostReplicaGetsANewIncarnation(t *testing.T) {
 		},
 		"a replica that is behind is better than an empty one": {
 			replicas: []int32{1, 2}, settings: []string{uncleanKey, "true"}, prepare: func(w *world) { w.alterISR(1, "t", 1) },
-			want: state{leader: 2, isr: []int32{2}, leaderEpoch: 1, isRecovering: true},
+			want: state{leader: 2, isr: []int32{2}, leaderEpoch: 2, isRecovering: true},
 		},
 		"an empty one is better than none, where that is allowed": {
 			replicas: []int32{1}, settings: []string{uncleanKey, "true"},

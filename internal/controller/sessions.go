@@ -22,6 +22,8 @@ type sessions struct {
 	// reports holds the suspicions in the last heartbeat of each broker.
 	reports []report
 	counts  evictionCounts
+	// elections outlasts a reset, because it holds counters.
+	elections electionState
 }
 
 // session is the liveness of one broker registration.
@@ -29,6 +31,7 @@ type session struct {
 	epoch       int64
 	lastContact time.Time
 	suspicionState
+	logEndState
 	// ended lets another process take the broker id at once. It is set when the broker was allowed to stop, or is fenced and has
 	// never contacted this controller.
 	ended bool
@@ -55,6 +58,8 @@ func newSessions(timeout time.Duration, local int32) *sessions {
 // reset gives every registered broker a fresh session.
 func (s *sessions) reset(img *metadata.Image, now time.Time) {
 	s.byID, s.reports = map[int32]*session{}, nil
+	s.elections.scanned = nil
+	s.elections.waits.Store(nil)
 	s.openMissing(img, now)
 }
 

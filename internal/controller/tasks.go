@@ -36,6 +36,7 @@ var tasks = []task{
 	{"evict a suspected broker", evictionDue, (*Controller).evictSuspect},
 	{"give partitions other leaders", balanceDue, (*Controller).balance},
 	{"elect leaders for partitions without one", uncleanElectionDue, (*Controller).electMissingLeaders},
+	{"note which brokers elections wait for", surveyDue, (*Controller).publishWaits},
 	{"note which brokers are away", absenceDue, submitting((*view).recordAbsences)},
 	{"release the compacted partitions of a broker that is away", releaseDue, (*Controller).release},
 	{"add replicas to an internal topic", internalReplicasDue, submitting((*view).addInternalReplicas)},

@@ -90,7 +90,7 @@ func TestUnregisteredBrokerIsReleasedLater(t *testing.T) {
 func TestUnregisteredBrokerIsKnownByItsEpoch(t *testing.T) {
 	for clean, want := range map[bool]state{
 		true:  {leader: 1, isr: []int32{1}, leaderEpoch: 3},
-		false: {leader: 2, isr: []int32{2}, leaderEpoch: 3, isRecovering: true},
+		false: {leader: 1, isr: []int32{1}, leaderEpoch: 3, isRecovering: true}, // by a comparison of the logs
 	} {
 		w := newWorld(t, 3)
 		w.create("t", []int32{1, 2, 3})
@@ -99,7 +99,7 @@ func TestUnregisteredBrokerIsKnownByItsEpoch(t *testing.T) {
 		epoch := w.broker(1).Epoch
 		require.Equal(t, answer{}, w.unregister(1))
 		w.restart(2, 2, false)
-		require.Equal(t, state{leader: model.NoLeader, elr: []int32{1}, last: []int32{2}, leaderEpoch: 2}, w.state("t"), "2 may have lost records")
+		require.Equal(t, state{leader: model.NoLeader, elr: []int32{1}, last: []int32{2, 1}, leaderEpoch: 2}, w.state("t"), "2 may have lost records")
 		r := registration(1, 1)
 		if clean {
 			r.PreviousBrokerEpoch = epoch

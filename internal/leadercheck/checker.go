@@ -148,7 +148,7 @@ func (c *Checker) Confirm(img *metadata.Image, tp model.TopicPartition, leaderEp
 func electable(img *metadata.Image, p *metadata.Partition) (ids []int32) {
 	for _, id := range p.Replicas {
 		b := img.Broker(id)
-		eligible := slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id) || slices.Contains(p.LastKnownELR, id)
+		eligible := slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id)
 		if id != p.Leader && (eligible || b != nil && !b.Fenced) {
 			ids = append(ids, id)
 		}

@@ -78,7 +78,8 @@ const (
 	partitionISRDiffers   = 1 << 3 // ISR follows; else it equals Replicas
 	partitionDirectories  = 1 << 4 // Directories follow; else all are unknown
 	partitionIncarnations = 1 << 5 // one incarnation per replica follows; else one for all
-	partitionKnownFlags   = 1<<6 - 1
+	partitionHasFormerISR = 1 << 6 // FormerISR follows
+	partitionKnownFlags   = 1<<7 - 1
 )
 
 func (r *PartitionRecord) code(c *coder) {
@@ -113,6 +114,12 @@ func (r *PartitionRecord) code(c *coder) {
 		p.Directories = make([]model.UUID, len(p.Replicas))
 	}
 	p.codeIncarnations(c, f&partitionIncarnations != 0)
+	if f&partitionHasFormerISR != 0 {
+		if c.reading {
+			p.FormerISR = &FormerISR{}
+		}
+		p.FormerISR.code(c)
+	}
 }
 
 func (p *Partition) codeIncarnations(c *coder, each bool) {
@@ -141,6 +148,7 @@ func (p *Partition) flags() uint8 {
 	set(partitionRecovering, p.Recovering)
 	set(partitionReassigning, len(p.Adding)+len(p.Removing) > 0)
 	set(partitionHasELR, len(p.ELR)+len(p.LastKnownELR) > 0)
+	set(partitionHasFormerISR, p.FormerISR != nil)
 	set(partitionISRDiffers, !slices.Equal(p.ISR, p.Replicas))
 	set(partitionDirectories, len(p.Directories) != len(p.Replicas) ||
 		slices.ContainsFunc(p.Directories, func(d model.UUID) bool { return !d.IsZero() }))
@@ -198,6 +206,9 @@ func (r *PartitionChangeRecord) code(c *coder) {
 		present(c, &r.Incarnations, c.i64s)
 	}
 	optional(c, &r.Recovering, c.boolean)
+	if r.FormerISR != nil { // the kind of the record tells a reader
+		r.FormerISR.code(c)
+	}
 }
 
 func (r *RemoveTopicRecord) code(c *coder) { c.uuid(&r.ID) }

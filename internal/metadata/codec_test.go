@@ -26,6 +26,9 @@ func everyRecord() []Record {
 		Replicas: []int32{4, 1, 2}, ISR: []int32{1}, Adding: []int32{4}, Removing: []int32{2}, ELR: []int32{2}, LastKnownELR: []int32{4},
 		Directories: []model.UUID{{}, id(9), id(8)}, Incarnations: []int64{12, 1, 1 << 40}, Leader: 1, LeaderEpoch: 5, PartitionEpoch: 6, Recovering: true,
 	}}
+	former := &FormerISR{Replicas: []int32{3, 2}, LogEnd: 300, HighWatermark: 290}
+	shrunk := part(id(1), 2, 1, 2, 3)
+	shrunk.State.ISR, shrunk.State.FormerISR = []int32{1}, former
 	return []Record{
 		&ClusterRecord{ClusterID: "5L6g3nShT-eMCtK--X86sw"},
 		&CountersRecord{LastIncarnation: 1 << 40, LastBrokerEpoch: 77},
@@ -62,6 +65,9 @@ func everyRecord() []Record {
 		&RemoveDelegationTokenRecord{ID: "id"},
 		&RemoveControllerRecord{Member: model.NewMemberID(3, 0xcafe)},
 		&BrokerAwayRecord{ID: 1, Epoch: 5, Since: 1_700_000_000_000},
+		&PartitionChangeRecord{TopicID: id(1), Index: 2, Leader: NoLeaderChange, LastKnownELR: []int32{}, FormerISR: former},
+		&PartitionChangeRecord{TopicID: id(1), Index: 2, Leader: NoLeaderChange, FormerISR: &FormerISR{}},
+		shrunk,
 	}
 }
 

@@ -108,6 +108,8 @@ type PartitionChangeRecord struct {
 	Directories                                        []model.UUID
 	Incarnations                                       []int64
 	Recovering                                         *bool
+	// FormerISR needs LevelRecovery. A value without replicas clears the field.
+	FormerISR *FormerISR
 }
 
 // RemoveTopicRecord deletes a topic, its partitions and its configuration.
@@ -139,10 +141,16 @@ func (*BrokerAwayRecord) kind() recordKind       { return kindBrokerAway }
 func (*UnregisterBrokerRecord) kind() recordKind { return kindUnregisterBroker }
 func (*TopicRecord) kind() recordKind            { return kindTopic }
 func (*PartitionRecord) kind() recordKind        { return kindPartition }
-func (*PartitionChangeRecord) kind() recordKind  { return kindPartitionChange }
 func (*RemoveTopicRecord) kind() recordKind      { return kindRemoveTopic }
 func (*ConfigRecord) kind() recordKind           { return kindConfig }
 func (*ProducerIDsRecord) kind() recordKind      { return kindProducerIDs }
+
+func (r *PartitionChangeRecord) kind() recordKind {
+	if r.FormerISR != nil {
+		return kindFormerISRChange
+	}
+	return kindPartitionChange
+}
 
 // newestVersion is the version of every record body that this binary writes and the newest it reads. A body that gains
 // fields raises it; coder.version tells the body which version is being read.
@@ -177,6 +185,8 @@ func newRecord(k recordKind) Record {
 		return &PartitionRecord{}
 	case kindPartitionChange:
 		return &PartitionChangeRecord{Leader: NoLeaderChange}
+	case kindFormerISRChange:
+		return &PartitionChangeRecord{Leader: NoLeaderChange, FormerISR: &FormerISR{}}
 	case kindRemoveTopic:
 		return &RemoveTopicRecord{}
 	case kindACL:

@@ -19,6 +19,8 @@ func TestPartitionsThatDifferInAnyFieldAreNotShared(t *testing.T) {
 			f.Set(reflect.MakeSlice(f.Type(), 1, 1))
 		case reflect.Bool:
 			f.SetBool(true)
+		case reflect.Pointer:
+			f.Set(reflect.ValueOf(&FormerISR{Replicas: []int32{1}}))
 		default:
 			f.SetInt(1)
 		}

@@ -143,6 +143,11 @@ func (r *PartitionChangeRecord) changeLists(p *Partition) {
 	replaceList(&p.LastKnownELR, r.LastKnownELR)
 	replaceList(&p.Directories, r.Directories)
 	replaceList(&p.Incarnations, r.Incarnations)
+	if len(r.FormerISR.Members()) > 0 {
+		p.FormerISR = r.FormerISR
+	} else if r.FormerISR != nil {
+		p.FormerISR = nil
+	}
 }
 
 // replaceList takes nil for "unchanged".

@@ -89,8 +89,11 @@ type Partition struct {
 	// ELR are replicas outside the ISR that left it when it fell below min.insync.replicas: they still hold everything
 	// up to the high watermark and may be elected (KIP-966).
 	ELR []int32
-	// LastKnownELR are members that left the ELR by an unclean restart; a single one may be elected as the last resort.
+	// LastKnownELR are replicas that have left the ISR and may have been in sync up to the last commit, the most recent first.
+	// It includes the ELR. When ISR and ELR are empty, the election waits for them and compares their logs.
 	LastKnownELR []int32
+	// FormerISR are replicas that left the ISR before those. It is nil if there are none.
+	FormerISR *FormerISR
 	// Directories[i] is the log directory of Replicas[i]; zero when the broker has not reported it yet.
 	Directories []model.UUID
 	// Incarnations[i] is the incarnation number of Replicas[i], at least 1. A log on disk of a smaller number is not this

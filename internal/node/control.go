@@ -127,7 +127,7 @@ func (n *Node) startController(run context.Context) error {
 	}
 	n.controller, err = controller.New(controller.Options{
 		Quorum: n.quorum, Config: c, NodeID: c.Node.ID, ClusterID: id, AnyCluster: made, Voters: n.configuredVoters(), Rand: newRand(),
-		Bootstrap: bootstrap, Logger: n.log.Named("controller"), Quotas: n.quotas,
+		Bootstrap: bootstrap, Logger: n.log.Named("controller"), Quotas: n.quotas, DataLost: n.losses.Record,
 	})
 	if err != nil {
 		return err
@@ -135,7 +135,8 @@ func (n *Node) startController(run context.Context) error {
 	if err := n.startControllerServer(); err != nil {
 		return err
 	}
-	n.o.Registry.MustRegister(evictionMetrics{n.controller})
+	n.o.Registry.MustRegister(evictionMetrics{n.controller}, electionMetrics{n.controller})
+	n.problems.add(n.controller.Problems)
 	n.watchQuorumLeader(run)
 	n.run("controller", func() error { return n.controller.Run(run) })
 	n.run("metadata quorum", func() error { return n.runQuorum(run) })

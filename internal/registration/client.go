@@ -36,6 +36,8 @@ type Options struct {
 	ProbeDirs func()
 	// MetadataOffset returns the offset of the cluster image that the broker has applied.
 	MetadataOffset func() int64
+	// LogEnd answers a query of the controller, if it can. It may block.
+	LogEnd func(private.LogEndQuery) (end private.LogEnd, ok bool)
 }
 
 // Client talks to the controller for one broker process. It is safe for concurrent use.
@@ -52,21 +54,24 @@ type Client struct {
 	dirReporter dirReporter
 	dirFailures dirFailures
 	producerIDs producerIDs
+	logEnds     logEndExchange
 }
 
 // New returns a Client that is not registered.
 func New(o Options) *Client {
 	c := &Client{o: o, heartbeatHint: loop.NewHint()}
 	c.epoch.Store(-1)
+	c.logEnds.asked = loop.NewHint()
 	c.proposals.hint, c.dirReporter.hint = loop.NewHint(), loop.NewHint()
 	c.proposals.mu.newest, c.dirReporter.mu.queued = map[Leader]*isr.Proposal{}, map[Replica]bool{}
 	return c
 }
 
-// Start sends ISR changes and directory assignments until ctx ends.
+// Start sends ISR changes, directory assignments and log ends until ctx ends.
 func (c *Client) Start(ctx context.Context) {
 	c.o.Loops.Go("ISR changes", func() { c.alterPartitionLoop(ctx) })
 	c.o.Loops.Go("directory assignments", func() { c.reportDirsLoop(ctx) })
+	c.o.Loops.Go("log ends", func() { c.answerLogEndsLoop(ctx) })
 }
 
 // Epoch returns the broker epoch of the current registration, or -1 before the first one.

@@ -123,10 +123,12 @@ func (c *Client) heartbeat(ctx context.Context) (*kmsg.BrokerHeartbeatResponse, 
 			req.Version, req.CordonedLogDirs = cordonVersion, append(req.CordonedLogDirs, d.ID())
 		}
 	}
+	c.logEnds.attachAnswers(req)
 	resp, err := ask[*kmsg.BrokerHeartbeatResponse](ctx, c, req)
 	if err != nil {
 		return nil, err
 	}
+	c.logEnds.takeQueries(resp)
 	return resp, kerr.ErrorForCode(resp.ErrorCode)
 }
 

@@ -163,7 +163,8 @@ func homeOf(t *metadata.Topic, partition, broker int32, own, namesake *folder) (
 
 // isComplete reports whether the cluster relies on a replica for every committed record (V2).
 func isComplete(p *metadata.Partition, broker int32) bool {
-	return slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), broker) || p.Directory(broker) == model.MissingDirectory
+	awaited := p.Leader == model.NoLeader && slices.Contains(p.LastKnownELR, broker)
+	return awaited || slices.Contains(slices.Concat(p.ISR, p.ELR), broker) || p.Directory(broker) == model.MissingDirectory
 }
 
 // deriveID returns a topic id that depends on its arguments alone (V3).

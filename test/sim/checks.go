@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -73,18 +74,8 @@ func (w *world) verifyStillEligible(before *metadata.Image, id int32) {
 
 // unhealed names something that has not recovered from the faults yet, or returns "".
 func (w *world) unhealed() string {
-	for _, n := range w.nodes {
-		if b := w.image.Broker(n.id); b == nil || !b.Eligible() || n.life == nil || n.life.leaving || n.life.data.broker.Epoch() != b.Epoch {
-			return fmt.Sprintf("broker %d is not back", n.id)
-		}
-		if at := n.life.data.broker.Image().Offset(); at != w.image.Offset() {
-			return fmt.Sprintf("broker %d has the metadata up to offset %d of %d", n.id, at, w.image.Offset())
-		}
-	}
-	for tp, p := range w.partitions() {
-		if p.Leader == model.NoLeader || len(p.ISR) != len(p.Replicas) || len(p.Adding)+len(p.Removing) > 0 {
-			return fmt.Sprintf("%s has leader %d and isr %v of %v", tp, p.Leader, p.ISR, p.Replicas)
-		}
+	if problem := cmp.Or(w.absentBroker(), w.unhealedPartition()); problem != "" {
+		return problem
 	}
 	for _, c := range slices.Backward(w.clients) { // earlier clients wait for later ones
 		if !c.done {
@@ -94,6 +85,29 @@ func (w *world) unhealed() string {
 	for tp, p := range w.partitions() {
 		if problem := w.unreadable(tp, p.Replicas); problem != "" {
 			return problem
+		}
+	}
+	return ""
+}
+
+// absentBroker names a broker that is not back or lacks metadata, or returns "".
+func (w *world) absentBroker() string {
+	for _, n := range w.nodes {
+		if b := w.image.Broker(n.id); b == nil || !b.Eligible() || n.life == nil || n.life.leaving || n.life.data.broker.Epoch() != b.Epoch {
+			return fmt.Sprintf("broker %d is not back", n.id)
+		}
+		if at := n.life.data.broker.Image().Offset(); at != w.image.Offset() {
+			return fmt.Sprintf("broker %d has the metadata up to offset %d of %d", n.id, at, w.image.Offset())
+		}
+	}
+	return ""
+}
+
+// unhealedPartition names a partition that lacks a leader or an in-sync replica, or returns "".
+func (w *world) unhealedPartition() string {
+	for tp, p := range w.partitions() {
+		if p.Leader == model.NoLeader || len(p.ISR) != len(p.Replicas) || len(p.Adding)+len(p.Removing) > 0 {
+			return fmt.Sprintf("%s has leader %d and isr %v of %v", tp, p.Leader, p.ISR, p.Replicas)
 		}
 	}
 	return ""

@@ -44,7 +44,8 @@ func (c *controlPlane) start(l *life) (err error) {
 		return err
 	}
 	c.controller, err = controller.New(controller.Options{Quorum: c.quorum, Config: cfg, NodeID: l.node.id, ClusterID: clusterID,
-		Rand: rand.New(rand.NewPCG(l.w.rng.Uint64(), 0)), Logger: l.logger().Named("controller"), Scheduler: l})
+		Rand: rand.New(rand.NewPCG(l.w.rng.Uint64(), 0)), Logger: l.logger().Named("controller"), Scheduler: l,
+		DataLost: l.w.dataLost})
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func (d *dataPlane) start(l *life) (err error) {
 	}
 	plane, err := dataplane.New(dataplane.Options{Image: l.control.quorum.Image, Peers: toPeers{l}, Broker: broker.Options{
 		NodeID: n.id, Config: n.config(), Logger: l.logger(), Dirs: []*logdir.Dir{d.dir}, Files: segment.NewCache(1000),
-		Controller: toController{l}, Peers: toPeers{l}, Scheduler: l,
+		Controller: toController{l}, Peers: toPeers{l}, Scheduler: l, DataLost: l.w.dataLost,
 	}})
 	if err != nil {
 		return err

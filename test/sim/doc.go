@@ -21,6 +21,7 @@
 //
 //	stream.go        An acknowledged or consumed record keeps its offset, and every replica in the ISR or ELR has it.
 //	                 Records of an idempotent producer are not lost, duplicated or reordered.
+//	losses.go        When all nodes lose power (outages.go), a record vanishes only if no replica that was in sync holds it.
 //	compaction.go    All replicas have the same latest value per key, in the coordinators' topics too. Once all replicas
 //	                 are back, every tombstone and marker of a client's topic is removed.
 //	ledger.go        A read_committed fetch returns the committed records of its range, less what compaction may remove.

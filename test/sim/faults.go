@@ -24,6 +24,8 @@ type faultPlan struct {
 	malice int
 	// ends holds the functions that end the faults so far. Each acts only once.
 	ends []func()
+	// unregistered is set once the operator has removed a broker, and givenUp once an election has gone without such a one.
+	unregistered, givenUp bool
 	// safe is set once no more faults strike.
 	safe bool
 }
@@ -59,7 +61,7 @@ func (w *world) drawFaults() {
 	}
 	w.faults = append(w.faults, w.crash)
 	w.faultGap, w.faultLength = w.between(time.Second, 6*time.Second), w.between(time.Second, 10*time.Second)
-	w.powerFails = w.chance(500) && !w.scenario.unreplicated
+	w.powerFails = w.chance(500) && !w.scenario.unreplicated || w.scenario.lossy
 	w.malice = w.rng.IntN(400)
 }
 
@@ -183,8 +185,11 @@ func (w *world) slowDisk(n *node) func() {
 }
 
 // mayLoseRecords reports whether the cluster must survive a loss on this node. It need not if another node is still recovering
-// from one, or if this node holds the only copy of something.
+// from one, or if this node holds the only copy of something. A lossy scenario allows every loss.
 func (w *world) mayLoseRecords(n *node) bool {
+	if w.scenario.lossy {
+		return true
+	}
 	for _, other := range w.nodes {
 		if other.damaged && !w.recovered(other) {
 			return false

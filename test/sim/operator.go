@@ -37,7 +37,7 @@ func (w *world) somePartition() (tp model.TopicPartition, ok bool) {
 
 // someCopies returns a number of replicas. One is too few where a power failure may take it.
 func (w *world) someCopies() int {
-	if w.powerFails {
+	if w.powerFails && !w.scenario.lossy {
 		return pick(w, 2, 3)
 	}
 	return pick(w, 1, 2, 3)
@@ -92,16 +92,13 @@ func (w *world) changeMinISR(*node) func() {
 // unregister declares a broker gone for good, whether it runs or not.
 func (w *world) unregister(n *node) func() {
 	id := pick(w, n, pick(w, w.nodes...)).id
+	w.unregistered = true
 	operate(w, &kmsg.UnregisterBrokerRequest{BrokerID: id}, func(r *kmsg.UnregisterBrokerResponse) int16 { return r.ErrorCode }, "unregister broker %d", id)
 	return nil
 }
 
 // toggleELR turns eligible leader replicas off, sometimes only for a while.
-// Without them the last in-sync replica leads even after a power failure.
 func (w *world) toggleELR(*node) func() {
-	if w.powerFails {
-		return nil
-	}
 	w.setFeature(metadata.FeatureELRVersion, 0)
 	return pick(w, nil, nil, func() { w.setFeature(metadata.FeatureELRVersion, 1) })
 }

@@ -22,7 +22,8 @@ type scenario struct {
 
 func scenarios() []scenario {
 	return []scenario{
-		{name: "replication", share: 13, workloads: []func(*world){startStreams}},
+		{name: "replication", share: 9, workloads: []func(*world){startStreams}},
+		{name: "outages", share: 4, workloads: []func(*world){startOutages}, lossy: true},
 		{name: "consumers", share: 3, workloads: []func(*world){startConsumers}},
 		{name: "compaction", share: 9, workloads: []func(*world){startCompaction}},
 		{name: "groups", share: 6, workloads: []func(*world){startGroups}},

@@ -81,7 +81,8 @@ func (w *world) notePartition(tp model.TopicPartition, p *metadata.Partition) {
 	for _, l := range []struct {
 		name string
 		ids  []int32
-	}{{"elr", p.ELR}, {"last known", p.LastKnownELR}, {"adding", p.Adding}, {"removing", p.Removing}} {
+	}{{"elr", p.ELR}, {"last known", p.LastKnownELR}, {"former", p.FormerISR.Members()},
+		{"adding", p.Adding}, {"removing", p.Removing}} {
 		if len(l.ids) > 0 {
 			line += fmt.Sprintf(" %s %v", l.name, l.ids)
 		}

@@ -148,5 +148,7 @@ func (f *kafkaFilter) stop(p *metadata.Partition) {
 		p.ISR, p.ELR, p.LastKnownELR = last, nil, nil
 	case len(p.ISR) > 0:
 		p.ISR, p.ELR, p.LastKnownELR = nil, complete, last
+	case len(p.ELR) > 0 && len(p.LastKnownELR) > 1:
+		p.LastKnownELR = p.LastKnownELR[:1] // Kafka keeps only the last leader there
 	}
 }

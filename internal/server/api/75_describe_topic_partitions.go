@@ -151,6 +151,9 @@ func (p *topicPager) partition(index int32, mp *metadata.Partition) kmsg.Describ
 	leader, _ := p.view.leader(mp) // this API reports a missing leader without an error
 	rp.Partition, rp.LeaderID, rp.LeaderEpoch = index, leader, mp.LeaderEpoch
 	rp.Replicas, rp.ISR, rp.OfflineReplicas = nonNil(mp.Replicas), nonNil(mp.ISR), p.view.offline(mp)
-	rp.EligibleLeaderReplicas, rp.LastKnownELR = nonNil(mp.ELR), nonNil(mp.LastKnownELR)
+	rp.EligibleLeaderReplicas, rp.LastKnownELR = nonNil(mp.ELR), []int32{}
+	if mp.Leader < 0 { // Kafka has none while there is a leader
+		rp.LastKnownELR = nonNil(mp.LastKnownELR)
+	}
 	return rp
 }

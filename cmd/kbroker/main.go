@@ -54,7 +54,7 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 
 func allCommands(in io.Reader, out, errOut io.Writer) *cobra.Command {
 	root := rootCommand(out, errOut)
-	root.AddCommand(formatCommand(out, errOut), readyCommand(out))
+	root.AddCommand(formatCommand(out, errOut), recoverCommand(in, out), readyCommand(out))
 	root.AddCommand(scriptsCommand(out))
 	cli.AddTo(root, cli.Options{
 		In: in, Out: out, Err: errOut, Version: cli.BuildVersion(version), Env: cli.ProcessEnvironment(), Interrupted: exitOnNextSignal,

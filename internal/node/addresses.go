@@ -18,6 +18,9 @@ const controllersFile = "kbroker-controllers"
 
 // savedControllers returns the addresses in controllersFile. They are only a hint, so an unreadable file is skipped.
 func (n *Node) savedControllers() []string {
+	if n.wasPointedElsewhere() {
+		return nil
+	}
 	for _, d := range n.dirs {
 		b, err := vfs.ReadFile(n.o.FS, filepath.Join(d.Path(), controllersFile))
 		if err == nil {

@@ -42,7 +42,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 }
 
 func (n *Node) register(ctx, run context.Context) error {
-	reg := registration.Info{ClusterID: n.knownCluster(), Incarnation: model.NewUUID(), Listeners: n.registeredListeners(), Rack: n.o.Config.Node.Rack}
+	reg := registration.Info{ClusterID: n.knownCluster(), Incarnation: n.process, Listeners: n.registeredListeners(), Rack: n.o.Config.Node.Rack}
 	reg.Features = n.supportedFeatures()
 	joining, cancel := n.withJoinTimeout(ctx)
 	defer cancel()

@@ -63,7 +63,11 @@ func (n *Node) controllerPeerOptions() peer.Options {
 }
 
 // brokerPeerOptions configures connections to other brokers.
-func (n *Node) brokerPeerOptions() peer.Options { return n.peerOptions(n.o.Config.Node.InterBroker) }
+func (n *Node) brokerPeerOptions() peer.Options {
+	o := n.peerOptions(n.o.Config.Node.InterBroker)
+	o.ClusterID = n.knownCluster
+	return o
+}
 
 // peerOptions configures connections to the named listener of other nodes.
 func (n *Node) peerOptions(listener string) peer.Options {
@@ -234,7 +238,7 @@ func (n *Node) startControllerServer() error {
 	service := api.NewService(api.AtControllers, api.Backends{
 		NodeID: n.o.Config.Node.ID, Cluster: controllerView{n}, Controller: localController{n}, Quorum: member{n, controlnet.NewInbox(n.o.Config.Node.ID, n.knownCluster, n.quorum)},
 		Quotas: n.quotas, Authorizer: n.newAuthorizer(n.quorum.Image, n.quorum.CaughtUp()), Logger: n.log.Named("api"), Handover: handoverView{n},
-		Problems: problemsView{n},
+		Problems: problemsView{n}, Recovery: unmarkedView{n, n.quorum.Image},
 	}, newRand())
 	var err error
 	n.controllerServer, err = server.New(server.Options{

@@ -63,6 +63,9 @@ func (n *Node) allDirs() []*logdir.Dir {
 // findCluster takes the cluster id from the directories, or else from CLUSTER_ID. Without either, a standalone node generates
 // one, and any other node learns it in joinCluster.
 func (n *Node) findCluster() error {
+	if d := n.disk(); d.Marked() || d.Joining() {
+		return nil // awaitRecovery comes back here
+	}
 	if unmarked, err := n.lostMetaProperties(); err != nil || unmarked {
 		return err // joinCluster reads it there
 	}

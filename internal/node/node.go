@@ -29,6 +29,7 @@ import (
 	"github.com/kbroker/kbroker/internal/kraft/follow"
 	"github.com/kbroker/kbroker/internal/kraft/offline"
 	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/peer"
 	"github.com/kbroker/kbroker/internal/quorum"
 	"github.com/kbroker/kbroker/internal/quota"
@@ -71,6 +72,8 @@ type Node struct {
 	// separateMetadataDir holds the metadata log if none of dirs does. Otherwise it is nil.
 	separateMetadataDir *logdir.Dir
 
+	// process identifies this start. The broker registers with it.
+	process model.UUID
 	// clusterID points to an empty string until the node knows its cluster.
 	clusterID atomic.Pointer[string]
 
@@ -153,7 +156,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 }
 
 func newNode(o Options) *Node {
-	n := &Node{o: o, log: o.Logger, failed: make(chan error, 1)}
+	n := &Node{o: o, log: o.Logger, failed: make(chan error, 1), process: model.NewUUID()}
 	n.cfg.Store(o.Config)
 	n.clusterID.Store(new(string))
 	return n
@@ -186,6 +189,8 @@ func (n *Node) start(ctx context.Context) error {
 		n.startConsole,
 		n.banner,
 		func() error { return n.awaitHandover(ctx) },
+		func() error { return n.awaitRecovery(ctx) },
+		func() error { return n.checkMovedController(ctx) },
 		func() error { return n.startControl(run) },
 		func() error { return n.hostController(run) },
 		n.registerClusterMetrics,
@@ -196,6 +201,7 @@ func (n *Node) start(ctx context.Context) error {
 			n.leaveKRaft,
 			n.claimMetadataDir,
 			n.keepKafkaOut,
+			func() error { return n.checkBrokerIdentity(ctx) },
 			func() error { return n.startBroker(run) },
 			n.registerLagMetrics,
 			func() error { return n.register(ctx, run) },

@@ -57,6 +57,9 @@ func dial(ctx context.Context, o *Options, address string) (*conn, error) {
 	if err == nil && o.Negotiate {
 		err = c.askVersions(ctx)
 	}
+	if err == nil && o.ClusterID != nil {
+		err = c.checkCluster(ctx, o.ClusterID())
+	}
 	if err != nil {
 		c.close()
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/model"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew; then read the diff")
@@ -60,6 +61,12 @@ func examples() []message {
 		&HandoverRequest{ClusterID: "c1", FromVoter: true, WantSeed: true},
 		&HandoverResponse{ErrorCode: 31, ErrorMessage: text("no"), NodeID: 2, Stage: 1, Voters: []int32{2, 3}, LogEpoch: 4, LogEndOffset: 0x500, Objection: "why",
 			Promised: 7, Accepted: 6, Seed: []byte("seed")},
+		&RecoveryRequest{
+			From:    RecoveryNode{NodeID: 2, Process: [16]byte{1}, ClusterID: "c", Ancestors: []string{"a"}, History: 9, Offset: 8, Epoch: 7},
+			Reports: true, Directories: []model.UUID{{2}},
+			Logs: []RecoveryLog{{Topic: "t", TopicID: [16]byte{3}, Partition: 4, Incarnation: 5, Directory: [16]byte{2}}},
+		},
+		&RecoveryResponse{ErrorCode: 31, Stage: RecoveryCollecting, Node: RecoveryNode{NodeID: 1, Ancestors: []string{"a"}}, Reported: true},
 		&DescribeHandoverRequest{},
 		&DescribeHandoverResponse{ErrorCode: 31, Switched: true, Split: true, Obstacle: "why", Controllers: []HandoverController{{ID: 1, Address: "h:1", State: ControllerDown}}},
 		&DescribeProblemsRequest{AskControllers: true, Except: []int32{1, 2}},

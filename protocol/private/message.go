@@ -21,9 +21,10 @@ const (
 	KeyHandover           = FirstKey + 6
 	KeyDescribeHandover   = FirstKey + 7
 	KeyDescribeProblems   = FirstKey + 8
+	KeyRecovery           = FirstKey + 14
 
 	// KeysEnd is one more than the last private key.
-	KeysEnd = FirstKey + 9
+	KeysEnd = FirstKey + 15
 )
 
 // New returns an empty request for a private key, and nil for any other key.
@@ -45,6 +46,8 @@ func New(key int16) kmsg.Request {
 		return &DescribeHandoverRequest{}
 	case KeyDescribeProblems:
 		return &DescribeProblemsRequest{}
+	case KeyRecovery:
+		return &RecoveryRequest{}
 	default:
 		return nil
 	}
@@ -69,6 +72,8 @@ func Name(key int16) string {
 		return "DescribeHandover"
 	case KeyDescribeProblems:
 		return "DescribeProblems"
+	case KeyRecovery:
+		return "Recovery"
 	default:
 		return "Unknown"
 	}

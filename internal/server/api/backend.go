@@ -46,6 +46,10 @@ type Backends struct {
 	ProducerIDs ProducerIDs
 	// Quorum is this node's member of the metadata quorum.
 	Quorum Quorum
+	// Recovery answers the nodes that take part in a recovery.
+	Recovery Recovery
+	// RecoveryOnly is set for a controller that has not opened its metadata log. It needs only Cluster, Recovery and Authorizer.
+	RecoveryOnly bool
 	// Handover answers about the replacement of Apache Kafka's controllers.
 	Handover Handover
 	// HandoverOnly is set for a controller that has no quorum yet. It needs only Cluster, Handover and Authorizer.

@@ -56,7 +56,7 @@ func controllerWorld(t *testing.T) *world {
 	w.apply(t, &metadata.ClusterRecord{ClusterID: "c"})
 	w.Service = NewService(AtControllers, Backends{
 		NodeID: 1, Cluster: w.cluster(), Controller: fakeController{w}, Quorum: fakeQuorum{}, Handover: fakeHandover{}, Authorizer: AllowAll{},
-		Problems: noProblems{},
+		Problems: noProblems{}, Recovery: noRecovery{},
 	}, rand.New(rand.NewPCG(1, 2)))
 	return w
 }

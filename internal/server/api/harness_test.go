@@ -49,6 +49,7 @@ func newWorld(t testing.TB, overrides ...string) *world {
 	w.Service = NewService(AtBrokers, Backends{
 		NodeID: 1, Data: fakeData{w}, Cluster: w.cluster(), Controller: fakeController{w}, Groups: fakeGroups{w}, Handover: fakeHandover{},
 		Problems:    noProblems{},
+		Recovery:    noRecovery{},
 		ProducerIDs: fakeIDs{w}, Transactions: fakeTransactions{w}, Shares: fakeShares{w}, ShareStates: fakeShares{w}, Authorizer: AllowAll{},
 	}, rand.New(rand.NewPCG(1, 2)))
 	return w

@@ -57,6 +57,9 @@ var handoverKeys = []int16{int16(kmsg.ApiVersions), int16(kmsg.SASLHandshake), i
 // for the handover for a working one. A remaining controller of Apache Kafka would log an error for every vote that it cannot send.
 func (s *Service) playsDead(a *API, r *Request) bool {
 	client := r.Caller().ClientID
+	if s.RecoveryOnly {
+		return !slices.Contains(recoveryKeys, a.Key)
+	}
 	if s.HandoverOnly {
 		return client != private.HandoverClientID || !slices.Contains(handoverKeys, a.Key)
 	}

@@ -112,6 +112,7 @@ func laterAPIs() []API {
 		probeAPI(),
 		offsetExchangeAPI(),
 		describeCompactionAPI(),
+		recoveryAPI(),
 		handoverAPI(),
 		describeHandoverAPI(),
 		describeProblemsAPI(),

@@ -1,0 +1,116 @@
+package manual
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func expectOrders(t *testing.T, m *Machine, count int) {
+	t.Helper()
+	m.Await("kbroker consume orders --until end --bootstrap HOST:9092 | wc -l | xargs printf '%s records'", fmt.Sprint(count, " records"))
+}
+
+// One cluster goes through all the page's bad days, in the page's order.
+func TestRecoveryPage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts real processes")
+	}
+	page, site := Open(t, "recovery.md"), NewSite(t)
+	kafka := site.Cluster("kafka", 3)
+	first := kafka[0]
+	first.Run("kbroker topic create orders --partitions 3 --bootstrap HOST:9092")
+	first.Run("seq 100 | kbroker produce orders --bootstrap HOST:9092")
+
+	page.Run("Back up", kafka...)
+	first.Run("kbroker health --wait 2m --bootstrap HOST:9092 && kbroker topic delete orders --bootstrap HOST:9092")
+	page.Run("Restore on the same addresses", kafka...)
+	expectOrders(t, first, 100)
+	first.Run("seq 20 | kbroker produce orders --bootstrap HOST:9092")
+
+	restoreBesideTheOriginal(t, page, site, kafka)
+	expectOrders(t, first, 120)
+
+	kafka[2].Kill()
+	kafka[2].Run("rm -r /var/lib/kbroker")
+	page.Run("A lost disk", kafka[2])
+
+	out, err := first.Try("kbroker recover --config server.properties --yes")
+	require.Error(t, err)
+	require.Contains(t, out, "stop the node first")
+	page.Run("Two clusters", kafka[1:]...) // it leaves two machines with empty disks
+	require.Contains(t, page.Run("A lost majority", first), "What may be lost")
+	page.Run("A lost majority", kafka[1:]...)
+	page.Run("A lost majority", first)
+	expectOrders(t, first, 120)
+
+	moved := site.Machine("moved")
+	kafka[2].Run("systemctl stop kbroker")
+	kafka[2].Run("cp -R /var/lib/kbroker " + moved.Dir)
+	moved.Configure(kafka[2].settings...)
+	kafka[2].Run("systemctl start kbroker")
+	kafka[2].Run("kbroker health --wait 2m --bootstrap HOST:9092")
+	moved.Run("systemctl start kbroker")
+	moved.Await("cat kbroker.log", "these directories are a copy")
+	moved.Kill()
+	kafka[2].Run("systemctl stop kbroker")
+	page.Run("Move a node", moved)
+	expectOrders(t, moved, 120)
+
+	damageTheOnlyVoter(t, page, site)
+}
+
+func restoreBesideTheOriginal(t *testing.T, page *Page, site *Site, original []*Machine) {
+	const heading = "Restore on new addresses"
+	restored, settings := site.Machines("restore", 3), page.Listing(heading)
+	for i, m := range restored {
+		m.Configure(strings.ReplaceAll(settings[0], "restore1", m.Name), settings[1])
+		original[i].Run("cp backup.tar.gz " + m.Dir)
+	}
+
+	// Without the command the copy says why it does not serve.
+	m := restored[0]
+	m.Run("tar -C /var/lib -xzf backup.tar.gz")
+	m.Run("systemctl start kbroker")
+	m.Await("cat kbroker.log", "this node does not serve")
+	require.Contains(t, readiness(t, m), "kbroker recover")
+	m.Run("systemctl stop kbroker")
+	out, err := m.Try("kbroker recover --config server.properties")
+	require.Error(t, err)
+	require.Contains(t, out, "add --yes")
+
+	page.Run(heading, restored...)
+	require.Len(t, strings.Fields(page.Run("A restore drill", restored...)), 100)
+}
+
+func readiness(t *testing.T, m *Machine) string {
+	resp, err := http.Get(m.localize("http://HOST:9644/readyz"))
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	require.NoError(t, err)
+	return string(body)
+}
+
+func damageTheOnlyVoter(t *testing.T, page *Page, site *Site) {
+	only := site.Cluster("only", 1, "default.replication.factor=1", "min.insync.replicas=1")[0]
+	only.Run("seq 10 | kbroker produce orders --bootstrap HOST:9092")
+	only.Run("systemctl stop kbroker")
+	segments, err := filepath.Glob(filepath.Join(only.Dir, "kbroker", "__cluster_metadata-0", "*.raftlog"))
+	require.NoError(t, err)
+	segment := segments[len(segments)-1]
+	content, err := os.ReadFile(segment)
+	require.NoError(t, err)
+	content[len(content)/8] ^= 1
+	require.NoError(t, os.WriteFile(segment, content, 0o600))
+	only.Run("systemctl start kbroker")
+	only.Await("cat kbroker.log", "metadata log is corrupt", "kbroker recover")
+	require.Contains(t, page.Run("A damaged metadata log", only), "The metadata log here is damaged")
+	expectOrders(t, only, 10)
+}

@@ -276,14 +276,14 @@ func (c *conn) answer(p *pending, r api.Reply) {
 	}
 	p.share.answered()
 	if c.q.answer(p, r) {
+		if p.direct {
+			c.runWriter()
+		}
 		return
 	}
 	p.share.release()
 	if r.Fetch != nil {
 		r.Fetch.Release()
-	}
-	if p.direct {
-		c.runWriter()
 	}
 }
 

@@ -130,6 +130,7 @@ type Log struct {
 	DirFailureTimeout          time.Duration `key:"log.dir.failure.timeout.ms"`
 	InitialTaskDelay           time.Duration `key:"log.initial.task.delay.ms"`
 	CordonedDirs               []string      `key:"cordoned.log.dirs"`
+	ReserveBytes               int64         `key:"log.dir.reserve.bytes"` // -1: by the size of the volume
 	RecoveryThreads            int32         `key:"num.recovery.threads.per.data.dir"`
 	ProducerIDExpiration       time.Duration `key:"producer.id.expiration.ms"`
 	ProducerIDCheckInterval    time.Duration `key:"producer.id.expiration.check.interval.ms"`

@@ -181,16 +181,13 @@ func (p *Partition) publishStart(to int64) error {
 }
 
 // Retain deletes whole segments below the high watermark by retention.ms and retention.bytes, and returns the bytes freed.
-// It does nothing unless cleanup.policy includes delete. If all records have expired, an empty segment remains at the log
-// end.
+// Unless cleanup.policy includes delete, it deletes only segments below the log start. If all records have expired, an
+// empty segment remains at the log end.
 func (p *Partition) Retain(now time.Time) (freed int64, err error) {
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	if err := p.Err(); err != nil {
 		return 0, err
-	}
-	if !p.cfg.Load().CleanupDelete {
-		return 0, nil
 	}
 	segs, end := p.log.Segments(), p.LogEndOffset()
 	n, err := p.countExpired(segs, end, now)
@@ -229,9 +226,10 @@ func (p *Partition) countExpired(segs []*segment.Segment, end int64, now time.Ti
 		if upTo > p.HighWatermark() {
 			break
 		}
-		due, err := p.retentionDue(s, now, excess)
-		if err != nil || !due {
-			return n, err
+		if upTo > p.LogStartOffset() {
+			if due, err := p.retentionDue(s, now, excess); err != nil || !due {
+				return n, err
+			}
 		}
 		n = i + 1
 		excess -= s.Size()
@@ -255,6 +253,9 @@ func (p *Partition) rollAt(end int64) (rolled bool, err error) {
 // retentionDue reports whether a fully replicated segment must be deleted, given that all earlier ones are.
 func (p *Partition) retentionDue(s *segment.Segment, now time.Time, excess int64) (bool, error) {
 	cfg := p.cfg.Load()
+	if !cfg.CleanupDelete {
+		return false, nil
+	}
 	if cfg.RetentionBytes >= 0 && excess >= s.Size() {
 		return true, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication/isr"
 )
@@ -41,9 +42,12 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 			return errGap
 		}
 		agrees = true
-		err := appendAnswer(l, p.LeaderEpoch, a, &moved)
+		err := p.admit(len(a.RecordBatches))
 		if err == nil {
-			err = f.adoptBounds(p, l, a)
+			err = appendAnswer(l, p.LeaderEpoch, a, &moved)
+		}
+		if err == nil || vfs.IsPassing(err) {
+			err = errors.Join(err, f.adoptBounds(p, l, a))
 		}
 		moved.setFrom(before, l.Offsets())
 		if l.RecoveryPoint() < synced { // the log start lies inside a batch, so the log restarted at that batch

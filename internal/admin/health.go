@@ -202,7 +202,8 @@ func (h *Health) checkPartitions(f *healthFacts) {
 	report("under-replicated", h.UnderReplicated)
 }
 
-// A volume is low on space below lowDiskPercent, and full when it has no room for a large batch.
+// A volume is low on space below lowDiskPercent, and full when it has no room for a large batch. kbroker reports no usable
+// bytes for a directory that it counts as full.
 const (
 	lowDiskPercent = 10
 	fullDiskBytes  = 1 << 20
@@ -221,7 +222,8 @@ func (h *Health) checkDisks(dirs []LogDir, err error) {
 			h.report(SeverityError, "disks", "%s of broker %d is offline; the broker's log has the cause", d.Path, d.Broker)
 		case d.TotalBytes <= 0 || d.UsableBytes < 0:
 		case d.UsableBytes < fullDiskBytes:
-			h.report(SeverityError, "disks", "%s of broker %d is full", d.Path, d.Broker)
+			h.report(SeverityError, "disks", "%s of broker %d is full and takes no records; lower retention.ms or retention.bytes, "+
+				"delete records or topics, or move partitions", d.Path, d.Broker)
 		case d.UsableBytes < d.TotalBytes/100*lowDiskPercent:
 			h.report(SeverityWarning, "disks", "%s of broker %d has %.0f%% free", d.Path, d.Broker, 100*float64(d.UsableBytes)/float64(d.TotalBytes))
 		}

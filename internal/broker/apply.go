@@ -53,6 +53,8 @@ func (b *Broker) Apply(d *metadata.Delta) {
 	if d == nil || b.ctx.Err() != nil {
 		return
 	}
+	b.applying.Lock()
+	defer b.applying.Unlock()
 	start := time.Now()
 	b.newest.Store(d.New)
 	brokerConfigChanged := b.applyBrokerConfig(d)
@@ -190,16 +192,22 @@ func (b *Broker) openAssigned(d *metadata.Delta) int {
 	}
 	logs := b.store.Open(b.ctx, specs)
 	for i, r := range fresh {
-		if r.stored = logs[i]; r.log() != nil {
-			r.compaction = b.compactor.NewReplica(r.stored, r.stored.CompactedOffset())
-			r.refilling.Store(r.electableThoughEmpty(d.New))
-		}
+		r.stored = logs[i]
+		r.prepare(d.New)
 	}
 	for _, t := range topics {
 		b.hostTopic(t.topic).update(t.fresh, nil)
 	}
 	b.store.Activate(logs)
 	return len(logs)
+}
+
+// prepare completes a new replica that has got its log.
+func (r *replica) prepare(img *metadata.Image) {
+	if r.log() != nil {
+		r.compaction = r.b.compactor.NewReplica(r.stored, r.stored.CompactedOffset())
+		r.refilling.Store(r.electableThoughEmpty(img))
+	}
 }
 
 // roleChanges collects the consequences of an image's roles, so that each kind is handled in one batch.

@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/registration"
+	"github.com/kbroker/kbroker/internal/telemetry"
 	"github.com/kbroker/kbroker/internal/throttle"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/replication"
@@ -56,6 +57,9 @@ type Broker struct {
 	image  atomic.Pointer[metadata.Image] // fully applied
 	newest atomic.Pointer[metadata.Image] // the image being applied, or else the same
 	gate   imageGate
+	// applying is held while the hosted replicas change, by Apply and by reopen.
+	applying sync.Mutex
+	rareLog  *zap.Logger
 
 	byName sync.Map // topic name -> *hostedTopic
 	byID   sync.Map // topic id -> *hostedTopic
@@ -87,6 +91,7 @@ var _ DataPlane = (*Broker)(nil)
 // New returns a broker that hosts nothing yet. It fails if no log directory can be read.
 func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
+	b.rareLog = telemetry.Limit(o.Logger, time.Minute, 1)
 	b.config.Store(o.Config)
 	b.image.Store(metadata.Empty())
 	b.newest.Store(metadata.Empty())
@@ -122,6 +127,7 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 	b.store.Start(b.ctx)
 	b.registration.Start(b.ctx)
 	b.compactor.Start(b.ctx)
+	b.loops.Go("reopening of logs", func() { b.reopenLoop(b.ctx) })
 	b.loops.Go("in-sync replicas", func() { b.shrinkISRLoop(b.ctx) })
 }
 

@@ -24,6 +24,6 @@
 //	B4  A parked request is answered exactly once. It checks its condition under the locks that a change takes to find waiters.
 //	B5  An idle replica owns no goroutine, timer or open file.
 //
-// Lock order: markerSource, Broker.assigning, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the four
+// Lock order: Broker.applying, markerSource, Broker.assigning, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the four
 // packages above come after replica.role. Waiters are woken with no lock of the replica held.
 package broker

@@ -53,6 +53,8 @@ var (
 	descFilesOpen  = newDesc("kbroker_open_log_files", "Open segment files, and the limit of their cache.", "what")
 	descDirOffline = newDesc("kbroker_log_dir_offline", "1 if the log directory has failed.", "dir")
 	descDirFree    = newDesc("kbroker_log_dir_free_bytes", "Usable space on the volume of an online log directory.", "dir")
+	descDirFull    = newDesc("kbroker_log_dir_full", "1 while an online log directory refuses records for lack of space.", "dir")
+	descDirReserve = newDesc("kbroker_log_dir_reserve_bytes", "Free space below which an online log directory is full.", "dir")
 	descDirTotal   = newDesc("kbroker_log_dir_capacity_bytes", "Size of the volume of an online log directory.", "dir")
 )
 
@@ -203,6 +205,12 @@ func (b *Broker) collectDisks(s scrape) {
 			continue
 		}
 		s.gauge(descDirOffline, 0, d.Path())
+		var full int64
+		if d.Full() {
+			full = 1
+		}
+		s.gauge(descDirFull, full, d.Path())
+		s.gauge(descDirReserve, d.Reserve(), d.Path())
 		if total, free, err := d.Usage(); err == nil {
 			s.gauge(descDirTotal, total, d.Path())
 			s.gauge(descDirFree, free, d.Path())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -101,6 +102,13 @@ func (a appended) end() int64 { return a.LastOffset + 1 }
 // appendAsLeader appends client or coordinator batches. With acks -1 it is refused while too few replicas are in sync.
 func (r *replica) appendAsLeader(recs []byte, acks int16, o partition.AppendOptions) (appended, error) {
 	return r.append(acks, func() (partition.AppendResult, error) {
+		use := logdir.Produce
+		if o.Origin == partition.Coordinator {
+			use = logdir.Coordinate
+		}
+		if err := r.stored.Admit(use, len(recs)); err != nil {
+			return partition.AppendResult{}, err
+		}
 		o.OnlyReplica = len(r.role.state.Replicas) < 2 && r.log().Config().FlushMessages == math.MaxInt64
 		return r.log().AppendAsLeader(recs, r.role.epoch, o)
 	})

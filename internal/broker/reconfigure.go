@@ -29,6 +29,7 @@ func (b *Broker) applyBrokerConfig(d *metadata.Delta) (changed bool) {
 			b.log.Info("cordoned log directories changed; they get no new replicas", zap.Strings("dirs", cfg.Log.CordonedDirs))
 			b.registration.HeartbeatNow()
 		}
+		b.store.ConfigChanged()
 		if b.fetchers != nil {
 			b.fetchers.Resize()
 		}

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
@@ -38,6 +39,7 @@ func (l *fakeLog) EndRewrite()                     { l.busy.Store(false) }
 func (l *fakeLog) Busy() bool                      { return l.busy.Load() }
 func (l *fakeLog) Roll() (int64, error)            { l.rolls.Add(1); return l.p.Roll() }
 func (l *fakeLog) UnverifiedFrom() (int64, bool)   { return 0, false }
+func (*fakeLog) Admit(logdir.Use, int) error       { return nil }
 func (l *fakeLog) SetCompactedOffset(offset int64) { l.compacted.Store(offset) }
 
 func withLog(t *testing.T, settings []string, fn func(*testing.T, *fakeLog)) {

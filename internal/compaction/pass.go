@@ -10,6 +10,8 @@ import (
 
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition/seglog"
 )
 
@@ -17,6 +19,8 @@ const (
 	// minRetry and maxRetry bound the backoff of a log that cannot be compacted.
 	minRetry = time.Second
 	maxRetry = 10 * time.Minute
+	// maxShortageRetry replaces maxRetry after a lack of space or file descriptors.
+	maxShortageRetry = 30 * time.Second
 	// helperMinBytes is the log size from which a pass gets a helper goroutine.
 	helperMinBytes = 16 << 20
 )
@@ -119,10 +123,20 @@ func (r *Replica) runPass(ctx context.Context, now time.Time) (cleaner.Result, e
 		return cleaner.Result{}, seglog.ErrChanged
 	}
 	return cleaner.Run(ctx, log, a, limits, now, cleaner.Settings{
-		MapBytes: cfg.DedupeBuffer / int64(max(cfg.Threads, 1)), LoadFactor: cfg.LoadFactor, Throttle: r.throttleFor(progress),
+		MapBytes: cfg.DedupeBuffer / int64(max(cfg.Threads, 1)), LoadFactor: cfg.LoadFactor, Throttle: r.keepingRoom(r.throttleFor(progress)),
 		Helpers:           r.c.helpers(&a),
 		KeepTransactional: r.c.o.Image().UnderKRaft(), GivingWay: func() bool { return r.c.o.Background.Holding(time.Now()) },
 	})
+}
+
+// keepingRoom makes a throttle end the pass before its copies take the space that others need.
+func (r *Replica) keepingRoom(throttle func(context.Context, int) error) func(context.Context, int) error {
+	return func(ctx context.Context, n int) error {
+		if err := r.log.Admit(logdir.Compact, n); err != nil { // the next write will be about as large
+			return err
+		}
+		return throttle(ctx, n)
+	}
 }
 
 // helpers returns the number of extra goroutines for a pass: one if the log is large and a second processor is available.
@@ -141,6 +155,9 @@ func (r *Replica) backOff(now time.Time, err error) {
 	r.mu.Lock()
 	h := r.historyLocked()
 	pause, level := min(minRetry<<min(h.failures, 20), maxRetry), zap.DebugLevel
+	if vfs.IsPassing(err) {
+		pause = min(pause, maxShortageRetry)
+	}
 	if h.failures++; h.failures == 1 {
 		level = zap.ErrorLevel
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/partition"
@@ -26,6 +27,8 @@ type Log interface {
 	Busy() bool
 	// Roll seals the active segment durably, unless it is empty, and returns the base offset of the next one.
 	Roll() (base int64, err error)
+	// Admit fails if the disk has no room for n more bytes of that kind.
+	Admit(u logdir.Use, n int) error
 	// SetCompactedOffset stores the progress for the next start.
 	SetCompactedOffset(offset int64)
 	// UnverifiedFrom reports whether the log awaits a verification against the leader's. Its owner calls Replica.Check after that.

@@ -162,6 +162,10 @@ func (d *Dir) create(tp model.TopicPartition, name string, topicID model.UUID) (
 	if err == nil {
 		err = d.fs.SyncDir(d.path)
 	}
+	if vfs.IsPassing(err) { // the partition may be created in another directory, and must not be found in two
+		_ = d.fs.Remove(filepath.Join(path, checkpoint.TopicIDFile))
+		_ = d.fs.Remove(path)
+	}
 	if err != nil {
 		return "", fmt.Errorf("folder of %s cannot be created in %s: %w", tp, d.path, err)
 	}
@@ -182,7 +186,9 @@ func (d *Dir) rename(tp model.TopicPartition, path, name string) (string, error)
 	target := filepath.Join(d.path, name)
 	err := d.fs.Rename(path, target)
 	if err == nil {
-		err = d.fs.SyncDir(d.path)
+		if err = d.fs.SyncDir(d.path); err != nil {
+			_ = d.fs.Rename(target, path) // after an error the caller expects the folder where it was
+		}
 	}
 	if err != nil {
 		return "", fmt.Errorf("folder of %s cannot be renamed in %s: %w", tp, d.path, err)

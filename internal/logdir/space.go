@@ -42,6 +42,20 @@ const (
 	CompactInternal
 )
 
+// Internal returns what the use is for a coordinator's topic.
+func (u Use) Internal() Use {
+	switch u {
+	case Replicate:
+		return ReplicateInternal
+	case Compact:
+		return CompactInternal
+	case Create:
+		return Coordinate
+	default:
+		return u
+	}
+}
+
 // eighthsKept is how much of the reserve each use leaves free.
 var eighthsKept = [...]int64{
 	Move: 10, Produce: 8, Replicate: 7, Compact: 4, Create: 4, Coordinate: 3, ReplicateInternal: 2, CompactInternal: 1,
@@ -135,11 +149,15 @@ func (d *Dir) kept(u Use) int64 {
 	return d.Reserve() / 8 * eighths
 }
 
-// Admit returns ErrFull if a write of n bytes must be refused. It costs a few atomic loads. One write may go a little
+// Admit returns ErrFull if a write of n bytes must be refused. It costs a few atomic loads. One append may go a little
 // below its share, because otherwise a large batch would be refused by a directory that does not count as full.
 func (d *Dir) Admit(u Use, n int) error {
 	free, kept := d.space.free.Load(), d.kept(u)
-	if u <= Produce && d.space.low.Load() || free < kept || free-int64(n) < kept/2 { // mutant: no-reserve
+	least := kept / 2
+	if kept > d.Reserve() { // a copy must not make the directory full
+		least = kept
+	}
+	if u <= Produce && d.space.low.Load() || free < kept || free-int64(n) < least { // mutant: no-reserve
 		return ErrFull
 	}
 	return nil

@@ -172,7 +172,7 @@ func (s *Store) save(d *dir, k kind) error {
 	}
 	err := s.saveIfDirty(d, k)
 	if err != nil {
-		s.o.Logger.Error("checkpoint cannot be written", zap.String("dir", d.Path()), zap.String("file", string(fileNames[k])), zap.Error(err))
+		s.rare.Error("checkpoint cannot be written", zap.String("dir", d.Path()), zap.String("file", string(fileNames[k])), zap.Error(err))
 		if !vfs.IsPassing(err) {
 			s.failDir(d, err)
 		}
@@ -219,7 +219,9 @@ func (d *dir) writeLocked(k kind, offsets checkpoint.Offsets) error {
 		return nil
 	}
 	err := d.WriteCheckpoint(fileNames[k], offsets)
-	if f.uncertain = err != nil; f.uncertain {
+	f.uncertain = err != nil
+	d.checkpointsBehind.Store(slices.ContainsFunc(offsetKinds, func(k kind) bool { return d.checkpoints[k].uncertain }))
+	if f.uncertain {
 		f.dirty.Store(true)
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/vfs"
 )
 
 // A replica is identified by its incarnation, not by its broker id. The controller numbers the incarnations. The number is in the cluster
@@ -38,6 +39,9 @@ type home struct {
 	isNew bool
 	// repaired is set for a folder that Store.Repair has put back. The checkpoints describe another log.
 	repaired bool
+	// uncreated is set if the replica needs a new folder, which could not be created. isCopy is set if the folder is the
+	// complete copy of a move that could not be given the partition's name.
+	uncreated, isCopy bool
 }
 
 // claim returns the existing folder of a replica, or creates one.
@@ -81,6 +85,9 @@ func (s *Store) claimLiveLocked(spec *Spec) (own home, err error) {
 		switch {
 		case state != logdir.Live:
 			path, err := f.dir.Mark(spec.Name, f.Path, state)
+			if vfs.IsPassing(err) { // it is set aside when a new folder needs its name, or by the next start
+				continue
+			}
 			if err != nil {
 				return home{dir: f.dir}, err
 			}
@@ -110,7 +117,7 @@ func (s *Store) claimCopyLocked(spec *Spec) (home, error) {
 		s.unclaimed.copies[spec.Name] = slices.Delete(copies, i, i+1)
 		path, err := f.dir.Promote(spec.Name, f.Path)
 		if err != nil {
-			return home{dir: f.dir, path: f.Path}, err
+			return home{dir: f.dir, path: f.Path, isCopy: true}, err
 		}
 		f.dir.folders.Add(1)
 		return home{dir: f.dir, path: path}, nil

@@ -33,7 +33,11 @@ func (s *Store) Delete(logs []*Log) {
 			continue
 		}
 		// One sync covers all renames. Files are removed only after it, or a crash could leave half a log under its live name.
-		if err := d.FS().SyncDir(d.Path()); err != nil {
+		if err := d.FS().SyncDir(d.Path()); vfs.IsPassing(err) {
+			for i := range renamed[d] {
+				renamed[d][i].unsynced = true
+			}
+		} else if err != nil {
 			s.o.Logger.Error("deleted partition's folder cannot be moved out of the way", zap.String("dir", d.Path()), zap.Error(err))
 			continue
 		}
@@ -56,14 +60,20 @@ func (s *Store) forget(logs []*Log) {
 func (l *Log) renameForDeletion() (f pendingDelete, ok bool) {
 	l.deleted.Store(true)
 	f.due = time.Now()
+	live := l.home().path
 	if p := l.Partition(); p != nil {
-		f.path, f.due = p.Dir(), f.due.Add(p.Config().FileDeleteDelay)
+		f.due = f.due.Add(p.Config().FileDeleteDelay)
 		p.Abandon() // before the rename: a flush that misses the folder would suspect the disk
-	} else if f.path = l.unopened.folder; f.path == "" {
+	} else if live == "" {
 		return f, false
 	}
 	var err error
-	if f.path, err = l.dir().MarkUnsynced(l.name, f.path, logdir.PendingDelete); err != nil {
+	f.path, err = l.dir().MarkUnsynced(l.name, live, logdir.PendingDelete)
+	if vfs.IsNoSpace(err) && l.dir().Remove(live) == nil { // the longer name did not fit; a start sets aside what a crash leaves
+		l.dir().folders.Add(-1)
+		return f, false
+	}
+	if err != nil {
 		l.s.o.Logger.Error("deleted partition's folder cannot be moved out of the way", zap.String("partition", l.name.String()), zap.Error(err))
 		return f, false
 	}
@@ -71,9 +81,11 @@ func (l *Log) renameForDeletion() (f pendingDelete, ok bool) {
 	return f, true
 }
 
-// discardCopy deletes the folder of an unfinished copy. If the rename fails, the next start finds the folder.
+// discardCopy deletes the folder of an unfinished copy. If the rename fails for good, the next start finds the folder.
 func (d *dir) discardCopy(tp model.TopicPartition, path string) {
-	if path, err := d.Mark(tp, path, logdir.PendingDelete); err == nil {
+	if renamed, err := d.Mark(tp, path, logdir.PendingDelete); err == nil {
+		d.trash.add(pendingDelete{path: renamed, due: time.Now()})
+	} else if vfs.IsPassing(err) { // no other folder will have that name
 		d.trash.add(pendingDelete{path: path, due: time.Now()})
 	}
 }
@@ -83,6 +95,8 @@ type pendingDelete struct {
 	path string
 	due  time.Time
 	open *partition.Partition // still open for readers, or nil
+	// unsynced is set if the rename may not be durable yet.
+	unsynced bool
 }
 
 // trash holds the pending deletes of one directory.
@@ -118,6 +132,14 @@ func (t *trash) popDue(now time.Time) (due []pendingDelete, wait time.Duration) 
 	return due, wait
 }
 
+// popAll returns all folders, due or not.
+func (t *trash) popAll() (list []pendingDelete) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	list, t.mu.list = t.mu.list, nil
+	return list
+}
+
 // closeLogs closes the logs that are still open. The next start removes their folders. Apache Kafka would load them first.
 func (t *trash) closeLogs(fsys vfs.FS) {
 	t.mu.Lock()
@@ -136,16 +158,32 @@ func (s *Store) removalLoop(ctx context.Context, d *dir) {
 	for wait := loop.Forever; s.o.Loops.Sleep(ctx, wait, d.trash.hint) && s.o.Loops.Sleep(ctx, upkeepInterval, nil); {
 		var due []pendingDelete
 		due, wait = d.trash.popDue(time.Now())
-		for _, f := range due {
-			if f.open != nil {
-				f.open.Abandon()
-			}
-			if ctx.Err() != nil {
-				continue
-			}
-			if err := d.Remove(f.path); err != nil {
-				s.o.Logger.Error("deleted partition's folder cannot be removed", zap.String("folder", f.path), zap.Error(err))
-			}
+		s.emptyTrash(ctx, d, due)
+	}
+}
+
+// emptyTrash removes folders. Those that fail for a reason that passes go back into the trash.
+func (s *Store) emptyTrash(ctx context.Context, d *dir, list []pendingDelete) {
+	var syncErr error
+	if slices.ContainsFunc(list, func(f pendingDelete) bool { return f.unsynced }) {
+		syncErr = d.FS().SyncDir(d.Path())
+	}
+	for _, f := range list {
+		if f.open != nil {
+			f.open.Abandon()
+		}
+		if ctx.Err() != nil {
+			continue
+		}
+		err := syncErr
+		if err == nil || !f.unsynced {
+			err = d.Remove(f.path)
+		}
+		if err != nil {
+			s.rare.Error("deleted partition's folder cannot be removed", zap.String("folder", f.path), zap.Error(err))
+		}
+		if vfs.IsPassing(err) {
+			d.trash.add(pendingDelete{path: f.path, due: time.Now(), unsynced: f.unsynced})
 		}
 	}
 }

@@ -14,7 +14,7 @@ type DirInfo struct {
 	Err      error // set if the directory is offline
 	Cordoned bool
 	Replicas []ReplicaInfo
-	// TotalBytes and UsableBytes describe the volume, and are -1 if unknown.
+	// TotalBytes and UsableBytes describe the volume, and are -1 if unknown. Nothing is usable in a full directory.
 	TotalBytes, UsableBytes int64
 }
 
@@ -36,7 +36,9 @@ func (s *Store) Describe(filter func(model.TopicPartition) bool) []DirInfo {
 		if err := d.Err(); err != nil {
 			info.Err = fmt.Errorf("%w: %w", kerr.KafkaStorageError, err)
 		} else if total, free, err := d.Usage(); err == nil {
-			info.TotalBytes, info.UsableBytes = total, free
+			if info.TotalBytes, info.UsableBytes = total, free; d.Full() {
+				info.UsableBytes = 0
+			}
 		}
 		for _, l := range s.openLogsIn(d) {
 			if wanted(l) {

@@ -20,6 +20,8 @@
 //	L5  A crash during a move leaves the original in place, or a complete copy that its directory lists (move.go).
 //	L6  The log start survives a crash once Log.SyncLogStart has returned, also across a move.
 //	L7  A full disk or a lack of file descriptors never takes a directory offline.
+//	L8  Whatever has failed for such a reason is tried again: logs (reopen.go), checkpoints, moves and removals.
+//	L9  While a directory is full, retention and removals do not wait for their intervals (space.go).
 //
 // Lock order: the lock that Owner.SwapLog takes, dir.checkpointing, the locks of a partition, Store.unclaimed, and then the leaf locks
 // (Store.mu, dirMoves.mu and those of a directory's queues). The store holds none of its locks while it calls an Owner or

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"syscall"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
@@ -15,7 +14,7 @@ import (
 
 // A log fails because it is damaged or because its disk has failed. A probe of the directory tells the two apart:
 //
-//	a log goes offline --> ProbeDirs --works--> only this log is offline; a restart may repair it
+//	a log goes offline --> ProbeDirs --works--> only this log is offline; it is opened again if the reason passes (L8)
 //	                                 --fails--> the directory goes offline with all its logs
 //
 // The other directories are served throughout.
@@ -26,15 +25,22 @@ func (l *Log) HandleError(err error) {
 	switch at := l.at.Load(); {
 	case !errors.Is(err, kerr.KafkaStorageError) || errors.Is(err, partition.ErrDeleted):
 	case at.partition.Err() == nil:
-		if now := time.Now().Unix(); l.s.lastRefusal.Swap(now) != now { // a full disk refuses many writes per second
-			l.s.o.Logger.Error(refusal(err), zap.String("dir", l.Dir().Path()), zap.Error(err))
-		}
+		l.s.rare.Error(refusal(err), zap.String("dir", l.Dir().Path()), zap.Error(err))
 	case !at.failed.Swap(true):
-		l.s.o.Logger.Error("partition is offline on this broker; the others go on",
+		l.offlineLogger().Error("partition is offline on this broker; the others go on",
 			zap.Stringer("partition", l.name), zap.String("dir", l.Dir().Path()), zap.Error(err))
 		at.dir.suspect.Store(true)
 		l.owner.LogFailed()
 	}
+}
+
+// offlineLogger returns the logger for the news that the log is offline. If the reason passes, it also schedules a retry.
+func (l *Log) offlineLogger() *zap.Logger {
+	if !l.Reopenable() {
+		return l.s.o.Logger
+	}
+	l.s.interrupted.Wake()
+	return l.s.rare
 }
 
 // fail takes an open log offline.

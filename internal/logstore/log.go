@@ -46,6 +46,8 @@ type Log struct {
 	rewriting    atomic.Bool
 	moves        atomic.Int32 // in progress, including canceled ones that have not ended yet
 	upkeepQueued atomic.Bool
+	// interruptedMove is the target of a move that ended because the log went offline.
+	interruptedMove atomic.Pointer[dir]
 }
 
 // location is where a log is now. The partition is nil if the log could not be opened.
@@ -57,12 +59,13 @@ type location struct {
 	failed atomic.Bool
 	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (L2).
 	staleCheckpoint bool
+	// moved is set if an offline log's folder is no longer where it was opened or looked for.
+	moved *home
 }
 
 type openFailure struct {
 	err error
-	// folder is empty if no folder is known to belong to the replica.
-	folder string
+	home
 }
 
 // Name returns the topic and partition.
@@ -98,7 +101,7 @@ func (l *Log) Err() error {
 func (l *Log) Lost() bool { return l.unopened != nil && errors.Is(l.unopened.err, errLost) }
 
 // created reports whether the log has a folder or once had one. From then on a missing folder means a lost log.
-func (l *Log) created() bool { return l.unopened == nil || l.unopened.folder != "" || l.Lost() }
+func (l *Log) created() bool { return l.unopened == nil || l.home().path != "" || l.Lost() }
 
 // SetConfig applies new topic settings. The caller must exclude Owner.SwapLog, or the new Partition could miss them.
 func (l *Log) SetConfig(c *config.Topic) {

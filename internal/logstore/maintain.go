@@ -63,19 +63,23 @@ func (s *Store) applyRetention(ctx context.Context, d *dir) {
 		if ctx.Err() != nil {
 			return
 		}
-		p := l.Partition()
-		freed, err := p.Retain(now)
-		if err != nil {
-			l.HandleError(err)
-		}
-		if freed > 0 {
-			l.BoundsChanged()
-			l.owner.SegmentsChanged()
-			s.o.Logger.Info("segments deleted by retention", zap.String("partition", l.name.String()), zap.Int64("bytes", freed),
-				zap.Int64("log_start_offset", p.LogStartOffset()))
-		}
+		l.retain(now)
 	}
 	s.checkpointDir(d, logStarts, recoveryPoints)
+}
+
+func (l *Log) retain(now time.Time) {
+	p := l.Partition()
+	freed, err := p.Retain(now)
+	if err != nil {
+		l.HandleError(err)
+	}
+	if freed > 0 {
+		l.BoundsChanged()
+		l.owner.SegmentsChanged()
+		l.s.o.Logger.Info("segments deleted by retention", zap.String("partition", l.name.String()), zap.Int64("bytes", freed),
+			zap.Int64("log_start_offset", p.LogStartOffset()))
+	}
 }
 
 func (s *Store) expireProducers(d *dir) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/throttle"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -30,7 +31,7 @@ import (
 // ErrMoveCanceled ends a move whose copy is no longer wanted.
 var ErrMoveCanceled = errors.New("the move is over")
 
-// dirMove is one move in progress. Only moveLoop uses path, generation and unsynced.
+// dirMove is one move in progress. Only moveLoop uses the fields that change and are not atomic.
 type dirMove struct {
 	log      *Log
 	to       *dir
@@ -41,6 +42,10 @@ type dirMove struct {
 	// generation is that of the original when the copy last matched it.
 	generation uint64
 	unsynced   int // bytes
+	// promised is the move's part of dir.incoming. retryAt and shortage are set while it waits for space or file descriptors.
+	promised int64
+	retryAt  time.Time
+	shortage atomic.Pointer[error]
 }
 
 // dirMoves holds the moves in progress.
@@ -130,11 +135,12 @@ const rewritePoll = time.Second
 func (s *Store) moveLoop(ctx context.Context) {
 	for wait := loop.Forever; s.o.Loops.Sleep(ctx, wait, s.moves.hint); {
 		wait = loop.Forever
+		throttled := s.moves.pace.Delay(s.o.Config().Replication.AlterDirRate, time.Now())
 		for _, m := range s.moves.all() {
 			if ctx.Err() != nil {
 				break
 			}
-			wait = min(wait, s.stepMove(ctx, m))
+			wait = min(wait, s.stepMove(ctx, m, throttled))
 		}
 	}
 	for _, m := range s.moves.all() {
@@ -145,7 +151,7 @@ func (s *Store) moveLoop(ctx context.Context) {
 }
 
 // stepMove copies the next chunk, or swaps the logs after the last one. It returns the time until the next step.
-func (s *Store) stepMove(ctx context.Context, m *dirMove) time.Duration {
+func (s *Store) stepMove(ctx context.Context, m *dirMove, throttled time.Duration) time.Duration {
 	if m.canceled.Load() || m.log.deleted.Load() || m.log.dir() == m.to { // earlier moves of the log have ended, so its directory is final
 		s.endMove(m, ErrMoveCanceled)
 		return loop.Forever
@@ -153,17 +159,32 @@ func (s *Store) stepMove(ctx context.Context, m *dirMove) time.Duration {
 	if m.log.rewriting.Load() {
 		return rewritePoll
 	}
-	n, err := 0, m.openFuture(ctx)
+	if delay := max(throttled, time.Until(m.retryAt)); delay > 0 {
+		return delay
+	}
+	n, err := 0, m.log.Partition().Err()
 	if err == nil {
+		err = m.admit()
+	}
+	if err == nil {
+		err = m.openFuture(ctx)
+	}
+	if err == nil {
+		m.shortage.Store(nil)
 		n, err = m.copyChunk(m.log.Partition())
 	}
 	if err == nil && n > 0 {
-		now, rate := time.Now(), s.o.Config().Replication.AlterDirRate
-		s.moves.pace.Record(n, rate, now)
-		return s.moves.pace.Delay(rate, now)
+		s.moves.pace.Record(n, s.o.Config().Replication.AlterDirRate, time.Now())
+		return 0
 	}
 	if err == nil {
 		err = s.completeMove(ctx, m)
+	}
+	if vfs.IsPassing(err) && m.log.Partition().Err() == nil {
+		return s.postpone(m, err)
+	}
+	if vfs.IsPassing(err) {
+		m.log.interruptedMove.Store(m.to)
 	}
 	s.endMove(m, err)
 	return loop.Forever
@@ -192,6 +213,7 @@ func (s *Store) endMove(m *dirMove, err error) {
 		s.o.Logger.Error("replica cannot be moved to another log directory and stays where it is", zap.Stringer("partition", m.log.name),
 			zap.String("to", m.to.Path()), zap.Error(err))
 	}
+	m.promise(0)
 	s.moves.remove(m)
 	m.log.owner.SegmentsChanged()
 	if p := m.future.Load(); p != nil {

@@ -33,30 +33,43 @@ type Spec struct {
 // (Log.Err), so that the others can be served. The first call must name every replica of the broker. Activate must follow.
 func (s *Store) Open(ctx context.Context, specs []Spec) []*Log {
 	logs := make([]*Log, len(specs))
-	recoveries := make(chan struct{}, max(1, int(s.o.Config().Log.RecoveryThreads)*len(s.dirs)))
+	recoveries := s.newRecoveries()
 	var lost atomic.Int64
 	s.inParallel(len(specs), func(i int) {
 		spec := &specs[i]
-		l := &Log{s: s, owner: spec.Owner, name: spec.Name, topicID: spec.TopicID, incarnation: spec.Incarnation}
+		l := s.newLog(spec)
 		h, err := s.claim(spec)
 		at := &location{dir: h.dir}
 		if err == nil {
 			at.staleCheckpoint = (h.isNew || h.repaired) && h.dir.hasOffsetsOf(l.name)
 			at.partition, err = l.open(ctx, spec, h, recoveries)
 		}
+		l.at.Store(at)
 		if err != nil {
-			l.unopened = &openFailure{fmt.Errorf("%s is offline: %w: %w", l.name, kerr.KafkaStorageError, err), h.path}
+			l.setUnopened(h, err)
 			if !errors.Is(err, errLost) || lost.Add(1) <= maxLostLines {
-				s.o.Logger.Error("partition is offline on this broker; the others are served", zap.String("partition", l.name.String()), zap.Error(err))
+				l.offlineLogger().Error("partition is offline on this broker; the others are served", zap.String("partition", l.name.String()), zap.Error(err))
 			}
 		}
-		l.at.Store(at)
 		logs[i] = l
 	})
 	if more := lost.Load() - maxLostLines; more > 0 {
 		s.o.Logger.Error("more partitions are offline on this broker for the same reason", zap.Int64("count", more), zap.Error(errLost))
 	}
 	return logs
+}
+
+func (s *Store) newLog(spec *Spec) *Log {
+	return &Log{s: s, owner: spec.Owner, name: spec.Name, topicID: spec.TopicID, incarnation: spec.Incarnation}
+}
+
+func (l *Log) setUnopened(h home, cause error) {
+	l.unopened = &openFailure{fmt.Errorf("%s is offline: %w: %w", l.name, kerr.KafkaStorageError, cause), h}
+}
+
+// newRecoveries returns the semaphore for Log.open.
+func (s *Store) newRecoveries() chan struct{} {
+	return make(chan struct{}, max(1, int(s.o.Config().Log.RecoveryThreads)*len(s.dirs)))
 }
 
 // maxLostLines keeps a replaced disk from logging an error for each of its partitions.
@@ -101,7 +114,8 @@ func (s *Store) Activate(logs []*Log) {
 		return
 	}
 	s.mu.Lock()
-	s.mu.logs = append(s.mu.logs, logs...)
+	// A reopened log replaces the old one in a single step, so that no checkpoint leaves it out.
+	s.mu.logs = append(slices.DeleteFunc(s.mu.logs, func(l *Log) bool { return l.deleted.Load() }), logs...)
 	s.mu.Unlock()
 	if first {
 		s.quarantineStrays()
@@ -120,6 +134,9 @@ func (s *Store) Activate(logs []*Log) {
 			l.fail(l.dir().Err())
 		default:
 			l.needsUpkeep()
+			if to := l.interruptedMove.Swap(nil); to != nil {
+				l.Move(Target{to})
+			}
 		}
 	}
 	if first {

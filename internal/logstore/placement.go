@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/model"
 )
 
@@ -23,7 +24,7 @@ func (s *Store) create(spec *Spec) (home, error) {
 	var errs []error
 	for len(candidates) > 0 {
 		d := s.reserve(candidates, spec.Name)
-		path, err := d.Create(spec.Name, spec.TopicID)
+		path, err := d.createLog(spec)
 		if err == nil {
 			if s.cordoned(d) {
 				s.o.Logger.Warn("a replica was created in a cordoned log directory because no other one can take it",
@@ -35,14 +36,29 @@ func (s *Store) create(spec *Spec) (home, error) {
 		errs = append(errs, err)
 		candidates = slices.DeleteFunc(candidates, func(other *dir) bool { return other == d })
 	}
-	return home{dir: s.dirs[0]}, errors.Join(errs...)
+	return home{dir: s.dirs[0], uncreated: true}, errors.Join(errs...)
 }
 
-// reserve chooses the preferred directory of a partition, or else the one with the fewest partitions. A cordoned directory is the last
+// createLog makes the folder of a new log, unless thousands of those could use up the reserve.
+func (d *dir) createLog(spec *Spec) (string, error) {
+	use := logdir.Create
+	if model.IsInternalTopic(spec.Name.Topic) {
+		use = use.Internal()
+	}
+	if err := d.Admit(use, 0); err != nil {
+		return "", fmt.Errorf("its folder cannot be created in %s: %w", d.Path(), err)
+	}
+	return d.Create(spec.Name, spec.TopicID)
+}
+
+// reserve chooses the preferred directory of a partition, or else the one with the fewest partitions. A cordoned or full directory is the last
 // resort: the replica is already assigned to this broker, and refusing it would leave the partition a copy short.
 func (s *Store) reserve(candidates []*dir, tp model.TopicPartition) *dir {
 	if open := slices.DeleteFunc(slices.Clone(candidates), s.cordoned); len(open) > 0 {
 		candidates = open
+	}
+	if roomy := slices.DeleteFunc(slices.Clone(candidates), (*dir).Full); len(roomy) > 0 {
+		candidates = roomy
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -14,7 +15,9 @@ import (
 	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/telemetry"
 	"github.com/kbroker/kbroker/internal/throttle"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -35,7 +38,7 @@ type Options struct {
 	DirFailed func(*logdir.Dir)
 }
 
-// Store holds the logs of one broker. Repair, Open, Activate, Release and Delete must be called from one goroutine. The other methods are safe for
+// Store holds the logs of one broker. Calls of Repair, Open, Reopen, Activate, Release and Delete must not overlap. The other methods are safe for
 // concurrent use.
 type Store struct {
 	o         Options
@@ -48,8 +51,9 @@ type Store struct {
 	loaded atomic.Bool
 	// whenLoaded is closed at that moment.
 	whenLoaded chan struct{}
-	// lastRefusal is the time of the last log line about a refused write, in Unix seconds.
-	lastRefusal atomic.Int64
+	// rare logs what a shortage repeats for every write or every log.
+	rare        *zap.Logger
+	interrupted loop.Hint
 
 	mu struct {
 		sync.Mutex
@@ -67,6 +71,10 @@ type dir struct {
 	flusher *flusher
 	upkeep  upkeepQueue
 	trash   trash
+	// incoming is the size of the logs that are being copied here. Only moveLoop uses it.
+	incoming int64
+	// checkpointsBehind is set while the last write of some checkpoint has failed.
+	checkpointsBehind atomic.Bool
 
 	// checkpointing is held while a checkpoint is collected and written.
 	checkpointing sync.Mutex
@@ -75,10 +83,14 @@ type dir struct {
 
 func (d *dir) offline() bool { return d.Err() != nil }
 
+// rareLines is how often in a minute Store.rare repeats a message.
+const rareLines = 3
+
 // New lists the folders of the directories and reads their checkpoints. A directory that cannot be read goes offline. New fails only if
-// none is left.
+// none is left, or for a reason that passes (L7).
 func New(o Options) (*Store, error) {
-	s := &Store{o: o, whenLoaded: make(chan struct{})}
+	s := &Store{o: o, whenLoaded: make(chan struct{}), interrupted: loop.NewHint()}
+	s.rare = telemetry.Limit(o.Logger, time.Minute, rareLines)
 	s.moves.hint = loop.NewHint()
 	s.mu.preferred = map[model.TopicPartition]*dir{}
 	s.unclaimed.live, s.unclaimed.copies = folders{}, folders{}
@@ -89,7 +101,9 @@ func New(o Options) (*Store, error) {
 		s.dirs = append(s.dirs, d)
 		if d.offline() { // logged when it was opened
 			errs = append(errs, d.Err())
-		} else if err := s.scan(d); err != nil {
+		} else if err := s.scan(d); vfs.IsFileLimit(err) || vfs.IsNoSpace(err) {
+			return nil, err
+		} else if err != nil {
 			d.Fail(err)
 			errs = append(errs, err)
 			o.Logger.Error("log directory is offline", zap.String("dir", d.Path()), zap.Error(err))
@@ -98,6 +112,9 @@ func New(o Options) (*Store, error) {
 	if len(errs) == len(o.Dirs) {
 		return nil, fmt.Errorf("no log directory can be used: %w", errors.Join(errs...))
 	}
+	for _, d := range s.dirs {
+		d.SetReserve(o.Config().Log.ReserveBytes, d.folders.Load())
+	}
 	return s, nil
 }
 
@@ -105,9 +122,15 @@ func New(o Options) (*Store, error) {
 func (s *Store) Start(ctx context.Context) {
 	loops := s.o.Loops
 	loops.Go("moves between log directories", func() { s.moveLoop(ctx) })
+	loops.Go("file cache", func() {
+		for loops.Sleep(ctx, loop.Forever, s.o.Files.Overfull()) {
+			s.o.Files.Trim()
+		}
+	})
 	for _, d := range s.dirs {
 		loops.Go("checkpoints of "+d.Path(), func() { s.checkpointLoop(ctx, d) })
 		loops.Go("retention in "+d.Path(), func() { s.retentionLoop(ctx, d) })
+		loops.Go("space in "+d.Path(), func() { s.spaceLoop(ctx, d) })
 		loops.Go("log upkeep in "+d.Path(), func() { s.upkeepLoop(ctx, d) })
 		loops.Go("folder removal in "+d.Path(), func() { s.removalLoop(ctx, d) })
 		for range loops.Parallelism(flushersPerDir) {
@@ -164,7 +187,7 @@ func (s *Store) Close() (clean map[*logdir.Dir]bool, err error) {
 		}
 	}
 	errs := make([]error, len(open))
-	s.inParallel(len(open), func(i int) { open[i].Partition().BeginClose() })
+	s.beginClose(open)
 	s.inParallel(len(open), func(i int) { errs[i] = open[i].Partition().Close() })
 	for i, err := range errs {
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -53,6 +54,7 @@ func (m *dirMove) swap(ctx context.Context) error {
 	})
 	if err != nil {
 		old.Fail(err) // its folder is about to be removed, so it must take no more appends
+		l.relocate(home{dir: m.to, path: path})
 		return err
 	}
 	l.at.Store(&location{dir: m.to, partition: p})
@@ -87,15 +89,23 @@ func (m *dirMove) swapFolders() (path string, err error) {
 	if err != nil {
 		return "", err
 	}
+	discardOriginal := func() {
+		from.folders.Add(-1)
+		from.trash.add(pendingDelete{path: renamed, due: time.Now().Add(old.Config().FileDeleteDelay), open: old})
+	}
 	if path, err = m.to.Promote(name, m.path); err != nil {
 		if _, undoErr := from.Promote(name, renamed); undoErr != nil {
-			old.Fail(undoErr)
+			old.Fail(undoErr) // a start would delete the original, so the copy is the log from now on (L5)
+			m.log.relocate(home{dir: m.to, path: m.path, isCopy: true})
+			m.path = ""
+			if vfs.IsPassing(err) { // otherwise the disk of the copy may have failed
+				discardOriginal()
+			}
 		}
 		return "", err
 	}
 	m.path = ""
-	from.folders.Add(-1)
 	m.to.folders.Add(1)
-	from.trash.add(pendingDelete{renamed, time.Now().Add(old.Config().FileDeleteDelay), old})
+	discardOriginal()
 	return path, nil
 }

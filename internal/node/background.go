@@ -9,6 +9,7 @@ import (
 
 // startBackground starts the tasks that no client waits for.
 func (n *Node) startBackground(ctx context.Context) {
+	n.watchShortages(ctx)
 	if n.quorum != nil {
 		n.watchLoneVoter(ctx)
 	}

@@ -11,16 +11,12 @@ import (
 	"github.com/kbroker/kbroker/internal/registration"
 	"github.com/kbroker/kbroker/internal/server"
 	"github.com/kbroker/kbroker/internal/server/api"
-	"github.com/kbroker/kbroker/partition/segment"
 )
-
-// openFiles bounds the segment files kept open, with room for sockets below common limits.
-const openFiles = 4096
 
 func (n *Node) startBroker(ctx context.Context) error {
 	n.brokerPool = peer.NewPool(n.brokerPeerOptions())
 	plane, err := dataplane.New(dataplane.Options{Image: n.metadata.Image, Peers: brokerPeers{n}, Broker: broker.Options{
-		NodeID: n.o.Config.Node.ID, Config: n.o.Config, Logger: n.log, Dirs: n.dirs, Files: segment.NewCache(openFiles),
+		NodeID: n.o.Config.Node.ID, Config: n.o.Config, Logger: n.log, Dirs: n.dirs, Files: n.files,
 		Controller: brokerLink{n}, Peers: brokerPeers{n}, ConfigChanged: n.cfg.Store, DataLost: n.losses.Record,
 	}})
 	n.broker, n.groups, n.txns = plane.Broker, plane.Groups, plane.Transactions

@@ -18,7 +18,7 @@ func (n *Node) openDirs() error {
 	var errs []error
 	for _, path := range n.o.Config.Node.LogDirs {
 		d, err := n.openDir(path)
-		if errors.Is(err, vfs.ErrLocked) || errors.Is(err, logdir.ErrForeign) {
+		if errors.Is(err, vfs.ErrLocked) || errors.Is(err, logdir.ErrForeign) || vfs.IsFileLimit(err) {
 			return err
 		}
 		if err != nil {

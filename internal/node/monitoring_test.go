@@ -117,8 +117,10 @@ func TestReadinessFollowsFreeSpace(t *testing.T) {
 		total, free, err := w.mem.Usage("/data")
 		require.NoError(t, err)
 		w.mem.SetCapacity(total - free)
+		time.Sleep(6 * time.Second)
 		require.ErrorContains(t, w.node.Ready(), "disk full: /data")
 		w.mem.SetCapacity(total)
+		time.Sleep(6 * time.Second)
 		require.NoError(t, w.node.Ready())
 	})
 }

@@ -37,6 +37,7 @@ import (
 	"github.com/kbroker/kbroker/internal/sharecoord"
 	"github.com/kbroker/kbroker/internal/sharefetch"
 	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/txncoord"
 )
 
@@ -71,6 +72,7 @@ type Node struct {
 	hostFailure atomic.Pointer[error]
 	// separateMetadataDir holds the metadata log if none of dirs does. Otherwise it is nil.
 	separateMetadataDir *logdir.Dir
+	files               *segment.Cache
 
 	// process identifies this start. The broker registers with it.
 	process model.UUID
@@ -183,6 +185,7 @@ func (n *Node) start(ctx context.Context) error {
 		func() error { return n.startSASL(run) },
 		func() error { return offline.Resume(n.o.FS, n.o.Config.Node.MetadataLogDir) },
 		n.openDirs,
+		n.prepareShortages,
 		n.openSockets, // early, so that a port in use is reported before anything is written
 		n.findCluster,
 		func() error { return n.openLossJournal(run) },

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/model"
 )
 
@@ -15,15 +14,21 @@ func (n *Node) Ready() error {
 	if !n.ready.Load() {
 		return n.whyNotStarted()
 	}
+	if err := n.metadataWriteError(); err != nil {
+		return err
+	}
 	if leader, _ := n.quorumLeader(); leader == model.NoLeader {
 		return errors.New("no quorum: this node is in contact with no active controller; a majority of the controllers must run and be reachable")
 	}
 	for _, d := range n.dirs {
-		if err := checkRoom(d); err != nil {
+		if err := d.FullError(); err != nil {
 			return err
 		}
 	}
-	return checkRoom(n.separateMetadataDir)
+	if n.separateMetadataDir != nil {
+		return metadataDirFull(n.separateMetadataDir)
+	}
+	return nil
 }
 
 // quorumLeader returns the leader that this node is in contact with, or model.NoLeader. An observer remembers the leader of its
@@ -34,21 +39,6 @@ func (n *Node) quorumLeader() (id, epoch int32) {
 	}
 	active, _ := n.directory.Active()
 	return active.ID, active.Epoch
-}
-
-// minFreeBytes is the space below which a volume counts as full. It is not zero, because a refused batch gives its space back.
-// For a tiny volume the limit is a twentieth of its size.
-const minFreeBytes = 16 << 20
-
-// checkRoom returns an error for a directory on a full volume. A failed directory passes, since the node works without it.
-func checkRoom(d *logdir.Dir) error {
-	if d == nil || d.Err() != nil {
-		return nil //nolint:nilerr // kbroker_log_dir_offline reports it
-	}
-	if total, free, err := d.Usage(); err == nil && free < min(minFreeBytes, total/20) {
-		return fmt.Errorf("disk full: %s has %d bytes left; free space, or lower retention.ms or retention.bytes", d.Path(), free)
-	}
-	return nil
 }
 
 // inSync returns an error until this broker has rejoined the ISR of its partitions, so that a rolling restart can wait for that.

@@ -32,3 +32,14 @@ func Allocate(f File, size int64) error {
 	}
 	return err
 }
+
+// WriteOut hands all of a file to the disk and waits for that. It reports a failed write as Sync would, and is cheaper
+// where the system allows, because it need not make the file durable.
+func WriteOut(f File) error {
+	if raw := f.OSFile(); raw != nil {
+		if err := writeBack(raw, 0, 0); !errors.Is(err, errors.ErrUnsupported) { // a length of 0 is the whole file
+			return err
+		}
+	}
+	return f.Sync()
+}

@@ -53,9 +53,9 @@ func (l *Log) Discard(segs []*segment.Segment) error {
 }
 
 // Replace swaps consecutive inactive segments for finished ones from CreateCleaned. Both lists must start at the same base
-// offset, and the new segments must end before the successor of the old ones. The swap is atomic and durable. Readers see
-// either the old or the new segments, and reads in progress finish. It returns the renamed old files, for the caller to
-// remove.
+// offset, except that the log's first segment may lose its beginning. The new segments must end before the successor of the
+// old ones. The swap is atomic and durable. Readers see either the old or the new segments, and reads in progress finish. It
+// returns the renamed old files, for the caller to remove.
 //
 // ErrChanged means that generation is out of date or that some of old were dropped. After ErrInterrupted the log must not
 // be used and the new segments must stay, because the next Open installs them. All other errors leave the log unchanged.
@@ -120,7 +120,7 @@ func (l *Log) swapSegments(p *plan, old, new []*segment.Segment, names sync.Lock
 
 func (l *Log) checkReplace(generation uint64, old, new []*segment.Segment) error {
 	segs := l.Segments()
-	if len(old) == 0 || len(new) == 0 || old[0].Base() != new[0].Base() {
+	if len(old) == 0 || len(new) == 0 || new[0].Base() < old[0].Base() || new[0].Base() > old[0].Base() && old[0].Base() > segs[0].Base() {
 		return fmt.Errorf("%s: %d segments cannot replace %d: both must begin at the same offset", l.in.Dir, len(new), len(old))
 	}
 	at := slices.Index(segs, old[0])

@@ -11,7 +11,8 @@ import (
 // Cache bounds the files that idle segments hold open (S4). It is shared by all partitions and safe for concurrent use.
 // Its lock is taken when a file is opened or closed, never when an open one is used.
 type Cache struct {
-	limit int
+	limit    int
+	overfull chan struct{}
 
 	mu struct {
 		sync.Mutex
@@ -20,8 +21,11 @@ type Cache struct {
 	}
 }
 
-// NewCache returns a cache that keeps at most limit idle files open.
-func NewCache(limit int) *Cache { return &Cache{limit: max(1, limit)} }
+// NewCache returns a cache that keeps at most limit idle files open. Files with unwritten data may exceed that by a quarter,
+// or by minOverflow, until Trim is called.
+func NewCache(limit int) *Cache {
+	return &Cache{limit: max(1, limit), overfull: make(chan struct{}, 1)}
+}
 
 // Usage returns the number of open files and the limit.
 func (c *Cache) Usage() (open, limit int) {
@@ -38,11 +42,13 @@ type file struct {
 
 	mu struct {
 		sync.Mutex
-		f       vfs.File
+		f       *handle
 		refs    int32
 		retired bool // to be closed by the last user and not kept again
 	}
 	used atomic.Bool // since the clock's hand came by
+	// writeFailed is set if written data may have been lost while the file was closed for the cache.
+	writeFailed atomic.Pointer[error]
 	// slot is the position in the cache's list plus one, or 0. The cache's lock guards it.
 	slot int32
 }
@@ -59,11 +65,12 @@ func (f *file) acquire() (vfs.File, error) {
 		defer f.mu.Unlock()
 		return f.mu.f, nil
 	}
-	h, err := f.s.in.FS.Open(f.path(), os.O_RDWR, 0)
+	opened, err := f.s.in.FS.Open(f.path(), os.O_RDWR, 0)
 	if err != nil {
 		f.mu.Unlock()
 		return nil, err
 	}
+	h := &handle{File: opened, of: f}
 	f.mu.f, f.mu.refs = h, 1
 	f.mu.Unlock()
 	f.s.in.Cache.add(f)
@@ -93,37 +100,17 @@ func (f *file) retire() {
 	f.mu.Unlock()
 }
 
-// closeIdle closes the file if it is not in use, and reports whether it is closed.
-func (f *file) closeIdle() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.mu.refs > 0 || f.mu.f == nil {
-		return f.mu.f == nil
-	}
-	_ = f.mu.f.Close() // unsynced data stays in the page cache; a later Sync reopens the file
-	f.mu.f = nil
-	return true
-}
-
 // add adds an opened file and closes others while there are too many.
 func (c *Cache) add(f *file) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	if f.slot == 0 { // a retired file stays listed when its last user closes it
 		c.mu.open = append(c.mu.open, f)
 		f.slot = int32(len(c.mu.open))
 	}
-	// Two rounds: the first may find only files used since the last time.
-	for looked := 0; len(c.mu.open) > c.limit && looked < 2*c.limit; looked++ {
-		if c.mu.hand >= len(c.mu.open) {
-			c.mu.hand = 0
-		}
-		v := c.mu.open[c.mu.hand]
-		if v == f || v.used.Swap(false) || !v.closeIdle() {
-			c.mu.hand++
-			continue
-		}
-		c.removeLocked(c.mu.hand)
+	over := len(c.mu.open) > c.limit
+	c.mu.Unlock()
+	if over {
+		c.makeRoom()
 	}
 }
 

@@ -34,6 +34,7 @@ func (d *dataPlane) start(l *life) (err error) {
 	if d.dir, err = logdir.Open(n.data, logDir); err != nil {
 		return err
 	}
+	n.prepareDisk(d.dir)
 	if err := d.dir.Claim(clusterID, n.id); err != nil {
 		return err
 	}

@@ -29,6 +29,8 @@
 //	offsets.go       A committed offset never goes back, and a deleted one never returns.
 //	groups.go        A generation has one assignment, and members of older generations cannot commit.
 //	consumers.go     Under the consumer protocol a partition has one owner, and former owners cannot commit.
+//	disks.go         Records leave a reserve free. DeleteRecords frees a disk that is full to the last block, and partitions
+//	                 that were created meanwhile get leaders.
 //	topics.go        Hundreds of topics that are created and deleted in any order are found by name and by id.
 //	members.go       An epoch has one active controller, and the metadata lists raft's voters.
 //	checks.go        After the faults all replicas are in sync, no transaction is open and all clients finish. Replicas of a

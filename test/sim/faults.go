@@ -45,6 +45,8 @@ func (w *world) faultKinds() []faultKind {
 		{4, w.cutLinks},
 		{3, w.stallConnection},
 		{1, w.slowDisk},
+		{1, w.crowdData},
+		{1, w.crowdMetadata},
 		{2, w.reassign},
 		{1, w.electPreferred},
 		{1, w.changeMinISR},

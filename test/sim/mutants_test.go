@@ -63,6 +63,12 @@ var mutants = []mutant{
 	{"zombie-commit", conditionFalse, "groups", "a member of an old generation commits offsets"},
 	{"early-handover", conditionFalse, "consumers", "a partition is assigned before its owner has revoked it"},
 
+	{"no-reserve", conditionFalse, "disks", "records may take the reserve of a disk"},
+	{"no-ballast", conditionTrue, "disks", "the ballast is not given up when the disk is full"},
+	{"no-reclaim", conditionFalse, "disks", "deleted records stay on a full disk until the next check of retention"},
+	{"no-reopen", conditionTrue, "disks", "a log that could not be created on a full disk stays offline"},
+	{"full-disk-ends-quorum", conditionTrue, "disks", "a controller ends when its disk is full"},
+
 	{"undead-topic", skipStatement, "topics", "a deleted topic keeps its name"},
 }
 

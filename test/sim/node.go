@@ -32,7 +32,8 @@ type node struct {
 	// sinceLoss holds the incarnation ids of the processes that have started since then.
 	sinceLoss []model.UUID
 	// slow is the longest time that its disk takes.
-	slow time.Duration
+	slow     time.Duration
+	crowding crowding
 }
 
 func newNode(w *world, id int32) *node {
@@ -193,7 +194,7 @@ func (n *node) shutDown() {
 		_ = l.data.broker.Registration().ControlledShutdown(ctx) // it shuts down all the same
 		n.w.schedule(l, 0, func() {
 			n.life = nil
-			if err := l.kill(); err != nil {
+			if err := n.excuseFullDisk(l.kill()); err != nil {
 				n.w.fail("node %d does not close its logs: %v", n.id, err)
 			}
 			n.w.note(n, "is shut down")

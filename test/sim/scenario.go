@@ -18,6 +18,8 @@ type scenario struct {
 	unreplicated bool
 	// lossy scenarios let faults destroy every copy of a record. Their clients cope with that.
 	lossy bool
+	// smallDisks scenarios run on volumes that their clients fill.
+	smallDisks bool
 }
 
 func scenarios() []scenario {
@@ -29,6 +31,7 @@ func scenarios() []scenario {
 		{name: "groups", share: 6, workloads: []func(*world){startGroups}},
 		{name: "transactions", share: 7, workloads: []func(*world){startTransactions}},
 		{name: "mixed", share: 1, workloads: []func(*world){startStreams, startCompaction, startGroups, startTransactions}},
+		{name: "disks", share: 2, workloads: []func(*world){startStreams, startHoarder}, smallDisks: true},
 		{name: "topics", share: 1, workloads: []func(*world){startTopics}, unreplicated: true},
 	}
 }
@@ -52,6 +55,7 @@ var commonSettings = []string{
 	"replica.high.watermark.checkpoint.interval.ms=2000",
 	"log.flush.offset.checkpoint.interval.ms=5000",
 	"log.flush.start.offset.checkpoint.interval.ms=5000",
+	reserveSetting,
 	"log.roll.ms=1500",
 	"log.segment.delete.delay.ms=2000",
 	"log.cleaner.backoff.ms=100",

@@ -106,6 +106,7 @@ type Sockets struct {
 	RequestTimeout      time.Duration `key:"request.timeout.ms"`
 	FetchMaxBytes       int32         `key:"fetch.max.bytes"`
 	FetchSessions       int32         `key:"max.incremental.fetch.session.cache.slots"`
+	SessionPartitions   int64         `key:"max.incremental.fetch.session.cache.partitions"` // see MaxSessionPartitions
 	LegacyClients       bool          `key:"legacy.clients.enable"`
 	MaxPartitionsListed int32         `key:"max.request.partition.size.limit"`
 	// MaxPerIPOverrides holds limits of single addresses or host names.
@@ -134,6 +135,7 @@ type Log struct {
 	RecoveryThreads            int32         `key:"num.recovery.threads.per.data.dir"`
 	ProducerIDExpiration       time.Duration `key:"producer.id.expiration.ms"`
 	ProducerIDCheckInterval    time.Duration `key:"producer.id.expiration.check.interval.ms"`
+	ProducerIDs                int64         `key:"producer.id.max.count"` // see MaxProducerIDs
 	MaxDecompressedBytes       int32         `key:"max.decompressed.message.bytes"`
 	BackgroundBytesPerSecond   int64         `key:"background.io.bytes.per.second"` // 0: by the number of cores
 }
@@ -197,6 +199,7 @@ type Groups struct {
 	MaxSize               int32         `key:"group.max.size"`
 	Protocols             []string      `key:"group.coordinator.rebalance.protocols"`
 	Threads               int32         `key:"group.coordinator.threads"`
+	StateBytes            int64         `key:"group.coordinator.max.bytes"` // see MaxStateBytes
 }
 
 // Transactions configures the transaction coordinator.
@@ -207,6 +210,7 @@ type Transactions struct {
 	SegmentBytes          int32         `key:"transaction.state.log.segment.bytes"`
 	LoadBuffer            int32         `key:"transaction.state.log.load.buffer.size"`
 	MaxTimeout            time.Duration `key:"transaction.max.timeout.ms"`
+	StateBytes            int64         `key:"transaction.coordinator.max.bytes"` // see MaxStateBytes
 	IDExpiration          time.Duration `key:"transactional.id.expiration.ms"`
 	AbortInterval         time.Duration `key:"transaction.abort.timed.out.transaction.cleanup.interval.ms"`
 	ExpireInterval        time.Duration `key:"transaction.remove.expired.transaction.cleanup.interval.ms"`

@@ -113,6 +113,9 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 // that is only in the log, so the log is searched before the batch is refused.
 func (p *Partition) checkProducerLocked(b *producer.Batch, o *AppendOptions) (producer.Duplicate, bool, error) {
 	d, duplicate, err := p.mu.producers.Check(b, o.Origin, o.Verification)
+	if err == nil && o.Producers != nil && !p.mu.producers.Has(b.ProducerID) {
+		return d, false, o.Producers.AdmitProducer(p.mu.producers.Len())
+	}
 	if !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 		return d, duplicate, err
 	}

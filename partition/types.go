@@ -59,6 +59,8 @@ type AppendOptions struct {
 	// OnlyReplica advances the high watermark with the log end. It is for records that need neither replication nor a
 	// sync.
 	OnlyReplica bool
+	// Producers is asked before a producer id is added. Nil admits all.
+	Producers ProducerLimit
 }
 
 // AppendResult describes where a batch was appended.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/coordrt"
+	"github.com/kbroker/kbroker/internal/groupcoord/kind"
 )
 
 // Describe answers for one id of a DescribeTransactions request.
@@ -50,14 +52,15 @@ func (c *Coordinator) Describe(ctx context.Context, id string) kmsg.DescribeTran
 // filter is what a ListTransactions request asks for.
 type filter struct {
 	states  []State
-	ids     []int64
+	ids     []int64       // sorted
 	longer  time.Duration // negative for any
 	pattern *regexp.Regexp
 }
 
 func (f *filter) matches(e *entry, now time.Time) bool {
+	_, named := slices.BinarySearch(f.ids, e.producer.ID)
 	switch {
-	case len(f.states) > 0 && !slices.Contains(f.states, e.state), len(f.ids) > 0 && !slices.Contains(f.ids, e.producer.ID):
+	case len(f.states) > 0 && !slices.Contains(f.states, e.state), len(f.ids) > 0 && !named:
 		return false
 	case f.longer >= 0 && now.Sub(time.UnixMilli(e.startedMs)) <= f.longer:
 		return false
@@ -70,12 +73,12 @@ func (f *filter) matches(e *entry, now time.Time) bool {
 func (c *Coordinator) ListTransactions(ctx context.Context, q *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	resp.Version = q.Version
-	f := filter{ids: q.ProducerIDFilters, longer: -1}
+	f := filter{ids: slices.Sorted(slices.Values(q.ProducerIDFilters)), longer: -1}
 	for _, name := range q.StateFilters {
-		if st, ok := stateNamed(name); ok {
-			f.states = append(f.states, st)
-		} else {
+		if st, ok := stateNamed(name); !ok {
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, name)
+		} else if !slices.Contains(f.states, st) {
+			f.states = append(f.states, st)
 		}
 	}
 	if len(q.StateFilters) > 0 && len(f.states) == 0 {
@@ -85,8 +88,7 @@ func (c *Coordinator) ListTransactions(ctx context.Context, q *kmsg.ListTransact
 		f.longer = time.Duration(q.DurationFilterMillis) * time.Millisecond
 	}
 	if p := q.TransactionalIDPattern; p != nil && *p != "" {
-		var err error
-		if f.pattern, err = regexp.Compile("^(?:" + *p + ")$"); err != nil {
+		if f.pattern = compilePattern(*p); f.pattern == nil {
 			resp.ErrorCode = kerr.InvalidRegularExpression.Code
 			return resp
 		}
@@ -99,6 +101,16 @@ func (c *Coordinator) ListTransactions(ctx context.Context, q *kmsg.ListTransact
 	}
 	resp.TransactionStates = slices.Concat(found...)
 	return resp
+}
+
+// compilePattern returns the expression that matches whole ids, or nil if the pattern is invalid or too large.
+func compilePattern(pattern string) *regexp.Regexp {
+	pattern = "^(?:" + pattern + ")$"
+	if parsed, err := syntax.Parse(pattern, syntax.Perl); err != nil || kind.IsRegexTooLarge(parsed) {
+		return nil
+	}
+	compiled, _ := regexp.Compile(pattern) // the result is nil after an error
+	return compiled
 }
 
 func (s *Shard) list(now time.Time, f *filter) []kmsg.ListTransactionsResponseTransactionState {

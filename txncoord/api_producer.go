@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/model"
@@ -59,6 +60,9 @@ func (c *Coordinator) initProducer(ctx context.Context, req *initRequest) (p coo
 	err = c.retryConcurrent(ctx, func() error {
 		for {
 			p, err = c.assignProducer(ctx, req.id, func(s *Shard, now time.Time, fresh int64) (coordrt.Result, coordrt.Producer, error) {
+				if s.ids[req.id] == nil && c.stats.bytes.Load() >= c.maxBytes {
+					return coordrt.Result{}, coordrt.Producer{}, c.refuseNewID(req.id)
+				}
 				return s.initProducer(now, req, fresh)
 			})
 			if err != nil || p.ID != model.NoProducerID {
@@ -68,6 +72,14 @@ func (c *Coordinator) initProducer(ctx context.Context, req *initRequest) (p coo
 		}
 	})
 	return p, err
+}
+
+// refuseNewID logs why an id is refused, because the response has no field for that.
+func (c *Coordinator) refuseNewID(id string) error {
+	c.limitedLog.Warn("the transaction coordinator is full and refuses new transactional ids: "+
+		"reuse ids, lower transactional.id.expiration.ms, or raise transaction.coordinator.max.bytes",
+		zap.String("transactional_id", id), zap.Int64("limit", c.maxBytes))
+	return kerr.PolicyViolation
 }
 
 // EndTxn handles EndTxn 0-5.

@@ -50,6 +50,8 @@ type Coordinator struct {
 	sender *markerSender
 	loops  loop.Group
 	stats  ShardStats
+	// maxBytes is the memory of all ids from which new ones are refused.
+	maxBytes int64
 	// limitedLog is for failures that repeat with every request.
 	limitedLog *zap.Logger
 }
@@ -60,6 +62,7 @@ func New(o Options) (*Coordinator, error) {
 		return nil, errors.New("transaction coordinator: transaction.max.timeout.ms and transaction.remove.expired.transaction.cleanup.interval.ms must be positive")
 	}
 	c := &Coordinator{o: o, loops: loop.Group{Scheduler: o.Scheduler}, limitedLog: telemetry.Limit(o.Logger, time.Minute, 3)}
+	c.maxBytes = o.Config.MaxStateBytes()
 	c.sender = newMarkerSender(&o, c.complete)
 	rt, err := coordrt.New(coordrt.Options[*Shard]{
 		Topic: model.TransactionStateTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, LoadBytes: int(o.Config.LoadBuffer),

@@ -146,8 +146,10 @@ func (s *Shard) set(id string, t *txn) {
 		s.o.Stats.added(t.state, 1)
 	} else {
 		s.o.Stats.moved(e.state, t.state)
+		s.o.Stats.bytes.Add(-e.bytes())
 	}
 	e.txn = t
+	s.o.Stats.bytes.Add(e.bytes())
 	if t.state == Ongoing {
 		s.timers.Set(&e.deadline, time.UnixMilli(t.startedMs+int64(t.timeoutMs)))
 	} else {
@@ -166,8 +168,15 @@ func (s *Shard) remove(id string) {
 	}
 	s.timers.Cancel(&e.deadline)
 	s.o.Stats.added(e.state, -1)
+	s.o.Stats.bytes.Add(-e.bytes())
 	e.wake()
 	delete(s.ids, id)
+}
+
+// bytes estimates the memory of an id and its transaction.
+func (e *entry) bytes() int64 {
+	const entryBytes, partitionBytes = 400, 50
+	return int64(entryBytes + len(e.id) + partitionBytes*len(e.partitions))
 }
 
 // wake releases the requests that wait for the decided transaction to complete.
@@ -219,6 +228,7 @@ func (s *Shard) resumeDeliveries(left map[string]coordrt.Producer) func(time.Tim
 func (s *Shard) Unloaded() {
 	for _, e := range s.ids {
 		s.o.Stats.added(e.state, -1)
+		s.o.Stats.bytes.Add(-e.bytes())
 		e.wake()
 	}
 	s.ids = nil

@@ -2,6 +2,7 @@ package txncoord
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -591,5 +592,13 @@ func TestRequestsThatNameNothing(t *testing.T) {
 			q := initQuery(id, ms)
 			require.Equal(t, want, l.InitProducerID(t.Context(), q).ErrorCode, "%d ms", ms)
 		}
+	})
+}
+
+func TestListRefusesAPatternThatCompilesOutOfProportion(t *testing.T) {
+	story(t, func(t *testing.T, _ *world, l *lab) {
+		q := kmsg.NewPtrListTransactionsRequest()
+		q.TransactionalIDPattern = new(strings.Repeat("[ab]{1000}", 1000))
+		require.Equal(t, kerr.InvalidRegularExpression.Code, l.ListTransactions(t.Context(), q).ErrorCode)
 	})
 }

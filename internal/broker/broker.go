@@ -61,6 +61,8 @@ type Broker struct {
 	applying sync.Mutex
 	rareLog  *zap.Logger
 
+	producers producerLimit
+
 	byName sync.Map // topic name -> *hostedTopic
 	byID   sync.Map // topic id -> *hostedTopic
 
@@ -92,6 +94,7 @@ var _ DataPlane = (*Broker)(nil)
 func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
 	b.rareLog = telemetry.Limit(o.Logger, time.Minute, 1)
+	b.producers.max = o.Config.Log.MaxProducerIDs()
 	b.config.Store(o.Config)
 	b.image.Store(metadata.Empty())
 	b.newest.Store(metadata.Empty())

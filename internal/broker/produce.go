@@ -31,6 +31,7 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 		b.producePartition(op, i, &req, check)
 	}
 	op.startWaiting(ctx, req.Timeout)
+	b.recountProducers()
 }
 
 // maxRecordErrors bounds the records that one response lists as invalid. A request of small compressed batches can hold millions.
@@ -57,7 +58,9 @@ func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, che
 			return
 		}
 	}
-	ap, err := r.appendFromClient(records, req.Acks, partition.AppendOptions{Origin: partition.Client, ProduceVersion: req.Version, Verification: check.Verification})
+	ap, err := r.appendFromClient(records, req.Acks, partition.AppendOptions{
+		Origin: partition.Client, ProduceVersion: req.Version, Verification: check.Verification, Producers: &b.producers,
+	})
 	if err != nil {
 		listed := min(len(ap.RecordErrors), maxRecordErrors-op.recordErrors)
 		op.recordErrors += listed

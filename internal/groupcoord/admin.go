@@ -33,9 +33,8 @@ func (s *shard) notFoundMessage(id, wantedType string) *string {
 	return new("Group " + id + " not found.")
 }
 
-// listGroups returns the groups that pass the request's filters, in order.
-func (s *shard) listGroups(req *kmsg.ListGroupsRequest) (out []kmsg.ListGroupsResponseGroup) {
-	states, types := newFilter(req.StatesFilter), newFilter(req.TypesFilter)
+// listGroups returns the groups that pass both filters, in order.
+func (s *shard) listGroups(states, types filter) (out []kmsg.ListGroupsResponseGroup) {
 	for _, id := range s.groupIDs() {
 		if g := s.find(id).Listing(); states.passes(g.GroupState) && types.passes(g.GroupType) {
 			out = append(out, g)

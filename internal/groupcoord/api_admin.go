@@ -67,8 +67,9 @@ func (c *Coordinator) DescribeGroups(ctx context.Context, _ identity.Caller, req
 func (c *Coordinator) ListGroups(ctx context.Context, _ identity.Caller, req *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	resp := kmsg.NewPtrListGroupsResponse()
 	resp.Version = req.Version
+	states, types := newFilter(req.StatesFilter), newFilter(req.TypesFilter)
 	list := func(s *shard, _ time.Time) []kmsg.ListGroupsResponseGroup {
-		return s.listGroups(req)
+		return s.listGroups(states, types)
 	}
 	groups, err := coordrt.PeekAll(ctx, c.rt, list)
 	if err != nil {

@@ -90,8 +90,10 @@ func (s *shard) join(now time.Time, client identity.Caller, req *kmsg.JoinGroupR
 		switch {
 		case err != nil:
 			return refuse(coordrt.ErrorOf(err))
-		case s.find(req.Group) != s.classic.Find(req.Group) || !s.hasRoomFor(req.Group):
+		case s.find(req.Group) != s.classic.Find(req.Group):
 			return refuse(kerr.CoordinatorNotAvailable) // The client tries again.
+		case s.checkRoomFor(req.Group) != nil:
+			return refuse(kerr.GroupMaxSizeReached)
 		}
 		return s.classic.Join(now, client, req, reply)
 	}

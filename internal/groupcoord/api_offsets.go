@@ -47,8 +47,8 @@ func (c *Coordinator) commit(ctx context.Context, in *offsets.Commit, guard veri
 		switch {
 		case guard.isStale():
 			return coordrt.Result{Immediate: true}, nil, errVerifyAgain
-		case !s.hasRoomFor(in.Group):
-			return kind.Soft(), nil, kerr.CoordinatorNotAvailable
+		case s.checkRoomFor(in.Group) != nil:
+			return kind.Soft(), nil, kerr.InvalidCommitOffsetSize
 		}
 		return s.offsets.Commit(now, s.find(in.Group), in)
 	})

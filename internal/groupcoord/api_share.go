@@ -70,8 +70,9 @@ func (c *Coordinator) beginJob(ctx context.Context, id string, start jobStart) (
 		case s.share.Find(id) != nil:
 		case s.find(id) != nil:
 			return coordrt.Result{}, nil, s.noShareGroup(id)
-		case !s.hasRoomFor(id):
-			return coordrt.Result{}, nil, kerr.CoordinatorNotAvailable
+		}
+		if err := s.checkRoomFor(id); err != nil {
+			return coordrt.Result{}, nil, err
 		}
 		return start(s, now)
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/telemetry"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -92,6 +93,9 @@ type Coordinator struct {
 	loops   loop.Group
 	markers markerCounts
 	stats   counters
+	// maxBytes is the memory of all groups from which new ones are refused.
+	maxBytes   int64
+	limitedLog *zap.Logger
 }
 
 // New returns a coordinator that leads no partition yet.
@@ -101,6 +105,7 @@ func New(o Options) (*Coordinator, error) {
 		return nil, err
 	}
 	c, cfg := &Coordinator{opts: o, loops: loop.Group{Scheduler: o.Scheduler}}, o.Config()
+	c.maxBytes, c.limitedLog = cfg.Groups.MaxStateBytes(), telemetry.Limit(o.Logger, time.Minute, 3)
 	rt, err := coordrt.New(coordrt.Options[*shard]{
 		Topic: model.GroupMetadataTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, Scheduler: o.Scheduler,
 		Workers: int(cfg.Groups.Threads), CommitTimeout: cfg.Offsets.CommitTimeout, LoadBytes: int(cfg.Offsets.LoadBuffer),
@@ -116,7 +121,7 @@ func New(o Options) (*Coordinator, error) {
 func (c *Coordinator) newShard(partition int32, timers *coordrt.Timers) *shard {
 	return newShard(&kind.Env{
 		Timers: timers, Logger: c.opts.Logger, Config: c.opts.Config, Image: c.opts.Image, NewMemberID: c.opts.NewMemberID,
-		Clock:         time.Now,
+		Room: c.checkRoom, Clock: time.Now,
 		HighWatermark: func() int64 { return c.rt.HighWatermark(partition) },
 		MaxBatchBytes: func() int {
 			return c.opts.Log.MaxBatchBytes(model.TopicPartition{Topic: model.GroupMetadataTopic, Partition: partition})

@@ -35,8 +35,9 @@ func (s *shard) routeHeartbeat(h *modern.Heartbeat, groups kind.Groups, groupTyp
 		return nil, kind.Refuse(kerr.GroupIDNotFound, "%s group %s not found.", strings.ToUpper(groupType[:1])+groupType[1:], h.Group)
 	case h.Epoch != modern.JoinEpoch || exists && s.classic.Find(h.Group) == nil:
 		return nil, kind.Refuse(kerr.GroupIDNotFound, "%s", *s.notFoundMessage(h.Group, groupType))
-	case !s.hasRoomFor(h.Group):
-		return nil, kerr.CoordinatorNotAvailable
+	}
+	if err := s.checkRoomFor(h.Group); err != nil {
+		return nil, err
 	}
 	return s.classic.Snapshot(h.Group), nil
 }

@@ -15,9 +15,6 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// maxGroups bounds the groups of one partition to some hundreds of megabytes.
-const maxGroups = 1_000_000
-
 // shard is the state of one partition of the offsets topic. It is pure: the time is an argument, and nothing blocks.
 type shard struct {
 	env      *kind.Env
@@ -61,15 +58,6 @@ func (s *shard) groupIDs() (ids []string) {
 	}
 	slices.Sort(ids)
 	return ids
-}
-
-// hasRoomFor reports whether a group exists or may be created.
-func (s *shard) hasRoomFor(id string) bool {
-	n := 0
-	for _, k := range s.kinds {
-		n += k.Len()
-	}
-	return n < maxGroups || s.find(id) != nil
 }
 
 // Loaded implements coordrt.Shard. The image includes this broker's election, so it has every topic that an earlier

@@ -14,6 +14,10 @@ var descCoordinatorPartitions = prometheus.NewDesc("kbroker_coordinator_partitio
 		"While any is not active, that coordinator's counts of groups, offsets and transactional ids have no series.",
 	[]string{"topic", "state"}, nil)
 
+var descGroupBytes = prometheus.NewDesc("kbroker_group_state_bytes",
+	"Estimated memory of the groups and offsets that this broker coordinates (used), and group.coordinator.max.bytes (limit).",
+	[]string{"kind"}, nil)
+
 // coordinatorState tells whether one coordinator has loaded its partitions.
 type coordinatorState struct {
 	topic string

@@ -41,6 +41,7 @@ func extremes(k *config.Key) []string {
 // literal lists settings that block clients by their very meaning.
 var literal = map[string]bool{
 	"group.initial.rebalance.delay.ms=2147483647": true,
+	"group.coordinator.max.bytes=1":               true,
 	"group.max.session.timeout.ms=-1":             true,
 	"group.max.session.timeout.ms=0":              true,
 	"group.max.session.timeout.ms=1":              true,

@@ -24,6 +24,7 @@ type groupMetrics struct{ groups *groupcoord.Coordinator }
 // Describe implements prometheus.Collector.
 func (groupMetrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- descGroups
+	ch <- descGroupBytes
 	ch <- descOffsets
 	ch <- descGroupEvents
 	ch <- descModernGroups
@@ -51,6 +52,8 @@ func (g groupMetrics) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(descModernEvents, prometheus.CounterValue, float64(n), groupType, kind)
 		}
 	}
+	gauge(descGroupBytes, s.Bytes, "used")
+	gauge(descGroupBytes, s.MaxBytes, "limit")
 	gauge(descOffsets, s.Offsets, "committed")
 	gauge(descOffsets, s.PendingOffsets, "pending")
 	for kind, n := range map[string]int64{"commit": s.Commits, "expiration": s.Expirations, "deletion": s.Deletions, "rebalance": s.Rebalances} {

@@ -352,6 +352,9 @@ func (s *State) Len() int {
 	return s.t.producers.len()
 }
 
+// Has reports whether a producer is known.
+func (s *State) Has(id int64) bool { return s.find(id) != nil }
+
 // shrink drops the table when nothing is left in it.
 func (s *State) shrink() {
 	if t := s.t; t != nil && t.producers.len() == 0 && len(t.verifications) == 0 && len(t.unreplicated) == 0 {

@@ -99,6 +99,9 @@ type group struct {
 	// subscribed holds the members' topics. It is nil when they are unknown.
 	subscribed map[string]struct{}
 
+	// memberBytes and assignmentBytes estimate memory. counted is the group's part of Stats.Bytes.
+	memberBytes, assignmentBytes, counted int
+
 	// joinTimer ends the join phase. syncTimer ends the wait for SyncGroup requests.
 	joinTimer, syncTimer coordrt.Timer
 }
@@ -126,8 +129,9 @@ func (g *group) insert(m *member) {
 	}
 }
 
-// countProtocols adds by to the number of supporters of each of the member's protocols.
+// countProtocols adds by to the number of supporters of each of the member's protocols. It also counts the member's memory.
 func (g *group) countProtocols(m *member, by int) {
+	g.memberBytes += by * m.bytes()
 	if g.supporters == nil {
 		g.supporters = map[string]int{}
 	}

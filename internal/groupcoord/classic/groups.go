@@ -24,6 +24,8 @@ type Stats struct {
 	Groups [states]atomic.Int64
 	// Rebalances counts the assignments that were handed out.
 	Rebalances atomic.Int64
+	// Bytes estimates the memory of the groups.
+	Bytes atomic.Int64
 }
 
 // Groups holds the classic groups of one partition and implements kind.Groups. It is not safe for concurrent use.
@@ -50,6 +52,7 @@ func (s *Groups) transitionTo(now time.Time, g *group, to State) {
 
 func (s *Groups) addGroup(g *group) {
 	s.Table[g.id] = g
+	s.recount(g)
 	s.stats.Groups[g.state].Add(1)
 	for _, m := range g.members {
 		s.initSession(g, m)
@@ -70,6 +73,7 @@ func (s *Groups) Drop(id string) {
 // dropGroup forgets a group, cancels its timers and fails its parked requests (G2).
 func (s *Groups) dropGroup(g *group, err *kerr.Error) {
 	delete(s.Table, g.id)
+	s.recount(g)
 	s.stats.Groups[g.state].Add(-1)
 	s.env.Timers.Cancel(&g.joinTimer)
 	s.env.Timers.Cancel(&g.syncTimer)
@@ -87,6 +91,7 @@ func (s *Groups) dropPending(g *group, memberID string) {
 	if t := g.pending[memberID]; t != nil {
 		s.env.Timers.Cancel(t)
 		delete(g.pending, memberID)
+		s.stats.Bytes.Add(-int64(pendingBytes + len(memberID)))
 	}
 }
 

@@ -54,6 +54,7 @@ func (s *Groups) Join(now time.Time, c identity.Caller, req *kmsg.JoinGroupReque
 		s.addGroup(g)
 	}
 	r := s.joinGroup(j, g)
+	s.recount(g)
 	if isNew && len(r.Records) == 0 {
 		return s.persistNew(g)
 	}
@@ -65,6 +66,8 @@ func (s *Groups) joinGroup(j *join, g *group) coordrt.Result {
 	switch {
 	case !s.hasRoom(g, id):
 		return s.rejectOverLimit(j, g)
+	case s.checkRoomToJoin(j, g) != nil:
+		return j.fail(kerr.GroupMaxSizeReached, id)
 	case !g.supportsProtocols(j.req.ProtocolType, j.protocols):
 		return j.fail(kerr.InconsistentGroupProtocol, id)
 	case id == "" && j.req.InstanceID != nil:
@@ -133,6 +136,7 @@ func (s *Groups) joinDynamic(j *join, g *group) coordrt.Result {
 	}
 	t := &coordrt.Timer{Fire: func(now time.Time) coordrt.Result { return s.pendingExpired(now, g, id) }}
 	g.pending[id] = t
+	s.stats.Bytes.Add(int64(pendingBytes + len(id)))
 	s.env.Timers.Set(t, j.now.Add(kind.Millis(j.req.SessionTimeoutMillis)))
 	return j.fail(kerr.MemberIDRequired, id)
 }

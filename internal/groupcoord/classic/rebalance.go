@@ -167,6 +167,10 @@ func (s *Groups) logFailure(g *group) func(time.Time, error) coordrt.Result {
 func (s *Groups) removeMember(g *group, m *member) {
 	m.session.Cancel()
 	g.remove(m)
+	if len(g.members) == 0 {
+		g.assignmentBytes = 0
+	}
+	s.recount(g)
 }
 
 // sessionExpired removes a member whose heartbeats have stopped.
@@ -186,7 +190,7 @@ func (s *Groups) sessionExpired(now time.Time, g *group, m *member) coordrt.Resu
 
 // pendingExpired forgets a member id that was not used in time.
 func (s *Groups) pendingExpired(now time.Time, g *group, memberID string) coordrt.Result {
-	delete(g.pending, memberID)
+	s.dropPending(g, memberID)
 	return s.maybeCompleteJoin(now, g)
 }
 

@@ -98,6 +98,7 @@ func decodeGroup(id string, b []byte) (*group, error) {
 			return nil, fmt.Errorf("value of group %q: %w: member %q is there twice", id, kind.ErrRecord, m.id)
 		}
 		g.insert(m)
+		g.assignmentBytes += len(m.assignment)
 	}
 	if len(g.members) > 0 {
 		g.state = Stable

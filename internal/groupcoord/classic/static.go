@@ -90,5 +90,6 @@ func (s *Groups) undoReplace(now time.Time, g *group, m *member, before *member,
 	g.countProtocols(m, -1)
 	m.protocols, m.rebalanceMs, m.sessionMs = before.protocols, before.rebalanceMs, before.sessionMs
 	g.countProtocols(m, 1)
+	s.recount(g)
 	s.changeMemberID(now, g, m, before.id)
 }

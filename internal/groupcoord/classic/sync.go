@@ -1,6 +1,7 @@
 package classic
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,7 +30,7 @@ func (s *Groups) Sync(now time.Time, req *kmsg.SyncGroupRequest, reply func(*kms
 	if m.id != g.leader || g.assigned == g.generation {
 		return kind.Soft() // The assignment has yet to arrive or to be committed.
 	}
-	return s.assign(g, req)
+	return s.assign(now, g, req)
 }
 
 func validateSync(g *group, req *kmsg.SyncGroupRequest) *kerr.Error {
@@ -53,11 +54,18 @@ func validateSync(g *group, req *kmsg.SyncGroupRequest) *kerr.Error {
 
 // assign writes the leader's assignment. Members that it omits get an empty one. A generation has only one assignment: if a
 // retry could write another, the next coordinator would hand that one to late members.
-func (s *Groups) assign(g *group, req *kmsg.SyncGroupRequest) coordrt.Result {
+func (s *Groups) assign(now time.Time, g *group, req *kmsg.SyncGroupRequest) coordrt.Result {
 	g.assigned = g.generation
-	parts := make(map[string][]byte, len(req.GroupAssignment))
+	parts, size := make(map[string][]byte, len(g.members)), 0
 	for _, a := range req.GroupAssignment {
-		parts[a.MemberID] = a.MemberAssignment
+		if g.byID[a.MemberID] != nil {
+			size += len(a.MemberAssignment)
+			parts[a.MemberID] = bytes.Clone(a.MemberAssignment) // The original would keep the whole request in memory.
+		}
+	}
+	if size > max(g.assignmentBytes, len(g.members)*kind.OrdinaryMemberBytes) && s.env.CheckRoom(g.id, true) != nil {
+		s.resetAssignments(now, g, kerr.GroupMaxSizeReached)
+		return s.prepareRebalance(now, g, "the coordinator has no room for the assignment")
 	}
 	assigned := g.snapshot()
 	for i, m := range g.members {
@@ -74,6 +82,8 @@ func (s *Groups) assign(g *group, req *kmsg.SyncGroupRequest) coordrt.Result {
 		for _, m := range g.members {
 			m.assignment = parts[m.id]
 		}
+		g.assignmentBytes = size
+		s.recount(g)
 		s.transitionTo(now, g, Stable)
 		s.stats.Rebalances.Add(1)
 		for _, m := range g.members {

@@ -17,7 +17,6 @@ import (
 	"github.com/kbroker/kbroker/internal/groupcoord/modern"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/protocol"
 )
 
 // minRefreshInterval is the shortest time between two refreshes of a group's regular expressions, as in Kafka. A burst of
@@ -32,28 +31,10 @@ func validateRegex(regex string) error {
 	if bad, ok := errors.AsType[*syntax.Error](err); ok {
 		return kind.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", regex, bad.Code)
 	}
-	if err == nil && expandedSize(parsed) > maxRegexSize {
+	if err == nil && kind.IsRegexTooLarge(parsed) {
 		return kind.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex is too large: use fewer or smaller counted repetitions.")
 	}
 	return err
-}
-
-// maxRegexSize admits the longest list of names. Counted repetitions could otherwise compile to hundreds of megabytes.
-const maxRegexSize = 2 * protocol.MaxStringBytes
-
-// expandedSize estimates the instructions of the compiled expression.
-func expandedSize(re *syntax.Regexp) int {
-	if re.Op == syntax.OpLiteral {
-		return len(re.Rune)
-	}
-	size := 1
-	for _, sub := range re.Sub {
-		size += expandedSize(sub)
-	}
-	if re.Op == syntax.OpRepeat {
-		size *= max(1, re.Min, re.Max)
-	}
-	return min(size, maxRegexSize+1) // Nested repetitions must not overflow.
 }
 
 // regexRefresh schedules the resolutions of a group. After a load it is zero, so the first heartbeat refreshes everything.

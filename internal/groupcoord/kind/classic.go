@@ -31,14 +31,15 @@ type Protocol struct {
 // Protocols lists a member's protocols, the preferred one first. Names are unique.
 type Protocols []Protocol
 
-// ProtocolsOf returns the protocols of a request, without repeated names. The metadata is not copied.
+// ProtocolsOf returns the protocols of a request, without repeated names. It copies the metadata, which would keep the whole
+// request in memory.
 func ProtocolsOf(req *kmsg.JoinGroupRequest) Protocols {
 	out := make(Protocols, 0, len(req.Protocols))
 	seen := make(map[string]struct{}, len(req.Protocols))
 	for _, p := range req.Protocols {
 		if _, again := seen[p.Name]; !again {
 			seen[p.Name] = struct{}{}
-			out = append(out, Protocol{strings.Clone(p.Name), p.Metadata})
+			out = append(out, Protocol{strings.Clone(p.Name), bytes.Clone(p.Metadata)})
 		}
 	}
 	return out

@@ -29,6 +29,8 @@ type Env struct {
 	NewMemberID func(prefix string) string
 	// MaxBatchBytes returns the size of the largest batch that the partition accepts.
 	MaxBatchBytes func() int
+	// Room returns an error if the coordinator is too full for a new group, or for more state in one that exists. Use CheckRoom.
+	Room func(group string, exists bool) error
 	// Clock returns the present time, for an operation that takes long. Without it, operations take no time.
 	Clock func() time.Time
 	// WriteTime is the time of the operation whose records are being replayed, so that Replay can start timers. An operation
@@ -37,6 +39,17 @@ type Env struct {
 
 	// graceEnd is the end of the grace period after the last pause of this process. See Session.
 	graceEnd time.Time
+}
+
+// OrdinaryMemberBytes is the size up to which a member's metadata or assignment may change even if the coordinator is full.
+const OrdinaryMemberBytes = 4 << 10
+
+// CheckRoom calls Room, if there is one. Only requests ask: a load takes whatever the log holds.
+func (e *Env) CheckRoom(group string, exists bool) error {
+	if e.Room == nil {
+		return nil
+	}
+	return e.Room(group, exists)
 }
 
 // Soft is the result of an operation that writes nothing and whose answer reveals no uncommitted record.

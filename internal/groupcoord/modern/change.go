@@ -86,12 +86,17 @@ func (g *Group[U, D]) FitsOneBatch(more ...coordrt.Record) bool {
 }
 
 // SetMetadata writes a member's metadata if it differs, and returns the member. It creates a member that does not exist.
+// The change fails if the coordinator has no room for that.
 func (g *Group[U, D]) SetMetadata(id string, meta Metadata[D]) *Member[U, D] {
 	if m := g.Members[id]; m != nil && m.Metadata == meta {
 		return m
 	}
 	written := meta // Only this copy escapes, so an unchanged heartbeat allocates nothing here.
 	g.Write(g.schema.Types.Metadata, id, func(c *Codec) { g.schema.Metadata(c, &written) })
+	old, known := g.valueBytes[recordKey{g.schema.Types.Metadata, id}]
+	if size := len(g.change.records[len(g.change.records)-1].Value); !known || size > max(old, kind.OrdinaryMemberBytes) {
+		g.change.err = cmp.Or(g.change.err, g.Env.CheckRoom(g.ID, true))
+	}
 	return g.Members[id]
 }
 

@@ -81,8 +81,9 @@ type Group[U Unit[U], D comparable] struct {
 	holders  map[U][]*Member[U, D]    // assigned or revoking
 	stableAt map[int32]int            // the number of stable members by epoch
 
-	// otherKeys holds the keys with a value that do not belong to a member.
-	otherKeys map[recordKey]bool
+	// valueBytes holds the size of every value in the log, by key. recordBytes estimates their memory.
+	valueBytes  map[recordKey]int
+	recordBytes int
 	// logEnd is the offset after the group's newest record (N4).
 	logEnd int64
 	change change
@@ -97,7 +98,7 @@ type recordKey struct {
 func NewGroup[U Unit[U], D comparable](host *Host, id string, schema *Schema[U, D], p Protocol[U, D]) *Group[U, D] {
 	return &Group[U, D]{Host: host, ID: id, Epoch: firstEpoch, schema: schema, protocol: p, target: targetEpoch{epoch: firstEpoch},
 		Members: map[string]*Member[U, D]{}, static: map[string]*Member[U, D]{}, holders: map[U][]*Member[U, D]{}, stableAt: map[int32]int{},
-		otherKeys: map[recordKey]bool{}}
+		valueBytes: map[recordKey]int{}}
 }
 
 // AssignmentEpoch returns the epoch of the target assignment.

@@ -19,6 +19,8 @@ type Stats struct {
 	// Groups counts the groups by State.
 	Groups  [states]atomic.Int64
 	Members atomic.Int64
+	// Bytes estimates the memory of the groups.
+	Bytes atomic.Int64
 	// Assignments counts new assignment epochs. Timeouts counts members that were removed for missing a deadline.
 	Assignments, Timeouts atomic.Int64
 }
@@ -133,24 +135,40 @@ func (s *Groups[G]) CheckInvariants() (err error) {
 	return err
 }
 
+// These constants estimate the memory of a group. A record's value becomes several times as large in lists and indexes.
+const (
+	groupBytes    = 1500
+	keyBytes      = 300
+	bytesPerValue = 4
+)
+
+// countRecord notes the size of a key's newest value.
+func (g *Group[U, D]) countRecord(key recordKey, value []byte) {
+	if old, ok := g.valueBytes[key]; ok {
+		g.recordBytes -= keyBytes + len(key.name) + bytesPerValue*old
+		delete(g.valueBytes, key)
+	}
+	if value != nil {
+		g.recordBytes += keyBytes + len(key.name) + bytesPerValue*len(value)
+		g.valueBytes[key] = len(value)
+	}
+}
+
 // AddToStats implements Hosted. It adds the group to the gauges (by = 1) or removes it (by = -1).
 func (g *Group[U, D]) AddToStats(by int64) {
 	g.stats.Groups[g.State()].Add(by)
 	g.stats.Members.Add(by * int64(len(g.Members)))
+	g.stats.Bytes.Add(by * int64(groupBytes+len(g.ID)+g.recordBytes))
 }
 
 // HasRecords implements Hosted. It reports whether any key of the group has a value.
-func (g *Group[U, D]) HasRecords() bool { return len(g.Members)+len(g.otherKeys) > 0 }
+func (g *Group[U, D]) HasRecords() bool { return len(g.valueBytes) > 0 }
 
 // ReplayRecord implements Hosted. In a loaded partition it also updates the timers and logs the event.
 func (g *Group[U, D]) ReplayRecord(at coordrt.Position, recordType int16, name string, value []byte) error {
 	g.logEnd = at.Offset + 1
 	before, now, types := g.Members[name], g.Env.WriteTime, &g.schema.Types
-	if key := (recordKey{recordType: recordType, name: name}); value == nil {
-		delete(g.otherKeys, key)
-	} else if !types.ofMember(recordType) {
-		g.otherKeys[key] = true
-	}
+	g.countRecord(recordKey{recordType: recordType, name: name}, value)
 	if err := g.apply(recordType, name, value); err != nil || now.IsZero() {
 		return err
 	}

@@ -57,6 +57,8 @@ func (s *Store) Commit(now time.Time, g kind.Group, c *Commit) (coordrt.Result, 
 			codes[i] = kerr.UnknownTopicOrPartition.Code
 		case item.Metadata != nil && utf16Len(*item.Metadata) > maxMetadata:
 			codes[i] = kerr.OffsetMetadataTooLarge.Code
+		case s.grows(c.Group, item) && s.env.CheckRoom(c.Group, true) != nil:
+			codes[i] = kerr.InvalidCommitOffsetSize.Code
 		default:
 			v := item.value(now.UnixMilli(), c.RetentionMs)
 			r.Records = append(r.Records, v.Record(Key{c.Group, item.Topic, item.Partition}, versions))
@@ -64,6 +66,13 @@ func (s *Store) Commit(now time.Time, g kind.Group, c *Commit) (coordrt.Result, 
 	}
 	s.stats.Commits.Add(int64(len(r.Records)))
 	return r, codes, nil
+}
+
+// grows reports whether an item adds an offset, or makes one much larger. A full coordinator still takes the others.
+func (s *Store) grows(group string, item *Item) bool {
+	const ordinaryMetadataBytes = 256
+	old := s.newest(Key{group, item.Topic, item.Partition})
+	return old == nil || item.Metadata != nil && len(*item.Metadata) > max(len(old.Metadata), ordinaryMetadataBytes)
 }
 
 func mayCommit(now time.Time, g kind.Group, c *Commit) error {

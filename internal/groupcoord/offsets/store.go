@@ -13,6 +13,8 @@ import (
 type Stats struct {
 	// Offsets and Pending are gauges. Pending offsets belong to open transactions.
 	Offsets, Pending atomic.Int64
+	// Bytes estimates the memory of both.
+	Bytes atomic.Int64
 	// Commits, Expirations and Deletions count offsets since the start.
 	Commits, Expirations, Deletions atomic.Int64
 }
@@ -32,6 +34,8 @@ type Store struct {
 	// loadedEnd is the log offset after the last change that the load replayed.
 	loadedEnd int64
 	loaded    bool
+	// bytes is this store's part of Stats.Bytes.
+	bytes int64
 }
 
 type byTopic map[string]map[int32]*Value
@@ -47,6 +51,7 @@ func (s *Store) Loaded() { s.loaded = true }
 
 // Unloaded removes the store's offsets from the statistics.
 func (s *Store) Unloaded() {
+	s.stats.Bytes.Add(-s.bytes)
 	for group := range s.groups {
 		s.stats.Offsets.Add(-int64(s.count(group)))
 	}
@@ -140,6 +145,7 @@ func (s *Store) ReplayMarker(at coordrt.Position, commit bool) {
 func (s *Store) set(c change, v *Value) {
 	k := c.key
 	c.before = s.newest(k)
+	s.account(k, c.before, v)
 	if s.loaded {
 		s.undo = append(s.undo, c)
 	} else {
@@ -164,16 +170,35 @@ func (s *Store) addPending(k Key, producer int64, v *Value) {
 	if producers[producer] == nil {
 		s.stats.Pending.Add(1)
 	}
+	s.account(k, producers[producer], v)
 	producers[producer] = v
 	child(s.txns, producer)[k] = struct{}{}
 }
 
 func (s *Store) removePending(k Key, producer int64) {
+	s.account(k, s.pending[k.Group][k][producer], nil)
 	if prune(s.pending[k.Group], k, producer) {
 		delete(s.pending, k.Group)
 	}
 	prune(s.txns, producer, k)
 	s.stats.Pending.Add(-1)
+}
+
+// bytesOf estimates the memory of an offset, which may be nil.
+func bytesOf(k Key, v *Value) int64 {
+	const offsetBytes = 200
+	if v == nil {
+		return 0
+	}
+	return int64(offsetBytes + len(k.Group) + len(k.Topic) + len(v.Metadata))
+}
+
+// account counts the replacement of an offset.
+func (s *Store) account(k Key, before, after *Value) {
+	if by := bytesOf(k, after) - bytesOf(k, before); by != 0 {
+		s.bytes += by
+		s.stats.Bytes.Add(by)
+	}
 }
 
 // child returns m[a] and creates it if necessary.

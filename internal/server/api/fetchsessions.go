@@ -2,7 +2,9 @@ package api
 
 import (
 	"container/list"
+	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +30,9 @@ const sessionLife = 5 * time.Minute
 // The cache's lock is never held together with a session's lock.
 type sessionCache struct {
 	slots int
+	// maxPartitions bounds the partitions of all sessions. Followers count, but are never refused. refused is told of a consumer that is.
+	maxPartitions int64
+	refused       func()
 
 	mu struct {
 		sync.Mutex
@@ -52,7 +57,7 @@ type sessionEntry struct {
 }
 
 func newSessionCache(slots int, random *rand.Rand) *sessionCache {
-	c := &sessionCache{slots: slots}
+	c := &sessionCache{slots: slots, maxPartitions: math.MaxInt64, refused: func() {}}
 	c.mu.random = random
 	c.mu.byID = map[int32]*list.Element{}
 	c.mu.lru = list.New()
@@ -130,11 +135,31 @@ func (c *sessionCache) begin(now time.Time, f fetchStart) (*fetchContext, error)
 		c.remove(s.id)
 		return fc, nil
 	}
-	if c.touch(s, now, size, f.maxWait) {
+	dropped, fits := c.touch(s, now, size, f.maxWait)
+	if dropped {
 		c.closeDropped()
+	}
+	if !fits || !f.usesIDs && hasImpossibleName(f.parts) {
+		c.remove(s.id)
+		return nil, kerr.FetchSessionIDNotFound // the client starts again with a full request
 	}
 	fc.session, fc.readSet = s, r
 	return fc, nil
+}
+
+// hasImpossibleName reports whether a name is longer than any topic's. A session would keep it in memory for nothing.
+func hasImpossibleName(parts []broker.FetchPartition) bool {
+	const longestTopicName = 249
+	return slices.ContainsFunc(parts, func(p broker.FetchPartition) bool { return len(p.Topic.Name) > longestTopicName })
+}
+
+// hasRoomLocked reports whether the sessions may have so many more partitions.
+func (c *sessionCache) hasRoomLocked(privileged bool, more int) bool {
+	if privileged || more <= 0 || c.mu.partitions+int64(more) <= c.maxPartitions {
+		return true
+	}
+	c.refused()
+	return false
 }
 
 // refuse returns the error for a request that switches between topic names and ids. A wrong epoch is reported first.
@@ -162,7 +187,7 @@ func (fc *fetchContext) finish(now time.Time, results []broker.FetchedPartition)
 
 // create starts a session from a full response, if the cache has room.
 func (c *sessionCache) create(now time.Time, fc *fetchContext, results []broker.FetchedPartition) int32 {
-	if c.slots <= 0 {
+	if c.slots <= 0 || hasImpossibleName(fc.parts) {
 		return noSession
 	}
 	c.mu.Lock()
@@ -171,6 +196,9 @@ func (c *sessionCache) create(now time.Time, fc *fetchContext, results []broker.
 	c.expireLocked(now)
 	if fc.privileged {
 		c.dropPredecessorsLocked(fc.scope)
+	}
+	if !c.hasRoomLocked(fc.privileged, len(fc.parts)) {
+		return noSession
 	}
 	if len(c.mu.byID) >= c.slots && !c.evictLocked(now, fc.privileged, len(fc.parts)) {
 		return noSession
@@ -298,18 +326,19 @@ func (c *sessionCache) find(id int32) *session {
 }
 
 // touch marks a session as used. It may have been evicted since it was found; then this request is its last.
-// touch also expires other sessions, and reports whether there are any to close.
-func (c *sessionCache) touch(s *session, now time.Time, partitions int, maxWait time.Duration) (dropped bool) {
+// touch also expires other sessions, and reports whether there are any to close. fits is false if the session has grown too large.
+func (c *sessionCache) touch(s *session, now time.Time, partitions int, maxWait time.Duration) (dropped, fits bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	el := c.mu.byID[s.id]
 	if el == nil || el.Value.(*sessionEntry).session != s {
-		return false
+		return false, true
 	}
 	e := el.Value.(*sessionEntry)
+	fits = c.hasRoomLocked(s.privileged, partitions-e.partitions)
 	c.mu.partitions += int64(partitions - e.partitions)
 	e.used, e.maxWait, e.partitions = now, maxWait, partitions
 	c.mu.lru.MoveToBack(el)
 	c.expireLocked(now)
-	return len(c.mu.dropped) > 0
+	return len(c.mu.dropped) > 0, fits
 }

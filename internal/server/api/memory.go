@@ -81,6 +81,9 @@ func (a *API) Cost(version int16, body []byte) (int, error) {
 
 // RefuseCost returns the reply to a request that is too expensive to be decoded, and whether it is. r has no Body yet.
 func (s *Service) RefuseCost(a *API, r *Request, cost int) (Reply, bool) {
+	if a.isPrivate() { // protocol.MaxPrivateBytes bounds it, and a low setting must not stop the quorum
+		return Reply{}, false
+	}
 	err := s.checkSize(r, a.Key, cost)
 	if err == nil {
 		return Reply{}, false

@@ -26,7 +26,7 @@ type Service struct {
 // NewService returns a service for one kind of listener, AtBrokers or AtControllers. The service takes ownership of random,
 // which generates fetch session ids.
 func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
-	return &Service{
+	s := &Service{
 		Backends:   b,
 		limitedLog: telemetry.Limit(cmp.Or(b.Logger, zap.NewNop()), time.Minute, 3),
 		legacy:     newLegacyState(),
@@ -34,6 +34,11 @@ func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
 		table:      NewTable(at),
 		sessions:   newSessionCache(int(b.Cluster.Config().Sockets.FetchSessions), random),
 	}
+	s.sessions.maxPartitions = b.Cluster.Config().Sockets.MaxSessionPartitions()
+	s.sessions.refused = func() {
+		s.limitedLog.Warn("a consumer gets no fetch session and sends full requests (max.incremental.fetch.session.cache.partitions)")
+	}
+	return s
 }
 
 // Table returns the APIs that the service serves.

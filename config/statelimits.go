@@ -1,0 +1,36 @@
+package config
+
+import "runtime/debug"
+
+// The functions of this file resolve the limits on state that clients create. A setting of 0 stands for a default that lies above
+// what large clusters need, or for a part of the process's memory limit if that is less.
+
+// The memory that one entry takes, in bytes.
+const (
+	producerIDBytes       = 200
+	sessionPartitionBytes = 400
+)
+
+// stateLimit returns set if it is positive. Otherwise it returns the default, or as many entries as fit into 1/part of the memory.
+func stateLimit(set, fallback, part, entryBytes int64) int64 {
+	if set > 0 {
+		return set
+	}
+	return min(fallback, debug.SetMemoryLimit(-1)/part/entryBytes) // a negative value only reads the limit
+}
+
+// MaxStateBytes resolves group.coordinator.max.bytes.
+func (g *Groups) MaxStateBytes() int64 { return stateLimit(g.StateBytes, 4<<30, 4, 1) }
+
+// MaxStateBytes resolves transaction.coordinator.max.bytes.
+func (t *Transactions) MaxStateBytes() int64 { return stateLimit(t.StateBytes, 2<<30, 8, 1) }
+
+// MaxProducerIDs resolves producer.id.max.count.
+func (l *Log) MaxProducerIDs() int64 {
+	return stateLimit(l.ProducerIDs, 10_000_000, 8, producerIDBytes)
+}
+
+// MaxSessionPartitions resolves max.incremental.fetch.session.cache.partitions.
+func (s *Sockets) MaxSessionPartitions() int64 {
+	return stateLimit(s.SessionPartitions, 5_000_000, 8, sessionPartitionBytes)
+}

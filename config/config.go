@@ -138,6 +138,7 @@ type Log struct {
 	ProducerIDs                int64         `key:"producer.id.max.count"` // see MaxProducerIDs
 	MaxDecompressedBytes       int32         `key:"max.decompressed.message.bytes"`
 	BackgroundBytesPerSecond   int64         `key:"background.io.bytes.per.second"` // 0: by the number of cores
+	ScrubBytesPerSecond        int64         `key:"log.scrub.bytes.per.second"`     // 0: off
 }
 
 // Cleaner configures log compaction.

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,7 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 			return errGap
 		}
 		agrees = true
+		p.limitGaps(l, a.HighWatermark)
 		err := p.admit(len(a.RecordBatches))
 		if err == nil {
 			err = appendAnswer(l, p.LeaderEpoch, a, &moved)
@@ -101,8 +103,9 @@ func appendAnswer(l *partition.Partition, leaderEpoch int32, a *kmsg.FetchRespon
 	res, err := l.AppendAsFollower(a.RecordBatches, leaderEpoch)
 	if res.FirstOffset >= 0 {
 		moved.Bytes, moved.FlushDue = len(a.RecordBatches), res.Rolled
+		return err
 	}
-	return err
+	return cmp.Or(suspectEpochs(l, leaderEpoch, a.RecordBatches, err), err)
 }
 
 // adoptBounds copies the leader's high watermark (F5) and log start, as far as this log reaches.
@@ -139,6 +142,9 @@ func (f *fetcher) handleDivergence(p *followed, epoch int32, end int64) error {
 		if _, own := l.EpochEnd(epoch); own >= 0 {
 			to = min(to, own)
 		}
+		if err := p.checkTruncation(before, to); err != nil {
+			return err
+		}
 		err := l.Truncate(to)
 		f.reportLoss(p, before, l.Offsets())
 		moved.setFrom(before, l.Offsets())
@@ -151,7 +157,8 @@ func (f *fetcher) handleDivergence(p *followed, epoch int32, end int64) error {
 		p.Replica.LogChanged(moved)
 	}
 	if err == nil && to == from {
-		return fmt.Errorf("the leader says that epoch %d ends at %d, which changes nothing here", epoch, end)
+		cause := fmt.Errorf("the leader says that epoch %d ends at %d, which changes nothing here", epoch, end)
+		return &suspicion{offset: max(from-1, 0), cause: cause}
 	}
 	return err
 }
@@ -196,10 +203,20 @@ func (f *fetcher) truncateIntoRange(p *followed, start, end int64) error {
 		before = l.Offsets()
 		switch {
 		case end < before.LogEnd:
+			if err := p.checkTruncation(before, end); err != nil {
+				return err
+			}
 			err = l.Truncate(end)
 			f.reportLoss(p, before, l.Offsets())
 		case start > before.LogEnd, start == before.LogEnd && before.LogStart < before.LogEnd:
 			err = l.TruncateFullyAndStartAt(start)
+		case l.LatestEpoch() > p.LeaderEpoch: // mutant: keep-future-epoch
+			// No leader has written these batches. Recovery has taken a damaged epoch in an unsynced tail for a new one.
+			_, to := l.EpochEnd(p.LeaderEpoch)
+			if err := p.checkTruncation(before, to); err != nil {
+				return err
+			}
+			err = l.Truncate(to)
 		}
 		moved.setFrom(before, l.Offsets())
 		return err
@@ -211,7 +228,8 @@ func (f *fetcher) truncateIntoRange(p *followed, start, end int64) error {
 		p.Replica.LogChanged(moved)
 	}
 	if err == nil && moved == (LogChange{}) {
-		return fmt.Errorf("the leader refuses offset %d, which lies between its %d and %d: %w", before.LogEnd, start, end, kerr.OffsetOutOfRange)
+		cause := fmt.Errorf("the leader refuses offset %d, which lies between its %d and %d: %w", before.LogEnd, start, end, kerr.OffsetOutOfRange)
+		return &suspicion{offset: before.LogEnd, cause: cause}
 	}
 	return err
 }

@@ -30,4 +30,7 @@
 //	F9  A verification that is interrupted is undone by a truncation to its first gap. The next leader may still have the data whose
 //	    tombstone the former one had removed.
 //	F10 A partition that is behind gives way to other work only while it advances at least twice as fast as its leader.
+//	F11 A follower removes committed records, or accepts a gap in a topic that is not compacted, only after the leader has verified its
+//	    own log there (check.go).
+//	F12 A repair takes only verified records, from the present incarnation of a replica whose log agrees with the damaged one (repair.go).
 package replication

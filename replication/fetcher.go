@@ -53,6 +53,8 @@ type fetcher struct {
 	trims     trims
 	lane      lane
 	leaving   []*followed // these change lanes after the current response
+	// suspecting holds the partitions with a pending report to the leader.
+	suspecting []*followed
 
 	hint loop.Hint
 	stop context.CancelFunc
@@ -73,6 +75,7 @@ type followed struct {
 	*Assignment
 	position
 	lanes       laneHistory
+	checks      leaderChecks
 	backoff     time.Duration
 	pausedUntil time.Time // while it is in fetcher.paused
 	trimTo      int64     // the leader's log start while it is in fetcher.trims, and otherwise 0
@@ -168,6 +171,7 @@ func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 	}
 	for ctx.Err() == nil {
 		f.applyChanges()
+		f.reportSuspicions(ctx) // mutant: silent-follower
 		now := time.Now()
 		f.resumeDue(now)
 		f.collectTrims()
@@ -446,6 +450,7 @@ func (f *fetcher) handleError(p *followed, err error) {
 		f.drop(p)
 		p.Replica.FetchFailed(err)
 	default:
+		f.noteSuspicion(p, err)
 		f.backOff(p, err)
 	}
 }

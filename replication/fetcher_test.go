@@ -20,6 +20,7 @@ import (
 	"github.com/kbroker/kbroker/internal/vfs/memfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -374,8 +375,8 @@ func TestALeaderThatContradictsItselfCostsNoRecords(t *testing.T) {
 		l.hold(5)
 		begin := time.Now()
 		l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) { a.ErrorCode = kerr.OffsetOutOfRange.Code }))
-		req, _, _ := l.next()
-		require.Equal(t, int64(5), req.Topics[0].Partitions[0].FetchOffset)
+		require.Equal(t, int64(5), l.answerCheck(private.CheckResponse{}).Offset)
+		require.Equal(t, int64(5), l.logs[0].log.LogEndOffset())
 		require.GreaterOrEqual(t, time.Since(begin), minBackoff)
 		require.Zero(t, l.cuts)
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 func TestOnlyATruncationBelowTheHighWatermarkIsALoss(t *testing.T) {
@@ -24,6 +25,10 @@ func TestOnlyATruncationBelowTheHighWatermarkIsALoss(t *testing.T) {
 				l.hold(5)
 				l.logs[0].log.SetHighWatermark(highWatermark)
 				l.answer(about(0, answer))
+				if want != nil {
+					l.answerCheck(private.CheckResponse{})
+					l.answer(about(0, answer))
+				}
 				l.next()
 				require.Equal(t, want, lost)
 			})

@@ -120,7 +120,11 @@ func (v *verification) catchUp(ctx context.Context) error {
 		if hasGap(a.RecordBatches, end) {
 			v.gaps.Last = end
 		}
-		if err := v.change(func(l *partition.Partition, m *LogChange) error { return appendAnswer(l, v.p.LeaderEpoch, a, m) }); err != nil {
+		err = v.change(func(l *partition.Partition, m *LogChange) error {
+			l.LimitGaps(a.HighWatermark)
+			return appendAnswer(l, v.p.LeaderEpoch, a, m)
+		})
+		if err != nil {
 			return err
 		}
 		if v.p.offset == end {
@@ -184,7 +188,7 @@ func (v *verification) Read(ctx context.Context, from int64) ([]record.Batch, er
 func wholeBatches(data []byte, from int64) (out []record.Batch, err error) {
 	for b, cut := record.ParseBatch(data); cut == nil; b, cut = record.ParseBatch(data) {
 		if err := b.VerifyCRC(); err != nil {
-			return nil, fmt.Errorf("the leader's batch at offset %d: %w", b.BaseOffset(), err)
+			return nil, &suspicion{offset: b.BaseOffset(), cause: fmt.Errorf("the leader's batch at offset %d: %w", b.BaseOffset(), err)}
 		}
 		if data = data[len(b):]; b.NextOffset() > from {
 			out = append(out, b)

@@ -113,6 +113,21 @@ groups:
           summary: "{{ $labels.dir }} has failed on {{ $labels.instance }}."
           description: Repair or replace the disk, then restart the node.
 
+      - alert: KbrokerDamageNotRepaired
+        expr: kbroker_damaged_ranges > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged records that are {{ $labels.state }}."
+          description: kbroker health names the offsets and the remedy.
+
+      - alert: KbrokerDamageFound
+        expr: kbroker_damage_found_total > 0 unless kbroker_damage_found_total == kbroker_damage_found_total offset 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged files in the last day."
+          description: Its log names them. Check its disks, and run kbroker scrub.
+
       - alert: KbrokerDiskAlmostFull
         expr: kbroker_log_dir_free_bytes / kbroker_log_dir_capacity_bytes < 0.05
         for: 2m

@@ -20,6 +20,7 @@ import (
 	"github.com/kbroker/kbroker/internal/telemetry"
 	"github.com/kbroker/kbroker/internal/throttle"
 	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/replication"
 	"github.com/kbroker/kbroker/replication/isr"
 )
@@ -44,6 +45,8 @@ type Options struct {
 	ConfigChanged func(*config.Config)
 	// DataLost is called when a follower has removed committed records. It must not block, and may be nil.
 	DataLost func(dataloss.Event)
+	// ScrubMetadata verifies the metadata log in a scrub of all topics; see private.ScrubRequest. It may be nil.
+	ScrubMetadata func(ctx context.Context, controllers bool) []private.ScrubFinding
 	// Scheduler runs the loops; nil in production.
 	Scheduler loop.Scheduler
 }
@@ -82,6 +85,7 @@ type Broker struct {
 	throttles  throttles
 	background *throttle.Background
 	stats      stats
+	damage     damageState
 
 	loops  loop.Group
 	ctx    context.Context // ends with Close
@@ -99,9 +103,10 @@ func New(o Options) (*Broker, error) {
 	b.image.Store(metadata.Empty())
 	b.newest.Store(metadata.Empty())
 	b.background = b.newBackground()
+	b.damage.init(len(o.Dirs))
 	var err error
 	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log, Loops: &b.loops, DirFailed: b.dirFailed,
-		Background: b.background})
+		Background: b.background, Damaged: b.logDamaged})
 	if err != nil {
 		return nil, err
 	}
@@ -132,6 +137,10 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 	b.compactor.Start(b.ctx)
 	b.loops.Go("reopening of logs", func() { b.reopenLoop(b.ctx) })
 	b.loops.Go("in-sync replicas", func() { b.shrinkISRLoop(b.ctx) })
+	b.loops.Go("repairs", func() { b.repairLoop(b.ctx) })
+	for i, d := range b.o.Dirs {
+		b.loops.Go("scrubs in "+d.Path(), func() { b.scrubLoop(b.ctx, i) })
+	}
 }
 
 // Close fails the waiting requests and closes every log. It reports which directories need no recovery at the next start. The caller

@@ -331,6 +331,9 @@ func overTheWire(t testing.TB, req kmsg.Request) kmsg.Request {
 func serve(ctx context.Context, b *Broker, req kmsg.Request) (kmsg.Response, error) {
 	switch q := req.(type) {
 	case *kmsg.FetchRequest:
+		if private.IsRepair(q) {
+			return b.ServeRepair(q), nil
+		}
 		return serveFetch(ctx, b, q), nil
 	case *kmsg.ListOffsetsRequest:
 		return serveListOffsets(ctx, b, q), nil

@@ -10,7 +10,6 @@ import (
 	"github.com/kbroker/kbroker/internal/leadercheck"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/partition"
-	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // CoordinatorLog is the broker as the coordinators see it: partitions to append to, to wait for and to replay.
@@ -113,26 +112,26 @@ func (b *Broker) newLeaderCheck() *leadercheck.Checker {
 	})
 }
 
-// Read returns whole batches from the one that holds offset from on, committed or not, and the offset to go on from. No batches and next == from mean that the end is reached.
+// Read returns whole batches from the one that holds offset from on, committed or not, and the offset to go on from. No batches mean
+// that the end is reached. The batches are verified. A hole is an error until it is repaired, because the records behind it would give
+// the coordinator a wrong state.
 func (c CoordinatorLog) Read(_ context.Context, tp model.TopicPartition, from int64, maxBytes int) ([]byte, int64, error) {
 	r, err := c.b.lookup(TopicRef{Name: tp.Topic}, tp.Partition)
 	if err != nil {
 		return nil, from, err
 	}
-	read, err := r.log().Read(partition.ReadRequest{Offset: from, MaxBytes: maxBytes, MinOneBatch: true, UpTo: partition.LogEnd})
-	if err != nil {
-		return nil, from, fmt.Errorf("load %s: %w", tp, err)
+	log := r.log()
+	for at, end := from, log.LogEndOffset(); at != end; {
+		var batches []byte
+		if batches, at, err = log.ReadVerified(at, end, maxBytes); err != nil {
+			r.stored.HandleError(err)
+			return nil, from, fmt.Errorf("load %s: %w", tp, r.readError(err))
+		}
+		if len(batches) > 0 {
+			return batches, at, nil
+		}
 	}
-	defer read.Release()
-	data, err := read.Records.ReadAll()
-	if err != nil {
-		return nil, from, fmt.Errorf("load %s: %w", tp, err)
-	}
-	data, next, err := wholeBatches(data, from)
-	if err != nil {
-		return nil, from, fmt.Errorf("load %s: %w", tp, err)
-	}
-	return data, next, nil
+	return nil, from, nil
 }
 
 // Bounds returns the log start, the high watermark and the log end.
@@ -152,21 +151,4 @@ func (b *Broker) DescribeProducers(tp model.TopicPartition) ([]partition.Produce
 		return nil, err
 	}
 	return r.log().DescribeProducers(), nil
-}
-
-// wholeBatches cuts an incomplete batch off the end of data. It returns the offset after the last whole batch, or from if there is none.
-func wholeBatches(data []byte, from int64) ([]byte, int64, error) {
-	n := 0
-	for n < len(data) {
-		h, err := record.ParseHeader(data[n:])
-		if err == nil && h.Size() <= int64(len(data)-n) {
-			from, n = h.LastOffset()+1, n+int(h.Size())
-			continue
-		}
-		if err != nil && len(data)-n >= record.HeaderSize {
-			return nil, from, err
-		}
-		break
-	}
-	return data[:n], from, nil
 }

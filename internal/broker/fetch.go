@@ -194,7 +194,9 @@ func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition,
 	})
 	if res.Err != nil {
 		r.stored.HandleError(res.Err)
-		res.Err = fmt.Errorf("fetch %s at %d: %w", r.tp, p.Offset, res.Err)
+		res.Err = fmt.Errorf("fetch %s at %d: %w", r.tp, p.Offset, r.readError(res.Err))
+	} else if op.req.ReplicaID < 0 && res.Read.Len() > 0 {
+		r.noteRead(p.Offset)
 	}
 	res.topic = r.topic
 }
@@ -226,6 +228,9 @@ func (r *replica) diverges(p *FetchPartition, res *FetchedPartition) bool {
 		return true
 	}
 	if epoch < p.LastFetchedEpoch || end < p.Offset {
+		if res.Err = r.damageAbove(end); res.Err != nil {
+			return true
+		}
 		res.DivergingEpoch, res.DivergingEndOffset = epoch, end
 		res.setBounds(r)
 		return true

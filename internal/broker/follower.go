@@ -98,7 +98,10 @@ func (r *replica) LogChanged(m replication.LogChange) {
 }
 
 // MatchedLeader implements replication.Follower.
-func (r *replica) MatchedLeader(leaderEpoch int32) { r.compaction.MatchedLeader(leaderEpoch) }
+func (r *replica) MatchedLeader(leaderEpoch int32) {
+	r.matchedIn.Store(leaderEpoch + 1)
+	r.compaction.MatchedLeader(leaderEpoch)
+}
 
 // FetchFailed implements replication.Follower.
 func (r *replica) FetchFailed(err error) { r.stored.HandleError(err) }

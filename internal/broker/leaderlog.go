@@ -38,7 +38,7 @@ func (l LeaderLog) Offsets() (partition.Offsets, error) {
 func (l LeaderLog) Read(req partition.ReadRequest) (partition.ReadResult, error) {
 	res, err := l.r.log().Read(req)
 	l.r.stored.HandleError(err)
-	return res, err
+	return res, l.r.readError(err)
 }
 
 // CountSent adds record bytes to the metrics of fetched bytes.

@@ -72,7 +72,11 @@ func (s scrape) gauge(d *prometheus.Desc, v int64, labels ...string) {
 }
 
 func (s scrape) counter(d *prometheus.Desc, v *atomic.Int64, labels ...string) {
-	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v.Load()), labels...)
+	s.total(d, v.Load(), labels...)
+}
+
+func (s scrape) total(d *prometheus.Desc, v int64, labels ...string) {
+	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 }
 
 // Describe implements prometheus.Collector.
@@ -99,6 +103,7 @@ func (b *Broker) Collect(ch chan<- prometheus.Metric) {
 	b.collectEndOffsets(s, maxOffsetSeries)
 	b.collectTraffic(s)
 	b.collectDisks(s)
+	b.collectDamage(s)
 	b.compactor.Collect(ch)
 }
 

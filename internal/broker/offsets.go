@@ -49,6 +49,7 @@ func (b *Broker) listOffset(req *ListOffsetsRequest, p ListOffsetsPartition) Lis
 	} else {
 		found = r.offsetFor(p.Timestamp, r.readableEnd(req))
 	}
+	found.Err = r.readError(found.Err)
 	if lagging && found.Err == nil && (p.Timestamp == latestOffset || found.Offset == model.NoOffset) {
 		found.Err = fmt.Errorf("%s: the high watermark has not reached the start of this leader's epoch: %w", r.tp, kerr.OffsetNotAvailable)
 	}

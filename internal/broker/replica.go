@@ -28,6 +28,11 @@ type replica struct {
 	deleting atomic.Int32
 	// refilling is set while the controller must take the replica for offline (kraft.go).
 	refilling atomic.Bool
+	// resigning is set while it must do so to move the leadership away (check.go).
+	resigning atomic.Bool
+	// matchedIn is one more than the leader epoch in which the log was last found to be a prefix of the leader's.
+	matchedIn atomic.Int32
+	reads     readWatch
 	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
 	throttled atomic.Pointer[throttledSides]
 
@@ -99,6 +104,9 @@ func (r *replica) setRole(self int32, p *metadata.Partition) roleChange {
 		}
 	}
 	r.role.leading, r.role.leader, r.role.epoch, r.role.state = leading, p.Leader, p.LeaderEpoch, p
+	if !leading {
+		r.resigning.Store(false)
+	}
 	if r.log() != nil {
 		r.updateISRLocked(p)
 	}

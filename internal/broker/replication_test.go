@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/vfs/faultfs"
-	"github.com/kbroker/kbroker/partition"
 )
 
 // content is everything that a replica's log holds.
@@ -18,13 +17,9 @@ func content(t testing.TB, r *replica) []byte {
 	t.Helper()
 	var all []byte
 	for at := r.log().LogStartOffset(); at < r.log().LogEndOffset(); {
-		read, err := r.log().Read(partition.ReadRequest{Offset: at, MaxBytes: 1 << 20, MinOneBatch: true, UpTo: partition.LogEnd})
+		data, next, err := r.log().ReadVerified(at, r.log().LogEndOffset(), 1<<20)
 		require.NoError(t, err)
-		data, err := read.Records.ReadAll()
-		read.Release()
-		require.NoError(t, err)
-		data, at, err = wholeBatches(data, at)
-		require.NoError(t, err)
+		at = next
 		require.NotEmpty(t, data)
 		all = append(all, data...)
 	}

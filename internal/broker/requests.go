@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/logstore"
 	"github.com/kbroker/kbroker/internal/model"
@@ -189,4 +191,8 @@ type DataPlane interface {
 	// ExchangeOffsets exchanges compaction limits and progress with another broker.
 	ExchangeOffsets(req *private.OffsetExchangeRequest) *private.OffsetExchangeResponse
 	DescribeCompaction(topics []model.UUID) []private.CompactionState
+	// ServeRepair answers a Fetch for which private.IsRepair holds. It waits for the disk.
+	ServeRepair(req *kmsg.FetchRequest) *kmsg.FetchResponse
+	// Scrub starts a scrub, unless it is running, and returns its state.
+	Scrub(req *private.ScrubRequest) *private.ScrubResponse
 }

@@ -83,7 +83,7 @@ func (b *Broker) dirFailed(d *logdir.Dir) {
 func (r *replica) Location() registration.Location {
 	d := r.stored.Dir()
 	at := registration.Location{Dir: d.ID()}
-	if d.ID().IsZero() || r.refilling.Load() || d.Err() == nil && (r.log() == nil || r.log().Err() != nil) {
+	if d.ID().IsZero() || r.refilling.Load() || r.resigning.Load() || d.Err() == nil && (r.log() == nil || r.log().Err() != nil) {
 		at.Dir = model.LostDirectory
 	}
 	if r.stored.Lost() && !r.b.newest.Load().UnderKRaft() {

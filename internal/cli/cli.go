@@ -57,6 +57,7 @@ func AddTo(root *cobra.Command, o Options) {
 		o.quorumCommand(),
 		o.quotaCommand(),
 		o.reassignCommand(),
+		o.scrubCommand(),
 		o.takeoverCommand(),
 		o.topicCommand(),
 		o.transactionCommand(),

@@ -81,6 +81,7 @@ func (s *Store) claimLiveLocked(spec *Spec) (own home, err error) {
 	found := s.unclaimed.live[spec.Name]
 	delete(s.unclaimed.live, spec.Name)
 	for _, f := range found {
+		s.repairTopicID(spec, &f)
 		state, why := s.classify(spec, f)
 		switch {
 		case state != logdir.Live:

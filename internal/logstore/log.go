@@ -45,6 +45,7 @@ type Log struct {
 	deleted      atomic.Bool
 	rewriting    atomic.Bool
 	moves        atomic.Int32 // in progress, including canceled ones that have not ended yet
+	moveWaits    atomic.Bool  // its move copies nothing until the log is whole and not rewritten
 	upkeepQueued atomic.Bool
 	// interruptedMove is the target of a move that ended because the log went offline.
 	interruptedMove atomic.Pointer[dir]
@@ -96,6 +97,9 @@ func (l *Log) Err() error {
 	}
 	return nil
 }
+
+// Deleted reports whether the broker has given the log up.
+func (l *Log) Deleted() bool { return l.deleted.Load() }
 
 // Lost reports whether the log once existed and is now in no directory. Only a new incarnation can replace it.
 func (l *Log) Lost() bool { return l.unopened != nil && errors.Is(l.unopened.err, errLost) }

@@ -156,7 +156,7 @@ func (s *Store) stepMove(ctx context.Context, m *dirMove, throttled time.Duratio
 		s.endMove(m, ErrMoveCanceled)
 		return loop.Forever
 	}
-	if m.log.rewriting.Load() {
+	if m.mustWait() {
 		return rewritePoll
 	}
 	if delay := max(throttled, time.Until(m.retryAt)); delay > 0 {
@@ -172,6 +172,9 @@ func (s *Store) stepMove(ctx context.Context, m *dirMove, throttled time.Duratio
 	if err == nil {
 		m.shortage.Store(nil)
 		n, err = m.copyChunk(m.log.Partition())
+	}
+	if m.metDamage(err) {
+		return rewritePoll
 	}
 	if err == nil && n > 0 {
 		s.moves.pace.Record(n, s.o.Config().Replication.AlterDirRate, time.Now())

@@ -102,6 +102,7 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 func (l *Log) openFolder(ctx context.Context, d *dir, path string, o partition.Options) (*partition.Partition, error) {
 	o.FS, o.Dir, o.TP, o.Files = d.FS(), path, l.name, l.s.o.Files
 	o.ProducerIDExpiration = l.s.o.Config().Log.ProducerIDExpiration
+	o.Damaged = l.reportDamage
 	return partition.Open(ctx, o)
 }
 
@@ -134,6 +135,7 @@ func (s *Store) Activate(logs []*Log) {
 			l.fail(l.dir().Err())
 		default:
 			l.needsUpkeep()
+			l.reportDamage()
 			if to := l.interruptedMove.Swap(nil); to != nil {
 				l.Move(Target{to})
 			}

@@ -36,6 +36,8 @@ type Options struct {
 	Background *throttle.Background
 	// DirFailed is called once for a directory that fails, after all logs in it have gone offline.
 	DirFailed func(*logdir.Dir)
+	// Damaged is called when a log has new holes. It may run under the locks of the log and must not block. It may be nil.
+	Damaged func(Owner)
 }
 
 // Store holds the logs of one broker. Calls of Repair, Open, Reopen, Activate, Release and Delete must not overlap. The other methods are safe for
@@ -54,6 +56,8 @@ type Store struct {
 	// rare logs what a shortage repeats for every write or every log.
 	rare        *zap.Logger
 	interrupted loop.Hint
+	// scrubbed and rebuilt are the results of Scrubbed.
+	scrubbed, rebuilt atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -133,6 +137,7 @@ func (s *Store) Start(ctx context.Context) {
 		loops.Go("space in "+d.Path(), func() { s.spaceLoop(ctx, d) })
 		loops.Go("log upkeep in "+d.Path(), func() { s.upkeepLoop(ctx, d) })
 		loops.Go("folder removal in "+d.Path(), func() { s.removalLoop(ctx, d) })
+		loops.Go("scrubber of "+d.Path(), func() { s.scrubLoop(ctx, d) })
 		for range loops.Parallelism(flushersPerDir) {
 			loops.Go("flusher of "+d.Path(), func() { d.flusher.run(ctx, loops) })
 		}

@@ -18,6 +18,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	plane, err := dataplane.New(dataplane.Options{Image: n.metadata.Image, Peers: brokerPeers{n}, Broker: broker.Options{
 		NodeID: n.o.Config.Node.ID, Config: n.o.Config, Logger: n.log, Dirs: n.dirs, Files: n.files,
 		Controller: brokerLink{n}, Peers: brokerPeers{n}, ConfigChanged: n.cfg.Store, DataLost: n.losses.Record,
+		ScrubMetadata: n.scrubMetadata,
 	}})
 	n.broker, n.groups, n.txns = plane.Broker, plane.Groups, plane.Transactions
 	n.shares, n.shareStates = plane.Shares, plane.ShareStates
@@ -25,6 +26,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return err
 	}
 	n.o.Registry.MustRegister(n.broker, groupMetrics{n.groups}, transactionMetrics{n.txns}, queueMetrics{n})
+	n.problems.add(n.broker.DamageProblems)
 	plane.Start()
 	n.o.Registry.MustRegister(n.shares)
 	n.watchCoordinators()

@@ -144,6 +144,7 @@ func (n *Node) startController(run context.Context) error {
 	n.watchQuorumLeader(run)
 	n.run("controller", func() error { return n.controller.Run(run) })
 	n.run("metadata quorum", func() error { return n.runQuorum(run) })
+	n.run("metadata scrubber", func() error { return n.scrubMetadataLoop(run) })
 	return nil
 }
 
@@ -238,7 +239,7 @@ func (n *Node) startControllerServer() error {
 	service := api.NewService(api.AtControllers, api.Backends{
 		NodeID: n.o.Config.Node.ID, Cluster: controllerView{n}, Controller: localController{n}, Quorum: member{n, controlnet.NewInbox(n.o.Config.Node.ID, n.knownCluster, n.quorum)},
 		Quotas: n.quotas, Authorizer: n.newAuthorizer(n.quorum.Image, n.quorum.CaughtUp()), Logger: n.log.Named("api"), Handover: handoverView{n},
-		Problems: problemsView{n}, Recovery: unmarkedView{n, n.quorum.Image},
+		Problems: problemsView{n}, Recovery: unmarkedView{n, n.quorum.Image}, ScrubMetadata: n.scrubMetadata,
 	}, newRand())
 	var err error
 	n.controllerServer, err = server.New(server.Options{

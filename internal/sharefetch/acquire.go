@@ -60,7 +60,12 @@ func (p *sharePartition) acquire(s *settings, demand inflight.Demand, maxBytes i
 	if errors.Is(err, kerr.OffsetOutOfRange) { // The log start has just moved.
 		return true
 	}
-	if err != nil && out.Records == nil {
+	var damaged *partition.DamageError
+	switch {
+	case err == nil || out.Records != nil:
+	case errors.As(err, &damaged): // The log returns it only if no replica has the records.
+		out.Err = err
+	default:
 		out.Err = fmt.Errorf("read at offset %d (%s): %w", from, err.Error(), kerr.KafkaStorageError)
 	}
 	next, _ := p.window.Next(s.rules)

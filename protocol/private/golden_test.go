@@ -67,6 +67,9 @@ func examples() []message {
 			Logs: []RecoveryLog{{Topic: "t", TopicID: [16]byte{3}, Partition: 4, Incarnation: 5, Directory: [16]byte{2}}},
 		},
 		&RecoveryResponse{ErrorCode: 31, Stage: RecoveryCollecting, Node: RecoveryNode{NodeID: 1, Ancestors: []string{"a"}}, Reported: true},
+		&ScrubRequest{ID: 7, TopicIDs: [][16]byte{{1}}, AcceptLoss: true},
+		&ScrubResponse{ErrorCode: 31, ErrorMessage: text("no"), Done: true, Logs: 2, TotalBytes: 9, CheckedBytes: 8, Omitted: 3,
+			Findings: []ScrubFinding{{Topic: "t", Partition: 1, From: 4, To: 6, State: ScrubWaiting, File: "f", Cause: "c", Obstacle: "o"}}},
 		&DescribeHandoverRequest{},
 		&DescribeHandoverResponse{ErrorCode: 31, Switched: true, Split: true, Obstacle: "why", Controllers: []HandoverController{{ID: 1, Address: "h:1", State: ControllerDown}}},
 		&DescribeProblemsRequest{AskControllers: true, Except: []int32{1, 2}},
@@ -140,6 +143,10 @@ func TestEnvelopeTellsWhoAsks(t *testing.T) {
 func TestEveryKeyHasAMessageAndAName(t *testing.T) {
 	for key := FirstKey + 1; key < KeysEnd; key++ {
 		m := New(key)
+		if m == nil { // not every number is in use
+			require.Equal(t, "Unknown", Name(key))
+			continue
+		}
 		require.Equal(t, key, m.Key())
 		require.Equal(t, key, m.ResponseKind().Key())
 		require.Equal(t, key, m.ResponseKind().RequestKind().Key())
@@ -158,6 +165,9 @@ func FuzzMessages(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for key := FirstKey + 1; key < KeysEnd; key++ {
 			req := New(key)
+			if req == nil {
+				continue
+			}
 			if req.ReadFrom(b) == nil {
 				again := New(key)
 				require.NoError(t, again.ReadFrom(req.AppendTo(nil)))

@@ -21,6 +21,7 @@ const (
 	KeyHandover           = FirstKey + 6
 	KeyDescribeHandover   = FirstKey + 7
 	KeyDescribeProblems   = FirstKey + 8
+	KeyScrub              = FirstKey + 11
 	KeyRecovery           = FirstKey + 14
 
 	// KeysEnd is one more than the last private key.
@@ -48,6 +49,8 @@ func New(key int16) kmsg.Request {
 		return &DescribeProblemsRequest{}
 	case KeyRecovery:
 		return &RecoveryRequest{}
+	case KeyScrub:
+		return &ScrubRequest{}
 	default:
 		return nil
 	}
@@ -74,6 +77,8 @@ func Name(key int16) string {
 		return "DescribeProblems"
 	case KeyRecovery:
 		return "Recovery"
+	case KeyScrub:
+		return "Scrub"
 	default:
 		return "Unknown"
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // Fetch (key 1) reads records, for consumers and for followers. Records are not copied here: see FetchAnswer.
@@ -36,6 +37,10 @@ const readCommitted = 1
 
 func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 	q := r.Body.(*kmsg.FetchRequest)
+	if private.IsRepair(q) {
+		reply(s.fetchForRepair(r, q))
+		return
+	}
 	if q.IsolationLevel != 0 && q.IsolationLevel != readCommitted {
 		resp := newFetchResponse(q.Version)
 		resp.ErrorCode = kerr.InvalidRequest.Code

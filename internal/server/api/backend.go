@@ -52,6 +52,8 @@ type Backends struct {
 	RecoveryOnly bool
 	// Handover answers about the replacement of Apache Kafka's controllers.
 	Handover Handover
+	// ScrubMetadata verifies the metadata log. It is set only on the listeners of controllers.
+	ScrubMetadata func(ctx context.Context, controllers bool) []private.ScrubFinding
 	// HandoverOnly is set for a controller that has no quorum yet. It needs only Cluster, Handover and Authorizer.
 	HandoverOnly bool
 	// Problems tells what is wrong with this node.

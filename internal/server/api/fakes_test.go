@@ -186,6 +186,14 @@ func (f fakeData) DescribeCompaction(topics []model.UUID) []private.CompactionSt
 	return []private.CompactionState{{TopicID: topics[0], CleanableUpTo: 70}}
 }
 
+func (fakeData) ServeRepair(*kmsg.FetchRequest) *kmsg.FetchResponse {
+	return kmsg.NewPtrFetchResponse()
+}
+
+func (fakeData) Scrub(*private.ScrubRequest) *private.ScrubResponse {
+	return &private.ScrubResponse{Done: true}
+}
+
 type fakeIDs struct{ w *world }
 
 func (f fakeIDs) NextProducerID(context.Context) (int64, error) {

@@ -113,6 +113,7 @@ func laterAPIs() []API {
 		offsetExchangeAPI(),
 		describeCompactionAPI(),
 		recoveryAPI(),
+		scrubAPI(),
 		handoverAPI(),
 		describeHandoverAPI(),
 		describeProblemsAPI(),

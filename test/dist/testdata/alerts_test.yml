@@ -157,6 +157,26 @@ tests:
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
 
+  - name: KbrokerDamageNotRepaired
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_damaged_ranges{job="bad"}', values: 1x90}
+      - {series: 'kbroker_damaged_ranges{job="good"}', values: 0x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerDamageNotRepaired", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
+  - name: KbrokerDamageFound
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_damage_found_total{job="bad"}', values: 1x90}
+      - {series: 'kbroker_damage_found_total{job="good"}', values: 0x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerDamageFound", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
   - name: KbrokerDiskAlmostFull
     interval: 1m
     input_series:

@@ -1,0 +1,151 @@
+package broker
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+// Records go to readers without passing through this process, so a reader is often the first to meet damage. The broker never takes its
+// word: it verifies that place of its own log.
+
+// maxCheckedOffsets bounds the work of one check. A damaged batch can claim any range.
+const maxCheckedOffsets = 1 << 16
+
+// checkForFollower verifies the log where a follower has stopped. It returns the offset up to which gaps are no damage.
+func (b *Broker) checkForFollower(req *private.CheckRequest) (gapsBelow int64, err error) {
+	r, err := b.lookup(TopicRef{ID: req.TopicID}, req.Partition)
+	if err == nil {
+		err = r.checkLeaderEpoch(req.LeaderEpoch, true)
+	}
+	if err != nil {
+		return 0, err
+	}
+	from := req.Offset
+	if req.Truncates { // the end of an epoch shows in the batches on both sides of it
+		from--
+	}
+	if err := r.check(from, max(req.End, req.Offset+1)); err != nil { // mutant: leader-trusts-itself
+		return 0, err
+	}
+	if req.Truncates { // mutant: short-leader-stays
+		// No election leaves a member of the ISR or ELR with committed records that the leader lacks. Whichever of the two logs is wrong,
+		// the follower's holds everything that was committed, so it is safe to let it lead.
+		r.resign(fmt.Sprintf("broker %d has committed records from offset %d on that this log lacks", req.Replica, req.Offset),
+			func(p *metadata.Partition) bool {
+				return isElectable(p, req.Replica) && p.Incarnation(req.Replica) == req.Incarnation
+			})
+	}
+	if req.Truncates && r.resigning.Load() {
+		return 0, fmt.Errorf("%s lacks committed records from offset %d on: %w", r.tp, req.Offset, kerr.CorruptMessage)
+	}
+	return r.log().GapsBelow(), nil
+}
+
+// check verifies the offsets from from up to to, as far as the log has them. Damage there is an error.
+func (r *replica) check(from, to int64) error {
+	o := r.log().Offsets()
+	from = max(from, o.LogStart)
+	to = min(to, o.LogEnd, from+maxCheckedOffsets)
+	if from >= to {
+		return nil
+	}
+	found, err := r.log().Check(from, to)
+	r.stored.HandleError(err)
+	if err == nil && len(found) > 0 {
+		return &partition.DamageError{Damage: found[0]}
+	}
+	return err
+}
+
+func isElectable(p *metadata.Partition, id int32) bool {
+	return slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id)
+}
+
+// resign has the controller elect another replica, if this one leads and has a successor. The replica is reported as offline until it
+// has lost the leadership. That works at every feature level, and under Apache Kafka's controllers.
+func (r *replica) resign(reason string, hasSuccessor func(*metadata.Partition) bool) {
+	r.role.RLock()
+	begins := r.role.leading && hasSuccessor(r.role.state) && !r.resigning.Swap(true)
+	r.role.RUnlock()
+	if begins {
+		r.b.log.Error("this broker gives up the leadership of a partition", zap.Stringer("partition", r.tp), zap.String("reason", reason))
+		r.b.registration.ReportDirs(r)
+	}
+}
+
+// damageAbove returns an error if the log has a hole above an offset. An epoch may have begun in it that the log does not know, so
+// nobody is told to truncate there.
+func (r *replica) damageAbove(offset int64) error {
+	if holes := r.log().Damage(); len(holes) > 0 && holes[len(holes)-1].To > offset {
+		return r.readError(&partition.DamageError{Damage: holes[len(holes)-1]})
+	}
+	return nil
+}
+
+// A consumer cannot report a bad batch. It only asks for the same offset again and again.
+const (
+	// stuckAfter is the time after which a repeated read is checked, and forgetReadAfter that after which a higher offset is watched.
+	stuckAfter      = time.Second
+	forgetReadAfter = 5 * time.Second
+	// suspectGap is the shortest time between two such checks on a broker. Several groups often read the same offset.
+	suspectGap  = 100 * time.Millisecond
+	maxSuspects = 16
+)
+
+// readWatch follows the lowest offset that consumers have recently got records from. Races only delay a check.
+type readWatch struct {
+	// since is the time of the first read at offset, counted from the start of the broker.
+	offset, since atomic.Int64
+}
+
+type suspectedRead struct {
+	r      *replica
+	offset int64
+}
+
+// noteRead takes note that a consumer gets the records from an offset on.
+func (r *replica) noteRead(offset int64) {
+	w, now := &r.reads, time.Since(r.b.isr.Base)
+	watched, since := w.offset.Load(), w.since.Load()
+	age := now - time.Duration(since)
+	switch {
+	case offset == watched && since != 0 && age >= stuckAfter: // mutant: stuck-consumer
+		if r.b.damage.suspect(suspectedRead{r, offset}, now) {
+			w.since.Store(int64(now))
+		}
+	case offset < watched || since == 0 || age >= forgetReadAfter:
+		w.offset.Store(offset)
+		w.since.Store(int64(now))
+	}
+}
+
+// suspect queues a check, or returns false. A consumer that is stuck will ask again.
+func (s *damageState) suspect(read suspectedRead, now time.Duration) bool {
+	last := s.suspectedAt.Load()
+	if now-time.Duration(last) < suspectGap || !s.suspectedAt.CompareAndSwap(last, int64(now)) {
+		return false
+	}
+	select {
+	case s.suspects <- read:
+		s.repairs.Wake()
+		return true
+	default:
+		return false
+	}
+}
+
+func (b *Broker) checkSuspects() {
+	for range len(b.damage.suspects) {
+		s := <-b.damage.suspects
+		_ = s.r.check(s.offset, s.offset+1) // the log reports damage by itself
+	}
+}

@@ -1,0 +1,333 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/replication"
+)
+
+// One loop repairs all holes of the broker, one at a time. So repairs take one connection to each broker and the memory of one response.
+
+// The pause after a failed repair doubles within these bounds. Lost records are asked for less often: only a change of the assignment
+// or a restored file can bring them back.
+const (
+	minRepairBackoff  = 100 * time.Millisecond
+	maxRepairBackoff  = 5 * time.Second
+	lostRepairBackoff = 5 * time.Minute
+	// resignInterval keeps replicas that all cannot repair themselves from passing the leadership around.
+	resignInterval = time.Minute
+)
+
+func (b *Broker) repairLoop(ctx context.Context) {
+	s := &b.damage
+	for wait := loop.Forever; b.loops.Sleep(ctx, wait, s.repairs); {
+		b.checkSuspects()
+		due, next := s.dueRepairs(time.Now())
+		wait = next
+		if len(due) == 0 {
+			continue
+		}
+		reader := replication.NewRangeReader(b.o.Peers, b.Config().Replication.SocketTimeout)
+		for _, d := range due {
+			if ctx.Err() == nil {
+				b.repairReplica(ctx, d, reader)
+			}
+		}
+		reader.Close()
+		wait = 0
+	}
+}
+
+// dueRepairs returns the replicas to repair now, those with the least damage first, and the time until the next of the others.
+func (s *damageState) dueRepairs(now time.Time) (due []*damagedReplica, next time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next, size := loop.Forever, map[*damagedReplica]int64{}
+	for _, d := range s.damagedLocked() {
+		if d.retryAt.After(now) {
+			next = min(next, d.retryAt.Sub(now))
+			continue
+		}
+		due = append(due, d)
+		for _, h := range d.holes {
+			size[d] += h.To - h.From
+		}
+	}
+	slices.SortStableFunc(due, func(a, b *damagedReplica) int { return cmp.Compare(size[a], size[b]) })
+	return due, next
+}
+
+// repairReplica tries each hole of a replica once.
+func (b *Broker) repairReplica(ctx context.Context, d *damagedReplica, reader *replication.RangeReader) {
+	s, r := &b.damage, d.r
+	reserved := r.hasRole() && r.stored.BeginRepair()
+	s.mu.Lock()
+	holes, request, acceptLoss := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r)
+	if reserved {
+		s.mu.repairing = d
+	} else {
+		d.retryAt = time.Now().Add(minRepairBackoff)
+	}
+	s.mu.Unlock()
+	if !reserved {
+		return
+	}
+	resign := false
+	for _, h := range holes {
+		job := &repair{r: r, hole: h.Damage, reader: reader, acceptLoss: acceptLoss}
+		err := job.run(ctx)
+		if ctx.Err() != nil {
+			break
+		}
+		s.finish(d, job, err)
+		resign = resign || job.needsOtherLeader(err)
+	}
+	r.stored.EndRewrite()
+	r.compaction.Check()
+	if s.scheduleRetry(d, request, resign) {
+		r.resign("it cannot repair damaged records", func(p *metadata.Partition) bool { return len(p.ISR) > 1 })
+	}
+}
+
+// hasRole reports whether the first image has been applied to the replica, which names its sources.
+func (r *replica) hasRole() bool {
+	r.role.RLock()
+	defer r.role.RUnlock()
+	return r.role.state != unassigned
+}
+
+// finish records the result of an attempt.
+func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	log := d.r.b.log.With(damageFields(d.r, job.hole)...)
+	s.refreshLocked(d)
+	for i := range d.holes {
+		h := &d.holes[i]
+		if err == nil || !overlap(h.Damage, job.hole) {
+			continue
+		}
+		before := *h
+		h.obstacle = err
+		switch {
+		case h.lost() && !before.lost():
+			d.r.b.log.Error("no replica has these damaged records; readers stop there until kbroker scrub --accept-loss gives them up",
+				damageFields(d.r, h.Damage)...)
+		case before.obstacle == nil:
+			log.Warn("damaged records cannot be repaired yet; trying again", zap.Error(err))
+		}
+	}
+	switch {
+	case err != nil:
+	case job.givenUp > 0:
+		s.offsetsGivenUp.Add(job.givenUp)
+		for _, sc := range s.mu.scrubs {
+			sc.noteGivenUp(d.r, job.hole)
+		}
+		log.Error("damaged records that no replica has were given up", zap.Int64("offsets", job.givenUp))
+	default:
+		s.repaired.Add(1)
+		log.Info("damaged records were repaired", zap.Int32s("from_brokers", job.used))
+	}
+}
+
+// scheduleRetry ends an attempt that served a request. It reports whether the wish to resign may be acted on.
+func (s *damageState) scheduleRetry(d *damagedReplica, request int, resign bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, repeated := time.Now(), d.backoff > 0
+	d.served, s.mu.repairing = request, nil
+	if d.requested == request {
+		d.backoff = min(max(2*d.backoff, minRepairBackoff), maxRepairBackoff)
+		d.retryAt = now.Add(d.backoff)
+		if !resign && !slices.ContainsFunc(d.holes, func(h hole) bool { return !h.lost() }) {
+			d.retryAt = now.Add(lostRepairBackoff)
+		}
+	}
+	if !resign || !repeated || now.Sub(d.resignedAt) < resignInterval {
+		return false
+	}
+	d.resignedAt = now
+	return true
+}
+
+// repair is one attempt to repair one hole.
+type repair struct {
+	r          *replica
+	hole       partition.Damage
+	reader     *replication.RangeReader
+	acceptLoss bool
+
+	want replication.Range
+	// firstHeld is the first offset that a source has, or the end of the hole.
+	firstHeld int64
+	// missing is why a part of the hole was left, and failed is set if this replica could not store what it got.
+	missing error
+	failed  bool
+	used    []int32
+	givenUp int64
+}
+
+// run returns nil if the hole is closed.
+func (j *repair) run(ctx context.Context) error {
+	r := j.r
+	j.want = r.rangeFor(j.hole)
+	// The search comes first, so that nothing is rewritten while no source has anything.
+	for j.firstHeld = j.hole.From; j.firstHeld < j.hole.To; {
+		piece, err := j.read(ctx, j.firstHeld)
+		if err == nil {
+			break
+		}
+		j.firstHeld = piece.Next
+	}
+	if j.firstHeld == j.hole.To && !j.mayGiveUp() {
+		return j.missing
+	}
+	r.compaction.Repairing(j.hole.From)
+	err := r.stored.SyncCompactedOffset()
+	if err == nil && j.firstHeld < j.hole.To {
+		err = j.replace(ctx)
+	}
+	if err == nil && j.mayGiveUp() {
+		err = j.giveUp(ctx)
+	}
+	r.stored.HandleError(err)
+	r.stored.RequestFlush()
+	r.wakeReaders(anything)
+	var refused *partition.RefusedError
+	switch {
+	case errors.Is(err, seglog.ErrChanged) || errors.As(err, &refused):
+		return err
+	case err != nil:
+		j.failed = true
+		return fmt.Errorf("broker %d cannot store the records: %w", r.b.o.NodeID, err)
+	case slices.ContainsFunc(r.log().Damage(), func(d partition.Damage) bool { return overlap(d, j.hole) }):
+		return cmp.Or(j.missing, errors.New("the log is still damaged there"))
+	}
+	return nil
+}
+
+// replace rewrites the hole. If the log refuses a source's records, the next source goes first. A gap that every replica shows is the work
+// of compaction, although the topic is not compacted now.
+func (j *repair) replace(ctx context.Context) (err error) {
+	onlyGaps := true
+	for range j.want.Sources {
+		var refused *partition.RefusedError
+		err = j.r.log().Repair(ctx, j.hole, partition.RepairOptions{Source: j.source})
+		if !errors.As(err, &refused) {
+			break
+		}
+		onlyGaps = onlyGaps && refused.Gap
+		j.want.Sources = append(j.want.Sources[1:], j.want.Sources[0])
+	}
+	var refused *partition.RefusedError
+	if errors.As(err, &refused) && onlyGaps && !j.want.Incomplete {
+		j.r.b.log.Error("no replica has all of the damaged offsets; the repair takes those that are left", damageFields(j.r, j.hole)...)
+		err = j.r.log().Repair(ctx, j.hole, partition.RepairOptions{Source: j.source, AcceptGaps: true})
+	}
+	var nothing *partition.DamageError
+	if errors.As(err, &nothing) { // the sources have failed since the search, and missing says how
+		return nil
+	}
+	return err
+}
+
+func (j *repair) mayGiveUp() bool {
+	return j.acceptLoss && errors.Is(j.missing, replication.ErrNoCopy)
+}
+
+// giveUp turns what is left of the hole into a gap, as compaction leaves one.
+func (j *repair) giveUp(ctx context.Context) error {
+	nothing := func(_ context.Context, _, to int64) ([]byte, int64, error) { return nil, to, nil }
+	for _, rest := range j.r.log().Damage() {
+		if rest.From < j.hole.From || rest.To > j.hole.To {
+			continue
+		}
+		if err := j.r.log().Repair(ctx, rest, partition.RepairOptions{Source: nothing, AcceptGaps: true}); err != nil {
+			return err
+		}
+		j.givenUp += rest.To - rest.From
+	}
+	return nil
+}
+
+// source implements partition.RepairSource.
+func (j *repair) source(ctx context.Context, from, to int64) (batches []byte, next int64, err error) {
+	skip := partition.Damage{From: from, To: min(j.firstHeld, to)}
+	if from < j.hole.From || from >= j.firstHeld {
+		j.want.To = to
+		piece, err := j.read(ctx, from)
+		if err == nil {
+			return piece.Batches, piece.Next, nil
+		}
+		skip.To = piece.Next
+	}
+	return nil, 0, cmp.Or[error](ctx.Err(), &partition.DamageError{Damage: skip})
+}
+
+// read keeps the reason for a missing piece. One that may pass outweighs a loss.
+func (j *repair) read(ctx context.Context, from int64) (replication.Piece, error) {
+	piece, err := j.reader.Read(ctx, &j.want, from)
+	switch {
+	case err == nil && !slices.Contains(j.used, piece.Source):
+		j.used = append(j.used, piece.Source)
+	case err != nil && (j.missing == nil || !errors.Is(err, replication.ErrNoCopy)):
+		j.missing = err
+	}
+	return piece, err
+}
+
+// needsOtherLeader reports whether an in-sync follower would serve the partition better: it has records that this replica cannot take,
+// or the hole is not committed and keeps it from fetching.
+func (j *repair) needsOtherLeader(err error) bool {
+	hw := j.r.log().HighWatermark()
+	uncommitted := slices.ContainsFunc(j.r.log().Damage(), func(d partition.Damage) bool { return d.To > hw })
+	return err != nil && (j.failed && len(j.used) > 0 || errors.Is(err, replication.ErrOtherHistory) || uncommitted)
+}
+
+// rangeFor lists the other replicas as sources, those in sync first.
+func (r *replica) rangeFor(hole partition.Damage) replication.Range {
+	want := replication.Range{Key: r.key(), To: hole.To, EpochAt: r.log().EpochAt, SyncedEpoch: r.syncedEpoch()}
+	r.role.RLock()
+	p := r.role.state
+	r.role.RUnlock()
+	img := r.b.newest.Load()
+	var others []replication.Source
+	for i, id := range p.Replicas {
+		if id == r.b.o.NodeID || p.Directories[i] == model.ReleasedDirectory { // a released log may lack tombstones
+			continue
+		}
+		registered := img.Broker(id)
+		s := replication.Source{Broker: id, Incarnation: p.Incarnations[i], InSync: isElectable(p, id),
+			Down: registered == nil || registered.Fenced || r.b.o.Peers == nil}
+		if s.InSync {
+			want.Sources = append(want.Sources, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	want.Sources = append(want.Sources, others...)
+	return want
+}
+
+// syncedEpoch returns the present leader epoch if the log is the leader's or a prefix of it, and otherwise model.NoEpoch.
+func (r *replica) syncedEpoch() int32 {
+	r.role.RLock()
+	defer r.role.RUnlock()
+	if r.role.leading || r.matchedIn.Load() == r.role.epoch+1 {
+		return r.role.epoch
+	}
+	return model.NoEpoch
+}

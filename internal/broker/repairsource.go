@@ -1,0 +1,63 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+// maxRepairBytes bounds a response to another replica's repair, except for its first batch.
+const maxRepairBytes = 4 << 20
+
+// ServeRepair implements DataPlane.
+func (b *Broker) ServeRepair(q *kmsg.FetchRequest) *kmsg.FetchResponse {
+	if req, ok := private.RangeRequestOf(q); ok && 0 <= req.From && req.From < req.To {
+		res, err := b.readRange(&req)
+		res.ErrorCode = protocol.CodeOf(err)
+		return res.Answer(q)
+	}
+	if req, ok := private.CheckRequestOf(q); ok && req.Offset >= 0 {
+		gapsBelow, err := b.checkForFollower(&req)
+		return (&private.CheckResponse{ErrorCode: protocol.CodeOf(err), GapsBelow: gapsBelow}).Answer(q)
+	}
+	resp := kmsg.NewPtrFetchResponse()
+	resp.Version, resp.ErrorCode = q.Version, kerr.InvalidRequest.Code
+	return resp
+}
+
+// readRange reads for another replica's repair, whether this one leads or follows. It verifies what it sends, so it may find damage too.
+func (b *Broker) readRange(req *private.RangeRequest) (res private.RangeResponse, err error) {
+	r, err := b.lookup(TopicRef{ID: req.TopicID}, req.Partition)
+	if err != nil {
+		return res, err
+	}
+	if _, unverified := r.stored.UnverifiedFrom(); unverified || r.stored.Incarnation() != req.Incarnation {
+		return res, fmt.Errorf("%s is not the replica that is asked for, or not verified: %w", r.tp, kerr.ReplicaNotAvailable)
+	}
+	log, synced := r.log(), r.syncedEpoch()
+	generation, o := log.Generation(), log.Offsets()
+	switch {
+	case req.From < o.LogStart:
+		return private.RangeResponse{Next: min(o.LogStart, req.To)}, kerr.OffsetOutOfRange
+	case req.From >= o.LogEnd:
+		return private.RangeResponse{Next: req.To}, kerr.OffsetOutOfRange
+	}
+	res.Batches, res.Next, err = log.ReadVerified(req.From, min(req.To, o.LogEnd), int(min(max(req.MaxBytes, 1), maxRepairBytes)))
+	res.Next = min(res.Next, req.To)
+	res.LastEpoch, res.SyncedEpoch = log.EpochAt(res.Next-1), synced
+	r.stored.HandleError(err)
+	var damaged *partition.DamageError
+	switch {
+	case errors.As(err, &damaged):
+		return private.RangeResponse{Next: min(damaged.To, req.To)}, err
+	case err != nil || log.Generation() != generation || r.syncedEpoch() != synced: // the epochs may describe other records
+		return private.RangeResponse{}, kerr.ReplicaNotAvailable
+	}
+	return res, nil
+}

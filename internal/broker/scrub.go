@@ -1,0 +1,295 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/throttle"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+const (
+	// maxScrubs bounds the unfinished scrubs of a broker, which run one after the other, and maxKeptScrubs all that it remembers.
+	maxScrubs     = 4
+	maxKeptScrubs = 32
+	// scrubExpiry is how long a scrub lives after the last question about it.
+	scrubExpiry = 30 * time.Second
+	// maxFindings bounds a response. A scrub remembers at most that many places that are whole again.
+	maxFindings    = 1000
+	scrubStepBytes = 4 << 20
+)
+
+// scrub is a scrub on demand. damageState.mu guards it.
+type scrub struct {
+	id          int64
+	topics      map[model.UUID]bool // nil for all
+	acceptLoss  bool
+	controllers bool
+	askedAt     time.Time
+
+	// queues holds the replicas that are left in each of Options.Dirs, and pending counts them together with other checks.
+	queues  [][]*replica
+	pending int
+	// metadataDue is set until a loop has begun to check the metadata log.
+	metadataDue bool
+
+	logs           int32
+	total, checked int64
+	// holes are all that the selected replicas had during the scrub. other are the findings that are no holes.
+	holes   []scrubbedHole
+	other   []private.ScrubFinding
+	omitted int32
+}
+
+type scrubbedHole struct {
+	r *replica
+	partition.Damage
+	givenUp bool
+}
+
+func (sc *scrub) selects(r *replica) bool { return sc.topics == nil || sc.topics[r.stored.TopicID()] }
+
+func (sc *scrub) noteHole(r *replica, found partition.Damage) {
+	switch {
+	case !sc.selects(r):
+	case len(sc.holes) < maxFindings:
+		sc.holes = append(sc.holes, scrubbedHole{r: r, Damage: found})
+	default:
+		sc.omitted++
+	}
+}
+
+func (sc *scrub) noteGivenUp(r *replica, closed partition.Damage) {
+	for i := range sc.holes {
+		if h := &sc.holes[i]; h.r == r && overlap(h.Damage, closed) {
+			h.givenUp = true
+		}
+	}
+}
+
+// note adds a finding that concerns no range of offsets. It keeps room for those that are not repaired.
+func (sc *scrub) note(tp model.TopicPartition, state, cause string) {
+	if len(sc.other) >= maxFindings || state == private.ScrubRepaired && len(sc.other) >= maxFindings/2 {
+		sc.omitted++
+		return
+	}
+	sc.other = append(sc.other, private.ScrubFinding{Topic: tp.Topic, Partition: tp.Partition, From: model.NoOffset, To: model.NoOffset,
+		State: state, Cause: cause})
+}
+
+// Scrub implements DataPlane.
+func (b *Broker) Scrub(req *private.ScrubRequest) *private.ScrubResponse {
+	refuse := func(code *kerr.Error, message string) *private.ScrubResponse {
+		return &private.ScrubResponse{ErrorCode: code.Code, ErrorMessage: &message}
+	}
+	if req.AcceptLoss && len(req.TopicIDs) == 0 {
+		return refuse(kerr.InvalidRequest, "records are given up only in topics that are named")
+	}
+	if b.Image().Broker(b.o.NodeID) == nil {
+		return refuse(kerr.BrokerNotAvailable, "the broker has not opened its logs yet")
+	}
+	s := &b.damage
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expireScrubsLocked()
+	i := slices.IndexFunc(s.mu.scrubs, func(sc *scrub) bool { return sc.id == req.ID })
+	if i < 0 {
+		if !s.makeRoomLocked() {
+			return refuse(kerr.ThrottlingQuotaExceeded, fmt.Sprintf("%d other scrubs are running; wait for one of them", maxScrubs))
+		}
+		sc := b.newScrubLocked(req)
+		i, s.mu.scrubs = len(s.mu.scrubs), append(s.mu.scrubs, sc)
+	}
+	s.mu.scrubs[i].askedAt = time.Now()
+	return s.describeLocked(s.mu.scrubs[i])
+}
+
+func (s *damageState) expireScrubsLocked() {
+	s.mu.scrubs = slices.DeleteFunc(s.mu.scrubs, func(sc *scrub) bool { return time.Since(sc.askedAt) > scrubExpiry })
+}
+
+// makeRoomLocked reports whether another scrub may begin. It may forget the oldest finished one for that.
+func (s *damageState) makeRoomLocked() bool {
+	running := 0
+	for _, sc := range s.mu.scrubs {
+		running += min(sc.pending, 1)
+	}
+	if running < maxScrubs && len(s.mu.scrubs) >= maxKeptScrubs {
+		i := slices.IndexFunc(s.mu.scrubs, func(sc *scrub) bool { return sc.pending == 0 })
+		s.mu.scrubs = slices.Delete(s.mu.scrubs, i, i+1)
+	}
+	return running < maxScrubs
+}
+
+func (s *damageState) acceptsLossLocked(r *replica) bool {
+	s.expireScrubsLocked()
+	return slices.ContainsFunc(s.mu.scrubs, func(sc *scrub) bool { return sc.acceptLoss && sc.selects(r) })
+}
+
+func (b *Broker) newScrubLocked(req *private.ScrubRequest) *scrub {
+	sc := &scrub{id: req.ID, acceptLoss: req.AcceptLoss, controllers: req.Controllers, queues: make([][]*replica, len(b.o.Dirs))}
+	if len(req.TopicIDs) > 0 {
+		sc.topics = map[model.UUID]bool{}
+		for _, id := range req.TopicIDs {
+			sc.topics[id] = true
+		}
+	} else if b.o.ScrubMetadata != nil {
+		sc.metadataDue, sc.pending = true, 1
+	}
+	for r := range b.replicas {
+		if !sc.selects(r) {
+			continue
+		}
+		sc.logs++
+		if err := r.stored.Err(); err != nil {
+			sc.note(r.tp, private.ScrubUnreadable, err.Error())
+			continue
+		}
+		dir := slices.Index(b.o.Dirs, r.stored.Dir())
+		sc.queues[dir], sc.pending, sc.total = append(sc.queues[dir], r), sc.pending+1, sc.total+r.log().Size()
+	}
+	for _, d := range b.damage.damagedLocked() {
+		for _, h := range d.holes {
+			sc.noteHole(d.r, h.Damage)
+		}
+	}
+	for _, hint := range b.damage.scrubbers {
+		hint.Wake()
+	}
+	return sc
+}
+
+// describeLocked lists the holes that are left as they are now, and then what the scrub has seen and is gone.
+func (s *damageState) describeLocked(sc *scrub) *private.ScrubResponse {
+	resp := &private.ScrubResponse{Done: sc.pending == 0, Logs: sc.logs, TotalBytes: sc.total, CheckedBytes: sc.checked, Omitted: sc.omitted}
+	add := func(r *replica, d partition.Damage, state string, obstacle error) {
+		f := private.ScrubFinding{Topic: r.tp.Topic, Partition: r.tp.Partition, From: d.From, To: d.To, State: state, File: d.File, Cause: d.Cause}
+		if obstacle != nil {
+			f.Obstacle = obstacle.Error()
+		}
+		resp.Findings = append(resp.Findings, f)
+	}
+	for _, d := range s.damagedLocked() {
+		if !sc.selects(d.r) {
+			continue
+		}
+		resp.Done = resp.Done && d.served == d.requested
+		for _, h := range d.holes {
+			state := private.ScrubWaiting
+			if h.lost() {
+				state = private.ScrubLost
+			}
+			add(d.r, h.Damage, state, h.obstacle)
+		}
+	}
+	if d := s.mu.repairing; d != nil && sc.selects(d.r) && d.served != d.requested {
+		resp.Done = false
+	}
+	left := len(resp.Findings)
+	for _, h := range sc.holes {
+		switch d := s.mu.replicas[h.r]; {
+		case d != nil && slices.ContainsFunc(d.holes, func(open hole) bool { return overlap(open.Damage, h.Damage) }):
+		case h.r.stored.Deleted():
+		case h.r.log().Err() != nil:
+			add(h.r, h.Damage, private.ScrubUnreadable, h.r.log().Err())
+		case h.givenUp:
+			add(h.r, h.Damage, private.ScrubGivenUp, nil)
+		default:
+			add(h.r, h.Damage, private.ScrubRepaired, nil)
+		}
+	}
+	resp.Findings = slices.Insert(resp.Findings, left, sc.other...)
+	if excess := len(resp.Findings) - maxFindings; excess > 0 {
+		resp.Findings, resp.Omitted = resp.Findings[:maxFindings], resp.Omitted+int32(excess)
+	}
+	return resp
+}
+
+// scrubLoop serves the scrubs on demand in one of Options.Dirs.
+func (b *Broker) scrubLoop(ctx context.Context, dir int) {
+	s := &b.damage
+	var stream throttle.Stream
+	for wait := loop.Forever; b.loops.Sleep(ctx, wait, s.scrubbers[dir]); {
+		wait = 0
+		switch sc, r := s.nextToScrub(dir); {
+		case sc == nil:
+			wait = loop.Forever
+		case r == nil:
+			b.scrubMetadata(ctx, sc)
+		default:
+			b.scrubReplica(ctx, sc, r, &stream)
+		}
+	}
+}
+
+// nextToScrub takes work from the oldest scrub that has some. No replica stands for the metadata log.
+func (s *damageState) nextToScrub(dir int) (*scrub, *replica) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expireScrubsLocked()
+	for _, sc := range s.mu.scrubs {
+		if sc.metadataDue {
+			sc.metadataDue = false
+			return sc, nil
+		}
+		if queue := sc.queues[dir]; len(queue) > 0 {
+			sc.queues[dir] = queue[1:]
+			return sc, queue[0]
+		}
+	}
+	return nil, nil
+}
+
+func (b *Broker) scrubMetadata(ctx context.Context, sc *scrub) {
+	findings := b.o.ScrubMetadata(ctx, sc.controllers)
+	b.damage.mu.Lock()
+	defer b.damage.mu.Unlock()
+	sc.other = append(findings, sc.other...)
+	sc.pending--
+}
+
+// scrubReplica reads a log at full speed, unless small writes compete with it.
+func (b *Broker) scrubReplica(ctx context.Context, sc *scrub, r *replica, stream *throttle.Stream) {
+	s := &b.damage
+	var res partition.ScrubResult
+	var err error
+	rebuilt, job := 0, r.stored.BeginScrub(0)
+	for pause := time.Duration(0); !res.Done; pause = b.background.Pause(stream, int(res.Bytes), time.Now()) {
+		if !b.loops.Sleep(ctx, pause, nil) {
+			return
+		}
+		res, err = job.Step(scrubStepBytes)
+		rebuilt += res.Rebuilt
+		if !s.addScrubbed(sc, res.Bytes) {
+			return
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if rebuilt > 0 {
+		sc.note(r.tp, private.ScrubRepaired, fmt.Sprintf("the indexes or leader epochs of %d of its segments were wrong", rebuilt))
+	}
+	if err != nil {
+		sc.note(r.tp, private.ScrubUnreadable, err.Error())
+	}
+	if d := s.mu.replicas[r]; d != nil {
+		s.requestRepairLocked(d)
+	}
+	sc.pending--
+}
+
+// addScrubbed counts progress, and reports whether the scrub is still wanted.
+func (s *damageState) addScrubbed(sc *scrub, bytes int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sc.checked += bytes
+	s.expireScrubsLocked()
+	return slices.Contains(s.mu.scrubs, sc)
+}

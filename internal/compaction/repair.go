@@ -1,0 +1,19 @@
+package compaction
+
+// Repairing must be called before the records from an offset on are replaced by another replica's, with the log reserved. The new
+// progress must be durable before that too.
+//
+// The leader keeps counting on the progress that this replica has reported. So the log is compacted up to there again as soon as the
+// reservation ends, whatever its dirty ratio is.
+func (r *Replica) Repairing(from int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := r.mu.machine.Progress().CleanUpTo
+	if before <= from {
+		return
+	}
+	r.mu.machine.Repairing(from) // mutant: stale-progress
+	h := r.historyLocked()
+	h.surveyed, h.idle.searchedTo, h.idle.cleanTo = false, min(h.idle.searchedTo, from), max(h.idle.cleanTo, before)
+	r.saveProgressLocked()
+}

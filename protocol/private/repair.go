@@ -1,0 +1,190 @@
+package private
+
+import (
+	"errors"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/model"
+)
+
+// The messages of a repair are consumer fetches of one partition with a tag. So they need no feature level: an older broker and
+// Apache Kafka skip the tag and answer as they would to a consumer, which the missing tag in the response reveals.
+const (
+	// rangeTag marks a RangeRequest and a RangeResponse.
+	rangeTag = 0x6b68
+	// checkTag marks a CheckRequest and its response.
+	checkTag = 0x6b69
+
+	repairFetchVersion = 17
+)
+
+// RangeRequest asks any replica for the verified batches of the offsets from From up to To, which are committed.
+type RangeRequest struct {
+	TopicID   model.UUID
+	Partition int32
+	From, To  int64
+	MaxBytes  int32
+	// Incarnation is that of the replica that is asked.
+	Incarnation int64
+}
+
+// RangeResponse says what a replica has of the offsets from RangeRequest.From up to Next.
+type RangeResponse struct {
+	// ErrorCode is CORRUPT_MESSAGE or OFFSET_OUT_OF_RANGE if the replica lacks these offsets. Next is meaningless for other errors.
+	ErrorCode int16
+	// Batches are all that the replica has there. Compaction may have left none.
+	Batches []byte
+	// Verified is false if the broker has answered as it would to a consumer. The following fields are then not set.
+	Verified bool
+	Next     int64
+	// LastEpoch is the leader epoch of the offset before Next.
+	LastEpoch int32
+	// SyncedEpoch is the leader epoch in which the replica leads or has matched its log with the leader's, or -1.
+	SyncedEpoch int32
+}
+
+// CheckRequest asks a leader to verify its log from Offset up to End, because a follower has a reason to doubt it.
+type CheckRequest struct {
+	TopicID     model.UUID
+	Partition   int32
+	LeaderEpoch int32
+	Offset, End int64
+	// Replica and Incarnation name the follower.
+	Replica     int32
+	Incarnation int64
+	// Truncates is set if the follower has committed records from Offset on and the leader has told it to remove them.
+	Truncates bool
+}
+
+// CheckResponse is the leader's verdict.
+type CheckResponse struct {
+	// ErrorCode is 0 for an intact log, and CORRUPT_MESSAGE for a damaged one.
+	ErrorCode int16
+	// GapsBelow is the offset up to which compaction may have left gaps in the leader's log.
+	GapsBelow int64
+	// Verified is false if the leader does not know the request.
+	Verified bool
+}
+
+// IsRepair reports whether a Fetch request is a RangeRequest or a CheckRequest.
+func IsRepair(q *kmsg.FetchRequest) bool {
+	return q.UnknownTags.Len() > 0 && (hasTag(&q.UnknownTags, rangeTag) || hasTag(&q.UnknownTags, checkTag))
+}
+
+func hasTag(tags *kmsg.Tags, tag uint32) bool { return len(tagReader(tags, tag).Src) > 0 }
+
+func repairFetch(topic model.UUID, partition, leaderEpoch int32, offset int64, maxBytes int32) *kmsg.FetchRequest {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = partition, leaderEpoch, offset, maxBytes
+	t := kmsg.NewFetchRequestTopic()
+	t.TopicID, t.Partitions = topic, append(t.Partitions, p)
+	q := kmsg.NewPtrFetchRequest()
+	q.Version, q.MaxBytes, q.SessionEpoch, q.Topics = repairFetchVersion, maxBytes, -1, append(q.Topics, t)
+	return q
+}
+
+// onlyPartition returns nil unless the request names exactly one partition.
+func onlyPartition(q *kmsg.FetchRequest) *kmsg.FetchRequestTopicPartition {
+	if len(q.Topics) != 1 || len(q.Topics[0].Partitions) != 1 {
+		return nil
+	}
+	return &q.Topics[0].Partitions[0]
+}
+
+// Fetch returns the request as it is sent.
+func (r *RangeRequest) Fetch() *kmsg.FetchRequest {
+	q := repairFetch(r.TopicID, r.Partition, model.NoEpoch, r.From, r.MaxBytes)
+	q.UnknownTags.Set(rangeTag, kbin.AppendInt64(kbin.AppendInt64(nil, r.To), r.Incarnation))
+	return q
+}
+
+// RangeRequestOf reverses RangeRequest.Fetch. ok is false for any other request.
+func RangeRequestOf(q *kmsg.FetchRequest) (r RangeRequest, ok bool) {
+	p, tag := onlyPartition(q), tagReader(&q.UnknownTags, rangeTag)
+	if p == nil {
+		return r, false
+	}
+	r = RangeRequest{TopicID: q.Topics[0].TopicID, Partition: p.Partition, From: p.FetchOffset, MaxBytes: p.PartitionMaxBytes,
+		To: tag.Int64(), Incarnation: tag.Int64()}
+	return r, tag.Ok()
+}
+
+// Fetch returns the request as it is sent.
+func (r *CheckRequest) Fetch() *kmsg.FetchRequest {
+	q := repairFetch(r.TopicID, r.Partition, r.LeaderEpoch, r.Offset, 1)
+	tag := kbin.AppendInt64(kbin.AppendInt32(kbin.AppendInt64(nil, r.End), r.Replica), r.Incarnation)
+	q.UnknownTags.Set(checkTag, kbin.AppendBool(tag, r.Truncates))
+	return q
+}
+
+// CheckRequestOf reverses CheckRequest.Fetch. ok is false for any other request.
+func CheckRequestOf(q *kmsg.FetchRequest) (r CheckRequest, ok bool) {
+	p, tag := onlyPartition(q), tagReader(&q.UnknownTags, checkTag)
+	if p == nil {
+		return r, false
+	}
+	r = CheckRequest{TopicID: q.Topics[0].TopicID, Partition: p.Partition, LeaderEpoch: p.CurrentLeaderEpoch, Offset: p.FetchOffset,
+		End: tag.Int64(), Replica: tag.Int32(), Incarnation: tag.Int64(), Truncates: tag.Bool()}
+	return r, tag.Ok()
+}
+
+// repairResponse answers a request of one partition.
+func repairResponse(q *kmsg.FetchRequest, code int16, batches []byte) *kmsg.FetchResponse {
+	p := kmsg.NewFetchResponseTopicPartition()
+	p.Partition, p.ErrorCode, p.RecordBatches = q.Topics[0].Partitions[0].Partition, code, batches
+	t := kmsg.NewFetchResponseTopic()
+	t.TopicID, t.Partitions = q.Topics[0].TopicID, append(t.Partitions, p)
+	resp := kmsg.NewPtrFetchResponse()
+	resp.Version, resp.Topics = q.Version, append(resp.Topics, t)
+	return resp
+}
+
+// Answer returns the response to q, which must be a RangeRequest.
+func (r *RangeResponse) Answer(q *kmsg.FetchRequest) *kmsg.FetchResponse {
+	resp := repairResponse(q, r.ErrorCode, r.Batches)
+	tag := kbin.AppendInt32(kbin.AppendInt32(kbin.AppendInt64(nil, r.Next), r.LastEpoch), r.SyncedEpoch)
+	resp.UnknownTags.Set(rangeTag, tag)
+	return resp
+}
+
+// Answer returns the response to q, which must be a CheckRequest.
+func (r *CheckResponse) Answer(q *kmsg.FetchRequest) *kmsg.FetchResponse {
+	resp := repairResponse(q, r.ErrorCode, nil)
+	resp.UnknownTags.Set(checkTag, kbin.AppendInt64(nil, r.GapsBelow))
+	return resp
+}
+
+var errNotOnePartition = errors.New("the response is not that to a fetch of one partition")
+
+// RangeResponseOf decodes the response to a RangeRequest.
+func RangeResponseOf(resp kmsg.Response) (RangeResponse, error) {
+	f, ok := resp.(*kmsg.FetchResponse)
+	if ok && f.ErrorCode != 0 {
+		return RangeResponse{ErrorCode: f.ErrorCode}, nil
+	}
+	if !ok || len(f.Topics) != 1 || len(f.Topics[0].Partitions) != 1 {
+		return RangeResponse{}, errNotOnePartition
+	}
+	p, tag := &f.Topics[0].Partitions[0], tagReader(&f.UnknownTags, rangeTag)
+	r := RangeResponse{ErrorCode: p.ErrorCode, Batches: p.RecordBatches,
+		Next: tag.Int64(), LastEpoch: tag.Int32(), SyncedEpoch: tag.Int32()}
+	r.Verified = tag.Ok()
+	return r, nil
+}
+
+// CheckResponseOf decodes the response to a CheckRequest. A leader that does not know the request counts as intact, and any gap in its
+// log as the work of compaction.
+func CheckResponseOf(resp kmsg.Response) (CheckResponse, error) {
+	r, err := RangeResponseOf(resp)
+	if err != nil {
+		return CheckResponse{}, err
+	}
+	f := resp.(*kmsg.FetchResponse)
+	if f.ErrorCode == 0 && !hasTag(&f.UnknownTags, checkTag) {
+		return CheckResponse{GapsBelow: math.MaxInt64}, nil
+	}
+	return CheckResponse{ErrorCode: r.ErrorCode, GapsBelow: tagReader(&f.UnknownTags, checkTag).Int64(), Verified: true}, nil
+}

@@ -1,0 +1,128 @@
+package private
+
+import (
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ScrubRequest makes a broker verify its logs now, and asks how far it has come. The client repeats the same request until the
+// response is final. A broker ends a scrub that is not asked about any more.
+type ScrubRequest struct {
+	version
+	// ID is a random number that names the scrub. A broker starts one for a number that it does not know.
+	ID int64
+	// TopicIDs selects the topics. An empty list selects all, and the metadata log.
+	TopicIDs [][16]byte
+	// AcceptLoss gives up the damaged offsets that no replica has, so that readers can pass them.
+	AcceptLoss bool
+	// Controllers makes the broker pass a scrub of all topics on to the controllers that are no brokers. They answer when they are done.
+	Controllers bool
+}
+
+// ScrubResponse is the state of a scrub on one broker.
+type ScrubResponse struct {
+	version
+	ErrorCode    int16
+	ErrorMessage *string
+	// Done is set once every log was read and a repair was tried for all damage.
+	Done bool
+	// Logs and TotalBytes are the size of the job.
+	Logs                     int32
+	TotalBytes, CheckedBytes int64
+	// Findings is bounded, and lists the damage that is left first. Omitted counts the rest.
+	Findings []ScrubFinding
+	Omitted  int32
+}
+
+// States of a ScrubFinding.
+const (
+	// ScrubRepaired means that the replica is whole again there.
+	ScrubRepaired = "repaired"
+	// ScrubWaiting means that the broker keeps trying, for example because a replica that may have the records is down.
+	ScrubWaiting = "waiting"
+	// ScrubLost means that no replica has the records.
+	ScrubLost = "lost"
+	// ScrubGivenUp means that the records were lost, and that ScrubRequest.AcceptLoss has closed the hole.
+	ScrubGivenUp = "given up"
+	// ScrubUnreadable means that the log could not be checked.
+	ScrubUnreadable = "unreadable"
+)
+
+// ScrubFinding is one damaged place.
+type ScrubFinding struct {
+	Topic     string
+	Partition int32
+	// From and To are the first damaged offset and the next intact one. Both are -1 if no records are concerned.
+	From, To int64
+	State    string
+	// Cause says what is wrong with File, and Obstacle why it is not repaired.
+	File, Cause, Obstacle string
+}
+
+const smallestFinding = 1 + 4 + 2*8 + 4*1 + 1
+
+// Key implements kmsg.Request.
+func (*ScrubRequest) Key() int16 { return KeyScrub }
+
+// Key implements kmsg.Response.
+func (*ScrubResponse) Key() int16 { return KeyScrub }
+
+// ResponseKind implements kmsg.Request.
+func (*ScrubRequest) ResponseKind() kmsg.Response { return &ScrubResponse{} }
+
+// RequestKind implements kmsg.Response.
+func (*ScrubResponse) RequestKind() kmsg.Request { return &ScrubRequest{} }
+
+// AppendTo implements kmsg.Request.
+func (m *ScrubRequest) AppendTo(b []byte) []byte {
+	b = kbin.AppendCompactArrayLen(kbin.AppendInt64(b, m.ID), len(m.TopicIDs))
+	for _, id := range m.TopicIDs {
+		b = kbin.AppendUuid(b, id)
+	}
+	return noTags(kbin.AppendBool(kbin.AppendBool(b, m.AcceptLoss), m.Controllers))
+}
+
+// ReadFrom implements kmsg.Request.
+func (m *ScrubRequest) ReadFrom(src []byte) error {
+	r := reader{kbin.Reader{Src: src}}
+	m.ID = r.Int64()
+	m.TopicIDs = make([][16]byte, r.elements(topicIDSize))
+	for i := range m.TopicIDs {
+		m.TopicIDs[i] = r.Uuid()
+	}
+	m.AcceptLoss, m.Controllers = r.Bool(), r.Bool()
+	return r.end("Scrub request")
+}
+
+// AppendTo implements kmsg.Response.
+func (m *ScrubResponse) AppendTo(b []byte) []byte {
+	b = kbin.AppendCompactNullableString(kbin.AppendInt16(b, m.ErrorCode), m.ErrorMessage)
+	b = kbin.AppendInt32(kbin.AppendBool(b, m.Done), m.Logs)
+	b = kbin.AppendInt64(kbin.AppendInt64(b, m.TotalBytes), m.CheckedBytes)
+	b = kbin.AppendCompactArrayLen(b, len(m.Findings))
+	for i := range m.Findings {
+		f := &m.Findings[i]
+		b = kbin.AppendInt32(kbin.AppendCompactString(b, f.Topic), f.Partition)
+		b = kbin.AppendInt64(kbin.AppendInt64(b, f.From), f.To)
+		for _, text := range []string{f.State, f.File, f.Cause, f.Obstacle} {
+			b = kbin.AppendCompactString(b, text)
+		}
+		b = noTags(b)
+	}
+	return noTags(kbin.AppendInt32(b, m.Omitted))
+}
+
+// ReadFrom implements kmsg.Response.
+func (m *ScrubResponse) ReadFrom(src []byte) error {
+	r := reader{kbin.Reader{Src: src}}
+	m.ErrorCode, m.ErrorMessage = r.Int16(), r.CompactNullableString()
+	m.Done, m.Logs, m.TotalBytes, m.CheckedBytes = r.Bool(), r.Int32(), r.Int64(), r.Int64()
+	m.Findings = make([]ScrubFinding, r.elements(smallestFinding))
+	for i := range m.Findings {
+		m.Findings[i] = ScrubFinding{Topic: r.CompactString(), Partition: r.Int32(), From: r.Int64(), To: r.Int64(),
+			State: r.CompactString(), File: r.CompactString(), Cause: r.CompactString(), Obstacle: r.CompactString()}
+		r.skipTags()
+	}
+	m.Omitted = r.Int32()
+	return r.end("Scrub response")
+}

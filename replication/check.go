@@ -1,0 +1,171 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/protocol/private"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// A follower cannot tell whether a bad response comes from the leader's disk, from the network or from its own state. So it only
+// reports where it has stopped, and the leader verifies its own log there (F11).
+
+// suspicion is an error that may be caused by damage in the leader's log at an offset.
+type suspicion struct {
+	offset, end int64
+	// truncates is set if the follower is told to remove committed records from offset on.
+	truncates bool
+	// refetch is set if the follower's last batches, from offset on, are wrong unless the leader's are.
+	refetch bool
+	cause   error
+}
+
+func (s *suspicion) Error() string { return s.cause.Error() }
+func (s *suspicion) Unwrap() error { return s.cause }
+
+// leaderChecks is what a follower remembers of its reports in one leader epoch.
+type leaderChecks struct {
+	// pending is reported after the current response.
+	pending *suspicion
+	// logged is the last one that was logged, and cleared the last truncation for which the leader has found its log intact.
+	logged, cleared *suspicion
+	// gapsBelow is the offset up to which the leader has confirmed the gaps in its log.
+	gapsBelow int64
+}
+
+// limitGaps tells the log which gaps the next append may have. Compaction removes only committed records. In a topic that is not
+// compacted, a gap is damage unless the leader has checked it.
+func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64) {
+	limit := leadersHighWatermark
+	if !l.Config().CleanupCompact { // mutant: copy-any-gap
+		limit = min(limit, p.checks.gapsBelow)
+	}
+	l.LimitGaps(limit)
+}
+
+// checkTruncation refuses to remove committed records until the leader has verified its own log. After an unclean election the leader
+// confirms. A leader that has lost its tail or its epochs does not.
+func (p *followed) checkTruncation(o partition.Offsets, to int64) error {
+	cleared := p.checks.cleared != nil && p.checks.cleared.offset == to
+	if max(to, o.LogStart) < o.HighWatermark && !cleared { // mutant: truncate-unchecked
+		cause := fmt.Errorf("the leader lacks the committed offsets %d to %d", to, o.HighWatermark-1)
+		return &suspicion{offset: to, truncates: true, cause: cause}
+	}
+	return nil
+}
+
+// suspectEpochs returns a suspicion if the epoch of the first batch explains why nothing was appended. No checksum covers it.
+func suspectEpochs(l *partition.Partition, leaderEpoch int32, batches []byte, refusal error) error {
+	h, err := record.ParseHeader(batches)
+	switch end, latest := l.LogEndOffset(), l.LatestEpoch(); {
+	case err != nil:
+	case refusal == nil && h.LeaderEpoch > leaderEpoch: // or the leadership has moved
+		return &suspicion{offset: end, cause: fmt.Errorf("the leader of epoch %d sent a batch of epoch %d", leaderEpoch, h.LeaderEpoch)}
+	case errors.Is(refusal, kerr.CorruptMessage) && 0 <= h.LeaderEpoch && h.LeaderEpoch < latest:
+		// An epoch that was too high goes unnoticed in the last batch of a response.
+		_, began := l.EpochEnd(latest - 1)
+		return &suspicion{offset: max(began, l.LogStartOffset()), end: end + 1, refetch: true, cause: refusal}
+	}
+	return nil
+}
+
+// refetch removes batches whose epoch the leader's verified log contradicts. That log goes on behind them, so nothing is lost.
+func (f *fetcher) refetch(p *followed, s *suspicion) {
+	var moved LogChange
+	err := p.withLog(func(l *partition.Partition) error {
+		before := l.Offsets()
+		if before.LogEnd+1 != s.end {
+			return nil
+		}
+		err := l.Truncate(s.offset)
+		moved.setFrom(before, l.Offsets())
+		return err
+	})
+	f.log.Error("batches were copied with a damaged leader epoch and are fetched again", zap.Stringer("partition", p.Name),
+		zap.Int64("offset", s.offset), zap.Error(err))
+	if moved.Truncated {
+		p.Replica.LogChanged(moved)
+		f.m.o.Truncated()
+	}
+}
+
+// noteSuspicion schedules a report if the error may be the sign of a damaged leader. The partition backs off in any case.
+func (f *fetcher) noteSuspicion(p *followed, err error) {
+	var s *suspicion
+	var refused *partition.RefusedError
+	switch {
+	case errors.As(err, &s):
+	case errors.As(err, &refused):
+		s = &suspicion{offset: refused.Offset, end: refused.End, cause: err}
+	case errors.Is(err, kerr.CorruptMessage):
+		s = &suspicion{offset: p.offset, cause: err}
+	default:
+		return
+	}
+	if p.checks.pending == nil {
+		f.suspecting = append(f.suspecting, p)
+	}
+	p.checks.pending = s
+}
+
+// reportSuspicions has the leader check the places at which partitions have stopped. A report that fails is repeated when the
+// partition meets the same error after its pause.
+func (f *fetcher) reportSuspicions(ctx context.Context) {
+	var unreachable error
+	for _, p := range f.suspecting {
+		s := p.checks.pending
+		p.checks.pending = nil
+		if unreachable != nil || f.parts[p.Key] != p {
+			continue
+		}
+		var verdict private.CheckResponse
+		if verdict, unreachable = f.askForCheck(ctx, p, s); unreachable == nil {
+			f.handleCheck(p, s, verdict)
+		}
+	}
+	f.suspecting = nil
+}
+
+func (f *fetcher) askForCheck(ctx context.Context, p *followed, s *suspicion) (private.CheckResponse, error) {
+	req := private.CheckRequest{TopicID: p.Topic, Partition: p.Partition, LeaderEpoch: p.LeaderEpoch, Offset: s.offset,
+		End: s.end, Replica: f.m.o.NodeID, Incarnation: p.Incarnation, Truncates: s.truncates}
+	ctx, cancel := context.WithTimeout(ctx, f.m.o.Config().SocketTimeout)
+	defer cancel()
+	resp, err := f.peer.Do(ctx, req.Fetch())
+	if err != nil {
+		return private.CheckResponse{}, err
+	}
+	return private.CheckResponseOf(resp)
+}
+
+// handleCheck takes the leader's verdict. What it allows happens with the next response.
+func (f *fetcher) handleCheck(p *followed, s *suspicion, verdict private.CheckResponse) {
+	intact, damaged := verdict.ErrorCode == 0, verdict.ErrorCode == kerr.CorruptMessage.Code
+	var refused *partition.RefusedError
+	switch {
+	case intact && s.truncates:
+		p.checks.cleared = s
+		return
+	case intact && s.refetch && verdict.Verified:
+		f.refetch(p, s)
+		return
+	case intact && errors.As(s.cause, &refused) && refused.Gap && verdict.GapsBelow > p.checks.gapsBelow:
+		p.checks.gapsBelow = verdict.GapsBelow
+		return
+	case !intact && !damaged: // most likely the leadership has moved, which also explains the response
+		return
+	case intact && p.backoff < warnBackoff: // the next response often settles it
+		return
+	case p.checks.logged != nil && p.checks.logged.offset == s.offset:
+		return
+	}
+	p.checks.logged = s
+	f.log.Error("the leader's response cannot be used; this replica keeps its log and tries again", zap.Stringer("partition", p.Name),
+		zap.Int64("offset", s.offset), zap.Bool("leader_confirms_damage", damaged), zap.Error(s.cause))
+}

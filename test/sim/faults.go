@@ -63,7 +63,7 @@ func (w *world) drawFaults() {
 	}
 	w.faults = append(w.faults, w.crash)
 	w.faultGap, w.faultLength = w.between(time.Second, 6*time.Second), w.between(time.Second, 10*time.Second)
-	w.powerFails = w.chance(500) && !w.scenario.unreplicated || w.scenario.lossy
+	w.powerFails = w.chance(500) && !w.scenario.unreplicated && !w.scenario.damaging || w.scenario.lossy
 	w.malice = w.rng.IntN(400)
 }
 

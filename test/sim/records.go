@@ -138,7 +138,7 @@ func (c *client) poll(from *route, tp model.TopicPartition, offset int64, isolat
 	if c.w.chance(100) {
 		from.node = pick(c.w, c.w.nodes...).id
 	}
-	if resp, err := send(c, from, fetchRequest(tp, offset, isolation), fetchCode); err == nil {
+	if resp, err := send(c, from, fetchRequest(tp, offset, isolation), c.w.screenDamage); err == nil {
 		c.must(s.addResponse(resp))
 	} else {
 		from.node = 0

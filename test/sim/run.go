@@ -73,7 +73,7 @@ func (w *world) heal() {
 	}
 	w.note(nil, "everything heals")
 	w.endAllFaults()
-	if !w.runUntil(w.unhealed) {
+	if !w.runUntil(w.unhealed, w.unscrubbed) {
 		return
 	}
 	w.verify()

@@ -16,6 +16,8 @@ type scenario struct {
 	workloads []func(*world)
 	// unreplicated scenarios have topics with one replica, so they cannot survive a power failure.
 	unreplicated bool
+	// damaging scenarios damage files (damage.go). The other replicas must then keep theirs.
+	damaging bool
 	// lossy scenarios let faults destroy every copy of a record. Their clients cope with that.
 	lossy bool
 	// smallDisks scenarios run on volumes that their clients fill.
@@ -32,6 +34,7 @@ func scenarios() []scenario {
 		{name: "transactions", share: 7, workloads: []func(*world){startTransactions}},
 		{name: "mixed", share: 1, workloads: []func(*world){startStreams, startCompaction, startGroups, startTransactions}},
 		{name: "disks", share: 2, workloads: []func(*world){startStreams, startHoarder}, smallDisks: true},
+		{name: "damage", share: 4, workloads: []func(*world){startDamage, startCompaction, startTransactions}, damaging: true},
 		{name: "topics", share: 1, workloads: []func(*world){startTopics}, unreplicated: true},
 	}
 }
@@ -76,13 +79,17 @@ var commonSettings = []string{
 
 // drawSettings returns the settings that differ between runs.
 func (w *world) drawSettings() []string {
-	return []string{
+	settings := []string{
 		"replica.fetch.max.bytes=" + pick(w, "1", "1048576"), // 1 fetches a batch at a time
 		"replica.lag.time.max.ms=" + pick(w, "1500", "3000"),
 		"leader.imbalance.check.interval.seconds=" + pick(w, "3", "300"),
 		"compaction.coordination.replica.timeout.ms=" + pick(w, "-1", "2000"),
 		"log.cleaner.io.max.bytes.per.second=" + pick(w, "1e15", "1e15", "10000"), // faults can strike within a slow pass
 	}
+	if w.scenario.damaging { // a released replica may be the only intact one
+		settings = append(settings, "compaction.coordination.replica.timeout.ms=-1")
+	}
+	return settings
 }
 
 // configs caches loaded configurations. A process runs one world at a time.

@@ -148,6 +148,7 @@ func TestSimulatorReachesRareSituations(t *testing.T) {
 		{"outages", "elect uncleanly"},
 		{"compaction", "replicas are offline for too long"},
 		{"transactions", "open for longer than its producer's transaction.timeout.ms"},
+		{"damage", "damaged records were repaired"},
 		{"topics", "installed a snapshot of the cluster metadata"},
 	} {
 		reached := false

@@ -112,7 +112,7 @@ func (s *stream) promise(r consumed, how string) {
 // without the leader failure that would turn it into lost data. A node is excused until it has reported its power failure.
 func (s *stream) verifyCandidates(p *metadata.Partition) {
 	for _, id := range slices.Concat(p.ISR, p.ELR) {
-		if n := s.w.node(id); !n.hasUnreportedLoss() {
+		if n := s.w.node(id); !n.hasUnreportedLoss() && !n.wasDamaged(s.tp) {
 			s.verifyReplica(n)
 		}
 	}

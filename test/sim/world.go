@@ -56,6 +56,7 @@ type world struct {
 	streams     map[model.TopicPartition]*stream
 	ledgers     []*ledger
 	finalChecks []func()
+	damage      []damagedRange
 	// violation is the first broken promise. It ends the run.
 	violation string
 

@@ -10,8 +10,9 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// abortedTxns holds the aborted transactions of a log, by producer and in the order of their markers. Any other transaction below the last stable offset
-// is committed. The indexes of all segments are read, because a marker may come long after its data.
+// abortedTxns holds the aborted transactions of a log, by producer and in the order of their markers. Any other
+// transaction below the last stable offset is committed. The indexes of all segments are read, because a marker may
+// come long after its data.
 type abortedTxns map[int64][]segment.Aborted
 
 func loadAborted(segs []*segment.Segment) (abortedTxns, error) {

@@ -46,7 +46,7 @@ func (e *RefusedError) Error() string {
 func (e *RefusedError) Unwrap() []error { return []error{kerr.CorruptMessage, e.Cause} }
 
 // ScrubCursor is the position of a scrub in one log. The zero value begins at the log start. It stays valid whatever happens to
-// the log, and holds no file open.
+// the log, and holds no file open. Each pass needs a new one.
 type ScrubCursor struct {
 	// Offset is how far the log has been checked. A cursor that is made from a saved Offset resumes at the start of that segment.
 	Offset int64

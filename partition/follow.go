@@ -153,7 +153,8 @@ func (p *Partition) followLocked(r *run, cfg *config.Topic, res *AppendResult) e
 		}
 	}
 	if e, ok := p.mu.epochs.Latest(); r.epoch < model.NoEpoch || ok && r.epoch < e.Epoch {
-		return p.refuse(r.end, fmt.Errorf("the leader sent a batch of epoch %d for offset %d, the log has records of epoch %d", r.epoch, r.base, e.Epoch))
+		return p.refuse(r.end, fmt.Errorf("the leader sent a batch of epoch %d for offset %d, the log has records of epoch %d",
+			r.epoch, r.base, e.Epoch))
 	}
 	if err := p.acceptGapLocked(r.base); err != nil {
 		return err

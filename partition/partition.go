@@ -284,8 +284,8 @@ func (p *Partition) flush() (done bool, err error) {
 }
 
 // Upkeep does the timed work. It removes the files of dropped segments whose delay has passed, rebuilds indexes that a
-// read has found wrong, and reports whether flush.ms or new damage requires a flush. If more is set, it must be called again later. Otherwise it has no work until
-// Options.NeedsUpkeep is called.
+// read has found wrong, and reports whether flush.ms or new damage requires a flush. If more is set, it must be called
+// again later. Otherwise it has no work until Options.NeedsUpkeep is called.
 func (p *Partition) Upkeep(now time.Time) (flushDue, more bool) {
 	pendingDelete, flushDue, more := p.collectUpkeep(now)
 	for _, path := range pendingDelete { // outside the lock, because removing a large file is slow

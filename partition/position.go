@@ -31,7 +31,7 @@ func (p *Partition) ReadAfter(end Position, r ReadRequest) (ReadResult, error) {
 		return p.Read(r)
 	}
 	s := p.log.Active()
-	if s.Base() != end.Segment {
+	if s.Base() != end.Segment || len(s.Holes()) > 0 {
 		return p.Read(r)
 	}
 	records, err := s.Slice(end.Byte, int(n))

@@ -14,9 +14,9 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// Read returns a file range of one segment, starting with the batch that holds the offset. The last batch may be partial.
-// An offset outside [log start, log end] is OFFSET_OUT_OF_RANGE. An offset at or above the bound gives an empty result.
-// It ends before damage, and an offset in damage is a *DamageError. The caller must release the result.
+// Read returns a file range of one segment, starting with the batch that holds the offset. The last batch may be
+// partial. An offset outside [log start, log end] is OFFSET_OUT_OF_RANGE. An offset at or above the bound gives an
+// empty result. It ends before damage, and an offset in damage is a *DamageError. The caller must release the result.
 func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
 	if b := p.bounds.Load(); r.Offset == b.LogEnd && b.endPos >= 0 && p.Err() == nil {
 		return b.emptyResult(&r), nil // most reads of idle partitions end here, without an allocation

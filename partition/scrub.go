@@ -49,7 +49,8 @@ func (p *Partition) Scrub(c *ScrubCursor, maxBytes int64) (res ScrubResult, err 
 	}
 	if c.pass == nil || c.pass.p != p {
 		o := p.Offsets()
-		c.pass = &scrubPass{p: p, goal: o.LogEnd, shape: p.checks.shape.Load(), fromStart: c.Offset <= o.LogStart, next: p.FirstSegmentBase()}
+		c.pass = &scrubPass{p: p, goal: o.LogEnd, shape: p.checks.shape.Load(), next: p.FirstSegmentBase()}
+		c.pass.fromStart = c.Offset <= o.LogStart
 	}
 	for ; !res.Done && res.Bytes < max(1, maxBytes); res.Bytes = max(res.Bytes, 1) {
 		err := c.pass.step(c, maxBytes-res.Bytes, &res)
@@ -190,7 +191,9 @@ func (p *Partition) ReadVerified(from, to int64, maxBytes int) (batches []byte, 
 	}
 }
 
-func (v *view) readVerified(s *segment.Segment, want offsetRange, maxBytes int, epochs func(*segment.Expect)) (batches []byte, next int64, err error) {
+func (v *view) readVerified(
+	s *segment.Segment, want offsetRange, maxBytes int, epochs func(*segment.Expect),
+) (batches []byte, next int64, err error) {
 	if want.from < v.b.LogStart || want.from >= min(want.to, v.b.LogEnd) {
 		return nil, 0, fmt.Errorf("offsets %d to %d are outside of the log, %d to %d: %w",
 			want.from, want.to, v.b.LogStart, v.b.LogEnd, kerr.OffsetOutOfRange)

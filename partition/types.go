@@ -31,9 +31,9 @@ type Options struct {
 	Recoveries chan struct{}
 	// ProducerIDExpiration is how long a silent producer is remembered.
 	ProducerIDExpiration time.Duration
-	// NeedsUpkeep, if set, is called when Upkeep gets timed work. Unless damage is found, it is not called again until Upkeep
-	// has reported that none is left. It may run under the log's lock and must not call back. Open does not call it, so the owner must call
-	// Upkeep once after Open.
+	// NeedsUpkeep, if set, is called when Upkeep gets timed work. Unless damage is found, it is not called again until
+	// Upkeep has reported that none is left. It may run under the log's lock and must not call back. Open does not call it,
+	// so the owner must call Upkeep once after Open.
 	NeedsUpkeep func()
 	// Damaged, if set, is called when Partition.Damage has grown. It may run under the log's locks, so it must not block or
 	// call back. Open does not call it, so the owner must look at Partition.Damage once after Open.

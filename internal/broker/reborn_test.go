@@ -21,7 +21,7 @@ func TestATopicMadeAnewBeginsEmptyAlsoWhereTheOldOneWasOffline(t *testing.T) {
 			n.must("t", "old")
 		}
 		n.shutDown(false)
-		require.NoError(t, vfs.WriteFile(n.fs, filepath.Join("data", "t-0", "leader-epoch-checkpoint"), []byte("damaged")))
+		require.NoError(t, vfs.WriteFile(n.fs, filepath.Join("data", "t-0", "not-a-segment.log"), []byte("stray")))
 		n.start()
 		require.ErrorIs(t, (<-n.produce("t", "x", 1, time.Second)).err, kerr.KafkaStorageError)
 		c.deleteTopic("t")

@@ -7,21 +7,21 @@ import (
 	"sync"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // OpenUncached opens a file for reads that come from the disk and leave the page cache as it is. Where the file system cannot do
 // that, the reads are ordinary ones.
 func OpenUncached(fsys FS, name string) (File, error) {
-	if _, ok := fsys.(OS); ok {
-		f, err := fsys.Open(name, os.O_RDONLY|syscall.O_DIRECT, 0)
-		if err == nil {
-			return directFile{f}, nil
-		}
-		if !errors.Is(err, syscall.EINVAL) {
-			return nil, err
-		}
+	f, err := fsys.Open(name, os.O_RDONLY, 0)
+	if err != nil || f.OSFile() == nil {
+		return f, err
 	}
-	return fsys.Open(name, os.O_RDONLY, 0)
+	if _, unsupported := unix.FcntlInt(f.OSFile().Fd(), unix.F_SETFL, unix.O_DIRECT); unsupported == nil {
+		return directFile{f}, nil
+	}
+	return f, nil
 }
 
 const (

@@ -120,8 +120,9 @@ func (s *Segment) examineLocked(f io.ReaderAt, adjust func(*Expect)) error {
 	return nil
 }
 
-// passDamage follows a read that has met something wrong at pos, after a batch at last. Either may be to blame, since a wrong length
-// shows only at the next batch. It returns the end of the hole, or the cause if there is none. Of many readers that meet the same damage only the first examines the segment.
+// passDamage follows a read that has met something wrong at pos, after a batch at last. Either may be to blame, since a
+// wrong length shows only at the next batch. It returns the end of the hole, or the cause if there is none. Of many
+// readers that meet the same damage only the first examines the segment.
 func (s *Segment) passDamage(last, pos int64, cause error) (end int64, err error) {
 	s.examining.Lock()
 	defer s.examining.Unlock()

@@ -205,10 +205,10 @@ func TestDamagedSmallFiles(t *testing.T) {
 		w.start()
 		require.Equal(t, []string{"before"}, w.consume("good", 0, 1))
 		w.produce("good", "after")
-		for _, topic := range []string{"id", "epochs"} {
-			d := disks{world: w}
-			requireOffline(t, d.write(topic, "x"))
-		}
+		d := disks{world: w}
+		requireOffline(t, d.write("id", "x"))
+		w.produce("epochs", "after") // that file is rebuilt
+		require.Equal(t, []string{"before", "after"}, w.consume("epochs", 0, 2))
 		w.restart()
 		require.Equal(t, []string{"before", "after"}, w.consume("good", 0, 2))
 		w.stop()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/vfs/faultfs"
@@ -170,8 +171,8 @@ func TestLongPollEndsWithNewData(t *testing.T) {
 	})
 }
 
-// Only the damaged partition goes offline. It stays offline across restarts, and returns once the file is repaired.
-func TestDamagedPartitionGoesOfflineAlone(t *testing.T) {
+// With one replica, only the readers of a damaged batch get an error. It lasts across restarts, and ends once the file is restored.
+func TestDamageConcernsOnlyItsReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.start()
@@ -188,10 +189,11 @@ func TestDamagedPartitionGoesOfflineAlone(t *testing.T) {
 		w.stop()
 		f, err := clone.Open("/data/bad-0/00000000000000000000.log", os.O_RDWR, 0)
 		require.NoError(t, err)
+		const inSecondValue = 155
 		was := make([]byte, 1)
-		_, err = f.ReadAt(was, 75)
+		_, err = f.ReadAt(was, inSecondValue)
 		require.NoError(t, err)
-		_, err = f.WriteAt([]byte("?"), 75)
+		_, err = f.WriteAt([]byte("?"), inSecondValue)
 		require.NoError(t, err)
 		w.fs, w.mem = clone, clone
 		for range 3 {
@@ -199,11 +201,13 @@ func TestDamagedPartitionGoesOfflineAlone(t *testing.T) {
 			require.Equal(t, "fine", w.consume("good", 0, 1)[0])
 			w.produce("good", "more")
 			c := w.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"bad": {0: kgo.NewOffset().At(1)}}), kgo.KeepRetryableFetchErrors())
-			requireOffline(t, c.PollFetches(t.Context()).Err0())
+			require.ErrorIs(t, c.PollFetches(t.Context()).Err0(), kerr.CorruptMessage)
 			c.Close()
+			w.produce("bad", "writes go on")
+			require.Equal(t, "writes go on", w.consume("bad", 3, 1)[0])
 			require.NoError(t, w.node.Stop())
 		}
-		_, err = f.WriteAt(was, 75)
+		_, err = f.WriteAt(was, inSecondValue)
 		require.NoError(t, err)
 		require.NoError(t, f.Close())
 		w.start()

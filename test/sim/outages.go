@@ -30,7 +30,7 @@ func startOutages(w *world) {
 			w.spawn(fmt.Sprint("producer ", i), s.produceConfirmed)
 			w.spawn(fmt.Sprint("careless producer ", i), s.produceCarelessly)
 		}
-		for !w.safe || w.unhealedPartition() != "" {
+		for !w.safe || w.absentBroker() != "" || w.unhealedPartition() != "" {
 			c.pause(4 * time.Second)
 			if w.safe {
 				w.giveUpLostDisks()

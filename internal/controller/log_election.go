@@ -153,7 +153,7 @@ func (c *partitionChange) canReport(r int32) bool {
 
 // isAboutToReport reports whether the log end of a live replica is worth waiting for.
 func (c *partitionChange) isAboutToReport(r int32) bool {
-	return c.logEnd(r) == nil && c.canReport(r) && !c.v.ignoresQueries(r)
+	return c.mayLead(r) && c.logEnd(r) == nil && c.canReport(r) && !c.v.ignoresQueries(r)
 }
 
 // logEnd returns what a replica has reported while the partition had no leader, or nil.
@@ -229,7 +229,7 @@ func supersedes(log, recent *private.LogEnd) bool {
 	}
 	// The same epoch at the same offset means the same record, and the same records before it.
 	if i := slices.IndexFunc(log.Epochs, func(e private.EpochStart) bool { return e.Offset < recent.Offset }); i >= 0 {
-		return log.Epochs[i].Epoch == epoch
+		return log.Epochs[i].Epoch == epoch // mutant: conflicting-log
 	}
 	return log.Epochs[len(log.Epochs)-1].Epoch >= epoch
 }

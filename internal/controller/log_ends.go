@@ -91,10 +91,7 @@ func (v *view) reportedLogEnd(id int32, key partitionKey, p *metadata.Partition)
 		return nil
 	}
 	end := s.logEnds[key]
-	if end == nil || end.Incarnation != p.Incarnation(id) {
-		return nil
-	}
-	if end.LeaderEpoch != p.LeaderEpoch { // mutant: stale-log-end
+	if end == nil || end.Incarnation != p.Incarnation(id) || end.LeaderEpoch != p.LeaderEpoch {
 		return nil
 	}
 	return end

@@ -43,7 +43,7 @@ var mutants = []mutant{
 	{"ignore-longer-log", conditionFalse, "outages", "the replica that was in sync last leads, whatever the others hold"},
 	{"forget-former-isr", skipStatement, "outages", "a replica is forgotten once the leader has outlived its departure"},
 	{"no-wait-for-former-isr", conditionFalse, "outages", "nobody waits for a replica that left earlier and may hold more"},
-	{"stale-log-end", conditionFalse, "outages", "a log end from an earlier leader epoch is compared"},
+	{"conflicting-log", conditionTrue, "outages", "a longer log wins although it has diverged"},
 	{"crashed-stays-last-in-isr", lastOperandTrue, "outages", "without an ELR the last in-sync replica leads after a crash"},
 
 	{"early-tombstone-removal", lastOperandTrue, "compaction", "tombstones are removed by time alone"},

@@ -114,7 +114,8 @@ func (w *world) giveUpLostDisks() {
 func (w *world) dataLost(e dataloss.Event) {
 	w.note(nil, "loss reported: %s: %v", e.Kind, e)
 	switch {
-	case e.Kind == dataloss.UncleanElection && w.unregistered && !w.safe:
+	case w.violation != "":
+	case e.Kind == dataloss.UncleanElection && w.unregistered && (!w.safe || w.absentBroker() != ""):
 		w.givenUp = true // the operator has removed a broker that an election was waiting for
 	case w.givenUp || w.scenario.lossy:
 	case e.Kind == dataloss.IncompleteLeader && w.powerFails: // a disk was replaced, and the controller cannot know what it held

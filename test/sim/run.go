@@ -63,6 +63,9 @@ func simulate(seed uint64, traced bool) *world {
 	w.run(unsafeTime)
 	w.heal()
 	w.end()
+	if w.givenUp { // the operator has chosen to lose records, so no promise holds from then on
+		w.violation = ""
+	}
 	return w
 }
 

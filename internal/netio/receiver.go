@@ -38,8 +38,7 @@ func (r *Receiver) Expect(n int) {
 }
 
 // TryRead is a non-blocking Read. It returns ErrNothingYet if no bytes are ready, and always if the source cannot be
-// polled. The first call after a read that has emptied the socket says so without a system call, because a peer that waits
-// for its answer has sent nothing since.
+// polled.
 func (r *Receiver) TryRead(p, next []byte) (int, error) {
 	if c, ok := r.src.(*TLSConn); ok {
 		return c.tryRead(p)

@@ -20,8 +20,6 @@ type rawReceiver struct {
 	wait bool
 	n    int
 	err  error
-	// drained is set if the last read has taken all that the socket had.
-	drained bool
 	// lowWater is the socket's SO_RCVLOWAT, and wanted is that for the next wait. The kernel takes 0 for 1.
 	lowWater, wanted int32
 }
@@ -41,14 +39,9 @@ func newRawReceiver(src io.Reader) *rawReceiver {
 }
 
 func (r *rawReceiver) read(p, next []byte, wait bool) (int, error) {
-	if r.drained && !wait {
-		r.drained = false
-		return 0, ErrNothingYet
-	}
 	r.into, r.wait, r.n, r.err = [2][]byte{p, next}, wait, 0, nil
 	err := r.raw.Read(r.step)
 	r.into = [2][]byte{} // an idle connection holds on to nothing
-	r.drained = r.n > 0 && r.n < len(p)+len(next)
 	switch {
 	case err != nil:
 		return 0, err

@@ -61,12 +61,6 @@ func TestTryReadDoesNotWait(t *testing.T) {
 		return err == nil && n == 3
 	}, 10*time.Second, time.Millisecond)
 	require.Equal(t, "x"+"yz", string(p)+string(next[:2]))
-
-	require.NoError(t, b.Close())
-	_, err = r.TryRead(p, next)
-	require.ErrorIs(t, err, ErrNothingYet, "the socket was empty a moment ago, and is not asked")
-	_, err = r.TryRead(p, next)
-	require.ErrorIs(t, err, net.ErrClosed)
 }
 
 func TestReadEndsWithTheConnectionAndTheDeadline(t *testing.T) {

@@ -48,7 +48,7 @@ func costBeside(e *env) (out rows, err error) {
 	return out, err
 }
 
-// cost compares the sums of all turns, so that rare work such as a collection or a roll counts in full.
+// cost compares the sums of all turns, because a median would leave out rare work such as a collection.
 func (e *env) cost(both map[kind]*cluster, l costLoad) (row, error) {
 	records, count := batch(l.batchBytes, 1000), e.scaled(l.count)
 	if !l.fetch {

@@ -184,19 +184,19 @@ func (e *env) duration(full, shortened time.Duration) time.Duration {
 
 // warmWithMixes runs the kinds of load that the cells have. Apache Kafka gets the time to compile its code.
 func (e *env) warmWithMixes(on *mixCluster, cells []cell) error {
-	var mixes []mix
+	mixes, begin := []mix{tailing}, time.Now()
 	for _, c := range cells {
-		if c.id == mixedID && c.mix.backfill == fullSpeed { // at full speed it would leave the compiler no core
+		if c.mix.backfill == fullSpeed { // at full speed it would leave the compiler no core
 			c.mix.backfill = steadyBackfill
+			mixes = append(mixes, c.mix)
+		} else if c.mix.codec != tailing.codec {
 			mixes = append(mixes, c.mix)
 		}
 	}
-	mixes = append(mixes, tailing)
 	total := time.Second
 	if on.kind == apacheKafka {
 		total = e.duration(time.Minute, 45*time.Second)
 	}
-	begin := time.Now()
 	for _, m := range mixes {
 		if _, err := e.runMix(on, m, max(time.Second/2, total/time.Duration(len(mixes)))); err != nil {
 			return err

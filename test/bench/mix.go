@@ -56,8 +56,11 @@ type mixRun struct {
 	cancel  context.CancelCauseFunc
 	clients sync.WaitGroup
 
-	// Records count if they are due from the time from until the time to, in nanoseconds since start.
-	from, to atomic.Int64
+	// Records count if they are due within the window, in time since start. It is empty until the measurement begins.
+	window struct {
+		sync.RWMutex
+		from, to time.Duration
+	}
 	// sent counts those records, and acknowledged has their latencies.
 	sent         atomic.Int64
 	acknowledged latencies
@@ -104,8 +107,6 @@ func (e *env) runMix(on *mixCluster, m mix, window time.Duration) (s mixSample, 
 	if m.tls {
 		r.tls = on.tls
 	}
-	r.from.Store(never)
-	r.to.Store(never)
 	r.ctx, r.cancel = context.WithCancelCause(e.ctx)
 	defer r.stop()
 	r.startClients()
@@ -115,8 +116,7 @@ func (e *env) runMix(on *mixCluster, m mix, window time.Duration) (s mixSample, 
 	r.sleep(min(window/4, time.Second))
 	s.sample, err = e.measure(on.cluster, func() (int64, error) {
 		backfilled := r.backfilled.Load()
-		r.from.Store(int64(r.now()))
-		r.to.Store(r.from.Load() + int64(window))
+		r.openWindow(window)
 		r.sleep(window)
 		return r.backfilled.Load() - backfilled, context.Cause(r.ctx)
 	})
@@ -132,14 +132,21 @@ func (e *env) runMix(on *mixCluster, m mix, window time.Duration) (s mixSample, 
 	return s, nil
 }
 
-// never is later than any run ends.
-const never = int64(1000 * time.Hour)
-
 func (r *mixRun) now() time.Duration { return time.Since(r.start) }
 
-// counts reports whether a record that was due at that time belongs to the measurement.
-func (r *mixRun) counts(due time.Duration) bool {
-	return int64(due) >= r.from.Load() && int64(due) < r.to.Load()
+// openWindow reads the clock under the lock, so no record that was sent before can be due within the window.
+func (r *mixRun) openWindow(length time.Duration) {
+	r.window.Lock()
+	defer r.window.Unlock()
+	r.window.from = r.now() + 1
+	r.window.to = r.window.from + length
+}
+
+// place reports whether a record that was due at that time belongs to the measurement, or comes after it.
+func (r *mixRun) place(due time.Duration) (counts, after bool) {
+	r.window.RLock()
+	defer r.window.RUnlock()
+	return due >= r.window.from && due < r.window.to, r.window.to > 0 && due >= r.window.to
 }
 
 func (r *mixRun) startClients() {

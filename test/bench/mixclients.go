@@ -14,6 +14,8 @@ import (
 const (
 	// tailWait is the fetch.max.wait.ms of all consumers, and Kafka's default.
 	tailWait = 500 * time.Millisecond
+	// catchUpLimit is when the measurement begins although the brokers are too busy for the consumers to catch up.
+	catchUpLimit = 20 * time.Second
 	// The transactional writer ends a transaction of transactionRecords so often, and aborts one in abortEvery.
 	transactionEvery               = 100 * time.Millisecond
 	transactionRecords, abortEvery = 5, 10
@@ -63,12 +65,13 @@ func (r *mixRun) write(cl *kgo.Client, writer int) error {
 		r.acknowledged.add(r.now() - dueOf(rec.Value))
 	}
 	for due := gap * time.Duration(writer); r.sleep(due - r.now()); due += gap * time.Duration(r.writers) {
-		if r.counts(due) {
+		counts, after := r.place(due)
+		if counts {
 			r.sent.Add(1)
 			cl.Produce(r.ctx, r.newRecord(due), acknowledged)
 			continue
 		}
-		if !passed && int64(due) >= r.to.Load() {
+		if after && !passed {
 			passed = true
 			r.passed.Add(1)
 		}
@@ -116,7 +119,7 @@ func (r *mixRun) writeCompacted(cl *kgo.Client) error {
 
 // tailer is the only member of a group that reads the ends of all partitions.
 type tailer struct {
-	// current is set once it has read a record that was due less than tailWait and a second ago.
+	// current is set once it has caught up with the writers, or reads at all after catchUpLimit.
 	current atomic.Bool
 	// delays has the time from write to read of each record that counts.
 	delays latencies
@@ -139,10 +142,10 @@ func (r *mixRun) startTailer(opt kgo.Opt) {
 			now := r.now()
 			fetches.EachRecord(func(rec *kgo.Record) {
 				due := dueOf(rec.Value)
-				if now-due < tailWait+time.Second && due != uncounted {
+				if due != uncounted && (now-due < tailWait+time.Second || now > catchUpLimit) {
 					t.current.Store(true)
 				}
-				if r.counts(due) {
+				if counts, _ := r.place(due); counts {
 					t.delays.add(now - due)
 				}
 			})

@@ -124,7 +124,8 @@ func (e *env) runMix(on *mixCluster, m mix, window time.Duration) (s mixSample, 
 		return s, err
 	}
 	if err := r.await("all records to arrive", r.allArrived); err != nil {
-		return s, err
+		return s, fmt.Errorf("%w: %d of %d writers are through; %d records sent, %d acknowledged, %d read by the first group",
+			err, r.passed.Load(), r.writers, r.sent.Load(), r.acknowledged.len(), r.tailers[0].delays.len())
 	}
 	r.stop()
 	s.records = r.sent.Load()

@@ -153,6 +153,22 @@ func TestRetentionDoesNotTakeLostRecordsForOldOnes(t *testing.T) {
 	require.Empty(t, b.part.Damage())
 }
 
+func TestACutOfTheFirstSegmentDoesNotPassDamage(t *testing.T) {
+	b := newBench(t)
+	for range 6 {
+		b.produce(strings.Repeat("v", minCutBytes))
+	}
+	s := b.part.log.Active()
+	harmsToRecords["record"](b, s, batchesOf(t, s)[3])
+	require.Len(t, b.scrub().damage, 1)
+	b.cfg.Retention = -1
+	require.NoError(t, b.part.SetLogStartOffset(3))
+	_, err := b.part.CutFirstSegment(time.Now(), 1<<20)
+	require.NoError(t, err)
+	require.EqualValues(t, 3, b.part.LogStartOffset())
+	require.Len(t, b.part.Damage(), 1)
+}
+
 // A record may hold the bytes of a batch. When a crash cuts the outer one, the inner one must not pass for the log's next batch.
 func TestABatchInsideARecordIsNoBatchOfTheLog(t *testing.T) {
 	b := newBench(t)

@@ -58,6 +58,9 @@ func (p *Partition) findCut(s *segment.Segment, now time.Time, least int64) (at 
 		return at, err
 	}
 	at, _, err = s.Find(keep)
+	if err == nil && p.damageBefore(at.Header.BaseOffset) != nil { // other replicas may have to keep the lost records
+		return segment.Found{}, nil
+	}
 	return at, err
 }
 

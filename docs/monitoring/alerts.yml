@@ -129,11 +129,11 @@ groups:
           description: Its log names them. Check its disks, and run kbroker scrub.
 
       - alert: KbrokerDiskAlmostFull
-        expr: kbroker_log_dir_free_bytes / kbroker_log_dir_capacity_bytes < 0.05
+        expr: kbroker_log_dir_free_bytes / kbroker_log_dir_capacity_bytes < 0.05 or kbroker_log_dir_full == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.dir }} on {{ $labels.instance }} has less than 5% free."
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} is full or has less than 5% free."
           description: A full disk refuses records. Add space, lower retention or move partitions.
 
       - alert: KbrokerDiskFillingUp

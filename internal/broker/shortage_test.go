@@ -31,11 +31,11 @@ func TestEveryShortagePasses(t *testing.T) {
 		{Ops: files, Err: syscall.EMFILE, Count: 1}, {Ops: files, Err: syscall.ENFILE, Count: 40},
 	} {
 		for rule.Nth = 1 + 3*i%*shortageStride; ; rule.Nth += *shortageStride {
-			struck := false
+			struck := true // if -run skips this one
 			t.Run(fmt.Sprintf("%v at %d", rule.Err, rule.Nth), func(t *testing.T) {
 				run(t, func(t *testing.T) { struck = outlastShortage(t, rule) })
 			})
-			if !struck && !t.Failed() || rule.Nth > 1000 {
+			if !struck || rule.Nth > 1000 {
 				break
 			}
 		}

@@ -105,7 +105,7 @@ func (n *Node) startController(run context.Context) error {
 		Logger: n.log.Named("quorum"), Refused: n.refusedBy,
 	})
 	o := n.quorumOptions()
-	o.Transport = n.transport
+	o.Transport, o.FS = n.transport, n.metadataDir().FS()
 	err := n.refuseLostLog(o)
 	if err != nil {
 		return err

@@ -86,7 +86,7 @@ func (b *Broker) reopen(ctx context.Context, rs []*replica) {
 	}
 	b.detach(retired)
 	b.host(img, fresh, logs)
-	b.rareLog.Info("partitions that were offline on this broker have been opened again", zap.Int("count", len(fresh)))
+	b.rareLog.Info("partitions that were offline on this broker have been tried again", zap.Int("count", len(fresh)))
 }
 
 // host activates replicas that replace others outside a change of the image, and gives them their roles. Replicas of one

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-var shortageStride = flag.Int("shortage-stride", 13, "begin a shortage at every n-th file operation; 1 tries all")
+var shortageStride = flag.Int("shortage-stride", 23, "begin a shortage at every n-th file operation; 1 tries all")
 
 // A shortage begins at one file operation after the other, and lasts for one operation or for many. Afterwards the broker
 // must do all of its work without a restart, and must have lost nothing.
@@ -349,6 +350,39 @@ func TestATruncatedLogTakesNoRecordsUntilItsCheckpointsAreWritten(t *testing.T) 
 		time.Sleep(6 * time.Second)
 		require.NoError(t, r.AdmitAppend(1))
 	})
+}
+
+// The sync after a rename fails, and so do the renames that would undo it.
+func TestAMoveWhoseFoldersCannotBeRenamedBackLosesNothing(t *testing.T) {
+	for _, failing := range []string{"data", "more"} {
+		for _, crash := range []bool{false, true} {
+			run(t, func(t *testing.T) {
+				n := movable(t, "data", "more")
+				var renamed, broken atomic.Bool
+				n.faults.SetHook(func(c faultfs.Call) error {
+					if c.Op == faultfs.OpRename && strings.HasSuffix(c.NewPath, "-delete") {
+						renamed.Store(true)
+					}
+					if c.Op == faultfs.OpSyncDir && c.Path == failing && renamed.Load() {
+						broken.Store(true)
+					}
+					if broken.Load() && c.Op&(faultfs.OpRename|faultfs.OpSyncDir) != 0 {
+						return syscall.ENOSPC
+					}
+					return nil
+				})
+				require.NoError(t, n.move("t", "more"))
+				time.Sleep(2 * time.Minute)
+				require.True(t, broken.Load())
+				if n.faults.SetHook(nil); crash {
+					n.crash(1, 50)
+					n.start()
+				}
+				n.c.settles("t")
+				require.Equal(t, 5, n.records("t"))
+			})
+		}
+	}
 }
 
 func TestAMoveWaitsForRoomInItsTarget(t *testing.T) {

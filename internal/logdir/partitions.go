@@ -182,12 +182,14 @@ func (d *Dir) Mark(tp model.TopicPartition, path string, s State) (string, error
 	return d.rename(tp, path, markedNameOf(tp, s))
 }
 
+// rename leaves the folder where it was if it fails. Should even that fail, it returns the new path beside the error. The
+// new name may not be durable then.
 func (d *Dir) rename(tp model.TopicPartition, path, name string) (string, error) {
 	target := filepath.Join(d.path, name)
 	err := d.fs.Rename(path, target)
 	if err == nil {
-		if err = d.fs.SyncDir(d.path); err != nil {
-			_ = d.fs.Rename(target, path) // after an error the caller expects the folder where it was
+		if err = d.fs.SyncDir(d.path); err != nil && d.fs.Rename(target, path) != nil {
+			return target, fmt.Errorf("the new name of %s cannot be synced in %s: %w", tp, d.path, err)
 		}
 	}
 	if err != nil {

@@ -117,7 +117,7 @@ func (s *Store) claimCopyLocked(spec *Spec) (home, error) {
 		}
 		s.unclaimed.copies[spec.Name] = slices.Delete(copies, i, i+1)
 		path, err := f.dir.Promote(spec.Name, f.Path)
-		if err != nil {
+		if path == "" { // otherwise the next start would repeat a rename that is not durable
 			return home{dir: f.dir, path: f.Path, isCopy: true}, err
 		}
 		f.dir.folders.Add(1)

@@ -83,7 +83,7 @@ func (l *Log) renameForDeletion() (f pendingDelete, ok bool) {
 
 // discardCopy deletes the folder of an unfinished copy. If the rename fails for good, the next start finds the folder.
 func (d *dir) discardCopy(tp model.TopicPartition, path string) {
-	if renamed, err := d.Mark(tp, path, logdir.PendingDelete); err == nil {
+	if renamed, err := d.Mark(tp, path, logdir.PendingDelete); renamed != "" {
 		d.trash.add(pendingDelete{path: renamed, due: time.Now()})
 	} else if vfs.IsPassing(err) { // no other folder will have that name
 		d.trash.add(pendingDelete{path: path, due: time.Now()})

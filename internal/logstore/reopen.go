@@ -98,7 +98,7 @@ func (l *Log) findAgain(spec *Spec) (h home, err error) {
 		}
 	case h.isCopy:
 		path, err := h.dir.Promote(l.name, h.path)
-		if err != nil {
+		if path == "" { // otherwise the next start would repeat a rename that is not durable
 			return h, err
 		}
 		h.dir.folders.Add(1)

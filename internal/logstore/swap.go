@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -82,30 +83,33 @@ func (d *dir) addEntriesLocked(l *Log) error {
 	return nil
 }
 
-// swapFolders gives the copy the partition's name and returns its new path. On failure the original gets its name back.
+// swapFolders gives the copy the partition's name and returns its new path. On failure the original gets its name back. If
+// that fails too, a start would delete the original. So the log goes offline, and the copy is its folder from then on (L5).
 func (m *dirMove) swapFolders() (path string, err error) {
 	name, from, old := m.log.name, m.log.dir(), m.log.Partition()
 	renamed, err := from.Mark(name, old.Dir(), logdir.PendingDelete)
-	if err != nil {
+	if renamed == "" {
 		return "", err
 	}
-	discardOriginal := func() {
-		from.folders.Add(-1)
-		from.trash.add(pendingDelete{path: renamed, due: time.Now().Add(old.Config().FileDeleteDelay), open: old})
+	original := pendingDelete{path: renamed, due: time.Now().Add(old.Config().FileDeleteDelay), open: old, unsynced: err != nil}
+	if err == nil {
+		path, err = m.to.Promote(name, m.path)
 	}
-	if path, err = m.to.Promote(name, m.path); err != nil {
-		if _, undoErr := from.Promote(name, renamed); undoErr != nil {
-			old.Fail(undoErr) // a start would delete the original, so the copy is the log from now on (L5)
-			m.log.relocate(home{dir: m.to, path: m.path, isCopy: true})
-			m.path = ""
-			if vfs.IsPassing(err) { // otherwise the disk of the copy may have failed
-				discardOriginal()
-			}
+	if path == "" {
+		if restored, _ := from.Promote(name, renamed); restored != "" { // err is the one to report
+			return "", err
 		}
-		return "", err
+	} else {
+		m.to.folders.Add(1)
+	}
+	if err != nil {
+		old.Fail(err)
+		m.log.relocate(home{dir: m.to, path: cmp.Or(path, m.path), isCopy: path == ""})
 	}
 	m.path = ""
-	m.to.folders.Add(1)
-	discardOriginal()
-	return path, nil
+	from.folders.Add(-1)
+	if err == nil || vfs.IsPassing(err) { // otherwise the disk of the copy may have failed
+		from.trash.add(original)
+	}
+	return path, err
 }

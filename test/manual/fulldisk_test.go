@@ -76,8 +76,7 @@ func (m *Machine) mountSmallVolume(t *testing.T) {
 
 // produce writes a few records, or on small volumes as many as are taken. They are two hours old.
 func (m *Machine) produce(t *testing.T, topic string) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(m.localize("HOST:9092")), kgo.DisableIdempotentWrite(),
-		kgo.RecordDeliveryTimeout(10*time.Second))
+	client, err := kgo.NewClient(kgo.SeedBrokers(m.localize("HOST:9092")), kgo.DisableIdempotentWrite(), kgo.RecordRetries(8))
 	require.NoError(t, err)
 	defer client.Close()
 	for n := 0; *volumeType != "" || n < 3; n++ {

@@ -124,7 +124,7 @@ func (s *Site) Cluster(prefix string, count int, settings ...string) []*Machine 
 	for _, m := range machines {
 		m.Run("systemctl start kbroker")
 	}
-	machines[0].Await("kbroker health --bootstrap HOST:9092", fmt.Sprintf("healthy: %d of %[1]d brokers up", count), fmt.Sprint(count, " voter"))
+	machines[0].Await("kbroker health --bootstrap HOST:9092", fmt.Sprintf("healthy: %d of %[1]d broker", count), fmt.Sprint(count, " voter"))
 	return machines
 }
 

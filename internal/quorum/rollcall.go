@@ -87,9 +87,9 @@ func (q *Quorum) beginRollCall() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	marked := err == nil
+	marked := err == nil // mutant: forget-incomplete
 	isNew := l.hard.GetTerm() == foundingTerm && l.storage.snap.index == 0
-	if marked || isNew {
+	if marked || isNew { // mutant: no-roll-call
 		number := uint64(randomLogNumber())<<32 | uint64(randomLogNumber())
 		l.roll = rollCall{waiting: true, incomplete: true, marked: marked, number: number, answers: map[uint64]byte{}}
 		l.roll.hasRecords = q.opts.HasRecords != nil && q.opts.HasRecords()
@@ -217,7 +217,7 @@ func (q *Quorum) obstacle() string {
 	}
 	hasLog := max(r.newest.term, l.storage.end().term) > foundingTerm
 	switch {
-	case len(silent) > 0 && (l.damaged != nil || ofCluster && !hasLog):
+	case len(silent) > 0 && (l.damaged != nil || ofCluster && !hasLog): // mutant: impatient-voter
 		return fmt.Sprintf("the metadata log of this cluster is damaged or missing here, and this controller waits for voters %v "+
 			"to get it again: start them; if they are lost for good, use 'kbroker recover'", nodesOf(silent))
 	case len(silent) > 0 && time.Since(r.began) < q.opts.VoterWait:
@@ -298,7 +298,7 @@ func MarkIncomplete(fsys vfs.FS, dir string) error {
 
 // mayVoteFor reports whether a request for a vote or a pre-vote respects what this voter may have promised with its former log.
 func (r *rollCall) mayVoteFor(m *pb.Message) bool {
-	if !r.incomplete {
+	if !r.incomplete { // mutant: vote-for-short-log
 		return true
 	}
 	return position{m.GetIndex(), m.GetLogTerm()}.compare(r.newest) >= 0 && (m.GetType() == pb.MsgPreVote || m.GetTerm() > r.term)

@@ -32,6 +32,7 @@
 //	disks.go         Records leave a reserve free. DeleteRecords frees a disk that is full to the last block, and partitions
 //	                 that were created meanwhile get leaders.
 //	topics.go        Hundreds of topics that are created and deleted in any order are found by name and by id.
+//	metadatadamage.go  A controller with a damaged metadata log gets it again, and elects nobody who lacks committed entries.
 //	members.go       An epoch has one active controller, and the metadata lists raft's voters.
 //	damage.go        Flipped bits and lost files cost no record while another replica has it, and one scrub repairs them.
 //	checks.go        After the faults all replicas are in sync, no transaction is open and all clients finish. Replicas of a

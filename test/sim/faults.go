@@ -26,6 +26,8 @@ type faultPlan struct {
 	ends []func()
 	// unregistered is set once the operator has removed a broker, and givenUp once an election has gone without such a one.
 	unregistered, givenUp bool
+	// damagingMetadata is set during a course of damageMetadata.
+	damagingMetadata bool
 	// safe is set once no more faults strike.
 	safe bool
 }

@@ -55,6 +55,7 @@ func (w *world) changeMember(img *metadata.Image) {
 // verifyQuorum checks that an epoch has one active controller, and that the metadata lists raft's voters.
 func (w *world) verifyQuorum(process *life) {
 	n, q := process.node, process.control.quorum
+	w.verifyNothingCommittedIsLost(process)
 	if l := q.Leadership(); l.Active {
 		if other, ok := w.controllers[l.Epoch]; ok && other != n.id {
 			w.fail("nodes %d and %d are both the active controller of epoch %d", other, n.id, l.Epoch)

@@ -37,6 +37,10 @@ var mutants = []mutant{
 	{"skip-recovery", conditionTrue, "replication", "a crash counts as a clean shutdown"},
 	{"dirty-read", conditionTrue, "replication", "consumers see records that are not replicated"},
 	{"volatile-raft", skipStatement, "replication", "votes and entries are sent without being written"},
+	{"no-roll-call", conditionFalse, "replication", "a voter with a damaged metadata log votes at once"},
+	{"impatient-voter", conditionFalse, "replication", "a voter with a damaged metadata log does not wait for all others"},
+	{"vote-for-short-log", conditionTrue, "replication", "a voter that has lost its log votes for one that lacks entries"},
+	{"forget-incomplete", conditionFalse, "replication", "a restart makes a voter forget that its log is incomplete"},
 
 	{"forget-last-known", skipStatement, "outages", "a replica that leaves the ISR is forgotten"},
 	{"no-wait-for-logs", conditionFalse, "outages", "logs are compared before all last in-sync replicas have reported"},

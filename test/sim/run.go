@@ -54,7 +54,9 @@ func simulate(seed uint64, traced bool) *world {
 		start(w)
 	}
 	w.schedule(nil, w.between(3*time.Second, 7*time.Second), w.strikeFaults)
-	if w.chance(250) {
+	if w.damagesMetadata(seed) {
+		w.enableMetadataDamage()
+	} else if w.chance(250) {
 		w.schedule(nil, 2*time.Second, w.changeMembers)
 	}
 	if suspects(seed) {

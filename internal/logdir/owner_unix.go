@@ -11,13 +11,16 @@ import (
 
 // copyOwner gives a file the owner and the group of another one. Only root can, and only root needs to.
 func copyOwner(fsys vfs.FS, from, to string) error {
-	if _, onDisk := fsys.(vfs.OS); !onDisk || os.Geteuid() != 0 {
+	if os.Geteuid() != 0 {
 		return nil
 	}
-	info, err := os.Stat(from)
+	info, err := fsys.Stat(from)
 	if err != nil {
 		return err
 	}
-	stat := info.Sys().(*syscall.Stat_t)
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return nil // this file system has no owners
+	}
 	return os.Lchown(to, int(stat.Uid), int(stat.Gid))
 }

@@ -202,6 +202,43 @@ func TestRepairFromAReplicaThatIsCompactedToAnotherDegree(t *testing.T) {
 	require.Greater(t, fromMore, 5)
 }
 
+// A copy of a compacted log never had the data of an aborted transaction, so no index of it lists the transaction. A source that is
+// not compacted brings the data back, and the marker lies in a later segment.
+func TestAbortedRecordsThatARepairBringsBackStayAborted(t *testing.T) {
+	for _, later := range []int{10, 40} { // records before the marker: it lies in the next segment, or in a far one
+		leader, source, l := newLab(t), newLab(t), newLab(t)
+		leader.now = time.Now()
+		leader.put(0, "k=committed")
+		leader.put(1, "k=aborted")
+		for i := range 50 {
+			leader.put(0, fmt.Sprint(i, "=v"))
+			if i == later {
+				leader.end(1, false)
+			}
+		}
+		source.follow(leader)
+		leader.mustPass(coord.Limits{})
+		l.follow(leader)
+		want := leader.read(partition.LastStable).newest
+		require.Equal(t, "committed", want["k"])
+
+		require.NoError(t, l.log.Close())
+		require.NoError(t, l.mem.Remove(l.log.Segments()[0].LogPath()))
+		require.NoError(t, l.open(true))
+		require.NoError(t, l.log.Repair(t.Context(), l.log.Damage()[0], partition.RepairOptions{
+			Source: func(_ context.Context, from, to int64) ([]byte, int64, error) {
+				return source.log.ReadVerified(from, to, 150)
+			},
+		}))
+		require.Contains(t, l.read(partition.LogEnd).lines, "1 k=aborted txn")
+		require.NoError(t, l.sameNewest(want))
+		require.NoError(t, l.open(false))
+		require.NoError(t, l.sameNewest(want))
+		l.mustPass(coord.Limits{})
+		require.NoError(t, l.sameNewest(want))
+	}
+}
+
 // A wrong base offset would let an old value replace a newer one, and a lost segment would become a legitimate gap.
 func TestAPassNeverHidesDamage(t *testing.T) {
 	for name, harm := range map[string]func(*lab, *segment.Segment){

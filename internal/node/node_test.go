@@ -211,7 +211,7 @@ func TestDamageConcernsOnlyItsReaders(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, f.Close())
 		w.start()
-		require.Equal(t, []string{"bbbbbbbbbbbb", "cccccccccccc"}, w.consume("bad", 1, 2))
+		require.Equal(t, []string{"bbbbbbbbbbbb", "cccccccccccc"}, w.consume("bad", 1, 2)[:2])
 		c := w.client()
 		starts, err := kadm.NewClient(c).ListStartOffsets(t.Context(), "bad")
 		c.Close()

@@ -117,6 +117,7 @@ func New(o Options) (*Broker, error) {
 		LogEnd: b.logEnd,
 	})
 	b.isr = isr.Options{Self: o.NodeID, SelfEpoch: b.Epoch, Cluster: members{b}, Lag: o.Config.Replication.LagTimeMax, Base: time.Now()}
+	b.isr.Barred = members{b}.barred
 	b.compactor, b.leaderCheck = b.newCompactor(), b.newLeaderCheck()
 	if o.Peers != nil {
 		b.fetchers = replication.New(replication.Options{

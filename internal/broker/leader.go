@@ -37,7 +37,9 @@ func (r *replica) updateISRLocked(p *metadata.Partition) {
 	}
 	a := isr.Assignment{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: p.ISR}
 	for i, id := range p.Replicas {
-		a.Replicas = append(a.Replicas, isr.Replica{ID: id, Incarnation: p.Incarnations[i], Released: p.Directories[i] == model.ReleasedDirectory})
+		a.Replicas = append(a.Replicas, isr.Replica{
+			ID: id, Incarnation: p.Incarnations[i], Released: p.Directories[i] == model.ReleasedDirectory, Directory: p.Directories[i],
+		})
 	}
 	now, end := time.Now(), r.log().LogEndOffset()
 	if r.insync.leader == nil {

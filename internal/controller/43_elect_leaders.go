@@ -107,6 +107,9 @@ func (v *view) electLeader(topic string, index int32, kind int8) (metadata.Recor
 		if p.Leader == p.Replicas[0] {
 			return nil, errNoElectionNeeded
 		}
+		if p.Leader >= 0 && v.impaired(p, p.Replicas[0]) {
+			return nil, errPreferredAbsent
+		}
 		c.election = electPreferred
 	default:
 		if p.Leader >= 0 {

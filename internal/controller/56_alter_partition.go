@@ -23,6 +23,7 @@ func (v *view) alterPartition(req *kmsg.AlterPartitionRequest) decision {
 		return decision{response: resp}
 	}
 	var records []metadata.Record
+	fitness := v.assess()
 	type place struct {
 		topic     *metadata.Topic
 		partition int32
@@ -49,7 +50,7 @@ func (v *view) alterPartition(req *kmsg.AlterPartitionRequest) decision {
 				p.ErrorCode = kerr.InvalidRequest.Code
 			default:
 				answers[at] = p
-				if r := v.alterISR(req.BrokerID, t, &rt.Partitions[j], p); r != nil {
+				if r := v.alterISR(fitness, req.BrokerID, t, &rt.Partitions[j], p); r != nil {
 					records = append(records, r)
 				}
 			}
@@ -71,13 +72,17 @@ func (v *view) alterPartition(req *kmsg.AlterPartitionRequest) decision {
 }
 
 // alterISR decides about one partition. A nil record is a refusal, or nothing to do.
-func (v *view) alterISR(leader int32, t *metadata.Topic, req *kmsg.AlterPartitionRequestTopicPartition, out *kmsg.AlterPartitionResponseTopicPartition) metadata.Record {
+func (v *view) alterISR(fitness assessment, leader int32, t *metadata.Topic,
+	req *kmsg.AlterPartitionRequestTopicPartition, out *kmsg.AlterPartitionResponseTopicPartition) metadata.Record {
 	p := t.Partition(req.Partition)
 	if p == nil {
 		out.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		return nil
 	}
 	isr, err := v.checkISR(leader, p, req)
+	if err == nil {
+		err = fitness.checkISRChange(t, p, isr)
+	}
 	if err != nil {
 		out.ErrorCode, _ = answerOf(err)
 		return nil

@@ -34,6 +34,10 @@ func (v *view) brokerHeartbeat(req *kmsg.BrokerHeartbeatRequest) decision {
 	s.lastContact, s.offset, s.cordoned = v.now, req.CurrentMetadataOffset, req.CordonedLogDirs
 	s.ended = s.ended && b.InControlledShutdown
 	v.recordSuspicions(b.ID, s, private.Suspicions(req))
+	v.recordDiskFaults(s, private.DiskFaults(req))
+	if v.misleadsClients(b) {
+		private.SetOutdatedBelow(resp, v.img.Offset())
+	}
 	d := decision{response: resp}
 	resp.IsCaughtUp = req.CurrentMetadataOffset >= s.registered.Load()
 	resp.IsFenced = b.Fenced

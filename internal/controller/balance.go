@@ -28,6 +28,9 @@ func (v *view) periodicElections(limit int, preferred bool) []metadata.Record {
 			if p.Leader == p.Replicas[0] || !leaderless && !preferred {
 				continue
 			}
+			if !leaderless && v.impaired(p, p.Replicas[0]) { // mutant: prefer-impaired
+				continue
+			}
 			c := v.newPartitionChange(t, int32(i))
 			if !leaderless {
 				c.election = electPreferred

@@ -37,4 +37,7 @@
 //	    suspicion never removes a last replica and never causes an unclean election.
 //	C9  A replica outside the ISR and the ELR leads only after its log was compared with that of every replica that was in sync and
 //	    may hold more. An election that goes without such a replica is reported to Options.DataLost.
+//	C10 An impaired broker hands a leadership only to a member of the ISR against which there is no report, and leaves an ISR only
+//	    if min.insync.replicas working members remain. Until it has recovered, no preferred election picks it, and it joins only
+//	    an ISR that is too small without it.
 package controller

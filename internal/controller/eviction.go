@@ -14,8 +14,9 @@ import (
 
 // evictionCounts are read by any goroutine.
 type evictionCounts struct {
-	byEvidence [silence + 1]atomic.Int64
-	returns    atomic.Int64
+	byEvidence  [silence + 1]atomic.Int64
+	returns     atomic.Int64
+	impairments [model.Unreachable + 1]atomic.Int64
 }
 
 // Evictions returns how often this controller has acted on a suspicion, by evidence, and how many of those brokers came back in the
@@ -30,9 +31,7 @@ func (c *Controller) Evictions() (byEvidence map[string]int64, returns int64) {
 
 func evictionDue(v *view, _ time.Time) (at time.Time) {
 	for _, x := range v.verdicts() {
-		if at.IsZero() || x.at.Before(at) {
-			at = x.at
-		}
+		at = earliest(at, x.at)
 	}
 	return at
 }

@@ -32,6 +32,7 @@ type session struct {
 	lastContact time.Time
 	suspicionState
 	logEndState
+	impairmentState
 	// ended lets another process take the broker id at once. It is set when the broker was allowed to stop, or is fenced and has
 	// never contacted this controller.
 	ended bool
@@ -96,7 +97,7 @@ func (s *sessions) backdatePredecessor(before quorum.Predecessor, heartbeat time
 // open begins a session.
 func (s *sessions) open(id int32, epoch int64, now time.Time) *session {
 	e := &session{epoch: epoch, lastContact: now, offlineSince: now, offset: -1}
-	e.heard = now
+	e.heard, e.opened = now, now
 	e.registered.Store(math.MaxInt64)
 	e.leavingAt.Store(-1)
 	s.byID[id] = e
@@ -191,11 +192,12 @@ func (s *sessions) extendAfterStall(due, now time.Time) {
 	}
 }
 
-// lowestOffset returns how much of the log every living broker other than id has applied.
+// lowestOffset returns how much of the log every living broker other than id has applied. It leaves out those whose disk
+// keeps them from applying it.
 func (s *sessions) lowestOffset(img *metadata.Image, id int32, now time.Time) int64 {
 	lowest := int64(math.MaxInt64)
 	for b := range img.Brokers() {
-		if b.ID != id && b.Eligible() {
+		if b.ID != id && b.Eligible() && !stallsMetadata(b) {
 			lowest = min(lowest, s.of(b.ID, b.Epoch, now).offset)
 		}
 	}

@@ -36,8 +36,9 @@ func (e evidence) String() string { return [...]string{"none", "refused", "silen
 type report struct {
 	private.Suspicion
 	witness int32
-	// refuted is set once the suspect has sent a heartbeat after the report. Its process is then not gone, whatever its port does.
-	refuted bool
+	since   time.Time
+	// refuted is when the suspect first sent a heartbeat after the report, or zero. Its process is then not gone, whatever its port does.
+	refuted time.Time
 }
 
 // suspicionState is the part of a session that failure detection keeps.
@@ -76,12 +77,14 @@ func (v *view) recordSuspicions(id int32, e *session, suspicions []private.Suspi
 	reports := slices.DeleteFunc(v.sessions.reports, func(r report) bool {
 		return r.witness == id && !slices.Contains(suspicions, r.Suspicion) || !v.eligible(r.witness)
 	})
-	for i := range reports {
-		reports[i].refuted = reports[i].refuted || reports[i].Node == id
+	for i, r := range reports {
+		if r.Node == id && r.refuted.IsZero() {
+			reports[i].refuted = v.now
+		}
 	}
 	for _, s := range suspicions {
 		if s.Node != id && !slices.ContainsFunc(reports, func(r report) bool { return r.witness == id && r.Node == s.Node }) {
-			reports = append(reports, report{Suspicion: s, witness: id})
+			reports = append(reports, report{Suspicion: s, witness: id, since: v.now})
 		}
 	}
 	v.sessions.reports = reports
@@ -97,6 +100,7 @@ func (v *view) learnFromMistake(id int32, e *session) {
 	}
 	e.mistaken, e.patience = v.now, min(2*max(e.patience, v.overdueAfter()), v.sessions.timeout)
 	e.refusalsMislead = e.refusalsMislead || e.evicted == refusedConnections
+	e.refusedAlive = e.evicted == refusedConnections && v.recordsImpairments()
 	e.evicted = noEvidence
 	v.sessions.counts.returns.Add(1)
 	v.log.Warn("a suspected broker is back without a restart: it was stalled or cut off", zap.Int32("broker", id), zap.Duration("next_timeout", e.patience))
@@ -115,14 +119,9 @@ func (v *view) verdicts() (list []verdict) {
 	if len(v.sessions.reports) == 0 || !v.cfg.DetectsFailedBrokers() {
 		return nil
 	}
-	against, serving := map[int32][]report{}, 0
+	against, serving := map[int32][]report{}, v.servingBrokers()
 	for _, r := range v.sessions.reports {
 		against[r.Node] = append(against[r.Node], r)
-	}
-	for b := range v.img.Brokers() {
-		if b.Eligible() {
-			serving++
-		}
 	}
 	for b := range v.img.Brokers() {
 		if reports := against[b.ID]; reports != nil && serving > 1 && b.Eligible() && v.sessions.canExpire(b) {
@@ -132,6 +131,15 @@ func (v *view) verdicts() (list []verdict) {
 		}
 	}
 	return list
+}
+
+func (v *view) servingBrokers() (n int) {
+	for b := range v.img.Brokers() {
+		if b.Eligible() {
+			n++
+		}
+	}
+	return n
 }
 
 // weigh judges the reports against one broker. Refused connections count at once. Silence counts when its heartbeat is overdue too,
@@ -144,7 +152,7 @@ func (v *view) weigh(b *metadata.Broker, reports []report, needed int) (_ verdic
 		if r.Epoch != b.Epoch || w == nil || !v.eligible(r.witness) || v.now.Sub(w.heard) > overdue {
 			continue
 		}
-		if r.Refused && !r.refuted && !e.refusalsMislead {
+		if r.Refused && r.refuted.IsZero() && !e.refusalsMislead {
 			refused = append(refused, r.witness)
 		}
 		if v.now.Sub(w.resumed) >= v.cfg.FailureDetection.Timeout {

@@ -34,6 +34,7 @@ type task struct {
 var tasks = []task{
 	{"fence a silent broker", fencingDue, (*Controller).fenceSilentBrokers},
 	{"evict a suspected broker", evictionDue, (*Controller).evictSuspect},
+	{"move partitions away from a broker that cannot work", giveWayDue, submitting((*view).giveWay)},
 	{"give partitions other leaders", balanceDue, (*Controller).balance},
 	{"elect leaders for partitions without one", uncleanElectionDue, (*Controller).electMissingLeaders},
 	{"note which brokers elections wait for", surveyDue, (*Controller).publishWaits},

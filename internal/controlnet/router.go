@@ -68,7 +68,11 @@ func (r *Router) Forward(ctx context.Context, who identity.Caller, req kmsg.Requ
 
 // Send is Forward for this node's own requests. A remote controller authorizes them by the principal of the connection.
 func (r *Router) Send(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return r.route(ctx, sender{Caller: identity.Caller{Principal: identity.Anonymous(), Broker: r.o.NodeID}, own: true}, req)
+	return r.route(ctx, r.ownSender(), req)
+}
+
+func (r *Router) ownSender() sender {
+	return sender{Caller: identity.Caller{Principal: identity.Anonymous(), Broker: r.o.NodeID}, own: true}
 }
 
 func (r *Router) route(ctx context.Context, who sender, req kmsg.Request) (kmsg.Response, error) {

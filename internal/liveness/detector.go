@@ -13,6 +13,8 @@ const probesPerTimeout = 4
 // observation is what the probes of one target have shown.
 type observation struct {
 	Target
+	// began is when the probes began.
+	began time.Time
 	// answered is the time of the last answer, or zero.
 	answered time.Time
 	// refused is set if a connection was refused since then.
@@ -39,8 +41,10 @@ func (d *detector) check(seen []observation, now time.Time) (suspicions []privat
 	d.due = now.Add(interval)
 	for _, o := range seen {
 		left := d.timeout - min(now.Sub(o.answered), now.Sub(d.impaired))
+		if o.answered.IsZero() { // D1
+			left, o.refused = 2*d.timeout-min(now.Sub(o.began), now.Sub(d.impaired)), false
+		}
 		switch {
-		case o.answered.IsZero(): // D1
 		case o.refused || left <= 0:
 			suspicions = append(suspicions, private.Suspicion{Node: o.Node, Epoch: o.Epoch, Refused: o.refused})
 		case left < d.due.Sub(now):

@@ -44,13 +44,13 @@ func TestDetectorCountsOnlySilenceThatItWitnessed(t *testing.T) {
 	}{
 		"silent":          {want: 2100 * ms},
 		"refused":         {refused: true, want: 500 * ms},
-		"never answered":  {unanswered: true, refused: true, want: never},
+		"never answered":  {unanswered: true, refused: true, want: 4000 * ms},
 		"stalled watcher": {stall: 5000 * ms, want: 7500 * ms},
 		"cut-off watcher": {cutOff: 10_000 * ms, want: 12_000 * ms},
 	} {
 		start := time.Unix(1000, 0)
 		d := detector{timeout: 2000 * ms}
-		seen := []observation{{Target: Target{Node: 1}}, {Target: Target{Node: 2}, answered: start}}
+		seen := []observation{{Target: Target{Node: 1}, began: start}, {Target: Target{Node: 2}, answered: start}}
 		require.Empty(t, d.check(seen, start))
 		if seen[0].refused = tc.refused; !tc.unanswered {
 			seen[0].answered = start.Add(100 * ms)
@@ -60,7 +60,8 @@ func TestDetectorCountsOnlySilenceThatItWitnessed(t *testing.T) {
 			if now.Sub(start) > tc.cutOff {
 				seen[1].answered = now
 			}
-			if len(d.check(seen, now)) > 0 {
+			if found := d.check(seen, now); len(found) > 0 {
+				require.Equal(t, tc.refused && !tc.unanswered, found[0].Refused, name)
 				break
 			}
 		}

@@ -97,7 +97,7 @@ func (m *Monitor) retarget(ctx context.Context) {
 	for _, t := range targets {
 		if !slices.ContainsFunc(m.probers, func(p *prober) bool { return p.Target == t }) {
 			probing, stop := context.WithCancel(ctx)
-			p := &prober{observation{Target: t}, stop}
+			p := &prober{observation{Target: t, began: time.Now()}, stop}
 			m.probers = append(m.probers, p)
 			m.loops.Go("probes", func() { m.probeLoop(probing, p, timeout) })
 		}

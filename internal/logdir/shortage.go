@@ -142,4 +142,7 @@ func (f *dirFile) WriteAt(b []byte, off int64) (n int, err error) {
 	return n, err
 }
 
+// Unwrap lets vfs.WriteBack find a watched file.
+func (f *dirFile) Unwrap() vfs.File { return f.File }
+
 func (f *dirFile) Sync() error { return f.d.noted(f.File.Sync()) }

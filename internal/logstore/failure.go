@@ -82,6 +82,8 @@ func refusal(err error) string {
 	switch {
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return "the disk of a log directory is full, records are refused: free space on it, or let topics keep less with retention.ms or retention.bytes"
+	case errors.Is(err, syscall.EROFS):
+		return "the disk of a log directory is read-only, records are refused: check the kernel's log, and make the file system writable"
 	case vfs.IsPassing(err):
 		return "no more files can be opened, and requests are refused: raise the limit of open files, or let fewer clients connect with max.connections"
 	}

@@ -66,6 +66,8 @@ func (b *Builder) Apply(r Record) error {
 		err = b.changeBroker(r)
 	case *BrokerAwayRecord:
 		err = b.awayBroker(r)
+	case *BrokerImpairedRecord:
+		err = b.impairBroker(r)
 	case *UnregisterBrokerRecord:
 		err = b.unregisterBroker(r)
 	case *TopicRecord:

@@ -41,6 +41,9 @@ func everyRecord() []Record {
 		&BrokerChangeRecord{ID: 1, Epoch: 5},
 		&BrokerChangeRecord{ID: 1, Epoch: 5, Fenced: ptr(false), InControlledShutdown: ptr(true), LogDirs: []model.UUID{}},
 		&BrokerChangeRecord{ID: 1, Epoch: 5, LogDirs: []model.UUID{id(3), id(4)}},
+		&BrokerImpairedRecord{ID: 1, Epoch: 5, Impairments: []model.Impairment{
+			{Cause: model.DiskFull, Path: "/data", Dir: id(3)}, {Cause: model.Unreachable, Recovering: true},
+		}},
 		&UnregisterBrokerRecord{ID: 1, Epoch: 5},
 		&TopicRecord{Name: "orders", ID: id(1)},
 		healthy,

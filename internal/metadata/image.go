@@ -233,6 +233,9 @@ func (img *Image) yieldCluster(yield func(Record) bool) bool {
 		if !yield(r) || b.AwaySince != 0 && !yield(&BrokerAwayRecord{ID: b.ID, Epoch: b.Epoch, Since: b.AwaySince}) {
 			return false
 		}
+		if len(b.Impairments) > 0 && !yield(&BrokerImpairedRecord{ID: b.ID, Epoch: b.Epoch, Impairments: b.Impairments}) {
+			return false
+		}
 		if _, gone := img.departed[b.ID]; gone && !yield(&UnregisterBrokerRecord{ID: b.ID, Epoch: b.Epoch}) {
 			return false
 		}

@@ -177,6 +177,8 @@ func newRecord(k recordKind) Record {
 		return &BrokerChangeRecord{}
 	case kindBrokerAway:
 		return &BrokerAwayRecord{}
+	case kindBrokerImpaired:
+		return &BrokerImpairedRecord{}
 	case kindUnregisterBroker:
 		return &UnregisterBrokerRecord{}
 	case kindTopic:

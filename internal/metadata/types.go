@@ -161,6 +161,8 @@ type Broker struct {
 	// AwaySince is when a fenced broker fell silent, or when replicas of a live one went offline, in Unix milliseconds. It is 0
 	// until the controller records it. Fencing, unfencing and a failed directory reset it.
 	AwaySince int64
+	// Impairments are the reasons for which the broker gives way to other replicas although it is alive.
+	Impairments []model.Impairment
 }
 
 // Listener returns the endpoint of that name; ok is false when the broker has none.

@@ -10,6 +10,7 @@ import (
 // startBackground starts the tasks that no client waits for.
 func (n *Node) startBackground(ctx context.Context) {
 	n.watchShortages(ctx)
+	n.watchDisks(ctx)
 	if n.quorum != nil {
 		n.watchLoneVoter(ctx)
 	}

@@ -38,9 +38,9 @@ func (n *Node) detectSplit() error {
 // openDir opens a log directory. A broker may open one of Kafka's if it names its cluster: admitKRaft or leaveKRaft decides on it.
 func (n *Node) openDir(path string) (*logdir.Dir, error) {
 	if meta, _, err := logdir.ReadMeta(n.o.FS, path); err == nil && meta.ClusterID != "" && (!n.o.Config.Node.Controller || n.succeedsKafka()) {
-		return logdir.OpenAny(n.o.FS, path)
+		return logdir.OpenAny(n.watchedFS(path), path)
 	}
-	return logdir.Open(n.o.FS, path)
+	return logdir.Open(n.watchedFS(path), path)
 }
 
 // followKRaft is the observer's feed for as long as the controllers are Kafka's.
@@ -132,7 +132,7 @@ func (n *Node) claimMetadataDir() (err error) {
 	if !n.metadata.Image().UnderKRaft() || slices.ContainsFunc(c.LogDirs, func(d string) bool { return filepath.Clean(d) == filepath.Clean(c.MetadataLogDir) }) {
 		return nil
 	}
-	if n.separateMetadataDir, err = logdir.OpenAny(n.o.FS, c.MetadataLogDir); err != nil {
+	if n.separateMetadataDir, err = logdir.OpenAny(n.watchedFS(c.MetadataLogDir), c.MetadataLogDir); err != nil {
 		return err
 	}
 	return n.separateMetadataDir.Claim(n.knownCluster(), c.ID)

@@ -22,6 +22,9 @@ type brokerLink struct{ n *Node }
 // Forward implements registration.Controller.
 func (l brokerLink) Forward(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	fitToKRaft(l.n.metadata.Image(), req)
+	if voters := l.n.otherVoters(); len(voters) > 0 && req.Key() == kmsg.BrokerHeartbeat.Int16() {
+		return l.n.router.SendToVoters(ctx, voters, req)
+	}
 	return l.n.router.Send(ctx, req)
 }
 
@@ -89,7 +92,7 @@ func (p brokerPeers) Peer(id int32) replication.Peer {
 // clusterView is what the request handlers of a broker see of the cluster.
 type clusterView struct{ n *Node }
 
-func (v clusterView) Image() *metadata.Image { return v.n.broker.Image() }
+func (v clusterView) Image() *metadata.Image { return v.n.imageForClients() }
 
 func (v clusterView) Leader() (id, epoch int32) { return v.n.metadata.Leader() }
 

@@ -113,6 +113,7 @@ type Node struct {
 	sasl         saslSetup
 	problems     problemSources
 	losses       *dataloss.Journal
+	diskFaults   diskFaults
 	// obstacle, if set, says what the start is waiting for.
 	obstacle atomic.Pointer[func() string]
 	// sockets and controllerSockets are open, and belong to the node until a server takes them over.

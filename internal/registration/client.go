@@ -53,6 +53,7 @@ type Client struct {
 	proposals   proposalQueue
 	dirReporter dirReporter
 	dirFailures dirFailures
+	diskFaults  diskFaults
 	producerIDs producerIDs
 	logEnds     logEndExchange
 }

@@ -48,13 +48,14 @@ func (c *Client) Unfence(ctx context.Context) error {
 // HeartbeatLoop follows Unfence and keeps the registration alive until ctx ends. An error means that the broker must exit because its log
 // directories have failed.
 func (c *Client) HeartbeatLoop(ctx context.Context) error {
-	for c.o.Loops.Sleep(ctx, c.o.Config().Controller.HeartbeatInterval, c.heartbeatHint) {
+	for c.o.Loops.Sleep(ctx, c.heartbeatInterval(), c.heartbeatHint) {
 		if c.stopped.Load() {
 			continue
 		}
 		failures, _ := c.dirFailures.state()
 		// A connection can die silently. The timeout leaves room for another heartbeat within the session.
 		attempt, cancel := context.WithTimeout(ctx, c.o.Config().Controller.SessionTimeout/4)
+		c.diskFaults.beginHeartbeat(cancel)
 		_, err := c.heartbeat(attempt)
 		cancel()
 		switch {
@@ -115,6 +116,7 @@ func (c *Client) heartbeat(ctx context.Context) (*kmsg.BrokerHeartbeatResponse, 
 	if suspicions := c.suspicions.Load(); suspicions != nil {
 		private.SetSuspicions(req, *suspicions)
 	}
+	private.SetDiskFaults(req, c.diskFaults.current())
 	for _, d := range c.o.Dirs {
 		if d.Err() != nil && !d.ID().IsZero() {
 			req.OfflineLogDirs = append(req.OfflineLogDirs, d.ID())
@@ -129,6 +131,7 @@ func (c *Client) heartbeat(ctx context.Context) (*kmsg.BrokerHeartbeatResponse, 
 		return nil, err
 	}
 	c.logEnds.takeQueries(resp)
+	c.diskFaults.answered(resp)
 	return resp, kerr.ErrorForCode(resp.ErrorCode)
 }
 

@@ -65,10 +65,10 @@ type File interface {
 	OSFile() *os.File
 }
 
-// IsPassing reports whether an error is a transient shortage of disk space or file descriptors. The data on disk is intact
-// then. The result is meaningless for a failed sync.
+// IsPassing reports whether an error is a transient shortage of disk space or file descriptors, or a read-only volume. The
+// data on disk is intact then. The result is meaningless for a failed sync.
 func IsPassing(err error) bool {
-	for _, e := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE} {
+	for _, e := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.EROFS} {
 		if errors.Is(err, e) {
 			return true
 		}
@@ -211,7 +211,7 @@ func SyncInPieces(f File, from, to int64) error {
 // returns the position that it has reached. An error counts as a failed sync: the system reports a failed write only once.
 func WriteBack(f File, from, to int64, more func(n int) bool) (int64, error) {
 	for raw := f.OSFile(); raw != nil && to-from > pieceBytes && more(pieceBytes); from += pieceBytes {
-		err := writeBack(raw, from, pieceBytes)
+		err := writeBackPiece(f, from)
 		if errors.Is(err, errors.ErrUnsupported) {
 			break
 		}

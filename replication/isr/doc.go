@@ -15,7 +15,7 @@
 //	    +-------- not attempted, ineligible: as before ------------------+
 //	                                  fenced, outdated, unknown: wait for metadata;  anything else: send it again
 //
-// Rules that the code cites (Kafka's, checked against the byte code of 4.4.0, except R8, R9, R11 and R12):
+// Rules that the code cites (Kafka's, checked against the byte code of 4.4.0, except R8, R9, and R11 to R13):
 //
 //	R1  The high watermark is the lowest log end of the leader and the *maximal* ISR: the committed one and what a pending
 //	    proposal adds. Either may be what the controller elects from next.
@@ -39,4 +39,5 @@
 //	R11 A released replica does not fetch: it could copy a value and miss the tombstone that compaction removes meanwhile.
 //	R12 A member that the controller removes has to catch up again before R2 applies. Otherwise writes would wait for a failed
 //	    broker that is not fenced, and for one that returns with a backlog.
+//	R13 A replica whose broker gives way, because of a faulty disk for example, neither joins nor is waited for under R2.
 package isr

@@ -35,6 +35,9 @@ type Options struct {
 	Self      int32
 	SelfEpoch func() int64
 	Cluster   Cluster
+	// Barred reports whether a replica in a log directory of a live broker must stay out of the ISR (R13). It is called like
+	// Cluster and may be nil.
+	Barred func(broker int32, directory [16]byte, belowMinInSync bool) bool
 	// Lag is replica.lag.time.max.ms.
 	Lag time.Duration
 	// Base is earlier than every time passed in, for example the start of the process. Times are stored relative to it.
@@ -48,6 +51,8 @@ type Replica struct {
 	Incarnation int64
 	// Released is set while compaction no longer waits for the replica. It must not fetch then (R11).
 	Released bool
+	// Directory is the id of its log directory, for Options.Barred.
+	Directory [16]byte
 }
 
 // Assignment is the state of the partition in the cluster image.
@@ -70,6 +75,7 @@ type follower struct {
 	proposed          bool // in the ISR of the pending proposal, if there is one
 	heard             bool // brokerEpoch is known
 	released          bool
+	directory         [16]byte
 	incarnation       int64
 	brokerEpoch       int64
 	session           Session // nil when every fetch names the partition
@@ -138,7 +144,7 @@ func (l *Leader) assign(a Assignment) {
 		if f.inSync && !slices.Contains(a.ISR, r.ID) {
 			f.caughtUp, f.fetched, f.session = never, never, nil // R12
 		}
-		f.released = r.Released
+		f.released, f.directory = r.Released, r.Directory
 		l.followers = append(l.followers, f)
 	}
 	l.replicas, l.partEpoch = int32(len(a.Replicas)), a.PartitionEpoch
@@ -258,8 +264,11 @@ func (l *Leader) unknownReplica(r Fetch) error {
 		r.Replica, r.Incarnation, cause)
 }
 
-// eligible reports whether the state of a replica's broker allows it to be in the ISR (R5).
+// eligible reports whether the state of a replica's broker allows it to be in the ISR (R5, R13).
 func (l *Leader) eligible(f *follower) bool {
+	if l.o.Barred != nil && l.o.Barred(f.id, f.directory, l.BelowMin()) {
+		return false
+	}
 	b := l.o.Cluster.Broker(f.id)
 	return b.Alive && !b.ShuttingDown && f.heard && (f.brokerEpoch == UnknownBrokerEpoch || f.brokerEpoch == b.Epoch)
 }

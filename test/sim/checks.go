@@ -51,6 +51,7 @@ func (w *world) observeImage(img *metadata.Image) {
 			continue
 		}
 		w.notePartition(tp, p)
+		w.verifyGivingWay(last, img, tp)
 		leaders = append(leaders, p.Leader)
 		if s := w.streams[tp]; s != nil {
 			s.verifyCandidates(p)

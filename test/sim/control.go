@@ -126,6 +126,7 @@ func (t toController) Forward(ctx context.Context, req kmsg.Request) (kmsg.Respo
 	}
 	if alter, ok := req.(*kmsg.AlterPartitionRequest); ok {
 		t.l.w.provokeISRChange(alter)
+		t.l.w.provokeImpairment(alter)
 	}
 	resp, err := t.l.do(ctx, leader, requestTimeout, req)
 	if errors.Is(err, kerr.NotController) {

@@ -35,6 +35,7 @@
 //	metadatadamage.go  A controller with a damaged metadata log gets it again, and elects nobody who lacks committed entries.
 //	members.go       An epoch has one active controller, and the metadata lists raft's voters.
 //	damage.go        Flipped bits and lost files cost no record while another replica has it, and one scrub repairs them.
+//	giveway.go       A broker that reports a faulty disk, or is reported as unreachable, makes no partition worse by giving way.
 //	checks.go        After the faults all replicas are in sync, no transaction is open and all clients finish. Replicas of a
 //	                 plain topic hold the same bytes.
 //

@@ -49,6 +49,12 @@ var mutants = []mutant{
 	{"no-wait-for-former-isr", conditionFalse, "outages", "nobody waits for a replica that left earlier and may hold more"},
 	{"conflicting-log", conditionTrue, "outages", "a longer log wins although it has diverged"},
 	{"crashed-stays-last-in-isr", lastOperandTrue, "outages", "without an ELR the last in-sync replica leads after a crash"},
+	{"give-way-to-nobody", conditionFalse, "replication", "an impaired leader gives way although no fit replica is in sync"},
+	{"give-way-below-min-isr", conditionTrue, "replication", "an impaired replica leaves an ISR that needs it"},
+	{"give-way-at-once", conditionFalse, "replication", "a leader gives way before other brokers can report their disks"},
+	{"prefer-impaired", conditionFalse, "replication", "the preferred election picks an impaired broker"},
+	{"impaired-rejoins", lastOperandFalse, "replication", "an impaired replica joins the ISR"},
+	{"impaired-shrinks-isr", conditionFalse, "replication", "an impaired leader removes its fit followers from the ISR"},
 
 	{"early-tombstone-removal", lastOperandTrue, "compaction", "tombstones are removed by time alone"},
 	{"ignore-silent-replica", conditionFalse, "compaction", "the limits pass a replica that has not reported"},

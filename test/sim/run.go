@@ -33,6 +33,7 @@ func newWorld(seed uint64, traced bool) *world {
 	w.net.lost, w.net.twice = w.rng.IntN(50), w.rng.IntN(50)
 	w.settings, w.names = w.drawSettings(), topicgen.Names(w.rng, 8, topicgen.Random)
 	w.drawFaults()
+	w.drawImpairments(seed)
 	w.note(nil, "scenario %s on %d nodes with %v", w.scenario.name, len(w.nodes), w.settings)
 	return w
 }

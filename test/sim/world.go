@@ -31,10 +31,11 @@ type world struct {
 	scenario scenario
 	settings []string
 	faultPlan
-	rng   *rand.Rand
-	nodes []*node
-	net   network
-	trace *trace
+	impairments impairments
+	rng         *rand.Rand
+	nodes       []*node
+	net         network
+	trace       *trace
 
 	now   time.Duration
 	seq   uint64

@@ -1,0 +1,54 @@
+package private
+
+import (
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/model"
+)
+
+const (
+	// impairmentsTag is a tagged field of BrokerHeartbeat (key 63). In the request it lists the sender's faulty disks. In
+	// the response it holds the metadata offset below which the sender's image is outdated.
+	impairmentsTag = 0x6b65
+	// maxDiskFaults and maxFaultPath bound what is read of that list, because the controller stores it.
+	maxDiskFaults = 256
+	maxFaultPath  = 4096
+)
+
+// SetDiskFaults adds the sender's faulty disks to a heartbeat. An empty list adds nothing.
+func SetDiskFaults(r *kmsg.BrokerHeartbeatRequest, list []model.Impairment) {
+	var b []byte
+	for _, i := range list {
+		b = kbin.AppendUuid(kbin.AppendCompactString(kbin.AppendInt8(b, int8(i.Cause)), i.Path), i.Dir)
+	}
+	if b != nil {
+		r.UnknownTags.Set(impairmentsTag, b)
+	}
+}
+
+// DiskFaults returns what SetDiskFaults has added, without causes that this version does not know. A damaged list counts
+// as empty.
+func DiskFaults(req *kmsg.BrokerHeartbeatRequest) (list []model.Impairment) {
+	for r := tagReader(&req.UnknownTags, impairmentsTag); len(r.Src) > 0 && len(list) < maxDiskFaults; {
+		i := model.Impairment{Cause: model.ImpairmentCause(r.Int8()), Path: r.CompactString(), Dir: r.Uuid()}
+		if !r.Ok() || len(i.Path) > maxFaultPath {
+			return nil
+		}
+		if i.Cause >= model.DiskFull && i.Cause <= model.DiskStalling && i.Cause != model.Unreachable {
+			list = append(list, i)
+		}
+	}
+	return list
+}
+
+// SetOutdatedBelow tells a broker with a faulty disk that clients should not rely on its metadata until it has applied
+// the given offset.
+func SetOutdatedBelow(r *kmsg.BrokerHeartbeatResponse, offset int64) {
+	r.UnknownTags.Set(impairmentsTag, kbin.AppendInt64(nil, offset))
+}
+
+// OutdatedBelow returns what SetOutdatedBelow has added, or 0.
+func OutdatedBelow(resp *kmsg.BrokerHeartbeatResponse) int64 {
+	return tagReader(&resp.UnknownTags, impairmentsTag).Int64()
+}

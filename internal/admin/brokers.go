@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // States of a broker.
@@ -31,6 +33,8 @@ type Broker struct {
 	State    string `json:"state"`
 	Replicas int    `json:"replicas"`
 	Leaders  int    `json:"leaders"`
+	// Cordoned is set if the broker takes no new replicas. See Client.FindCordoned.
+	Cordoned bool `json:"cordoned,omitempty"`
 }
 
 // Cluster is the id of a cluster with its brokers. Quorum names the active controller.
@@ -62,6 +66,7 @@ func (c *Client) Placements(ctx context.Context) ([]Placement, error) {
 	if err != nil {
 		return nil, err
 	}
+	resp = c.confirmLeaderless(ctx, resp)
 	var out []Placement
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
@@ -70,6 +75,26 @@ func (c *Client) Placements(ctx context.Context) ([]Placement, error) {
 	}
 	slices.SortFunc(out, func(a, b Placement) int { return a.Compare(b.TopicPartition) })
 	return out, nil
+}
+
+// confirmTimeout bounds confirmLeaderless, because the broker that it asks may be down.
+const confirmTimeout = time.Second
+
+// confirmLeaderless asks a second broker if partitions seem to lack a leader although replicas are in sync. A broker whose
+// disk hangs says that of the partitions that it has handed over, and does not list itself.
+func (c *Client) confirmLeaderless(ctx context.Context, resp *kmsg.MetadataResponse) *kmsg.MetadataResponse {
+	doubtful := slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
+		return slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 && len(p.ISR) > 1 })
+	})
+	if !doubtful || len(resp.Brokers) == 0 {
+		return resp
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	if second, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Kgo.Broker(int(resp.Brokers[0].NodeID))); err == nil {
+		return second
+	}
+	return resp
 }
 
 // Cluster lists all brokers, also those that are down. It works without an active controller.
@@ -119,7 +144,7 @@ func (c *Client) probeBrokers(ctx context.Context, listed []kmsg.DescribeCluster
 	var wg sync.WaitGroup
 	for _, l := range listed {
 		b := &Broker{ID: l.NodeID, Address: brokerAddress(kadm.BrokerDetail{Host: l.Host, Port: l.Port}), Rack: orEmpty(l.Rack), State: BrokerUp}
-		brokers[b.ID] = b
+		brokers[b.ID], b.Cordoned = b, private.Cordoned(&l)
 		if l.IsFenced {
 			b.State = BrokerFenced
 			continue

@@ -9,26 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Cordon closes all log directories of a broker for new replicas, or opens them again (KIP-1066). The setting stays with the id,
-// also when the broker is removed.
-func (c *Client) Cordon(ctx context.Context, id int32, closed bool) error {
-	cluster, err := c.Cluster(ctx)
-	if err != nil {
-		return err
-	}
-	switch b := cluster.Broker(id); {
-	case b == nil:
-		return NoSuchBroker(id)
-	case b.State != BrokerUp:
-		return fmt.Errorf("broker %d is %s, and only a running broker can change its settings", id, b.State)
-	}
-	dirs := ""
-	if closed {
-		dirs = "*"
-	}
-	return alterConfigs(ctx, c.Kgo, brokerResource(id, setOrDelete("cordoned.log.dirs", dirs)))
-}
-
 // RemoveBroker unregisters a broker that is stopped. Unless force is set, the broker must have no replicas, and the
 // running brokers must have no topics that are hidden from the user.
 func (c *Client) RemoveBroker(ctx context.Context, id int32, force bool) error {
@@ -57,7 +37,11 @@ func (c *Client) RemoveBroker(ctx context.Context, id int32, force bool) error {
 	if err := c.UnregisterBroker(ctx, id); err != nil {
 		return err
 	}
-	if q, err := c.Quorum(ctx); err == nil && q.Voter(id) != nil {
+	switch q, err := c.Quorum(ctx); {
+	case err != nil || q.Voter(id) == nil:
+	case q.Static():
+		c.warnf("node %d is still a voter of the metadata quorum, whose voters are fixed; run a controller with its id and address", id)
+	default:
 		c.warnf("node %d is still a voter of the metadata quorum; kbroker quorum remove %d takes its vote", id, id)
 	}
 	return nil

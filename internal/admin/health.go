@@ -137,7 +137,7 @@ func (h *Health) checkQuorum(q *Quorum, err error) {
 	for _, v := range q.Voters {
 		h.Voters = append(h.Voters, v.ID)
 		if !v.Responsive() {
-			h.report(SeverityError, "quorum", "voter %d does not answer the active controller; start it, or run kbroker quorum remove %d", v.ID, v.ID)
+			h.report(SeverityError, "quorum", "voter %d does not answer the active controller; %s", v.ID, q.silentVoterAdvice(v.ID))
 		}
 	}
 	if risk := q.Risk(); risk != "" {
@@ -154,14 +154,13 @@ func (q *Quorum) Risk() string {
 	switch {
 	case len(q.Voters) == 1 && len(standbys) > 0:
 		return fmt.Sprintf("controller %d is the only voter, so no other can take over; run kbroker quorum add %s", q.Leader, strings.Join(standbys, " "))
+	case len(q.Voters) == 2 && q.Static():
+		return "a quorum of two voters stops when either does; run kbroker feature upgrade kraft.version=1, and add a third with kbroker quorum add"
 	case len(q.Voters) == 2:
 		return "a quorum of two voters stops when either does; add a third with kbroker quorum add"
 	}
 	return ""
 }
-
-// RemovalAdvice ends the finding about a broker that is down, before its id.
-const RemovalAdvice = ", or run kbroker broker remove "
 
 func (h *Health) checkBrokers() {
 	for _, b := range h.Brokers {
@@ -169,9 +168,12 @@ func (h *Health) checkBrokers() {
 		case BrokerUnreachable:
 			h.report(SeverityError, "brokers", "broker %d does not answer at %s; it is down, or its advertised.listeners is wrong", b.ID, b.Address)
 		case BrokerFenced:
-			h.report(SeverityError, "brokers", "broker %d is down; start it"+RemovalAdvice+"%d", b.ID, b.ID)
+			h.report(SeverityError, "brokers", "broker %d is down; start it%s", b.ID, h.removalAdvice(b))
 		case BrokerUnregistered:
-			h.report(SeverityError, "brokers", "broker %d was removed but still has replicas; run kbroker broker drain %d", b.ID, b.ID)
+			h.report(SeverityError, "brokers", "broker %d was removed but still has replicas; run kbroker broker %s", b.ID, h.drainAdvice(b.ID))
+		}
+		if b.Cordoned && b.State != BrokerUp { // checkDisks names the directories of the others
+			h.report(SeverityWarning, "brokers", "broker %d is cordoned and takes no new replicas; kbroker broker uncordon %d opens it", b.ID, b.ID)
 		}
 	}
 }
@@ -194,7 +196,7 @@ func (h *Health) checkPartitions(f *healthFacts) {
 	}
 	report := func(what string, names []string) {
 		if len(names) > 0 {
-			h.report(SeverityError, "partitions", "%d %s: %s", len(names), what, Abridge(names))
+			h.report(SeverityError, "partitions", "%d %s: %s", len(names), what, AbridgePartitions(names))
 		}
 	}
 	report("without a leader", h.Offline)

@@ -5,10 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // LogDir is one log directory of a broker.
@@ -22,6 +25,9 @@ type LogDir struct {
 	Cordoned    bool         `json:"cordoned"`
 	Error       string       `json:"error,omitempty"` // set if the directory is offline
 	Replicas    []ReplicaLog `json:"replicas"`
+	// Strays counts the partition directories that the cluster does not use. See Client.CountStrays.
+	Strays     int   `json:"strays"`
+	StrayBytes int64 `json:"strayBytes"`
 }
 
 // ReplicaLog is the log of one replica.
@@ -58,6 +64,44 @@ func (c *Client) PartitionLogDirs(ctx context.Context, partitions kadm.TopicsSet
 		dirs = append(dirs, dir)
 	}
 	return dirs, nil
+}
+
+// CountStrays fills in the strays of directories, which the Kafka client's own call drops. Apache Kafka reports none.
+func (c *Client) CountStrays(ctx context.Context, dirs []LogDir) {
+	var brokers []int32
+	for _, d := range dirs {
+		brokers = append(brokers, d.Broker)
+	}
+	described := c.describeDirs(ctx, slices.Compact(brokers))
+	for i := range dirs {
+		d := &dirs[i]
+		for _, answer := range described[d.Broker] {
+			if answer.Dir == d.Path {
+				d.Strays, d.StrayBytes = private.Strays(&answer)
+			}
+		}
+	}
+}
+
+// describeDirs returns the directories of some brokers without their replicas. It leaves out brokers that do not tell.
+func (c *Client) describeDirs(ctx context.Context, brokers []int32) map[int32][]kmsg.DescribeLogDirsResponseDir {
+	ctx, cancel := halfOfDeadline(ctx)
+	defer cancel()
+	described := map[int32][]kmsg.DescribeLogDirsResponseDir{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, id := range brokers {
+		wg.Go(func() {
+			req := kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}} // nil would list all replicas
+			if resp, err := req.RequestWith(ctx, c.Kgo.Broker(int(id))); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				described[id] = resp.Dirs
+			}
+		})
+	}
+	wg.Wait()
+	return described
 }
 
 // ReplicaSizes holds the bytes of each replica by partition and broker.

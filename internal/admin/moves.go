@@ -82,7 +82,7 @@ func (c *Client) reassign(ctx context.Context, moves []balancer.Move, cancel boo
 func (g gaps) asError() error {
 	var errs []error
 	for _, reason := range sortedKeys(g) {
-		errs = append(errs, fmt.Errorf("%s: %s", Abridge(g[reason]), strings.TrimPrefix(reason, "partition: ")))
+		errs = append(errs, fmt.Errorf("%s: %s", AbridgePartitions(g[reason]), strings.TrimPrefix(reason, "partition: ")))
 	}
 	return errors.Join(errs...)
 }
@@ -198,7 +198,7 @@ func (c *Client) ElectLeaders(ctx context.Context, how kadm.ElectLeadersHow, in 
 		}
 	}
 	if len(absent) > 0 {
-		c.warnf("the preferred leader of %s is down or not in sync", Abridge(absent))
+		c.warnf("the preferred leader of %s is down or not in sync", AbridgePartitions(absent))
 	}
 	return elected, failed.asError()
 }

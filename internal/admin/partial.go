@@ -133,17 +133,19 @@ func failedOffsets(listed kadm.ListedOffsets) gaps {
 
 // Abridge joins the first few names, so that a message stays one line when it concerns thousands of partitions.
 func Abridge(names []string) string {
-	const most = 10
-	if len(names) <= most {
+	if len(names) <= maxListed {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
 }
+
+// maxListed is how many names a message lists.
+const maxListed = 10
 
 // warnMissing gives one warning for each reason. what is a plural noun.
 func (c *Client) warnMissing(what string, g gaps) {
 	for _, reason := range sortedKeys(g) {
-		c.warnf("%s of %s are missing: %s", what, Abridge(g[reason]), reason)
+		c.warnf("%s of %s are missing: %s", what, AbridgePartitions(g[reason]), reason)
 	}
 }
 

@@ -34,6 +34,8 @@ type Proposal struct {
 	Obstacles []string `json:"obstacles,omitempty"`
 	// Unsettled is set if a broker is down or other moves are under way.
 	Unsettled bool `json:"-"`
+	// Leaderless are the moving partitions without a leader. Their moves do not end until they have one.
+	Leaderless []model.TopicPartition `json:"-"`
 }
 
 // BrokerChange is the load of a broker before and after a proposal.
@@ -112,16 +114,21 @@ func NoSuchBroker(id int32) error {
 func (s *survey) propose(g *Goal) *Proposal {
 	var in balancer.Cluster
 	out := &Proposal{Unsettled: len(s.moving) > 0}
+	var open []int32
 	draining := map[int32]bool{}
 	for _, b := range s.Brokers {
 		place, state := s.placeOf(b)
 		if state == BrokerUnregistered || slices.Contains(g.Drain, b.ID) || len(g.Brokers) > 0 && !slices.Contains(g.Brokers, b.ID) {
 			place.Mode, draining[b.ID] = balancer.Draining, true
 		}
+		if place.Mode == balancer.Open {
+			open = append(open, b.ID)
+		}
 		in.Brokers, out.Brokers = append(in.Brokers, place), append(out.Brokers, BrokerChange{ID: b.ID, Rack: b.Rack, State: state})
 		out.Unsettled = out.Unsettled || b.State != BrokerUp
 	}
 	var leaderless, homeless []string
+	var example Placement // of those without a leader
 	for _, p := range s.Partitions {
 		selected := len(g.Topics) == 0 || slices.Contains(g.Topics, p.Topic)
 		part := s.partitionOf(p)
@@ -129,6 +136,9 @@ func (s *survey) propose(g *Goal) *Proposal {
 			g.ReplicationFactor > 0 && g.ReplicationFactor != len(part.Replicas)
 		if selected && required && p.Leader < 0 {
 			leaderless = append(leaderless, p.String())
+			if example.Topic == "" || internalRank(p.Topic) < internalRank(example.Topic) {
+				example = p
+			}
 		}
 		part.Pinned = !selected || p.Leader < 0
 		in.Partitions = append(in.Partitions, part)
@@ -139,7 +149,8 @@ func (s *survey) propose(g *Goal) *Proposal {
 	}
 	out.Moves = s.joinMoving(moves, g.Drain)
 	out.addObstacle("no running broker is left that has room and lacks a replica of %s; add one, or lower the replication factor", homeless)
-	out.addObstacle("there is no leader to copy from for %s; start a broker that has the records, or delete the topic", leaderless)
+	out.addObstacle("there is no leader to copy from for %s; start a broker that has the records, or give them up for each partition like this: "+
+		s.giveUpAdvice(example, open), leaderless)
 	out.addObstacle("there are logs of %s, whose assignment this user cannot see; drain again with the right to describe all topics", s.hiddenReplicas(g.Drain))
 	before, after := in.Usage(), in.After(moves).Usage()
 	for i, b := range out.Brokers {
@@ -187,7 +198,7 @@ func (s *survey) joinMoving(moves []balancer.Move, drain []int32) []balancer.Mov
 
 func (p *Proposal) addObstacle(format string, partitions []string) {
 	if len(partitions) > 0 {
-		p.Obstacles = append(p.Obstacles, fmt.Sprintf(format, Abridge(partitions)))
+		p.Obstacles = append(p.Obstacles, fmt.Sprintf(format, AbridgePartitions(partitions)))
 	}
 }
 
@@ -249,21 +260,21 @@ func (c *Client) ProposeAssignments(ctx context.Context, wanted []balancer.Move)
 		} else if slices.Equal(m.From, m.To) {
 			continue
 		}
-		if err := s.checkMove(&m, p); err != nil {
+		if err := s.checkMove(&m); err != nil {
 			return nil, fmt.Errorf("partition %s: %w", w.Key(), err)
 		}
 		out.Moves = append(out.Moves, m)
+		if p.Leader < 0 {
+			out.Leaderless = append(out.Leaderless, w.Key())
+		}
 	}
 	return out, nil
 }
 
-// checkMove refuses a move that the controller would refuse or that could not end.
-func (s *survey) checkMove(m *balancer.Move, p *Placement) error {
-	switch {
-	case len(m.To) == 0:
+// checkMove refuses a move that the controller would refuse or that names a broker which cannot copy.
+func (s *survey) checkMove(m *balancer.Move) error {
+	if len(m.To) == 0 {
 		return errors.New("the list of replicas is empty")
-	case p.Leader < 0:
-		return errNoLeader
 	}
 	for i, id := range m.To {
 		switch b := s.Broker(id); {

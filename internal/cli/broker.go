@@ -37,6 +37,7 @@ func (o Options) brokerList() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			a.FindCordoned(ctx, cluster)
 			controller := model.NoLeader
 			if q, err := a.Quorum(ctx); err == nil {
 				controller = q.Leader
@@ -51,7 +52,11 @@ func (o Options) brokerList() *cobra.Command {
 			}
 			tab := newTable(r.Out, "BROKER", "ADDRESS", "RACK", "STATE", "REPLICAS", "LEADERS")
 			for _, b := range cluster.Brokers {
-				tab.row(b.ID, b.Address, b.Rack, b.State, b.Replicas, b.Leaders)
+				state := b.State
+				if b.Cordoned {
+					state += "," + admin.BrokerCordoned
+				}
+				tab.row(b.ID, b.Address, b.Rack, state, b.Replicas, b.Leaders)
 			}
 			return tab.flush()
 		})
@@ -89,7 +94,7 @@ func (o Options) brokerDrain() *cobra.Command {
 	c := &cobra.Command{
 		Use: "drain ID...", Short: "Move all replicas off brokers", Args: args(1, -1, "broker ids"),
 		Long: "Cordon brokers, so that they get no new replicas, and move their replicas to the others. A broker that is down is\n" +
-			"drained from the remaining replicas. kbroker broker uncordon lets it take replicas again.",
+			"cordoned too, and drained from the remaining replicas. kbroker broker uncordon lets it take replicas again.",
 		Example: "  kbroker broker drain 3 --dry-run\n  kbroker broker drain 3 --throttle 100MiB",
 	}
 	m := o.mover(c)
@@ -115,8 +120,14 @@ func (o Options) brokerDrain() *cobra.Command {
 func (m *mover) drain(ctx context.Context, ids []int32, p *admin.Proposal) error {
 	err := m.ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
 		for _, b := range p.Brokers {
-			if slices.Contains(ids, b.ID) && b.State == admin.BrokerUp {
-				err = errors.Join(err, a.Cordon(ctx, b.ID, true))
+			if !slices.Contains(ids, b.ID) || b.State == admin.BrokerUnregistered {
+				continue
+			}
+			switch refused := a.Cordon(ctx, b.ID, true); {
+			case b.State == admin.BrokerUp:
+				err = errors.Join(err, refused)
+			case refused != nil: // Apache Kafka takes a broker's settings only from that broker
+				m.warnf("%v; run kbroker broker cordon %d if it returns", refused, b.ID)
 			}
 		}
 		return err

@@ -70,7 +70,7 @@ func (l localCluster) nodes() ([]*localNode, error) {
 		nodes = append(nodes, n)
 	}
 	if len(nodes) == 0 {
-		return nil, fmt.Errorf("there is no cluster in %s; kbroker cluster start makes one", l.dir)
+		return nil, fmt.Errorf("there is no cluster in %s; kbroker cluster start%s makes one", l.dir, l.flag())
 	}
 	slices.SortFunc(nodes, func(a, b *localNode) int { return a.id - b.id })
 	return nodes, nil
@@ -86,7 +86,7 @@ func (l localCluster) choose(ids []string) ([]*localNode, error) {
 	for _, id := range ids {
 		i := slices.IndexFunc(nodes, func(n *localNode) bool { return strconv.Itoa(n.id) == id })
 		if i < 0 {
-			return nil, usagef("there is no node %s; kbroker cluster status%s shows them, and kbroker cluster start --nodes N adds more", id, l.flag())
+			return nil, usagef("there is no node %s; kbroker cluster status%s shows them, and kbroker cluster start --nodes N%[2]s adds more", id, l.flag())
 		}
 		chosen = append(chosen, nodes[i])
 	}
@@ -232,7 +232,8 @@ func (n *localNode) awaitEnd(ctx context.Context) error {
 	for n.running() {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("node %d does not stop: %w; kbroker cluster stop %d --kill ends it", n.id, ctx.Err(), n.id)
+			return fmt.Errorf("node %d does not stop: %w; kbroker cluster stop %d --kill%s ends it",
+				n.id, ctx.Err(), n.id, localCluster{dir: filepath.Dir(n.dir)}.flag())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -20,7 +21,7 @@ func (o Options) logDirCommand() *cobra.Command {
 func (o Options) logDirList() *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the log directories with their size and free space", Args: args(0, 0, "no argument")}
 	return o.logDirReport(c, func(dirs []admin.LogDir) error {
-		tab := newTable(o.Out, "BROKER", "DIRECTORY", "STATE", "REPLICAS", "SIZE", "FREE", "VOLUME")
+		tab := newTable(o.Out, "BROKER", "DIRECTORY", "STATE", "REPLICAS", "SIZE", "FREE", "VOLUME", "STRAYS")
 		for _, d := range dirs {
 			state := "online"
 			if d.Error != "" {
@@ -28,7 +29,11 @@ func (o Options) logDirList() *cobra.Command {
 			} else if d.Cordoned {
 				state = "cordoned"
 			}
-			tab.row(d.Broker, d.Path, state, len(d.Replicas), formatSize(d.Bytes), formatSize(d.UsableBytes), formatSize(d.TotalBytes))
+			strays := "0"
+			if d.Strays > 0 {
+				strays = fmt.Sprintf("%d (%s)", d.Strays, formatSize(d.StrayBytes))
+			}
+			tab.row(d.Broker, d.Path, state, len(d.Replicas), formatSize(d.Bytes), formatSize(d.UsableBytes), formatSize(d.TotalBytes), strays)
 		}
 		return tab.flush()
 	})
@@ -61,6 +66,7 @@ func (o Options) logDirReport(c *cobra.Command, show func([]admin.LogDir) error)
 			if err != nil {
 				return err
 			}
+			a.CountStrays(ctx, dirs)
 			for i, d := range dirs {
 				dirs[i].Replicas = slices.DeleteFunc(d.Replicas, func(l admin.ReplicaLog) bool { return len(texts) > 0 && !in.Lookup(l.Topic, l.Partition) })
 			}

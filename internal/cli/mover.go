@@ -143,11 +143,17 @@ func (m *mover) execute(ctx context.Context, p *admin.Proposal) error {
 		if len(started) == 0 {
 			return refused
 		}
-		p = &admin.Proposal{Moves: started, Obstacles: p.Obstacles}
+		p = &admin.Proposal{Moves: started, Obstacles: p.Obstacles, Leaderless: p.Leaderless}
 	}
 	errs := []error{refused, obstacles(p), m.showPlan(p, true)}
 	switch {
 	case len(started) == 0:
+	case len(p.Leaderless) > 0:
+		for _, tp := range p.Leaderless {
+			m.warnf("%s has no leader, so its move waits for a broker that has the records; kbroker leader elect %s:%d --unclean gives them up",
+				tp, tp.Topic, tp.Partition)
+		}
+		m.warnf(movesGoOn)
 	case m.detach:
 		m.warnf(movesGoOn)
 	default:

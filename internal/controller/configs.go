@@ -45,7 +45,7 @@ func configChanges(res metadata.ConfigResource, from, to map[string]string) []me
 // alterConfig applies ops to the overrides of one resource. With replacing, it starts from no overrides.
 func (v *view) alterConfig(kind kmsg.ConfigResourceType, name string, ops []config.Op, replacing bool) ([]metadata.Record, error) {
 	res := metadata.ConfigResource{Type: metadata.ResourceType(kind), Name: name}
-	if err := v.checkConfigResource(res); err != nil {
+	if err := v.checkConfigResource(res); err != nil && !v.cordonsAbsentBroker(res, ops, replacing) {
 		return nil, err
 	}
 	current := v.img.Config(res.Type, res.Name)

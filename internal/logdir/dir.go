@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
+	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition/checkpoint"
@@ -31,6 +32,7 @@ type Dir struct {
 	clean CleanShutdown
 
 	offline atomic.Pointer[error]
+	strays  strayCount
 
 	space     space
 	ballast   ballast
@@ -41,6 +43,7 @@ func newDir(fsys vfs.FS, path string, lock io.Closer) *Dir {
 	d := &Dir{base: fsys, path: path, lock: lock}
 	d.fs = dirFS{fsys, d}
 	d.space.init()
+	d.strays.added = loop.NewHint()
 	return d
 }
 

@@ -179,6 +179,7 @@ func (d *Dir) Promote(tp model.TopicPartition, path string) (string, error) {
 
 // Mark renames a partition's folder to its name in the given state and returns the new path. Open files stay usable.
 func (d *Dir) Mark(tp model.TopicPartition, path string, s State) (string, error) {
+	defer d.marked(s)
 	return d.rename(tp, path, markedNameOf(tp, s))
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/model"
 )
 
@@ -14,6 +15,7 @@ type DirInfo struct {
 	Err      error // set if the directory is offline
 	Cordoned bool
 	Replicas []ReplicaInfo
+	Strays   logdir.Strays
 	// TotalBytes and UsableBytes describe the volume, and are -1 if unknown. Nothing is usable in a full directory.
 	TotalBytes, UsableBytes int64
 }
@@ -32,7 +34,7 @@ func (s *Store) Describe(filter func(model.TopicPartition) bool) []DirInfo {
 	out, moves := make([]DirInfo, len(s.dirs)), s.moves.all()
 	wanted := func(l *Log) bool { return filter == nil || filter(l.name) }
 	for i, d := range s.dirs {
-		info := DirInfo{Path: d.Path(), Cordoned: s.cordoned(d), TotalBytes: -1, UsableBytes: -1}
+		info := DirInfo{Path: d.Path(), Cordoned: s.cordoned(d), Strays: d.Strays(), TotalBytes: -1, UsableBytes: -1}
 		if err := d.Err(); err != nil {
 			info.Err = fmt.Errorf("%w: %w", kerr.KafkaStorageError, err)
 		} else if total, free, err := d.Usage(); err == nil {

@@ -11,12 +11,14 @@ import (
 func (n *Node) startBackground(ctx context.Context) {
 	n.watchShortages(ctx)
 	n.watchDisks(ctx)
+	n.reportOverridden()
 	if n.quorum != nil {
 		n.watchLoneVoter(ctx)
 	}
 	if n.broker != nil {
 		n.startBalancer(ctx)
 		n.watchBrokers(ctx)
+		n.watchStrays(ctx)
 	}
 }
 

@@ -129,7 +129,7 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 					{"reassign status", 0, nil},
 					{"reassign wait", 0, nil},
 					{"reassign cancel --all", 0, nil},
-					{"broker cordon 2 3", cli.ExitFailed, []string{"cordoned broker 2", "only a running broker"}},
+					{"broker cordon 2 3", 0, []string{"cordoned broker 2", "cordoned broker 3"}},
 					{"broker uncordon 2", 0, nil},
 					{"config alter topic t --set cleanup.policy=delete", 0, nil},
 					{"topic delete-records t:0 --all --execute", 0, nil},

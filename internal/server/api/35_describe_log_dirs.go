@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/logstore"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // DescribeLogDirs (key 35) lists this broker's log directories and the sizes of their replicas (KIP-113).
@@ -35,6 +36,7 @@ func (s *Service) describeLogDirs(_ context.Context, r *Request, q *kmsg.Describ
 		rd.Dir, rd.ErrorCode = dir.Path, protocol.CodeOf(dir.Err)
 		rd.TotalBytes, rd.UsableBytes, rd.IsCordoned = dir.TotalBytes, dir.UsableBytes, dir.Cordoned
 		rd.Topics = logDirTopics(dir.Replicas)
+		private.SetStrays(&rd, dir.Strays.Count, dir.Strays.Bytes)
 		resp.Dirs = append(resp.Dirs, rd)
 	}
 	return resp

@@ -10,8 +10,11 @@ import (
 func incrementalAlterConfigsAPI() API {
 	return API{
 		Key: 44, At: AtAll, Min: 0, Max: 1,
-		Deviations: []string{"Levels of loggers (resource type BROKER_LOGGER) cannot be altered."},
-		serve:      answer((*Service).incrementalAlterConfigs),
+		Deviations: []string{
+			"Levels of loggers (resource type BROKER_LOGGER) cannot be altered.",
+			"Any broker accepts setting another one's `cordoned.log.dirs` to `*`, or deleting it, so that a broker can be cordoned while it is down.",
+		},
+		serve: answer((*Service).incrementalAlterConfigs),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // DescribeCluster (key 60) lists the brokers (KIP-700).
@@ -81,6 +82,9 @@ func (s *Service) listBrokers(r *Request, q *kmsg.DescribeClusterRequest, img *m
 		}
 		rb := kmsg.NewDescribeClusterResponseBroker()
 		rb.NodeID, rb.Host, rb.Port, rb.Rack, rb.IsFenced = e.id, e.host, e.port, e.rack, b.Fenced
+		if img.Cordoned(b.ID) {
+			private.SetCordoned(&rb)
+		}
 		resp.Brokers = append(resp.Brokers, rb)
 	}
 }

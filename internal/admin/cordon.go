@@ -1,0 +1,73 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// Cordon closes all log directories of a broker for new replicas, or opens them again (KIP-1066). The broker may be down.
+// The setting stays with the id, also when the broker is removed.
+func (c *Client) Cordon(ctx context.Context, id int32, closed bool) error {
+	cluster, err := c.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	b := cluster.Broker(id)
+	if b == nil {
+		return NoSuchBroker(id)
+	}
+	op := setOrDelete(metadata.CordonKey, "*")
+	if !closed {
+		op = setOrDelete(metadata.CordonKey, "")
+	}
+	if b.State == BrokerUp {
+		if !closed && c.cordonedByFile(ctx, id) {
+			op.Op, op.Value = kmsg.IncrementalAlterConfigOpSet, new("")
+		}
+		return alterConfigs(ctx, c.Kgo, brokerResource(id, op))
+	}
+	// The client would send the request to the broker that it names.
+	up := slices.IndexFunc(cluster.Brokers, func(b Broker) bool { return b.State == BrokerUp })
+	if up < 0 {
+		return fmt.Errorf("broker %d is %s, and no other broker answers", id, b.State)
+	}
+	if err := alterConfigs(ctx, c.Kgo.Broker(int(cluster.Brokers[up].ID)), brokerResource(id, op)); err != nil {
+		return fmt.Errorf("broker %d is %s, and the cluster does not change its settings for it: %w", id, b.State, err)
+	}
+	return nil
+}
+
+// cordonedByFile reports whether a running broker would stay cordoned without its dynamic config. It returns false if the
+// user may not read that.
+func (c *Client) cordonedByFile(ctx context.Context, id int32) bool {
+	req := kmsg.DescribeConfigsRequest{IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(id), ConfigNames: []string{metadata.CordonKey}},
+	}}
+	resp, err := req.RequestWith(ctx, c.Kgo)
+	if err != nil || len(resp.Resources) != 1 || len(resp.Resources[0].Configs) != 1 {
+		return false
+	}
+	return slices.ContainsFunc(resp.Resources[0].Configs[0].ConfigSynonyms, func(s kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) bool {
+		return s.Source == kmsg.ConfigSourceStaticBrokerConfig && orEmpty(s.Value) != ""
+	})
+}
+
+// FindCordoned sets Broker.Cordoned also for running brokers that are cordoned by their own file or by a list of
+// directories. It skips those that the user may not ask.
+func (c *Client) FindCordoned(ctx context.Context, cluster *Cluster) {
+	var running []int32
+	for _, b := range cluster.Brokers {
+		if b.State == BrokerUp && !b.Cordoned {
+			running = append(running, b.ID)
+		}
+	}
+	for id, dirs := range c.describeDirs(ctx, running) {
+		isOpen := func(d kmsg.DescribeLogDirsResponseDir) bool { return !d.IsCordoned }
+		cluster.Broker(id).Cordoned = len(dirs) > 0 && !slices.ContainsFunc(dirs, isOpen)
+	}
+}

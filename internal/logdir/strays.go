@@ -1,0 +1,100 @@
+package logdir
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/vfs"
+)
+
+// Strays sums up the partition directories that were set aside because the cluster does not know them. Only an operator
+// removes them.
+type Strays struct {
+	Count int
+	Bytes int64
+}
+
+// strayCount is the last result of CountStrays.
+type strayCount struct {
+	total atomic.Pointer[Strays]
+	// added is woken when a partition directory becomes a stray.
+	added loop.Hint
+}
+
+// strayInterval is how soon the removal of a stray is noticed.
+const strayInterval = 5 * time.Second
+
+// Strays answers from memory. It returns zeros unless CountStrays runs.
+func (d *Dir) Strays() Strays {
+	if s := d.strays.total.Load(); s != nil {
+		return *s
+	}
+	return Strays{}
+}
+
+// marked notes that a partition directory may have been given a state.
+func (d *Dir) marked(s State) {
+	if s == Stray {
+		d.strays.added.Wake()
+	}
+}
+
+// CountStrays keeps Strays up to date until ctx ends. Without strays it does nothing after a first listing.
+func (d *Dir) CountStrays(ctx context.Context) {
+	sizes := map[string]int64{} // by name
+	for listed := false; d.Err() == nil; {
+		if !listed {
+			listed = d.findStrays(sizes) == nil
+		}
+		maps.DeleteFunc(sizes, func(name string, _ int64) bool {
+			_, err := d.fs.Stat(filepath.Join(d.path, name))
+			return errors.Is(err, fs.ErrNotExist)
+		})
+		total := Strays{Count: len(sizes)}
+		for _, size := range sizes {
+			total.Bytes += size
+		}
+		d.strays.total.Store(&total)
+		var again <-chan time.Time
+		if len(sizes) > 0 || !listed {
+			again = time.After(strayInterval)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-d.strays.added:
+			listed = false
+		case <-again:
+		}
+	}
+	d.strays.total.Store(nil)
+}
+
+// findStrays adds the strays that sizes lacks. Their contents do not change, so each is measured once.
+func (d *Dir) findStrays(sizes map[string]int64) error {
+	names, err := vfs.ReadNames(d.fs, d.path)
+	for _, name := range names {
+		if _, known := sizes[name]; !known && strings.HasSuffix(name, suffixes[Stray]) && markedName.MatchString(name) {
+			sizes[name] = d.sizeOfFiles(filepath.Join(d.path, name))
+		}
+	}
+	return err
+}
+
+// sizeOfFiles adds up the files of a partition directory, as far as it can be read.
+func (d *Dir) sizeOfFiles(path string) (bytes int64) {
+	entries, _ := d.fs.ReadDir(path) // the size is only shown
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && !e.IsDir() {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}

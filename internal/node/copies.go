@@ -36,7 +36,8 @@ var errCopy = errors.New("these directories are a copy, which must not take the 
 func (n *Node) checkMovedController(ctx context.Context) error {
 	c, d := &n.o.Config.Node, n.disk()
 	address, id := recovery.ControllerAddress(c), d.ReadIdentity()
-	if address == "" || address == id.Controller {
+	sameQuorum := slices.Equal(id.Quorum, c.BootstrapServers)
+	if address == "" || address == id.Controller && sameQuorum {
 		return nil
 	}
 	o := n.quorumOptions()
@@ -45,14 +46,18 @@ func (n *Node) checkMovedController(ctx context.Context) error {
 		return nil //nolint:nilerr // opening the log reports it
 	}
 	if old := n.formerControllerAddress(stored.Image); old != "" && len(stored.Image.Controllers()) > 1 {
+		var remembered []*metadata.Controller
+		if sameQuorum && len(id.Quorum) > 0 { // the quorum may have left the configured addresses, which nobody has changed
+			remembered = stored.Image.Controllers()
+		}
 		err := n.withoutQuorum(stored.Image, unmarkedView{n, func() *metadata.Image { return stored.Image }}, func() error {
-			return n.confirmMove(ctx, old)
+			return n.confirmMove(ctx, old, remembered)
 		})
 		if err != nil {
 			return err
 		}
 	}
-	id.Controller, id.Copy = address, false
+	id.Controller, id.Quorum, id.Copy = address, c.BootstrapServers, false
 	n.saveIdentity(id)
 	return nil
 }
@@ -71,7 +76,7 @@ func (n *Node) formerControllerAddress(img *metadata.Image) string {
 }
 
 // confirmMove returns nil if this controller is the one that was at the old address.
-func (n *Node) confirmMove(ctx context.Context, old string) error {
+func (n *Node) confirmMove(ctx context.Context, old string, remembered []*metadata.Controller) error {
 	c := n.o.Config
 	pool := peer.NewPool(n.controllerPeerOptions())
 	a := askRecovery(ctx, pool, old, &private.RecoveryRequest{}, c.Controller.RequestTimeout)
@@ -92,16 +97,16 @@ func (n *Node) confirmMove(ctx context.Context, old string) error {
 		waiting, cancel = n.withJoinTimeout(ctx)
 		defer cancel()
 	}
-	img, err := n.fetchImage(waiting)
+	img, err := n.fetchImage(waiting, remembered)
 	if err != nil {
 		return fmt.Errorf("%s: %w", why, err)
 	}
 	return n.refuseCopy(ctx, img, n.formerControllerAddress(img))
 }
 
-// fetchImage returns the current metadata of the controllers that the configuration names.
-func (n *Node) fetchImage(ctx context.Context) (*metadata.Image, error) {
-	d := controlnet.NewDirectory(&n.o.Config.Node, nil, func() []*metadata.Controller { return nil })
+// fetchImage returns the current metadata of the controllers that the configuration names, or of further ones.
+func (n *Node) fetchImage(ctx context.Context, further []*metadata.Controller) (*metadata.Image, error) {
+	d := controlnet.NewDirectory(&n.o.Config.Node, nil, func() []*metadata.Controller { return further })
 	source := controlnet.NewMetadata(n.controllerPeerOptions(), d, n.knownCluster, n.o.Config.Controller.RequestTimeout, n.log.Named("metadata"))
 	defer source.Close()
 	observer := quorum.NewObserver(quorum.ObserverOptions{NodeID: -1, Source: source, Wait: time.Second, Logger: n.log.Named("metadata")})

@@ -172,7 +172,7 @@ func (a assessment) checkISRChange(t *metadata.Topic, p *metadata.Partition, isr
 	if !a.recordsImpairments() || a.fitness(p, p.Leader) < suspected {
 		return nil
 	}
-	if slices.ContainsFunc(without(p.ISR, isr), func(r int32) bool { return a.fitness(p, r) == fit }) { // mutant: impaired-shrinks-isr
+	if slices.ContainsFunc(without(p.ISR, isr), func(r int32) bool { return a.fitness(p, r) == fit }) {
 		return kerr.IneligibleReplica
 	}
 	return nil

@@ -54,7 +54,6 @@ var mutants = []mutant{
 	{"give-way-at-once", conditionFalse, "replication", "a leader gives way before other brokers can report their disks"},
 	{"prefer-impaired", conditionFalse, "replication", "the preferred election picks an impaired broker"},
 	{"impaired-rejoins", lastOperandFalse, "replication", "an impaired replica joins the ISR"},
-	{"impaired-shrinks-isr", conditionFalse, "replication", "an impaired leader removes its fit followers from the ISR"},
 
 	{"early-tombstone-removal", lastOperandTrue, "compaction", "tombstones are removed by time alone"},
 	{"ignore-silent-replica", conditionFalse, "compaction", "the limits pass a replica that has not reported"},

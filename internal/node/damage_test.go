@@ -239,10 +239,12 @@ func TestCoordinatorLoadsOnlyAWholeLog(t *testing.T) {
 		})
 		time.Sleep(5 * time.Second)
 		c.expectCommand(0, "leader elect")
-		c.nodes[2].flipBit("/data/__consumer_offsets-0/00000000000000000000.log", 1)
 		require.NoError(t, c.nodes[3].stop())
+		require.NoError(t, c.nodes[2].stop())
+		c.nodes[2].flipBit("/data/__consumer_offsets-0/00000000000000000000.log", 0)
+		require.NoError(t, c.nodes[2].start())
 		c.expectCommand(1, "group describe g --timeout 10s")
-		c.expectCommand(1, "health", "offsets 1 to 1 of __consumer_offsets-0")
+		c.expectCommand(1, "health", "offsets 0 to 0 of __consumer_offsets-0")
 
 		require.NoError(t, c.nodes[3].start())
 		time.Sleep(time.Minute)
@@ -252,7 +254,7 @@ func TestCoordinatorLoadsOnlyAWholeLog(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, int64(9), offsets["t"][0].At)
 		})
-	}, "offsets.topic.num.partitions=1")
+	}, "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=2")
 }
 
 func TestScrubCoversTheMetadataLog(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
-	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -63,8 +62,10 @@ func (s *stream) consumeAfterFaults(c *client) {
 }
 
 func (w *world) flipWhileRunning(n *node) func() {
-	if tp, ok := w.hostedBy(n); ok {
-		n.flipInBatch(tp)
+	for range 1 + w.rng.IntN(6) {
+		if tp, ok := w.hostedBy(n); ok {
+			n.flipInBatch(tp)
+		}
 	}
 	return nil
 }
@@ -76,9 +77,9 @@ func (w *world) damageWhileDown(n *node) func() {
 		n.kill()
 	}
 	return func() {
-		for range 1 + w.rng.IntN(3) {
+		for range 1 + w.rng.IntN(10) {
 			if tp, ok := w.hostedBy(n); ok && n.life == nil {
-				pick(w, n.flipInBatch, n.flipInBatch, n.loseSegment, n.damageOtherFile)(tp)
+				pick(w, n.flipInBatch, n.loseSegment, n.damageOtherFile)(tp)
 			}
 		}
 		n.restart()
@@ -177,9 +178,10 @@ func (n *node) loseSegment(tp model.TopicPartition) {
 	}
 }
 
-// damageOtherFile flips a bit in a file that holds no records, or removes it.
+// damageOtherFile flips a bit in a file that holds no records, or removes it. The manifest is spared: it is the only proof
+// that a segment is lost, and a loss of both looks like retention.
 func (n *node) damageOtherFile(tp model.TopicPartition) {
-	path, data := n.someFile(filepath.Join(logDir, tp.String()), "index", ".snapshot", "-checkpoint", seglog.ManifestFile)
+	path, data := n.someFile(filepath.Join(logDir, tp.String()), "index", ".snapshot", "-checkpoint")
 	if n.w.chance(250) {
 		path, data = n.someFile(logDir, "-offset-checkpoint")
 	}

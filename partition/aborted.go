@@ -125,7 +125,7 @@ func (p *Partition) committedEnd(from, upper int64) (int64, error) {
 			continue
 		}
 		settled, err := p.settledBelow(d)
-		if err == nil && from >= settled { // mutant: expose-unsettled
+		if err == nil && from >= settled {
 			err = &DamageError{d}
 		}
 		return min(upper, settled), err

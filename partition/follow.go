@@ -64,7 +64,7 @@ func (p *Partition) checkSuccessor(r *run, rest []byte) error {
 	if next.Magic() != record.Magic {
 		return nil // it is refused next
 	}
-	if r.base > p.LogEndOffset() && next.BaseOffset() < r.end { // mutant: follow-falling-offsets
+	if r.base > p.LogEndOffset() && next.BaseOffset() < r.end {
 		return p.refuse(r.end, fmt.Errorf("offset %d is followed by offset %d", r.end-1, next.BaseOffset()))
 	}
 	if next.LeaderEpoch() < r.epoch && next.LeaderEpoch() >= max(0, p.LatestEpoch()) {
@@ -124,7 +124,7 @@ func (p *Partition) acceptGapLocked(base int64) error {
 		return nil
 	}
 	limit := p.checks.gapLimit.Load()
-	if base > limit { // mutant: follow-any-gap
+	if base > limit {
 		refused := p.refuse(base, fmt.Errorf("the leader sent offset %d, and compaction cannot explain the gap", base))
 		refused.Gap = true
 		return refused

@@ -207,7 +207,7 @@ func (p *Partition) readEpochs(m *manifest, hasFile bool) error {
 	if m == nil {
 		return nil
 	}
-	p.mu.epochs = m.mergeEpochs(&file) // mutant: trust-epoch-file
+	p.mu.epochs = m.mergeEpochs(&file)
 	if !sameEpochs(p.mu.epochs, file, m.Start) {
 		p.mu.epochsUnsaved, p.mu.dirty = true, true
 	}

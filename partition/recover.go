@@ -179,7 +179,7 @@ func tornTail(segs []*segment.Segment, h segment.Hole) error {
 			return err
 		}
 	}
-	if torn { // mutant: cut-at-damage
+	if torn {
 		return errTorn
 	}
 	return nil
@@ -199,7 +199,7 @@ func (o *opening) withLostTail(segs []*segment.Segment, holes []segment.Hole, en
 	switch {
 	case badBytes:
 		holes[len(holes)-1].To = max(end, to)
-	case end < min(to, o.end): // mutant: ignore-lost-tail
+	case end < min(to, o.end):
 		holes = append(holes, segment.Hole{From: end, To: to, Pos: size, End: size,
 			Cause: "the last records are missing: a file was cut short or removed"})
 	default:

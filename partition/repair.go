@@ -297,7 +297,7 @@ func (r *repair) newSourceCheck(from int64, h segment.Hole) (*sourceCheck, error
 
 func (c *sourceCheck) batch(b record.Batch, err error) error {
 	if err == nil {
-		err = b.VerifyCRC() // mutant: unverified-repair
+		err = b.VerifyCRC()
 	}
 	if err == nil && (b.BaseOffset() < c.floor || b.LastOffset() < c.next || b.LastOffset() >= c.limit) {
 		err = fmt.Errorf("a batch of offsets %d to %d does not fit between %d and %d", b.BaseOffset(), b.LastOffset(), c.next, c.limit)
@@ -387,7 +387,7 @@ func (r *repair) correctLater(ctx context.Context) error {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if saved != nil && r.agreesWith(saved) { // mutant: stale-after-repair
+		if saved != nil && r.agreesWith(saved) {
 			break
 		}
 		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})

@@ -43,7 +43,7 @@ type leaderChecks struct {
 // compacted, a gap is damage unless the leader has checked it.
 func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64) {
 	limit := leadersHighWatermark
-	if !l.Config().CleanupCompact { // mutant: copy-any-gap
+	if !l.Config().CleanupCompact {
 		limit = min(limit, p.checks.gapsBelow)
 	}
 	l.LimitGaps(limit)
@@ -53,7 +53,7 @@ func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64)
 // confirms. A leader that has lost its tail or its epochs does not.
 func (p *followed) checkTruncation(o partition.Offsets, to int64) error {
 	cleared := p.checks.cleared != nil && p.checks.cleared.offset == to
-	if max(to, o.LogStart) < o.HighWatermark && !cleared { // mutant: truncate-unchecked
+	if max(to, o.LogStart) < o.HighWatermark && !cleared {
 		cause := fmt.Errorf("the leader lacks the committed offsets %d to %d", to, o.HighWatermark-1)
 		return &suspicion{offset: to, truncates: true, cause: cause}
 	}

@@ -110,7 +110,7 @@ func (r *RangeReader) readFrom(ctx context.Context, s Source, want *Range, from 
 		return Piece{}, fmt.Errorf("its response to offsets %d to %d ends at %d", from, want.To, a.Next)
 	case lacks:
 		return piece, ErrNoCopy
-	case want.sharesHistory(&a): // mutant: foreign-history
+	case want.sharesHistory(&a):
 	case s.InSync:
 		return Piece{}, ErrOtherHistory
 	default: // it has missed an election

@@ -33,10 +33,10 @@ func (b *Broker) checkForFollower(req *private.CheckRequest) (gapsBelow int64, e
 	if req.Truncates { // the end of an epoch shows in the batches on both sides of it
 		from--
 	}
-	if err := r.check(from, max(req.End, req.Offset+1)); err != nil { // mutant: leader-trusts-itself
+	if err := r.check(from, max(req.End, req.Offset+1)); err != nil {
 		return 0, err
 	}
-	if req.Truncates { // mutant: short-leader-stays
+	if req.Truncates {
 		// No election leaves a member of the ISR or ELR with committed records that the leader lacks. Whichever of the two logs is wrong,
 		// the follower's holds everything that was committed, so it is safe to let it lead.
 		r.resign(fmt.Sprintf("broker %d has committed records from offset %d on that this log lacks", req.Replica, req.Offset),
@@ -118,7 +118,7 @@ func (r *replica) noteRead(offset int64) {
 	watched, since := w.offset.Load(), w.since.Load()
 	age := now - time.Duration(since)
 	switch {
-	case offset == watched && since != 0 && age >= stuckAfter: // mutant: stuck-consumer
+	case offset == watched && since != 0 && age >= stuckAfter:
 		if r.b.damage.suspect(suspectedRead{r, offset}, now) {
 			w.since.Store(int64(now))
 		}

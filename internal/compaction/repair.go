@@ -12,7 +12,7 @@ func (r *Replica) Repairing(from int64) {
 	if before <= from {
 		return
 	}
-	r.mu.machine.Repairing(from) // mutant: stale-progress
+	r.mu.machine.Repairing(from)
 	h := r.historyLocked()
 	h.surveyed, h.idle.searchedTo, h.idle.cleanTo = false, min(h.idle.searchedTo, from), max(h.idle.cleanTo, before)
 	r.saveProgressLocked()

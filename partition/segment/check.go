@@ -226,7 +226,7 @@ func (c *Checker) judgeEpoch(h *record.Header) (cause string) {
 	switch got := h.LeaderEpoch; {
 	case got == want:
 		return ""
-	case certain: // mutant: trust-batch-epoch
+	case certain:
 		return fmt.Sprintf("the batch at offset %d has leader epoch %d instead of %d", h.BaseOffset, got, want)
 	case got == model.NoEpoch: // written before Kafka had epochs
 		return ""

@@ -78,6 +78,12 @@ var mutants = []mutant{
 	{"no-reopen", conditionTrue, "disks", "a log that could not be created on a full disk stays offline"},
 	{"full-disk-ends-quorum", conditionTrue, "disks", "a controller ends when its disk is full"},
 
+	{"silent-follower", skipStatement, "damage", "a follower does not tell the leader about a bad batch"},
+	{"corrupt-while-repairable", lastOperandTrue, "damage", "consumers get CORRUPT_MESSAGE although a replica has the records"},
+	{"ignore-lost-start", conditionFalse, "damage", "a lost first segment raises the log start"},
+	{"skip-damage", conditionFalse, "damage", "a read skips a hole"},
+	{"ignore-missing-segment", conditionFalse, "damage", "a missing segment counts as a gap"},
+
 	{"undead-topic", skipStatement, "topics", "a deleted topic keeps its name"},
 }
 

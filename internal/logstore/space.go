@@ -102,7 +102,7 @@ func (l *Log) cutFirstSegment() {
 		return
 	}
 	d, p := l.dir(), l.Partition()
-	freed, err := p.CutFirstSegment(time.Now(), max(0, d.Room(logdir.Compact))+d.Ballast()/2)
+	freed, err := p.CutFirstSegment(time.Now(), max(0, d.Room(logdir.Compact))+d.Ballast()/4*3)
 	if l.EndRewrite(); freed == 0 && err == nil {
 		return
 	}

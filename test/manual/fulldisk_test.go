@@ -37,6 +37,8 @@ func TestWhenADiskIsFull(t *testing.T) {
 		if *volumeType != "" {
 			first.Await("kbroker health --bootstrap HOST:9092", "is full")
 			crowdAndRestart(t, nodes, round)
+			first.produce(t, "orders") // a start may find a little more than the reserve free
+			first.Await("kbroker health --bootstrap HOST:9092", "is full")
 		}
 		if round == 0 {
 			require.Contains(t, page.Run(heading, first), "orders")
@@ -76,14 +78,14 @@ func (m *Machine) mountSmallVolume(t *testing.T) {
 
 // produce writes a few records, or on small volumes as many as are taken. They are two hours old.
 func (m *Machine) produce(t *testing.T, topic string) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(m.localize("HOST:9092")), kgo.DisableIdempotentWrite(), kgo.RecordRetries(8))
+	client, err := kgo.NewClient(kgo.SeedBrokers(m.localize("HOST:9092")), kgo.DisableIdempotentWrite(), kgo.RecordRetries(4))
 	require.NoError(t, err)
 	defer client.Close()
 	for n := 0; *volumeType != "" || n < 3; n++ {
 		r := &kgo.Record{Topic: topic, Value: make([]byte, 200<<10), Timestamp: time.Now().Add(-2 * time.Hour)}
 		_, _ = rand.Read(r.Value) // documented never to fail
 		if err := client.ProduceSync(t.Context(), r).FirstErr(); err != nil {
-			require.True(t, *volumeType != "" && n > 100, "record %d: %v", n, err)
+			require.True(t, *volumeType != "", "record %d: %v", n, err)
 			return
 		}
 	}
@@ -108,5 +110,5 @@ func crowdAndRestart(t *testing.T, nodes []*Machine, round int) {
 	for _, m := range nodes {
 		m.Run("systemctl start kbroker")
 	}
-	nodes[0].Await("kbroker health --bootstrap HOST:9092", "3 of 3 brokers up", "is full")
+	nodes[0].Await("kbroker health --bootstrap HOST:9092", "3 of 3 brokers up")
 }

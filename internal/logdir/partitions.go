@@ -163,7 +163,9 @@ func (d *Dir) create(tp model.TopicPartition, name string, topicID model.UUID) (
 		err = d.fs.SyncDir(d.path)
 	}
 	if vfs.IsPassing(err) { // the partition may be created in another directory, and must not be found in two
-		_ = d.fs.Remove(filepath.Join(path, checkpoint.TopicIDFile))
+		id := filepath.Join(path, checkpoint.TopicIDFile)
+		_ = d.fs.Remove(id)
+		_ = d.fs.Remove(vfs.TempName(id))
 		_ = d.fs.Remove(path)
 	}
 	if err != nil {

@@ -143,10 +143,6 @@ func TestEnvelopeTellsWhoAsks(t *testing.T) {
 func TestEveryKeyHasAMessageAndAName(t *testing.T) {
 	for key := FirstKey + 1; key < KeysEnd; key++ {
 		m := New(key)
-		if m == nil { // not every number is in use
-			require.Equal(t, "Unknown", Name(key))
-			continue
-		}
 		require.Equal(t, key, m.Key())
 		require.Equal(t, key, m.ResponseKind().Key())
 		require.Equal(t, key, m.ResponseKind().RequestKind().Key())
@@ -165,9 +161,6 @@ func FuzzMessages(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for key := FirstKey + 1; key < KeysEnd; key++ {
 			req := New(key)
-			if req == nil {
-				continue
-			}
 			if req.ReadFrom(b) == nil {
 				again := New(key)
 				require.NoError(t, again.ReadFrom(req.AppendTo(nil)))

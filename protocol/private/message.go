@@ -21,11 +21,11 @@ const (
 	KeyHandover           = FirstKey + 6
 	KeyDescribeHandover   = FirstKey + 7
 	KeyDescribeProblems   = FirstKey + 8
-	KeyScrub              = FirstKey + 11
-	KeyRecovery           = FirstKey + 14
+	KeyScrub              = FirstKey + 9
+	KeyRecovery           = FirstKey + 10
 
 	// KeysEnd is one more than the last private key.
-	KeysEnd = FirstKey + 15
+	KeysEnd = FirstKey + 11
 )
 
 // New returns an empty request for a private key, and nil for any other key.

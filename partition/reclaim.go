@@ -57,11 +57,13 @@ func (p *Partition) findCut(s *segment.Segment, now time.Time, least int64) (at 
 	if err != nil || keep <= s.Base() {
 		return at, err
 	}
-	at, _, err = s.Find(keep)
-	if err == nil && p.damageBefore(at.Header.BaseOffset) != nil { // other replicas may have to keep the lost records
-		return segment.Found{}, nil
+	if at, _, err = s.Find(keep); err != nil {
+		return at, err
 	}
-	return at, err
+	if damaged := p.damageBefore(at.Header.BaseOffset) != nil; damaged { // other replicas may have to keep the lost records
+		at = segment.Found{}
+	}
+	return at, nil
 }
 
 // expiredBelow returns the offset below which retention allows to delete the records of the first segment.

@@ -63,8 +63,9 @@ func (p *followed) checkTruncation(o partition.Offsets, to int64) error {
 // suspectEpochs returns a suspicion if the epoch of the first batch explains why nothing was appended. No checksum covers it.
 func suspectEpochs(l *partition.Partition, leaderEpoch int32, batches []byte, refusal error) error {
 	h, err := record.ParseHeader(batches)
+	readable := err == nil
 	switch end, latest := l.LogEndOffset(), l.LatestEpoch(); {
-	case err != nil:
+	case !readable:
 	case refusal == nil && h.LeaderEpoch > leaderEpoch: // or the leadership has moved
 		return &suspicion{offset: end, cause: fmt.Errorf("the leader of epoch %d sent a batch of epoch %d", leaderEpoch, h.LeaderEpoch)}
 	case errors.Is(refusal, kerr.CorruptMessage) && 0 <= h.LeaderEpoch && h.LeaderEpoch < latest:

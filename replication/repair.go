@@ -101,7 +101,7 @@ func (r *RangeReader) readFrom(ctx context.Context, s Source, want *Range, from 
 	piece := Piece{Next: a.Next, Batches: a.Batches, Source: s.Broker}
 	lacks := a.ErrorCode == kerr.CorruptMessage.Code || a.ErrorCode == kerr.OffsetOutOfRange.Code
 	switch {
-	case a.ErrorCode != 0 && !(lacks && a.Verified):
+	case a.ErrorCode != 0 && (!lacks || !a.Verified):
 		return Piece{}, fmt.Errorf("it answers %w", kerr.ErrorForCode(a.ErrorCode))
 	case !a.Verified:
 		piece.Batches, piece.Next, err = gaplessPrefix(a.Batches, want, from)

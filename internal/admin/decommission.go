@@ -37,8 +37,8 @@ func (c *Client) RemoveBroker(ctx context.Context, id int32, force bool) error {
 	if err := c.UnregisterBroker(ctx, id); err != nil {
 		return err
 	}
-	switch q, err := c.Quorum(ctx); {
-	case err != nil || q.Voter(id) == nil:
+	switch q, _ := c.Quorum(ctx); { // the broker is removed, so a failure costs only the hint
+	case q == nil || q.Voter(id) == nil:
 	case q.Static():
 		c.warnf("node %d is still a voter of the metadata quorum, whose voters are fixed; run a controller with its id and address", id)
 	default:

@@ -26,6 +26,10 @@ func TestKeysFlaggedActsAreRead(t *testing.T) {
 	read := fieldsRead(t, modulePath+"config")
 	read["Topic.SegmentAge"] = read["Topic.MaxSegmentAge"] // the log reads it through this method
 	read["FailureDetection.Enable"] = read["Config.DetectsFailedBrokers"]
+	read["Log.ProducerIDs"] = read["Log.MaxProducerIDs"]
+	read["Groups.StateBytes"] = read["Groups.MaxStateBytes"]
+	read["Transactions.StateBytes"] = read["Transactions.MaxStateBytes"]
+	read["Sockets.SessionPartitions"] = read["Sockets.MaxSessionPartitions"]
 	topic := keyFields(reflect.TypeFor[config.Topic]())
 	for key, field := range topic {
 		k := config.LookupKey(config.ResourceTopic, key)

@@ -132,7 +132,7 @@ func TestShareAcknowledgementFailsUntilItIsStored(t *testing.T) {
 		r.net.HealAll()
 		time.Sleep(10 * time.Second)
 		require.Contains(r, r.command("describe g"), "lag 0\n")
-	})
+	}, "failure.detection.enable=false") // the leader that nobody reaches must stay, with the acknowledgement in its memory
 }
 
 // Dynamic keys: share.record.lock.duration.ms, share.renew.acknowledge.enable, share.partition.max.record.locks

@@ -46,8 +46,9 @@ func (c *cluster) longestWriteDuring(topic string, pause time.Duration, job func
 func TestOtherTopicsNeverMakeAWriteWaitForATimer(t *testing.T) {
 	// The write, its fetch and their answers take a millisecond each. It may just have missed the answer to an earlier fetch.
 	const messages = 6 * time.Millisecond
-	// Between rare writes a fetch waits long enough to be interrupted. The follower then connects again and asks for the versions.
-	limits := map[time.Duration]time.Duration{time.Millisecond: messages, 53 * time.Millisecond: messages + 4*time.Millisecond}
+	// Between rare writes a fetch waits long enough to be interrupted. The follower then connects again, and asks for the
+	// versions and the cluster id: three more round trips.
+	limits := map[time.Duration]time.Duration{time.Millisecond: messages, 53 * time.Millisecond: messages + 6*time.Millisecond}
 	const topics = 30
 	jobs := map[string]func(*cluster, context.Context, *kadm.Client){
 		"topics are made and deleted": func(c *cluster, ctx context.Context, a *kadm.Client) {

@@ -163,6 +163,7 @@ func TestReadersOutliveTheirSegment(t *testing.T) {
 		fill(t, s, int64(100*i), 2)
 		segs = append(segs, s)
 	}
+	c.Trim() // files with unwritten data are closed in the background
 	open, limit := c.Usage()
 	require.LessOrEqual(t, open, limit)
 	slice, err := segs[0].Slice(0, int(segs[0].Size()))

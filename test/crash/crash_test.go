@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -281,8 +282,11 @@ func TestFullDisk(t *testing.T) {
 	}
 	require.Positive(t, acked)
 	require.NoError(t, os.Remove(ballast))
-	r, err := c.ProduceSync(context.Background(), &kgo.Record{Value: []byte("room again")}).First()
-	require.NoError(t, err, "%s", &p.log)
+	var r *kgo.Record
+	require.EventuallyWithT(t, func(t *assert.CollectT) { // a full directory looks for room once a second
+		r, err = c.ProduceSync(context.Background(), &kgo.Record{Value: []byte("room again")}).First()
+		require.NoError(t, err, "%s", &p.log)
+	}, time.Minute, 100*time.Millisecond)
 	require.Equal(t, acked, r.Offset, fmt.Sprintf("what was refused left nothing behind:\n%s", &p.log))
 	require.Zero(t, p.terminate())
 }

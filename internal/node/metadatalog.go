@@ -81,8 +81,8 @@ func (n *Node) whyNotStarted() error {
 // withMetadataTimeout is withJoinTimeout for the first metadata. The time for which empty voters wait for each other does not count.
 func (n *Node) withMetadataTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	c := n.o.Config
-	// The voters are in the configuration, or were named when the directory was formatted.
-	severalVoters := len(c.Node.Voters) > 1 || n.quorum != nil && len(n.quorum.Voters()) > 1
+	// The voters are in the configuration, or may have been named when the directory was formatted.
+	severalVoters := len(c.Node.Voters) > 1 || n.quorum != nil && n.knownCluster() != "" && !c.Node.Standalone
 	mayBeFirstStart := severalVoters && (c.Node.Controller || n.knownCluster() == "") && n.startedEmpty()
 	if limit := c.Controller.RegistrationTimeout; limit > 0 && mayBeFirstStart {
 		return context.WithTimeout(ctx, limit+c.Controller.FoundingTimeout)

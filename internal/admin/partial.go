@@ -20,7 +20,7 @@ import (
 
 // The helpers in this file make do with the brokers that are up (invariant 1).
 
-// lookupRetries bounds retryCoordinatorLookup.
+// lookupRetries bounds the repeats of a lookup that went to a broker that is down.
 const lookupRetries = 3
 
 // retryCoordinatorLookup repeats a group request that failed because its coordinator was looked up at a broker that is
@@ -58,10 +58,23 @@ func OffsetRanges(ctx context.Context, adm *kadm.Client, topics []string) (start
 	defer cancel()
 	var wg sync.WaitGroup
 	var startErr error
-	wg.Go(func() { starts, startErr = perPartition(adm.ListStartOffsets(ctx, topics...)) })
-	ends, err = perPartition(adm.ListEndOffsets(ctx, topics...))
+	wg.Go(func() { starts, startErr = listAroundDeadBroker(ctx, adm.ListStartOffsets, topics) })
+	ends, err = listAroundDeadBroker(ctx, adm.ListEndOffsets, topics)
 	wg.Wait()
 	return starts, ends, cmp.Or(err, startErr)
+}
+
+// listAroundDeadBroker repeats a listing whose request for metadata went to a broker that is down. The client tries only one other
+// broker, and while a second request is under way its turn may come to the same one again.
+func listAroundDeadBroker(
+	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics []string,
+) (kadm.ListedOffsets, error) {
+	for attempt := 0; ; attempt++ {
+		listed, err := perPartition(list(ctx, topics...))
+		if !errors.As(err, new(*net.OpError)) || attempt == lookupRetries {
+			return listed, err
+		}
+	}
 }
 
 // OffsetsAfter is OffsetRanges for the first offsets at or after a time.

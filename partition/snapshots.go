@@ -241,23 +241,32 @@ func (p *Partition) replay(producers *producer.State, from, end int64) error {
 // replayBatch applies one batch to the producer state without touching the transaction index.
 func replayBatch(producers *producer.State, s *segment.Segment, f segment.Found) error {
 	h := &f.Header
+	var b record.Batch
+	if h.IsControl() || !continuesProducer(producers, h) {
+		var err error
+		if b, err = s.ReadBatch(f, nil); errors.Is(err, record.ErrCorrupt) { // it is a hole from here on
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
 	if !h.IsControl() {
-		b := headerBatch(h)
-		producers.Append(&b)
+		producers.Append(new(headerBatch(h)))
 		return nil
-	}
-	b, err := s.ReadBatch(f, nil)
-	if errors.Is(err, record.ErrCorrupt) { // it is a hole from here on
-		return nil
-	}
-	if err != nil {
-		return err
 	}
 	m, ok, err := markerBatch(b)
 	if ok {
 		producers.AppendMarker(&m)
 	}
 	return err
+}
+
+// continuesProducer reports whether a data batch is just the next one of a known producer, so that a replay can go by its header.
+// Any other batch is verified first. A flipped bit could otherwise open a transaction that never ends, or fence a producer.
+func continuesProducer(producers *producer.State, h *record.Header) bool {
+	known, ok := producers.Get(h.ProducerID)
+	return ok && known.Epoch == h.ProducerEpoch && known.LastSequence+1 == h.BaseSequence &&
+		h.IsTransactional() == (known.TxnFirstOffset >= 0)
 }
 
 // recallSpan is how many offsets are searched for a producer's earlier batches. Batches that it can still retry were in

@@ -142,11 +142,28 @@ func (n *node) flipInBatch(tp model.TopicPartition) {
 	}
 	const uncovered = 21 // the bytes up to the end of the CRC
 	at := n.w.rng.IntN(pick(n.w, uncovered, uncovered, record.HeaderSize, len(b)))
+	before := b.LeaderEpoch()
 	b[at] ^= 1 << n.w.rng.IntN(8)
+	if b.LeaderEpoch() != before && n.w.isPlausibleEpoch(tp, batches, i) {
+		return
+	}
 	d.flipped = b[:max(record.HeaderSize, at+1)]
 	n.w.note(n, "has a flipped bit in byte %d of offsets %d to %d in %s", at, d.from, d.to-1, path)
 	n.w.damage = append(n.w.damage, d)
 	n.overwrite(path, len(slices.Concat(batches[:i]...))+at, b[at])
+}
+
+// isPlausibleEpoch reports whether the leader epoch of a batch lies between those of its neighbors. No checksum covers it, so until
+// the log is synced and its epochs are on record, such a change cannot be told from an earlier or later election.
+func (w *world) isPlausibleEpoch(tp model.TopicPartition, batches []record.Batch, i int) bool {
+	lowest, highest := int32(0), w.image.Partition(tp).LeaderEpoch
+	if i > 0 {
+		lowest = batches[i-1].LeaderEpoch()
+	}
+	if i+1 < len(batches) {
+		highest = batches[i+1].LeaderEpoch()
+	}
+	return lowest <= batches[i].LeaderEpoch() && batches[i].LeaderEpoch() <= highest
 }
 
 func (n *node) overwrite(path string, at int, value byte) {

@@ -82,7 +82,7 @@ func (d *metadataDamage) strike() {
 	d.leader.kill()
 	d.victim.kill()
 	w.note(d.victim, "has a flipped bit in its metadata log")
-	if err := flipMetadataBit(d.victim.meta); err != nil {
+	if err := flipMetadataBit(d.victim.meta); err != nil && !vfs.IsNoSpace(err) { // on a full disk this is only a crash
 		w.fail("the metadata log of node %d cannot be damaged: %v", d.victim.id, err)
 	}
 	d.victim.restart()

@@ -11,6 +11,7 @@
 //	leader-epoch-checkpoint     where each leader epoch begins
 //	partition.metadata          the topic's id
 //	manifest.tmp                what the log must hold, with a checksum
+//	summary-S-E-G.deleted       empty; its name repeats the offsets of the manifest
 //	OFFSET.damaged              the bad bytes of a hole whose segment has been rewritten
 //	OFFSET.snapshot             the producers as they were at OFFSET: at each segment's base and at a clean stop
 //

@@ -21,7 +21,7 @@ const manifestVersion = 1
 
 // manifest states what Kafka's files cannot show about themselves: which offsets and segments must exist, where gaps are legitimate,
 // and a checksummed copy of the leader epochs (P8). Every statement may be weaker than the truth, so an old manifest stays right
-// while the log only grows. Without one, the log is taken as it is found.
+// while the log only grows. Without one or its summary, the log is taken as it is found.
 type manifest struct {
 	Version int `json:"version"`
 	// The log holds the offsets from Start to End, and they are synced.
@@ -83,16 +83,14 @@ type manifestState struct {
 	end int64 // manifest.End of the last one
 	// mayExist is set if there may be a file, and tried once one was read or a write was attempted.
 	mayExist, tried bool
+	// summary is the name of the seglog.Summary, if there may be one. It implies mayExist.
+	summary string
 }
 
 // describeLocked returns the manifest of the log as it is, with no statement about offsets from end on. end must be synced.
 func (p *Partition) describeLocked(end int64) *manifest {
 	m := &manifest{Version: manifestVersion, Start: p.LogStartOffset(), End: end, GapsBelow: p.GapsBelow(), EpochsFrom: p.mu.epochsFrom}
-	for _, e := range p.mu.epochs.Entries() {
-		if e.Start < end {
-			m.Epochs = append(m.Epochs, e)
-		}
-	}
+	m.Epochs = p.epochsBelowLocked(end)
 	segs := p.log.From(m.Start)
 	for i, s := range segs {
 		listed := listedSegment{Base: s.Base(), End: p.LogEndOffset(), Size: s.Size()}
@@ -114,9 +112,18 @@ func (p *Partition) describeLocked(end int64) *manifest {
 	return m
 }
 
+func (p *Partition) epochsBelowLocked(end int64) (below []epoch.Entry) {
+	for _, e := range p.mu.epochs.Entries() {
+		if e.Start < end {
+			below = append(below, e)
+		}
+	}
+	return below
+}
+
 // noteManifestLocked records that a manifest is about to be written.
 func (p *Partition) noteManifestLocked(m *manifest) {
-	p.mu.manifest = manifestState{end: m.End, mayExist: true, tried: true}
+	p.mu.manifest = manifestState{end: m.End, mayExist: true, tried: true, summary: p.mu.manifest.summary}
 }
 
 // overwriteManifestLocked writes the manifest without waiting for the disk. A power failure may leave the old one or none. The
@@ -129,6 +136,7 @@ func (p *Partition) overwriteManifestLocked() {
 		return
 	}
 	_ = vfs.WriteFile(p.in.FS, p.manifestPath(), m.encode()) // a partial file is ignored
+	_ = p.summarizeLocked(m)                                 // the old one stays right
 }
 
 // beginManifestLocked gives a log its first manifest when it gets its first records, so that an unused partition needs none.
@@ -145,8 +153,8 @@ type noLock struct{}
 func (noLock) Lock()   {}
 func (noLock) Unlock() {}
 
-// storeManifest replaces the manifest atomically. Until the directory is synced, a crash may bring the old one back. The caller
-// holds changing.
+// storeManifest replaces the manifest and its summary, each atomically. Until the directory is synced, a crash may bring the old
+// ones back. The caller holds changing.
 func (p *Partition) storeManifest(m *manifest, mu sync.Locker) error {
 	path := p.manifestPath()
 	err := vfs.BeginReplace(p.in.FS, path, m.encode())
@@ -161,7 +169,10 @@ func (p *Partition) storeManifest(m *manifest, mu sync.Locker) error {
 	if errors.Is(p.Err(), ErrDeleted) { // the directory may have a new owner
 		return p.Err()
 	}
-	return p.in.FS.Rename(vfs.TempName(path), path)
+	if err := p.in.FS.Rename(vfs.TempName(path), path); err != nil {
+		return err
+	}
+	return p.summarizeLocked(m)
 }
 
 // updateManifest brings the manifest up to date if it lacks a segment, an epoch or a hole. The caller holds changing. A failure is
@@ -214,8 +225,13 @@ func (p *Partition) removeManifestLocked() error {
 	if err := p.Err(); err != nil {
 		return err
 	}
-	if err := p.in.FS.Remove(p.manifestPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	for _, name := range []string{seglog.ManifestFile, p.mu.manifest.summary} {
+		if name == "" {
+			continue
+		}
+		if err := p.in.FS.Remove(filepath.Join(p.in.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	if err := p.syncFolder(); err != nil {
 		return err

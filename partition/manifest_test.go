@@ -23,7 +23,8 @@ func TestTheGapsOfAnotherProgramAreLegitimate(t *testing.T) {
 	source := history(t)
 	segs := source.part.Segments()
 	b := source.twin(true)
-	b.remove(append(filesOf(segs[1]), filepath.Join(dir, seglog.ManifestFile))...)
+	b.remove(filesOf(segs[1])...)
+	require.NoError(t, seglog.DropPlan(b.mem, dir))
 	b.open(true)
 	require.Equal(t, b.part.LogEndOffset(), b.part.GapsBelow())
 	b.outlives(func() { require.Empty(t, b.scrub().damage) })
@@ -86,7 +87,7 @@ func TestAfterKafkaEverySegmentFromTheRecoveryPointMayBeTorn(t *testing.T) {
 	at := batchesOf(t, s)[5]
 	for _, afterKafka := range []bool{true, false} {
 		b := source.twin(false)
-		b.remove(filepath.Join(dir, seglog.ManifestFile))
+		require.NoError(t, seglog.DropPlan(b.mem, dir))
 		harmsToRecords["cut in a batch"](b, s, at)
 		o := b.options(false)
 		o.RecoveryPoint, o.AfterKafka = 0, afterKafka

@@ -80,43 +80,75 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 	return p.finishOpen(o, start, end, scannedFrom)
 }
 
-// openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if there is none.
+// openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if nothing is left of it.
 func (p *Partition) openFiles(o *Options) (*manifest, error) {
 	m, err := p.readManifest()
 	if err != nil {
 		return nil, err
 	}
-	opening := &opening{synced: o.RecoveryPoint, afterKafka: o.AfterKafka && m == nil}
+	opening := &opening{synced: o.RecoveryPoint}
 	p.checks.opening = opening
-	start := max(0, o.LogStartOffset)
 	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
 	p.mu.epochsFrom = math.MaxInt64
 	if m != nil {
-		start = max(start, m.Start)
-		o.LogStartOffset = start // the checkpoint may be lost or damaged
-		p.checks.gapsBelow.Store(m.GapsBelow)
-		p.mu.epochsFrom, opening.end, opening.synced = m.EpochsFrom, m.End, max(m.End, o.RecoveryPoint)
+		p.expect(m, o)
 	}
-	log, others, err := seglog.Open(&p.in, start, &p.mu.Mutex)
+	log, others, err := seglog.Open(&p.in, max(0, o.LogStartOffset), &p.mu.Mutex)
 	if err != nil {
 		return nil, err
 	}
 	p.log, opening.unscanned = log, log.Active().Base()
 	p.listSnapshots(others)
 	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
-	if err := p.readEpochs(m, slices.Contains(others, epochFile)); err != nil || m == nil {
+	if err := p.readEpochs(m, slices.Contains(others, epochFile)); err != nil {
 		return nil, err
+	}
+	summary, hasSummary, err := p.findSummary(others)
+	if err != nil {
+		return nil, err
+	}
+	if m == nil && hasSummary { // mutant: ignore-summary
+		m = p.manifestFrom(summary)
+		p.expect(m, o)
+	}
+	if m == nil {
+		opening.afterKafka = o.AfterKafka
+		return nil, nil
 	}
 	opening.lost = m.lostSegments(log)
 	for _, d := range m.Damage {
 		opening.lost = append(opening.lost, segment.Hole{From: d[0], To: d[1]})
 	}
 	// Taking the first segment for the log start would make the other replicas delete their copies of the lost ones.
-	if first := p.FirstSegmentBase(); first > start { // mutant: ignore-lost-start
-		opening.lost = append(opening.lost, segment.Hole{From: start, To: first})
-		return m, log.Prepend(start)
+	if p.FirstSegmentBase() > o.LogStartOffset { // mutant: ignore-lost-start
+		return m, p.prependLost(m, o.LogStartOffset)
 	}
 	return m, nil
+}
+
+// expect adopts the offsets that a manifest states.
+func (p *Partition) expect(m *manifest, o *Options) {
+	o.LogStartOffset = max(0, o.LogStartOffset, m.Start) // the checkpoint may be lost or damaged
+	p.checks.gapsBelow.Store(m.GapsBelow)
+	p.mu.epochsFrom = m.EpochsFrom
+	p.checks.opening.end, p.checks.opening.synced = m.End, max(m.End, o.RecoveryPoint)
+}
+
+// prependLost makes a hole of the offsets from start to the first segment.
+func (p *Partition) prependLost(m *manifest, start int64) error {
+	first := p.FirstSegmentBase()
+	p.checks.opening.lost = append(p.checks.opening.lost, segment.Hole{From: start, To: first})
+	// A summary lists no segments, so after a crash the empty segment would look like the work of compaction.
+	if fromSummary := !p.mu.manifest.tried; fromSummary && first <= m.GapsBelow {
+		m.Damage = append(m.Damage, [2]int64{start, first})
+		if err := p.storeManifest(m, noLock{}); err != nil {
+			return err
+		}
+		if err := p.syncFolder(); err != nil {
+			return err
+		}
+	}
+	return p.log.Prepend(start)
 }
 
 // finishOpen publishes the bounds and loads the producers. If a recovery has rebuilt them up to the end, scannedFrom is where it began.

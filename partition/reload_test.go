@@ -8,6 +8,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -150,7 +151,7 @@ func TestDeletedRecordsComeBackWithTheirEpochs(t *testing.T) {
 	require.NoError(t, b.part.Flush())
 	o := b.options(false)
 	o.LogStartOffset = 1
-	b.remove(b.part.manifestPath()) // it knows the log start too
+	require.NoError(t, seglog.DropPlan(b.mem, dir)) // the manifest knows the log start too
 	p, err := Open(t.Context(), o)
 	require.NoError(t, err)
 	b.part = p

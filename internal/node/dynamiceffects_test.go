@@ -36,7 +36,7 @@ var topicEffects = []keyEffect{
 	{change: "file.delete.delay.ms=0", topic: tinySegments + "retention.ms=1", shows: func(r *effectRig) bool {
 		overwriteKey(r)
 		require.True(r, firstRecordRemoved(r))
-		return len(r.files(".deleted")) == 0
+		return len(r.files(".log.deleted"))+len(r.files("index.deleted")) == 0
 	}},
 	{change: "flush.messages=1", shows: func(r *effectRig) bool { r.put("k=1"); return survivesPowerFailure(r) }},
 	{change: "flush.ms=1000", prepare: overwriteKey, shows: survivesPowerFailure},

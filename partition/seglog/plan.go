@@ -193,11 +193,18 @@ func (l *Log) replay(p *plan) error {
 	return err
 }
 
-// DropPlan durably removes the plan and the manifest from the folder of a closed log, if there are any. Neither is right once Apache
-// Kafka has had the log.
+// DropPlan durably removes the plan, the manifest and its summary from the folder of a closed log, if there are any. None is right
+// once Apache Kafka has had the log.
 func DropPlan(fsys vfs.FS, dir string) error {
+	names, err := vfs.ReadNames(fsys, dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	removed := false
-	for _, name := range []string{planFile, ManifestFile} {
+	for _, name := range names {
+		if _, isSummary := ParseSummary(name); !isSummary && name != planFile && name != ManifestFile {
+			continue
+		}
 		err := fsys.Remove(filepath.Join(dir, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

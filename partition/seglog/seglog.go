@@ -125,7 +125,9 @@ func (l *Log) removeLeftovers(files []string) (found, error) {
 			if name == ManifestFile {
 				continue
 			}
-			if err := l.remove(l.path(name)); err != nil {
+			if _, ok := ParseSummary(name); ok {
+				f.others = append(f.others, name)
+			} else if err := l.remove(l.path(name)); err != nil {
 				return f, err
 			}
 		case segment.SwapSuffix: // after completeSwaps only provisional segments have this suffix

@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -193,15 +194,22 @@ func (n *node) loseSegment(tp model.TopicPartition) {
 	for _, ending := range endings {
 		_ = n.data.Remove(strings.TrimSuffix(path, ".log") + ending) // not every segment has them all
 	}
+	if n.w.chance(300) {
+		n.damageFile(n.someFile(filepath.Dir(path), seglog.ManifestFile))
+	}
 }
 
-// damageOtherFile flips a bit in a file that holds no records, or removes it. The manifest is spared: it is the only proof
-// that a segment is lost, and a loss of both looks like retention.
+// damageOtherFile damages a file that holds no records.
 func (n *node) damageOtherFile(tp model.TopicPartition) {
-	path, data := n.someFile(filepath.Join(logDir, tp.String()), "index", ".snapshot", "-checkpoint")
+	path, data := n.someFile(filepath.Join(logDir, tp.String()), "index", ".snapshot", "-checkpoint", seglog.ManifestFile)
 	if n.w.chance(250) {
 		path, data = n.someFile(logDir, "-offset-checkpoint")
 	}
+	n.damageFile(path, data)
+}
+
+// damageFile flips a bit in a file, or removes it.
+func (n *node) damageFile(path string, data []byte) {
 	switch {
 	case len(data) == 0:
 	case n.w.chance(300):

@@ -192,7 +192,7 @@ func (m *membership) step(ctx context.Context) (time.Duration, error) {
 		}
 		req := kmsg.NewPtrRemoveRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = rival.Member.Node(), rival.Directory
-		return membershipRetry, m.ask(ctx, req)
+		return membershipRetry, afterRemoval(m.ask(ctx, req))
 	case vote:
 		req := kmsg.NewPtrAddRaftVoterRequest()
 		req.Version, req.VoterID, req.VoterDirectoryID = req.MaxVersion(), m.self.Member.Node(), m.self.Directory
@@ -206,6 +206,15 @@ func (m *membership) step(ctx context.Context) (time.Duration, error) {
 		return controller.LevelReportInterval, m.announce(ctx)
 	}
 	return 0, nil
+}
+
+// afterRemoval returns the error of a request to remove a voter. This node's image lags, so it may repeat a removal that has
+// succeeded. The code of that response would otherwise be taken for a quorum that refuses new members, which ends the node.
+func afterRemoval(err error) error {
+	if errors.Is(err, kerr.VoterNotFound) {
+		return nil
+	}
+	return err
 }
 
 func (m *membership) announce(ctx context.Context) error {

@@ -101,8 +101,10 @@ func (p *Partition) describeLocked(end int64) *manifest {
 		if hasAborted {
 			listed.AbortedSum = sum
 		}
+		// In a compacted log, GapsBelow may pass any segment before a read has noticed its loss.
+		mayHaveGaps := s.Base() < m.GapsBelow || p.Config().CleanupCompact
 		// The size of a segment with holes says nothing about what it should hold.
-		if listed.End <= end && s.Size() > 0 && len(s.Holes()) == 0 && (hasAborted || s.Base() < m.GapsBelow) {
+		if listed.End <= end && s.Size() > 0 && len(s.Holes()) == 0 && (hasAborted || mayHaveGaps) {
 			m.Segments = append(m.Segments, listed)
 		}
 	}

@@ -246,3 +246,18 @@ func TestACommittedReadDoesNotLookAtEveryLaterSegment(t *testing.T) {
 		}
 	}
 }
+
+// The next gap that a follower copies from its leader would make the loss look like compaction.
+func TestACompactedLogNoticesEveryLostSegmentAtOpen(t *testing.T) {
+	b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.CleanupCompact = 100, true })
+	for offset := range int64(3) {
+		_, err := b.part.AppendAsFollower(batchOf(t, record.Options{BaseOffset: offset}, "v"), 0)
+		require.NoError(t, err)
+	}
+	require.NoError(t, b.part.Flush())
+	lost := filesOf(b.part.Segments()[1])
+	require.NoError(t, b.part.Close())
+	b.remove(lost...)
+	b.open(true)
+	require.Len(t, b.part.Damage(), 1)
+}

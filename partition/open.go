@@ -49,6 +49,10 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 	o.CleanShutdown = o.CleanShutdown && !p.log.Active().Provisional()
 	start := max(o.LogStartOffset, p.FirstSegmentBase())
 	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
+	doubtFrom, err := p.doubtEpochs(m, start)
+	if err != nil {
+		return err
+	}
 	var end int64
 	scannedFrom := model.NoOffset
 	if o.CleanShutdown {
@@ -77,7 +81,7 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 		}
 		end, scannedFrom = start, model.NoOffset
 	}
-	return p.finishOpen(o, start, end, scannedFrom)
+	return p.finishOpen(o, start, end, scannedFrom, doubtFrom)
 }
 
 // openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if nothing is left of it.
@@ -152,7 +156,8 @@ func (p *Partition) prependLost(m *manifest, start int64) error {
 }
 
 // finishOpen publishes the bounds and loads the producers. If a recovery has rebuilt them up to the end, scannedFrom is where it began.
-func (p *Partition) finishOpen(o *Options, start, end, scannedFrom int64) error {
+// doubtFrom is the result of doubtEpochs.
+func (p *Partition) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64) error {
 	hw := min(max(o.HighWatermark, start), end)
 	active := p.log.Active()
 	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: hw, LastStable: hw, LogEnd: end}, activeBase: active.Base(), endPos: active.Size()})
@@ -170,6 +175,9 @@ func (p *Partition) finishOpen(o *Options, start, end, scannedFrom int64) error 
 	p.checks.gapsBelow.Store(min(p.GapsBelow(), end))
 	p.mu.epochsFrom = min(p.mu.epochsFrom, end)
 	if err := p.findLost(); err != nil {
+		return err
+	}
+	if err := p.correctEpochs(doubtFrom, end); err != nil {
 		return err
 	}
 	if err := p.completeEpochs(start, end); err != nil {

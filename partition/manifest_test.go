@@ -258,6 +258,9 @@ func TestACompactedLogNoticesEveryLostSegmentAtOpen(t *testing.T) {
 	lost := filesOf(b.part.Segments()[1])
 	require.NoError(t, b.part.Close())
 	b.remove(lost...)
-	b.open(true)
-	require.Len(t, b.part.Damage(), 1)
+	o := b.options(true)
+	o.HighWatermark = 3 // so that Open need not read the log
+	p, err := Open(t.Context(), o)
+	require.NoError(t, err)
+	require.Len(t, p.Damage(), 1)
 }

@@ -39,6 +39,7 @@ type repair struct {
 	lastGap      int64 // the end of the last gap in the source's batches
 	// repaired is set once the source has answered for some offsets, and holed once a hole stays.
 	repaired, holed bool
+	installed       bool  // the new segments have replaced the old one
 	lost            error // why the last hole in want stays
 }
 
@@ -80,7 +81,7 @@ func (p *Partition) Repair(ctx context.Context, d Damage, o RepairOptions) error
 	if r.old != nil && (r.old.Retired() || p.Generation() != r.generation) && p.Err() == nil {
 		err = seglog.ErrChanged
 	}
-	if !errors.Is(err, seglog.ErrInterrupted) { // otherwise the next Open installs them
+	if !errors.Is(err, seglog.ErrInterrupted) && !r.installed { // otherwise they are in use, or the next Open installs them
 		err = errors.Join(err, p.Discard(r.new))
 	}
 	return fmt.Errorf("%s: repair of offsets %d to %d: %w", p.tp, d.From, d.To-1, err)
@@ -488,5 +489,16 @@ func (r *repair) swap() error {
 		p.mu.epochsUnsaved = true
 	}
 	p.mu.Unlock()
-	return p.replace(r.generation, []*segment.Segment{r.old}, r.new, r.lastGap)
+	if err := p.replace(r.generation, []*segment.Segment{r.old}, r.new, r.lastGap); err != nil {
+		return err
+	}
+	r.installed = true
+	// A transaction that began in the hole was taken for open. Its batches show now whether compaction has removed its marker.
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.correctOpenTxns(&p.mu.producers); err != nil {
+		return p.fail(err) // the next Open derives the producers again
+	}
+	p.publishLocked(func(b *bounds) { p.commitLocked(b, b.HighWatermark) })
+	return nil
 }

@@ -37,6 +37,8 @@ type leaderChecks struct {
 	logged, cleared *suspicion
 	// gapsBelow is the offset up to which the leader has confirmed the gaps in its log.
 	gapsBelow int64
+	// verified is set if the leader has read its log for that. Apache Kafka and earlier versions do not.
+	verified bool
 }
 
 // limitGaps tells the log which gaps the next append may have. Compaction removes only committed records. In a topic that is not
@@ -45,6 +47,10 @@ func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64)
 	limit := leadersHighWatermark
 	if !l.Config().CleanupCompact {
 		limit = min(limit, p.checks.gapsBelow)
+	}
+	// A restarted leader's high watermark may be behind its compaction, and may need this follower to advance.
+	if p.checks.verified {
+		limit = max(limit, p.checks.gapsBelow)
 	}
 	l.LimitGaps(limit)
 }
@@ -157,7 +163,7 @@ func (f *fetcher) handleCheck(p *followed, s *suspicion, verdict private.CheckRe
 		f.refetch(p, s)
 		return
 	case intact && errors.As(s.cause, &refused) && refused.Gap && verdict.GapsBelow > p.checks.gapsBelow:
-		p.checks.gapsBelow = verdict.GapsBelow
+		p.checks.gapsBelow, p.checks.verified = verdict.GapsBelow, verdict.Verified
 		return
 	case !intact && !damaged: // most likely the leadership has moved, which also explains the response
 		return

@@ -121,3 +121,18 @@ func TestFollowerFetchesABatchWithAWrongEpochAgain(t *testing.T) {
 		}
 	})
 }
+
+// A leader that has restarted below min.insync.replicas cannot raise its high watermark until a follower has passed the gap.
+func TestFollowerCopiesACheckedGapAboveTheLeadersHighWatermark(t *testing.T) {
+	following(t, 1, func(l *leader) {
+		l.hold(3)
+		gap := about(0, func(a *kmsg.FetchResponseTopicPartition) {
+			a.RecordBatches, a.HighWatermark = slices.Concat(batchAt(l.T, 5), batchAt(l.T, 6)), 3
+		})
+		l.answer(gap)
+		l.answerCheck(private.CheckResponse{GapsBelow: 5, Verified: true})
+		l.answer(gap)
+		l.next()
+		require.Equal(l, int64(7), l.logs[0].log.LogEndOffset())
+	})
+}

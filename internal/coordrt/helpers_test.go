@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -115,8 +116,11 @@ func bubble(t *testing.T, fn func(w *world), change ...func(*coordrt.Options[*di
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, log: coordtest.New()}
+		var loading sync.Mutex // partitions load at the same time
 		o := coordrt.Options[*dict]{Topic: topic, Log: w.log, NewShard: func(p int32, ts *coordrt.Timers) *dict {
 			d := newDict(p, ts)
+			loading.Lock()
+			defer loading.Unlock()
 			w.shards = append(w.shards, d)
 			return d
 		}}

@@ -37,7 +37,7 @@ func (w *world) somePartition() (tp model.TopicPartition, ok bool) {
 
 // someCopies returns a number of replicas. One is too few where a power failure may take it.
 func (w *world) someCopies() int {
-	if w.powerFails && !w.scenario.lossy {
+	if w.powerFails && !w.scenario.lossy || w.scenario.damaging { // these faults may destroy one copy
 		return pick(w, 2, 3)
 	}
 	return pick(w, 1, 2, 3)

@@ -33,8 +33,8 @@ func (p *Partition) findEnd(m *manifest) (int64, error) {
 	if s.Size() > 0 {
 		err = s.Last(func(h record.Header) { end = h.LastOffset() + 1 })
 	}
-	unexpected := m != nil && end != m.End && (s.Size() > 0 || end < m.End)
-	if errors.Is(err, segment.ErrIndex) || errors.Is(err, record.ErrCorrupt) || err == nil && unexpected {
+	expected := m == nil || end == m.End || s.Size() == 0 && end > m.End // mutant: skip-recovery
+	if errors.Is(err, segment.ErrIndex) || errors.Is(err, record.ErrCorrupt) || err == nil && !expected {
 		return p.recover(context.Background(), p.bounds.Load().LogStart)
 	}
 	return end, err

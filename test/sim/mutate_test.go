@@ -96,11 +96,14 @@ func mutatedSources(t *testing.T) map[string][]byte {
 		}
 		src, err := os.ReadFile(path)
 		for _, match := range marker.FindAllSubmatch(src, -1) {
-			i := slices.IndexFunc(missing, func(m mutant) bool { return m.name == string(match[1]) })
-			require.NotEqual(t, -1, i, "%s: the marker %s is unknown or used twice", path, match[1])
+			// Safeguards that stand in for each other share a marker, one in each file, so that the mutant removes them all.
+			named := func(m mutant) bool { return m.name == string(match[1]) }
+			i := slices.IndexFunc(mutants, named)
+			require.NotEqual(t, -1, i, "%s: the marker %s is unknown", path, match[1])
+			require.Equal(t, 1, bytes.Count(src, []byte("mutant: "+mutants[i].name+"\n")), "%s: the marker %s is used twice", path, match[1])
 			var pkg string
-			src, pkg = missing[i].apply(t, src)
-			missing, sources[path] = slices.Delete(missing, i, i+1), src
+			src, pkg = mutants[i].apply(t, src)
+			missing, sources[path] = slices.DeleteFunc(missing, named), src
 			sources[filepath.Join(filepath.Dir(path), "sim_mutant.go")] =
 				fmt.Appendf(nil, "package %s\nimport \"os\"\nvar simMutant = os.Getenv(%q)\n", pkg, mutantSwitch)
 		}

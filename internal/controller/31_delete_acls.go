@@ -2,6 +2,7 @@ package controller
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,19 +21,25 @@ var errTooManyACLs = refuse(kerr.InvalidRequest, "One request may delete at most
 // because no ACL exists below it.
 func (v *view) deleteACLs(req *kmsg.DeleteACLsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.DeleteACLsResponse)
+	resp.Results = make([]kmsg.DeleteACLsResponseResult, 0, len(req.Filters))
 	var records []metadata.Record
 	deleted := map[*metadata.ACL]bool{}
 	budget, refusals := maxACLsPerRequest, 0
+	var tooMany kmsg.DeleteACLsResponseResult // formatted once, because every filter may get it
+	tooMany.ErrorCode, tooMany.ErrorMessage = protocol.CodeOf(errTooManyACLs), protocol.MessageOf(errTooManyACLs)
 	for i := range req.Filters {
 		found, err := v.findACLs((*authorizer.Filter)(&req.Filters[i]), budget)
 		budget -= len(found)
+		result := tooMany
 		if errors.Is(err, errTooManyACLs) {
 			refusals++
+		} else {
+			result.ErrorCode, result.ErrorMessage = protocol.CodeOf(err), protocol.MessageOf(err)
 		}
 		if refusals == maxWideFilters {
 			budget = 0
 		}
-		result := kmsg.DeleteACLsResponseResult{ErrorCode: protocol.CodeOf(err), ErrorMessage: protocol.MessageOf(err)}
+		result.MatchingACLs = slices.Grow(result.MatchingACLs, len(found))
 		for _, a := range found {
 			result.MatchingACLs = append(result.MatchingACLs, kmsg.DeleteACLsResponseResultMatchingACL{
 				ResourceType: a.ResourceType, ResourceName: a.ResourceName, ResourcePatternType: a.PatternType,

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -362,16 +363,24 @@ func TestRecoveryWaitsForANodeOnWhichItWasForgotten(t *testing.T) {
 		s = s.restore(11)
 		defer s.close()
 		var wg sync.WaitGroup
+		var finished atomic.Int32
 		for _, id := range []int32{1, 2} {
 			_, err := mark(s.options(id))
 			require.NoError(t, err)
-			wg.Go(func() { _ = s.start(id) })
+			wg.Go(func() { _ = s.start(id); finished.Add(1) })
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		_, err := Start(ctx, s.options(3))
-		require.ErrorContains(t, err, "kbroker recover")
-		_, err = mark(s.options(3))
+		// A controller of a static quorum may finish its start from its own log, without a majority.
+		if forgotten, err := Start(ctx, s.options(3)); err == nil && !dynamic {
+			<-ctx.Done()
+			s.nodes[3].node = forgotten
+			require.NoError(t, s.nodes[3].stop())
+		} else {
+			require.ErrorContains(t, err, "kbroker recover")
+		}
+		require.Zero(t, finished.Load(), "the others wait for it")
+		_, err := mark(s.options(3))
 		require.NoError(t, err)
 		require.NoError(t, s.start(3))
 		wg.Wait()

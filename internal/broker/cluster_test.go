@@ -226,7 +226,7 @@ func (n *clusterNode) end() {
 func (n *clusterNode) losesPower(at int, do func()) (operations int) {
 	var left *memfs.FS
 	disk := n.fs
-	n.faults.SetHook(func(faultfs.Call) error {
+	n.faults.SetSerialHook(func(faultfs.Call) error {
 		if operations == at {
 			left = disk.CrashClone(uint64(at), 50)
 		}

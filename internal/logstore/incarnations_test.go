@@ -27,7 +27,7 @@ func TestIncarnationFilesListTheLogsAfterEveryAddition(t *testing.T) {
 				continue
 			}
 			failOnce := r.IntN(4) == 0
-			f.faults.SetHook(func(c faultfs.Call) error {
+			f.faults.SetSerialHook(func(c faultfs.Call) error {
 				if strings.Contains(c.Path, string(logdir.Incarnations)) && failOnce {
 					failOnce = false
 					return syscall.ENOSPC

@@ -228,7 +228,7 @@ func TestLogStartSurvivesPowerLossAtEveryStepOfAMove(t *testing.T) {
 		f := startEmpty(t)
 		l := f.trimmed()
 		var disks []*memfs.FS
-		f.faults.SetHook(func(faultfs.Call) error {
+		f.faults.SetSerialHook(func(faultfs.Call) error {
 			disks = append(disks, f.fs.CrashClone(uint64(len(disks)), 50))
 			return nil
 		})

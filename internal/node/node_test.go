@@ -299,7 +299,7 @@ func TestStartFailsCleanlyAtEveryFileOperation(t *testing.T) {
 			ff := faultfs.New(w.mem, 1)
 			w.fs = ff
 			n, failed := 0, false
-			ff.SetHook(func(faultfs.Call) error {
+			ff.SetSerialHook(func(faultfs.Call) error {
 				if n++; n > stopAt {
 					failed = true
 					return fmt.Errorf("operation %d: %w", n, syscall.EIO)

@@ -240,7 +240,7 @@ func TestFormatWithSCRAMUsersSurvivesACrashAtEveryStep(t *testing.T) {
 		w, erin := newWorld(t, "listeners=PLAINTEXT://"+address+",CONTROLLER://"+hostOf(1)+":9093"), scramUser(t, "erin")
 		var crashed []*memfs.FS
 		watched := faultfs.New(w.mem, 1)
-		watched.SetHook(func(faultfs.Call) error {
+		watched.SetSerialHook(func(faultfs.Call) error {
 			crashed = append(crashed, w.mem.CrashClone(uint64(len(crashed)), 50))
 			return nil
 		})

@@ -199,7 +199,7 @@ func TestImageFileSurvivesACrashAtEveryStep(t *testing.T) {
 	inRig(t, func(r *rig) {
 		disk, crashed := memfs.New(), []*memfs.FS(nil)
 		watched := faultfs.New(disk, 1)
-		watched.SetHook(func(faultfs.Call) error {
+		watched.SetSerialHook(func(faultfs.Call) error {
 			crashed = append(crashed, disk.CrashClone(uint64(len(crashed)), 50))
 			return nil
 		})

@@ -178,6 +178,17 @@ func (f *FS) SetHook(hook func(Call) error) {
 	f.mu.hook = hook
 }
 
+// SetSerialHook is SetHook for a hook that counts or collects in plain variables: it runs for one operation at a time,
+// whichever goroutines use the files. It must not wait, and must not change files through f.
+func (f *FS) SetSerialHook(hook func(Call) error) {
+	var mu sync.Mutex
+	f.SetHook(func(c Call) error {
+		mu.Lock()
+		defer mu.Unlock()
+		return hook(c)
+	})
+}
+
 // try asks the hook and the rules. Partial is how many bytes of a failing write to let through.
 func (f *FS) try(c Call) (partial int, err error) {
 	f.mu.Lock()

@@ -1,0 +1,116 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/producer"
+	"github.com/kbroker/kbroker/partition/seglog"
+)
+
+// correctLater corrects what was derived without the damaged batches, or from a more compacted copy of them: the transaction
+// indexes and snapshots of later segments, and the producers in memory. It stops at a snapshot that agrees with the repaired log, or
+// at another hole, whose repair will go on from there. All of this is true of the damaged log too, so it precedes the swap (P9).
+func (r *repair) correctLater(ctx context.Context) error {
+	p := r.p
+	p.checks.rebuilding.Lock()
+	defer p.checks.rebuilding.Unlock()
+	for base, done := r.end, r.holed; !done; {
+		s := p.log.From(base)[0]
+		saved, err := p.snapshotAt(base)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		if saved != nil && r.agreesWith(saved) {
+			break
+		}
+		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
+		err = p.reindex(s, r.producers, func() error {
+			if p.Generation() != r.generation || s.Base() != base {
+				return seglog.ErrChanged
+			}
+			rest := p.log.From(base)[1:]
+			if done = len(rest) == 0 || len(s.Holes()) > 0; !done {
+				base = rest[0].Base()
+			}
+			if len(rest) == 0 && len(s.Holes()) == 0 {
+				return r.adoptProducersLocked()
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	// The last one first: after a crash, a snapshot that agrees must not hide a later one that does not.
+	for _, s := range slices.Backward(r.snapshots) {
+		if err := r.replaceSnapshot(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// agreesWith reports whether a snapshot has the same open transactions as the repaired log, and knows every producer's last batch.
+func (r *repair) agreesWith(saved *producer.State) bool {
+	for theirs := range saved.All() {
+		if ours, ok := r.producers.Get(theirs.ProducerID); theirs.TxnFirstOffset >= 0 && (!ok || ours.TxnFirstOffset < 0) {
+			return false
+		}
+	}
+	r.p.mu.Lock()
+	expiration, now := r.p.expirationMs(), time.Now().UnixMilli()
+	r.p.mu.Unlock()
+	for ours := range r.producers.All() {
+		theirs, ok := saved.Get(ours.ProducerID)
+		if !ok && ours.TxnFirstOffset < 0 && now-ours.LastTimestamp >= expiration {
+			continue
+		}
+		if !ok || theirs.TxnFirstOffset != ours.TxnFirstOffset || theirs.Epoch < ours.Epoch ||
+			theirs.Epoch == ours.Epoch && theirs.LastOffset < ours.LastOffset {
+			return false
+		}
+	}
+	return true
+}
+
+// adoptProducersLocked puts the replay in the place of the producers, once it has reached the log end.
+func (r *repair) adoptProducersLocked() error {
+	p := r.p
+	if err := p.correctOpenTxns(r.producers); err != nil {
+		return err
+	}
+	p.mu.producers.Adopt(r.producers)
+	p.mu.producers.Expire(time.Now().UnixMilli(), p.expirationMs())
+	p.publishLocked(func(b *bounds) { p.commitLocked(b, b.HighWatermark) })
+	// Those of clean stops were taken from the producers in memory.
+	for _, at := range slices.Clone(p.mu.snapshots) {
+		if at > r.want.from && p.log.From(at)[0].Base() != at {
+			if err := p.removeSnapshotLocked(at); err != nil {
+				return err
+			}
+		}
+	}
+	return p.syncFolder()
+}
+
+func (r *repair) replaceSnapshot(s snapshot) error {
+	p := r.p
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	if p.Generation() != r.generation || p.Err() != nil {
+		return errors.Join(p.Err(), seglog.ErrChanged)
+	}
+	if err := vfs.WriteFileAtomic(p.in.FS, p.snapshotPath(s.offset), s.data); err != nil {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i, listed := slices.BinarySearch(p.mu.snapshots, s.offset); !listed {
+		p.mu.snapshots = slices.Insert(p.mu.snapshots, i, s.offset)
+	}
+	return nil
+}

@@ -1,0 +1,115 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// fetch asks the source once, and appends its answer. lost is set if it cannot supply the offsets from from to next.
+func (r *repair) fetch(ctx context.Context, from int64, h segment.Hole) (next int64, lost bool, err error) {
+	to := min(h.To, r.want.to)
+	batches, next, err := r.Source(ctx, from, to)
+	if damaged := (*DamageError)(nil); errors.As(err, &damaged) && damaged.From <= from && damaged.To > from {
+		r.lost = err
+		return min(damaged.To, to), true, nil
+	}
+	if err != nil {
+		return 0, false, err
+	}
+	if next <= from {
+		return 0, false, &RefusedError{Offset: from, End: to, Cause: errors.New("the answer covers no offset")}
+	}
+	check, err := r.newSourceCheck(from, h)
+	if err != nil {
+		return 0, false, err
+	}
+	for b, err := range record.Split(batches) {
+		if err == nil && b.BaseOffset() >= to {
+			err = fmt.Errorf("a batch at offset %d was not asked for", b.BaseOffset())
+		}
+		if err := check.batch(b, err); err != nil {
+			return 0, false, err
+		}
+		if err := r.add(b); err != nil {
+			return 0, false, err
+		}
+	}
+	r.repaired, next = true, max(check.next, min(next, to))
+	return next, false, check.gap(next)
+}
+
+// sourceCheck verifies one answer of the source.
+type sourceCheck struct {
+	*repair
+	// next is the offset that is due. A batch may begin below it, down to floor, only if it holds the log start.
+	next, floor, limit int64
+	onRecord           func(int64) (int32, bool)
+	epochAfter         int32 // of the good batch after the hole
+}
+
+func (r *repair) newSourceCheck(from int64, h segment.Hole) (*sourceCheck, error) {
+	c := &sourceCheck{repair: r, next: from, floor: from, limit: h.To, epochAfter: math.MaxInt32}
+	if from <= r.p.LogStartOffset() && !r.repaired {
+		c.floor = h.From
+	}
+	var x segment.Expect
+	r.p.withEpochs()(&x)
+	if c.onRecord = x.Epoch; x.Epoch == nil {
+		return nil, seglog.ErrChanged
+	}
+	after, ok, err := r.p.firstBatchFrom(h.To)
+	if ok {
+		c.epochAfter = after.LeaderEpoch
+	}
+	return c, err
+}
+
+func (c *sourceCheck) batch(b record.Batch, err error) error {
+	if err == nil {
+		err = b.VerifyCRC()
+	}
+	if err == nil && (b.BaseOffset() < c.floor || b.LastOffset() < c.next || b.LastOffset() >= c.limit) {
+		err = fmt.Errorf("a batch of offsets %d to %d does not fit between %d and %d", b.BaseOffset(), b.LastOffset(), c.next, c.limit)
+	}
+	if err == nil {
+		err = c.checkEpoch(b)
+	}
+	if err != nil {
+		return &RefusedError{Offset: c.next, End: c.limit, Cause: err}
+	}
+	if err := c.gap(b.BaseOffset()); err != nil {
+		return err
+	}
+	c.next, c.floor = b.NextOffset(), b.NextOffset()
+	return nil
+}
+
+// checkEpoch compares a batch with the epochs on record. In a copy of a compacted log an epoch may have begun earlier than they say.
+func (c *sourceCheck) checkEpoch(b record.Batch) error {
+	got, at := b.LeaderEpoch(), max(b.BaseOffset(), c.next)
+	want, certain := c.onRecord(at)
+	if certain && (got < want || got > want && at >= c.p.GapsBelow()) || got < c.epoch || got > c.epochAfter {
+		return fmt.Errorf("the batch at offset %d has leader epoch %d, this log has %d there", b.BaseOffset(), got, want)
+	}
+	c.imported.Assign(got, at)
+	c.epochsDiffer = c.epochsDiffer || got != want
+	return nil
+}
+
+// gap accepts that the source has no batch from the due offset to end, if compaction can explain it.
+func (c *sourceCheck) gap(end int64) error {
+	if end <= c.next {
+		return nil
+	}
+	if !c.AcceptGaps && !c.p.Config().CleanupCompact && end > c.p.GapsBelow() {
+		return &RefusedError{Offset: c.next, End: end, Gap: true, Cause: fmt.Errorf("it lacks the offsets up to %d", end)}
+	}
+	c.lastGap = end
+	return nil
+}

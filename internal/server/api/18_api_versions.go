@@ -30,7 +30,7 @@ func (s *Service) apiVersions(_ context.Context, r *Request, q *kmsg.ApiVersions
 		resp.ErrorCode = err.Code
 		return resp
 	}
-	resp.ApiKeys = s.advertisedAPIs(r.Version <= lastLegacyApiVersions && s.servesLegacy())
+	resp.ApiKeys = s.advertisedAPIs(r.Version)
 	describeFeatures(resp, r.Version, img)
 	return resp
 }
@@ -67,9 +67,15 @@ func isSoftwareName(s string) bool {
 	return s != ""
 }
 
-// lastLegacyApiVersions is the last version of ApiVersions whose response includes the legacy versions. A client that asks in a
-// later one is from Kafka 2.0 on and needs none. It might even change its behavior: librdkafka derives features from Fetch 1 and 2.
+// lastLegacyApiVersions is the last version of ApiVersions whose response includes all legacy versions. A client that asks in a
+// later one is from Kafka 2.0 on, and they might change its behavior: librdkafka derives features from Fetch 1 and 2.
 const lastLegacyApiVersions = 1
+
+// advertisesLegacy reports whether a client that asks in a version of ApiVersions learns of an API's legacy versions. Every
+// client learns of ListOffsets 0, because librdkafka 1.4 to 1.7 asks in version 3 and resets offsets in no other way.
+func (s *Service) advertisesLegacy(a *API, asked int16) bool {
+	return s.servesLegacy() && (asked <= lastLegacyApiVersions || a.Key == int16(kmsg.ListOffsets))
+}
 
 // apiKey returns the advertised range. That of Produce always starts at 0, because librdkafka would otherwise not compress.
 func apiKey(a *API, legacy bool) kmsg.ApiVersionsResponseApiKey {

@@ -15,7 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/peer"
 )
 
-func TestLegacyVersionsAreAdvertisedOnlyToOldClients(t *testing.T) {
+func TestLegacyVersionsAreAdvertisedOnlyWhereClientsNeedThem(t *testing.T) {
 	on, off := newWorld(t), newWorld(t, "legacy.clients.enable=false")
 	for version := range apiVersionsAPI().Max + 1 {
 		req := &kmsg.ApiVersionsRequest{Version: version, ClientSoftwareName: "a", ClientSoftwareVersion: "1", NodeID: -1}
@@ -23,6 +23,8 @@ func TestLegacyVersionsAreAdvertisedOnlyToOldClients(t *testing.T) {
 		for i := range want.ApiKeys {
 			// Up to key 42, Kafka 2.0 served every API from version 0. Only its brokers sent WriteTxnMarkers.
 			if k := &want.ApiKeys[i]; version <= 1 && k.ApiKey <= 42 && k.ApiKey != int16(kmsg.WriteTxnMarkers) {
+				k.MinVersion = 0
+			} else if k.ApiKey == int16(kmsg.ListOffsets) { // librdkafka 1.4 to 1.7 needs it.
 				k.MinVersion = 0
 			}
 		}
@@ -49,7 +51,7 @@ func TestForwardedVersionsAreThoseOfKafka4(t *testing.T) {
 func TestRaisedVersionsStayAdvertisedUnderKafka4(t *testing.T) {
 	w := newWorld(t)
 	w.KafkaAPIs = func() peer.Versions { return peer.Versions{kmsg.CreateTopics: {Min: 2, Max: 6}} }
-	require.Contains(t, w.advertisedAPIs(true), kmsg.ApiVersionsResponseApiKey{ApiKey: int16(kmsg.CreateTopics), MaxVersion: 6})
+	require.Contains(t, w.advertisedAPIs(0), kmsg.ApiVersionsResponseApiKey{ApiKey: int16(kmsg.CreateTopics), MaxVersion: 6})
 }
 
 func TestOldVersionsGetErrorsThatTheyRetry(t *testing.T) {

@@ -25,13 +25,13 @@ var answeredLocally = []kmsg.Key{
 
 // advertisedAPIs returns the APIs for an ApiVersions response. A forwarded request travels in its client's version, so under
 // Apache Kafka's controllers a broker offers only the versions that they serve too.
-func (s *Service) advertisedAPIs(legacy bool) (keys []kmsg.ApiVersionsResponseApiKey) {
+func (s *Service) advertisedAPIs(asked int16) (keys []kmsg.ApiVersionsResponseApiKey) {
 	var kafka peer.Versions
 	if s.KafkaAPIs != nil {
 		kafka = s.KafkaAPIs()
 	}
 	for _, a := range s.table.Public() {
-		k := apiKey(a, legacy)
+		k := apiKey(a, s.advertisesLegacy(a, asked))
 		if kafka != nil && a.At == AtAll && !slices.Contains(answeredLocally, kmsg.Key(a.Key)) {
 			theirs, served := kafka[kmsg.Key(a.Key)]
 			if theirs.Min <= lowestForwarded[kmsg.Key(a.Key)] {

@@ -386,6 +386,13 @@
   secure: *plain
   cases: 8
 
+- name: librdkafka-1.7
+  about: librdkafka 1.7.0, from the wheel of confluent-kafka
+  runner: old librdkafka
+  legacy: true
+  secure: *plain
+  cases: 8
+
 - name: sarama-0.9
   about: IBM/sarama 1.62.0 at V0_9_0_1
   runner: old go

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/kbroker/kbroker/test/compat/clients"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 
@@ -27,6 +29,30 @@ func oldPython(ctx context.Context, _ client, log io.Writer) (string, error) {
 func driveOldPython(ctx context.Context, j *job, python string, args []string) (*exec.Cmd, error) {
 	src, err := sources(j, "python")
 	return kafka.Command(ctx, python, append([]string{filepath.Join(src, "old", "kafka-python.py")}, args...)...), err
+}
+
+// oldLibrdkafka unpacks a wheel for an interpreter of its age. The driver uses only the C library in it.
+func oldLibrdkafka(ctx context.Context, c client, log io.Writer) (string, error) {
+	const list = "old/librdkafka.txt"
+	python, err := oldPython(ctx, c, log) // for its pip
+	if err != nil {
+		return "", err
+	}
+	wanted, err := clients.Files.ReadFile("python/" + list)
+	if err != nil {
+		return "", err
+	}
+	return clients.Installed(ctx, "python", list, func(dir string) error {
+		cmd := kafka.Command(ctx, python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-deps",
+			"--only-binary=:all:", "--python-version=3.8", "--platform=manylinux2010_x86_64", "--target", dir, "--requirement=/dev/stdin")
+		cmd.Stdin = bytes.NewReader(wanted)
+		return kafka.Run(cmd, log)
+	})
+}
+
+func driveOldLibrdkafka(ctx context.Context, j *job, wheel string, args []string) (*exec.Cmd, error) {
+	src, err := sources(j, "python")
+	return kafka.Command(ctx, "python3", append([]string{filepath.Join(src, "old", "librdkafka.py"), wheel}, args...)...), err
 }
 
 // oldNodeModules leaves out the optional packages, because kafka-node's snappy is a native module for much older releases of Node.js.

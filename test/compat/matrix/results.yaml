@@ -136,6 +136,11 @@ librdkafka:
     passed: 114
   kbroker, secure:
     passed: 111
+librdkafka-1.7:
+  kbroker:
+    passed: 8
+  kbroker, secure:
+    passed: 8
 librdkafka-consumer:
   kbroker:
     passed: 25

@@ -41,6 +41,7 @@ func init() {
 		"telegraf":      oldRunner(goProgram, driveTelegraf),
 		"burrow":        {install: installed(burrowProgram), run: runBurrow},
 
+		"old librdkafka":            oldRunner(oldLibrdkafka, driveOldLibrdkafka),
 		"go tests behind toxiproxy": {install: installBehindToxiproxy, wants: advertiseProxies, run: runBehindToxiproxy},
 	}
 }

@@ -38,6 +38,11 @@ changes:
     kafka: '  ApiKeys ApiKey=(19|20|29|30|31|32|35) MinVersion=[12] '
     kbroker: '  ApiKeys ApiKey=$1 '
     reason: Likewise.
+  - api: [ApiVersions]
+    request: clientsoftwarename
+    kafka: '  ApiKeys ApiKey=2 MinVersion=1 '
+    kbroker: '  ApiKeys ApiKey=2 '
+    reason: librdkafka 1.4 to 1.7 needs ListOffsets 0.
 
   - api: [ConsumerGroupHeartbeat]
     kafka: 'ErrorCode=UNRELEASED_INSTANCE_ID ErrorMessage="Static member A with instance id A .*'

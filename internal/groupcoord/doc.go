@@ -15,7 +15,7 @@
 //	    +-- streams    groups of KIP-1071, likewise
 //	    +-- share      groups of KIP-932, likewise; internal/sharecoord keeps their progress
 //
-// Invariants (tests cite them). G1, G4 and G7 are in package offsets, G2 and G3 in package classic.
+// Invariants (tests cite them). G1, G4 and G7 are in package offsets, G2, G3 and G10 in package classic.
 //
 //	G5  The order of a map decides nothing visible: not the next leader, nor the order of answers or records. One history
 //	    gives one log.

@@ -17,4 +17,5 @@
 //	G2  Every Join and Sync is answered exactly once: by the rebalance, by the removal or replacement of its member, or by
 //	    the loss of the partition.
 //	G3  An assignment is handed out only after it is committed in the log.
+//	G10 A change of the subscribed topics starts a rebalance even if no member was told that it leads.
 package classic

@@ -93,9 +93,11 @@ type group struct {
 	joining, toSync int
 	// newMemberAdded is set when a member joined while the first rebalance was being delayed.
 	newMemberAdded bool
-	// needsRebalance is set if the group's record has members but no leader. A converted consumer group is stored that way
-	// when its assignment is incomplete.
-	needsRebalance bool
+	// converted is set from the conversion of a consumer group until the next generation. No member knows that it leads, so
+	// the group's record names no leader.
+	converted bool
+	// watch is nil unless the group is stable and its leader does not know its role.
+	watch *topicWatch
 	// subscribed holds the members' topics. It is nil when they are unknown.
 	subscribed map[string]struct{}
 

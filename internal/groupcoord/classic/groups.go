@@ -63,11 +63,18 @@ func (s *Groups) initSession(g *group, m *member) {
 	m.session.Init(s.env, func(now time.Time) coordrt.Result { return s.sessionExpired(now, g, m) })
 }
 
-// Drop implements kind.Groups. Parked requests are told to join again, and will find the group's successor.
+// Drop implements kind.Groups. Parked requests are told to join again, and will find the group's successor. For a JoinGroup,
+// NOT_COORDINATOR says that to every client. Old Java consumers throw on REBALANCE_IN_PROGRESS, and franz-go drops its
+// partitions.
 func (s *Groups) Drop(id string) {
-	if g := s.Table[id]; g != nil {
-		s.dropGroup(g, kerr.RebalanceInProgress)
+	g := s.Table[id]
+	if g == nil {
+		return
 	}
+	for _, m := range g.members {
+		g.answerJoin(m, kind.JoinError(kerr.NotCoordinator, m.id))
+	}
+	s.dropGroup(g, kerr.RebalanceInProgress)
 }
 
 // dropGroup forgets a group, cancels its timers and fails its parked requests (G2).
@@ -102,15 +109,19 @@ func (s *Groups) Loaded(now time.Time) {
 	}
 }
 
-// activate gives the members of a replayed group a full session. No member has a join parked, so a rebalance that starts
-// here yields no records.
+// activate starts the sessions of a replayed group. No member has a join parked, so a rebalance that starts here yields no
+// records.
 func (s *Groups) activate(now time.Time, g *group) {
 	for _, m := range g.members {
-		m.renewSession(now)
+		m.session.Set(s.env.FirstDeadline(now, m.id, kind.Millis(m.sessionMs)))
 	}
-	if len(g.members) > int(s.env.Config().Groups.MaxSize) {
+	switch {
+	case len(g.members) > int(s.env.Config().Groups.MaxSize):
 		s.prepareRebalance(now, g, "more members than group.max.size allows")
-	} else if g.needsRebalance {
+	case !g.converted:
+	case s.env.Conversion != nil && s.env.Conversion.Settled:
+		g.watchTopics(s.env.Image())
+	default:
 		s.prepareRebalance(now, g, "converted from a consumer group")
 	}
 }

@@ -36,6 +36,7 @@ func (s *Groups) prepareRebalance(now time.Time, g *group, reason string) coordr
 	for _, m := range g.members {
 		g.clearToSync(m)
 	}
+	g.watch = nil
 	s.env.Timers.Cancel(&g.syncTimer)
 	s.env.Logger.Info("group rebalances", zap.String("group", g.id), zap.Stringer("state", g.state),
 		zap.Int32("generation", g.generation), zap.Int("members", len(g.members)), zap.String("reason", reason))
@@ -87,7 +88,7 @@ func (s *Groups) completeJoin(now time.Time, g *group) coordrt.Result {
 		return kind.Soft()
 	}
 	g.generation++
-	g.newMemberAdded = false
+	g.newMemberAdded, g.converted = false, false
 	if len(g.members) == 0 {
 		g.protocol = nil
 		g.subscribed = g.subscriptions()

@@ -51,15 +51,28 @@ func (s *Groups) Replay(_ coordrt.Position, r coordrt.Record) (string, error) {
 
 // Snapshot returns a group's present state, or nil. Its byte slices must not be modified.
 func (s *Groups) Snapshot(id string) *kind.ClassicGroup {
-	if g := s.Table[id]; g != nil {
-		return g.snapshot()
+	g := s.Table[id]
+	if g == nil {
+		return nil
 	}
-	return nil
+	out := g.snapshot()
+	for _, m := range g.members {
+		if m.session.Armed() && m.join == nil && m.sync == nil { // The answer to a parked request starts a new session.
+			if out.Deadlines == nil {
+				out.Deadlines = make(map[string]time.Time, len(g.members))
+			}
+			out.Deadlines[m.id] = m.session.Deadline()
+		}
+	}
+	return out
 }
 
 func (g *group) snapshot() *kind.ClassicGroup {
 	out := &kind.ClassicGroup{ID: g.id, ProtocolType: g.protocolType, Protocol: g.protocol, Generation: g.generation,
 		Leader: g.leader, SinceMs: g.sinceMs}
+	if g.converted {
+		out.Leader = ""
+	}
 	for _, m := range g.members {
 		out.Members = append(out.Members, kind.ClassicMember{ID: m.id, InstanceID: m.instance, ClientID: m.clientID, ClientHost: m.clientHost,
 			RebalanceMs: m.rebalanceMs, SessionMs: m.sessionMs, Protocols: m.protocols, Assignment: m.assignment})
@@ -106,7 +119,7 @@ func decodeGroup(id string, b []byte) (*group, error) {
 	if v.Leader != nil && g.byID[*v.Leader] != nil {
 		g.leader = *v.Leader // Otherwise the first member leads.
 	}
-	g.needsRebalance = len(g.members) > 0 && v.Leader == nil
+	g.converted = len(g.members) > 0 && v.Leader == nil
 	g.subscribed = g.subscriptions()
 	return g, nil
 }

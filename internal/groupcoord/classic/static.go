@@ -74,6 +74,9 @@ func (s *Groups) afterReplace(j *join, g *group, m *member, before *member, lead
 			r.SkipAssignment = g.leader == id
 		} else {
 			r.LeaderID, r.Members = leader, nil
+			if g.leader == id {
+				g.watchTopics(s.env.Image())
+			}
 		}
 		g.answerJoin(m, r)
 		m.renewSession(now) // The session may have run out while the join was parked.

@@ -40,11 +40,13 @@ func validateSync(g *group, req *kmsg.SyncGroupRequest) *kerr.Error {
 	if err := g.validateMember(req.MemberID, req.InstanceID); err != nil {
 		return err
 	}
+	otherProtocol := req.Protocol != nil && g.protocol != nil && *req.Protocol != *g.protocol
 	switch {
 	case req.Generation != g.generation:
 		return kerr.IllegalGeneration
-	case req.ProtocolType != nil && *req.ProtocolType != g.protocolType,
-		req.Protocol != nil && g.protocol != nil && *req.Protocol != *g.protocol:
+	case otherProtocol && g.converted: // The consumer group has told each member the protocol that it prefers.
+		return kerr.RebalanceInProgress
+	case otherProtocol, req.ProtocolType != nil && *req.ProtocolType != g.protocolType:
 		return kerr.InconsistentGroupProtocol
 	case g.state == PreparingRebalance:
 		return kerr.RebalanceInProgress
@@ -107,7 +109,11 @@ func (g *group) syncResponse(m *member) *kmsg.SyncGroupResponse {
 
 // Heartbeat handles a Heartbeat request and returns the error of its response.
 func (s *Groups) Heartbeat(now time.Time, req *kmsg.HeartbeatRequest) (coordrt.Result, *kerr.Error) {
-	return kind.Soft(), s.heartbeat(now, req)
+	err := s.heartbeat(now, req)
+	if g := s.Table[req.Group]; err == nil && s.topicsChanged(g) {
+		return s.prepareRebalance(now, g, "the subscribed topics have changed"), kerr.RebalanceInProgress
+	}
+	return kind.Soft(), err
 }
 
 func (s *Groups) heartbeat(now time.Time, req *kmsg.HeartbeatRequest) *kerr.Error {

@@ -50,13 +50,13 @@ func (g *group) join(now time.Time, c identity.Caller, req *kmsg.JoinGroupReques
 	if req.ProtocolType != kind.ConsumerProtocolType || g.commonProtocol(protocols) == nil || g.policyIs("disabled") && g.Members[h.MemberID] == nil {
 		return kerr.InconsistentGroupProtocol
 	}
-	sub, ok := g.readSubscription(protocols[0].Metadata)
-	if !ok {
-		return kerr.InconsistentGroupProtocol
-	}
 	hadModernMembers := g.classicMembers < len(g.Members)
 	if err := g.admitClassic(h, req.Version, resp); err != nil {
 		return err
+	}
+	sub, ok := g.readSubscription(protocols[0].Metadata)
+	if !ok {
+		return kerr.InconsistentGroupProtocol
 	}
 	h.Rack = sub.rack
 	meta := g.Updated(h)

@@ -20,6 +20,7 @@ func (g *group) policyIs(values ...string) bool {
 // upgrade fills a new group from a classic one (N7). Members keep their ids and partitions. The generation becomes their epoch.
 func (g *group) upgrade(old *kind.ClassicGroup) error {
 	g.Append(kind.ClassicTombstone(old.ID))
+	g.Convert(&kind.Conversion{Deadlines: old.Deadlines})
 	refuse := func(why string) error {
 		return kind.Refuse(kerr.GroupIDNotFound, "The classic group %s cannot become a consumer group while it has members: %s.", g.ID, why)
 	}
@@ -76,7 +77,7 @@ func (g *group) targetIsComplete() bool {
 
 func (g *group) importMember(old *kind.ClassicGroup, m *kind.ClassicMember) bool {
 	sub, subscriptionOK := g.readSubscription(m.Protocols[0].Metadata)
-	assigned, assignmentOK := g.readAssignment(m.Assignment)
+	assigned, assignmentOK := g.readAssignment(m.Assignment, modern.Or(old.Protocol, ""))
 	if !subscriptionOK || !assignmentOK {
 		return false
 	}
@@ -114,15 +115,13 @@ func (g *group) maybeDowngrade(now time.Time, generation int32) {
 	if next.Protocol == nil {
 		return
 	}
-	if g.State() == modern.Stable { // A classic group without a leader rebalances when it is replayed.
-		next.Leader = members[0].ID
-	}
 	for _, m := range members {
 		next.Members = append(next.Members, kind.ClassicMember{ID: m.ID, InstanceID: modern.OrNil(m.InstanceID), ClientID: m.ClientID, ClientHost: m.ClientHost,
 			RebalanceMs: m.RebalanceMs, SessionMs: m.Details.classic.sessionMs, Protocols: m.Details.classic.protocols, Assignment: g.encodeAssignment(m)})
 	}
 	if records := append(g.Tombstones(), next.Record(g.Env.ValueVersions())); g.FitsOneBatch(records...) {
 		g.Append(records...)
+		g.Convert(&kind.Conversion{Deadlines: g.Deadlines(), Settled: g.State() == modern.Stable})
 	}
 }
 

@@ -6,6 +6,7 @@
 //
 //	N6  A heartbeat of either protocol notices changed topics and runs the assignor when it is due. A group that has only
 //	    classic members therefore leaves no partition unassigned.
-//	N7  A conversion is one batch. A downgrade that needs a rebalance says so in its record, so a failover cannot skip it.
+//	N7  A conversion is one batch, and extends no session. The record of a downgrade names no leader, so a failover cannot
+//	    skip the rebalance that chooses one.
 //	N8  Regular expressions are compiled and matched outside the shard.
 package consumer

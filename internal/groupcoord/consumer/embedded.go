@@ -32,10 +32,14 @@ func (g *group) readSubscription(b []byte) (classicSubscription, bool) {
 	return out, true
 }
 
-// readAssignment refuses an assignment with user data, because only the client's own assignor can produce such data.
-func (g *group) readAssignment(b []byte) (assigned []partition, ok bool) {
+// cooperativeSticky is the assignor for which librdkafka copies each member's subscription user data into its assignment.
+// The members do not read that copy.
+const cooperativeSticky = "cooperative-sticky"
+
+// readAssignment refuses an assignment with user data that members may need, because only their own assignor can produce it.
+func (g *group) readAssignment(b []byte, protocol string) (assigned []partition, ok bool) {
 	var in kmsg.ConsumerMemberAssignment
-	if len(b) > 0 && (in.ReadFrom(b) != nil || len(in.UserData) > 0) {
+	if len(b) > 0 && (in.ReadFrom(b) != nil || len(in.UserData) > 0 && protocol != cooperativeSticky) {
 		return nil, false
 	}
 	for _, t := range in.Topics {

@@ -83,6 +83,7 @@ func (s *Groups) ConsumerGroupHeartbeat(now time.Time, h *Heartbeat, previous *k
 			return g.Leave(now, &h.Heartbeat)
 		}
 		if previous != nil {
+			delete(previous.Deadlines, h.MemberID) // The sender is alive.
 			if err := g.upgrade(previous); err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -70,6 +71,8 @@ type ClassicGroup struct {
 	// SinceMs is the Unix time of the last change of state, or NoTimestamp.
 	SinceMs int64
 	Members []ClassicMember
+	// Deadlines is for a Conversion. It is not stored.
+	Deadlines map[string]time.Time
 }
 
 // ClassicMember is a member of a ClassicGroup.

@@ -36,6 +36,8 @@ type Env struct {
 	// WriteTime is the time of the operation whose records are being replayed, so that Replay can start timers. An operation
 	// that relies on this sets it. It is zero while the partition loads.
 	WriteTime time.Time
+	// Conversion is set with WriteTime. It is nil unless the operation converts a group.
+	Conversion *Conversion
 
 	// graceEnd is the end of the grace period after the last pause of this process. See Session.
 	graceEnd time.Time

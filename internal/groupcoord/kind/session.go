@@ -50,5 +50,8 @@ func (s *Session) Set(deadline time.Time) {
 // Cancel removes the deadline, if there is one.
 func (s *Session) Cancel() { s.env.Timers.Cancel(&s.timer) }
 
+// Deadline returns the deadline that was last set.
+func (s *Session) Deadline() time.Time { return s.deadline }
+
 // Armed reports whether a deadline is set.
 func (s *Session) Armed() bool { return s.timer.Armed() }

@@ -16,7 +16,9 @@ type change struct {
 	undo    []func()
 	// split allows several batches. Every prefix of the records must then leave a group that converges.
 	split bool
-	err   error
+	// conversion goes to the group that the records create.
+	conversion *kind.Conversion
+	err        error
 }
 
 // Change runs fn, undoes what it wrote, and returns its records for the log (N1). An error discards them. Pointers to
@@ -33,7 +35,7 @@ func (g *Group[U, D]) Change(now time.Time, fn func() error) (coordrt.Result, er
 		return kind.Soft(), err
 	}
 	if len(c.records) > 0 {
-		g.Env.WriteTime = now
+		g.Env.WriteTime, g.Env.Conversion = now, c.conversion
 		return coordrt.Result{Records: c.records, Split: c.split}, nil
 	}
 	return coordrt.Result{Soft: g.logEnd <= g.Env.HighWatermark()}, nil // N4
@@ -76,6 +78,9 @@ func (g *Group[U, D]) Write(recordType int16, name string, layout func(*Codec)) 
 func (g *Group[U, D]) Append(records ...coordrt.Record) {
 	g.change.records = append(g.change.records, records...)
 }
+
+// Convert marks the change as the conversion of a group from or to another kind.
+func (g *Group[U, D]) Convert(c *kind.Conversion) { g.change.conversion = c }
 
 // IsChanging reports whether the operation has written anything, so that the state may still be undone.
 func (g *Group[U, D]) IsChanging() bool { return len(g.change.records) > 0 }

@@ -56,7 +56,7 @@ func (g *Group[U, D]) updateTimers(now time.Time, m *Member[U, D], recordType in
 		g.removeOnExpiry(m, &m.timers.session, "session timeout")
 	}
 	if renew {
-		g.RenewSession(now, m.ID)
+		m.timers.session.Set(g.Env.FirstDeadline(now, m.ID, g.protocol.SessionTimeout(m)))
 	}
 	switch {
 	case g.protocol.IsClassic(m):
@@ -90,6 +90,17 @@ func (g *Group[U, D]) RenewSession(now time.Time, id string) {
 	if m := g.Members[id]; m != nil && m.timers != nil {
 		m.timers.session.Set(now.Add(g.protocol.SessionTimeout(m)))
 	}
+}
+
+// Deadlines returns the ends of the members' sessions. Members that are not in the log yet have none.
+func (g *Group[U, D]) Deadlines() map[string]time.Time {
+	deadlines := make(map[string]time.Time, len(g.Members))
+	for id, m := range g.Members {
+		if m.timers != nil {
+			deadlines[id] = m.timers.session.Deadline()
+		}
+	}
+	return deadlines
 }
 
 // RebalanceDeadline returns the timer that removes a member which does not continue a rebalance. The member must be

@@ -28,6 +28,12 @@ const (
 // a key whose header has tags, or -1. Key, Version and CorrelationID are valid even for an unknown key or version, so the
 // request can still be answered.
 func ParseRequestHeader(frame []byte, flexibleFrom func(key int16) int16) (RequestHeader, error) {
+	return ParseNextRequestHeader(frame, flexibleFrom, nil)
+}
+
+// ParseNextRequestHeader is ParseRequestHeader for a connection whose previous request had the given client id, which may
+// be nil. If the id is the same again, as it nearly always is, the result shares that pointer and nothing is allocated.
+func ParseNextRequestHeader(frame []byte, flexibleFrom func(key int16) int16, clientID *string) (RequestHeader, error) {
 	if len(frame) < fixedHeader {
 		return RequestHeader{}, fmt.Errorf("%w: %d bytes are fewer than a header of %d", ErrMalformed, len(frame), fixedHeader)
 	}
@@ -44,6 +50,8 @@ func ParseRequestHeader(frame []byte, flexibleFrom func(key int16) int16) (Reque
 	switch {
 	case n < -1 || n > len(rest):
 		return h, fmt.Errorf("%w: client id of %d bytes, %d left", ErrMalformed, n, len(rest))
+	case n >= 0 && clientID != nil && *clientID == string(rest[:n]):
+		h.ClientID, rest = clientID, rest[n:]
 	case n >= 0:
 		id := string(rest[:n])
 		h.ClientID, rest = &id, rest[n:]

@@ -67,6 +67,22 @@ func TestMalformedHeaders(t *testing.T) {
 	require.Equal(t, int32(5), h.CorrelationID)
 }
 
+func TestRepeatedClientIDIsNotAllocatedAgain(t *testing.T) {
+	flexibleFrom := func(int16) int16 { return -1 }
+	frame := []byte{0, 18, 0, 0, 0, 0, 0, 1, 0, 2, 'i', 'd', 7}
+	previous := "id"
+	var h RequestHeader
+	require.Zero(t, testing.AllocsPerRun(10, func() { h, _ = ParseNextRequestHeader(frame, flexibleFrom, &previous) }))
+	require.Same(t, &previous, h.ClientID)
+	require.Equal(t, []byte{7}, h.Body)
+
+	previous = "ID"
+	h, err := ParseNextRequestHeader(frame, flexibleFrom, &previous)
+	require.NoError(t, err)
+	require.Equal(t, "id", *h.ClientID)
+	require.Equal(t, "ID", previous)
+}
+
 func TestGuardBoundsProduce(t *testing.T) {
 	many := func(version int16, topics, partitions int) []byte {
 		req := kmsg.NewPtrProduceRequest()

@@ -20,7 +20,8 @@ import (
 // Produce appends to each partition in turn. With acks 0 and 1 it answers after the append, or after the sync if flush.messages requires
 // one. With acks -1 it answers when the high watermark has passed the records.
 func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]ProduceResult)) {
-	op := &produceOp{parked: &b.stats.parkedProduces, results: make([]ProduceResult, len(req.Partitions)), done: done}
+	op := &produceOp{parked: &b.stats.parkedProduces, done: done}
+	op.results = slices.Grow(op.oneResult[:0], len(req.Partitions))[:len(req.Partitions)]
 	op.pending.Store(1) // held until every partition was tried, so that an early commit cannot answer for the rest
 	checks := b.verifyTxn(ctx, &req)
 	for i := range req.Partitions {
@@ -192,9 +193,11 @@ var errorsWithoutLogStart = []error{
 // then overwrite its own result. pending counts Produce and the open waits, and the last one to finish sends the answer.
 type produceOp struct {
 	results []ProduceResult
-	done    func([]ProduceResult)
-	pending atomic.Int32
-	parked  *atomic.Int64 // the gauge of waiting requests
+	// oneResult backs the results of a request with one partition, which saves an allocation.
+	oneResult [1]ProduceResult
+	done      func([]ProduceResult)
+	pending   atomic.Int32
+	parked    *atomic.Int64 // the gauge of waiting requests
 	// recordErrors counts those in the results. Only Produce uses it.
 	recordErrors int
 

@@ -129,7 +129,7 @@ func (c *conn) await(ok func() bool) error {
 // decode fills in the request of a frame. It calls reserve once the cost is known. An error closes the connection, as in Kafka.
 func (c *conn) decode(p *pending, reserve func(*pending) error) error {
 	table := c.s.o.Service.Table()
-	h, err := protocol.ParseRequestHeader(p.frame.bytes, table.FlexibleFrom)
+	h, err := protocol.ParseNextRequestHeader(p.frame.bytes, table.FlexibleFrom, c.clientID)
 	if err != nil {
 		return refused("header: %w", err)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"regexp"
 )
 
 const (
@@ -22,6 +23,8 @@ type costLoad struct {
 	fetch             bool
 }
 
+func (l costLoad) title(nodes int) string { return fmt.Sprintf("%s, RF=%d", l.name, nodes) }
+
 // costLoads puts each fetch behind the produce that writes its log.
 var costLoads = []costLoad{
 	{"produce 1 KB batches", smallCostBatch, 9000, false},
@@ -33,9 +36,22 @@ var costLoads = []costLoad{
 // costBeside compares the CPU time of produce and fetch with another build's. Both clusters stay up and take many short
 // turns at the same work.
 func costBeside(e *env) (out rows, err error) {
+	match, err := regexp.Compile(*onlyCells)
+	if err != nil {
+		return nil, fmt.Errorf("-cells: %w", err)
+	}
 	for _, e.nodes = range []int{1, clusterNodes} {
+		last := -1 // a fetch needs the loads before it
+		for i, l := range costLoads {
+			if match.MatchString(l.title(e.nodes)) {
+				last = i
+			}
+		}
+		if last < 0 {
+			continue
+		}
 		err = errors.Join(err, e.withBothClusters(func(both map[kind]*cluster) error {
-			for _, l := range costLoads {
+			for _, l := range costLoads[:last+1] {
 				r, err := e.cost(both, l)
 				if err != nil {
 					return fmt.Errorf("%s: %w", l.name, err)
@@ -85,7 +101,7 @@ func (e *env) cost(both map[kind]*cluster, l costLoad) (row, error) {
 		spent.add(k, float64(s.cpu.Nanoseconds())/1e3/float64(count))
 		return err
 	})
-	what := fmt.Sprintf("%s, RF=%d: CPU for each batch", l.name, e.nodes)
+	what := l.title(e.nodes) + ": CPU for each batch"
 	return row{id: "cost", what: what, kbroker: mean(spent.ours), yardstick: mean(spent.theirs), unit: "µs", lower: true, target: costTarget}, err
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	onlyCells = flag.String("cells", "", "regular expression: only these cells of the mixed load")
+	onlyCells = flag.String("cells", "", "regular expression: only these cells of the mixed load, or these rows of the cost")
 	quick     = flag.Bool("quick", false, "of the mixed load, only the cells with a target of their own and the extremes of the sweep, for a shorter time")
 )
 

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -49,6 +50,15 @@ type produceJob struct {
 	// errs has one entry per partition of the request. It is nil for a partition that goes to the broker.
 	errs []error
 	req  broker.ProduceRequest
+	resp kmsg.ProduceResponse
+	// one backs the lists of a request with one partition. Such requests are the most frequent, and their allocations
+	// would be a noticeable part of their cost.
+	one struct {
+		err       [1]error
+		partition [1]broker.ProducePartition
+		topic     [1]kmsg.ProduceResponseTopic
+		answer    [1]kmsg.ProduceResponseTopicPartition
+	}
 }
 
 func (s *Service) produce(ctx context.Context, r *Request, reply func(Reply)) {
@@ -87,10 +97,12 @@ func (s *Service) produceJob(r *Request, q *kmsg.ProduceRequest) *produceJob {
 	for i := range q.Topics {
 		n += len(q.Topics[i].Partitions)
 	}
-	job := &produceJob{q: q, errs: make([]error, 0, n), req: broker.ProduceRequest{
+	job := &produceJob{q: q, req: broker.ProduceRequest{
 		Acks: q.Acks, Timeout: time.Duration(q.TimeoutMillis) * time.Millisecond, TransactionalID: q.TransactionID,
-		ImplicitAdd: q.Version >= 12, Version: q.Version, Internal: r.ClientID != nil && *r.ClientID == adminClient, Partitions: make([]broker.ProducePartition, 0, n),
+		ImplicitAdd: q.Version >= 12, Version: q.Version, Internal: r.ClientID != nil && *r.ClientID == adminClient,
 	}}
+	job.errs = slices.Grow(job.one.err[:0], n)
+	job.req.Partitions = slices.Grow(job.one.partition[:0], n)
 	refused := s.refuseProduce(r, q)
 	img := s.Cluster.Image()
 	for i := range q.Topics {
@@ -177,9 +189,11 @@ func (s *Service) produceReply(job *produceJob, listener string, results []broke
 		}
 		return Reply{}
 	}
-	resp := kmsg.NewPtrProduceResponse()
+	resp := &job.resp
+	resp.Default()
 	resp.Version = job.q.Version
-	resp.Topics = make([]kmsg.ProduceResponseTopic, 0, len(job.q.Topics))
+	resp.Topics = slices.Grow(job.one.topic[:0], len(job.q.Topics))
+	answers := slices.Grow(job.one.answer[:0], len(job.errs)) // shared by all topics
 	leaders := newLeaderHints(s.Cluster.Image(), listener)
 	at := 0
 	for i := range job.q.Topics {
@@ -188,7 +202,7 @@ func (s *Service) produceReply(job *produceJob, listener string, results []broke
 			continue
 		}
 		resp.Topics = append(resp.Topics, kmsg.ProduceResponseTopic{
-			Topic: qt.Topic, TopicID: qt.TopicID, Partitions: make([]kmsg.ProduceResponseTopicPartition, len(qt.Partitions)),
+			Topic: qt.Topic, TopicID: qt.TopicID, Partitions: answers[at : at+len(qt.Partitions) : at+len(qt.Partitions)],
 		})
 		rt := &resp.Topics[len(resp.Topics)-1]
 		for j := range qt.Partitions {

@@ -174,8 +174,12 @@ func newFetchResponse(version int16) *kmsg.FetchResponse {
 
 // fetchAnswer builds the response, and releases the results that it leaves out. sets is nil, or has the converted records of each result.
 func (s *Service) fetchAnswer(fc *fetchContext, version int16, listener string, committed bool, results []broker.FetchedPartition, sets [][]byte) *FetchAnswer {
-	resp := newFetchResponse(version)
-	a := &FetchAnswer{Response: resp}
+	both := &struct { // one allocation
+		answer   FetchAnswer
+		response kmsg.FetchResponse
+	}{response: kmsg.NewFetchResponse()}
+	a, resp := &both.answer, &both.response
+	a.Response, resp.Version = resp, version
 	for i := range results {
 		if r := &results[i]; r.Err != nil { // a failed partition reports no offsets
 			r.Read.HighWatermark, r.Read.LastStableOffset, r.Read.LogStartOffset = model.NoOffset, model.NoOffset, model.NoOffset

@@ -182,6 +182,9 @@ func (e *fetchEncoder) cut() {
 		e.int32(int32(n))
 	}
 	if n > 0 {
+		if e.cuts == nil { // in a fetch session, most of the partitions that follow have records too
+			e.cuts = make([]Cut, 0, 1+len(e.records))
+		}
 		e.cuts = append(e.cuts, Cut{At: len(e.dst), Records: s})
 	}
 }

@@ -38,6 +38,9 @@ func (c *Coordinator) consumerHeartbeat(ctx context.Context, caller identity.Cal
 	if req.Version == 0 && req.MemberEpoch == modern.JoinEpoch && req.MemberID == "" {
 		req.MemberID = c.opts.NewMemberID(caller.ClientID) // From version 1 on the client makes its id (KIP-1082).
 	}
+	if err := c.checkSubscriptionFits(req.Group, req.SubscribedTopicNames); err != nil {
+		return consumer.Answer{}, err
+	}
 	h, err := consumer.NewHeartbeat(c.opts.Config(), caller, req)
 	if err != nil {
 		return consumer.Answer{}, err

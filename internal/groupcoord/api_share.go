@@ -33,7 +33,8 @@ func (c *Coordinator) ShareGroupHeartbeat(ctx context.Context, caller identity.C
 	resp := &kmsg.ShareGroupHeartbeatResponse{}
 	var job *share.Job
 	h, err := share.NewHeartbeat(caller, req)
-	if err = cmp.Or(c.checkEnabled(share.Type, metadata.FeatureShareVersion), err); err == nil {
+	err = cmp.Or(c.checkEnabled(share.Type, metadata.FeatureShareVersion), err, c.checkSubscriptionFits(req.GroupID, req.SubscribedTopicNames))
+	if err == nil {
 		job, err = c.beginJob(ctx, h.Group, func(s *shard, now time.Time) (coordrt.Result, *share.Job, error) {
 			if _, err := s.routeHeartbeat(&h.Heartbeat, s.share, share.Type); err != nil {
 				return coordrt.Result{}, nil, err

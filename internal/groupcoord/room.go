@@ -5,6 +5,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/groupcoord/kind"
+	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // bytes estimates the memory of all groups and offsets of a coordinator.
@@ -30,4 +32,23 @@ func (s *shard) checkRoomFor(id string) error {
 		return nil
 	}
 	return s.env.CheckRoom(id, false)
+}
+
+// checkSubscriptionFits refuses topic names that cannot be stored in one record. It runs before the request reaches the
+// partition, whose other groups would have to wait while so many names are taken up and dropped again.
+func (c *Coordinator) checkSubscriptionFits(group string, names []string) error {
+	bytes := 0
+	for _, name := range names {
+		bytes += len(name) + 1
+	}
+	if bytes == 0 || record.Codec(c.opts.Config().Offsets.Codec) != record.None { // only the append knows a compressed size
+		return nil
+	}
+	limit := c.opts.Log.MaxBatchBytes(model.TopicPartition{Topic: model.GroupMetadataTopic, Partition: c.PartitionFor(group)})
+	if limit == 0 || bytes <= limit {
+		return nil
+	}
+	return kind.Refuse(kerr.InvalidRequest,
+		"The names of the %d subscribed topics take %d bytes. Subscribe to fewer, or raise max.message.bytes of %s, which is %d.",
+		len(names), bytes, model.GroupMetadataTopic, limit)
 }

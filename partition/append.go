@@ -49,7 +49,7 @@ func (p *Partition) AppendAsLeader(recs []byte, leaderEpoch int32, o AppendOptio
 func (p *Partition) validation(c *config.Topic, produceVersion int16) record.ValidateOptions {
 	o := record.ValidateOptions{
 		Partition: p.tp, Now: time.Now(), Compacted: c.CleanupCompact, MaxMessageBytes: c.MaxMessageBytes,
-		MaxDecompressedBytes: int(c.MaxDecompressedBytes), LogAppendTime: c.TimestampLogAppend,
+		MaxDecompressedBytes: record.MaxBatchContent, MaxRecordBytes: int(c.MaxDecompressedBytes), LogAppendTime: c.TimestampLogAppend,
 		TimestampBeforeMax: c.TimestampBeforeMax, TimestampAfterMax: c.TimestampAfterMax, ProduceVersion: produceVersion,
 	}
 	if o.KeepCodec = c.CompressionType == "producer"; o.KeepCodec {

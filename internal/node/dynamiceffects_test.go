@@ -45,7 +45,7 @@ var topicEffects = []keyEffect{
 	{change: "internal.segment.bytes=100", shows: rollsSoon},
 	{change: "leader.replication.throttled.replicas=*", brokers: "leader.replication.throttled.rate=1", nodes: 2, shows: reassignmentStalls},
 	{change: "max.compaction.lag.ms=500", topic: "cleanup.policy=compact", prepare: overwriteKey, shows: firstRecordRemoved},
-	{change: "max.decompressed.message.bytes=100", shows: refuses(kerr.MessageTooLarge, 0)},
+	{change: "max.decompressed.message.bytes=100", shows: refuses(kerr.InvalidRecord, 0)},
 	{change: "max.message.bytes=70", shows: refuses(kerr.MessageTooLarge, 0)},
 	{change: "message.timestamp.after.max.ms=1000", shows: refuses(kerr.InvalidTimestamp, time.Minute)},
 	{change: "message.timestamp.before.max.ms=1000", shows: refuses(kerr.InvalidTimestamp, -time.Minute)},
@@ -92,7 +92,7 @@ var brokerEffects = []keyEffect{
 		overwriteKey(r)
 		return firstRecordRemoved(r)
 	}},
-	{change: "log.cleaner.dedupe.buffer.size=1048576", topic: compactEagerly, brokers: "log.cleaner.io.buffer.load.factor=0.1", shows: needsSeveralPasses},
+	{change: "log.cleaner.dedupe.buffer.size=1048577", topic: compactEagerly, brokers: "log.cleaner.io.buffer.load.factor=0.1", shows: needsSeveralPasses},
 	{change: "log.cleaner.io.buffer.load.factor=0.1", topic: compactEagerly, brokers: "log.cleaner.dedupe.buffer.size=1048576", shows: needsSeveralPasses},
 	// Raising the rate must also release a pass that is already waiting.
 	{change: "log.cleaner.io.max.bytes.per.second=1000000", topic: compactEagerly, brokers: "log.cleaner.io.max.bytes.per.second=0.01",

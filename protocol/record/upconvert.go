@@ -31,7 +31,7 @@ func UpConvert(set []byte, maxBytes, maxDecompressed int) (Batch, error) {
 	case errors.Is(err, errOutputLimit) || len(batch) > maxBytes:
 		return nil, fmt.Errorf("the messages together exceed max.message.bytes of %d: %w", maxBytes, kerr.MessageTooLarge)
 	case errors.Is(err, ErrTooLarge):
-		return nil, fmt.Errorf("%w of %d bytes (max.decompressed.message.bytes): %w", err, maxDecompressed, kerr.MessageTooLarge)
+		return nil, fmt.Errorf("%w of %d bytes for one batch: %w", err, maxDecompressed, kerr.MessageTooLarge)
 	case errors.Is(err, ErrCorrupt):
 		return nil, fmt.Errorf("%w: %w", err, kerr.InvalidRecord)
 	}

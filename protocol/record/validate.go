@@ -31,6 +31,9 @@ func (e *RecordErrors) Error() string { return e.Message }
 // Unwrap returns the code.
 func (e *RecordErrors) Unwrap() error { return e.Code }
 
+// MaxBatchContent is the most that a client's batch may decompress to: the size of the largest array in Java.
+const MaxBatchContent = math.MaxInt32 - 8
+
 // ValidateOptions holds a topic's rules for batches from clients.
 type ValidateOptions struct {
 	// Partition is named in error texts.
@@ -43,6 +46,8 @@ type ValidateOptions struct {
 	MaxMessageBytes int32
 	// MaxDecompressedBytes bounds what a compressed batch may hold.
 	MaxDecompressedBytes int
+	// MaxRecordBytes bounds each record of a compressed batch, without its length field. Zero sets no bound.
+	MaxRecordBytes int
 	// LogAppendTime makes the broker stamp all records with Now.
 	LogAppendTime bool
 	// TimestampBeforeMax and TimestampAfterMax bound how far a record's own time may lie from Now; math.MaxInt64 is no bound.
@@ -178,6 +183,10 @@ func checkHeader(b Batch, o *ValidateOptions) error {
 // checkRecords checks every record. It returns the largest timestamp and the decompressed size.
 func checkRecords(b Batch, o *ValidateOptions) (maxTime int64, plainSize int, err error) {
 	c := recordCheck{partition: o.Partition, compacted: o.Compacted, max: model.NoTimestamp, oldest: math.MinInt64, newest: math.MaxInt64}
+	c.maxSize = math.MaxInt
+	if o.MaxRecordBytes > 0 && b.Codec() != None {
+		c.maxSize = o.MaxRecordBytes
+	}
 	now := o.Now.UnixMilli()
 	if !o.LogAppendTime {
 		if o.TimestampBeforeMax != math.MaxInt64 {
@@ -197,7 +206,7 @@ func checkRecords(b Batch, o *ValidateOptions) (maxTime int64, plainSize int, er
 	c.walk(b, s)
 	switch extra := s.drain(); {
 	case errors.Is(s.err, ErrTooLarge):
-		return 0, 0, fmt.Errorf("%s: %w of %d bytes (max.decompressed.message.bytes): %w", o.Partition, s.err, o.MaxDecompressedBytes, kerr.MessageTooLarge)
+		return 0, 0, fmt.Errorf("%s: %w of %d bytes for one batch: %w", o.Partition, s.err, o.MaxDecompressedBytes, kerr.MessageTooLarge)
 	case s.err != nil:
 		return 0, 0, fmt.Errorf("%s: %w: %w", o.Partition, s.err, kerr.InvalidRecord)
 	case extra > 0:
@@ -215,6 +224,7 @@ type recordCheck struct {
 	compacted      bool
 	oldest, newest int64
 	max            int64
+	maxSize        int // of one record
 	errs           []RecordError
 	refused        int // may exceed len(errs)
 	firstIsTime    bool
@@ -232,7 +242,7 @@ func (c *recordCheck) walk(b Batch, s *stream) {
 		var h hop
 		ok := h.read(rest)
 		t := base + step*h.timeDelta
-		fine := ok && uint64(h.offsetDelta) <= lastDelta && t >= c.oldest && t <= c.newest &&
+		fine := ok && h.size <= c.maxSize && uint64(h.offsetDelta) <= lastDelta && t >= c.oldest && t <= c.newest &&
 			(!h.null || !c.compacted) && (!compressed || h.offsetDelta == int64(i))
 		if fine {
 			c.max = max(c.max, t)
@@ -240,6 +250,7 @@ func (c *recordCheck) walk(b Batch, s *stream) {
 			continue
 		}
 		s.rest = rest
+		c.checkSize(s)
 		if h, _ = s.next(b); s.err != nil {
 			return
 		}
@@ -247,6 +258,15 @@ func (c *recordCheck) walk(b Batch, s *stream) {
 		c.check(i, h, base+step*h.timeDelta, compressed)
 	}
 	s.rest = rest
+}
+
+// checkSize fails the stream if the next record is too large. It reads only the length, so that the broker does not
+// decompress a record that it is going to refuse.
+func (c *recordCheck) checkSize(s *stream) {
+	if size, _ := binary.Varint(s.peek(binary.MaxVarintLen64)); size > int64(c.maxSize) {
+		s.fail(fmt.Errorf("a record of %d bytes exceeds the configured maximum record size of %d (max.decompressed.message.bytes)",
+			size, c.maxSize))
+	}
 }
 
 // check applies the topic's rules to record i, which has the time t.

@@ -72,7 +72,7 @@ func (s *Service) upConverter(ctx context.Context, r *Request) func([]byte, *con
 		var batch record.Batch
 		var refused error
 		if err := s.legacy.convert(ctx, r.meter, &s.legacy.produced, func() int {
-			if batch, refused = record.UpConvert(set, int(topic.MaxMessageBytes), int(topic.MaxDecompressedBytes)); refused != nil {
+			if batch, refused = record.UpConvert(set, int(topic.MaxMessageBytes), record.MaxBatchContent); refused != nil {
 				return 0
 			}
 			return int(batch.Count())

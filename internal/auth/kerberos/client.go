@@ -35,8 +35,38 @@ func KeytabLogin(conf *Config, service string, k Keytab) *Login {
 		}
 		// Active Directory does not answer the negotiation of FAST.
 		c := client.NewWithKeytab(k.name.PrincipalNameString(), k.realm, keys, conf, client.DisablePAFXFAST(true))
-		return c, c.Login()
+		cache, err := requestTGT(c)
+		if err != nil {
+			return nil, err
+		}
+		return client.NewFromCCache(cache, conf, client.DisablePAFXFAST(true))
 	}}
+}
+
+// requestTGT gets a ticket-granting ticket, as kinit does. The library's own Login sends an empty list of pre-authentication
+// data, which RFC 4120, section 5.4.1, forbids and the KDC of Apache Directory refuses.
+func requestTGT(c *client.Client) (*credentials.CCache, error) {
+	realm, name := c.Credentials.Domain(), c.Credentials.CName()
+	req, err := messages.NewASReqForTGT(realm, c.Config, name)
+	if err != nil {
+		return nil, err
+	}
+	req.PAData = nil
+	reply, err := c.ASExchange(realm, req, 0)
+	if err != nil {
+		return nil, err
+	}
+	part := &reply.DecryptedEncPart
+	tgt := &credentials.Credential{
+		Key: part.Key, AuthTime: part.AuthTime, StartTime: part.StartTime, EndTime: part.EndTime, RenewTill: part.RenewTill,
+	}
+	tgt.Server.Realm, tgt.Server.PrincipalName = realm, req.ReqBody.SName
+	if tgt.Ticket, err = reply.Ticket.Marshal(); err != nil {
+		return nil, err
+	}
+	cache := &credentials.CCache{Credentials: []*credentials.Credential{tgt}}
+	cache.DefaultPrincipal.Realm, cache.DefaultPrincipal.PrincipalName = realm, name
+	return cache, nil
 }
 
 // CacheLogin returns a login at service/HOST that uses the ticket which kinit has left in a file.
@@ -80,7 +110,12 @@ func (l *Login) Authenticate(ctx context.Context, address string) (sasl.Session,
 		return nil, nil, context.Cause(ctx)
 	}
 	service := l.service + "/" + strings.ToLower(host)
+	hadTickets := l.client != nil
 	session, token, err := l.begin(service)
+	if err != nil && hadTickets { // the ticket-granting ticket may have expired
+		l.reset()
+		session, token, err = l.begin(service)
+	}
 	if err != nil {
 		l.reset() // the next attempt reads the keytab or the cache again
 		return nil, nil, fmt.Errorf("no Kerberos ticket for %s: %w", service, err)

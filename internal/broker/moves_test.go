@@ -210,6 +210,12 @@ func TestMoveErrors(t *testing.T) {
 		c.settles("later")
 		require.Equal(t, "more", n.replica("later").stored.Dir().Path(), "it begins where it was told to")
 
+		for _, name := range []string{"new1", "new2", "new3"} {
+			require.ErrorIs(t, n.move(name, "more"), kerr.UnknownTopicOrPartition)
+			c.createTopic(name, []int32{1})
+			require.Equal(t, "more", n.replica(name).stored.Dir().Path(), "the request came before the topic")
+		}
+
 		n.failDisk("more")
 		n.must(topics[0], "b")
 		time.Sleep(time.Minute) // the next checkpoint finds the failure

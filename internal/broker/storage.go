@@ -20,13 +20,17 @@ func (b *Broker) LogDirs(filter func(model.TopicPartition) bool) []logstore.DirI
 }
 
 // MoveReplica starts to move a replica to another log directory, or cancels its move if it is already there. For a replica that this
-// broker does not have yet, it remembers the directory and fails with REPLICA_NOT_AVAILABLE.
+// broker does not have yet, it remembers the directory and fails with REPLICA_NOT_AVAILABLE, or with
+// UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist yet.
 func (b *Broker) MoveReplica(tp model.TopicPartition, path string) error {
 	to, err := b.store.Target(path)
 	if err != nil {
 		return err
 	}
 	r, err := b.lookup(TopicRef{Name: tp.Topic}, tp.Partition)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) && model.CheckTopicName(tp.Topic) == nil {
+		b.store.Prefer(tp, to)
+	}
 	if errors.Is(err, kerr.NotLeaderForPartition) {
 		b.store.Prefer(tp, to)
 		return fmt.Errorf("%w: %w", kerr.ReplicaNotAvailable, err)

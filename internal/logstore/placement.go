@@ -94,9 +94,17 @@ func (s *Store) Target(path string) (Target, error) {
 	return Target{}, fmt.Errorf("%s is none of log.dirs: %w", path, kerr.LogDirNotFound)
 }
 
+// maxPreferred bounds the requested directories. Their partitions may never be created.
+const maxPreferred = 200_000
+
 // Prefer chooses the directory for a replica that this broker does not have yet.
 func (s *Store) Prefer(tp model.TopicPartition, to Target) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.mu.preferred[tp] == nil && len(s.mu.preferred) >= maxPreferred {
+		s.o.Logger.Warn("too many directories were requested for replicas that this broker does not have; they are forgotten",
+			zap.Int("requests", len(s.mu.preferred)))
+		clear(s.mu.preferred)
+	}
 	s.mu.preferred[tp] = to.dir
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,13 +34,21 @@ func (s *Service) describeLogDirs(_ context.Context, r *Request, q *kmsg.Describ
 	}
 	for _, dir := range s.Data.LogDirs(logDirFilter(q)) {
 		rd := kmsg.NewDescribeLogDirsResponseDir()
-		rd.Dir, rd.ErrorCode = dir.Path, protocol.CodeOf(dir.Err)
+		rd.Dir, rd.ErrorCode = absolutePath(dir.Path), protocol.CodeOf(dir.Err)
 		rd.TotalBytes, rd.UsableBytes, rd.IsCordoned = dir.TotalBytes, dir.UsableBytes, dir.Cordoned
 		rd.Topics = logDirTopics(dir.Replicas)
 		private.SetStrays(&rd, dir.Strays.Count, dir.Strays.Bytes)
 		resp.Dirs = append(resp.Dirs, rd)
 	}
 	return resp
+}
+
+// absolutePath names a directory as Kafka does. A client does not know the broker's working directory.
+func absolutePath(dir string) string {
+	if abs, err := filepath.Abs(dir); err == nil && !filepath.IsAbs(dir) {
+		return abs
+	}
+	return dir
 }
 
 // logDirFilter selects the partitions that a request names. A nil filter selects all.

@@ -12,6 +12,11 @@ type DelegationTokens struct {
 	CheckInterval time.Duration `key:"delegation.token.expiry.check.interval.ms"`
 }
 
+// DelegationTokenMillis returns the lifetimes of DelegationTokens as they were configured. A Duration ends at 292 years.
+func (c *Config) DelegationTokenMillis() (maxLifetime, renewPeriod int64) {
+	return c.num("delegation.token.max.lifetime.ms"), c.num("delegation.token.expiry.time.ms")
+}
+
 // DelegationTokenSecret returns delegation.token.secret.key. Tokens are disabled if it is empty.
 func (c *Config) DelegationTokenSecret() string {
 	return strings.TrimSpace(orEmpty(c.Value("delegation.token.secret.key")))

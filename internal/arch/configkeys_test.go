@@ -30,6 +30,8 @@ func TestKeysFlaggedActsAreRead(t *testing.T) {
 	read["Groups.StateBytes"] = read["Groups.MaxStateBytes"]
 	read["Transactions.StateBytes"] = read["Transactions.MaxStateBytes"]
 	read["Sockets.SessionPartitions"] = read["Sockets.MaxSessionPartitions"]
+	read["DelegationTokens.MaxLifetime"] = read["Config.DelegationTokenMillis"]
+	read["DelegationTokens.RenewPeriod"] = read["Config.DelegationTokenMillis"]
 	topic := keyFields(reflect.TypeFor[config.Topic]())
 	for key, field := range topic {
 		k := config.LookupKey(config.ResourceTopic, key)

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"math"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -31,10 +33,10 @@ func (v *view) createDelegationToken(req *kmsg.CreateDelegationTokenRequest) dec
 		v.log.Info("refused to create a delegation token", zap.Stringer("by", t.Requester), zap.Error(err))
 		return decision{response: resp}
 	}
-	settings := &v.cfg.DelegationTokens
+	maxLifetime, renewPeriod := v.cfg.DelegationTokenMillis()
 	t.ID, t.IssueTime = v.newID().String(), v.now.UnixMilli()
-	t.MaxTime = t.IssueTime + periodWithin(req.MaxLifetimeMillis, settings.MaxLifetime)
-	t.ExpiryTime = min(t.MaxTime, t.IssueTime+settings.RenewPeriod.Milliseconds())
+	t.MaxTime = t.IssueTime + min(periodWithin(req.MaxLifetimeMillis, maxLifetime), math.MaxInt64-t.IssueTime)
+	t.ExpiryTime = t.IssueTime + min(renewPeriod, t.MaxTime-t.IssueTime)
 	resp.TokenID, resp.HMAC = t.ID, t.HMAC(v.cfg.DelegationTokenSecret())
 	resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = t.IssueTime, t.ExpiryTime, t.MaxTime
 	v.log.Info("creating a delegation token", zap.String("id", t.ID), zap.Stringer("owner", t.Owner), zap.Stringer("by", t.Requester))
@@ -44,6 +46,9 @@ func (v *view) createDelegationToken(req *kmsg.CreateDelegationTokenRequest) dec
 func (v *view) checkNewToken(t *metadata.DelegationToken) error {
 	if err := v.checkTokensEnabled(); err != nil {
 		return err
+	}
+	if v.img.MetadataVersionBelow(metadata.VersionDelegationTokens) && v.img.DelegationTokenCount() == 0 {
+		return refuse(kerr.UnsupportedVersion, "delegation tokens need metadata.version 3.6-IV2 or later")
 	}
 	nameBytes := 0
 	for _, p := range append([]identity.Principal{t.Owner}, t.Renewers...) {

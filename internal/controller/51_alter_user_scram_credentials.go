@@ -39,12 +39,14 @@ func (v *view) alterUserSCRAMCredentials(req *kmsg.AlterUserSCRAMCredentialsRequ
 		switch {
 		case len(users) > maxCredentialChanges:
 			err = refuse(kerr.PolicyViolation, "One request can alter at most %d users", maxCredentialChanges)
-		case len(changes[user]) > 1:
-			err = refuse(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		default:
 			record, err = changes[user][0]()
 		}
+		if err == nil && len(changes[user]) > 1 { // Kafka reports an invalid first change before the repetition
+			err = refuse(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
+		}
 		if err == nil {
+			v.logCredentialChange(record)
 			records = append(records, record)
 		}
 		result := kmsg.AlterUserSCRAMCredentialsResponseResult{User: user}
@@ -54,10 +56,31 @@ func (v *view) alterUserSCRAMCredentials(req *kmsg.AlterUserSCRAMCredentialsRequ
 	return decision{response: resp, records: records, visible: true}
 }
 
+func (v *view) logCredentialChange(record metadata.Record) {
+	by := zap.Stringer("by", v.who.Principal)
+	switch r := record.(type) {
+	case *metadata.RemoveSCRAMCredentialRecord:
+		v.log.Info("deleting a SCRAM credential", zap.String("user", r.Name), zap.Stringer("mechanism", r.Mechanism), by)
+	case *metadata.SCRAMCredentialRecord:
+		v.log.Info("setting a SCRAM credential", zap.String("user", r.User.Name), zap.Stringer("mechanism", r.User.Mechanism), by)
+	}
+}
+
+// hasCredentials reports whether the cluster uses SCRAM. One that does so below metadata.VersionSCRAM must still be able to
+// change and revoke passwords.
+func (v *view) hasCredentials() bool {
+	for range v.img.SCRAMUsers() {
+		return true
+	}
+	return false
+}
+
 func (v *view) checkCredential(user string, m scram.Mechanism) error {
 	switch err := v.img.RequireLevel(metadata.LevelSecurity, "SCRAM credentials"); {
 	case err != nil:
 		return refuse(kerr.UnsupportedVersion, "%v", err)
+	case v.img.MetadataVersionBelow(metadata.VersionSCRAM) && !v.hasCredentials():
+		return refuse(kerr.UnsupportedVersion, "The current metadata.version does not support SCRAM")
 	case user == "":
 		return refuse(kerr.UnacceptableCredential, "Username must not be empty")
 	case !m.Valid():
@@ -74,7 +97,6 @@ func (v *view) deleteCredential(d *kmsg.AlterUserSCRAMCredentialsRequestDeletion
 	if !slices.ContainsFunc(v.img.SCRAMUser(d.Name), func(u scram.User) bool { return u.Mechanism == m }) {
 		return nil, refuse(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
 	}
-	v.log.Info("deleting a SCRAM credential", zap.String("user", d.Name), zap.Stringer("mechanism", m), zap.Stringer("by", v.who.Principal))
 	return &metadata.RemoveSCRAMCredentialRecord{Name: d.Name, Mechanism: m}, nil
 }
 
@@ -92,7 +114,6 @@ func (v *view) upsertCredential(u *kmsg.AlterUserSCRAMCredentialsRequestUpsertio
 	case len(u.Salt) == 0 || len(u.Salt) > scram.MaxSaltBytes || len(u.SaltedPassword) == 0:
 		return nil, refuse(kerr.UnacceptableCredential, "A credential needs a salted password and a salt of 1 to %d bytes", scram.MaxSaltBytes)
 	}
-	v.log.Info("setting a SCRAM credential", zap.String("user", u.Name), zap.Stringer("mechanism", m), zap.Stringer("by", v.who.Principal))
 	// The salt is copied because it points into the request, which holds the salted password too.
 	credential := m.FromSaltedPassword(u.SaltedPassword, bytes.Clone(u.Salt), u.Iterations)
 	return &metadata.SCRAMCredentialRecord{User: scram.User{Name: u.Name, Mechanism: m, Credential: credential}}, nil

@@ -84,6 +84,8 @@ func (v *view) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, kind in
 	case level < now && name == metadata.FeatureMetadataVersion:
 		return nil, refuse(kerr.InvalidUpdateVersion, "Unsupported metadata.version downgrade from %d to %d. "+
 			"Unsafe metadata downgrade is not supported in this version.", now, level)
+	case level > now && kind != upgradeOnly:
+		return nil, invalid("Can't downgrade to a newer version.")
 	case level == now:
 		return nil, nil
 	}

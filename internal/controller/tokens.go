@@ -20,11 +20,11 @@ func (v *view) checkTokensEnabled() error {
 }
 
 // periodWithin returns the milliseconds that a client gets: those it asked for, up to the limit, which is also the default.
-func periodWithin(millis int64, limit time.Duration) int64 {
+func periodWithin(millis, limit int64) int64 {
 	if millis <= 0 {
-		return limit.Milliseconds()
+		return limit
 	}
-	return min(millis, limit.Milliseconds())
+	return min(millis, limit)
 }
 
 // setTokenExpiry lets the token of an HMAC expire in so many milliseconds, or removes it if the period is negative.

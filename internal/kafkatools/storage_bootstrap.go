@@ -21,6 +21,9 @@ func formatController(s *session, cfg *config.Config, levels map[string]int16) (
 	for _, name := range slices.Sorted(maps.Keys(levels)) {
 		b.Records = append(b.Records, &metadata.FeatureRecord{Name: name, Level: levels[name]})
 	}
+	if release, chosen := levels[metadata.FeatureMetadataVersion]; chosen && release < metadata.VersionSCRAM && s.has("add-scram") {
+		return false, tersef("--add-scram needs metadata.version %s or later.", levelName(metadata.FeatureMetadataVersion, metadata.VersionSCRAM))
+	}
 	for i, value := range s.values("add-scram") {
 		user, err := scram.ParseUser(value)
 		if err != nil {

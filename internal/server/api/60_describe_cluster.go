@@ -54,6 +54,8 @@ func (s *Service) checkEndpointType(want int8) error {
 		own = endpointControllers
 	}
 	switch {
+	case want == own && own == endpointControllers && s.Cluster.Image().MetadataVersionBelow(metadata.VersionBootstrapController):
+		return kafkaError(kerr.UnsupportedVersion, "Direct-to-controller communication is not supported with the current MetadataVersion.")
 	case want == own:
 		return nil
 	case kinds[want] == "":

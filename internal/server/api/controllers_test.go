@@ -171,3 +171,12 @@ func TestEnvelopes(t *testing.T) {
 	w.down = kerr.NotController
 	require.Equal(t, kerr.NotController.Code, open(inner(create)).ErrorCode)
 }
+
+func TestControllersAreNotDescribedBelowTheirMetadataVersion(t *testing.T) {
+	w := controllerWorld(t)
+	for level, want := range map[int16]int16{14: kerr.UnsupportedVersion.Code, 15: 0} {
+		w.apply(t, &metadata.FeatureRecord{Name: metadata.FeatureMetadataVersion, Level: level})
+		resp := w.ask(t, &kmsg.DescribeClusterRequest{Version: 1, EndpointType: endpointControllers})
+		require.Equal(t, want, resp.(*kmsg.DescribeClusterResponse).ErrorCode)
+	}
+}

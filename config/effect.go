@@ -55,14 +55,30 @@ func (c *Config) RefusedAtLevelZero(configs map[string]string) string {
 	if strings.HasSuffix(strings.TrimSpace(configs[maxPerIPOverrides]), ",") {
 		return "Trailing commas in " + maxPerIPOverrides
 	}
-	const buffer, threads = "log.cleaner.dedupe.buffer.size", "log.cleaner.threads"
+	if c.setsSmallestDedupeBuffer(configs) {
+		return "Dedupe buffers of exactly 1 MB per cleaner thread"
+	}
+	return ""
+}
+
+const dedupeBuffer, cleanerThreads = "log.cleaner.dedupe.buffer.size", "log.cleaner.threads"
+
+// setsSmallestDedupeBuffer reports whether configs, on top of c, leave exactly 1 MiB for each cleaner thread.
+func (c *Config) setsSmallestDedupeBuffer(configs map[string]string) bool {
 	number := func(key string) int64 {
 		text := cmp.Or(configs[key], orEmpty(c.Value(key)))
 		v, _ := parseType(brokerKeys.byName[key], &text) // ValidateBroker reports invalid values
 		return v.num
 	}
-	if configs[buffer]+configs[threads] != "" && number(buffer)/max(number(threads), 1) == 1<<20 {
-		return "Dedupe buffers of exactly 1 MB per cleaner thread"
+	return configs[dedupeBuffer]+configs[cleanerThreads] != "" && number(dedupeBuffer)/max(number(cleanerThreads), 1) == 1<<20
+}
+
+// checkDedupeChange refuses a change to exactly 1 MiB for each cleaner thread, as Kafka does. It is no rule of every
+// configuration, because files and stored configs with that value must keep loading.
+func (c *Config) checkDedupeChange(current, next map[string]string) error {
+	changes := func(key string) bool { return next[key] != "" && next[key] != current[key] }
+	if (changes(dedupeBuffer) || changes(cleanerThreads)) && c.setsSmallestDedupeBuffer(next) {
+		return &InvalidError{Code: kerr.InvalidRequest, Message: dedupeBuffer + " must be more than 1MB per cleaner thread."}
 	}
-	return ""
+	return nil
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -12,10 +13,7 @@ import (
 // ValidateGroup checks all overrides that a group is to have against this broker's bounds. The error is an InvalidError
 // with Kafka's text.
 func (c *Config) ValidateGroup(overrides map[string]string) error {
-	if err := checkNames(groupKeys, "group", overrides); err != nil {
-		return err
-	}
-	if err := checkTexts(groupKeys, overrides); err != nil {
+	if err := ValidateGroupValues(overrides); err != nil {
 		return err
 	}
 	for _, b := range groupBounds {
@@ -40,7 +38,24 @@ func (c *Config) ValidateGroup(overrides map[string]string) error {
 			return invalidf("%s must be greater than or equal to %d", b.key, c.num(b.low))
 		}
 	}
-	return c.checkGroupTexts(overrides)
+	return cmp.Or(c.checkGroupHeartbeats(overrides), c.checkGroupTexts(overrides))
+}
+
+// checkGroupHeartbeats refuses a session that would end between two heartbeats. Either value may come from the broker.
+func (c *Config) checkGroupHeartbeats(overrides map[string]string) error {
+	effective := func(key string) int64 {
+		if n, set := groupNum(key, overrides); set {
+			return n
+		}
+		return c.num("group." + key)
+	}
+	for _, kind := range []string{"consumer", "share", "streams"} {
+		session, heartbeat := kind+".session.timeout.ms", kind+".heartbeat.interval.ms"
+		if effective(session) <= effective(heartbeat) {
+			return invalidf("%s must be greater than %s", session, heartbeat)
+		}
+	}
+	return nil
 }
 
 func groupNum(key string, overrides map[string]string) (int64, bool) {

@@ -86,5 +86,8 @@ func (c *Config) ValidateBrokerChange(current, next map[string]string, perBroker
 		old, stored := current[name]
 		return stored && old == value && c.checkStored(next, name, perBroker) != nil && c.checkStored(current, name, perBroker) != nil
 	})
-	return c.ValidateBroker(checked, perBroker)
+	if err := c.ValidateBroker(checked, perBroker); err != nil {
+		return err
+	}
+	return c.checkDedupeChange(current, checked)
 }

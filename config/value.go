@@ -76,6 +76,11 @@ func withoutRepeats(list []string) []string {
 	return out
 }
 
+// formerStrings are lists that were of type STRING up to Kafka 4.0, which allowed a comma at their end.
+var formerStrings = []string{
+	"listeners", "advertised.listeners", "controller.listener.names", "early.start.listeners", "log.dir", "log.dirs",
+}
+
 func parseType(k *Key, text *string) (value, error) {
 	if text == nil {
 		return value{null: true}, nil
@@ -99,6 +104,9 @@ func parseType(k *Key, text *string) (value, error) {
 	case kmsg.ConfigTypeDouble:
 		return parseReal(k, s)
 	case kmsg.ConfigTypeList:
+		if slices.Contains(formerStrings, k.Name) {
+			return value{list: splitEntries(s)}, nil
+		}
 		return value{list: splitList(s)}, nil
 	default: // STRING, CLASS, PASSWORD
 		return value{text: s}, nil

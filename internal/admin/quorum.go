@@ -112,6 +112,11 @@ func quorumOf(p *kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.Describ
 		Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark,
 		Voters: membersOf(p.CurrentVoters, RoleFollower, &leader), Observers: membersOf(p.Observers, RoleObserver, &leader),
 	}
+	if q.Static() { // a static quorum has no standbys, so its observers are brokers
+		for i := range q.Observers {
+			q.Observers[i].Directory, q.Observers[i].directory = "", model.UUID{}
+		}
+	}
 	endpoints := map[int32][]string{}
 	for _, n := range nodes {
 		for _, l := range n.Listeners {

@@ -21,7 +21,26 @@ func (c *Controller) describeQuorum(ctx context.Context, req *kmsg.DescribeQuoru
 	if !d.Active {
 		return nil, errNotActive
 	}
-	return shapeQuorum(req, &d, slices.Concat(c.opts.Quorum.Image().Controllers(), c.opts.Voters)), nil
+	img := c.opts.Quorum.Image()
+	resp := shapeQuorum(req, &d, slices.Concat(img.Controllers(), c.opts.Voters))
+	if img.Feature(metadata.FeatureKRaftVersion) == 0 {
+		addBrokerDirectories(resp, img)
+	}
+	return resp, nil
+}
+
+// addBrokerDirectories gives each observer the id of its first log directory, where Kafka keeps the metadata by default. In
+// a dynamic quorum brokers get none, because there kbroker's commands take an observer with an id for a standby controller.
+func addBrokerDirectories(resp *kmsg.DescribeQuorumResponse, img *metadata.Image) {
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			for i := range p.Observers {
+				if b := img.Broker(p.Observers[i].ReplicaID); b != nil && len(b.LogDirs) > 0 {
+					p.Observers[i].ReplicaDirectoryID = b.LogDirs[0]
+				}
+			}
+		}
+	}
 }
 
 func shapeQuorum(req *kmsg.DescribeQuorumRequest, d *quorum.Description, known []*metadata.Controller) *kmsg.DescribeQuorumResponse {

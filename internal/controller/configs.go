@@ -157,7 +157,7 @@ func (v *view) checkConfigBroker(name string) error {
 	if v.who.Broker >= 0 && int32(id) != v.who.Broker {
 		return refuse(kerr.InvalidRequest, "Unexpected broker id, expected %d, but received %s", v.who.Broker, name)
 	}
-	if v.img.Broker(int32(id)) == nil {
+	if v.img.Broker(int32(id)) == nil && !v.isController(int32(id)) {
 		return refuse(kerr.InvalidRequest, "Broker %d is not registered", id)
 	}
 	return nil
@@ -193,10 +193,13 @@ func (v *view) validateConfig(res metadata.ConfigResource, next map[string]strin
 				return refuse(kerr.InvalidRequest, "%v", err)
 			}
 		}
-		return v.cfg.ValidateBrokerChange(v.img.Config(res.Type, res.Name), next, res.Name != "")
+		return v.validateNodeConfig(res.Name, next)
 	case metadata.ResourceClientMetrics:
 		return config.ValidateClientMetrics(next)
 	case metadata.ResourceGroup:
+		if v.checkedByBroker() {
+			return config.ValidateGroupValues(next)
+		}
 		return v.cfg.ValidateGroup(next)
 	default:
 	}

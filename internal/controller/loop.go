@@ -194,7 +194,8 @@ func (c *Controller) view(who Caller) *view {
 		img: l.img, cfg: l.effective, now: time.Now(), rng: c.opts.Rand, who: who, sessions: l.sessions, tokens: &l.tokens, log: c.log,
 		quotas: c.opts.Quotas,
 		self: self{
-			nodeID: c.opts.NodeID, onlyVoter: len(voters) == 1 && voters[0] == c.opts.NodeID,
+			staticVoters: c.opts.Voters,
+			nodeID:       c.opts.NodeID, onlyVoter: len(voters) == 1 && voters[0] == c.opts.NodeID,
 		},
 	}
 }

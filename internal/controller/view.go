@@ -44,6 +44,8 @@ type self struct {
 	nodeID int32
 	// onlyVoter is set when this node is the whole metadata quorum.
 	onlyVoter bool
+	// staticVoters are the members of a static quorum, which the image does not list.
+	staticVoters []*metadata.Controller
 }
 
 // decision is the result of a request.

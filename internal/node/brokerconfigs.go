@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// brokerConfigs checks changes to the settings of this broker's listeners before they go to the controller.
+// brokerConfigs checks changes of this broker's configs against its own settings before they go to the controller.
 type brokerConfigs struct{ n *Node }
 
 // Check implements api.BrokerConfigs.
@@ -30,14 +30,11 @@ func (b brokerConfigs) Check(resource string, ops []config.Op, replace bool) err
 	touches := func(prefix string) bool {
 		return slices.ContainsFunc(touched, func(key string) bool { return strings.HasPrefix(key, prefix) })
 	}
-	if !touches(prefix) && !img.UnderKRaft() { // Apache Kafka's controllers store any broker config unchecked
-		return nil
-	}
 	next, err := cfg.Alter(config.ResourceBroker, base, ops)
 	if err == nil {
 		err = cfg.ValidateBrokerChange(current, next, resource != "")
 	}
-	if err != nil || resource == "" { // stores cannot be set for all brokers
+	if err != nil || resource == "" || !touches(prefix) { // stores cannot be set for all brokers
 		return err
 	}
 	proposed, _ := b.n.o.Config.WithDynamic(img.Config(metadata.ResourceBroker, ""), next) // the new values were validated above

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -105,4 +106,13 @@ func (v controllerView) Image() *metadata.Image { return v.n.quorum.Image() }
 
 func (v controllerView) Leader() (id, epoch int32) { return v.n.quorum.Leader() }
 
-func (v controllerView) Config() *config.Config { return v.n.cfg.Load() }
+func (v controllerView) Config() *config.Config {
+	own := v.n.o.Config
+	if own.Node.Broker {
+		return v.n.cfg.Load() // the broker applies the dynamic configs
+	}
+	img := v.Image()
+	cfg, _ := own.WithDynamic( // the active controller logs what is left out
+		img.Config(metadata.ResourceBroker, ""), img.Config(metadata.ResourceBroker, strconv.Itoa(int(own.Node.ID))))
+	return cfg
+}

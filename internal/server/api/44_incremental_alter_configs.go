@@ -13,6 +13,7 @@ func incrementalAlterConfigsAPI() API {
 		Deviations: []string{
 			"Levels of loggers (resource type BROKER_LOGGER) cannot be altered.",
 			"Any broker accepts setting another one's `cordoned.log.dirs` to `*`, or deleting it, so that a broker can be cordoned while it is down.",
+			"`cordoned.log.dirs` works at every `metadata.version`, so that a cluster can retire a disk and keep its way back to Apache Kafka.",
 		},
 		serve: answer((*Service).incrementalAlterConfigs),
 	}

@@ -10,7 +10,12 @@ import (
 
 // DescribeQuorum (key 55) describes the metadata quorum (KIP-595). It is forwarded to the controller.
 func describeQuorumAPI() API {
-	return API{Key: 55, At: AtAll, Min: 0, Max: 2, Since: []string{"v1 times of the last fetch (KIP-836)", "v2 nodes and error messages (KIP-853)"}, serve: answer((*Service).describeQuorum)}
+	return API{
+		Key: 55, At: AtAll, Min: 0, Max: 2,
+		Since:      []string{"v1 times of the last fetch (KIP-836)", "v2 nodes and error messages (KIP-853)"},
+		Deviations: []string{"In a dynamic quorum only controllers have a directory id, which tells standby controllers from brokers."},
+		serve:      answer((*Service).describeQuorum),
+	}
 }
 
 func (s *Service) describeQuorum(ctx context.Context, r *Request, _ *kmsg.DescribeQuorumRequest) *kmsg.DescribeQuorumResponse {

@@ -26,8 +26,8 @@ func (s *Service) isOwnConfig(c configResource) bool {
 	return s.BrokerConfigs != nil && c.kind == kmsg.ConfigResourceTypeBroker && (c.name == "" || c.name == strconv.Itoa(int(s.NodeID)))
 }
 
-// checkAtBroker checks resource i of an AlterConfigs or IncrementalAlterConfigs request. Apache Kafka's controllers rely on the
-// broker to check the configs of brokers and groups.
+// checkAtBroker checks resource i of an AlterConfigs or IncrementalAlterConfigs request. Controllers do not know a broker's
+// settings, so they rely on it to check its own configs and those of groups.
 func (s *Service) checkAtBroker(r *Request, i int, c configResource) error {
 	img := s.Cluster.Image()
 	ops, replace := configOps(r, i)
@@ -36,7 +36,7 @@ func (s *Service) checkAtBroker(r *Request, i int, c configResource) error {
 		return s.BrokerConfigs.Check(c.name, ops, replace)
 	case img.UnderKRaft() && c.kind == kmsg.ConfigResourceTypeBroker:
 		return kafkaError(kerr.InvalidRequest, "Unexpected broker id, expected %d, but received %s", s.NodeID, c.name)
-	case img.UnderKRaft() && c.kind == kmsg.ConfigResourceTypeGroupConfig:
+	case c.kind == kmsg.ConfigResourceTypeGroupConfig && c.name != "":
 		current := img.Config(metadata.ResourceGroup, c.name)
 		if replace {
 			current = nil

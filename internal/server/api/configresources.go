@@ -50,6 +50,9 @@ func (s *Service) refuseAlterations(r *Request, resources []configResource) []er
 			errs[i] = kafkaError(kerr.InvalidRequest, "Each resource must appear at most once.")
 		case c.kind == kmsg.ConfigResourceTypeBrokerLogger:
 			errs[i] = fmt.Errorf("the levels of loggers cannot be changed while the broker runs: %w", kerr.InvalidRequest)
+			if _, incremental := r.Body.(*kmsg.IncrementalAlterConfigsRequest); incremental { // AlterConfigs knows no loggers
+				errs[i] = cmp.Or(s.mayConfig(r, kmsg.ACLOperationAlterConfigs, c), errs[i])
+			}
 		default:
 			errs[i] = s.mayConfig(r, kmsg.ACLOperationAlterConfigs, c)
 			if errs[i] == nil && s.BrokerConfigs != nil {

@@ -38,6 +38,10 @@ type Config struct {
 	DelegationTokens DelegationTokens
 
 	layers layers
+	// providers resolves the references in dynamic configs.
+	providers providers
+	// droppedFromEnvironment is the part of DroppedProtections that Load has found in variables.
+	droppedFromEnvironment []string
 	// topic is the configuration of a topic without overrides.
 	topic *Topic
 	// brokerHalf is set by WithoutController.

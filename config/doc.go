@@ -15,6 +15,7 @@
 //  2. The key tables are the only place that knows names, types, defaults and bounds; fields get their values by key tag.
 //  3. Values that were accepted once (Load, Validate*) always resolve later.
 //  4. No password leaves the package through Describe, an error or a warning.
+//  5. What a reference in a dynamic config stands for leaves the package only through ResolveTLSSettings.
 package config
 
 //go:generate go test . -run Reference -rewrite

@@ -10,8 +10,9 @@ import (
 )
 
 // WithDynamic returns the configuration with new dynamic layers: defaults for all brokers, and own for this one. Invalid
-// values are skipped and returned as problems. If the remaining values break a rule between keys, c is returned unchanged.
-// A bad entry in the metadata therefore never takes a broker down.
+// values are skipped and returned as problems. If the remaining values break a rule between keys, only those of key
+// stores and trust stores are applied. A bad entry in the metadata therefore never takes a broker down, and never brings
+// a retired trust store back.
 func (c *Config) WithDynamic(defaults, own map[string]string) (*Config, []Problem) {
 	if len(defaults)+len(own)+len(c.layers.dynamicDefault)+len(c.layers.dynamic) == 0 {
 		return c, nil
@@ -48,10 +49,10 @@ func (c *Config) withDynamic(defaults, own map[string]string) (*Config, []Proble
 	defaults = pick(defaults, false, "dynamic, all brokers")
 	own = pick(own, true, "dynamic, this broker")
 	next, problems := c.rebuild(defaults, own)
-	if next == nil {
-		return c, append(skipped, problems...)
+	if stores := onlyStoreKeys(own); next == nil && len(stores) > 0 {
+		next, _ = c.rebuild(nil, stores)
 	}
-	return next, skipped
+	return cmp.Or(next, c), append(skipped, problems...)
 }
 
 // rebuild builds the configuration with other dynamic layers. It returns nil if they break a rule.
@@ -70,6 +71,7 @@ func (c *Config) rebuild(defaults, own map[string]string) (*Config, Problems) {
 	if len(l.problems) > 0 {
 		return nil, l.problems
 	}
+	next.providers, next.droppedFromEnvironment = c.providers, c.droppedFromEnvironment
 	if next.brokerHalf = c.brokerHalf; c.brokerHalf {
 		next.Node.dropController()
 	}
@@ -80,7 +82,7 @@ func (c *Config) rebuild(defaults, own map[string]string) (*Config, Problems) {
 // level of each key, its value, and the rules between keys against this broker's configuration. The error is an
 // InvalidError with kerr.InvalidRequest, as in Kafka. Unknown names pass, because Kafka keeps them for plug-ins.
 func (c *Config) ValidateBroker(configs map[string]string, perBroker bool) error {
-	if err := checkDynamic(configs, perBroker); err != nil {
+	if err := cmp.Or(CheckReferences(configs), checkDynamic(configs, perBroker)); err != nil {
 		return err
 	}
 	defaults, own := c.layers.dynamicDefault, c.layers.dynamic

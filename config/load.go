@@ -23,6 +23,9 @@ type Report struct {
 	// WithoutEffect are keys that Kafka knows and kbroker does not use, set to another value than their default, sorted
 	// by name.
 	WithoutEffect []Origin
+	// FromEnvironment are known keys to which a variable gives another value than the file does, sorted by name. The list
+	// is empty without a file.
+	FromEnvironment []Origin
 	// Warnings are sentences for the operator.
 	Warnings []string
 }
@@ -80,6 +83,7 @@ type loader struct {
 	env     map[string]string // variables that are not keys, such as CLUSTER_ID
 	// variables is the whole environment, for references.
 	variables map[string]string
+	providers providers
 	// bad are keys whose values were refused.
 	bad      map[string]bool
 	report   Report
@@ -107,6 +111,7 @@ func Load(o Options) (*Config, *Report, error) {
 	if len(l.problems) > 0 {
 		return nil, &l.report, l.problems
 	}
+	c.providers, c.droppedFromEnvironment = l.providers, l.protectionsInEnvironment(c)
 	return c, &l.report, nil
 }
 
@@ -149,7 +154,17 @@ func (l *loader) readSources(o Options) error {
 			return lookupBrokerKey(key) != nil && strings.TrimSpace(l.sources.value(key)) != ""
 		})
 	}
+	inFile := map[string]string{}
+	for _, key := range l.sources.keys() {
+		inFile[key] = l.sources.value(key)
+	}
 	l.readEnv(o.Env)
+	for _, key := range sortedKeys(l.sources.variables) {
+		k := lookupBrokerKey(key)
+		if o.File != "" && k != nil && !k.Own && l.sources.value(key) != inFile[key] {
+			l.report.FromEnvironment = append(l.report.FromEnvironment, Origin{Key: key, Where: l.sources.variables[key]})
+		}
+	}
 	l.readOverrides(o.Overrides)
 	for _, key := range l.sources.keys() {
 		l.set(key, l.sources.value(key), l.sources.origin(key))

@@ -2,8 +2,10 @@ package config
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -14,54 +16,106 @@ const providersKey = "config.providers"
 // reference is ${provider:path:key} or ${provider:key}.
 var reference = regexp.MustCompile(`\$\{([^}]*?):(([^}]*?):)?([^}]*?)\}`)
 
+// provider returns the value that a reference stands for.
+type provider func(path, key string) (string, error)
+
+// providers holds the configured providers by name. It is read-only once a Config exists.
+type providers map[string]provider
+
 // resolveReferences expands references to files, directories and the environment in all values, so that passwords can be
 // kept out of the broker's file. A reference to an unconfigured provider is left as it is, as in Kafka. A reference that
 // cannot be resolved is a problem.
 func (l *loader) resolveReferences() {
-	providers := map[string]func(path, key string) (string, error){}
+	l.providers = providers{}
 	for _, name := range splitList(strings.TrimSpace(l.layers.static[providersKey])) {
-		class := strings.TrimSpace(l.layers.static[providersKey+"."+name+".class"])
-		switch class[strings.LastIndexByte(class, '.')+1:] {
-		case "FileConfigProvider":
-			providers[name] = fromFile
-		case "DirectoryConfigProvider":
-			providers[name] = fromDirectory
-		case "EnvVarConfigProvider":
-			providers[name] = l.fromEnvironment
-		default:
-			l.problems = append(l.problems, Problem{
-				Key: providersKey + "." + name + ".class", Value: class, Where: l.where[providersKey],
-				Reason:  "no such provider",
-				Allowed: "FileConfigProvider, DirectoryConfigProvider, EnvVarConfigProvider of org.apache.kafka.common.config.provider",
-			})
-		}
+		l.addProvider(name)
 	}
-	if len(providers) == 0 {
+	if len(l.providers) == 0 {
 		return
 	}
 	for _, name := range sortedKeys(l.layers.static) {
-		if !strings.HasPrefix(name, providersKey) {
-			l.resolve(name, providers)
+		if strings.HasPrefix(name, providersKey) {
+			continue
 		}
+		l.layers.static[name] = l.providers.expand(l.layers.static[name], func(ref string, err error) {
+			l.problems = append(l.problems, Problem{Key: name, Value: ref, Where: l.where[name], Reason: err.Error()})
+		})
 	}
 }
 
-func (l *loader) resolve(name string, providers map[string]func(path, key string) (string, error)) {
-	l.layers.static[name] = reference.ReplaceAllStringFunc(l.layers.static[name], func(ref string) string {
+func (l *loader) addProvider(name string) {
+	prefix := providersKey + "." + name + "."
+	setting := func(key string) string { return strings.TrimSpace(l.layers.static[prefix+key]) }
+	refuse := func(key, reason, allowed string) {
+		l.problems = append(l.problems, Problem{
+			Key: prefix + key, Value: setting(key), Where: l.where[providersKey], Reason: reason, Allowed: allowed,
+		})
+	}
+	const pathsKey, patternKey = "param.allowed.paths", "param.allowlist.pattern"
+	paths := allowedPaths(splitList(setting(pathsKey)))
+	switch class := setting("class"); class[strings.LastIndexByte(class, '.')+1:] {
+	case "FileConfigProvider":
+		l.providers[name] = paths.fromFile
+	case "DirectoryConfigProvider":
+		l.providers[name] = paths.fromDirectory
+	case "EnvVarConfigProvider":
+		pattern := ".*"
+		if _, set := l.layers.static[prefix+patternKey]; set {
+			pattern = setting(patternKey)
+		}
+		allowed, err := regexp.Compile("^(?:" + pattern + ")$")
+		if err != nil {
+			refuse(patternKey, err.Error(), "")
+			return
+		}
+		l.providers[name] = fromEnvironment(l.variables, allowed)
+	default:
+		refuse("class", "no such provider",
+			"FileConfigProvider, DirectoryConfigProvider, EnvVarConfigProvider of org.apache.kafka.common.config.provider")
+	}
+}
+
+// expand replaces the references in a text. It calls failed for each one that cannot be resolved.
+func (ps providers) expand(text string, failed func(ref string, err error)) string {
+	return reference.ReplaceAllStringFunc(text, func(ref string) string {
 		m := reference.FindStringSubmatch(ref)
-		get, ok := providers[m[1]]
+		get, ok := ps[m[1]]
 		if !ok {
 			return ref
 		}
 		val, err := get(m[3], m[4])
 		if err != nil {
-			l.problems = append(l.problems, Problem{Key: name, Value: ref, Where: l.where[name], Reason: err.Error()})
+			failed(ref, err)
 		}
 		return val
 	})
 }
 
-func fromFile(path, key string) (string, error) {
+// allowedPaths are the files and directories that a provider may read. An empty list allows all.
+type allowedPaths []string
+
+// admit returns the path to read. That is the cleaned one under a limit, because ".." after a symbolic link could leave
+// the allowed directory.
+func (a allowedPaths) admit(path string) (string, error) {
+	if len(a) == 0 {
+		return path, nil
+	}
+	path = filepath.Clean(path)
+	holds := func(allowed string) bool {
+		rest, err := filepath.Rel(allowed, path)
+		return err == nil && filepath.IsLocal(rest)
+	}
+	if !slices.ContainsFunc(a, holds) {
+		return "", fmt.Errorf("%s is outside the provider's allowed.paths", path)
+	}
+	return path, nil
+}
+
+func (a allowedPaths) fromFile(path, key string) (string, error) {
+	path, err := a.admit(path)
+	if err != nil {
+		return "", err
+	}
 	props, err := ReadProperties(path)
 	if err != nil {
 		return "", err
@@ -73,18 +127,44 @@ func fromFile(path, key string) (string, error) {
 	return val, nil
 }
 
-func fromDirectory(path, key string) (string, error) {
+func (a allowedPaths) fromDirectory(path, key string) (string, error) {
 	if key != filepath.Base(key) || key == ".." {
 		return "", fmt.Errorf("%q is not the name of a file in %s", key, path)
+	}
+	path, err := a.admit(path)
+	if err != nil {
+		return "", err
 	}
 	text, err := readSmallFile(filepath.Join(path, key))
 	return string(text), err
 }
 
-func (l *loader) fromEnvironment(_, key string) (string, error) {
-	val, ok := l.variables[key]
-	if !ok {
-		return "", fmt.Errorf("environment variable %s is not set", key)
+func fromEnvironment(variables map[string]string, allowed *regexp.Regexp) provider {
+	return func(_, key string) (string, error) {
+		if !allowed.MatchString(key) {
+			return "", fmt.Errorf("environment variable %s does not match the provider's allowlist.pattern", key)
+		}
+		val, ok := variables[key]
+		if !ok {
+			return "", fmt.Errorf("environment variable %s is not set", key)
+		}
+		return val, nil
 	}
-	return val, nil
+}
+
+// withoutSpecialFiles returns providers that refuse pipes and devices, from which a read may never return.
+func (ps providers) withoutSpecialFiles() providers {
+	safe := providers{}
+	for name, get := range ps {
+		safe[name] = func(path, key string) (string, error) {
+			for _, file := range []string{path, filepath.Clean(path), filepath.Join(path, key)} {
+				info, err := os.Stat(file)
+				if err == nil && !info.IsDir() && !info.Mode().IsRegular() {
+					return "", fmt.Errorf("%s is not a regular file", file)
+				}
+			}
+			return get(path, key)
+		}
+	}
+	return safe
 }

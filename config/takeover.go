@@ -9,7 +9,10 @@ import (
 // behaviourKeys are settings of an Apache Kafka broker that clients rely on and that kbroker would ignore, each with the values
 // besides its default that do no harm.
 var behaviourKeys = map[string][]string{
+	"alter.config.policy.class.name":                  nil,
 	"client.quota.callback.class":                     nil,
+	"confluent.tier.enable":                           {"false"},
+	"create.topic.policy.class.name":                  nil,
 	"group.coordinator.new.enable":                    {"false"},
 	"group.share.assignors":                           {"org.apache.kafka.coordinator.group.assignor.SimpleAssignor"},
 	"group.share.dlq.manager.class.name":              nil,
@@ -21,6 +24,7 @@ var behaviourKeys = map[string][]string{
 	"remote.log.storage.system.enable":                nil,
 	"replica.selector.class":                          {leaderSelector, RackAwareSelector},
 	"security.providers":                              nil,
+	"ssl.provider":                                    {"SunJSSE"},
 	"transaction.two.phase.commit.enable":             nil,
 	"zookeeper.metadata.migration.enable":             {"false"},
 }
@@ -35,7 +39,8 @@ func ChangesBehaviour(name, value string) bool {
 	return listed && !slices.ContainsFunc(append(harmless, others...), func(h string) bool { return strings.EqualFold(h, strings.TrimSpace(value)) })
 }
 
-// CheckTakeover returns an error that lists the static settings for which ChangesBehaviour holds.
+// CheckTakeover returns an error that lists the static settings for which ChangesBehaviour holds, and the
+// DroppedProtections.
 func (c *Config) CheckTakeover() error {
 	var found []string
 	for _, name := range sortedKeys(c.layers.static) {
@@ -43,6 +48,7 @@ func (c *Config) CheckTakeover() error {
 			found = append(found, name+"="+value)
 		}
 	}
+	found = append(found, c.droppedFromEnvironment...)
 	if len(found) == 0 {
 		return nil
 	}

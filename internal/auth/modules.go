@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -67,17 +68,12 @@ func readText(path string) (string, error) {
 	return config.DecodeText(content)
 }
 
-var (
-	propertyOption    = regexp.MustCompile(`(?:^|[\s"'])-D([^\s=]+)=(?:"([^"]*)"|'([^']*)'|([^\s"']*))`)
-	propertyReference = regexp.MustCompile(`\$\{[^}]+\}`)
-)
+var propertyReference = regexp.MustCompile(`\$\{[^}]+\}`)
 
 // javaProperties returns the system properties that Kafka's start scripts would pass to Java. The last one of a name wins.
 func javaProperties() map[string]string {
 	properties := map[string]string{"/": string(os.PathSeparator), "user.home": os.Getenv("HOME")}
-	for _, m := range propertyOption.FindAllStringSubmatch(os.Getenv("JAVA_TOOL_OPTIONS")+" "+os.Getenv("KAFKA_OPTS"), -1) {
-		properties[m[1]] = m[2] + m[3] + m[4]
-	}
+	maps.Copy(properties, config.JavaProperties(os.Getenv("JAVA_TOOL_OPTIONS")+" "+os.Getenv("KAFKA_OPTS")))
 	return properties
 }
 

@@ -30,8 +30,9 @@ type Options struct {
 	Interrupted func()
 	// Takeover holds further subcommands of takeover. They need the inside of a node, which this package does not know.
 	Takeover []*cobra.Command
-	// CheckCredentials loads the key stores and logins of a node's configuration. takeover check --config needs it.
-	CheckCredentials func(*config.Config) error
+	// CheckCredentials loads the key stores and logins of a node's configuration, and tries them at the other nodes.
+	// effective has the dynamic configs too. takeover check --config needs it.
+	CheckCredentials func(ctx context.Context, cfg, effective *config.Config) error
 }
 
 // AddTo adds the client subcommands to a root command. Usage errors of the root are then reported in the same way as

@@ -29,10 +29,7 @@ func (o Options) takeoverCheck() *cobra.Command {
 	skipAudit := c.Flags().Bool("skip-audit", false, "do not compare replicas, which reads every compacted topic from each of them")
 	throttle := readThrottleFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		var local *takeover.LocalNode
-		if *file != "" {
-			local = takeover.ReadLocalNode(config.Options{File: *file, Env: os.Environ()}, o.CheckCredentials)
-		} else if c.Flags().Changed("config") {
+		if *file == "" && c.Flags().Changed("config") {
 			return usageOf(c, errors.New("--config is empty"))
 		}
 		var report *takeover.Report
@@ -42,6 +39,14 @@ func (o Options) takeoverCheck() *cobra.Command {
 				return err
 			}
 			survey.ReadSettings(ctx, a)
+			var local *takeover.LocalNode
+			if *file != "" {
+				local = survey.ReadLocalNode(config.Options{File: *file, Env: os.Environ()}, func(cfg, effective *config.Config) error {
+					ctx, cancel := context.WithTimeout(c.Context(), r.timeout)
+					defer cancel()
+					return o.CheckCredentials(ctx, cfg, effective)
+				})
+			}
 			if report = survey.Check(local); report.Ready && report.Phase != takeover.PhaseDone && !*skipAudit {
 				r.warnf("comparing the replicas of compacted topics; --skip-audit leaves that out")
 				r.auditBeforeMove(c.Context(), a, report, *throttle) // --timeout is for requests, and an audit takes as long as the topics need

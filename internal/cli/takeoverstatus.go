@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -80,7 +81,7 @@ func writeNodes(b *strings.Builder, brokers []takeover.Broker, controllers []tak
 			states[i] += " (active)"
 		}
 	}
-	fmt.Fprintf(b, "controllers: %s\n\n", orDash(strings.Join(states, ", ")))
+	fmt.Fprintf(b, "controllers: %s\n\n", cmp.Or(strings.Join(states, ", "), "unknown, because nothing has described them in time"))
 }
 
 func writeStep(b *strings.Builder, label string, step takeover.Step) {

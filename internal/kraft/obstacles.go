@@ -1,6 +1,7 @@
 package kraft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -73,7 +74,7 @@ func Obstacles(f Facts) []Obstacle {
 		case metadata.ResourceTopic:
 			found = append(found, topicObstacles(defaults, resource.Name, f.Configs[resource])...)
 		case metadata.ResourceBroker:
-			found = append(found, brokerObstacles(resource.Name, f.Configs[resource])...)
+			found = append(found, BrokerObstacles(resource.Name, f.Configs[resource])...)
 		default:
 		}
 	}
@@ -102,25 +103,43 @@ func featureObstacles(levels map[string]int16) (found []Obstacle) {
 }
 
 func topicObstacles(defaults *config.Config, topic string, overrides map[string]string) []Obstacle {
-	if tiered, _ := config.ParseBool(overrides["remote.storage.enable"]); tiered {
-		return []Obstacle{{
-			"topic " + topic, "it uses tiered storage, which kbroker cannot read", "copy its records to a topic without remote.storage.enable, and delete it",
-		}}
+	for _, key := range []string{"remote.storage.enable", "confluent.tier.enable"} {
+		if tiered, _ := config.ParseBool(overrides[key]); tiered {
+			return []Obstacle{{
+				"topic " + topic, "it uses tiered storage, which kbroker cannot read",
+				"copy its records to a topic without " + key + ", and delete it",
+			}}
+		}
 	}
 	if _, err := defaults.StoredTopic(overrides); err != nil {
-		return []Obstacle{{"topic " + topic, fmt.Sprintf("kbroker cannot use its configuration (%v)", err), deleteConfig("--topic "+topic, "KEY")}}
+		remedy := deleteConfig("--topic "+topic, strings.Join(unusableKeys(defaults, overrides), ","))
+		return []Obstacle{{"topic " + topic, fmt.Sprintf("kbroker cannot use its configuration (%v)", err), remedy}}
 	}
 	return nil
 }
 
-// brokerObstacles finds dynamic settings that Kafka obeys and kbroker would not.
-func brokerObstacles(broker string, overrides map[string]string) (found []Obstacle) {
+// unusableKeys returns overrides of a topic without which the rest is valid.
+func unusableKeys(defaults *config.Config, overrides map[string]string) (keys []string) {
+	usable := map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+		usable[key] = overrides[key]
+		if _, err := defaults.StoredTopic(usable); err != nil {
+			delete(usable, key)
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// BrokerObstacles finds dynamic settings that Kafka obeys and kbroker would not. An empty broker stands for all.
+func BrokerObstacles(broker string, overrides map[string]string) (found []Obstacle) {
 	subject, entity := "broker "+broker, "--broker "+broker
 	if broker == "" {
 		subject, entity = "all brokers", "--broker-defaults"
 	}
 	for _, key := range slices.Sorted(maps.Keys(overrides)) {
-		if err := config.CheckTakesEffect(map[string]string{key: overrides[key]}); err != nil {
+		one := map[string]string{key: overrides[key]}
+		if err := cmp.Or(config.CheckTakesEffect(one), config.CheckReferences(one)); err != nil {
 			found = append(found, Obstacle{subject, err.Error(), deleteConfig(entity, key)})
 		}
 	}

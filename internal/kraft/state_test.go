@@ -140,6 +140,10 @@ func TestObstacles(t *testing.T) {
 		{&Config{2, "t", "message.format.version", new("3.0")}, ""},
 		{&Config{2, "t", "segment.bytes", new("1000")}, ""},
 		{&Config{4, "1", "listener.name.a.ssl.client.auth", new("required")}, "--broker 1 --delete-config listener.name.a.ssl.client.auth"},
+		{&Config{2, "t", "retention.ms", new("soon")}, "--topic t --delete-config retention.ms'"},
+		{&Config{2, "t", "confluent.tier.enable", new("true")}, "topic t: it uses tiered storage"},
+		{&Config{4, "", "log.retention.ms", new("${env:RETENTION}")}, "refers to a config provider"},
+		{&Config{4, "1", "listener.name.a.ssl.key.password", new("${env:PASSWORD}")}, ""},
 		{&Config{4, "1", "cordoned.log.dirs", new("*")}, ""},
 	} {
 		s := NewState("cluster")

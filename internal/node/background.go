@@ -12,6 +12,7 @@ func (n *Node) startBackground(ctx context.Context) {
 	n.watchShortages(ctx)
 	n.watchDisks(ctx)
 	n.reportOverridden()
+	n.reportDroppedProtections()
 	if n.quorum != nil {
 		n.watchLoneVoter(ctx)
 	}

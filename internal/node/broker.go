@@ -56,6 +56,9 @@ func (n *Node) register(ctx, run context.Context) error {
 }
 
 func (n *Node) startServer() error {
+	if err := n.certificates.adopt(n.configWithDynamic); err != nil {
+		return err
+	}
 	service := api.NewService(api.AtBrokers, api.Backends{
 		NodeID: n.o.Config.Node.ID, Logger: n.log.Named("api"), Data: n.broker, Cluster: clusterView{n}, Controller: n.router, Groups: n.groups,
 		ProducerIDs: n.broker.Registration(), Transactions: n.txns, Quotas: n.quotas, Authorizer: n.newAuthorizer(n.broker.Image, nil),
@@ -69,8 +72,7 @@ func (n *Node) startServer() error {
 	if err != nil {
 		return err
 	}
-	n.sockets = nil         // the server owns them now
-	n.certificates.reload() // dynamic configs may name other stores than the file does
+	n.sockets = nil // the server owns them now
 	n.server.Start()
 	return nil
 }

@@ -144,6 +144,7 @@ func (n *Node) startController(run context.Context) error {
 	n.watchQuorumLeader(run)
 	n.run("controller", func() error { return n.controller.Run(run) })
 	n.run("metadata quorum", func() error { return n.runQuorum(run) })
+	n.run("dynamic stores", func() error { return n.adoptStoresOnceCaughtUp(run) })
 	n.run("metadata scrubber", func() error { return n.scrubMetadataLoop(run) })
 	return nil
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -33,10 +32,8 @@ func (n *Node) reportOverridden() {
 }
 
 func (n *Node) overriddenSettings() (messages []string) {
-	img, id := n.metadata.Image(), n.o.Config.Node.ID
-	cfg, _ := n.o.Config.WithDynamic( // the broker and the controller log what is left out
-		img.Config(metadata.ResourceBroker, ""), img.Config(metadata.ResourceBroker, strconv.Itoa(int(id))))
-	for _, o := range cfg.Overridden() {
+	id := n.o.Config.Node.ID
+	for _, o := range n.configWithDynamic().Overridden() {
 		if o.Stored.Name != metadata.CordonKey { // `kbroker broker cordon` and `uncordon` override it on purpose
 			messages = append(messages, describeOverridden(id, o))
 		}

@@ -25,11 +25,11 @@ func TestTakeoverStatusWaitsForAStoppedBroker(t *testing.T) {
 }
 
 func TestCheckCredentialsNamesStoresAndLogins(t *testing.T) {
-	require.NoError(t, CheckCredentials(config.Default()))
+	require.NoError(t, CheckCredentials(t.Context(), config.Default(), config.Default()))
 	cfg, _, err := config.Load(config.Options{Overrides: []string{
 		"listeners=SASL_SSL://127.0.0.1:9092", "inter.broker.listener.name=SASL_SSL", "ssl.keystore.location=/missing.p12",
 		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN",
 	}})
 	require.NoError(t, err)
-	require.Regexp(t, `/missing.p12.*\n.*PLAIN has no users`, CheckCredentials(cfg))
+	require.Regexp(t, `/missing.p12.*\n.*PLAIN has no users`, CheckCredentials(t.Context(), cfg, cfg))
 }

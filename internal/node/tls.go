@@ -3,8 +3,12 @@ package node
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -12,6 +16,8 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/auth/tlsconfig"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/peer"
 	"github.com/kbroker/kbroker/internal/server"
 )
@@ -22,11 +28,15 @@ const certificateCheckInterval = 10 * time.Second
 // certificates holds the TLS endpoints of a node and keeps them current. It is safe for concurrent use.
 type certificates struct {
 	byListener map[string]*tlsconfig.Endpoint // immutable
-	config     func() *config.Config
+	static     *config.Config
 	log        *zap.Logger
+	// stale has a problem for each listener that uses other stores than the configured ones.
+	stale atomic.Pointer[[]model.Problem]
 
 	mu struct {
 		sync.Mutex
+		// config returns the static configuration until adopt has run.
+		config func() *config.Config
 		// logged holds each listener's present warnings, so that each is logged once.
 		logged map[string][]string
 	}
@@ -55,8 +65,10 @@ func tlsRoles(c *config.Config) map[string]tlsconfig.Role {
 
 // loadCertificates reads the stores of all listeners, and watches them until run ends.
 func (n *Node) loadCertificates(run context.Context) error {
-	c := &certificates{byListener: map[string]*tlsconfig.Endpoint{}, config: n.cfg.Load, log: n.log.Named("tls")}
+	c := &certificates{byListener: map[string]*tlsconfig.Endpoint{}, static: n.o.Config, log: n.log.Named("tls")}
 	c.mu.logged = map[string][]string{}
+	c.mu.config = func() *config.Config { return c.static }
+	c.stale.Store(new([]model.Problem))
 	for listener, role := range tlsRoles(n.o.Config) {
 		e, err := tlsconfig.New(n.o.Config.TLSSettings(listener), role)
 		if err != nil {
@@ -66,6 +78,7 @@ func (n *Node) loadCertificates(run context.Context) error {
 	}
 	n.certificates = c
 	n.o.Registry.MustRegister(c)
+	n.problems.add(func() []model.Problem { return *c.stale.Load() })
 	if len(c.byListener) > 0 {
 		n.run("certificate renewal", func() error { c.watch(run); return nil })
 	}
@@ -82,7 +95,7 @@ func (c *certificates) server(l config.Listener) server.TLS {
 
 // dialer adds TLS to dial if the listener uses it.
 func (c *certificates) dialer(listener string, dial peer.DialFunc) peer.DialFunc {
-	if !config.UsesTLS(c.config().Node.Protocol(listener)) {
+	if !config.UsesTLS(c.static.Node.Protocol(listener)) {
 		return dial
 	}
 	return peer.DialTLS(dial, c.byListener[listener].Config)
@@ -98,19 +111,72 @@ func (c *certificates) watch(ctx context.Context) {
 	}
 }
 
+// configWithDynamic returns the configuration with the dynamic configs of the newest image.
+func (n *Node) configWithDynamic() *config.Config {
+	img, id := n.metadata.Image(), strconv.Itoa(int(n.o.Config.Node.ID))
+	cfg, _ := n.o.Config.WithDynamic( // the broker and the controller log what is left out
+		img.Config(metadata.ResourceBroker, ""), img.Config(metadata.ResourceBroker, id))
+	return cfg
+}
+
+// adoptStoresOnceCaughtUp gives a controller its dynamic stores. An older image may name stores that are long gone.
+func (n *Node) adoptStoresOnceCaughtUp(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-n.quorum.CaughtUp():
+		return n.certificates.adopt(n.configWithDynamic)
+	}
+}
+
+// adopt switches a starting node from the stores of its file to those that its dynamic configs name, and follows source
+// from then on. After an error the node must not serve, because the file may name an authority that has been retired.
+func (c *certificates) adopt(source func() *config.Config) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	cfg := source()
+	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
+		keys := cfg.DynamicStoreKeys(listener)
+		if len(keys) == 0 {
+			continue
+		}
+		if err := c.apply(cfg, listener, c.byListener[listener].Replace); err != nil {
+			return fmt.Errorf("listener %s: the stores that the dynamic configs name do not open: %w; to go back to those of "+
+				"the file, start with --override dynamic.config.ignore=%s", listener, err, strings.Join(keys, ","))
+		}
+	}
+	c.mu.config = source
+	return nil
+}
+
+// apply passes the settings of a listener to Reload or Replace of its endpoint.
+func (c *certificates) apply(cfg *config.Config, listener string, load func(tlsconfig.Settings) (bool, error)) error {
+	settings, err := cfg.ResolveTLSSettings(listener)
+	if err != nil {
+		return err
+	}
+	changed, err := load(settings)
+	if changed {
+		expires := c.byListener[listener].Expiry()
+		c.log.Info("key store and trust store reloaded", zap.String("listener", listener), zap.Time("expires", expires))
+	}
+	return err
+}
+
 // reload applies changed files and dynamic configs. A listener whose new stores are unusable keeps the old ones.
 func (c *certificates) reload() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	cfg := c.config()
-	for listener, e := range c.byListener {
-		changed, err := e.Reload(cfg.TLSSettings(listener))
-		if changed {
-			c.log.Info("key store and trust store reloaded", zap.String("listener", listener), zap.Time("expires", e.Expiry()))
-		}
+	cfg := c.mu.config()
+	var stale []model.Problem
+	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
+		e := c.byListener[listener]
+		err := c.apply(cfg, listener, e.Reload)
 		warnings := e.Warnings(advertisedHost(&cfg.Node, listener))
 		if err != nil {
 			warnings = append(warnings, "the previous certificates stay in use: "+err.Error())
+			stale = append(stale, model.Problem{Check: "config", Message: fmt.Sprintf(
+				"listener %s of node %d still uses its previous key store and trust store: %v", listener, cfg.Node.ID, err)})
 		}
 		for _, w := range warnings {
 			if !slices.Contains(c.mu.logged[listener], w) {
@@ -119,6 +185,7 @@ func (c *certificates) reload() {
 		}
 		c.mu.logged[listener] = warnings
 	}
+	c.stale.Store(&stale)
 }
 
 // check returns an error unless reload would succeed with cfg on the listeners that affected selects.
@@ -127,7 +194,11 @@ func (c *certificates) check(cfg *config.Config, affected func(listener string) 
 		if !affected(listener) {
 			continue
 		}
-		if err := e.CheckReload(cfg.TLSSettings(listener)); err != nil {
+		settings, err := cfg.ResolveTLSSettings(listener)
+		if err == nil {
+			err = e.CheckReload(settings)
+		}
+		if err != nil {
 			return fmt.Errorf("listener %s: %w", listener, err)
 		}
 	}

@@ -121,8 +121,12 @@ func TestCertificateRenewal(t *testing.T) {
 		w.restart()
 		requireServes(moved, "the dynamic config outlasts a restart")
 		require.NoError(t, os.Remove(p.keyStore+".new"))
-		w.restart()
-		requireServes(inFile, "a lost dynamic store locks no client out")
+		require.NoError(t, w.node.Stop())
+		_, err := Start(t.Context(), w.options())
+		require.ErrorContains(t, err, "dynamic.config.ignore="+key, "an older store never stands in for a lost one")
+		w.settings = append(w.settings, "dynamic.config.ignore="+key)
+		w.start()
+		requireServes(inFile, "the remedy works")
 	})
 }
 

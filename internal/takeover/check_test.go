@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/kraft"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // requireFinding expects exactly one finding, with a remedy, or none if want is empty.
@@ -68,7 +69,11 @@ func TestCheckGivesEachFindingOnce(t *testing.T) {
 		{"obstacle brokers 1, 2, 3: .*cannot run the Java class a.B", everywhere("listener.name.sasl.plain.sasl.server.callback.handler.class", "a.B")},
 		{"obstacle brokers 1, 2, 3: .*zookeeper.metadata.migration.enable", everywhere("zookeeper.metadata.migration.enable", "true")},
 		{"obstacle brokers 1, 2, 3: .*configure a key store", everywhere("listener.name.a.ssl.engine.factory.class", "a.B")},
-		{"warning brokers 1, 2, 3: create.topic.policy.class.name=a.B is no longer enforced", everywhere("create.topic.policy.class.name", "a.B")},
+		{"obstacle brokers 1, 2, 3: .*create.topic.policy.class.name=a.B", everywhere("create.topic.policy.class.name", "a.B")},
+		{"obstacle brokers 1, 2, 3: .*confluent.tier.enable=true", everywhere("confluent.tier.enable", "true")},
+		{"", func(s *Survey) {
+			s.addTopic("t", entries{{Name: "internal.segment.bytes", Source: kmsg.ConfigSourceDynamicTopicConfig}})
+		}},
 		{"warning brokers 1, 2, 3: metric.reporters=a.B", everywhere("metric.reporters", "a.B")},
 		{"obstacle topic __consumer_offsets: it does not exist yet, .* 5 or 50", func(s *Survey) { s.static[2]["offsets.topic.num.partitions"] = "5" }},
 		{"warning topic __transaction_state: it has 1 .* is 50", func(s *Survey) { s.health.Placements[0].Topic = "__transaction_state" }},
@@ -117,6 +122,58 @@ func TestCheckOfTheLocalNode(t *testing.T) {
 		if c.want == "" {
 			s.static[1]["authorizer.class.name"] = "a.B" // the file no longer has it
 		}
-		requireFinding(t, s.Check(ReadLocalNode(config.Options{File: file}, func(*config.Config) error { return c.credentials })), c.want)
+		credentials := func(_, _ *config.Config) error { return c.credentials }
+		requireFinding(t, s.Check(s.ReadLocalNode(config.Options{File: file}, credentials)), c.want)
 	}
+}
+
+// localNode writes the file and the directory of node 1, whose metadata log has the dynamic configs.
+func localNode(t *testing.T, dynamic map[string]string) (file string) {
+	dir := t.TempDir()
+	records := []metadata.Record{&metadata.FeatureRecord{Name: metadata.FeatureMetadataVersion, Level: 21}}
+	for key, value := range dynamic {
+		records = append(records, &metadata.ConfigRecord{Resource: brokerResource("1"), Key: key, Value: &value})
+	}
+	img, _, err := metadata.Empty().Apply(records)
+	require.NoError(t, err)
+	require.NoError(t, os.Mkdir(filepath.Join(dir, kraft.Folder), 0o700))
+	snapshot := filepath.Join(kraft.Folder, kraft.SnapshotName(kraft.Position{EndOffset: 9, Epoch: 1}))
+	for name, content := range map[string]string{
+		"server.properties": "node.id=1\nlog.dirs=" + dir, "meta.properties": "cluster.id=c\nnode.id=1",
+		snapshot: string(kraft.Snapshot(img, kraft.SnapshotOptions{Epoch: 1})),
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+	}
+	return filepath.Join(dir, "server.properties")
+}
+
+func TestCheckReadsDynamicSecretsFromTheMetadataLog(t *testing.T) {
+	const key = "listener.name.a.ssl.truststore.password"
+	o := config.Options{File: localNode(t, map[string]string{key: "hush"})}
+	credentials := func(cfg, effective *config.Config) error {
+		require.Nil(t, cfg.Value(key))
+		if effective.Value(key) == nil {
+			return nil
+		}
+		return errors.New("tried " + *effective.Value(key))
+	}
+	s := healthy()
+	requireFinding(t, s.Check(s.ReadLocalNode(o, credentials)), "obstacle .*: tried hush")
+	s.replace(1) // Kafka's log is outdated from now on
+	requireFinding(t, s.Check(s.ReadLocalNode(o, credentials)), "")
+
+	s, o.File = healthy(), localNode(t, map[string]string{"listener.name.a.ssl.truststore.location": "${env:STORE}"})
+	requireFinding(t, s.Check(s.ReadLocalNode(o, credentials)), "obstacle broker 1: .* refers to a config provider")
+}
+
+func TestCheckNamesVariables(t *testing.T) {
+	file, s := localNode(t, nil), healthy()
+	check := func(variable string) *Report {
+		o := config.Options{File: file, Env: []string{variable}}
+		return s.Check(s.ReadLocalNode(o, func(_, _ *config.Config) error { return nil }))
+	}
+	requireFinding(t, check("KAFKA_NODE_ID=1"), "")
+	requireFinding(t, check("KAFKA_USER=kafka"), "warning .*from the variable KAFKA_USER")
+	requireFinding(t, check("KAFKA_NUM_PARTITIONS=5"), "warning .*takes num.partitions from the variable KAFKA_NUM_PARTITIONS")
+	require.Contains(t, check("KAFKA_LOG_DIRS=/missing").Obstacles[0].Remedy, "unset the variable KAFKA_LOG_DIRS")
 }

@@ -74,7 +74,8 @@ func (s *Survey) addBroker(id int32, entries []kmsg.DescribeConfigsResponseResou
 
 func (s *Survey) addTopic(name string, entries []kmsg.DescribeConfigsResponseResourceConfig) {
 	for _, e := range entries {
-		if e.Source == kmsg.ConfigSourceDynamicTopicConfig {
+		// Kafka hides the value of a key that it does not know, and ignores it.
+		if e.Source == kmsg.ConfigSourceDynamicTopicConfig && e.Value != nil {
 			s.override(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: name}, e.Name, e.Value)
 		}
 		if e.Name == "min.insync.replicas" && e.Value != nil {

@@ -46,8 +46,6 @@ func (s *Survey) checkBrokerSettings(r *Report, local *LocalNode) {
 
 // droppedPlugins are the keys of Java classes without which kbroker starts, with the consequence and the remedy.
 var droppedPlugins = []struct{ key, reason, remedy string }{
-	{"alter.config.policy.class.name", "is no longer enforced once the controllers are replaced", "restrict AlterConfigs with ACLs"},
-	{"create.topic.policy.class.name", "is no longer enforced once the controllers are replaced", "restrict Create with ACLs"},
 	{"kafka.metrics.reporters", "gets no metrics from kbroker", "scrape /metrics at http.listener"},
 	{"metric.reporters", "gets no metrics from kbroker", "scrape /metrics at http.listener"},
 }

@@ -35,20 +35,16 @@ func Look(ctx context.Context, a *admin.Client) (*Survey, error) {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.handover, handoverErr = a.Handover(ctx) })
 	wg.Go(func() { rightsErr = checkTopicsVisible(ctx, a) })
+	wg.Go(func() { s.software = listSoftware(ctx, a) }) // without an active controller, Health uses up the time
 	s.health, err = a.Health(ctx)
 	if wg.Wait(); err != nil {
 		return nil, err
 	}
-	var up []int32
 	for _, b := range s.health.Brokers {
-		if b.State == admin.BrokerUp {
-			up = append(up, b.ID)
-		}
-	}
-	s.software = a.Software(ctx, up...)
-	for _, id := range up {
-		if _, answered := s.software[id]; !answered {
-			s.unknown = append(s.unknown, fmt.Sprintf("broker %d does not tell what it runs", id))
+		if _, answered := s.software[b.ID]; b.State != admin.BrokerUp {
+			delete(s.software, b.ID)
+		} else if !answered {
+			s.unknown = append(s.unknown, fmt.Sprintf("broker %d does not tell what it runs", b.ID))
 		}
 	}
 	if handoverErr != nil {
@@ -59,6 +55,11 @@ func Look(ctx context.Context, a *admin.Client) (*Survey, error) {
 	}
 	s.note("the topics", rightsErr)
 	return s, nil
+}
+
+func listSoftware(ctx context.Context, a *admin.Client) map[int32]admin.Software {
+	brokers, _ := a.Kadm.ListBrokers(ctx) // Look reports each broker that is missing from the result
+	return a.Software(ctx, brokers.NodeIDs()...)
 }
 
 func (s *Survey) note(what string, err error) {

@@ -49,10 +49,16 @@ func New(s Settings, role Role) (*Endpoint, error) {
 }
 
 // Reload reads the stores again and reports whether they have changed. Open connections are not affected.
-func (e *Endpoint) Reload(s Settings) (changed bool, err error) {
+func (e *Endpoint) Reload(s Settings) (changed bool, err error) { return e.swap(s, true) }
+
+// Replace is Reload for a node that is starting. The stores need not be valid successors of the present ones, which the
+// cluster may have retired several changes ago.
+func (e *Endpoint) Replace(s Settings) (changed bool, err error) { return e.swap(s, false) }
+
+func (e *Endpoint) swap(s Settings, asSuccessor bool) (changed bool, err error) {
 	e.reloading.Lock()
 	defer e.reloading.Unlock()
-	next, err := e.load(s)
+	next, err := e.load(s, asSuccessor)
 	if err != nil {
 		return false, err
 	}
@@ -61,12 +67,12 @@ func (e *Endpoint) Reload(s Settings) (changed bool, err error) {
 
 // CheckReload returns the error that Reload would return, and changes nothing.
 func (e *Endpoint) CheckReload(s Settings) error {
-	_, err := e.load(s)
+	_, err := e.load(s, true)
 	return err
 }
 
 // load returns the stores that s names. These are the current ones if nothing has changed.
-func (e *Endpoint) load(s Settings) (*stores, error) {
+func (e *Endpoint) load(s Settings, asSuccessor bool) (*stores, error) {
 	old := e.current.Load()
 	src, err := readSources(s)
 	if err != nil || old != nil && src == old.from {
@@ -79,7 +85,7 @@ func (e *Endpoint) load(s Settings) (*stores, error) {
 	if err := e.checkUsable(next); err != nil {
 		return nil, err
 	}
-	if old != nil {
+	if old != nil && asSuccessor {
 		if err := e.checkSuccessor(old, next); err != nil {
 			return nil, err
 		}

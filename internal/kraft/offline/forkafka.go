@@ -24,6 +24,9 @@ const (
 	levelHostRanges    = 32
 )
 
+// levelKafka40 is the highest metadata.version of the last release without internal.segment.bytes.
+const levelKafka40 = 25
+
 // kafkaSnapshot is what Kafka's controllers start from.
 type kafkaSnapshot struct {
 	at      kraft.Position
@@ -39,6 +42,9 @@ type kafkaSnapshot struct {
 func snapshotForKafka(img *metadata.Image, limits map[string]int16, lost []int32) (*kafkaSnapshot, error) {
 	f := kafkaFilter{levels: maps.Collect(img.Features()), lost: lost}
 	if limits != nil {
+		if limits[metadata.FeatureMetadataVersion] <= levelKafka40 {
+			f.smallSegments = img
+		}
 		for name, level := range f.levels {
 			f.levels[name] = min(level, limits[name])
 		}
@@ -93,6 +99,8 @@ type kafkaFilter struct {
 	lost      []int32
 	notes     []string
 	obstacles []kraft.Obstacle
+	// smallSegments is the image if the release takes a small size in segment.bytes itself, and otherwise nil.
+	smallSegments *metadata.Image
 }
 
 func (f *kafkaFilter) edit(r metadata.Record) metadata.Record {
@@ -113,6 +121,7 @@ func (f *kafkaFilter) edit(r metadata.Record) metadata.Record {
 				r.Key, strings.ToLower(r.Resource.Type.String()), cmp.Or(r.Resource.Name, "<default>")))
 			return nil
 		}
+		return f.restoreSegmentBytes(r)
 	case *metadata.ACLRecord:
 		if a := r.ACL; f.version < levelHostRanges && strings.Contains(a.Host, "/") && metadata.ACLHostRange(a.Host).IsValid() {
 			f.obstacles = append(f.obstacles, kraft.Obstacle{
@@ -120,6 +129,23 @@ func (f *kafkaFilter) edit(r metadata.Record) metadata.Record {
 				Remedy: "start kbroker and replace it by ACLs for single addresses",
 			})
 		}
+	}
+	return r
+}
+
+// restoreSegmentBytes undoes the renaming of config.CurrentTopicConfigs. A Kafka that does not know the new name refuses
+// every change of such a topic.
+func (f *kafkaFilter) restoreSegmentBytes(r *metadata.ConfigRecord) metadata.Record {
+	const public, internal = "segment.bytes", "internal.segment.bytes"
+	if f.smallSegments == nil || r.Resource.Type != metadata.ResourceTopic {
+		return r
+	}
+	_, overridden := f.smallSegments.Config(r.Resource.Type, r.Resource.Name)[internal]
+	switch {
+	case r.Key == internal:
+		r.Key = public
+	case r.Key == public && overridden:
+		return nil
 	}
 	return r
 }

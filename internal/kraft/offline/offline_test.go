@@ -333,3 +333,19 @@ func TestSnapshotForAnOlderKafka(t *testing.T) {
 	_, err = snapshotForKafka(img, nil, nil)
 	require.NoError(t, err)
 }
+
+func TestSmallSegmentSizeGetsItsOldNameBackForAnOldRelease(t *testing.T) {
+	topic := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}
+	img, err := applyAt(metadata.Empty(), []metadata.Record{
+		&metadata.ClusterRecord{ClusterID: "c"}, &metadata.FeatureRecord{Name: metadata.FeatureMetadataVersion, Level: 21},
+		&metadata.TopicRecord{Name: "t", ID: topicID},
+		&metadata.ConfigRecord{Resource: topic, Key: "internal.segment.bytes", Value: new("1000")},
+		&metadata.ConfigRecord{Resource: topic, Key: "segment.bytes", Value: new("2000000")},
+	}, 9, 2)
+	require.NoError(t, err)
+	for level, want := range map[int16]map[string]string{21: {"segment.bytes": "1000"}, 27: img.Config(topic.Type, "t")} {
+		snapshot, err := snapshotForKafka(img, map[string]int16{metadata.FeatureMetadataVersion: level}, nil)
+		require.NoError(t, err)
+		require.Equal(t, want, snapshot.image.Config(topic.Type, "t"))
+	}
+}

@@ -113,6 +113,8 @@ func (r *RangeReader) readFrom(ctx context.Context, s Source, want *Range, from 
 	case want.sharesHistory(&a):
 	case s.InSync:
 		return Piece{}, ErrOtherHistory
+	case a.LastEpoch > want.EpochAt(a.Next-1): // that epoch may have begun in the hole
+		return Piece{}, errors.New("it has yet to match its log with the leader's")
 	default: // it has missed an election
 		return Piece{Next: a.Next}, ErrNoCopy
 	}

@@ -38,11 +38,12 @@ func TestRangeReaderTakesOnlyWhatItCanTrust(t *testing.T) {
 	first, second := batchAt(t, 4), batchAt(t, 5)
 	flipped := slices.Clone(first)
 	flipped[len(flipped)-2] ^= 1
-	holds := &response{Verified: true, Batches: first, Next: 5, SyncedEpoch: -1}
+	holds := &response{Verified: true, Batches: first, Next: 5, LastEpoch: 1, SyncedEpoch: -1}
 	lacks := func(next int64) *response {
 		return &response{Verified: true, ErrorCode: kerr.CorruptMessage.Code, Next: next}
 	}
-	diverged := &response{Verified: true, Batches: first, Next: 5, LastEpoch: 2, SyncedEpoch: -1}
+	diverged := &response{Verified: true, Batches: first, Next: 5, LastEpoch: 0, SyncedEpoch: -1}
+	newer := &response{Verified: true, Batches: first, Next: 5, LastEpoch: 2, SyncedEpoch: -1}
 	for _, c := range []struct {
 		name            string
 		inSync, lagging *response
@@ -54,8 +55,9 @@ func TestRangeReaderTakesOnlyWhatItCanTrust(t *testing.T) {
 		{"the first is down", nil, holds, 2, 5, ""},
 		{"both lack a part", lacks(8), lacks(6), 0, 6, ErrNoCopy.Error()},
 		{"one may have it", nil, lacks(6), 0, 6, "broker 1 may have the records, but it does not answer"},
-		{"damage on the way", &response{Verified: true, Batches: flipped, Next: 5}, holds, 2, 5, ""},
+		{"damage on the way", &response{Verified: true, Batches: flipped, Next: 5, LastEpoch: 1}, holds, 2, 5, ""},
 		{"a replica that missed an election", lacks(6), diverged, 0, 5, ErrNoCopy.Error()},
+		{"an epoch that began in the hole", lacks(6), newer, 0, 6, "it has yet to match its log"},
 		{"other epochs in sync", diverged, lacks(6), 0, 6, ErrOtherHistory.Error()},
 		{"synced with the same leader", &response{Verified: true, Next: 7, LastEpoch: 2, SyncedEpoch: 3}, nil, 1, 7, ""},
 		{"an answer that goes nowhere", &response{Verified: true, Next: 4}, nil, 0, 9, "may have the records"},
@@ -67,6 +69,9 @@ func TestRangeReaderTakesOnlyWhatItCanTrust(t *testing.T) {
 			reader := NewRangeReader(cannedPeers{1: c.inSync, 2: c.lagging}, time.Minute)
 			defer reader.Close()
 			want := &Range{To: 9, Sources: []Source{{Broker: 1, InSync: true}, {Broker: 2}}, EpochAt: func(int64) int32 { return 0 }, SyncedEpoch: 3}
+			if c.inSync == nil || c.inSync.Verified { // an older release sends only the batches, which have epoch 0
+				want.EpochAt = func(int64) int32 { return 1 }
+			}
 			piece, err := reader.Read(t.Context(), want, 4)
 			if c.obstacle == "" {
 				require.NoError(t, err)

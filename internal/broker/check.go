@@ -82,10 +82,10 @@ func (r *replica) resign(reason string, hasSuccessor func(*metadata.Partition) b
 	}
 }
 
-// damageAbove returns an error if the log has a hole above an offset. An epoch may have begun in it that the log does not know, so
-// nobody is told to truncate there.
+// damageAbove returns an error if the log has a hole that reaches an offset or lies above it. An epoch may have begun
+// in it that the log does not know, so nobody is told to truncate there.
 func (r *replica) damageAbove(offset int64) error {
-	if holes := r.log().Damage(); len(holes) > 0 && holes[len(holes)-1].To > offset {
+	if holes := r.log().Damage(); len(holes) > 0 && holes[len(holes)-1].To >= offset {
 		return r.readError(&partition.DamageError{Damage: holes[len(holes)-1]})
 	}
 	return nil

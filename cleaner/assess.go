@@ -90,7 +90,7 @@ func (a *Assessment) stopAtDamage(l Log) error {
 		return nil
 	}
 	below, damaged, err := d.CleanableBelow()
-	if damaged && below < max(a.End.Offset, a.From) {
+	if damaged && below < max(a.End.Offset, a.From) { // mutant: compact-across-damage
 		a.From, a.End = min(a.From, below), Bound{below, Damaged}
 	}
 	return err

@@ -15,7 +15,7 @@ import (
 // doubtEpochs returns the offset from which the epochs rest on the epoch file alone. If that file is unreadable or contradicts the
 // manifest, it reads them from the log, because recovery would take their batches for damaged.
 func (p *Partition) doubtEpochs(m *manifest, start int64) (from int64, err error) {
-	if m == nil { // the log of another program is left to the scrub
+	if m == nil { // the log of another program is left to the scrub; mutant: trust-unlisted-epochs
 		return math.MaxInt64, nil
 	}
 	from = max(start, p.mu.manifest.end) // a summary has no epochs and leaves that at 0

@@ -64,7 +64,7 @@ func (p *Partition) checkSuccessor(r *run, rest []byte) error {
 	if next.Magic() != record.Magic {
 		return nil // it is refused next
 	}
-	if r.base > p.LogEndOffset() && next.BaseOffset() < r.end {
+	if r.base > p.LogEndOffset() && next.BaseOffset() < r.end { // mutant: follow-falling-offsets
 		return p.refuse(r.end, fmt.Errorf("offset %d is followed by offset %d", r.end-1, next.BaseOffset()))
 	}
 	if next.LeaderEpoch() < r.epoch && next.LeaderEpoch() >= max(0, p.LatestEpoch()) {

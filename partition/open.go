@@ -64,7 +64,7 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 		}
 		scannedFrom = p.unsynced(start)[0].Base()
 		if end, err = p.recover(ctx, start); err == nil {
-			err = p.syncRecovered()
+			err = p.syncRecovered() // mutant: unsynced-recovery
 		}
 	}
 	if err != nil {
@@ -247,7 +247,7 @@ func (p *Partition) readEpochs(m *manifest, hasFile bool) error {
 	if m == nil {
 		return nil
 	}
-	p.mu.epochs = m.mergeEpochs(&file)
+	p.mu.epochs = m.mergeEpochs(&file) // mutant: trust-epoch-file
 	if !sameEpochs(p.mu.epochs, file, m.Start) {
 		p.mu.epochsUnsaved, p.mu.dirty = true, true
 	}

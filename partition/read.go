@@ -136,7 +136,7 @@ func (p *Partition) read(v *view, r *ReadRequest) (ReadResult, error) {
 	if r.Offset >= upper || r.MaxBytes <= 0 && !r.MinOneBatch {
 		return res, nil
 	}
-	if r.WithAborted {
+	if r.WithAborted { // mutant: expose-unsettled
 		var err error
 		if upper, err = p.committedEnd(r.Offset, upper); err != nil {
 			return res, err

@@ -59,7 +59,7 @@ func (p *Partition) recover(ctx context.Context, start int64) (end int64, err er
 	}
 	buf, release := borrowRecoveryBuffer(p.log.Size())
 	defer release()
-	p.mu.dirty = true // the next clean stop must save the rebuilt state
+	p.mu.dirty = true // the next clean stop must save the rebuilt state; mutant: unsynced-recovery
 	for i, torn := first, false; i < len(segs); i++ {
 		if err := ctx.Err(); err != nil {
 			return 0, err
@@ -179,7 +179,7 @@ func tornTail(segs []*segment.Segment, h segment.Hole) error {
 			return err
 		}
 	}
-	if torn {
+	if torn { // mutant: cut-at-damage
 		return errTorn
 	}
 	return nil
@@ -199,7 +199,7 @@ func (o *opening) withLostTail(segs []*segment.Segment, holes []segment.Hole, en
 	switch {
 	case badBytes:
 		holes[len(holes)-1].To = max(end, to)
-	case end < min(to, o.end):
+	case end < min(to, o.end): // mutant: ignore-lost-tail
 		holes = append(holes, segment.Hole{From: end, To: to, Pos: size, End: size,
 			Cause: "the last records are missing: a file was cut short or removed"})
 	default:

@@ -24,7 +24,7 @@ func (r *repair) correctLater(ctx context.Context) error {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if saved != nil && r.agreesWith(saved) {
+		if saved != nil && r.agreesWith(saved) { // mutant: stale-after-repair
 			break
 		}
 		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})

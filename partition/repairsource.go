@@ -72,13 +72,13 @@ func (r *repair) newSourceCheck(from int64, h segment.Hole) (*sourceCheck, error
 
 func (c *sourceCheck) batch(b record.Batch, err error) error {
 	if err == nil {
-		err = b.VerifyCRC()
+		err = b.VerifyCRC() // mutant: unverified-repair
 	}
 	if err == nil && (b.BaseOffset() < c.floor || b.LastOffset() < c.next || b.LastOffset() >= c.limit) {
 		err = fmt.Errorf("a batch of offsets %d to %d does not fit between %d and %d", b.BaseOffset(), b.LastOffset(), c.next, c.limit)
 	}
 	if err == nil {
-		err = c.checkEpoch(b)
+		err = c.checkEpoch(b) // mutant: foreign-history
 	}
 	if err != nil {
 		return &RefusedError{Offset: c.next, End: c.limit, Cause: err}

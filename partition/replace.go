@@ -42,7 +42,7 @@ func (p *Partition) Replace(generation uint64, old, new []*segment.Segment) erro
 			end = rest[1].Base()
 		}
 	}
-	if damage := p.damageIn(0, end); len(damage) > 0 {
+	if damage := p.damageIn(0, end); len(damage) > 0 { // mutant: compact-across-damage
 		return fmt.Errorf("%s: %w", p.tp, &DamageError{damage[0]})
 	}
 	return p.replace(generation, old, new, end)

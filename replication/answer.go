@@ -210,7 +210,7 @@ func (f *fetcher) truncateIntoRange(p *followed, start, end int64) error {
 			f.reportLoss(p, before, l.Offsets())
 		case start > before.LogEnd, start == before.LogEnd && before.LogStart < before.LogEnd:
 			err = l.TruncateFullyAndStartAt(start)
-		case l.LatestEpoch() > p.LeaderEpoch:
+		case l.LatestEpoch() > p.LeaderEpoch: // mutant: keep-future-epoch
 			// No leader has written these batches. Recovery has taken a damaged epoch in an unsynced tail for a new one.
 			_, to := l.EpochEnd(p.LeaderEpoch)
 			if err := p.checkTruncation(before, to); err != nil {

@@ -45,7 +45,7 @@ type leaderChecks struct {
 // compacted, a gap is damage unless the leader has checked it.
 func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64) {
 	limit := leadersHighWatermark
-	if !l.Config().CleanupCompact {
+	if !l.Config().CleanupCompact { // mutant: copy-any-gap
 		limit = min(limit, p.checks.gapsBelow)
 	}
 	// A restarted leader's high watermark may be behind its compaction, and may need this follower to advance.
@@ -59,7 +59,7 @@ func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64)
 // confirms. A leader that has lost its tail or its epochs does not.
 func (p *followed) checkTruncation(o partition.Offsets, to int64) error {
 	cleared := p.checks.cleared != nil && p.checks.cleared.offset == to
-	if max(to, o.LogStart) < o.HighWatermark && !cleared {
+	if max(to, o.LogStart) < o.HighWatermark && !cleared { // mutant: truncate-unchecked
 		cause := fmt.Errorf("the leader lacks the committed offsets %d to %d", to, o.HighWatermark-1)
 		return &suspicion{offset: to, truncates: true, cause: cause}
 	}
@@ -160,7 +160,7 @@ func (f *fetcher) handleCheck(p *followed, s *suspicion, verdict private.CheckRe
 		p.checks.cleared = s
 		return
 	case intact && s.refetch && verdict.Verified:
-		f.refetch(p, s)
+		f.refetch(p, s) // mutant: keep-wrong-epoch
 		return
 	case intact && errors.As(s.cause, &refused) && refused.Gap && verdict.GapsBelow > p.checks.gapsBelow:
 		p.checks.gapsBelow, p.checks.verified = verdict.GapsBelow, verdict.Verified

@@ -9,7 +9,7 @@ import (
 // reportLoss makes it known if a truncation has removed committed records. Only a leader that lacks them causes that.
 func (f *fetcher) reportLoss(p *followed, before, after partition.Offsets) {
 	switch {
-	case after.LogEnd >= before.HighWatermark:
+	case after.LogEnd >= before.HighWatermark: // mutant: silent-truncation
 	case f.m.o.CommittedTruncated != nil:
 		f.m.o.CommittedTruncated(p.Name, after.LogEnd, before.HighWatermark)
 	default:

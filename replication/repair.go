@@ -87,7 +87,7 @@ func (r *RangeReader) Read(ctx context.Context, want *Range, from int64) (Piece,
 		case errors.Is(err, ErrNoCopy):
 			missing.Next = min(missing.Next, piece.Next)
 		default:
-			obstacle, want.Incomplete = fmt.Errorf("broker %d may have the records, but %w", s.Broker, err), true
+			obstacle, want.Incomplete = fmt.Errorf("broker %d may have the records, but %w", s.Broker, err), true // mutant: silence-means-lost
 		}
 	}
 	return missing, obstacle
@@ -116,11 +116,11 @@ func (r *RangeReader) readFrom(ctx context.Context, s Source, want *Range, from 
 	case a.LastEpoch > want.EpochAt(a.Next-1): // that epoch may have begun in the hole
 		return Piece{}, errors.New("it has yet to match its log with the leader's")
 	default: // it has missed an election
-		return Piece{Next: a.Next}, ErrNoCopy
+		return Piece{Next: a.Next}, ErrNoCopy // mutant: foreign-history
 	}
 	for b, err := range record.Split(a.Batches) {
 		if err == nil {
-			err = b.VerifyCRC()
+			err = b.VerifyCRC() // mutant: unverified-repair
 		}
 		if err != nil {
 			return Piece{}, fmt.Errorf("they arrive damaged: %w", err)

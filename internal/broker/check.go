@@ -33,10 +33,10 @@ func (b *Broker) checkForFollower(req *private.CheckRequest) (gapsBelow int64, e
 	if req.Truncates { // the end of an epoch shows in the batches on both sides of it
 		from--
 	}
-	if err := r.check(from, max(req.End, req.Offset+1)); err != nil {
+	if err := r.check(from, max(req.End, req.Offset+1)); err != nil { // mutant: leader-trusts-itself
 		return 0, err
 	}
-	if req.Truncates {
+	if req.Truncates { // mutant: short-leader-stays
 		// No election leaves a member of the ISR or ELR with committed records that the leader lacks. Whichever of the two logs is wrong,
 		// the follower's holds everything that was committed, so it is safe to let it lead.
 		r.resign(fmt.Sprintf("broker %d has committed records from offset %d on that this log lacks", req.Replica, req.Offset),
@@ -85,7 +85,7 @@ func (r *replica) resign(reason string, hasSuccessor func(*metadata.Partition) b
 // damageAbove returns an error if the log has a hole that reaches an offset or lies above it. An epoch may have begun
 // in it that the log does not know, so nobody is told to truncate there.
 func (r *replica) damageAbove(offset int64) error {
-	if holes := r.log().Damage(); len(holes) > 0 && holes[len(holes)-1].To >= offset {
+	if holes := r.log().Damage(); len(holes) > 0 && holes[len(holes)-1].To >= offset { // mutant: truncate-at-hole
 		return r.readError(&partition.DamageError{Damage: holes[len(holes)-1]})
 	}
 	return nil
@@ -118,7 +118,7 @@ func (r *replica) noteRead(offset int64) {
 	watched, since := w.offset.Load(), w.since.Load()
 	age := now - time.Duration(since)
 	switch {
-	case offset == watched && since != 0 && age >= stuckAfter:
+	case offset == watched && since != 0 && age >= stuckAfter: // mutant: stuck-consumer
 		if r.b.damage.suspect(suspectedRead{r, offset}, now) {
 			w.since.Store(int64(now))
 		}

@@ -195,7 +195,7 @@ func (j *repair) run(ctx context.Context) error {
 	if j.firstHeld == j.hole.To && !j.mayGiveUp() {
 		return j.missing
 	}
-	r.compaction.Repairing(j.hole.From)
+	r.compaction.Repairing(j.hole.From) // mutant: stale-progress
 	err := r.stored.SyncCompactedOffset()
 	if err == nil && j.firstHeld < j.hole.To {
 		err = j.replace(ctx)
@@ -245,7 +245,7 @@ func (j *repair) replace(ctx context.Context) (err error) {
 }
 
 func (j *repair) mayGiveUp() bool {
-	return j.acceptLoss && errors.Is(j.missing, replication.ErrNoCopy)
+	return j.acceptLoss && errors.Is(j.missing, replication.ErrNoCopy) // mutant: give-up-unasked
 }
 
 // giveUp turns what is left of the hole into a gap, as compaction leaves one.

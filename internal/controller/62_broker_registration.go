@@ -129,7 +129,7 @@ func (v *view) registrationRecords(req *kmsg.BrokerRegistrationRequest, old *met
 	if old != nil && old.Incarnation == next.Incarnation { // mutant: crashed-stays-in-isr
 		return []metadata.Record{next}, nil
 	}
-	clean := req.PreviousBrokerEpoch > 0 && req.PreviousBrokerEpoch == v.img.LastEpoch(next.ID)
+	clean := req.PreviousBrokerEpoch > 0 && req.PreviousBrokerEpoch == v.img.LastEpoch(next.ID) // mutant: crash-counts-as-clean
 	records, err := v.brokerLeaves(next.ID, next, !clean)
 	if err != nil {
 		return nil, fmt.Errorf("registration of broker %d: %w", next.ID, err)

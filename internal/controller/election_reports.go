@@ -97,7 +97,7 @@ func (c *Controller) reportElections(before *metadata.Image, records []metadata.
 		case old != nil && old.Leader != r.Leader:
 			e.clean.Add(1)
 		}
-		if event.Kind != "" && c.opts.DataLost != nil {
+		if event.Kind != "" && c.opts.DataLost != nil { // mutant: silent-election
 			c.opts.DataLost(event)
 		}
 	}

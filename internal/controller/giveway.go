@@ -106,7 +106,7 @@ func (v *view) giveWay() []metadata.Record {
 		return records // submit reports it
 	}
 	impaired := after.givingWay()
-	if len(impaired) == 0 {
+	if len(impaired) == 0 { // mutant: never-give-way
 		return records
 	}
 	a, before := after.assess(), len(records)
@@ -172,7 +172,7 @@ func (a assessment) checkISRChange(t *metadata.Topic, p *metadata.Partition, isr
 	if !a.recordsImpairments() || a.fitness(p, p.Leader) < suspected {
 		return nil
 	}
-	if slices.ContainsFunc(without(p.ISR, isr), func(r int32) bool { return a.fitness(p, r) == fit }) {
+	if slices.ContainsFunc(without(p.ISR, isr), func(r int32) bool { return a.fitness(p, r) == fit }) { // mutant: impaired-shrinks-isr
 		return kerr.IneligibleReplica
 	}
 	return nil

@@ -180,7 +180,7 @@ func (v *view) nextImpairments(b *metadata.Broker, symptoms []symptom) (next []m
 
 // endOfRecovery returns when a broker will have worked long enough. Time without heartbeats does not count.
 func (v *view) endOfRecovery(e *session, i model.Impairment) time.Time {
-	return latest(e.recoveringSince[i], latest(e.opened, e.resumed)).Add(v.recoveryTime(e))
+	return latest(e.recoveringSince[i], latest(e.opened, e.resumed)).Add(v.recoveryTime(e)) // mutant: no-probation
 }
 
 func (v *view) recoveryTime(e *session) time.Duration {

@@ -67,7 +67,7 @@ func (c *partitionChange) electMostComplete(required []int32, loss dataloss.Kind
 	if end == nil || !c.mayLead(leader) {
 		return waitFor([]int32{leader})
 	}
-	if end.Offset < c.knownHighWatermark() {
+	if end.Offset < c.knownHighWatermark() { // mutant: silent-short-leader
 		if missing := slices.DeleteFunc(c.lastInSync(), func(r int32) bool { return !c.hasLostLog(r) }); len(missing) > 0 {
 			return waitFor(missing) // their directories may come back with the records
 		}
@@ -79,7 +79,7 @@ func (c *partitionChange) electMostComplete(required []int32, loss dataloss.Kind
 // electUncleanly elects the most complete log among the live replicas, or else an empty one.
 func (c *partitionChange) electUncleanly() logElection {
 	live := slices.DeleteFunc(c.byRecency(), func(r int32) bool { return !c.mayLead(r) })
-	if c.awaitsReports = slices.ContainsFunc(live, c.isAboutToReport); c.awaitsReports {
+	if c.awaitsReports = slices.ContainsFunc(live, c.isAboutToReport); c.awaitsReports { // mutant: hasty-unclean-election
 		return waitFor(nil)
 	}
 	e := logElection{loss: dataloss.UncleanElection}
@@ -110,7 +110,7 @@ func (c *partitionChange) remaining(replicas []int32) (left []int32, loss datalo
 		case c.v.img.Broker(r) == nil:
 			loss = dataloss.UncleanElection
 		case c.hasLostLog(r):
-			loss = cmp.Or(loss, dataloss.IncompleteLeader)
+			loss = cmp.Or(loss, dataloss.IncompleteLeader) // mutant: silent-lost-disk
 		default:
 			left = append(left, r)
 		}
@@ -125,7 +125,7 @@ func (c *partitionChange) sawLastCommit(last, remaining []int32) bool {
 		return false
 	}
 	later := last[:slices.Index(last, remaining[0])]
-	return len(later) < min(c.minISR, len(c.replicas)) || !slices.ContainsFunc(later, c.hasLostLog)
+	return len(later) < min(c.minISR, len(c.replicas)) || !slices.ContainsFunc(later, c.hasLostLog) // mutant: no-wait-for-disk
 }
 
 // unreported returns the replicas whose logs cannot be compared yet. One that holds every committed record needs no

@@ -164,7 +164,7 @@ func (sc *scrubber) step(now time.Time) time.Duration {
 	switch idle := sc.current == nil && len(sc.queue) == 0; {
 	case idle && now.Before(sc.nextPass) && !sc.needsSave():
 		return sc.nextPass.Sub(now)
-	case rate == 0 || idle && now.Before(sc.nextPass):
+	case rate == 0 || idle && now.Before(sc.nextPass): // mutant: idle-scrubber
 		return scrubPoll
 	case idle:
 		sc.at, sc.nextPass, sc.savedAt = scrubPosition{began: now.UnixMilli()}, now.Add(scrubPeriod), now

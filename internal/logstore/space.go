@@ -19,7 +19,7 @@ import (
 func (l *Log) Admit(u logdir.Use, n int) error {
 	d := l.dir()
 	err := d.Admit(u, n)
-	if err != nil && model.IsInternalTopic(l.name.Topic) {
+	if err != nil && model.IsInternalTopic(l.name.Topic) { // mutant: no-share-for-coordinators
 		err = d.Admit(u.Internal(), n)
 	}
 	if err == nil && d.checkpointsBehind.Load() && l.checkpointIsAhead() {
@@ -91,7 +91,7 @@ func (s *Store) reclaim(ctx context.Context, d *dir) {
 		if l.Err() == nil {
 			l.retain(time.Now())
 			l.Partition().RemoveDropped()
-			l.cutFirstSegment()
+			l.cutFirstSegment() // mutant: no-cut
 		}
 	}
 	s.checkpointDir(d, logStarts, recoveryPoints)

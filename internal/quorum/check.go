@@ -34,7 +34,7 @@ func (q *Quorum) Check(ctx context.Context) (c Checked, err error) {
 		return c, err
 	}
 	c.Bytes, err = q.verifyFiles(snap, segments)
-	if !isDamage(err) {
+	if !isDamage(err) { // mutant: no-metadata-rewrite
 		return c, err
 	}
 	damage, replaced := err, make(chan error, 1)

@@ -36,7 +36,7 @@ func (q *Quorum) send(messages ...*pb.Message) {
 func (q *Quorum) isForeign(m *pb.Message) bool {
 	l := &q.loop
 	l.foreign = slices.DeleteFunc(l.foreign, func(id uint64) bool { return id == m.GetFrom() })
-	if !q.Image().HistoryID().Contradicts(metadata.HistoryID(m.GetVote())) {
+	if !q.Image().HistoryID().Contradicts(metadata.HistoryID(m.GetVote())) { // mutant: splice-histories
 		return false
 	}
 	q.rare.Error("another controller has the metadata log of a different cluster with the same cluster id; its messages are "+

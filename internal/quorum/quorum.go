@@ -91,7 +91,7 @@ func Open(o Options) (*Quorum, error) {
 	q.pub.init(&q.group)
 	q.leader.Store(&Leadership{LeaderID: model.NoLeader})
 	err := q.open()
-	if errors.Is(err, ErrCorrupt) && o.Refetch {
+	if errors.Is(err, ErrCorrupt) && o.Refetch { // mutant: no-metadata-refetch
 		if err = q.setAside(err); err == nil {
 			err = q.open()
 		}

@@ -92,7 +92,7 @@ func (q *Quorum) beginRollCall() error {
 	if marked || isNew { // mutant: no-roll-call
 		number := uint64(randomLogNumber())<<32 | uint64(randomLogNumber())
 		l.roll = rollCall{waiting: true, incomplete: true, marked: marked, number: number, answers: map[uint64]byte{}}
-		l.roll.hasRecords = q.opts.HasRecords != nil && q.opts.HasRecords()
+		l.roll.hasRecords = q.opts.HasRecords != nil && q.opts.HasRecords() // mutant: found-over-records
 	}
 	return nil
 }
@@ -220,7 +220,7 @@ func (q *Quorum) obstacle() string {
 	case len(silent) > 0 && (l.damaged != nil || ofCluster && !hasLog): // mutant: impatient-voter
 		return fmt.Sprintf("the metadata log of this cluster is damaged or missing here, and this controller waits for voters %v "+
 			"to get it again: start them; if they are lost for good, use 'kbroker recover'", nodesOf(silent))
-	case len(silent) > 0 && time.Since(r.began) < q.opts.VoterWait:
+	case len(silent) > 0 && time.Since(r.began) < q.opts.VoterWait: // mutant: no-founding-wait
 		action := "founds a new cluster"
 		if hasLog {
 			action = "votes"

@@ -69,7 +69,7 @@ type File interface {
 // data on disk is intact then. The result is meaningless for a failed sync.
 func IsPassing(err error) bool {
 	for _, e := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.EROFS} {
-		if errors.Is(err, e) {
+		if errors.Is(err, e) { // mutant: permanent-shortage
 			return true
 		}
 	}

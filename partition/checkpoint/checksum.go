@@ -46,7 +46,7 @@ func (o Offsets) checksum() int64 {
 func (o Offsets) verify() error {
 	stored, ok := o.Get(checksumEntry)
 	delete(o, checksumEntry.Topic)
-	if sum := o.checksum(); ok && stored != sum {
+	if sum := o.checksum(); ok && stored != sum { // mutant: trust-checkpoint
 		return fmt.Errorf("its entries have the checksum %d, the file says %d", sum, stored)
 	}
 	return nil

@@ -42,7 +42,7 @@ func (s *Segment) loadAborted() ([]Aborted, error) {
 	}
 	list, err := parseAborted(b, s.base)
 	want := s.abortedSum.Load()
-	if err == nil && want != 0 && uint32(want) != crc32.Checksum(b, castagnoli) {
+	if err == nil && want != 0 && uint32(want) != crc32.Checksum(b, castagnoli) { // mutant: trust-txn-index
 		err = errors.New("its checksum is wrong")
 	}
 	if err != nil {

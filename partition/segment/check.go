@@ -123,7 +123,7 @@ func (c *Checker) step(limit int64, v *Visitor) (good bool, err error) {
 	if err != nil {
 		return false, c.readFailed(err)
 	}
-	if cause := c.judge(&h); cause != "" {
+	if cause := c.judge(&h); cause != "" { // mutant: trust-batch-offset
 		c.damaged(cause)
 		c.pos += h.Size()
 		return false, nil
@@ -219,7 +219,7 @@ func (c *Checker) judge(h *record.Header) (cause string) {
 
 // judgeEpoch compares a batch with the epochs on record. Where those are in doubt, a batch is right if its neighbors allow it.
 func (c *Checker) judgeEpoch(h *record.Header) (cause string) {
-	if c.x.Epoch == nil || h.LastOffset() < c.x.Start {
+	if c.x.Epoch == nil || h.LastOffset() < c.x.Start { // mutant: trust-batch-epoch
 		return ""
 	}
 	want, certain := c.x.Epoch(max(h.BaseOffset, c.x.Start))

@@ -150,7 +150,7 @@ func (s *Segment) walk(f vfs.File, pos, indexed int64, fn func(Found) bool) erro
 		}
 		h, err := record.ParseHeader(have)
 		switch {
-		case indexed >= 0 && (err != nil || h.LastOffset() > indexed):
+		case indexed >= 0 && (err != nil || h.LastOffset() > indexed): // mutant: trust-index
 			return errEntry
 		case err != nil:
 		case pos+h.Size() > size:

@@ -112,7 +112,7 @@ func (r *Reader) skipHoles() (limit int64, err error) {
 		if h.Pos > r.pos {
 			return h.Pos, nil
 		}
-		if x, _ := r.s.expect(); h.To > max(h.From, x.Start) {
+		if x, _ := r.s.expect(); h.To > max(h.From, x.Start) { // mutant: compact-across-damage
 			return 0, fmt.Errorf("%w: %s %s", record.ErrCorrupt, r.s.log.path(), h.Cause)
 		}
 		r.pos, r.next, r.ahead = h.End, model.NoOffset, nil

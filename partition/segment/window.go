@@ -83,7 +83,7 @@ func (w *window) verify(pos int64) (record.Header, error) {
 		return h, fmt.Errorf("%w: %d bytes, %d left", record.ErrCorrupt, h.Size(), w.size-pos)
 	}
 	sum, err := w.checksum(pos, pos+h.Size())
-	if err == nil && sum != h.CRC {
+	if err == nil && sum != h.CRC { // mutant: trust-batch-content
 		err = fmt.Errorf("%w: checksum %08x, the batch says %08x", record.ErrCorrupt, sum, h.CRC)
 	}
 	return h, err

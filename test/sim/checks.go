@@ -119,6 +119,9 @@ func (w *world) unreadable(tp model.TopicPartition, replicas []int32) (problem s
 	req := broker.FetchRequest{ReplicaID: -1, ReplicaEpoch: -1, MaxBytes: 1, AnyReplica: true, Partitions: []broker.FetchPartition{{
 		Topic: broker.TopicRef{Name: tp.Topic}, Partition: tp.Partition, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1,
 	}}}
+	if s := w.streams[tp]; s != nil {
+		req.Partitions[0].Offset = s.start
+	}
 	var end int64
 	for i, id := range replicas {
 		w.node(id).life.data.broker.Fetch(context.Background(), req, func(got []broker.FetchedPartition) {

@@ -39,7 +39,7 @@ func (c *controlPlane) start(l *life) (err error) {
 	c.quorum, err = quorum.Open(quorum.Options{
 		FS: l.node.meta, Dir: filepath.Join("/meta", model.ClusterMetadataTopic+"-0"), NodeID: l.node.id, Voters: voters, Transport: wire{l},
 		Logger: l.logger().Named("quorum"), Tick: raftTick, ElectionTimeout: electionTimeout, SnapshotBytes: snapshotBytes, Scheduler: l,
-		Refetch: true,
+		Refetch: true, VoterWait: l.w.voterWait(), HasRecords: l.node.hasRecords,
 	})
 	if err != nil {
 		return err
@@ -53,7 +53,7 @@ func (c *controlPlane) start(l *life) (err error) {
 	c.quorum.Watch(func() { l.w.verifyQuorum(l) })
 	l.run("quorum", func(ctx context.Context) error {
 		l.Sleep(ctx, l.w.between(0, raftTick/2), nil) // so that the nodes do not tick in step
-		return c.quorum.Run(ctx)
+		return l.excuseOtherHistory(c.quorum.Run(ctx))
 	})
 	l.run("controller", c.controller.Run)
 	return nil
@@ -61,7 +61,7 @@ func (c *controlPlane) start(l *life) (err error) {
 
 // observe checks each new image of the node as soon as it is applied.
 func (c *controlPlane) observe(l *life) {
-	if img := c.quorum.Image(); img != c.observed {
+	if img := c.quorum.Image(); img != c.observed && !l.w.twoClusters {
 		c.observed = img
 		l.w.verifyQuorum(l)
 		l.w.observeImage(img)

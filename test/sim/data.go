@@ -31,7 +31,7 @@ type dataPlane struct {
 
 func (d *dataPlane) start(l *life) (err error) {
 	n := l.node
-	if d.dir, err = logdir.Open(n.data, logDir); err != nil {
+	if d.dir, err = logdir.Open(n.mountData(), logDir); err != nil {
 		return err
 	}
 	n.prepareDisk(d.dir)

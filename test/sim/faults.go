@@ -96,7 +96,7 @@ func (w *world) provokeISRChange(req *kmsg.AlterPartitionRequest) {
 }
 
 func (w *world) strike(f fault, n *node) {
-	if w.safe || n.life == nil || n.life.stopped || n.life.leaving {
+	if w.safe || w.scenario.script != nil || n.life == nil || n.life.stopped || n.life.leaving {
 		return
 	}
 	if end := f(n); end != nil {

@@ -25,7 +25,7 @@ type impairments struct {
 
 // drawImpairments adds the faults to the seeds in which nodes do not suspect each other anyway.
 func (w *world) drawImpairments(seed uint64) {
-	if seed%8 == 5 {
+	if seed%8 == 5 && w.scenario.script == nil {
 		w.impairments = impairments{true, map[int32]bool{}}
 		w.faults = append(w.faults, slices.Repeat([]fault{w.impairDisk, w.impairDisk, w.impairAllDisks, w.blockPort}, 1+len(w.faults)/4)...)
 	}

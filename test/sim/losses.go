@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/dataloss"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -28,6 +29,10 @@ type lossAccount struct {
 	witnesses map[int32]witness
 	// destroyed holds the records of which a fault has destroyed at least one copy.
 	destroyed map[consumed]bool
+	// abandoned is the replica whose records the operator has given up, or nil.
+	abandoned *node
+	// lost holds the promises that were withdrawn.
+	lost []consumed
 }
 
 func newLossAccount() lossAccount {
@@ -82,7 +87,7 @@ func (s *stream) holder(r consumed) *node {
 	p := s.w.image.Partition(s.tp)
 	for _, n := range s.w.nodes {
 		v := s.witnesses[n.id]
-		if v.promises >= s.ordinal[r] && v.incarnation == p.Incarnation(n.id) && n.holds(s.tp)[r.offset] == r {
+		if n != s.abandoned && v.promises >= s.ordinal[r] && v.incarnation == p.Incarnation(n.id) && n.holds(s.tp)[r.offset] == r {
 			return n
 		}
 	}
@@ -100,5 +105,25 @@ func (s *stream) verifyLoss(n *node, r consumed) {
 		return
 	}
 	s.w.note(nil, "%s: %v is lost on all replicas", s.tp, r)
-	s.known[r.offset] = consumed{}
+	s.known[r.offset], s.lost = consumed{}, append(s.lost, r)
+}
+
+// abandon excuses the loss of the records that only this replica holds.
+func (s *stream) abandon(n *node) {
+	s.abandoned = n
+	for _, r := range n.holds(s.tp) {
+		s.destroyed[r] = true
+	}
+}
+
+// verifyReported checks that a report of one of the kinds names the offset of each lost record.
+func (s *stream) verifyReported(kinds ...dataloss.Kind) {
+	for _, r := range s.lost {
+		covers := func(e dataloss.Event) bool {
+			return slices.Contains(kinds, e.Kind) && e.Topic == s.tp.Topic && 0 <= e.From && e.From <= r.offset
+		}
+		if !slices.ContainsFunc(s.w.reported, covers) {
+			s.w.fail("%s: %v is lost, and no report of %v says so", s.tp, r, kinds)
+		}
+	}
 }

@@ -54,7 +54,11 @@ func (w *world) changeMember(img *metadata.Image) {
 
 // verifyQuorum checks that an epoch has one active controller, and that the metadata lists raft's voters.
 func (w *world) verifyQuorum(process *life) {
+	if w.twoClusters {
+		return
+	}
 	n, q := process.node, process.control.quorum
+	w.verifyHistory(process)
 	w.verifyNothingCommittedIsLost(process)
 	if l := q.Leadership(); l.Active {
 		if other, ok := w.controllers[l.Epoch]; ok && other != n.id {

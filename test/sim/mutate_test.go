@@ -34,6 +34,8 @@ var (
 	conditionTrue    = mutation{condition, "((%s) || %s)"}
 	lastOperandFalse = mutation{lastOperand, conditionFalse.format}
 	lastOperandTrue  = mutation{lastOperand, conditionTrue.format}
+	// zeroDuration replaces the argument of a call.
+	zeroDuration = mutation{lastArgument, `(%s * map[bool]time.Duration{false: 1}[%s])`}
 )
 
 func statement(n ast.Node) ast.Node {
@@ -58,6 +60,13 @@ func condition(n ast.Node) ast.Node {
 func lastOperand(n ast.Node) ast.Node {
 	if e, ok := n.(*ast.BinaryExpr); ok && (e.Op == token.LAND || e.Op == token.LOR) {
 		return e.Y
+	}
+	return nil
+}
+
+func lastArgument(n ast.Node) ast.Node {
+	if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 0 {
+		return call.Args[len(call.Args)-1]
 	}
 	return nil
 }

@@ -43,6 +43,8 @@ type network struct {
 	blocked [][][]func()
 	// stalled holds the requests that wait on stalled connections.
 	stalled map[connection][]func()
+	// garble, if set, may change a response on its way.
+	garble func(to int32, resp kmsg.Response)
 }
 
 // call is a request on its way there or back.
@@ -217,6 +219,9 @@ func (c *call) answer(resp kmsg.Response, err error) {
 		return
 	}
 	c.replied = true
+	if w.net.garble != nil {
+		w.net.garble(c.from, resp)
+	}
 	w.net.inOrder(c.to, c.from, func() { w.deliver(c.by, func() { c.finish(resp, err) }) })
 }
 

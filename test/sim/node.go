@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/vfs/memfs"
 )
 
@@ -34,6 +35,10 @@ type node struct {
 	// slow is the longest time that its disk takes.
 	slow     time.Duration
 	crowding crowding
+	// settings replace those of the run from the next start on.
+	settings []string
+	// failing is the view that the process has of its data disk in a drill, which can make operations fail.
+	failing *faultfs.FS
 }
 
 func newNode(w *world, id int32) *node {

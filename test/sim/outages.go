@@ -113,6 +113,7 @@ func (w *world) giveUpLostDisks() {
 // dataLost is told of the losses that the nodes report. None may be reported unless a fault or the operator has caused one.
 func (w *world) dataLost(e dataloss.Event) {
 	w.note(nil, "loss reported: %s: %v", e.Kind, e)
+	w.reported = append(w.reported, e)
 	switch {
 	case w.violation != "":
 	case e.Kind == dataloss.UncleanElection && w.unregistered && (!w.safe || w.absentBroker() != ""):

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -25,7 +26,7 @@ func newWorld(seed uint64, traced bool) *world {
 		w.trace = &trace{w: w}
 	}
 	w.outside = newLife(&node{w: w, id: outside})
-	for id := range pick(w, 3, 3, 3, 4, 4, 5) {
+	for id := range cmp.Or(w.scenario.nodes, pick(w, 3, 3, 3, 4, 4, 5)) {
 		w.nodes = append(w.nodes, newNode(w, int32(id+1)))
 	}
 	w.net = newNetwork(w, len(w.nodes))
@@ -51,6 +52,21 @@ func simulate(seed uint64, traced bool) *world {
 		n.start()
 	}
 	w.net.sweep()
+	if w.scenario.script != nil {
+		w.runDrill()
+	} else {
+		w.runRandomFaults(seed)
+	}
+	w.heal()
+	w.end()
+	if w.givenUp { // the operator has chosen to lose records, so no promise holds from then on
+		w.violation = ""
+	}
+	return w
+}
+
+// runRandomFaults runs the workloads of the scenario while faults strike.
+func (w *world) runRandomFaults(seed uint64) {
 	for _, start := range w.scenario.workloads {
 		start(w)
 	}
@@ -64,12 +80,6 @@ func simulate(seed uint64, traced bool) *world {
 		w.schedule(nil, 3*time.Second, w.spreadSuspicion)
 	}
 	w.run(unsafeTime)
-	w.heal()
-	w.end()
-	if w.givenUp { // the operator has chosen to lose records, so no promise holds from then on
-		w.violation = ""
-	}
-	return w
 }
 
 // heal ends all faults and checks the data: once when the cluster has recovered, and again when the cleaners have finished.

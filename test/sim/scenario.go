@@ -22,6 +22,12 @@ type scenario struct {
 	lossy bool
 	// smallDisks scenarios run on volumes that their clients fill.
 	smallDisks bool
+
+	// script is set for a drill (drill.go), which has no share, no workloads and no random faults.
+	script func(*drill)
+	// nodes is the size of a drill's cluster, and settings replace those of its nodes.
+	nodes    int
+	settings []string
 }
 
 func scenarios() []scenario {
@@ -40,6 +46,10 @@ func scenarios() []scenario {
 }
 
 func scenarioOf(seed uint64) scenario {
+	if seed >= firstDrillSeed {
+		all := drills()
+		return all[(seed-firstDrillSeed)%uint64(len(all))]
+	}
 	var cycle []scenario
 	for _, s := range scenarios() {
 		cycle = append(cycle, slices.Repeat([]scenario{s}, s.share)...)
@@ -98,9 +108,10 @@ var configs = map[string]*config.Config{}
 func (n *node) config() *config.Config {
 	// The fetch wait differs between nodes, so that no two of them wake a leader at the same instant.
 	own := append([]string{fmt.Sprint("node.id=", n.id), fmt.Sprint("replica.fetch.wait.max.ms=", 1000+n.id)}, n.w.settings...)
+	own = slices.Concat(own, commonSettings, n.w.scenario.settings, n.settings)
 	key := strings.Join(own, " ")
 	if configs[key] == nil {
-		c, _, err := config.Load(config.Options{Overrides: append(own, commonSettings...)})
+		c, _, err := config.Load(config.Options{Overrides: own})
 		if err != nil {
 			panic(err)
 		}

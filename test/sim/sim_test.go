@@ -25,7 +25,7 @@ import (
 //
 //	SIM_SEED=7                          that seed, with its whole trace
 //	SIM_SEEDS=10000 [SIM_FROM=500]      that many seeds
-//	SIM_SCENARIO=groups                 only seeds of that scenario
+//	SIM_SCENARIO=groups                 only seeds of that scenario or drill; "drills" selects all drills
 //	SIM_KEEP_GOING=1                    list all seeds that fail
 const (
 	oneSeed     = "SIM_SEED"
@@ -35,6 +35,7 @@ const (
 	keepGoing   = "SIM_KEEP_GOING"
 
 	defaultSeeds = 80
+	allDrills    = "drills"
 )
 
 func number(name string) (uint64, bool) {
@@ -44,10 +45,16 @@ func number(name string) (uint64, bool) {
 
 // seeds yields count seeds of a scenario, or of all if it is "", beginning at from.
 func seeds(t *testing.T, name string, from, count uint64) iter.Seq[uint64] {
-	require.True(t, name == "" || slices.ContainsFunc(scenarios(), func(s scenario) bool { return s.name == name }), "there is no scenario %q", name)
+	selected := func(s scenario) bool { return name == "" || s.name == name || name == allDrills && s.script != nil }
+	if !slices.ContainsFunc(scenarios(), selected) {
+		require.True(t, slices.ContainsFunc(drills(), selected), "there is no scenario %q", name)
+		from = max(from, firstDrillSeed)
+	} else if name != "" && from >= firstDrillSeed {
+		from = 0
+	}
 	return func(yield func(uint64) bool) {
 		for seed, left := from, count; left > 0; seed++ {
-			if name == "" || scenarioOf(seed).name == name {
+			if selected(scenarioOf(seed)) {
 				if left--; !yield(seed) {
 					return
 				}
@@ -91,6 +98,13 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("%d seeds, %s each", count, time.Since(begin)/time.Duration(count))
+}
+
+// TestDrills runs each drill twice. The test of the deliberate faults runs more seeds of them.
+func TestDrills(t *testing.T) {
+	for seed := range seeds(t, allDrills, 0, 2*uint64(len(drills()))) {
+		require.Empty(t, runSeed(t, seed, false).violation, "make sim SEED=%d shows %s", seed, scenarioOf(seed).name)
+	}
 }
 
 // TestManySeeds shares SIM_SEEDS among one process per processor. A process can run only one seed at a time, because the code

@@ -22,6 +22,8 @@ type stream struct {
 	tp model.TopicPartition
 	// known holds, by offset, the records that were acknowledged or read. They must stay there (losses.go).
 	known []consumed
+	// start is the offset below which a client has deleted the records.
+	start int64
 	lossAccount
 }
 

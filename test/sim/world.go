@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/dataloss"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
 )
@@ -58,6 +59,10 @@ type world struct {
 	ledgers     []*ledger
 	finalChecks []func()
 	damage      []damagedRange
+	// reported holds the losses that the nodes have reported.
+	reported []dataloss.Event
+	// twoClusters is set while empty nodes may found a second cluster. The metadata is not checked meanwhile.
+	twoClusters bool
 	// violation is the first broken promise. It ends the run.
 	violation string
 

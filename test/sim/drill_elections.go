@@ -1,0 +1,165 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/dataloss"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/model"
+)
+
+// electionDrills take all replicas down. losses.go checks what may vanish.
+func electionDrills() []scenario {
+	longSessions := []string{"broker.session.timeout.ms=9000"}
+	return []scenario{
+		{name: "total-crash", script: (*drill).totalCrash, nodes: largeCluster, lossy: true},
+		{name: "late-power-loss", script: (*drill).latePowerLoss, nodes: largeCluster},
+		{name: "former-replica", script: (*drill).formerReplica, nodes: largeCluster, lossy: true},
+		{name: "diverged-replica", script: (*drill).divergedReplica, nodes: largeCluster},
+		{name: "lost-disk", script: (*drill).lostDisk, nodes: largeCluster, lossy: true},
+		{name: "unmounted-disk", script: (*drill).unmountedDisk, nodes: largeCluster, settings: longSessions},
+		{name: "unclean-election", script: (*drill).uncleanElection, nodes: largeCluster, lossy: true},
+	}
+}
+
+// returnInTurn starts nodes some seconds apart.
+func (d *drill) returnInTurn(nodes ...*node) {
+	for _, n := range nodes {
+		d.start(n)
+		d.wait(d.between(0, 3*time.Second))
+	}
+}
+
+// totalCrash kills all replicas. Two of them lose their power too, at once or after a restart.
+func (d *drill) totalCrash() {
+	d.createStream()
+	if d.chance(400) {
+		d.setFeature(metadata.FeatureELRVersion, 0)
+	}
+	d.write()
+	order := d.shuffled(d.replicas()...)
+	for _, n := range order {
+		n.kill()
+	}
+	for _, n := range order[1:] {
+		if d.chance(300) {
+			n.restart()
+			d.wait(d.between(0, time.Second))
+		}
+		n.losePower(pick(d.world, 0, d.rng.IntN(101)))
+	}
+	d.returnInTurn(d.shuffled(order...)...)
+}
+
+// latePowerLoss cuts the power of a broker that was killed, has recovered, and has then stopped cleanly as the last replica.
+func (d *drill) latePowerLoss() {
+	d.createStream()
+	d.write()
+	d.a.kill()
+	d.start(d.a)
+	d.settle()
+	d.stop(d.b, d.c, d.a)
+	d.a.losePower(0)
+	d.returnInTurn(d.a, d.b, d.c)
+}
+
+// leave stops a follower, and waits until the leader has outlived its departure.
+func (d *drill) leave(n *node) {
+	d.stop(n)
+	d.wait(3 * time.Second)
+}
+
+// formerReplica lets a follower leave, and the others lose everything. The follower has the records, or nobody does.
+func (d *drill) formerReplica() {
+	d.createStream()
+	d.write()
+	d.settle()
+	committed := len(d.stream.known)
+	d.leave(d.c)
+	if d.chance(400) {
+		d.c.destroy(func() { d.c.loseRecords(d.tp) })
+	}
+	former := d.state().FormerISR
+	d.a.losePower(0)
+	d.b.losePower(0)
+	d.returnInTurn(d.a, d.b, d.c)
+	d.settle()
+	if former != nil && former.HighWatermark >= int64(committed) { // otherwise nothing shows that the records existed
+		d.stream.verifyReported(dataloss.IncompleteLeader)
+	}
+}
+
+// divergedReplica crashes all replicas while the longest log is one that has diverged.
+func (d *drill) divergedReplica() {
+	d.createStream()
+	d.write()
+	d.settle()
+	d.diverge()
+	d.b.kill()
+	d.c.kill()
+	d.returnInTurn(d.a, d.b, d.c)
+	d.await("the partition has a leader", func() bool { return d.state().Leader != model.NoLeader })
+}
+
+// lostDisk cuts the power of all replicas, and the last one returns with a new disk.
+func (d *drill) lostDisk() {
+	d.createStream()
+	d.write()
+	d.settle()
+	for _, n := range d.replicas() {
+		n.losePower(0)
+	}
+	order := d.shuffled(d.replicas()...)
+	order[2].data = newDisk(logDir)
+	d.returnInTurn(order...)
+	d.settle()
+	d.stream.verifyReported(dataloss.IncompleteLeader)
+}
+
+// unmountedDisk starts the only broker that has the last records without its disk, and later with it.
+func (d *drill) unmountedDisk() {
+	d.createStream(leaderSuffices)
+	d.write()
+	d.settle()
+	d.leave(d.b)
+	resume := d.stall(d.a, kmsg.BrokerHeartbeat) // so the controller does not learn that a has outlived c
+	d.stop(d.c)
+	d.writeBatches(1, 3)
+	d.a.kill()
+	resume()
+	disk := d.a.data
+	d.a.data, d.a.damaged, d.a.sinceLoss = newDisk(logDir), true, nil
+	d.returnInTurn(d.shuffled(d.replicas()...)...)
+	d.wait(3 * time.Second)
+	d.stop(d.a)
+	d.a.data = disk
+}
+
+// uncleanElection goes on without the only complete replica. Of the others, the one that was in sync last has less.
+func (d *drill) uncleanElection() {
+	d.createStream(leaderSuffices, "unclean.leader.election.enable=true")
+	d.write()
+	d.settle()
+	resumeB := d.stall(d.b, kmsg.Fetch)
+	d.await("a follower lags", func() bool {
+		d.write()
+		return !slices.Contains(d.state().ISR, d.b.id)
+	})
+	resumeC := d.stall(d.c, kmsg.Fetch)
+	d.c.losePower(0)
+	d.start(d.c)
+	d.write()
+	d.stream.abandon(d.a)
+	d.stop(d.a)
+	d.awaitLeader(d.b, d.c)
+	resumeB()
+	resumeC()
+	d.write()
+	d.start(d.a)
+	d.settle()
+	d.stream.verifyReported(dataloss.UncleanElection, dataloss.EmptyLeader)
+	d.stream.verifyReported(dataloss.Truncation)
+}

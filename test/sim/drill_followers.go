@@ -1,0 +1,152 @@
+package sim
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/model"
+)
+
+// followerDrills put damage where replication could spread it: a follower might copy it, or truncate because of it.
+func followerDrills() []scenario {
+	wholeSegments := []string{"replica.fetch.max.bytes=1048576"} // the leader reads the header of a response's first batch
+	noCleaner := []string{"log.cleaner.enable=false"}
+	rareCheckpoints := []string{"replica.high.watermark.checkpoint.interval.ms=600000"}
+	return damaging(largeCluster,
+		scenario{name: "bad-batch-for-follower", script: (*drill).badBatchForFollower},
+		scenario{name: "gap-for-follower", script: (*drill).gapForFollower, settings: wholeSegments},
+		scenario{name: "compacted-gap", script: (*drill).compactedGap, settings: append(noCleaner, wholeSegments...)},
+		scenario{name: "epoch-for-follower", script: (*drill).epochForFollower, settings: wholeSegments},
+		scenario{name: "future-epoch", script: (*drill).futureEpoch},
+		scenario{name: "damage-everywhere", script: (*drill).damageEverywhere},
+		scenario{name: "epoch-in-hole", script: (*drill).epochInHole, settings: rareCheckpoints},
+		scenario{name: "lost-tail", script: (*drill).lostTail},
+		scenario{name: "short-leader", script: (*drill).shortLeader},
+	)
+}
+
+// missSegments writes segments while c is down.
+func (d *drill) missSegments() {
+	d.createStream(shortSegments)
+	d.stop(d.c)
+	d.writeSegments(2)
+}
+
+// endsSealedSegment reports whether a batch of a is the last one of a response, but not the first, nor the last of the log.
+func (d *drill) endsSealedSegment(b storedBatch) bool {
+	return b.last && b.pos > 0 && b.NextOffset() < int64(len(d.stream.known))
+}
+
+// badBatchForFollower damages a batch that a follower has yet to fetch.
+func (d *drill) badBatchForFollower() {
+	d.missSegments()
+	d.flipContent(d.a, oneOf(d, d.a.batches(d.tp, anyBatch)))
+}
+
+// gapForFollower raises the offset of a batch that no later one in the same response contradicts.
+func (d *drill) gapForFollower() {
+	d.missSegments()
+	d.raise(d.a, oneOf(d, d.a.batches(d.tp, d.endsSealedSegment)), offsetByte)
+}
+
+// compactedGap raises the offset of a batch in a topic whose followers accept gaps. The cleaner would find that first.
+func (d *drill) compactedGap() {
+	l := d.newLedger(d.tp.Topic, 0, false)
+	d.createTopic(d.replicas(), "cleanup.policy=compact", plainTopic)
+	d.stop(d.c)
+	d.writeLedger(l, 8)
+	d.raise(d.a, oneOf(d, d.a.batches(d.tp, func(b storedBatch) bool { return b.pos > 0 && !b.last })), offsetByte)
+}
+
+// epochForFollower raises the epoch of a batch to one that the leader has had since.
+func (d *drill) epochForFollower() {
+	d.missSegments()
+	d.stop(d.a)
+	d.start(d.a)
+	d.await("two replicas are in sync", func() bool { return len(d.state().ISR) > 1 })
+	leader := d.node(d.state().Leader)
+	d.raise(leader, oneOf(d, leader.batches(d.tp, d.endsSealedSegment)), epochByte)
+}
+
+// futureEpoch raises the epoch of a follower's last batch, which was not synced, above that of the leader.
+func (d *drill) futureEpoch() {
+	d.createStream()
+	d.write()
+	d.settle()
+	d.c.kill()
+	last := oneOf(d, d.c.batches(d.tp, func(b storedBatch) bool { return b.last }))
+	d.flip(d.c, last, epochByte-d.rng.IntN(3), 16<<d.rng.IntN(4))
+	d.write()
+}
+
+// damageEverywhere kills all replicas, and damages each in another batch that was not synced. Only a bad last batch would look
+// like a torn write.
+func (d *drill) damageEverywhere() {
+	d.createStream()
+	d.writeBatches(6, 3)
+	d.settle()
+	for _, n := range d.replicas() {
+		n.kill()
+	}
+	for i, at := range d.rng.Perm(5)[:3] {
+		n := d.replicas()[i]
+		d.flipContent(n, n.batches(d.tp, anyBatch)[at])
+	}
+	d.returnInTurn(d.shuffled(d.replicas()...)...)
+}
+
+// epochInHole kills all replicas, and damages all batches of one leader epoch on the next leader, which cannot repair them yet.
+// That epoch is on no file, and it is the last one of a follower, which must keep its copy.
+func (d *drill) epochInHole() {
+	d.createStream()
+	d.write()
+	d.stop(d.a)
+	d.writeBatches(1, 3)
+	d.start(d.a)
+	d.settle()
+	d.b.kill()
+	held := len(d.b.holds(d.tp))
+	d.write()
+	d.a.kill()
+	d.c.kill()
+	all := d.a.batches(d.tp, anyBatch)
+	for _, b := range all {
+		if all[0].LeaderEpoch() < b.LeaderEpoch() && b.LeaderEpoch() < all[len(all)-1].LeaderEpoch() {
+			d.flipContent(d.a, b)
+		}
+	}
+	d.stall(d.a, kmsg.Fetch)
+	d.returnInTurn(d.c, d.a, d.b)
+	for range 60 {
+		d.wait(5 * grain)
+		if left := len(d.b.holds(d.tp)); left < held {
+			d.fail("%s: node %d has removed committed records from offset %d on because of the leader's damage", d.tp, d.b.id, left)
+		}
+	}
+}
+
+// loseLastSegment stops all replicas with a as the last one, and removes its last segment.
+func (d *drill) loseLastSegment() {
+	d.writeSegments(2)
+	d.settle()
+	d.stop(d.c, d.b, d.a)
+	all := d.a.batches(d.tp, anyBatch)
+	d.loseSegment(d.a, all[len(all)-1])
+}
+
+// lostTail takes the last segment from the only replica that may lead. The others have it, but cannot object.
+func (d *drill) lostTail() {
+	d.createStream(shortSegments, leaderSuffices)
+	d.loseLastSegment()
+	d.returnInTurn(d.a, d.b, d.c)
+}
+
+// shortLeader takes the last segment from a leader that cannot know. Only a follower that may lead has the proof.
+func (d *drill) shortLeader() {
+	d.createStream(shortSegments)
+	d.loseLastSegment()
+	d.a.loseManifest(d.tp)
+	d.start(d.a)
+	d.await("the partition has a leader", func() bool { return d.state().Leader != model.NoLeader })
+	d.start(d.b)
+	d.await("two replicas are in sync", func() bool { return len(d.state().ISR) > 1 })
+}

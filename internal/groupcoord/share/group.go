@@ -49,8 +49,10 @@ type group struct {
 
 	// checkedAt is the TopicsVersion at which all subscribed partitions were found initialized and hashed, or 0.
 	checkedAt int64
-	// retryAt delays the next initialization after one has failed. Neither field is replicated.
+	// retryAt delays the next initialization after one has failed.
 	retryAt time.Time
+	// retryEpoch is a group epoch for which the target is still right, or 0. None of these three fields is replicated.
+	retryEpoch int32
 }
 
 func newGroup(host *modern.Host, id string) *group {

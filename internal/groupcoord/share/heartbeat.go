@@ -67,8 +67,11 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, resp *kmsg.ShareGroupHear
 	if resubscribed || g.checkedAt != g.TopicsVersion {
 		missing := g.uninitialized()
 		initializes := len(missing) > 0 && mayInitialize
-		if resubscribed || initializes || g.hashTopics() != g.topicsHash {
+		switch {
+		case resubscribed || g.hashTopics() != g.topicsHash:
 			g.BumpEpoch()
+		case initializes:
+			g.bumpEpochForRetry()
 		}
 		if initializes {
 			job = g.initialize(missing)
@@ -76,7 +79,7 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, resp *kmsg.ShareGroupHear
 			g.checkedAt = g.TopicsVersion
 		}
 	}
-	if g.AssignmentIsDue(now, settings.AssignmentInterval) {
+	if g.needsTarget() && g.AssignmentIsDue(now, settings.AssignmentInterval) {
 		g.assign(now)
 	}
 	before, missedAnswer := m.Assigned, h.Epoch != m.Epoch
@@ -90,6 +93,18 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, resp *kmsg.ShareGroupHear
 		}
 	}
 	return job, nil
+}
+
+// needsTarget reports whether the input of the assignor has changed since its last run (H16).
+func (g *group) needsTarget() bool { return g.Epoch > g.AssignmentEpoch() && g.Epoch != g.retryEpoch }
+
+// bumpEpochForRetry starts a group epoch that only fences an earlier initialization (H15).
+func (g *group) bumpEpochForRetry() {
+	targetIsCurrent := !g.needsTarget()
+	g.BumpEpoch()
+	if targetIsCurrent {
+		g.retryEpoch = g.Epoch
+	}
 }
 
 // uninitialized returns the subscribed partitions without state. A new partition of a known topic starts at offset 0, whatever

@@ -148,7 +148,11 @@ func (s *Groups) Finish(now time.Time, job *Job, answers []sharestate.Entry) (co
 		}
 	}
 	return g.Change(now, func() error {
+		awaitsAssignor := g.needsTarget() && g.hashTopics() == g.topicsHash
 		g.Write(statesRecord, "", states.layout)
+		if hash := g.hashTopics(); awaitsAssignor && hash != g.topicsHash { // The new partitions join that epoch (H16).
+			g.Write(groupRecord, "", (&groupValue{g.Epoch, hash}).layout)
+		}
 		return nil
 	})
 }

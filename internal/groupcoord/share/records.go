@@ -120,6 +120,7 @@ func (g *group) OtherTombstones() []coordrt.Record {
 
 // BumpEpoch implements modern.Protocol.
 func (g *group) BumpEpoch() {
+	g.retryEpoch = 0
 	g.Write(groupRecord, "", (&groupValue{g.Epoch + 1, g.hashTopics()}).layout)
 }
 

@@ -249,3 +249,41 @@ func TestRecordsOfApacheKafkaAreReadAndWrittenAlike(t *testing.T) {
 	}
 	require.Equal(t, []string{"committed", "dead"}, kind.SortedKeys(h.groups.Table))
 }
+
+// H16. The epochs are those of Kafka 4.4.0.
+func TestInitializedPartitionsJoinTheEpochThatAwaitsTheAssignor(t *testing.T) {
+	h := newHistory(t, 0)
+	h.heartbeat("m", modern.JoinEpoch, "b")
+	require.EqualValues(t, 2, h.epochs["m"])
+	h.addPartition("b")
+	h.groups.TopicsChanged()
+	for range 3 {
+		h.now = h.now.Add(time.Second)
+		h.heartbeat("m", h.epochs["m"])
+		h.finishJob()
+	}
+	require.EqualValues(t, 3, h.epochs["m"])
+	require.Len(t, h.groups.Table["g"].Members["m"].Assigned, 1)
+}
+
+// H15, H16
+func TestFailingInitializationsRaiseNoMemberEpoch(t *testing.T) {
+	h := newHistory(t, 0)
+	h.heartbeat("m", modern.JoinEpoch, "a")
+	for range 5 {
+		failed, answers := h.job, slices.Clone(h.job.Entries)
+		answers[0].Err = kerr.CoordinatorNotAvailable
+		r, err := h.groups.Finish(h.now, failed, answers)
+		require.True(t, h.run(r, nil, err))
+		h.now = h.now.Add(5 * time.Second)
+		h.heartbeat("m", 2)
+		require.EqualValues(t, 2, h.epochs["m"])
+		require.Greater(t, h.job.Entries[0].StateEpoch, failed.Entries[0].StateEpoch)
+	}
+	h.heartbeat("other", modern.JoinEpoch, "a")
+	require.Greater(t, h.epochs["other"], h.epochs["m"], "a new member still makes the assignor run")
+	h.finishJob()
+	h.now = h.now.Add(5 * time.Second)
+	h.heartbeat("m", 2)
+	require.Len(t, h.groups.Table["g"].Members["m"].Assigned, 1)
+}

@@ -52,6 +52,7 @@ func New(o Options) (p *Plane, err error) {
 		Log: p.Broker.CoordinatorLog(), Config: config, Image: p.Broker.Image, Verifier: router, ShareStates: shares, Logger: log.Named("groups"), Scheduler: b.Scheduler,
 		Partitions: func() int32 { return p.partitionCount(model.GroupMetadataTopic, config().Offsets.TopicPartitions) },
 		Led:        o.led(model.GroupMetadataTopic),
+		EndOffsets: shares.EndOffsets,
 	})
 	if err != nil {
 		return p, err

@@ -21,7 +21,7 @@ import (
 )
 
 // shareRouter takes the requests of share groups to partition leaders and to the controller. It implements sharefetch.Cluster
-// and groupcoord.ShareStates.
+// and finds end offsets for the group coordinator.
 type shareRouter struct {
 	sharestate.Persister
 	o      Options

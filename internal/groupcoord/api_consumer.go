@@ -12,7 +12,6 @@ import (
 	"github.com/kbroker/kbroker/internal/groupcoord/modern"
 	"github.com/kbroker/kbroker/internal/identity"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/protocol"
 )
 
 // ConsumerGroupHeartbeat handles ConsumerGroupHeartbeat 0-1. mayDescribe limits the topics that regular expressions match.
@@ -21,7 +20,8 @@ func (c *Coordinator) ConsumerGroupHeartbeat(ctx context.Context, caller identit
 	mayDescribe func(topic string) bool) *kmsg.ConsumerGroupHeartbeatResponse {
 	a, err := c.consumerHeartbeat(ctx, caller, req)
 	if err != nil {
-		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: coordrt.ErrorOf(err).Code, ErrorMessage: protocol.MessageOf(err)}
+		code, message := c.heartbeatError(req.Group, err)
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: code, ErrorMessage: message}
 	}
 	if job := a.Resolution; job != nil {
 		job.Match(time.Now, mayDescribe)

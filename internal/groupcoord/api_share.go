@@ -16,17 +16,8 @@ import (
 	"github.com/kbroker/kbroker/internal/groupcoord/share"
 	"github.com/kbroker/kbroker/internal/identity"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/sharestate"
-	"github.com/kbroker/kbroker/protocol"
 )
-
-// ShareStates gives access to the progress of share groups. It is safe for concurrent use.
-type ShareStates interface {
-	sharestate.Persister
-	// EndOffsets asks the leaders for their high watermarks. It leaves out the partitions for which it gets none.
-	EndOffsets(ctx context.Context, partitions []model.TopicPartition) map[model.TopicPartition]int64
-}
 
 // ShareGroupHeartbeat handles ShareGroupHeartbeat 1. The heartbeat that finds new partitions waits for their initialization.
 func (c *Coordinator) ShareGroupHeartbeat(ctx context.Context, caller identity.Caller, req *kmsg.ShareGroupHeartbeatRequest) *kmsg.ShareGroupHeartbeatResponse {
@@ -43,7 +34,8 @@ func (c *Coordinator) ShareGroupHeartbeat(ctx context.Context, caller identity.C
 		})
 	}
 	if err != nil {
-		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: coordrt.ErrorOf(err).Code, ErrorMessage: protocol.MessageOf(err)}
+		code, message := c.heartbeatError(req.GroupID, err)
+		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: code, ErrorMessage: message}
 	}
 	if answers, err := c.runJob(ctx, job); cmp.Or(err, firstError(answers)) != nil {
 		c.opts.Logger.Warn("partitions are not assigned to a share group until their state can be created",

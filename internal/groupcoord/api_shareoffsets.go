@@ -51,7 +51,7 @@ func (c *Coordinator) DescribeShareGroupOffsets(ctx context.Context, req kmsg.De
 		resp.Topics = append(resp.Topics, t)
 	}
 	answers := c.opts.ShareStates.Do(ctx, sharestate.Summarize, req.GroupID, entries)
-	ends := c.opts.ShareStates.EndOffsets(ctx, names)
+	ends := c.opts.EndOffsets(ctx, names)
 	for i, a := range answers {
 		r := results[i]
 		if r.ErrorCode, r.ErrorMessage = protocol.CodeOf(a.Err), protocol.MessageOf(a.Err); a.Err == nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/groupcoord/streams"
 	"github.com/kbroker/kbroker/internal/identity"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/internal/model"
 )
 
 // StreamsGroupHeartbeat handles StreamsGroupHeartbeat 0-1. The caller creates the topics in the answer with the member's rights.
@@ -28,9 +28,22 @@ func (c *Coordinator) StreamsGroupHeartbeat(ctx context.Context, caller identity
 	}
 	if err != nil {
 		a = streams.Answer{Response: streams.NewResponse()}
-		a.Response.ErrorCode, a.Response.ErrorMessage = coordrt.ErrorOf(err).Code, protocol.MessageOf(err)
+		a.Response.ErrorCode, a.Response.ErrorMessage = c.heartbeatError(req.Group, err)
+	}
+	if a.Measurement != nil {
+		c.measureChangelogs(ctx, req.Group, a.Measurement)
 	}
 	return a
+}
+
+// measureChangelogs runs a measurement and hands it to the group. If it is lost, a later heartbeat starts another.
+func (c *Coordinator) measureChangelogs(ctx context.Context, group string, m *streams.Measurement) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.MeasurementTimeout)
+	defer cancel()
+	m.Run(func(partitions []model.TopicPartition) map[model.TopicPartition]int64 {
+		return c.opts.EndOffsets(ctx, partitions)
+	})
+	c.rt.Submit(c.PartitionFor(group), func(s *shard, now time.Time) coordrt.Result { return s.streams.Measured(now, m) }, func(error) {})
 }
 
 // streamsHeartbeat converts a classic group only if it is empty.

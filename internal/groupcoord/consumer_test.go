@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/groupcoord/consumer"
@@ -195,7 +197,8 @@ func TestConsumerAnswersFollowTheLog(t *testing.T) {
 		l.beat("A", 2, "2") // The records of other groups do not delay it.
 		l.beat("B", 0, "COORDINATOR_NOT_AVAILABLE")
 		time.AfterFunc(time.Second, func() { l.co.Resigned(0, 99) })
-		l.beat("B", 0, "NOT_COORDINATOR") // The repeated join writes nothing, and still waits.
+		r := l.beat("B", 0, "NOT_COORDINATOR") // The repeated join writes nothing, and still waits.
+		require.Nil(l.t, r.ErrorMessage)
 	})
 }
 
@@ -224,9 +227,11 @@ func TestConsumerRegularExpressions(t *testing.T) {
 }
 
 func TestConsumerProtocolCanBeSwitchedOff(t *testing.T) {
+	core, warnings := observer.New(zap.WarnLevel)
 	inLab(t, func(l *lab) {
-		require.Contains(l.t, *l.beat("A", 0, "UNSUPPORTED_VERSION").ErrorMessage, "group.coordinator.rebalance.protocols")
-	}, func(o *Options) { o.Config().Groups.Protocols = []string{"classic"} })
+		require.Nil(l.t, l.beat("A", 0, "UNSUPPORTED_VERSION").ErrorMessage)
+		require.Contains(l.t, warnings.All()[0].ContextMap()["reason"], "group.coordinator.rebalance.protocols")
+	}, func(o *Options) { o.Config().Groups.Protocols, o.Logger = []string{"classic"}, zap.New(core) })
 	inLab(t, func(l *lab) {
 		l.apply(&metadata.FeatureRecord{Name: metadata.FeatureGroupVersion})
 		l.beat("A", 0, "UNSUPPORTED_VERSION")

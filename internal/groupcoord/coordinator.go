@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/loop"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/sharestate"
 	"github.com/kbroker/kbroker/internal/telemetry"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -41,8 +42,11 @@ type Options struct {
 	Partitions func() int32
 	// Led returns the partitions of the offsets topic that the newest metadata gives this broker. It may be nil.
 	Led func() []int32
-	// ShareStates is needed only for share groups.
-	ShareStates ShareStates
+	// ShareStates gives access to the progress of share groups. Only they need it.
+	ShareStates sharestate.Persister
+	// EndOffsets asks the leaders for their high watermarks. It leaves out the partitions for which it gets none, and it is
+	// called from several goroutines. The default gets none.
+	EndOffsets func(ctx context.Context, partitions []model.TopicPartition) map[model.TopicPartition]int64
 	// Verifier may be nil. Transactional commits are then accepted without verification.
 	Verifier Verifier
 	Logger   *zap.Logger
@@ -58,6 +62,9 @@ func (o *Options) EnsureDefaults() {
 	}
 	if o.NewMemberID == nil {
 		o.NewMemberID = randomMemberID
+	}
+	if o.EndOffsets == nil {
+		o.EndOffsets = func(context.Context, []model.TopicPartition) map[model.TopicPartition]int64 { return nil }
 	}
 }
 

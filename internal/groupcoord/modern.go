@@ -6,10 +6,13 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/coordrt"
 	"github.com/kbroker/kbroker/internal/groupcoord/kind"
 	"github.com/kbroker/kbroker/internal/groupcoord/modern"
 	"github.com/kbroker/kbroker/internal/groupcoord/share"
+	"github.com/kbroker/kbroker/protocol"
 )
 
 // checkEnabled refuses a type of group that is switched off. A feature can be raised only when all nodes support it, so an
@@ -22,6 +25,20 @@ func (c *Coordinator) checkEnabled(groupType, feature string) error {
 		return kind.Refuse(kerr.UnsupportedVersion, "The %s protocol is not in the broker's group.coordinator.rebalance.protocols.", groupType)
 	}
 	return nil
+}
+
+// heartbeatError returns the code and the message of a failed heartbeat. As in Kafka, two codes have no message. Most clients
+// would replace that of UNSUPPORTED_VERSION with their own text, so the remedy goes to the log.
+func (c *Coordinator) heartbeatError(group string, err error) (int16, *string) {
+	code, message := coordrt.ErrorOf(err), protocol.MessageOf(err)
+	switch code {
+	case kerr.UnsupportedVersion:
+		c.limitedLog.Warn("a client asks for a group protocol that is switched off", zap.String("group", group), zap.Stringp("reason", message))
+		return code.Code, nil
+	case kerr.NotCoordinator:
+		return code.Code, nil
+	}
+	return code.Code, message
 }
 
 // routeHeartbeat checks that a heartbeat may go to the groups of a kind. Only a join may create a group or convert a classic

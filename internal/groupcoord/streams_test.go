@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/groupcoord/offsets"
 	"github.com/kbroker/kbroker/internal/groupcoord/streams"
 	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/model"
 )
 
 // streamsHeartbeat returns a request for group g. Each of the topics t and u has a subtopology of its name. That of t is
@@ -69,14 +70,14 @@ func TestStreamsGroupConfigs(t *testing.T) {
 		time.Sleep(time.Second)
 		l.streamsBeat("A", 1, "3 [t0 u0] []")
 		l.setGroupConfig("streams.num.standby.replicas", "1")
-		l.streamsBeat("A", 3, "3 [t0 u0] [] status 5")
+		l.streamsBeat("A", 3, "3 [] [] status 5") // The old tasks are not repeated just before the new ones.
 		l.setBrokerConfig("group.streams.assignment.interval.ms", "0")
 		l.streamsBeat("A", 3, "4 [t0 u0] [t1]")
 		for key, value := range map[string]string{"assignment.interval.ms": "1", "rack.aware.assignment.tags": "zone", "session.timeout.ms": "60000",
 			"heartbeat.interval.ms": "6000", "task.offset.interval.ms": "20000", "acceptable.recovery.lag": "7"} {
 			l.setGroupConfig("streams."+key, value)
 		}
-		r := l.streamsBeat("A", 4, "4 [t0 u0] [t1] status 5 status 6")
+		r := l.streamsBeat("A", 4, "4 [] [] status 5 status 6")
 		require.Equal(l.t, "6000 20000 7", fmt.Sprint(r.HeartbeatIntervalMillis, r.TaskOffsetIntervalMillis, r.AcceptableRecoveryLag))
 		time.Sleep(59 * time.Second)
 		l.streamsBeat("A", 4, "6 [t0 t1 u0 u1] [] status 6")
@@ -123,7 +124,8 @@ func TestStatefulTaskMovesAfterItsWarmup(t *testing.T) {
 					return fmt.Sprint(r.MemberEpoch, taskNames(r.ActiveTasks), taskNames(r.WarmupTasks))
 				}
 				l.streamsBeat("A", 0, "2 [t0 t1 u0 u1] []")
-				require.Equal(l.t, "3 [] [t1]", report(0, math.MaxInt64))
+				require.Equal(l.t, "2 [] []", report(0, math.MaxInt64), "the changelogs are measured first")
+				require.Equal(l.t, "3 [] [t1]", report(2, math.MaxInt64))
 				l.streamsBeat("A", 2, "3 [t0 t1 u0] []")
 				require.Equal(l.t, "3 [u1] [t1]", report(3, 10_006))
 				end.prepare(l)
@@ -165,7 +167,10 @@ func (w *world) stepStreams(c *simClient) {
 	require.NoError(w.t, err)
 	r, a, err := w.shard.streamsHeartbeat(w.now, h)
 	require.NotErrorIs(w.t, err, kerr.InvalidRequest)
-	if w.failed(c, cmp.Or(err, w.run(r))) {
+	if err = cmp.Or(err, w.run(r)); err == nil && a.Measurement != nil && !w.fault(8) {
+		w.measure(a.Measurement)
+	}
+	if w.failed(c, err) {
 		return
 	}
 	if c.epoch = a.Response.MemberEpoch; a.Response.ActiveTasks != nil {
@@ -175,6 +180,20 @@ func (w *world) stepStreams(c *simClient) {
 		}
 	}
 	w.taskHolders()
+}
+
+// measure finds some changelogs empty, and gets no answer for the others.
+func (w *world) measure(m *streams.Measurement) {
+	m.Run(func(partitions []model.TopicPartition) map[model.TopicPartition]int64 {
+		ends := map[model.TopicPartition]int64{}
+		for _, p := range partitions {
+			if w.rng.IntN(3) == 0 {
+				ends[p] = 0
+			}
+		}
+		return ends
+	})
+	w.run(w.shard.streams.Measured(w.now, m))
 }
 
 // taskHolders checks N9, and returns the member behind each "t0 active" and "t0 in PROCESS".

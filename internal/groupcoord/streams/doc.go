@@ -8,4 +8,5 @@
 //	N10  No task is in a target unless all topics of the topology exist with fitting partition counts.
 //	N11  A group's topology never changes.
 //	N12  While a move is deferred, a target holds a warm-up. Its end starts a group epoch, also on another coordinator.
+//	N13  No task waits for a warm-up if its changelogs are known to be within the acceptable recovery lag.
 package streams

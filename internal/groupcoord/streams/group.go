@@ -133,6 +133,8 @@ type group struct {
 	cachedPlan *plan
 	// delayUntil ends the wait for more members before the first assignment.
 	delayUntil time.Time
+	// measuringUntil ends the wait for the sizes of the changelogs.
+	measuringUntil time.Time
 	// shutdownBy is the member that asked all others to stop. It holds until the group is empty.
 	shutdownBy string
 	// endpointEpoch changes with the endpoints and their tasks. A member that reports another value gets the whole list.
@@ -141,7 +143,11 @@ type group struct {
 }
 
 // progress is what a member last reported about its local state.
-type progress struct{ offsets, endOffsets []kmsg.TaskOffset }
+type progress struct {
+	offsets, endOffsets []kmsg.TaskOffset
+	// repeatBy is zero unless the member has reported other tasks than it was given. It is then told again by this time.
+	repeatBy time.Time
+}
 
 func newGroup(host *modern.Host, id string) *group {
 	g := &group{inputs: epochInputs{readyTopology: noTopology}, progress: map[string]progress{}}

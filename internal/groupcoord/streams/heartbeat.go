@@ -25,6 +25,8 @@ type Answer struct {
 	Response *kmsg.StreamsGroupHeartbeatResponse
 	// Create lists the internal topics that the caller must create for the member. It must not be modified.
 	Create []kmsg.CreateTopicsRequestTopic
+	// Measurement is nil unless the caller must find the sizes of the changelogs.
+	Measurement *Measurement
 }
 
 // NewResponse returns an empty response. As in Kafka, its list of statuses is not null.
@@ -75,15 +77,15 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, a *Answer) error {
 	if before.ID == "" || before.Details.placement != meta.Details.placement || g.inputs != g.currentInputs() || g.warmupEnded(now, m, &settings) {
 		g.BumpEpoch()
 	}
-	delayed := g.updateTarget(now, &settings)
+	delayed, measurement := g.updateTarget(now, &settings)
+	a.Measurement = measurement
 	g.Reconcile(m, h.owned, false)
 
 	resp.MemberEpoch, resp.HeartbeatIntervalMillis = m.Epoch, int32(settings.HeartbeatInterval.Milliseconds())
 	resp.TaskOffsetIntervalMillis, resp.AcceptableRecoveryLag = int32(reportInterval(m, &settings).Milliseconds()), settings.AcceptableRecoveryLag
 	resp.Status, a.Create = g.statuses(h, m, delayed, settings.RackTags), g.plan().create
 	changed := g.IsChanging() && !m.Assigned.SameUnits(before.Assigned)
-	// A member that reports other tasks than it was given may have missed an answer. Nothing else would tell it again.
-	if changed || h.topology != nil || h.owned != nil && !m.Assigned.SameUnits(modern.NewAssignment(h.owned, 0)) {
+	if g.tellsTasks(now, h, m, changed || h.topology != nil, settings.AssignmentInterval) {
 		lists := taskIDs(m.Assigned)
 		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = lists[active], lists[standby], lists[warmup]
 	}
@@ -92,6 +94,30 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, a *Answer) error {
 	}
 	g.addEndpoints(h, m, resp)
 	return nil
+}
+
+// tellsTasks decides whether an answer lists the member's tasks. A member that reports other tasks than it was given may have
+// missed an answer, and nothing else would tell it again. While a new target is about to replace those tasks, that waits for
+// up to the given time.
+func (g *group) tellsTasks(now time.Time, h *Heartbeat, m *member, isNews bool, wait time.Duration) bool {
+	p := g.progress[m.ID]
+	repeatBy := p.repeatBy
+	switch {
+	case h.owned == nil:
+	case m.Assigned.SameUnits(modern.NewAssignment(h.owned, 0)):
+		repeatBy = time.Time{}
+	case repeatBy.IsZero():
+		repeatBy = now.Add(wait)
+	}
+	tells := isNews || !repeatBy.IsZero() && (!g.needsTarget() || !now.Before(repeatBy))
+	if tells {
+		repeatBy = time.Time{}
+	}
+	if !repeatBy.Equal(p.repeatBy) {
+		p.repeatBy = repeatBy
+		g.progress[m.ID] = p
+	}
+	return tells
 }
 
 // admit checks the member, its topology and its tasks. The first member's topology becomes the group's (N11).

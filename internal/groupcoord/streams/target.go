@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"slices"
 	"time"
 
 	"github.com/kbroker/kbroker/config"
@@ -10,32 +11,60 @@ import (
 // assignorName is the only task assignor, as in Kafka.
 const assignorName = "sticky"
 
-// updateTarget runs the assignor if the target is outdated. It returns the reason if that must wait.
-func (g *group) updateTarget(now time.Time, settings *config.StreamsGroups) *status {
+func (g *group) needsTarget() bool { return g.Epoch > g.AssignmentEpoch() }
+
+// assignmentDelay returns the reason why the assignor may not run yet, or nil.
+func (g *group) assignmentDelay(now time.Time, settings *config.StreamsGroups) *status {
 	switch {
-	case g.Epoch <= g.AssignmentEpoch():
-		return nil
 	case now.Before(g.delayUntil):
 		return newStatus(assignmentDelayed, "Assignment delayed due to the configured initial rebalance delay.")
 	case !g.AssignmentIsDue(now, settings.AssignmentInterval):
 		return newStatus(assignmentDelayed, "Assignment delayed due to the configured assignment interval.")
+	case now.Before(g.measuringUntil):
+		return newStatus(assignmentDelayed, "Assignment delayed until the sizes of the changelogs are known.")
+	}
+	return nil
+}
+
+// updateTarget runs the assignor if the target is outdated. It returns the reason if that must wait, and the measurement
+// that the caller must run if the result would have warm-ups (N13).
+func (g *group) updateTarget(now time.Time, settings *config.StreamsGroups) (*status, *Measurement) {
+	if !g.needsTarget() {
+		return nil, nil
+	}
+	if delay := g.assignmentDelay(now, settings); delay != nil {
+		return delay, nil
 	}
 	members := g.SortedMembers()
+	targets := g.computeTargets(now, members, settings, nil)
+	if slices.ContainsFunc(targets, func(t []replica) bool { return slices.ContainsFunc(t, isWarmup) }) {
+		measurement := g.startMeasurement(now)
+		return g.assignmentDelay(now, settings), measurement
+	}
+	g.Assign(now, members, targets)
+	return nil, nil
+}
+
+// computeTargets returns the target of each member. ends may be nil.
+func (g *group) computeTargets(now time.Time, members []*member, settings *config.StreamsGroups, ends changelogEnds) [][]replica {
 	targets := make([][]replica, len(members))
-	if g.IsReady() { // N10
-		app := g.assignorInput(members, settings)
-		result := assignor.Sticky(app)
-		assignor.DeferMoves(app, result, int(settings.Warmups), g.coldness(now, members, settings))
-		for i := range result {
-			for r, list := range byRole(&result[i]) {
-				for _, task := range *list {
-					targets[i] = append(targets[i], replica{role(r), task})
-				}
+	if !g.IsReady() { // N10
+		return targets
+	}
+	app := g.assignorInput(members, settings)
+	result := assignor.Sticky(app)
+	isCold := g.coldness(now, members, settings)
+	assignor.DeferMoves(app, result, int(settings.Warmups), func(i int, task assignor.Task) bool {
+		return isCold(i, task) && !ends.restoresQuickly(&app.Threads[i], task, settings.AcceptableRecoveryLag)
+	})
+	for i := range result {
+		for r, list := range byRole(&result[i]) {
+			for _, task := range *list {
+				targets[i] = append(targets[i], replica{role(r), task})
 			}
 		}
 	}
-	g.Assign(now, members, targets)
-	return nil
+	return targets
 }
 
 func byRole(t *assignor.Tasks) [roles]*[]assignor.Task {

@@ -59,7 +59,7 @@ func isWarmup(r replica) bool { return r.role == warmup }
 
 // warmupEnded reports whether a move that waits for this member can go ahead (N12).
 func (g *group) warmupEnded(now time.Time, m *member, settings *config.StreamsGroups) bool {
-	if g.Epoch > g.AssignmentEpoch() || !hasWarmups(m) {
+	if g.needsTarget() || !hasWarmups(m) {
 		return false
 	}
 	return settings.Warmups == 0 || slices.ContainsFunc(g.readyTasks(now, m, settings), isWarmup)

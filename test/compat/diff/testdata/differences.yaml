@@ -48,14 +48,6 @@ changes:
     kafka: 'ErrorCode=UNRELEASED_INSTANCE_ID ErrorMessage="Static member A with instance id A .*'
     kbroker: "MemberID=\"A\" MemberEpoch=3 HeartbeatIntervalMillis=5000\n  Assignment\n    Topics TopicID=id:a Partitions=[0 1]\n"
     reason: A static member that joins again under its own id has lost an answer or was fenced. The error would stop the client.
-  - api: [ConsumerGroupHeartbeat]
-    kafka: UNSUPPORTED_VERSION
-    kbroker: 'UNSUPPORTED_VERSION ErrorMessage="The consumer protocol needs the feature group.version at level 1: raise it with `kbroker feature upgrade`."'
-    reason: The message says what to do.
-  - api: [StreamsGroupHeartbeat]
-    kafka: UNSUPPORTED_VERSION
-    kbroker: 'UNSUPPORTED_VERSION ErrorMessage="The streams protocol needs the feature streams.version at level 1: raise it with `kbroker feature upgrade`."'
-    reason: Likewise.
   - api: [StreamsGroupHeartbeat]
     kafka: 'MemberEpoch is -3, but must be greater than or equal to -2'
     kbroker: MemberEpoch is invalid

@@ -342,3 +342,29 @@ func TestShareFetchOfZeroBytesAcquiresNothing(t *testing.T) {
 		s.expect("0-0#1")
 	})
 }
+
+func TestShareRecordsThatAreDeletedWhileLocked(t *testing.T) {
+	withShareGroup(t, 1, func(r *shareRig) {
+		r.configure(kmsg.ConfigResourceTypeBroker, "", "errors.deadletterqueue.auto.create.topics.enable=true")
+		r.set("errors.deadletterqueue.topic.name=dlq.t", "errors.deadletterqueue.copy.record.enable=true")
+		r.produce(0, "0", "1", "2", "3", "4", "5")
+		r.produce(0, "6", "7")
+		r.rewind()
+		s := r.session("m")
+		s.expect("0-7#1")
+		_, err := r.adm.DeleteRecords(r.Context(), kadm.OffsetsList{{Topic: "t", At: 5}}.Offsets())
+		require.NoError(r, err)
+		s.ack(0, 2, inflight.Release, "")
+		s.ack(3, 6, inflight.Reject, "")
+		time.Sleep(time.Second)
+		require.Contains(r, r.command("describe g"), "lag 1\n", "only the locked record counts")
+
+		reader := r.client(kgo.ConsumeTopics("dlq.t"))
+		defer reader.Close()
+		var letters []string
+		for _, rec := range reader.PollFetches(r.Context()).Records() {
+			letters = append(letters, fmt.Sprintf("%s %s=%s", rec.Headers[2].Value, rec.Key, rec.Value))
+		}
+		require.Equal(r, []string{"3 =", "4 =", "5 5=v", "6 6=v"}, letters)
+	})
+}

@@ -99,7 +99,7 @@ func (w *deadLetterWriter) findTarget(ctx context.Context) error {
 	return nil
 }
 
-// write makes one attempt. An error leaves at least one letter. Offsets that have no record any more get none.
+// write makes one attempt. An error leaves at least one letter. Offsets that compaction has removed get none.
 func (w *deadLetterWriter) write(ctx context.Context) error {
 	if err := w.findTarget(ctx); err != nil {
 		return err
@@ -108,27 +108,35 @@ func (w *deadLetterWriter) write(ctx context.Context) error {
 	decoder := record.NewDecoder(maxDecodedBatch)
 	defer decoder.Release()
 	for rest := w.letters; len(rest) > 0; {
-		b, err := w.readBatch(rest[0].FirstOffset)
+		end, err := w.addNext(ctx, rest, decoder)
 		if err != nil {
 			return err
-		} else if b == nil {
-			break
 		}
-		if err := w.copyFrom(ctx, b, decoder); err != nil {
-			return err
-		}
-		rest = lettersFrom(rest, b.NextOffset())
+		rest = lettersFrom(rest, end)
 	}
 	return w.flush(ctx, math.MaxInt64)
 }
 
-// readBatch returns the first batch at or after an offset, or nil.
-func (w *deadLetterWriter) readBatch(offset int64) (record.Batch, error) {
+// addNext adds the first of the letters, and returns the offset up to which it has dealt with them.
+func (w *deadLetterWriter) addNext(ctx context.Context, letters []inflight.DeadLetter, decoder *record.Decoder) (int64, error) {
 	bounds, err := w.p.log.Offsets()
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	read, err := w.p.log.Read(partition.ReadRequest{Offset: max(offset, bounds.LogStart), MinOneBatch: true, UpTo: partition.LogEnd})
+	first := letters[0]
+	if first.FirstOffset < bounds.LogStart { // The record was deleted after its delivery. The letter still reports its failure.
+		return first.FirstOffset + 1, w.add(ctx, first, first.FirstOffset, nil, nil)
+	}
+	b, err := w.readBatch(first.FirstOffset)
+	if err != nil || b == nil {
+		return math.MaxInt64, err
+	}
+	return b.NextOffset(), w.copyFrom(ctx, b, letters, decoder)
+}
+
+// readBatch returns the first batch at or after an offset, or nil.
+func (w *deadLetterWriter) readBatch(offset int64) (record.Batch, error) {
+	read, err := w.p.log.Read(partition.ReadRequest{Offset: offset, MinOneBatch: true, UpTo: partition.LogEnd})
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +144,7 @@ func (w *deadLetterWriter) readBatch(offset int64) (record.Batch, error) {
 	return read.Records.ReadAll()
 }
 
-func (w *deadLetterWriter) copyFrom(ctx context.Context, b record.Batch, decoder *record.Decoder) error {
+func (w *deadLetterWriter) copyFrom(ctx context.Context, b record.Batch, letters []inflight.DeadLetter, decoder *record.Decoder) error {
 	if b.IsControl() || b.Count() == 0 {
 		return nil
 	}
@@ -144,21 +152,29 @@ func (w *deadLetterWriter) copyFrom(ctx context.Context, b record.Batch, decoder
 		if err != nil {
 			return err
 		}
-		i := findLetter(w.letters, r.Offset)
-		if i == len(w.letters) || w.letters[i].FirstOffset > r.Offset {
+		i := findLetter(letters, r.Offset)
+		if i == len(letters) || letters[i].FirstOffset > r.Offset {
 			continue
 		}
-		letter, room := w.letters[i], w.maxBytes-letterOverhead-len(w.p.key.Group)
-		if !w.settings.group.CopyDeadLetters || len(r.Key)+len(r.Value) > room {
-			r.Key, r.Value = nil, nil // The headers still lead to the record.
+		if err := w.add(ctx, letters[i], r.Offset, r.Key, r.Value); err != nil {
+			return err
 		}
-		if w.batch.Size()+len(r.Key)+len(r.Value) > room {
-			if err := w.flush(ctx, r.Offset); err != nil {
-				return err
-			}
-		}
-		w.batch.Add(time.Now().UnixMilli(), r.Key, r.Value, w.headers(letter, r.Offset)...)
 	}
+	return nil
+}
+
+// add puts the letter for one offset into the open batch. It writes that batch first if it is full.
+func (w *deadLetterWriter) add(ctx context.Context, letter inflight.DeadLetter, offset int64, key, value []byte) error {
+	room := w.maxBytes - letterOverhead - len(w.p.key.Group)
+	if !w.settings.group.CopyDeadLetters || len(key)+len(value) > room {
+		key, value = nil, nil // The headers still lead to the record.
+	}
+	if w.batch.Size()+len(key)+len(value) > room {
+		if err := w.flush(ctx, offset); err != nil {
+			return err
+		}
+	}
+	w.batch.Add(time.Now().UnixMilli(), key, value, w.headers(letter, offset)...)
 	return nil
 }
 

@@ -24,13 +24,17 @@ func (p *sharePartition) run(ctx context.Context) {
 	defer p.mu.Unlock()
 	defer p.closeLocked()
 	for {
-		if _, err := p.boundsLocked(); err != nil || ctx.Err() != nil {
+		bounds, err := p.boundsLocked()
+		if err != nil || ctx.Err() != nil {
 			return
 		}
 		p.settings = p.m.refresh(p.settings, p.key.Group)
 		w := p.window
 		if w != nil {
-			p.changeLocked(p.settings.rules, func() { w.Expire(time.Now(), p.settings.rules) })
+			p.changeLocked(p.settings.rules, func() {
+				w.Expire(time.Now(), p.settings.rules)
+				w.SkipDeleted(bounds.LogStart)
+			})
 		}
 		switch {
 		case p.wanted > p.ended || w != nil && w.IsDirty() || p.ended == 0:

@@ -55,6 +55,15 @@ func (a *Acquisition) Skip(end int64) {
 	a.cursor = end
 }
 
+// SkipDeleted archives the available offsets below the start of the log, so that they do not count as lag until the next fetch.
+func (w *Window) SkipDeleted(logStart int64) {
+	if w.next < logStart {
+		a := Acquisition{w: w, cursor: w.next}
+		a.Skip(logStart)
+		a.Finish()
+	}
+}
+
 // Offer acquires what it may of a log batch, and reports whether that was anything.
 func (a *Acquisition) Offer(first, last int64) (acquired bool) {
 	a.Skip(first)

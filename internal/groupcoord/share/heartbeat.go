@@ -64,11 +64,13 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, resp *kmsg.ShareGroupHear
 	m := g.SetMetadata(h.MemberID, meta)
 
 	var job *Job
+	topicsChanged := resubscribed
 	if resubscribed || g.checkedAt != g.TopicsVersion {
 		missing := g.uninitialized()
 		initializes := len(missing) > 0 && mayInitialize
+		topicsChanged = resubscribed || g.hashTopics() != g.topicsHash
 		switch {
-		case resubscribed || g.hashTopics() != g.topicsHash:
+		case topicsChanged:
 			g.BumpEpoch()
 		case initializes:
 			g.bumpEpochForRetry()
@@ -83,7 +85,7 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, resp *kmsg.ShareGroupHear
 		g.assign(now)
 	}
 	before, missedAnswer := m.Assigned, h.Epoch != m.Epoch
-	g.Reconcile(m, ownsNothing, resubscribed)
+	g.Reconcile(m, ownsNothing, topicsChanged)
 	resp.MemberEpoch, resp.HeartbeatIntervalMillis = m.Epoch, int32(settings.HeartbeatInterval.Milliseconds())
 	if h.names != nil || missedAnswer || g.IsChanging() && !m.Assigned.SameUnits(before) {
 		resp.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{}

@@ -287,3 +287,20 @@ func TestFailingInitializationsRaiseNoMemberEpoch(t *testing.T) {
 	h.heartbeat("m", 2)
 	require.Len(t, h.groups.Table["g"].Members["m"].Assigned, 1)
 }
+
+// As in Kafka 4.4.0, the member that notices the deletion does not wait for the assignor.
+func TestDeletedTopicLeavesTheAssignmentAtOnce(t *testing.T) {
+	h := newHistory(t, 0)
+	h.heartbeat("m", modern.JoinEpoch, "a")
+	h.finishJob()
+	h.now = h.now.Add(5 * time.Second)
+	h.heartbeat("m", 2)
+	require.Len(t, h.groups.Table["g"].Members["m"].Assigned, 1)
+	var err error
+	h.image, _, err = h.image.Apply([]metadata.Record{&metadata.RemoveTopicRecord{ID: model.UUID{'a'}}})
+	require.NoError(t, err)
+	h.groups.TopicsChanged()
+	h.heartbeat("m", 3)
+	require.EqualValues(t, 3, h.epochs["m"])
+	require.Empty(t, h.groups.Table["g"].Members["m"].Assigned)
+}

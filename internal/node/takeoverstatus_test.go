@@ -2,6 +2,7 @@ package node
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -21,6 +22,20 @@ func TestTakeoverStatusWaitsForAStoppedBroker(t *testing.T) {
 		c.expectCommand(1, "takeover status", "wait: broker 3 ", "next: stop no node now")
 		require.NoError(t, c.nodes[3].start())
 		c.expectCommand(0, "takeover status --json --wait 5m", `"action": "none"`)
+	})
+}
+
+func TestTakeoverStatusWithoutAnActiveController(t *testing.T) {
+	withHandover(t, []string{combined, combined, combined}, func(t *testing.T, c *handoverCluster) {
+		c.createTopic("t", 1, 3)
+		c.stopKafka(1)
+		c.stopKafka(2)
+		for _, line := range []string{"takeover status", "takeover status --timeout 10s"} {
+			began := time.Now()
+			out := c.expectCommand(1, line, "controllers: 1 down, 2 down, 3 kafka", "no active controller", ":9092 kbroker up")
+			require.NotContains(t, out, "does not tell what it runs")
+			require.Less(t, time.Since(began), 10*time.Second)
+		}
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // Survey is the state of a cluster at one moment.
@@ -33,10 +35,16 @@ func Look(ctx context.Context, a *admin.Client) (*Survey, error) {
 	s := &Survey{}
 	var err, handoverErr, rightsErr error
 	var wg sync.WaitGroup
-	wg.Go(func() { s.handover, handoverErr = a.Handover(ctx) })
 	wg.Go(func() { rightsErr = checkTopicsVisible(ctx, a) })
 	wg.Go(func() { s.software = listSoftware(ctx, a) }) // without an active controller, Health uses up the time
-	s.health, err = a.Health(ctx)
+	s.handover, handoverErr = a.Handover(ctx)
+	healthCtx := ctx
+	if handoverErr == nil && lacksMajority(s.handover) {
+		var cancel context.CancelFunc
+		healthCtx, cancel = context.WithTimeout(ctx, timeoutWithoutMajority)
+		defer cancel()
+	}
+	s.health, err = a.Health(healthCtx)
 	if wg.Wait(); err != nil {
 		return nil, err
 	}
@@ -55,6 +63,15 @@ func Look(ctx context.Context, a *admin.Client) (*Survey, error) {
 	}
 	s.note("the topics", rightsErr)
 	return s, nil
+}
+
+// timeoutWithoutMajority shortens the wait for an active controller that cannot exist.
+const timeoutWithoutMajority = 8 * time.Second
+
+// lacksMajority reports whether neither program runs enough of the voters to elect a leader.
+func lacksMajority(h *admin.Handover) bool {
+	most := max(len(h.In(private.ControllerKafka)), len(h.In(private.ControllerKbroker)))
+	return len(h.Controllers) > 0 && most <= len(h.Controllers)/2
 }
 
 func listSoftware(ctx context.Context, a *admin.Client) map[int32]admin.Software {

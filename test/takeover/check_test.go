@@ -10,7 +10,7 @@ import (
 
 // Obstacles of every source are found in the answers of a real broker, and the remedy removes them.
 func TestCheckFindsObstacles(t *testing.T) {
-	c := start(t, layout{secured: true, settings: map[string]string{
+	c := start(t, layout{secured: true, java: []string{"-Djdk.tls.namedGroups=x25519,secp256r1"}, settings: map[string]string{
 		"config.providers": "env", "config.providers.env.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
 	}})
 	n := c.broker(1)
@@ -34,6 +34,7 @@ func TestCheckFindsObstacles(t *testing.T) {
 	c.run("config alter broker 1 --delete listeners")
 
 	require.NoError(t, n.Configure("ssl.truststore.location=/missing.pem", "client.quota.callback.class=a.B"))
-	refused("--config "+n.ConfigFile()+" "+c.connection(), "/missing.pem", "client.quota.callback.class=a.B", "not ready: 2 obstacles")
+	refused("--config "+n.ConfigFile()+" "+c.connection(), "/missing.pem", "client.quota.callback.class=a.B",
+		"Apache Kafka runs with a protection that kbroker does not apply: Java's property jdk.tls.namedGroups", "not ready: 3 obstacles")
 	c.checkKafkaLogs(regexp.MustCompile("ClusterAuthorizationException")) // the application was refused
 }

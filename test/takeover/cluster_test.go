@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kbroker/kbroker/internal/auth/pki"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/load"
 )
@@ -32,6 +33,8 @@ type layout struct {
 	brokers, controllers int
 	dynamic, secured     bool
 	settings             map[string]string
+	// java has further options for Java.
+	java []string
 }
 
 // cluster is a set of real nodes, each of which runs Apache Kafka or kbroker.
@@ -41,6 +44,8 @@ type cluster struct {
 	t *testing.T
 	// operator may do everything. application has only the rights that the load needs.
 	operator, application login
+	// authority has issued the certificates of a secured cluster.
+	authority pki.Authority
 }
 
 // prepare formats a cluster with Kafka's tool and starts nothing. It skips the test without -takeover.
@@ -53,7 +58,8 @@ func prepare(t *testing.T, l layout) *cluster {
 	require.NoError(t, err)
 	c := &cluster{layout: l, t: t}
 	o := kafka.Options{
-		Software: kafka.ApacheKafka, Version: l.version, Binary: *binary, JVM: jvm, Nodes: l.brokers, Controllers: l.controllers, DynamicQuorum: l.dynamic,
+		Software: kafka.ApacheKafka, Version: l.version, Binary: *binary, JVM: slices.Concat(l.java, jvm),
+		Nodes: l.brokers, Controllers: l.controllers, DynamicQuorum: l.dynamic,
 		Config: map[string]string{
 			"http.listener":                "", // the nodes share a machine
 			"broker.session.timeout.ms":    fmt.Sprint(session.Milliseconds()),

@@ -47,22 +47,8 @@ type absence struct {
 
 // beginAbsence writes what the replica has when it stops: a value, and three open transactions.
 func (c *cluster) beginAbsence(topic string, replicas ...int32) *absence {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}}
-	t := &req.Topics[0]
-	for name, value := range map[string]string{"cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0.0001",
-		"delete.retention.ms": "500", "file.delete.delay.ms": "500"} {
-		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
-	}
-	for p := range faultCount {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: replicas})
-	}
 	a := &absence{cluster: c, topic: topic}
-	a.producers[0] = c.client(kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0))
-	resp, err := req.RequestWith(c.t.Context(), a.producers[0])
-	require.NoError(c.t, err)
-	require.NoError(c.t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
-	a.id = resp.Topics[0].TopicID
+	a.create(faultCount, replicas...)
 	for p := range faultCount {
 		if a.write(0, p, "kept=v"); p != missedTombstone {
 			a.producers[p] = c.client(kgo.TransactionalID(fmt.Sprint(topic, p)), kgo.TransactionTimeout(10*time.Minute))
@@ -73,15 +59,39 @@ func (c *cluster) beginAbsence(topic string, replicas ...int32) *absence {
 	return a
 }
 
+// create makes the topic, which is compacted at once, and the producer without transactions.
+func (a *absence) create(partitions int32, replicas ...int32) {
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: a.topic, NumPartitions: -1, ReplicationFactor: -1}}
+	t := &req.Topics[0]
+	for name, value := range map[string]string{"cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0.0001",
+		"delete.retention.ms": "500", "file.delete.delay.ms": "500"} {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	for p := range partitions {
+		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: replicas})
+	}
+	a.producers[0] = a.client(kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0))
+	resp, err := req.RequestWith(a.t.Context(), a.producers[0])
+	require.NoError(a.t, err)
+	require.NoError(a.t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
+	a.id = resp.Topics[0].TopicID
+}
+
 // write produces "key=value", or a tombstone for "key".
 func (a *absence) write(producer, partition int32, text string) {
+	a.t.Helper()
+	a.produce(a.producers[producer], partition, text)
+}
+
+func (a *absence) produce(producer *kgo.Client, partition int32, text string) {
 	a.t.Helper()
 	key, value, hasValue := strings.Cut(text, "=")
 	r := &kgo.Record{Topic: a.topic, Partition: partition, Key: []byte(key)}
 	if hasValue {
 		r.Value = []byte(value)
 	}
-	require.NoError(a.t, a.producers[producer].ProduceSync(a.t.Context(), r).FirstErr())
+	require.NoError(a.t, producer.ProduceSync(a.t.Context(), r).FirstErr())
 }
 
 func (a *absence) configure(key, value string) {

@@ -2,6 +2,8 @@ package takeover
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"testing"
 
@@ -22,13 +24,24 @@ func startBesideKafka(t *testing.T) *cluster {
 	return c
 }
 
-// Each program recovers the logs and the coordinators' state that the other has left at a kill.
+// Each program recovers the logs and the coordinators' state that the other has left at a kill. Kafka refuses to until the
+// operator has taken one of the guide's two ways.
 func TestKilledBrokerIsReplacedInPlace(t *testing.T) {
 	c := startBesideKafka(t)
 	load := c.startLoad()
 	for i, software := range []kafka.Software{kafka.KBroker, kafka.ApacheKafka, kafka.ApacheKafka} {
 		n := c.Nodes()[i]
 		n.Kill()
+		if software == kafka.ApacheKafka {
+			c.refusesToStart(software, n, "start kbroker once more and stop it with SIGTERM")
+		}
+		switch n.ID {
+		case 2:
+			c.start(kafka.KBroker, n)
+			c.stop(n)
+		case 3:
+			c.releaseByHand(n)
+		}
 		c.start(software, n)
 		c.awaitInSync()
 		c.run("leader elect")
@@ -36,6 +49,18 @@ func TestKilledBrokerIsReplacedInPlace(t *testing.T) {
 	}
 	load.finish()
 	c.checkKafkaLogs()
+}
+
+// releaseByHand follows the guide for a kbroker that no longer starts.
+func (c *cluster) releaseByHand(n *kafka.Node) {
+	for _, pattern := range []string{"segments.plan", "*.swap"} {
+		files, err := filepath.Glob(filepath.Join(n.LogDir(), "*", pattern))
+		require.NoError(c.t, err)
+		for _, file := range files {
+			require.NoError(c.t, os.RemoveAll(filepath.Dir(file)))
+		}
+	}
+	require.NoError(c.t, os.Remove(filepath.Join(n.LogDir(), "__cluster_metadata-0", "quorum-state")))
 }
 
 // A missing follower holds the marker up. A missing leader would not do: Kafka 4.4.0 then drops the marker, also without kbroker.

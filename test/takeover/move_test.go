@@ -118,16 +118,21 @@ func (m *mover) replaceBroker() *kafka.Node {
 	n := m.broker(next.Node)
 	m.stop(n)
 	if next.Action == takeover.ActionSplit {
-		if m.halves[n.ID] == nil {
-			m.halves[n.ID] = m.addController(fmt.Sprint(n.ID, "-controller"), n.ID)
-		}
-		m.halves[n.ID].SetConfigFile(controllerFile.FindStringSubmatch(m.run("takeover split --config %s", n.ConfigFile()))[1])
-		m.start(kafka.ApacheKafka, m.halves[n.ID])
+		m.split(n)
 	}
 	m.start(kafka.KBroker, n)
 	m.settle("broker %d to kbroker", n.ID)
 	require.Equal(m.t, "kbroker", m.status.Brokers[n.ID-1].Software)
 	return n
+}
+
+// split separates a stopped combined node and starts its controller.
+func (m *mover) split(n *kafka.Node) {
+	if m.halves[n.ID] == nil {
+		m.halves[n.ID] = m.addController(fmt.Sprint(n.ID, "-controller"), n.ID)
+	}
+	m.halves[n.ID].SetConfigFile(controllerFile.FindStringSubmatch(m.run("takeover split --config %s", n.ConfigFile()))[1])
+	m.start(kafka.ApacheKafka, m.halves[n.ID])
 }
 
 func (m *mover) giveBack(n *kafka.Node) {

@@ -39,6 +39,7 @@ func (c *cluster) secure(o *kafka.Options) {
 	require.NoError(c.t, err)
 	node, err := ca.Issue(pki.Request{Name: "node", Hosts: []string{"127.0.0.1", "localhost"}})
 	require.NoError(c.t, err)
+	c.authority = ca
 	trusted := write("ca.pem", ca.CertificatePEM)
 	addUser := func(user string) login {
 		o.Format = append(o.Format, "--add-scram", fmt.Sprintf("SCRAM-SHA-256=[name=%s,password=%[1]s-secret]", user))

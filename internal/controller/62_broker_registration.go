@@ -124,12 +124,13 @@ func (v *view) checkFeatures(next *metadata.RegisterBrokerRecord) error {
 
 // registrationRecords returns the registration and, for a new process, its effect on the broker's replicas. The request carries
 // the epoch of the last clean shutdown. Without that epoch, unflushed records may be lost. A process that was unregistered while
-// it ran sends its own epoch.
+// it ran has lost nothing. It is known by its id, because the response with its last epoch may never have reached it.
 func (v *view) registrationRecords(req *kmsg.BrokerRegistrationRequest, old *metadata.Broker, next *metadata.RegisterBrokerRecord) ([]metadata.Record, error) {
 	if old != nil && old.Incarnation == next.Incarnation { // mutant: crashed-stays-in-isr
 		return []metadata.Record{next}, nil
 	}
 	clean := req.PreviousBrokerEpoch > 0 && req.PreviousBrokerEpoch == v.img.LastEpoch(next.ID) // mutant: crash-counts-as-clean
+	clean = clean || next.Incarnation == v.img.LastIncarnation(next.ID)
 	records, err := v.brokerLeaves(next.ID, next, !clean)
 	if err != nil {
 		return nil, fmt.Errorf("registration of broker %d: %w", next.ID, err)

@@ -253,8 +253,8 @@ func (b *Builder) unregisterBroker(r *UnregisterBrokerRecord) error {
 		return err
 	}
 	b.editBrokers(r.ID)
+	departed := map[int32]departure{r.ID: {r.Epoch, b.next.brokers[i].Incarnation}}
 	b.next.brokers = slices.Delete(b.next.brokers, i, i+1)
-	departed := map[int32]int64{r.ID: r.Epoch}
 	maps.Copy(departed, b.next.departed)
 	b.next.departed = departed // mutant: forget-last-epoch
 	return nil

@@ -29,8 +29,8 @@ type Image struct {
 	byName  sortedMap[string, *Topic]
 	byID    sortedMap[model.UUID, *Topic]
 	brokers []*Broker // sorted by id
-	// departed has the last epoch of every broker that was unregistered. It is replaced, never changed (M1).
-	departed map[int32]int64
+	// departed has the last registration of every broker that was unregistered. It is replaced, never changed (M1).
+	departed map[int32]departure
 	configs  sortedMap[ConfigResource, map[string]string]
 	// controllers are in the order of compareControllers.
 	controllers []*Controller
@@ -140,7 +140,21 @@ func (img *Image) LastEpoch(id int32) int64 {
 	if b := img.Broker(id); b != nil {
 		return b.Epoch
 	}
-	return img.departed[id]
+	return img.departed[id].epoch
+}
+
+// LastIncarnation returns the id of the process that LastEpoch was given to. It is zero if that is not known.
+func (img *Image) LastIncarnation(id int32) model.UUID {
+	if b := img.Broker(id); b != nil {
+		return b.Incarnation
+	}
+	return img.departed[id].incarnation
+}
+
+// departure is what remains of the registration of an unregistered broker.
+type departure struct {
+	epoch       int64
+	incarnation model.UUID
 }
 
 // BrokerCount returns the number of registered brokers.
@@ -221,8 +235,8 @@ func (img *Image) yieldCluster(yield func(Record) bool) bool {
 		}
 	}
 	registrations := slices.Clone(img.brokers)
-	for id, epoch := range img.departed {
-		registrations = append(registrations, &Broker{ID: id, Epoch: epoch})
+	for id, last := range img.departed {
+		registrations = append(registrations, &Broker{ID: id, Epoch: last.epoch, Incarnation: last.incarnation})
 	}
 	slices.SortFunc(registrations, func(a, b *Broker) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	for _, b := range registrations {

@@ -361,3 +361,13 @@ func TestLastEpochOfUnregisteredBrokers(t *testing.T) {
 	require.Equal(t, last(img), last(again))
 	require.Equal(t, 2, again.BrokerCount())
 }
+
+func TestLastIncarnationOfAnUnregisteredBroker(t *testing.T) {
+	r := register(1, 1)
+	r.Incarnation = model.UUID{7}
+	img, _ := apply(t, Empty(), r, &UnregisterBrokerRecord{ID: 1, Epoch: 1})
+	fromSnapshot, _ := apply(t, Empty(), slices.Collect(img.Records())...)
+	require.Equal(t, r.Incarnation, img.LastIncarnation(1))
+	require.Equal(t, r.Incarnation, fromSnapshot.LastIncarnation(1))
+	require.Zero(t, img.LastIncarnation(2))
+}

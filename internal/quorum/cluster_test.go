@@ -537,3 +537,29 @@ func TestNothingIsPromisedBeforeItIsDurable(t *testing.T) {
 		c.stop()
 	})
 }
+
+// A follower restarts from a snapshot that covers its whole log, so it has no entry to apply.
+func TestImageOfASnapshotIsPublishedWithoutALaterEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		defer c.stop()
+		l := c.leader()
+		c.agree()
+		l.propose(conf("a", "1"))
+		c.agree()
+		f := c.followers(l)[0]
+		s := &snapshot{position: position{uint64(f.Image().Offset()), uint64(f.Image().Epoch())}, conf: confState(0, 1, 2), image: f.Image()}
+		id := f.opts.NodeID
+		c.kill(id, 1)
+		_, err := writeSnapshot(c.disks[id], dir, s)
+		require.NoError(t, err)
+
+		r := newRecorder(t)
+		c.start(id, 0, 1, 2).caught().Subscribe(r.see)
+		synctest.Wait()
+		require.Equal(t, map[string]string{"a": "1"}, confs(r.first))
+		l.propose(conf("b", "2"))
+		c.agree()
+		require.Len(t, confs(r.img), 2)
+	})
+}

@@ -99,6 +99,8 @@ func Open(o Options) (*Quorum, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open metadata log in %s: %w", o.Dir, err)
 	}
+	// No entry may follow the snapshot, and then its image is the first that subscribers see.
+	q.pub.put(q.Image(), metadata.Diff(q.Image(), q.Image()))
 	return q, nil
 }
 

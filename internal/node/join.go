@@ -39,10 +39,8 @@ func (n *Node) joinCluster(ctx, run context.Context) error {
 		}
 	}
 	introduced := n.startMembership(run)
-	for offset := int64(0); n.metadata.Image().ClusterID() == ""; offset = n.metadata.Image().Offset() + 1 {
-		if err := n.metadata.WaitPublished(ctx, offset); err != nil {
-			return fmt.Errorf("the cluster's metadata are not there: %s: %w", cmp.Or(n.quorumObstacle(), noMajority), err)
-		}
+	if err := n.awaitMetadata(ctx); err != nil {
+		return err
 	}
 	id := n.metadata.Image().ClusterID()
 	if own := n.knownCluster(); own != "" && own != id {
@@ -62,6 +60,23 @@ func (n *Node) joinCluster(ctx, run context.Context) error {
 			"begin a cluster of its own; name others in controller.quorum.bootstrap.servers", zap.Int("voters", len(n.controllers(""))))
 	}
 	return nil
+}
+
+// awaitMetadata returns once this node has the metadata of a cluster. A controller's image holds those of its own log from the
+// beginning. Only a publication shows that they are current, and that a majority of the voters accepts this node.
+func (n *Node) awaitMetadata(ctx context.Context) error {
+	why := func() string { return cmp.Or(n.quorumObstacle(), noMajority) }
+	defer n.obstacle.Store(n.obstacle.Swap(&why))
+	for offset := int64(0); ; {
+		if err := n.metadata.WaitPublished(ctx, offset); err != nil {
+			return fmt.Errorf("the cluster's metadata are not there: %s: %w", why(), err)
+		}
+		img := n.metadata.Image()
+		if img.ClusterID() != "" {
+			return nil
+		}
+		offset = img.Offset() + 1
+	}
 }
 
 // refusedBy records that a controller has rejected this node's cluster id. The node fails once a majority has.

@@ -371,16 +371,10 @@ func TestRecoveryWaitsForANodeOnWhichItWasForgotten(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		// A controller of a static quorum may finish its start from its own log, without a majority.
-		if forgotten, err := Start(ctx, s.options(3)); err == nil && !dynamic {
-			<-ctx.Done()
-			s.nodes[3].node = forgotten
-			require.NoError(t, s.nodes[3].stop())
-		} else {
-			require.ErrorContains(t, err, "kbroker recover")
-		}
+		_, err := Start(ctx, s.options(3))
+		require.ErrorContains(t, err, "kbroker recover")
 		require.Zero(t, finished.Load(), "the others wait for it")
-		_, err := mark(s.options(3))
+		_, err = mark(s.options(3))
 		require.NoError(t, err)
 		require.NoError(t, s.start(3))
 		wg.Wait()

@@ -99,20 +99,21 @@ func (b *Broker) Apply(d *metadata.Delta) {
 	}
 }
 
-// dropObsolete deletes the replicas of deleted topics, and those that a new incarnation replaces. New logs may need their folder names.
+// dropObsolete deletes the replicas of deleted topics, and sets aside those that a new incarnation replaces. New logs may need their
+// folder names.
 func (b *Broker) dropObsolete(d *metadata.Delta) {
-	var obsolete []*replica
+	var deleted, replaced []*replica
 	drop := func(r *replica) {
 		r.retire()
 		_, epoch := r.currentLeader()
 		b.notifyCoordinator(leadership{tp: r.tp, epoch: epoch})
-		obsolete = append(obsolete, r)
 	}
 	for i := range d.Topics {
 		t := &d.Topics[i]
 		if t.New == nil {
 			for _, r := range b.unhostTopic(t.Old) {
 				drop(r)
+				deleted = append(deleted, r)
 				b.notifyCoordinator(leadership{tp: r.tp, epoch: model.NoEpoch}) // a new topic of that name starts at epoch 0
 			}
 			continue
@@ -121,10 +122,12 @@ func (b *Broker) dropObsolete(d *metadata.Delta) {
 		for _, p := range t.Partitions {
 			if r := h.replica(p); r != nil && r.obsolete(d.New, t.New) {
 				drop(r)
+				replaced = append(replaced, r)
 			}
 		}
 	}
-	b.deleteReplicas(obsolete)
+	b.deleteReplicas(deleted)
+	b.store.Replace(b.detach(replaced))
 }
 
 // releaseRenamed closes the replicas of topics that have lost their name to another, so that they are opened under the new one.

@@ -117,8 +117,17 @@ func (n *clusterNode) folders(tp string) (names []string) {
 	return names
 }
 
+// requireStray checks that a partition has its folder and one stray with records.
+func (n *clusterNode) requireStray(tp string) {
+	n.c.t.Helper()
+	names := n.folders(tp)
+	require.Len(n.c.t, names, 2)
+	require.True(n.c.t, strings.HasSuffix(names[1], "-stray"), names)
+	require.True(n.c.t, logdir.HasRecords(n.fs, filepath.Join("data", names[1])))
+}
+
 // A replica that was removed and added again while its broker was away is a new one: the old log on its disk is not its.
-func TestLogOfAnEarlierIncarnationIsDiscarded(t *testing.T) {
+func TestLogOfAnEarlierIncarnationIsSetAside(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.createTopic("t", []int32{1, 2})
@@ -130,13 +139,13 @@ func TestLogOfAnEarlierIncarnationIsDiscarded(t *testing.T) {
 		c.nodes[2].start()
 		c.settles("t")
 		time.Sleep(2 * time.Minute)
-		require.Equal(t, []string{"t-0"}, c.nodes[2].folders("t-0"))
+		c.nodes[2].requireStray("t-0")
 		_, err := c.nodes[2].fs.Stat("data/t-0/old")
 		require.ErrorIs(t, err, fs.ErrNotExist)
 		c.nodes[2].shutDown(false)
 		c.nodes[2].start()
 		c.settles("t")
-		require.Len(t, c.nodes[2].folders("t-0"), 1, "the new one is the replica's")
+		require.Len(t, c.nodes[2].folders("t-0"), 2, "the new one is the replica's")
 	})
 }
 
@@ -155,6 +164,27 @@ func TestNewIncarnationOnARunningBroker(t *testing.T) {
 		require.NotSame(t, old, c.nodes[2].replica("t"))
 		require.Equal(t, c.partition("t").Incarnation(2), c.nodes[2].replica("t").stored.Incarnation())
 		c.nodes[1].must("t", "b")
+	})
+}
+
+// A broker that is unregistered while it runs fetches its replicas anew, and keeps the old logs.
+func TestUnregisteredRunningBrokerSetsItsLogsAside(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		c.createTopic("t", []int32{1, 2})
+		c.createTopic("empty", []int32{1, 2})
+		c.nodes[1].must("t", "a")
+		c.nodes[2].alive.behind.Store(true)
+		was := c.partition("t").Incarnation(2)
+		require.Zero(t, c.admin(&kmsg.UnregisterBrokerRequest{BrokerID: 2}).(*kmsg.UnregisterBrokerResponse).ErrorCode)
+		time.Sleep(10 * time.Second)
+		c.nodes[2].alive.behind.Store(false)
+		c.createTopic("next", []int32{1}) // delivers the images that were kept back
+		require.Greater(t, c.partition("t").Incarnation(2), was)
+		c.settles("t")
+		time.Sleep(2 * time.Minute)
+		c.nodes[2].requireStray("t-0")
+		require.Equal(t, []string{"empty-0"}, c.nodes[2].folders("empty-0"))
 	})
 }
 

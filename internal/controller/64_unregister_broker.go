@@ -9,8 +9,8 @@ import (
 )
 
 // unregisterBroker answers UnregisterBroker (key 64), by which an operator declares a broker gone for good. The broker stays in
-// the assignments, as in Kafka, but compaction no longer waits for its replicas. If it returns, they start empty, except those
-// that may hold the only copy of committed records.
+// the assignments, as in Kafka, but compaction no longer waits for its replicas. If it returns, they start empty and the old
+// logs become strays, except those that may hold the only copy of committed records.
 func (v *view) unregisterBroker(req *kmsg.UnregisterBrokerRequest) decision {
 	resp := req.ResponseKind().(*kmsg.UnregisterBrokerResponse)
 	b := v.img.Broker(req.BrokerID)

@@ -97,7 +97,7 @@ func (v *view) newPartitionChange(t *metadata.Topic, index int32) *partitionChan
 	return c
 }
 
-// renew gives a replica a new incarnation, which makes its broker discard the log on disk.
+// renew gives a replica a new incarnation, which makes its broker set the log on disk aside.
 func (c *partitionChange) renew(broker int32) {
 	c.isr = without(c.isr, []int32{broker})
 	c.lost, c.renewed = append(c.lost, broker), append(c.renewed, broker)
@@ -277,16 +277,27 @@ func (c *partitionChange) setISR(r *metadata.PartitionChangeRecord) {
 // release renews the released and missing replicas of a partition that has a leader. It spares the ELR, which may have to lead
 // next.
 func (c *partitionChange) release(r *metadata.PartitionChangeRecord) {
-	if leader := r.Leader; leader == model.NoLeader || leader == metadata.NoLeaderChange && c.old.Leader == model.NoLeader {
+	leader := r.Leader
+	if leader == metadata.NoLeaderChange {
+		leader = c.old.Leader
+	}
+	if leader == model.NoLeader {
 		return
 	}
-	dispensable := slices.Clone(c.released)
+	dispensable := slices.DeleteFunc(slices.Clone(c.released), func(id int32) bool { return c.mustOutlive(leader, id) })
 	for _, id := range c.replicas {
 		if c.isMissing(id) {
 			dispensable = append(dispensable, id)
 		}
 	}
 	c.renewed = append(c.renewed, without(dispensable, c.newELR)...)
+}
+
+// mustOutlive reports whether the replica of an unregistered broker was in sync so recently that it is kept until the leader
+// reports its log end. Without that report, the leader may have lost its own log a moment ago.
+func (c *partitionChange) mustOutlive(leader, id int32) bool {
+	awaitsReport := c.old.Leader != model.NoLeader && c.leaderEnd == nil && c.v.reportsLogEnds(leader)
+	return awaitsReport && c.v.img.Broker(id) == nil && slices.Contains(c.lastInSync(), id)
 }
 
 func (c *partitionChange) setAssignment(r *metadata.PartitionChangeRecord) {

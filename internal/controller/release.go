@@ -13,7 +13,7 @@ import (
 
 // An absent replica blocks the removal of tombstones and markers on all others, because it must not miss them.
 // compaction.coordination.replica.timeout.ms bounds that. After the timeout the replica gets a new incarnation, and its broker
-// discards the old log when it returns. The same applies to a replica on a live broker whose directory has failed or whose log is
+// sets the old log aside when it returns. The same applies to a replica on a live broker whose directory has failed or whose log is
 // damaged; it starts again at once in a working directory. An absence that outlasts a session is recorded in the image, so the
 // timeout survives a controller failover.
 

@@ -13,6 +13,7 @@ func (w *world) unregister(id int32) answer {
 	r := kmsg.NewPtrUnregisterBrokerRequest()
 	r.BrokerID = id
 	resp := ask[*kmsg.UnregisterBrokerResponse](w, r)
+	w.answerQueries()
 	return answer{resp.ErrorCode, deref(resp.ErrorMessage)}
 }
 
@@ -28,7 +29,7 @@ func TestUnregisteredBrokerLeavesEverything(t *testing.T) {
 	require.Equal(t, answer{102, "Broker ID 1 is not currently registered"}, w.unregister(1))
 }
 
-// The replicas of an unregistered broker are renewed, so its logs are discarded if it returns. A replica that may hold the only
+// The replicas of an unregistered broker are renewed, so its logs are set aside if it returns. A replica that may hold the only
 // copy is spared.
 func TestReplicasOfAnUnregisteredBroker(t *testing.T) {
 	for name, tc := range map[string]struct {
@@ -60,7 +61,8 @@ func TestReplicasOfAnUnregisteredBroker(t *testing.T) {
 			was := w.part("t", 0).Incarnation(1)
 			require.Equal(t, answer{}, w.unregister(1))
 			require.Equal(t, tc.renewed, w.part("t", 0).Incarnation(1) > was)
-			w.join(1)
+			require.Zero(t, ask[*kmsg.BrokerRegistrationResponse](w, registration(1, 2)).ErrorCode)
+			w.heartbeat(1)
 			require.Equal(t, tc.want, w.state("t"))
 		})
 	}
@@ -100,7 +102,7 @@ func TestUnregisteredBrokerIsKnownByItsEpoch(t *testing.T) {
 		require.Equal(t, answer{}, w.unregister(1))
 		w.restart(2, 2, false)
 		require.Equal(t, state{leader: model.NoLeader, elr: []int32{1}, last: []int32{2, 1}, leaderEpoch: 2}, w.state("t"), "2 may have lost records")
-		r := registration(1, 1)
+		r := registration(1, 2)
 		if clean {
 			r.PreviousBrokerEpoch = epoch
 		}
@@ -108,4 +110,34 @@ func TestUnregisteredBrokerIsKnownByItsEpoch(t *testing.T) {
 		w.heartbeat(1)
 		require.Equal(t, want, w.state("t"))
 	}
+}
+
+// A broker is unregistered again before it has received the response to its registration, so it repeats an older epoch.
+func TestUnregisteredProcessThatMissedItsEpochStaysEligible(t *testing.T) {
+	w := newWorld(t, 2)
+	w.create("t", []int32{1, 2})
+	w.set("t", minISRKey, "2")
+	r := registration(1, 1)
+	r.IncarnationID, r.PreviousBrokerEpoch = w.broker(1).Incarnation, w.broker(1).Epoch
+	for range 2 {
+		require.Equal(t, answer{}, w.unregister(1))
+		require.Zero(t, ask[*kmsg.BrokerRegistrationResponse](w, r).ErrorCode)
+		require.Equal(t, []int32{1}, w.state("t").elr)
+	}
+}
+
+// The other replica has lost its disk, and the controller does not know that yet.
+func TestUnregisteredBrokerKeepsItsLogUntilTheLeaderHasOutlivedIt(t *testing.T) {
+	w := newWorld(t, 3)
+	w.create("t", []int32{1, 2})
+	w.set("t", minISRKey, "1")
+	was := w.part("t", 0).Incarnation(1)
+	w.quiet = true
+	require.Equal(t, answer{}, w.unregister(1))
+	require.Equal(t, was, w.part("t", 0).Incarnation(1))
+	require.Contains(t, w.part("t", 0).LastKnownELR, int32(1), "an election would compare its log")
+
+	w.quiet = false
+	w.answerQueries()
+	require.Equal(t, model.ReleasedDirectory, w.part("t", 0).Directory(1))
 }

@@ -6,11 +6,13 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
 )
 
@@ -19,6 +21,8 @@ import (
 type Strays struct {
 	Count int
 	Bytes int64
+	// Partitions are those that the strays are named after, in order. The slice must not be modified.
+	Partitions []model.TopicPartition
 }
 
 // strayCount is the last result of CountStrays.
@@ -58,9 +62,12 @@ func (d *Dir) CountStrays(ctx context.Context) {
 			return errors.Is(err, fs.ErrNotExist)
 		})
 		total := Strays{Count: len(sizes)}
-		for _, size := range sizes {
-			total.Bytes += size
+		for name, size := range sizes {
+			tp, _, _ := parseName(name)
+			total.Bytes, total.Partitions = total.Bytes+size, append(total.Partitions, tp)
 		}
+		slices.SortFunc(total.Partitions, model.TopicPartition.Compare)
+		total.Partitions = slices.Compact(total.Partitions)
 		d.strays.total.Store(&total)
 		var again <-chan time.Time
 		if len(sizes) > 0 || !listed {

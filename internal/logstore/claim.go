@@ -18,7 +18,7 @@ import (
 //
 //	found                                               result
 //	a folder with that number                           it is the replica's log
-//	a folder with an older number                       it is deleted, and the replica starts empty
+//	a folder with an older number                       it becomes a stray, and the replica starts empty
 //	no folder, the number is listed                     lost: the controller assigns a new number, unless no other broker has
 //	                                                    the records, because a directory may come back
 //	no folder, nothing listed                           the log was never created, and the replica starts empty
@@ -133,11 +133,20 @@ func (s *Store) classify(spec *Spec, f folder) (state logdir.State, why string) 
 	case f.Damage == nil && f.TopicID != spec.TopicID:
 		return logdir.Stray, "it belongs to another topic of the name; remove it when you do not need it"
 	case listed && n < spec.Incarnation: // mutant: reuse-old-log
-		return logdir.PendingDelete, "it belongs to an earlier incarnation and is deleted"
+		return replacedState(f.dir, f.Path), "it belongs to an earlier incarnation of the replica, which starts empty"
 	case !listed && f.dir.saved(incarnations) != nil && logdir.HasRecords(f.dir.FS(), f.Path):
 		return logdir.Stray, "this broker did not write it; remove it when you do not need it"
 	}
 	return logdir.Live, ""
+}
+
+// replacedState decides what becomes of the folder of an earlier incarnation. Its records are kept: the controller has replaced it
+// in the belief that other replicas have them, and those may have been lost since.
+func replacedState(d *dir, path string) logdir.State {
+	if logdir.HasRecords(d.FS(), path) {
+		return logdir.Stray
+	}
+	return logdir.PendingDelete
 }
 
 // incarnationOf returns the number of a log on disk. A folder that was moved by hand is still listed in its former directory.

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -44,6 +45,38 @@ func (s *Store) Delete(logs []*Log) {
 		d.trash.add(renamed[d]...)
 	}
 	s.forget(logs)
+}
+
+// Replace is Delete for logs whose replicas have got a new incarnation. Those that hold records become strays.
+func (s *Store) Replace(logs []*Log) {
+	var empty, kept []*Log
+	for _, l := range logs {
+		if path := l.home().path; path == "" || replacedState(l.dir(), path) != logdir.Stray {
+			empty = append(empty, l)
+			continue
+		}
+		l.setAside()
+		kept = append(kept, l)
+	}
+	if len(kept) > 0 {
+		s.forget(kept)
+	}
+	s.Delete(empty)
+}
+
+// setAside closes the log and durably makes its folder a stray. If that fails, it happens when a new folder needs the name.
+func (l *Log) setAside() {
+	l.deleted.Store(true)
+	live := l.home().path
+	if p := l.Partition(); p != nil {
+		p.Abandon()
+	}
+	path, err := l.dir().Mark(l.name, live, logdir.Stray)
+	if path != "" {
+		l.dir().folders.Add(-1)
+	}
+	l.s.o.Logger.Warn("the log of an earlier incarnation is set aside, and the replica starts empty",
+		zap.Stringer("partition", l.name), zap.String("folder", cmp.Or(path, live)), zap.Error(err))
 }
 
 // forget drops logs that are marked as deleted.

@@ -24,7 +24,13 @@ func (n *Node) watchStrays(ctx context.Context) {
 
 func (n *Node) strayProblems() (problems []model.Problem) {
 	for _, d := range n.dirs {
-		if s := d.Strays(); s.Count > 0 {
+		s := d.Strays()
+		if needed := n.leaderless(s.Partitions); len(needed) > 0 {
+			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
+				"%s of broker %d has stray directories of partitions that have no leader (%d, such as %s); keep them, because they may "+
+					"hold the only copy of the records: 'Records in a stray directory' in docs/recovery.md shows how to put them back",
+				d.Path(), n.o.Config.Node.ID, len(needed), needed[0])})
+		} else if s.Count > 0 {
 			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
 				"%s of broker %d has stray partition directories (%d, %.1f MiB) that the cluster does not use; "+
 					"if you do not need their records, run on its machine: rm -r %s/*-stray",
@@ -32,6 +38,17 @@ func (n *Node) strayProblems() (problems []model.Problem) {
 		}
 	}
 	return problems
+}
+
+// leaderless returns those of the partitions that exist and have no leader.
+func (n *Node) leaderless(partitions []model.TopicPartition) (found []model.TopicPartition) {
+	img := n.metadata.Image()
+	for _, tp := range partitions {
+		if p := img.Partition(tp); p != nil && p.Leader == model.NoLeader {
+			found = append(found, tp)
+		}
+	}
+	return found
 }
 
 // absolute returns a path that does not depend on the reader's working directory, if there is one.

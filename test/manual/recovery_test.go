@@ -64,6 +64,25 @@ func TestRecoveryPage(t *testing.T) {
 	expectOrders(t, moved, 120)
 
 	damageTheOnlyVoter(t, page, site)
+	putAStrayBack(t, page, first, kafka[1], moved)
+}
+
+// A broker is unregistered, and the only other copy of a partition is lost before that broker returns.
+func putAStrayBack(t *testing.T, page *Page, first, second, third *Machine) {
+	const heading = "Records in a stray directory"
+	first.Run("kbroker health --wait 2m --bootstrap HOST:9092 && kbroker topic delete orders --bootstrap HOST:9092")
+	first.Run("kbroker topic create orders --partitions 1 --replication-factor 2 --config min.insync.replicas=1 --bootstrap HOST:9092")
+	first.Run("kbroker reassign start orders:0=2,3 --bootstrap HOST:9092 && kbroker reassign wait --bootstrap HOST:9092")
+	first.Run("seq 50 | kbroker produce orders --bootstrap HOST:9092")
+	third.Run("systemctl stop kbroker")
+	first.Run("kbroker broker remove 3 --force --bootstrap HOST:9092")
+	second.Run("systemctl stop kbroker")
+	second.Run("rm -r /var/lib/kbroker/orders-0")
+	second.Run("systemctl start kbroker")
+	third.Run("systemctl start kbroker")
+	first.Await("kbroker health --bootstrap HOST:9092 || true", "partitions that have no leader (1, such as orders-0)", heading)
+	page.Run(heading, third)
+	expectOrders(t, first, 50)
 }
 
 func restoreBesideTheOriginal(t *testing.T, page *Page, site *Site, original []*Machine) {

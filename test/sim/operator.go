@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -93,24 +92,9 @@ func (w *world) changeMinISR(*node) func() {
 // unregister declares a broker gone for good, whether it runs or not.
 func (w *world) unregister(n *node) func() {
 	id := pick(w, n, pick(w, w.nodes...)).id
-	if !w.scenario.lossy && w.holdsLastIntactCopy(id) {
-		return nil // unregistering gives up the broker's copies, and this scenario loses one copy at a time
-	}
 	w.unregistered = true
 	operate(w, &kmsg.UnregisterBrokerRequest{BrokerID: id}, func(r *kmsg.UnregisterBrokerResponse) int16 { return r.ErrorCode }, "unregister broker %d", id)
 	return nil
-}
-
-// holdsLastIntactCopy reports whether the only other replica that may lead some partition has lost records, unknown to the controller.
-func (w *world) holdsLastIntactCopy(id int32) bool {
-	for _, p := range w.partitions() {
-		complete := slices.Concat(p.ISR, p.ELR)
-		if len(complete) == 2 && slices.Contains(complete, id) &&
-			slices.ContainsFunc(complete, func(other int32) bool { return other != id && w.node(other).hasUnreportedLoss() }) {
-			return true
-		}
-	}
-	return false
 }
 
 // toggleELR turns eligible leader replicas off, sometimes only for a while.

@@ -37,13 +37,39 @@ func (p *Partition) findSummary(names []string) (summary seglog.Summary, ok bool
 func (p *Partition) manifestFrom(s seglog.Summary) *manifest {
 	return &manifest{
 		Version: manifestVersion, Start: s.Start, End: s.End, GapsBelow: s.GapsBelow,
-		Epochs: p.epochsBelowLocked(s.End), EpochsFrom: math.MaxInt64,
+		Epochs: p.epochsBelowLocked(s.End), EpochsFrom: math.MaxInt64, Damage: p.suspectGaps(s),
 	}
+}
+
+// suspectGaps returns nothing if the log has as many segments as its summary counts. Otherwise one is lost, and among compacted
+// segments nothing shows where. So it returns the last offset before each segment, which makes a hole of every gap there.
+func (p *Partition) suspectGaps(summary seglog.Summary) (suspects [][2]int64) {
+	var found int64
+	for _, s := range p.log.From(summary.Start) {
+		if s.Base() < summary.ListedEnd && s.Size() > 0 {
+			found++
+		}
+		if s.Base() > summary.Start && s.Base() <= summary.GapsBelow {
+			suspects = append(suspects, [2]int64{s.Base() - 1, s.Base()})
+		}
+	}
+	if found >= summary.Listed {
+		return nil
+	}
+	return suspects
+}
+
+func (m *manifest) summary() seglog.Summary {
+	s := seglog.Summary{Start: m.Start, End: m.End, GapsBelow: m.GapsBelow, Listed: int64(len(m.Segments))}
+	if s.Listed > 0 {
+		s.ListedEnd = m.Segments[s.Listed-1].End
+	}
+	return s
 }
 
 // summarizeLocked makes the summary agree with a manifest. After an error the old one remains. The caller holds changing.
 func (p *Partition) summarizeLocked(m *manifest) error {
-	old, name := p.mu.manifest.summary, seglog.Summary{Start: m.Start, End: m.End, GapsBelow: m.GapsBelow}.FileName()
+	old, name := p.mu.manifest.summary, m.summary().FileName()
 	if name == old {
 		return nil
 	}

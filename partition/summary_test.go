@@ -84,3 +84,29 @@ func TestADeletionIsNoDamageWithoutTheManifest(t *testing.T) {
 		}
 	}
 }
+
+func TestALostMiddleSegmentIsDamageWhereGapsAreLegitimate(t *testing.T) {
+	source := history(t)
+	for name, harm := range harmsToManifest {
+		for _, lost := range source.part.Segments()[1:3] {
+			b := source.twin(true)
+			require.NoError(t, seglog.DropPlan(b.mem, dir))
+			b.open(true)
+			require.NoError(t, b.part.Close())
+			harm(b)
+			whole := b.twinOfStopped()
+			whole.open(true)
+			require.Equal(t, whole.part.LogEndOffset(), whole.part.GapsBelow())
+			require.Empty(t, whole.part.Damage(), name)
+
+			b.remove(filesOf(lost)...)
+			b.open(true)
+			b.outlives(func() {
+				require.Len(t, b.part.Damage(), 1, name)
+				require.Equal(t, lost.Base(), b.part.Damage()[0].From, name)
+			})
+			b.repairFrom(source)
+			b.equals(source)
+		}
+	}
+}

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"slices"
+
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/protocol"
@@ -97,19 +99,28 @@ func (v *view) loseReplica(t *metadata.Topic, index, broker int32) *metadata.Par
 	log := v.log.With(zap.String("topic", t.Name), zap.Int32("partition", index), zap.Int32("broker", broker))
 	c := v.newPartitionChange(t, index)
 	c.renew(broker)
-	if r := c.record(); len(c.isr)+len(c.newELR) > 0 {
-		log.Warn("a broker has lost a replica: it begins anew")
+	r := c.record()
+	if len(c.isr)+len(c.newELR) > 0 {
+		// The others may have crashed too. Then the election has to know that this log is gone, and its disk may still return.
+		if slices.Contains(c.lastInSync(), broker) {
+			c = v.newPartitionChange(t, index)
+			c.isr, c.lost = without(c.isr, []int32{broker}), []int32{broker}
+			c.placed = &placedReplica{broker, model.MissingDirectory}
+			r = c.record()
+		}
+		log.Warn("a broker has lost a replica: it is fetched anew")
 		return r
 	}
 	c = v.newPartitionChange(t, index)
 	c.isr = without(c.isr, []int32{broker})
 	c.placed = &placedReplica{broker, model.MissingDirectory}
-	r := c.record()
+	r = c.record()
 	if r != nil && len(c.lastInSync()) > 1 {
 		log.Warn("a broker has lost a replica of a partition that has no leader")
 	} else if r != nil {
-		log.Error("the last complete copy of a partition is in none of its broker's log directories: put its directory back into"+
-			" log.dirs, or give up its records with unclean.leader.election.enable=true for the topic", zap.Stringer("directory", t.Partitions[index].Directory(broker)))
+		log.Error("the last complete copy of a partition is in none of its broker's log directories: stop the broker and"+
+			" mount its disk or put its directory back into log.dirs, or give up its records with kbroker leader elect --unclean",
+			zap.Stringer("directory", t.Partitions[index].Directory(broker)))
 	}
 	return r
 }

@@ -54,7 +54,7 @@ type waitReason string
 
 const (
 	brokerIsDown  waitReason = "which may hold records that the other replicas lack: start it"
-	logIsMissing  waitReason = "whose log is in none of its directories: put the directory back into log.dirs and restart it"
+	logIsMissing  waitReason = "whose log is in none of its directories: stop it, mount its disk or correct log.dirs, and start it"
 	logIsOffline  waitReason = "whose log or log directory has failed: repair it and restart the broker"
 	brokerIsOlder waitReason = "whose version cannot tell where its logs end: upgrade it"
 	brokerIsSlow  waitReason = "which has not yet told where its logs end: check its log and its disks"

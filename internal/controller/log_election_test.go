@@ -303,3 +303,21 @@ func TestQueriesAreBatched(t *testing.T) {
 		require.Equal(t, int32(1), p.Leader)
 	}
 }
+
+// All replicas lose power. Broker 1 returns without its disk while the ISR still names the others.
+func TestMissingLogStaysKnownUntilALeaderHasOutlivedIt(t *testing.T) {
+	w := newWorld(t, 3)
+	w.create("t", []int32{1, 2, 3})
+	was := w.part("t", 0).Incarnation(1)
+	w.quiet = true
+	w.restart(1, 2, false)
+	w.apply(w.v.loseReplica(w.v.img.Topic("t"), 0, 1))
+	p := w.part("t", 0)
+	require.Equal(t, was, p.Incarnation(1), "its disk may be mounted yet")
+	require.Equal(t, model.MissingDirectory, p.Directory(1))
+	require.Contains(t, p.LastKnownELR, int32(1), "an election without it is reported as a possible loss")
+
+	w.quiet = false
+	w.answerQueries()
+	require.Greater(t, w.part("t", 0).Incarnation(1), was)
+}

@@ -284,20 +284,21 @@ func (c *partitionChange) release(r *metadata.PartitionChangeRecord) {
 	if leader == model.NoLeader {
 		return
 	}
-	dispensable := slices.DeleteFunc(slices.Clone(c.released), func(id int32) bool { return c.mustOutlive(leader, id) })
+	dispensable := slices.Clone(c.released)
 	for _, id := range c.replicas {
 		if c.isMissing(id) {
 			dispensable = append(dispensable, id)
 		}
 	}
+	dispensable = slices.DeleteFunc(dispensable, func(id int32) bool { return c.mustOutlive(leader, id) })
 	c.renewed = append(c.renewed, without(dispensable, c.newELR)...)
 }
 
-// mustOutlive reports whether the replica of an unregistered broker was in sync so recently that it is kept until the leader
-// reports its log end. Without that report, the leader may have lost its own log a moment ago.
+// mustOutlive reports whether a missing replica, or that of an unregistered broker, was in sync so recently that it is kept until
+// the leader reports its log end. Without that report, the leader may have lost its own records a moment ago.
 func (c *partitionChange) mustOutlive(leader, id int32) bool {
 	awaitsReport := c.old.Leader != model.NoLeader && c.leaderEnd == nil && c.v.reportsLogEnds(leader)
-	return awaitsReport && c.v.img.Broker(id) == nil && slices.Contains(c.lastInSync(), id)
+	return awaitsReport && (c.isMissing(id) || c.v.img.Broker(id) == nil) && slices.Contains(c.lastInSync(), id)
 }
 
 func (c *partitionChange) setAssignment(r *metadata.PartitionChangeRecord) {

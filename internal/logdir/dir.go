@@ -31,6 +31,10 @@ type Dir struct {
 	known bool // meta came from the disk
 	clean CleanShutdown
 
+	// place is the directory that path led to when it was opened, or nil if that is not known. placeID is its stored id.
+	place   atomic.Pointer[fs.FileInfo]
+	placeID atomic.Pointer[model.UUID]
+
 	offline atomic.Pointer[error]
 	strays  strayCount
 
@@ -97,10 +101,14 @@ func Unavailable(fsys vfs.FS, path string, cause error) *Dir {
 }
 
 func (d *Dir) load() error {
+	d.rememberPlace()
 	d.findBallast()
 	var err error
 	if d.meta, d.known, err = ReadMeta(d.fs, d.path); err != nil {
 		return err
+	}
+	if d.known {
+		d.placeID.Store(new(d.meta.DirectoryID))
 	}
 	d.clean, err = takeCleanShutdown(d.fs, d.path)
 	return err
@@ -145,6 +153,7 @@ func (d *Dir) Claim(clusterID string, nodeID int32) error {
 		return fmt.Errorf("log directory %s cannot be marked as this node's: %w", d.path, err)
 	}
 	d.meta, d.known = m, true
+	d.placeID.Store(&m.DirectoryID)
 	return nil
 }
 

@@ -30,4 +30,5 @@
 //	D5  An error on one directory takes only that directory offline.
 //	D6  A directory with data that Apache Kafka has written is used only with the metadata of Kafka's cluster.
 //	D7  Records are refused while a reserve is still free (space.go), and never get space from the ballast.
+//	D8  If another directory takes the place of an open one, as when a disk is mounted late, nothing in it is changed (replaced.go).
 package logdir

@@ -51,6 +51,9 @@ func (d *Dir) noted(err error) error {
 }
 
 func (f dirFS) Open(name string, flag int, perm fs.FileMode) (file vfs.File, err error) {
+	if err := f.d.checkPlace(); err != nil { // a reader would get another log's records
+		return nil, err
+	}
 	err = f.d.retry(func() (err error) {
 		file, err = f.FS.Open(name, flag, perm)
 		return err
@@ -63,21 +66,21 @@ func (f dirFS) Open(name string, flag int, perm fs.FileMode) (file vfs.File, err
 }
 
 func (f dirFS) Rename(oldName, newName string) error {
-	return f.d.retry(func() error { return f.FS.Rename(oldName, newName) })
+	return f.d.change(func() error { return f.FS.Rename(oldName, newName) })
 }
 
 func (f dirFS) MkdirAll(name string, perm fs.FileMode) error {
 	f.d.wrote(0)
-	return f.d.retry(func() error { return f.FS.MkdirAll(name, perm) })
+	return f.d.change(func() error { return f.FS.MkdirAll(name, perm) })
 }
 
 // Remove can lack space on a file system that copies on write.
 func (f dirFS) Remove(name string) error {
-	return f.d.retry(func() error { return f.FS.Remove(name) })
+	return f.d.change(func() error { return f.FS.Remove(name) })
 }
 
 func (f dirFS) RemoveAll(name string) error {
-	return f.d.retry(func() error { return f.FS.RemoveAll(name) })
+	return f.d.change(func() error { return f.FS.RemoveAll(name) })
 }
 
 func (f dirFS) ReadDir(name string) (entries []fs.DirEntry, err error) {

@@ -30,7 +30,8 @@ import (
 // only after the controller has recorded the loss. A wiped disk therefore never leads in place of the disk it replaced.
 
 var errLost = errors.New("its log is in none of this broker's log directories, and all of them can be read: it is fetched anew" +
-	" if another broker has a complete copy; if none has, put the missing directory back into log.dirs")
+	" if another broker has a complete copy; if none has, stop this broker, and mount the missing disk or put its directory" +
+	" back into log.dirs")
 
 // home is the folder of a replica. The directory is also set beside an error.
 type home struct {

@@ -117,8 +117,13 @@ func (n *Node) claimDirs(clusterID string) error {
 		if d.Err() != nil {
 			continue
 		}
+		_, known := d.Meta()
 		if err := d.Claim(clusterID, n.o.Config.Node.ID); err != nil {
 			return err
+		}
+		if !known {
+			n.log.Info("a directory is new to this node; if its disk is only not mounted, stop the node, mount it and start again",
+				zap.String("dir", d.Path()))
 		}
 	}
 	n.clusterID.Store(&clusterID)

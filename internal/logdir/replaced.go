@@ -1,0 +1,49 @@
+package logdir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+)
+
+// ErrReplaced means that the path of an open directory leads to another one now (D8).
+var ErrReplaced = errors.New("a disk was mounted there or the directory was replaced while the node was running; " +
+	"nothing is written to it until the node is restarted")
+
+// rememberPlace notes which directory the path leads to, if the file system can tell.
+func (d *Dir) rememberPlace() {
+	if info, err := d.base.Stat(d.path); err == nil && os.SameFile(info, info) {
+		d.place.Store(&info)
+	}
+}
+
+// checkPlace must precede every change that goes by a path. A node that was started before its disk was mounted would otherwise
+// write the checkpoints and segments of the empty mount point over those on the disk.
+func (d *Dir) checkPlace() error {
+	place := d.place.Load()
+	if place == nil {
+		return nil
+	}
+	info, err := d.base.Stat(d.path)
+	if err != nil || os.SameFile(*place, info) {
+		return nil //nolint:nilerr // the change itself reports what is wrong with the path
+	}
+	// Some network file systems renumber their files, so the id decides.
+	meta, found, err := ReadMeta(d.base, d.path)
+	if err != nil {
+		return err
+	}
+	if id := d.placeID.Load(); id != nil && found && meta.DirectoryID == *id {
+		d.place.Store(&info)
+		return nil
+	}
+	return fmt.Errorf("log directory %s: %w", d.path, ErrReplaced)
+}
+
+// change is retry for an operation that changes the directory.
+func (d *Dir) change(op func() error) error {
+	if err := d.checkPlace(); err != nil {
+		return err
+	}
+	return d.retry(op)
+}

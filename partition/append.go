@@ -249,13 +249,14 @@ func (p *Partition) activateLocked(s *segment.Segment) error {
 }
 
 // ioFailed handles a failed read or write (P3). A full disk leaves the log intact, so the next append may succeed. Bad
-// bytes concern only their readers. Any other error takes the partition offline. So does a failed sync or an
+// bytes and blocks concern only their readers. Any other error takes the partition offline. So does a failed sync or an
 // interrupted change of segments, even on a full disk.
 func (p *Partition) ioFailed(err error) error {
 	if errors.Is(err, record.ErrCorrupt) && !errors.Is(err, seglog.ErrInterrupted) {
 		return fmt.Errorf("%s: %w: %w", p.tp, kerr.CorruptMessage, err)
 	}
-	if vfs.IsPassing(err) && !errors.Is(err, segment.ErrSync) && !errors.Is(err, seglog.ErrInterrupted) {
+	passing := vfs.IsPassing(err) || errors.Is(err, segment.ErrUnreadable)
+	if passing && !errors.Is(err, segment.ErrSync) && !errors.Is(err, seglog.ErrInterrupted) {
 		return fmt.Errorf("%s: %w: %w", p.tp, kerr.KafkaStorageError, err)
 	}
 	return p.fail(err)

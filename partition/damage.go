@@ -14,6 +14,8 @@ type Damage struct {
 	From, To int64
 	// File is the path of the segment's log, and Cause says what is wrong with it.
 	File, Cause string
+	// Unreadable is set if the disk has failed to deliver the records, which may still be intact. See Partition.ReadableAgain.
+	Unreadable bool
 }
 
 // DamageError is the error of a read that has reached damage. It is a CORRUPT_MESSAGE.

@@ -52,7 +52,24 @@ func (p *Partition) Damage() (list []Damage) {
 }
 
 func damageOf(s *segment.Segment, h segment.Hole, start int64) Damage {
-	return Damage{From: max(h.From, start), To: h.To, File: s.LogPath(), Cause: h.Cause}
+	return Damage{From: max(h.From, start), To: h.To, File: s.LogPath(), Cause: h.Cause, Unreadable: h.Unreadable}
+}
+
+// ReadableAgain reports whether the disk delivers the records of Unreadable damage now. Repair then needs no other replica.
+func (p *Partition) ReadableAgain(d Damage) bool {
+	s := p.log.From(d.From)[0]
+	h, ok := unreadableAt(s, d.From)
+	return ok && s.ReadableAgain(h)
+}
+
+// unreadableAt returns the Unreadable hole that includes an offset.
+func unreadableAt(s *segment.Segment, offset int64) (h segment.Hole, ok bool) {
+	for _, h := range s.Holes() {
+		if h.Unreadable && h.From <= offset && offset < h.To {
+			return h, true
+		}
+	}
+	return h, false
 }
 
 // damageIn returns the damage that overlaps the offsets from from to to.

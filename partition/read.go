@@ -44,7 +44,7 @@ type view struct {
 const lockFreeAttempts = 3
 
 // readConsistent repeats run until the log has not changed during it. undo releases the result of a stale or failed run.
-// An I/O error takes the partition offline, but damage does not.
+// Errors are handled as ioFailed says.
 func (p *Partition) readConsistent(run func(*view) error, undo func()) error {
 	for rebuilds := 0; ; {
 		found := p.checks.found.Load()

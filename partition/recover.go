@@ -3,6 +3,7 @@ package partition
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"sync"
 
@@ -173,6 +174,12 @@ func (p *Partition) scan(segs []*segment.Segment, buf []byte) (end int64, torn b
 // failure explains may be the last copy of acknowledged records.
 func tornTail(segs []*segment.Segment, h segment.Hole) error {
 	torn := h.End == segs[0].Size() && (len(segs) == 1 || segs[1].Size() == 0)
+	if h.Unreadable { // the bytes may be intact, so they are never cut off
+		if torn {
+			return fmt.Errorf("the end of %s: %w: %s", segs[0].LogPath(), segment.ErrUnreadable, h.Cause)
+		}
+		return nil
+	}
 	if !torn {
 		var err error
 		if torn, err = segs[0].LooksTorn(h); err != nil {

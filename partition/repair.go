@@ -47,6 +47,8 @@ type snapshot struct {
 // producers up to date, and swaps the segments as the cleaner does. Until then, and after any error or crash, the damaged file is
 // untouched. Appends and reads go on, but no other rewriting may run, and a Flush should follow.
 //
+// Unreadable damage is first read again, and the source is asked only for what still fails.
+//
 // The source may be compacted less than this log. The owner must therefore lower the progress of compaction to d.From first.
 //
 // A *RefusedError is about the source's batches, and a *DamageError means that the source had none of the offsets. seglog.ErrChanged
@@ -113,10 +115,18 @@ func (r *repair) rewrite(ctx context.Context) (err error) {
 	if err := r.begin(r.old.Base()); err != nil {
 		return err
 	}
+	retried, retries := unreadableAt(r.old, r.want.from)
+	if retries {
+		checker.Retry(retried)
+	}
+	reread := false
 	_, err = checker.Run(nil, x, segment.Visitor{
-		Batch: func(b record.Batch, _ int64) error { return errors.Join(ctx.Err(), r.add(b)) },
+		Batch: func(b record.Batch, pos int64) error {
+			reread = reread || retries && retried.Pos <= pos && pos < retried.End
+			return errors.Join(ctx.Err(), r.add(b))
+		},
 		Hole: func(h segment.Hole, known bool) error {
-			if !known {
+			if !known && (!retries || h.Pos < retried.Pos || h.End > retried.End) {
 				return errors.Join(seglog.ErrChanged, r.old.Examine(nil, p.withEpochs()))
 			}
 			return r.fill(ctx, h, x.Start)
@@ -125,7 +135,7 @@ func (r *repair) rewrite(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if !r.repaired {
+	if !r.repaired && !reread {
 		return errors.Join(r.lost, ctx.Err())
 	}
 	return errors.Join(r.write(), r.keepModTime())

@@ -58,6 +58,8 @@ type damagedReplica struct {
 	retryAt           time.Time
 	backoff           time.Duration
 	resignedAt        time.Time
+	// foundAt is when the newest hole was found.
+	foundAt time.Time
 }
 
 // hole is damage with the result of the last attempt to repair it.
@@ -112,6 +114,7 @@ func (s *damageState) refreshLocked(d *damagedReplica) {
 
 func (s *damageState) announceLocked(d *damagedReplica, found partition.Damage) {
 	s.found.Add(1)
+	d.foundAt = time.Now()
 	d.r.b.log.Error("records are damaged; they are fetched again if another replica has them", damageFields(d.r, found)...)
 	for _, sc := range s.mu.scrubs {
 		sc.noteHole(d.r, found)
@@ -143,13 +146,14 @@ func (s *damageState) damagedLocked() (list []*damagedReplica) {
 }
 
 // readError returns the error for a client whose read has failed. Damage is a CORRUPT_MESSAGE only if no replica has the records,
-// because that ends most consumers. Until then it is a KAFKA_STORAGE_ERROR, which they retry. The caller must not hold role.
+// because that ends most consumers. Until then it is a KAFKA_STORAGE_ERROR, which they retry. So is a failed read, because the disk
+// may recover. The caller must not hold role.
 func (r *replica) readError(err error) error {
 	if err == nil {
 		return nil
 	}
 	var damaged *partition.DamageError
-	if !errors.As(err, &damaged) || r.isLost(damaged.Damage) { // mutant: corrupt-while-repairable
+	if !errors.As(err, &damaged) || !damaged.Unreadable && r.isLost(damaged.Damage) { // mutant: corrupt-while-repairable
 		return err
 	}
 	return fmt.Errorf("%s; they are being repaired: %w", err.Error(), kerr.KafkaStorageError)

@@ -153,7 +153,7 @@ func (s *damageState) scheduleRetry(d *damagedReplica, request int, resign bool)
 		d.backoff = min(max(2*d.backoff, minRepairBackoff), maxRepairBackoff)
 		d.retryAt = now.Add(d.backoff)
 		if !resign && !slices.ContainsFunc(d.holes, func(h hole) bool { return !h.lost() }) {
-			d.retryAt = now.Add(lostRepairBackoff)
+			d.retryAt = now.Add(d.lostBackoff(now))
 		}
 	}
 	if !resign || !repeated || now.Sub(d.resignedAt) < resignInterval {
@@ -161,6 +161,15 @@ func (s *damageState) scheduleRetry(d *damagedReplica, request int, resign bool)
 	}
 	d.resignedAt = now
 	return true
+}
+
+// lostBackoff returns the pause before lost records are looked for again. A disk that failed to read them may recover at any time,
+// so then the pause grows with the time since the damage was found.
+func (d *damagedReplica) lostBackoff(now time.Time) time.Duration {
+	if !slices.ContainsFunc(d.holes, func(h hole) bool { return h.Unreadable }) {
+		return lostRepairBackoff
+	}
+	return min(max(now.Sub(d.foundAt), d.backoff), lostRepairBackoff)
 }
 
 // repair is one attempt to repair one hole.
@@ -184,8 +193,10 @@ type repair struct {
 func (j *repair) run(ctx context.Context) error {
 	r := j.r
 	j.want = r.rangeFor(j.hole)
+	j.firstHeld = j.hole.From
+	readable := j.hole.Unreadable && r.log().ReadableAgain(j.hole)
 	// The search comes first, so that nothing is rewritten while no source has anything.
-	for j.firstHeld = j.hole.From; j.firstHeld < j.hole.To; {
+	for !readable && j.firstHeld < j.hole.To {
 		piece, err := j.read(ctx, j.firstHeld)
 		if err == nil {
 			break
@@ -223,10 +234,10 @@ func (j *repair) run(ctx context.Context) error {
 // of compaction, although the topic is not compacted now.
 func (j *repair) replace(ctx context.Context) (err error) {
 	onlyGaps := true
-	for range j.want.Sources {
+	for range max(1, len(j.want.Sources)) { // records that can be read again need no source
 		var refused *partition.RefusedError
 		err = j.r.log().Repair(ctx, j.hole, partition.RepairOptions{Source: j.source})
-		if !errors.As(err, &refused) {
+		if !errors.As(err, &refused) || len(j.want.Sources) == 0 {
 			break
 		}
 		onlyGaps = onlyGaps && refused.Gap

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/segment"
 )
 
 // A log fails because it is damaged or because its disk has failed. A probe of the directory tells the two apart:
@@ -84,6 +85,8 @@ func refusal(err error) string {
 		return "the disk of a log directory is full, records are refused: free space on it, or let topics keep less with retention.ms or retention.bytes"
 	case errors.Is(err, syscall.EROFS):
 		return "the disk of a log directory is read-only, records are refused: check the kernel's log, and make the file system writable"
+	case errors.Is(err, segment.ErrUnreadable):
+		return "a read from a log directory has failed with an I/O error: check the kernel's log and the disk"
 	case vfs.IsPassing(err):
 		return "no more files can be opened, and requests are refused: raise the limit of open files, or let fewer clients connect with max.connections"
 	}

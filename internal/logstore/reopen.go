@@ -15,15 +15,20 @@ import (
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// A lack of space or file descriptors can keep a log from being opened, or interrupt a change of its files. The log is
-// offline then. Reopen does for that one log what a restart would do (L8).
+// A lack of space or file descriptors can keep a log from being opened, or interrupt a change of its files. So can a disk that
+// fails reads. The log is offline then. Reopen does for that one log what a restart would do (L8).
+
+// mayPass reports whether the reason why a log is offline can end without a restart.
+func mayPass(err error) bool {
+	return vfs.IsPassing(err) || (vfs.IsReadError(err) || errors.Is(err, segment.ErrUnreadable)) && !errors.Is(err, segment.ErrSync)
+}
 
 // Interrupted is woken when a log has become Reopenable.
 func (s *Store) Interrupted() loop.Hint { return s.interrupted }
 
 // Reopenable reports whether the log is offline for a reason that passes.
 func (l *Log) Reopenable() bool {
-	if !vfs.IsPassing(l.Err()) || l.dir().offline() {
+	if !mayPass(l.Err()) || l.dir().offline() {
 		return false
 	}
 	return l.unopened == nil || l.unopened.path != "" || l.unopened.uncreated
@@ -40,7 +45,7 @@ func (s *Store) Reopen(ctx context.Context, old []*Log, specs []Spec) []*Log {
 		}
 		l := s.newLog(&specs[i])
 		h, p, err := l.succeed(ctx, old[i], &specs[i], recoveries)
-		if vfs.IsPassing(err) || ctx.Err() != nil && err != nil {
+		if mayPass(err) || ctx.Err() != nil && err != nil {
 			s.rare.Warn("partition is still offline on this broker; it is tried again", zap.Stringer("partition", l.name), zap.Error(err))
 			old[i].EndRewrite()
 			return

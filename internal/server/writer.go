@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -194,6 +195,7 @@ func (c *conn) encodeFetch(out *outBuffer, r *api.Reply, start int) error {
 		defer encoded.release()
 		encoded.bytes, out.bytes = head, encoded.bytes
 		if err := c.insertRecords(out, head, cuts, r.Background); err != nil {
+			findUnreadable(cuts, err)
 			return err
 		}
 	}
@@ -237,6 +239,18 @@ func (c *conn) insertRecords(out *outBuffer, head []byte, cuts []api.Cut, backgr
 	}
 	out.bytes = append(out.bytes, head[at:]...)
 	return nil
+}
+
+// findUnreadable has the logs look for a bad sector after an I/O error. Otherwise every repetition of the fetch would end there.
+func findUnreadable(cuts []api.Cut, err error) {
+	if !errors.Is(err, syscall.EIO) {
+		return
+	}
+	for _, cut := range cuts {
+		if records, ok := cut.Records.(interface{ FindUnreadable() }); ok {
+			records.FindUnreadable()
+		}
+	}
 }
 
 // readRecords fills b with the records of a cut.

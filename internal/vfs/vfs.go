@@ -65,6 +65,15 @@ type File interface {
 	OSFile() *os.File
 }
 
+// IsReadError reports whether the device has failed a read of a file. Unlike a failed write, that leaves the file as it was.
+func IsReadError(err error) bool {
+	if !errors.Is(err, syscall.EIO) {
+		return false
+	}
+	var failed *fs.PathError
+	return errors.As(err, &failed) && failed.Op == "read"
+}
+
 // IsPassing reports whether an error is a transient shortage of disk space or file descriptors, or a read-only volume. The
 // data on disk is intact then. The result is meaningless for a failed sync.
 func IsPassing(err error) bool {

@@ -37,6 +37,9 @@ func (s *Segment) noteAborted(file []byte) {
 func (s *Segment) loadAborted() ([]Aborted, error) {
 	path := s.path(AbortedSuffix)
 	b, err := vfs.ReadFile(s.in.FS, path)
+	if vfs.IsReadError(err) {
+		return nil, s.abortedDamaged(err)
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
@@ -110,7 +113,7 @@ func (s *Segment) AbortedFrom(offset int64, fn func(Aborted) bool) error {
 	if err == nil {
 		err = errors.Join(s.searchAborted(f, n, offset, fn), f.Close())
 	}
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) || vfs.IsReadError(err) {
 		return s.abortedDamaged(err)
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -111,7 +112,7 @@ func (s *Segment) timesOfHeaders() (times, error) {
 // timesOfHeaders does.
 func (s *Segment) timesOfIndex() (times, error) {
 	b, err := readTable(s.in.FS, s.path(TimeSuffix), timeEntrySize)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !vfs.IsReadError(err) {
 		return times{}, err
 	}
 	if len(b) == 0 || s.Size() == 0 {

@@ -24,6 +24,9 @@ type Checker struct {
 	open      *Hole // the hole that ends at pos, until a good batch shows its last offset
 	openKnown bool  // open is one of the segment's holes, and has not grown
 	blameNext bool  // the batch at pos contradicts the one before, and either may be wrong
+	openMixed bool  // open includes one of the segment's holes that is not Unreadable
+	bad       badBlocks
+	retried   *Hole // see Retry
 	// EpochsDiffer is set if a good batch has another leader epoch than an uncertain answer of Expect.Epoch.
 	EpochsDiffer bool
 
@@ -52,6 +55,9 @@ func (s *Segment) NewChecker() *Checker {
 // Seek makes a new Checker begin at a batch.
 func (c *Checker) Seek(at Found) { c.pos, c.next = at.Pos, at.Header.BaseOffset }
 
+// Retry makes a new Checker read one of the segment's Unreadable holes again. What is left of it is reported as not known.
+func (c *Checker) Retry(h Hole) { c.retried = &h }
+
 // Valid reports whether the segment is still the one that the Checker began with. Its findings are void otherwise.
 func (c *Checker) Valid() bool { return c.cuts == c.s.cuts.Load() && !c.s.Retired() }
 
@@ -79,9 +85,12 @@ func (c *Checker) Run(f io.ReaderAt, x Expect, v Visitor) (done bool, err error)
 	if cap(v.Buf) < record.HeaderSize {
 		v.Buf = make([]byte, min(ScanSize, max(record.HeaderSize, size-c.pos)))
 	}
-	c.x, c.w = x, window{f: f, size: size, buf: v.Buf[:0]}
+	c.x, c.w = x, window{f: filledReader{f, &c.bad}, size: size, buf: v.Buf[:0]}
 	defer func() { c.x, c.w = Expect{}, window{} }()
 	known := c.s.Holes()
+	if c.retried != nil {
+		known = slices.DeleteFunc(slices.Clone(known), func(h Hole) bool { return h == *c.retried })
+	}
 	for {
 		known = c.skipKnown(known)
 		if c.pos >= size {
@@ -108,6 +117,7 @@ func (c *Checker) skipKnown(known []Hole) []Hole {
 			c.open, c.openKnown = new(known[0]), true
 		}
 		c.pos, c.blameNext = max(c.pos, known[0].End), false
+		c.openMixed = c.openMixed || !known[0].Unreadable
 	}
 	return known
 }
@@ -166,7 +176,14 @@ func (c *Checker) closeHole(to int64, v *Visitor) error {
 	}
 	h := *c.open
 	h.To, h.End = max(h.From, to), c.pos
-	c.holes, c.open, c.next = append(c.holes, h), nil, h.To
+	if !c.openKnown && c.bad.overlaps(h.Pos, h.End) {
+		h.Unreadable, h.Cause = true, fmt.Sprintf("at position %d: the disk answers reads with an I/O error", h.Pos)
+	}
+	// In a compacted log, offsets that are known to be missing would pass for a gap once the bytes can be read.
+	if c.openMixed || c.lost(h.To) {
+		h.Unreadable = false
+	}
+	c.holes, c.open, c.next, c.openMixed = append(c.holes, h), nil, h.To, false
 	if v.Hole == nil {
 		return nil
 	}

@@ -141,15 +141,11 @@ func (s *Segment) walk(f vfs.File, pos, indexed int64, fn func(Found) bool) erro
 		if pos >= size {
 			break
 		}
-		if len(have) < record.HeaderSize {
-			n, err := f.ReadAt((*chunk)[:min(int64(chunkSize), size-pos)], pos)
-			if err != nil && !errors.Is(err, io.EOF) {
-				return err
-			}
-			have = (*chunk)[:n]
-		}
-		h, err := record.ParseHeader(have)
+		h, err := nextHeader(f, &have, (*chunk)[:min(int64(chunkSize), size-pos)], pos)
 		switch {
+		case errors.Is(err, ErrUnreadable):
+		case err != nil && !errors.Is(err, record.ErrCorrupt):
+			return err
 		case indexed >= 0 && (err != nil || h.LastOffset() > indexed): // mutant: trust-index
 			return errEntry
 		case err != nil:
@@ -179,6 +175,18 @@ func (s *Segment) walk(f vfs.File, pos, indexed int64, fn func(Found) bool) erro
 		return nil
 	}
 	return s.checkEnd(last, next, size)
+}
+
+// nextHeader parses the header at pos. have is what was read from there on; if that is too little, it is read into buf.
+func nextHeader(f vfs.File, have *[]byte, buf []byte, pos int64) (record.Header, error) {
+	if len(*have) < record.HeaderSize {
+		n, err := readAt(f, buf, pos)
+		if err != nil && !errors.Is(err, io.EOF) && (n < record.HeaderSize || !errors.Is(err, ErrUnreadable)) {
+			return record.Header{}, err
+		}
+		*have = buf[:n]
+	}
+	return record.ParseHeader(*have)
 }
 
 // floor returns the last index entry that is not above an offset. Its position is 0 if there is none.
@@ -259,7 +267,8 @@ func (s *Segment) floorTime(ms int64) (e timeEntry, err error) {
 // begins at the start of the segment.
 func (s *Segment) withIndexes(fn func(offsets, times table) error) error {
 	err := s.useIndexes(fn)
-	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) { // a file has shrunk or gone since its entries were counted
+	// A file may have shrunk or gone since its entries were counted.
+	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) || vfs.IsReadError(err) {
 		s.SuspectIndex()
 		return fn(fileTable{}, fileTable{})
 	}
@@ -322,7 +331,10 @@ func (s *Segment) ReadBatch(at Found, buf []byte) (record.Batch, error) {
 		return nil, err
 	}
 	defer s.log.release()
-	n, err = f.ReadAt(buf, at.Pos)
+	n, err = readAt(f, buf, at.Pos)
+	if errors.Is(err, ErrUnreadable) {
+		return nil, s.corrupt(at.Pos, err)
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%s at position %d: %w", s.log.path(), at.Pos, err)
 	}
@@ -383,7 +395,10 @@ func (r *Slice) ReadAll() ([]byte, error) {
 		return nil, nil
 	}
 	b := make([]byte, r.n)
-	_, err := r.f.ReadAt(b, r.pos)
+	_, err := readAt(r.f, b, r.pos)
+	if errors.Is(err, ErrUnreadable) {
+		r.FindUnreadable()
+	}
 	return b, err
 }
 

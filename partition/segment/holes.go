@@ -19,6 +19,8 @@ type Hole struct {
 	// Pos and End are the positions of the bad bytes. They are equal if the bytes are gone.
 	Pos, End int64
 	Cause    string
+	// Unreadable is set if the only known fault is that the disk did not deliver some of the bytes. It may do so later.
+	Unreadable bool
 }
 
 // Expect is what the log knows about one of its segments.
@@ -197,14 +199,14 @@ func (s *Segment) MarkLost(end int64) error {
 	return f.Close()
 }
 
-// CopyBytes copies the bytes of a hole, as far as the file has them, to the start of another file.
+// CopyBytes copies the bytes of a hole, as far as they can be read, to the start of another file.
 func (s *Segment) CopyBytes(to io.WriterAt, h Hole) error {
 	f, err := s.log.acquire()
 	if err != nil {
 		return err
 	}
 	defer s.log.release()
-	_, err = io.Copy(io.NewOffsetWriter(to, 0), io.NewSectionReader(f, h.Pos, h.End-h.Pos))
+	_, err = io.Copy(io.NewOffsetWriter(to, 0), io.NewSectionReader(filledReader{f, new(badBlocks)}, h.Pos, h.End-h.Pos))
 	return err
 }
 

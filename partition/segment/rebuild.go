@@ -78,7 +78,7 @@ func (s *Segment) loadIndexes() (e *entries, err error) {
 		e.aborted, err = s.loadAborted()
 	}
 	var failed *fs.PathError
-	if err != nil && (!errors.As(err, &failed) || errors.Is(err, fs.ErrNotExist)) {
+	if err != nil && (!errors.As(err, &failed) || errors.Is(err, fs.ErrNotExist) || vfs.IsReadError(err)) {
 		err = errors.Join(ErrIndex, err)
 	}
 	return e, err

@@ -164,8 +164,12 @@ func (r *Reader) failed(pos int64, cause error) error {
 func (r *Reader) fill(buf []byte) ([]byte, error) {
 	buf = buf[:min(int64(cap(buf)), r.size-r.pos)]
 	n := copy(buf, r.ahead)
-	m, err := r.f.ReadAt(buf[n:], r.pos+int64(n))
-	if err != nil && !errors.Is(err, io.EOF) {
+	m, err := readAt(r.f, buf[n:], r.pos+int64(n))
+	if errors.Is(err, ErrUnreadable) {
+		if wholeBatches(buf[:n+m]) == 0 {
+			return nil, r.failed(r.pos, err)
+		}
+	} else if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%s at position %d: %w", r.s.log.path(), r.pos, err)
 	}
 	return buf[:n+m], nil

@@ -140,9 +140,10 @@ type FS struct {
 	base vfs.FS
 	mu   struct {
 		sync.Mutex
-		rules []*Installed
-		hook  func(Call) error
-		rand  *rand.Rand
+		rules    []*Installed
+		hook     func(Call) error
+		readHook func(Call) error
+		rand     *rand.Rand
 	}
 }
 
@@ -178,6 +179,13 @@ func (f *FS) SetHook(hook func(Call) error) {
 	f.mu.hook = hook
 }
 
+// SetReadHook sets the function called before every read; nil removes it. An error fails the read.
+func (f *FS) SetReadHook(hook func(Call) error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.mu.readHook = hook
+}
+
 // SetSerialHook is SetHook for a hook that counts or collects in plain variables: it runs for one operation at a time,
 // whichever goroutines use the files. It must not wait, and must not change files through f.
 func (f *FS) SetSerialHook(hook func(Call) error) {
@@ -192,9 +200,14 @@ func (f *FS) SetSerialHook(hook func(Call) error) {
 // try asks the hook and the rules. Partial is how many bytes of a failing write to let through.
 func (f *FS) try(c Call) (partial int, err error) {
 	f.mu.Lock()
-	hook := f.mu.hook
+	var hook func(Call) error
+	if c.Op&Mutating != 0 {
+		hook = f.mu.hook
+	} else if c.Op == OpRead {
+		hook = f.mu.readHook
+	}
 	f.mu.Unlock()
-	if hook != nil && c.Op&Mutating != 0 {
+	if hook != nil {
 		if err := hook(c); err != nil {
 			return 0, &fs.PathError{Op: c.Op.String(), Path: c.Path, Err: err}
 		}

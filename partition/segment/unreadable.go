@@ -1,0 +1,147 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/kbroker/kbroker/internal/vfs"
+)
+
+// An I/O error in a read changes nothing on the disk, so it is handled by how long it lasts and how much it covers:
+//
+//	it passes when the read is repeated    nothing happens
+//	a few blocks keep failing              they are a hole, marked Unreadable, which ends with a repair
+//	many blocks keep failing               the disk is failing: the caller gets the error of the file system
+
+// ErrUnreadable means that a read has failed at a block that the disk could not deliver. The rest of the log works.
+var ErrUnreadable = errors.New("a block cannot be read")
+
+const (
+	// blockSize is the unit in which the page cache reads, and so the least that a bad sector takes with it.
+	blockSize = 4 << 10
+	// blockAttempts is how often a block is read by itself after a larger read has failed.
+	blockAttempts = 2
+	// maxBadBlocks bounds the time that a check spends on a failing disk, where each attempt may take seconds.
+	maxBadBlocks = 64
+	// filler stands in for the bytes of a bad block. It makes a base offset negative, and does not look like a torn write.
+	filler = 0xa5
+)
+
+// readAt is f.ReadAt, but repeats a failed read block by block. With an ErrUnreadable, n is what lies before the bad block.
+func readAt(f io.ReaderAt, b []byte, pos int64) (n int, err error) {
+	if n, err = f.ReadAt(b, pos); !vfs.IsReadError(err) {
+		return n, err
+	}
+	for n = 0; n < len(b); {
+		m, err := readBlock(f, firstBlock(b[n:], pos+int64(n)), pos+int64(n))
+		if vfs.IsReadError(err) {
+			return n, fmt.Errorf("%w: %w", ErrUnreadable, err)
+		}
+		if n += m; err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// firstBlock cuts a buffer for the bytes from pos on at the end of their first block.
+func firstBlock(b []byte, pos int64) []byte { return b[:min(len(b), int(blockSize-pos%blockSize))] }
+
+func readBlock(f io.ReaderAt, b []byte, pos int64) (n int, err error) {
+	for range blockAttempts {
+		if n, err = f.ReadAt(b, pos); !vfs.IsReadError(err) {
+			break
+		}
+	}
+	return n, err
+}
+
+// badBlocks holds the numbers of the blocks of a file that could not be read. The zero value is empty.
+type badBlocks map[int64]bool
+
+// overlaps reports whether one of the blocks has a byte from pos up to end.
+func (bad badBlocks) overlaps(pos, end int64) bool {
+	for block := range bad {
+		if max(pos, block*blockSize) < min(end, (block+1)*blockSize) {
+			return true
+		}
+	}
+	return false
+}
+
+// filledReader reads a file with filler in the place of its bad blocks, so that checksums fail there as at any other damage.
+type filledReader struct {
+	f   io.ReaderAt
+	bad *badBlocks
+}
+
+// ReadAt implements io.ReaderAt.
+func (r filledReader) ReadAt(b []byte, pos int64) (n int, err error) {
+	for n < len(b) {
+		if !(*r.bad)[(pos+int64(n))/blockSize] {
+			m, err := readAt(r.f, b[n:], pos+int64(n))
+			if n += m; !errors.Is(err, ErrUnreadable) {
+				return n, err
+			}
+			if err := r.noteBad(pos + int64(n)); err != nil {
+				return n, err
+			}
+		}
+		block := firstBlock(b[n:], pos+int64(n))
+		for i := range block {
+			block[i] = filler
+		}
+		n += len(block)
+	}
+	return n, nil
+}
+
+// noteBad adds the block at a position. Beyond maxBadBlocks it returns the error of one more attempt to read it.
+func (r filledReader) noteBad(pos int64) error {
+	if len(*r.bad) >= maxBadBlocks {
+		if _, err := r.f.ReadAt(make([]byte, 1), pos); err != nil {
+			return fmt.Errorf("more than %d blocks cannot be read: %w", maxBadBlocks, err)
+		}
+	}
+	if *r.bad == nil {
+		*r.bad = badBlocks{}
+	}
+	(*r.bad)[pos/blockSize] = true
+	return nil
+}
+
+// ReadableAgain reports whether the bytes of an Unreadable hole can be read now, and are whole batches.
+func (s *Segment) ReadableAgain(h Hole) bool {
+	f, err := s.log.acquire()
+	if err != nil {
+		return false
+	}
+	defer s.log.release()
+	w := window{f: f, size: h.End, buf: make([]byte, 0, chunkSize)}
+	for pos := h.Pos; pos < h.End; {
+		batch, err := w.verify(pos)
+		if err != nil {
+			return false
+		}
+		pos += batch.Size()
+	}
+	return true
+}
+
+// FindUnreadable must follow an I/O error in a read from File. It records a hole if a block of the range keeps failing.
+func (r *Slice) FindUnreadable() {
+	if r.Len() == 0 {
+		return
+	}
+	buf := make([]byte, min(r.n, ScanSize))
+	for pos, end := r.pos, r.pos+int64(r.n); pos < end; pos += int64(len(buf)) {
+		n, err := readAt(r.f, buf[:min(int64(len(buf)), end-pos)], pos)
+		if errors.Is(err, ErrUnreadable) {
+			_ = r.file.s.corrupt(pos+int64(n), err) // the owner is told of the hole
+		}
+		if err != nil {
+			return
+		}
+	}
+}

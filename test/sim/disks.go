@@ -3,6 +3,8 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -105,7 +107,21 @@ type hoarder struct {
 	bulk model.TopicPartition
 }
 
+// removeStrays does now and then what kbroker health advises. Nothing else frees the logs of replaced replicas.
+func (w *world) removeStrays() {
+	for _, n := range w.nodes {
+		names, _ := vfs.ReadNames(n.data, logDir) // a new disk has no directory yet
+		for _, name := range names {
+			if strings.HasSuffix(name, "-stray") {
+				w.note(n, "loses %s to the operator: %v", name, n.data.RemoveAll(filepath.Join(logDir, name)))
+			}
+		}
+	}
+	w.schedule(nil, 3*time.Second, w.removeStrays)
+}
+
 func startHoarder(w *world) {
+	w.schedule(nil, 3*time.Second, w.removeStrays)
 	w.spawn("hoarder", func(c *client) {
 		h := hoarder{c, model.TopicPartition{Topic: "bulk"}}
 		c.createTopics(newTopic(h.bulk.Topic, 1, 3, plainTopic))

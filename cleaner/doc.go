@@ -36,8 +36,10 @@
 //	C4  A map that is too small for a log makes passes shorter, not wrong.
 //	C5  Memory is bounded by log.cleaner.dedupe.buffer.size and a few of the largest batches; a log that has little to map takes little.
 //	C6  What a pass leaves on the disk does not depend on how many goroutines work on it.
-//	C7  After Prune, no record below the last gap needs a tombstone or a marker that the gaps have hidden. Segments are replaced in
-//	    offset order, so an interrupted Prune never leaves a value without the tombstone that the log had for it.
+//	C7  After a Comparison, no record below the last gap needs a tombstone or a marker that the gaps have hidden. Segments are replaced in
+//	    offset order, so an interrupted one never leaves a value without the tombstone that the log had for it.
 //	C8  A pass ends before the first damaged segment, and before any transaction that runs into it. It fails if it meets damage that
 //	    was not known, so it never turns missing or misplaced records into a legitimate gap.
+//	C9  A Comparison removes a value only once it is saved outside the log, unless the log itself shows that it was superseded or aborted,
+//	    or it lies below the log start. It rewrites only the segments that change.
 package cleaner

@@ -244,8 +244,12 @@ const listOffsetsVersion = 7
 
 // listOffsets asks the leader for one end of each log.
 func (f *fetcher) listOffsets(ctx context.Context, parts []*followed, which int64) (map[Key]listed, error) {
+	return f.listOffsetsAs(ctx, f.m.o.NodeID, parts, which)
+}
+
+func (f *fetcher) listOffsetsAs(ctx context.Context, replica int32, parts []*followed, which int64) (map[Key]listed, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.Version, req.ReplicaID = listOffsetsVersion, f.m.o.NodeID
+	req.Version, req.ReplicaID = listOffsetsVersion, replica
 	out := map[Key]listed{}
 	byName := map[model.TopicPartition]Key{}
 	for _, p := range parts {

@@ -27,8 +27,8 @@
 //	F8  In a cluster that came from Apache Kafka, a log is marked durably before it skips a gap that coord.Trust does not allow. Until it is
 //	    verified (verify.go), its high watermark stays below the gap, and its requests stay below the leader's. So it serves nothing
 //	    unverified and does not join the ISR. The gap shows that it lacked committed records, so it was not electable before either.
-//	F9  A verification that is interrupted is undone by a truncation to its first gap. The next leader may still have the data whose
-//	    tombstone the former one had removed.
+//	F9  A verification outlasts elections and restarts, and stays with the replica that it began with (source.go). Without that replica
+//	    it is undone by a truncation to its first gap: another one may still have the data whose tombstone was skipped.
 //	F10 A partition that is behind gives way to other work only while it advances at least twice as fast as its leader.
 //	F11 A follower removes committed records, or accepts a gap in a topic that is not compacted, only after the leader has verified its
 //	    own log there (check.go).

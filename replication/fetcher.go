@@ -241,7 +241,7 @@ func (f *fetcher) add(p *followed) {
 // resume makes a partition active.
 func (f *fetcher) resume(p *followed) {
 	if p.index = -1; p.unverified() {
-		f.detach(p, (*verification).rewind)
+		f.detach(p, (*verification).resume)
 		return
 	}
 	p.index = len(f.active)
@@ -445,7 +445,7 @@ func (f *fetcher) handleError(p *followed, err error) {
 	case errors.Is(err, errNotFollowing):
 		f.drop(p) // its next assignment is on its way
 	case errors.Is(err, errGap):
-		f.detach(p, (*verification).verify)
+		f.detach(p, (*verification).begin)
 	case errors.Is(err, errLogBroken):
 		f.drop(p)
 		p.Replica.FetchFailed(err)

@@ -75,8 +75,7 @@ func (f *fetcher) detach(p *followed, job func(*verification, context.Context) e
 		case <-ctx.Done():
 			return
 		}
-		v := &verification{fetcher: &fetcher{m: f.m, peer: f.m.o.Peers.Peer(p.Leader), log: f.log}, p: &followed{Assignment: p.Assignment}}
-		defer v.peer.Close()
+		v := &verification{fetcher: &fetcher{m: f.m, log: f.log}, p: &followed{Assignment: p.Assignment}}
 		err := v.reserve(ctx, job)
 		f.submit([]change{{key: p.Key, returned: p, err: err}})
 	})

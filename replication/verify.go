@@ -1,138 +1,247 @@
 package replication
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/cleaner"
+	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
 const (
-	// keepUpInterval is how often a verification copies the leader's new records. Otherwise the leader would compact them first, and each
-	// verification would call for another.
+	// keepUpInterval is how often a verification copies the source's new records. Otherwise the source would compact them first, and each
+	// reading would call for another.
 	keepUpInterval = time.Second
 	reservePoll    = 100 * time.Millisecond
+	// saveBackoff is the pause after values could not be saved. That lasts until an operator has made room.
+	saveBackoff = 10 * time.Second
 )
 
-// verification brings one follower past the gaps in its leader's log (F8, F9). It implements cleaner.Leader.
+var (
+	errSourceLost = errors.New("the replica that it copies from cannot be read any more")
+	errNotStored  = errors.New("the verification waits for its disk")
+)
+
+// verification brings one follower past the gaps in its leader's log (F8, F9). It implements cleaner.Source.
 type verification struct {
 	*fetcher // has its own connection, and neither a session nor a loop
 	p        *followed
-	gaps     cleaner.Gaps
-	// leaderStart and committed are the leader's log start and high watermark, as last heard.
-	leaderStart, committed int64
-	keptUp                 time.Time
+	stored   Resumable
+	local    *partition.Partition // the reservation keeps it from moving
+	progress
+	// sourceStart is the source's log start, as last heard. Everything below committed is known to be committed.
+	sourceStart, committed int64
+	// heard is when the source last answered. accounted is the time up to which Worked and Waited are counted.
+	heard, keptUp, reported, accounted, storeDue time.Time
 }
 
 // reserve runs job once nothing else works on the log, if that is still unverified then.
 func (v *verification) reserve(ctx context.Context, job func(*verification, context.Context) error) error {
-	stored := v.p.Verifiable
-	for !stored.BeginRewrite() {
+	v.stored = resumable(v.p.Verifiable)
+	for !v.stored.BeginRewrite() {
 		if !v.m.loops.Sleep(ctx, reservePoll, nil) {
 			return ctx.Err()
 		}
 	}
-	defer stored.EndRewrite()
-	from, ok := stored.UnverifiedFrom()
+	defer v.stored.EndRewrite()
+	from, ok := v.stored.UnverifiedFrom()
 	if !ok || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	v.gaps = cleaner.Gaps{First: from, Last: from}
+	if err := v.p.withLog(func(l *partition.Partition) error { v.local = l; return nil }); err != nil {
+		return err
+	}
+	v.First, v.accounted = from, time.Now()
 	err := job(v, ctx)
-	return v.p.withLog(func(*partition.Partition) error { // it also notices a log that the job has broken
+	err = v.p.withLog(func(*partition.Partition) error { // it also notices a log that the job has broken
 		if err == nil {
-			stored.SetUnverifiedFrom(0, false)
+			v.stored.SetUnverifiedFrom(0, false)
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	if err := v.stored.SyncUnverified(); err != nil { // a mark without the state would undo the work
+		return err
+	}
+	return v.stored.StoreVerification(nil)
 }
 
-// rewind gives up an interrupted verification (F9). The records stay until the leader has answered, for they may be the last copy.
+// begin verifies a log that is about to skip its first gap. The leader becomes the source.
+func (v *verification) begin(ctx context.Context) error {
+	leader := coord.Replica{ID: v.p.Leader, Incarnation: v.stored.IncarnationOn(v.p.Leader)}
+	v.Verification = coord.Trust{Incarnation: v.p.Incarnation}.Verify(leader, v.p.LeaderEpoch, v.local.LastStableOffset(), v.First)
+	if err := errors.Join(v.store(), v.stored.SyncUnverified()); err != nil {
+		return err
+	}
+	v.log.Info("the leader has compacted offsets that this replica never saw; it joins the ISR once its log is verified",
+		zap.Stringer("partition", v.p.Name), zap.Int64("from", v.First))
+	return v.verify(ctx)
+}
+
+// resume goes on with an interrupted verification, or undoes it (F9).
+func (v *verification) resume(ctx context.Context) error {
+	if v.p.offset <= v.First { // no gap was skipped, and a stored state may be that of an earlier verification
+		return v.rewind(ctx)
+	}
+	data, err := v.stored.LoadVerification()
+	if err != nil {
+		return err
+	}
+	var stored progress
+	if err := stored.decode(data); err != nil || stored.First != v.First {
+		v.log.Warn("an interrupted verification cannot be resumed; the log is copied again from its first gap",
+			zap.Stringer("partition", v.p.Name), zap.Int64("from", v.First), zap.Error(err))
+		return v.rewind(ctx)
+	}
+	v.progress, v.storeDue = stored, time.Now().Add(storeInterval)
+	v.Resume(v.p.LeaderEpoch, v.p.offset)
+	v.log.Info("verification is resumed", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.Source.ID),
+		zap.Int64("log_end", v.p.offset), zap.Int64("compared_up_to", v.Next))
+	return v.verify(ctx)
+}
+
+// rewind truncates the log to its first gap. The records stay until the leader has answered, for they may be the last copy.
 func (v *verification) rewind(ctx context.Context) error {
+	v.peer = v.m.o.Peers.Peer(v.p.Leader)
+	defer v.peer.Close()
 	if _, err := v.listOffset(ctx, latest); err != nil {
 		return err
 	}
-	if err := v.change(func(l *partition.Partition, _ *LogChange) error { return l.Truncate(v.gaps.First) }); err != nil {
+	if err := v.change(func(l *partition.Partition, _ *LogChange) error { return l.Truncate(v.First) }); err != nil {
 		return err
 	}
 	v.m.o.Truncated()
 	return nil
 }
 
-// verify copies the leader's log up to its high watermark, and then removes what the leader no longer has.
+// verify runs the verification. After an error it stores the work for resume, or drops it if it cannot go on.
 func (v *verification) verify(ctx context.Context) error {
-	var log *partition.Partition // the reservation keeps it from moving
-	if err := errors.Join(v.p.Verifiable.SyncUnverified(), v.p.withLog(func(l *partition.Partition) error { log = l; return nil })); err != nil {
-		return err
+	v.peer = v.m.o.Peers.Peer(v.Source.ID)
+	defer v.peer.Close()
+	err := v.copyAndCompare(ctx)
+	switch {
+	case err == nil:
+		v.p.Replica.LogChanged(LogChange{FlushDue: true}) // the log may have been rolled
+		level := zap.InfoLevel
+		if v.ValuesSaved > 0 {
+			level = zap.WarnLevel
+		}
+		v.log.Log(level, "log was verified against the leader's", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.Source.ID),
+			zap.Int64("records_removed", v.RecordsRemoved), zap.Int64("values_saved", v.ValuesSaved), zap.Duration("took", v.Worked))
+		return nil
+	case ctx.Err() != nil || isInterruption(err):
+		return errors.Join(err, v.store())
 	}
-	v.log.Info("the leader has compacted offsets that this replica never saw; it joins the ISR once its log is verified",
-		zap.Stringer("partition", v.p.Name), zap.Int64("from", v.gaps.First))
-	start, removed := time.Now(), int64(0)
-	v.committed = v.gaps.First + 1 // only committed records are compacted
-	for verified := model.NoOffset; verified != v.gaps.Last; {
+	v.log.Warn("a verification cannot go on", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.Source.ID), zap.Error(err))
+	if !v.sourceLeads() {
+		err = errSourceLost // the leader need not check its log for the fault of another replica
+	}
+	return errors.Join(err, v.stored.StoreVerification(nil))
+}
+
+// isInterruption reports whether a verification can go on after an error.
+func isInterruption(err error) bool {
+	var refused *partition.RefusedError
+	var suspected *suspicion
+	if errors.Is(err, errSourceLost) || errors.As(err, &refused) || errors.As(err, &suspected) || errors.Is(err, kerr.CorruptMessage) {
+		return false
+	}
+	return errors.Is(err, errNotFollowing) || errors.Is(err, errLogBroken) || errors.Is(err, errNotStored) || vfs.IsPassing(err) ||
+		kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch)
+}
+
+// copyAndCompare copies the source's log up to its high watermark, and then removes what the source no longer has.
+func (v *verification) copyAndCompare(ctx context.Context) error {
+	v.committed = max(v.First+1, v.p.offset) // only committed records are compacted, and only those are copied
+	for more := true; more; more = v.NextReading() {
 		if err := v.copyPastGaps(ctx); err != nil {
 			return err
 		}
-		verified = v.gaps.Last
-		n, err := cleaner.Prune(ctx, log, v, v.gaps)
-		if err != nil {
-			return fmt.Errorf("verification against the leader's log: %w", err)
+		if err := v.Comparison.Read(ctx, v.local, v); err != nil {
+			return fmt.Errorf("verification against the log of broker %d: %w", v.Source.ID, err)
 		}
-		removed += n
 	}
-	if err := log.ReloadProducers(); err != nil {
+	if err := cleaner.CorrectAborted(ctx, v.local, v.First); err != nil {
 		return err
 	}
-	v.p.Replica.LogChanged(LogChange{FlushDue: true}) // Prune has rolled the log
-	v.log.Info("log was verified against the leader's", zap.Stringer("partition", v.p.Name), zap.Int64("records_removed", removed),
-		zap.Duration("took", time.Since(start)))
-	return nil
+	return v.local.ReloadProducers()
 }
 
 // copyPastGaps catches up until that finds no further gap.
 func (v *verification) copyPastGaps(ctx context.Context) error {
-	err := v.catchUp(ctx)
-	for last := model.NoOffset; err == nil && last != v.gaps.Last; {
-		last = v.gaps.Last
-		err = v.catchUp(ctx)
+	for end := model.NoOffset; end != v.GapsEnd; {
+		end = v.GapsEnd
+		if err := v.catchUp(ctx); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
-// catchUp copies up to the high watermark that is known now. The log's own high watermark stays (F8).
+// catchUp copies up to the source's present high watermark. The log's own high watermark stays (F8).
 func (v *verification) catchUp(ctx context.Context) error {
+	if v.p.offset >= v.committed && time.Since(v.heard) >= keepUpInterval { // learn the high watermark from below it
+		if _, err := v.fetchAt(ctx, v.committed-1, model.NoEpoch); err != nil {
+			return err
+		}
+	}
 	for target := v.committed; v.p.offset < target; {
-		a, err := v.fetchAt(ctx, v.p.offset)
-		if err != nil {
+		if err := v.copyOnce(ctx); err != nil {
 			return err
-		}
-		end := v.p.offset
-		if hasGap(a.RecordBatches, end) {
-			v.gaps.Last = end
-		}
-		err = v.change(func(l *partition.Partition, m *LogChange) error {
-			l.LimitGaps(a.HighWatermark)
-			return appendAnswer(l, v.p.LeaderEpoch, a, m)
-		})
-		if err != nil {
-			return err
-		}
-		if v.p.offset == end {
-			return fmt.Errorf("the leader's answer for offset %d holds no batch of its epoch", end)
 		}
 	}
 	v.keptUp = time.Now()
 	return nil
+}
+
+// copyOnce appends one answer. It leaves out what is not committed, because the next leader may lack that.
+func (v *verification) copyOnce(ctx context.Context) error {
+	end := v.p.offset
+	a, err := v.fetchAt(ctx, end, v.p.lastEpoch)
+	if err != nil {
+		return err
+	}
+	var next int64
+	a.RecordBatches, next = batchesBelow(a.RecordBatches, v.committed)
+	if hasGap(a.RecordBatches, end) && v.Skip(next) {
+		if err := v.store(); err != nil {
+			return err
+		}
+	}
+	err = v.change(func(l *partition.Partition, m *LogChange) error {
+		l.LimitGaps(v.committed)
+		return appendAnswer(l, v.p.LeaderEpoch, a, m)
+	})
+	if err == nil && v.p.offset == end {
+		return fmt.Errorf("the answer for offset %d holds no committed batch of this leader epoch: %w", end, kerr.OffsetNotAvailable)
+	}
+	return err
+}
+
+// batchesBelow cuts off the batches that begin at or after an offset, and returns where the others end. It keeps what it cannot parse,
+// for the append to refuse.
+func batchesBelow(batches []byte, offset int64) (kept []byte, end int64) {
+	for rest := batches; ; {
+		b, err := record.ParseBatch(rest)
+		if err != nil {
+			return batches, end
+		}
+		if b.BaseOffset() >= offset {
+			return batches[:len(batches)-len(rest)], end
+		}
+		rest, end = rest[len(b):], b.NextOffset()
+	}
 }
 
 // change runs fn on the log and tells the replica what has moved.
@@ -155,95 +264,56 @@ func (v *verification) KeepUp(ctx context.Context) error {
 	if time.Since(v.keptUp) < keepUpInterval {
 		return nil
 	}
-	if v.p.offset >= v.committed { // learn the high watermark from below it
-		if _, err := v.fetchAt(ctx, v.committed-1); err != nil {
-			return err
-		}
-	}
 	return v.catchUp(ctx)
 }
 
-// Read implements cleaner.Leader.
-func (v *verification) Read(ctx context.Context, from int64) ([]record.Batch, error) {
-	for from = max(from, v.leaderStart); from < v.gaps.Last; from = v.leaderStart {
-		a, err := v.fetchAt(ctx, from)
-		if err == nil {
-			v.p.Replica.LogChanged(LogChange{Bytes: len(a.RecordBatches)}) // for the throttle
-			return wholeBatches(bytes.Clone(a.RecordBatches), from)
-		}
-		if !errors.Is(err, kerr.OffsetOutOfRange) {
-			return nil, err
-		}
-		start, listErr := v.listOffset(ctx, earliest)
-		if listErr != nil || start <= from {
-			return nil, errors.Join(err, listErr)
-		}
-		v.leaderStart = start
-	}
-	return nil, nil
-}
-
-// wholeBatches returns the batches of an answer that end after an offset. There must be one: a missing batch makes the follower remove its
-// own.
-func wholeBatches(data []byte, from int64) (out []record.Batch, err error) {
-	for b, cut := record.ParseBatch(data); cut == nil; b, cut = record.ParseBatch(data) {
-		if err := b.VerifyCRC(); err != nil {
-			return nil, &suspicion{offset: b.BaseOffset(), cause: fmt.Errorf("the leader's batch at offset %d: %w", b.BaseOffset(), err)}
-		}
-		if data = data[len(b):]; b.NextOffset() > from {
-			out = append(out, b)
-		}
-	}
-	if len(out) == 0 {
-		return nil, fmt.Errorf("the leader's answer for offset %d holds no whole batch", from)
-	}
-	return out, nil
-}
-
-func (v *verification) listOffset(ctx context.Context, which int64) (int64, error) {
-	listed, err := v.listOffsets(ctx, []*followed{v.p}, which)
-	return listed[v.p.Key].offset, errors.Join(err, listed[v.p.Key].err)
-}
-
-// fetchAt returns records from an offset on, which must be below the leader's high watermark (F8). It outlasts throttles and lost
-// connections, because a verification that fails starts over.
-func (v *verification) fetchAt(ctx context.Context, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
-	for pause := time.Duration(0); v.m.loops.Sleep(ctx, pause, nil); {
-		if pause = min(v.p.Replica.ThrottleDelay(), maxPause); pause > 0 {
-			continue
-		}
-		a, err := v.fetchOnce(ctx, offset)
-		switch {
-		case err != nil:
-			if v.backoff == 0 && ctx.Err() == nil {
-				v.log.Warn("leader cannot be fetched from; a verification waits", zap.Stringer("partition", v.p.Name), zap.Error(err))
-			}
-		case a.ErrorCode != 0:
-			return nil, kerr.ErrorForCode(a.ErrorCode)
-		case len(a.RecordBatches) > 0:
-			v.backoff, v.leaderStart, v.committed = 0, a.LogStartOffset, max(v.committed, a.HighWatermark)
-			return a, nil
-		}
-		v.backoff = v.nextBackoff(v.backoff)
-		pause = v.backoff
-	}
-	return nil, ctx.Err()
-}
-
-func (v *verification) fetchOnce(ctx context.Context, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
-	c, req := v.m.o.Config(), v.request()
-	req.SessionEpoch, req.MinBytes = -1, 1 // no session
-	at := position{offset: offset, logStart: v.p.logStart, lastEpoch: model.NoEpoch}
-	v.addPartition(req, &followed{Assignment: v.p.Assignment, position: at}, c.FetchMaxBytes)
-	ctx, cancel := context.WithTimeout(ctx, c.SocketTimeout)
-	defer cancel()
-	resp, err := v.peer.Do(ctx, req)
+// SaveValues implements cleaner.Source.
+func (v *verification) SaveValues(ctx context.Context, batches []record.Batch) error {
+	path, err := v.stored.SaveValues(batches)
 	if err != nil {
-		return nil, err
+		v.log.Error("values that the leader does not have cannot be saved, so this replica keeps them and stays out of sync",
+			zap.Stringer("partition", v.p.Name), zap.Error(err))
+		v.m.loops.Sleep(ctx, saveBackoff, nil)
+		return fmt.Errorf("%w: %w", errNotStored, err)
 	}
-	r, ok := resp.(*kmsg.FetchResponse)
-	if !ok || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the answer is not about the partition")
+	values := 0
+	for _, b := range batches {
+		values += int(b.Count())
 	}
-	return &r.Topics[0].Partitions[0], kerr.ErrorForCode(r.ErrorCode)
+	// The fetcher's logger would drop lines.
+	v.m.o.Logger.Warn("values that the leader does not have are saved in a file and removed from this replica; "+
+		"they were deleted or aborted unless that leader is damaged", zap.Stringer("partition", v.p.Name),
+		zap.Int32("source", v.Source.ID), zap.Int("values", values), zap.String("file", path))
+	return nil
+}
+
+// account adds the time since its last call to Worked or Waited. It stores and reports the progress when that is due.
+func (v *verification) account(answered bool) error {
+	now := time.Now()
+	if answered {
+		v.Worked, v.Waited = v.Worked+v.Waited+now.Sub(v.accounted), 0 // a throttle on the leader looks like waiting
+	} else {
+		v.Waited += now.Sub(v.accounted)
+	}
+	v.accounted = now
+	if now.Sub(v.reported) >= keepUpInterval {
+		v.reported = now
+		v.stored.ReportComparison(v.BytesCompared, v.bytesLeft(v.local.Segments()), v.Due && !v.Coordinated)
+	}
+	if now.Before(v.storeDue) {
+		return nil
+	}
+	return v.store()
+}
+
+func (v *verification) store() error {
+	data, err := v.encode()
+	if err == nil {
+		err = v.stored.StoreVerification(data)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errNotStored, err)
+	}
+	v.storeDue = time.Now().Add(max(storeInterval, time.Duration(len(data)/storeRate)*time.Second))
+	return nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/logdir"
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/internal/vfs/faultfs"
@@ -36,6 +37,8 @@ type markedFollower struct {
 	follower
 	mark, durable atomic.Int64
 	rewriting     atomic.Bool
+	fs            vfs.FS
+	dir           *logdir.Dir // for saved values
 }
 
 func (*markedFollower) TrustedFrom() (int64, bool)      { return 0, false }
@@ -63,6 +66,12 @@ type hastyLeader struct {
 	// open lists the offsets of each open transaction, and aborted those of all aborted ones.
 	open    map[int64][]int64
 	aborted []int64
+	// The follower's assignment. This log is that of broker 1.
+	leader, epoch int32
+	incarnation   int64
+	peers         Peers
+	// sent counts the bytes of all batches but the last, which a follower also fetches to learn the high watermark.
+	sent atomic.Int64
 }
 
 func openTinyLog(t *testing.T, fs vfs.FS) *partition.Partition {
@@ -77,8 +86,11 @@ func openTinyLog(t *testing.T, fs vfs.FS) *partition.Partition {
 }
 
 func newHastyLeader(t *testing.T, followers vfs.FS) *hastyLeader {
-	return &hastyLeader{T: t, log: openTinyLog(t, memfs.New()), follower: &markedFollower{follower: follower{log: openTinyLog(t, followers)}},
-		before: func(int64) error { return nil }, sequences: map[int64]int32{}, open: map[int64][]int64{}}
+	l := &hastyLeader{T: t, log: openTinyLog(t, memfs.New()), follower: new(markedFollower).open(t, followers),
+		before: func(int64) error { return nil }, sequences: map[int64]int32{}, open: map[int64][]int64{},
+		leader: 1, incarnation: coord.KRaftIncarnation}
+	l.peers = l
+	return l
 }
 
 // write appends one batch. A lower-case letter is a key with a value, a capital its tombstone. Producer 0 has no transactions.
@@ -150,16 +162,20 @@ func (l *hastyLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 		p.RecordBatches, _ = read.Records.ReadAll()
 	}
 	read.Release()
+	if offset < l.log.LogEndOffset()-1 {
+		l.sent.Add(int64(len(p.RecordBatches)))
+	}
 	return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{TopicID: topicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}}}, nil
 }
 
 // replicate runs the follower until it is in sync, or for the given time.
 func (l *hastyLeader) replicate(limit time.Duration) {
 	cfg := config.Default()
-	f := New(Options{NodeID: 2, Epoch: func() int64 { return 5 }, Config: func() *config.Replication { return &cfg.Replication }, Peers: l,
+	f := New(Options{NodeID: 2, Epoch: func() int64 { return 5 }, Config: func() *config.Replication { return &cfg.Replication }, Peers: l.peers,
 		Logger: zap.NewNop(), Truncated: func() {}})
 	defer f.Close()
-	f.Change(nil, []Assignment{{Key: Key{Topic: topicID}, Leader: 1, Incarnation: coord.KRaftIncarnation, Replica: l.follower, Verifiable: l.follower}})
+	f.Change(nil, []Assignment{{Key: Key{Topic: topicID}, Leader: l.leader, LeaderEpoch: l.epoch, Incarnation: l.incarnation,
+		Replica: l.follower, Verifiable: l.follower}})
 	for start := time.Now(); time.Since(start) < limit && l.follower.log.HighWatermark() < l.log.LogEndOffset(); {
 		time.Sleep(time.Second + time.Microsecond)
 	}
@@ -246,10 +262,11 @@ func TestVerificationSurvivesACrashAtEveryFileOperation(t *testing.T) {
 			})
 			l.replicate(time.Hour)
 			if more = left != nil; more {
-				restarted.log, l.follower = openTinyLog(t, left), restarted
+				l.follower = restarted.open(t, left)
 			}
 			l.requireSameData()
 			require.Equal(t, map[string]int64{"z": 1, "c": 4, "s": 5, "f": 10, "g": 11}, l.committed(l.follower.log), "operation %d", at)
+			require.Equal(t, "kp", l.savedKeys(), "operation %d", at)
 		})
 	}
 }

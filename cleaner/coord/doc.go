@@ -35,13 +35,15 @@
 // Rules 3 (progress is durable before it is reported), 7 (a log that moves to another directory is not cleaned meanwhile) and 8 (nothing
 // above the high watermark is cleaned) are kept by the owner; the exploration has their switches too.
 //
-// In a cluster that came from Apache Kafka, further rules apply (gaps.go; their switches are in takeover_test.go):
+// In a cluster that came from Apache Kafka, further rules apply (gaps.go and verification.go; their switches are in takeover_test.go):
 //
 //	M1  A follower that skips a gap verifies its log before it joins the ISR: it removes the data that the leader no longer has.
-//	M2  A verification that a restart or a new leader epoch interrupts is undone, back to its first gap.
+//	M2  A verification copies from and compares with one replica, its source, whoever leads meanwhile. It resumes after a restart.
 //	M3  A verification keeps tombstones. Those of a transaction with an unknown outcome go in a second reading.
 //	M4  M1 ends for a replica once it has been in sync under kbroker's controllers.
 //	M5  The limits count only as far as the replica has compacted itself.
 //	M6  Transactional bits stay under KRaft.
 //	M7  An unverified log is not compacted, and is served only up to its first gap.
+//	M8  A verification whose source is gone, or has another log than it had, is undone back to its first gap.
+//	M9  A replica that was added under kbroker's controllers compares only what it had before the first gap, while the leader epoch lasts.
 package coord

@@ -144,8 +144,12 @@ func playTakeover(seed uint64, off takeoverRule) error {
 	w.mix()
 	w.plain, w.unclean = w.r.IntN(4) == 0, w.r.IntN(8) == 0
 	w.beginTakeover(off)
-	w.commitSome()
-	openings[w.r.IntN(len(openings))](w)
+	if seed < interruptedSeeds {
+		w.commitSome()
+		openings[w.r.IntN(len(openings))](w)
+	} else {
+		w.interrupt()
+	}
 	w.eachReplica(w.learn)
 	var urn []*event
 	for i := range takeoverEvents {
@@ -167,6 +171,7 @@ func playTakeover(seed uint64, off takeoverRule) error {
 func TestNoFaultIsFoundInATakeover(t *testing.T) {
 	for seed := range *takeovers {
 		require.NoError(t, playTakeover(seed, allRules), "seed %d", seed)
+		require.NoError(t, playTakeover(interruptedSeeds+seed, allRules), "seed interruptedSeeds + %d", seed)
 	}
 }
 
@@ -179,15 +184,20 @@ func TestEveryRuleOfATakeoverMatters(t *testing.T) {
 	}{
 		{"M1 a gap is verified", verifyGaps, 44},
 		{"M1 also in a kbroker's log", verifyKbrokersGaps, 598},
-		{"M1 also one met during a verification", verifyAgain, 282},
-		{"M2 an interrupted verification is undone", rewind, 1070},
-		{"M3 tombstones stay", keepTombstones, 1539},
+		{"M1 also one met during a verification", verifyAgain, 352},
+		{"M2 a verification keeps its source", keepSource, interruptedSeeds + 128},
+		{"M2 a further gap is stored before it is skipped", storeBeforeGap, 940},
+		{"M3 tombstones stay", keepTombstones, 1695},
 		{"M3 undecided ones go", dropUndecided, 111},
-		{"M3 but only in a second reading", dropUndecidedLater, 22133},
+		{"M3 but only in a second reading", dropUndecidedLater, interruptedSeeds + 52},
 		{"M4 the handover alone makes no gap harmless", distrustUntilInSync, 6716},
 		{"M5 limits count up to the own progress", distrustLimits, 12981},
 		{"M6 transactional bits stay under KRaft", keepBits, 13095},
 		{"M7 an unverified log is not served", holdHighWatermark, 168},
+		{"M8 a source with another log is given up", noticeOtherLog, interruptedSeeds + 8},
+		{"M8 also one that has diverged", checkLineage, interruptedSeeds + 16},
+		{"M9 the copied part is read under KRaft", readAllUnderKRaft, 352},
+		{"M9 and after an election", readAllAfterElection, interruptedSeeds + 11},
 	} {
 		err := playTakeover(c.seed, c.off)
 		for last := c.seed + 100**takeovers; err == nil && c.seed < last; err = playTakeover(c.seed, c.off) {

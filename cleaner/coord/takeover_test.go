@@ -19,7 +19,12 @@ const (
 	verifyGaps
 	verifyKbrokersGaps
 	verifyAgain
-	rewind
+	keepSource
+	storeBeforeGap
+	noticeOtherLog
+	checkLineage
+	readAllUnderKRaft
+	readAllAfterElection
 	keepTombstones
 	dropUndecidedLater
 	dropUndecided
@@ -39,15 +44,12 @@ type takeover struct {
 type migrant struct {
 	kafka, underKRaft bool
 	trust             Trust
-	// unverified and firstGap are durable. reading is nil once the verification is interrupted.
+	// unverified and stored are durable. running is nil once the verification is interrupted.
 	unverified bool
-	firstGap   int64
-	reading    *reading
-}
-
-type reading struct {
-	lastGap, below, at int64
-	undecided, doomed  []int64
+	stored     Verification
+	running    *Verification
+	// sourceLosses is the source's count of losses when the verification began. Only the model knows it.
+	sourceLosses int
 }
 
 func (w *world) underKRaft() bool { return w.takeover != nil && !w.handedOver }
@@ -97,9 +99,7 @@ func (w *world) learnTakeover(n *node) {
 		n.m.DistrustLimits()
 	}
 	if n.epoch != w.epoch {
-		if n.trust.OneLeader = false; w.off != rewind {
-			n.reading = nil
-		}
+		n.trust.OneLeader, n.running = false, nil
 	}
 	n.underKRaft, n.trust.Incarnation = !w.handedOver, n.incarnation
 	if w.handedOver && !n.trust.Known && (slices.Contains(w.isr, n.id) || w.off == distrustUntilInSync) {
@@ -127,24 +127,20 @@ func (w *world) interceptFetch(n, l *node) bool {
 	case n.kafka && gap && slices.ContainsFunc(w.truth[n.end():e.off], func(missed entry) bool { return missed.kind != put }):
 		// This is Kafka's own fault. The replica is mended at once, so that every fault found is kbroker's.
 		n.log, n.hist, n.moving = slices.Clone(l.log), slices.Clone(l.hist), false
+		n.losses++
 	case n.kafka:
 		own := slices.DeleteFunc(slices.Clone(n.log), func(o entry) bool { return o.pid != e.pid })
 		if e.pid > 0 && e.kind < commit && !e.txn && len(own) > 0 && own[len(own)-1].txn {
 			w.fault = fmt.Errorf("broker %d, Apache Kafka, refuses a plain batch inside a transaction and stops following", n.id)
 		}
 		return false
-	case n.unverified && slices.Contains(w.isr, n.id):
-		w.fault = errors.New("a verification changes a replica that may be elected")
-	case n.unverified && n.reading == nil:
-		w.cut(n, min(n.firstGap, n.end()))
-		n.unverified = false
-	case n.unverified:
-		w.checkServed(n, l)
-		w.verify(n, l)
 	case !gap || n.trust.MaySkip(n.end()) || w.off == verifyGaps || w.off == verifyKbrokersGaps && !l.kafka:
 		return false
 	default:
-		n.unverified, n.firstGap, n.moving, n.reading = true, n.end(), false, &reading{lastGap: n.end(), below: n.end()}
+		_, stable := outcomes(n.log)
+		n.stored = n.trust.Verify(Replica{l.id, l.incarnation}, n.epoch, min(stable, n.hw), n.end())
+		n.stored.Coordinated = n.stored.Coordinated || w.off == readAllUnderKRaft
+		n.unverified, n.moving, n.running, n.sourceLosses = true, false, nil, l.losses
 		n.copyNext(l)
 	}
 	n.save()
@@ -156,6 +152,9 @@ func (w *world) checkServed(n, l *node) {
 	if w.off == holdHighWatermark {
 		n.hw = min(n.end(), l.hw)
 	}
+	if n.hw > l.end() || !slices.Equal(n.hist[:n.hw], l.hist[:n.hw]) {
+		return // an unclean election has given these offsets to other records, and the next ordinary fetch truncates them
+	}
 	served := slices.DeleteFunc(slices.Clone(n.log), func(e entry) bool { return e.off >= n.hw })
 	aborted, stable := outcomes(served)
 	want, _ := outcomes(w.truth)
@@ -164,44 +163,110 @@ func (w *world) checkServed(n, l *node) {
 	}
 }
 
-// verify copies one more record, or compares one.
+// awaitsReading reports whether a replica has lost records and is in the middle of being read by a verification that began before.
+// The model does not clean it then. This is the one assumption about time: Apache Kafka keeps a tombstone for delete.retention.ms
+// after the value is gone, so a reading that is shorter than that sees the tombstone and notices the other log (M8).
+func (w *world) awaitsReading(source *node) bool {
+	return slices.ContainsFunc(w.nodes[:], func(n *node) bool {
+		begun := n.stored.Next > 0 || n.running != nil && n.running.Next > 0
+		return n.unverified && n.stored.Source.ID == source.id && n.sourceLosses != source.losses && begun
+	})
+}
+
+func (n *node) storeVerification() {
+	n.stored = *n.running
+	n.stored.Undecided = slices.Clone(n.stored.Undecided)
+}
+
+func (w *world) resumeVerification(n, l *node) {
+	v := n.stored
+	v.Undecided = slices.Clone(v.Undecided)
+	if w.off == readAllAfterElection {
+		v.Epoch = n.epoch
+	}
+	if w.off == keepSource {
+		v.Source = Replica{l.id, l.incarnation}
+		n.sourceLosses = l.losses
+	}
+	v.Resume(n.epoch, n.end())
+	n.running = &v
+}
+
+// verify takes one step of a verification, which is undone if its source cannot help any more.
 func (w *world) verify(n, l *node) {
-	v := n.reading
-	e, more := n.next(v.at)
+	defer n.save()
+	if slices.Contains(w.isr, n.id) {
+		w.fault = errors.New("a verification changes a replica that may be elected")
+	}
+	if n.running == nil {
+		w.resumeVerification(n, l)
+	}
+	w.checkServed(n, l)
+	source := w.nodes[n.running.Source.ID]
+	now, assigned := w.replica(source.id)
+	usable := assigned && now == n.running.Source && n.end() > n.running.First
+	if usable && source.up && source.epoch == n.epoch && (source == l || source.hw >= n.end()) {
+		usable = w.verifyNext(n, source)
+	} else if w.r.IntN(8) == 0 { // the wait for the source has ended
+		usable = false
+	}
 	switch {
-	case n.end() < l.hw && w.r.IntN(2) == 0:
-		if theirs, _ := l.next(n.end()); theirs.off > n.end() && w.off != verifyAgain {
-			v.lastGap = n.end()
-		}
-		n.copyNext(l)
-	case more && e.off < v.below:
-		v.at = e.off + 1
-		w.prune(n, l, e)
-	case len(v.undecided) > 0 && v.doomed == nil:
-		v.at, v.doomed = 0, v.undecided
-	case v.below != v.lastGap:
-		*v = reading{lastGap: v.lastGap, below: v.lastGap}
-	default:
-		n.unverified, n.reading = false, nil
+	case !usable:
+		w.cut(n, min(n.stored.First, n.end()))
+		n.unverified, n.running = false, nil
+	case n.unverified && w.r.IntN(2) == 0:
+		n.storeVerification()
 	}
 }
 
-func (w *world) prune(n, l *node, e entry) {
+// verifyNext copies one more record, or compares one offset. It returns false if the source has another log than it had.
+func (w *world) verifyNext(n, source *node) bool {
+	v := n.running
+	switch {
+	case n.end() < source.hw && w.r.IntN(2) == 0:
+		if !slices.Equal(n.hist, source.hist[:n.end()]) && w.off != checkLineage {
+			return false
+		}
+		if theirs, _ := source.next(n.end()); theirs.off > n.end() && w.off != verifyAgain {
+			if v.Skip(min(theirs.off+1, source.end())) && w.off != storeBeforeGap {
+				n.storeVerification()
+			}
+		}
+		n.copyNext(source)
+	case v.Next < v.Below:
+		own, _ := n.next(v.Next)
+		theirs, _ := source.next(v.Next)
+		at := min(own.off, theirs.off, v.Below)
+		v.Next = at + 1
+		if at == v.Below || at >= source.end() {
+			return at == v.Below
+		}
+		if own.off > at {
+			return !v.Copied(at) || w.off == noticeOtherLog
+		}
+		w.prune(n, source, own)
+	case !v.NextReading():
+		n.unverified, n.running = false, nil
+	}
+	return true
+}
+
+func (w *world) prune(n, source *node, e entry) {
 	if e.kind >= commit {
 		return
 	}
-	var leaders Copy
-	if theirs, ok := l.next(e.off); ok && theirs.off == e.off {
-		leaders = Copy{Records: true, Transactional: theirs.txn}
+	var sources Copy
+	if theirs, ok := source.next(e.off); ok && theirs.off == e.off {
+		sources = Copy{Records: true, Transactional: theirs.txn}
 	}
-	i, v := slices.Index(n.log, e), n.reading
-	switch verdict := Judge(e.txn, leaders); {
+	i := slices.Index(n.log, e)
+	switch verdict, doomed := n.running.Judge(e.off, e.txn, sources); {
 	case verdict == Committed:
 		n.log[i].txn = false
-	case leaders.Records:
-	case e.kind == put, slices.Contains(v.doomed, e.off), w.off == keepTombstones, verdict == Undecided && w.off == dropUndecidedLater:
+	case sources.Records:
+	case e.kind == put, doomed, w.off == keepTombstones, verdict == Undecided && w.off == dropUndecidedLater:
 		n.log = slices.Delete(n.log, i, i+1)
 	case verdict == Undecided && w.off != dropUndecided:
-		v.undecided = append(v.undecided, e.off)
+		n.running.Postpone(e.off)
 	}
 }

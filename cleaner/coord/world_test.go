@@ -47,6 +47,7 @@ type node struct {
 	synced int64
 	lazy   bool // nothing is durable before somebody asks for it
 	lives  int64
+	losses int // how often records were cut off or the log was replaced
 	// moving is set while the log moves to another directory of the broker. copy then holds the records below copied.
 	moving bool
 	copy   []entry
@@ -137,6 +138,9 @@ func (w *world) life() int64 {
 }
 
 func (w *world) boot(n *node) {
+	if len(n.disk.hist) < len(n.hist) {
+		n.losses++
+	}
 	n.log, n.hist, n.synced = slices.Clone(n.disk.log), slices.Clone(n.disk.hist), int64(len(n.disk.hist))
 	n.m = New(n.disk.progress, n.disk.limits, n.end())
 	n.m.without = w.without
@@ -156,12 +160,13 @@ func (w *world) replica(id int32) (Replica, bool) {
 func (w *world) learn(n *node) {
 	me, mine := w.replica(n.id)
 	if !mine {
-		n.epoch, n.leading, n.reading = w.epoch, false, nil
+		n.epoch, n.leading, n.running = w.epoch, false, nil
 		return
 	}
 	if me.Incarnation != n.incarnation {
 		if w.without&ruleIncarnation == 0 { // a log of an earlier life is discarded
 			n.log, n.hist, n.synced, n.moving, n.migrant = nil, nil, 0, false, migrant{}
+			n.losses++
 			n.m = New(Progress{}, Limits{}, 0)
 			n.m.without = w.without
 		}
@@ -241,11 +246,15 @@ func (w *world) fetch(n *node) {
 	if me, _ := w.replica(n.id); me.Incarnation != n.incarnation && w.without&ruleIncarnation == 0 {
 		return // the leader refuses a life that is over
 	}
+	if n.unverified {
+		w.verify(n, l)
+		return
+	}
 	agree := 0
 	for agree < len(n.hist) && agree < len(l.hist) && n.hist[agree] == l.hist[agree] {
 		agree++
 	}
-	if agree < len(n.hist) {
+	if last := len(n.hist) - 1; agree < len(n.hist) && (last >= len(l.hist) || n.hist[last] != l.hist[last]) { // epochs check only the end
 		w.cut(n, int64(agree))
 		return
 	}
@@ -272,6 +281,7 @@ func (n *node) copyNext(l *node) {
 }
 
 func (w *world) cut(n *node, to int64) {
+	n.losses++
 	n.hist = n.hist[:to]
 	n.log = slices.DeleteFunc(n.log, func(e entry) bool { return e.off >= to })
 	n.copy = slices.DeleteFunc(n.copy, func(e entry) bool { return e.off >= to })
@@ -320,7 +330,7 @@ func outcomes(log []entry) (aborted map[int64]bool, firstOpen int64) {
 
 // clean compacts a node's log up to a random offset. Every delete horizon has passed: only the limits hold anything back.
 func (w *world) clean(n *node) {
-	if n.moving && !w.hasty || n.unverified {
+	if n.moving && !w.hasty || n.unverified || w.awaitsReading(n) {
 		return
 	}
 	known := n.log

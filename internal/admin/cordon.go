@@ -66,7 +66,7 @@ func (c *Client) FindCordoned(ctx context.Context, cluster *Cluster) {
 			running = append(running, b.ID)
 		}
 	}
-	for id, dirs := range c.describeDirs(ctx, running) {
+	for id, dirs := range c.describeDirs(ctx, running, nil) {
 		isOpen := func(d kmsg.DescribeLogDirsResponseDir) bool { return !d.IsCordoned }
 		cluster.Broker(id).Cordoned = len(dirs) > 0 && !slices.ContainsFunc(dirs, isOpen)
 	}

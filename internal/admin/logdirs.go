@@ -72,7 +72,7 @@ func (c *Client) CountStrays(ctx context.Context, dirs []LogDir) {
 	for _, d := range dirs {
 		brokers = append(brokers, d.Broker)
 	}
-	described := c.describeDirs(ctx, slices.Compact(brokers))
+	described := c.describeDirs(ctx, slices.Compact(brokers), nil)
 	for i := range dirs {
 		d := &dirs[i]
 		for _, answer := range described[d.Broker] {
@@ -83,16 +83,20 @@ func (c *Client) CountStrays(ctx context.Context, dirs []LogDir) {
 	}
 }
 
-// describeDirs returns the directories of some brokers without their replicas. It leaves out brokers that do not tell.
-func (c *Client) describeDirs(ctx context.Context, brokers []int32) map[int32][]kmsg.DescribeLogDirsResponseDir {
+// describeDirs returns the directories of some brokers with the replicas of some partitions. It leaves out brokers that do not tell.
+func (c *Client) describeDirs(ctx context.Context, brokers []int32, of kadm.TopicsSet) map[int32][]kmsg.DescribeLogDirsResponseDir {
 	ctx, cancel := halfOfDeadline(ctx)
 	defer cancel()
 	described := map[int32][]kmsg.DescribeLogDirsResponseDir{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
+	topics := []kmsg.DescribeLogDirsRequestTopic{} // nil would list all replicas
+	for _, t := range of.Sorted() {
+		topics = append(topics, kmsg.DescribeLogDirsRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
 	for _, id := range brokers {
 		wg.Go(func() {
-			req := kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}} // nil would list all replicas
+			req := kmsg.DescribeLogDirsRequest{Topics: topics}
 			if resp, err := req.RequestWith(ctx, c.Kgo.Broker(int(id))); err == nil {
 				mu.Lock()
 				defer mu.Unlock()

@@ -103,7 +103,9 @@ func (c *Client) Propose(ctx context.Context, g Goal) (*Proposal, error) {
 			return nil, NoSuchBroker(id)
 		}
 	}
-	return s.propose(&g), nil
+	p := s.propose(&g)
+	c.expectComparisons(ctx, p.Moves)
+	return p, nil
 }
 
 // NoSuchBroker is the error for an id that the cluster does not know.
@@ -268,6 +270,7 @@ func (c *Client) ProposeAssignments(ctx context.Context, wanted []balancer.Move)
 			out.Leaderless = append(out.Leaderless, w.Key())
 		}
 	}
+	c.expectComparisons(ctx, out.Moves)
 	return out, nil
 }
 

@@ -19,6 +19,9 @@ type Reassignment struct {
 	// Bytes is what the new replicas have to copy in all, and CopiedBytes is what they have.
 	Bytes       int64 `json:"bytes"`
 	CopiedBytes int64 `json:"copiedBytes"`
+	// CompareBytes is what they have to read a second time to verify their copies, and ComparedBytes is what they have read of that.
+	CompareBytes  int64 `json:"compareBytes,omitempty"`
+	ComparedBytes int64 `json:"comparedBytes,omitempty"`
 }
 
 // Key returns the partition.
@@ -44,6 +47,7 @@ func (c *Client) Reassignments(ctx context.Context) ([]Reassignment, error) {
 			m.CopiedBytes += sizes[m.Key()][id]
 		}
 	}
+	c.addComparisons(ctx, moving, sizes)
 	return moving, nil
 }
 

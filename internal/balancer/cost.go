@@ -12,6 +12,8 @@ type Cost struct {
 	Replicas      int   `json:"replicasToCopy"`
 	Bytes         int64 `json:"bytesToCopy"`
 	LeaderChanges int   `json:"leaderChanges"`
+	// CompareBytes may be read a second time; see Move.ReadTwice.
+	CompareBytes int64 `json:"bytesToCompare,omitempty"`
 	// Seconds is the least time that the throttle allows. It is -1 if producers write faster than that.
 	Seconds int64 `json:"seconds"`
 }
@@ -36,8 +38,13 @@ func CostOf(moves []Move, throttle int64) (c Cost) {
 		for _, id := range added {
 			c.Replicas++
 			c.Bytes += m.Bytes
+			sent := m.Bytes
+			if slices.Contains(m.ReadTwice, id) {
+				c.CompareBytes += m.Bytes
+				sent += m.Bytes
+			}
 			for _, l := range []link{leader, {id, false}} {
-				bytesOn[l] += m.Bytes
+				bytesOn[l] += sent
 				rateOn[l] += m.Rate
 			}
 		}

@@ -74,6 +74,8 @@ type Move struct {
 	Bytes     int64   `json:"bytes"`          // of one replica
 	Rate      int64   `json:"bytesPerSecond"` // written to the partition
 	Reason    string  `json:"reason,omitempty"`
+	// ReadTwice are the added brokers that may read the log a second time, to verify their copy.
+	ReadTwice []int32 `json:"readTwice,omitempty"`
 }
 
 // Key returns the partition.
@@ -111,7 +113,8 @@ func Plan(c Cluster, o Options) (moves []Move, stuck []model.TopicPartition) {
 			to[i] = b.ID
 		}
 		if !slices.Equal(to, p.Replicas) {
-			moves = append(moves, Move{p.Topic, p.TopicPartition.Partition, p.Replicas, to, p.Bytes, p.Rate, p.reason})
+			moves = append(moves, Move{Topic: p.Topic, Partition: p.TopicPartition.Partition, From: p.Replicas, To: to,
+				Bytes: p.Bytes, Rate: p.Rate, Reason: p.reason})
 		}
 	}
 	slices.SortFunc(moves, func(a, b Move) int { return a.Key().Compare(b.Key()) })

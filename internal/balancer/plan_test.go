@@ -188,9 +188,13 @@ func TestCostFollowsTheBusiestBroker(t *testing.T) {
 		{From: []int32{2}, To: []int32{2, 3}, Bytes: 400, Rate: 10},
 		{From: []int32{1, 2}, To: []int32{2, 1}, Bytes: 9000, Rate: 9000},
 	}
-	require.Equal(t, Cost{2, 1000, 2, 10}, CostOf(moves, 120))
-	require.Equal(t, Cost{2, 1000, 2, -1}, CostOf(moves, 20))
-	require.Equal(t, Cost{2, 1000, 2, 0}, CostOf(moves, 0))
+	require.Equal(t, Cost{2, 1000, 2, 0, 10}, CostOf(moves, 120))
+	require.Equal(t, Cost{2, 1000, 2, 0, -1}, CostOf(moves, 20))
+	require.Equal(t, Cost{2, 1000, 2, 0, 0}, CostOf(moves, 0))
+	for i := range moves {
+		moves[i].ReadTwice = moves[i].Added()
+	}
+	require.Equal(t, Cost{2, 1000, 2, 1000, 20}, CostOf(moves, 120))
 }
 
 func BenchmarkPlan(b *testing.B) {

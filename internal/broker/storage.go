@@ -16,7 +16,11 @@ import (
 
 // LogDirs implements DataPlane.
 func (b *Broker) LogDirs(filter func(model.TopicPartition) bool) []logstore.DirInfo {
-	return b.store.Describe(filter)
+	dirs, img := b.store.Describe(filter), b.newest.Load()
+	for i := range dirs {
+		dirs[i].VerifiesCopies = img != nil && img.UnderKRaft()
+	}
+	return dirs
 }
 
 // MoveReplica starts to move a replica to another log directory, or cancels its move if it is already there. For a replica that this

@@ -10,11 +10,13 @@ import (
 	"github.com/kbroker/kbroker/replication"
 )
 
-// verifiableLog implements replication.Verifiable.
+// verifiableLog implements replication.Resumable.
 type verifiableLog struct {
 	*logstore.Log
 	r *replica
 }
+
+var _ replication.Resumable = verifiableLog{}
 
 // verifiable returns nil unless Apache Kafka may have compacted a log of this cluster.
 func (r *replica) verifiable() replication.Verifiable {
@@ -28,6 +30,14 @@ func (r *replica) verifiable() replication.Verifiable {
 func (l verifiableLog) TrustedFrom() (offset int64, ok bool) {
 	offset, ok = l.Log.TrustedFrom()
 	return offset, ok && !l.r.b.newest.Load().UnderKRaft()
+}
+
+// IncarnationOn implements replication.Resumable.
+func (l verifiableLog) IncarnationOn(broker int32) int64 {
+	if p := l.r.b.newest.Load().Partition(l.r.tp); p != nil {
+		return p.Incarnation(broker)
+	}
+	return 0
 }
 
 // EndRewrite lets compaction resume.

@@ -117,7 +117,11 @@ func formatWrites(before, after int64) string {
 }
 
 func (m *mover) formatCost(moves int, c balancer.Cost) string {
-	text := fmt.Sprintf("%s: %s with %s to copy, %s", plural(moves, "move"), plural(c.Replicas, "replica"), formatSize(c.Bytes), plural(c.LeaderChanges, "leader change"))
+	work := formatSize(c.Bytes) + " to copy"
+	if c.CompareBytes > 0 {
+		work += fmt.Sprintf(" and %s to compare", formatSize(c.CompareBytes))
+	}
+	text := fmt.Sprintf("%s: %s with %s, %s", plural(moves, "move"), plural(c.Replicas, "replica"), work, plural(c.LeaderChanges, "leader change"))
 	switch {
 	case moves == 0:
 		return "no moves"
@@ -174,11 +178,15 @@ func (r *remote) awaitMoves(ctx context.Context, moves []balancer.Move) error {
 	defer cl.Close()
 	last, ended := "", false
 	err = r.adminClient(cl).AwaitMoves(ctx, moves, r.timeout, func(left []admin.Reassignment) {
-		var missing int64
+		var missing, uncompared int64
 		for _, m := range left {
 			missing += m.Bytes - m.CopiedBytes
+			uncompared += m.CompareBytes - m.ComparedBytes
 		}
 		line := fmt.Sprintf("%d of %s done, %s left to copy", len(moves)-len(left), plural(len(moves), "move"), formatSize(missing))
+		if uncompared > 0 {
+			line += fmt.Sprintf(" and %s to compare", formatSize(uncompared))
+		}
 		if ended = len(left) == 0; !ended && line != last {
 			r.warnf("%s", line)
 		}

@@ -9,6 +9,8 @@ import (
 	"text/tabwriter"
 	"time"
 	"unicode"
+
+	"github.com/kbroker/kbroker/internal/recordjson"
 )
 
 // writeJSON writes one indented value.
@@ -110,10 +112,7 @@ func say(w io.Writer, format string, a ...any) error {
 	return nil
 }
 
-// timeForm is RFC 3339 with the milliseconds that records carry.
-const timeForm = "2006-01-02T15:04:05.000Z07:00"
-
-func formatTime(t time.Time) string { return t.UTC().Format(timeForm) }
+func formatTime(t time.Time) string { return t.UTC().Format(recordjson.TimeLayout) }
 
 // plural writes a number with its noun.
 func plural(n int, noun string) string {

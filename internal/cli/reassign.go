@@ -99,7 +99,11 @@ func (o Options) reassignStatus() *cobra.Command {
 			}
 			tab := newTable(r.Out, "PARTITION", "TARGET", "ADDING", "REMOVING", "COPIED", "OF", "PROGRESS")
 			for _, m := range moving {
-				tab.row(m.Key(), m.Target, m.Adding, m.Removing, formatSize(m.CopiedBytes), formatSize(m.Bytes), fmt.Sprint(100*m.CopiedBytes/max(1, m.Bytes), "%"))
+				progress := fmt.Sprint(100*(m.CopiedBytes+m.ComparedBytes)/max(1, m.Bytes+m.CompareBytes), "%")
+				if left := m.CompareBytes - m.ComparedBytes; left > 0 {
+					progress += fmt.Sprintf(", %s left to compare", formatSize(left))
+				}
+				tab.row(m.Key(), m.Target, m.Adding, m.Removing, formatSize(m.CopiedBytes), formatSize(m.Bytes), progress)
 			}
 			return tab.flush()
 		})

@@ -2,51 +2,19 @@ package cli
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"strconv"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/recordjson"
 )
-
-// jsonRecord is one line of consume --format json. Bytes that are not UTF-8 go into the Base64 field instead of the text
-// field.
-type jsonRecord struct {
-	Topic     string       `json:"topic"`
-	Partition int32        `json:"partition"`
-	Offset    int64        `json:"offset"`
-	Timestamp string       `json:"timestamp"`
-	Key       *string      `json:"key"`
-	KeyBase64 []byte       `json:"keyBase64,omitempty"`
-	Value     *string      `json:"value"`
-	ValBase64 []byte       `json:"valueBase64,omitempty"`
-	Headers   []jsonHeader `json:"headers,omitempty"`
-}
-
-type jsonHeader struct {
-	Key       string  `json:"key"`
-	Value     *string `json:"value"`
-	ValBase64 []byte  `json:"valueBase64,omitempty"`
-}
-
-// asText returns valid UTF-8 as text and anything else as bytes. Both are nil for null.
-func asText(b []byte) (*string, []byte) {
-	switch {
-	case b == nil:
-		return nil, nil
-	case utf8.Valid(b):
-		s := string(b)
-		return &s, nil
-	}
-	return nil, b
-}
 
 func writeRecord(w *bufio.Writer, format string, rec *kgo.Record) error {
 	var err error
 	switch format {
 	case "json":
-		err = writeRecordJSON(w, rec)
+		err = recordjson.Write(w, rec)
 	case "text":
 		_, err = w.Write(appendRecordText(nil, rec))
 	default:
@@ -58,20 +26,6 @@ func writeRecord(w *bufio.Writer, format string, rec *kgo.Record) error {
 		return fmt.Errorf("output: %w", err)
 	}
 	return nil
-}
-
-func writeRecordJSON(w *bufio.Writer, rec *kgo.Record) error {
-	j := jsonRecord{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset, Timestamp: formatTime(rec.Timestamp)}
-	j.Key, j.KeyBase64 = asText(rec.Key)
-	j.Value, j.ValBase64 = asText(rec.Value)
-	for _, h := range rec.Headers {
-		jh := jsonHeader{Key: h.Key}
-		jh.Value, jh.ValBase64 = asText(h.Value)
-		j.Headers = append(j.Headers, jh)
-	}
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	return enc.Encode(j)
 }
 
 // appendRecordText writes topic-partition@offset, time, key, value and headers on one line.

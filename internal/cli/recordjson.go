@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// jsonInput is a jsonRecord as produce reads it. Raw fields tell null from absent, and admit any JSON as a key or value.
+// jsonInput is a recordjson.Record as produce reads it. Raw fields tell null from absent, and admit any JSON as a key or value.
 type jsonInput struct {
 	Topic     string          `json:"topic"`  // ignored
 	Offset    int64           `json:"offset"` // ignored

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/recordjson"
 )
 
 func TestLinesBecomeRecordsAndRecordsLines(t *testing.T) {
@@ -42,10 +43,10 @@ func TestKeysNullsAndHeaders(t *testing.T) {
 	require.Zero(t, r.code, r.err)
 	require.JSONEq(t, `{"topic":"users","records":3,"bytes":6}`, r.out)
 
-	var got []jsonRecord
+	var got []recordjson.Record
 	lines := strings.Split(strings.TrimSpace(s.ok("consume", "users", "--from-beginning", "--count", "3", "--format", "json")), "\n")
 	for _, line := range lines {
-		var rec jsonRecord
+		var rec recordjson.Record
 		require.NoError(t, json.Unmarshal([]byte(line), &rec))
 		got = append(got, rec)
 	}

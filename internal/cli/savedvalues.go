@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/recordjson"
 	"github.com/kbroker/kbroker/internal/vfs"
 )
 
@@ -38,7 +39,7 @@ func (s *savedValues) add(rec *kgo.Record) (err error) {
 		s.out = bufio.NewWriter(s.file)
 	}
 	s.count++
-	return writeRecordJSON(s.out, rec)
+	return recordjson.Write(s.out, rec)
 }
 
 // close makes the file durable, because it is about to be the only copy.

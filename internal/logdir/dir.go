@@ -37,6 +37,7 @@ type Dir struct {
 
 	offline atomic.Pointer[error]
 	strays  strayCount
+	saved   savedValues
 
 	space     space
 	ballast   ballast
@@ -47,7 +48,7 @@ func newDir(fsys vfs.FS, path string, lock io.Closer) *Dir {
 	d := &Dir{base: fsys, path: path, lock: lock}
 	d.fs = dirFS{fsys, d}
 	d.space.init()
-	d.strays.added = loop.NewHint()
+	d.strays.added, d.saved.added = loop.NewHint(), loop.NewHint()
 	return d
 }
 

@@ -51,11 +51,14 @@ func (d *Dir) marked(s State) {
 }
 
 // CountStrays keeps Strays up to date until ctx ends. Without strays it does nothing after a first listing.
-func (d *Dir) CountStrays(ctx context.Context) {
+func (d *Dir) CountStrays(ctx context.Context) { d.count(ctx, &d.strays, d.findStrays) }
+
+// count keeps the total of some entries of the directory that only an operator removes. find adds their sizes.
+func (d *Dir) count(ctx context.Context, c *strayCount, find func(sizes map[string]int64) error) {
 	sizes := map[string]int64{} // by name
 	for listed := false; d.Err() == nil; {
 		if !listed {
-			listed = d.findStrays(sizes) == nil
+			listed = find(sizes) == nil
 		}
 		maps.DeleteFunc(sizes, func(name string, _ int64) bool {
 			_, err := d.fs.Stat(filepath.Join(d.path, name))
@@ -68,7 +71,7 @@ func (d *Dir) CountStrays(ctx context.Context) {
 		}
 		slices.SortFunc(total.Partitions, model.TopicPartition.Compare)
 		total.Partitions = slices.Compact(total.Partitions)
-		d.strays.total.Store(&total)
+		c.total.Store(&total)
 		var again <-chan time.Time
 		if len(sizes) > 0 || !listed {
 			again = time.After(strayInterval)
@@ -76,12 +79,12 @@ func (d *Dir) CountStrays(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-d.strays.added:
+		case <-c.added:
 			listed = false
 		case <-again:
 		}
 	}
-	d.strays.total.Store(nil)
+	c.total.Store(nil)
 }
 
 // findStrays adds the strays that sizes lacks. Their contents do not change, so each is measured once.

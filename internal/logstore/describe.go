@@ -18,6 +18,8 @@ type DirInfo struct {
 	Strays   logdir.Strays
 	// TotalBytes and UsableBytes describe the volume, and are -1 if unknown. Nothing is usable in a full directory.
 	TotalBytes, UsableBytes int64
+	// VerifiesCopies is set by the broker while its new replicas of compacted topics read their source twice.
+	VerifiesCopies bool
 }
 
 // ReplicaInfo describes one log in a directory.
@@ -27,6 +29,8 @@ type ReplicaInfo struct {
 	Size, OffsetLag int64
 	// Future marks the copy of a move.
 	Future bool
+	// Comparison is nil unless the log awaits the end of a verification.
+	Comparison *Comparison
 }
 
 // Describe lists all directories with the logs that filter accepts. A nil filter accepts all.
@@ -44,7 +48,8 @@ func (s *Store) Describe(filter func(model.TopicPartition) bool) []DirInfo {
 		}
 		for _, l := range s.openLogsIn(d) {
 			if wanted(l) {
-				info.Replicas = append(info.Replicas, ReplicaInfo{TopicPartition: l.name, Size: l.Partition().Size()})
+				info.Replicas = append(info.Replicas, ReplicaInfo{TopicPartition: l.name, Size: l.Partition().Size(),
+					Comparison: l.describeComparison()})
 			}
 		}
 		for _, m := range moves {

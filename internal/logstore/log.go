@@ -39,6 +39,8 @@ type Log struct {
 	trustedFrom, unverifiedFrom optionalOffset
 	// unverifiedChanges counts the changes of unverifiedFrom, and unverifiedSaved those that are durable.
 	unverifiedChanges, unverifiedSaved atomic.Uint32
+	// comparison is nil unless a verification has reported its progress.
+	comparison atomic.Pointer[Comparison]
 
 	compacted    atomic.Int64
 	savedStart   atomic.Int64 // the log start that the last checkpoint made durable

@@ -20,6 +20,7 @@ func (n *Node) startBackground(ctx context.Context) {
 		n.startBalancer(ctx)
 		n.watchBrokers(ctx)
 		n.watchStrays(ctx)
+		n.watchSavedValues(ctx)
 	}
 }
 

@@ -23,6 +23,9 @@ const tmpSuffix = ".tmp"
 // this suffix, the releases that do not know it remove it when they open the log. DropPlan removes it after Apache Kafka.
 const ManifestFile = "manifest" + tmpSuffix
 
+// VerificationFile holds the state of an interrupted verification. Earlier releases remove it, as they do the ManifestFile.
+const VerificationFile = "verification" + tmpSuffix
+
 // Log is a sequence of segments. Readers may run concurrently with two writers: one appends to the active segment and
 // calls Roll, the other changes the older segments. Any goroutine may call Sync.
 type Log struct {
@@ -122,7 +125,7 @@ func (l *Log) removeLeftovers(files []string) (found, error) {
 	for _, name := range files {
 		switch ext := filepath.Ext(name); ext {
 		case segment.DeletedSuffix, segment.CleanedSuffix, tmpSuffix:
-			if name == ManifestFile {
+			if name == ManifestFile || name == VerificationFile {
 				continue
 			}
 			if _, ok := ParseSummary(name); ok {

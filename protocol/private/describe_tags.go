@@ -11,6 +11,8 @@ const (
 	cordonedTag = 0x6b65
 	// straysTag counts the stray partition directories of a log directory in a DescribeLogDirs response (key 35).
 	straysTag = 0x6b65
+	// comparisonTag tells of verifications in a DescribeLogDirs response, on directories and on partitions.
+	comparisonTag = 0x6b66
 )
 
 // SetCordoned marks a broker as cordoned.
@@ -32,4 +34,26 @@ func SetStrays(d *kmsg.DescribeLogDirsResponseDir, count int, bytes int64) {
 func Strays(d *kmsg.DescribeLogDirsResponseDir) (count int, bytes int64) {
 	r := tagReader(&d.UnknownTags, straysTag)
 	return int(r.Int32()), r.Int64()
+}
+
+// SetVerifiesCopies marks a directory whose new replicas of compacted topics read their source twice.
+func SetVerifiesCopies(d *kmsg.DescribeLogDirsResponseDir) {
+	d.UnknownTags.Set(comparisonTag, []byte{1})
+}
+
+// VerifiesCopies reports whether SetVerifiesCopies has marked a directory.
+func VerifiesCopies(d *kmsg.DescribeLogDirsResponseDir) bool {
+	return tagReader(&d.UnknownTags, comparisonTag).Bool()
+}
+
+// SetComparison adds the bytes that a replica's verification has compared and has left. growing means that what the replica has yet to
+// copy must be compared too.
+func SetComparison(p *kmsg.DescribeLogDirsResponseDirTopicPartition, done, left int64, growing bool) {
+	p.UnknownTags.Set(comparisonTag, kbin.AppendBool(kbin.AppendInt64(kbin.AppendInt64(nil, done), left), growing))
+}
+
+// Comparison returns what SetComparison has added, or zeros.
+func Comparison(p *kmsg.DescribeLogDirsResponseDirTopicPartition) (done, left int64, growing bool) {
+	r := tagReader(&p.UnknownTags, comparisonTag)
+	return r.Int64(), r.Int64(), r.Bool()
 }

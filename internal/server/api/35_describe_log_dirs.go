@@ -38,6 +38,9 @@ func (s *Service) describeLogDirs(_ context.Context, r *Request, q *kmsg.Describ
 		rd.TotalBytes, rd.UsableBytes, rd.IsCordoned = dir.TotalBytes, dir.UsableBytes, dir.Cordoned
 		rd.Topics = logDirTopics(dir.Replicas)
 		private.SetStrays(&rd, dir.Strays.Count, dir.Strays.Bytes)
+		if dir.VerifiesCopies {
+			private.SetVerifiesCopies(&rd)
+		}
 		resp.Dirs = append(resp.Dirs, rd)
 	}
 	return resp
@@ -76,6 +79,9 @@ func logDirTopics(replicas []logstore.ReplicaInfo) []kmsg.DescribeLogDirsRespons
 		}
 		p := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
 		p.Partition, p.Size, p.OffsetLag, p.IsFuture = rep.Partition, rep.Size, rep.OffsetLag, rep.Future
+		if c := rep.Comparison; c != nil {
+			private.SetComparison(&p, c.Done, c.Left, c.Growing)
+		}
 		last := &topics[len(topics)-1]
 		last.Partitions = append(last.Partitions, p)
 	}

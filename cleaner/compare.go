@@ -1,0 +1,258 @@
+package cleaner
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// Source is the replica that a Comparison reads, and the place for the values that it lacks.
+type Source interface {
+	Leader
+	// LogStart returns the source's log start, as last heard.
+	LogStart() int64
+	// SaveValues makes the records of some batches durable outside the log.
+	SaveValues(ctx context.Context, batches []record.Batch) error
+}
+
+// ErrOtherLog means that the source of a Comparison has records that it lacked when the follower copied from it (M8).
+var ErrOtherLog = errors.New("the log of the source has been replaced")
+
+// Comparison removes the data from a follower's log that its source no longer has (C7). It works in steps:
+//
+//	compare: list the changes ---> search: which values are superseded ---> save the other values (C9) ---> prune: rewrite segments
+//
+// Only the first step needs the source, and only the last changes the log. The fields say how far it has come. They may be stored after
+// any error and during any call of the Source, and a comparison goes on from any stored state.
+type Comparison struct {
+	coord.Verification
+	// Changes are the batches that are yet to be rewritten, and Removals the offsets of the records that they lose. Both ascend.
+	Changes  []Change
+	Removals []int64
+	// Unsaved are those of the removed records that may be the newest value of their key, in offset order.
+	Unsaved []Value
+	// Searched is the offset up to which later records of those keys have been looked for. It is 0 until the search begins.
+	Searched int64
+	// The totals of all readings. BytesCompared counts the follower's log.
+	BytesCompared, RecordsRemoved, ValuesSaved int64
+}
+
+// Change is what happens to the data batch at a base offset, beside the loss of records.
+type Change struct {
+	Base                     int64
+	Drop, ClearTransactional bool
+}
+
+func compareChange(c Change, base int64) int { return cmp.Compare(c.Base, base) }
+
+// maxChanges bounds the batches and the records that wait for their removal, at less than 100 bytes each. More take more rounds.
+const maxChanges = 1 << 20
+
+// errEnough ends a scan early.
+var errEnough = errors.New("no further batch is needed")
+
+// reading is one call of Comparison.Read.
+type reading struct {
+	*Comparison
+	editing
+	source Source
+
+	ahead []record.Batch // read from the source and not compared yet
+	// unread is the offset from which the source has not been read.
+	unread int64
+	theirs *worker
+	shared []int64 // of the records in the source's copy of a batch
+}
+
+// Read completes the present reading, if there is one. Only source.KeepUp may append meanwhile, and no pass may run.
+func (c *Comparison) Read(ctx context.Context, l FollowerLog, source Source) error {
+	r := &reading{Comparison: c, editing: newEditing(l, source.KeepUp), source: source, unread: c.Next, theirs: newWorker()}
+	defer r.close()
+	for c.Next < c.Below || len(c.Changes) > 0 {
+		for _, step := range []func(context.Context) error{r.compare, r.search, r.save, r.prune} {
+			if err := step(ctx); err != nil {
+				return err
+			}
+		}
+		c.Searched = 0
+	}
+	return nil
+}
+
+// scan passes the follower's batches from an offset on to visit, until that returns errEnough or another error.
+func (r *reading) scan(ctx context.Context, from int64, visit func(record.Batch) error) error {
+	segs, unchecked := r.log.Segments(), 0
+	for _, s := range segs[firstReaching(segs, from):] {
+		first, ok, err := s.Find(from)
+		if ok {
+			_, err = s.Scan(first.Pos, nil, func(b record.Batch, _ int64) error {
+				if unchecked += len(b); unchecked >= pieceBytes {
+					unchecked = 0
+					if err := r.Throttle(ctx, 0); err != nil {
+						return err
+					}
+				}
+				return visit(b)
+			})
+		}
+		if errors.Is(err, errEnough) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compare lists changes until the reading ends or the list is full.
+func (r *reading) compare(ctx context.Context) (err error) {
+	full := func() bool { return max(len(r.Changes), len(r.Removals)) >= maxChanges }
+	if r.Searched > 0 || r.Next >= r.Below {
+		return nil
+	}
+	if r.txns, err = loadAborted(r.log.Segments()); err != nil {
+		return err
+	}
+	err = r.scan(ctx, r.Next, func(b record.Batch) error {
+		if b.BaseOffset() >= r.Below || full() {
+			return errEnough
+		}
+		theirs, err := r.sourcesCopy(ctx, b.BaseOffset())
+		if err == nil && !bytes.Equal(theirs, b) {
+			err = r.judge(b, theirs)
+		}
+		if err == nil {
+			r.Next, r.BytesCompared = b.NextOffset(), r.BytesCompared+int64(len(b))
+		}
+		return err
+	})
+	if err != nil || full() {
+		return err
+	}
+	if _, err := r.sourcesCopy(ctx, r.Below); err != nil { // it may have records behind the follower's last one
+		return err
+	}
+	r.Next = max(r.Next, r.Below)
+	return nil
+}
+
+// sourcesCopy returns the source's batch with that base offset, which compaction preserves, or nil. Offsets must ascend. The source's
+// batches in between are those that the follower lacks.
+func (r *reading) sourcesCopy(ctx context.Context, base int64) (record.Batch, error) {
+	for {
+		if len(r.ahead) == 0 {
+			if err := r.readAhead(ctx, base); err != nil {
+				return nil, err
+			}
+		}
+		if len(r.ahead) == 0 || r.ahead[0].BaseOffset() > base {
+			return nil, nil
+		}
+		b := r.ahead[0]
+		r.ahead = r.ahead[1:]
+		if b.BaseOffset() == base {
+			return b, nil
+		}
+		if b.Count() > 0 && r.Copied(b.BaseOffset()) {
+			return nil, fmt.Errorf("%w: it has offset %d again", ErrOtherLog, b.BaseOffset())
+		}
+	}
+}
+
+// readAhead reads on, towards the batch at a base offset. Before the first gap it skips what the follower has compacted itself.
+func (r *reading) readAhead(ctx context.Context, base int64) (err error) {
+	from := max(r.unread, min(base, r.First))
+	if from >= r.Below {
+		return nil
+	}
+	if err := r.Throttle(ctx, 0); err != nil {
+		return err
+	}
+	if r.ahead, err = r.source.Read(ctx, from); err != nil {
+		return err
+	}
+	r.unread = r.Below
+	if n := len(r.ahead); n > 0 {
+		r.unread = r.ahead[n-1].NextOffset()
+	}
+	return nil
+}
+
+// judge lists what happens to a batch that differs from the source's copy, which may be nil. An empty batch stays where the source has
+// one, for the producer's sequence.
+func (r *reading) judge(b, theirs record.Batch) error {
+	state, err := r.listRecords(theirs)
+	if err != nil {
+		return err
+	}
+	verdict, doomed := r.Judge(b.BaseOffset(), b.IsTransactional(), state)
+	removed, values, shared, err := r.selectRecords(b, doomed)
+	switch {
+	case err != nil:
+		return err
+	case shared < len(r.shared) && r.Copied(b.BaseOffset()):
+		return fmt.Errorf("%w: it has more records in the batch at offset %d", ErrOtherLog, b.BaseOffset())
+	case b.IsControl():
+		return nil
+	}
+	emptied := len(removed) == int(b.Count())
+	settles := verdict == coord.Committed || verdict == coord.Undecided && emptied
+	if verdict == coord.Undecided && !emptied {
+		r.Postpone(b.BaseOffset())
+	}
+	if len(removed) > 0 || settles {
+		r.Changes = append(r.Changes, Change{Base: b.BaseOffset(), Drop: emptied && theirs == nil, ClearTransactional: settles})
+		r.Removals = append(r.Removals, removed...)
+	}
+	if !r.knownAborted(b) {
+		r.Unsaved = append(r.Unsaved, values...)
+	}
+	return nil
+}
+
+// selectRecords returns the offsets of the records that a batch loses, and the values among them that the source has not given up to
+// retention. shared counts the records that are in r.shared too.
+func (r *reading) selectRecords(b record.Batch, doomed bool) (removed []int64, values []Value, shared int, err error) {
+	if b.Count() == 0 {
+		return nil, nil, 0, nil
+	}
+	start := max(r.source.LogStart(), r.log.LogStartOffset())
+	err = r.own.records.Scan(b, func(records []record.Outline) {
+		for i := range records {
+			rec := &records[i]
+			if _, ok := slices.BinarySearch(r.shared, rec.Offset); ok {
+				shared++
+				continue
+			}
+			if doomed || !rec.Tombstone {
+				removed = append(removed, rec.Offset)
+			}
+			if !rec.Tombstone && rec.Offset >= start {
+				values = append(values, Value{Offset: rec.Offset, Key: digestOf(rec.Key)})
+			}
+		}
+	})
+	return removed, values, shared, err
+}
+
+// listRecords sets r.shared to those of the source's batch, which may be nil.
+func (r *reading) listRecords(b record.Batch) (c coord.Copy, err error) {
+	if r.shared = r.shared[:0]; b == nil {
+		return c, nil
+	}
+	if c = (coord.Copy{Records: b.Count() > 0, Transactional: b.IsTransactional()}); c.Records {
+		err = r.theirs.records.Scan(b, func(records []record.Outline) {
+			for i := range records {
+				r.shared = append(r.shared, records[i].Offset)
+			}
+		})
+	}
+	return c, err
+}

@@ -1,0 +1,150 @@
+package replication
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// A verification reads its source as a follower while that leads. Otherwise it reads as a consumer, which Apache Kafka's followers
+// serve too, up to their high watermark (KIP-392). Only a debug consumer may ask them for offsets.
+const (
+	consumerID      = -1
+	debugConsumerID = -2
+)
+
+func (v *verification) sourceLeads() bool { return v.Source.ID == v.p.Leader }
+
+// LogStart implements cleaner.Source.
+func (v *verification) LogStart() int64 { return v.sourceStart }
+
+// Read implements cleaner.Leader.
+func (v *verification) Read(ctx context.Context, from int64) ([]record.Batch, error) {
+	for from = max(from, v.sourceStart); from < v.Below; from = v.sourceStart {
+		a, err := v.fetchAt(ctx, from, model.NoEpoch)
+		if err == nil {
+			v.p.Replica.LogChanged(LogChange{Bytes: len(a.RecordBatches)}) // for the throttle
+			return wholeBatches(bytes.Clone(a.RecordBatches), from)
+		}
+		if !errors.Is(err, kerr.OffsetOutOfRange) {
+			return nil, err
+		}
+		start, listErr := v.listOffset(ctx, earliest)
+		if listErr != nil {
+			return nil, fmt.Errorf("%w: the log start is not known: %w", kerr.OffsetNotAvailable, listErr)
+		}
+		if start <= from {
+			return nil, err
+		}
+		v.sourceStart = start
+	}
+	return nil, nil
+}
+
+// wholeBatches returns the batches of an answer that end after an offset. There must be one: a missing batch makes the follower remove its
+// own.
+func wholeBatches(data []byte, from int64) (out []record.Batch, err error) {
+	for b, cut := record.ParseBatch(data); cut == nil; b, cut = record.ParseBatch(data) {
+		if err := b.VerifyCRC(); err != nil {
+			return nil, &suspicion{offset: b.BaseOffset(), cause: fmt.Errorf("the leader's batch at offset %d: %w", b.BaseOffset(), err)}
+		}
+		if data = data[len(b):]; b.NextOffset() > from {
+			out = append(out, b)
+		}
+	}
+	if len(out) == 0 {
+		return nil, fmt.Errorf("the leader's answer for offset %d holds no whole batch", from)
+	}
+	return out, nil
+}
+
+// listOffset asks the source for its log start, or the leader for its log end.
+func (v *verification) listOffset(ctx context.Context, which int64) (int64, error) {
+	replica := v.m.o.NodeID
+	if which == earliest && !v.sourceLeads() {
+		replica = debugConsumerID
+	}
+	listed, err := v.listOffsetsAs(ctx, replica, []*followed{v.p}, which)
+	return listed[v.p.Key].offset, errors.Join(err, listed[v.p.Key].err)
+}
+
+// fetchAt returns the source's records from an offset on, which must be committed (F8). The source must have lastEpoch up to that
+// offset, unless it is model.NoEpoch. fetchAt outlasts throttles, lost connections and restarts of the source.
+func (v *verification) fetchAt(ctx context.Context, offset int64, lastEpoch int32) (*kmsg.FetchResponseTopicPartition, error) {
+	for pause := time.Duration(0); v.m.loops.Sleep(ctx, pause, nil); {
+		if pause = min(v.p.Replica.ThrottleDelay(), maxPause); pause > 0 {
+			continue
+		}
+		if v.stored.IncarnationOn(v.Source.ID) != v.Source.Incarnation {
+			return nil, fmt.Errorf("%w: it was removed or is copied anew", errSourceLost)
+		}
+		a, err := v.fetchOnce(ctx, offset, lastEpoch)
+		if err == nil {
+			err = kerr.ErrorForCode(a.ErrorCode)
+			if final := v.refusal(a); final != nil {
+				return nil, final
+			}
+		}
+		answered := err == nil && len(a.RecordBatches) > 0
+		if err := v.account(answered); err != nil {
+			return nil, err
+		}
+		switch {
+		case answered:
+			v.backoff, v.sourceStart, v.committed = 0, a.LogStartOffset, max(v.committed, a.HighWatermark)
+			v.heard = time.Now()
+			return a, nil
+		case !v.sourceLeads() && v.outwaited():
+			return nil, errors.Join(fmt.Errorf("%w: it has sent nothing for %v", errSourceLost, v.Waited.Round(time.Second)), err)
+		case err != nil && v.backoff == 0 && ctx.Err() == nil:
+			v.log.Warn("the source of a verification cannot be fetched from; the verification waits", zap.Stringer("partition", v.p.Name),
+				zap.Int32("source", v.Source.ID), zap.Error(err))
+		}
+		v.backoff = v.nextBackoff(v.backoff)
+		pause = v.backoff
+	}
+	return nil, ctx.Err()
+}
+
+// refusal returns the error of an answer that is not worth waiting out.
+func (v *verification) refusal(a *kmsg.FetchResponseTopicPartition) error {
+	switch err := kerr.ErrorForCode(a.ErrorCode); {
+	case err == nil && a.DivergingEpoch.EndOffset >= 0:
+		return fmt.Errorf("%w: its leader epoch %d ends at %d", errSourceLost, a.DivergingEpoch.Epoch, a.DivergingEpoch.EndOffset)
+	case errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.TopicAuthorizationFailed):
+		return fmt.Errorf("%w: %w", errSourceLost, err)
+	case v.sourceLeads():
+		return err
+	}
+	return nil
+}
+
+func (v *verification) fetchOnce(ctx context.Context, offset int64, lastEpoch int32) (*kmsg.FetchResponseTopicPartition, error) {
+	c, req := v.m.o.Config(), v.request()
+	req.SessionEpoch, req.MinBytes = -1, 1 // no session
+	at := position{offset: offset, logStart: v.p.logStart, lastEpoch: lastEpoch}
+	v.addPartition(req, &followed{Assignment: v.p.Assignment, position: at}, c.FetchMaxBytes)
+	if !v.sourceLeads() {
+		req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = consumerID, consumerID, -1
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.SocketTimeout)
+	defer cancel()
+	resp, err := v.peer.Do(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	r, ok := resp.(*kmsg.FetchResponse)
+	if !ok || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return nil, errors.New("the answer is not about the partition")
+	}
+	return &r.Topics[0].Partitions[0], kerr.ErrorForCode(r.ErrorCode)
+}

@@ -73,6 +73,9 @@ type Manager struct {
 	counters                     inflight.Counters
 	deadLetters, lostDeadLetters atomic.Int64
 
+	// sessionEnded wakes the requests that were refused for lack of a session.
+	sessionEnded loop.Broadcast
+
 	mu         sync.Mutex
 	sessions   map[sessionKey]*session
 	partitions map[sharestate.Key]*sharePartition

@@ -72,9 +72,10 @@ func (m *Manager) Serve(ctx context.Context, req *Request, done func(Response)) 
 	waits := errors.Is(err, kerr.ShareSessionLimitReached)
 	if err == nil {
 		m.enqueueLocked(ctx, s, req, done)
-	} else if waits { // Clients retry at once.
+	} else if waits { // Clients retry at once, so the answer waits until that may succeed.
+		room := m.sessionEnded.Next()
 		m.loops.Go("share request", func() {
-			m.loops.Sleep(ctx, req.MaxWait, nil)
+			m.loops.Sleep(ctx, req.MaxWait, room)
 			done(Response{Err: err})
 		})
 	}
@@ -93,7 +94,7 @@ func (m *Manager) sessionLocked(ctx context.Context, req *Request) (*session, er
 		return nil, kerr.ShareSessionNotFound
 	case req.Epoch == CloseEpoch:
 		s.unbind()
-		delete(m.sessions, key)
+		m.removeLocked(s)
 		return s, nil
 	case req.Epoch != OpenEpoch && req.Epoch != s.nextEpoch:
 		return nil, kerr.InvalidShareSessionEpoch
@@ -111,6 +112,12 @@ func (m *Manager) sessionLocked(ctx context.Context, req *Request) (*session, er
 	return s, nil
 }
 
+// removeLocked makes room for another session.
+func (m *Manager) removeLocked(s *session) {
+	delete(m.sessions, s.key)
+	m.sessionEnded.Notify()
+}
+
 // bindLocked closes a session when ctx ends, unless it has been opened again by then.
 func (m *Manager) bindLocked(ctx context.Context, s *session) {
 	if s.opened++; s.unbind != nil {
@@ -121,7 +128,7 @@ func (m *Manager) bindLocked(ctx context.Context, s *session) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if m.ctx.Err() == nil && m.sessions[s.key] == s && s.opened == opened {
-			delete(m.sessions, s.key)
+			m.removeLocked(s)
 			m.enqueueLocked(ctx, s, &Request{Epoch: CloseEpoch}, func(Response) {})
 		}
 	})

@@ -172,14 +172,19 @@ func newFetchResponse(version int16) *kmsg.FetchResponse {
 	return resp
 }
 
-// fetchAnswer builds the response, and releases the results that it leaves out. sets is nil, or has the converted records of each result.
-func (s *Service) fetchAnswer(fc *fetchContext, version int16, listener string, committed bool, results []broker.FetchedPartition, sets [][]byte) *FetchAnswer {
-	both := &struct { // one allocation
+// emptyFetchAnswer returns an answer and its response, which share one allocation.
+func emptyFetchAnswer(version int16) (*FetchAnswer, *kmsg.FetchResponse) {
+	both := &struct {
 		answer   FetchAnswer
 		response kmsg.FetchResponse
 	}{response: kmsg.NewFetchResponse()}
-	a, resp := &both.answer, &both.response
-	a.Response, resp.Version = resp, version
+	both.answer.Response, both.response.Version = &both.response, version
+	return &both.answer, &both.response
+}
+
+// fetchAnswer builds the response, and releases the results that it leaves out. sets is nil, or has the converted records of each result.
+func (s *Service) fetchAnswer(fc *fetchContext, version int16, listener string, committed bool, results []broker.FetchedPartition, sets [][]byte) *FetchAnswer {
+	a, resp := emptyFetchAnswer(version)
 	for i := range results {
 		if r := &results[i]; r.Err != nil { // a failed partition reports no offsets
 			r.Read.HighWatermark, r.Read.LastStableOffset, r.Read.LogStartOffset = model.NoOffset, model.NoOffset, model.NoOffset

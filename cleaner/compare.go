@@ -223,7 +223,10 @@ func (r *reading) selectRecords(b record.Batch, doomed bool) (removed []int64, v
 	if b.Count() == 0 {
 		return nil, nil, 0, nil
 	}
-	start := max(r.source.LogStart(), r.log.LogStartOffset())
+	start := r.log.LogStartOffset()
+	if r.log.Config().CleanupDelete { // otherwise a higher log start may mean that the source has lost its first segments
+		start = max(start, r.source.LogStart())
+	}
 	err = r.own.records.Scan(b, func(records []record.Outline) {
 		for i := range records {
 			rec := &records[i]

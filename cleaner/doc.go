@@ -41,5 +41,5 @@
 //	C8  A pass ends before the first damaged segment, and before any transaction that runs into it. It fails if it meets damage that
 //	    was not known, so it never turns missing or misplaced records into a legitimate gap.
 //	C9  A Comparison removes a value only once it is saved outside the log, unless the log itself shows that it was superseded or aborted,
-//	    or it lies below the log start. It rewrites only the segments that change.
+//	    or retention has deleted it. It rewrites only the segments that change.
 package cleaner

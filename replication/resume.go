@@ -50,6 +50,8 @@ type progress struct {
 	cleaner.Comparison
 	// Worked is the time that it has taken so far. Waited is for how long its source has not answered.
 	Worked, Waited time.Duration
+	// Reloaded is set if the transactions and producers of the log were rebuilt after the last reading.
+	Reloaded bool
 }
 
 // progressVersion is the first byte of a stored progress.

@@ -106,15 +106,32 @@ func TestValuesAreSavedUnlessTheLogShowsThatTheyAreObsolete(t *testing.T) {
 		l.end(2, true)
 
 		l.follower.full.Store(true)
-		before := l.follower.log.Size()
 		l.replicate(time.Minute)
-		require.Greater(t, l.follower.log.Size(), before, "nothing is removed before it is saved")
-		require.Less(t, l.follower.log.HighWatermark(), l.log.HighWatermark())
+		require.Equal(t, l.log.LogEndOffset(), l.follower.log.LogEndOffset())
+		require.Less(t, l.follower.log.HighWatermark(), l.log.HighWatermark(), "it waits until the values can be saved")
 
 		l.follower.full.Store(false)
 		l.requireSameData()
 		require.Equal(t, "deff", l.savedKeys())
 	})
+}
+
+func TestValuesBelowTheLeadersLogStartAreSavedUnlessTheTopicHasRetention(t *testing.T) {
+	for retention, want := range map[bool]string{false: "a", true: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newHastyLeader(t, memfs.New())
+			cfg := *l.follower.log.Config()
+			cfg.CleanupDelete = retention
+			l.follower.log.SetConfig(&cfg)
+			l.write(0, "a")
+			l.write(0, "b")
+			l.replicate(time.Hour)
+			l.cleanPast()
+			require.NoError(t, l.log.SetLogStartOffset(1))
+			l.requireSameData()
+			require.Equal(t, want, l.savedKeys())
+		})
+	}
 }
 
 func TestSegmentsThatLoseNothingAreNotWritten(t *testing.T) {

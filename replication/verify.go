@@ -164,18 +164,34 @@ func isInterruption(err error) bool {
 // copyAndCompare copies the source's log up to its high watermark, and then removes what the source no longer has.
 func (v *verification) copyAndCompare(ctx context.Context) error {
 	v.committed = max(v.First+1, v.p.offset) // only committed records are compacted, and only those are copied
-	for more := true; more; more = v.NextReading() {
+	for {
 		if err := v.copyPastGaps(ctx); err != nil {
 			return err
 		}
 		if err := v.Comparison.Read(ctx, v.local, v); err != nil {
 			return fmt.Errorf("verification against the log of broker %d: %w", v.Source.ID, err)
 		}
+		if !v.NextReading() {
+			return v.reload()
+		}
+		v.Reloaded = false
 	}
-	if err := cleaner.CorrectAborted(ctx, v.local, v.First); err != nil {
+}
+
+// reload rebuilds the transactions and producers of the log. That reads every batch header and cannot be resumed, so an election
+// neither interrupts nor repeats it.
+func (v *verification) reload() error {
+	if v.Reloaded {
+		return nil
+	}
+	if err := cleaner.CorrectAborted(v.m.ctx, v.local, v.First); err != nil {
 		return err
 	}
-	return v.local.ReloadProducers()
+	if err := v.local.ReloadProducers(); err != nil {
+		return err
+	}
+	v.Reloaded = true
+	return v.store()
 }
 
 // copyPastGaps catches up until that finds no further gap.

@@ -14,6 +14,7 @@ func Hold(fsys vfs.FS, path string) (*Dir, error) {
 		return nil, err
 	}
 	d := newDir(fsys, path, lock)
+	d.findBallast() // the tool may have to work on a full disk
 	if d.meta, d.known, err = ReadMeta(fsys, path); err != nil {
 		return nil, errors.Join(err, d.Release())
 	}

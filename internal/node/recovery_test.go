@@ -382,6 +382,25 @@ func TestRecoveryWaitsForANodeOnWhichItWasForgotten(t *testing.T) {
 	})
 }
 
+func TestRecoveryOnFullDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, true, []string{combined, combined, combined})
+		defer s.close()
+		for _, n := range s.nodes {
+			n.disk.SetCapacity(128 << 20) // a volume of a known size gets a ballast
+		}
+		time.Sleep(time.Minute)
+		s.stopAll()
+		for _, n := range s.nodes {
+			total, free, err := n.disk.Usage("/")
+			require.NoError(t, err)
+			n.disk.SetCapacity(total - free)
+		}
+		s.recoverAll()
+		s.expect("t", 30)
+	})
+}
+
 // A node from the backup is too old for a cluster in which its broker has run, and too new for one that lacks its metadata.
 func TestLateNodesAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

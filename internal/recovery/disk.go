@@ -72,6 +72,16 @@ func (d *Disk) logPath() string {
 	return filepath.Join(d.Node.MetadataLogDir, model.ClusterMetadataTopic+"-0")
 }
 
+// logFS returns the file system for changes of the metadata log. On a full disk it gives up the directory's ballast.
+func (d *Disk) logFS() vfs.FS {
+	for _, dir := range d.Dirs {
+		if dir.Path() == d.Node.MetadataLogDir {
+			return dir.FS()
+		}
+	}
+	return d.FS
+}
+
 func (d *Disk) idAfter(prefix string) string {
 	for _, dir := range d.Dirs {
 		m, _ := dir.Meta()
@@ -182,7 +192,7 @@ func (d *Disk) Found(img *metadata.Image, self model.MemberID) error {
 	for _, v := range d.Node.Voters {
 		voters = append(voters, v.ID)
 	}
-	return d.stage(img.ClusterID(), func(dir string) error { return quorum.Seed(d.FS, dir, self, voters, img) })
+	return d.stage(img.ClusterID(), func(dir string) error { return quorum.Seed(d.logFS(), dir, self, voters, img) })
 }
 
 // Join stages an empty metadata log, and commits the node to a cluster that another controller has founded. The users of the old
@@ -193,16 +203,16 @@ func (d *Disk) Join(clusterID string, old *metadata.Image) error {
 		for _, credentials := range old.SCRAMUsers() {
 			users = append(users, metadata.SCRAMRecords(credentials)...)
 		}
-		return errors.Join(quorum.WriteBootstrap(d.FS, dir, users), quorum.MarkIncomplete(d.FS, dir))
+		return errors.Join(quorum.WriteBootstrap(d.logFS(), dir, users), quorum.MarkIncomplete(d.logFS(), dir))
 	})
 }
 
 func (d *Disk) stage(clusterID string, write func(dir string) error) error {
 	if staged := d.logPath() + stagedSuffix; d.Node.Controller {
-		if err := d.FS.RemoveAll(staged); err != nil {
+		if err := d.logFS().RemoveAll(staged); err != nil {
 			return err
 		}
-		if err := vfs.MkdirPrivate(d.FS, staged); err != nil {
+		if err := vfs.MkdirPrivate(d.logFS(), staged); err != nil {
 			return err
 		}
 		if err := write(staged); err != nil {
@@ -218,7 +228,7 @@ func (d *Disk) Complete(forget func() error) error {
 	id := d.idAfter(joiningPrefix)
 	// A killed process may have left the commit unsynced. No directory may keep the first mark, which would start a second recovery.
 	for _, dir := range d.Dirs {
-		if err := errors.Join(dir.Err(), d.FS.SyncDir(dir.Path())); err != nil {
+		if err := errors.Join(dir.Err(), dir.FS().SyncDir(dir.Path())); err != nil {
 			return fmt.Errorf("a recovery needs all log directories: %w", err)
 		}
 	}
@@ -237,24 +247,24 @@ func (d *Disk) Complete(forget func() error) error {
 // swapLogs moves the old log and its damaged copies into the staged one (R6), and that into its place.
 func (d *Disk) swapLogs() error {
 	log, staged := d.logPath(), d.logPath()+stagedSuffix
-	if _, err := d.FS.Stat(staged); errors.Is(err, fs.ErrNotExist) {
+	if _, err := d.logFS().Stat(staged); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	old, err := quorum.DamagedCopies(d.FS, log)
+	old, err := quorum.DamagedCopies(d.logFS(), log)
 	if err != nil {
 		return err
 	}
 	for _, path := range append(old, log) {
-		err := d.FS.Rename(path, filepath.Join(staged, keptName+strings.TrimPrefix(path, log)))
+		err := d.logFS().Rename(path, filepath.Join(staged, keptName+strings.TrimPrefix(path, log)))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	if err := errors.Join(d.FS.SyncDir(staged), d.FS.SyncDir(d.Node.MetadataLogDir)); err != nil {
+	if err := errors.Join(d.logFS().SyncDir(staged), d.logFS().SyncDir(d.Node.MetadataLogDir)); err != nil {
 		return err
 	}
-	if err := d.FS.Rename(staged, log); err != nil {
+	if err := d.logFS().Rename(staged, log); err != nil {
 		return err
 	}
-	return d.FS.SyncDir(d.Node.MetadataLogDir)
+	return d.logFS().SyncDir(d.Node.MetadataLogDir)
 }

@@ -55,7 +55,7 @@ func (d *Disk) WriteIdentity(id Identity) error {
 	if i < 0 {
 		return errors.New("no log directory exists or can be written: check log.dirs")
 	}
-	if err := vfs.WriteFileAtomic(d.FS, filepath.Join(d.Dirs[i].Path(), IdentityFile), append(text, '\n')); err != nil {
+	if err := vfs.WriteFileAtomic(d.Dirs[i].FS(), filepath.Join(d.Dirs[i].Path(), IdentityFile), append(text, '\n')); err != nil {
 		return err
 	}
 	return d.Dirs[i].KeepOwner(IdentityFile)

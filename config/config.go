@@ -30,6 +30,7 @@ type Config struct {
 	FailureDetection FailureDetection
 	Balancer         Balancer
 	Quotas           Quotas
+	Telemetry        Telemetry
 	HTTP             HTTP
 	Logging          Logging
 

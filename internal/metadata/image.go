@@ -171,6 +171,17 @@ func (img *Image) Configs() iter.Seq2[ConfigResource, map[string]string] {
 	return img.configs.from(nil)
 }
 
+// ConfigsOf is Configs for the resources of one type.
+func (img *Image) ConfigsOf(t ResourceType) iter.Seq2[string, map[string]string] {
+	return func(yield func(string, map[string]string) bool) {
+		for res, values := range img.configs.from(&ConfigResource{Type: t}) {
+			if res.Type != t || !yield(res.Name, values) {
+				return
+			}
+		}
+	}
+}
+
 // Feature returns the finalized level of a feature, 0 when it is not finalized.
 func (img *Image) Feature(name string) int16 { return img.features[name] }
 

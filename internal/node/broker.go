@@ -65,7 +65,7 @@ func (n *Node) startServer() error {
 		BrokerConfigs: brokerConfigs{n}, Shares: n.shares, ShareStates: n.shareStates, Handover: handoverView{n}, KafkaAPIs: n.directory.KafkaAPIs,
 		Problems: problemsView{n},
 	}, newRand())
-	n.o.Registry.MustRegister(service)
+	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
 	var err error
 	n.server, err = server.New(server.Options{Listeners: n.sockets, Service: service, Config: n.cfg.Load, Logger: n.log.Named("server"), Registerer: n.o.Registry,
 		Beside: n.controllerServer, ConnectionQuota: n.admitConnection, Background: n.broker.Background()})

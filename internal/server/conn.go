@@ -72,6 +72,7 @@ func (s *Server) newConn(l *Listener, socket net.Conn, host string) *conn {
 		s: s, listener: l, socket: socket,
 		peer: &api.Peer{Listener: l.Name, Host: host, Principal: identity.Anonymous()},
 	}
+	_, c.peer.Port, _ = net.SplitHostPort(socket.RemoteAddr().String()) // an address without a port leaves it empty
 	c.q = newQueue(c.startWriter)
 	if l.TLS != nil {
 		c.encrypted = netio.NewTLS(socket, tls.Server, l.TLS.ServerConfig())

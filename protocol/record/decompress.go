@@ -52,6 +52,10 @@ func Decompress(dst []byte, c Codec, src []byte, limit int) ([]byte, error) {
 	return dst, err
 }
 
+// DecoderBytes returns the memory that Decompress needs for src beside its result. The sender chooses it, with the size of
+// the codec's window or blocks.
+func DecoderBytes(c Codec, src []byte) int { return readFraming(c, src).state }
+
 // atOnce reports whether decoding the payload in one call takes no more memory than streaming it. One call is faster.
 func (f framing) atOnce(window int) bool { return f.maxSize <= max(window, f.state) }
 

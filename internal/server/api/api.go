@@ -17,7 +17,9 @@ type Peer struct {
 	// Listener names the listener that accepted the connection.
 	Listener string
 	// Host is the client's IP address, without a port.
-	Host      string
+	Host string
+	// Port is the client's port.
+	Port      string
 	Principal identity.Principal
 	// ByToken is set when the peer logged in with a delegation token.
 	ByToken bool
@@ -27,7 +29,7 @@ type Peer struct {
 
 // WithPrincipal returns the same peer under another identity.
 func (p *Peer) WithPrincipal(principal identity.Principal, byToken bool) *Peer {
-	next := &Peer{Listener: p.Listener, Host: p.Host, Principal: principal, ByToken: byToken}
+	next := &Peer{Listener: p.Listener, Host: p.Host, Port: p.Port, Principal: principal, ByToken: byToken}
 	next.software.Store(p.software.Load())
 	return next
 }

@@ -9,12 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/clientmetrics"
 	"github.com/kbroker/kbroker/internal/telemetry"
 )
 
 // Service answers requests. It is safe for concurrent use and has no goroutine of its own.
 type Service struct {
 	Backends
+	// ClientMetrics holds what clients have pushed.
+	ClientMetrics *clientmetrics.Receiver
+
 	at       Listeners
 	table    *Table
 	sessions *sessionCache
@@ -34,6 +38,7 @@ func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
 		table:      NewTable(at),
 		sessions:   newSessionCache(int(b.Cluster.Config().Sockets.FetchSessions), random),
 	}
+	s.ClientMetrics = clientmetrics.NewReceiver(b.Cluster.Config().Telemetry, s.limitedLog)
 	s.sessions.maxPartitions = b.Cluster.Config().Sockets.MaxSessionPartitions()
 	s.sessions.refused = func() {
 		s.limitedLog.Warn("a consumer gets no fetch session and sends full requests (max.incremental.fetch.session.cache.partitions)")

@@ -79,6 +79,8 @@ func laterAPIs() []API {
 		listTransactionsAPI(),
 		consumerGroupHeartbeatAPI(),
 		consumerGroupDescribeAPI(),
+		getTelemetrySubscriptionsAPI(),
+		pushTelemetryAPI(),
 		listConfigResourcesAPI(),
 		describeTopicPartitionsAPI(),
 		shareGroupHeartbeatAPI(),

@@ -31,6 +31,9 @@ func (s *Service) advertisedAPIs(asked int16) (keys []kmsg.ApiVersionsResponseAp
 		kafka = s.KafkaAPIs()
 	}
 	for _, a := range s.table.Public() {
+		if s.hidesTelemetry(a) {
+			continue
+		}
 		k := apiKey(a, s.advertisesLegacy(a, asked))
 		if kafka != nil && a.At == AtAll && !slices.Contains(answeredLocally, kmsg.Key(a.Key)) {
 			theirs, served := kafka[kmsg.Key(a.Key)]

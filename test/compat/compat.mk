@@ -21,3 +21,7 @@ compat-answers: ## the recorded answers beside those of a live broker: SCRIPTS=p
 
 record: ## ask Apache Kafka again for the answers that tests compare with; read the diff before committing it: SCRIPTS=produce
 	$(ANSWERS) -software=kafka -rewrite
+
+.PHONY: compat-kafka
+compat-kafka: ## Apache Kafka's own integration tests against kbroker; needs Java and Maven: SHORT=1 RUN=Authorizer LOGS=dir
+	$(GO) run ./test/compat/junit $(if $(SHORT),-short) $(if $(RUN),-run '$(RUN)') $(if $(METHODS),-methods '$(METHODS)') $(if $(LOGS),-logs $(LOGS))

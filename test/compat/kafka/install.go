@@ -21,6 +21,14 @@ type artifact struct {
 	Version string `xml:"version"`
 	// Classifier tells jars of one name apart, empty for the main one.
 	Classifier string `xml:"classifier,omitempty"`
+	// Without lists dependencies that are left out.
+	Without []exclusion `xml:"exclusions>exclusion,omitempty"`
+}
+
+// exclusion names dependencies. Either part may be "*".
+type exclusion struct {
+	Group string `xml:"groupId"`
+	Name  string `xml:"artifactId"`
 }
 
 func jar(group, name, version string) artifact {

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"time"
+
+	"github.com/kbroker/kbroker/test/compat/kafka"
+)
+
+type options struct {
+	match, methods, binary, logs string
+	short                        bool
+	lanes                        int
+	caseLimit                    time.Duration
+}
+
+func main() {
+	if len(os.Args) > 2 && os.Args[1] == insideNamespace {
+		exit(execWithLoopback(os.Args[2:]))
+	}
+	var o options
+	flag.StringVar(&o.match, "run", "", "regular expression: only the classes whose name, or whose suite's name, matches")
+	flag.StringVar(&o.methods, "methods", "", "regular expression: only the methods whose whole name matches")
+	flag.BoolVar(&o.short, "short", false, "only the classes that are marked short")
+	flag.StringVar(&o.binary, "kbroker", "", "binary to test (default: built from this tree)")
+	flag.StringVar(&o.logs, "logs", "", "directory in which the results and the files of failed cases are kept")
+	flag.IntVar(&o.lanes, "lanes", 2*runtime.NumCPU(), "classes that run at the same time")
+	flag.DurationVar(&o.caseLimit, "case-limit", 5*time.Minute, "time after which a case is interrupted")
+	flag.Parse()
+	exit(run(context.Background(), o))
+}
+
+func exit(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "junit:", err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+func run(ctx context.Context, o options) (err error) {
+	suites, err := selectedSuites(o)
+	if err != nil {
+		return err
+	}
+	differences, err := parseDifferences(differencesText)
+	if err != nil {
+		return err
+	}
+	w, err := kafka.NewWorkspace()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, w.Close()) }()
+	r, err := newRunner(w, o)
+	if err != nil {
+		return err
+	}
+	var all []result
+	for _, s := range suites {
+		begin := time.Now()
+		results, err := r.run(ctx, s)
+		if err != nil {
+			return fmt.Errorf("suite %s: %w", s.name, err)
+		}
+		fmt.Printf("%s, Apache Kafka %s: %s in %v\n", s.name, s.release, judge(results, differences), time.Since(begin).Round(time.Second))
+		all = append(all, results...)
+	}
+	verdict := judge(all, differences)
+	fmt.Print(verdict.details())
+	if len(verdict.failed) > 0 {
+		return fmt.Errorf("%d cases failed; -logs keeps their files", len(verdict.failed))
+	}
+	return nil
+}
+
+func selectedSuites(o options) ([]suite, error) {
+	match, err := regexp.Compile(o.match)
+	if err != nil {
+		return nil, fmt.Errorf("-run: %w", err)
+	}
+	suites, err := parseSuites(suitesText)
+	if err != nil {
+		return nil, err
+	}
+	if suites = selectClasses(suites, match, o.short); len(suites) == 0 {
+		return nil, fmt.Errorf("-run: no class or suite in suites.txt matches %q", o.match)
+	}
+	return suites, nil
+}
+
+func newRunner(w *kafka.Workspace, o options) (*runner, error) {
+	var err error
+	if o.binary == "" {
+		o.binary, err = w.Broker("")
+	} else {
+		o.binary, err = filepath.Abs(o.binary)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if o.logs == "" {
+		o.logs = w.Dir()
+	}
+	if o.logs, err = filepath.Abs(o.logs); err != nil {
+		return nil, err
+	}
+	return &runner{options: o, work: w.Dir(), classPaths: map[string]string{}}, nil
+}

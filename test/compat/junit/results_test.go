@@ -1,0 +1,60 @@
+package main
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyListedFailuresAreAccepted(t *testing.T) {
+	differences, err := parseDifferences("# comment\nA reason\non two lines.\n  A.listed\n  A.fixed\n  A.notRun\n")
+	require.NoError(t, err)
+	results, err := parseResults("passed\tp.A\tgood#1\t5\t/d1\t\n"+
+		"failed\tp.A\tlisted#1\t5\t/d2\twrong\n"+
+		"passed\tp.A\tlisted#2\t5\t/d3\t\n"+
+		"passed\tp.A\tfixed\t5\t/d4\t\n"+
+		"failed\tp.A\tlistedElsewhere\t5\t/d5\twrong\n"+
+		"not runnable\tp.A\tinside\t5\t/d6\tBrokerServer.metrics\n",
+		suite{classes: []class{{selection: "p.A#.*"}, {selection: "p.Silent"}}})
+	require.NoError(t, err)
+	require.Equal(t, verdict{
+		passed:      3,
+		intended:    map[string]int{"A reason on two lines.": 1},
+		notRunnable: map[string]int{"BrokerServer.metrics": 1},
+		failed: []result{
+			{outcome: failed, name: "A.listedElsewhere", dir: "/d5", reason: "wrong"},
+			{outcome: failed, name: "Silent", reason: "none of its cases has run"},
+		},
+		stale: []string{"A.fixed"},
+	}, judge(results, differences))
+
+	_, err = parseDifferences("A reason.\n\n  A.method\n")
+	require.ErrorContains(t, err, "line 3: A.method has no reason")
+	_, err = parseResults("passed\tp.A\tcut short", suite{})
+	require.ErrorContains(t, err, "not a result")
+}
+
+func TestSuitesAreSelected(t *testing.T) {
+	suites, err := parseSuites("[one 4.4]\np.A short\np.B#test.*\n\n[two 3.9 serial]\np.C\n")
+	require.NoError(t, err)
+	require.Equal(t, []suite{{name: "one", release: "4.4", classes: []class{{"p.A", true}}}},
+		selectClasses(suites, regexp.MustCompile(""), true))
+	require.Equal(t, []suite{
+		{name: "one", release: "4.4", classes: []class{{"p.B#test.*", false}}},
+		{name: "two", release: "3.9", serial: true, classes: []class{{"p.C", false}}},
+	}, selectClasses(suites, regexp.MustCompile("B$|two"), false))
+
+	_, err = parseSuites("p.A\n")
+	require.ErrorContains(t, err, "line 1")
+}
+
+func TestTheListsCanBeRead(t *testing.T) {
+	suites, err := parseSuites(suitesText)
+	require.NoError(t, err)
+	for _, s := range suites {
+		require.Contains(t, sourceDirs, s.release)
+	}
+	_, err = parseDifferences(differencesText)
+	require.NoError(t, err)
+}

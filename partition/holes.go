@@ -205,7 +205,7 @@ func (p *Partition) firstBatchFrom(offset int64) (h record.Header, ok bool, err 
 func (p *Partition) newestTime(s *segment.Segment) (int64, error) {
 	newest, _, err := s.MaxTime()
 	holes := s.Holes()
-	if err != nil || len(holes) == 0 || holes[len(holes)-1].End < s.Size() {
+	if err != nil || len(holes) == 0 || holes[len(holes)-1].End < s.Size() { // mutant: expire-hole
 		return newest, err
 	}
 	next, ok, err := p.firstBatchFrom(holes[len(holes)-1].To)

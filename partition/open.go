@@ -119,7 +119,7 @@ func (p *Partition) openFiles(o *Options) (*manifest, error) {
 		opening.afterKafka = o.AfterKafka
 		return nil, nil
 	}
-	opening.lost = m.lostSegments(log)
+	opening.lost = m.lostSegments(log) // mutant: ignore-short-segment
 	for _, d := range m.Damage {
 		opening.lost = append(opening.lost, segment.Hole{From: d[0], To: d[1]})
 	}

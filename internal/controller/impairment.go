@@ -101,7 +101,7 @@ func (v *view) symptoms() (byBroker map[int32][]symptom) {
 // unreachableBrokers returns a symptom for each broker that enough watchers cannot reach. A watcher does not count if as
 // many cannot reach it: of two brokers that have lost each other, neither is known to be the faulty one.
 func (v *view) unreachableBrokers() map[int32][]symptom {
-	if len(v.sessions.reports) == 0 || !v.cfg.DetectsFailedBrokers() {
+	if len(v.sessions.reports) == 0 || !v.cfg.DetectsFailedBrokers() { // mutant: ignore-unreachable
 		return nil
 	}
 	against := map[int32][]report{}

@@ -68,7 +68,7 @@ func (c *partitionChange) electMostComplete(required []int32, loss dataloss.Kind
 		return waitFor([]int32{leader})
 	}
 	if end.Offset < c.knownHighWatermark() { // mutant: silent-short-leader
-		if missing := slices.DeleteFunc(c.lastInSync(), func(r int32) bool { return !c.hasLostLog(r) }); len(missing) > 0 {
+		if missing := slices.DeleteFunc(c.lastInSync(), func(r int32) bool { return !c.hasLostLog(r) }); len(missing) > 0 { // mutant: no-wait-for-committed
 			return waitFor(missing) // their directories may come back with the records
 		}
 		loss = cmp.Or(loss, dataloss.IncompleteLeader)

@@ -91,7 +91,7 @@ func (v *view) reportedLogEnd(id int32, key partitionKey, p *metadata.Partition)
 		return nil
 	}
 	end := s.logEnds[key]
-	if end == nil || end.Incarnation != p.Incarnation(id) || end.LeaderEpoch != p.LeaderEpoch {
+	if end == nil || end.Incarnation != p.Incarnation(id) || end.LeaderEpoch != p.LeaderEpoch { // mutant: stale-log-end
 		return nil
 	}
 	return end

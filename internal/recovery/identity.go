@@ -83,7 +83,7 @@ func (d *Disk) Superseded(id Identity, b *metadata.Broker) bool {
 	if !same || id.Moved || cleanEpoch == b.Epoch || slices.Contains(id.Processes, b.Incarnation.String()) {
 		return false
 	}
-	return len(id.Processes) > 0 || cleanEpoch > 0 // otherwise the directories do not say
+	return len(id.Processes) > 0 || cleanEpoch > 0 // otherwise the directories do not say; mutant: accept-copy
 }
 
 // WithProcess adds a process that is about to register. The registered one stays listed, in case that fails.

@@ -82,7 +82,7 @@ func (s *Segment) FindTime(ms int64) (found Found, ok bool, err error) {
 		if err != nil {
 			return Found{}, false, err
 		}
-		if ok && at.Header.MaxTimestamp == e.ts {
+		if ok && at.Header.MaxTimestamp == e.ts { // mutant: trust-time-index
 			pos = at.Pos
 		} else if len(s.Holes()) == 0 {
 			s.SuspectIndex()

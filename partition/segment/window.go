@@ -84,7 +84,7 @@ func (w *window) verify(pos int64) (record.Header, error) {
 	}
 	sum, err := w.checksum(pos, pos+h.Size())
 	if err == nil && sum != h.CRC { // mutant: trust-batch-content
-		err = fmt.Errorf("%w: checksum %08x, the batch says %08x", record.ErrCorrupt, sum, h.CRC)
+		err = fmt.Errorf("%w: checksum %08x, the batch says %08x", record.ErrCorrupt, sum, h.CRC) // mutant: replay-unverified
 	}
 	return h, err
 }

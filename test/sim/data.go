@@ -64,6 +64,12 @@ func (l *life) register(ctx context.Context) error {
 		ClusterID: clusterID, Incarnation: model.NewUUID(), Features: metadata.SupportedRanges(),
 		Listeners: []config.Listener{{Name: "PLAINTEXT", Host: fmt.Sprint("node", l.node.id), Port: 9092, SecurityProtocol: config.Plaintext}},
 	}
+	if l.node.address != "" {
+		info.Listeners[0].Host = l.node.address
+		if admitted, err := l.checkIdentity(ctx, info); !admitted {
+			return err
+		}
+	}
 	l.node.sinceLoss = append(l.node.sinceLoss, info.Incarnation)
 	switch err := l.data.broker.Registration().RegisterAndUnfence(ctx, info); {
 	case errors.Is(err, registration.ErrStopping):

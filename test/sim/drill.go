@@ -21,7 +21,8 @@ import (
 const firstDrillSeed = 1_000_000
 
 func drills() []scenario {
-	return slices.Concat(electionDrills(), diskDrills(), detectionDrills(), followerDrills(), repairDrills(), metadataDrills())
+	return slices.Concat(electionDrills(), diskDrills(), detectionDrills(), followerDrills(), repairDrills(), metadataDrills(),
+		copyDrills())
 }
 
 // With largeCluster nodes, the metadata quorum outlives any two replicas of a partition.
@@ -61,6 +62,12 @@ func (d *drill) wait(duration time.Duration) {
 	if d.violation != "" {
 		panic(runOver{})
 	}
+}
+
+// miss ends a script that has not reached its situation. The run goes on to its checks.
+func (d *drill) miss() {
+	d.note(nil, "the drill has missed its situation")
+	panic(runOver{})
 }
 
 // awaitWithin lets time pass until something is true. The run fails if that takes longer than limit.

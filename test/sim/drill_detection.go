@@ -2,11 +2,16 @@ package sim
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
 	"github.com/kbroker/kbroker/partition/seglog"
 )
@@ -20,6 +25,9 @@ func detectionDrills() []scenario {
 		{name: "background-scrub", script: (*drill).backgroundScrub, settings: []string{"log.initial.task.delay.ms=1000"}},
 		{name: "stuck-consumer", script: (*drill).stuckConsumer},
 		{name: "bad-index", script: (*drill).badIndex},
+		{name: "bad-time-index", script: (*drill).badTimeIndex},
+		{name: "bad-commit", script: (*drill).badCommit},
+		{name: "short-segment", script: (*drill).shortSegment},
 		{name: "bad-txn-index", script: (*drill).badTxnIndex},
 		{name: "bad-log-start", script: (*drill).badLogStart},
 	}
@@ -85,6 +93,78 @@ func (d *drill) badIndex() {
 	d.flipInFile(n, path, entry*entrySize+pick(d.world, 3, 3, 3, 7), 1<<d.rng.IntN(4))
 	d.start(n)
 	d.read(n)
+}
+
+// badTimeIndex flips a bit in the offset of an early entry of the leader's time index. Each batch must still be found by its time.
+func (d *drill) badTimeIndex() {
+	const entrySize, offsetByte = 12, 11
+	d.createStream(shortSegments, "index.interval.bytes=4")
+	for range 6 {
+		d.writeBatches(1, 3) // each has a time of its own
+	}
+	d.roll()
+	d.write()
+	d.stop(d.a)
+	path := d.a.files(d.tp, ".timeindex")[0]
+	entries := len(d.a.readFile(path)) / entrySize
+	if entries < 2 {
+		d.miss()
+	}
+	d.flipInFile(d.a, path, d.rng.IntN(entries/2)*entrySize+offsetByte, 2<<d.rng.IntN(3))
+	d.start(d.a)
+	d.settle()
+	d.do("search by time", func(c *client) {
+		for _, b := range d.a.batches(d.tp, anyBatch) {
+			if found := c.offsetForTime(d.tp, b.MaxTimestamp()); found < 0 || found > b.LastOffset() {
+				d.fail("%s: the time of offset %d leads to offset %d", d.tp, b.LastOffset(), found)
+			}
+		}
+	})
+}
+
+func (c *client) offsetForTime(tp model.TopicPartition, ms int64) int64 {
+	req := &kmsg.ListOffsetsRequest{Version: 7, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
+		Topic:      tp.Topic,
+		Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: tp.Partition, CurrentLeaderEpoch: -1, Timestamp: ms}},
+	}}}
+	resp, err := ask(c, c.toLeader(tp), req, func(r *kmsg.ListOffsetsResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
+	c.must(err)
+	return resp.Topics[0].Partitions[0].Offset
+}
+
+// badCommit damages the last commit of a group on the replica that becomes its coordinator next.
+func (d *drill) badCommit() {
+	d.createTopic(d.replicas(), plainTopic)
+	offset := newCommittedOffset("readers", d.tp)
+	d.do("commit", func(c *client) {
+		c.must(c.retry(func() error { return offset.commit(c, c.toCoordinator(ofGroup, offset.group), "", -1) }))
+	})
+	d.tp = model.TopicPartition{Topic: "__consumer_offsets"}
+	d.await("the replicas are in sync", func() bool { return d.unhealedPartition() == "" })
+	leader := d.node(d.state().Leader)
+	next := d.node(oneOf(d, slices.DeleteFunc(slices.Clone(d.state().Replicas), func(id int32) bool { return id == leader.id })[:1]))
+	d.flipContent(next, oneOf(d, next.batches(d.tp, func(b storedBatch) bool { return b.last })))
+	d.stop(leader)
+	d.do("fetch the offset", func(c *client) { offset.verify(c, c.toCoordinator(ofGroup, offset.group)) })
+}
+
+// shortSegment cuts batches off a compacted segment, where a gap would be nothing unusual.
+func (d *drill) shortSegment() {
+	l := d.newLedger(d.tp.Topic, 0, true)
+	d.createTopic(d.replicas(), compactedTopic...)
+	d.writeLedger(l, 8)
+	d.await("the log is compacted", func() bool { return d.garbage() == "" })
+	n := pick(d.world, d.replicas()...)
+	d.stop(n)
+	b := oneOf(d, n.batches(d.tp, func(b storedBatch) bool { return b.Count() > 0 }))
+	d.note(n, "loses %s from offset %d on", b.path, b.BaseOffset())
+	f, err := n.data.Open(b.path, os.O_RDWR, 0)
+	if err == nil {
+		err = errors.Join(f.Truncate(int64(b.pos)), f.Close())
+	}
+	if err != nil {
+		d.fail("node %d: %v", n.id, err)
+	}
 }
 
 // badTxnIndex flips a bit in the producer id of an aborted transaction.

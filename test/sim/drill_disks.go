@@ -12,13 +12,14 @@ import (
 	"github.com/kbroker/kbroker/internal/vfs/faultfs"
 )
 
-// diskDrills have disks that are full, fail for a while or hang.
+// diskDrills have disks that are full, fail for a while or hang, and a port that is blocked.
 func diskDrills() []scenario {
 	usualDetection := []string{"failure.detection.timeout.ms=2000"}
 	return []scenario{
 		{name: "full-disk", script: (*drill).fullDisk, nodes: smallCluster, smallDisks: true},
 		{name: "failing-disk", script: (*drill).failingDisk, nodes: smallCluster},
 		{name: "hanging-leader", script: (*drill).hangingLeader, nodes: smallCluster, settings: usualDetection},
+		{name: "unreachable-leader", script: (*drill).unreachableLeader, nodes: smallCluster, settings: usualDetection},
 		{name: "flapping-disk", script: (*drill).flappingDisk, nodes: smallCluster, settings: usualDetection},
 	}
 }
@@ -106,9 +107,7 @@ func (d *drill) hangingLeader() {
 	d.reportDisk(d.a, pick(d.world, model.DiskFull, model.DiskReadOnly, model.DiskHanging))
 	d.await("the controller has the report", func() bool { return hasDiskFault(d.image.Broker(d.a.id)) })
 	propose()
-	d.awaitWithin(5*time.Second, "a follower leads in place of the impaired broker", func() bool {
-		return slices.Contains([]int32{d.b.id, d.c.id}, d.state().Leader)
-	})
+	d.awaitSuccessor()
 	resumeB()
 	resumeC()
 	d.write()
@@ -124,12 +123,34 @@ func (d *drill) flappingDisk() {
 		d.awaitLeader(d.b, d.c)
 		d.write()
 		d.reportDisk(d.a)
-		for range 2 + d.rng.IntN(4) {
-			d.electPreferred(nil)
-			d.wait(time.Second)
-			if d.state().Leader == d.a.id && d.image.Broker(d.b.id).Eligible() && d.image.Broker(d.c.id).Eligible() {
-				d.fail("%s: broker %d leads again although its disk has only just begun to work", d.tp, d.a.id)
-			}
+		d.verifyStaysAway(d.between(2*time.Second, 5*time.Second))
+	}
+}
+
+// unreachableLeader has the followers report a leader whose heartbeats go on. One of them must take over within 5 s.
+func (d *drill) unreachableLeader() {
+	d.createStream()
+	d.write()
+	d.impairments.reported = map[int32]bool{}
+	d.ends = append(d.ends, d.blockPort(d.a))
+	d.awaitSuccessor()
+	d.write()
+	d.verifyStaysAway(8 * time.Second)
+}
+
+func (d *drill) awaitSuccessor() {
+	d.awaitWithin(5*time.Second, "a follower leads in place of the impaired broker", func() bool {
+		return slices.Contains([]int32{d.b.id, d.c.id}, d.state().Leader)
+	})
+}
+
+// verifyStaysAway checks that preferred elections leave a alone for a while.
+func (d *drill) verifyStaysAway(duration time.Duration) {
+	for end := d.now + duration; d.now < end; {
+		d.electPreferred(nil)
+		d.wait(time.Second)
+		if d.state().Leader == d.a.id && d.image.Broker(d.b.id).Eligible() && d.image.Broker(d.c.id).Eligible() {
+			d.fail("%s: broker %d leads again before it has worked for a while", d.tp, d.a.id)
 		}
 	}
 }

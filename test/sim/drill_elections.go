@@ -13,7 +13,7 @@ import (
 
 // electionDrills take all replicas down. losses.go checks what may vanish.
 func electionDrills() []scenario {
-	longSessions := []string{"broker.session.timeout.ms=9000"}
+	longSessions := []string{"broker.session.timeout.ms=20000"}
 	return []scenario{
 		{name: "total-crash", script: (*drill).totalCrash, nodes: largeCluster, lossy: true},
 		{name: "late-power-loss", script: (*drill).latePowerLoss, nodes: largeCluster},
@@ -21,6 +21,8 @@ func electionDrills() []scenario {
 		{name: "diverged-replica", script: (*drill).divergedReplica, nodes: largeCluster},
 		{name: "lost-disk", script: (*drill).lostDisk, nodes: largeCluster, lossy: true},
 		{name: "unmounted-disk", script: (*drill).unmountedDisk, nodes: largeCluster, settings: longSessions},
+		{name: "unmounted-last-copy", script: (*drill).unmountedLastCopy, nodes: largeCluster, lossy: true},
+		{name: "second-crash", script: (*drill).secondCrash, nodes: largeCluster, lossy: true, settings: longSessions},
 		{name: "unclean-election", script: (*drill).uncleanElection, nodes: largeCluster, lossy: true},
 	}
 }
@@ -130,12 +132,61 @@ func (d *drill) unmountedDisk() {
 	d.writeBatches(1, 3)
 	d.a.kill()
 	resume()
+	d.returnUnmounted(d.shuffled(d.replicas()...))
+}
+
+// returnUnmounted starts nodes in turn. a lacks its disk at first, and has it again at its next start.
+func (d *drill) returnUnmounted(order []*node) {
 	disk := d.a.data
 	d.a.data, d.a.damaged, d.a.sinceLoss = newDisk(logDir), true, nil
-	d.returnInTurn(d.shuffled(d.replicas()...)...)
+	d.returnInTurn(order...)
 	d.wait(3 * time.Second)
+	if leader := d.state().Leader; leader != model.NoLeader {
+		d.fail("%s: broker %d leads without the acknowledged records on the disk of broker %d", d.tp, leader, d.a.id)
+	}
 	d.stop(d.a)
 	d.a.data = disk
+}
+
+// unmountedLastCopy does the same after the other replicas have lost records that are known to have been committed.
+func (d *drill) unmountedLastCopy() {
+	d.createStream()
+	d.write()
+	d.settle()
+	d.leave(d.c)
+	if former := d.state().FormerISR; former == nil || former.HighWatermark == 0 {
+		d.miss()
+	}
+	d.c.destroy(func() { d.c.loseRecords(d.tp) })
+	d.a.kill()
+	d.b.losePower(0)
+	d.returnUnmounted([]*node{d.b, d.c, d.a})
+}
+
+// secondCrash holds two elections by logs. b has the most records in the second, and has sent no heartbeat since the first.
+func (d *drill) secondCrash() {
+	d.createStream()
+	d.write()
+	for _, n := range d.replicas() {
+		n.kill()
+	}
+	d.start(d.a, d.b)
+	resumeC := d.stall(d.c, kmsg.BrokerHeartbeat)
+	d.c.restart()
+	d.wait(2 * time.Second)
+	d.stall(d.b, kmsg.BrokerHeartbeat)
+	resumeC()
+	d.await("all replicas are in sync", func() bool { return d.unhealedPartition() == "" })
+	d.write()
+	d.stall(d.b, kmsg.Fetch)
+	d.await("b has left the ISR", func() bool {
+		d.writeBatches(1, 1)
+		return !slices.Contains(d.state().ISR, d.b.id)
+	})
+	d.a.losePower(0)
+	d.c.losePower(0)
+	d.start(d.a, d.c)
+	d.wait(2 * time.Second)
 }
 
 // uncleanElection goes on without the only complete replica. Of the others, the one that was in sync last has less.

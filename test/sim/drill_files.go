@@ -68,11 +68,10 @@ func (n *node) batches(tp model.TopicPartition, wanted func(storedBatch) bool) (
 
 func anyBatch(storedBatch) bool { return true }
 
-// oneOf picks one of the choices. If the delays of this seed have left none, the script ends, and the run goes on to its checks.
+// oneOf picks one of the choices, if the delays of this seed have left any.
 func oneOf[T any](d *drill, choices []T) T {
 	if len(choices) == 0 {
-		d.note(nil, "the drill has missed its situation")
-		panic(runOver{})
+		d.miss()
 	}
 	return pick(d.world, choices...)
 }

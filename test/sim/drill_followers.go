@@ -1,6 +1,11 @@
 package sim
 
 import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/model"
@@ -9,6 +14,7 @@ import (
 // followerDrills put damage where replication could spread it: a follower might copy it, or truncate because of it.
 func followerDrills() []scenario {
 	wholeSegments := []string{"replica.fetch.max.bytes=1048576"} // the leader reads the header of a response's first batch
+	quickRetention := []string{"log.retention.check.interval.ms=500", "log.initial.task.delay.ms=500"}
 	noCleaner := []string{"log.cleaner.enable=false"}
 	rareCheckpoints := []string{"replica.high.watermark.checkpoint.interval.ms=600000"}
 	return damaging(largeCluster,
@@ -20,6 +26,7 @@ func followerDrills() []scenario {
 		scenario{name: "damage-everywhere", script: (*drill).damageEverywhere},
 		scenario{name: "epoch-in-hole", script: (*drill).epochInHole, settings: rareCheckpoints},
 		scenario{name: "lost-tail", script: (*drill).lostTail},
+		scenario{name: "retention-at-hole", script: (*drill).retentionAtHole, settings: quickRetention},
 		scenario{name: "short-leader", script: (*drill).shortLeader},
 	)
 }
@@ -149,4 +156,30 @@ func (d *drill) shortLeader() {
 	d.await("the partition has a leader", func() bool { return d.state().Leader != model.NoLeader })
 	d.start(d.b)
 	d.await("two replicas are in sync", func() bool { return len(d.state().ISR) > 1 })
+}
+
+// retentionAtHole takes a young segment from the leader, whose hole then ends a segment that expires. The followers must keep it.
+func (d *drill) retentionAtHole() {
+	const retention = 20 * time.Second
+	d.stream = &stream{w: d.world, tp: d.tp, lossAccount: newLossAccount()} // the checks of a stream allow for no retention
+	d.createTopic(d.replicas(), shortSegments, fmt.Sprint("retention.ms=", retention.Milliseconds()))
+	d.write()
+	expiry := d.now + retention
+	d.wait(10 * time.Second)
+	d.stream.start = int64(len(d.stream.known))
+	d.writeSegments(2)
+	d.settle()
+	d.stop(d.c, d.b, d.a)
+	d.loseSegment(d.a, oneOf(d, d.a.batches(d.tp, func(b storedBatch) bool { return b.BaseOffset() == d.stream.start })))
+	d.stall(d.a, kmsg.Fetch)
+	d.start(d.a)
+	d.start(d.b, d.c)
+	d.wait(expiry + 3*time.Second - d.now)
+	d.do("consumer", func(c *client) {
+		_, err := send(c, &route{node: d.b.id}, fetchRequest(d.tp, d.stream.start, readUncommitted), fetchCode)
+		if errors.Is(err, kerr.OffsetOutOfRange) && d.now < expiry+10*time.Second {
+			d.fail("%s: node %d has deleted offset %d before its time", d.tp, d.b.id, d.stream.start)
+		}
+		hoarder{c, d.tp}.deleteTopic()
+	})
 }

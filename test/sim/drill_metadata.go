@@ -2,9 +2,11 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/quorum"
+	"github.com/kbroker/kbroker/internal/vfs/memfs"
 )
 
 // metadataDrills damage or remove metadata logs. The cluster must keep its history, and with it its topics.
@@ -12,6 +14,7 @@ func metadataDrills() []scenario {
 	return []scenario{
 		{name: "bad-metadata", script: (*drill).badMetadata, nodes: smallCluster},
 		{name: "bad-metadata-everywhere", script: (*drill).badMetadataEverywhere, nodes: smallCluster},
+		{name: "bad-majority", script: (*drill).badMajority, nodes: smallCluster},
 		{name: "lost-metadata", script: (*drill).lostMetadata, nodes: smallCluster},
 		{name: "late-survivor", script: (*drill).lateSurvivor, nodes: smallCluster},
 		{name: "second-cluster", script: (*drill).secondCluster, nodes: smallCluster},
@@ -87,6 +90,30 @@ func (d *drill) badMetadataEverywhere() {
 	}
 	for _, n := range d.nodes {
 		n.kill()
+	}
+}
+
+// badMajority damages the metadata logs of the two voters that have the last changes. The quorum must wait for their backups.
+func (d *drill) badMajority() {
+	d.createStream()
+	d.write()
+	d.c.kill()
+	for i := range 3 + d.rng.IntN(5) {
+		d.do("create a topic", func(c *client) { c.createTopics(newTopic(fmt.Sprint("late", i), 1, 1)) })
+	}
+	backups := map[*node]*memfs.FS{}
+	for _, n := range []*node{d.a, d.b} {
+		n.kill()
+		backups[n] = n.meta.KillClone()
+		d.flipMetadata(n)
+	}
+	for _, n := range d.nodes {
+		n.restart()
+	}
+	d.wait(d.between(5*time.Second, 15*time.Second))
+	for _, n := range []*node{d.a, d.b} {
+		n.kill()
+		n.meta = backups[n]
 	}
 }
 

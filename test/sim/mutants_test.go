@@ -91,6 +91,8 @@ var mutants = []mutant{
 	{"silent-short-leader", conditionFalse, "former-replica", "a leader below the known high watermark is not reported"},
 	{"silent-lost-disk", skipStatement, "lost-disk", "an election without a lost disk is not reported"},
 	{"no-wait-for-disk", conditionTrue, "unmounted-disk", "nobody waits for the only disk that has the last records"},
+	{"no-wait-for-committed", conditionFalse, "unmounted-last-copy", "nobody waits for a disk although committed records are missing"},
+	{"stale-log-end", lastOperandFalse, "second-crash", "a log end from an earlier leader epoch is compared"},
 	{"crash-counts-as-clean", conditionTrue, "total-crash", "a broker that has crashed stays eligible to lead"},
 	{"unsynced-recovery", skipStatement, "late-power-loss", "what a killed process has written is never synced"},
 
@@ -100,13 +102,16 @@ var mutants = []mutant{
 	{"never-give-way", conditionTrue, "hanging-leader", "an impaired broker keeps its partitions"},
 	{"impaired-shrinks-isr", conditionFalse, "hanging-leader", "an impaired leader removes its fit followers from the ISR"},
 	{"no-probation", zeroDuration, "flapping-disk", "a broker leads again as soon as its disk works"},
+	{"ignore-unreachable", conditionTrue, "unreachable-leader", "a broker that its peers cannot reach goes on leading"},
 
 	{"trust-batch-content", conditionFalse, "cold-content", "checksums of stored batches are not verified"},
 	{"trust-batch-offset", conditionFalse, "cold-offset", "the header of a batch with a right checksum is believed"},
 	{"trust-batch-epoch", conditionTrue, "cold-epoch", "the leader epoch of a stored batch is believed"},
+	{"replay-unverified", skipStatement, "bad-commit", "a coordinator loads a batch with a wrong checksum"},
 	{"idle-scrubber", conditionTrue, "background-scrub", "the background scrubber reads nothing"},
 	{"stuck-consumer", conditionFalse, "stuck-consumer", "nobody checks the batch at which a consumer is stuck"},
 	{"trust-index", conditionFalse, "bad-index", "a wrong index entry is followed"},
+	{"trust-time-index", conditionTrue, "bad-time-index", "a wrong entry of a time index is followed"},
 	{"trust-txn-index", conditionFalse, "bad-txn-index", "a transaction index with a wrong checksum is used"},
 	{"trust-checkpoint", conditionFalse, "bad-log-start", "a checkpoint with a wrong checksum is used"},
 	{"trust-epoch-file", skipStatement, "bad-epoch-file", "the epoch file outweighs the manifest"},
@@ -115,6 +120,8 @@ var mutants = []mutant{
 	{"cut-at-damage", conditionTrue, "damage-everywhere", "a recovery cuts the log at the first bad batch"},
 	{"truncate-at-hole", conditionFalse, "epoch-in-hole", "a follower is told to truncate where the leader has a hole"},
 	{"ignore-lost-tail", conditionFalse, "lost-tail", "the loss of the last segment goes unnoticed"},
+	{"ignore-short-segment", skipStatement, "short-segment", "the lost end of a compacted segment counts as a gap"},
+	{"expire-hole", conditionTrue, "retention-at-hole", "retention deletes a hole with the older records before it"},
 	{"truncate-unchecked", conditionFalse, "short-leader", "a follower removes committed records on the leader's word"},
 	{"short-leader-stays", conditionFalse, "short-leader", "a leader that lacks committed records goes on leading"},
 	{"leader-trusts-itself", skipStatement, "bad-batch-for-follower", "the leader does not check what a follower refuses"},
@@ -132,9 +139,11 @@ var mutants = []mutant{
 
 	{"no-metadata-refetch", conditionFalse, "bad-metadata", "a controller with a damaged metadata log does not start"},
 	{"no-metadata-rewrite", conditionTrue, "bad-metadata-everywhere", "a scrub leaves a damaged metadata log as it is"},
+	{"lagging-voter-decides", conditionFalse, "bad-majority", "two damaged voters go on with the log of one that lagged"},
 	{"no-founding-wait", conditionFalse, "late-survivor", "empty voters found a cluster without waiting for the others"},
 	{"found-over-records", lastOperandFalse, "lost-metadata", "voters that hold records found a new cluster"},
 	{"splice-histories", conditionTrue, "second-cluster", "voters of two clusters with the same id take each other's entries"},
+	{"accept-copy", conditionFalse, "copied-disk", "an old copy of a disk takes the place of the original"},
 
 	{"undead-topic", skipStatement, "topics", "a deleted topic keeps its name"},
 }

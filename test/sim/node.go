@@ -37,6 +37,8 @@ type node struct {
 	crowding crowding
 	// settings replace those of the run from the next start on.
 	settings []string
+	// address is set in the drill of copied disks (drill_copies.go).
+	address string
 	// failing is the view that the process has of its data disk in a drill, which can make operations fail.
 	failing *faultfs.FS
 }
@@ -77,6 +79,8 @@ type life struct {
 
 	// dead is set when the process has ended, stopped while it is frozen, leaving during a controlled shutdown.
 	dead, stopped, leaving bool
+	// refused is set once the process has found that its disk is a copy.
+	refused bool
 	// deferred holds the events that have arrived while it is frozen.
 	deferred []func()
 }

@@ -39,10 +39,29 @@
 //	checks.go        After the faults all replicas are in sync, no transaction is open and all clients finish. Replicas of a
 //	                 plain topic hold the same bytes.
 //
+// From seed 1000000 on, a drill (drill.go) takes the place of the first phase. It leads the cluster step by step into a situation
+// that random faults hardly ever reach, and leaves the details to the seed:
+//
+//	drill_elections.go  All replicas crash. The most complete log leads, and a loss is reported with its offsets.
+//	drill_disks.go      Disks are full, fail for a while or hang. The broker recovers, or gives way within 5 s.
+//	drill_detection.go  Each kind of file and field is damaged. No client gets a wrong answer.
+//	drill_followers.go  A follower neither copies damage nor removes records because of it.
+//	drill_repairs.go    The sources of a repair are late, garbled, diverged or compacted less.
+//	drill_metadata.go   Metadata logs are damaged or lost. Empty voters do not supplant a cluster or mix with it.
+//	drill_copies.go     An old copy of a disk does not take the place of the original.
+//
 // The checks are tested too: mutants_test.go switches on deliberate faults at the lines of shipping code that are marked
-// "mutant:", and each must be found.
+// "mutant:", and each must be found. Safeguards that stand in for each other share one fault. These have none, because the
+// simulator does not run them or cannot provoke them:
+//
+//   - How a node notices a hanging disk or an unreachable peer (internal/liveness). The simulator makes up the reports.
+//   - Most of internal/node: asking whether the original of a copied disk runs, moved controllers, a broker's refusal of another
+//     history, kbroker recover, the limit of open files, and what kbroker health and the metrics show.
+//   - What follows a failed sync, and everything that needs a second log directory.
+//   - On a full disk, refusing appends while a checkpoint is ahead of a truncated log, and saving space during a stop.
 //
 //	make sim SEED=7                         prints the trace of one seed
 //	make sim SEEDS=5000 [SCENARIO=groups]   runs many seeds
+//	make sim SEEDS=500 SCENARIO=drills      runs all drills in turn; the name of a drill selects that one
 //	make sim-seeds                          records seeds for the deliberate faults, which keeps their test quick
 package sim

@@ -17,6 +17,7 @@ func diskDrills() []scenario {
 	usualDetection := []string{"failure.detection.timeout.ms=2000"}
 	return []scenario{
 		{name: "full-disk", script: (*drill).fullDisk, nodes: smallCluster, smallDisks: true},
+		{name: "full-metadata-disk", script: (*drill).fullMetadataDisk, nodes: smallCluster},
 		{name: "failing-disk", script: (*drill).failingDisk, nodes: smallCluster},
 		{name: "hanging-leader", script: (*drill).hangingLeader, nodes: smallCluster, settings: usualDetection},
 		{name: "unreachable-leader", script: (*drill).unreachableLeader, nodes: smallCluster, settings: usualDetection},
@@ -53,6 +54,17 @@ func (d *drill) fullDisk() {
 		c.must(c.retry(func() error { return h.write(d.tp, bulkBatch) }))
 		h.deleteTopic()
 	})
+}
+
+// fullMetadataDisk fills the disks of some controllers while their logs have to grow.
+func (d *drill) fullMetadataDisk() {
+	d.createStream()
+	d.write()
+	for _, n := range d.replicas()[:1+d.rng.IntN(3)] {
+		d.schedule(nil, d.between(3*time.Second, 10*time.Second), d.crowdMetadata(n))
+	}
+	d.do("create a large topic", func(c *client) { c.createTopics(newTopic(d.newName(), 100, 1, plainTopic)) })
+	d.write()
 }
 
 // deleteRecords moves the log start of a partition to an offset.

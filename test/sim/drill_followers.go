@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,13 +33,13 @@ func followerDrills() []scenario {
 }
 
 // missSegments writes segments while c is down.
-func (d *drill) missSegments() {
-	d.createStream(shortSegments)
+func (d *drill) missSegments(configs ...string) {
+	d.createStream(append(configs, shortSegments)...)
 	d.stop(d.c)
 	d.writeSegments(2)
 }
 
-// endsSealedSegment reports whether a batch of a is the last one of a response, but not the first, nor the last of the log.
+// endsSealedSegment reports whether a batch is the last one of a response, but not the first, nor the last of the log.
 func (d *drill) endsSealedSegment(b storedBatch) bool {
 	return b.last && b.pos > 0 && b.NextOffset() < int64(len(d.stream.known))
 }
@@ -64,14 +65,19 @@ func (d *drill) compactedGap() {
 	d.raise(d.a, oneOf(d, d.a.batches(d.tp, func(b storedBatch) bool { return b.pos > 0 && !b.last })), offsetByte)
 }
 
-// epochForFollower raises the epoch of a batch to one that the leader has had since.
+// epochForFollower raises the epoch of a batch to a later one that has records. It keeps within the limits that
+// docs/guarantees.md names: the epoch of the next batch could not be told from an earlier election, and an epoch without records
+// would make the follower report a loss.
 func (d *drill) epochForFollower() {
-	d.missSegments()
+	d.missSegments(leaderSuffices)
 	d.stop(d.a)
-	d.start(d.a)
-	d.await("two replicas are in sync", func() bool { return len(d.state().ISR) > 1 })
-	leader := d.node(d.state().Leader)
-	d.raise(leader, oneOf(d, leader.batches(d.tp, d.endsSealedSegment)), epochByte)
+	d.roll()
+	d.write()
+	all := d.b.batches(d.tp, anyBatch)
+	d.raise(d.b, oneOf(d, d.b.batches(d.tp, func(b storedBatch) bool {
+		i := slices.IndexFunc(all, func(next storedBatch) bool { return next.BaseOffset() == b.NextOffset() })
+		return d.endsSealedSegment(b) && all[i].LeaderEpoch() == b.LeaderEpoch()
+	})), epochByte)
 }
 
 // futureEpoch raises the epoch of a follower's last batch, which was not synced, above that of the leader.
@@ -158,7 +164,7 @@ func (d *drill) shortLeader() {
 	d.await("two replicas are in sync", func() bool { return len(d.state().ISR) > 1 })
 }
 
-// retentionAtHole takes a young segment from the leader, whose hole then ends a segment that expires. The followers must keep it.
+// retentionAtHole takes a young segment from the leader, whose hole then ends a segment that expires. No replica may give it up.
 func (d *drill) retentionAtHole() {
 	const retention = 20 * time.Second
 	d.stream = &stream{w: d.world, tp: d.tp, lossAccount: newLossAccount()} // the checks of a stream allow for no retention
@@ -176,9 +182,11 @@ func (d *drill) retentionAtHole() {
 	d.start(d.b, d.c)
 	d.wait(expiry + 3*time.Second - d.now)
 	d.do("consumer", func(c *client) {
-		_, err := send(c, &route{node: d.b.id}, fetchRequest(d.tp, d.stream.start, readUncommitted), fetchCode)
-		if errors.Is(err, kerr.OffsetOutOfRange) && d.now < expiry+10*time.Second {
-			d.fail("%s: node %d has deleted offset %d before its time", d.tp, d.b.id, d.stream.start)
+		for _, n := range d.replicas() {
+			_, err := send(c, &route{node: n.id}, fetchRequest(d.tp, d.stream.start, readUncommitted), fetchCode)
+			if errors.Is(err, kerr.OffsetOutOfRange) && d.now < expiry+10*time.Second {
+				d.fail("%s: node %d has given up offset %d before its time", d.tp, n.id, d.stream.start)
+			}
 		}
 		hoarder{c, d.tp}.deleteTopic()
 	})

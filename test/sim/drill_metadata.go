@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/quorum"
@@ -14,6 +15,7 @@ func metadataDrills() []scenario {
 	return []scenario{
 		{name: "bad-metadata", script: (*drill).badMetadata, nodes: smallCluster},
 		{name: "bad-metadata-everywhere", script: (*drill).badMetadataEverywhere, nodes: smallCluster},
+		{name: "lagging-voter", script: (*drill).laggingVoter, nodes: smallCluster},
 		{name: "bad-majority", script: (*drill).badMajority, nodes: smallCluster},
 		{name: "lost-metadata", script: (*drill).lostMetadata, nodes: smallCluster},
 		{name: "late-survivor", script: (*drill).lateSurvivor, nodes: smallCluster},
@@ -91,6 +93,14 @@ func (d *drill) badMetadataEverywhere() {
 	for _, n := range d.nodes {
 		n.kill()
 	}
+}
+
+// laggingVoter takes one course of damageMetadata.
+func (d *drill) laggingVoter() {
+	d.createStream()
+	d.write()
+	d.damageMetadata(oneOf(d, slices.DeleteFunc(d.replicas(), func(n *node) bool { return n.life.control.quorum.Leadership().Active })))
+	d.await("the course has ended", func() bool { return !d.damagingMetadata })
 }
 
 // badMajority damages the metadata logs of the two voters that have the last changes. The quorum must wait for their backups.

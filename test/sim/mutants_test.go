@@ -17,7 +17,7 @@ import (
 type mutant struct {
 	name string
 	mutation
-	// scenario is where to search for it.
+	// scenario names the scenario or drill in which to search for it.
 	scenario string
 	fault    string
 }
@@ -37,10 +37,10 @@ var mutants = []mutant{
 	{"skip-recovery", conditionTrue, "replication", "a crash counts as a clean shutdown"},
 	{"dirty-read", conditionTrue, "replication", "consumers see records that are not replicated"},
 	{"volatile-raft", skipStatement, "replication", "votes and entries are sent without being written"},
-	{"no-roll-call", conditionFalse, "replication", "a voter with a damaged metadata log votes at once"},
+	{"no-roll-call", conditionFalse, "lagging-voter", "a voter with a damaged metadata log votes at once"},
 	{"impatient-voter", conditionFalse, "replication", "a voter with a damaged metadata log does not wait for all others"},
-	{"vote-for-short-log", conditionTrue, "replication", "a voter that has lost its log votes for one that lacks entries"},
-	{"forget-incomplete", conditionFalse, "replication", "a restart makes a voter forget that its log is incomplete"},
+	{"vote-for-short-log", conditionTrue, "lagging-voter", "a voter that has lost its log votes for one that lacks entries"},
+	{"forget-incomplete", conditionFalse, "lagging-voter", "a restart makes a voter forget that its log is incomplete"},
 
 	{"forget-last-known", skipStatement, "outages", "a replica that leaves the ISR is forgotten"},
 	{"no-wait-for-logs", conditionFalse, "total-crash", "logs are compared before all last in-sync replicas have reported"},
@@ -76,13 +76,13 @@ var mutants = []mutant{
 	{"no-ballast", conditionTrue, "disks", "the ballast is not given up when the disk is full"},
 	{"no-reclaim", conditionFalse, "disks", "deleted records stay on a full disk until the next check of retention"},
 	{"no-reopen", conditionTrue, "disks", "a log that could not be created on a full disk stays offline"},
-	{"full-disk-ends-quorum", conditionTrue, "disks", "a controller ends when its disk is full"},
+	{"full-disk-ends-quorum", conditionTrue, "full-metadata-disk", "a controller ends when its disk is full"},
 
 	{"silent-follower", skipStatement, "bad-batch-for-follower", "a follower does not tell the leader about a bad batch"},
 	{"corrupt-while-repairable", lastOperandTrue, "late-repair", "consumers get CORRUPT_MESSAGE although a replica has the records"},
 	{"ignore-lost-start", conditionFalse, "damage", "a lost first segment raises the log start"},
 	{"ignore-summary", conditionFalse, "damage", "segments that are lost together with the manifest go unnoticed"},
-	{"skip-damage", conditionFalse, "damage", "a read skips a hole"},
+	{"skip-damage", conditionFalse, "late-repair", "a read skips a hole"},
 	{"ignore-missing-segment", conditionFalse, "damage", "a missing segment counts as a gap"},
 
 	{"hasty-unclean-election", conditionFalse, "unclean-election", "an unclean election does not compare the logs"},

@@ -100,10 +100,12 @@ func TestSeeds(t *testing.T) {
 	t.Logf("%d seeds, %s each", count, time.Since(begin)/time.Duration(count))
 }
 
-// TestDrills runs each drill twice. The test of the deliberate faults runs more seeds of them.
+// TestDrills runs one seed of each drill, which must pass and be repeatable. The test of the deliberate faults runs more.
 func TestDrills(t *testing.T) {
-	for seed := range seeds(t, allDrills, 0, 2*uint64(len(drills()))) {
-		require.Empty(t, runSeed(t, seed, false).violation, "make sim SEED=%d shows %s", seed, scenarioOf(seed).name)
+	for seed := range seeds(t, allDrills, 0, uint64(len(drills()))) {
+		first, second := runSeed(t, seed, true), runSeed(t, seed, true)
+		require.Empty(t, first.violation, "%s fails; make sim SEED=%d shows everything", first.scenario.name, seed)
+		require.Equal(t, first.trace.lines, second.trace.lines, "seed %d runs in two ways", seed)
 	}
 }
 

@@ -60,6 +60,8 @@
 //   - What follows a failed sync, and everything that needs a second log directory.
 //   - On a full disk, refusing appends while a checkpoint is ahead of a truncated log, and saving space during a stop.
 //
+// These commands run it:
+//
 //	make sim SEED=7                         prints the trace of one seed
 //	make sim SEEDS=5000 [SCENARIO=groups]   runs many seeds
 //	make sim SEEDS=500 SCENARIO=drills      runs all drills in turn; the name of a drill selects that one

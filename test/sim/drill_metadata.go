@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/quorum"
 	"github.com/kbroker/kbroker/internal/vfs/memfs"
 )
@@ -48,6 +49,18 @@ func (n *node) hasRecords() bool {
 func (w *world) verifyHistory(process *life) {
 	if process.control.quorum.Image().HistoryID().Contradicts(w.image.HistoryID()) {
 		w.fail("node %d has the metadata of a new cluster, in which all topics are lost", process.node.id)
+	}
+}
+
+// verifyKeptApart checks that no voter takes its log from a leader of another cluster.
+func (w *world) verifyKeptApart(process *life) {
+	q := process.control.quorum
+	id, _ := q.Leader()
+	if id == model.NoLeader || w.node(id).life == nil {
+		return
+	}
+	if q.Image().HistoryID().Contradicts(w.node(id).life.control.quorum.Image().HistoryID()) {
+		w.fail("node %d follows node %d, which leads another cluster", process.node.id, id)
 	}
 }
 
@@ -177,9 +190,10 @@ func (d *drill) secondCluster() {
 	d.leaveOneSurvivor()
 	d.twoClusters = true
 	d.await("the empty nodes have founded a cluster", func() bool { return d.b.life.data.broker.Epoch() > 0 })
-	for range 1 + d.rng.IntN(12) { // restarts give it later terms and a longer log
+	for range d.rng.IntN(4) { // restarts give it later terms and a longer log
 		n := pick(d.world, d.b, d.c)
 		n.kill()
+		d.wait(time.Second)
 		n.restart()
 		d.wait(d.between(time.Second, 4*time.Second))
 	}

@@ -55,6 +55,7 @@ func (w *world) changeMember(img *metadata.Image) {
 // verifyQuorum checks that an epoch has one active controller, and that the metadata lists raft's voters.
 func (w *world) verifyQuorum(process *life) {
 	if w.twoClusters {
+		w.verifyKeptApart(process)
 		return
 	}
 	n, q := process.node, process.control.quorum

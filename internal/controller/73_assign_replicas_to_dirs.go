@@ -102,7 +102,7 @@ func (v *view) loseReplica(t *metadata.Topic, index, broker int32) *metadata.Par
 	r := c.record()
 	if len(c.isr)+len(c.newELR) > 0 {
 		// The others may have crashed too. Then the election has to know that this log is gone, and its disk may still return.
-		if slices.Contains(c.lastInSync(), broker) {
+		if slices.Contains(c.lastInSync(), broker) { // mutant: forget-lost-disk
 			c = v.newPartitionChange(t, index)
 			c.isr, c.lost = without(c.isr, []int32{broker}), []int32{broker}
 			c.placed = &placedReplica{broker, model.MissingDirectory}

@@ -144,7 +144,7 @@ func (s *Store) classify(spec *Spec, f folder) (state logdir.State, why string) 
 // replacedState decides what becomes of the folder of an earlier incarnation. Its records are kept: the controller has replaced it
 // in the belief that other replicas have them, and those may have been lost since.
 func replacedState(d *dir, path string) logdir.State {
-	if logdir.HasRecords(d.FS(), path) {
+	if logdir.HasRecords(d.FS(), path) { // mutant: delete-replaced-log
 		return logdir.Stray
 	}
 	return logdir.PendingDelete

@@ -71,7 +71,7 @@ func IsReadError(err error) bool {
 		return false
 	}
 	var failed *fs.PathError
-	return errors.As(err, &failed) && failed.Op == "read"
+	return errors.As(err, &failed) && failed.Op == "read" // mutant: no-sector-repair
 }
 
 // IsPassing reports whether an error is a transient shortage of disk space or file descriptors, or a read-only volume. The

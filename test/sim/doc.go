@@ -57,7 +57,8 @@
 //   - How a node notices a hanging disk or an unreachable peer (internal/liveness). The simulator makes up the reports.
 //   - Most of internal/node: asking whether the original of a copied disk runs, moved controllers, a broker's refusal of another
 //     history, kbroker recover, the limit of open files, and what kbroker health and the metrics show.
-//   - What follows a failed sync, and everything that needs a second log directory.
+//   - What follows a failed sync, a disk that fails many reads or is mounted late, and all that needs a second log directory.
+//   - Noticing a lost compacted segment without the manifest. Compacted logs are too small here to have several segments.
 //   - On a full disk, refusing appends while a checkpoint is ahead of a truncated log, and saving space during a stop.
 //
 // These commands run it:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/vfs/faultfs"
 	"github.com/kbroker/kbroker/partition/seglog"
 )
 
@@ -23,6 +24,7 @@ func detectionDrills() []scenario {
 		{name: "cold-offset", script: func(d *drill) { d.flipInField(offsetByte, 8) }},
 		{name: "cold-epoch", script: func(d *drill) { d.flipInField(epochByte, 4) }},
 		{name: "background-scrub", script: (*drill).backgroundScrub, settings: []string{"log.initial.task.delay.ms=1000"}},
+		{name: "bad-sector", script: (*drill).badSector},
 		{name: "stuck-consumer", script: (*drill).stuckConsumer},
 		{name: "bad-index", script: (*drill).badIndex},
 		{name: "bad-time-index", script: (*drill).badTimeIndex},
@@ -69,6 +71,19 @@ func (d *drill) backgroundScrub() {
 	}
 	d.start(n)
 	d.await("the scrubber has had the damage repaired", func() bool { return bytes.Equal(n.segments(d.tp), whole) })
+}
+
+// badSector lets all reads of a segment fail until another file takes its place.
+func (d *drill) badSector() {
+	n, b := d.coldBatch()
+	bad := n.failing.Add(faultfs.Rule{Ops: faultfs.OpRead, Path: b.path})
+	n.failing.SetHook(func(c faultfs.Call) error {
+		if c.Op == faultfs.OpRename && c.NewPath == b.path {
+			bad.Remove()
+		}
+		return nil
+	})
+	d.read(n)
 }
 
 // stuckConsumer leaves damage to a consumer, which cannot report it.

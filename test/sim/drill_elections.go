@@ -1,7 +1,10 @@
 package sim
 
 import (
+	"bytes"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,6 +12,8 @@ import (
 	"github.com/kbroker/kbroker/internal/dataloss"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/partition/segment"
 )
 
 // electionDrills take all replicas down. losses.go checks what may vanish.
@@ -20,6 +25,7 @@ func electionDrills() []scenario {
 		{name: "former-replica", script: (*drill).formerReplica, nodes: largeCluster, lossy: true},
 		{name: "diverged-replica", script: (*drill).divergedReplica, nodes: largeCluster},
 		{name: "lost-disk", script: (*drill).lostDisk, nodes: largeCluster, lossy: true},
+		{name: "replaced-replica", script: (*drill).replacedReplica, nodes: largeCluster, lossy: true},
 		{name: "unmounted-disk", script: (*drill).unmountedDisk, nodes: largeCluster, settings: longSessions},
 		{name: "unmounted-last-copy", script: (*drill).unmountedLastCopy, nodes: largeCluster, lossy: true},
 		{name: "second-crash", script: (*drill).secondCrash, nodes: largeCluster, lossy: true, settings: longSessions},
@@ -106,7 +112,7 @@ func (d *drill) divergedReplica() {
 	d.await("the partition has a leader", func() bool { return d.state().Leader != model.NoLeader })
 }
 
-// lostDisk cuts the power of all replicas, and the last one returns with a new disk.
+// lostDisk cuts the power of all replicas, and one of them returns with a new disk.
 func (d *drill) lostDisk() {
 	d.createStream()
 	d.write()
@@ -115,10 +121,37 @@ func (d *drill) lostDisk() {
 		n.losePower(0)
 	}
 	order := d.shuffled(d.replicas()...)
-	order[2].data = newDisk(logDir)
+	pick(d.world, order...).data = newDisk(logDir)
 	d.returnInTurn(order...)
 	d.settle()
 	d.stream.verifyReported(dataloss.IncompleteLeader)
+}
+
+// replacedReplica unregisters a broker, and then the other replicas lose everything. Its disk must keep the last copy.
+func (d *drill) replacedReplica() {
+	d.createStream()
+	d.write()
+	d.settle()
+	d.leave(d.c)
+	records, incarnation := d.c.segments(d.tp), d.state().Incarnation(d.c.id)
+	d.await("the replica is replaced", func() bool {
+		operate(d.world, &kmsg.UnregisterBrokerRequest{BrokerID: d.c.id},
+			func(r *kmsg.UnregisterBrokerResponse) int16 { return r.ErrorCode }, "unregister broker %d", d.c.id)
+		d.wait(time.Second)
+		return d.state().Incarnation(d.c.id) != incarnation
+	})
+	d.a.losePower(0)
+	d.b.losePower(0)
+	d.returnInTurn(d.shuffled(d.replicas()...)...)
+	d.settle()
+	d.wait(3 * time.Second)
+	dirs, _ := vfs.ReadNames(d.c.data, logDir) // without them the check fails
+	if !slices.ContainsFunc(dirs, func(dir string) bool {
+		kept, err := vfs.ReadFile(d.c.data, filepath.Join(logDir, dir, segment.FileName(0, segment.LogSuffix)))
+		return err == nil && strings.HasSuffix(dir, "-stray") && bytes.Equal(kept, records)
+	}) {
+		d.fail("%s: node %d has deleted the last copy of acknowledged records", d.tp, d.c.id)
+	}
 }
 
 // unmountedDisk starts the only broker that has the last records without its disk, and later with it.

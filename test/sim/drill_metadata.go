@@ -190,6 +190,7 @@ func (d *drill) secondCluster() {
 	d.leaveOneSurvivor()
 	d.twoClusters = true
 	d.await("the empty nodes have founded a cluster", func() bool { return d.b.life.data.broker.Epoch() > 0 })
+	d.wait(time.Second)       // the messages of the founding name no history yet
 	for range d.rng.IntN(4) { // restarts give it later terms and a longer log
 		n := pick(d.world, d.b, d.c)
 		n.kill()

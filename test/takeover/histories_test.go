@@ -137,6 +137,20 @@ func (r *replay) compactUntil(check func(t *assert.CollectT)) {
 	})
 }
 
+// firstBatch returns the offset of a replica's first batch from an offset on, or -1.
+func (r *replay) firstBatch(t require.TestingT, broker, partition int32, from int64) int64 {
+	first := int64(-1)
+	replica := audit.Replica{Client: r.producers[0], Topic: r.topic, TopicID: r.id, Partition: partition, Broker: broker}
+	_, _, err := replica.Read(r.t.Context(), from, func(e audit.Entry) error {
+		if first < 0 {
+			first = e.BaseOffset()
+		}
+		return nil
+	})
+	require.NoError(t, err)
+	return first
+}
+
 func (r *replay) audit() (found audit.Summary) {
 	out, err := r.try("audit --json --topic %s", r.topic)
 	require.NoError(r.t, json.Unmarshal([]byte(out), &found), "%v", err)
@@ -166,10 +180,10 @@ func (r *replay) requireSoundAudit() (damaged []int32) {
 	return damaged
 }
 
-// Apache Kafka's own cleaner damages replicas. The audit is compared with the truth, and the guide's repair restores it.
-func TestAuditOfHistoriesOnKafka(t *testing.T) {
+// damage lets Apache Kafka go through histories. Broker 3 leads in the end, and has applied the aborted tombstones.
+func damage(t *testing.T, all []history) (*cluster, *replay) {
 	c := start(t, forgetful)
-	r := c.beginReplay("t", histories(*seed))
+	r := c.beginReplay("t", all)
 	r.play(0)
 	c.stop(c.broker(3))
 	r.play(1)
@@ -189,6 +203,12 @@ func TestAuditOfHistoriesOnKafka(t *testing.T) {
 			assert.NotContains(t, r.served(t, 3, p).values, "a")
 		}
 	})
+	return c, r
+}
+
+// Apache Kafka's own cleaner damages replicas. The audit is compared with the truth, and the guide's repair restores it.
+func TestAuditOfHistoriesOnKafka(t *testing.T) {
+	c, r := damage(t, histories(*seed))
 	damaged := r.requireSoundAudit()
 	t.Logf("Kafka has damaged the partitions %v of %d", damaged, historyCount)
 	require.NotContains(t, damaged, int32(neverCommitted))
@@ -207,6 +227,35 @@ func TestAuditOfHistoriesOnKafka(t *testing.T) {
 	c.run("takeover check")
 }
 
+// An operator skips the repair. The first kbroker verifies its right log against the wrong leader, and loses no value.
+func TestVerificationAgainstADamagedLeaderSavesTheValues(t *testing.T) {
+	const p = abortedTombstone
+	c, r := damage(t, histories(*seed)[:neverCommitted+1])
+	n := c.broker(1)
+	c.stop(n)
+	ends, err := c.admin().ListEndOffsets(t.Context(), r.topic)
+	require.NoError(t, err)
+	missed := ends[r.topic][p].Offset
+	r.compactUntil(func(t *assert.CollectT) { require.Greater(t, r.firstBatch(t, 3, p, missed), missed) })
+	c.start(kafka.KBroker, n)
+	c.awaitInSync()
+	require.NotContains(t, r.served(t, 1, p).values, "a")
+	require.Contains(t, c.run("health"), "kbroker-removed-")
+
+	files, err := filepath.Glob(filepath.Join(n.LogDir(), fmt.Sprintf("kbroker-removed-t-%d-*", p)))
+	require.NoError(t, err)
+	require.Len(t, files, 1)
+	text, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+	require.Contains(t, string(text), "committed")
+	c.run("takeover mend --execute --topic t --from t-0=2 --from t-1=2 --save-dir %s", t.TempDir())
+	for p, h := range r.histories {
+		for _, n := range c.Nodes() {
+			require.Equal(t, h.truth(), r.served(t, n.ID, int32(p)).values)
+		}
+	}
+}
+
 func (c *cluster) retryLeaderElection() {
 	c.eventually(func(t *assert.CollectT) {
 		_, err := c.try("leader elect")
@@ -216,7 +265,8 @@ func (c *cluster) retryLeaderElection() {
 
 // New replicas see only the remnant of an aborted transaction, so their index lets it begin later than the first replica's.
 func TestNewReplicasOfACleanedAbortAreNoFinding(t *testing.T) {
-	c := start(t, layout{brokers: 3, controllers: 1, settings: map[string]string{"log.cleaner.backoff.ms": "200"}})
+	// From Kafka 4 on, a marker raises the producer's epoch, and the cleaner then leaves no remnant.
+	c := start(t, layout{version: "3.9.1", brokers: 3, settings: map[string]string{"log.cleaner.backoff.ms": "200"}})
 	r := &replay{absence: &absence{cluster: c, topic: "t"}, open: map[int32]*kgo.Client{}}
 	r.create(historyCount, 1)
 	r.configure("delete.retention.ms", "86400000")
@@ -224,16 +274,7 @@ func TestNewReplicasOfACleanedAbortAreNoFinding(t *testing.T) {
 		r.step(0, step)
 	}
 	r.compactUntil(func(t *assert.CollectT) {
-		first := int64(-1)
-		replica := audit.Replica{Client: r.producers[0], Topic: r.topic, TopicID: r.id, Broker: 1}
-		_, _, err := replica.Read(c.t.Context(), 0, func(e audit.Entry) error {
-			if first < 0 {
-				first = e.BaseOffset()
-			}
-			return nil
-		})
-		require.NoError(t, err)
-		require.Positive(t, first)
+		require.EqualValues(t, 1, r.firstBatch(t, 1, 0, 0))
 	})
 	var wider kadm.AlterPartitionAssignmentsReq
 	wider.Assign(r.topic, 0, []int32{1, 2, 3})
@@ -241,7 +282,6 @@ func TestNewReplicasOfACleanedAbortAreNoFinding(t *testing.T) {
 	require.NoError(t, err)
 	c.run("takeover status --wait 1m")
 	found := r.audit()
-	t.Logf("%+v", found)
 	require.Equal(t, 1, found.Partitions)
 	require.Empty(t, found.Differences)
 	c.run("takeover check")

@@ -2,21 +2,19 @@ package node
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 func TestClientsPushMetricsOnceThereIsASubscription(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, []string{combined})
 		defer c.close()
-		c.createTopic("t", 1, 1)
 		operator := c.client(kgo.DisableClientMetrics())
 		defer operator.Close()
 		advertised := func() bool {
@@ -32,21 +30,37 @@ func TestClientsPushMetricsOnceThereIsASubscription(t *testing.T) {
 		}
 		require.True(t, advertised())
 
-		app := c.client(kgo.ClientID("app"))
+		// The test pushes by itself, because the client would choose zstd, whose pooled decoders cannot change bubbles.
+		app := c.client(kgo.ClientID("app"), kgo.DisableClientMetrics())
 		defer app.Close()
-		// This client sends only the metrics that have changed since its last push.
-		for range 30 {
-			require.NoError(t, app.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
-			time.Sleep(100 * time.Millisecond)
+		subscription, err := kmsg.NewPtrGetTelemetrySubscriptionsRequest().RequestWith(t.Context(), app)
+		require.NoError(t, err)
+		require.Equal(t, []string{"org.apache.kafka."}, subscription.RequestedMetrics)
+		require.EqualValues(t, 1000, subscription.PushIntervalMillis)
+		push := &kmsg.PushTelemetryRequest{
+			ClientInstanceID: subscription.ClientInstanceID, SubscriptionID: subscription.SubscriptionID,
+			Metrics: otlpGauge("org.apache.kafka.producer.queued", 7),
 		}
+		resp, err := push.RequestWith(t.Context(), app)
+		require.NoError(t, err)
+		require.Zero(t, resp.ErrorCode)
+
 		families, err := c.nodes[1].node.o.Registry.Gather()
 		require.NoError(t, err)
-		var clientIDs []string
+		values := map[string]float64{}
 		for _, f := range families {
-			if strings.HasPrefix(f.GetName(), "kafka_client_producer_") {
-				clientIDs = append(clientIDs, f.GetMetric()[0].GetLabel()[0].GetValue())
-			}
+			values[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
 		}
-		require.Contains(t, clientIDs, "app")
+		require.EqualValues(t, 7, values["kafka_client_producer_queued"])
 	})
+}
+
+// otlpGauge encodes a MetricsData with one value.
+func otlpGauge(name string, value uint64) []byte {
+	nested := func(field protowire.Number, content []byte) []byte {
+		return protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), content)
+	}
+	point := protowire.AppendFixed64(protowire.AppendTag(nil, 6, protowire.Fixed64Type), value)
+	metric := append(nested(1, []byte(name)), nested(5, nested(1, point))...)
+	return nested(1, nested(2, nested(2, metric)))
 }

@@ -39,10 +39,10 @@ func (v *view) validateNodeConfig(name string, next map[string]string) error {
 	others := maps.Clone(next)
 	delete(others, metadata.CordonKey)
 	cordonErr := config.ValidateCordonChange(current[metadata.CordonKey], next[metadata.CordonKey])
+	if cordonErr != nil && v.cfg.ValidateBrokerChange(current, next, true) == nil {
+		return nil // this node has the same directories
+	}
 	if cordonErr != nil && v.who.Broker >= 0 {
-		if v.cfg.ValidateBrokerChange(current, next, true) == nil {
-			return nil // this node has the same directories
-		}
 		cordonErr = refuse(kerr.InvalidRequest, "%v",
 			v.img.RequireLevel(metadata.LevelRecovery, "Cordons of directories that the active controller does not have"))
 	}

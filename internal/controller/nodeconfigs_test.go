@@ -23,6 +23,8 @@ func TestConfigsThatTheirBrokerHasNotChecked(t *testing.T) {
 	require.Equal(t, kerr.InvalidRequest.Code, set(direct, "log.retention.ms", "0").code)
 	require.Equal(t, kerr.InvalidConfig.Code, set(direct, metadata.CordonKey, "/c").code)
 	require.Zero(t, set(direct, metadata.CordonKey, "/b"))
+	require.Zero(t, set(direct, metadata.CordonKey, w.v.cfg.Node.LogDirs[0]), "a directory that the controller has too")
+	require.Zero(t, set(direct, metadata.CordonKey, "*"))
 
 	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSecurity})
 	require.Equal(t, kerr.InvalidRequest.Code, set(2, "log.retention.ms", "0").code, "an older broker checks nothing")

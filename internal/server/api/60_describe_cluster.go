@@ -48,7 +48,7 @@ func (s *Service) describeCluster(_ context.Context, r *Request, q *kmsg.Describ
 
 // checkEndpointType refuses a request that was sent to the wrong kind of listener.
 func (s *Service) checkEndpointType(want int8) error {
-	kinds := map[int8]string{endpointBrokers: "brokers", endpointControllers: "controllers"}
+	kinds := map[int8]string{endpointBrokers: "BROKER", endpointControllers: "CONTROLLER"}
 	own := int8(endpointBrokers)
 	if s.at == AtControllers {
 		own = endpointControllers
@@ -61,7 +61,8 @@ func (s *Service) checkEndpointType(want int8) error {
 	case kinds[want] == "":
 		return kafkaError(kerr.UnsupportedEndpointType, "Unsupported endpoint type %d", want)
 	default:
-		return kafkaError(kerr.MismatchedEndpointType, "this is an endpoint of %s, the request wants one of %s", kinds[own], kinds[want])
+		return kafkaError(kerr.MismatchedEndpointType,
+			"The request was sent to an endpoint of type %s, but we wanted an endpoint of type %s", kinds[own], kinds[want])
 	}
 }
 

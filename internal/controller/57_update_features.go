@@ -73,15 +73,16 @@ func (v *view) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, kind in
 		}
 	}
 	now := v.img.Feature(name)
+	lossy := name == metadata.FeatureMetadataVersion && metadata.DowngradeLosesMetadata(now, level)
 	switch {
 	case level < now && kind == upgradeOnly:
 		return nil, invalid("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
 	case level < now && (name == metadata.FeatureKRaftVersion || name == metadata.FeatureKbrokerVersion):
 		return nil, invalid("Can't downgrade the version of this feature.")
-	case level < now && name == metadata.FeatureMetadataVersion && kind == downgradeIfSafe:
+	case lossy && kind == downgradeIfSafe:
 		return nil, refuse(kerr.InvalidUpdateVersion, "Unsupported metadata.version downgrade from %d to %d. "+
 			"Refusing to perform the requested downgrade because it might delete metadata information.", now, level)
-	case level < now && name == metadata.FeatureMetadataVersion:
+	case lossy:
 		return nil, refuse(kerr.InvalidUpdateVersion, "Unsupported metadata.version downgrade from %d to %d. "+
 			"Unsafe metadata downgrade is not supported in this version.", now, level)
 	case level > now && kind != upgradeOnly:

@@ -246,6 +246,15 @@ func TestUpdateFeatures(t *testing.T) {
 	}
 }
 
+func TestMetadataVersionGoesDownWhileNoRecordChanges(t *testing.T) {
+	w, mv := newWorld(t, 1), metadata.FeatureMetadataVersion
+	w.apply(&metadata.FeatureRecord{Name: mv, Level: 20})
+	require.NotZero(t, w.update(2, update{mv, 16, downgradeIfSafe}).ErrorCode)
+	require.NotZero(t, w.update(2, update{mv, 17, upgradeOnly}).ErrorCode)
+	require.Zero(t, w.update(2, update{mv, 17, downgradeIfSafe}).ErrorCode)
+	require.EqualValues(t, 17, w.v.img.Feature(mv))
+}
+
 func TestUpdateFeaturesOlderVersionsAnswerEachFeature(t *testing.T) {
 	w := newWorld(t, 1)
 	got := w.update(1, update{metadata.FeatureELRVersion, 0, 2})

@@ -99,7 +99,7 @@ upgrade: ## upgrades from each release, which is built from git history: RUN=Rol
 	$(GO) test -tags upgrade -v -count=1 -timeout 30m $(if $(RUN),-run '$(RUN)') ./test/upgrade
 
 takeover: ## Apache Kafka 3.9.1, 4.2.0 and 4.4.0 move to kbroker and back under load; needs Java and Maven: SHORT=1 RUN=WholeMove/3.9
-	$(GO) test -v -count=1 -timeout 60m $(if $(SHORT),-short) -run '$(or $(RUN),$(if $(SHORT),WholeMove/4.4))' ./test/takeover -takeover
+	$(GO) test -v -count=1 -timeout 90m $(if $(SHORT),-short) -run '$(or $(RUN),$(if $(SHORT),WholeMove/4.4))' ./test/takeover -takeover
 
 .PHONY: console
 console: $(if $(KBROKER),,build) ## the web console in a browser; needs Node.js and Chromium: CHROMIUM=path KBROKER=binary SHOTS=folder

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -34,7 +35,7 @@ func main() {
 	flag.IntVar(&o.lanes, "lanes", 2*runtime.NumCPU(), "classes that run at the same time")
 	flag.DurationVar(&o.caseLimit, "case-limit", 5*time.Minute, "time after which a case is interrupted")
 	flag.Parse()
-	exit(run(context.Background(), o))
+	exit(run(context.Background(), o, os.Stdout))
 }
 
 func exit(err error) {
@@ -45,7 +46,7 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-func run(ctx context.Context, o options) (err error) {
+func run(ctx context.Context, o options, out io.Writer) (err error) {
 	suites, err := selectedSuites(o)
 	if err != nil {
 		return err
@@ -70,11 +71,11 @@ func run(ctx context.Context, o options) (err error) {
 		if err != nil {
 			return fmt.Errorf("suite %s: %w", s.name, err)
 		}
-		fmt.Printf("%s, Apache Kafka %s: %s in %v\n", s.name, s.release, judge(results, differences), time.Since(begin).Round(time.Second))
+		fmt.Fprintf(out, "%s, Apache Kafka %s: %s in %v\n", s.name, s.release, judge(results, differences), time.Since(begin).Round(time.Second))
 		all = append(all, results...)
 	}
 	verdict := judge(all, differences)
-	fmt.Print(verdict.details())
+	fmt.Fprint(out, verdict.details())
 	if len(verdict.failed) > 0 {
 		return fmt.Errorf("%d cases failed; -logs keeps their files", len(verdict.failed))
 	}

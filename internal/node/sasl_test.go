@@ -144,7 +144,8 @@ func TestSCRAMChangesAreJudgedUserByUser(t *testing.T) {
 				upsert("both", 1, 4096, "s"), upsert("", 1, 4096, "s"), upsert("unknown", 3, 4096, "s"), upsert("unsalted", 1, 4096, ""), upsert(long, 1, 4096, "s"),
 			},
 		})
-		want := map[string]int16{"good": 0, "absent": 91, "both": 92, "twice": 92, "few": 93, "many": 93, "": 93, "unsalted": 93, long: 93, "unknown": 33}
+		// As in Kafka, the deletion of a credential that does not exist is reported before the repetition of its user.
+		want := map[string]int16{"good": 0, "absent": 91, "both": 91, "twice": 92, "few": 93, "many": 93, "": 93, "unsalted": 93, long: 93, "unknown": 33}
 		require.Len(w, resp.Results, len(want))
 		for _, r := range resp.Results {
 			require.Equal(w, want[r.User], r.ErrorCode, r.User)

@@ -451,7 +451,6 @@ texts:
     of: {DescribeProducers: [ErrorMessage]}
   - reason: The same in other words.
     of:
-      DescribeCluster: [ErrorMessage]
       FindCoordinator: [ErrorMessage]
       DescribeConfigs: [ErrorMessage]
   - reason: Documentation is kbroker's own.

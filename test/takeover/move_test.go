@@ -164,6 +164,9 @@ func (m *mover) tryCommands() {
 	require.ErrorContains(m.t, err, "Apache Kafka")
 	m.settle("commands on a mixed cluster")
 	m.run("topic delete brief")
+	// Kafka's metadata thread waits for its coordinators to forget a deleted topic. If the broker is stopped meanwhile,
+	// it cannot learn of the new leaders, and logs a timeout.
+	m.settle("a topic deleted")
 }
 
 func (m *mover) replaceControllers() {

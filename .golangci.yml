@@ -1,5 +1,5 @@
 # The linters find faults that the compiler accepts, and error-prone habits.
-# The tests in internal/arch check the layout: floors, the length of functions and files, and package docs.
+# The tests in test/arch check the layout: floors, the length of functions and files, and package docs.
 version: "2"
 run:
   timeout: 10m

@@ -15,7 +15,7 @@ LONG     := AbsentReplicaComesBackRight ACleanStopOutlivesAPowerFailure AFollowe
 	TheSameSeedIsTheSameRun TheSimulationSeesFaults TopicHistoriesAgreeWithAMap WhateverHappensToAReplicaMeanwhile BrokerThatBlocksRemovalIsLogged PowerLossAtEveryStepOfAnIdleRoll
 # These tests run with and without the race detector. They do more work without it.
 TWICE    := RandomFaults ReconfigurationsUnderLoad
-LONG_IN  := ./internal/node ./test/sim ./cleaner ./cleaner/coord ./internal/arch ./internal/audit ./internal/broker ./internal/controller ./partition ./txncoord
+LONG_IN  := ./internal/node ./test/sim ./cleaner ./cleaner/coord ./test/arch ./internal/admin/audit ./internal/broker ./internal/controller ./partition ./txncoord
 tests     = ^Test($(subst $() ,|,$(strip $(1))))$$
 LINT_VERSION := 2.12.2
 LINTER   ?= $(if $(filter $(LINT_VERSION),$(shell golangci-lint version --short 2>/dev/null)),golangci-lint,$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION))
@@ -37,13 +37,13 @@ build: ## bin/kbroker, one static binary
 	$(BUILD) -o bin/kbroker ./cmd/kbroker
 
 image: ## the container image, tagged kbroker:VERSION and kbroker:latest
-	docker build -f internal/image/Dockerfile --build-arg VERSION=$(VERSION) -t kbroker:$(VERSION) -t kbroker .
+	docker build -f internal/release/container/Dockerfile --build-arg VERSION=$(VERSION) -t kbroker:$(VERSION) -t kbroker .
 
 BINARIES = $(if $(BINARY),$(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)=$(BINARY),$(foreach t,$(TARGETS),$(t)=bin/$(t)/kbroker))
 
 dist: $(if $(BINARY),,cross) ## archives, deb, rpm, Helm chart and checksums in bin/dist; BINARY=file packages only that one
 	rm -rf bin/dist
-	internal/dist/package.sh '$(VERSION)' bin/dist $(BINARIES)
+	internal/release/dist/package.sh '$(VERSION)' bin/dist $(BINARIES)
 
 dist-check: ## run make dist, then install and use its results, the alerts and the dashboard in temporary directories: RUN=Chart
 	KBROKER_PROFILES=off $(if $(BINARY),,CGO_ENABLED=0) $(GO) test -trimpath -vet=off -v -count=1 -timeout 30m $(if $(RUN),-run '$(RUN)') ./test/dist -dist '$(VERSION)'
@@ -60,7 +60,7 @@ test: ## everything that needs only Go; with the race detector where a C compile
 short: ## the quick half of the tests, without the race detector
 	$(GO) test -short $(PKGS)
 
-jitter: ## repeat tests while their goroutines pause at random, to find what depends on their order: PKGS=./internal/quorum RUN=Observer FOR=5m
+jitter: ## repeat tests while their goroutines pause at random, to find what depends on their order: PKGS=./internal/controller/quorum RUN=Observer FOR=5m
 	$(GO) run ./test/jitter -for $(FOR) $(if $(RUN),-run '$(RUN)',-skip '$(call tests,$(LONG))') $(PKGS)
 
 # The linter's cache holds findings with their paths. Those of another checkout would escape the exclusions in .golangci.yml.
@@ -72,11 +72,11 @@ sim: ## a cluster under simulated faults: SEEDS=5000 [SCENARIO=groups], or SEED=
 	SIM_SCENARIO=$(SCENARIO) SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) $(GO) test -v -count=1 -timeout 0 -run '$(if $(SEED),^TestSeeds$$,^TestManySeeds$$)' ./test/sim
 	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=drills SIM_SEEDS=550 $(GO) test -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
 	SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) $(GO) test -v -count=1 -timeout 0 -run '^TestSimulation$$' ./txncoord
-	SIM_SEEDS=500 $(GO) test -count=1 -timeout 0 -run 'GroupSimulation$$' ./internal/groupcoord
+	SIM_SEEDS=500 $(GO) test -count=1 -timeout 0 -run 'GroupSimulation$$' ./internal/coordinator/group
 
 .PHONY: audit-histories
 audit-histories: ## the audit and the repair of compacted topics against 100,000 random histories whose truth is known
-	$(GO) test -v -count=1 -timeout 0 -run '^TestAuditIsSound$$' ./internal/audit -histories 100000
+	$(GO) test -v -count=1 -timeout 0 -run '^TestAuditIsSound$$' ./internal/admin/audit -histories 100000
 
 sim-seeds: ## record a seed for each deliberate fault of the simulator; stale seeds only make their test slower
 	$(GO) test -v -count=1 -timeout 0 -run '^TestDeliberateFaultsAreFound$$' ./test/sim -record

@@ -9,7 +9,7 @@ x-node: &node
   image: kbroker
   build:
     context: .
-    dockerfile: internal/image/Dockerfile
+    dockerfile: internal/release/container/Dockerfile
   restart: unless-stopped
   stop_grace_period: 30s
 

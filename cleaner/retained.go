@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/cleaner/coord"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Retained counts the tombstones and markers in the clean part of a log, and knows when they expire.

@@ -74,7 +74,7 @@ var readBySASL = []string{
 	"sasl.oauthbearer.token.endpoint.url", "sasl.server.callback.handler.class", "sasl.server.max.receive.size",
 }
 
-// Package internal/arch tests that other packages read these fields, because it sees the whole tree.
+// Package test/arch tests that other packages read these fields, because it sees the whole tree.
 func TestWhatActsHasAPlace(t *testing.T) {
 	has := map[string]bool{}
 	for key := range taggedFields(reflect.TypeFor[Config]()) {

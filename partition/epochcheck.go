@@ -3,7 +3,7 @@ package partition
 import (
 	"math"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/vfs/faultfs"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )

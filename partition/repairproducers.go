@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
 )

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/loop"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/telemetry"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -107,7 +107,7 @@ func newFetcher(m *Fetchers, p fetcherID, stop context.CancelFunc) *fetcher {
 	return &fetcher{m: m, peer: m.o.Peers.Peer(p.leader), parts: map[Key]*followed{}, hint: loop.NewHint(),
 		stop: stop, done: make(chan struct{}), verifying: make(chan struct{}, verificationsPerFetcher),
 		lane: lane{bulk: p.bulk},
-		log:  telemetry.Limit(m.o.Logger, time.Second, linesPerSecond).With(zap.Int32("leader", p.leader), zap.Uint32("fetcher", p.number))}
+		log:  logging.Limit(m.o.Logger, time.Second, linesPerSecond).With(zap.Int32("leader", p.leader), zap.Uint32("fetcher", p.number))}
 }
 
 // linesPerSecond bounds the log lines of one kind: what happens to one partition often happens to thousands.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/groupcoord/kind"
+	"github.com/kbroker/kbroker/internal/coordinator"
+	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
 // Describe answers for one id of a DescribeTransactions request.
@@ -25,14 +25,14 @@ func (c *Coordinator) Describe(ctx context.Context, id string) kmsg.DescribeTran
 		out.ErrorCode = kerr.InvalidRequest.Code
 		return out
 	}
-	t, err := coordrt.Write(ctx, c.rt, c.PartitionFor(id), func(s *Shard, _ time.Time) (coordrt.Result, *txn, error) {
+	t, err := coordinator.Write(ctx, c.rt, c.PartitionFor(id), func(s *Shard, _ time.Time) (coordinator.Result, *txn, error) {
 		if e := s.ids[id]; e != nil {
-			return coordrt.Result{}, e.txn, nil
+			return coordinator.Result{}, e.txn, nil
 		}
-		return coordrt.Result{}, nil, kerr.TransactionalIDNotFound
+		return coordinator.Result{}, nil, kerr.TransactionalIDNotFound
 	})
 	if err != nil && !errors.Is(err, kerr.RequestTimedOut) { // while the log is stalled, uncommitted state is better than none
-		out.ErrorCode = coordrt.ErrorOf(err).Code
+		out.ErrorCode = coordinator.ErrorOf(err).Code
 		return out
 	}
 	out.State, out.TimeoutMillis, out.StartTimestamp = t.state.String(), t.timeoutMs, t.startedMs
@@ -94,9 +94,9 @@ func (c *Coordinator) ListTransactions(ctx context.Context, q *kmsg.ListTransact
 		}
 	}
 	list := func(s *Shard, now time.Time) []kmsg.ListTransactionsResponseTransactionState { return s.list(now, &f) }
-	found, err := coordrt.PeekAll(ctx, c.rt, list)
+	found, err := coordinator.PeekAll(ctx, c.rt, list)
 	if err != nil {
-		resp.ErrorCode = coordrt.ErrorOf(err).Code
+		resp.ErrorCode = coordinator.ErrorOf(err).Code
 		return resp
 	}
 	resp.TransactionStates = slices.Concat(found...)

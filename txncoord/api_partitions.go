@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 // Membership asks whether partitions belong to a producer's open transaction, or makes them belong to it.
 type Membership struct {
 	TransactionalID string
-	Producer        coordrt.Producer
+	Producer        coordinator.Producer
 	Partitions      []model.TopicPartition
 	// VerifyOnly adds nothing. Partitions outside the transaction get TRANSACTION_ABORTABLE.
 	VerifyOnly bool
@@ -35,7 +35,7 @@ func (c *Coordinator) Join(ctx context.Context, m *Membership) []*kerr.Error {
 	err := error(kerr.InvalidRequest)
 	if m.TransactionalID != "" {
 		err = c.retryConcurrent(ctx, func() (err error) {
-			errs, err = execute(ctx, c, m.TransactionalID, func(s *Shard, now time.Time) (coordrt.Result, []*kerr.Error, error) {
+			errs, err = execute(ctx, c, m.TransactionalID, func(s *Shard, now time.Time) (coordinator.Result, []*kerr.Error, error) {
 				return s.join(now, m)
 			})
 			return err
@@ -46,7 +46,7 @@ func (c *Coordinator) Join(ctx context.Context, m *Membership) []*kerr.Error {
 	}
 	errs = make([]*kerr.Error, len(m.Partitions))
 	for i := range errs {
-		errs[i] = coordrt.ErrorOf(err)
+		errs[i] = coordinator.ErrorOf(err)
 	}
 	return errs
 }
@@ -61,10 +61,10 @@ func (c *Coordinator) allKnown(tps []model.TopicPartition) bool {
 	})
 }
 
-func (s *Shard) join(now time.Time, m *Membership) (coordrt.Result, []*kerr.Error, error) {
+func (s *Shard) join(now time.Time, m *Membership) (coordinator.Result, []*kerr.Error, error) {
 	if m.VerifyOnly {
 		errs, err := s.verifyPartitions(m.TransactionalID, m.Producer, m.Partitions)
-		return coordrt.Result{}, errs, err
+		return coordinator.Result{}, errs, err
 	}
 	version := int16(0)
 	if m.EpochBump {
@@ -79,7 +79,7 @@ func (c *Coordinator) AddPartitionsToTxn(ctx context.Context, q *kmsg.AddPartiti
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	resp.Version = q.Version
 	if q.Version < addBatched {
-		m := &Membership{TransactionalID: q.TransactionalID, Producer: coordrt.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}}
+		m := &Membership{TransactionalID: q.TransactionalID, Producer: coordinator.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}}
 		for i := range q.Topics {
 			m.addTopic(q.Topics[i].Topic, q.Topics[i].Partitions)
 		}
@@ -101,7 +101,7 @@ func (c *Coordinator) AddPartitionsToTxn(ctx context.Context, q *kmsg.AddPartiti
 }
 
 func (c *Coordinator) joinBatched(ctx context.Context, version int16, t *kmsg.AddPartitionsToTxnRequestTransaction) kmsg.AddPartitionsToTxnResponseTransaction {
-	m := &Membership{TransactionalID: t.TransactionalID, Producer: coordrt.Producer{ID: t.ProducerID, Epoch: t.ProducerEpoch},
+	m := &Membership{TransactionalID: t.TransactionalID, Producer: coordinator.Producer{ID: t.ProducerID, Epoch: t.ProducerEpoch},
 		VerifyOnly: t.VerifyOnly, EpochBump: version >= addEpochBump}
 	for i := range t.Topics {
 		m.addTopic(t.Topics[i].Topic, t.Topics[i].Partitions)
@@ -138,7 +138,7 @@ func (c *Coordinator) AddOffsetsToTxn(ctx context.Context, q *kmsg.AddOffsetsToT
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
 	resp.Version = q.Version
 	errs := c.Join(ctx, &Membership{
-		TransactionalID: q.TransactionalID, Producer: coordrt.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch},
+		TransactionalID: q.TransactionalID, Producer: coordinator.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch},
 		Partitions: []model.TopicPartition{{Topic: model.GroupMetadataTopic, Partition: groupPartition}},
 	})
 	resp.ErrorCode = popCode(&errs, q.Version)

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 // The request versions that introduced a feature.
@@ -23,7 +23,7 @@ const (
 
 // codeOf returns the error code for a request version. fenced is the first version that knows PRODUCER_FENCED.
 func codeOf(err error, version, fenced int16) int16 {
-	return versionedCode(coordrt.ErrorOf(err), version, fenced)
+	return versionedCode(coordinator.ErrorOf(err), version, fenced)
 }
 
 // versionedCode is codeOf for an error that has already been translated for clients.
@@ -47,7 +47,7 @@ func (c *Coordinator) InitProducerID(ctx context.Context, q *kmsg.InitProducerID
 	}
 	req := &initRequest{id: *q.TransactionalID, timeoutMs: q.TransactionTimeoutMillis}
 	if q.ProducerID != model.NoProducerID {
-		req.expected = &coordrt.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
+		req.expected = &coordinator.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	}
 	p, err := c.initProducer(ctx, req)
 	if resp.ErrorCode = codeOf(err, q.Version, initFenced); err == nil {
@@ -56,12 +56,12 @@ func (c *Coordinator) InitProducerID(ctx context.Context, q *kmsg.InitProducerID
 	return resp
 }
 
-func (c *Coordinator) initProducer(ctx context.Context, req *initRequest) (p coordrt.Producer, err error) {
+func (c *Coordinator) initProducer(ctx context.Context, req *initRequest) (p coordinator.Producer, err error) {
 	err = c.retryConcurrent(ctx, func() error {
 		for {
-			p, err = c.assignProducer(ctx, req.id, func(s *Shard, now time.Time, fresh int64) (coordrt.Result, coordrt.Producer, error) {
+			p, err = c.assignProducer(ctx, req.id, func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error) {
 				if s.ids[req.id] == nil && c.stats.bytes.Load() >= c.maxBytes {
-					return coordrt.Result{}, coordrt.Producer{}, c.refuseNewID(req.id)
+					return coordinator.Result{}, coordinator.Producer{}, c.refuseNewID(req.id)
 				}
 				return s.initProducer(now, req, fresh)
 			})
@@ -90,11 +90,11 @@ func (c *Coordinator) EndTxn(ctx context.Context, q *kmsg.EndTxnRequest) *kmsg.E
 		resp.ErrorCode = kerr.InvalidRequest.Code
 		return resp
 	}
-	req := &endRequest{id: q.TransactionalID, producer: coordrt.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, commit: q.Commit}
+	req := &endRequest{id: q.TransactionalID, producer: coordinator.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, commit: q.Commit}
 	if q.Version >= endsWithEpoch {
 		req.version = epochBump
 	}
-	p, err := c.assignProducer(ctx, req.id, func(s *Shard, now time.Time, fresh int64) (coordrt.Result, coordrt.Producer, error) {
+	p, err := c.assignProducer(ctx, req.id, func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error) {
 		return s.end(now, req, fresh)
 	})
 	if resp.ErrorCode = codeOf(err, q.Version, otherFenced); err == nil {

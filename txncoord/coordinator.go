@@ -9,10 +9,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/loop"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/telemetry"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 // ProducerIDs allocates producer ids that are unique over the life of the cluster.
@@ -22,7 +22,7 @@ type ProducerIDs interface {
 
 // Options configures a Coordinator. All fields but Led and Scheduler are required.
 type Options struct {
-	Log    coordrt.Log
+	Log    coordinator.Log
 	Config config.Transactions
 	// Partitions returns the number of partitions that the transaction topic has, or will be created with.
 	Partitions func() int32
@@ -46,7 +46,7 @@ const completionWait = 100 * time.Millisecond
 // answered with NOT_COORDINATOR. Safe for concurrent use.
 type Coordinator struct {
 	o      Options
-	rt     *coordrt.Runtime[*Shard]
+	rt     *coordinator.Runtime[*Shard]
 	sender *markerSender
 	loops  loop.Group
 	stats  ShardStats
@@ -61,10 +61,10 @@ func New(o Options) (*Coordinator, error) {
 	if o.Config.ExpireInterval <= 0 || o.Config.MaxTimeout <= 0 {
 		return nil, errors.New("transaction coordinator: transaction.max.timeout.ms and transaction.remove.expired.transaction.cleanup.interval.ms must be positive")
 	}
-	c := &Coordinator{o: o, loops: loop.Group{Scheduler: o.Scheduler}, limitedLog: telemetry.Limit(o.Logger, time.Minute, 3)}
+	c := &Coordinator{o: o, loops: loop.Group{Scheduler: o.Scheduler}, limitedLog: logging.Limit(o.Logger, time.Minute, 3)}
 	c.maxBytes = o.Config.MaxStateBytes()
 	c.sender = newMarkerSender(&o, c.complete)
-	rt, err := coordrt.New(coordrt.Options[*Shard]{
+	rt, err := coordinator.New(coordinator.Options[*Shard]{
 		Topic: model.TransactionStateTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, LoadBytes: int(o.Config.LoadBuffer),
 		Scheduler: o.Scheduler, Led: o.Led,
 	})
@@ -72,7 +72,7 @@ func New(o Options) (*Coordinator, error) {
 	return c, err
 }
 
-func (c *Coordinator) newShard(partition int32, timers *coordrt.Timers) *Shard {
+func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *Shard {
 	return NewShard(ShardOptions{
 		Config: c.o.Config, Version: c.o.Version, Logger: c.o.Logger, Stats: &c.stats,
 		Deliver: func(d Decision) {
@@ -86,7 +86,7 @@ func (c *Coordinator) newShard(partition int32, timers *coordrt.Timers) *Shard {
 // was lost meanwhile, its next coordinator completes the transaction. That may be this broker again. It then sends the markers a
 // second time, and the next transaction must wait for those too (T1).
 func (c *Coordinator) complete(d *delivery) {
-	complete := func(s *Shard, now time.Time) coordrt.Result {
+	complete := func(s *Shard, now time.Time) coordinator.Result {
 		if !c.sender.isCurrent(d) {
 			return soft()
 		}
@@ -122,7 +122,7 @@ func (c *Coordinator) WriteMarker(partition int32, m model.Marker, done func(err
 // PartitionFor returns the partition of the transaction topic that a transactional id belongs to; its leader is the
 // coordinator.
 func (c *Coordinator) PartitionFor(transactionalID string) int32 {
-	return coordrt.PartitionFor(transactionalID, max(c.o.Partitions(), 1))
+	return coordinator.PartitionFor(transactionalID, max(c.o.Partitions(), 1))
 }
 
 // Stats returns a snapshot. It does not wait for any request.
@@ -134,9 +134,11 @@ func (c *Coordinator) Stats() Stats {
 
 // assignProducer runs an operation that assigns a producer id and epoch. If the operation needs a new producer id, it allocates one
 // and runs the operation again.
-func (c *Coordinator) assignProducer(ctx context.Context, id string, op func(s *Shard, now time.Time, fresh int64) (coordrt.Result, coordrt.Producer, error)) (coordrt.Producer, error) {
+func (c *Coordinator) assignProducer(ctx context.Context, id string, op func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error)) (coordinator.Producer, error) {
 	fresh := model.NoProducerID
-	run := func(s *Shard, now time.Time) (coordrt.Result, coordrt.Producer, error) { return op(s, now, fresh) }
+	run := func(s *Shard, now time.Time) (coordinator.Result, coordinator.Producer, error) {
+		return op(s, now, fresh)
+	}
 	p, err := execute(ctx, c, id, run)
 	if !errors.Is(err, errNeedsID) {
 		return p, err
@@ -149,8 +151,8 @@ func (c *Coordinator) assignProducer(ctx context.Context, id string, op func(s *
 }
 
 // execute runs an operation on the shard of a transactional id. Errors that only cause a retry skip the leadership check.
-func execute[T any](ctx context.Context, c *Coordinator, id string, op func(*Shard, time.Time) (coordrt.Result, T, error)) (T, error) {
-	return coordrt.Write(ctx, c.rt, c.PartitionFor(id), func(s *Shard, now time.Time) (coordrt.Result, T, error) {
+func execute[T any](ctx context.Context, c *Coordinator, id string, op func(*Shard, time.Time) (coordinator.Result, T, error)) (T, error) {
+	return coordinator.Write(ctx, c.rt, c.PartitionFor(id), func(s *Shard, now time.Time) (coordinator.Result, T, error) {
 		r, v, err := op(s, now)
 		r.Immediate = errors.Is(err, errNeedsID) || errors.Is(err, kerr.ConcurrentTransactions)
 		return r, v, err

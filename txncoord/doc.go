@@ -1,10 +1,10 @@
 // Package txncoord coordinates transactions. It assigns ids and epochs to transactional producers, records which partitions a
 // transaction touches, decides its outcome, and writes a marker to each of those partitions. Its state lives in __transaction_state,
-// in Kafka's record schema, and internal/coordrt runs it. It does not authorize requests or see the records of a transaction.
+// in Kafka's record schema, and internal/coordinator runs it. It does not authorize requests or see the records of a transaction.
 //
 //	Coordinator   kmsg requests in and out; finds the partition, fetches producer ids, waits     (coordinator.go, api_*.go)
 //	    |
-//	coordrt       one operation at a time per partition; append, replay, commit, timers
+//	coordinator   one operation at a time per partition; append, replay, commit, timers
 //	    |
 //	Shard         pure: state, request, now -> records, answers, timers                          (shard.go, op_*.go)
 //	    |

@@ -16,9 +16,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/coordrt/coordtest"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
+	"github.com/kbroker/kbroker/internal/coordinator/coordtest"
 )
 
 // world is the environment of a coordinator: its log, the brokers that write markers, and producer ids.
@@ -43,7 +43,7 @@ type world struct {
 
 type mark struct {
 	tp     model.TopicPartition
-	p      coordrt.Producer
+	p      coordinator.Producer
 	commit bool
 	epoch  int32
 }
@@ -108,7 +108,7 @@ func (w *world) WriteTxnMarkers(_ context.Context, _ int32, q *kmsg.WriteTxnMark
 				if e := w.refuse[tp]; e != nil {
 					rp.ErrorCode = e.Code
 				} else {
-					w.written = append(w.written, mark{tp, coordrt.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, m.Committed, m.CoordinatorEpoch})
+					w.written = append(w.written, mark{tp, coordinator.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, m.Committed, m.CoordinatorEpoch})
 				}
 				rt.Partitions = append(rt.Partitions, rp)
 			}
@@ -168,7 +168,7 @@ func story(t *testing.T, fn func(t *testing.T, w *world, l *lab)) {
 	})
 }
 
-type identity = coordrt.Producer
+type identity = coordinator.Producer
 
 var noProducer = identity{ID: -1, Epoch: -1}
 

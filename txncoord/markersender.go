@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/loop"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/telemetry"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Leaders looks up the leaders of partitions. Safe for concurrent use.
@@ -99,7 +99,7 @@ type brokerQueue struct {
 
 func newMarkerSender(o *Options, complete func(*delivery)) *markerSender {
 	s := &markerSender{
-		leaders: o.Leaders, markers: o.Markers, log: telemetry.Limit(o.Logger, 10*time.Second, 3), complete: complete,
+		leaders: o.Leaders, markers: o.Markers, log: logging.Limit(o.Logger, 10*time.Second, 3), complete: complete,
 		loops: loop.Group{Scheduler: o.Scheduler}, retryHint: loop.NewHint(),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

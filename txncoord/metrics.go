@@ -3,7 +3,7 @@ package txncoord
 import (
 	"sync/atomic"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 // ShardStats holds the counters of all shards of a coordinator. Safe for concurrent use.
@@ -38,7 +38,7 @@ type Stats struct {
 	// Markers is the number of markers that are not yet written.
 	Markers int
 	// Runtime describes partitions, loads and queues.
-	Runtime coordrt.Stats
+	Runtime coordinator.Stats
 }
 
 func (s *ShardStats) snapshot() Stats {

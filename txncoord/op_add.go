@@ -7,19 +7,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 // upcoming lists the partitions that asked to join the next transaction while the previous one was completing.
 type upcoming struct {
-	producer   coordrt.Producer
+	producer   coordinator.Producer
 	partitions []model.TopicPartition
 }
 
 // addPartitions makes partitions part of the producer's transaction, beginning one when there is none. Version is that of the
 // transaction protocol the client speaks.
-func (s *Shard) addPartitions(now time.Time, id string, p coordrt.Producer, tps []model.TopicPartition, version int16) (coordrt.Result, error) {
+func (s *Shard) addPartitions(now time.Time, id string, p coordinator.Producer, tps []model.TopicPartition, version int16) (coordinator.Result, error) {
 	e, err := s.available(id)
 	if err == nil {
 		err = e.check(p)
@@ -28,10 +28,10 @@ func (s *Shard) addPartitions(now time.Time, id string, p coordrt.Producer, tps 
 		if version >= epochBump && errors.Is(err, kerr.ConcurrentTransactions) {
 			s.ids[id].queueForNext(p, tps)
 		}
-		return coordrt.Result{}, err
+		return coordinator.Result{}, err
 	}
 	if e.state == Ongoing && !slices.ContainsFunc(tps, func(tp model.TopicPartition) bool { return !e.has(tp) }) {
-		return coordrt.Result{}, nil
+		return coordinator.Result{}, nil
 	}
 	return s.write(id, e.withPartitions(tps, version, now.UnixMilli())), nil
 }
@@ -39,7 +39,7 @@ func (s *Shard) addPartitions(now time.Time, id string, p coordrt.Producer, tps 
 // queueForNext remembers an early request, so that the next transaction begins in the batch that completes this one. That saves the
 // waiting broker one round of replication. To the client it looks like a request whose response was lost. It needs transaction version
 // 2, where the epoch proves that the request is not a late one from the ending transaction.
-func (e *entry) queueForNext(p coordrt.Producer, tps []model.TopicPartition) {
+func (e *entry) queueForNext(p coordinator.Producer, tps []model.TopicPartition) {
 	if e.version < epochBump || e.identity() != p {
 		return
 	}
@@ -54,7 +54,7 @@ func (e *entry) queueForNext(p coordrt.Producer, tps []model.TopicPartition) {
 }
 
 // verifyPartitions reports for each partition whether it is part of the producer's transaction. It changes nothing.
-func (s *Shard) verifyPartitions(id string, p coordrt.Producer, tps []model.TopicPartition) ([]*kerr.Error, error) {
+func (s *Shard) verifyPartitions(id string, p coordinator.Producer, tps []model.TopicPartition) ([]*kerr.Error, error) {
 	e, err := s.availableTo(id, p)
 	if err != nil {
 		return nil, err

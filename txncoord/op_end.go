@@ -5,14 +5,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 // endRequest asks for the end of a transaction.
 type endRequest struct {
 	id       string
-	producer coordrt.Producer
+	producer coordinator.Producer
 	commit   bool
 	// version is that of the transaction protocol that the client speaks.
 	version int16
@@ -26,7 +26,7 @@ func (r *endRequest) decision() State {
 }
 
 // end decides a transaction and returns the producer id and epoch that the client continues with.
-func (s *Shard) end(now time.Time, req *endRequest, fresh int64) (coordrt.Result, coordrt.Producer, error) {
+func (s *Shard) end(now time.Time, req *endRequest, fresh int64) (coordinator.Result, coordinator.Producer, error) {
 	if req.version < epochBump {
 		return s.endPlain(now, req)
 	}
@@ -34,11 +34,11 @@ func (s *Shard) end(now time.Time, req *endRequest, fresh int64) (coordrt.Result
 }
 
 // endPlain serves clients that keep their epoch. A retry looks like a second EndTxn, so both succeed if the outcome is the same.
-func (s *Shard) endPlain(now time.Time, req *endRequest) (coordrt.Result, coordrt.Producer, error) {
-	none := coordrt.Producer{ID: model.NoProducerID, Epoch: model.NoProducerEpoch}
+func (s *Shard) endPlain(now time.Time, req *endRequest) (coordinator.Result, coordinator.Producer, error) {
+	none := coordinator.Producer{ID: model.NoProducerID, Epoch: model.NoProducerEpoch}
 	e, err := s.availableTo(req.id, req.producer)
 	if err != nil {
-		return coordrt.Result{}, none, err
+		return coordinator.Result{}, none, err
 	}
 	switch {
 	case e.state == Ongoing:
@@ -46,9 +46,9 @@ func (s *Shard) endPlain(now time.Time, req *endRequest) (coordrt.Result, coordr
 		t.nextID, t.version, t.lastEpoch = model.NoProducerID, 0, e.lastEpoch
 		return s.decide(req.id, t), none, nil
 	case e.state == CompleteCommit && req.commit, e.state == CompleteAbort && !req.commit:
-		return coordrt.Result{}, none, nil
+		return coordinator.Result{}, none, nil
 	}
-	return coordrt.Result{}, none, kerr.InvalidTxnState
+	return coordinator.Result{}, none, kerr.InvalidTxnState
 }
 
 // endBumping serves clients whose epoch grows with every transaction. A request with the previous epoch repeats the last EndTxn. A
@@ -59,28 +59,28 @@ func (s *Shard) endPlain(now time.Time, req *endRequest) (coordrt.Result, coordr
 //	Empty         fenced      new epoch    fenced      invalid
 //	CompleteAbort ok          new epoch    invalid     invalid
 //	CompleteCommit invalid    new epoch    ok          invalid
-func (s *Shard) endBumping(now time.Time, req *endRequest, fresh int64) (coordrt.Result, coordrt.Producer, error) {
-	none := coordrt.Producer{ID: model.NoProducerID, Epoch: model.NoProducerEpoch}
+func (s *Shard) endBumping(now time.Time, req *endRequest, fresh int64) (coordinator.Result, coordinator.Producer, error) {
+	none := coordinator.Producer{ID: model.NoProducerID, Epoch: model.NoProducerEpoch}
 	e, err := s.available(req.id)
 	if err != nil {
-		return coordrt.Result{}, none, err
+		return coordinator.Result{}, none, err
 	}
 	repeated := e.isRetry(req.producer)
 	if err := e.check(req.producer); err != nil && !repeated {
-		return coordrt.Result{}, none, err
+		return coordinator.Result{}, none, err
 	}
 	switch {
 	case repeated && (e.state == CompleteCommit) != req.commit, !repeated && e.state != Ongoing && req.commit:
-		return coordrt.Result{}, none, kerr.InvalidTxnState
+		return coordinator.Result{}, none, kerr.InvalidTxnState
 	case repeated && e.producer.Epoch <= lastUsableEpoch:
-		return coordrt.Result{}, e.producer, nil
+		return coordinator.Result{}, e.producer, nil
 	}
 	return s.decideBumping(now, req, e, fresh)
 }
 
 // isRetry reports whether p is the id and epoch that the last EndTxn replaced. An EndTxn before version 2 replaces none, so in that
 // case the next epoch belongs to another producer.
-func (e *entry) isRetry(p coordrt.Producer) bool {
+func (e *entry) isRetry(p coordinator.Producer) bool {
 	if e.state == Ongoing || e.state == Empty || e.version < epochBump {
 		return false
 	}
@@ -88,12 +88,12 @@ func (e *entry) isRetry(p coordrt.Producer) bool {
 	return rotated || p.ID == e.producer.ID && int32(p.Epoch)+1 == int32(e.producer.Epoch)
 }
 
-func (s *Shard) decideBumping(now time.Time, req *endRequest, e *entry, fresh int64) (coordrt.Result, coordrt.Producer, error) {
+func (s *Shard) decideBumping(now time.Time, req *endRequest, e *entry, fresh int64) (coordinator.Result, coordinator.Producer, error) {
 	t := e.next(req.decision(), now.UnixMilli())
 	t.nextID = model.NoProducerID
 	if e.exhausted() {
 		if fresh == model.NoProducerID {
-			return coordrt.Result{}, coordrt.Producer{}, errNeedsID
+			return coordinator.Result{}, coordinator.Producer{}, errNeedsID
 		}
 		t.nextID = fresh
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -90,7 +90,7 @@ func decodeValue(b []byte) (*txn, error) {
 		return nil, fmt.Errorf("%w: state %d of producer %d with epoch %d", errRecord, v.State, v.ProducerID, v.ProducerEpoch)
 	}
 	t := &txn{
-		producer: coordrt.Producer{ID: v.ProducerID, Epoch: v.ProducerEpoch}, previousID: v.PreviousProducerID, nextID: v.NextProducerID,
+		producer: coordinator.Producer{ID: v.ProducerID, Epoch: v.ProducerEpoch}, previousID: v.PreviousProducerID, nextID: v.NextProducerID,
 		state: State(v.State), timeoutMs: v.TimeoutMillis, startedMs: v.StartTimestamp, updatedMs: v.LastUpdateTimestamp,
 		version: v.ClientTransactionVersion, lastEpoch: model.NoProducerEpoch,
 	}

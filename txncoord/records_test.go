@@ -6,13 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 func sample() *txn {
 	return &txn{
-		producer: coordrt.Producer{ID: 7, Epoch: 3}, previousID: 7, nextID: 8, state: PrepareCommit, timeoutMs: 60_000,
+		producer: coordinator.Producer{ID: 7, Epoch: 3}, previousID: 7, nextID: 8, state: PrepareCommit, timeoutMs: 60_000,
 		partitions: []model.TopicPartition{{Topic: "a", Partition: 0}, {Topic: "a", Partition: 2}, {Topic: "b", Partition: 1}},
 		startedMs:  1000, updatedMs: 2000, version: 2, lastEpoch: model.NoProducerEpoch,
 	}
@@ -28,7 +28,7 @@ func TestRecordsAreKafkas(t *testing.T) {
 		"02"+"61"+"03"+"00000000"+"00000002"+"00"+"02"+"62"+"02"+"00000001"+"00"+"00000000000007d0"+"00000000000003e8"+
 		"03"+"00"+"08"+"0000000000000007"+"01"+"08"+"0000000000000008"+"02"+"02"+"0002",
 		hex.EncodeToString(sample().encode(true)))
-	idle := &txn{producer: coordrt.Producer{ID: 1}, previousID: -1, nextID: -1, startedMs: -1, lastEpoch: -1}
+	idle := &txn{producer: coordinator.Producer{ID: 1}, previousID: -1, nextID: -1, startedMs: -1, lastEpoch: -1}
 	require.Equal(t, "0000"+"0000000000000001"+"0000"+"00000000"+"00"+"ffffffff"+"0000000000000000"+"ffffffffffffffff",
 		hex.EncodeToString(idle.encode(false)), "without a transaction the list is null")
 }

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -36,17 +36,17 @@ type ShardOptions struct {
 type Decision struct {
 	TransactionalID string
 	// Producer is the one whose transaction ends, with the epoch that the markers carry.
-	Producer   coordrt.Producer
+	Producer   coordinator.Producer
 	Commit     bool
 	Version    int16
 	Partitions []model.TopicPartition
 }
 
 // Shard is the state of one partition of the transaction topic. Pure: the clock is an argument, and nothing blocks. It
-// implements coordrt.Shard. Not safe for concurrent use.
+// implements coordinator.Shard. Not safe for concurrent use.
 type Shard struct {
 	o      ShardOptions
-	timers *coordrt.Timers
+	timers *coordinator.Timers
 	ids    map[string]*entry
 	// writing holds the states that are being appended. Replay uses them instead of decoding the records, because they have fields
 	// that the record format lacks (T2).
@@ -54,7 +54,7 @@ type Shard struct {
 		id   string
 		txns []*txn
 	}
-	expiry coordrt.Timer
+	expiry coordinator.Timer
 	// expiring lists the expired ids that are left for the next round. It is sorted, so that the log does not depend on map order.
 	expiring []string
 }
@@ -64,37 +64,37 @@ type entry struct {
 	id string
 	*txn
 	// deadline aborts the transaction that is open.
-	deadline coordrt.Timer
+	deadline coordinator.Timer
 	// completed is closed when the decided transaction is complete. It is nil while no request waits.
 	completed chan struct{}
 	// upcoming holds the partitions that asked to join the next transaction early, or nil.
 	upcoming *upcoming
 }
 
-var _ coordrt.Shard = (*Shard)(nil)
+var _ coordinator.Shard = (*Shard)(nil)
 
 // NewShard returns the state of an empty partition.
-func NewShard(o ShardOptions, timers *coordrt.Timers) *Shard {
+func NewShard(o ShardOptions, timers *coordinator.Timers) *Shard {
 	s := &Shard{o: o, timers: timers, ids: map[string]*entry{}}
 	s.expiry.Fire = s.expire
 	return s
 }
 
 // soft is the result of an operation that writes nothing and reveals no uncommitted state.
-func soft() coordrt.Result { return coordrt.Result{Soft: true} }
+func soft() coordinator.Result { return coordinator.Result{Soft: true} }
 
 // write returns the records that move an id through the given states, in one batch.
-func (s *Shard) write(id string, ts ...*txn) (r coordrt.Result) {
+func (s *Shard) write(id string, ts ...*txn) (r coordinator.Result) {
 	s.writing.id, s.writing.txns = id, ts
 	tagged := s.o.Version() > 0
 	for _, t := range ts {
-		r.Records = append(r.Records, coordrt.Record{Key: encodeKey(id), Value: t.encode(tagged)})
+		r.Records = append(r.Records, coordinator.Record{Key: encodeKey(id), Value: t.encode(tagged)})
 	}
 	return r
 }
 
-// Check implements coordrt.Shard.
-func (s *Shard) Check(r coordrt.Record) error {
+// Check implements coordinator.Shard.
+func (s *Shard) Check(r coordinator.Record) error {
 	if hasOverlongID(r.Key) {
 		return fmt.Errorf("%w: the transactional id has more than %d bytes", errRecord, protocol.MaxStringBytes)
 	}
@@ -105,9 +105,9 @@ func (s *Shard) Check(r coordrt.Record) error {
 	return err
 }
 
-// Replay implements coordrt.Shard. It skips the record of an overlong id. No transaction can have begun under such an id,
+// Replay implements coordinator.Shard. It skips the record of an overlong id. No transaction can have begun under such an id,
 // and its key would be unreadable or name another id.
-func (s *Shard) Replay(at coordrt.Position, r coordrt.Record) error {
+func (s *Shard) Replay(at coordinator.Position, r coordinator.Record) error {
 	if hasOverlongID(r.Key) {
 		s.o.Logger.Warn("the record of a transactional id that is too long for the protocol is ignored",
 			zap.Int64("offset", at.Offset), zap.Int("key_bytes", len(r.Key)))
@@ -134,14 +134,14 @@ func (s *Shard) Replay(at coordrt.Position, r coordrt.Record) error {
 	return nil
 }
 
-// ReplayMarker implements coordrt.Shard. The transaction topic is never part of a transaction.
-func (s *Shard) ReplayMarker(coordrt.Position, bool) {}
+// ReplayMarker implements coordinator.Shard. The transaction topic is never part of a transaction.
+func (s *Shard) ReplayMarker(coordinator.Position, bool) {}
 
 func (s *Shard) set(id string, t *txn) {
 	e := s.ids[id]
 	if e == nil {
 		e = &entry{id: id}
-		e.deadline.Fire = func(now time.Time) coordrt.Result { return s.timedOut(now, e) }
+		e.deadline.Fire = func(now time.Time) coordinator.Result { return s.timedOut(now, e) }
 		s.ids[id] = e
 		s.o.Stats.added(t.state, 1)
 	} else {
@@ -195,25 +195,25 @@ func (e *entry) completion() <-chan struct{} {
 	return e.completed
 }
 
-// Loaded implements coordrt.Shard. It resumes the transactions that an earlier coordinator decided but did not complete, once their
+// Loaded implements coordinator.Shard. It resumes the transactions that an earlier coordinator decided but did not complete, once their
 // decisions are known to be committed (T5).
-func (s *Shard) Loaded(now time.Time) coordrt.Result {
+func (s *Shard) Loaded(now time.Time) coordinator.Result {
 	s.timers.Set(&s.expiry, now.Add(s.o.Config.ExpireInterval))
-	left := map[string]coordrt.Producer{}
+	left := map[string]coordinator.Producer{}
 	for id, e := range s.ids {
 		if e.state.decided() { // mutant: no-marker-recovery
 			left[id] = e.producer
 		}
 	}
-	return coordrt.Result{Then: s.resumeDeliveries(left)}
+	return coordinator.Result{Then: s.resumeDeliveries(left)}
 }
 
 // resumeDeliveries delivers only the decisions that were found by the load. Later decisions start their own delivery. A duplicate
 // delivery could send markers while the next transaction is open, which would end it.
-func (s *Shard) resumeDeliveries(left map[string]coordrt.Producer) func(time.Time, error) coordrt.Result {
-	return func(_ time.Time, err error) coordrt.Result {
+func (s *Shard) resumeDeliveries(left map[string]coordinator.Producer) func(time.Time, error) coordinator.Result {
+	return func(_ time.Time, err error) coordinator.Result {
 		if err != nil {
-			return coordrt.Result{Then: s.resumeDeliveries(left)}
+			return coordinator.Result{Then: s.resumeDeliveries(left)}
 		}
 		for _, id := range slices.Sorted(maps.Keys(left)) {
 			if e := s.ids[id]; e != nil && e.producer == left[id] {
@@ -224,7 +224,7 @@ func (s *Shard) resumeDeliveries(left map[string]coordrt.Producer) func(time.Tim
 	}
 }
 
-// Unloaded implements coordrt.Shard.
+// Unloaded implements coordinator.Shard.
 func (s *Shard) Unloaded() {
 	for _, e := range s.ids {
 		s.o.Stats.added(e.state, -1)
@@ -246,21 +246,21 @@ func (s *Shard) deliver(e *entry) {
 }
 
 // decide writes the outcome of a transaction and delivers it once that is committed (T1).
-func (s *Shard) decide(id string, t *txn) coordrt.Result {
+func (s *Shard) decide(id string, t *txn) coordinator.Result {
 	r := s.write(id, t)
 	r.Then = s.deliverWhenCommitted(id, t.producer)
 	return r
 }
 
 // deliverWhenCommitted keeps waiting after a commit timeout, because the decision is in the log and may still be committed.
-func (s *Shard) deliverWhenCommitted(id string, p coordrt.Producer) func(time.Time, error) coordrt.Result {
-	return func(_ time.Time, err error) coordrt.Result {
+func (s *Shard) deliverWhenCommitted(id string, p coordinator.Producer) func(time.Time, error) coordinator.Result {
+	return func(_ time.Time, err error) coordinator.Result {
 		e := s.ids[id]
 		if e == nil || !e.state.decided() || e.producer != p {
 			return soft() // it was not appended
 		}
 		if err != nil {
-			return coordrt.Result{Then: s.deliverWhenCommitted(id, p)}
+			return coordinator.Result{Then: s.deliverWhenCommitted(id, p)}
 		}
 		s.deliver(e)
 		return soft()
@@ -269,7 +269,7 @@ func (s *Shard) deliverWhenCommitted(id string, p coordrt.Producer) func(time.Ti
 
 // Complete ends a decided transaction whose markers are all written. It also begins the next transaction if partitions are waiting to
 // join it. It is idempotent.
-func (s *Shard) Complete(now time.Time, id string, p coordrt.Producer) coordrt.Result {
+func (s *Shard) Complete(now time.Time, id string, p coordinator.Producer) coordinator.Result {
 	e := s.ids[id]
 	if e == nil || !e.state.decided() || e.producer != p {
 		return soft()
@@ -288,7 +288,7 @@ func (s *Shard) Complete(now time.Time, id string, p coordrt.Producer) coordrt.R
 
 // timedOut aborts a transaction that was open for too long and fences its producer. The log may refuse the decision, so the timer
 // stays armed until the decision is replayed.
-func (s *Shard) timedOut(now time.Time, e *entry) coordrt.Result {
+func (s *Shard) timedOut(now time.Time, e *entry) coordinator.Result {
 	if e.state != Ongoing {
 		return soft()
 	}
@@ -301,7 +301,7 @@ func (s *Shard) timedOut(now time.Time, e *entry) coordrt.Result {
 
 // fence aborts an open transaction and bumps the producer epoch. From transaction version 2 on, the fenced producer may recover with
 // the new epoch, unless another producer has initialized the id first.
-func (s *Shard) fence(now time.Time, e *entry) coordrt.Result {
+func (s *Shard) fence(now time.Time, e *entry) coordinator.Result {
 	t := e.next(PrepareAbort, now.UnixMilli())
 	if t.lastEpoch = model.NoProducerEpoch; s.o.Version() >= epochBump {
 		t.lastEpoch = e.producer.Epoch
@@ -314,7 +314,7 @@ func (s *Shard) fence(now time.Time, e *entry) coordrt.Result {
 func nextEpoch(e int16) int16 { return min(e, lastUsableEpoch) + 1 }
 
 // expire deletes the ids that were idle for transactional.id.expiration.ms.
-func (s *Shard) expire(now time.Time) coordrt.Result {
+func (s *Shard) expire(now time.Time) coordinator.Result {
 	next := s.o.Config.ExpireInterval
 	before := now.Add(-s.o.Config.IDExpiration).UnixMilli()
 	if len(s.expiring) == 0 {
@@ -325,11 +325,11 @@ func (s *Shard) expire(now time.Time) coordrt.Result {
 		}
 		slices.Sort(s.expiring)
 	}
-	r := coordrt.Result{Split: true}
+	r := coordinator.Result{Split: true}
 	n := min(len(s.expiring), maxExpired)
 	for _, id := range s.expiring[:n] {
 		if e := s.ids[id]; e != nil && e.idleSince(before) { // it may have been used since an earlier round listed it
-			r.Records = append(r.Records, coordrt.Record{Key: encodeKey(id)})
+			r.Records = append(r.Records, coordinator.Record{Key: encodeKey(id)})
 		}
 	}
 	if s.expiring = s.expiring[n:]; len(s.expiring) > 0 {
@@ -342,7 +342,7 @@ func (s *Shard) expire(now time.Time) coordrt.Result {
 		return soft()
 	}
 	s.o.Logger.Info("transactional ids expire", zap.Int("ids", len(r.Records)))
-	r.Then = func(now time.Time, err error) coordrt.Result {
+	r.Then = func(now time.Time, err error) coordinator.Result {
 		if err != nil {
 			s.o.Logger.Warn("expired transactional ids could not be deleted", zap.Error(err))
 			s.expiring = nil
@@ -366,7 +366,7 @@ func (s *Shard) available(id string) (*entry, error) {
 }
 
 // availableTo is like available, but first refuses every producer except the current one (T3).
-func (s *Shard) availableTo(id string, p coordrt.Producer) (*entry, error) {
+func (s *Shard) availableTo(id string, p coordinator.Producer) (*entry, error) {
 	if e := s.ids[id]; e != nil {
 		if err := e.check(p); err != nil {
 			return nil, err

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 // simClient writes transactions one after another. It stops at a fatal error, and its successor starts with InitProducerId like a
@@ -19,7 +19,7 @@ type simClient struct {
 	bumps bool
 	life  int
 
-	producer  coordrt.Producer
+	producer  coordinator.Producer
 	sequences map[int]int32 // next, by partition
 	txn       *simTxn
 }
@@ -87,13 +87,13 @@ func (c *simClient) start() {
 }
 
 // initialize asks for an identity, a new one or the next one after that which the client has (KIP-360).
-func (c *simClient) initialize(from *coordrt.Producer) {
+func (c *simClient) initialize(from *coordinator.Producer) {
 	req := &initRequest{id: c.id, timeoutMs: 10_000, expected: from}
-	var p coordrt.Producer
+	var p coordinator.Producer
 	c.ask(true, func(answer func(error)) {
-		c.s.coordinator.ask(func(s *Shard, now time.Time, fresh int64) (coordrt.Result, coordrt.Producer, error) {
+		c.s.coordinator.ask(func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error) {
 			return s.initProducer(now, req, fresh)
-		}, func(got coordrt.Producer, err error) {
+		}, func(got coordinator.Producer, err error) {
 			if err == nil && got.ID < 0 {
 				err = kerr.ConcurrentTransactions // an open transaction is being aborted
 			}
@@ -204,9 +204,9 @@ func (c *simClient) end(commit, gaveUp bool) {
 	c.txn.commit = commit
 	next := c.producer
 	c.ask(c.bumps, func(answer func(error)) {
-		c.s.coordinator.ask(func(s *Shard, now time.Time, fresh int64) (coordrt.Result, coordrt.Producer, error) {
+		c.s.coordinator.ask(func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error) {
 			return s.end(now, req, fresh)
-		}, func(p coordrt.Producer, err error) {
+		}, func(p coordinator.Producer, err error) {
 			if err == nil && c.bumps {
 				next = p
 			}

@@ -11,21 +11,21 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
-// simCoordinator runs a Shard as coordrt does, and brings its markers to the partitions.
+// simCoordinator runs a Shard as package coordinator does, and brings its markers to the partitions.
 type simCoordinator struct {
 	s   *sim
 	cfg config.Transactions
 
 	// records is the partition of the transaction topic. Every later leader has the records below committed.
-	records   []coordrt.Record
+	records   []coordinator.Record
 	committed int
 
 	shard  *Shard // nil while there is no leader
-	timers *coordrt.Timers
+	timers *coordinator.Timers
 	epoch  int32
 	waits  []simWait
 	nextID int64
@@ -34,7 +34,7 @@ type simCoordinator struct {
 // simWait is a result that waits until everything below upTo is committed.
 type simWait struct {
 	upTo int
-	then func(time.Time, error) coordrt.Result
+	then func(time.Time, error) coordinator.Result
 	done func(error)
 }
 
@@ -42,9 +42,9 @@ func newSimCoordinator(s *sim, cfg config.Transactions) *simCoordinator {
 	c := &simCoordinator{s: s, cfg: cfg, nextID: 1000}
 	for i := range simIDs { // producer ids that will not do for the whole run
 		c.nextID++
-		t := &txn{producer: coordrt.Producer{ID: c.nextID, Epoch: lastUsableEpoch - int16(s.rng.IntN(100))}, previousID: c.nextID,
+		t := &txn{producer: coordinator.Producer{ID: c.nextID, Epoch: lastUsableEpoch - int16(s.rng.IntN(100))}, previousID: c.nextID,
 			nextID: model.NoProducerID, startedMs: -1, updatedMs: s.now.UnixMilli()}
-		c.records = append(c.records, coordrt.Record{Key: encodeKey(simID(i)), Value: t.encode(false)})
+		c.records = append(c.records, coordinator.Record{Key: encodeKey(simID(i)), Value: t.encode(false)})
 	}
 	c.committed = simIDs
 	c.lead()
@@ -53,12 +53,12 @@ func newSimCoordinator(s *sim, cfg config.Transactions) *simCoordinator {
 
 func (c *simCoordinator) lead() {
 	c.epoch++
-	c.timers = &coordrt.Timers{}
+	c.timers = &coordinator.Timers{}
 	shard := NewShard(ShardOptions{Config: c.cfg, Version: func() int16 { return c.s.version }, Deliver: c.deliver, Abandon: func() {},
 		Logger: zap.NewNop(), Stats: &ShardStats{}}, c.timers)
 	c.shard = shard
 	for _, r := range c.records {
-		if err := shard.Replay(coordrt.Position{}, r); err != nil {
+		if err := shard.Replay(coordinator.Position{}, r); err != nil {
 			panic(err)
 		}
 	}
@@ -90,14 +90,14 @@ func (c *simCoordinator) tick(of *Shard) {
 	c.s.after(200*time.Millisecond, func() { c.tick(of) })
 }
 
-func (c *simCoordinator) apply(r coordrt.Result, done func(error)) {
+func (c *simCoordinator) apply(r coordinator.Result, done func(error)) {
 	if len(r.Records) > 0 && c.s.chance(2) { // too few replicas are in sync
 		c.finish(simWait{then: r.Then, done: done}, kerr.NotEnoughReplicas)
 		return
 	}
 	for _, rec := range r.Records {
 		c.records = append(c.records, rec)
-		if err := c.shard.Replay(coordrt.Position{}, rec); err != nil {
+		if err := c.shard.Replay(coordinator.Position{}, rec); err != nil {
 			panic(err)
 		}
 	}
@@ -124,7 +124,7 @@ func (c *simCoordinator) finish(w simWait, err error) {
 	}
 	if w.done != nil {
 		if err != nil {
-			err = coordrt.ErrorOf(err)
+			err = coordinator.ErrorOf(err)
 		}
 		w.done(err)
 	}
@@ -146,9 +146,9 @@ func (c *simCoordinator) commitLater() {
 }
 
 // ask runs an operation that gives a producer its identity; answer is called once, or never when the coordinator fails.
-func (c *simCoordinator) ask(op func(s *Shard, now time.Time, fresh int64) (coordrt.Result, coordrt.Producer, error), answer func(coordrt.Producer, error)) {
+func (c *simCoordinator) ask(op func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error), answer func(coordinator.Producer, error)) {
 	if c.shard == nil {
-		answer(coordrt.Producer{}, kerr.NotCoordinator)
+		answer(coordinator.Producer{}, kerr.NotCoordinator)
 		return
 	}
 	r, p, err := op(c.shard, c.s.now, model.NoProducerID)
@@ -172,13 +172,13 @@ func (c *simCoordinator) ask(op func(s *Shard, now time.Time, fresh int64) (coor
 
 // join answers whether a partition is part of a transaction, or makes it part of one.
 func (c *simCoordinator) join(m *Membership, answer func(error)) {
-	c.ask(func(s *Shard, now time.Time, _ int64) (coordrt.Result, coordrt.Producer, error) {
+	c.ask(func(s *Shard, now time.Time, _ int64) (coordinator.Result, coordinator.Producer, error) {
 		r, errs, err := s.join(now, m)
 		if err == nil && errs[0] != nil {
 			err = errs[0]
 		}
 		return r, m.Producer, err
-	}, func(_ coordrt.Producer, err error) { answer(err) })
+	}, func(_ coordinator.Producer, err error) { answer(err) })
 }
 
 // deliver sends markers until every partition has answered, as markerSender does.

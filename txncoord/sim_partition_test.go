@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/partition/producer"
 )
 
@@ -36,7 +36,7 @@ type simEntry struct {
 type simWrite struct {
 	txn      *simTxn
 	id       string
-	producer coordrt.Producer
+	producer coordinator.Producer
 	sequence int32
 	// bumps is set if this request adds the partition to the transaction.
 	bumps bool

@@ -24,7 +24,7 @@ import (
 //	      |                                         |  ^
 //	      | InitProducerId, EndTxn, ...             |  | markers
 //	      v                                  joins  v  |
-//	  coordinator (sim_coordinator_test.go): Shard on a log, as coordrt runs it
+//	  coordinator (sim_coordinator_test.go): Shard on a log, as package coordinator runs it
 //
 // What must hold, whatever happens:
 //

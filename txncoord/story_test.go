@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -276,7 +276,7 @@ func TestFencingEpochIsNeverAssigned(t *testing.T) {
 func (w *world) exhaust(t *testing.T, l *lab, id string) {
 	awaitCompletion()
 	done := make(chan error)
-	l.rt.Submit(0, func(s *Shard, now time.Time) coordrt.Result {
+	l.rt.Submit(0, func(s *Shard, now time.Time) coordinator.Result {
 		tx := s.ids[id].next(CompleteCommit, now.UnixMilli())
 		tx.producer.Epoch, tx.partitions, tx.lastEpoch = lastUsableEpoch, nil, lastUsableEpoch-1
 		return s.write(id, tx)
@@ -356,11 +356,11 @@ func TestExpiryThatTheLogRefuses(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
 		const ids = maxExpired + 100
 		done := make(chan error, 1)
-		l.rt.Submit(0, func(_ *Shard, now time.Time) coordrt.Result {
-			r := coordrt.Result{Split: true}
+		l.rt.Submit(0, func(_ *Shard, now time.Time) coordinator.Result {
+			r := coordinator.Result{Split: true}
 			idle := txn{producer: identity{ID: 1}, previousID: -1, nextID: -1, startedMs: -1, updatedMs: now.UnixMilli()}
 			for i := range ids {
-				r.Records = append(r.Records, coordrt.Record{Key: encodeKey(fmt.Sprint(i)), Value: idle.encode(true)})
+				r.Records = append(r.Records, coordinator.Record{Key: encodeKey(fmt.Sprint(i)), Value: idle.encode(true)})
 			}
 			return r
 		}, func(err error) { done <- err })

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 // State is the state of a transactional id. The numbers are those of Kafka's records.
@@ -54,7 +54,7 @@ const lastUsableEpoch = math.MaxInt16 - 1
 
 // txn is the replicated state of a transactional id. It is replaced as a whole and never changed in place.
 type txn struct {
-	producer coordrt.Producer
+	producer coordinator.Producer
 	// previousID is the producer id before the last transition, nextID the one that takes over when the transaction is
 	// complete because epochs are exhausted; NoProducerID for none.
 	previousID, nextID int64
@@ -87,9 +87,9 @@ func (t *txn) next(to State, nowMs int64) *txn {
 }
 
 // identity returns the id and epoch that the client continues with after a decided transaction.
-func (t *txn) identity() coordrt.Producer {
+func (t *txn) identity() coordinator.Producer {
 	if t.state.decided() && t.version >= epochBump && t.nextID != model.NoProducerID {
-		return coordrt.Producer{ID: t.nextID}
+		return coordinator.Producer{ID: t.nextID}
 	}
 	return t.producer
 }
@@ -117,7 +117,7 @@ func (t *txn) withPartitions(tps []model.TopicPartition, version int16, nowMs in
 }
 
 // check compares a producer with the newest one of the id.
-func (t *txn) check(p coordrt.Producer) error {
+func (t *txn) check(p coordinator.Producer) error {
 	switch {
 	case t.producer.ID != p.ID:
 		return kerr.InvalidProducerIDMapping

@@ -19,11 +19,11 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth/scram"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 	"github.com/kbroker/kbroker/internal/node"
-	"github.com/kbroker/kbroker/internal/telemetry"
-	"github.com/kbroker/kbroker/internal/vfs"
 )
 
 // version is set by the linker. Without that, as after go install, cli.BuildVersion takes the module's version.
@@ -220,18 +220,18 @@ func advertisedWarnings(ctx context.Context, cfg *config.Config) []string {
 }
 
 func logger(cfg *config.Config, w io.Writer) (*zap.Logger, error) {
-	format := telemetry.FormatJSON
+	format := logging.FormatJSON
 	f, isFile := w.(*os.File)
 	switch strings.ToLower(cfg.Logging.Format) {
 	case "console":
-		format = telemetry.FormatHuman
+		format = logging.FormatHuman
 	case "json":
 	default:
 		if isFile && term.IsTerminal(int(f.Fd())) {
-			format = telemetry.FormatHuman
+			format = logging.FormatHuman
 		}
 	}
-	return telemetry.NewLogger(w, strings.ToLower(cfg.Logging.Level), format)
+	return logging.NewLogger(w, strings.ToLower(cfg.Logging.Level), format)
 }
 
 // logReport logs the findings of config.Load: one line for all unknown keys, one for all keys without effect, and each

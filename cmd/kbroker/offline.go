@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/kafkatools"
-	"github.com/kbroker/kbroker/internal/kraft/offline"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/cli/kafkatools"
 	"github.com/kbroker/kbroker/internal/node"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 )
 
 func importCommand(out io.Writer) *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 func TestTakeoverImportAndExport(t *testing.T) {
 	dir, saved := t.TempDir(), filepath.Join(t.TempDir(), "copy")
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "__cluster_metadata-0"), os.DirFS("../../internal/kraft/testdata/3.9.1")))
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "__cluster_metadata-0"), os.DirFS("../../internal/takeover/kraft/testdata/3.9.1")))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "meta.properties"), []byte("version=1\nnode.id=101\ncluster.id=c\n"), 0o600))
 	for _, step := range []struct {
 		line string

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/cli"
-	"github.com/kbroker/kbroker/internal/profile/profiletest"
+	"github.com/kbroker/kbroker/internal/cli/profile/profiletest"
 )
 
 func init() { profiletest.Isolate() }

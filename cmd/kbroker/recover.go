@@ -13,8 +13,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/recovery"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/node/recovery"
 )
 
 // recoverer is kbroker recover, with its flags.

@@ -14,11 +14,11 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/kafkatools"
-	"github.com/kbroker/kbroker/internal/kafkatools/names"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/cli/kafkatools"
+	"github.com/kbroker/kbroker/internal/cli/kafkatools/names"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/node"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/vfs"
 )
 
 // runProgram runs one of Kafka's scripts if argv names one, and otherwise kbroker's own commands.

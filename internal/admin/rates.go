@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // logExtent is the size and the offset range of a partition at one moment.

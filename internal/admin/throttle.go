@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/balancer"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
 	"github.com/kbroker/kbroker/protocol"
 )
 

@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/throttle"
+	"github.com/kbroker/kbroker/internal/base/throttle"
 )
 
 // These rates are in bytes per second.

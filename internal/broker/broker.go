@@ -9,16 +9,16 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/compaction"
-	"github.com/kbroker/kbroker/internal/dataloss"
-	"github.com/kbroker/kbroker/internal/leadercheck"
-	"github.com/kbroker/kbroker/internal/logdir"
-	"github.com/kbroker/kbroker/internal/logstore"
-	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/throttle"
+	"github.com/kbroker/kbroker/internal/broker/compaction"
+	"github.com/kbroker/kbroker/internal/broker/leadercheck"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/broker/registration"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/registration"
-	"github.com/kbroker/kbroker/internal/telemetry"
-	"github.com/kbroker/kbroker/internal/throttle"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/replication"
@@ -78,7 +78,7 @@ type Broker struct {
 	// assigning is held while roles are read and passed to the fetchers, so that an older role never replaces a newer one.
 	assigning sync.Mutex
 
-	owners      sync.Map // topic name -> coordrt.Owner
+	owners      sync.Map // topic name -> coordinator.Owner
 	markerOrder markerOrder
 
 	isr        isr.Options
@@ -97,7 +97,7 @@ var _ DataPlane = (*Broker)(nil)
 // New returns a broker that hosts nothing yet. It fails if no log directory can be read.
 func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
-	b.rareLog = telemetry.Limit(o.Logger, time.Minute, 1)
+	b.rareLog = logging.Limit(o.Logger, time.Minute, 1)
 	b.producers.max = o.Config.Log.MaxProducerIDs()
 	b.config.Store(o.Config)
 	b.image.Store(metadata.Empty())

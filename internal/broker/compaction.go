@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"github.com/kbroker/kbroker/internal/compaction"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/compaction"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 

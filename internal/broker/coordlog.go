@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/leadercheck"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/leadercheck"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -28,14 +28,14 @@ func (c CoordinatorLog) leader(tp model.TopicPartition, leaderEpoch int32) (*rep
 }
 
 // SetOwner registers the coordinator of a topic. It checks what clients produce to the topic and reloads afterwards.
-func (c CoordinatorLog) SetOwner(topic string, o coordrt.Owner) { c.b.owners.Store(topic, o) }
+func (c CoordinatorLog) SetOwner(topic string, o coordinator.Owner) { c.b.owners.Store(topic, o) }
 
 // appendFromClient appends the batches of a Produce request. If they go to a coordinator's topic, the coordinator is involved.
 func (r *replica) appendFromClient(batches []byte, acks int16, o partition.AppendOptions) (appended, error) {
-	var owner coordrt.Owner
+	var owner coordinator.Owner
 	if model.IsInternalTopic(r.tp.Topic) {
 		registered, _ := r.b.owners.Load(r.tp.Topic)
-		owner, _ = registered.(coordrt.Owner)
+		owner, _ = registered.(coordinator.Owner)
 	}
 	if owner == nil {
 		return r.appendAsLeader(batches, acks, o)

@@ -4,10 +4,10 @@
 //
 // It builds on four packages. Each declares the interface that it needs from a replica:
 //
-//	internal/logstore      the logs on disk                  storage.go
-//	internal/registration  requests to the controller        leader.go, storage.go
+//	internal/broker/logstore      the logs on disk                  storage.go
+//	internal/broker/registration  requests to the controller        leader.go, storage.go
 //	replication            fetching from leaders             follower.go
-//	internal/compaction    coordinated compaction            works on the logstore.Log directly
+//	internal/broker/compaction    coordinated compaction            works on the logstore.Log directly
 //
 // Where to read:
 //

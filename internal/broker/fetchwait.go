@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
 // park makes a request wait until its Watch wakes it, its time is over or ctx ends.

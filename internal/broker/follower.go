@@ -3,7 +3,7 @@ package broker
 import (
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication"
 )

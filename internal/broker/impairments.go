@@ -1,6 +1,6 @@
 package broker
 
-import "github.com/kbroker/kbroker/internal/logdir"
+import "github.com/kbroker/kbroker/internal/broker/logdir"
 
 // barred implements isr.Options.Barred.
 func (m members) barred(id int32, dir [16]byte, belowMinISR bool) bool {

@@ -3,8 +3,8 @@ package broker
 import (
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 )
 
 // Apache Kafka's controllers know no replica incarnations, so under them a broker decides by itself what becomes of a lost log.

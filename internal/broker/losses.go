@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"github.com/kbroker/kbroker/internal/dataloss"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // truncationReporter returns the fetchers' link to Options.DataLost, or nil if there is none.

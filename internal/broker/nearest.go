@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/replication/isr"
 )
 

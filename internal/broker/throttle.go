@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/throttle"
+	"github.com/kbroker/kbroker/internal/base/throttle"
 )
 
 // Replication throttles (KIP-73) keep a reassignment from saturating the network. A topic lists its throttled replicas, as partition:broker

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/protocol/record"
 	"github.com/kbroker/kbroker/txncoord"
@@ -78,7 +78,7 @@ func anyTransactional(req *ProduceRequest) bool {
 }
 
 // beginsTransaction reports whether the coordinator must be asked about a partition. It leaves other errors to the append.
-func (b *Broker) beginsTransaction(req *ProduceRequest, i int, e *txnCheck) (tp model.TopicPartition, sender coordrt.Producer, needed bool) {
+func (b *Broker) beginsTransaction(req *ProduceRequest, i int, e *txnCheck) (tp model.TopicPartition, sender coordinator.Producer, needed bool) {
 	p := &req.Partitions[i]
 	h, err := record.ParseHeader(p.Records)
 	if err != nil || !h.IsTransactional() {
@@ -89,7 +89,7 @@ func (b *Broker) beginsTransaction(req *ProduceRequest, i int, e *txnCheck) (tp 
 		return tp, sender, false
 	}
 	e.Guard, needed, e.err = r.log().StartVerification(h.ProducerID, h.ProducerEpoch, h.BaseSequence, req.ImplicitAdd, time.Now())
-	return r.tp, coordrt.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, needed && e.err == nil
+	return r.tp, coordinator.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, needed && e.err == nil
 }
 
 // verificationError translates a coordinator's error for a Produce response. Clients would not retry the coordinator's own codes there.

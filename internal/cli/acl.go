@@ -14,7 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/authorizer"
+	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
 
 func (o Options) aclCommand() *cobra.Command {

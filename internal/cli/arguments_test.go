@@ -12,7 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/balancer"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
 )
 
 func TestPlanFilesInEveryEncoding(t *testing.T) {

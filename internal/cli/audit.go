@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/audit"
+	"github.com/kbroker/kbroker/internal/admin/audit"
 )
 
 // auditGCPercent is the GOGC value during an audit.

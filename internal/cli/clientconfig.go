@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth/clientconfig"
+	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
 )
 
 // readClientConfig turns the file of --command-config into options of a client. Only security.protocol, sasl.* and ssl.*

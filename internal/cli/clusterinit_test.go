@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth/tlsconfig"
+	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
 )
 
 func TestClusterInitWritesFoldersThatCanBeMoved(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kbroker/kbroker/internal/auth/pki"
-	"github.com/kbroker/kbroker/internal/auth/scram"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
+	"github.com/kbroker/kbroker/internal/security/auth/pki"
 )
 
 // In a secured cluster, clients log in with SCRAM over TLS. Nodes show each other certificates, so no server.properties holds

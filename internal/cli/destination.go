@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/auth/clientconfig"
-	"github.com/kbroker/kbroker/internal/profile"
+	"github.com/kbroker/kbroker/internal/cli/profile"
+	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
 )
 
 // Environment is what the process's environment contributes to the choice of a cluster. The zero value has no profiles.

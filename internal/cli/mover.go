@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/balancer"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
 )
 
 const (

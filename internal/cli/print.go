@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/kbroker/kbroker/internal/recordjson"
+	"github.com/kbroker/kbroker/internal/base/recordjson"
 )
 
 // writeJSON writes one indented value.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kbroker/kbroker/internal/profile"
+	"github.com/kbroker/kbroker/internal/cli/profile"
 )
 
 func (o Options) profileCommand() *cobra.Command {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kbroker/kbroker/internal/profile"
+	"github.com/kbroker/kbroker/internal/cli/profile"
 )
 
 // canonicalDir identifies the cluster from any working directory, also after its folder was deleted.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/audit"
+	"github.com/kbroker/kbroker/internal/admin/audit"
 )
 
 const (

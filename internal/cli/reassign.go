@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/balancer"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
 )
 
 func (o Options) reassignCommand() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"github.com/kbroker/kbroker/internal/balancer"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
 )
 
 var assignmentPattern = regexp.MustCompile(`^([\w.-]+):([^=/\\]*)=(.*)$`)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/recordjson"
+	"github.com/kbroker/kbroker/internal/base/recordjson"
 )
 
 func writeRecord(w *bufio.Writer, format string, rec *kgo.Record) error {

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/recordjson"
+	"github.com/kbroker/kbroker/internal/base/recordjson"
 )
 
 func TestLinesBecomeRecordsAndRecordsLines(t *testing.T) {

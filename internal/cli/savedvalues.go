@@ -12,9 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/recordjson"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/recordjson"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // savedValues is a file for the values that a repair removes from one replica, in the format that produce reads. It is created

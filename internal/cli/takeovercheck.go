@@ -11,9 +11,9 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/kraft"
-	"github.com/kbroker/kbroker/internal/mend"
 	"github.com/kbroker/kbroker/internal/takeover"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/internal/takeover/repair"
 )
 
 func (o Options) takeoverCheck() *cobra.Command {
@@ -65,8 +65,8 @@ func (o Options) takeoverCheck() *cobra.Command {
 // from a wrong leader is wrong too.
 func (r *remote) auditBeforeMove(ctx context.Context, a *admin.Client, report *takeover.Report, throttle byteRate) {
 	switch err := r.requireAgreement(ctx, a.Kgo, throttle); {
-	case errors.Is(err, mend.ErrNotMended):
-		reason := strings.TrimSuffix(err.Error(), ": "+mend.ErrNotMended.Error())
+	case errors.Is(err, repair.ErrNotMended):
+		reason := strings.TrimSuffix(err.Error(), ": "+repair.ErrNotMended.Error())
 		report.Refuse("audit", reason, "run kbroker takeover mend, and repair them before you replace a broker")
 	case err != nil:
 		report.Refuse("audit", "the replicas could not be compared: "+err.Error(), "fix that; --skip-audit goes on without the comparison")

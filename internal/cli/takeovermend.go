@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/audit"
-	"github.com/kbroker/kbroker/internal/mend"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/takeover/repair"
 )
 
 // mending holds the flags of takeover mend.
@@ -52,8 +52,8 @@ func (o Options) takeoverMendCommand() *cobra.Command {
 
 var mendSource = regexp.MustCompile(`^\s*(\S+)-(\d+)\s*=\s*(\d+)\s*$`)
 
-func (m *mending) choices() (mend.Choices, error) {
-	c := mend.Choices{AcceptLikely: m.acceptLikely, Sources: map[model.TopicPartition]int32{}}
+func (m *mending) choices() (repair.Choices, error) {
+	c := repair.Choices{AcceptLikely: m.acceptLikely, Sources: map[model.TopicPartition]int32{}}
 	for _, text := range m.sources {
 		wrong := usagef("--from %q: want TOPIC-PARTITION=BROKER once for a partition, such as orders-3=2", text)
 		parts := mendSource.FindStringSubmatch(text)
@@ -82,7 +82,7 @@ func (m *mending) mend(ctx context.Context) error {
 	}
 	defer cl.Close()
 	note := func(sentence string) { _ = say(m.Err, "%s", sentence) } // a repair must not stop halfway for a lost line
-	mender := &mend.Mender{
+	mender := &repair.Mender{
 		Client: admin.New(cl), Choices: choices, Throttle: int64(m.throttle), ReadThrottle: int64(*m.readThrottle),
 		Timeout: m.timeout, Step: note, Save: m.save,
 	}
@@ -112,7 +112,7 @@ func (m *mending) mend(ctx context.Context) error {
 }
 
 // planRepairs compares the replicas of the named topics, or else of all compacted ones, and shows its progress. It changes nothing.
-func (r *remote) planRepairs(ctx context.Context, mender *mend.Mender, topics []string) (*mend.Plan, error) {
+func (r *remote) planRepairs(ctx context.Context, mender *repair.Mender, topics []string) (*repair.Plan, error) {
 	partitions, err := auditedPartitions(ctx, mender.Kadm, topics)
 	if err != nil {
 		return nil, err
@@ -148,14 +148,14 @@ func noteRemovedBrokers(ctx context.Context, a *admin.Client, partitions []audit
 
 // requireAgreement returns an error unless the replicas of all compacted topics were compared and agree.
 func (r *remote) requireAgreement(ctx context.Context, cl *kgo.Client, throttle byteRate) error {
-	plan, err := r.planRepairs(ctx, &mend.Mender{Client: admin.New(cl), ReadThrottle: int64(throttle)}, nil)
+	plan, err := r.planRepairs(ctx, &repair.Mender{Client: admin.New(cl), ReadThrottle: int64(throttle)}, nil)
 	if err != nil {
 		return err
 	}
 	return plan.Err()
 }
 
-// save implements mend.Mender.Save.
+// save implements repair.Mender.Save.
 func (m *mending) save(tp model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error {
 	file := newSavedValues(m.saveDir, tp, broker)
 	if err := errors.Join(read(file.add), file.close()); err != nil || file.count == 0 {
@@ -165,7 +165,7 @@ func (m *mending) save(tp model.TopicPartition, broker int32, read func(add func
 		" kbroker produce %s --format json < %s", tp, plural(file.count, "value"), broker, tp.Topic, shellWord(file.path))
 }
 
-func (m *mending) show(plan *mend.Plan) error {
+func (m *mending) show(plan *repair.Plan) error {
 	if m.json {
 		return writeJSON(m.Out, plan)
 	}
@@ -193,7 +193,7 @@ func (m *mending) show(plan *mend.Plan) error {
 	return err
 }
 
-func repairHeadline(r *mend.Repair) string {
+func repairHeadline(r *repair.Repair) string {
 	if len(r.Wrong) == 0 {
 		return fmt.Sprintf("%s: return to the replicas %s", r.Key(), joinInts(r.Replicas))
 	}

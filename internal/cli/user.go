@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/auth/scram"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 // userCredential is one row in the output of the user commands.

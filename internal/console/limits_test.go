@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/kbroker/kbroker/internal/memnet"
+	"github.com/kbroker/kbroker/internal/base/memnet"
 )
 
 func TestSilentConnectionsAreBounded(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/kbroker/kbroker/internal/fair"
+	"github.com/kbroker/kbroker/internal/base/fair"
 )
 
 // fairListener serves at most maxConnections at a time, and lets addresses take turns. The others wait in their first read, so that

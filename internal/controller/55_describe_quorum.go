@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/quorum"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

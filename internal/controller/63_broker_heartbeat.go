@@ -3,8 +3,8 @@ package controller
 import (
 	"math"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"

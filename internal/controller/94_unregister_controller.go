@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/quorum"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 )
 
 // unregisterController answers UnregisterController (key 94). It forgets a controller that does not vote, without waiting for

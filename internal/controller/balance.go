@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 	"go.uber.org/zap"
 )
 

@@ -1,5 +1,5 @@
 // Package controller makes the cluster's decisions: topics and partitions, leaders and ISRs, broker liveness and configs. It
-// stores nothing (internal/quorum does), hosts no partitions (internal/broker does), and knows no connections (internal/server
+// stores nothing (internal/controller/quorum does), hosts no partitions (internal/broker does), and knows no connections (internal/server
 // does).
 //
 //	Handle(request) --> queue --> loop, on the active node only

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/quorum"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 )

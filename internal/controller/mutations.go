@@ -3,7 +3,7 @@ package controller
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // The first request versions whose clients know THROTTLING_QUOTA_EXCEEDED (KIP-599).

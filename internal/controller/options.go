@@ -6,11 +6,11 @@ import (
 	"math/rand/v2"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/dataloss"
-	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/quota"
+	"github.com/kbroker/kbroker/internal/security/quota"
 	"go.uber.org/zap"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// adoptOrphan makes a topic on one broker for logs that the broker holds and the metadata have lost (see internal/salvage).
+// adoptOrphan makes a topic on one broker for logs that the broker holds and the metadata have lost (see internal/broker/salvage).
 // A repeated request succeeds.
 func (v *view) adoptOrphan(b *metadata.Broker, o private.OrphanTopic, resp *kmsg.AssignReplicasToDirsResponse) decision {
 	records, err := v.orphanRecords(b, o)

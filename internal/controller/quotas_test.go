@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/quota"
+	"github.com/kbroker/kbroker/internal/security/quota"
 )
 
 func quotaEntry(entityType string, name *string, key string, value float64) kmsg.AlterClientQuotasRequestEntry {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 	"go.uber.org/zap"
 )
 

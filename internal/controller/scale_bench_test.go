@@ -5,9 +5,9 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/vfs"
 )
 
 // openLarge runs a metadata quorum of one on a real disk until stop.

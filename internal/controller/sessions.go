@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/quorum"
 )
 
 // sessions tracks the last heartbeat of each broker. It is not replicated: a new controller starts a fresh session for every

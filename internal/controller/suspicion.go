@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// Brokers watch each other (internal/liveness) and list their suspects in their heartbeats. This file decides when the reports are
+// Brokers watch each other (internal/controller/liveness) and list their suspects in their heartbeats. This file decides when the reports are
 // enough to act before the session ends (C8). eviction.go acts.
 
 const (

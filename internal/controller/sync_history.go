@@ -3,8 +3,8 @@ package controller
 import (
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 )
 
 // A partition remembers every replica that was in sync, in the order in which they left the ISR (C9):

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 

@@ -10,11 +10,11 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/quota"
+	"github.com/kbroker/kbroker/internal/security/quota"
 )
 
 // Caller is the sender of a request.

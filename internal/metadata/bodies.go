@@ -3,7 +3,7 @@ package metadata
 import (
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // The bodies of the records, field by field in their order on disk. docs/formats/metadata-records.md draws them.

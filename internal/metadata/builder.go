@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // ErrMismatch is in the chain of Apply's error when a record does not fit the image (M6).

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // ErrUnknownRecord is in the chain of DecodeBatch's error when the bytes were written by a newer binary (M8).

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kbroker/kbroker/internal/auth/scram"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 	"github.com/stretchr/testify/require"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Controller is a member of a dynamic metadata quorum (KIP-853). It is immutable (M1). Raft's own membership determines

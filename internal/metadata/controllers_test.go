@@ -3,7 +3,7 @@ package metadata
 import (
 	"testing"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/stretchr/testify/require"
 )
 

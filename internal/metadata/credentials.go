@@ -7,8 +7,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/auth/scram"
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 // These records need LevelSecurity. A Delta does not list them: every login reads the newest image.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/auth/scram"
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 func credentialOf(name string, m scram.Mechanism, iterations int32) *SCRAMCredentialRecord {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/stretchr/testify/require"
 )
 

@@ -1,5 +1,5 @@
 // Package metadata holds the cluster image: everything the controller has decided and every broker must know. It is a
-// value, not a service. It does no I/O, has no clock and no goroutine; internal/quorum replicates the records, and
+// value, not a service. It does no I/O, has no clock and no goroutine; internal/controller/quorum replicates the records, and
 // internal/controller decides which ones to write.
 //
 //	[]Record --Apply--> Image(n+1) + Delta          Image.Records --> the snapshot, again as records

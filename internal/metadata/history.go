@@ -3,7 +3,7 @@ package metadata
 import (
 	"encoding/binary"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 const kindHistory recordKind = 34

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kbroker/kbroker/internal/auth/scram"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 // Image is the state of the cluster after some prefix of the metadata log, immutable (M1) and safe for concurrent use.

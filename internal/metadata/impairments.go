@@ -3,7 +3,7 @@ package metadata
 import (
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 const kindBrokerImpaired recordKind = 32

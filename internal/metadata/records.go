@@ -1,6 +1,6 @@
 package metadata
 
-import "github.com/kbroker/kbroker/internal/model"
+import "github.com/kbroker/kbroker/internal/base/model"
 
 // Record is one change of the cluster image. The concrete types below are the whole set. A record must not be modified
 // once it was given to Apply: the image keeps its slices.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Replayer makes the next image from records that are committed. It is as strict as a Builder, except in a cluster that

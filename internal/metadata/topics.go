@@ -3,7 +3,7 @@ package metadata
 import (
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // The part of Builder that deals with topics and partitions.

@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/vfs"
 )
 
 // controllersFile holds the last known addresses of the controllers, one per line. A broker stores no metadata, so it needs

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/balancer"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 

@@ -3,12 +3,12 @@ package node
 import (
 	"context"
 
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/broker"
-	"github.com/kbroker/kbroker/internal/dataplane"
+	"github.com/kbroker/kbroker/internal/broker/registration"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/peer"
-	"github.com/kbroker/kbroker/internal/registration"
+	"github.com/kbroker/kbroker/internal/node/dataplane"
 	"github.com/kbroker/kbroker/internal/server"
 	"github.com/kbroker/kbroker/internal/server/api"
 )

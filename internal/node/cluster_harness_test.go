@@ -22,8 +22,8 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/memnet"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/base/memnet"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
 // cluster runs whole nodes on an in-memory network and disks. It runs in a synctest bubble, so hours pass in a moment.

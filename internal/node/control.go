@@ -11,16 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/controller"
-	"github.com/kbroker/kbroker/internal/controlnet"
-	"github.com/kbroker/kbroker/internal/handover"
-	"github.com/kbroker/kbroker/internal/kraft/follow"
+	"github.com/kbroker/kbroker/internal/controller/controlnet"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/peer"
-	"github.com/kbroker/kbroker/internal/quorum"
 	"github.com/kbroker/kbroker/internal/server"
 	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/internal/takeover/handover"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
 )
 
 // clusterLog is the source of the cluster image: this node's quorum member, or an observer.

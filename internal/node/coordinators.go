@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kbroker/kbroker/internal/coordrt"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 var descCoordinatorPartitions = prometheus.NewDesc("kbroker_coordinator_partitions",
@@ -23,7 +23,7 @@ type coordinatorState struct {
 	topic string
 	// keeps names what clients lose while a partition is not loaded.
 	keeps string
-	stats func() coordrt.Stats
+	stats func() coordinator.Stats
 }
 
 // coordinatorStates shows the loads of a broker's coordinators to Prometheus and to `kbroker health`.
@@ -34,8 +34,8 @@ type coordinatorStates struct {
 
 func (n *Node) watchCoordinators() {
 	states := coordinatorStates{n.o.Config.Node.ID, []coordinatorState{
-		{model.GroupMetadataTopic, "groups", func() coordrt.Stats { return n.groups.Stats().Runtime }},
-		{model.TransactionStateTopic, "transactional ids", func() coordrt.Stats { return n.txns.Stats().Runtime }},
+		{model.GroupMetadataTopic, "groups", func() coordinator.Stats { return n.groups.Stats().Runtime }},
+		{model.TransactionStateTopic, "transactional ids", func() coordinator.Stats { return n.txns.Stats().Runtime }},
 		{model.ShareGroupStateTopic, "share partitions", n.shareStates.Stats},
 	}}
 	n.o.Registry.MustRegister(states)

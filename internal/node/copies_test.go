@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/recovery"
+	"github.com/kbroker/kbroker/internal/node/recovery"
 )
 
 var withOneBroker = []string{combined, combined, combined, brokerOnly}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kbroker/kbroker/internal/dataloss"
+	"github.com/kbroker/kbroker/internal/base/dataloss"
 )
 
 var (

@@ -23,10 +23,10 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/memnet"
+	"github.com/kbroker/kbroker/internal/base/memnet"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/vfs"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 

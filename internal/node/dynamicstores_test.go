@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/auth/pki"
+	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/peer"
+	"github.com/kbroker/kbroker/internal/security/auth/pki"
 )
 
 // trustedAt returns the authorities whose client certificates a listener asks for.

@@ -7,10 +7,10 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/kbroker/kbroker/internal/auth/scram"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/quorum"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 // Format founds a cluster in empty directories, with this node as the only voter of a dynamic quorum and with the given SCRAM

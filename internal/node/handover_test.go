@@ -15,14 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/handover"
-	"github.com/kbroker/kbroker/internal/kraft"
-	"github.com/kbroker/kbroker/internal/kraft/offline"
-	"github.com/kbroker/kbroker/internal/kraft/split"
-	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/takeover/handover"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
 )
 
 // handoverCluster has brokers that run kbroker, and controllers of Kafka that hold their directories' locks.

@@ -10,11 +10,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/handover"
-	"github.com/kbroker/kbroker/internal/kraft/follow"
-	"github.com/kbroker/kbroker/internal/kraft/offline"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/internal/takeover/handover"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 

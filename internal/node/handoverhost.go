@@ -12,15 +12,15 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/handover"
-	"github.com/kbroker/kbroker/internal/kraft/offline"
-	"github.com/kbroker/kbroker/internal/kraft/split"
-	"github.com/kbroker/kbroker/internal/logdir"
-	"github.com/kbroker/kbroker/internal/loop"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/telemetry"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
+	"github.com/kbroker/kbroker/internal/takeover/handover"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -88,7 +88,7 @@ func (n *Node) hostController(run context.Context) error {
 }
 
 func (h *controllerHost) run(ctx context.Context) error {
-	log := telemetry.Limit(h.n.log, time.Minute, 1)
+	log := logging.Limit(h.n.log, time.Minute, 1)
 	vacated := time.Now()
 	for pause := hostPoll; loop.Sleep(ctx, pause, nil); {
 		if pause = hostPoll; !h.wanted(ctx) || h.occupied() {

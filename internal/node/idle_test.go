@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/audit"
+	"github.com/kbroker/kbroker/internal/admin/audit"
 )
 
 // An idle log loses even its last record if that is a tombstone. Consumers and the audit must still reach the log end.

@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/kraft"
-	"github.com/kbroker/kbroker/internal/kraft/follow"
-	"github.com/kbroker/kbroker/internal/kraft/offline"
-	"github.com/kbroker/kbroker/internal/kraft/split"
-	"github.com/kbroker/kbroker/internal/logdir"
-	"github.com/kbroker/kbroker/internal/logstore"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/quorum"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
 	"github.com/kbroker/kbroker/partition/seglog"
 )
 

@@ -7,14 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/handover"
-	"github.com/kbroker/kbroker/internal/kraft"
-	"github.com/kbroker/kbroker/internal/kraft/follow"
-	"github.com/kbroker/kbroker/internal/kraft/offline"
-	"github.com/kbroker/kbroker/internal/kraft/split"
-	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/takeover/handover"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
 )
 
 const interruptedSwap = "/data/orders-0/segments.plan"

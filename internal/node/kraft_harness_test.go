@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/kraft"
-	"github.com/kbroker/kbroker/internal/kraft/kraftest"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/kraftest"
 )
 
 // kraftCluster is a cluster whose controllers look like Apache Kafka's.

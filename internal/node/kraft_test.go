@@ -14,14 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/identity"
-	"github.com/kbroker/kbroker/internal/kraft"
-	"github.com/kbroker/kbroker/internal/kraft/follow"
-	"github.com/kbroker/kbroker/internal/kraft/split"
-	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
 )
 
 // writeOne writes a record to partition 0 and returns its offset.

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/controlnet"
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/controller/controlnet"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/peer"
 	"github.com/kbroker/kbroker/internal/server/api"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/replication"

@@ -7,10 +7,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/controller"
-	"github.com/kbroker/kbroker/internal/liveness"
+	"github.com/kbroker/kbroker/internal/controller/liveness"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 

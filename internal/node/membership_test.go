@@ -15,11 +15,11 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/kbroker/kbroker/internal/controlnet"
-	"github.com/kbroker/kbroker/internal/memnet"
+	"github.com/kbroker/kbroker/internal/base/memnet"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/controller/controlnet"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
 )
 
 // newQuorum starts a cluster whose controllers join one after the other, as an operator adds them.

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/mend"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/takeover/repair"
 )
 
 // bite creates the topic t, in which a deleted key is alive on the first replicas. One of them leads. It returns the assignment.
@@ -118,7 +118,7 @@ func TestMendResumesAfterInterruptions(t *testing.T) {
 		defer c.close()
 		ids, cl := c.bite(3, 2), c.client()
 		defer cl.Close()
-		m := &mend.Mender{Client: admin.New(cl), Timeout: time.Minute}
+		m := &repair.Mender{Client: admin.New(cl), Timeout: time.Minute}
 		saved := map[int32]string{}
 		m.Save = func(_ model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error {
 			return read(func(r *kgo.Record) error {
@@ -126,7 +126,7 @@ func TestMendResumesAfterInterruptions(t *testing.T) {
 				return nil
 			})
 		}
-		repair, runs := mend.Repair{Topic: "t", Steps: mend.Steps{Replicas: ids, Source: ids[2], Wrong: ids[:2]}}, 0
+		planned, runs := repair.Repair{Topic: "t", Steps: repair.Steps{Replicas: ids, Source: ids[2], Wrong: ids[:2]}}, 0
 		for lastStep := 1; ; runs++ {
 			ctx, cancel := context.WithCancel(t.Context())
 			steps := 0
@@ -135,15 +135,15 @@ func TestMendResumesAfterInterruptions(t *testing.T) {
 					time.AfterFunc(500*time.Millisecond, cancel)
 				}
 			}
-			err := m.Execute(ctx, repair)
+			err := m.Execute(ctx, planned)
 			if cancel(); err == nil {
 				break
 			}
 			require.ErrorIs(t, err, context.Canceled)
 			plan, err := m.Plan(t.Context(), nil)
 			require.NoError(t, err)
-			require.ErrorIs(t, plan.Err(), mend.ErrNotMended)
-			repair, lastStep = plan.Repairs[0], lastStep%3+1
+			require.ErrorIs(t, plan.Err(), repair.ErrNotMended)
+			planned, lastStep = plan.Repairs[0], lastStep%3+1
 		}
 		require.GreaterOrEqual(t, runs, 6)
 		require.Equal(t, map[int32]string{ids[0]: "deleted", ids[1]: "deleted"}, saved)

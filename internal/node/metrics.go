@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kbroker/kbroker/internal/groupcoord"
+	"github.com/kbroker/kbroker/internal/coordinator/group"
 )
 
 var (
@@ -19,7 +19,7 @@ var (
 )
 
 // groupMetrics shows the group coordinator's own numbers to Prometheus.
-type groupMetrics struct{ groups *groupcoord.Coordinator }
+type groupMetrics struct{ groups *group.Coordinator }
 
 // Describe implements prometheus.Collector.
 func (groupMetrics) Describe(ch chan<- *prometheus.Desc) {

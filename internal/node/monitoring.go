@@ -1,6 +1,6 @@
 package node
 
-import "github.com/kbroker/kbroker/internal/monitoring"
+import "github.com/kbroker/kbroker/internal/node/monitoring"
 
 // registerClusterMetrics runs before the node joins its cluster, so that a node that waits for a quorum shows why.
 func (n *Node) registerClusterMetrics() error {

@@ -19,24 +19,24 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/authorizer"
+	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/sharefetch"
 	"github.com/kbroker/kbroker/internal/console"
 	"github.com/kbroker/kbroker/internal/controller"
-	"github.com/kbroker/kbroker/internal/controlnet"
-	"github.com/kbroker/kbroker/internal/dataloss"
-	"github.com/kbroker/kbroker/internal/groupcoord"
-	"github.com/kbroker/kbroker/internal/kraft/follow"
-	"github.com/kbroker/kbroker/internal/kraft/offline"
-	"github.com/kbroker/kbroker/internal/logdir"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/peer"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/quota"
+	"github.com/kbroker/kbroker/internal/controller/controlnet"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
+	"github.com/kbroker/kbroker/internal/coordinator/group"
+	"github.com/kbroker/kbroker/internal/coordinator/share"
+	"github.com/kbroker/kbroker/internal/security/authorizer"
+	"github.com/kbroker/kbroker/internal/security/quota"
 	"github.com/kbroker/kbroker/internal/server"
-	"github.com/kbroker/kbroker/internal/sharecoord"
-	"github.com/kbroker/kbroker/internal/sharefetch"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/txncoord"
 )
@@ -97,14 +97,14 @@ type Node struct {
 
 	// These fields serve clients. They are nil unless the node is a broker.
 	broker *broker.Broker
-	groups *groupcoord.Coordinator
+	groups *group.Coordinator
 	txns   *txncoord.Coordinator
 	quotas *quota.Manager
 	server *server.Server
 	// brokerPool carries requests to other brokers. Their listener may be secured differently from the controllers'.
 	brokerPool  *peer.Pool
 	shares      *sharefetch.Manager
-	shareStates *sharecoord.Coordinator
+	shareStates *share.Coordinator
 
 	console      *console.Console
 	consoleURL   string

@@ -20,7 +20,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
 // expectCommand runs a command, checks its exit code and looks for texts in its output, whose columns it joins with one blank.

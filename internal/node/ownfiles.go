@@ -1,8 +1,8 @@
 package node
 
 import (
-	"github.com/kbroker/kbroker/internal/kraft/follow"
-	"github.com/kbroker/kbroker/internal/recovery"
+	"github.com/kbroker/kbroker/internal/node/recovery"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
 )
 
 // OwnFiles names the files beside the partitions in which a broker remembers its controllers. They are wrong after an offline

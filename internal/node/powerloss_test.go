@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/dataloss"
+	"github.com/kbroker/kbroker/internal/base/dataloss"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth"
-	"github.com/kbroker/kbroker/internal/peer"
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/security/auth"
 )
 
 // CheckCredentials returns the errors that a start would meet in the key stores and SASL settings of a configuration, and

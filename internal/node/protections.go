@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // reportDroppedProtections warns of settings that would protect a broker of Apache Kafka. In a takeover they stop the start.

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/kbroker/kbroker/internal/quota"
+	"github.com/kbroker/kbroker/internal/security/quota"
 )
 
 // newQuotas returns the quota manager that the node's broker and controller share.

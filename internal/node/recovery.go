@@ -15,16 +15,16 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/authorizer"
-	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/peer"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/recovery"
+	"github.com/kbroker/kbroker/internal/node/recovery"
+	"github.com/kbroker/kbroker/internal/security/authorizer"
 	"github.com/kbroker/kbroker/internal/server"
 	"github.com/kbroker/kbroker/internal/server/api"
-	"github.com/kbroker/kbroker/internal/telemetry"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -89,7 +89,7 @@ func (n *Node) negotiate(ctx context.Context, m *recovery.Meeting) (recovery.Ste
 	obstacle.Store("")
 	n.setObstacle(func() string { return "this node is being recovered: " + obstacle.Load().(string) })
 	defer n.obstacle.Store(nil)
-	log, addresses := telemetry.Limit(n.log, 5*time.Second, 1), recovery.Controllers(&n.o.Config.Node)
+	log, addresses := logging.Limit(n.log, 5*time.Second, 1), recovery.Controllers(&n.o.Config.Node)
 	for began := time.Now(); ; {
 		answers := make([]recovery.Answer, len(addresses))
 		var wg sync.WaitGroup

@@ -7,8 +7,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 )
 
 // replicaLog logs how leaderships and in-sync replicas change on one broker. A change of the metadata gives one line of each

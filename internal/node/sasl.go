@@ -7,10 +7,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/auth"
-	"github.com/kbroker/kbroker/internal/auth/sasl"
-	"github.com/kbroker/kbroker/internal/auth/scram"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
+	"github.com/kbroker/kbroker/internal/security/auth"
+	"github.com/kbroker/kbroker/internal/security/auth/sasl"
 )
 
 // saslSetup is the node's SASL configuration. It does not change once a listener serves.

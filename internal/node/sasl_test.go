@@ -18,10 +18,10 @@ import (
 	kgoplain "github.com/twmb/franz-go/pkg/sasl/plain"
 	kgoscram "github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/kbroker/kbroker/internal/auth/scram"
-	"github.com/kbroker/kbroker/internal/vfs"
-	"github.com/kbroker/kbroker/internal/vfs/faultfs"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/kbroker/kbroker/internal/logdir"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 )
 
 // watchSavedValues shows the files with values that verifications have removed, because only an operator can judge them.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/sharefetch/inflight"
+	"github.com/kbroker/kbroker/internal/broker/sharefetch/inflight"
 	"github.com/kbroker/kbroker/test/compat/wire"
 )
 

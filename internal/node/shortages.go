@@ -10,10 +10,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/logdir"
-	"github.com/kbroker/kbroker/internal/loop"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 

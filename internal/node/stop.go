@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 )
 
 // These constants bound the duration of a stop.

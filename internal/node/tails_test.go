@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 )
 
 // longestWriteDuring writes one record after another to a topic while job runs, and returns the longest wait for an acknowledgement.

@@ -15,10 +15,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth/tlsconfig"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/peer"
+	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
 	"github.com/kbroker/kbroker/internal/server"
 )
 

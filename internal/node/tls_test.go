@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/auth/pki"
-	"github.com/kbroker/kbroker/internal/peer"
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/security/auth/pki"
 )
 
 // testPKI is an authority and the key store that all nodes of a test share.
@@ -154,7 +154,7 @@ func TestConsoleOverTLSWithALogin(t *testing.T) {
 func TestDynamicStoresOfEveryFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(50 * 365 * 24 * time.Hour) // virtual time begins before the files below were made
-		const stores = "../auth/keystore/testdata/"
+		const stores = "../security/auth/keystore/testdata/"
 		p, at := newTestPKI(t), hostOf(1)+":9094"
 		w := newWorld(t, p.settings("listeners=PLAINTEXT://"+address+",SSL://"+at, "ssl.client.auth=required", "ssl.allow.san.changes=true")...)
 		w.start()

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // These tests cover problems that users of transactions have met. test/compat/diff compares the answers in every state of a transaction

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 )
 
 // badSectors makes the reads of a range of the first segment of t fail, until the file is replaced.

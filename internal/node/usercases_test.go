@@ -33,7 +33,7 @@ import (
 //	tools       Connect, schemas, Debezium     TestConnectStartsOnAnEmptyBroker, TestSchemaRegistryStartsOnAnEmptyBroker, TestDebeziumMakesItsHistory
 //	            AKHQ, kafbat, Console          TestWebConsolesFindWhatTheyShow
 //	groups      first group of a single node   TestFirstGroupOnOneNode
-//	            rebalances                     TestTwoMembersShareThreePartitions; groupcoord: TestScripts, TestAnswersAreKafkas
+//	            rebalances                     TestTwoMembersShareThreePartitions; package group: TestScripts, TestAnswersAreKafkas
 //	            the offsets topic              TestTheOffsetsTopicCanBeReadToItsEnd, TestTheOffsetsTopicStaysSmall
 //	txns        readers, fencing, hanging      txncases_test.go, TestReadCommitted
 //	compaction  deleted keys, absent replicas  TestDeletedKeysStayDeleted, TestAbsentReplicaComesBackRight

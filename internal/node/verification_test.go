@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/cli"
-	"github.com/kbroker/kbroker/internal/logdir"
-	"github.com/kbroker/kbroker/internal/vfs"
 )
 
 // createCompacted creates the topic t with an assignment.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/console/web"
-	"github.com/kbroker/kbroker/internal/peer"
 	"github.com/kbroker/kbroker/internal/server"
 )
 

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/netio"
+	"github.com/kbroker/kbroker/internal/base/netio"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/server/api"
-	"github.com/kbroker/kbroker/internal/vfs"
 )
 
 func benchDial(b *testing.B, l net.Listener) net.Conn {

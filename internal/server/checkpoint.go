@@ -3,7 +3,7 @@ package server
 import (
 	"errors"
 
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 

@@ -13,11 +13,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/auth/sasl"
-	"github.com/kbroker/kbroker/internal/identity"
-	"github.com/kbroker/kbroker/internal/netio"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/netio"
+	"github.com/kbroker/kbroker/internal/base/throttle"
+	"github.com/kbroker/kbroker/internal/security/auth/sasl"
 	"github.com/kbroker/kbroker/internal/server/api"
-	"github.com/kbroker/kbroker/internal/throttle"
 )
 
 // drainTimeout bounds how long a connection stays open for pending answers after its peer has stopped sending.

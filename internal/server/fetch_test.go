@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/server/api"
-	"github.com/kbroker/kbroker/internal/vfs"
 )
 
 // memFile is a file without an *os.File behind it.

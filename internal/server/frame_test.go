@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/netio"
+	"github.com/kbroker/kbroker/internal/base/netio"
 )
 
 // makeFrame returns a frame with its length in front.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/fair"
+	"github.com/kbroker/kbroker/internal/base/fair"
 )
 
 // These constants bound what peers can hold before they have authenticated (S10).

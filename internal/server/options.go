@@ -11,10 +11,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth/sasl"
-	"github.com/kbroker/kbroker/internal/fair"
+	"github.com/kbroker/kbroker/internal/base/fair"
+	"github.com/kbroker/kbroker/internal/base/throttle"
+	"github.com/kbroker/kbroker/internal/security/auth/sasl"
 	"github.com/kbroker/kbroker/internal/server/api"
-	"github.com/kbroker/kbroker/internal/throttle"
 )
 
 // Service answers requests. *api.Service implements it.

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth/sasl"
-	"github.com/kbroker/kbroker/internal/identity"
-	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/security/auth/sasl"
 	"github.com/kbroker/kbroker/internal/server/api"
 	"github.com/kbroker/kbroker/protocol"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/auth/sasl"
+	"github.com/kbroker/kbroker/internal/security/auth/sasl"
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 

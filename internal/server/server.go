@@ -12,10 +12,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/fair"
-	"github.com/kbroker/kbroker/internal/loop"
-	"github.com/kbroker/kbroker/internal/netio"
-	"github.com/kbroker/kbroker/internal/telemetry"
+	"github.com/kbroker/kbroker/internal/base/fair"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/netio"
 )
 
 // errIdle ends a connection that had no traffic for connections.max.idle.ms.
@@ -74,7 +74,7 @@ func New(o Options) (*Server, error) {
 		return nil, fmt.Errorf("server: %w", err)
 	}
 	s := &Server{
-		o: o, log: o.Logger, badPeer: telemetry.Limit(o.Logger, badPeerPeriod, badPeerBurst), pool: newBufferPool(),
+		o: o, log: o.Logger, badPeer: logging.Limit(o.Logger, badPeerPeriod, badPeerBurst), pool: newBufferPool(),
 		clients: newBudgets(o.Config().Sockets.QueuedRequestBytes), nodes: newBudgets(0), loginBytes: newLoginLimit(largeLoginBytes),
 		limits: newLimiter(), started: time.Now(),
 		paces: map[string]*pacer{},

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/base/identity"
 )
 
 // TLS is the TLS configuration of a listener. *tlsconfig.Endpoint implements it.

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/auth/pki"
-	"github.com/kbroker/kbroker/internal/auth/tlsconfig"
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/security/auth/pki"
+	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 

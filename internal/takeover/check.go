@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/kraft"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
 )
 
 // Report is the verdict on a cluster before a move.

@@ -13,10 +13,10 @@ import (
 	"syscall"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/kraft"
-	"github.com/kbroker/kbroker/internal/logdir"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 

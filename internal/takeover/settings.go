@@ -10,10 +10,10 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/auth"
-	"github.com/kbroker/kbroker/internal/auth/tlsconfig"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/security/auth"
+	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
 )
 
 const changeSetting = "change the setting before kbroker starts on that node"

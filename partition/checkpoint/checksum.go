@@ -6,8 +6,8 @@ import (
 	"maps"
 	"strconv"
 
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // checksumEntry names the line that holds the checksum of all others. No topic can have this name. Apache Kafka and the releases that

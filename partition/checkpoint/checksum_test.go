@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
 func TestNoFlippedBitChangesAnOffset(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"math/bits"
 	"path/filepath"
 
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // IsFlippedTopicID reports whether the topic id file of a partition differs in exactly one bit from what WriteTopicID writes for id.

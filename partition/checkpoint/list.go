@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Offsets maps partitions to the numbers of a checkpoint file. A broker keeps all its checkpoints in memory, so an entry

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"unicode"
 
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // ErrDamaged marks a file that violates its format.

@@ -7,7 +7,7 @@ import (
 	"sort"
 	"strconv"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Entry is the start offset of a leader epoch.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // windowSize is how many batches a producer may have in flight and still be recognised when it repeats one.

@@ -10,7 +10,7 @@ import (
 	"os"
 	"sort"
 
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // sumKnown marks a valid checksum in Segment.abortedSum.

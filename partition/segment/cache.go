@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // Cache bounds the files that idle segments hold open (S4). It is shared by all partitions and safe for concurrent use.

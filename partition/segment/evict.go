@@ -3,7 +3,7 @@ package segment
 import (
 	"sync/atomic"
 
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // The system may forget that it has failed to write a file's pages while no descriptor of the file is open. A later sync

@@ -6,7 +6,7 @@ import (
 	"os"
 	"sort"
 
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 const (

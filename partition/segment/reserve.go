@@ -1,6 +1,6 @@
 package segment
 
-import "github.com/kbroker/kbroker/internal/vfs"
+import "github.com/kbroker/kbroker/internal/base/vfs"
 
 // releaseReserve gives back the blocks that appends have reserved behind the end of the log file.
 func (s *Segment) releaseReserve() {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // An I/O error in a read changes nothing on the disk, so it is handled by how long it lasts and how much it covers:

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/base/identity"
 )
 
 // kbroker extends Kafka's Envelope (key 58) with tagged fields, which Kafka skips.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // memberTag is the tagged field of UpdateRaftVoter (key 82) that holds the controller's member id in the metadata quorum.

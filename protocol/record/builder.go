@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Options describes a batch to be built. The zero value is an uncompressed batch at offset 0 without idempotence.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // maxWrapped bounds the messages in one wrapper before compression, unless there is only one.

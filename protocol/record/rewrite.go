@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Rewriter builds the batches that compaction leaves: with some of the records, with a delete horizon, or with no records.

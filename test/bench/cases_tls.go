@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/auth/pki"
+	"github.com/kbroker/kbroker/internal/security/auth/pki"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/netio"
+	"github.com/kbroker/kbroker/internal/base/netio"
 )
 
 // route is the way to a broker. A nil tls is plaintext.

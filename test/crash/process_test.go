@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/profile/profiletest"
+	"github.com/kbroker/kbroker/internal/cli/profile/profiletest"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 

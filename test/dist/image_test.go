@@ -14,8 +14,8 @@ func TestImageFilesServeRecordsAndReportHealth(t *testing.T) {
 	root, bootstrap, web := t.TempDir(), freeAddress(t), freeAddress(t)
 	binary := root + "/usr/local/bin/kbroker"
 	run(t, "install", "-D", unpack(t), binary)
-	run(t, repository+"/internal/image/layout", binary, root)
-	dockerfile := read(t, repository+"/internal/image/Dockerfile")
+	run(t, repository+"/internal/release/container/layout", binary, root)
+	dockerfile := read(t, repository+"/internal/release/container/Dockerfile")
 	command := func(instruction string) []string {
 		var argv []string
 		require.NoError(t, json.Unmarshal([]byte(submatches(t, "^"+instruction+` .*?(\[.*)`, dockerfile)[0]), &argv))

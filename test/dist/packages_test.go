@@ -29,7 +29,7 @@ func TestPackageVersionsFollowHistory(t *testing.T) {
 	distCheckOnly(t)
 	previous := "0"
 	for _, described := range []string{"9abc123-dirty", "v0.1.0-rc.1", "v0.1.0-rc.1-2-gabc", "v0.1.0", "v0.1.0-9-gfff-dirty", "v0.1.0-10-gaaa", "v0.1.1"} {
-		next := strings.TrimSpace(run(t, "env", "SOURCE_DATE_EPOCH=1", repository+"/internal/dist/version.sh", described))
+		next := strings.TrimSpace(run(t, "env", "SOURCE_DATE_EPOCH=1", repository+"/internal/release/dist/version.sh", described))
 		require.NotContains(t, next, "-", "rpm forbids dashes")
 		run(t, "dpkg", "--compare-versions", previous, "lt", next)
 		previous = next

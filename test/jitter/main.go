@@ -1,7 +1,7 @@
 // Command jitter finds tests and code that work only in the usual order of goroutines. It compiles copies of the sources that
 // pause at random wherever goroutines meet, and repeats each test. The checkout is not changed. Run it in the module's root:
 //
-//	go run ./test/jitter -for 2m -run Observer ./internal/quorum
+//	go run ./test/jitter -for 2m -run Observer ./internal/controller/quorum
 package main
 
 import (

@@ -3,7 +3,7 @@ package kbrokertest
 import (
 	"io/fs"
 
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // noSyncFS skips all syncs. They dominate the start time, and a test's data need not survive a power failure.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/audit"
+	"github.com/kbroker/kbroker/internal/admin/audit"
 )
 
 // audit runs the checks of `kbroker audit`, without knowledge of the scenarios. It must report exactly the topics of which a

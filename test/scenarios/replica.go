@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/audit"
+	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/loop"
+	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
 // coroutine is a loop or a request handler of the code under test, or a client. It runs until it has to wait. Only one

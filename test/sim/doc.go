@@ -7,10 +7,10 @@
 //	clients    client.go                      straight-line programs with retries and stale metadata
 //	network    network.go                     connections stall; raft messages are lost, late or duplicated
 //	nodes      node.go, control.go, data.go   3 to 5 processes whose loops run as coroutines (coroutines.go)
-//	disks      internal/vfs/memfs             a power failure takes what was not synced
+//	disks      internal/base/vfs/memfs             a power failure takes what was not synced
 //	time       world.go                       a synctest bubble that jumps from event to event
 //
-// Sockets, authentication and internal/controlnet are not part of it. A process crashes only while its loops wait; crashes
+// Sockets, authentication and internal/controller/controlnet are not part of it. A process crashes only while its loops wait; crashes
 // between two file operations are tested by the packages that own the files.
 //
 // A run has two phases. In the first, processes are killed or frozen, power fails, disks are slow or replaced, and links are
@@ -54,7 +54,7 @@
 // "mutant:", and each must be found. Safeguards that stand in for each other share one fault. These have none, because the
 // simulator does not run them or cannot provoke them:
 //
-//   - How a node notices a hanging disk or an unreachable peer (internal/liveness). The simulator makes up the reports.
+//   - How a node notices a hanging disk or an unreachable peer (internal/controller/liveness). The simulator makes up the reports.
 //   - Most of internal/node: asking whether the original of a copied disk runs, moved controllers, a broker's refusal of another
 //     history, kbroker recover, the limit of open files, and what kbroker health and the metrics show.
 //   - What follows a failed sync, a disk that fails many reads or is mounted late, and all that needs a second log directory.

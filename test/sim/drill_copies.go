@@ -3,9 +3,9 @@ package sim
 import (
 	"context"
 
-	"github.com/kbroker/kbroker/internal/logdir"
-	"github.com/kbroker/kbroker/internal/recovery"
-	"github.com/kbroker/kbroker/internal/registration"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/registration"
+	"github.com/kbroker/kbroker/internal/node/recovery"
 )
 
 func copyDrills() []scenario {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 )
 
 // metadataDrills damage or remove metadata logs. The cluster must keep its history, and with it its topics.

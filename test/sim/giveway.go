@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// In some seeds brokers are alive but report that they cannot work. The reports stand in for internal/liveness, and need
+// In some seeds brokers are alive but report that they cannot work. The reports stand in for internal/controller/liveness, and need
 // not be true. The checks are those of the controller's rule C10: giving way never makes a partition worse.
 
 // impairments is the state of these faults in a run.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/quorum"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 )
 
 const metadataLogDir = "/meta/__cluster_metadata-0"

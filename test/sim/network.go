@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/loop"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"

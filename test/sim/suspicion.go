@@ -10,7 +10,7 @@ import (
 // roles for long.
 func suspects(seed uint64) bool { return seed%8 == 3 }
 
-// spreadSuspicion stands in for internal/liveness with the worst detector there could be: most nodes accuse a random one, whatever
+// spreadSuspicion stands in for internal/controller/liveness with the worst detector there could be: most nodes accuse a random one, whatever
 // its state. Safety must not depend on a suspicion being right.
 func (w *world) spreadSuspicion() {
 	var accused []private.Suspicion

@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kbroker/kbroker/internal/auth/pki"
+	"github.com/kbroker/kbroker/internal/security/auth/pki"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/load"
 )

@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/kraft"
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
 )
 
-var goldenDir = flag.String("record-kraft", "", "absolute path of internal/kraft/testdata, which gets a metadata log of the Kafka version")
+var goldenDir = flag.String("record-kraft", "", "absolute path of internal/takeover/kraft/testdata, which gets a metadata log of the Kafka version")
 
 // The log holds as many types of records as a small cluster writes. Its last snapshot is Kafka's own result of replaying them.
 func TestRecordKRaftLog(t *testing.T) {

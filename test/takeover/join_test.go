@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/kraft/split"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 

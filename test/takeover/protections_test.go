@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"software.sslmate.com/src/go-pkcs12"
 
-	"github.com/kbroker/kbroker/internal/auth/pki"
+	"github.com/kbroker/kbroker/internal/security/auth/pki"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/audit"
+	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/audit"
+	"github.com/kbroker/kbroker/internal/admin/audit"
 )
 
 // maxDifferences bounds what an audit lists. It counts the rest.

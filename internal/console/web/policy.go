@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/security/auth"
 )
 
 // level is what the console allows at most. Each includes the ones before it.

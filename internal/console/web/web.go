@@ -10,8 +10,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/fair"
-	"github.com/kbroker/kbroker/internal/peer"
+	"github.com/kbroker/kbroker/internal/base/fair"
+	"github.com/kbroker/kbroker/internal/base/peer"
 )
 
 // Options configures a Server. Its functions are called concurrently.

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/sharecoord"
-	"github.com/kbroker/kbroker/internal/sharestate"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator/share"
+	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -91,7 +91,7 @@ func (s *Service) findCoordinatorOf(ctx context.Context, r *Request, kind int8, 
 		case !s.servesShareGroups():
 			return endpoint{}, kafkaError(kerr.CoordinatorNotAvailable, "%s", *protocol.MessageOf(errNoShareGroups))
 		}
-		topic, partitionFor = model.ShareGroupStateTopic, func(string) int32 { return sharecoord.PartitionFor(s.Cluster.Image(), parsed) }
+		topic, partitionFor = model.ShareGroupStateTopic, func(string) int32 { return share.PartitionFor(s.Cluster.Image(), parsed) }
 	default:
 		return endpoint{}, fmt.Errorf("there are no coordinators of type %d: %w", kind, kerr.InvalidRequest)
 	}

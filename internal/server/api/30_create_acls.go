@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/authorizer"
+	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
 
 // CreateAcls (key 30) adds ACLs. The controller decides, and the ACLs are in force on this broker when it responds.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/quota"
+	"github.com/kbroker/kbroker/internal/security/quota"
 	"github.com/kbroker/kbroker/protocol"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/clientmetrics"
-	"github.com/kbroker/kbroker/internal/model"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/server/clientmetrics"
 )
 
 // GetTelemetrySubscriptions (key 71) tells a client which of its metrics to push (KIP-714).

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/sharefetch"
+	"github.com/kbroker/kbroker/internal/broker/sharefetch/inflight"
+	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/model"
-	"github.com/kbroker/kbroker/internal/sharefetch"
-	"github.com/kbroker/kbroker/internal/sharefetch/inflight"
-	"github.com/kbroker/kbroker/internal/sharestate"
 	"github.com/kbroker/kbroker/protocol"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/sharefetch"
+	"github.com/kbroker/kbroker/internal/broker/sharefetch"
 )
 
 // ShareAcknowledge (key 79) acknowledges records of a share group (KIP-932). It is a ShareFetch that fetches nothing.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/sharestate"
+	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 )
 
 // shareStateAPI describes one of the keys 83 to 87, with which brokers reach a share coordinator (KIP-932).

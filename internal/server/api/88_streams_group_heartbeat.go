@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/groupcoord/streams"
+	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
 )
 
 // StreamsGroupHeartbeat (key 88) joins a streams group, keeps the membership alive, and returns the tasks (KIP-1071).

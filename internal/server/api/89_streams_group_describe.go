@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/groupcoord/streams"
+	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
 )
 
 // StreamsGroupDescribe (key 89) describes streams groups (KIP-1071).

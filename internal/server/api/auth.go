@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/authorizer"
+	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
 
 const clusterName = authorizer.ClusterName

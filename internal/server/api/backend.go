@@ -7,14 +7,14 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/broker"
-	"github.com/kbroker/kbroker/internal/groupcoord/streams"
-	"github.com/kbroker/kbroker/internal/identity"
+	"github.com/kbroker/kbroker/internal/broker/sharefetch"
+	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
+	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/peer"
-	"github.com/kbroker/kbroker/internal/quota"
-	"github.com/kbroker/kbroker/internal/sharefetch"
-	"github.com/kbroker/kbroker/internal/sharestate"
+	"github.com/kbroker/kbroker/internal/security/quota"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 

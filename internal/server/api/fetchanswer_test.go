@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // memFile is a file of fixed content.

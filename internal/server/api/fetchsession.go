@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
-	"github.com/kbroker/kbroker/internal/model"
 )
 
 // Fetch sessions (KIP-227): a client names its partitions once and from then on only what changes; the answer leaves out

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/broker"
-	"github.com/kbroker/kbroker/internal/identity"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/peer"
+	"github.com/kbroker/kbroker/internal/base/peer"
 )
 
 func TestLegacyVersionsAreAdvertisedOnlyWhereClientsNeedThem(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/groupcoord/streams"
+	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
 )
 
 func (f fakeGroups) ConsumerGroupHeartbeat(_ context.Context, c Caller, q *kmsg.ConsumerGroupHeartbeatRequest,

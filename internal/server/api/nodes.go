@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/authorizer"
+	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
 
 // nodeClientID begins the client id of every node's connections, and of the replica fetchers of Apache Kafka.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/quota"
+	"github.com/kbroker/kbroker/internal/security/quota"
 )
 
 func newQuotaWorld(t *testing.T) *world {

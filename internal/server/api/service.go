@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/clientmetrics"
-	"github.com/kbroker/kbroker/internal/telemetry"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/server/clientmetrics"
 )
 
 // Service answers requests. It is safe for concurrent use and has no goroutine of its own.
@@ -32,7 +32,7 @@ type Service struct {
 func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
 	s := &Service{
 		Backends:   b,
-		limitedLog: telemetry.Limit(cmp.Or(b.Logger, zap.NewNop()), time.Minute, 3),
+		limitedLog: logging.Limit(cmp.Or(b.Logger, zap.NewNop()), time.Minute, 3),
 		legacy:     newLegacyState(),
 		at:         at,
 		table:      NewTable(at),

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/sharefetch"
-	"github.com/kbroker/kbroker/internal/sharestate"
+	"github.com/kbroker/kbroker/internal/broker/sharefetch"
+	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 )
 
 func (f fakeGroups) ShareGroupHeartbeat(_ context.Context, c Caller, q *kmsg.ShareGroupHeartbeatRequest) *kmsg.ShareGroupHeartbeatResponse {

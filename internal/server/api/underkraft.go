@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/peer"
 )
 
 // requireSecurityLevel returns an error unless the controllers can store what, which is a plural. Apache Kafka's always can.

@@ -15,9 +15,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/memnet"
+	"github.com/kbroker/kbroker/internal/base/memnet"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/node"
-	"github.com/kbroker/kbroker/internal/vfs/memfs"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/kbroker/kbroker/internal/profile/profiletest"
+	"github.com/kbroker/kbroker/internal/cli/profile/profiletest"
 )
 
 // folderPrefix begins the name of every Workspace's folder; sweep looks for it.

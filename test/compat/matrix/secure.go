@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/auth/pki"
+	"github.com/kbroker/kbroker/internal/security/auth/pki"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 

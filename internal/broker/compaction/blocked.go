@@ -1,0 +1,68 @@
+package compaction
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+const (
+	blockedCheckInterval = 10 * time.Minute
+	// blockedWarnAfter is how long a removal may be overdue before the first warning. blockedWarnInterval spaces the later ones.
+	blockedWarnAfter    = time.Hour
+	blockedWarnInterval = 24 * time.Hour
+)
+
+// blockage sums up the partitions in which removal waits for one broker.
+type blockage struct {
+	partitions int
+	longest    model.TopicPartition
+	since      time.Time
+}
+
+// warnLoop logs which brokers have long blocked the removal of tombstones and markers: one line per broker, however many partitions wait.
+func (c *Compactor) warnLoop(ctx context.Context) {
+	warned := map[int32]time.Time{}
+	for c.o.Loops.Sleep(ctx, blockedCheckInterval, nil) {
+		now := time.Now()
+		blockers := c.blockers(now)
+		maps.DeleteFunc(warned, func(id int32, _ time.Time) bool { return blockers[id].partitions == 0 })
+		for _, id := range slices.Sorted(maps.Keys(blockers)) {
+			if last, ok := warned[id]; ok && now.Sub(last) < blockedWarnInterval {
+				continue
+			}
+			warned[id] = now
+			b := blockers[id]
+			c.o.Logger.Warn("tombstones and transaction markers are kept because a replica has not compacted past them: bring its broker back, take it out of the"+
+				" assignments (kafka-reassign-partitions) or set compaction.coordination.replica.timeout.ms; kbroker compaction describe tells more",
+				zap.Int32("broker", id), zap.Int("partitions", b.partitions), zap.Stringer("longest", b.longest), zap.Time("since", b.since))
+		}
+	}
+}
+
+// blockers returns, by broker id, what has waited for longer than blockedWarnAfter in the partitions led here. Apache Kafka's brokers are
+// left out: they never report, and the remedies of the warning do not apply to them.
+func (c *Compactor) blockers(now time.Time) map[int32]blockage {
+	out := map[int32]blockage{}
+	for r := range c.compactedReplicas {
+		r.mu.Lock()
+		since, overdue := r.historyLocked().retained.BlockedSince(r.mu.machine.Limits(), now)
+		by, blocked := r.mu.machine.BlockedBy()
+		r.mu.Unlock()
+		if !overdue || !blocked || c.o.Image().IsKafkaBroker(by.Replica) || now.Sub(since) < blockedWarnAfter {
+			continue
+		}
+		b := out[by.Replica]
+		if b.partitions == 0 || since.Before(b.since) {
+			b.since, b.longest = since, r.log.Name()
+		}
+		b.partitions++
+		out[by.Replica] = b
+	}
+	return out
+}

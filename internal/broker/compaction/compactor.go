@@ -1,0 +1,100 @@
+package compaction
+
+import (
+	"context"
+	"iter"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/cleaner"
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/throttle"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// Peer is a connection to another broker. One goroutine uses it at a time.
+type Peer interface {
+	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
+	Close()
+}
+
+// Options are the dependencies of a Compactor. All are required unless noted.
+type Options struct {
+	NodeID int32
+	// BrokerEpoch returns the epoch of this broker's current registration.
+	BrokerEpoch func() int64
+	// Config returns the settings in force.
+	Config func() *config.Config
+	// Image returns the newest cluster image.
+	Image  func() *metadata.Image
+	Logger *zap.Logger
+	// Loops runs the background work. The caller waits for it.
+	Loops *loop.Group
+	// Background paces the passes. It may be nil.
+	Background *throttle.Background
+	// Dial returns a new connection, without waiting for the network. It is nil if there are no other brokers.
+	Dial func(broker int32) Peer
+	// Lookup finds an online replica. The code of its error is sent to the broker that asked.
+	Lookup func(topic model.UUID, partition int32) (*Replica, error)
+	// Replicas iterates over all replicas that have not been removed.
+	Replicas iter.Seq[*Replica]
+}
+
+// Compactor compacts the logs of one broker. It is safe for concurrent use.
+type Compactor struct {
+	o                Options
+	scheduler        scheduler
+	exchange         exchange
+	throttle         cleaner.Throttle
+	takeoverThrottle cleaner.Throttle
+
+	passes, freedBytes atomic.Int64
+}
+
+// New returns a Compactor without replicas.
+func New(o Options) *Compactor {
+	c := &Compactor{o: o}
+	c.scheduler.init()
+	c.throttle.Rate = func() float64 { return o.Config().Cleaner.MaxBytesPerSecond }
+	c.throttle.Sleep = func(ctx context.Context, d time.Duration) bool { return o.Loops.Sleep(ctx, d, nil) }
+	c.takeoverThrottle.Rate, c.takeoverThrottle.Sleep = c.takeoverRate, c.throttle.Sleep
+	c.exchange.mu.queues = map[int32]*brokerQueue{}
+	return c
+}
+
+// Start runs the background work until ctx ends. Call it before the first NewReplica.
+func (c *Compactor) Start(ctx context.Context) {
+	c.exchange.startLoop = func(q *brokerQueue) { c.o.Loops.Go("compaction offsets", func() { q.run(ctx) }) }
+	if c.o.Config().Cleaner.Enabled {
+		c.o.Loops.Go("log cleaning", func() { c.scheduleLoop(ctx) })
+	}
+	c.o.Loops.Go("blocked compaction", func() { c.warnLoop(ctx) })
+}
+
+// pace returns the throttle of one pass. The operator's limit replaces the background rate.
+func (c *Compactor) pace() func(context.Context, int) error {
+	var stream throttle.Stream
+	return func(ctx context.Context, n int) error {
+		if cleaner.IsLimit(c.throttle.Rate()) {
+			return c.throttle.Wait(ctx, n)
+		}
+		if pause := c.o.Background.Pause(&stream, n, time.Now()); pause > 0 {
+			c.throttle.Sleep(ctx, pause)
+		}
+		return ctx.Err()
+	}
+}
+
+// compactedReplicas iterates over the replicas of compacted topics.
+func (c *Compactor) compactedReplicas(yield func(*Replica) bool) {
+	for r := range c.o.Replicas {
+		if r.compacted() && !yield(r) {
+			return
+		}
+	}
+}

@@ -1,0 +1,158 @@
+package compaction
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// fakeLog is the only replica of a compacted partition, with a compactor of its own. It runs in virtual time.
+type fakeLog struct {
+	t       *testing.T
+	p       *partition.Partition
+	replica *Replica
+	busy    atomic.Bool
+	// uses counts how often the compactor touches the log.
+	uses, rolls, compacted atomic.Int64
+}
+
+func (*fakeLog) Name() model.TopicPartition        { return model.TopicPartition{Topic: "t"} }
+func (*fakeLog) TopicID() model.UUID               { return model.UUID{1} }
+func (l *fakeLog) Partition() *partition.Partition { l.uses.Add(1); return l.p }
+func (l *fakeLog) BeginRewrite() bool              { return !l.busy.Swap(true) }
+func (l *fakeLog) EndRewrite()                     { l.busy.Store(false) }
+func (l *fakeLog) Busy() bool                      { return l.busy.Load() }
+func (l *fakeLog) Roll() (int64, error)            { l.rolls.Add(1); return l.p.Roll() }
+func (l *fakeLog) UnverifiedFrom() (int64, bool)   { return 0, false }
+func (*fakeLog) Admit(logdir.Use, int) error       { return nil }
+func (l *fakeLog) SetCompactedOffset(offset int64) { l.compacted.Store(offset) }
+
+func withLog(t *testing.T, settings []string, fn func(*testing.T, *fakeLog)) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg, _, err := config.Load(config.Options{Overrides: append(settings, "log.cleanup.policy=compact")})
+		require.NoError(t, err)
+		topic, err := cfg.Topic(nil)
+		require.NoError(t, err)
+		l, fs := &fakeLog{t: t}, memfs.New()
+		require.NoError(t, fs.MkdirAll("t-0", 0o755))
+		l.p, err = partition.Open(t.Context(), partition.Options{FS: fs, Dir: "t-0", Config: topic, Files: segment.NewCache(100), CleanShutdown: true})
+		require.NoError(t, err)
+		c := New(Options{NodeID: 1, Image: metadata.Empty, Config: func() *config.Config { return cfg }, Logger: zap.NewNop(), Loops: &loop.Group{}, Replicas: slices.Values([]*Replica{})})
+		c.Start(t.Context())
+		t.Cleanup(c.o.Loops.Wait)
+		l.replica = c.NewReplica(l, 0)
+		l.replica.Update(&metadata.Partition{Leader: 1, Replicas: []int32{1}, Incarnations: []int64{1}})
+		time.Sleep(time.Second)
+		fn(t, l)
+	})
+}
+
+// write appends a compressed record. A nil value is a tombstone.
+func (l *fakeLog) write(timestamp time.Time, value []byte) {
+	b := record.NewBuilder(record.Options{Codec: record.Snappy})
+	b.Add(timestamp.UnixMilli(), []byte("k"), value)
+	batch, err := b.Finish()
+	require.NoError(l.t, err)
+	_, err = l.p.AppendAsLeader(batch, 0, partition.AppendOptions{ProduceVersion: 9, OnlyReplica: true})
+	require.NoError(l.t, err)
+	l.replica.Committed()
+}
+
+const day = 24 * time.Hour
+
+// K1, K6, with the default settings.
+func TestIdleLogRollsOnlyForATombstoneAndThenCostsNothing(t *testing.T) {
+	withLog(t, nil, func(t *testing.T, l *fakeLog) {
+		for rolls, value := range [][]byte{[]byte("v"), nil} {
+			l.write(time.Now(), value)
+			time.Sleep(2*day + time.Minute)
+			require.EqualValues(t, rolls, l.rolls.Load())
+			uses := l.uses.Load()
+			time.Sleep(3 * day)
+			require.Equal(t, uses, l.uses.Load())
+		}
+		require.EqualValues(t, record.HeaderSize, l.p.Size(), "one empty batch marks the log end")
+	})
+}
+
+func TestLogWithSteadyWritesIsNotIdle(t *testing.T) {
+	withLog(t, []string{"log.cleaner.delete.retention.ms=1"}, func(t *testing.T, l *fakeLog) {
+		for range 30 {
+			l.write(time.UnixMilli(1), nil)
+			time.Sleep(10 * time.Second)
+		}
+		require.Zero(t, l.rolls.Load())
+		time.Sleep(10 * time.Second)
+		require.EqualValues(t, 30, l.compacted.Load())
+	})
+}
+
+func TestOldTimestampsRollOncePerMaxLag(t *testing.T) {
+	withLog(t, []string{"log.cleaner.max.compaction.lag.ms=600000"}, func(t *testing.T, l *fakeLog) {
+		for range 25 {
+			l.write(time.UnixMilli(1), []byte("v"))
+			time.Sleep(time.Minute)
+		}
+		require.EqualValues(t, 3, l.rolls.Load())
+	})
+}
+
+func TestFutureTimestampDoesNotDelayMaxLag(t *testing.T) {
+	withLog(t, []string{"log.cleaner.max.compaction.lag.ms=60000", "log.cleaner.min.cleanable.ratio=1"}, func(t *testing.T, l *fakeLog) {
+		l.write(time.Now().Add(50*time.Minute), []byte("v"))
+		time.Sleep(61 * time.Second)
+		require.EqualValues(t, 1, l.compacted.Load())
+	})
+}
+
+func TestIdleLogObeysMinCompactionLag(t *testing.T) {
+	withLog(t, []string{"log.cleaner.delete.retention.ms=1", "log.cleaner.min.compaction.lag.ms=3600000"}, func(t *testing.T, l *fakeLog) {
+		l.write(time.Now(), nil)
+		time.Sleep(59 * time.Minute)
+		require.Zero(t, l.compacted.Load())
+		time.Sleep(2 * time.Minute)
+		require.EqualValues(t, 1, l.compacted.Load())
+	})
+}
+
+func TestTruncatedOffsetsAreSearchedAgain(t *testing.T) {
+	withLog(t, nil, func(t *testing.T, l *fakeLog) {
+		l.write(time.Now(), []byte("v"))
+		l.write(time.Now(), []byte("v"))
+		time.Sleep(2 * day)
+		require.NoError(t, l.p.Truncate(1))
+		l.replica.Truncated()
+		l.write(time.Now(), nil)
+		time.Sleep(2 * day)
+		require.EqualValues(t, 2, l.compacted.Load())
+	})
+}
+
+// K2.
+func TestBusyLogIsLeftAloneUntilTheNextCheck(t *testing.T) {
+	withLog(t, nil, func(t *testing.T, l *fakeLog) {
+		l.busy.Store(true)
+		l.write(time.Now(), nil)
+		time.Sleep(2 * day)
+		require.Zero(t, l.rolls.Load())
+		l.busy.Store(false)
+		l.replica.Check()
+		time.Sleep(time.Second)
+		require.EqualValues(t, 1, l.compacted.Load())
+	})
+}

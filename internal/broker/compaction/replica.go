@@ -1,0 +1,188 @@
+package compaction
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kbroker/kbroker/cleaner"
+	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/partition"
+)
+
+// Log is the stored log of a replica. Its methods must be safe for concurrent use, and only Roll may block.
+type Log interface {
+	Name() model.TopicPartition
+	TopicID() model.UUID
+	// Partition returns the open log. The result does not change between BeginRewrite and EndRewrite.
+	Partition() *partition.Partition
+	// BeginRewrite reserves the log until EndRewrite. It fails while the log is Busy. If the log was busy for another reason than a
+	// rewrite, its owner calls Replica.Check afterwards.
+	BeginRewrite() bool
+	EndRewrite()
+	Busy() bool
+	// Roll seals the active segment durably, unless it is empty, and returns the base offset of the next one.
+	Roll() (base int64, err error)
+	// Admit fails if the disk has no room for n more bytes of that kind.
+	Admit(u logdir.Use, n int) error
+	// SetCompactedOffset stores the progress for the next start.
+	SetCompactedOffset(offset int64)
+	// UnverifiedFrom reports whether the log awaits a verification against the leader's. Its owner calls Replica.Check after that.
+	UnverifiedFrom() (offset int64, ok bool)
+}
+
+// Replica is the compaction state of one replica. Every replica needs one, because any topic can become compacted. Its methods are safe
+// for concurrent use and do not block.
+type Replica struct {
+	c   *Compactor
+	log Log
+	// inherited is the end of the sealed segments at the start, if kbroker had compacted none of them. Otherwise it is 0.
+	inherited int64
+	// wakeAt is the last stable offset that triggers the next check, or 0.
+	wakeAt  atomic.Int64
+	removed atomic.Bool
+	// scheduleIndex and readyIndex are the positions in the scheduler's heaps. scheduler.mu guards them.
+	scheduleIndex, readyIndex int32
+
+	mu struct {
+		sync.Mutex
+		machine *coord.Machine
+		history *history
+		leader  int32
+	}
+}
+
+// history is what one pass leaves for the next.
+type history struct {
+	// retained counts the tombstones and markers in the clean part. It is valid if surveyed is set.
+	retained cleaner.Retained
+	surveyed bool
+	// truncatedTo is the lowest offset that the log was truncated to since the current pass began, or notTruncated.
+	truncatedTo int64
+	lastPass    time.Time
+	idle        idleState
+	// failures counts consecutive failures, and failure describes the last one.
+	failures int
+	failure  string
+	retryAt  time.Time
+}
+
+const notTruncated = math.MaxInt64
+
+// NewReplica returns the state for an open log that is compacted below the given offset. Update must follow.
+func (c *Compactor) NewReplica(log Log, compactedOffset int64) *Replica {
+	r := &Replica{c: c, log: log}
+	r.mu.leader = model.NoLeader
+	r.mu.machine = coord.New(coord.Progress{CleanUpTo: compactedOffset, TxnFreeUpTo: compactedOffset}, coord.Limits{}, log.Partition().LogEndOffset())
+	if c.o.Image().FromKafka() {
+		r.mu.machine.DistrustLimits()
+		if segs := log.Partition().Segments(); compactedOffset == 0 {
+			r.inherited = segs[len(segs)-1].Base()
+		}
+	}
+	r.saveProgressLocked()
+	return r
+}
+
+// historyLocked allocates the history on first use. Most topics are not compacted and never need it.
+func (r *Replica) historyLocked() *history {
+	if r.mu.history == nil {
+		r.mu.history = &history{}
+	}
+	return r.mu.history
+}
+
+// saveProgressLocked stores the lower of the two offsets. They differ only under KRaft.
+func (r *Replica) saveProgressLocked() { r.log.SetCompactedOffset(r.mu.machine.Progress().TxnFreeUpTo) }
+
+func (r *Replica) compacted() bool { return r.log.Partition().Config().CleanupCompact }
+
+func (r *Replica) usable() bool {
+	return !r.removed.Load() && r.log.Partition().Err() == nil && !r.unverified()
+}
+
+// Offsets returns how far this replica has compacted, and how far all replicas have.
+func (r *Replica) Offsets() (coord.Progress, coord.Limits) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.machine.Progress(), r.mu.machine.Limits()
+}
+
+// Update applies the partition's leader and assignment. A leader must call it before it lets a new replica fetch, so that the limits wait
+// for that replica.
+func (r *Replica) Update(p *metadata.Partition) {
+	self, end := r.c.o.NodeID, r.log.Partition().LogEndOffset()
+	r.mu.Lock()
+	if r.mu.leader = p.Leader; p.Leader == self {
+		var followers []coord.Replica
+		for i, id := range p.Replicas {
+			if id != self && p.Directories[i] != model.ReleasedDirectory {
+				followers = append(followers, coord.Replica{ID: id, Incarnation: p.Incarnations[i]})
+			}
+		}
+		r.mu.machine.BecomeLeader(p.LeaderEpoch, p.Incarnation(self), end, followers)
+	} else {
+		r.mu.machine.BecomeFollower(p.LeaderEpoch, p.Incarnation(self), end)
+	}
+	r.saveProgressLocked()
+	r.mu.Unlock()
+	r.Check()
+}
+
+// Check makes the compactor examine the log and send any news to the other replicas. Call it when the topic's settings or the log's
+// segments have changed.
+func (r *Replica) Check() {
+	if r.compacted() {
+		r.c.scheduler.checkAt(r, time.Now())
+		r.notifyPeers()
+	}
+}
+
+// MatchedLeader reports that a follower's log is a prefix of the leader's log in that epoch. From then on the follower reports progress.
+func (r *Replica) MatchedLeader(leaderEpoch int32) {
+	r.mu.Lock()
+	r.mu.machine.Synced(leaderEpoch)
+	r.mu.Unlock()
+	if r.compacted() {
+		r.notifyPeers()
+	}
+}
+
+// Truncated must be called between a truncation and the next append, which reuses the offsets for other records.
+func (r *Replica) Truncated() {
+	end := r.log.Partition().LogEndOffset()
+	r.mu.Lock()
+	r.mu.machine.Truncated(end)
+	if h := r.mu.history; h != nil {
+		h.truncatedTo = min(h.truncatedTo, end)
+		h.idle.truncate(end)
+	}
+	r.saveProgressLocked()
+	r.mu.Unlock()
+	r.Check()
+}
+
+// Grown reports that the log may have more to clean, as after a roll. The check waits for log.cleaner.backoff.ms, because more appends
+// are likely.
+func (r *Replica) Grown() {
+	if r.compacted() {
+		r.c.scheduler.checkAt(r, time.Now().Add(r.c.o.Config().Cleaner.Backoff))
+	}
+}
+
+// Committed reports that the last stable offset may have advanced. It usually costs one atomic load.
+func (r *Replica) Committed() {
+	if at := r.wakeAt.Load(); at > 0 && r.log.Partition().LastStableOffset() >= at && r.wakeAt.CompareAndSwap(at, 0) {
+		r.Grown()
+	}
+}
+
+// Remove ends all work for a replica that has left this broker.
+func (r *Replica) Remove() {
+	r.removed.Store(true)
+	r.c.scheduler.remove(r)
+}

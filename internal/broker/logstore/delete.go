@@ -1,0 +1,222 @@
+package logstore
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/seglog"
+)
+
+// Delete removes logs whose owners have stopped using them, including logs that could not be opened. The folders are renamed durably
+// before it returns, so that a new topic can take the name. They are removed after file.delete.delay.ms, when readers have finished.
+func (s *Store) Delete(logs []*Log) {
+	if len(logs) == 0 {
+		return
+	}
+	renamed := map[*dir][]pendingDelete{}
+	for _, l := range logs {
+		if f, ok := l.renameForDeletion(); ok {
+			renamed[l.dir()] = append(renamed[l.dir()], f)
+		}
+	}
+	for _, d := range s.dirs {
+		if len(renamed[d]) == 0 {
+			continue
+		}
+		// One sync covers all renames. Files are removed only after it, or a crash could leave half a log under its live name.
+		if err := d.FS().SyncDir(d.Path()); vfs.IsPassing(err) {
+			for i := range renamed[d] {
+				renamed[d][i].unsynced = true
+			}
+		} else if err != nil {
+			s.o.Logger.Error("deleted partition's folder cannot be moved out of the way", zap.String("dir", d.Path()), zap.Error(err))
+			continue
+		}
+		d.trash.add(renamed[d]...)
+	}
+	s.forget(logs)
+}
+
+// Replace is Delete for logs whose replicas have got a new incarnation. Those that hold records become strays.
+func (s *Store) Replace(logs []*Log) {
+	var empty, kept []*Log
+	for _, l := range logs {
+		if path := l.home().path; path == "" || replacedState(l.dir(), path) != logdir.Stray {
+			empty = append(empty, l)
+			continue
+		}
+		l.setAside()
+		kept = append(kept, l)
+	}
+	if len(kept) > 0 {
+		s.forget(kept)
+	}
+	s.Delete(empty)
+}
+
+// setAside closes the log and durably makes its folder a stray. If that fails, it happens when a new folder needs the name.
+func (l *Log) setAside() {
+	l.deleted.Store(true)
+	live := l.home().path
+	if p := l.Partition(); p != nil {
+		p.Abandon()
+	}
+	path, err := l.dir().Mark(l.name, live, logdir.Stray)
+	if path != "" {
+		l.dir().folders.Add(-1)
+	}
+	l.s.o.Logger.Warn("the log of an earlier incarnation is set aside, and the replica starts empty",
+		zap.Stringer("partition", l.name), zap.String("folder", cmp.Or(path, live)), zap.Error(err))
+}
+
+// forget drops logs that are marked as deleted.
+func (s *Store) forget(logs []*Log) {
+	for _, l := range logs {
+		s.gone = append(s.gone, goneLog{l.dir(), l.name})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.logs = slices.DeleteFunc(s.mu.logs, func(l *Log) bool { return l.deleted.Load() })
+}
+
+// renameForDeletion closes the log and renames its folder, without a sync. It reports whether there is a folder to remove.
+func (l *Log) renameForDeletion() (f pendingDelete, ok bool) {
+	l.deleted.Store(true)
+	f.due = time.Now()
+	live := l.home().path
+	if p := l.Partition(); p != nil {
+		f.due = f.due.Add(p.Config().FileDeleteDelay)
+		p.Abandon() // before the rename: a flush that misses the folder would suspect the disk
+	} else if live == "" {
+		return f, false
+	}
+	var err error
+	f.path, err = l.dir().MarkUnsynced(l.name, live, logdir.PendingDelete)
+	if vfs.IsNoSpace(err) && l.dir().Remove(live) == nil { // the longer name did not fit; a start sets aside what a crash leaves
+		l.dir().folders.Add(-1)
+		return f, false
+	}
+	if err != nil {
+		l.s.o.Logger.Error("deleted partition's folder cannot be moved out of the way", zap.String("partition", l.name.String()), zap.Error(err))
+		return f, false
+	}
+	l.dir().folders.Add(-1)
+	return f, true
+}
+
+// discardCopy deletes the folder of an unfinished copy. If the rename fails for good, the next start finds the folder.
+func (d *dir) discardCopy(tp model.TopicPartition, path string) {
+	if renamed, err := d.Mark(tp, path, logdir.PendingDelete); renamed != "" {
+		d.trash.add(pendingDelete{path: renamed, due: time.Now()})
+	} else if vfs.IsPassing(err) { // no other folder will have that name
+		d.trash.add(pendingDelete{path: path, due: time.Now()})
+	}
+}
+
+// pendingDelete is a renamed folder that waits for its removal.
+type pendingDelete struct {
+	path string
+	due  time.Time
+	open *partition.Partition // still open for readers, or nil
+	// unsynced is set if the rename may not be durable yet.
+	unsynced bool
+}
+
+// trash holds the pending deletes of one directory.
+type trash struct {
+	hint loop.Hint
+	mu   struct {
+		sync.Mutex
+		list []pendingDelete
+	}
+}
+
+func (t *trash) add(list ...pendingDelete) {
+	t.mu.Lock()
+	t.mu.list = append(t.mu.list, list...)
+	t.mu.Unlock()
+	t.hint.Wake()
+}
+
+// popDue returns the folders that may be removed now, and the time until the next one.
+func (t *trash) popDue(now time.Time) (due []pendingDelete, wait time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	wait = loop.Forever
+	var later []pendingDelete
+	for _, f := range t.mu.list {
+		if f.due.After(now) {
+			later, wait = append(later, f), min(wait, f.due.Sub(now))
+		} else {
+			due = append(due, f)
+		}
+	}
+	t.mu.list = later
+	return due, wait
+}
+
+// popAll returns all folders, due or not.
+func (t *trash) popAll() (list []pendingDelete) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	list, t.mu.list = t.mu.list, nil
+	return list
+}
+
+// closeLogs closes the logs that are still open. The next start removes their folders. Apache Kafka would load them first.
+func (t *trash) closeLogs(fsys vfs.FS) {
+	t.mu.Lock()
+	list := t.mu.list
+	t.mu.Unlock()
+	for _, f := range list {
+		if f.open != nil {
+			f.open.Abandon()
+		}
+		seglog.CreateLastIndex(fsys, f.path)
+	}
+}
+
+// removalLoop removes folders as they become due. A stop does not wait for the remaining ones.
+func (s *Store) removalLoop(ctx context.Context, d *dir) {
+	for wait := loop.Forever; s.o.Loops.Sleep(ctx, wait, d.trash.hint) && s.o.Loops.Sleep(ctx, upkeepInterval, nil); {
+		var due []pendingDelete
+		due, wait = d.trash.popDue(time.Now())
+		s.emptyTrash(ctx, d, due)
+	}
+}
+
+// emptyTrash removes folders. Those that fail for a reason that passes go back into the trash.
+func (s *Store) emptyTrash(ctx context.Context, d *dir, list []pendingDelete) {
+	var syncErr error
+	if slices.ContainsFunc(list, func(f pendingDelete) bool { return f.unsynced }) {
+		syncErr = d.FS().SyncDir(d.Path())
+	}
+	for _, f := range list {
+		if f.open != nil {
+			f.open.Abandon()
+		}
+		if ctx.Err() != nil {
+			continue
+		}
+		err := syncErr
+		if err == nil || !f.unsynced {
+			err = d.Remove(f.path)
+		}
+		if err != nil {
+			s.rare.Error("deleted partition's folder cannot be removed", zap.String("folder", f.path), zap.Error(err))
+		}
+		if vfs.IsPassing(err) {
+			d.trash.add(pendingDelete{path: f.path, due: time.Now(), unsynced: f.unsynced})
+		}
+	}
+}

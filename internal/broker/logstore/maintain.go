@@ -1,0 +1,137 @@
+package logstore
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
+)
+
+// task is periodic work. It runs after first, and then at every interval.
+type task struct {
+	first, interval time.Duration
+	run             func()
+}
+
+// periodic returns a task whose first run comes after log.initial.task.delay.ms at the latest. Otherwise a broker that restarts more often
+// than the interval would never run it.
+func (s *Store) periodic(interval time.Duration, run func()) task {
+	return task{min(interval, s.o.Config().Log.InitialTaskDelay), interval, run}
+}
+
+// runTasks runs tasks one after another until ctx ends. Their clocks start when the logs are loaded, because recovery can outlast the
+// first delay.
+func (s *Store) runTasks(ctx context.Context, tasks ...task) {
+	s.o.Loops.Sleep(ctx, loop.Forever, s.whenLoaded)
+	due := make([]time.Time, len(tasks))
+	for i, t := range tasks {
+		due[i] = time.Now().Add(t.first)
+	}
+	for s.o.Loops.Sleep(ctx, time.Until(slices.MinFunc(due, time.Time.Compare)), nil) {
+		now := time.Now()
+		for i, t := range tasks {
+			if !due[i].After(now) {
+				t.run()
+				due[i] = now.Add(t.interval)
+			}
+		}
+	}
+}
+
+func (s *Store) checkpointLoop(ctx context.Context, d *dir) {
+	c := s.o.Config().Log
+	s.runTasks(ctx,
+		s.periodic(c.WatermarkInterval, func() { s.checkpointDir(d, highWatermarks, compacted, cleaned, trusted) }),
+		s.periodic(c.StartCheckpointInterval, func() { s.checkpointDir(d, logStarts) }),
+		s.periodic(c.RecoveryCheckpointInterval, func() { s.checkpointDir(d, recoveryPoints) }))
+}
+
+func (s *Store) retentionLoop(ctx context.Context, d *dir) {
+	c := s.o.Config().Log
+	s.runTasks(ctx,
+		s.periodic(c.RetentionCheckInterval, func() { s.applyRetention(ctx, d) }),
+		s.periodic(c.ProducerIDCheckInterval, func() { s.expireProducers(d) }))
+}
+
+func (s *Store) applyRetention(ctx context.Context, d *dir) {
+	now := time.Now()
+	for _, l := range s.openLogsIn(d) {
+		if ctx.Err() != nil {
+			return
+		}
+		l.retain(now)
+	}
+	s.checkpointDir(d, logStarts, recoveryPoints)
+}
+
+func (l *Log) retain(now time.Time) {
+	p := l.Partition()
+	freed, err := p.Retain(now)
+	if err != nil {
+		l.HandleError(err)
+	}
+	if freed > 0 {
+		l.BoundsChanged()
+		l.owner.SegmentsChanged()
+		l.s.o.Logger.Info("segments deleted by retention", zap.String("partition", l.name.String()), zap.Int64("bytes", freed),
+			zap.Int64("log_start_offset", p.LogStartOffset()))
+	}
+}
+
+func (s *Store) expireProducers(d *dir) {
+	now, expiration := time.Now(), s.o.Config().Log.ProducerIDExpiration
+	for _, l := range s.openLogsIn(d) {
+		l.Partition().ExpireProducers(now, expiration)
+	}
+}
+
+// upkeepInterval is the precision of flush.ms and file.delete.delay.ms.
+const upkeepInterval = time.Second
+
+// upkeepQueue holds the logs of a directory that have timed work, so that the others cost nothing.
+type upkeepQueue struct {
+	hint loop.Hint
+	mu   struct {
+		sync.Mutex
+		logs []*Log
+	}
+}
+
+func (l *Log) needsUpkeep() {
+	if l.upkeepQueued.Swap(true) {
+		return
+	}
+	q := &l.dir().upkeep
+	q.mu.Lock()
+	q.mu.logs = append(q.mu.logs, l)
+	q.mu.Unlock()
+	q.hint.Wake()
+}
+
+func (q *upkeepQueue) drain() (logs []*Log) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	logs, q.mu.logs = q.mu.logs, nil
+	return logs
+}
+
+// upkeepLoop removes the files of dropped segments and enforces flush.ms.
+func (s *Store) upkeepLoop(ctx context.Context, d *dir) {
+	for s.o.Loops.Sleep(ctx, loop.Forever, d.upkeep.hint) && s.o.Loops.Sleep(ctx, upkeepInterval, nil) {
+		now := time.Now()
+		for _, l := range d.upkeep.drain() {
+			l.upkeepQueued.Store(false)
+			flushDue, more := l.Partition().Upkeep(now)
+			if flushDue {
+				l.RequestFlush()
+			}
+			if more {
+				l.needsUpkeep()
+			}
+		}
+	}
+}

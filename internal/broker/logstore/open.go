@@ -1,0 +1,147 @@
+package logstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/partition"
+)
+
+// Spec describes a replica whose log is to be opened.
+type Spec struct {
+	Name        model.TopicPartition
+	TopicID     model.UUID
+	Incarnation int64
+	// AssignedDir is the directory that the controller has on record, or a reserved id.
+	AssignedDir model.UUID
+	// ReplaceLost lets an empty log take the place of a lost one, without a new incarnation.
+	ReplaceLost bool
+	// Config returns the settings of the topic. An error leaves the log offline. It may be called from any goroutine.
+	Config func() (*config.Topic, error)
+	Owner  Owner
+}
+
+// Open finds or creates the logs of replicas and returns them in the same order. A log that cannot be opened is returned offline
+// (Log.Err), so that the others can be served. The first call must name every replica of the broker. Activate must follow.
+func (s *Store) Open(ctx context.Context, specs []Spec) []*Log {
+	logs := make([]*Log, len(specs))
+	recoveries := s.newRecoveries()
+	var lost atomic.Int64
+	s.inParallel(len(specs), func(i int) {
+		spec := &specs[i]
+		l := s.newLog(spec)
+		h, err := s.claim(spec)
+		at := &location{dir: h.dir}
+		if err == nil {
+			at.staleCheckpoint = (h.isNew || h.repaired) && h.dir.hasOffsetsOf(l.name)
+			at.partition, err = l.open(ctx, spec, h, recoveries)
+		}
+		l.at.Store(at)
+		if err != nil {
+			l.setUnopened(h, err)
+			if !errors.Is(err, errLost) || lost.Add(1) <= maxLostLines {
+				l.offlineLogger().Error("partition is offline on this broker; the others are served", zap.String("partition", l.name.String()), zap.Error(err))
+			}
+		}
+		logs[i] = l
+	})
+	if more := lost.Load() - maxLostLines; more > 0 {
+		s.o.Logger.Error("more partitions are offline on this broker for the same reason", zap.Int64("count", more), zap.Error(errLost))
+	}
+	return logs
+}
+
+func (s *Store) newLog(spec *Spec) *Log {
+	return &Log{s: s, owner: spec.Owner, name: spec.Name, topicID: spec.TopicID, incarnation: spec.Incarnation}
+}
+
+func (l *Log) setUnopened(h home, cause error) {
+	l.unopened = &openFailure{fmt.Errorf("%s is offline: %w: %w", l.name, kerr.KafkaStorageError, cause), h}
+}
+
+// newRecoveries returns the semaphore for Log.open.
+func (s *Store) newRecoveries() chan struct{} {
+	return make(chan struct{}, max(1, int(s.o.Config().Log.RecoveryThreads)*len(s.dirs)))
+}
+
+// maxLostLines keeps a replaced disk from logging an error for each of its partitions.
+const maxLostLines = 3
+
+// open opens the log in its folder. The semaphore recoveries enforces num.recovery.threads.per.data.dir.
+func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan struct{}) (*partition.Partition, error) {
+	cfg, err := spec.Config()
+	if err != nil {
+		return nil, err
+	}
+	o := partition.Options{Config: cfg, CleanShutdown: h.isNew || h.dir.CleanShutdown().Clean, NeedsUpkeep: l.needsUpkeep} // mutant: skip-recovery
+	if h.isNew || h.repaired {
+		o.CleanShutdown = h.isNew
+	} else {
+		o.RecoveryPoint, _ = h.dir.saved(recoveryPoints).Get(l.name)
+		o.LogStartOffset, _ = h.dir.saved(logStarts).Get(l.name)
+		o.HighWatermark, _ = h.dir.saved(highWatermarks).Get(l.name)
+		o.AfterKafka = h.dir.saved(incarnations) == nil // a takeover removes that file
+		l.compacted.Store(h.dir.savedCompactedOffset(l.name))
+		l.savedStart.Store(o.LogStartOffset)
+		l.trustedFrom.set(h.dir.saved(trusted).Get(l.name))
+		l.unverifiedFrom.set(h.dir.saved(unverified).Get(l.name))
+	}
+	o.Recoveries = recoveries
+	return l.openFolder(ctx, h.dir, h.path, o)
+}
+
+// openFolder opens the log, or a copy of it, and fills in the options that both share.
+func (l *Log) openFolder(ctx context.Context, d *dir, path string, o partition.Options) (*partition.Partition, error) {
+	o.FS, o.Dir, o.TP, o.Files = d.FS(), path, l.name, l.s.o.Files
+	o.ProducerIDExpiration = l.s.o.Config().Log.ProducerIDExpiration
+	o.Damaged = l.reportDamage
+	return partition.Open(ctx, o)
+}
+
+// Activate records opened logs durably (L1, L2) and starts to maintain them. Their owners may append once it returns. The first call
+// also quarantines the folders that no replica has claimed, and resumes interrupted moves.
+func (s *Store) Activate(logs []*Log) {
+	defer s.commitRepair()
+	first := !s.loaded.Load()
+	if len(logs) == 0 && !first {
+		return
+	}
+	s.mu.Lock()
+	// A reopened log replaces the old one in a single step, so that no checkpoint leaves it out.
+	s.mu.logs = append(slices.DeleteFunc(s.mu.logs, func(l *Log) bool { return l.deleted.Load() }), logs...)
+	s.mu.Unlock()
+	if first {
+		s.quarantineStrays()
+		s.markDirty(incarnations) // the lists are those of the last process
+		s.loaded.Store(true)
+		close(s.whenLoaded)
+	}
+	if slices.ContainsFunc(logs, func(l *Log) bool { return l.at.Load().staleCheckpoint }) {
+		s.rewriteCheckpoints()
+	}
+	s.addIncarnations(logs)
+	for _, l := range logs {
+		switch {
+		case l.Partition() == nil:
+		case l.dir().offline(): // it may have failed after Open, when the log was not listed yet
+			l.fail(l.dir().Err())
+		default:
+			l.needsUpkeep()
+			l.reportDamage()
+			if to := l.interruptedMove.Swap(nil); to != nil {
+				l.Move(Target{to})
+			}
+		}
+	}
+	if first {
+		s.resumeMoves(logs)
+	}
+}

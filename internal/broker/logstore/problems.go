@@ -1,0 +1,34 @@
+package logstore
+
+import (
+	"fmt"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+// Shortages describes the logs and moves that wait for space or file descriptors. It answers from memory.
+func (s *Store) Shortages(nodeID int32) (problems []model.Problem) {
+	var offline, moves int
+	var cause, moveCause error
+	for _, l := range s.logs() {
+		if l.Reopenable() {
+			offline, cause = offline+1, l.Err()
+		}
+	}
+	for _, m := range s.moves.all() {
+		if err := m.shortage.Load(); err != nil {
+			moves, moveCause = moves+1, *err
+		}
+	}
+	if offline > 0 {
+		problems = append(problems, model.Problem{Check: "disks", Message: fmt.Sprintf(
+			"%d replicas on broker %d are offline, and are opened again by themselves once this has passed: %v",
+			offline, nodeID, cause)})
+	}
+	if moves > 0 {
+		problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
+			"%d moves between the log directories of broker %d wait (%v); make room, or cancel them by moving the replicas "+
+				"to where they are", moves, nodeID, moveCause)})
+	}
+	return problems
+}

@@ -1,0 +1,143 @@
+package logstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+)
+
+// Admit fails with KAFKA_STORAGE_ERROR if n bytes must not be written to the log now: its directory has to keep the
+// reserve, or a checkpoint still describes records that the log has lost (L2). It takes no lock.
+func (l *Log) Admit(u logdir.Use, n int) error {
+	d := l.dir()
+	err := d.Admit(u, n)
+	if err != nil && model.IsInternalTopic(l.name.Topic) { // mutant: no-share-for-coordinators
+		err = d.Admit(u.Internal(), n)
+	}
+	if err == nil && d.checkpointsBehind.Load() && l.checkpointIsAhead() {
+		err = errCheckpointAhead
+	}
+	if err != nil {
+		return fmt.Errorf("%s in %s: %w: %w", l.name, d.Path(), kerr.KafkaStorageError, err)
+	}
+	return nil
+}
+
+var errCheckpointAhead = errors.New("the log was truncated, and its checkpoints cannot be written yet")
+
+// growingKinds are the checkpoints whose offsets fall only when a log is truncated or replaced.
+var growingKinds = []kind{highWatermarks, logStarts, recoveryPoints, compacted}
+
+func (l *Log) checkpointIsAhead() bool {
+	return slices.ContainsFunc(growingKinds, func(k kind) bool {
+		saved, _ := l.dir().saved(k).Get(l.name)
+		value, _ := l.entry(k)
+		return saved > value
+	})
+}
+
+// checkSpace measures a directory, and returns the time until that is due again.
+func (s *Store) checkSpace(d *dir) time.Duration {
+	return d.CheckSpace(s.o.Config().Log.ReserveBytes, d.folders.Load())
+}
+
+// restFactor limits repeated work on all logs to a fifth of the time.
+const restFactor = 4
+
+// spaceLoop watches the free space of a directory. While the directory is full, it frees whatever the settings allow.
+func (s *Store) spaceLoop(ctx context.Context, d *dir) {
+	wasFull := false
+	for wait := time.Duration(0); s.o.Loops.Sleep(ctx, wait, d.Filled()); {
+		wait = s.checkSpace(d)
+		if err := d.FullError(); err != nil && !wasFull {
+			wasFull = true
+			s.rare.Error("log directory is full", zap.String("dir", d.Path()), zap.Error(err))
+		}
+		if d.Full() && !d.offline() && s.loaded.Load() { // mutant: no-reclaim
+			begin := time.Now()
+			s.reclaim(ctx, d)
+			wait = max(s.checkSpace(d), restFactor*time.Since(begin))
+		}
+		if wasFull && !d.Full() {
+			wasFull = false
+			s.rare.Info("log directory has room again", zap.String("dir", d.Path()))
+		}
+		if d.checkpointsBehind.Load() {
+			s.checkpointDir(d, offsetKinds...)
+		}
+	}
+}
+
+// reclaim applies retention and removes deleted files without the usual delays. It removes them log by log, because the
+// next log may need that space for its roll.
+func (s *Store) reclaim(ctx context.Context, d *dir) {
+	s.emptyTrash(ctx, d, d.trash.popAll())
+	logs := s.openLogsIn(d)
+	for _, l := range logs {
+		l.Partition().RemoveDropped()
+	}
+	for _, l := range logs {
+		if ctx.Err() != nil {
+			return
+		}
+		if l.Err() == nil {
+			l.retain(time.Now())
+			l.Partition().RemoveDropped()
+			l.cutFirstSegment() // mutant: no-cut
+		}
+	}
+	s.checkpointDir(d, logStarts, recoveryPoints)
+}
+
+func (l *Log) cutFirstSegment() {
+	if !l.BeginRewrite() {
+		return
+	}
+	d, p := l.dir(), l.Partition()
+	freed, err := p.CutFirstSegment(time.Now(), max(0, d.Room(logdir.Compact))+d.Ballast()/4*3)
+	if l.EndRewrite(); freed == 0 && err == nil {
+		return
+	}
+	p.RemoveDropped()
+	l.RequestFlush()
+	l.BoundsChanged()
+	l.owner.SegmentsChanged()
+	if err != nil {
+		l.s.rare.Warn("deleted records cannot be cut off a segment", zap.Stringer("partition", l.name), zap.Error(err))
+		l.HandleError(p.Err())
+		return
+	}
+	l.s.o.Logger.Info("deleted records were cut off a segment, because the disk is full", zap.Stringer("partition", l.name),
+		zap.Int64("bytes", freed), zap.Int64("log_start_offset", p.LogStartOffset()))
+}
+
+// beginClose writes the indexes and snapshots of a clean stop. They may be larger than the reserve, and the next start
+// needs room for the metadata log. So once there is little left, the remaining logs are only synced, and recovered then.
+func (s *Store) beginClose(logs []*Log) {
+	ballasts := map[*dir]int64{}
+	for _, d := range s.dirs {
+		ballasts[d] = d.Ballast()
+	}
+	begin := func(i int) {
+		d, p := logs[i].dir(), logs[i].Partition()
+		if d.Room(logdir.CompactInternal) <= 0 && d.Ballast() <= ballasts[d]/2 {
+			p.Fail(errors.Join(fmt.Errorf("the next start must recover the log: %w", logdir.ErrFull), p.Flush()))
+		}
+		p.BeginClose()
+	}
+	if !slices.ContainsFunc(s.dirs, (*dir).Full) {
+		s.inParallel(len(logs), begin)
+		return
+	}
+	for i := range logs {
+		begin(i)
+	}
+}

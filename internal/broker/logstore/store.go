@@ -1,0 +1,204 @@
+package logstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/throttle"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/partition/segment"
+)
+
+// Options are the dependencies of a Store. All are required unless noted.
+type Options struct {
+	// Dirs are the claimed log directories, at least one. The caller closes them after the Store.
+	Dirs []*logdir.Dir
+	// Files limits the open files of all logs together.
+	Files *segment.Cache
+	// Config returns the settings in force.
+	Config func() *config.Config
+	Logger *zap.Logger
+	// Loops runs the background work. The caller waits for it before Close.
+	Loops *loop.Group
+	// Background paces the sync after a roll. It may be nil.
+	Background *throttle.Background
+	// DirFailed is called once for a directory that fails, after all logs in it have gone offline.
+	DirFailed func(*logdir.Dir)
+	// Damaged is called when a log has new holes. It may run under the locks of the log and must not block. It may be nil.
+	Damaged func(Owner)
+}
+
+// Store holds the logs of one broker. Calls of Repair, Open, Reopen, Activate, Release and Delete must not overlap. The other methods are safe for
+// concurrent use.
+type Store struct {
+	o         Options
+	dirs      []*dir
+	unclaimed unclaimed
+	moves     dirMoves
+	repair    *repair   // nil unless one is under way
+	gone      []goneLog // since the last Activate
+	// loaded is set by the first Activate: every log from before the start has been looked for.
+	loaded atomic.Bool
+	// whenLoaded is closed at that moment.
+	whenLoaded chan struct{}
+	// rare logs what a shortage repeats for every write or every log.
+	rare        *zap.Logger
+	interrupted loop.Hint
+	// scrubbed and rebuilt are the results of Scrubbed.
+	scrubbed, rebuilt atomic.Int64
+
+	mu struct {
+		sync.Mutex
+		logs []*Log
+		// preferred holds the directories requested for replicas that this broker does not have yet.
+		preferred map[model.TopicPartition]*dir
+	}
+}
+
+// dir is a log directory with its checkpoints and queues.
+type dir struct {
+	*logdir.Dir
+	folders atomic.Int64 // live partition folders
+	suspect atomic.Bool  // a log has failed here since the last probe
+	flusher *flusher
+	upkeep  upkeepQueue
+	trash   trash
+	// incoming is the size of the logs that are being copied here. Only moveLoop uses it.
+	incoming int64
+	// checkpointsBehind is set while the last write of some checkpoint has failed.
+	checkpointsBehind atomic.Bool
+
+	// checkpointing is held while a checkpoint is collected and written.
+	checkpointing sync.Mutex
+	checkpoints   [kindCount]checkpointFile
+}
+
+func (d *dir) offline() bool { return d.Err() != nil }
+
+// rareLines is how often in a minute Store.rare repeats a message.
+const rareLines = 3
+
+// New lists the folders of the directories and reads their checkpoints. A directory that cannot be read goes offline. New fails only if
+// none is left, or for a reason that passes (L7).
+func New(o Options) (*Store, error) {
+	s := &Store{o: o, whenLoaded: make(chan struct{}), interrupted: loop.NewHint()}
+	s.rare = logging.Limit(o.Logger, time.Minute, rareLines)
+	s.moves.hint = loop.NewHint()
+	s.mu.preferred = map[model.TopicPartition]*dir{}
+	s.unclaimed.live, s.unclaimed.copies = folders{}, folders{}
+	var errs []error
+	for _, ld := range o.Dirs {
+		d := &dir{Dir: ld, flusher: newFlusher()}
+		d.upkeep.hint, d.trash.hint = loop.NewHint(), loop.NewHint()
+		s.dirs = append(s.dirs, d)
+		if d.offline() { // logged when it was opened
+			errs = append(errs, d.Err())
+		} else if err := s.scan(d); vfs.IsFileLimit(err) || vfs.IsNoSpace(err) {
+			return nil, err
+		} else if err != nil {
+			d.Fail(err)
+			errs = append(errs, err)
+			o.Logger.Error("log directory is offline", zap.String("dir", d.Path()), zap.Error(err))
+		}
+	}
+	if len(errs) == len(o.Dirs) {
+		return nil, fmt.Errorf("no log directory can be used: %w", errors.Join(errs...))
+	}
+	for _, d := range s.dirs {
+		d.SetReserve(o.Config().Log.ReserveBytes, d.folders.Load())
+	}
+	return s, nil
+}
+
+// Start runs the background work until ctx ends.
+func (s *Store) Start(ctx context.Context) {
+	loops := s.o.Loops
+	loops.Go("moves between log directories", func() { s.moveLoop(ctx) })
+	loops.Go("file cache", func() {
+		for loops.Sleep(ctx, loop.Forever, s.o.Files.Overfull()) {
+			s.o.Files.Trim()
+		}
+	})
+	for _, d := range s.dirs {
+		loops.Go("checkpoints of "+d.Path(), func() { s.checkpointLoop(ctx, d) })
+		loops.Go("retention in "+d.Path(), func() { s.retentionLoop(ctx, d) })
+		loops.Go("space in "+d.Path(), func() { s.spaceLoop(ctx, d) })
+		loops.Go("log upkeep in "+d.Path(), func() { s.upkeepLoop(ctx, d) })
+		loops.Go("folder removal in "+d.Path(), func() { s.removalLoop(ctx, d) })
+		loops.Go("scrubber of "+d.Path(), func() { s.scrubLoop(ctx, d) })
+		for range loops.Parallelism(flushersPerDir) {
+			loops.Go("flusher of "+d.Path(), func() { d.flusher.run(ctx, loops) })
+		}
+	}
+}
+
+// logs returns a snapshot of the active logs.
+func (s *Store) logs() []*Log {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.mu.logs)
+}
+
+// openLogsIn returns the active logs of a directory that could be opened.
+func (s *Store) openLogsIn(d *dir) []*Log {
+	return slices.DeleteFunc(s.logs(), func(l *Log) bool { return l.dir() != d || l.Partition() == nil })
+}
+
+// logWorkers is the number of logs that are opened, created or closed at a time. They mostly wait for syncs, and a disk serves many of
+// those together.
+const logWorkers = 32
+
+// inParallel calls fn for 0 to n-1 and waits for all calls. A goroutine for each call would spend much of its time growing its stack.
+func (s *Store) inParallel(n int, fn func(i int)) {
+	var workers sync.WaitGroup
+	var taken atomic.Int64
+	for range min(n, s.o.Loops.Parallelism(logWorkers)) {
+		workers.Go(func() {
+			for i := int(taken.Add(1)); i <= n; i = int(taken.Add(1)) {
+				fn(i - 1)
+			}
+		})
+	}
+	workers.Wait()
+}
+
+// Close closes every log and writes the checkpoints. It reports which directories need no recovery at the next start. The loops must
+// have ended, and the owners must have stopped appending.
+func (s *Store) Close() (clean map[*logdir.Dir]bool, err error) {
+	clean = map[*logdir.Dir]bool{}
+	for _, d := range s.dirs {
+		d.trash.closeLogs(d.FS())
+		// A store that opened no log leaves the directory as it found it, recovered or not.
+		clean[d.Dir] = !d.offline() && (s.loaded.Load() || d.CleanShutdown().Clean)
+	}
+	var open []*Log
+	for _, l := range s.logs() {
+		if l.Partition() != nil {
+			open = append(open, l)
+		} else if !l.Lost() { // the next start must scan it, or it would overlook the damage
+			clean[l.Dir()] = false
+		}
+	}
+	errs := make([]error, len(open))
+	s.beginClose(open)
+	s.inParallel(len(open), func(i int) { errs[i] = open[i].Partition().Close() })
+	for i, err := range errs {
+		if err != nil {
+			clean[open[i].Dir()] = false
+		}
+	}
+	s.rewriteCheckpoints()
+	return clean, errors.Join(errs...)
+}

@@ -1,0 +1,301 @@
+package kafkatools
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
+)
+
+// Options that most tools have.
+var (
+	bootstrapServer     = option{"bootstrap-server", text, "brokers to begin with, as HOST:PORT separated by commas"}
+	bootstrapController = option{"bootstrap-controller", text, "controllers to ask in place of brokers"}
+	commandConfig       = option{"command-config", text, "a client's properties file: login, trust and timeouts"}
+)
+
+// alias returns the option with further spellings.
+func (o option) alias(names string) option {
+	o.names += "|" + names
+	return o
+}
+
+const (
+	adminClientID = "adminclient-1"
+	dialTimeout   = 5 * time.Second
+	pollInterval  = 100 * time.Millisecond
+)
+
+// connection is a session's access to the cluster.
+type connection struct {
+	seeds         []string
+	clientOptions []kgo.Opt
+	// properties holds the client's properties that have not been taken yet.
+	properties settings
+	// timeout bounds each request with its retries.
+	timeout time.Duration
+	admin   *admin.Client
+	// target is the client, which routes requests, or the active controller with --bootstrap-controller.
+	target kmsg.Requestor
+	// changed is set once a request may have changed the cluster's metadata.
+	changed bool
+}
+
+// connect waits until a node answers. call is the operation that Kafka's tool names when it times out.
+func (s *session) connect(call string) error {
+	if err := s.configure(adminClientID, nil); err != nil {
+		return err
+	}
+	return s.awaitCluster(call, s.timeout)
+}
+
+// configure reads the addresses and the client's properties, and opens no connection.
+func (s *session) configure(clientID string, overrides settings) (err error) {
+	switch given := len(s.among("bootstrap-server", "bootstrap-controller")); {
+	case given == 2:
+		return usagef("Only one of --bootstrap-server or --bootstrap-controller can be specified")
+	case given == 0 && s.tool.argparse():
+		return usagef("one of the arguments --bootstrap-server --bootstrap-controller is required")
+	case given == 0:
+		return s.require("bootstrap-server")
+	}
+	if s.properties, err = s.readSettings("command-config", "command-property"); err != nil {
+		return asException(err).from(fromSetup)
+	}
+	maps.Copy(s.properties, overrides)
+	delete(s.properties, "bootstrap.servers") // the option wins
+	if s.seeds, err = parseSeeds(s.value("bootstrap-server") + s.value("bootstrap-controller")); err == nil {
+		err = s.applyCommonProperties(clientID)
+	}
+	if err != nil {
+		return setupFailed(err)
+	}
+	return nil
+}
+
+func setupFailed(cause error) error {
+	return throw(kafkaException, "Failed to create new KafkaAdminClient").from(fromSetup).causedBy(cause)
+}
+
+// parseSeeds accepts a listener's name before an address, as in PLAINTEXT://host:9092. An empty host is the local one.
+func parseSeeds(list string) ([]string, error) {
+	seeds := splitList(strings.ReplaceAll(list, " ", ","), ",")
+	for i, seed := range seeds {
+		if _, address, ok := strings.Cut(seed, "://"); ok {
+			seed = address
+		}
+		host, port, _ := net.SplitHostPort(seed) // a failure leaves the port empty
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+			return nil, throw(configException, "Invalid url in bootstrap.servers: %s", seeds[i])
+		}
+		seeds[i] = net.JoinHostPort(cmp.Or(host, "localhost"), port)
+	}
+	if len(seeds) == 0 {
+		return nil, unresolvable()
+	}
+	return seeds, nil
+}
+
+func unresolvable() error {
+	return throw(configException, "No resolvable bootstrap urls given in bootstrap.servers")
+}
+
+func (s *session) applyCommonProperties(clientID string) error {
+	total, request, backoff, maxBackoff, maxAge, send, receive := 60000, 30000, 100, 1000, 300000, -1, -1
+	if err := s.properties.takeNumbers(map[string]*int{
+		"default.api.timeout.ms": &total, "request.timeout.ms": &request, "retry.backoff.ms": &backoff, "retry.backoff.max.ms": &maxBackoff,
+		"metadata.max.age.ms": &maxAge, "send.buffer.bytes": &send, "receive.buffer.bytes": &receive,
+	}); err != nil {
+		return err
+	}
+	s.timeout = cmp.Or(s.timeout, millis(total))
+	dial := s.env.Dial
+	if dial == nil {
+		dial = dialTCP(send, receive)
+	}
+	security, err := clientconfig.Options(s.properties, dial)
+	// The bounds are the ranges that kgo accepts.
+	s.clientOptions = append([]kgo.Opt{
+		kgo.Dialer(dial), kgo.ClientID(s.properties.take("client.id", clientID)), kgo.DisableClientMetrics(), kgo.RetryTimeout(s.timeout),
+		kgo.RequestTimeoutOverhead(min(max(millis(request), time.Second), 15*time.Minute)),
+		kgo.ProduceRequestTimeout(max(millis(request), pollInterval)),
+		kgo.MetadataMinAge(pollInterval), kgo.MetadataMaxAge(min(max(millis(maxAge), pollInterval), time.Hour)),
+		kgo.RetryBackoffFn(func(tries int) time.Duration {
+			return min(millis(backoff)<<min(max(tries-1, 0), 10), millis(max(backoff, maxBackoff)))
+		}),
+	}, security...)
+	return err
+}
+
+// dialTCP sets the socket's buffers to the sizes in bytes that are positive. The system may cap them.
+func dialTCP(send, receive int) clientconfig.DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
+		tcp, ok := conn.(*net.TCPConn)
+		if ok && send > 0 {
+			_ = tcp.SetWriteBuffer(send)
+		}
+		if ok && receive > 0 {
+			_ = tcp.SetReadBuffer(receive)
+		}
+		return conn, err
+	}
+}
+
+// newClient returns a client that the session closes.
+func (s *session) newClient(seeds []string, opts ...kgo.Opt) (*kgo.Client, error) {
+	cl, err := kgo.NewClient(slices.Concat(s.clientOptions, opts, []kgo.Opt{kgo.SeedBrokers(seeds...)})...)
+	if err != nil {
+		return nil, throw(configException, "%v", err).from(fromSetup)
+	}
+	s.cleanups = append(s.cleanups, cl.CloseAllowingRebalance)
+	return cl, nil
+}
+
+// awaitCluster retries until a seed answers, because scripts rely on that while a broker starts. A patience of 0 means one try.
+func (s *session) awaitCluster(call string, patience time.Duration) error {
+	if s.admin == nil {
+		cl, err := s.newClient(s.seeds)
+		if err != nil {
+			return err
+		}
+		s.admin, s.target = admin.New(cl), cl
+		s.admin.Warn = func(message string) { s.logf("WARN", "%s", message) }
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, cmp.Or(patience, s.timeout))
+	defer cancel()
+	for try := 0; ; try++ {
+		seed, err := probeSeeds(ctx, s.admin.Kgo.SeedBrokers())
+		switch {
+		case err == nil:
+			return s.useSeed(seed)
+		case errors.As(err, new(*exception)):
+			return err
+		case try == 0:
+			s.logf("WARN", "Connection to %s could not be established: %v", strings.Join(s.seeds, ","), err)
+		}
+		if patience == 0 || admin.Sleep(ctx, min(time.Duration(try+1)*pollInterval, time.Second)) != nil {
+			return throw(timeoutException, "Timed out waiting for a node assignment. Call: %s", call).from(fromCluster)
+		}
+	}
+}
+
+// probeSeeds returns the index of the first seed that answers. Its error is an exception if another try cannot help.
+func probeSeeds(ctx context.Context, seeds []*kgo.Broker) (int, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	errs, done := make([]error, len(seeds)), make(chan int, len(seeds))
+	for i, seed := range seeds {
+		go func() {
+			_, errs[i] = seed.Request(ctx, apiVersionsRequest())
+			done <- i
+		}()
+	}
+	failure := setupFailed(unresolvable())
+	for range seeds {
+		i := <-done
+		lookup, isLookup := errors.AsType[*net.DNSError](errs[i])
+		operation, isOperation := errors.AsType[*net.OpError](errs[i])
+		switch err := errs[i]; {
+		case err == nil:
+			return i, nil
+		case errors.As(err, new(*kerr.Error)):
+			return 0, asException(err)
+		case strings.Contains(err.Error(), "x509: "), isOperation && operation.Op == "remote error":
+			return 0, throw(kafkaErrors+"SslAuthenticationException", "SSL handshake failed: %v", err).from(fromCluster)
+		case !isLookup || !lookup.IsNotFound:
+			failure = err
+		}
+	}
+	return 0, failure
+}
+
+// useSeed directs the session's requests to a seed that answers, or to the active controller that this seed names.
+func (s *session) useSeed(i int) error {
+	if !s.has("bootstrap-controller") {
+		if len(s.seeds) == 1 {
+			return nil
+		}
+		return s.admin.Kgo.UpdateSeedBrokers(s.seeds[i])
+	}
+	s.target = s.admin.Kgo.SeedBrokers()[i]
+	cluster, err := s.describeCluster()
+	if err == nil && cluster.ControllerID >= 0 && len(cluster.Brokers) > 1 {
+		s.target, err = s.node(cluster.ControllerID)
+	}
+	return err
+}
+
+// node returns one broker, or one controller with --bootstrap-controller.
+func (s *session) node(id int32) (kmsg.Requestor, error) {
+	if !s.has("bootstrap-controller") {
+		return s.admin.Kgo.Broker(int(id)), nil
+	}
+	cluster, err := s.describeCluster()
+	if err != nil {
+		return nil, err
+	}
+	i := slices.Index(nodeIDs(cluster), id)
+	if i < 0 {
+		return nil, illegalf("There is no controller %d", id)
+	}
+	cl, err := s.newClient([]string{net.JoinHostPort(cluster.Brokers[i].Host, fmt.Sprint(cluster.Brokers[i].Port))})
+	if err != nil {
+		return nil, err
+	}
+	return cl.SeedBrokers()[0], nil
+}
+
+// deadline returns the context of one request. It is not safe for concurrent use.
+func (s *session) deadline() context.Context {
+	ctx, cancel := context.WithTimeout(s.ctx, s.timeout)
+	s.cleanups = append(s.cleanups, cancel)
+	return ctx
+}
+
+// change is deadline for a request that changes the cluster's metadata.
+func (s *session) change() context.Context {
+	s.changed = true
+	return s.deadline()
+}
+
+// awaitPropagation waits up to a second until all brokers have applied the committed metadata. Scripts were written for tools
+// that take longer to start than metadata takes to spread. A broker reports its metadata offset as the epoch of its features.
+// Failures only end the wait, because the change itself is done.
+func (s *session) awaitPropagation() {
+	ctx, cancel := context.WithTimeout(s.ctx, time.Second)
+	defer cancel()
+	if _, err := s.admin.Kadm.BrokerMetadata(ctx); err != nil {
+		return
+	}
+	var newest int64
+	if q, err := s.quorum(ctx); err == nil {
+		newest = q.HighWatermark - 1
+	}
+	for range 2 { // without the right to describe the quorum, the first pass finds the broker that is furthest
+		for _, broker := range s.admin.Kgo.DiscoveredBrokers() {
+			for {
+				resp, err := apiVersionsRequest().RequestWith(ctx, broker)
+				if err == nil {
+					newest = max(newest, resp.FinalizedFeaturesEpoch)
+				}
+				if err != nil || resp.FinalizedFeaturesEpoch == newest || admin.Sleep(ctx, 5*time.Millisecond) != nil {
+					break
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package kafkatools
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+type topicPartition = model.TopicPartition
+
+func partitionOf(topic string, partition int32) topicPartition {
+	return topicPartition{Topic: topic, Partition: partition}
+}
+
+func sortedPartitions[V any](m map[topicPartition]V) []topicPartition {
+	return slices.SortedFunc(maps.Keys(m), topicPartition.Compare)
+}
+
+func topicsSet(partitions []topicPartition) kadm.TopicsSet {
+	set := kadm.TopicsSet{}
+	for _, tp := range partitions {
+		set.Add(tp.Topic, tp.Partition)
+	}
+	return set
+}
+
+// flatten returns the sorted partitions of lists by topic.
+func flatten(byTopic map[string][]int32) (partitions []topicPartition) {
+	for topic, numbers := range byTopic {
+		for _, n := range numbers {
+			partitions = append(partitions, partitionOf(topic, n))
+		}
+	}
+	slices.SortFunc(partitions, topicPartition.Compare)
+	return partitions
+}
+
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
+
+func sortedSet[T cmp.Ordered](list []T) []T {
+	return slices.Compact(slices.Sorted(slices.Values(list)))
+}
+
+func mapped[T, U any](list []T, f func(T) U) []U {
+	out := make([]U, len(list))
+	for i, v := range list {
+		out[i] = f(v)
+	}
+	return out
+}
+
+func filter[T any](list []T, keep func(T) bool) (kept []T) {
+	for _, v := range list {
+		if keep(v) {
+			kept = append(kept, v)
+		}
+	}
+	return kept
+}
+
+func without[T comparable](list, others []T) []T {
+	return filter(list, func(v T) bool { return !slices.Contains(others, v) })
+}
+
+// duplicates returns each value that occurs more than once.
+func duplicates[T comparable](list []T) []T {
+	seen := map[T]int{}
+	return filter(list, func(v T) bool { seen[v]++; return seen[v] == 2 })
+}
+
+func joined[T any](list []T, separator string) string {
+	return strings.Join(mapped(list, func(v T) string { return fmt.Sprint(v) }), separator)
+}
+
+func choose[T any](condition bool, yes, no T) T {
+	if condition {
+		return yes
+	}
+	return no
+}
+
+func valueOr(s *string, fallback string) string { return *cmp.Or(s, &fallback) }

@@ -1,0 +1,74 @@
+package controlnet
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+// Metadata fetches the cluster's metadata for a quorum.Observer. It goes to the active controller, which it finds by asking
+// any other, and keeps the Directory informed. It is used by one goroutine at a time.
+type Metadata struct {
+	*leaderLink
+	clusterID func() string
+	timeout   time.Duration
+}
+
+// NewMetadata returns a source that connects with its first fetch. clusterID may return an empty id as long as this node
+// does not know it; timeout bounds one request beyond the time that the controller may wait for news.
+func NewMetadata(o peer.Options, d *Directory, clusterID func() string, timeout time.Duration, log *zap.Logger) *Metadata {
+	return &Metadata{leaderLink: newLeaderLink(o, d, log), clusterID: clusterID, timeout: timeout}
+}
+
+// FetchMetadata implements quorum.Source. It keeps searching for the active controller until ctx ends or a controller refuses
+// this node for good.
+func (m *Metadata) FetchMetadata(ctx context.Context, req *private.FetchMetadataRequest) (resp *private.FetchMetadataResponse, err error) {
+	timeout := func() time.Duration { return m.timeout + time.Duration(req.MaxWaitMillis)*time.Millisecond }
+	err = m.retry(ctx, timeout(), func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout())
+		defer cancel()
+		if resp, err = m.ask(ctx, req); err != nil {
+			req.MaxWaitMillis = 0 // the search may lead to the same silent controller, and should give up on it sooner
+		}
+		return err
+	}, kerr.InconsistentClusterID)
+	return resp, err
+}
+
+func (m *Metadata) ask(ctx context.Context, req *private.FetchMetadataRequest) (*private.FetchMetadataResponse, error) {
+	req.ClusterID = m.clusterID()
+	answer, err := m.do(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	resp, ok := answer.(*private.FetchMetadataResponse)
+	if !ok {
+		return nil, fmt.Errorf("the controller answered %T to FetchMetadata", answer)
+	}
+	m.recordLeader(resp)
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		if resp.ErrorMessage != nil {
+			err = fmt.Errorf("%s: %w", *resp.ErrorMessage, err)
+		}
+		return nil, err
+	}
+	return resp, nil
+}
+
+// recordLeader records the leader: the controller that has answered, or the one that its refusal names.
+func (m *Metadata) recordLeader(resp *private.FetchMetadataResponse) {
+	switch {
+	case resp.ErrorCode == 0:
+		m.confirm(resp.LeaderID, resp.LeaderEpoch)
+	case resp.LeaderID >= 0 && resp.LeaderHost != "" && resp.LeaderID != m.asked.ID:
+		m.directory.SetActive(Active{ID: resp.LeaderID, Epoch: resp.LeaderEpoch, Address: hostPort(resp.LeaderHost, resp.LeaderPort)})
+	default:
+		m.directory.Invalidate(m.asked)
+	}
+}

@@ -1,0 +1,25 @@
+// Package liveness notices that another node has failed, long before its session ends. It only suspects. The controller weighs the
+// reports of several watchers (internal/controller), and raft needs a majority to replace its leader (internal/controller/quorum). A wrong
+// suspicion costs an election and never a committed record.
+//
+//	Neighbors --> Monitor --- one Probe after another, each answered late ---> target
+//	                 |  the connection ends and the next one is refused: the process is gone
+//	                 |  no answer for the timeout: it is frozen, cut off or without power
+//	                 +--> Report
+//
+// WatchDisk notices that a disk of this node is full, read-only or hanging. Heartbeats carry that to the controller.
+//
+// Invariants:
+//
+//	D1  A target that has never answered this watcher in its current epoch is only reported as silent, and after twice the
+//	    timeout. So a wrong address or a missing permission evicts no broker that sends heartbeats.
+//	D2  Silence does not count while the watcher is stalled, or while none of its several targets answers.
+//	D3  An answer ends a suspicion.
+//	D4  A broker watches at most three others, whatever the numbers of brokers and partitions. Without targets it sets no timer.
+//	D5  A disk hangs if an operation waits and no sync completes meanwhile, not even the small one of a probe. A disk that
+//	    completes syncs is only slow, unless one operation outlasts log.dir.failure.timeout.ms.
+//	D6  Time in which the process did not run does not count against its disk.
+//	D7  A disk is probed only while an operation waits or writes are refused. An idle one costs no write and no timer.
+//
+// The Monitor's lock is a leaf.
+package liveness

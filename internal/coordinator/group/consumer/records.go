@@ -1,0 +1,145 @@
+package consumer
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
+	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
+	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
+)
+
+// Record types that this package applies itself. docs/formats/group-records.md has all layouts.
+const (
+	groupRecord = 3
+	// partitionMetadataRecord was written up to Kafka 4.0. Its value is ignored.
+	partitionMetadataRecord = 4
+	regexRecord             = 16
+)
+
+var schema = &modern.Schema[partition, details]{
+	Name: Type,
+	Types: modern.RecordTypes{Group: groupRecord, Metadata: 5, TargetEpoch: 6, Target: 7, Current: 8,
+		Other: []int16{partitionMetadataRecord}, OtherNamed: []int16{regexRecord}},
+	Metadata: metadataLayout,
+	Units: func(c *modern.Codec, a *assignment, epochs bool) {
+		modern.CodeRuns(c, a, epochs, (*modern.Codec).UUID, splitPartition, joinPartition)
+	},
+}
+
+func splitPartition(p partition) (model.UUID, int32) { return p.Topic, p.Index }
+
+func joinPartition(topic model.UUID, index int32) partition {
+	return partition{Topic: topic, Index: index}
+}
+
+func metadataLayout(c *modern.Codec, m *modern.Metadata[details]) {
+	d := &m.Details
+	m.CodeIdentity(c)
+	names := d.names.List()
+	if modern.Array(c, &names, (*modern.Codec).String); c.Reading() {
+		d.names = modern.NewNameSet(names)
+		c.Nullable(&d.regex)
+	} else {
+		c.String(&d.regex) // Kafka writes an empty string, not null.
+	}
+	c.Int32(&m.RebalanceMs)
+	c.Nullable(&d.assignor)
+	// The tag's default is an empty struct, so null must be written too.
+	c.End(modern.Tag{Present: true, Layout: d.classicLayout})
+}
+
+func (d *details) classicLayout(c *modern.Codec) {
+	var present int8
+	if d.classic != nil {
+		present = 1
+	}
+	if c.Int8(&present); present <= 0 {
+		return
+	}
+	if c.Reading() {
+		d.classic = &classicDetails{}
+	}
+	c.Int32(&d.classic.sessionMs)
+	modern.Array(c, &d.classic.protocols, func(c *modern.Codec, p *kind.Protocol) {
+		c.String(&p.Name)
+		c.Bytes(&p.Metadata)
+		c.End()
+	})
+	c.End()
+}
+
+type groupValue struct {
+	epoch      int32
+	topicsHash int64
+}
+
+func (v *groupValue) layout(c *modern.Codec) {
+	c.Int32(&v.epoch)
+	c.End(modern.Tag{Present: v.topicsHash != 0, Layout: func(c *modern.Codec) { c.Int64(&v.topicsHash) }})
+}
+
+type regexValue struct {
+	topics            []string
+	imageOffset, atMs int64
+}
+
+func (v *regexValue) layout(c *modern.Codec) {
+	modern.Array(c, &v.topics, (*modern.Codec).String)
+	c.Int64(&v.imageOffset)
+	c.Int64(&v.atMs)
+	c.End()
+}
+
+// Apply implements modern.Protocol.
+func (g *group) Apply(recordType int16, name string, value []byte) (err error) {
+	switch recordType {
+	case groupRecord:
+		var v groupValue
+		err = modern.Decode(value, v.layout)
+		modern.Set(g.Group, &g.Epoch, v.epoch)
+		modern.Set(g.Group, &g.topicsHash, v.topicsHash)
+	case regexRecord:
+		var v regexValue
+		err = modern.Decode(value, v.layout)
+		slices.Sort(v.topics)
+		before, wasResolved := g.matches[name]
+		g.setMatches(name, v.topics, value != nil)
+		g.OnUndo(func() { g.setMatches(name, before, wasResolved) })
+	}
+	return err
+}
+
+func (g *group) setMatches(regex string, topics []string, resolved bool) {
+	g.countTopics(g.matches[regex], -1)
+	if delete(g.matches, regex); resolved {
+		g.matches[regex] = topics
+		g.countTopics(topics, 1)
+	}
+}
+
+// OtherTombstones implements modern.Protocol.
+func (g *group) OtherTombstones() (out []coordinator.Record) {
+	for _, regex := range kind.SortedKeys(g.matches) {
+		out = append(out, g.Tombstone(regexRecord, regex))
+	}
+	return append(out, g.Tombstone(partitionMetadataRecord, ""))
+}
+
+// BumpEpoch implements modern.Protocol. It first deletes the regular expressions that have lost their last subscriber.
+func (g *group) BumpEpoch() {
+	var unused []string
+	for regex := range g.matches {
+		if g.regexes[regex] == 0 {
+			unused = append(unused, regex)
+		}
+	}
+	slices.Sort(unused)
+	for _, regex := range unused {
+		g.Write(regexRecord, regex, nil)
+	}
+	g.Write(groupRecord, "", (&groupValue{g.Epoch + 1, g.hashTopics()}).layout)
+}
+
+func (g *group) hashTopics() int64 { return modern.HashTopics(g.Env.Image(), maps.Keys(g.topics)) }

@@ -1,0 +1,54 @@
+package group
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// bytes estimates the memory of all groups and offsets of a coordinator.
+func (c *counters) bytes() int64 {
+	return c.offsets.Bytes.Load() + c.classic.Bytes.Load() + c.consumer.Bytes.Load() + c.streams.Bytes.Load() + c.share.Bytes.Load()
+}
+
+// checkRoom implements kind.Env.Room. Existing groups may use a quarter more than the limit, so that they go on working
+// beside an application that creates groups without end.
+func (c *Coordinator) checkRoom(group string, exists bool) error {
+	used, limit := c.stats.bytes(), c.maxBytes
+	if used < limit || exists && used-limit < limit/4 {
+		return nil
+	}
+	c.limitedLog.Warn("the group coordinator is full and refuses new state: delete unused groups, or raise group.coordinator.max.bytes",
+		zap.String("group", group), zap.Int64("bytes", used), zap.Int64("limit", limit))
+	return kind.Refuse(kerr.GroupMaxSizeReached, "The groups and offsets of this broker have reached group.coordinator.max.bytes (%d).", limit)
+}
+
+// checkRoomFor returns an error unless a group exists or may be created.
+func (s *shard) checkRoomFor(id string) error {
+	if s.find(id) != nil {
+		return nil
+	}
+	return s.env.CheckRoom(id, false)
+}
+
+// checkSubscriptionFits refuses topic names that cannot be stored in one record. It runs before the request reaches the
+// partition, whose other groups would have to wait while so many names are taken up and dropped again.
+func (c *Coordinator) checkSubscriptionFits(group string, names []string) error {
+	bytes := 0
+	for _, name := range names {
+		bytes += len(name) + 1
+	}
+	if bytes == 0 || record.Codec(c.opts.Config().Offsets.Codec) != record.None { // only the append knows a compressed size
+		return nil
+	}
+	limit := c.opts.Log.MaxBatchBytes(model.TopicPartition{Topic: model.GroupMetadataTopic, Partition: c.PartitionFor(group)})
+	if limit == 0 || bytes <= limit {
+		return nil
+	}
+	return kind.Refuse(kerr.InvalidRequest,
+		"The names of the %d subscribed topics take %d bytes. Subscribe to fewer, or raise max.message.bytes of %s, which is %d.",
+		len(names), bytes, model.GroupMetadataTopic, limit)
+}

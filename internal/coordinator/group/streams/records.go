@@ -1,0 +1,194 @@
+package streams
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/coordinator"
+	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
+)
+
+// Record types that this package applies itself. docs/formats/group-records.md has all layouts.
+const (
+	groupRecord    = 17
+	topologyRecord = 23
+)
+
+var schema = &modern.Schema[replica, details]{
+	Name:              Type,
+	Types:             modern.RecordTypes{Group: groupRecord, Metadata: 19, TargetEpoch: 20, Target: 21, Current: 22, Other: []int16{topologyRecord}},
+	StableCode:        1,
+	Promote:           replica.promoted,
+	KeptUntilPromoted: isWarmup, // A revoked warm-up would lose its in-memory stores.
+
+	Metadata: metadataLayout,
+	Units: func(c *modern.Codec, a *assignment, epochs bool) {
+		var all assignment
+		for r := range roles {
+			part := r.in(*a)
+			modern.CodeRuns(c, &part, epochs && r == active, (*modern.Codec).String, splitReplica, r.of)
+			all = append(all, part...)
+		}
+		*a = all
+	},
+}
+
+// pair is a key with a value.
+type pair = kmsg.TopicInfoConfig
+
+func pairLayout(c *modern.Codec, p *pair) {
+	c.String(&p.Key)
+	c.String(&p.Value)
+	c.End()
+}
+
+// pairs is a list of pairs, sorted and encoded so that it is comparable.
+type pairs string
+
+func newPairs(list []pair) pairs {
+	slices.SortStableFunc(list, func(a, b pair) int { return strings.Compare(a.Key, b.Key) })
+	var b []byte
+	for _, p := range list {
+		b = kbin.AppendCompactString(kbin.AppendCompactString(b, p.Key), p.Value)
+	}
+	return pairs(b)
+}
+
+func (p pairs) list() (list []pair) {
+	for r := (kbin.Reader{Src: []byte(p)}); len(r.Src) > 0; {
+		list = append(list, pair{Key: r.CompactString(), Value: r.CompactString()})
+	}
+	return list
+}
+
+// get returns the value of a key, or the empty string.
+func (p pairs) get(key string) string {
+	for _, entry := range p.list() {
+		if entry.Key == key {
+			return entry.Value
+		}
+	}
+	return ""
+}
+
+func pairsLayout(c *modern.Codec, p *pairs) {
+	list := p.list()
+	modern.Array(c, &list, pairLayout)
+	*p = newPairs(list)
+}
+
+func metadataLayout(c *modern.Codec, m *modern.Metadata[details]) {
+	d := &m.Details
+	m.CodeIdentity(c)
+	c.Int32(&m.RebalanceMs)
+	c.Int32(&d.topologyEpoch)
+	c.String(&d.process)
+	present := int8(-1)
+	if d.endpoint.set {
+		present = 1
+	}
+	if c.Int8(&present); present >= 0 {
+		d.endpoint.set = true
+		c.String(&d.endpoint.host)
+		c.Uint16(&d.endpoint.port)
+		c.End()
+	}
+	pairsLayout(c, &d.tags)
+	c.End()
+}
+
+const noTopology = -1
+
+// epochInputs is what an assignment depends on beside the members.
+type epochInputs struct {
+	topicsHash int64
+	// readyTopology is the topology's epoch if all its topics were in order, and otherwise noTopology.
+	readyTopology int32
+	configs       pairs
+}
+
+type groupValue struct {
+	epoch int32
+	epochInputs
+}
+
+func (v *groupValue) layout(c *modern.Codec) {
+	c.Int32(&v.epoch)
+	c.Int64(&v.topicsHash)
+	c.End(modern.Tag{Present: v.readyTopology != noTopology, Layout: func(c *modern.Codec) { c.Int32(&v.readyTopology) }},
+		modern.Tag{Present: true, Layout: func(c *modern.Codec) { pairsLayout(c, &v.configs) }})
+}
+
+func (t *topology) layout(c *modern.Codec) {
+	c.Int32(&t.Epoch)
+	modern.Array(c, &t.Subtopologies, func(c *modern.Codec, s *subtopology) {
+		c.String(&s.SubtopologyID)
+		modern.Array(c, &s.SourceTopics, (*modern.Codec).String)
+		modern.Array(c, &s.SourceTopicRegex, (*modern.Codec).String)
+		modern.Array(c, &s.StateChangelogTopics, topicLayout)
+		modern.Array(c, &s.RepartitionSinkTopics, (*modern.Codec).String)
+		modern.Array(c, &s.RepartitionSourceTopics, topicLayout)
+		modern.Array(c, &s.CopartitionGroups, func(c *modern.Codec, g *copartitionGroup) {
+			modern.Array(c, &g.SourceTopics, (*modern.Codec).Int16)
+			modern.Array(c, &g.SourceTopicRegex, (*modern.Codec).Int16)
+			modern.Array(c, &g.RepartitionSourceTopics, (*modern.Codec).Int16)
+			c.End()
+		})
+		c.End()
+	})
+	c.End()
+}
+
+func topicLayout(c *modern.Codec, t *kmsg.TopicInfo) {
+	c.String(&t.Topic)
+	c.Int32(&t.NumPartitions)
+	c.Int16(&t.ReplicationFactor)
+	modern.Array(c, &t.Configs, pairLayout)
+	c.End()
+}
+
+// Apply implements modern.Protocol.
+func (g *group) Apply(recordType int16, _ string, value []byte) (err error) {
+	if recordType == groupRecord {
+		v := groupValue{epochInputs: epochInputs{readyTopology: noTopology}}
+		err = modern.Decode(value, v.layout)
+		modern.Set(g.Group, &g.Epoch, v.epoch)
+		modern.Set(g.Group, &g.inputs, v.epochInputs)
+		return err
+	}
+	var t *topology
+	if value != nil {
+		t = &topology{}
+		err = modern.Decode(value, t.layout)
+		t.sort()
+	}
+	modern.Set(g.Group, &g.topology, t)
+	return err
+}
+
+// OtherTombstones implements modern.Protocol.
+func (g *group) OtherTombstones() []coordinator.Record {
+	return []coordinator.Record{g.Tombstone(topologyRecord, "")}
+}
+
+// BumpEpoch implements modern.Protocol.
+func (g *group) BumpEpoch() {
+	g.Write(groupRecord, "", (&groupValue{g.Epoch + 1, g.currentInputs()}).layout)
+}
+
+func (g *group) currentInputs() epochInputs {
+	p, settings := g.plan(), g.settings()
+	configs := []pair{{Key: "num.standby.replicas", Value: strconv.Itoa(int(settings.Standbys))}}
+	if len(settings.RackTags) > 0 {
+		configs = append(configs, pair{Key: "rack.aware.assignment.tags", Value: strings.Join(settings.RackTags, ",")})
+	}
+	in := epochInputs{p.topicsHash, noTopology, newPairs(configs)}
+	if p.problem == nil {
+		in.readyTopology = p.Epoch
+	}
+	return in
+}

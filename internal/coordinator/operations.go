@@ -1,0 +1,191 @@
+package coordinator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+// operation is a unit of work for a shard. Exactly one of run and fail is called, and it delivers the answer.
+type operation[S Shard] struct {
+	run  func(ctx context.Context, p *part[S], now time.Time)
+	fail func(error)
+}
+
+// Submit runs fn on the shard of a partition. done is called once, from any goroutine, and must not block. Its error is nil if fn has
+// run and its Result is committed (C3). fn does not run if the partition is not led by this broker, is loading, or has a full queue.
+// Submit makes no leadership check: see ConfirmLeader.
+func (rt *Runtime[S]) Submit(partition int32, fn func(s S, now time.Time) Result, done func(error)) {
+	rt.enqueue(partition, operation[S]{
+		run: func(ctx context.Context, p *part[S], now time.Time) {
+			p.apply(ctx, now, fn(p.shard, now), done)
+		},
+		fail: done,
+	})
+}
+
+// Post runs fn on the shard of a partition and reports no outcome. fn waits for a load in progress and is dropped if this broker does
+// not lead the partition. Post is for rare notifications: beyond maxPosted they are dropped and an error is logged.
+func (rt *Runtime[S]) Post(partition int32, fn func(s S, now time.Time) Result) {
+	if p := rt.part(partition); p != nil {
+		p.post(fn)
+	}
+}
+
+// WriteMarker ends a producer's transaction in a partition: the marker is appended and then replayed. done is called as
+// for Submit.
+func (rt *Runtime[S]) WriteMarker(partition int32, m model.Marker, done func(error)) {
+	rt.enqueue(partition, operation[S]{
+		run: func(ctx context.Context, p *part[S], now time.Time) {
+			p.applyMarker(ctx, now, m, done)
+		},
+		fail: done,
+	})
+}
+
+func (rt *Runtime[S]) enqueue(partition int32, op operation[S]) {
+	p := rt.part(partition)
+	if p == nil {
+		op.fail(errNotCoordinator(model.TopicPartition{Topic: rt.opts.Topic, Partition: partition}))
+		return
+	}
+	if err := p.enqueue(op); err != nil {
+		op.fail(err)
+	}
+}
+
+// answer collects the outcome of an operation from its steps: the operation itself and, if needed, the leadership check.
+type answer[T any] struct {
+	value T
+	// Each error is written by one step and read after done is closed.
+	refusal, logErr, leaderErr error
+
+	steps atomic.Int32 // unfinished steps
+	done  chan struct{}
+}
+
+func (a *answer[T]) finishStep() {
+	if a.steps.Add(-1) == 0 {
+		close(a.done)
+	}
+}
+
+// Pending is an operation that has been started.
+type Pending[T any] struct {
+	answer *answer[T]
+	loops  *loop.Group
+}
+
+// Wait returns the outcome of the operation. With REQUEST_TIMED_OUT it also returns the value, which may rest on uncommitted
+// records. If ctx ends first, Wait returns the error of ctx and the operation continues.
+func (p Pending[T]) Wait(ctx context.Context) (T, error) {
+	var none T
+	a := p.answer
+	for a.steps.Load() > 0 {
+		if !p.loops.Sleep(ctx, loop.Forever, a.done) {
+			return none, ctx.Err()
+		}
+	}
+	switch {
+	case a.leaderErr != nil:
+		return none, a.leaderErr
+	case a.refusal != nil:
+		return none, a.refusal
+	}
+	return a.value, a.logErr
+}
+
+// Start runs fn on the shard of a partition. The value is available once the Result is committed (C3).
+//
+// An error from fn refuses the request. Nothing is written then, and only the Immediate field of the Result counts. A refusal and
+// a Result without records wait for the leadership check; they become NOT_COORDINATOR if it fails (C8).
+func Start[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now time.Time) (Result, T, error)) Pending[T] {
+	a := &answer[T]{done: make(chan struct{})}
+	a.steps.Store(1)
+	done := func(err error) {
+		a.logErr = err
+		a.finishStep()
+	}
+	run := func(ctx context.Context, p *part[S], now time.Time) {
+		var res Result
+		if res, a.value, a.refusal = fn(p.shard, now); a.refusal != nil {
+			res = Result{Soft: true, Immediate: res.Immediate}
+		}
+		if len(res.Records) == 0 && !res.Immediate { // mutant: stale-coordinator
+			a.steps.Add(1)
+			rt.opts.Log.ConfirmLeader(p.tp, p.epoch, func(err error) {
+				if err != nil {
+					a.leaderErr = errUnconfirmed(p.tp, err)
+				}
+				a.finishStep()
+			})
+		}
+		p.apply(ctx, now, res, done)
+	}
+	rt.enqueue(partition, operation[S]{run: run, fail: done})
+	return Pending[T]{a, &rt.loops}
+}
+
+// ConfirmLeader returns nil if the shard of a partition was current when the call began (C8). Call it before Submit when the shard
+// answers the request itself, because the runtime cannot delay such an answer.
+func (rt *Runtime[S]) ConfirmLeader(ctx context.Context, partition int32) error {
+	_, err := Peek(ctx, rt, partition, func(S, time.Time) struct{} { return struct{}{} })
+	return err
+}
+
+// Write runs fn as Start does and waits for the outcome.
+func Write[S Shard, T any](ctx context.Context, rt *Runtime[S], partition int32, fn func(s S, now time.Time) (Result, T, error)) (T, error) {
+	return Start(rt, partition, fn).Wait(ctx)
+}
+
+// StartPeek runs fn on the shard of a partition. The value waits for the leadership check (C8) but not for the high watermark. fn must
+// not change the shard.
+func StartPeek[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now time.Time) T) Pending[T] {
+	return Start(rt, partition, func(s S, now time.Time) (Result, T, error) { return Result{Soft: true}, fn(s, now), nil })
+}
+
+// Peek runs fn as StartPeek does and waits for the value.
+func Peek[S Shard, T any](ctx context.Context, rt *Runtime[S], partition int32, fn func(s S, now time.Time) T) (T, error) {
+	return StartPeek(rt, partition, fn).Wait(ctx)
+}
+
+// PeekAll runs fn on every shard of this broker and returns the values in partition order. The error is set if a partition
+// that this broker leads gave no value, so that an incomplete list cannot pass for a complete one (C9).
+func PeekAll[S Shard, T any](ctx context.Context, rt *Runtime[S], fn func(s S, now time.Time) T) (values []T, incomplete error) {
+	parts := rt.expected()
+	ps := make([]Pending[T], len(parts))
+	for i, p := range parts {
+		ps[i] = StartPeek(rt, p, fn)
+	}
+	for i, p := range ps {
+		value, err := p.Wait(ctx)
+		if err == nil {
+			values = append(values, value)
+		} else if incomplete == nil {
+			incomplete = rt.missing(parts[i], err)
+		}
+	}
+	return values, incomplete
+}
+
+// missing returns the error of a list that lacks a partition, or nil if another broker lists that partition. Clients do not
+// repeat a list after NOT_COORDINATOR, so that error is replaced.
+func (rt *Runtime[S]) missing(partition int32, err error) error {
+	tp, p := model.TopicPartition{Topic: rt.opts.Topic, Partition: partition}, rt.part(partition)
+	switch {
+	case p != nil && p.failure.Load() != nil:
+		return fmt.Errorf("%s cannot be loaded: %w", tp, kerr.CoordinatorNotAvailable)
+	case ErrorOf(err) != kerr.NotCoordinator:
+		return err
+	case slices.Contains(rt.opts.Led(), partition):
+		return errLoading(tp)
+	}
+	return nil
+}

@@ -1,7 +1,0 @@
-//go:build !unix
-
-package logdir
-
-import "github.com/kbroker/kbroker/internal/vfs"
-
-func copyOwner(vfs.FS, string, string) error { return nil }

@@ -1,8 +1,0 @@
-//go:build !unix
-
-package logdir
-
-import "github.com/kbroker/kbroker/internal/vfs"
-
-// CheckUser has nothing to refuse where new files inherit the rights of their folder.
-func CheckUser(vfs.FS, string) error { return nil }

@@ -1,0 +1,131 @@
+package container
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/kbroker/kbroker/config"
+)
+
+const root = "../../.."
+
+// composeFile is what the tests read of docker-compose.yml.
+type composeFile struct {
+	Services map[string]struct {
+		Build struct {
+			Context    string
+			Dockerfile string
+		}
+		Ports       []string
+		Volumes     []string
+		Environment map[string]string
+	}
+	Volumes map[string]any
+}
+
+// Every node of the compose file is told the truth about itself and the others: settings that kbroker knows, addresses that
+// lead to it, from the host and from the other containers.
+func TestComposeFileFitsTogether(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(root, "docker-compose.yml"))
+	require.NoError(t, err)
+	var f composeFile
+	require.NoError(t, yaml.Unmarshal(text, &f))
+	require.Len(t, f.Services, 3)
+	ids, hostPorts := map[int32]bool{}, map[string]bool{}
+	for name, s := range f.Services {
+		var env []string
+		for k, v := range s.Environment {
+			env = append(env, k+"="+v)
+		}
+		c, report, err := config.Load(config.Options{Env: env})
+		require.NoError(t, err, name)
+		require.Equal(t, &config.Report{}, report, name)
+		n := &c.Node
+		require.False(t, ids[n.ID], "node id %d stands twice", n.ID)
+		ids[n.ID] = true
+		require.Len(t, n.Voters, 3)
+		for _, v := range n.Voters {
+			require.Contains(t, f.Services, v.Host)
+			require.Equal(t, v.Host == name, v.ID == n.ID, "%s is voter %d", name, v.ID)
+		}
+		for _, a := range n.Advertised {
+			inside := portOf(t, n.Listeners, a.Name)
+			if a.Name == n.InterBroker {
+				require.Equal(t, fmt.Sprint(name, ":", inside), a.Address())
+				continue
+			}
+			require.Equal(t, "localhost", a.Host)
+			require.Contains(t, s.Ports, fmt.Sprintf("%d:%d", a.Port, inside))
+		}
+		for _, p := range s.Ports {
+			host, _, _ := strings.Cut(p, ":")
+			require.False(t, hostPorts[host], "port %s is published twice", host)
+			hostPorts[host] = true
+		}
+		volume, at, _ := strings.Cut(s.Volumes[0], ":")
+		require.Contains(t, f.Volumes, volume)
+		require.Equal(t, "/var/lib/kafka/data", at)
+		require.FileExists(t, filepath.Join(root, s.Build.Context, s.Build.Dockerfile))
+	}
+}
+
+func portOf(t *testing.T, ls []config.Listener, name string) int32 {
+	t.Helper()
+	for _, l := range ls {
+		if l.Name == name {
+			return l.Port
+		}
+	}
+	t.Fatalf("no listener %s", name)
+	return 0
+}
+
+// The image is built with the Go that go.mod asks for.
+func TestDockerfileHasTheRightGo(t *testing.T) {
+	mod, err := os.ReadFile(filepath.Join(root, "go.mod"))
+	require.NoError(t, err)
+	dockerfile, err := os.ReadFile("Dockerfile")
+	require.NoError(t, err)
+	version := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindSubmatch(mod)
+	require.Contains(t, string(dockerfile), "FROM golang:"+string(version[1])+" ")
+}
+
+func TestSettingsOfAnUnconfiguredContainer(t *testing.T) {
+	c, report, err := config.Load(config.Options{File: "server.properties"})
+	require.NoError(t, err)
+	require.Equal(t, &config.Report{}, report)
+	require.True(t, c.Node.Standalone)
+	require.Equal(t, "localhost:9092", c.Node.Advertised[0].Address())
+	require.Empty(t, c.Node.Listeners[0].Host, "a published port leads to the container's outer address")
+}
+
+// A container that is configured by variables gets none of the packaged settings. JVM options do not count as configuration.
+func TestStartScript(t *testing.T) {
+	shell, err := exec.LookPath("sh")
+	if err != nil {
+		t.Skip("no shell on this system")
+	}
+	bin := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "kbroker"), []byte("#!/bin/sh\necho \"$@\"\n"), 0o755))
+	packaged := "--config ./server.properties --override a=b\n"
+	for env, want := range map[string]string{
+		"HOME=/":                      packaged,
+		"KAFKA_HEAP_OPTS=-Xmx1g":      packaged,
+		"KAFKA_LOG4J_ROOT_LOGLEVEL=X": packaged,
+		"KAFKA_NODE_ID=4":             "--override a=b\n",
+	} {
+		cmd := exec.Command(shell, "./run", "--override", "a=b")
+		cmd.Env = []string{"PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH"), env}
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, string(out))
+		require.Equal(t, want, string(out), env)
+	}
+}

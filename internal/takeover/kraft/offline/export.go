@@ -1,0 +1,176 @@
+package offline
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
+)
+
+// Export makes a stopped node of kbroker one of Apache Kafka. Its error wraps vfs.ErrLocked if the node runs, and
+// kraft.ErrObstacles if Kafka cannot serve the cluster or open a directory.
+func Export(o Options) (*Result, error) { return withNode(o, (*node).exportMetadata) }
+
+func (n *node) exportMetadata() (*Result, error) {
+	if n.owner == Kafka && (n.Controller || !n.kbrokerHasRun()) {
+		return n.confirmExport()
+	}
+	source, img, snapshot, err := n.exported()
+	if err != nil {
+		return nil, err
+	}
+	outdated, err := n.surveyLogs(img)
+	if err != nil {
+		return nil, err
+	}
+	result := n.result(Converted, Kafka)
+	result.Source, result.Fingerprint = summarize(source, snapshot.image), fingerprint(snapshot.at, snapshot.data)
+	result.Notes = append(append(result.Notes, snapshot.notes...), n.missingSettings(snapshot.dynamic)...)
+	if result.Backup, err = n.folder.backUp(); err != nil {
+		return nil, err
+	}
+	for _, log := range outdated {
+		path, err := log.dir.Mark(log.TopicPartition, log.Path, logdir.Stray)
+		if err != nil {
+			return nil, err
+		}
+		result.Notes = append(result.Notes, fmt.Sprintf("the log of %s is outdated, so Kafka copies it anew; remove %s afterwards", log.TopicPartition, path))
+	}
+	return result, inOrder(
+		func() error { return n.home.Claim(n.clusterID, n.ID) },
+		func() error { return n.folder.giveToKafka(func() error { return n.writeKafkaLog(snapshot) }) },
+		n.tidyUp,
+	)
+}
+
+// exported returns the chosen log, its image, and what Kafka gets of it.
+func (n *node) exported() (source *logCopy, img *metadata.Image, snapshot *kafkaSnapshot, err error) {
+	if source, err = n.source(Kbroker); err == nil {
+		img, err = source.image()
+	}
+	if err == nil {
+		snapshot, err = snapshotForKafka(img, n.Levels, n.Without)
+	}
+	return source, img, snapshot, err
+}
+
+// kbrokerHasRun looks for kbroker's files. The metadata folder does not tell: a broker that was taken over live keeps Kafka's.
+func (n *node) kbrokerHasRun() bool {
+	for _, name := range append([]string{string(logdir.Incarnations)}, n.OwnFiles...) {
+		if slices.ContainsFunc(n.dirs, func(d *logdir.Dir) bool { return exists(n.FS, d.Path(), name) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// writeKafkaLog gives a controller the snapshot and an empty segment after it, as Kafka has after fetching a snapshot. A broker
+// fetches both by itself.
+func (n *node) writeKafkaLog(s *kafkaSnapshot) error {
+	if err := n.removeOwnFiles(); err != nil || !n.Controller {
+		return err
+	}
+	base := strings.TrimSuffix(kraft.SegmentName(s.at.EndOffset), segment.LogSuffix)
+	for _, suffix := range []string{segment.LogSuffix, segment.OffsetSuffix, segment.TimeSuffix} {
+		if err := vfs.WriteFile(n.FS, n.folder.file(base+suffix), nil); err != nil {
+			return err
+		}
+	}
+	return vfs.WriteFileAtomic(n.FS, n.folder.file(kraft.SnapshotName(s.at)), s.data) // syncs the folder
+}
+
+// tidyUp removes what kbroker needed until the commit. It does nothing unless an export is unfinished, because the node may be a
+// kbroker in a cluster of Kafka's.
+func (n *node) tidyUp() error {
+	if !exists(n.FS, n.folder.staged().path) {
+		return nil
+	}
+	return inOrder(
+		func() error { return n.FS.SyncDir(n.folder.path) }, // a killed process may have left the commit unsynced
+		func() error { return n.eachDir((*logdir.Dir).DropOwnCheckpoints) },
+		n.folder.dropStaged,
+	)
+}
+
+// localLog is the folder of a partition on this node.
+type localLog struct {
+	logdir.Found
+	dir *logdir.Dir
+}
+
+// surveyLogs refuses folders that Kafka cannot open. It returns the logs that kbroker would discard or rewind at its next start.
+// Kafka knows neither incarnations nor verifications, so it would serve the deleted keys in them.
+func (n *node) surveyLogs(img *metadata.Image) (outdated []localLog, err error) {
+	var obstacles []kraft.Obstacle
+	for _, d := range n.dirs {
+		if !n.Broker || !n.isLogDir(d.Path()) {
+			continue
+		}
+		found, strange, err := d.Scan()
+		incarnations, incarnationsErr := d.ReadCheckpoint(logdir.Incarnations)
+		gaps, gapsErr := d.ReadCheckpoint(logdir.Unverified)
+		if err = errors.Join(err, incarnationsErr, gapsErr); err != nil {
+			return nil, err
+		}
+		for _, name := range slices.DeleteFunc(strange, func(name string) bool { return name == "remote-log-index-cache" }) {
+			obstacles = append(obstacles, kraft.Obstacle{
+				Subject: filepath.Join(d.Path(), name), Reason: "Kafka does not start with a folder that is no partition", Remedy: "move it out of the log directory",
+			})
+		}
+		for _, f := range found {
+			p := img.Partition(f.TopicPartition)
+			_, unverified := gaps.Get(f.TopicPartition)
+			switch number, listed := incarnations.Get(f.TopicPartition); {
+			case f.State != logdir.Live && f.State != logdir.Future:
+			case listed && isOutdated(p, n.ID, number), unverified && isDispensable(p, n.ID):
+				outdated = append(outdated, localLog{f, d})
+			case seglog.NeedsOwnRecovery(n.FS, f.Path):
+				obstacles = append(obstacles, kraft.Obstacle{
+					Subject: f.Path, Reason: "a crash has interrupted a change of its segments", Remedy: "start kbroker on this node once more, and stop it with SIGTERM",
+				})
+			}
+		}
+	}
+	return outdated, kraft.Refuse(obstacles)
+}
+
+func isOutdated(p *metadata.Partition, broker int32, incarnation int64) bool {
+	return p != nil && (incarnation < p.Incarnation(broker) || p.Directory(broker) == model.ReleasedDirectory)
+}
+
+// isDispensable reports whether other replicas have every committed record, and this one cannot be elected.
+func isDispensable(p *metadata.Partition, broker int32) bool {
+	return p != nil && len(p.ISR)+len(p.ELR) > 0 && !slices.Contains(slices.Concat(p.ISR, p.ELR), broker)
+}
+
+// missingSettings notes the keys that kbroker runs without and Kafka does not.
+func (n *node) missingSettings(dynamicQuorum bool) []string {
+	needed := [][]string{{"process.roles"}, {"node.id", "broker.id"}, {"log.dirs", "log.dir"}, {"controller.listener.names"}}
+	if n.Controller {
+		needed = append(needed, []string{"listeners"})
+	}
+	if dynamicQuorum {
+		needed = append(needed, []string{"controller.quorum.bootstrap.servers", "controller.quorum.voters"})
+	} else {
+		needed = append(needed, []string{"controller.quorum.voters"})
+	}
+	var missing []string
+	for _, synonyms := range needed {
+		if !slices.ContainsFunc(synonyms, n.Config.IsGiven) {
+			missing = append(missing, synonyms[0])
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return []string{"add these keys to the configuration before you start Kafka: " + strings.Join(missing, ", ")}
+}

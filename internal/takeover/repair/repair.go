@@ -1,0 +1,205 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
+)
+
+const pollInterval = 200 * time.Millisecond
+
+// Execute makes one repair of a plan, and returns when an audit has confirmed it. After an error the next plan resumes it.
+func (m *Mender) Execute(ctx context.Context, r Repair) error {
+	for _, step := range []func(context.Context, *Repair) error{m.checkAssignment, m.note, m.copyAll, m.restore, m.forget, m.confirm} {
+		if err := step(ctx, &r); err != nil {
+			return fmt.Errorf("%s: %w", r.Key(), err)
+		}
+	}
+	return nil
+}
+
+// checkAssignment refuses a partition that was reassigned since its plan was made. The repair would undo that.
+func (m *Mender) checkAssignment(ctx context.Context, r *Repair) error {
+	p, err := m.describe(ctx, r)
+	if err != nil {
+		return err
+	}
+	if len(without(p.Replicas, r.working()...))+len(without(without(r.Replicas, r.Wrong...), p.Replicas...)) > 0 {
+		return errors.Join(fmt.Errorf("its replicas have changed from %v to %v, so the repair was dropped", r.Replicas, p.Replicas), m.forget(ctx, r))
+	}
+	moving, err := m.Kadm.ListPartitionReassignments(ctx, r.set())
+	if err == nil && len(moving[r.Topic]) > 0 && !r.resumed {
+		return errors.New("it is being reassigned; kbroker reassign wait waits for that")
+	}
+	return err
+}
+
+func (m *Mender) copyAll(ctx context.Context, r *Repair) error {
+	for len(r.Wrong) > 0 {
+		if !r.Emptied {
+			if err := m.empty(ctx, r); err != nil {
+				return err
+			}
+		}
+		m.stepf(r, "broker %d copies from broker %d", r.Wrong[0], r.Source)
+		if err := m.assign(ctx, r, r.working()); err != nil {
+			return err
+		}
+		r.Wrong, r.Emptied = r.Wrong[1:], false
+		if err := m.note(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// empty makes the first wrong replica delete its log (N1, N2).
+func (m *Mender) empty(ctx context.Context, r *Repair) error {
+	p, err := m.describe(ctx, r)
+	if err != nil {
+		return err
+	}
+	wrong, absent := r.Wrong[0], without(r.working(), p.Replicas...)
+	m.stepf(r, "broker %d leads", r.Source)
+	if err := m.assignUnderSource(ctx, r, without(r.working(), absent...)); err != nil {
+		return err
+	}
+	if !slices.Contains(absent, wrong) {
+		if err := m.saveSurplus(ctx, r, wrong); err != nil {
+			return fmt.Errorf("the values that only broker %d has could not be saved, so its log was kept: %w", wrong, err)
+		}
+	}
+	// A spare broker takes its place in one reassignment, which removes the wrong replica only when the spare is in sync.
+	m.stepf(r, "broker %d deletes its log", wrong)
+	if err := m.assignUnderSource(ctx, r, without(r.working(), wrong)); err != nil {
+		return err
+	}
+	if err := m.await(ctx, func(ctx context.Context) error { return m.checkGone(ctx, r, wrong) }); err != nil {
+		return err
+	}
+	r.Emptied = true
+	return m.note(ctx, r)
+}
+
+func (m *Mender) saveSurplus(ctx context.Context, r *Repair, broker int32) error {
+	p, err := m.auditedPartition(ctx, r)
+	if err != nil {
+		return err
+	}
+	return m.Save(r.Key(), broker, func(add func(*kgo.Record) error) error {
+		return m.auditor().Surplus(ctx, *p, broker, r.Source, add)
+	})
+}
+
+func (m *Mender) auditedPartition(ctx context.Context, r *Repair) (*audit.Partition, error) {
+	partitions, err := audit.Partitions(ctx, m.Kadm, r.Topic)
+	if p := findPartition(partitions, r.Key()); p != nil {
+		return p, nil
+	}
+	return nil, cmp.Or(err, errNotListed)
+}
+
+var errNotListed = errors.New("the cluster does not list the partition")
+
+func (m *Mender) checkGone(ctx context.Context, r *Repair, broker int32) error {
+	dirs, err := m.Kadm.DescribeBrokerLogDirs(ctx, broker, r.set())
+	if err = cmp.Or(err, dirs.Error()); err != nil {
+		return fmt.Errorf("log directories of broker %d: %w", broker, err)
+	}
+	if _, there := dirs.LookupPartition(r.Topic, r.Partition); there || len(dirs) == 0 {
+		return fmt.Errorf("broker %d has not deleted its log", broker)
+	}
+	return nil
+}
+
+func (m *Mender) restore(ctx context.Context, r *Repair) error {
+	m.stepf(r, "the replicas return to their order")
+	return m.assign(ctx, r, r.Replicas)
+}
+
+// confirm audits the partition again. A wrong replica may have led during a copy, if the source failed.
+func (m *Mender) confirm(ctx context.Context, r *Repair) error {
+	p, err := m.auditedPartition(ctx, r)
+	if err != nil {
+		return err
+	}
+	rep, err := m.auditor().Audit(ctx, *p)
+	if err == nil && len(rep.Findings)+len(rep.Unread) > 0 {
+		return errors.New("it was copied, but its replicas still differ or could not be compared")
+	}
+	return err
+}
+
+// assign reassigns the partition, waits for the copies, and elects the first replica.
+func (m *Mender) assign(ctx context.Context, r *Repair, to []int32) error {
+	p, err := m.describe(ctx, r)
+	if err != nil {
+		return err
+	}
+	moves, err := m.StartMoves(ctx, []balancer.Move{{Topic: r.Topic, Partition: r.Partition, From: p.ISR, To: to}}, m.Throttle)
+	if err != nil {
+		return err
+	}
+	return m.AwaitMoves(ctx, moves, m.Timeout, func([]admin.Reassignment) {})
+}
+
+// assignUnderSource is assign, and then waits until the source leads and all replicas are in sync.
+func (m *Mender) assignUnderSource(ctx context.Context, r *Repair, to []int32) error {
+	if err := m.assign(ctx, r, to); err != nil {
+		return err
+	}
+	return m.await(ctx, func(ctx context.Context) error {
+		p, err := m.describe(ctx, r)
+		if err == nil && (p.Leader != r.Source || !slices.Equal(p.Replicas, to) || len(p.ISR) < len(to)) {
+			return fmt.Errorf("broker %d should lead with %v in sync, but the leader is %d and the ISR is %v", r.Source, to, p.Leader, p.ISR)
+		}
+		return err
+	})
+}
+
+// describe asks a broker, not the client's cache.
+func (m *Mender) describe(ctx context.Context, r *Repair) (p kadm.PartitionDetail, err error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &r.Topic}}
+	resp, err := req.RequestWith(ctx, m.Kgo)
+	if err != nil {
+		return p, err
+	}
+	for _, t := range resp.Topics {
+		for _, d := range t.Partitions {
+			if d.Partition == r.Partition {
+				return kadm.PartitionDetail{Leader: d.Leader, Replicas: d.Replicas, ISR: d.ISR}, nil
+			}
+		}
+	}
+	return p, errNotListed
+}
+
+// await calls try until it succeeds. After Timeout it returns the last error.
+func (m *Mender) await(ctx context.Context, try func(context.Context) error) error {
+	for deadline := time.Now().Add(m.Timeout); ; {
+		if err := try(ctx); err == nil || time.Now().After(deadline) {
+			return err
+		}
+		if err := admin.Sleep(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+}
+
+func (m *Mender) stepf(r *Repair, format string, a ...any) {
+	if m.Step != nil {
+		m.Step(r.Key().String() + ": " + fmt.Sprintf(format, a...))
+	}
+}

@@ -1,0 +1,139 @@
+package arch
+
+import (
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const modulePath = "github.com/kbroker/kbroker/"
+
+// room is a package's row of floors.tsv. A package imports only packages of lower floors, never of its own. Packages under
+// test/ stand above all floors, and only tests import them.
+type room struct {
+	floor int
+	why   string
+}
+
+// readFloors returns the rows of floors.tsv by package.
+func readFloors(t *testing.T) map[string]room {
+	t.Helper()
+	table, err := os.ReadFile("floors.tsv")
+	require.NoError(t, err)
+	floors := map[string]room{}
+	for line := range strings.Lines(string(table)) {
+		cells := strings.Split(strings.TrimSpace(line), "\t")
+		require.Len(t, cells, 3, "a row is floor, package and job, separated by tabs")
+		require.NotContains(t, floors, cells[1], "a package has one row")
+		floor, err := strconv.Atoi(cells[0])
+		require.NoError(t, err)
+		floors[cells[1]] = room{floor, cells[2]}
+	}
+	return floors
+}
+
+type goPackage struct {
+	ImportPath string
+	Imports    []string
+}
+
+func listPackages(t *testing.T) []goPackage {
+	t.Helper()
+	cmd := exec.Command("go", "list", "-json=ImportPath,Imports", "./...")
+	cmd.Dir = "../.."
+	out, err := cmd.Output()
+	require.NoError(t, err)
+	var ps []goPackage
+	for dec := json.NewDecoder(strings.NewReader(string(out))); dec.More(); {
+		var p goPackage
+		require.NoError(t, dec.Decode(&p))
+		ps = append(ps, p)
+	}
+	require.NotEmpty(t, ps)
+	return ps
+}
+
+func TestPackagesImportOnlyLowerFloors(t *testing.T) {
+	floors := readFloors(t)
+	seen := map[string]bool{}
+	for _, p := range listPackages(t) {
+		name := strings.TrimPrefix(p.ImportPath, modulePath)
+		seen[name] = true
+		if strings.HasPrefix(name, "test/") || strings.HasPrefix(name, "internal/release/gen/") {
+			continue
+		}
+		own, known := floors[name]
+		if !known {
+			t.Errorf("package %s has no floor: add it to floors.tsv with a reason", name)
+			continue
+		}
+		for _, imp := range p.Imports {
+			dep, ours := strings.CutPrefix(imp, modulePath)
+			if !ours {
+				continue
+			}
+			if strings.HasPrefix(dep, "test/") {
+				t.Errorf("%s -> %s: nothing imports the tests", name, dep)
+				continue
+			}
+			if d := floors[dep]; d.floor >= own.floor {
+				t.Errorf("%s (floor %d, %s) -> %s (floor %d, %s): a package imports only lower floors",
+					name, own.floor, own.why, dep, d.floor, d.why)
+			}
+		}
+	}
+	var missing []string
+	for name := range floors {
+		if !seen[name] {
+			missing = append(missing, name)
+		}
+	}
+	slices.Sort(missing)
+	require.Empty(t, missing, "floors without a package: remove them from the table")
+}
+
+// Shipping code must not carry test machinery: it would end up in the binary and in its start-up time.
+func TestBinaryCarriesNoTestCode(t *testing.T) {
+	cmd := exec.Command("go", "list", "-deps", "./cmd/kbroker")
+	cmd.Dir = "../.."
+	out, err := cmd.Output()
+	require.NoError(t, err)
+	for _, dep := range strings.Fields(string(out)) {
+		for _, banned := range []string{
+			"testing", "github.com/stretchr/testify", "github.com/cockroachdb/datadriven", "github.com/twmb/franz-go/pkg/kfake",
+			modulePath + "internal/coordinator/coordtest", modulePath + "internal/base/vfs/memfs", modulePath + "internal/base/vfs/faultfs", modulePath + "internal/base/memnet",
+		} {
+			require.False(t, dep == banned || strings.HasPrefix(dep, banned+"/"), "cmd/kbroker depends on %s", dep)
+		}
+	}
+}
+
+var rewrite = flag.Bool("rewrite", false, "write the floors into the architecture page")
+
+func TestArchitecturePageListsTheFloors(t *testing.T) {
+	floors := readFloors(t)
+	names := slices.SortedFunc(maps.Keys(floors), func(a, b string) int { return cmp.Or(floors[b].floor-floors[a].floor, cmp.Compare(a, b)) })
+	list := "```floors\n"
+	for _, name := range names {
+		list += fmt.Sprintf("%2d  %-30s %s\n", floors[name].floor, name, floors[name].why)
+	}
+	const path = "../../docs/ARCHITECTURE.md"
+	page, err := os.ReadFile(path)
+	require.NoError(t, err)
+	if *rewrite {
+		page = regexp.MustCompile("```floors\n[^`]*").ReplaceAllLiteral(page, []byte(list))
+		require.NoError(t, os.WriteFile(path, page, 0o644))
+	}
+	require.Contains(t, string(page), list+"```", "run make generate")
+}

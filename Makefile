@@ -113,7 +113,7 @@ fuzz: ## every fuzz target for T (default 30s) each
 	done
 
 # Whole runs write their table into the documentation; RUN=T1 runs the cases whose name matches and only prints.
-MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',$(if $(QUICK),-quick,-page docs/performance.md))
+MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',$(if $(QUICK),-quick,-page docs/reference/performance.md))
 
 bench: ## throughput, latency and footprint beside yardsticks measured in the same run: RUN='T1 |T2'
 	$(MEASURE)

@@ -8,7 +8,7 @@ import (
 // Config is one complete, checked broker configuration. It is immutable: Load and WithDynamic return new ones, so a
 // component may keep a pointer and read it from any goroutine.
 //
-// Every field with a key tag is set from that key's effective value; docs/configuration.md and --help list the
+// Every field with a key tag is set from that key's effective value; docs/reference/configuration.md and --help list the
 // same keys. Durations come from keys in milliseconds, seconds, minutes or hours. A negative number in such a key is a
 // sentinel (mostly "no limit") and stays that number of nanoseconds; a number too large for a time.Duration becomes
 // math.MaxInt64.

@@ -14,7 +14,7 @@ import (
 //go:embed reference.tmpl
 var referencePage string
 
-// WriteReference writes docs/configuration.md: every key of every resource with its type, default, bounds and meaning.
+// WriteReference writes docs/reference/configuration.md: every key of every resource with its type, default, bounds and meaning.
 func WriteReference(w io.Writer) error {
 	page, err := template.New("reference").Funcs(template.FuncMap{
 		"lower":  strings.ToLower,

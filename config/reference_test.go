@@ -11,7 +11,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write generated files anew")
 
-const referenceFile = "../docs/configuration.md"
+const referenceFile = "../docs/reference/configuration.md"
 
 func TestReferencePageIsUpToDate(t *testing.T) {
 	var page bytes.Buffer

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/commands.md anew")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/commands.md anew")
 
 func TestCommandReferenceIsCurrent(t *testing.T) {
-	const path = "../../docs/commands.md"
+	const path = "../../docs/reference/commands.md"
 	page := commandReference(allCommands(nil, io.Discard, io.Discard))
 	if *rewrite {
 		require.NoError(t, os.WriteFile(path, []byte(page), 0o644))
@@ -29,7 +29,7 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 
 func commandReference(root *cobra.Command) string {
 	var b strings.Builder
-	b.WriteString("# Commands\n\nThis page is made from the commands by `go generate ./cmd/kbroker`. [Operations](operations.md) shows them at work.\n\n" +
+	b.WriteString("# Commands\n\nThis page is made from the commands by `go generate ./cmd/kbroker`. [Operations](../operate/operations.md) shows them at work.\n\n" +
 		"Results go to standard output and messages to standard error. The exit code is 0 for success, 1 for a failure and 2 for a wrong\n" +
 		"command line.\n\n| command | purpose |\n|---|---|\n")
 	for _, c := range root.Commands() {

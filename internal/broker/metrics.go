@@ -22,7 +22,7 @@ type stats struct {
 	otherTopics   traffic
 }
 
-// descs lists the metrics of this package. docs/metrics.md is generated from their descriptions.
+// descs lists the metrics of this package. docs/reference/metrics.md is generated from their descriptions.
 var descs []*prometheus.Desc
 
 func newDesc(name, help string, labels ...string) *prometheus.Desc {

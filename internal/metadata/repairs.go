@@ -8,7 +8,7 @@ import (
 )
 
 // RepairKind names a kind of damage that the first release has left in metadata logs. Its index could fail to find a
-// topic that existed, and then entered the name a second time. docs/upgrading.md describes the effects.
+// topic that existed, and then entered the name a second time. docs/operate/upgrading.md describes the effects.
 type RepairKind int
 
 // The repairs that a Replayer makes.

@@ -12,7 +12,7 @@ import (
 // the only one with data, so the advice deletes nothing.
 const otherClusterAdvice = "check log.dirs and the addresses of the controllers (controller.quorum.voters or " +
 	"controller.quorum.bootstrap.servers). If they are right, the others have founded or recovered a cluster without this node. " +
-	"Keep its directories, which may hold the only copy of the data: docs/recovery.md shows how 'kbroker recover' goes on from there"
+	"Keep its directories, which may hold the only copy of the data: docs/operate/recovery.md shows how 'kbroker recover' goes on from there"
 
 // knownCluster returns the id of this node's cluster, or an empty string until it is known.
 func (n *Node) knownCluster() string { return *n.clusterID.Load() }

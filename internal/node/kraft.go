@@ -22,7 +22,7 @@ import (
 )
 
 // A broker outside the quorum learns from its first contact whether the controllers are Apache Kafka's. This file holds what
-// differs then. docs/takeover-design.md has the whole picture.
+// differs then. docs/internals/takeover.md has the whole picture.
 
 // detectSplit makes the broker of a split node leave the controller to Kafka.
 func (n *Node) detectSplit() error {

@@ -16,15 +16,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/metrics.md instead of comparing it")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/metrics.md instead of comparing it")
 
-const metricsPage = "../../docs/metrics.md"
+const metricsPage = "../../docs/reference/metrics.md"
 
 const metricsHead = `# Metrics
 
 The endpoint ` + "`/metrics`" + ` on ` + "`http.listener`" + ` serves these metrics, and the usual ones of the Go runtime and the process
 (` + "`go_*`, `process_*`" + `). ` + "`make generate`" + ` builds this page from the descriptions in the code.
-[Monitoring](monitoring.md) has a dashboard and alerts for them.
+[Monitoring](../operate/monitoring.md) has a dashboard and alerts for them.
 
 | metric | labels | meaning |
 |---|---|---|

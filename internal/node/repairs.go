@@ -21,7 +21,7 @@ func (n *Node) logRepairs(img *metadata.Image, d *metadata.Delta) {
 		if slices.Contains(d.Old.Repairs(), r) {
 			continue
 		}
-		log := n.log.With(zap.String("topic", r.Topic), zap.String("see", "docs/upgrading.md"))
+		log := n.log.With(zap.String("topic", r.Topic), zap.String("see", "docs/operate/upgrading.md"))
 		switch r.Kind {
 		case metadata.RenamedTopic:
 			if t := img.TopicByID(r.ID); t != nil {

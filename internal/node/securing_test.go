@@ -20,7 +20,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// securingStage is one of the configurations in docs/security.md, "Securing a running cluster". Of each list, nodes dial the first.
+// securingStage is one of the configurations in docs/deploy/security.md, "Securing a running cluster". Of each list, nodes dial the first.
 type securingStage struct {
 	brokers, controllers []string
 	authorizer           bool

@@ -28,7 +28,7 @@ func (n *Node) strayProblems() (problems []model.Problem) {
 		if needed := n.leaderless(s.Partitions); len(needed) > 0 {
 			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
 				"%s of broker %d has stray directories of partitions that have no leader (%d, such as %s); keep them, because they may "+
-					"hold the only copy of the records: 'Records in a stray directory' in docs/recovery.md shows how to put them back",
+					"hold the only copy of the records: 'Records in a stray directory' in docs/operate/recovery.md shows how to put them back",
 				d.Path(), n.o.Config.Node.ID, len(needed), needed[0])})
 		} else if s.Count > 0 {
 			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(

@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 
-// metrics are the collectors of the server. docs/metrics.md is made from the descriptions.
+// metrics are the collectors of the server. docs/reference/metrics.md is made from the descriptions.
 type metrics struct {
 	received, transmitted prometheus.Counter
 	connections           *prometheus.GaugeVec

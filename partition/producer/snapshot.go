@@ -20,7 +20,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// AppendSnapshot appends the state in the format of Kafka's .snapshot files, version 1 (docs/formats/producer-snapshot.md),
+// AppendSnapshot appends the state in the format of Kafka's .snapshot files, version 1 (docs/internals/formats/producer-snapshot.md),
 // producers by ascending id. Of each producer it keeps the last batch only.
 func (s *State) AppendSnapshot(dst []byte) []byte {
 	start := len(dst)

@@ -1,7 +1,7 @@
 // Package private holds the messages that only kbroker understands. They use Kafka's frames, headers and flexible encoding,
 // with keys far above Kafka's. ApiVersions does not list them. A message between nodes needs CLUSTER_ACTION on the cluster.
 //
-// Nodes use Kafka's own messages wherever one fits. docs/formats/private-messages.md describes the rest, and golden files pin
+// Nodes use Kafka's own messages wherever one fits. docs/internals/formats/private-messages.md describes the rest, and golden files pin
 // their bytes, because nodes of different versions talk to each other during a rolling upgrade. A new field needs a new
 // version of its message, or a tag, which older nodes skip.
 //

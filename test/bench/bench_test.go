@@ -92,7 +92,7 @@ func TestTables(t *testing.T) {
 
 // A run of some cases leaves the sections of the others alone.
 func TestRowsGoToTheirOwnSections(t *testing.T) {
-	page, err := os.ReadFile("../../docs/performance.md")
+	page, err := os.ReadFile("../../docs/reference/performance.md")
 	require.NoError(t, err)
 	sweep := rows{{id: sweepID, what: "a", kbroker: 1, yardstick: 4}, {id: sweepID, what: "b", kbroker: 1, yardstick: 2}}
 	sections := append(sweep, worstOfSweep(sweep)...).sections(apacheKafka, "bench")

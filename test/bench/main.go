@@ -10,7 +10,7 @@
 //	make bench-cost OLD=./old-kbroker                        what produce and fetch cost beside another build
 //	go run ./test/bench -beside ./old-kbroker -run mixed     any other case beside it
 //	-cells 'groups|linger'                                   only these cells of the mixed load
-//	-page docs/performance.md                                puts the tables there
+//	-page docs/reference/performance.md                                puts the tables there
 //
 // It starts the processes that it measures, on ports of the kernel's choice and in a temporary directory, and ends them.
 //

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// section is a part of docs/performance.md that a run writes. It ends with a table.
+// section is a part of docs/reference/performance.md that a run writes. It ends with a table.
 type section struct{ heading, introduction string }
 
 var (

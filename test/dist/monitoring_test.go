@@ -46,7 +46,7 @@ func alertNames(t *testing.T) []string {
 }
 
 func TestAlertsAndDashboardNameExistingMetrics(t *testing.T) {
-	page := read(t, repository+"/docs/metrics.md")
+	page := read(t, repository+"/docs/reference/metrics.md")
 	for _, m := range regexp.MustCompile(`(kbroker_\w+?)(_bucket|_count)?\b`).FindAllStringSubmatch(read(t, alertsFile)+read(t, dashboardFile), -1) {
 		assert.True(t, strings.Contains(page, "`"+m[1]+"`"), m[1])
 	}

@@ -5,7 +5,7 @@
 //
 //	site := manual.NewSite(t)
 //	nodes := site.Cluster("kafka", 3)        // the README's cluster, running
-//	page := manual.Open(t, "recovery.md")
+//	page := manual.Open(t, "operate/recovery.md")
 //	page.Run("Back up", nodes...)
 //
 // The machines are directories and ports of this one, so a few words stand for others:

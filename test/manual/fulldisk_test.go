@@ -19,7 +19,7 @@ var volumeType = flag.String("manual.volumes", "", "fill small volumes of this t
 func TestWhenADiskIsFull(t *testing.T) {
 	const heading = "When a disk is full"
 	nodes := NewSite(t).Machines("kafka", 3)
-	first, page := nodes[0], OpenPart(t, "operations.md")
+	first, page := nodes[0], OpenPart(t, "operate/operations.md")
 	for _, m := range nodes {
 		m.mountSmallVolume(t)
 	}

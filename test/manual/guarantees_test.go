@@ -10,7 +10,7 @@ func TestGuaranteesPage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts real processes")
 	}
-	page, kafka := Open(t, "guarantees.md"), NewSite(t).Cluster("kafka", 3)
+	page, kafka := Open(t, "understand/guarantees.md"), NewSite(t).Cluster("kafka", 3)
 	first := kafka[0]
 	page.Run("Surviving a power failure everywhere", first)
 	first.Run("seq 100 | kbroker produce payments --bootstrap HOST:9092")

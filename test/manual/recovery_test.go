@@ -22,7 +22,7 @@ func TestRecoveryPage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts real processes")
 	}
-	page, site := Open(t, "recovery.md"), NewSite(t)
+	page, site := Open(t, "operate/recovery.md"), NewSite(t)
 	kafka := site.Cluster("kafka", 3)
 	first := kafka[0]
 	first.Run("kbroker topic create orders --partitions 3 --bootstrap HOST:9092")

@@ -66,7 +66,7 @@ func (d *drill) compactedGap() {
 }
 
 // epochForFollower raises the epoch of a batch to a later one that has records. It keeps within the limits that
-// docs/guarantees.md names: the epoch of the next batch could not be told from an earlier election, and an epoch without records
+// docs/understand/guarantees.md names: the epoch of the next batch could not be told from an earlier election, and an epoch without records
 // would make the follower report a loss.
 func (d *drill) epochForFollower() {
 	d.missSegments(leaderSuffices)

@@ -16,7 +16,7 @@ import (
 	"github.com/kbroker/kbroker/test/load"
 )
 
-// A cluster under load goes through every step of docs/from-kafka.md. With -short, only one broker goes back in place.
+// A cluster under load goes through every step of docs/migrate/takeover.md. With -short, only one broker goes back in place.
 func TestWholeMove(t *testing.T) {
 	for _, l := range []layout{
 		{version: "4.4.0", brokers: 3, dynamic: true},

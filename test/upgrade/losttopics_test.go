@@ -89,7 +89,7 @@ func (c *cluster) family() map[string][]string {
 
 // requireHealthy checks that the family takes writes and stays as it is through a snapshot and a restart.
 func (c *cluster) requireHealthy() {
-	require.Contains(c.t, c.Nodes()[0].Output(), "docs/upgrading.md")
+	require.Contains(c.t, c.Nodes()[0].Output(), "docs/operate/upgrading.md")
 	for name := range c.family() {
 		c.write(name, 0, "later")
 	}

@@ -221,9 +221,12 @@ func TestReleasedKeysAndMetricsAreStillDeclared(t *testing.T) { forEachRelease(t
 
 func testDeclarations(t *testing.T, old *release) {
 	key, metric := regexp.MustCompile(`(?m)^[^\t]+\t[A-Z]+\t`), regexp.MustCompile("(?m)^\\| `kbroker_\\w+` \\|[^|]*\\|")
-	for file, row := range map[string]*regexp.Regexp{"config/keys/broker.tsv": key, "config/keys/topic.tsv": key, "config/keys/group.tsv": key, "docs/metrics.md": metric} {
+	for file, row := range map[string]*regexp.Regexp{"config/keys/broker.tsv": key, "config/keys/topic.tsv": key, "config/keys/group.tsv": key, "docs/reference/metrics.md": metric} {
 		rows := func(root string) []string {
 			text, err := os.ReadFile(filepath.Join(root, file))
+			if os.IsNotExist(err) { // the releases kept the page directly in docs
+				text, err = os.ReadFile(filepath.Join(root, "docs", filepath.Base(file)))
+			}
 			require.NoError(t, err)
 			return row.FindAllString(string(text), -1)
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// docs/metrics.md is generated from these descriptions.
+// docs/reference/metrics.md is generated from these descriptions.
 var (
 	descPasses        = prometheus.NewDesc("kbroker_compaction_passes_total", "Passes of the log cleaner.", nil, nil)
 	descFreed         = prometheus.NewDesc("kbroker_compaction_freed_bytes_total", "Bytes that compaction has freed.", nil, nil)

@@ -12,7 +12,7 @@
 // heartbeats nor commits. Changes that it has not seen yet are merged into one delta. A third goroutine exists while a snapshot
 // is written.
 //
-// Files of the folder (drawn in docs/formats/metadata-log.md):
+// Files of the folder (drawn in docs/internals/formats/metadata-log.md):
 //
 //	%020d.raftlog            segments of the log, numbered from 1 in order of creation
 //	%020d-%010d.snapshot     the image after the entry of that index and term

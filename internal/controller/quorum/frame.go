@@ -19,7 +19,7 @@ var ErrCorrupt = errors.New("metadata log is corrupt")
 // ErrVersion is in the chain of Open's error when a file was written by a newer version of kbroker.
 var ErrVersion = errors.New("metadata log has a version that this kbroker does not know")
 
-// Layout of a frame; docs/formats/metadata-log.md draws it.
+// Layout of a frame; docs/internals/formats/metadata-log.md draws it.
 const (
 	frameMagic      = 0x4b42524c // "KBRL"
 	frameHeaderSize = 20

@@ -1,5 +1,5 @@
 // Package group is the group coordinator. Its state lives in the partitions of __consumer_offsets, in Kafka's record
-// schema (docs/formats/group-records.md). internal/coordinator runs it: an operation returns records and an answer, the answer
+// schema (docs/internals/formats/group-records.md). internal/coordinator runs it: an operation returns records and an answer, the answer
 // leaves once the records are committed, and a new leader rebuilds the state by replaying them.
 //
 // The handlers in internal/server/api authorize requests and translate the topic ids in offset requests.

@@ -1,5 +1,5 @@
 // Package share is the share coordinator, which Kafka also calls the persister. It keeps the state of share partitions in
-// __share_group_state, in Kafka's record schema (docs/formats/share-records.md), and runs on internal/coordinator. Client finds the
+// __share_group_state, in Kafka's record schema (docs/internals/formats/share-records.md), and runs on internal/coordinator. Client finds the
 // coordinator of a key on this broker or another.
 //
 // The topic is not compacted. A key's state is its newest snapshot and the updates behind it. The coordinator deletes the

@@ -1,5 +1,5 @@
 // Package monitoring computes the metrics that no single component owns: the state of the cluster, and consumer lag.
-// docs/metrics.md is generated from their descriptions.
+// docs/reference/metrics.md is generated from their descriptions.
 //
 // Invariants:
 //

@@ -1,6 +1,6 @@
 // Package quota measures what clients use and computes how long they must wait, with Kafka's arithmetic. The limits come from the
 // cluster image. The package does not delay clients itself: request handlers put the throttle time into the response, and the server mutes the
-// connection (KIP-219). docs/quotas.md describes the behaviour for users.
+// connection (KIP-219). docs/reference/quotas.md describes the behaviour for users.
 //
 //	entity.go       entities in Kafka's requests
 //	client.go       precedence, and the rule of each quota

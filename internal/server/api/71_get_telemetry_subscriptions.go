@@ -14,7 +14,7 @@ func getTelemetrySubscriptionsAPI() API {
 	return API{
 		Key: 71,
 		Deviations: []string{
-			"It is advertised while the cluster has a [subscription](monitoring.md#metrics-of-clients), and needs no plug-in.",
+			"It is advertised while the cluster has a [subscription](../operate/monitoring.md#metrics-of-clients), and needs no plug-in.",
 			"Clients are asked for cumulative sums, not for deltas. They may ask at any time.",
 		},
 		serve: answer((*Service).getTelemetrySubscriptions),

@@ -142,9 +142,9 @@ type API struct {
 	LongPoll bool
 	// EntryBytes is the memory that serving one element of a request's arrays takes, if that differs from defaultEntryBytes.
 	EntryBytes int
-	// Since lists what each version added, for docs/apis.md.
+	// Since lists what each version added, for docs/reference/apis.md.
 	Since []string
-	// Deviations lists the differences from Apache Kafka, for docs/apis.md.
+	// Deviations lists the differences from Apache Kafka, for docs/reference/apis.md.
 	Deviations []string
 
 	serve serveFunc

@@ -1,5 +1,5 @@
 // Package api serves Kafka's requests, with one file per API key, named NN_name.go. Each file registers the versions that
-// it serves. ApiVersions and docs/apis.md are generated from these registrations. An unregistered key closes the connection.
+// it serves. ApiVersions and docs/reference/apis.md are generated from these registrations. An unregistered key closes the connection.
 //
 // The package works on decoded messages: internal/server reads the frames and sends the responses in order. Decisions about
 // partitions, groups and the cluster are made behind the interfaces of backend.go.
@@ -27,4 +27,4 @@
 //	A9  No string of a response is longer than protocol.MaxStringBytes.
 package api
 
-//go:generate go run github.com/kbroker/kbroker/internal/release/gen/apis -o ../../../docs/apis.md
+//go:generate go run github.com/kbroker/kbroker/internal/release/gen/apis -o ../../../docs/reference/apis.md

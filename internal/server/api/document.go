@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// WriteDocument generates docs/apis.md from the registrations.
+// WriteDocument generates docs/reference/apis.md from the registrations.
 func WriteDocument(to io.Writer) error {
 	var w strings.Builder
 	w.WriteString(`# Kafka APIs that kbroker serves

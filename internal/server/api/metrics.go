@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The metrics of this package; docs/metrics.md is made from the descriptions.
+// The metrics of this package; docs/reference/metrics.md is made from the descriptions.
 var (
 	descSessions = prometheus.NewDesc("kbroker_fetch_sessions",
 		"Fetch sessions in memory, and their limit (max.incremental.fetch.session.cache.slots).", []string{"what"}, nil)

@@ -73,7 +73,7 @@ func TestVersionsThatLibrdkafkaLooksFor(t *testing.T) {
 }
 
 func TestDocumentIsUpToDate(t *testing.T) {
-	const path = "../../../docs/apis.md"
+	const path = "../../../docs/reference/apis.md"
 	got, err := os.ReadFile(path)
 	require.NoError(t, err)
 	var want bytes.Buffer

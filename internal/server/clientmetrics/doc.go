@@ -1,5 +1,5 @@
 // Package clientmetrics receives the metrics that clients push (KIP-714) and shows them to Prometheus. The subscriptions in
-// the cluster image decide which clients send what. docs/monitoring.md describes the behavior for users.
+// the cluster image decide which clients send what. docs/operate/monitoring.md describes the behavior for users.
 //
 //	subscriptions.go  which metrics a client is asked for
 //	otlp.go           pure: the data points of a payload in OpenTelemetry's format

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// The metrics of this package; docs/metrics.md is made from the descriptions.
+// The metrics of this package; docs/reference/metrics.md is made from the descriptions.
 var (
 	descClient = prometheus.NewDesc("kbroker_client_telemetry_info",
 		"1 for each client whose pushed metrics this broker shows.",

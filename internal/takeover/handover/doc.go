@@ -5,7 +5,7 @@
 //	Kafka's <--> Waiting --majority present, approved--> Sealed --majority accepted one seed--> Serving
 //
 // machine.go decides, store.go keeps the files, and peers.go reads the status of the other controllers. No controller writes to
-// another. docs/takeover-design.md has the reasons.
+// another. docs/internals/takeover.md has the reasons.
 //
 // Invariants (tests cite them):
 //

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// ballotFile holds Promised, Accepted and the accepted seed. docs/formats/kraft.md describes it.
+	// ballotFile holds Promised, Accepted and the accepted seed. docs/internals/formats/kraft.md describes it.
 	ballotFile    = "kbroker-handover"
 	ballotVersion = 0
 	ballotHead    = 1 + 8 + 8

@@ -3,7 +3,7 @@
 //	snapshot, log --DecodeBatch--> []Record --State.Apply--> Image --Adopt--> the first image of kbroker's quorum
 //	snapshot      <--Snapshot----- []Record <-FromMetadata-- Image
 //
-// The package has no clock, goroutine or network. docs/formats/kraft.md describes the files and the translation.
+// The package has no clock, goroutine or network. docs/internals/formats/kraft.md describes the files and the translation.
 //
 // Invariants (tests cite them):
 //

@@ -1,7 +1,7 @@
 // Command matrix runs third-party clients against kbroker and reports which of their cases pass. It can also run them against
 // Apache Kafka, to check the cases themselves. With -secure, clients connect with TLS and SCRAM to a cluster with ACLs.
 //
-//	clients.yaml --> runner --> cases --> verdict --> docs/compatibility.md
+//	clients.yaml --> runner --> cases --> verdict --> docs/reference/compatibility.md
 //	                   |
 //	                   fresh cluster (test/compat/kafka)
 //

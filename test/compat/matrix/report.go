@@ -20,7 +20,7 @@ import (
 // The files that a run updates, relative to the module: the results, and the page generated from them and clients.yaml.
 const (
 	resultsPath = "test/compat/matrix/results.yaml"
-	pagePath    = "docs/compatibility.md"
+	pagePath    = "docs/reference/compatibility.md"
 )
 
 // tally is the result of a client's last run against one broker.
@@ -34,7 +34,7 @@ type tally struct {
 // results holds tallies by client and broker. It has no dates or durations, so an identical run leaves the file unchanged.
 type results map[string]map[string]tally
 
-const resultsHead = "# What the last run of each client saw, by broker. Runs of the matrix write this file; docs/compatibility.md is made of it.\n\n"
+const resultsHead = "# What the last run of each client saw, by broker. Runs of the matrix write this file; docs/reference/compatibility.md is made of it.\n\n"
 
 func loadResults(b []byte) (results, error) {
 	r := results{}
@@ -127,7 +127,7 @@ cluster. ` + "`make compat`" + ` runs them and writes this page: every figure is
 
 `
 
-// page is docs/compatibility.md.
+// page is docs/reference/compatibility.md.
 func page(clients []client, r results) []byte {
 	var b bytes.Buffer
 	b.WriteString(pageHead)

@@ -13,7 +13,7 @@ import (
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/compatibility.md instead of comparing it")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/compatibility.md instead of comparing it")
 
 // TestCompatibilityPage checks that the page matches clients.yaml and results.yaml.
 func TestCompatibilityPage(t *testing.T) {

@@ -1,4 +1,4 @@
-# What the last run of each client saw, by broker. Runs of the matrix write this file; docs/compatibility.md is made of it.
+# What the last run of each client saw, by broker. Runs of the matrix write this file; docs/reference/compatibility.md is made of it.
 
 aiokafka:
   Apache Kafka 4.4.0:

@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
 
-// Record types that this package applies itself. docs/formats/group-records.md has all layouts.
+// Record types that this package applies itself. docs/internals/formats/group-records.md has all layouts.
 const (
 	groupRecord = 3
 	// partitionMetadataRecord was written up to Kafka 4.0. Its value is ignored.

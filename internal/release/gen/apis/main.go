@@ -1,4 +1,4 @@
-// Command apis writes docs/apis.md from the registrations of the request handlers. It is run by go generate.
+// Command apis writes docs/reference/apis.md from the registrations of the request handlers. It is run by go generate.
 package main
 
 import (
@@ -10,7 +10,7 @@ import (
 )
 
 func main() {
-	out := flag.String("o", "docs/apis.md", "file to write")
+	out := flag.String("o", "docs/reference/apis.md", "file to write")
 	flag.Parse()
 	if err := write(*out); err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -1,0 +1,103 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/security/quota"
+)
+
+// QuotaEntity maps entity types to names. A nil name is the default of its type.
+type QuotaEntity map[string]*string
+
+// String returns the entity as the flags of the command line that select it, without their dashes.
+func (e QuotaEntity) String() string {
+	var parts []string
+	for _, c := range e.components() {
+		if c.Name == nil {
+			parts = append(parts, "default-"+c.Type)
+		} else {
+			parts = append(parts, c.Type+"="+*c.Name)
+		}
+	}
+	return strings.Join(parts, " ")
+}
+
+// components puts the user first. It keeps unknown types, so that the broker refuses them and no wider entity is changed.
+func (e QuotaEntity) components() kadm.ClientQuotaEntity {
+	types := sortedKeys(e)
+	slices.SortStableFunc(types, func(a, b string) int {
+		return slices.Index(quota.Types(), a) - slices.Index(quota.Types(), b)
+	})
+	var out kadm.ClientQuotaEntity
+	for _, t := range types {
+		out = append(out, kadm.ClientQuotaEntityComponent{Type: t, Name: e[t]})
+	}
+	return out
+}
+
+// Keys returns the quota keys that fit the entity.
+func (e QuotaEntity) Keys() []string {
+	_, ip := e[quota.TypeIP]
+	var keys []string
+	for key := range metadata.QuotaKeys {
+		if (key == metadata.ConnectionCreationRate) == ip {
+			keys = append(keys, key.String())
+		}
+	}
+	return keys
+}
+
+// EntityQuotas is an entity with its limits.
+type EntityQuotas struct {
+	Entity QuotaEntity        `json:"entity"`
+	Quotas map[string]float64 `json:"quotas"`
+}
+
+// Quotas returns the entities that contain filter, sorted. With strict it returns only the entity that equals filter.
+func (c *Client) Quotas(ctx context.Context, filter QuotaEntity, strict bool) ([]EntityQuotas, error) {
+	var components []kadm.DescribeClientQuotaComponent
+	for _, part := range filter.components() {
+		match := kmsg.QuotasMatchTypeExact
+		if part.Name == nil {
+			match = kmsg.QuotasMatchTypeDefault
+		}
+		components = append(components, kadm.DescribeClientQuotaComponent{Type: part.Type, MatchName: part.Name, MatchType: match})
+	}
+	described, err := c.Kadm.DescribeClientQuotas(ctx, strict, components)
+	list := []EntityQuotas{}
+	for _, d := range described {
+		q := EntityQuotas{QuotaEntity{}, map[string]float64{}}
+		for _, part := range d.Entity {
+			q.Entity[part.Type] = part.Name
+		}
+		for _, v := range d.Values {
+			q.Quotas[v.Key] = v.Value
+		}
+		list = append(list, q)
+	}
+	slices.SortFunc(list, func(a, b EntityQuotas) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
+	return list, err
+}
+
+// AlterQuotas sets some quotas of an entity and removes others, in one step. The rest stay.
+func (c *Client) AlterQuotas(ctx context.Context, entity QuotaEntity, set map[string]float64, remove []string) error {
+	entry := kadm.AlterClientQuotaEntry{Entity: entity.components()}
+	for _, key := range sortedKeys(set) {
+		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Value: set[key]})
+	}
+	for _, key := range remove {
+		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
+	}
+	results, err := c.Kadm.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
+	for _, r := range results {
+		err = cmp.Or(err, Refused("quotas of "+entity.String(), r.Err, r.ErrMessage))
+	}
+	return err
+}

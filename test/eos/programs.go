@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/test/compat/clients"
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/lint"
 )
 
 // Times of the clients. transactionTimeout is the longest that a killed client can hold readers up.
@@ -85,7 +86,8 @@ func prepareJava(class string, install func(ctx context.Context, version string)
 			return nil, err
 		}
 		classpath := dir + string(os.PathListSeparator) + filepath.Join(libs, "*")
-		if out, err := kafka.Command(ctx, "javac", "-d", dir, "-cp", classpath, file).CombinedOutput(); err != nil {
+		javac := append(lint.JavacFlags(file), "-d", dir, "-cp", classpath, file)
+		if out, err := kafka.Command(ctx, "javac", javac...).CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("compile %s: %w\n%s", file, err, out)
 		}
 		return func(args []string) *exec.Cmd {

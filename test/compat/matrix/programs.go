@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/test/compat/clients"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/compat/librdkafka"
+	"github.com/kbroker/kbroker/test/lint"
 )
 
 // runPython runs ../clients/python. Setting: client, the name of the adapter module.
@@ -144,7 +145,8 @@ func compiledJava(ctx context.Context, j *job, class string) (*exec.Cmd, string,
 		return nil, "", err
 	}
 	classpath := src + string(os.PathListSeparator) + filepath.Join(libs, "*")
-	err = kafka.Run(kafka.Command(ctx, "javac", "-nowarn", "-cp", classpath, filepath.Join(src, class+".java")), j.log)
+	file := filepath.Join(src, class+".java")
+	err = kafka.Run(kafka.Command(ctx, "javac", append(lint.JavacFlags(file), "-cp", classpath, file)...), j.log)
 	return kafka.Java(ctx, classpath, class), src, err
 }
 

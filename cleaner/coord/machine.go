@@ -50,6 +50,10 @@ type Report struct {
 	Limits
 	// BrokerEpoch identifies the reporting process. A later process may know lower limits. The owner sets it.
 	BrokerEpoch int64
+	// Life is the former name of BrokerEpoch, and only Machine.Heard reads it.
+	//
+	// Deprecated: Use BrokerEpoch.
+	Life int64
 }
 
 // FollowerProgress is the leader's view of one follower.
@@ -58,6 +62,10 @@ type FollowerProgress struct {
 	Replica  int32
 	Reported bool
 	Progress
+	// Heard equals Reported.
+	//
+	// Deprecated: Use Reported.
+	Heard bool
 }
 
 // rule is a rule that a test can switch off.
@@ -96,6 +104,10 @@ type follower struct {
 	reported    Progress
 	knows       Limits
 	brokerEpoch int64
+}
+
+func (f *follower) view() FollowerProgress {
+	return FollowerProgress{Replica: f.ID, Reported: f.heard, Progress: f.reported, Heard: f.heard}
 }
 
 // New returns a machine that begins with what was known when the log was closed, or with nothing.
@@ -272,7 +284,7 @@ func (m *Machine) advance() bool {
 func (m *Machine) Followers() []FollowerProgress {
 	out := make([]FollowerProgress, len(m.followers))
 	for i, f := range m.followers {
-		out[i] = FollowerProgress{f.ID, f.heard, f.reported}
+		out[i] = f.view()
 	}
 	return out
 }
@@ -285,7 +297,7 @@ func (m *Machine) BlockedBy() (FollowerProgress, bool) {
 	for i := range m.followers {
 		f := &m.followers[i]
 		if !found || f.reported.CleanUpTo+f.reported.TxnFreeUpTo < out.CleanUpTo+out.TxnFreeUpTo || !f.heard && out.Reported {
-			out, found = FollowerProgress{f.ID, f.heard, f.reported}, true
+			out, found = f.view(), true
 		}
 	}
 	if !found || out.Reported && out.CleanUpTo >= m.own.CleanUpTo && out.TxnFreeUpTo >= m.own.TxnFreeUpTo {

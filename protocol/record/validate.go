@@ -62,8 +62,9 @@ type ValidateOptions struct {
 
 // Validated is a batch that may be appended.
 type Validated struct {
-	// Batch is the given bytes, or new memory if the codec was changed.
 	Batch Batch
+	// Converted is set if the codec was changed. Batch is then new memory, and otherwise the given bytes.
+	Converted bool
 	// LogAppendTime is the stamp in ms, -1 when the records keep their own times.
 	LogAppendTime int64
 }
@@ -91,6 +92,7 @@ func Validate(recs []byte, o ValidateOptions) (Validated, error) {
 		if int64(len(out.Batch)) > int64(o.MaxMessageBytes) {
 			return Validated{}, tooLarge(out.Batch, &o)
 		}
+		out.Converted = true
 	}
 	if o.LogAppendTime {
 		out.LogAppendTime = o.Now.UnixMilli()

@@ -5,10 +5,12 @@ package upgrade
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
@@ -19,27 +21,75 @@ const (
 	apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5"
 )
 
-// A Go program that was written against the last release still compiles.
-func TestExportedGoNamesStillWork(t *testing.T) {
-	run := func(dir string, args ...string) string {
-		cmd := kafka.Command(t.Context(), "go", append([]string{"run", apidiff, "-m"}, args...)...)
-		var errs strings.Builder
-		// The release was built with -trimpath, so its packages are in the build cache.
-		cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOFLAGS=-trimpath"), &errs
-		out, err := cmd.Output()
-		require.NoError(t, err, errs.String())
-		return string(out)
-	}
-	released := filepath.Join(t.TempDir(), "api")
-	run(filepath.Dir(second.binary), "-w", released, module)
-	changes := slices.DeleteFunc(slices.Collect(strings.Lines(run("../..", "-incompatible", released, module))), isNoBreak)
-	require.Empty(t, changes)
+// goRun runs a Go program in a directory and returns its output.
+func goRun(t *testing.T, dir string, args ...string) string {
+	cmd := kafka.Command(t.Context(), "go", append([]string{"run"}, args...)...)
+	var errs strings.Builder
+	// The releases were built with -trimpath, so their packages are in the build cache.
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOFLAGS=-trimpath"), &errs
+	out, err := cmd.Output()
+	require.NoError(t, err, errs.String())
+	return string(out)
 }
+
+// A Go program that was written against a release still compiles.
+func TestExportedGoNamesStillWork(t *testing.T) {
+	export := func(dir string) string {
+		file := filepath.Join(t.TempDir(), "api")
+		goRun(t, dir, apidiff, "-m", "-w", file, module)
+		return file
+	}
+	today := export("../..")
+	forEachRelease(t, func(t *testing.T, r *release) {
+		report := goRun(t, ".", apidiff, "-m", "-incompatible", export(filepath.Dir(r.binary)), today)
+		changes := slices.DeleteFunc(slices.Collect(strings.Lines(report)), isNoBreak)
+		if r == first {
+			changes = withoutKnownChanges(t, changes)
+		}
+		require.Empty(t, changes)
+	})
+}
+
+// withoutKnownChanges drops the changes that 10da8db made to the names of 38909b0 and that cannot be undone.
+func withoutKnownChanges(t *testing.T, changes []string) []string {
+	list, err := os.ReadFile("testdata/first-release-changes.txt")
+	require.NoError(t, err)
+	for name := range strings.Lines(string(list)) {
+		name = strings.TrimSpace(name)
+		if name == "" || name[0] == '#' {
+			continue
+		}
+		prefix, isPattern := strings.CutSuffix("- ./"+name, "*")
+		if !isPattern {
+			prefix += ":"
+		}
+		before := len(changes)
+		changes = slices.DeleteFunc(changes, func(line string) bool { return strings.HasPrefix(line, prefix) })
+		assert.Less(t, len(changes), before, "%s has not changed: remove it from the list", name)
+	}
+	return changes
+}
+
+var (
+	changedType     = regexp.MustCompile(`: changed from (.*) to (.*)\n?$`)
+	internalPackage = regexp.MustCompile(regexp.QuoteMeta(module) + `/internal/[\w/]+\.`)
+)
 
 // isNoBreak reports whether a line of apidiff concerns nothing that another module can rely on.
 func isNoBreak(line string) bool {
 	if strings.HasPrefix(line, "- ./test/") {
 		return !strings.HasPrefix(line, "- ./test/kbrokertest") // the other packages are this project's own test harness
 	}
+	// No other module can import a package under internal/, so a type may move between those.
+	if m := changedType.FindStringSubmatch(internalPackage.ReplaceAllString(line, "internal.")); m != nil && m[1] == m[2] {
+		return true
+	}
 	return strings.HasPrefix(line, "- ./protocol/private.KeysEnd: value changed") // it rises with each new message by definition
+}
+
+// The names that were restored also behave as they did.
+func TestProgramOfTheFirstReleasePrintsTheSame(t *testing.T) {
+	program, err := filepath.Abs("testdata/program/main.go")
+	require.NoError(t, err)
+	require.Equal(t, goRun(t, filepath.Dir(first.binary), program), goRun(t, ".", program))
 }

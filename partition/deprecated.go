@@ -1,0 +1,12 @@
+package partition
+
+import (
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+// This file keeps the names of earlier releases, so that programs written against them still compile.
+
+// Marker is the argument of [Partition.AppendMarker].
+//
+// Deprecated: Only a broker of this module can open a Partition.
+type Marker = model.Marker

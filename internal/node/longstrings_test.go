@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/server/api"
 	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/test/requestgen"
 )
 
 // longestString returns the length of the longest string in v.
@@ -60,8 +61,8 @@ func TestLongestStringInEveryFieldOfEveryAPI(t *testing.T) {
 		sent := 0
 		for _, a := range api.NewTable(api.AtBrokers).Public() {
 			for version := a.Lowest(); version <= a.Max; version++ {
-				for _, f := range fieldsOf(a.Key, reflect.String) {
-					sent += w.sendLongStrings(plausibleRequest(a.Key, version), f)
+				for _, f := range requestgen.Fields(a.Key, reflect.String) {
+					sent += w.sendLongStrings(requestgen.Plausible(a.Key, version), f)
 				}
 			}
 		}
@@ -79,16 +80,16 @@ func TestLongestStringInEveryFieldOfEveryAPI(t *testing.T) {
 }
 
 // sendLongStrings tries the longest string and one byte more in a field, and returns the number of requests.
-func (w *world) sendLongStrings(req kmsg.Request, f field) int {
-	what := fmt.Sprint(f.path, " v", req.GetVersion())
-	f.in(req).SetString(strings.Repeat("x", protocol.MaxStringBytes))
+func (w *world) sendLongStrings(req kmsg.Request, f requestgen.Field) int {
+	what := fmt.Sprint(f.Path, " v", req.GetVersion())
+	f.In(req).SetString(strings.Repeat("x", protocol.MaxStringBytes))
 	if len(req.AppendTo(nil)) < protocol.MaxStringBytes {
 		return 0 // the version lacks the field
 	}
 	resp := w.ask(req)
 	require.NotNil(w, resp, what)
 	require.LessOrEqual(w, longestString(reflect.ValueOf(resp)), protocol.MaxStringBytes, what)
-	f.in(req).SetString(strings.Repeat("x", protocol.MaxStringBytes+1))
+	f.In(req).SetString(strings.Repeat("x", protocol.MaxStringBytes+1))
 	if resp = w.ask(req); req.IsFlexible() { // other versions encode a negative length, which can mean null
 		require.Nil(w, resp, what)
 	}

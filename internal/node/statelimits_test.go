@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/requestgen"
 )
 
 // untilRefused repeats an attempt, and returns how many succeeded and the error code of the first that did not.
@@ -42,12 +43,12 @@ func TestGroupStateIsLimited(t *testing.T) {
 	for name, create := range map[string]func(w *world, i int) int16{
 		"offsets": func(w *world, i int) int16 { return w.commitCode(fmt.Sprint("g", i), 0) },
 		"members of a classic group": func(w *world, i int) int16 {
-			join := plausibleRequest(int16(kmsg.JoinGroup), 3).(*kmsg.JoinGroupRequest)
+			join := requestgen.Plausible(int16(kmsg.JoinGroup), 3).(*kmsg.JoinGroupRequest)
 			join.Group, join.Protocols[0].Metadata = fmt.Sprint("g", i), make([]byte, 5000)
 			return w.ask(join).(*kmsg.JoinGroupResponse).ErrorCode
 		},
 		"members of one consumer group": func(w *world, i int) int16 {
-			join := plausibleRequest(int16(kmsg.ConsumerGroupHeartbeat), 1).(*kmsg.ConsumerGroupHeartbeatRequest)
+			join := requestgen.Plausible(int16(kmsg.ConsumerGroupHeartbeat), 1).(*kmsg.ConsumerGroupHeartbeatRequest)
 			join.Group, join.MemberID, join.RackID = "g0", fmt.Sprint(i), new(strings.Repeat("r", 1000))
 			return w.ask(join).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
 		},
@@ -86,7 +87,7 @@ func TestTransactionalIDsAreLimited(t *testing.T) {
 			"transaction.remove.expired.transaction.cleanup.interval.ms=60000")
 		defer w.stop()
 		initID := func(i int) int16 {
-			req := plausibleRequest(int16(kmsg.InitProducerID), 4).(*kmsg.InitProducerIDRequest)
+			req := requestgen.Plausible(int16(kmsg.InitProducerID), 4).(*kmsg.InitProducerIDRequest)
 			req.TransactionalID = new(fmt.Sprint("id", i))
 			return w.ask(req).(*kmsg.InitProducerIDResponse).ErrorCode
 		}
@@ -128,7 +129,7 @@ func TestPartitionsOfFetchSessionsAreLimited(t *testing.T) {
 		w := startWithState(t, 1, "max.incremental.fetch.session.cache.partitions=10")
 		defer w.stop()
 		fetch := func(session, epoch int32, topic string, partitions int32) *kmsg.FetchResponse {
-			req := plausibleRequest(int16(kmsg.Fetch), 12).(*kmsg.FetchRequest)
+			req := requestgen.Plausible(int16(kmsg.Fetch), 12).(*kmsg.FetchRequest)
 			req.SessionID, req.SessionEpoch, req.Topics = session, epoch, []kmsg.FetchRequestTopic{{Topic: topic}}
 			for p := range partitions {
 				req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.FetchRequestTopicPartition{Partition: p})

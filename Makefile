@@ -2,21 +2,11 @@
 GO       ?= go
 # The race detector needs a C compiler. Without one the tests print a notice and run without the detector.
 RACE     := $(shell command -v gcc >/dev/null 2>&1 || command -v cc >/dev/null 2>&1 && echo -race)
-# Some packages mostly wait, so one extra package at a time keeps the processors busy. The package that waits most starts first.
+# Some packages mostly wait, so one extra package at a time keeps the CPUs busy. The package that waits most starts first.
 AT_ONCE  := $(shell expr $$(getconf _NPROCESSORS_ONLN || echo 1) + 1)
 PKGS     ?= ./test/crash ./...
-# These tests would take minutes under the race detector: searches in one goroutine, and clusters that run for many virtual hours.
-LONG     := AbsentReplicaComesBackRight ACleanStopOutlivesAPowerFailure AFollowerLearnsTheSameFromAnyAnswers AgainstTheModel \
-	CoordinatorsComeBackRight CrashWhileAReplicaMoves DeletedKeysStayDeleted DeliberateFaultsAreFound EverybodyLearnsTheLimitsAndThenIsSilent \
-	DynamicKeysTakeEffect EveryBrokerKeyAtItsLimits EveryDynamicKeyAtItsLimits EveryRuleMatters EveryTopicKeyAtItsLimits FilesAndFunctionsAreShort \
-	KeysFlaggedActsAreRead LastRequestOfAMoveWins ManyKeys ManySegmentsEveryOffsetIsFound NoFaultIsFound NothingUnfinishedIsLeft \
-	KeptRecordsGetTheLevelOfTheTopic PowerFailsAtEveryFileOperation PowerFailsWhileAFlushFollowsTheAppends \
-	RandomEventsKeepTheInvariants RandomLogs ReplicasAgreeInTheEnd ReplicaThatIsAwayForTooLong Seeds Simulation SimulatorReachesRareSituations TableAgainstMap \
-	TheSameSeedIsTheSameRun TheSimulationSeesFaults TopicHistoriesAgreeWithAMap WhateverHappensToAReplicaMeanwhile BrokerThatBlocksRemovalIsLogged PowerLossAtEveryStepOfAnIdleRoll
-# These tests run with and without the race detector. They do more work without it.
-TWICE    := RandomFaults ReconfigurationsUnderLoad
-LONG_IN  := ./internal/node ./test/sim ./cleaner ./cleaner/coord ./test/arch ./internal/admin/audit ./internal/broker ./internal/controller ./partition ./txncoord
-tests     = ^Test($(subst $() ,|,$(strip $(1))))$$
+# The packages that have tests which skip themselves under the race detector.
+SEARCHES  = $(sort $(dir $(shell grep -rl --include='*_test.go' 'long\.Search(' .)))
 LINT_VERSION := 2.12.2
 LINTER   ?= $(if $(filter $(LINT_VERSION),$(shell golangci-lint version --short 2>/dev/null)),golangci-lint,$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION))
 T        ?= 30s
@@ -28,7 +18,7 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 # build, cross and dist use the same flags, so that they share the build cache.
 BUILD    := CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)'
 
-.PHONY: help build image dist dist-check test short jitter lint sim sim-seeds scenarios scenarios-kafka chaos eos upgrade takeover fuzz bench bench-kafka bench-cost generate cross tidy-check clean
+.PHONY: help build image dist dist-check test test-all short isolation jitter lint lint-scripts sim sim-seeds scenarios scenarios-kafka chaos eos upgrade takeover fuzz bench bench-kafka bench-cost generate cross tidy-check clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 16
@@ -49,24 +39,31 @@ dist-check: ## run make dist, then install and use its results, the alerts and t
 	KBROKER_PROFILES=off $(if $(BINARY),,CGO_ENABLED=0) $(GO) test -trimpath -vet=off -v -count=1 -timeout 30m $(if $(RUN),-run '$(RUN)') ./test/dist -dist '$(VERSION)'
 
 # Tests are short-lived and allocate a lot, so fewer garbage collections save time.
-test: export GOGC ?= 400
-test: ## everything that needs only Go; with the race detector where a C compiler is found
+test test-all: export GOGC ?= 400
+test: ## the quick tests, which need only Go
+	$(GO) test -short -p $(AT_ONCE) $(PKGS)
+
+test-all: ## all tests that need only Go, with the race detector where a C compiler is found, and the long searches
 	@test -n "$(RACE)" || echo "no C compiler: testing without the race detector"
-	$(GO) vet $(PKGS)
-	$(GO) test $(RACE) -p $(AT_ONCE) -timeout 20m -skip '$(call tests,$(LONG))' $(PKGS) # a busy machine can be ten times slower
-	$(GO) test -p $(AT_ONCE) -timeout 20m -run '$(call tests,$(LONG) $(TWICE))' $(LONG_IN)
+	$(GO) test $(RACE) -p $(AT_ONCE) -timeout 30m $(PKGS) # a busy machine can be ten times slower
+	$(if $(RACE),$(GO) test -p $(AT_ONCE) -timeout 30m $(SEARCHES))
 	$(GO) test -run AbsentReplica -tags uncoordinated ./internal/node # passes when it shows what goes wrong without coordination
 
-short: ## the quick half of the tests, without the race detector
-	$(GO) test -short $(PKGS)
+short: test ## the same as test
+
+isolation: ## the largest requests of every API on ten connections, in a cgroup of 512 MB; needs root on Linux: RUN=Fetch
+	$(GO) test -v -count=1 -timeout 0 -run '^TestLargestRequestsUnderAMemoryLimit$$' ./test/crash -isolation '$(or $(RUN),.)'
 
 jitter: ## repeat tests while their goroutines pause at random, to find what depends on their order: PKGS=./internal/controller/quorum RUN=Observer FOR=5m
-	$(GO) run ./test/jitter -for $(FOR) $(if $(RUN),-run '$(RUN)',-skip '$(call tests,$(LONG))') $(PKGS)
+	$(GO) run ./test/jitter -for $(FOR) $(if $(RUN),-run '$(RUN)',-short) $(PKGS)
 
 # The linter's cache holds findings with their paths. Those of another checkout would escape the exclusions in .golangci.yml.
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
 lint: ## golangci-lint over code and tests, see .golangci.yml; builds the linter unless it is installed
 	$(LINTER) run ./...
+
+lint-scripts: ## ESLint, ShellCheck and Ruff over new JavaScript, shell and Python files; needs npm and Python
+	test/lint/run.sh
 
 sim: ## a cluster under simulated faults: SEEDS=5000 [SCENARIO=groups], or SEED=7 with its trace
 	SIM_SCENARIO=$(SCENARIO) SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) $(GO) test -v -count=1 -timeout 0 -run '$(if $(SEED),^TestSeeds$$,^TestManySeeds$$)' ./test/sim

@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 var errPower = errors.New("power lost")
@@ -20,6 +21,7 @@ var errPower = errors.New("power lost")
 // The power fails at each file operation of a pass, and a random part of the unsynced data survives. The log must open, serve the same
 // records, and be cleaned again. With a helper, two goroutines perform the operations.
 func TestPowerFailsAtEveryFileOperation(t *testing.T) {
+	long.Search(t)
 	operations := 0
 	for _, percent := range []int{0, 50} {
 		for helpers := range 2 {

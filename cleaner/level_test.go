@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // document has the same fields every time.
@@ -56,6 +57,7 @@ func (l *lab) fillWith(value func(*rand.Rand) string, batches int) {
 
 // The kept records are compressed at the topic's level, even where a cheaper one would take no more room.
 func TestKeptRecordsGetTheLevelOfTheTopic(t *testing.T) {
+	long.Search(t)
 	const batches = 800
 	for _, c := range []struct {
 		name  string

@@ -11,11 +11,13 @@ import (
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // TestRandomLogs writes, ends transactions, cleans, restarts and advances time at random. Cleaning must not change the committed data
 // (C1), and a pass must report its progress correctly (C3).
 func TestRandomLogs(t *testing.T) {
+	long.Search(t)
 	for seed := range uint64(50) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomHistory(t, rand.New(rand.NewPCG(seed, 2))) })
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 var errPower = errors.New("power lost")
@@ -173,6 +174,7 @@ func inOrder(steps ...func() error) error {
 // The power fails at each file operation of a history, and a random part of the unsynced data survives. The log must be a prefix of the
 // written records that includes all flushed ones. The partition must recover without help.
 func TestPowerFailsAtEveryFileOperation(t *testing.T) {
+	long.Search(t)
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
 			ops := 0

@@ -21,6 +21,7 @@ import (
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // firstTime is later than the markers, which get the time of the clock and would be the answer to every lookup by time.
@@ -398,6 +399,7 @@ func TestGoodBatchesAfterDamageSurviveAKill(t *testing.T) {
 }
 
 func TestAPowerFailureDuringARepairLosesNothing(t *testing.T) {
+	long.Test(t)
 	for _, name := range []string{"record", "segment removed"} {
 		source := history(t)
 		s := source.part.Segments()[1]

@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // whole returns everything in a log as its files hold it.
@@ -31,6 +32,7 @@ func (b *bench) whole() (out []byte) {
 
 // However the leader's log is cut into answers, a follower has the same records, epochs, producers and transactions.
 func TestAFollowerLearnsTheSameFromAnyAnswers(t *testing.T) {
+	long.Search(t)
 	for seed := range uint64(40) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		small := func(c *config.Topic) { c.SegmentBytes = int32(400 + rng.IntN(2000)) }

@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // modelBatch is a batch as the dumb model of a log knows it.
@@ -285,6 +286,7 @@ func endOf(x *modelRun, data []byte) (end int64) {
 }
 
 func TestAgainstTheModel(t *testing.T) {
+	long.Search(t)
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			x := &modelRun{r: rand.New(rand.NewPCG(seed, 1)), seq: map[int64]int32{}}

@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // A disk that does not answer stops the flush, and nothing else: appends go on from segment to segment, and are read.
@@ -94,6 +95,7 @@ func TestNoSyncIsWaitedForUnderTheLock(t *testing.T) {
 // The power fails at each step of a flush during which segments roll. The records below the earlier recovery point survive, and the rest
 // has no hole.
 func TestPowerFailsWhileAFlushFollowsTheAppends(t *testing.T) {
+	long.Search(t)
 	for seed := range uint64(2) {
 		for stopAt := 1 + 2*int(seed); ; stopAt += 4 {
 			b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 200 })

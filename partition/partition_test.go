@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 const dir = "/data/t-0"
@@ -217,6 +218,7 @@ func TestReadBounds(t *testing.T) {
 }
 
 func TestManySegmentsEveryOffsetIsFound(t *testing.T) {
+	long.Search(t)
 	b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.IndexIntervalBytes = 1000, 100 })
 	var want []string
 	for i := range 300 {

@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // lead appends n records in a leader epoch, each with a time of its own that now and then goes back.
@@ -63,6 +64,7 @@ func (b *bench) picture() string {
 // A start after a clean stop runs no recovery. Everything that it trusts must therefore survive a power failure right after the stop,
 // despite unsynced data and files from the previous stop.
 func TestACleanStopOutlivesAPowerFailure(t *testing.T) {
+	long.Search(t)
 	aborted := func(b *bench) {
 		b.transactional(90, 0, 0, "aborted")
 		b.end(90, 0, false)

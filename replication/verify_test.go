@@ -30,6 +30,7 @@ import (
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // markedFollower is a follower in a cluster from Apache Kafka. Its marks are offsets plus one.
@@ -243,6 +244,7 @@ func (l *hastyLeader) missEverything() {
 }
 
 func TestVerificationSurvivesACrashAtEveryFileOperation(t *testing.T) {
+	long.Test(t)
 	for at, more := int64(1), true; more; at++ {
 		synctest.Test(t, func(t *testing.T) {
 			disk := memfs.New()

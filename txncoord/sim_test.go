@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // The simulation runs coordinator, partitions and clients in one thread of control from one seed: the same seed gives the same
@@ -191,6 +192,7 @@ func simulate(seed uint64, f flaws) (*sim, error) {
 
 // TestSimulation runs many seeds. SIM_SEEDS=10000 sets their number, and SIM_SEED=7 traces one.
 func TestSimulation(t *testing.T) {
+	long.Search(t)
 	first, count := fromEnv(t, "SIM_SEED", 0), fromEnv(t, "SIM_SEEDS", 60)
 	one := os.Getenv("SIM_SEED") != ""
 	if one {
@@ -227,6 +229,7 @@ func fromEnv(t *testing.T, name string, otherwise uint64) uint64 {
 }
 
 func TestTheSimulationSeesFaults(t *testing.T) {
+	long.Search(t)
 	for name, f := range map[string]flaws{"unverified": {unverified: true}, "late markers": {lateMarkers: true}, "hasty": {hasty: true}} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(300) {

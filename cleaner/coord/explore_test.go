@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 var steps = flag.Int("explore.steps", 1_000_000, "steps of the exploration")
@@ -261,6 +263,7 @@ func explore(seed uint64, count int, setup func(*world)) (at int, err error) {
 }
 
 func TestNoFaultIsFound(t *testing.T) {
+	long.Search(t)
 	at, err := explore(1, *steps, func(*world) {})
 	require.NoError(t, err, "step %d", at)
 	t.Logf("%d steps", at)
@@ -304,6 +307,7 @@ func (w *world) heal() (messages int) {
 // Once the network heals, a few messages bring the lowest progress to every replica. Then the exchange stops. Earlier lost, late or
 // repeated messages do not matter.
 func TestEverybodyLearnsTheLimitsAndThenIsSilent(t *testing.T) {
+	long.Search(t)
 	r := rand.New(rand.NewPCG(5, 7))
 	most, moved := 0, 0
 	for i := range 3000 {
@@ -351,6 +355,7 @@ func anything(w *world) {}
 
 // TestEveryRuleMatters switches off one rule at a time. The exploration must find a fault each time, and none with all rules on.
 func TestEveryRuleMatters(t *testing.T) {
+	long.Search(t)
 	off := func(r rule) func(*world) {
 		return func(w *world) {
 			w.without = r

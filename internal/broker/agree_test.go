@@ -11,11 +11,13 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // Random faults hit a partition that allows unclean elections. Records may be lost. Once the faults end, the replicas must be equal, in
 // sync and without open transactions.
 func TestReplicasAgreeInTheEnd(t *testing.T) {
+	long.Search(t)
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			run(t, func(t *testing.T) { agreeInTheEnd(t, rand.New(rand.NewPCG(seed, 3))) })

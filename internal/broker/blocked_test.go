@@ -8,11 +8,14 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // An absent broker is logged an hour after it first blocks a removal, and then daily, in one line for all partitions. DescribeCompaction
 // shows since when.
 func TestBrokerThatBlocksRemovalIsLogged(t *testing.T) {
+	long.Search(t)
 	run(t, func(t *testing.T) {
 		core, seen := observer.New(zapcore.WarnLevel)
 		c := newCluster(t, 3, quiet...)

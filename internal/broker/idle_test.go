@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // records counts the records in a replica's segments, including markers.
@@ -96,6 +97,7 @@ func TestIdleLogExpiresByRetentionOnEveryReplica(t *testing.T) {
 }
 
 func TestPowerLossAtEveryStepOfAnIdleRoll(t *testing.T) {
+	long.Search(t)
 	run(t, func(t *testing.T) {
 		c, n := faulty(t, nil)
 		c.createTopic("t", []int32{1}, "cleanup.policy", "compact", "max.compaction.lag.ms", "20000", "flush.messages", "1")

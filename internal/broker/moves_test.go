@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // move begins to move the replica of a topic's only partition.
@@ -132,6 +133,7 @@ func TestMoveIsCanceled(t *testing.T) {
 
 // The last request decides where a replica ends up, at whichever file operation of an earlier move it arrives.
 func TestLastRequestOfAMoveWins(t *testing.T) {
+	long.Search(t)
 	for name, later := range map[string][]string{
 		"canceled":               {"data"},
 		"canceled and resumed":   {"data", "more"},
@@ -241,6 +243,7 @@ func TestTargetOfAMoveFails(t *testing.T) {
 
 // A power failure at any file operation of a move loses nothing that was acknowledged, and the broker finds one log.
 func TestCrashWhileAReplicaMoves(t *testing.T) {
+	long.Search(t)
 	operations := 0
 	run(t, func(t *testing.T) { operations, _ = moveWatched(t, -1) })
 	require.Greater(t, operations, 30)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/test/long"
 	"github.com/kbroker/kbroker/test/topicgen"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -197,6 +198,7 @@ func (c *chaos) randomISR(t *metadata.Topic) {
 }
 
 func TestRandomEventsKeepTheInvariants(t *testing.T) {
+	long.Search(t)
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			c := newChaos(t, seed)

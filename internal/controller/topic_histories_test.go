@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/test/long"
 	"github.com/kbroker/kbroker/test/topicgen"
 )
 
@@ -105,6 +106,7 @@ func (h *topicHistory) verifyLookups(img *metadata.Image) {
 }
 
 func TestTopicHistoriesAgreeWithAMap(t *testing.T) {
+	long.Search(t)
 	for i, order := range topicgen.Orders() {
 		for _, count := range []int{10, 300, 10_000} {
 			t.Run(fmt.Sprint(order, "/", count), func(t *testing.T) {

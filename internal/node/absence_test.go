@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // saga is a compacted topic with three replicas on four brokers, and its expected content.
@@ -89,7 +90,8 @@ func (s *saga) settled() {
 // One replica suffers a fault while the others compact. Deleted keys must stay deleted on all replicas, and the records kept for it must
 // be removed in the end. Removal is due ten minutes after the first cleaning.
 func TestWhateverHappensToAReplicaMeanwhile(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	for name, play := range map[string]func(s *saga){
 		"it is copied while logs are cleaned, and its leader changes in the middle": func(s *saga) {
 			s.set("follower.replication.throttled.rate", "1")
@@ -191,7 +193,8 @@ func (c *cluster) offsets(at int64, groups ...string) {
 // The topics in which the cluster keeps offsets and transactions are compacted like others. A replica that was away while a group was
 // deleted, a transaction with a group's offsets was aborted, and a transactional id forgotten, takes over as if it had been there.
 func TestCoordinatorsComeBackRight(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, []string{combined, brokerOnly, brokerOnly}, append([]string{"log.cleaner.delete.retention.ms=600000", "log.roll.ms=60000",
 			"log.cleaner.min.cleanable.ratio=0.01", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",

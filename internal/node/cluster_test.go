@@ -20,6 +20,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // load produces consecutive numbers until it is stopped, and records which were acknowledged.
@@ -136,6 +137,7 @@ var seeds = flag.Uint64("seeds", courses, "how many random courses of faults a c
 
 // Random faults overlap, even beyond the cluster's tolerance. The cluster may stall, but it must lose nothing and recover without help.
 func TestRandomFaults(t *testing.T) {
+	long.Test(t)
 	for seed := range *seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { faults(t, rand.New(rand.NewPCG(seed, 1))) })

@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/private"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // served is the result of reading one replica from start to end.
@@ -129,7 +130,8 @@ func (c *cluster) heldFor(n *clusterNode) (tombstones, compacted int64) {
 
 // A replica that was away for longer than delete.retention.ms must not bring deleted keys back.
 func TestDeletedKeysStayDeleted(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, []string{combined, combined, combined}, append(rare, "log.cleaner.delete.retention.ms=600000")...)
 		defer c.close()
@@ -183,7 +185,8 @@ func (x txn) end(how kgo.TransactionEndTry) {
 // The four faults that removal by the clock leads to, with all retention at its defaults: a replica that is away for three days has the
 // value of a deleted key, and data of three transactions whose ends it has not seen.
 func TestAbsentReplicaComesBackRight(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, []string{combined, brokerOnly, brokerOnly}, rare...)
 		defer c.close()

@@ -28,6 +28,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // keyEffect describes how to see that a dynamic key acts on a log that is already open.
@@ -60,7 +61,8 @@ func (e *keyEffect) brokerKey() string {
 }
 
 func TestDynamicKeysTakeEffect(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	for i, e := range slices.Concat(topicEffects, brokerEffects) {
 		key, value, _ := strings.Cut(e.change, "=")
 		e.run(t, "unchanged", false, func(*effectRig) {})

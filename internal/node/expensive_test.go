@@ -13,12 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/test/long"
 	"github.com/kbroker/kbroker/test/requestgen"
 )
 
 // No request allocates out of proportion to socket.response.max.bytes (A8). The count includes garbage, and the copies that the
 // network in memory makes.
 func TestMostExpensiveRequestOfEveryAPI(t *testing.T) {
+	long.Test(t)
 	const limit, factor = 4 << 20, 12
 	synctest.Test(t, func(t *testing.T) {
 		w := startWithState(t, 300, fmt.Sprint("socket.response.max.bytes=", limit), "auto.create.topics.enable=false")

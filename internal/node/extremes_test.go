@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // extremes returns the extreme values of a key.
@@ -69,7 +70,8 @@ var literal = map[string]bool{
 // Whatever a key's bounds allow, the broker starts, stops, and starts again; and unless the setting itself forbids it, clients do
 // their work.
 func TestEveryBrokerKeyAtItsLimits(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	for _, k := range config.Keys(config.ResourceBroker) {
 		if !k.Acts || k.Name == "compression.type" { // pooled codecs must not leave the bubble; TestEveryCodecComesBack has them
 			continue
@@ -97,7 +99,8 @@ func TestEveryBrokerKeyAtItsLimits(t *testing.T) {
 
 // A setting that can change while the broker runs is changed to the limit and back, under clients.
 func TestEveryDynamicKeyAtItsLimits(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	for _, k := range config.Keys(config.ResourceBroker) {
 		if !k.Acts || k.Dynamic != config.ClusterWide || k.Name == "compression.type" || k.Name == "min.insync.replicas" {
 			continue // the last one cannot be taken back while there are eligible leader replicas (KIP-966)
@@ -129,7 +132,8 @@ func TestEveryDynamicKeyAtItsLimits(t *testing.T) {
 
 // The same for topics: they take records, and have them after a restart.
 func TestEveryTopicKeyAtItsLimits(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	for _, k := range config.Keys(config.ResourceTopic) {
 		if !k.Acts || k.Hidden || k.Name == "compression.type" {
 			continue

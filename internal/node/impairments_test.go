@@ -23,6 +23,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // frailCluster has three combined nodes whose disks and broker ports fail on demand. A client writes to all partitions of
@@ -191,6 +192,7 @@ func (c *frailCluster) refusePort(id int32) func() {
 }
 
 func TestBrokerThatCannotWorkGivesWayAndComesBack(t *testing.T) {
+	long.Test(t)
 	for name, tc := range map[string]struct {
 		begin   impairment
 		cause   model.ImpairmentCause
@@ -348,6 +350,7 @@ func TestUnreachableBrokerRejoinsAnISRThatNeedsIt(t *testing.T) {
 
 // Writes hang with the locks of their partitions held, so this test runs in real time.
 func TestBrokerWhoseWritesHangSendsClientsElsewhere(t *testing.T) {
+	long.Test(t)
 	withFrailCluster(t, func(c *frailCluster, victim, _ int32) {
 		resume := c.hang(victim, faultfs.Mutating)
 		defer resume()

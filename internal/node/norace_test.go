@@ -2,8 +2,4 @@
 
 package node
 
-import "testing"
-
 const courses = 20
-
-func takesLong(t *testing.T) { t.Parallel() }

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // reconfigured is a cluster whose brokers have two data disks apart from that of the metadata.
@@ -56,6 +58,7 @@ var reconfigurations = flag.Uint64("reconfigurations", courses/2, "how many rand
 // A cluster is reconfigured while brokers die and lose disks: replicas come and go, move between directories and brokers, and
 // nothing that was acknowledged is lost.
 func TestReconfigurationsUnderLoad(t *testing.T) {
+	long.Test(t)
 	for seed := range *reconfigurations {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -141,7 +144,8 @@ func (c *cluster) unregister(n *clusterNode) {
 // If a limit is set, compaction waits no longer than that for a replica that is away. What this one has on its disk when
 // it comes back after all could bring deleted keys back, so it is discarded.
 func TestReplicaThatIsAwayForTooLong(t *testing.T) {
-	takesLong(t)
+	long.Search(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, []string{combined, combined, combined},
 			append(rare, "log.cleaner.delete.retention.ms=600000", "compaction.coordination.replica.timeout.ms=7200000")...)

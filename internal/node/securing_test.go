@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/protocol/private"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // securingStage is one of the configurations in docs/deploy/security.md, "Securing a running cluster". Of each list, nodes dial the first.
@@ -62,6 +63,7 @@ func (s securingStage) settings(n *clusterNode, dynamicQuorum bool) []string {
 }
 
 func TestSecuringARunningClusterAndBack(t *testing.T) {
+	long.Test(t)
 	for name, dynamic := range map[string]bool{"static quorum": false, "dynamic quorum": true} {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { secureAndBack(t, dynamic) }) })
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // longestWriteDuring writes one record after another to a topic while job runs, and returns the longest wait for an acknowledgement.
@@ -44,6 +45,7 @@ func (c *cluster) longestWriteDuring(topic string, pause time.Duration, job func
 // Virtual time passes only on the network and in timers. So a write that takes longer than its messages has waited for a backoff or a
 // timeout, on any machine.
 func TestOtherTopicsNeverMakeAWriteWaitForATimer(t *testing.T) {
+	long.Test(t)
 	// The write, its fetch and their answers take a millisecond each. It may just have missed the answer to an earlier fetch.
 	const messages = 6 * time.Millisecond
 	// Between rare writes a fetch waits long enough to be interrupted. The follower then connects again, and asks for the
@@ -138,6 +140,7 @@ func (g *syncGate) saw(node int32, part string) (found bool) {
 // A write that waits for a sync, or for a lock or a loop that does, waits for ever here. The clock is the real one, because virtual time
 // stands still while a goroutine waits for a lock.
 func TestNoWriteWaitsForASync(t *testing.T) {
+	long.Test(t)
 	const leader, earlyFollower = 1, 2
 	c := newCluster(t, []string{combined, brokerOnly, brokerOnly}, "log.segment.bytes=1048576", "log.cleaner.backoff.ms=10")
 	defer c.close()

@@ -19,10 +19,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // A key is flagged "acts" if and only if the code reads it. Otherwise a setting could be accepted and then silently ignored.
 func TestKeysFlaggedActsAreRead(t *testing.T) {
+	long.Search(t)
 	read := fieldsRead(t, modulePath+"config")
 	read["Topic.SegmentAge"] = read["Topic.MaxSegmentAge"] // the log reads it through this method
 	read["FailureDetection.Enable"] = read["Config.DetectsFailedBrokers"]

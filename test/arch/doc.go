@@ -1,5 +1,6 @@
-// Package arch holds only tests. They enforce the structure that docs/ARCHITECTURE.md describes: packages import only lower
-// floors, every package is documented, functions and files stay short, and no unfinished work is left behind.
+// Package arch holds only tests. They enforce the structure that docs/ARCHITECTURE.md describes: no import points
+// upwards, every package is documented, functions and files stay short, and links lead somewhere. floors.tsv orders the packages
+// within the parts, and the public ones among them.
 package arch
 
 //go:generate go test . -run ArchitecturePage -rewrite

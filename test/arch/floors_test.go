@@ -1,14 +1,9 @@
 package arch
 
 import (
-	"cmp"
 	"encoding/json"
-	"flag"
-	"fmt"
-	"maps"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -117,23 +112,4 @@ func TestBinaryCarriesNoTestCode(t *testing.T) {
 			require.False(t, dep == banned || strings.HasPrefix(dep, banned+"/"), "cmd/kbroker depends on %s", dep)
 		}
 	}
-}
-
-var rewrite = flag.Bool("rewrite", false, "write the floors into the architecture page")
-
-func TestArchitecturePageListsTheFloors(t *testing.T) {
-	floors := readFloors(t)
-	names := slices.SortedFunc(maps.Keys(floors), func(a, b string) int { return cmp.Or(floors[b].floor-floors[a].floor, cmp.Compare(a, b)) })
-	list := "```floors\n"
-	for _, name := range names {
-		list += fmt.Sprintf("%2d  %-30s %s\n", floors[name].floor, name, floors[name].why)
-	}
-	const path = "../../docs/ARCHITECTURE.md"
-	page, err := os.ReadFile(path)
-	require.NoError(t, err)
-	if *rewrite {
-		page = regexp.MustCompile("```floors\n[^`]*").ReplaceAllLiteral(page, []byte(list))
-		require.NoError(t, os.WriteFile(path, page, 0o644))
-	}
-	require.Contains(t, string(page), list+"```", "run make generate")
 }

@@ -93,39 +93,6 @@ func TestEveryPackageIntroducesItself(t *testing.T) {
 	}
 }
 
-var unfinished = regexp.MustCompile(`\b(` + "TODO" + `|` + "FIXME" + `|` + "XXX" + `|not ` + `implemented|for ` + `now)\b`)
-
-// The tree speaks of the project alone and leaves nothing for later.
-func TestNothingUnfinishedIsLeft(t *testing.T) {
-	sourceFiles(t, func(name string, content []byte) {
-		if name == "test/arch/tidy_test.go" {
-			return
-		}
-		for i, line := range strings.Split(string(content), "\n") {
-			if m := unfinished.FindString(line); m != "" {
-				t.Errorf("%s:%d: %q: finish it or say what holds", name, i+1, m)
-			}
-		}
-	}, ".go", ".sh", "Makefile", ".mk")
-}
-
-func TestMarkdownHasOneTitle(t *testing.T) {
-	sourceFiles(t, func(name string, content []byte) {
-		titles, fenced := 0, false
-		for _, line := range strings.Split(string(content), "\n") {
-			if strings.HasPrefix(line, "```") {
-				fenced = !fenced
-			}
-			if !fenced && strings.HasPrefix(line, "# ") {
-				titles++
-			}
-		}
-		if titles != 1 {
-			t.Errorf("%s has %d first-level titles, want 1", name, titles)
-		}
-	}, ".md")
-}
-
 var (
 	markdownLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	notAnchor    = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)

@@ -22,6 +22,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 var (
@@ -61,6 +62,7 @@ type chaos struct {
 // and a consumer reads. The clients must recover by themselves. No acknowledged record may be lost, duplicated or reordered, and
 // all replicas must end up equal. The seed chooses the faults but not their timing.
 func TestClusterUnderChaos(t *testing.T) {
+	long.Test(t)
 	if os.Geteuid() != 0 {
 		t.Skip("network namespaces take root")
 	}

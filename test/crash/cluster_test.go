@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // startCluster runs three nodes of this tree in processes of their own.
@@ -35,6 +36,7 @@ func startCluster(t *testing.T, settings map[string]string) *kafka.Cluster {
 // The leader of a partition under load is killed, or frozen for longer than its session. Another replica must take over, and no
 // acknowledged record may be lost, duplicated or reordered.
 func TestClusterLosesNothingWithItsLeaders(t *testing.T) {
+	long.Test(t)
 	t.Parallel() // it waits for most of the time
 	c := startCluster(t, map[string]string{"min.insync.replicas": "2", "broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "300"})
 	seeds := kgo.SeedBrokers(c.Nodes()[0].Addr, c.Nodes()[1].Addr, c.Nodes()[2].Addr)
@@ -119,6 +121,7 @@ func inSync(t *testing.T, admin *kadm.Client, topic string) int {
 
 // The development cluster as its user sees it: start, one node fewer, all again, stop.
 func TestDevelopmentCluster(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	run := func(args ...string) string {
 		t.Helper()
@@ -152,6 +155,7 @@ func TestDevelopmentCluster(t *testing.T) {
 }
 
 func TestSecureDevelopmentCluster(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	run := func(want, input string, args ...string) string {
 		t.Helper()

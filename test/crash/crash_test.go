@@ -22,11 +22,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // An idempotent producer writes numbers while its broker is killed again and again. Every acknowledged number is there once,
 // in order, and offsets have no gaps.
 func TestKilledBrokerLosesNothingAcknowledged(t *testing.T) {
+	long.Test(t)
 	const rounds = 6
 	p := newProcess(t, "log.segment.bytes=1048576")
 	p.start()

@@ -23,6 +23,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/protocol/record"
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // replicaFiles is the directory of one replica.
@@ -172,6 +173,7 @@ type damageRig struct {
 
 // Each kind of file and each field of a batch is damaged in a partition of its own, on the leader and on a follower.
 func TestOneScrubRepairsEveryKindOfDamage(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	r := newDamageRig(t)
 	r.fill()

@@ -80,7 +80,7 @@ func compile(ctx context.Context, dir string, o options) ([]*test, error) {
 		}
 		for _, name := range names {
 			if strings.HasPrefix(name, "Test") && !o.skip.MatchString(name) {
-				tests = append(tests, &test{pkg: pkg, dir: pkgDir, binary: binary, name: name})
+				tests = append(tests, &test{pkg: pkg, dir: pkgDir, binary: binary, name: name, short: o.short})
 			}
 		}
 	}

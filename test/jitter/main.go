@@ -20,6 +20,7 @@ type options struct {
 	packages []string
 	run      string
 	skip     *regexp.Regexp
+	short    bool
 	duration time.Duration
 	count    int
 	parallel int
@@ -29,6 +30,7 @@ func main() {
 	o := options{skip: regexp.MustCompile("^$")}
 	flag.StringVar(&o.run, "run", ".", "run the tests that match this `regexp`")
 	flag.TextVar(o.skip, "skip", o.skip, "leave out the tests that match this `regexp`")
+	flag.BoolVar(&o.short, "short", false, "leave out the long tests, as go test -short does")
 	flag.DurationVar(&o.duration, "for", time.Minute, "how long to repeat the tests, once they are compiled")
 	flag.IntVar(&o.count, "count", 300, "how often to run each test at most")
 	flag.IntVar(&o.parallel, "parallel", 6*runtime.NumCPU(), "how many tests run at once; they mostly pause")

@@ -22,6 +22,7 @@ const (
 // test is one test function and how its runs went.
 type test struct {
 	pkg, dir, binary, name string
+	short                  bool
 
 	// started counts the runs that have begun, runs those that came to their end.
 	started, runs, failures int
@@ -30,7 +31,8 @@ type test struct {
 
 // once runs t in a process of its own, because each process pauses at other sites.
 func (t *test) once(ctx context.Context) ([]byte, error) {
-	cmd := exec.CommandContext(ctx, t.binary, "-test.run", "^"+t.name+"$", "-test.timeout", patience.String())
+	cmd := exec.CommandContext(ctx, t.binary, "-test.run", "^"+t.name+"$", "-test.timeout", patience.String(),
+		fmt.Sprint("-test.short=", t.short))
 	cmd.Dir, cmd.WaitDelay = t.dir, time.Second
 	// A paused goroutine occupies a processor for a while. The others need spare ones to overtake it.
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=4")

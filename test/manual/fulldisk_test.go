@@ -11,12 +11,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 var volumeType = flag.String("manual.volumes", "", "fill small volumes of this type, tmpfs or ext4, before each remedy; needs root")
 
 // The commands run on ordinary disks, unless -manual.volumes gives the nodes disks that can be filled.
 func TestWhenADiskIsFull(t *testing.T) {
+	long.Test(t)
 	const heading = "When a disk is full"
 	nodes := NewSite(t).Machines("kafka", 3)
 	first, page := nodes[0], OpenPart(t, "operate/operations.md")

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // mutant is a deliberate fault that the simulator must find. Its place is the line of shipping code whose comment ends in
@@ -165,6 +167,7 @@ var recordSeeds = flag.Bool("record", false, "write the seeds that find the deli
 func TestMutantMarkersAreInPlace(t *testing.T) { mutatedSources(t) }
 
 func TestDeliberateFaultsAreFound(t *testing.T) {
+	long.Search(t)
 	if testing.Short() {
 		t.Skip("it has to compile the simulator again")
 	}

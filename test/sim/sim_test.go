@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // The environment selects the seeds:
@@ -78,6 +80,7 @@ func runSeed(t *testing.T, seed uint64, traced bool) (w *world) {
 }
 
 func TestSeeds(t *testing.T) {
+	long.Search(t)
 	if seed, ok := number(oneSeed); ok {
 		w := runSeed(t, seed, true)
 		t.Log("\n" + strings.Join(w.trace.lines, "\n"))
@@ -138,6 +141,7 @@ func simulator(binary string, from uint64, count int, env ...string) (out string
 }
 
 func TestTheSameSeedIsTheSameRun(t *testing.T) {
+	long.Search(t)
 	count, _ := number(manySeeds)
 	for _, s := range scenarios() {
 		for seed := range seeds(t, s.name, 0, cmp.Or(count, 2)) {
@@ -155,6 +159,7 @@ func TestTheSameSeedIsTheSameRun(t *testing.T) {
 
 // A check proves nothing about a situation that no run reaches.
 func TestSimulatorReachesRareSituations(t *testing.T) {
+	long.Search(t)
 	for _, tc := range []struct{ scenario, logged string }{
 		{"replication", "gave partitions back to their preferred leaders"},
 		{"replication", "a suspected broker is back without a restart"},

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // summary writes a report in lines.
@@ -245,6 +247,7 @@ func TestPlainTopic(t *testing.T) {
 
 // Keys that memory does not hold take a detour through a file, and nothing changes.
 func TestManyKeys(t *testing.T) {
+	long.Search(t)
 	var a, b strings.Builder
 	for i := range 2500 {
 		fmt.Fprintf(&a, "%d k%d=%d\n", i, i%1500, i)

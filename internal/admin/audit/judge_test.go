@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 func TestEarliestMinority(t *testing.T) {
@@ -64,6 +66,7 @@ func TestDeletedKeyOfATransaction(t *testing.T) {
 
 // The table with its detour through files against a map.
 func TestTableAgainstMap(t *testing.T) {
+	long.Search(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	orders := []func(i uint64) id{
 		func(i uint64) id { return id{i, i} },

@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // network carries messages between the nodes of a test, after a delay, unless they are cut off or unlucky.
@@ -378,6 +379,7 @@ func TestCrashBetweenSnapshotAndLog(t *testing.T) {
 // Nodes crash, restart and lose messages at random. Acknowledged batches must stay in their order, and all nodes must agree in
 // the end.
 func TestRandomFaults(t *testing.T) {
+	long.Test(t)
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { randomFaults(t, seed) })

@@ -1,0 +1,23 @@
+// Package long marks the tests that make test leaves to make test-all. Call one of its functions first in a test that takes more
+// than about two seconds.
+package long
+
+import "testing"
+
+// Test skips a test under -short.
+func Test(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("this test is slow; make test-all runs it")
+	}
+}
+
+// Search skips a test under -short and under the race detector. It is for searches in one goroutine, and for clusters that run for
+// many virtual hours: the detector makes them ten times slower.
+func Search(t testing.TB) {
+	t.Helper()
+	Test(t)
+	if race {
+		t.Skip("make test-all runs this test without the race detector")
+	}
+}

@@ -22,11 +22,12 @@ import (
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 	"github.com/kbroker/kbroker/internal/node"
 )
 
-// version is set by the linker. Without that, as after go install, cli.BuildVersion takes the module's version.
+// version is set by the linker. Without that, as after go install, command.BuildVersion takes the module's version.
 var version string
 
 func main() {
@@ -43,9 +44,9 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	root.SetOut(out)
 	root.SetErr(errOut)
 	err := root.ExecuteContext(ctx)
-	code := cli.Report(errOut, err)
+	code := command.Report(errOut, err)
 	if errors.As(err, new(configError)) {
-		return cli.ExitUsage
+		return command.ExitUsage
 	}
 	return code
 }
@@ -56,8 +57,8 @@ func allCommands(in io.Reader, out, errOut io.Writer) *cobra.Command {
 	root := rootCommand(out, errOut)
 	root.AddCommand(formatCommand(out, errOut), recoverCommand(in, out), readyCommand(out))
 	root.AddCommand(scriptsCommand(out))
-	cli.AddTo(root, cli.Options{
-		In: in, Out: out, Err: errOut, Version: cli.BuildVersion(version), Env: cli.ProcessEnvironment(), Interrupted: exitOnNextSignal,
+	cli.AddTo(root, command.Options{
+		In: in, Out: out, Err: errOut, Version: command.BuildVersion(version), Env: command.ProcessEnvironment(), Interrupted: exitOnNextSignal,
 		Takeover: takeoverCommands(out), CheckCredentials: node.CheckCredentials,
 	})
 	return root
@@ -188,7 +189,7 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	executable, _ := os.Executable() // without it the banner uses the plain name
 	n, err := node.Start(ctx, node.Options{
 		Config: cfg, FS: vfs.OS{}, Listen: net.Listen, Logger: log,
-		Banner: out, Command: shellCommand(executable), Version: cli.BuildVersion(version).Version,
+		Banner: out, Command: shellCommand(executable), Version: command.BuildVersion(version).Version,
 	})
 	if err != nil {
 		return err

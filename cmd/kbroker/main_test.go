@@ -11,7 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
-	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 )
 
@@ -50,7 +50,7 @@ func TestFormatBeginsOneCluster(t *testing.T) {
 	settings := []string{"--override", "log.dirs=" + dir, "--override", "node.id=1", "--override", "controller.quorum.bootstrap.servers=a:9093,b:9093",
 		"--override", "controller.listener.names=CONTROLLER", "--override", "listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093"}
 	code, _, errOut := runCommand(t, append([]string{"format"}, settings...)...)
-	require.Equal(t, cli.ExitUsage, code)
+	require.Equal(t, command.ExitUsage, code)
 	require.Contains(t, errOut, "--standalone")
 	t.Setenv("CLUSTER_ID", "5L6g3nShT-eMCtK--X86sw")
 	code, out, errOut := runCommand(t, append([]string{"format", "--standalone"}, settings...)...)
@@ -70,7 +70,7 @@ func TestFormatAddsSCRAMUsers(t *testing.T) {
 	dir := t.TempDir()
 	line := []string{"format", "--override", "log.dirs=" + dir, "-S", "SCRAM-SHA-256=[name=a,password=hush]", "--add-scram"}
 	code, _, errOut := runCommand(t, append(line, "SCRAM-SHA-512=[password=hush]")...)
-	require.Equal(t, cli.ExitUsage, code)
+	require.Equal(t, command.ExitUsage, code)
 	require.Contains(t, errOut, "--add-scram number 2: want a name")
 	require.NotContains(t, errOut, "hush")
 	code, _, errOut = runCommand(t, append(line, "SCRAM-SHA-512=[name=b,password=hush]")...)
@@ -83,7 +83,7 @@ func TestFormatAddsSCRAMUsers(t *testing.T) {
 func TestWrongConfigurationExitsWithTwo(t *testing.T) {
 	t.Setenv("KAFKA_NUM_PARTITIONS", "many")
 	code, out, errOut := runCommand(t, "--override", "http.listener=nonsense", "--override", "compression.type=brotli", "--override", "log.segment.bytes=12")
-	require.Equal(t, cli.ExitUsage, code)
+	require.Equal(t, command.ExitUsage, code)
 	require.Empty(t, out)
 	for _, want := range []string{
 		"num.partitions=many (KAFKA_NUM_PARTITIONS)", "http.listener=nonsense (--override)", "allowed: host:port, or empty",
@@ -96,7 +96,7 @@ func TestWrongConfigurationExitsWithTwo(t *testing.T) {
 
 func TestEmptyConfigFlagIsRefused(t *testing.T) {
 	code, _, errOut := runCommand(t, "format", "--standalone", "--config", "", "--override", "log.dirs="+t.TempDir())
-	require.Equal(t, cli.ExitUsage, code)
+	require.Equal(t, command.ExitUsage, code)
 	require.Contains(t, errOut, "--config is empty")
 }
 

@@ -6,14 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/profile/profiletest"
 )
 
 func init() { profiletest.Isolate() }
 
 func TestEnvironmentNamesTheProfileFile(t *testing.T) {
-	require.Zero(t, cli.ProcessEnvironment())
+	require.Zero(t, command.ProcessEnvironment())
 	path := filepath.Join(t.TempDir(), "profiles.yaml")
 	t.Setenv("KBROKER_PROFILES", path)
 	code, _, errOut := runCommand(t, "profile", "set", "a", "--bootstrap", "a.invalid")

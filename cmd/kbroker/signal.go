@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // duplicateSignalWindow is how long further signals count as the first one. timeout(1) signals both its child and the
@@ -19,5 +19,5 @@ func exitOnNextSignal() {
 	next := make(chan os.Signal, 1)
 	signal.Notify(next, os.Interrupt, syscall.SIGTERM)
 	<-next
-	os.Exit(cli.ExitFailed)
+	os.Exit(command.ExitFailed)
 }

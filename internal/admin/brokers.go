@@ -103,13 +103,8 @@ func (c *Client) Cluster(ctx context.Context) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = true
-	resp, err := req.RequestWith(ctx, c.Kgo)
+	resp, err := c.Nodes(ctx, true)
 	if err != nil {
-		return nil, err
-	}
-	if err := refusedCode("cluster", resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
 	brokers := c.probeBrokers(ctx, resp.Brokers)
@@ -161,7 +156,7 @@ func (c *Client) probeBrokers(ctx context.Context, listed []kmsg.DescribeCluster
 
 // UnregisterBroker declares a broker gone for good. It does not check that the broker is stopped or empty.
 func (c *Client) UnregisterBroker(ctx context.Context, id int32) error {
-	resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: id}).RequestWith(ctx, c.Kgo)
+	resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: id}).RequestWith(ctx, c.Target())
 	if err != nil {
 		return err
 	}

@@ -15,12 +15,14 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// Client asks one cluster. It has no state of its own, and is safe for concurrent use if Warn is.
+// Client asks one cluster. Apart from UseControllers, it is safe for concurrent use if Warn is.
 type Client struct {
 	Kgo  *kgo.Client
 	Kadm *kadm.Client
 	// Warn receives one sentence for each part that a result lacks. It runs on the caller's goroutine and may be nil.
 	Warn func(message string)
+
+	controllers *controllerSet // nil unless UseControllers was called
 }
 
 // New wraps a client, which the caller still has to close. It is cheap enough to call for each question.
@@ -32,18 +34,31 @@ func (c *Client) warnf(format string, a ...any) {
 	}
 }
 
-// Refused combines a Kafka error code with the broker's message and the name of the resource. It returns nil if err is nil.
-func Refused(what string, err error, message string) error {
-	var ke *kerr.Error
+// Refusal is an error code of the cluster, with the resource that it concerns and the broker's message, which may be empty.
+type Refusal struct {
+	What, Message string
+	Err           error
+}
+
+func (r *Refusal) Error() string {
+	code, isCode := errors.AsType[*kerr.Error](r.Err)
 	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return fmt.Errorf("%s does not exist (%w)", what, Code(kerr.UnknownTopicOrPartition))
-	case message != "" && errors.As(err, &ke):
-		return fmt.Errorf("%s: %s (%w)", what, message, Code(ke))
+	case errors.Is(r.Err, kerr.UnknownTopicOrPartition):
+		return fmt.Sprintf("%s does not exist (%s)", r.What, code.Message)
+	case r.Message != "" && isCode:
+		return fmt.Sprintf("%s: %s (%s)", r.What, r.Message, code.Message)
 	}
-	return fmt.Errorf("%s: %w", what, err)
+	return fmt.Sprintf("%s: %v", r.What, r.Err)
+}
+
+func (r *Refusal) Unwrap() error { return r.Err }
+
+// Refused returns a Refusal, or nil if err is nil.
+func Refused(what string, err error, message string) error {
+	if err == nil {
+		return nil
+	}
+	return &Refusal{What: what, Message: message, Err: err}
 }
 
 // refusedCode is Refused for the fields of a response.

@@ -45,14 +45,8 @@ func (c *Client) Cordon(ctx context.Context, id int32, closed bool) error {
 // cordonedByFile reports whether a running broker would stay cordoned without its dynamic config. It returns false if the
 // user may not read that.
 func (c *Client) cordonedByFile(ctx context.Context, id int32) bool {
-	req := kmsg.DescribeConfigsRequest{IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(id), ConfigNames: []string{metadata.CordonKey}},
-	}}
-	resp, err := req.RequestWith(ctx, c.Kgo)
-	if err != nil || len(resp.Resources) != 1 || len(resp.Resources[0].Configs) != 1 {
-		return false
-	}
-	return slices.ContainsFunc(resp.Resources[0].Configs[0].ConfigSynonyms, func(s kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) bool {
+	entries, err := c.Config(ctx, kmsg.ConfigResourceTypeBroker, fmt.Sprint(id), metadata.CordonKey)
+	return err == nil && len(entries) == 1 && slices.ContainsFunc(entries[0].Synonyms, func(s ConfigSynonym) bool {
 		return s.Source == kmsg.ConfigSourceStaticBrokerConfig && orEmpty(s.Value) != ""
 	})
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -152,15 +152,11 @@ func (h *Handover) Next() string {
 
 // ApproveHandover allows kbroker to replace Apache Kafka's controllers, or withdraws the approval. It may be repeated.
 func (c *Client) ApproveHandover(ctx context.Context, approve bool) error {
-	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: private.HandoverApproval}
+	change := DeleteConfig(private.HandoverApproval)
 	if approve {
-		change.Op, change.Value = kadm.SetConfig, new("true")
+		change = SetConfig(private.HandoverApproval, "true")
 	}
-	results, err := c.Kadm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{change})
-	for _, r := range results {
-		err = errors.Join(err, Refused(private.HandoverApproval, r.Err, r.ErrMessage))
-	}
-	return err
+	return c.AlterConfig(ctx, kmsg.ConfigResourceTypeBroker, "", change)
 }
 
 // Moved reports whether the metadata have left Apache Kafka's controllers for good.

@@ -3,26 +3,52 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// AbridgePartitions joins the names of partitions for a message. Internal topics come last. A long list names each topic
-// once, so that one large topic does not hide the others.
-func AbridgePartitions(names []string) string {
-	byTopic := map[string][]string{}
+// TopicPartitions is the part of a list of partitions that belongs to one topic.
+type TopicPartitions struct {
+	Topic      string  `json:"topic"`
+	Internal   bool    `json:"internal"`
+	Partitions []int32 `json:"partitions"`
+}
+
+// GroupByTopic groups names such as orders-3 by topic, in the order of CompareTopics.
+func GroupByTopic(names []string) []TopicPartitions {
+	byTopic := map[string][]int32{}
 	for _, name := range names {
-		topic := name[:max(0, strings.LastIndexByte(name, '-'))]
-		byTopic[topic] = append(byTopic[topic], name)
+		dash := strings.LastIndexByte(name, '-')
+		if n, err := strconv.ParseInt(name[dash+1:], 10, 32); err == nil && dash >= 0 {
+			byTopic[name[:dash]] = append(byTopic[name[:dash]], int32(n))
+		}
 	}
-	topics := sortedKeys(byTopic)
-	slices.SortStableFunc(topics, func(a, b string) int { return cmp.Compare(internalRank(a), internalRank(b)) })
+	groups := []TopicPartitions{}
+	for _, topic := range slices.SortedFunc(maps.Keys(byTopic), CompareTopics) {
+		slices.Sort(byTopic[topic])
+		groups = append(groups, TopicPartitions{topic, internalRank(topic) > 0, byTopic[topic]})
+	}
+	return groups
+}
+
+// CompareTopics orders topics by name, with internal ones last, because their many partitions would hide the user's.
+func CompareTopics(a, b string) int {
+	return cmp.Or(cmp.Compare(internalRank(a), internalRank(b)), strings.Compare(a, b))
+}
+
+// AbridgePartitions joins the names of partitions for a message, in the order of GroupByTopic. A long list names each
+// topic once, so that one large topic does not hide the others.
+func AbridgePartitions(names []string) string {
 	var items []string
-	for _, topic := range topics {
-		if list := byTopic[topic]; len(list) == 1 || len(names) <= maxListed {
-			items = append(items, list...)
-		} else {
-			items = append(items, fmt.Sprintf("%s (%d partitions)", topic, len(list)))
+	for _, t := range GroupByTopic(names) {
+		if len(t.Partitions) > 1 && len(names) > maxListed {
+			items = append(items, fmt.Sprintf("%s (%d partitions)", t.Topic, len(t.Partitions)))
+			continue
+		}
+		for _, p := range t.Partitions {
+			items = append(items, partitionName(t.Topic, p))
 		}
 	}
 	if more := len(items) - maxListed; more > 0 {

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,9 +28,7 @@ func (c *Client) Software(ctx context.Context, brokers ...int32) map[int32]Softw
 	var wg sync.WaitGroup
 	for i, id := range brokers {
 		wg.Go(func() {
-			req := kmsg.NewPtrApiVersionsRequest()
-			req.ClientSoftwareName, req.ClientSoftwareVersion = "kbroker", "1"
-			if resp, err := req.RequestWith(ctx, c.Kgo.Broker(int(id))); err == nil && resp.ErrorCode == 0 {
+			if resp, err := APIVersionsRequest().RequestWith(ctx, c.Kgo.Broker(int(id))); err == nil && resp.ErrorCode == 0 {
 				answers[i] = resp
 			}
 		})
@@ -55,7 +52,6 @@ func softwareOf(resp *kmsg.ApiVersionsResponse) Software {
 		s.Finalized[f.Name] = f.MaxVersionLevel
 	}
 	// The first release of kbroker states no feature of its own. Unlike Kafka, it has no delegation tokens either.
-	s.Kafka = s.Supported[metadata.FeatureKbrokerVersion] == 0 &&
-		slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == int16(kmsg.CreateDelegationToken) })
+	s.Kafka = s.Supported[metadata.FeatureKbrokerVersion] == 0 && Serves(resp, kmsg.CreateDelegationToken)
 	return s
 }

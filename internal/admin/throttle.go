@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -24,38 +26,23 @@ const (
 	followerRateKey     = "follower.replication.throttled.rate"
 )
 
-type (
-	configOp       = kmsg.IncrementalAlterConfigsRequestResourceConfig
-	configResource = kmsg.IncrementalAlterConfigsRequestResource
-)
-
 // setOrDelete sets a key, or deletes it if the value is empty.
-func setOrDelete(key, value string) configOp {
+func setOrDelete(key, value string) ConfigChange {
 	if value == "" {
-		return configOp{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
+		return DeleteConfig(key)
 	}
-	return configOp{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}
+	return SetConfig(key, value)
 }
 
-func brokerResource(id int32, ops ...configOp) configResource {
+func brokerResource(id int32, ops ...ConfigChange) configResource {
 	return configResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(id), Configs: ops}
 }
 
 // alterConfigs returns the first refusal. A topic that has been deleted is no error.
 func alterConfigs(ctx context.Context, to kmsg.Requestor, resources ...configResource) error {
-	if len(resources) == 0 {
-		return nil
-	}
-	resp, err := (&kmsg.IncrementalAlterConfigsRequest{Resources: resources}).RequestWith(ctx, to)
-	if err != nil {
-		return err
-	}
-	for _, r := range resp.Resources {
-		if r.ErrorCode != 0 && r.ErrorCode != kerr.UnknownTopicOrPartition.Code {
-			return refusedCode(strings.ToLower(r.ResourceType.String())+" "+r.ResourceName, r.ErrorCode, r.ErrorMessage)
-		}
-	}
-	return nil
+	refusals, err := alterResources(ctx, to, resources...)
+	refusals = slices.DeleteFunc(refusals, func(err error) bool { return errors.Is(err, kerr.UnknownTopicOrPartition) })
+	return cmp.Or(err, cmp.Or(refusals...))
 }
 
 // throttleList names one of the two lists of a topic.
@@ -136,7 +123,7 @@ func (c *Client) readThrottledReplicas(ctx context.Context, cluster *Cluster) (t
 }
 
 func (c *Client) writeThrottledReplicas(ctx context.Context, lists throttledReplicas) error {
-	ops := map[string][]configOp{}
+	ops := map[string][]ConfigChange{}
 	for l, entries := range lists {
 		ops[l.topic] = append(ops[l.topic], setOrDelete(l.key, strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ",")))
 	}

@@ -101,7 +101,8 @@ var errOwnerUnknown = errors.New("not every transaction coordinator answers")
 // owners returns the transactional id that will end each open transaction, or "" if there is none.
 func (c *Client) owners(ctx context.Context, open []OpenTransaction) ([]string, error) {
 	var incomplete error
-	strict := &Client{c.Kgo, c.Kadm, func(gap string) { incomplete = fmt.Errorf("%w: %s", errOwnerUnknown, gap) }}
+	strict := *c
+	strict.Warn = func(gap string) { incomplete = fmt.Errorf("%w: %s", errOwnerUnknown, gap) }
 	known, err := strict.Transactions(ctx)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,20 +15,22 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
 
-func (o Options) aclCommand() *cobra.Command {
-	return group("acl", "Create, list and delete ACLs", o.aclCreate(), o.aclList(), o.aclDelete())
+func aclCommand(o command.Options) *cobra.Command {
+	return command.Group("acl", "Create, list and delete ACLs", aclCreate(o), aclList(o), aclDelete(o))
 }
 
-func (o Options) aclCreate() *cobra.Command {
+func aclCreate(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "create", Aliases: []string{"add"}, Short: "Allow or deny operations on resources", Args: args(0, 0, "only flags"),
+		Use: "create", Aliases: []string{"add"}, Short: "Allow or deny operations on resources", Args: command.Args(0, 0, "only flags"),
 		Example: "  kbroker acl create --allow-principal User:shop --producer --topic orders- --resource-pattern-type prefixed\n" +
 			"  kbroker acl create --allow-principal User:billing --consumer --topic orders-eu --group billing",
 	}
-	r, flags := o.remote(c), newACLFlags(c, "literal")
+	r, flags := o.Remote(c), newACLFlags(c, "literal")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		filters, err := flags.filters()
 		if err != nil {
@@ -44,12 +47,12 @@ func (o Options) aclCreate() *cobra.Command {
 	return c
 }
 
-func (o Options) aclList() *cobra.Command {
+func aclList(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Short: "List all ACLs, or those that match the flags", Args: args(0, 0, "only flags"),
+		Use: "list", Short: "List all ACLs, or those that match the flags", Args: command.Args(0, 0, "only flags"),
 		Example: "  kbroker acl list --topic orders-eu    # includes the prefixes and wildcards that apply to it",
 	}
-	r, flags := o.remote(c), newACLFilterFlags(c, "match")
+	r, flags := o.Remote(c), newACLFilterFlags(c, "match")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		filters, err := flags.filters()
 		if err != nil {
@@ -60,12 +63,12 @@ func (o Options) aclList() *cobra.Command {
 	return c
 }
 
-func (o Options) aclDelete() *cobra.Command {
+func aclDelete(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "delete", Aliases: []string{"remove"}, Short: "Delete the ACLs that match the flags; a flag that is left out matches everything",
-		Args: args(0, 0, "only flags"), Example: "  kbroker acl delete --principal User:billing --dry-run",
+		Args: command.Args(0, 0, "only flags"), Example: "  kbroker acl delete --principal User:billing --dry-run",
 	}
-	r, flags := o.remote(c), newACLFilterFlags(c, "any")
+	r, flags := o.Remote(c), newACLFilterFlags(c, "any")
 	dryRun := c.Flags().Bool("dry-run", false, "only list the ACLs that would be deleted")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		filters, err := flags.filters()
@@ -73,7 +76,7 @@ func (o Options) aclDelete() *cobra.Command {
 		case err != nil:
 			return err
 		case filters[0].Principal == nil && filters[0].ResourceName == nil:
-			return usagef("want a principal or a resource whose ACLs are to be deleted")
+			return command.Usagef("want a principal or a resource whose ACLs are to be deleted")
 		case *dryRun:
 			return runACLs(c.Context(), r, "", describeACLs, filters)
 		}
@@ -94,37 +97,37 @@ type aclInfo struct {
 }
 
 // runACLs sends a request and prints the ACLs that it returns, also when others failed. verb is empty for a plain list.
-func runACLs[T any](ctx context.Context, r *remote, verb string, send func(context.Context, *kgo.Client, []T) ([]aclInfo, error), items []T) error {
-	return r.admin(ctx, func(ctx context.Context, _ *kadm.Client, cl *kgo.Client) error {
+func runACLs[T any](ctx context.Context, r *command.Remote, verb string, send func(context.Context, *kgo.Client, []T) ([]aclInfo, error), items []T) error {
+	return r.Admin(ctx, func(ctx context.Context, _ *kadm.Client, cl *kgo.Client) error {
 		acls, err := send(ctx, cl, items)
 		if err != nil && len(acls) == 0 {
 			return err
 		}
-		return all([]error{err, r.printACLs(verb, acls)})
+		return errors.Join(err, printACLs(r, verb, acls))
 	})
 }
 
-func (r *remote) printACLs(verb string, acls []aclInfo) error {
+func printACLs(r *command.Remote, verb string, acls []aclInfo) error {
 	key := func(a aclInfo) []string {
 		return []string{a.Principal, a.ResourceType, a.ResourceName, a.PatternType, a.Permission, a.Operation, a.Host}
 	}
 	slices.SortFunc(acls, func(a, b aclInfo) int { return slices.Compare(key(a), key(b)) })
 	acls = append([]aclInfo{}, slices.Compact(acls)...) // never null in JSON
 	switch {
-	case r.json && verb == "":
-		return writeJSON(r.Out, acls)
-	case r.json:
-		return writeJSON(r.Out, map[string]any{verb: acls})
+	case r.JSON && verb == "":
+		return output.WriteJSON(r.Out, acls)
+	case r.JSON:
+		return output.WriteJSON(r.Out, map[string]any{verb: acls})
 	case verb != "":
-		if err := say(r.Out, "%s %s", verb, plural(len(acls), "ACL")); err != nil || len(acls) == 0 {
+		if err := output.Say(r.Out, "%s %s", verb, output.Plural(len(acls), "ACL")); err != nil || len(acls) == 0 {
 			return err
 		}
 	}
-	t := newTable(r.Out, "PRINCIPAL", "HOST", "PERMISSION", "OPERATION", "RESOURCE", "PATTERN", "NAME")
+	t := output.NewTable(r.Out, "PRINCIPAL", "HOST", "PERMISSION", "OPERATION", "RESOURCE", "PATTERN", "NAME")
 	for _, a := range acls {
-		t.row(a.Principal, a.Host, a.Permission, a.Operation, a.ResourceType, a.PatternType, a.ResourceName)
+		t.Row(a.Principal, a.Host, a.Permission, a.Operation, a.ResourceType, a.PatternType, a.ResourceName)
 	}
-	return t.flush()
+	return t.Flush()
 }
 
 func createACLs(ctx context.Context, cl *kgo.Client, creations []kmsg.CreateACLsRequestCreation) (created []aclInfo, err error) {
@@ -133,7 +136,7 @@ func createACLs(ctx context.Context, cl *kgo.Client, creations []kmsg.CreateACLs
 		return nil, err
 	}
 	if len(resp.Results) != len(creations) {
-		return nil, fmt.Errorf("the cluster returned %s for %s", plural(len(resp.Results), "result"), plural(len(creations), "ACL"))
+		return nil, fmt.Errorf("the cluster returned %s for %s", output.Plural(len(resp.Results), "result"), output.Plural(len(creations), "ACL"))
 	}
 	for i, a := range creations {
 		if result := resp.Results[i]; result.ErrorCode != 0 {

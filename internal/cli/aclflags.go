@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
@@ -83,7 +84,7 @@ func (a *aclFlags) filters() ([]aclFilter, error) {
 func (a *aclFlags) resources() ([]aclFilter, error) {
 	pattern, err := kmsg.ParseACLResourcePatternType(a.patternType)
 	if err != nil {
-		return nil, usagef("--resource-pattern-type %q: want literal, prefixed, any or match", a.patternType)
+		return nil, command.Usagef("--resource-pattern-type %q: want literal, prefixed, any or match", a.patternType)
 	}
 	var resources []aclFilter
 	for t, names := range a.names {
@@ -104,11 +105,11 @@ func (a *aclFlags) clients() ([]aclFilter, error) {
 	var clients []aclFilter
 	for permission, c := range [...]aclClients{kmsg.ACLPermissionTypeAny: a.either, kmsg.ACLPermissionTypeDeny: a.deny, kmsg.ACLPermissionTypeAllow: a.allow} {
 		if len(c.hosts) > 0 && len(c.principals) == 0 {
-			return nil, usagef("--allow-host needs --allow-principal, and --deny-host needs --deny-principal")
+			return nil, command.Usagef("--allow-host needs --allow-principal, and --deny-host needs --deny-principal")
 		}
 		for _, principal := range c.principals {
 			if !strings.Contains(principal, ":") {
-				return nil, usagef("principal %q has no type: write User:%s", principal, principal)
+				return nil, command.Usagef("principal %q has no type: write User:%s", principal, principal)
 			}
 			client := aclFilter{PermissionType: kmsg.ACLPermissionType(permission), Principal: &principal}
 			if len(c.hosts) == 0 {
@@ -157,7 +158,7 @@ func (a *aclFlags) operationsOn(t kmsg.ACLResourceType) ([]kmsg.ACLOperation, er
 	case len(ops) > 0:
 		return ops, nil
 	case a.producer || a.consumer:
-		return nil, usagef("--producer goes with --topic and --transactional-id, and --consumer with --topic and --group")
+		return nil, command.Usagef("--producer goes with --topic and --transactional-id, and --consumer with --topic and --group")
 	}
 	return []kmsg.ACLOperation{kmsg.ACLOperationAny}, nil
 }
@@ -172,7 +173,7 @@ func parseOperation(text string) (kmsg.ACLOperation, error) {
 		}
 		known = append(known, op)
 	}
-	return 0, usagef("--operation %q: want one of %s", text, operationList(known...))
+	return 0, command.Usagef("--operation %q: want one of %s", text, operationList(known...))
 }
 
 func operationList(ops ...kmsg.ACLOperation) string {
@@ -188,18 +189,18 @@ func creationOf(f aclFilter) (c kmsg.CreateACLsRequestCreation, err error) {
 	host, valid := *cmp.Or(f.Host, new(metadata.ACLWildcard)), authorizer.Operations(f.ResourceType)
 	switch {
 	case f.Principal == nil:
-		return c, usagef("want --allow-principal or --deny-principal")
+		return c, command.Usagef("want --allow-principal or --deny-principal")
 	case f.ResourceName == nil:
-		return c, usagef("want a resource: --topic, --group, --cluster, --transactional-id, --delegation-token or --user-principal")
+		return c, command.Usagef("want a resource: --topic, --group, --cluster, --transactional-id, --delegation-token or --user-principal")
 	case f.Operation == kmsg.ACLOperationAny:
-		return c, usagef("want --operation, --producer or --consumer")
+		return c, command.Usagef("want --operation, --producer or --consumer")
 	case f.ResourcePatternType < kmsg.ACLResourcePatternTypeLiteral:
-		return c, usagef("--resource-pattern-type: a new ACL is literal or prefixed")
+		return c, command.Usagef("--resource-pattern-type: a new ACL is literal or prefixed")
 	case f.Operation != kmsg.ACLOperationAll && !slices.Contains(valid, f.Operation):
-		return c, usagef("a resource of type %s has no operation %s; it has %s", f.ResourceType, operationList(f.Operation), operationList(valid...))
+		return c, command.Usagef("a resource of type %s has no operation %s; it has %s", f.ResourceType, operationList(f.Operation), operationList(valid...))
 	case f.ResourceType == kmsg.ACLResourceTypeTopic && strings.Contains(*f.ResourceName, "*") &&
 		(*f.ResourceName != metadata.ACLWildcard || f.ResourcePatternType != kmsg.ACLResourcePatternTypeLiteral):
-		return c, usagef("--topic %q matches no topic: use a literal * for all, or a prefix without * and --resource-pattern-type prefixed", *f.ResourceName)
+		return c, command.Usagef("--topic %q matches no topic: use a literal * for all, or a prefix without * and --resource-pattern-type prefixed", *f.ResourceName)
 	}
 	return kmsg.CreateACLsRequestCreation{
 		ResourceType: f.ResourceType, ResourceName: *f.ResourceName, ResourcePatternType: f.ResourcePatternType,
@@ -212,7 +213,7 @@ func checkACLHost(host string) error {
 		return nil
 	}
 	if addr, err := netip.ParseAddr(host); err == nil {
-		return usagef("host %s matches no client in this spelling: write %s", host, metadata.ACLHost(addr))
+		return command.Usagef("host %s matches no client in this spelling: write %s", host, metadata.ACLHost(addr))
 	}
-	return usagef("host %q matches no client: want an IP address or a range such as 10.0.0.0/8", host)
+	return command.Usagef("host %q matches no client: want an IP address or a range such as 10.0.0.0/8", host)
 }

@@ -4,16 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
 // parseIDs reads numbers that are not negative. Each text may hold several, separated by commas.
@@ -23,7 +25,7 @@ func parseIDs(noun string, texts ...string) ([]int32, error) {
 		for field := range strings.SplitSeq(text, ",") {
 			n, err := strconv.ParseInt(strings.TrimSpace(field), 10, 32)
 			if err != nil || n < 0 {
-				return nil, usagef("%q is no %s", field, noun)
+				return nil, command.Usagef("%q is no %s", field, noun)
 			}
 			ids = append(ids, int32(n))
 		}
@@ -47,7 +49,7 @@ func parseSelection(texts []string) (partitionSelection, error) {
 		}
 		numbers, err := parseIDs("partition", list)
 		if err != nil {
-			return nil, usagef("%q: %v", text, err)
+			return nil, command.Usagef("%q: %v", text, err)
 		}
 		if earlier, named := selection[topic]; !named || earlier != nil {
 			selection[topic] = append(earlier, numbers...)
@@ -58,7 +60,7 @@ func parseSelection(texts []string) (partitionSelection, error) {
 
 // resolve checks that the partitions exist. An empty selection means those of all topics.
 func (s partitionSelection) resolve(ctx context.Context, a *admin.Client) (kadm.TopicsSet, error) {
-	topics, err := admin.MustExist(ctx, a.Kadm, sortedKeys(s)...)
+	topics, err := admin.MustExist(ctx, a.Kadm, slices.Sorted(maps.Keys(s))...)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +72,7 @@ func (s partitionSelection) resolve(ctx context.Context, a *admin.Client) (kadm.
 		}
 		for _, p := range numbers {
 			if _, ok := t.Partitions[p]; !ok {
-				return nil, fmt.Errorf("topic %s has no partition %d; it has %s", t.Topic, p, plural(len(t.Partitions), "partition"))
+				return nil, fmt.Errorf("topic %s has no partition %d; it has %s", t.Topic, p, output.Plural(len(t.Partitions), "partition"))
 			}
 		}
 		set.Add(t.Topic, numbers...)
@@ -79,12 +81,12 @@ func (s partitionSelection) resolve(ctx context.Context, a *admin.Client) (kadm.
 }
 
 // askAbout is ask for a command that takes partitions in partitionsForm.
-func (r *remote) askAbout(ctx context.Context, texts []string, fn func(context.Context, *admin.Client, kadm.TopicsSet) error) error {
+func askAbout(ctx context.Context, r *command.Remote, texts []string, fn func(context.Context, *admin.Client, kadm.TopicsSet) error) error {
 	selection, err := parseSelection(texts)
 	if err != nil {
 		return err
 	}
-	return r.ask(ctx, func(ctx context.Context, a *admin.Client) error {
+	return r.Ask(ctx, func(ctx context.Context, a *admin.Client) error {
 		set, err := selection.resolve(ctx, a)
 		if err != nil {
 			return err
@@ -94,75 +96,44 @@ func (r *remote) askAbout(ctx context.Context, texts []string, fn func(context.C
 }
 
 // showChanged reports the partitions that a change succeeded for, and returns the change's error. field names them in JSON.
-func (r *remote) showChanged(field, sentence string, partitions []string, err error) error {
+func showChanged(r *command.Remote, field, sentence string, partitions []string, err error) error {
 	switch {
 	case len(partitions) == 0 && err != nil:
 		return err
-	case r.json:
-		return errors.Join(err, writeJSON(r.Out, map[string]any{field: partitions}))
+	case r.JSON:
+		return errors.Join(err, output.WriteJSON(r.Out, map[string]any{field: partitions}))
 	case len(partitions) == 0:
-		return say(r.Out, "nothing to change")
+		return output.Say(r.Out, "nothing to change")
 	}
-	return errors.Join(err, say(r.Out, "%s %s", sentence, admin.Abridge(partitions)))
+	return errors.Join(err, output.Say(r.Out, "%s %s", sentence, admin.Abridge(partitions)))
 }
 
 // eachNode makes c a command that applies a change to each node id among its arguments, and stops at the first failure. field
 // names the changed nodes in JSON, and sentence is the format of a line about one.
-func (r *remote) eachNode(c *cobra.Command, field, sentence string, change func(*admin.Client, context.Context, int32) error) *cobra.Command {
-	c.Args = args(1, -1, "node ids")
+func eachNode(r *command.Remote, c *cobra.Command, field, sentence string, change func(*admin.Client, context.Context, int32) error) *cobra.Command {
+	c.Args = command.Args(1, -1, "node ids")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		ids, err := parseIDs("node id", texts...)
 		if err != nil {
 			return err
 		}
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) (err error) {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) (err error) {
 			done := 0
 			for ; done < len(ids) && err == nil; done++ {
 				if err = change(a, ctx, ids[done]); err != nil {
 					break
 				}
-				if !r.json {
-					err = say(r.Out, sentence, ids[done])
+				if !r.JSON {
+					err = output.Say(r.Out, sentence, ids[done])
 				}
 			}
-			if r.json {
-				return errors.Join(err, writeJSON(r.Out, map[string]any{field: ids[:done]}))
+			if r.JSON {
+				return errors.Join(err, output.WriteJSON(r.Out, map[string]any{field: ids[:done]}))
 			}
 			return err
 		})
 	}
 	return c
-}
-
-// byteRate is a flag in bytes per second.
-type byteRate int64
-
-func (b *byteRate) Type() string { return "rate" }
-func (b *byteRate) String() string {
-	if *b == 0 {
-		return "0"
-	}
-	return formatSize(int64(*b)) + "/s"
-}
-
-// minThrottle catches a number that lacks its unit.
-const minThrottle = 1000
-
-func (b *byteRate) Set(text string) error {
-	n, err := humanize.ParseBytes(strings.TrimSuffix(strings.TrimSpace(text), "/s"))
-	if err != nil || n > math.MaxInt64 || n > 0 && n < minThrottle {
-		return errors.New("want bytes per second from 1kB on, such as 50MiB, or 0 for no limit")
-	}
-	*b = byteRate(n)
-	return nil
-}
-
-// formatSize returns "" for a number of bytes that is not known.
-func formatSize(n int64) string {
-	if n < 0 {
-		return ""
-	}
-	return humanize.IBytes(uint64(n))
 }
 
 // plainFlagError replaces the text of Go's parsers with what the flag wants.

@@ -2,17 +2,15 @@ package cli
 
 import (
 	"encoding/json"
-	"net"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 func TestPlanFilesInEveryEncoding(t *testing.T) {
@@ -54,38 +52,16 @@ func TestWrongUsageOfClusterCommands(t *testing.T) {
 		"transaction list --state running": "want one of Empty",
 	} {
 		r := s.run(strings.Fields(line)...)
-		require.Equal(t, ExitUsage, r.code, line)
+		require.Equal(t, command.ExitUsage, r.code, line)
 		require.Contains(t, r.err, message, line)
 	}
 }
 
-func TestUnresolvableAdvertisedHostIsNamed(t *testing.T) {
-	err := explain(&net.OpError{Op: "dial", Err: &net.DNSError{Name: "kafka.invalid", Err: "no such host"}})
-	require.ErrorContains(t, err, "connect to kafka.invalid, which this machine cannot resolve")
-}
-
 func TestConfigKeysAreCompleted(t *testing.T) {
-	complete, _ := Options{}.configAlter().GetFlagCompletionFunc("set")
+	complete, _ := configAlter(command.Options{}).GetFlagCompletionFunc("set")
 	keys, _ := complete(nil, []string{"topic", "t"}, "")
 	require.Contains(t, keys, "retention.ms=")
 	keys, _ = complete(nil, []string{"broker", "1"}, "")
 	require.Contains(t, keys, "balancer.enable=")
 	require.NotContains(t, keys, "node.id=")
-}
-
-func TestExistingLocalClusterGrowsOrRefuses(t *testing.T) {
-	for _, secure := range []bool{false, true} {
-		l, settings := localCluster{dir: t.TempDir()}, [][2]string{{"num.partitions", "7"}}
-		require.NoError(t, l.create(2, 29092, secure, settings))
-		require.NoError(t, l.adapt(2, 29092, settings), "the same command can be repeated")
-		require.ErrorContains(t, l.adapt(0, 9092, nil), "--port applies only to a new one")
-		require.ErrorContains(t, l.adapt(1, 0, nil), "can only grow")
-		require.ErrorContains(t, l.adapt(0, 0, [][2]string{{"num.partitions", "8"}}), "--set num.partitions")
-		require.NoError(t, l.adapt(4, 0, nil))
-		cfg, _, err := config.Load(config.Options{File: filepath.Join(l.dir, "4", propertiesFile)})
-		require.NoError(t, err)
-		require.EqualValues(t, 4, cfg.Node.ID)
-		require.False(t, cfg.Node.Controller)
-		require.Equal(t, []string{filepath.Join(l.dir, "4", dataDir)}, cfg.Node.LogDirs)
-	}
 }

@@ -6,32 +6,19 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-// auditGCPercent is the GOGC value during an audit.
-const auditGCPercent = 20
-
-// collectOften applies auditGCPercent until restore is called, unless the user has set GOGC.
-func collectOften() (restore func()) {
-	if os.Getenv("GOGC") != "" {
-		return func() {}
-	}
-	before := debug.SetGCPercent(auditGCPercent)
-	return func() { debug.SetGCPercent(before) }
-}
-
-func (o Options) auditCommand() *cobra.Command {
+func auditCommand(o command.Options) *cobra.Command {
 	var topics []string
 	c := &cobra.Command{
 		Use: "audit", Short: "Find out whether the replicas of compacted topics have come to differ",
@@ -41,46 +28,39 @@ func (o Options) auditCommand() *cobra.Command {
 			"The audit names the wrong replicas, and kbroker takeover mend has them copied anew.\n\n" +
 			"Exit code 0: the replicas agree. 1: they differ. 2: not all could be read, or the command line is wrong.",
 		Example: "  kbroker audit --bootstrap kafka-1:9092\n  kbroker audit --topic orders --topic __consumer_offsets --json",
-		Args:    args(0, 0, "no argument; --topic names topics"),
+		Args:    command.Args(0, 0, "no argument; --topic names topics"),
 	}
-	r := o.remote(c)
+	r := o.Remote(c)
 	c.Flags().StringSliceVar(&topics, "topic", nil, "look only at this topic, repeatable; one that is not compacted is compared record by record (default all compacted topics)")
-	throttle := readThrottleFlag(c)
+	throttle := command.ReadThrottleFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		err := r.audit(c.Context(), topics, *throttle)
-		if err == nil || errors.As(err, new(*exitError)) {
+		err := runAudit(c.Context(), r, topics, *throttle)
+		if err == nil || errors.As(err, new(*command.ExitError)) {
 			return err
 		}
-		return &exitError{ExitUnread, err}
+		return &command.ExitError{Code: command.ExitUnread, Err: err}
 	}
 	return c
-}
-
-// readThrottleFlag adds the flag of every command that compares replicas.
-func readThrottleFlag(c *cobra.Command) *byteRate {
-	limit := new(byteRate)
-	c.Flags().Var(limit, "read-throttle", "bytes per second that the comparison of replicas reads in all, such as 50MiB; 0 is no limit")
-	return limit
 }
 
 // auditReport is what --json writes.
 type auditReport struct{ audit.Summary }
 
-func (r *remote) audit(ctx context.Context, topics []string, throttle byteRate) error {
-	cl, err := r.connect(ctx)
+func runAudit(ctx context.Context, r *command.Remote, topics []string, throttle command.ByteRate) error {
+	cl, err := r.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	partitions, err := auditedPartitions(ctx, kadm.NewClient(cl), topics)
+	partitions, err := admin.New(cl).AuditScope(ctx, topics...)
 	if err != nil {
-		return err
+		return command.Explain(err)
 	}
 	// Most memory is in tables without pointers, which are cheap to collect. Frequent collections keep the process small.
-	defer collectOften()()
-	bar := newProgress(r.Err, partitions)
-	defer bar.clear()
-	auditor := &audit.Auditor{Client: cl, Read: bar.add, Throttle: audit.NewThrottle(int64(throttle))}
+	defer command.CollectOften()()
+	bar := command.NewProgress(r.Err, partitions)
+	defer bar.Clear()
+	auditor := &audit.Auditor{Client: cl, Read: bar.Add, Throttle: audit.NewThrottle(int64(throttle))}
 	total := auditReport{audit.NewSummary()}
 	for i := range partitions {
 		p := &partitions[i]
@@ -89,27 +69,16 @@ func (r *remote) audit(ctx context.Context, topics []string, throttle byteRate) 
 		}
 		rep, err := auditor.Audit(ctx, *p)
 		if err != nil {
-			return explain(err)
+			return command.Explain(err)
 		}
 		news := total.add(p, rep)
-		if bar.clear(); !r.json && news != "" {
+		if bar.Clear(); !r.JSON && news != "" {
 			if _, err := io.WriteString(r.Out, news); err != nil {
 				return fmt.Errorf("output: %w", err)
 			}
 		}
 	}
 	return total.finish(r, bar)
-}
-
-// auditedPartitions returns the partitions that --topic selects.
-func auditedPartitions(ctx context.Context, adm *kadm.Client, topics []string) ([]audit.Partition, error) {
-	if len(topics) > 0 {
-		if _, err := admin.MustExist(ctx, adm, topics...); err != nil {
-			return nil, explain(err)
-		}
-	}
-	partitions, err := audit.Partitions(ctx, adm, topics...)
-	return partitions, explain(err)
 }
 
 // add merges the report of one partition and returns its text.
@@ -124,7 +93,7 @@ func (t *auditReport) add(p *audit.Partition, rep *audit.Report) string {
 		fmt.Fprintf(&b, "%s: %s%s: %s\n", p, f.Kind, findingSubject(p.Topic, &f), standings(f.Replicas))
 	}
 	if rep.Uncounted > 0 {
-		fmt.Fprintf(&b, "%s: %s\n", p, plural(rep.Uncounted, "more key"))
+		fmt.Fprintf(&b, "%s: %s\n", p, output.Plural(rep.Uncounted, "more key"))
 	}
 	for _, v := range verdicts {
 		fmt.Fprintf(&b, "  %s\n", v)
@@ -173,26 +142,26 @@ func standings(list []audit.Standing) string {
 		if s.Offset >= 0 {
 			text += fmt.Sprint(" at ", s.Offset)
 		}
-		texts = append(texts, fmt.Sprintf("%s on broker %s", text, joinInts(brokers)))
+		texts = append(texts, fmt.Sprintf("%s on broker %s", text, output.JoinInts(brokers)))
 	}
 	return strings.Join(texts, "; ")
 }
 
 // finish prints the summary and chooses the exit code.
-func (t *auditReport) finish(r *remote, bar *progress) error {
-	bar.clear()
-	if r.json {
-		if err := writeJSON(r.Out, t); err != nil {
+func (t *auditReport) finish(r *command.Remote, bar *command.Progress) error {
+	bar.Clear()
+	if r.JSON {
+		if err := output.WriteJSON(r.Out, t); err != nil {
 			return err
 		}
-	} else if err := say(r.Out, "%s of %s compared: %s", plural(int(t.Records), "record"), plural(t.Partitions, "partition"), t.verdict()); err != nil {
+	} else if err := output.Say(r.Out, "%s of %s compared: %s", output.Plural(int(t.Records), "record"), output.Plural(t.Partitions, "partition"), t.verdict()); err != nil {
 		return err
 	}
 	switch {
 	case len(t.Differences) > 0:
-		return &exitError{code: ExitFailed}
+		return &command.ExitError{Code: command.ExitFailed}
 	case len(t.Unread) > 0:
-		return &exitError{code: ExitUnread}
+		return &command.ExitError{Code: command.ExitUnread}
 	}
 	return nil
 }
@@ -200,7 +169,7 @@ func (t *auditReport) finish(r *remote, bar *progress) error {
 func (t *auditReport) verdict() string {
 	switch n := len(t.Differences) + t.NotListed; {
 	case n > 0:
-		return plural(n, "difference")
+		return output.Plural(n, "difference")
 	case t.Partitions == 0:
 		return "nothing has a second replica that can be read"
 	case len(t.Unread) > 0:

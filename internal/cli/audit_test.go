@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"bytes"
-	"fmt"
 	"slices"
 	"testing"
 
@@ -12,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -50,7 +49,7 @@ func replicated(t *testing.T, denies int32, alive ...int32) *shell {
 func TestAuditFindsWhatDiffers(t *testing.T) {
 	s := replicated(t, -1, 2)
 	r := s.run("audit")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Empty(t, r.err)
 	require.Regexp(t, `^t-0: deleted key is alive, key "k": (nothing on broker \d,\d; value at 0 on broker 2|value at 0 on broker 2; nothing on broker \d,\d)
   broker 2 is probably wrong: missed a tombstone that has since been removed, unless the others .*
@@ -58,7 +57,7 @@ func TestAuditFindsWhatDiffers(t *testing.T) {
 $`, r.out)
 
 	r = s.run("audit", "--json")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.out, `"kind": "deleted key is alive"`)
 	require.Contains(t, r.out, `"key": "k"`)
 
@@ -80,16 +79,16 @@ func TestAuditFindsNothing(t *testing.T) {
 func TestAuditThatCannotSeeEverything(t *testing.T) {
 	s := replicated(t, 2, 0, 1)
 	r := s.run("audit")
-	require.Equal(t, ExitUnread, r.code)
+	require.Equal(t, command.ExitUnread, r.code)
 	require.Contains(t, r.out, "t-0: broker 2 not read: t-0 on broker 2, offset 0: TOPIC_AUTHORIZATION_FAILED")
 	require.Contains(t, r.out, "what could be read agrees")
 
 	r = s.run("audit", "--topic", "none")
-	require.Equal(t, ExitUnread, r.code)
+	require.Equal(t, command.ExitUnread, r.code)
 	require.Contains(t, r.err, "topic none does not exist (UNKNOWN_TOPIC_OR_PARTITION)")
 
 	r = (&shell{t: t, bootstrap: nobody}).run("audit")
-	require.Equal(t, ExitUnread, r.code)
+	require.Equal(t, command.ExitUnread, r.code)
 	require.Contains(t, r.err, "no broker answers at")
 }
 
@@ -114,24 +113,4 @@ func TestInternalKeysAreReadable(t *testing.T) {
 	for _, other := range []string{"", "\x00", "\x00\x01\x00", "\x00\x09abc"} {
 		require.Empty(t, internalKey("__consumer_offsets", []byte(other)))
 	}
-}
-
-func TestProgressBar(t *testing.T) {
-	var out bytes.Buffer
-	p := &progress{w: &out, terminal: true, total: 4}
-	p.add(1)
-	p.add(1) // too soon to be drawn
-	p.clear()
-	p.clear()
-	require.Equal(t, "\r"+bar(1, 4)+"\r\x1b[K", out.String())
-	newProgress(&out, nil).add(1) // no terminal
-	require.Equal(t, "\r"+bar(1, 4)+"\r\x1b[K", out.String())
-	out.Reset()
-	p = &progress{w: &out, total: 4} // it has been silent for long
-	p.add(1)
-	p.add(1)
-	require.Equal(t, "comparing replicas: 25% read\n", out.String())
-	require.Equal(t, fmt.Sprintf("[%40s]   0%%", ""), bar(0, 0))
-	require.Equal(t, "[##########                              ]  25%", bar(1, 4))
-	require.Equal(t, "[########################################] 100%", bar(9, 4))
 }

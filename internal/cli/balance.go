@@ -8,9 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-func (o Options) balanceCommand() *cobra.Command {
+func balanceCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "balance [TOPIC...]", Short: "Even out replicas, sizes, write rates and leaders across brokers and racks",
 		Long: "Propose moves that spread each partition over the racks and give the brokers similar loads, and show what they cost.\n" +
@@ -19,8 +21,8 @@ func (o Options) balanceCommand() *cobra.Command {
 		Example: "  kbroker balance\n  kbroker balance --execute --throttle 100MiB\n" +
 			"  kbroker balance --json > plan.json && kbroker reassign start plan.json",
 	}
-	m := o.mover(c)
-	m.complete(c, -1, topicNames)
+	m := newMover(o, c)
+	m.Complete(c, -1, command.TopicNames)
 	var g admin.Goal
 	c.Flags().IntVar(&g.TolerancePercent, "tolerance", defaultTolerancePercent, "difference between two brokers that is left alone, in `percent` of the mean")
 	c.Flags().IntVar(&g.MaxMoves, "max-moves", 0, "change at most this many partitions; 0 is no limit")
@@ -28,7 +30,7 @@ func (o Options) balanceCommand() *cobra.Command {
 	execute := c.Flags().Bool("execute", false, "make the moves")
 	c.RunE = func(c *cobra.Command, topics []string) error {
 		if g.TolerancePercent < 0 || g.MaxMoves < 0 || g.Sample < 0 {
-			return usagef("--tolerance, --max-moves and --sample cannot be negative")
+			return command.Usagef("--tolerance, --max-moves and --sample cannot be negative")
 		}
 		g.Topics = topics
 		p, err := m.propose(c.Context(), g)
@@ -36,40 +38,40 @@ func (o Options) balanceCommand() *cobra.Command {
 			return err
 		}
 		if p.Unsettled {
-			m.warnf("a broker is down or partitions are moving; the partitions concerned are left out")
+			m.Warnf("a broker is down or partitions are moving; the partitions concerned are left out")
 		}
 		if *execute {
 			return m.execute(c.Context(), p)
 		}
-		if err := m.showProposal(p); err != nil || len(p.Moves) == 0 || m.json {
+		if err := m.showProposal(p); err != nil || len(p.Moves) == 0 || m.JSON {
 			return err
 		}
-		return say(m.Err, "nothing was changed; --execute makes the moves")
+		return output.Say(m.Err, "nothing was changed; --execute makes the moves")
 	}
 	return c
 }
 
-func (o Options) leaderCommand() *cobra.Command {
+func leaderCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "elect [" + partitionsForm + "...]", Short: "Give partitions their preferred leaders now",
 		Long:    "Make the first replica of each partition its leader, if it is in sync. Without arguments that applies to all partitions.",
 		Example: "  kbroker leader elect\n  kbroker leader elect orders:3 --unclean",
 	}
-	r := o.remote(c)
-	r.complete(c, -1, topicNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, command.TopicNames)
 	unclean := c.Flags().Bool("unclean", false, "give partitions without a leader to the running replica with the longest log; records that it lacks are lost")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		how := kadm.ElectPreferredReplica
 		if *unclean {
 			if len(texts) == 0 {
-				return usagef("--unclean can lose records: name the topics or partitions")
+				return command.Usagef("--unclean can lose records: name the topics or partitions")
 			}
 			how = kadm.ElectLiveReplica
 		}
-		return r.askAbout(c.Context(), texts, func(ctx context.Context, a *admin.Client, in kadm.TopicsSet) error {
+		return askAbout(c.Context(), r, texts, func(ctx context.Context, a *admin.Client, in kadm.TopicsSet) error {
 			elected, err := a.ElectLeaders(ctx, how, in)
-			return r.showChanged("elected", "elected a new leader for", elected, err)
+			return showChanged(r, "elected", "elected a new leader for", elected, err)
 		})
 	}
-	return group("leader", "Elect the leaders of partitions", c)
+	return command.Group("leader", "Elect the leaders of partitions", c)
 }

@@ -12,11 +12,13 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-func (o Options) brokerCommand() *cobra.Command {
-	return group("broker", "List, drain and remove brokers", o.brokerList(), o.brokerDrain(), o.brokerRemove(),
-		o.brokerCordon(true, "cordon", "Give brokers no new replicas"), o.brokerCordon(false, "uncordon", "Let cordoned or drained brokers take replicas again"))
+func brokerCommand(o command.Options) *cobra.Command {
+	return command.Group("broker", "List, drain and remove brokers", brokerList(o), brokerDrain(o), brokerRemove(o),
+		brokerCordon(o, true, "cordon", "Give brokers no new replicas"), brokerCordon(o, false, "uncordon", "Let cordoned or drained brokers take replicas again"))
 }
 
 func brokerIDs(ctx context.Context, adm *kadm.Client) ([]string, error) {
@@ -28,11 +30,11 @@ func brokerIDs(ctx context.Context, adm *kadm.Client) ([]string, error) {
 	return ids, err
 }
 
-func (o Options) brokerList() *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the brokers, also those that are down, and name the active controller", Args: args(0, 0, "no argument")}
-	r := o.remote(c)
+func brokerList(o command.Options) *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List the brokers, also those that are down, and name the active controller", Args: command.Args(0, 0, "no argument")}
+	r := o.Remote(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			cluster, err := a.Cluster(ctx)
 			if err != nil {
 				return err
@@ -42,23 +44,23 @@ func (o Options) brokerList() *cobra.Command {
 			if q, err := a.Quorum(ctx); err == nil {
 				controller = q.Leader
 			} else {
-				r.warnf("the controller is unknown: %v", err)
+				r.Warnf("the controller is unknown: %v", err)
 			}
-			if r.json {
-				return writeJSON(r.Out, map[string]any{"clusterId": cluster.ID, "controller": controller, "brokers": cluster.Brokers})
+			if r.JSON {
+				return output.WriteJSON(r.Out, map[string]any{"clusterId": cluster.ID, "controller": controller, "brokers": cluster.Brokers})
 			}
-			if err := say(r.Out, "cluster %s, %s", cluster.ID, controllerPhrase(controller)); err != nil {
+			if err := output.Say(r.Out, "cluster %s, %s", cluster.ID, controllerPhrase(controller)); err != nil {
 				return err
 			}
-			tab := newTable(r.Out, "BROKER", "ADDRESS", "RACK", "STATE", "REPLICAS", "LEADERS")
+			tab := output.NewTable(r.Out, "BROKER", "ADDRESS", "RACK", "STATE", "REPLICAS", "LEADERS")
 			for _, b := range cluster.Brokers {
 				state := b.State
 				if b.Cordoned {
 					state += "," + admin.BrokerCordoned
 				}
-				tab.row(b.ID, b.Address, b.Rack, state, b.Replicas, b.Leaders)
+				tab.Row(b.ID, b.Address, b.Rack, state, b.Replicas, b.Leaders)
 			}
-			return tab.flush()
+			return tab.Flush()
 		})
 	}
 	return c
@@ -71,34 +73,34 @@ func controllerPhrase(id int32) string {
 	return fmt.Sprint("controller ", id)
 }
 
-func (o Options) brokerCordon(closed bool, verb, short string) *cobra.Command {
+func brokerCordon(o command.Options, closed bool, verb, short string) *cobra.Command {
 	c := &cobra.Command{Use: verb + " ID...", Short: short}
-	r := o.remote(c)
-	r.complete(c, -1, brokerIDs)
-	return r.eachNode(c, verb+"ed", verb+"ed broker %d", func(a *admin.Client, ctx context.Context, id int32) error { return a.Cordon(ctx, id, closed) })
+	r := o.Remote(c)
+	r.Complete(c, -1, brokerIDs)
+	return eachNode(r, c, verb+"ed", verb+"ed broker %d", func(a *admin.Client, ctx context.Context, id int32) error { return a.Cordon(ctx, id, closed) })
 }
 
-func (o Options) brokerRemove() *cobra.Command {
+func brokerRemove(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove ID...", Short: "Remove brokers that are drained and stopped",
 		Long:    "Remove brokers that will not come back. Compaction stops waiting for them, and they no longer hold back feature upgrades.",
 		Example: "  kbroker broker drain 3     # then stop it\n  kbroker broker remove 3",
 	}
 	force := c.Flags().Bool("force", false, "also a broker that has replicas; its partitions lack one until it is drained")
-	return o.remote(c).eachNode(c, "removed", "removed broker %d", func(a *admin.Client, ctx context.Context, id int32) error {
+	return eachNode(o.Remote(c), c, "removed", "removed broker %d", func(a *admin.Client, ctx context.Context, id int32) error {
 		return a.RemoveBroker(ctx, id, *force)
 	})
 }
 
-func (o Options) brokerDrain() *cobra.Command {
+func brokerDrain(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "drain ID...", Short: "Move all replicas off brokers", Args: args(1, -1, "broker ids"),
+		Use: "drain ID...", Short: "Move all replicas off brokers", Args: command.Args(1, -1, "broker ids"),
 		Long: "Cordon brokers, so that they get no new replicas, and move their replicas to the others. A broker that is down is\n" +
 			"cordoned too, and drained from the remaining replicas. kbroker broker uncordon lets it take replicas again.",
 		Example: "  kbroker broker drain 3 --dry-run\n  kbroker broker drain 3 --throttle 100MiB",
 	}
-	m := o.mover(c)
-	m.complete(c, -1, brokerIDs)
+	m := newMover(o, c)
+	m.Complete(c, -1, brokerIDs)
 	dryRun := c.Flags().Bool("dry-run", false, "only show the moves")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		ids, err := parseIDs("broker id", texts...)
@@ -118,7 +120,7 @@ func (o Options) brokerDrain() *cobra.Command {
 }
 
 func (m *mover) drain(ctx context.Context, ids []int32, p *admin.Proposal) error {
-	err := m.ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
+	err := m.Ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
 		for _, b := range p.Brokers {
 			if !slices.Contains(ids, b.ID) || b.State == admin.BrokerUnregistered {
 				continue
@@ -127,7 +129,7 @@ func (m *mover) drain(ctx context.Context, ids []int32, p *admin.Proposal) error
 			case b.State == admin.BrokerUp:
 				err = errors.Join(err, refused)
 			case refused != nil: // Apache Kafka takes a broker's settings only from that broker
-				m.warnf("%v; run kbroker broker cordon %d if it returns", refused, b.ID)
+				m.Warnf("%v; run kbroker broker cordon %d if it returns", refused, b.ID)
 			}
 		}
 		return err
@@ -138,7 +140,7 @@ func (m *mover) drain(ctx context.Context, ids []int32, p *admin.Proposal) error
 	if err := m.execute(ctx, p); err != nil || m.detach {
 		return err
 	}
-	return m.ask(ctx, func(ctx context.Context, a *admin.Client) error {
+	return m.Ask(ctx, func(ctx context.Context, a *admin.Client) error {
 		cluster, err := a.Cluster(ctx)
 		if err != nil {
 			return err
@@ -147,9 +149,9 @@ func (m *mover) drain(ctx context.Context, ids []int32, p *admin.Proposal) error
 			switch b := cluster.Broker(id); {
 			case b == nil: // it was unregistered, and nothing names it any more
 			case b.Replicas > 0:
-				return fmt.Errorf("broker %d got %s in the meantime; drain it again", id, plural(b.Replicas, "replica"))
+				return fmt.Errorf("broker %d got %s in the meantime; drain it again", id, output.Plural(b.Replicas, "replica"))
 			default:
-				m.warnf("broker %d is empty; once it is stopped, kbroker broker remove %d takes it out of the cluster", id, id)
+				m.Warnf("broker %d is empty; once it is stopped, kbroker broker remove %d takes it out of the cluster", id, id)
 			}
 		}
 		return nil

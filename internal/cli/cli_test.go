@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -12,9 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // fake starts a cluster of one broker on a port of the system's choice.
@@ -31,7 +31,7 @@ type shell struct {
 	t         *testing.T
 	bootstrap string
 	client    []kgo.Opt
-	env       Environment
+	env       command.Environment
 }
 
 func shellFor(t *testing.T, c *kfake.Cluster) *shell {
@@ -47,9 +47,9 @@ func (s *shell) runIn(ctx context.Context, in string, args ...string) result {
 	s.t.Helper()
 	var out, errs bytes.Buffer
 	root := &cobra.Command{Use: "kbroker", RunE: func(*cobra.Command, []string) error { return nil }}
-	AddTo(root, Options{
+	AddTo(root, command.Options{
 		In: strings.NewReader(in), Out: &out, Err: &errs, Client: s.client, Env: s.env,
-		Version: Version{Version: "1.2.3", Go: "go1.26", System: "linux/amd64", Commit: "abc"},
+		Version: command.Version{Version: "1.2.3", Go: "go1.26", System: "linux/amd64", Commit: "abc"},
 	})
 	root.SetOut(&out)
 	root.SetErr(&errs)
@@ -57,7 +57,7 @@ func (s *shell) runIn(ctx context.Context, in string, args ...string) result {
 		args = append(args, "--bootstrap", s.bootstrap)
 	}
 	root.SetArgs(args)
-	code := Report(&errs, root.ExecuteContext(ctx))
+	code := command.Report(&errs, root.ExecuteContext(ctx))
 	return result{out.String(), errs.String(), code}
 }
 
@@ -90,11 +90,11 @@ func TestVersion(t *testing.T) {
 	s := &shell{t: t}
 	require.Equal(t, "kbroker 1.2.3 commit abc (go1.26, linux/amd64)\n", s.ok("version"))
 	require.Equal(t, "kbroker version 1.2.3 commit abc (go1.26, linux/amd64)\n", s.ok("--version"))
-	var v Version
+	var v command.Version
 	s.json(&v, "version")
 	require.Equal(t, "1.2.3", v.Version)
-	require.NotEmpty(t, BuildVersion("").Go)
-	require.Equal(t, "9.9", BuildVersion("9.9").Version)
+	require.NotEmpty(t, command.BuildVersion("").Go)
+	require.Equal(t, "9.9", command.BuildVersion("9.9").Version)
 }
 
 func TestWrongUsage(t *testing.T) {
@@ -138,7 +138,7 @@ func TestWrongUsage(t *testing.T) {
 		{"topic list --timeout 0s", "--timeout 0s: want a time such as 30s"},
 	} {
 		r := s.run(strings.Fields(tc.args)...)
-		require.Equal(t, ExitUsage, r.code, "%s: %s", tc.args, r.err)
+		require.Equal(t, command.ExitUsage, r.code, "%s: %s", tc.args, r.err)
 		require.Contains(t, r.err, "kbroker: ", tc.args)
 		require.Contains(t, r.err, tc.want, tc.args)
 		require.Empty(t, r.out, tc.args)
@@ -157,7 +157,7 @@ const nobody = "127.0.0.1:1"
 
 func TestUnreachableBootstrap(t *testing.T) {
 	r := (&shell{t: t, bootstrap: nobody}).run("topic", "list")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "no broker answers at "+nobody)
 	require.Contains(t, r.err, "connection refused")
 	require.Contains(t, r.err, "start one with `kbroker`")
@@ -180,19 +180,8 @@ func TestSomethingElseAnswers(t *testing.T) {
 	}()
 	t.Cleanup(func() { _ = ln.Close(); <-served })
 	r := (&shell{t: t, bootstrap: ln.Addr().String()}).run("topic", "list")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "does not speak Kafka's protocol")
-}
-
-func TestLoginThatDoesNotFitTheListener(t *testing.T) {
-	seeds := []string{"h:1"}
-	require.EqualError(t, unreachable(seeds, fmt.Errorf("sasl: %w", kerr.IllegalSaslState)),
-		"the listener at h:1 wants no login (ILLEGAL_SASL_STATE): take sasl.mechanism out of --command-config, and SASL_ out of its security.protocol")
-	for _, code := range []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism} {
-		err := unreachable(seeds, code)
-		require.ErrorContains(t, err, "the listener at h:1 refuses the login")
-		require.ErrorIs(t, err, code)
-	}
 }
 
 func TestUnknownHost(t *testing.T) {
@@ -201,22 +190,14 @@ func TestUnknownHost(t *testing.T) {
 		kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, dns }),
 	}}
 	r := s.run("topic", "list")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "the host of nowhere.invalid:9092 is not known")
-}
-
-func TestBootstrapForms(t *testing.T) {
-	for in, want := range map[string][]string{
-		"h": {"h:9092"}, "h:1": {"h:1"}, "a, b:2,": {"a:9092", "b:2"}, "[::1]": {"[::1]:9092"}, "[::1]:7": {"[::1]:7"},
-	} {
-		require.Equal(t, want, splitSeeds(in), in)
-	}
 }
 
 // Users of Kafka's tools type --bootstrap-server.
 func TestBootstrapServerIsTheSameFlag(t *testing.T) {
 	r := (&shell{t: t}).run("topic", "list", "--bootstrap-server", " , ")
-	require.Equal(t, ExitUsage, r.code)
+	require.Equal(t, command.ExitUsage, r.code)
 	require.Contains(t, r.err, "--bootstrap is empty")
 }
 
@@ -225,15 +206,7 @@ func TestCancelledCommandIsSilent(t *testing.T) {
 	cancel()
 	r := shellFor(t, fake(t)).runIn(ctx, "", "topic", "list")
 	require.Empty(t, r.err)
-	require.Equal(t, ExitFailed, r.code)
-}
-
-func TestAdvertisedAddressThatDoesNotAnswer(t *testing.T) {
-	err := explain(&net.OpError{Op: "dial", Net: "tcp", Addr: &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 9092}, Err: context.DeadlineExceeded})
-	require.ErrorContains(t, err, "the cluster tells clients to connect to 10.0.0.1:9092")
-	require.ErrorContains(t, err, "advertised.listeners")
-	require.ErrorContains(t, explain(context.DeadlineExceeded), "--timeout gives more")
-	require.NoError(t, explain(nil))
+	require.Equal(t, command.ExitFailed, r.code)
 }
 
 func waitLimit(t *testing.T) context.Context {

@@ -18,6 +18,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // identity makes a certificate that signs itself, for a host, and returns it with its key in PEM.
@@ -78,7 +80,7 @@ func TestCommandConfigTrusts(t *testing.T) {
 		named := host == "127.0.0.1"
 		config := "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=" + write(t, "trust.pem", store) + "\n"
 		r := s.with(t, config, "topic", "list")
-		require.Equal(t, named, r.code == ExitOK, r.err)
+		require.Equal(t, named, r.code == command.ExitOK, r.err)
 
 		r = s.with(t, config+"ssl.endpoint.identification.algorithm=\n", "topic", "list")
 		require.Zero(t, r.code, r.err)
@@ -104,7 +106,7 @@ func TestCommandConfigThatCannotBeHonoured(t *testing.T) {
 		{"sasl.login.callback.handler.class=x", "sasl.login.callback.handler.class is not supported here"},
 	} {
 		r := s.with(t, tc.config, "topic", "list")
-		require.Equal(t, ExitUsage, r.code, tc.config)
+		require.Equal(t, command.ExitUsage, r.code, tc.config)
 		require.Contains(t, r.err, tc.want)
 	}
 	require.Contains(t, s.run("topic", "list", "--command-config", "/none").err, "/none")

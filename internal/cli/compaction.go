@@ -10,38 +10,40 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-func (o Options) compactionCommand() *cobra.Command {
-	return group("compaction", "Show how far logs are compacted, and who holds back the removal of tombstones", o.compactionDescribe())
+func compactionCommand(o command.Options) *cobra.Command {
+	return command.Group("compaction", "Show how far logs are compacted, and who holds back the removal of tombstones", compactionDescribe(o))
 }
 
-func (o Options) compactionDescribe() *cobra.Command {
+func compactionDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "describe [TOPIC...]", Short: "Show every compacted partition: its limits, what they keep in the log, and which replicas they wait for",
-		Args: args(0, -1, "names of topics, or none for all"),
+		Args: command.Args(0, -1, "names of topics, or none for all"),
 	}
-	r := o.remote(c)
+	r := o.Remote(c)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			out, err := a.Compaction(ctx, names...)
 			if err != nil {
 				return err
 			}
-			if r.json {
-				return writeJSON(r.Out, out)
+			if r.JSON {
+				return output.WriteJSON(r.Out, out)
 			}
 			total := len(out)
 			if len(names) == 0 {
 				out = slices.DeleteFunc(out, isQuietInternal)
 			}
 			if len(out) < total {
-				r.warnf("not shown: %s of internal topics that hold nothing back; name the topic to see them", plural(total-len(out), "partition"))
+				r.Warnf("not shown: %s of internal topics that hold nothing back; name the topic to see them", output.Plural(total-len(out), "partition"))
 			}
 			if len(out) == 0 {
-				return say(r.Err, "no compacted partitions")
+				return output.Say(r.Err, "no compacted partitions")
 			}
-			tab := newTable(r.Out, "PARTITION", "LEADER", "CLEAN UP TO", "CLEANABLE UP TO", "BECAUSE OF", "TOMBSTONES", "MARKERS", "REMOVABLE BELOW", "WAITS FOR", "SINCE", "LAST PASS", "NEXT PASS")
+			tab := output.NewTable(r.Out, "PARTITION", "LEADER", "CLEAN UP TO", "CLEANABLE UP TO", "BECAUSE OF", "TOMBSTONES", "MARKERS", "REMOVABLE BELOW", "WAITS FOR", "SINCE", "LAST PASS", "NEXT PASS")
 			for _, p := range out {
 				last := p.LastPass
 				if p.Error != "" {
@@ -51,10 +53,10 @@ func (o Options) compactionDescribe() *cobra.Command {
 				if p.NextPass != "" {
 					next = p.NextPass + ", " + next
 				}
-				tab.row(fmt.Sprintf("%s-%d", p.Topic, p.Partition), p.Leader, p.Replicas[0].CleanUpTo, p.CleanableUpTo, p.Reason, formatCount(p.Tombstones),
+				tab.Row(fmt.Sprintf("%s-%d", p.Topic, p.Partition), p.Leader, p.Replicas[0].CleanUpTo, p.CleanableUpTo, p.Reason, formatCount(p.Tombstones),
 					formatCount(p.Markers), min(p.TombstonesBelow, p.MarkersBelow), p.WaitsFor, p.HeldSince, last, next)
 			}
-			return tab.flush()
+			return tab.Flush()
 		})
 	}
 	return c

@@ -6,6 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 func TestConfigsAreShownAndChanged(t *testing.T) {
@@ -20,12 +23,12 @@ func TestConfigsAreShownAndChanged(t *testing.T) {
 		s.ok("config", "describe", "topic", "t"))
 	require.Contains(t, s.ok("config", "describe", "topic", "t", "retention.ms"), "retention.ms  1000")
 
-	var entries []configEntry
+	var entries []admin.ConfigEntry
 	s.json(&entries, "config", "describe", "topic", "t")
 	require.Len(t, entries, 2)
 	require.Equal(t, "cleanup.policy", entries[0].Name)
 	require.Equal(t, "compact", *entries[0].Value)
-	require.Equal(t, "DYNAMIC_TOPIC_CONFIG", entries[0].Source)
+	require.Equal(t, kmsg.ConfigSourceDynamicTopicConfig, entries[0].Source)
 
 	s.ok("config", "alter", "topic", "t", "--delete", "retention.ms")
 	s.json(&entries, "config", "describe", "topic", "t")
@@ -47,7 +50,7 @@ func TestConfigsThatAreRefused(t *testing.T) {
 		{"config", "describe", "broker", "77"}, {"config", "alter", "broker", "77", "--set", "log.retention.ms=1"},
 	} {
 		r := s.run(args...)
-		require.Equal(t, ExitFailed, r.code, args)
+		require.Equal(t, command.ExitFailed, r.code, args)
 		require.Contains(t, r.err, args[3], args)
 	}
 	require.Contains(t, s.run("config", "describe", "broker", "77").err, "the cluster has no broker 77")
@@ -57,10 +60,10 @@ func TestKeysThatThereAreNot(t *testing.T) {
 	c := fake(t, kfake.SeedTopics(1, "t"))
 	s := shellFor(t, c)
 	r := s.run("config", "describe", "topic", "t", "retention.m")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Equal(t, "kbroker: topic t has no key retention.m; kbroker config describe topic t --all shows all\n", r.err)
 	r = s.run("config", "describe", "topic", "t", "retention.m", "retention.ms")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.out, "retention.ms")
 	require.Contains(t, r.err, "no key retention.m;")
 	require.Zero(t, s.run("config", "describe", "broker", "default", "log.retention.ms").code, "only what is set is known of all brokers")
@@ -84,10 +87,10 @@ func TestKeysThatThereAreNot(t *testing.T) {
 func TestSecretsAreHidden(t *testing.T) {
 	value := "x"
 	out := &trigger{hit: func() {}}
-	r := &remote{Options: Options{Out: out}}
-	require.NoError(t, r.showConfigs([]configEntry{
-		{Name: "a.password", Sensitive: true, Source: "STATIC_BROKER_CONFIG"}, {Name: "b", Source: "DEFAULT_CONFIG"},
-		{Name: "c", Value: &value, Source: "DEFAULT_CONFIG", Doc: "What c does."},
+	r := &command.Remote{Options: command.Options{Out: out}}
+	require.NoError(t, showConfigs(r, []admin.ConfigEntry{
+		{Name: "a.password", Sensitive: true, Source: kmsg.ConfigSourceStaticBrokerConfig}, {Name: "b", Source: kmsg.ConfigSourceDefaultConfig},
+		{Name: "c", Value: &value, Source: kmsg.ConfigSourceDefaultConfig, Doc: "What c does."},
 	}))
 	require.Contains(t, out.String(), "a.password  (hidden)  static broker")
 	require.Contains(t, out.String(), "b           null")

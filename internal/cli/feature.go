@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -15,11 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-func (o Options) featureCommand() *cobra.Command {
-	return group("feature", "List and change the feature levels of the cluster", o.featureList(), o.featureUpgrade(), o.featureDowngrade())
+func featureCommand(o command.Options) *cobra.Command {
+	return command.Group("feature", "List and change the feature levels of the cluster", featureList(o), featureUpgrade(o), featureDowngrade(o))
 }
 
 // featureLevel is a feature with its finalized level and the range that the answering broker supports.
@@ -53,25 +56,25 @@ func describeFeatures(ctx context.Context, cl *kgo.Client) (map[string]featureLe
 	return features, kerr.ErrorForCode(resp.ErrorCode)
 }
 
-func (o Options) featureList() *cobra.Command {
-	c := &cobra.Command{Use: "list", Aliases: []string{"describe"}, Short: "List features and their levels", Args: args(0, 0, "no argument")}
-	r := o.remote(c)
+func featureList(o command.Options) *cobra.Command {
+	c := &cobra.Command{Use: "list", Aliases: []string{"describe"}, Short: "List features and their levels", Args: command.Args(0, 0, "no argument")}
+	r := o.Remote(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return r.admin(c.Context(), func(ctx context.Context, _ *kadm.Client, cl *kgo.Client) error {
+		return r.Admin(c.Context(), func(ctx context.Context, _ *kadm.Client, cl *kgo.Client) error {
 			features, err := describeFeatures(ctx, cl)
 			if err != nil {
 				return err
 			}
 			rows := slices.AppendSeq([]featureLevel{}, maps.Values(features))
 			slices.SortFunc(rows, func(a, b featureLevel) int { return strings.Compare(a.Feature, b.Feature) })
-			if r.json {
-				return writeJSON(r.Out, rows)
+			if r.JSON {
+				return output.WriteJSON(r.Out, rows)
 			}
-			t := newTable(r.Out, "FEATURE", "LEVEL", "MIN", "MAX")
+			t := output.NewTable(r.Out, "FEATURE", "LEVEL", "MIN", "MAX")
 			for _, f := range rows {
-				t.row(f.Feature, f.Level, f.Min, f.Max)
+				t.Row(f.Feature, f.Level, f.Min, f.Max)
 			}
-			return t.flush()
+			return t.Flush()
 		})
 	}
 	return c
@@ -79,12 +82,12 @@ func (o Options) featureList() *cobra.Command {
 
 // Upgrade types of UpdateFeatures.
 const (
-	featureUpgrade       int8 = 1
+	upgradeFeature       int8 = 1
 	featureSafeDowngrade int8 = 2
 )
 
-func (o Options) featureUpgrade() *cobra.Command {
-	return o.featureUpdate(featureUpgrade, &cobra.Command{
+func featureUpgrade(o command.Options) *cobra.Command {
+	return featureUpdate(o, upgradeFeature, &cobra.Command{
 		Use: "upgrade [FEATURE=LEVEL...]", Short: "Raise feature levels",
 		Long: "Without arguments every feature is raised to the level at which a new cluster begins. Do that once all nodes run\n" +
 			"this version. An earlier version cannot be started afterwards.",
@@ -92,22 +95,22 @@ func (o Options) featureUpgrade() *cobra.Command {
 	})
 }
 
-func (o Options) featureDowngrade() *cobra.Command {
-	return o.featureUpdate(featureSafeDowngrade, &cobra.Command{
-		Use: "downgrade FEATURE=LEVEL...", Short: "Lower feature levels where that loses nothing", Args: args(1, -1, "FEATURE=LEVEL"),
+func featureDowngrade(o command.Options) *cobra.Command {
+	return featureUpdate(o, featureSafeDowngrade, &cobra.Command{
+		Use: "downgrade FEATURE=LEVEL...", Short: "Lower feature levels where that loses nothing", Args: command.Args(1, -1, "FEATURE=LEVEL"),
 		Example: "  kbroker feature downgrade transaction.version=0",
 	})
 }
 
-func (o Options) featureUpdate(upgradeType int8, c *cobra.Command) *cobra.Command {
-	r := o.remote(c)
+func featureUpdate(o command.Options, upgradeType int8, c *cobra.Command) *cobra.Command {
+	r := o.Remote(c)
 	dryRun := c.Flags().Bool("dry-run", false, "only check that the change is possible")
 	c.RunE = func(c *cobra.Command, pairs []string) error {
 		wanted, err := parseLevels(pairs)
 		if err != nil {
 			return err
 		}
-		return r.admin(c.Context(), func(ctx context.Context, _ *kadm.Client, cl *kgo.Client) error {
+		return r.Admin(c.Context(), func(ctx context.Context, _ *kadm.Client, cl *kgo.Client) error {
 			features, err := describeFeatures(ctx, cl)
 			if err != nil {
 				return err
@@ -116,7 +119,7 @@ func (o Options) featureUpdate(upgradeType int8, c *cobra.Command) *cobra.Comman
 			if err := updateFeatures(ctx, cl, changes, upgradeType, *dryRun); err != nil {
 				return err
 			}
-			return r.showFeatureChanges(changes, *dryRun)
+			return showFeatureChanges(r, changes, *dryRun)
 		})
 	}
 	return c
@@ -128,7 +131,7 @@ func parseLevels(pairs []string) (map[string]int16, error) {
 		name, text, _ := strings.Cut(p, "=")
 		level, err := strconv.ParseUint(strings.TrimSpace(text), 10, 15)
 		if err != nil {
-			return nil, usagef("%q is not of the form FEATURE=LEVEL, such as kraft.version=1", p)
+			return nil, command.Usagef("%q is not of the form FEATURE=LEVEL, such as kraft.version=1", p)
 		}
 		levels[strings.TrimSpace(name)] = int16(level)
 	}
@@ -171,12 +174,12 @@ func updateFeatures(ctx context.Context, cl *kgo.Client, changes []featureChange
 	return nil
 }
 
-func (r *remote) showFeatureChanges(changes []featureChange, dryRun bool) error {
-	if r.json {
-		return writeJSON(r.Out, changes)
+func showFeatureChanges(r *command.Remote, changes []featureChange, dryRun bool) error {
+	if r.JSON {
+		return output.WriteJSON(r.Out, changes)
 	}
 	if len(changes) == 0 {
-		return say(r.Out, "every feature is at the level of a new cluster already")
+		return output.Say(r.Out, "every feature is at the level of a new cluster already")
 	}
 	verb := "changed"
 	if dryRun {
@@ -184,7 +187,7 @@ func (r *remote) showFeatureChanges(changes []featureChange, dryRun bool) error 
 	}
 	var errs []error
 	for _, c := range changes {
-		errs = append(errs, say(r.Out, "%s %s from %d to %d", verb, c.Feature, c.From, c.To))
+		errs = append(errs, output.Say(r.Out, "%s %s from %d to %d", verb, c.Feature, c.From, c.To))
 	}
-	return all(errs)
+	return errors.Join(errs...)
 }

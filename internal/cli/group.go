@@ -3,56 +3,59 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-func (o Options) groupCommand() *cobra.Command {
-	return group("group", "List, describe, reset and delete consumer groups", o.groupList(), o.groupDescribe(), o.groupReset(), o.groupDelete(),
-		o.groupDeleteOffsets())
+func groupCommand(o command.Options) *cobra.Command {
+	return command.Group("group", "List, describe, reset and delete consumer groups", groupList(o), groupDescribe(o), groupReset(o), groupDelete(o),
+		groupDeleteOffsets(o))
 }
 
-func (o Options) groupList() *cobra.Command {
+func groupList(o command.Options) *cobra.Command {
 	var states, types []string
-	c := &cobra.Command{Use: "list", Short: "List groups", Args: args(0, 0, "no argument")}
-	r := o.remote(c)
+	c := &cobra.Command{Use: "list", Short: "List groups", Args: command.Args(0, 0, "no argument")}
+	r := o.Remote(c)
 	c.Flags().StringSliceVar(&states, "state", nil, "only groups in these states, such as Stable or Empty")
 	c.Flags().StringSliceVar(&types, "type", nil, "only groups of these types, such as classic, consumer or streams")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			out, err := a.Groups(ctx, states, types)
 			if err != nil {
 				return err
 			}
-			if r.json {
-				return writeJSON(r.Out, out)
+			if r.JSON {
+				return output.WriteJSON(r.Out, out)
 			}
 			if len(out) == 0 {
-				return say(r.Err, "no groups")
+				return output.Say(r.Err, "no groups")
 			}
-			tab := newTable(r.Out, "GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR")
+			tab := output.NewTable(r.Out, "GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR")
 			for _, g := range out {
-				tab.row(g.Group, g.State, g.Type, g.Protocol, g.Coordinator)
+				tab.Row(g.Group, g.State, g.Type, g.Protocol, g.Coordinator)
 			}
-			return tab.flush()
+			return tab.Flush()
 		})
 	}
 	return c
 }
 
-func (o Options) groupDescribe() *cobra.Command {
+func groupDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "describe GROUP...", Short: "Show members, offsets and lag of groups", Args: args(1, -1, "the names of groups"),
+		Use: "describe GROUP...", Short: "Show members, offsets and lag of groups", Args: command.Args(1, -1, "the names of groups"),
 	}
-	r := o.remote(c)
-	r.complete(c, -1, groupNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, command.GroupNames)
 	members := c.Flags().Bool("members", false, "show the members and their assignments instead of the offsets")
 	c.RunE = func(c *cobra.Command, names []string) error {
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			var (
 				errs    []error
 				details = []*admin.Group{}
@@ -61,10 +64,10 @@ func (o Options) groupDescribe() *cobra.Command {
 				found, err := a.DescribeGroups(ctx, name) // one by one, so that a refusal hides no other group
 				details, errs = append(details, found...), append(errs, err)
 			}
-			if r.json {
-				return all(append(errs, writeJSON(r.Out, details)))
+			if r.JSON {
+				return errors.Join(append(errs, output.WriteJSON(r.Out, details))...)
 			}
-			return all(append(errs, r.showGroups(details, *members)))
+			return errors.Join(append(errs, showGroups(r, details, *members))...)
 		})
 	}
 	return c
@@ -84,13 +87,13 @@ func formatLag(d *admin.Group) string {
 	case len(d.Partitions):
 		return "unknown"
 	}
-	return fmt.Sprintf("%d, unknown for %s", d.Lag, plural(unknown, "partition"))
+	return fmt.Sprintf("%d, unknown for %s", d.Lag, output.Plural(unknown, "partition"))
 }
 
-func (r *remote) showGroups(details []*admin.Group, members bool) error {
+func showGroups(r *command.Remote, details []*admin.Group, members bool) error {
 	for i, d := range details {
 		if i > 0 {
-			if err := say(r.Out, ""); err != nil {
+			if err := output.Say(r.Out, ""); err != nil {
 				return err
 			}
 		}
@@ -101,28 +104,28 @@ func (r *remote) showGroups(details []*admin.Group, members bool) error {
 		if d.Epoch > 0 {
 			assignor += fmt.Sprint(", epoch ", d.Epoch)
 		}
-		if err := say(r.Out, "%s: %s%s, %s, coordinator %d, lag %s", d.Group, cmp.Or(d.State, "Unknown"), assignor,
-			plural(len(d.Members), "member"), d.Coordinator, formatLag(d)); err != nil {
+		if err := output.Say(r.Out, "%s: %s%s, %s, coordinator %d, lag %s", d.Group, cmp.Or(d.State, "Unknown"), assignor,
+			output.Plural(len(d.Members), "member"), d.Coordinator, formatLag(d)); err != nil {
 			return err
 		}
-		show := r.showOffsets
+		show := showOffsets
 		if members {
-			show = r.showMembers
+			show = showMembers
 		}
-		if err := show(d); err != nil {
+		if err := show(r, d); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *remote) showOffsets(d *admin.Group) error {
+func showOffsets(r *command.Remote, d *admin.Group) error {
 	if len(d.Partitions) == 0 {
 		return nil
 	}
-	tab := newTable(r.Out, "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER")
+	tab := output.NewTable(r.Out, "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER")
 	for _, p := range d.Partitions {
-		tab.row(p.Topic, p.Partition, noneIfNegative(p.Committed), noneIfNegative(p.End), noneIfNegative(p.Lag), p.Member)
+		tab.Row(p.Topic, p.Partition, output.Count(p.Committed), output.Count(p.End), output.Count(p.Lag), p.Member)
 	}
-	return tab.flush()
+	return tab.Flush()
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 func TestGroupGoesOnWhereItWas(t *testing.T) {
@@ -40,7 +41,7 @@ func TestGroupGoesOnWhereItWas(t *testing.T) {
 	require.Contains(t, text, "TOPIC  PARTITION  COMMITTED  END  LAG  MEMBER\nt      0          3          4    1    -\n")
 
 	r := s.run("group", "describe", "none")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "group none does not exist; kbroker group list shows what there is")
 }
 
@@ -60,7 +61,7 @@ func TestLagThatIsNotKnownIsNotZero(t *testing.T) {
 			d.Lag += max(p.Lag, 0)
 		}
 		var out strings.Builder
-		require.NoError(t, (&remote{Options: Options{Out: &out}}).showGroups([]*admin.Group{d}, false))
+		require.NoError(t, showGroups(&command.Remote{Options: command.Options{Out: &out}}, []*admin.Group{d}, false))
 		require.Contains(t, out.String(), tc.want)
 	}
 }
@@ -77,7 +78,7 @@ func TestGroupsAreDeleted(t *testing.T) {
 	require.NoError(t, cl.PollFetches(waitLimit(t)).Err())
 
 	r := s.run("group", "delete", "g", "busy", "none")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Equal(t, "deleted group g\n", r.out)
 	require.Contains(t, r.err, "group busy has members (NON_EMPTY_GROUP); stop them first")
 	require.Contains(t, r.err, "group none does not exist")
@@ -136,7 +137,7 @@ func TestGroupWithMembers(t *testing.T) {
 			require.Contains(t, s.ok("group", "describe", "busy"), ", 1 member, coordinator 0")
 
 			r := s.run("group", "reset", "busy", "--topic", "t", "--to-earliest", "--execute")
-			require.Equal(t, ExitFailed, r.code)
+			require.Equal(t, command.ExitFailed, r.code)
 			require.Contains(t, r.err, "group busy is in use by 1 member (Stable): stop them first")
 			require.Zero(t, s.run("group", "reset", "busy", "--topic", "t", "--to-earliest").code, "a plan disturbs nobody")
 		})
@@ -203,15 +204,7 @@ func TestResetsOfAGroup(t *testing.T) {
 		"nobody --topic t --shift-by 1":     "group nobody does not exist",
 	} {
 		r := s.run(append([]string{"group", "reset"}, strings.Fields(flags)...)...)
-		require.Equal(t, ExitFailed, r.code, flags)
+		require.Equal(t, command.ExitFailed, r.code, flags)
 		require.Contains(t, r.err, want, flags)
-	}
-}
-
-func TestTimesOfAReset(t *testing.T) {
-	for _, text := range []string{"2026-01-31T12:00:00Z", "2026-01-31T12:00:00.5+02:00", "2026-01-31T12:00:00", "2026-01-31T12:00", "2026-01-31"} {
-		at, err := parseTime(text)
-		require.NoError(t, err, text)
-		require.Equal(t, 2026, at.Year())
 	}
 }

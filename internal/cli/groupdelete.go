@@ -8,48 +8,50 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-func (o Options) groupDelete() *cobra.Command {
+func groupDelete(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete GROUP...", Short: "Delete groups that have no members, with their committed offsets", Args: args(1, -1, "the names of groups"),
+		Use: "delete GROUP...", Short: "Delete groups that have no members, with their committed offsets", Args: command.Args(1, -1, "the names of groups"),
 	}
-	r := o.remote(c)
-	r.complete(c, -1, groupNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, command.GroupNames)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			gone, err := a.DeleteGroups(ctx, names...)
 			if gone == nil {
 				return err
 			}
 			errs := []error{err}
-			if r.json {
-				return all(append(errs, writeJSON(r.Out, map[string]any{"deleted": gone})))
+			if r.JSON {
+				return errors.Join(append(errs, output.WriteJSON(r.Out, map[string]any{"deleted": gone}))...)
 			}
 			for _, name := range gone {
-				errs = append(errs, say(r.Out, "deleted group %s", name))
+				errs = append(errs, output.Say(r.Out, "deleted group %s", name))
 			}
-			return all(errs)
+			return errors.Join(errs...)
 		})
 	}
 	return c
 }
 
-func (o Options) groupDeleteOffsets() *cobra.Command {
+func groupDeleteOffsets(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete-offsets GROUP", Short: "Delete what a group has committed for topics that it no longer reads", Args: args(1, 1, "the name of a group"),
+		Use: "delete-offsets GROUP", Short: "Delete what a group has committed for topics that it no longer reads", Args: command.Args(1, 1, "the name of a group"),
 		Example: "  kbroker group delete-offsets billing --topic old-orders",
 	}
-	r := o.remote(c)
-	r.complete(c, 1, groupNames)
+	r := o.Remote(c)
+	r.Complete(c, 1, command.GroupNames)
 	topics := c.Flags().StringArray("topic", nil, "`topic`, or topic:partition,..., repeatable")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		if len(*topics) == 0 {
-			return usageOf(c, errors.New("want --topic"))
+			return command.UsageOf(c, errors.New("want --topic"))
 		}
-		return r.askAbout(c.Context(), *topics, func(ctx context.Context, a *admin.Client, in kadm.TopicsSet) error {
+		return askAbout(c.Context(), r, *topics, func(ctx context.Context, a *admin.Client, in kadm.TopicsSet) error {
 			deleted, err := a.DeleteOffsets(ctx, names[0], in)
-			return r.showChanged("deleted", "deleted the offsets of", deleted, err)
+			return showChanged(r, "deleted", "deleted the offsets of", deleted, err)
 		})
 	}
 	return c

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
 // resetFlags says which offsets go where.
@@ -27,16 +30,16 @@ type resetFlags struct {
 	partitions          map[string][]int32 // nil list: all of the topic
 }
 
-func (o Options) groupReset() *cobra.Command {
+func groupReset(o command.Options) *cobra.Command {
 	var f resetFlags
 	c := &cobra.Command{
-		Use: "reset GROUP", Short: "Move the committed offsets of a group", Args: args(1, 1, "the name of a group"),
+		Use: "reset GROUP", Short: "Move the committed offsets of a group", Args: command.Args(1, 1, "the name of a group"),
 		Long: "Move the committed offsets of a group that has no members. Without --execute it only shows what would change.",
 		Example: "  kbroker group reset billing --topic orders --to-earliest\n" +
 			"  kbroker group reset billing --topic orders:0,1 --to-datetime 2026-01-31T12:00:00Z --execute",
 	}
-	r := o.remote(c)
-	r.complete(c, 1, groupNames)
+	r := o.Remote(c)
+	r.Complete(c, 1, command.GroupNames)
 	c.Flags().StringArrayVar(&f.topics, "topic", nil, "topic, or topic:partition,..., repeatable")
 	c.Flags().BoolVar(&f.allTopics, "all-topics", false, "everything that the group has committed")
 	c.Flags().BoolVar(&f.share, "share", false, "create a share group if the group does not exist")
@@ -51,8 +54,8 @@ func (o Options) groupReset() *cobra.Command {
 		if err := f.check(c); err != nil {
 			return err
 		}
-		return r.ask(c.Context(), func(ctx context.Context, cluster *admin.Client) error {
-			return r.resetGroup(ctx, cluster, a[0], &f)
+		return r.Ask(c.Context(), func(ctx context.Context, cluster *admin.Client) error {
+			return resetGroup(ctx, r, cluster, a[0], &f)
 		})
 	}
 	return c
@@ -70,37 +73,25 @@ func (f *resetFlags) check(c *cobra.Command) error {
 	}
 	switch {
 	case targets != 1:
-		return usageOf(c, errors.New("want one of --to-earliest, --to-latest, --to-offset, --to-datetime, --shift-by"))
+		return command.UsageOf(c, errors.New("want one of --to-earliest, --to-latest, --to-offset, --to-datetime, --shift-by"))
 	case f.allTopics == (len(f.topics) > 0):
-		return usageOf(c, errors.New("want --topic or --all-topics"))
+		return command.UsageOf(c, errors.New("want --topic or --all-topics"))
 	case f.shift > maxShift || f.shift < -maxShift:
-		return usagef("--shift-by %d is too far", f.shift)
+		return command.Usagef("--shift-by %d is too far", f.shift)
 	case f.offsetSet && f.offset < 0:
-		return usagef("--to-offset %d: want 0 or more", f.offset)
+		return command.Usagef("--to-offset %d: want 0 or more", f.offset)
 	}
 	if f.datetime != "" {
 		var err error
-		if f.at, err = parseTime(f.datetime); err != nil {
+		if f.at, err = command.ParseTime(f.datetime); err != nil {
 			return err
 		}
 	}
 	var err error
 	if f.partitions, err = parseSelection(f.topics); err != nil {
-		return usagef("--topic %v", err)
+		return command.Usagef("--topic %v", err)
 	}
 	return nil
-}
-
-func parseTime(s string) (time.Time, error) {
-	if t, err := time.Parse(time.RFC3339Nano, s); err == nil {
-		return t, nil
-	}
-	for _, form := range []string{"2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02"} {
-		if t, err := time.ParseInLocation(form, s, time.Local); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, usagef("--to-datetime %q: want a time such as 2026-01-31T12:00:00Z", s)
 }
 
 type movedOffset struct {
@@ -110,7 +101,7 @@ type movedOffset struct {
 	To        int64  `json:"to"`
 }
 
-func (r *remote) resetGroup(ctx context.Context, a *admin.Client, name string, f *resetFlags) error {
+func resetGroup(ctx context.Context, r *command.Remote, a *admin.Client, name string, f *resetFlags) error {
 	d, err := a.GroupState(ctx, name)
 	switch {
 	case errors.Is(err, admin.ErrNoGroup) && !f.allTopics && !f.shiftSet: // a group can be given offsets before its first member comes
@@ -118,7 +109,7 @@ func (r *remote) resetGroup(ctx context.Context, a *admin.Client, name string, f
 		return admin.GroupError(name, err)
 	case f.execute && len(d.Members) > 0:
 		return fmt.Errorf("group %s is in use by %s (%s): stop them first, or they would overwrite the new offsets", name,
-			plural(len(d.Members), "member"), d.State)
+			output.Plural(len(d.Members), "member"), d.State)
 	}
 	groupType := ""
 	if f.share {
@@ -143,7 +134,7 @@ func (r *remote) resetGroup(ctx context.Context, a *admin.Client, name string, f
 			return fmt.Errorf("group %s: %w", name, err)
 		}
 	}
-	return r.showMoves(moves, f.execute)
+	return showMoves(r, moves, f.execute)
 }
 
 // planReset computes the new offset of every partition, within the partition's bounds.
@@ -158,17 +149,17 @@ func planReset(ctx context.Context, adm *kadm.Client, name string, committed kad
 			return nil, fmt.Errorf("group %s has committed nothing", name)
 		}
 	}
-	topics, err := admin.MustExist(ctx, adm, sortedKeys(scope)...)
+	topics, err := admin.MustExist(ctx, adm, slices.Sorted(maps.Keys(scope))...)
 	if err != nil {
 		return nil, err
 	}
-	starts, ends, err := admin.OffsetRanges(ctx, adm, sortedKeys(scope))
+	starts, ends, err := admin.OffsetRanges(ctx, adm, slices.Sorted(maps.Keys(scope)))
 	if err != nil {
 		return nil, err
 	}
 	after := kadm.ListedOffsets{}
 	if f.datetime != "" {
-		if after, err = admin.OffsetsAfter(ctx, adm, f.at, sortedKeys(scope)); err != nil {
+		if after, err = admin.OffsetsAfter(ctx, adm, f.at, slices.Sorted(maps.Keys(scope))); err != nil {
 			return nil, err
 		}
 	}
@@ -227,19 +218,19 @@ func (f *resetFlags) move(topic string, p int32, committed kadm.OffsetResponses,
 	return m, nil
 }
 
-func (r *remote) showMoves(moves []movedOffset, done bool) error {
-	if r.json {
-		return writeJSON(r.Out, map[string]any{"executed": done, "offsets": moves})
+func showMoves(r *command.Remote, moves []movedOffset, done bool) error {
+	if r.JSON {
+		return output.WriteJSON(r.Out, map[string]any{"executed": done, "offsets": moves})
 	}
-	tab := newTable(r.Out, "TOPIC", "PARTITION", "FROM", "TO")
+	tab := output.NewTable(r.Out, "TOPIC", "PARTITION", "FROM", "TO")
 	for _, m := range moves {
-		tab.row(m.Topic, m.Partition, noneIfNegative(m.From), m.To)
+		tab.Row(m.Topic, m.Partition, output.Count(m.From), m.To)
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
 	if !done {
-		return say(r.Err, "nothing was changed; --execute makes the change")
+		return output.Say(r.Err, "nothing was changed; --execute makes the change")
 	}
 	return nil
 }

@@ -11,44 +11,40 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-const (
-	defaultThrottle         = 50 << 20
-	defaultTolerancePercent = 10
-	throttleUsage           = "bytes per second into and out of each broker, such as 100MiB; 0 is no limit"
-)
+const defaultTolerancePercent = 10
 
 // mover holds the flags of the commands that move partitions.
 type mover struct {
-	*remote
-	throttle byteRate
+	*command.Remote
+	throttle *command.ByteRate
 	detach   bool
 }
 
-// planner returns a mover for a command that only plans.
-func (o Options) planner(c *cobra.Command) *mover {
-	m := &mover{remote: o.remote(c), throttle: defaultThrottle}
-	c.Flags().Var(&m.throttle, "throttle", throttleUsage)
-	return m
+// newPlanner returns a mover for a command that only plans.
+func newPlanner(o command.Options, c *cobra.Command) *mover {
+	return &mover{Remote: o.Remote(c), throttle: command.ThrottleFlag(c)}
 }
 
-func (o Options) mover(c *cobra.Command) *mover {
-	m := o.planner(c)
+func newMover(o command.Options, c *cobra.Command) *mover {
+	m := newPlanner(o, c)
 	c.Flags().BoolVar(&m.detach, "detach", false, "return once the moves have begun; the throttle stays until kbroker reassign wait")
 	return m
 }
 
 func (m *mover) propose(ctx context.Context, g admin.Goal) (*admin.Proposal, error) {
-	cl, err := m.connect(ctx)
+	cl, err := m.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(ctx, m.timeout+g.Sample)
+	ctx, cancel := context.WithTimeout(ctx, m.Timeout+g.Sample)
 	defer cancel()
-	p, err := m.adminClient(cl).Propose(ctx, g)
-	return p, explain(err)
+	p, err := m.AdminClient(cl).Propose(ctx, g)
+	return p, command.Explain(err)
 }
 
 // planFile is a proposal in JSON. It extends the file of kafka-reassign-partitions.
@@ -75,30 +71,30 @@ func obstacles(p *admin.Proposal) error {
 const maxListedMoves = 50
 
 func (m *mover) showPlan(p *admin.Proposal, executed bool) error {
-	cost := balancer.CostOf(p.Moves, int64(m.throttle))
-	if m.json {
-		return writeJSON(m.Out, planFile{1, *p, cost, executed})
+	cost := balancer.CostOf(p.Moves, int64(*m.throttle))
+	if m.JSON {
+		return output.WriteJSON(m.Out, planFile{1, *p, cost, executed})
 	}
 	var errs []error
 	if len(p.Moves) > 0 {
-		tab := newTable(m.Out, "PARTITION", "FROM", "TO", "COPIES", "REASON")
+		tab := output.NewTable(m.Out, "PARTITION", "FROM", "TO", "COPIES", "REASON")
 		for _, move := range p.Moves[:min(len(p.Moves), maxListedMoves)] {
-			tab.row(move.Key(), move.From, move.To, formatSize(move.Bytes*int64(len(move.Added()))), move.Reason)
+			tab.Row(move.Key(), move.From, move.To, output.Size(move.Bytes*int64(len(move.Added()))), move.Reason)
 		}
 		if more := len(p.Moves) - maxListedMoves; more > 0 {
-			tab.row(fmt.Sprintf("and %d more; --json lists all", more))
+			tab.Row(fmt.Sprintf("and %d more; --json lists all", more))
 		}
-		errs = append(errs, tab.flush(), say(m.Out, ""))
+		errs = append(errs, tab.Flush(), output.Say(m.Out, ""))
 	}
 	if len(p.Brokers) > 0 {
-		tab := newTable(m.Out, "BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "SIZE", "WRITES/S")
+		tab := output.NewTable(m.Out, "BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "SIZE", "WRITES/S")
 		for _, b := range p.Brokers {
-			tab.row(b.ID, b.Rack, b.State, formatChange(b.Before.Replicas, b.After.Replicas), formatChange(b.Before.Leaders, b.After.Leaders),
-				formatChange(formatSize(b.Before.Bytes), formatSize(b.After.Bytes)), formatWrites(b.Before.Rate, b.After.Rate))
+			tab.Row(b.ID, b.Rack, b.State, formatChange(b.Before.Replicas, b.After.Replicas), formatChange(b.Before.Leaders, b.After.Leaders),
+				formatChange(output.Size(b.Before.Bytes), output.Size(b.After.Bytes)), formatWrites(b.Before.Rate, b.After.Rate))
 		}
-		errs = append(errs, tab.flush(), say(m.Out, ""))
+		errs = append(errs, tab.Flush(), output.Say(m.Out, ""))
 	}
-	return all(append(errs, say(m.Out, "%s", m.formatCost(len(p.Moves), cost))))
+	return errors.Join(append(errs, output.Say(m.Out, "%s", m.formatCost(len(p.Moves), cost)))...)
 }
 
 func formatChange(before, after any) string {
@@ -113,34 +109,34 @@ func formatWrites(before, after int64) string {
 	if before+after == 0 {
 		return ""
 	}
-	return formatChange(formatSize(before), formatSize(after))
+	return formatChange(output.Size(before), output.Size(after))
 }
 
 func (m *mover) formatCost(moves int, c balancer.Cost) string {
-	work := formatSize(c.Bytes) + " to copy"
+	work := output.Size(c.Bytes) + " to copy"
 	if c.CompareBytes > 0 {
-		work += fmt.Sprintf(" and %s to compare", formatSize(c.CompareBytes))
+		work += fmt.Sprintf(" and %s to compare", output.Size(c.CompareBytes))
 	}
-	text := fmt.Sprintf("%s: %s with %s, %s", plural(moves, "move"), plural(c.Replicas, "replica"), work, plural(c.LeaderChanges, "leader change"))
+	text := fmt.Sprintf("%s: %s with %s, %s", output.Plural(moves, "move"), output.Plural(c.Replicas, "replica"), work, output.Plural(c.LeaderChanges, "leader change"))
 	switch {
 	case moves == 0:
 		return "no moves"
 	case c.Seconds < 0:
-		return fmt.Sprintf("%s; producers write faster than %s allows", text, &m.throttle)
+		return fmt.Sprintf("%s; producers write faster than %s allows", text, m.throttle)
 	case c.Seconds > 0:
-		return fmt.Sprintf("%s; about %v at %s", text, time.Duration(c.Seconds)*time.Second, &m.throttle)
+		return fmt.Sprintf("%s; about %v at %s", text, time.Duration(c.Seconds)*time.Second, m.throttle)
 	}
 	return text
 }
 
 // execute starts a proposal, prints the moves that began and waits for them.
 func (m *mover) execute(ctx context.Context, p *admin.Proposal) error {
-	if balancer.CostOf(p.Moves, int64(m.throttle)).Seconds < 0 {
-		return fmt.Errorf("producers write faster than %s allows, so the moves would never end; raise --throttle, or lower --max-moves", &m.throttle)
+	if balancer.CostOf(p.Moves, int64(*m.throttle)).Seconds < 0 {
+		return fmt.Errorf("producers write faster than %s allows, so the moves would never end; raise --throttle, or lower --max-moves", m.throttle)
 	}
 	var started []balancer.Move
-	refused := m.ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
-		started, err = a.StartMoves(ctx, p.Moves, int64(m.throttle))
+	refused := m.Ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
+		started, err = a.StartMoves(ctx, p.Moves, int64(*m.throttle))
 		return err
 	})
 	if refused != nil {
@@ -154,49 +150,49 @@ func (m *mover) execute(ctx context.Context, p *admin.Proposal) error {
 	case len(started) == 0:
 	case len(p.Leaderless) > 0:
 		for _, tp := range p.Leaderless {
-			m.warnf("%s has no leader, so its move waits for a broker that has the records; kbroker leader elect %s:%d --unclean gives them up",
+			m.Warnf("%s has no leader, so its move waits for a broker that has the records; kbroker leader elect %s:%d --unclean gives them up",
 				tp, tp.Topic, tp.Partition)
 		}
-		m.warnf(movesGoOn)
+		m.Warnf(movesGoOn)
 	case m.detach:
-		m.warnf(movesGoOn)
+		m.Warnf(movesGoOn)
 	default:
-		errs = append(errs, m.awaitMoves(ctx, started))
+		errs = append(errs, awaitMoves(ctx, m.Remote, started))
 	}
-	return all(errs)
+	return errors.Join(errs...)
 }
 
 const movesGoOn = "the moves go on; kbroker reassign wait follows them and removes the throttle, kbroker reassign cancel --all ends them"
 
 // awaitMoves reports progress until the moves have ended. --timeout bounds each request, not the wait.
-func (r *remote) awaitMoves(ctx context.Context, moves []balancer.Move) error {
-	cl, err := r.connect(ctx)
+func awaitMoves(ctx context.Context, r *command.Remote, moves []balancer.Move) error {
+	cl, err := r.Connect(ctx)
 	if err != nil {
-		r.warnf(movesGoOn)
+		r.Warnf(movesGoOn)
 		return err
 	}
 	defer cl.Close()
 	last, ended := "", false
-	err = r.adminClient(cl).AwaitMoves(ctx, moves, r.timeout, func(left []admin.Reassignment) {
+	err = r.AdminClient(cl).AwaitMoves(ctx, moves, r.Timeout, func(left []admin.Reassignment) {
 		var missing, uncompared int64
 		for _, m := range left {
 			missing += m.Bytes - m.CopiedBytes
 			uncompared += m.CompareBytes - m.ComparedBytes
 		}
-		line := fmt.Sprintf("%d of %s done, %s left to copy", len(moves)-len(left), plural(len(moves), "move"), formatSize(missing))
+		line := fmt.Sprintf("%d of %s done, %s left to copy", len(moves)-len(left), output.Plural(len(moves), "move"), output.Size(missing))
 		if uncompared > 0 {
-			line += fmt.Sprintf(" and %s to compare", formatSize(uncompared))
+			line += fmt.Sprintf(" and %s to compare", output.Size(uncompared))
 		}
 		if ended = len(left) == 0; !ended && line != last {
-			r.warnf("%s", line)
+			r.Warnf("%s", line)
 		}
 		last = line
 	})
 	if !ended {
-		r.warnf(movesGoOn)
+		r.Warnf(movesGoOn)
 	}
-	if err != nil || r.json {
-		return explain(err)
+	if err != nil || r.JSON {
+		return command.Explain(err)
 	}
-	return say(r.Out, "moved %s", plural(len(moves), "partition"))
+	return output.Say(r.Out, "moved %s", output.Plural(len(moves), "partition"))
 }

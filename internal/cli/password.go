@@ -11,19 +11,20 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // maxPasswordBytes bounds a password on standard input.
 const maxPasswordBytes = 64 << 10
 
 // readPassword asks for a new password on a terminal, and otherwise reads it from standard input.
-func (o Options) readPassword(ctx context.Context) (string, error) {
-	read := o.pipedPassword
+func readPassword(ctx context.Context, o command.Options) (string, error) {
+	read := func() (string, error) { return pipedPassword(o) }
 	if f, ok := o.In.(*os.File); ok {
 		fd := int(f.Fd())
 		if state, err := term.GetState(fd); err == nil {
 			defer func() { _ = term.Restore(fd, state) }() // an interrupt must not leave the echo off
-			read = func() (string, error) { return o.promptPassword(fd) }
+			read = func() (string, error) { return promptPassword(o, fd) }
 		}
 	}
 	var password string
@@ -41,7 +42,7 @@ func (o Options) readPassword(ctx context.Context) (string, error) {
 	}
 }
 
-func (o Options) promptPassword(fd int) (string, error) {
+func promptPassword(o command.Options, fd int) (string, error) {
 	var typed [2]string
 	for i, prompt := range []string{"Password: ", "Repeat it: "} {
 		_, _ = fmt.Fprint(o.Err, prompt)
@@ -59,14 +60,14 @@ func (o Options) promptPassword(fd int) (string, error) {
 }
 
 // pipedPassword drops the line end and keeps blanks.
-func (o Options) pipedPassword() (string, error) {
+func pipedPassword(o command.Options) (string, error) {
 	content, err := io.ReadAll(io.LimitReader(o.In, maxPasswordBytes+1))
 	if err != nil {
 		return "", fmt.Errorf("read the password: %w", err)
 	}
 	text, err := config.DecodeText(content)
 	if text = strings.TrimRight(text, "\r\n"); err != nil || len(content) > maxPasswordBytes || strings.ContainsAny(text, "\r\n") {
-		return "", usagef("standard input must hold the password as one line of text, of at most %d bytes", maxPasswordBytes)
+		return "", command.Usagef("standard input must hold the password as one line of text, of at most %d bytes", maxPasswordBytes)
 	}
 	return text, nil
 }

@@ -12,11 +12,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/cli/profile"
 )
 
-func (o Options) profileCommand() *cobra.Command {
-	c := group("profile", "Remember the addresses and credentials of clusters", o.profileSet(), o.profileUse(), o.profileList(), o.profileDelete())
+func profileCommand(o command.Options) *cobra.Command {
+	c := command.Group("profile", "Remember the addresses and credentials of clusters", profileSet(o), profileUse(o), profileList(o), profileDelete(o))
 	c.Long = "Remember the addresses and credentials of clusters. Commands use the profile of --profile, of KBROKER_PROFILE, or the\n" +
 		"current one. Without --profile, --bootstrap and KBROKER_BOOTSTRAP replace it. With it, --bootstrap replaces only the address.\n" +
 		"KBROKER_PROFILES names another file for the profiles, or is \"off\"."
@@ -28,35 +30,35 @@ var (
 	passwordMechanisms = []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}
 )
 
-func (o Options) profileSet() *cobra.Command {
+func profileSet(o command.Options) *cobra.Command {
 	var given profile.Profile
 	c := &cobra.Command{
-		Use: "set NAME", Short: "Create a profile, or change the given settings of one", Args: args(1, 1, "the name of a profile"),
+		Use: "set NAME", Short: "Create a profile, or change the given settings of one", Args: command.Args(1, 1, "the name of a profile"),
 		Long: "Create a profile, or change the given settings of one. An empty value removes a setting. The first profile becomes current.",
 		Example: "  kbroker profile set staging --bootstrap kafka-1:9092,kafka-2:9092\n" +
 			"  kbroker profile set prod --bootstrap kafka:9093 --user alice --tls-ca ca.pem",
-		ValidArgsFunction: o.completeProfiles,
+		ValidArgsFunction: o.CompleteProfiles,
 	}
-	c.Flags().SetNormalizeFunc(normalizeBootstrap)
+	c.Flags().SetNormalizeFunc(command.NormalizeBootstrap)
 	c.Flags().StringVar(&given.Bootstrap, "bootstrap", "", "addresses HOST:PORT of brokers to begin with, separated by commas")
 	c.Flags().StringVar(&given.CommandConfig, "command-config", "", "a Kafka client's properties `file`, read at every use")
 	c.Flags().StringVar(&given.User, "user", "", "log in as this user; the password is asked for, or read from standard input")
 	c.Flags().StringVar(&given.Mechanism, "mechanism", profile.DefaultMechanism, strings.Join(passwordMechanisms, ", "))
 	c.Flags().BoolVar(&given.TLS, "tls", false, "connect with TLS and trust the system's authorities")
 	c.Flags().StringVar(&given.CA, "tls-ca", "", "connect with TLS and trust the authorities in this PEM `file`")
-	oneOf(c, "mechanism", passwordMechanisms...)
+	command.OneOf(c, "mechanism", passwordMechanisms...)
 	c.RunE = func(c *cobra.Command, a []string) error {
 		given.Name = a[0]
 		err := normalizeProfile(&given)
 		if err == nil && given.User != "" {
-			if given.Password, err = o.readPassword(c.Context()); err == nil && given.Password == "" {
-				err = usagef("the password is empty; --user reads it from the terminal or from standard input")
+			if given.Password, err = readPassword(c.Context(), o); err == nil && given.Password == "" {
+				err = command.Usagef("the password is empty; --user reads it from the terminal or from standard input")
 			}
 		}
 		if err != nil {
 			return err
 		}
-		return o.changeProfiles("saved profile "+given.Name+"; ", func(s *profile.Set) error { return mergeProfile(s, given, c.Flags()) })
+		return o.ChangeProfiles("saved profile "+given.Name+"; ", func(s *profile.Set) error { return mergeProfile(s, given, c.Flags()) })
 	}
 	return c
 }
@@ -64,16 +66,16 @@ func (o Options) profileSet() *cobra.Command {
 // normalizeProfile checks the values of the flags and makes paths absolute.
 func normalizeProfile(p *profile.Profile) (err error) {
 	if !profileNamePattern.MatchString(p.Name) {
-		return usagef("%q cannot name a profile: want letters, digits, '.', '_' and '-'", p.Name)
+		return command.Usagef("%q cannot name a profile: want letters, digits, '.', '_' and '-'", p.Name)
 	}
 	if !slices.Contains(passwordMechanisms, strings.ToUpper(cmp.Or(p.Mechanism, profile.DefaultMechanism))) {
-		return usagef("--mechanism %q: want one of %s; the others need --command-config", p.Mechanism, strings.Join(passwordMechanisms, ", "))
+		return command.Usagef("--mechanism %q: want one of %s; the others need --command-config", p.Mechanism, strings.Join(passwordMechanisms, ", "))
 	}
-	seeds := splitSeeds(p.Bootstrap)
+	seeds := command.SplitSeeds(p.Bootstrap)
 	for i, seed := range seeds {
 		_, port, _ := net.SplitHostPort(seed) // a malformed address has no port
 		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-			return usagef("--bootstrap: address %d is not of the form HOST:PORT", i+1) // it may be a URL with a password
+			return command.Usagef("--bootstrap: address %d is not of the form HOST:PORT", i+1) // it may be a URL with a password
 		}
 	}
 	p.Bootstrap = strings.Join(seeds, ",")
@@ -105,9 +107,9 @@ func mergeProfile(s *profile.Set, given profile.Profile, flags *pflag.FlagSet) e
 		}
 	})
 	if p.Bootstrap == "" {
-		return usagef("profile %s needs --bootstrap HOST:PORT", p.Name)
+		return command.Usagef("profile %s needs --bootstrap HOST:PORT", p.Name)
 	}
-	if _, err := profileAccess(&p); err != nil {
+	if _, err := command.ProfileAccess(&p); err != nil {
 		return err
 	}
 	if len(s.Profiles) == 0 {
@@ -117,39 +119,22 @@ func mergeProfile(s *profile.Set, given profile.Profile, flags *pflag.FlagSet) e
 	return nil
 }
 
-// changeProfiles applies a change, then prints done and the cluster that commands use from now on.
-func (o Options) changeProfiles(done string, change func(*profile.Set) error) error {
-	var changed *profile.Set
-	if err := o.Env.updateProfiles(func(s *profile.Set) error { changed = s; return change(s) }); err != nil {
-		return err
-	}
-	switch p := changed.Find(changed.Current); {
-	case o.Env.Bootstrap != "":
-		return say(o.Err, "%scommands use %s while KBROKER_BOOTSTRAP is set", done, o.Env.Bootstrap)
-	case o.Env.Profile != "":
-		return say(o.Err, "%scommands use profile %s while KBROKER_PROFILE is set", done, o.Env.Profile)
-	case p != nil:
-		return say(o.Err, "%scommands use profile %s (%s)", done, p.Name, p.Bootstrap)
-	}
-	return say(o.Err, "%scommands use %s", done, defaultBootstrap)
-}
-
-func (o Options) profileUse() *cobra.Command {
+func profileUse(o command.Options) *cobra.Command {
 	var none bool
 	c := &cobra.Command{
-		Use: "use NAME", Short: "Make a profile the current one", Args: args(0, 1, "the name of a profile"), ValidArgsFunction: o.completeProfiles,
+		Use: "use NAME", Short: "Make a profile the current one", Args: command.Args(0, 1, "the name of a profile"), ValidArgsFunction: o.CompleteProfiles,
 	}
-	c.Flags().BoolVar(&none, "none", false, "use no profile: commands go to "+defaultBootstrap)
+	c.Flags().BoolVar(&none, "none", false, "use no profile: commands go to "+command.DefaultBootstrap)
 	c.RunE = func(_ *cobra.Command, a []string) error {
 		if none == (len(a) == 1) {
-			return usagef("want the name of a profile, or --none")
+			return command.Usagef("want the name of a profile, or --none")
 		}
-		return o.changeProfiles("", func(s *profile.Set) error {
+		return o.ChangeProfiles("", func(s *profile.Set) error {
 			switch {
 			case none:
 				s.Current = ""
 			case s.Find(a[0]) == nil:
-				return unknownProfile(a[0])
+				return command.UnknownProfile(a[0])
 			default:
 				s.Current = a[0]
 			}
@@ -159,13 +144,13 @@ func (o Options) profileUse() *cobra.Command {
 	return c
 }
 
-func (o Options) profileDelete() *cobra.Command {
+func profileDelete(o command.Options) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete NAME", Short: "Delete a profile", Args: args(1, 1, "the name of a profile"), ValidArgsFunction: o.completeProfiles,
+		Use: "delete NAME", Short: "Delete a profile", Args: command.Args(1, 1, "the name of a profile"), ValidArgsFunction: o.CompleteProfiles,
 		RunE: func(_ *cobra.Command, a []string) error {
-			return o.changeProfiles("deleted profile "+a[0]+"; ", func(s *profile.Set) error {
+			return o.ChangeProfiles("deleted profile "+a[0]+"; ", func(s *profile.Set) error {
 				if s.Find(a[0]) == nil {
-					return unknownProfile(a[0])
+					return command.UnknownProfile(a[0])
 				}
 				s.Delete(a[0])
 				return nil
@@ -179,12 +164,12 @@ type listedProfile struct {
 	Current bool `json:"current"`
 }
 
-func (o Options) profileList() *cobra.Command {
+func profileList(o command.Options) *cobra.Command {
 	var asJSON bool
-	c := &cobra.Command{Use: "list", Short: "Show the profiles, without their passwords", Args: args(0, 0, "no argument")}
+	c := &cobra.Command{Use: "list", Short: "Show the profiles, without their passwords", Args: command.Args(0, 0, "no argument")}
 	c.Flags().BoolVar(&asJSON, "json", false, "write JSON")
 	c.RunE = func(*cobra.Command, []string) error {
-		s, err := o.Env.loadProfiles()
+		s, err := o.Env.LoadProfiles()
 		if err != nil {
 			return err
 		}
@@ -193,22 +178,13 @@ func (o Options) profileList() *cobra.Command {
 			list[i] = listedProfile{p, p.Name == cmp.Or(o.Env.Profile, s.Current)}
 		}
 		if asJSON {
-			return writeJSON(o.Out, list)
+			return output.WriteJSON(o.Out, list)
 		}
-		t := newTable(o.Out, "PROFILE", "CURRENT", "BOOTSTRAP", "USER", "SECURITY")
+		t := output.NewTable(o.Out, "PROFILE", "CURRENT", "BOOTSTRAP", "USER", "SECURITY")
 		for _, p := range list {
-			t.row(p.Name, p.Current, p.Bootstrap, p.User, cmp.Or(p.CommandConfig, p.Properties()["security.protocol"]))
+			t.Row(p.Name, p.Current, p.Bootstrap, p.User, cmp.Or(p.CommandConfig, p.Properties()["security.protocol"]))
 		}
-		return t.flush()
+		return t.Flush()
 	}
 	return c
-}
-
-func (o Options) completeProfiles(*cobra.Command, []string, string) (names []string, _ cobra.ShellCompDirective) {
-	if s, err := o.Env.loadProfiles(); err == nil {
-		for _, p := range s.Profiles {
-			names = append(names, p.Name)
-		}
-	}
-	return names, cobra.ShellCompDirectiveNoFileComp
 }

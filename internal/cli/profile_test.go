@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -13,17 +12,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // profileShell has a profile file of its own and never dials the default address.
 func profileShell(t *testing.T) *shell {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		if address == defaultBootstrap {
+		if address == command.DefaultBootstrap {
 			return nil, errors.New("the default address")
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
-	return &shell{t: t, client: []kgo.Opt{kgo.Dialer(dial)}, env: Environment{ProfileFile: filepath.Join(t.TempDir(), "kbroker", "profiles.yaml")}}
+	return &shell{t: t, client: []kgo.Opt{kgo.Dialer(dial)}, env: command.Environment{ProfileFile: filepath.Join(t.TempDir(), "kbroker", "profiles.yaml")}}
 }
 
 func TestProfilePrecedence(t *testing.T) {
@@ -46,12 +47,12 @@ func TestProfilePrecedence(t *testing.T) {
 	s.ok("copy", "two", "two", "--to-profile", "three")
 	s.env.Bootstrap, s.env.Profile = "", ""
 	s.ok("profile", "delete", "two")
-	s.fails(ExitFailed, "the default address", "", "topic list")
-	s.fails(ExitUsage, `there is no profile "two"`, "", "topic list --profile two")
-	s.fails(ExitUsage, "--profile is empty", "", "topic list --profile=")
-	s.fails(ExitUsage, "needs --bootstrap", "", "profile set new --tls")
-	s.fails(ExitUsage, "HOST:PORT", "", "profile set new --bootstrap a.invalid:port")
-	s.fails(ExitUsage, "the password is empty", "", "profile set one --user alice")
+	s.fails(command.ExitFailed, "the default address", "", "topic list")
+	s.fails(command.ExitUsage, `there is no profile "two"`, "", "topic list --profile two")
+	s.fails(command.ExitUsage, "--profile is empty", "", "topic list --profile=")
+	s.fails(command.ExitUsage, "needs --bootstrap", "", "profile set new --tls")
+	s.fails(command.ExitUsage, "HOST:PORT", "", "profile set new --bootstrap a.invalid:port")
+	s.fails(command.ExitUsage, "the password is empty", "", "profile set one --user alice")
 }
 
 func TestProfileCredentialsStayWithTheirAddress(t *testing.T) {
@@ -76,16 +77,4 @@ func TestProfileCredentialsStayWithTheirAddress(t *testing.T) {
 	s.env.Bootstrap, s.env.Profile = other, "prod"
 	s.ok("topic", "list")
 	require.Zero(t, logins.Load())
-}
-
-func TestProfileOfALocalCluster(t *testing.T) {
-	s := profileShell(t)
-	s.ok("profile", "set", "local", "--bootstrap", fake(t, kfake.SeedTopics(1, "mine")).ListenAddrs()[0])
-	var notes strings.Builder
-	o, l := Options{Err: &notes, Env: s.env}, localCluster{dir: t.TempDir()}
-	o.rememberCluster(l, []*localNode{{address: fake(t, kfake.SeedTopics(1, "started")).ListenAddrs()[0]}})
-	require.Contains(t, notes.String(), "commands use profile local-2")
-	require.Contains(t, s.ok("topic", "list"), "started")
-	o.forgetCluster(l)
-	require.Contains(t, s.ok("topic", "list"), "mine")
 }

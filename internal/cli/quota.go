@@ -16,12 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/quota"
 )
 
-func (o Options) quotaCommand() *cobra.Command {
-	return group("quota", "List, set and delete the quotas of users, clients and addresses", o.quotaList(), o.quotaSet(), o.quotaDelete())
+func quotaCommand(o command.Options) *cobra.Command {
+	return command.Group("quota", "List, set and delete the quotas of users, clients and addresses", quotaList(o), quotaSet(o), quotaDelete(o))
 }
 
 // quotaEntity maps entity types to names. A nil name is the default of its type.
@@ -61,9 +63,9 @@ func quotaEntityFlags(c *cobra.Command, required bool) func() (quotaEntity, erro
 		for _, t := range quota.Types() {
 			switch named := c.Flags().Changed(t); {
 			case named && *defaults[t]:
-				return nil, usagef("--%s and --default-%s exclude each other", t, t)
+				return nil, command.Usagef("--%s and --default-%s exclude each other", t, t)
 			case named && *names[t] == "":
-				return nil, usagef("--%s is empty; --default-%s selects the default", t, t)
+				return nil, command.Usagef("--%s is empty; --default-%s selects the default", t, t)
 			case named:
 				e[t] = names[t]
 			case *defaults[t]:
@@ -71,10 +73,10 @@ func quotaEntityFlags(c *cobra.Command, required bool) func() (quotaEntity, erro
 			}
 		}
 		if _, ip := e[quota.TypeIP]; ip && len(e) > 1 {
-			return nil, usagef("the quota of an address cannot also name a user or a client id")
+			return nil, command.Usagef("the quota of an address cannot also name a user or a client id")
 		}
 		if required && len(e) == 0 {
-			return nil, usagef("name an entity with --user, --client-id or --ip, or with --default-user, --default-client-id or --default-ip")
+			return nil, command.Usagef("name an entity with --user, --client-id or --ip, or with --default-user, --default-client-id or --default-ip")
 		}
 		return e, nil
 	}
@@ -95,7 +97,7 @@ func (e quotaEntity) keys() (keys []string) {
 func (e quotaEntity) parseKey(text string) (string, error) {
 	key := strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToLower(strings.TrimSpace(text)))
 	if !slices.Contains(e.keys(), key) {
-		return "", usagef("%q is not a quota of %s; want %s", text, e, strings.Join(e.keys(), ", "))
+		return "", command.Usagef("%q is not a quota of %s; want %s", text, e, strings.Join(e.keys(), ", "))
 	}
 	return key, nil
 }
@@ -106,32 +108,32 @@ type entityQuotas struct {
 	Quotas map[string]float64 `json:"quotas"`
 }
 
-func (o Options) quotaList() *cobra.Command {
+func quotaList(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"describe"}, Short: "List all quotas, or those whose entity has the given parts", Args: args(0, 0, "no arguments"),
+		Use: "list", Aliases: []string{"describe"}, Short: "List all quotas, or those whose entity has the given parts", Args: command.Args(0, 0, "no arguments"),
 		Example: "  kbroker quota list\n  kbroker quota list --user alice --json",
 	}
-	r, entity := o.remote(c), quotaEntityFlags(c, false)
+	r, entity := o.Remote(c), quotaEntityFlags(c, false)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		filter, err := entity()
 		if err != nil {
 			return err
 		}
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
 			list, err := describeQuotas(ctx, adm, filter, false)
 			if err != nil {
 				return err
 			}
-			if r.json {
-				return writeJSON(r.Out, list)
+			if r.JSON {
+				return output.WriteJSON(r.Out, list)
 			}
-			t := newTable(r.Out, "ENTITY", "QUOTA", "LIMIT")
+			t := output.NewTable(r.Out, "ENTITY", "QUOTA", "LIMIT")
 			for _, q := range list {
 				for _, key := range slices.Sorted(maps.Keys(q.Quotas)) {
-					t.row(q.Entity.String(), key, strconv.FormatFloat(q.Quotas[key], 'f', -1, 64))
+					t.Row(q.Entity.String(), key, strconv.FormatFloat(q.Quotas[key], 'f', -1, 64))
 				}
 			}
-			return t.flush()
+			return t.Flush()
 		})
 	}
 	return c
@@ -163,9 +165,9 @@ func describeQuotas(ctx context.Context, adm *kadm.Client, filter quotaEntity, s
 	return list, err
 }
 
-func (o Options) quotaSet() *cobra.Command {
+func quotaSet(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "set KEY=LIMIT...", Short: "Set quotas of a user, a client id or an address", Args: args(1, -1, "quotas such as producer_byte_rate=1048576"),
+		Use: "set KEY=LIMIT...", Short: "Set quotas of a user, a client id or an address", Args: command.Args(1, -1, "quotas such as producer_byte_rate=1048576"),
 		Long: `Set quotas of a user, a client id, both together, or an address. The other quotas of that entity stay.
 
   producer_byte_rate        bytes per second, on each broker
@@ -175,7 +177,7 @@ func (o Options) quotaSet() *cobra.Command {
   connection_creation_rate  new connections per second, on each broker; only for addresses`,
 		Example: "  kbroker quota set --user alice producer_byte_rate=1048576\n  kbroker quota set --default-ip connection_creation_rate=50",
 	}
-	r, entity := o.remote(c), quotaEntityFlags(c, true)
+	r, entity := o.Remote(c), quotaEntityFlags(c, true)
 	c.RunE = func(c *cobra.Command, pairs []string) error {
 		e, err := entity()
 		if err != nil {
@@ -190,23 +192,23 @@ func (o Options) quotaSet() *cobra.Command {
 			}
 			limit, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 			if err != nil || limit <= 0 || math.IsNaN(limit) || math.IsInf(limit, 0) {
-				return usagef("%q: want %s=NUMBER, above 0 and without a unit; kbroker quota delete removes a quota", pair, key)
+				return command.Usagef("%q: want %s=NUMBER, above 0 and without a unit; kbroker quota delete removes a quota", pair, key)
 			}
 			limits[key] = limit
 		}
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			return r.alterQuotas(ctx, adm, entityQuotas{e, limits}, false)
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
+			return alterQuotas(ctx, r, adm, entityQuotas{e, limits}, false)
 		})
 	}
 	return c
 }
 
-func (o Options) quotaDelete() *cobra.Command {
+func quotaDelete(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "delete [KEY...]", Short: "Delete the named quotas of an entity, or all of them",
 		Example: "  kbroker quota delete --user alice producer_byte_rate\n  kbroker quota delete --default-client-id",
 	}
-	r, entity := o.remote(c), quotaEntityFlags(c, true)
+	r, entity := o.Remote(c), quotaEntityFlags(c, true)
 	c.RunE = func(c *cobra.Command, keys []string) error {
 		e, err := entity()
 		for i := 0; err == nil && i < len(keys); i++ {
@@ -215,7 +217,7 @@ func (o Options) quotaDelete() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
 			found, err := describeQuotas(ctx, adm, e, true)
 			if err != nil {
 				return err
@@ -228,14 +230,14 @@ func (o Options) quotaDelete() *cobra.Command {
 			if len(limits) == 0 {
 				return fmt.Errorf("%s has no such quota; kbroker quota list shows those that exist", e)
 			}
-			return r.alterQuotas(ctx, adm, entityQuotas{e, limits}, true)
+			return alterQuotas(ctx, r, adm, entityQuotas{e, limits}, true)
 		})
 	}
 	return c
 }
 
 // alterQuotas sets or removes the quotas in q and reports them.
-func (r *remote) alterQuotas(ctx context.Context, adm *kadm.Client, q entityQuotas, remove bool) error {
+func alterQuotas(ctx context.Context, r *command.Remote, adm *kadm.Client, q entityQuotas, remove bool) error {
 	entry, keys := kadm.AlterClientQuotaEntry{Entity: q.Entity.components()}, slices.Sorted(maps.Keys(q.Quotas))
 	for _, key := range keys {
 		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Value: q.Quotas[key], Remove: remove})
@@ -253,8 +255,8 @@ func (r *remote) alterQuotas(ctx context.Context, adm *kadm.Client, q entityQuot
 	if remove {
 		verb = "deleted"
 	}
-	if r.json {
-		return writeJSON(r.Out, map[string]any{"entity": q.Entity, verb: q.Quotas})
+	if r.JSON {
+		return output.WriteJSON(r.Out, map[string]any{"entity": q.Entity, verb: q.Quotas})
 	}
-	return say(r.Out, "%s %s of %s", verb, strings.Join(keys, ", "), q.Entity)
+	return output.Say(r.Out, "%s %s of %s", verb, strings.Join(keys, ", "), q.Entity)
 }

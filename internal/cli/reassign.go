@@ -11,22 +11,24 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-func (o Options) reassignCommand() *cobra.Command {
-	return group("reassign", "Move partitions between brokers, or change their number of replicas",
-		o.reassignPlan(), o.reassignStart(), o.reassignStatus(), o.reassignWait(), o.reassignCancel())
+func reassignCommand(o command.Options) *cobra.Command {
+	return command.Group("reassign", "Move partitions between brokers, or change their number of replicas",
+		reassignPlan(o), reassignStart(o), reassignStatus(o), reassignWait(o), reassignCancel(o))
 }
 
-func (o Options) reassignPlan() *cobra.Command {
+func reassignPlan(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "plan TOPIC...", Short: "Plan the fewest moves that put topics on some brokers or change their replication factor",
-		Args: args(1, -1, "the names of the topics"),
+		Args: command.Args(1, -1, "the names of the topics"),
 		Example: "  kbroker reassign plan orders --brokers 4,5,6\n" +
 			"  kbroker reassign plan orders --replication-factor 3 --json | kbroker reassign start -",
 	}
-	m := o.planner(c)
-	m.complete(c, -1, topicNames)
+	m := newPlanner(o, c)
+	m.Complete(c, -1, command.TopicNames)
 	brokers := c.Flags().StringArray("brokers", nil, "`ids` of the only brokers that may have replicas, separated by commas")
 	factor := c.Flags().Int("replication-factor", 0, "new number of replicas")
 	c.RunE = func(c *cobra.Command, topics []string) error {
@@ -35,7 +37,7 @@ func (o Options) reassignPlan() *cobra.Command {
 		case err != nil:
 			return err
 		case *factor < 0, *factor == 0 && len(ids) == 0:
-			return usageOf(c, errors.New("want --brokers, or a --replication-factor of 1 or more; kbroker balance evens out the load"))
+			return command.UsageOf(c, errors.New("want --brokers, or a --replication-factor of 1 or more; kbroker balance evens out the load"))
 		}
 		p, err := m.propose(c.Context(), admin.Goal{Topics: topics, Brokers: ids, Options: balancer.Options{ReplicationFactor: *factor, OnlyRequired: true}})
 		switch {
@@ -44,23 +46,23 @@ func (o Options) reassignPlan() *cobra.Command {
 		case len(p.Obstacles) > 0: // a pipe would carry out half a plan
 			return obstacles(p)
 		}
-		if err := m.showProposal(p); err != nil || len(p.Moves) == 0 || m.json {
+		if err := m.showProposal(p); err != nil || len(p.Moves) == 0 || m.JSON {
 			return err
 		}
-		return say(m.Err, "nothing was changed; --json writes the plan for kbroker reassign start")
+		return output.Say(m.Err, "nothing was changed; --json writes the plan for kbroker reassign start")
 	}
 	return c
 }
 
-func (o Options) reassignStart() *cobra.Command {
+func reassignStart(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "start FILE | TOPIC:PARTITION=BROKER,...", Short: "Move partitions within a throttle, and wait for them",
 		Long: "Move partitions, wait for them and remove the throttle. FILE is a plan in JSON, from kbroker or from\n" +
 			"kafka-reassign-partitions; - is standard input. The first broker of a list becomes the leader.",
 		Example: "  kbroker reassign start plan.json --throttle 100MiB\n  kbroker reassign start orders:0=2,3,4 orders:1=3,4,2",
-		Args:    args(1, -1, "a plan file, or assignments such as orders:0=2,3,4"), ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
+		Args:    command.Args(1, -1, "a plan file, or assignments such as orders:0=2,3,4"), ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 	}
-	m := o.mover(c)
+	m := newMover(o, c)
 	dryRun := c.Flags().Bool("dry-run", false, "only check and show the moves")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		wanted, err := readAssignments(texts, m.In)
@@ -68,7 +70,7 @@ func (o Options) reassignStart() *cobra.Command {
 			return err
 		}
 		var p *admin.Proposal
-		err = m.ask(c.Context(), func(ctx context.Context, a *admin.Client) (err error) {
+		err = m.Ask(c.Context(), func(ctx context.Context, a *admin.Client) (err error) {
 			p, err = a.ProposeAssignments(ctx, wanted)
 			return err
 		})
@@ -83,29 +85,29 @@ func (o Options) reassignStart() *cobra.Command {
 	return c
 }
 
-func (o Options) reassignStatus() *cobra.Command {
-	c := &cobra.Command{Use: "status", Aliases: []string{"list"}, Short: "Show the progress of the moves under way", Args: args(0, 0, "no argument")}
-	r := o.remote(c)
+func reassignStatus(o command.Options) *cobra.Command {
+	c := &cobra.Command{Use: "status", Aliases: []string{"list"}, Short: "Show the progress of the moves under way", Args: command.Args(0, 0, "no argument")}
+	r := o.Remote(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			moving, err := a.Reassignments(ctx)
 			switch {
 			case err != nil:
 				return err
-			case r.json:
-				return writeJSON(r.Out, moving)
+			case r.JSON:
+				return output.WriteJSON(r.Out, moving)
 			case len(moving) == 0:
-				return say(r.Err, "no partition is moving")
+				return output.Say(r.Err, "no partition is moving")
 			}
-			tab := newTable(r.Out, "PARTITION", "TARGET", "ADDING", "REMOVING", "COPIED", "OF", "PROGRESS")
+			tab := output.NewTable(r.Out, "PARTITION", "TARGET", "ADDING", "REMOVING", "COPIED", "OF", "PROGRESS")
 			for _, m := range moving {
 				progress := fmt.Sprint(100*(m.CopiedBytes+m.ComparedBytes)/max(1, m.Bytes+m.CompareBytes), "%")
 				if left := m.CompareBytes - m.ComparedBytes; left > 0 {
-					progress += fmt.Sprintf(", %s left to compare", formatSize(left))
+					progress += fmt.Sprintf(", %s left to compare", output.Size(left))
 				}
-				tab.row(m.Key(), m.Target, m.Adding, m.Removing, formatSize(m.CopiedBytes), formatSize(m.Bytes), progress)
+				tab.Row(m.Key(), m.Target, m.Adding, m.Removing, output.Size(m.CopiedBytes), output.Size(m.Bytes), progress)
 			}
-			return tab.flush()
+			return tab.Flush()
 		})
 	}
 	return c
@@ -130,51 +132,51 @@ func namesOfMoves(moves []balancer.Move) []string {
 	return names
 }
 
-func (o Options) reassignWait() *cobra.Command {
+func reassignWait(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "wait", Short: "Wait for the moves under way, and remove the throttle of all that have ended", Args: args(0, 0, "no argument"),
+		Use: "wait", Short: "Wait for the moves under way, and remove the throttle of all that have ended", Args: command.Args(0, 0, "no argument"),
 		Example: "  kbroker reassign wait\n  kbroker reassign wait --throttle 200MiB     # speeds them up",
 	}
-	r := o.remote(c)
-	var throttle byteRate
-	c.Flags().Var(&throttle, "throttle", "change the "+throttleUsage)
+	r := o.Remote(c)
+	var throttle command.ByteRate
+	c.Flags().Var(&throttle, "throttle", "change the "+command.ThrottleUsage)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if c.Flags().Changed("throttle") && throttle == 0 {
 			throttle = math.MaxInt64
 		}
 		var moves []balancer.Move
-		err := r.askAbout(c.Context(), nil, func(ctx context.Context, a *admin.Client, in kadm.TopicsSet) (err error) {
+		err := askAbout(c.Context(), r, nil, func(ctx context.Context, a *admin.Client, in kadm.TopicsSet) (err error) {
 			if moves, err = movesUnderWay(ctx, a, in); err != nil {
 				return err
 			}
 			return errors.Join(a.ClearThrottle(ctx, nil), a.Throttle(ctx, moves, int64(throttle)))
 		})
 		if err == nil && len(moves) > 0 {
-			err = r.awaitMoves(c.Context(), moves)
+			err = awaitMoves(c.Context(), r, moves)
 		}
 		switch {
 		case err != nil:
 			return err
-		case r.json:
-			return writeJSON(r.Out, map[string]any{"moved": namesOfMoves(moves)})
+		case r.JSON:
+			return output.WriteJSON(r.Out, map[string]any{"moved": namesOfMoves(moves)})
 		case len(moves) == 0:
-			return say(r.Err, "no partition is moving, and no throttle of a move is left")
+			return output.Say(r.Err, "no partition is moving, and no throttle of a move is left")
 		}
 		return nil
 	}
 	return c
 }
 
-func (o Options) reassignCancel() *cobra.Command {
+func reassignCancel(o command.Options) *cobra.Command {
 	c := &cobra.Command{Use: "cancel [" + partitionsForm + "...]", Short: "Return moving partitions to their former replicas, and remove their throttle"}
-	r := o.remote(c)
-	r.complete(c, -1, topicNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, command.TopicNames)
 	every := c.Flags().Bool("all", false, "cancel every move")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		if *every == (len(texts) > 0) {
-			return usageOf(c, errors.New("want either topics or --all"))
+			return command.UsageOf(c, errors.New("want either topics or --all"))
 		}
-		return r.askAbout(c.Context(), texts, func(ctx context.Context, a *admin.Client, in kadm.TopicsSet) error {
+		return askAbout(c.Context(), r, texts, func(ctx context.Context, a *admin.Client, in kadm.TopicsSet) error {
 			moves, err := movesUnderWay(ctx, a, in)
 			if err != nil {
 				return err
@@ -183,7 +185,7 @@ func (o Options) reassignCancel() *cobra.Command {
 			if err == nil && *every {
 				err = a.ClearThrottle(ctx, nil) // of the moves that had ended
 			}
-			return r.showChanged("cancelled", "cancelled the move of", namesOfMoves(cancelled), err)
+			return showChanged(r, "cancelled", "cancelled the move of", namesOfMoves(cancelled), err)
 		})
 	}
 	return c

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 var assignmentPattern = regexp.MustCompile(`^([\w.-]+):([^=/\\]*)=(.*)$`)
@@ -31,7 +32,7 @@ func readAssignments(texts []string, stdin io.Reader) (moves []balancer.Move, er
 			more, err = readPlan(text)
 		}
 		if err != nil {
-			return nil, usagef("%s: %v", text, err)
+			return nil, command.Usagef("%s: %v", text, err)
 		}
 		moves = append(moves, more...)
 	}

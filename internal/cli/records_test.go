@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -10,17 +9,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/iotest"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/recordjson"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
 func TestLinesBecomeRecordsAndRecordsLines(t *testing.T) {
@@ -81,30 +81,14 @@ func TestAcksAndCodecs(t *testing.T) {
 func TestLinesThatCannotBeWritten(t *testing.T) {
 	s := shellFor(t, fake(t, kfake.SeedTopics(1, "t")))
 	r := s.runIn(t.Context(), "a:1\nb:2\nnonsense\nc:3", "produce", "t", "--key-separator", ":")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "wrote 2 records to t\n")
 	require.Contains(t, r.err, `line 3: no key separator ":"`)
 
 	r = s.runIn(t.Context(), "x", "produce", "missing", "--timeout", "5s")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "topic missing does not exist")
 	require.Contains(t, r.err, "kbroker topic create missing")
-}
-
-func TestInputThatFails(t *testing.T) {
-	all := func(*kgo.Record) {}
-	eachLine := func(ctx context.Context, in io.Reader, send func(*kgo.Record)) error {
-		return lineSource(&lineReader{in: in}, "").each(ctx, func(*kgo.Record) error { return nil }, send)
-	}
-	require.ErrorContains(t, eachLine(t.Context(), iotest.ErrReader(errors.New("disk on fire")), all), "input: disk on fire")
-	long := io.MultiReader(strings.NewReader("x\n"), bytes.NewReader(make([]byte, maxLine+1)))
-	require.ErrorContains(t, eachLine(t.Context(), long, all), "line 2: the record is longer than 64 MiB")
-
-	ctx, cancel := context.WithCancel(t.Context())
-	in, feed := io.Pipe()
-	t.Cleanup(func() { _ = feed.Close() })
-	go func() { _, _ = feed.Write([]byte("a\n")) }()
-	require.ErrorIs(t, eachLine(ctx, in, func(*kgo.Record) { cancel() }), context.Canceled, "an ended command does not wait for input")
 }
 
 // A topic may take more at a time than is usual, or less; lines are many to a batch.
@@ -144,7 +128,7 @@ func TestRefusedRecordsAreExplained(t *testing.T) {
 		c := fake(t, kfake.SeedTopics(1, "t"))
 		refuseRecords(c, tc.code)
 		r := shellFor(t, c).runIn(waitLimit(t), "a\n", "produce", "t", "--timeout", "300ms")
-		require.Equal(t, ExitFailed, r.code)
+		require.Equal(t, command.ExitFailed, r.code)
 		require.Contains(t, r.err, tc.want)
 		require.Equal(t, 1, strings.Count(r.err, "\n"), r.err)
 	}
@@ -165,20 +149,20 @@ func refuseRecords(c *kfake.Cluster, code *kerr.Error) {
 
 func TestWritingToAPartitionThatIsNotThere(t *testing.T) {
 	r := shellFor(t, fake(t, kfake.SeedTopics(2, "t"))).runIn(t.Context(), "a\n", "produce", "t", "--partition", "2")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "topic t has no partition 2, only 0 to 1")
 }
 
 func TestReadingWhatIsNotThere(t *testing.T) {
 	s := shellFor(t, fake(t, kfake.SeedTopics(2, "t")))
 	r := s.run("consume", "missing")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "topic missing does not exist (UNKNOWN_TOPIC_OR_PARTITION)")
 	r = s.run("consume", "t", "--partition", "2")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "topic t has no partition 2, only 0 to 1")
 	r = s.run("consume", "t", "--partition", "0", "--offset", "99")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "topic t partition 0 has no record at this --offset (OFFSET_OUT_OF_RANGE)")
 }
 
@@ -211,7 +195,7 @@ func TestConsumeTimesOutJoiningAGroup(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 		r := shellFor(t, c).runIn(ctx, "", "consume", "t", "--group", "g", "--idle", "50ms", "--timeout", timeout)
 		cancel()
-		require.Equal(t, ExitFailed, r.code)
+		require.Equal(t, command.ExitFailed, r.code)
 		require.Contains(t, r.err, "group g has not let us in within "+timeout+"; --timeout gives more")
 	}
 }
@@ -221,9 +205,15 @@ func TestConsumeEndsWithItsContext(t *testing.T) {
 	s.fill("t", "a")
 	ctx, cancel := context.WithCancel(t.Context())
 	seen := &trigger{text: "a\n", hit: cancel}
-	r := &remote{Options: Options{Out: seen, Err: io.Discard}, bootstrap: s.bootstrap, timeout: defaultTimeout}
-	f := &consumeFlags{fromBeginning: true, format: "value", rangeFlags: rangeFlags{isolation: "read_committed"}}
-	require.NoError(t, r.consume(ctx, f, []string{"t"}))
+	require.NoError(t, s.runInto(ctx, seen, "consume t --from-beginning --isolation read_committed"))
+}
+
+// runInto runs a command with a standard output of the test's choice.
+func (s *shell) runInto(ctx context.Context, out io.Writer, line string) error {
+	root := &cobra.Command{}
+	AddTo(root, command.Options{Out: out, Err: io.Discard})
+	root.SetArgs(append(strings.Fields(line), "--bootstrap", s.bootstrap))
+	return root.ExecuteContext(ctx)
 }
 
 // trigger calls hit when text has been written.
@@ -241,35 +231,16 @@ func (t *trigger) Write(p []byte) (int, error) {
 	return n, err
 }
 
-func TestRecordsThatAreNoText(t *testing.T) {
-	rec := &kgo.Record{
-		Topic: "t", Partition: 3, Offset: 7, Timestamp: time.UnixMilli(1), Key: []byte{0xff}, Value: []byte("a\"\n<"),
-		Headers: []kgo.RecordHeader{{Key: "h", Value: []byte{0xfe}}, {Key: "n"}},
-	}
-	write := func(format string) string {
-		var b bytes.Buffer
-		w := bufio.NewWriter(&b)
-		require.NoError(t, writeRecord(w, format, rec))
-		require.NoError(t, w.Flush())
-		return b.String()
-	}
-	require.Equal(t, `t-3@7 1970-01-01T00:00:00.001Z key="\xff" value="a\"\n<" h="\xfe" n=null`+"\n", write("text"))
-	require.Equal(t, `{"topic":"t","partition":3,"offset":7,"timestamp":"1970-01-01T00:00:00.001Z","key":null,"keyBase64":"/w==",`+
-		`"value":"a\"\n<","headers":[{"key":"h","value":null,"valueBase64":"/g=="},{"key":"n","value":null}]}`+"\n", write("json"))
-	require.Equal(t, "a\"\n<\n", write("value"))
-}
-
 func TestOutputThatFails(t *testing.T) {
 	s := shellFor(t, fake(t, kfake.SeedTopics(1, "t")))
 	s.fill("t", "a")
-	r := &remote{Options: Options{Out: failingWriter{}, Err: io.Discard}, bootstrap: s.bootstrap, timeout: defaultTimeout}
-	f := &consumeFlags{fromBeginning: true, format: "value", rangeFlags: rangeFlags{isolation: "read_uncommitted"}, count: 1}
-	require.ErrorContains(t, r.consume(waitLimit(t), f, []string{"t"}), "output: full")
-	require.ErrorContains(t, r.showTopics([]admin.TopicSummary{{Topic: "t"}}), "output: full")
-	require.ErrorContains(t, writeJSON(failingWriter{}, 1), "output: full")
-	tab := newTable(failingWriter{}, "A")
-	tab.row("x")
-	require.ErrorContains(t, tab.flush(), "output: full")
+	require.ErrorContains(t, s.runInto(waitLimit(t), failingWriter{}, "consume t --from-beginning --count 1"), "output: full")
+	r := &command.Remote{Options: command.Options{Out: failingWriter{}}}
+	require.ErrorContains(t, showTopics(r, []admin.TopicSummary{{Topic: "t"}}), "output: full")
+	require.ErrorContains(t, output.WriteJSON(failingWriter{}, 1), "output: full")
+	tab := output.NewTable(failingWriter{}, "A")
+	tab.Row("x")
+	require.ErrorContains(t, tab.Flush(), "output: full")
 }
 
 type failingWriter struct{}

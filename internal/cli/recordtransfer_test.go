@@ -5,17 +5,15 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // pipe runs a command line with input. It must succeed.
@@ -50,8 +48,8 @@ func TestConsumeRanges(t *testing.T) {
 		require.Equal(t, want, s.pipe("", "consume t --format %v --group g --until end").out)
 	}
 	require.Empty(t, s.pipe("", "consume t --group new --idle 10ms").out)
-	s.fails(ExitUsage, "lies before", "", "consume t --offset 3 --until 1")
-	s.fails(ExitUsage, "--format '%q'", "", "consume t --format %q")
+	s.fails(command.ExitUsage, "lies before", "", "consume t --offset 3 --until 1")
+	s.fails(command.ExitUsage, "--format '%q'", "", "consume t --format %q")
 }
 
 // answerFetches replaces the answer for every fetched partition.
@@ -92,7 +90,7 @@ func TestConsumeFailsWhenAPartitionCannotBeRead(t *testing.T) {
 			s := shellFor(t, c)
 			s.fill("t", "a")
 			answerFetches(c, func(_ int64, p *kmsg.FetchResponseTopicPartition) { p.ErrorCode = kerr.KafkaStorageError.Code })
-			s.fails(ExitFailed, "cannot read t-0: KAFKA_STORAGE_ERROR", "", line+" --timeout 2s")
+			s.fails(command.ExitFailed, "cannot read t-0: KAFKA_STORAGE_ERROR", "", line+" --timeout 2s")
 		})
 	}
 }
@@ -104,11 +102,10 @@ func TestConsumeOfAQuietTopicOutlastsTheTimeout(t *testing.T) {
 
 func TestConsumeInterruptedBeforeTheEndFails(t *testing.T) {
 	s := shellFor(t, fake(t, kfake.SeedTopics(1, "t")))
-	s.pipe(strings.Repeat("a\n", 2*pollBatch), "produce t")
+	s.pipe(strings.Repeat("a\n", 2000), "produce t") // more than one poll takes
 	ctx, cancel := context.WithCancel(t.Context())
-	r := &remote{Options: Options{Out: &trigger{text: "a", hit: cancel}, Err: io.Discard}, bootstrap: s.bootstrap, timeout: defaultTimeout}
-	f := &consumeFlags{format: "value", rangeFlags: rangeFlags{until: "end", isolation: "read_committed"}}
-	require.ErrorContains(t, r.consume(ctx, f, []string{"t"}), "interrupted before the end")
+	err := s.runInto(ctx, &trigger{text: "a", hit: cancel}, "consume t --until end --isolation read_committed")
+	require.ErrorContains(t, err, "interrupted before the end")
 }
 
 func TestConsumePatternFindsLaterTopics(t *testing.T) {
@@ -118,7 +115,7 @@ func TestConsumePatternFindsLaterTopics(t *testing.T) {
 	s.fill("catalog-a", "other")
 	require.Equal(t, "a\n", s.pipe("", "consume --regex log-.* --until end").out)
 	require.Equal(t, "a\n", s.pipe("", "consume --regex log-.* --until end --group g").out)
-	s.fails(ExitFailed, "no topic's whole name matches", "", "consume --regex log --until end")
+	s.fails(command.ExitFailed, "no topic's whole name matches", "", "consume --regex log --until end")
 	out := &trigger{text: "a"}
 	out.hit = func() {
 		out.hit = func() {}
@@ -126,9 +123,7 @@ func TestConsumePatternFindsLaterTopics(t *testing.T) {
 		s.ok("topic", "create", "log-b", "--partitions", "1")
 		s.fill("log-b", "b", "c")
 	}
-	r := &remote{Options: Options{Out: out, Err: io.Discard}, bootstrap: s.bootstrap, timeout: defaultTimeout}
-	f := &consumeFlags{format: "%v", regex: true, count: 3, rangeFlags: rangeFlags{offset: "-1", isolation: "read_committed"}}
-	require.NoError(t, r.consume(waitLimit(t), f, []string{"log-.*"}))
+	require.NoError(t, s.runInto(waitLimit(t), out, "consume log-.* --regex --format %v --count 3 --offset -1"))
 	require.Equal(t, "abc", out.String())
 }
 
@@ -136,11 +131,11 @@ func TestProduceTransactionIsAllOrNothing(t *testing.T) {
 	s := shellFor(t, fake(t, kfake.SeedTopics(1, "t")))
 	const produce = "produce t --key-separator : --transactional-id load"
 	s.pipe("k:a\nk:b", produce)
-	s.fails(ExitFailed, `line 2: no key separator ":"; the transaction was aborted`, "k:c\nbroken", produce)
+	s.fails(command.ExitFailed, `line 2: no key separator ":"; the transaction was aborted`, "k:c\nbroken", produce)
 	require.Equal(t, "a\nb\n", s.pipe("", "consume t --until end --isolation read_committed").out)
 	require.Equal(t, "a\nb\nc\n", s.pipe("", "consume t --until end").out)
 	require.Contains(t, s.pipe("", "copy t u").err, "wrote 2 records to u")
-	s.fails(ExitUsage, "needs --acks all", "", produce+" --acks 1")
+	s.fails(command.ExitUsage, "needs --acks all", "", produce+" --acks 1")
 }
 
 func TestProduceLayoutWithHeadersInTurn(t *testing.T) {
@@ -164,38 +159,13 @@ func TestCopyAndJSONKeepEverything(t *testing.T) {
 		require.ElementsMatch(t, strings.Fields(dump), strings.Fields(cluster.pipe("", "consume t --until end --json").out))
 	}
 	require.Contains(t, other.pipe("", "topic describe t --json").out, `"retention.ms": "-1"`)
-	s.fails(ExitFailed, "is not empty; --append", "", "copy t t --to-bootstrap "+other.bootstrap)
-	s.fails(ExitUsage, "the same topic", "", "copy t t --append")
-	s.fails(ExitUsage, "--to-bootstrap is empty", "", "copy t u --to-bootstrap=")
-	s.fails(ExitFailed, "--repartition", "", "copy t narrow")
-	s.fails(ExitFailed, "line 1: topic narrow has no partition 2", dump, "produce narrow --format json")
+	s.fails(command.ExitFailed, "is not empty; --append", "", "copy t t --to-bootstrap "+other.bootstrap)
+	s.fails(command.ExitUsage, "the same topic", "", "copy t t --append")
+	s.fails(command.ExitUsage, "--to-bootstrap is empty", "", "copy t u --to-bootstrap=")
+	s.fails(command.ExitFailed, "--repartition", "", "copy t narrow")
+	s.fails(command.ExitFailed, "line 1: topic narrow has no partition 2", dump, "produce narrow --format json")
 	s.pipe(dump, "produce narrow --format json --partition -1")
 	require.Contains(t, s.pipe("", "copy t narrow --repartition --append").err, "wrote 3 records")
-}
-
-func TestMeterYieldsToMessages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var screen strings.Builder
-		r := &remote{Options: Options{Err: &screen}}
-		end := r.beginTransfer(t.Context(), true)
-		r.meter.count(&kgo.Record{Value: make([]byte, 1<<20)})
-		r.meter.setExtent(1, 2)
-		time.Sleep(meterDelay + barPeriod/2)
-		r.warnf("note")
-		end()
-		require.Equal(t, eraseLine+bar(1, 2)+" 1 record, 1.0 MiB/s"+eraseLine+"kbroker: note\n", screen.String())
-	})
-}
-
-func TestBacklogTellsASlowPartitionFromADeadOne(t *testing.T) {
-	var b produceBacklog
-	b.add(2, 100, 0)
-	for second := range int64(10) {
-		if b.add(2, 0, 1); second == 6 {
-			b.add(0, 1, 0)
-		}
-		require.Equal(t, time.Duration(max(second-5, 0))*time.Second, b.longestStall(time.Unix(second, 0)))
-	}
 }
 
 func TestCopyCarriesTheSourcesDefaultRetention(t *testing.T) {

@@ -9,20 +9,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-func (o Options) scrubCommand() *cobra.Command {
+func scrubCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "scrub [TOPIC...]", Short: "Verify the stored records now and repair damage from other replicas; exit code 1 if damage is left",
-		Args: args(0, -1, "names of topics, or none for all"),
+		Args: command.Args(0, -1, "names of topics, or none for all"),
 		Long: "Make the brokers read and verify their logs now, as they do slowly in the background, and repair what is damaged from other\n" +
 			"replicas. The exit code is 1 if damage is left or a broker could not be asked. The scrub ends soon after this command\n" +
 			"is interrupted; repairs go on. It needs ALTER on the cluster.",
 		Example: "  kbroker scrub\n  kbroker scrub orders --broker 2\n  kbroker scrub orders --accept-loss     # let readers pass records that no replica has",
 	}
-	r := o.remote(c)
-	r.complete(c, -1, topicNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, command.TopicNames)
 	var options admin.ScrubOptions
 	brokers := c.Flags().StringArray("broker", nil, "only the brokers with these `ids`, separated by commas")
 	c.Flags().DurationVar(&options.Wait, "wait", time.Minute, "how long to wait for repairs that cannot be done at once")
@@ -30,70 +32,62 @@ func (o Options) scrubCommand() *cobra.Command {
 		"give up the damaged records of the named topics that no replica has; needs DELETE on the topics")
 	c.RunE = func(c *cobra.Command, topics []string) (err error) {
 		if options.AcceptLoss && len(topics) == 0 {
-			return usagef("--accept-loss gives up records for good, so it needs the names of the topics")
+			return command.Usagef("--accept-loss gives up records for good, so it needs the names of the topics")
 		}
 		if options.Brokers, err = parseIDs("broker id", *brokers...); err != nil {
 			return err
 		}
-		cl, err := r.connect(c.Context())
+		cl, err := r.Connect(c.Context())
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		bar := newProgress(r.Err, nil)
-		options.Topics, options.Timeout, options.Progress = topics, r.timeout, bar.set
-		report, err := r.adminClient(cl).Scrub(c.Context(), options)
-		bar.clear()
+		bar := command.NewProgress(r.Err, nil)
+		options.Topics, options.Timeout, options.Progress = topics, r.Timeout, bar.Set
+		report, err := r.AdminClient(cl).Scrub(c.Context(), options)
+		bar.Clear()
 		if err != nil {
-			return explain(err)
+			return command.Explain(err)
 		}
-		if err := r.showScrub(report); err != nil || report.Intact {
+		if err := showScrub(r, report); err != nil || report.Intact {
 			return err
 		}
-		return &exitError{code: ExitFailed}
+		return &command.ExitError{Code: command.ExitFailed}
 	}
 	return c
 }
 
-// set moves the bar to an amount of a total that is only learned on the way. Its calls must not overlap with those of add.
-func (p *progress) set(done, total int64) {
-	p.mu.Lock()
-	p.mu.done, p.total = done, total
-	p.mu.Unlock()
-	p.add(0)
-}
-
-func (r *remote) showScrub(report *admin.ScrubReport) error {
-	if r.json {
-		return writeJSON(r.Out, report)
+func showScrub(r *command.Remote, report *admin.ScrubReport) error {
+	if r.JSON {
+		return output.WriteJSON(r.Out, report)
 	}
-	if err := r.showScrubFindings(report.Findings); err != nil {
+	if err := showScrubFindings(r, report.Findings); err != nil {
 		return err
 	}
 	var brokers, logs int
 	var bytes int64
 	for _, b := range report.Brokers {
 		if b.Omitted > 0 {
-			r.warnf("not shown: %s of broker %d; its log has them all", plural(int(b.Omitted), "finding"), b.Broker)
+			r.Warnf("not shown: %s of broker %d; its log has them all", output.Plural(int(b.Omitted), "finding"), b.Broker)
 		}
 		if b.Error != "" {
-			r.warnf("broker %d was not scrubbed: %s", b.Broker, b.Error)
+			r.Warnf("broker %d was not scrubbed: %s", b.Broker, b.Error)
 			continue
 		}
 		brokers, logs, bytes = brokers+1, logs+int(b.Logs), bytes+b.Bytes
 	}
 	if slices.ContainsFunc(report.Findings, func(f admin.ScrubFinding) bool { return f.State == private.ScrubLost }) {
-		r.warnf("no replica has the lost records; kbroker scrub TOPIC --accept-loss gives them up, so that readers can pass them")
+		r.Warnf("no replica has the lost records; kbroker scrub TOPIC --accept-loss gives them up, so that readers can pass them")
 	}
-	return say(r.Out, "checked %s in %s on %d of %s: %s", formatSize(bytes), plural(logs, "log"), brokers,
-		plural(len(report.Brokers), "broker"), scrubVerdict(report.Findings))
+	return output.Say(r.Out, "checked %s in %s on %d of %s: %s", output.Size(bytes), output.Plural(logs, "log"), brokers,
+		output.Plural(len(report.Brokers), "broker"), scrubVerdict(report.Findings))
 }
 
-func (r *remote) showScrubFindings(findings []admin.ScrubFinding) error {
+func showScrubFindings(r *command.Remote, findings []admin.ScrubFinding) error {
 	if len(findings) == 0 {
 		return nil
 	}
-	tab := newTable(r.Out, "PARTITION", "BROKER", "OFFSETS", "STATE", "FILE", "CAUSE")
+	tab := output.NewTable(r.Out, "PARTITION", "BROKER", "OFFSETS", "STATE", "FILE", "CAUSE")
 	for _, f := range findings {
 		offsets, file, cause := "", "", f.Cause
 		if f.FirstOffset >= 0 {
@@ -105,9 +99,9 @@ func (r *remote) showScrubFindings(findings []admin.ScrubFinding) error {
 		if f.Obstacle != "" {
 			cause += "; " + f.Obstacle
 		}
-		tab.row(fmt.Sprintf("%s-%d", f.Topic, f.Partition), f.Broker, offsets, f.State, file, cause)
+		tab.Row(fmt.Sprintf("%s-%d", f.Topic, f.Partition), f.Broker, offsets, f.State, file, cause)
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 func scrubVerdict(findings []admin.ScrubFinding) string {

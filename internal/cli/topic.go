@@ -14,14 +14,16 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-func (o Options) topicCommand() *cobra.Command {
-	return group("topic", "Create, list, describe, alter and delete topics",
-		o.topicCreate(), o.topicList(), o.topicDescribe(), o.topicAlter(), o.topicDelete(), o.topicDeleteRecords())
+func topicCommand(o command.Options) *cobra.Command {
+	return command.Group("topic", "Create, list, describe, alter and delete topics",
+		topicCreate(o), topicList(o), topicDescribe(o), topicAlter(o), topicDelete(o), topicDeleteRecords(o))
 }
 
-func (o Options) topicCreate() *cobra.Command {
+func topicCreate(o command.Options) *cobra.Command {
 	var (
 		partitions  int32
 		replicas    int16
@@ -29,16 +31,16 @@ func (o Options) topicCreate() *cobra.Command {
 		ifNotExists bool
 	)
 	c := &cobra.Command{
-		Use: "create TOPIC...", Short: "Create topics", Args: args(1, -1, "the names of the topics"),
+		Use: "create TOPIC...", Short: "Create topics", Args: command.Args(1, -1, "the names of the topics"),
 		Example: "  kbroker topic create orders --partitions 3 --config retention.ms=3600000",
 	}
-	r := o.remote(c)
+	r := o.Remote(c)
 	c.Flags().Int32Var(&partitions, "partitions", -1, "number of partitions; -1 is the cluster's default")
 	c.Flags().Int16Var(&replicas, "replication-factor", -1, "number of replicas; -1 is the cluster's default")
 	c.Flags().StringArrayVar(&configs, "config", nil, "configuration key=value, repeatable")
 	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "topics that exist already are no error")
 	c.RunE = func(c *cobra.Command, names []string) error {
-		pairs, err := parsePairs("config", configs)
+		pairs, err := command.ParsePairs("config", configs)
 		if err != nil {
 			return err
 		}
@@ -46,12 +48,12 @@ func (o Options) topicCreate() *cobra.Command {
 		for _, p := range pairs {
 			values[p[0]] = &p[1]
 		}
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
 			created, err := adm.CreateTopics(ctx, partitions, replicas, values, names...)
 			if err != nil {
 				return err
 			}
-			return r.showCreated(created, ifNotExists)
+			return showCreated(r, created, ifNotExists)
 		})
 	}
 	return c
@@ -68,7 +70,7 @@ type createdTopic struct {
 	Existed    bool   `json:"existed,omitempty"`
 }
 
-func (r *remote) showCreated(created kadm.CreateTopicResponses, ifNotExists bool) error {
+func showCreated(r *command.Remote, created kadm.CreateTopicResponses, ifNotExists bool) error {
 	var (
 		errs []error
 		out  = []createdTopic{}
@@ -86,66 +88,66 @@ func (r *remote) showCreated(created kadm.CreateTopicResponses, ifNotExists bool
 		}
 		out = append(out, done)
 	}
-	if r.json {
-		errs = append(errs, writeJSON(r.Out, out))
-		return all(errs)
+	if r.JSON {
+		errs = append(errs, output.WriteJSON(r.Out, out))
+		return errors.Join(errs...)
 	}
 	for _, t := range out {
 		if t.Existed {
-			errs = append(errs, say(r.Out, "topic %s exists already", t.Topic))
+			errs = append(errs, output.Say(r.Out, "topic %s exists already", t.Topic))
 			continue
 		}
-		errs = append(errs, say(r.Out, "created topic %s with %s on %s", t.Topic, plural(int(t.Partitions), "partition"),
-			plural(int(t.Replicas), "replica")))
+		errs = append(errs, output.Say(r.Out, "created topic %s with %s on %s", t.Topic, output.Plural(int(t.Partitions), "partition"),
+			output.Plural(int(t.Replicas), "replica")))
 	}
-	return all(errs)
+	return errors.Join(errs...)
 }
 
-func (o Options) topicList() *cobra.Command {
+func topicList(o command.Options) *cobra.Command {
 	var internal bool
-	c := &cobra.Command{Use: "list", Short: "List topics", Args: args(0, 0, "no argument")}
-	r := o.remote(c)
+	c := &cobra.Command{Use: "list", Short: "List topics", Args: command.Args(0, 0, "no argument")}
+	r := o.Remote(c)
 	c.Flags().BoolVar(&internal, "internal", false, "list topics that the cluster keeps for itself too")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			topics, err := a.Topics(ctx, internal)
 			if err != nil {
 				return err
 			}
-			return r.showTopics(topics)
+			return showTopics(r, topics)
 		})
 	}
 	return c
 }
 
-func (r *remote) showTopics(out []admin.TopicSummary) error {
-	if r.json {
-		return writeJSON(r.Out, out)
+func showTopics(r *command.Remote, out []admin.TopicSummary) error {
+	if r.JSON {
+		return output.WriteJSON(r.Out, out)
 	}
 	if len(out) == 0 {
-		return say(r.Err, "no topics; make one with: kbroker topic create NAME")
+		return output.Say(r.Err, "no topics; make one with: kbroker topic create NAME")
 	}
-	tab := newTable(r.Out, "TOPIC", "PARTITIONS", "REPLICAS")
+	tab := output.NewTable(r.Out, "TOPIC", "PARTITIONS", "REPLICAS")
 	for _, t := range out {
-		tab.row(t.Topic, t.Partitions, t.Replicas)
+		tab.Row(t.Topic, t.Partitions, t.Replicas)
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
-func (o Options) topicDelete() *cobra.Command {
+func topicDelete(o command.Options) *cobra.Command {
 	var ifExists, internal bool
 	c := &cobra.Command{
-		Use: "delete TOPIC...", Short: "Delete topics and all their records", Args: args(1, -1, "the names of the topics"),
+		Use: "delete TOPIC...", Short: "Delete topics and all their records", Args: command.Args(1, -1, "the names of the topics"),
 	}
-	r := o.remote(c)
-	r.complete(c, -1, topicNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, command.TopicNames)
 	c.Flags().BoolVar(&ifExists, "if-exists", false, "topics that do not exist are no error")
 	c.Flags().BoolVar(&internal, "internal", false, "also topics that the cluster keeps for itself")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		if i := slices.IndexFunc(names, model.IsInternalTopic); i >= 0 && !internal {
-			return usagef("topic %s holds what the cluster knows of all groups or transactions; --internal deletes it all the same", names[i])
+			return command.Usagef("topic %s holds what the cluster knows of all groups or transactions; --internal deletes it all the same", names[i])
 		}
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
 			deleted, err := adm.DeleteTopics(ctx, names...)
 			if err != nil {
 				return err
@@ -161,29 +163,29 @@ func (o Options) topicDelete() *cobra.Command {
 					errs = append(errs, admin.Refused("topic "+name, t.Err, t.ErrMessage))
 				}
 			}
-			if r.json {
-				return all(append(errs, writeJSON(r.Out, map[string]any{"deleted": gone})))
+			if r.JSON {
+				return errors.Join(append(errs, output.WriteJSON(r.Out, map[string]any{"deleted": gone}))...)
 			}
 			for _, name := range gone {
-				errs = append(errs, say(r.Out, "deleted topic %s", name))
+				errs = append(errs, output.Say(r.Out, "deleted topic %s", name))
 			}
-			return all(errs)
+			return errors.Join(errs...)
 		})
 	}
 	return c
 }
 
-func (o Options) topicAlter() *cobra.Command {
+func topicAlter(o command.Options) *cobra.Command {
 	var (
 		partitions   int
 		sets, resets []string
 	)
 	c := &cobra.Command{
 		Use: "alter TOPIC...", Short: "Give topics more partitions or another configuration",
-		Args: args(1, -1, "the names of the topics"),
+		Args: command.Args(1, -1, "the names of the topics"),
 	}
-	r := o.remote(c)
-	r.complete(c, -1, topicNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, command.TopicNames)
 	c.Flags().IntVar(&partitions, "partitions", 0, "new number of partitions, more than now")
 	c.Flags().StringArrayVar(&sets, "config", nil, "configuration key=value to set, repeatable")
 	c.Flags().StringArrayVar(&resets, "delete-config", nil, "configuration key to return to its default, repeatable")
@@ -193,17 +195,17 @@ func (o Options) topicAlter() *cobra.Command {
 			return err
 		}
 		if partitions == 0 && len(ops) == 0 {
-			return usageOf(c, errors.New("nothing to do: want --partitions, --config or --delete-config"))
+			return command.UsageOf(c, errors.New("nothing to do: want --partitions, --config or --delete-config"))
 		}
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, cl *kgo.Client) error {
-			return r.alterTopics(ctx, adm, cl, names, partitions, ops)
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, cl *kgo.Client) error {
+			return alterTopics(ctx, r, adm, cl, names, partitions, ops)
 		})
 	}
 	return c
 }
 
-func (r *remote) alterTopics(ctx context.Context, adm *kadm.Client, cl *kgo.Client, names []string, partitions int,
-	ops []kmsg.IncrementalAlterConfigsRequestResourceConfig,
+func alterTopics(ctx context.Context, r *command.Remote, adm *kadm.Client, cl *kgo.Client, names []string, partitions int,
+	ops []admin.ConfigChange,
 ) error {
 	errs := map[string]error{}
 	if partitions != 0 {
@@ -220,31 +222,31 @@ func (r *remote) alterTopics(ctx context.Context, adm *kadm.Client, cl *kgo.Clie
 	altered := []string{}
 	for _, name := range names {
 		if len(ops) > 0 {
-			errs[name] = errors.Join(errs[name], alterConfig(ctx, cl, kmsg.ConfigResourceTypeTopic, name, ops))
+			errs[name] = errors.Join(errs[name], admin.New(cl).AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, name, ops...))
 		}
 		if errs[name] == nil {
-			r.warnIneffective(ctx, cl, kmsg.ConfigResourceTypeTopic, name, ops)
+			warnIneffective(ctx, r, admin.New(cl), kmsg.ConfigResourceTypeTopic, name, ops)
 			altered = append(altered, name)
 		}
 	}
-	return errors.Join(r.showAltered(altered), joinByName(errs))
+	return errors.Join(showAltered(r, altered), joinByName(errs))
 }
 
 // joinByName joins errors in the order of their keys.
 func joinByName(errs map[string]error) error {
 	var out []error
-	for _, name := range sortedKeys(errs) {
+	for _, name := range slices.Sorted(maps.Keys(errs)) {
 		out = append(out, errs[name])
 	}
-	return all(out)
+	return errors.Join(out...)
 }
 
-func (r *remote) showAltered(names []string) error {
-	if r.json {
-		return writeJSON(r.Out, map[string]any{"altered": names})
+func showAltered(r *command.Remote, names []string) error {
+	if r.JSON {
+		return output.WriteJSON(r.Out, map[string]any{"altered": names})
 	}
 	for _, name := range names {
-		if err := say(r.Out, "altered topic %s", name); err != nil {
+		if err := output.Say(r.Out, "altered topic %s", name); err != nil {
 			return err
 		}
 	}

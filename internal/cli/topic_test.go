@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 func TestLifeOfATopic(t *testing.T) {
@@ -21,7 +22,7 @@ func TestLifeOfATopic(t *testing.T) {
 	require.Equal(t, "TOPIC   PARTITIONS  REPLICAS\norders  3           1\n", s.ok("topic", "list"))
 
 	r = s.run("topic", "create", "orders", "fresh", "--partitions", "1", "--replication-factor", "1")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "topic orders: TOPIC_ALREADY_EXISTS")
 	require.Contains(t, r.out, "created topic fresh with 1 partition on 1 replica")
 	require.Equal(t, "topic orders exists already\n",
@@ -50,17 +51,17 @@ func TestLifeOfATopic(t *testing.T) {
 
 	require.Equal(t, "deleted topic fresh\n", s.ok("topic", "delete", "fresh"))
 	r = s.run("topic", "delete", "fresh")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "topic fresh does not exist (UNKNOWN_TOPIC_OR_PARTITION)")
 	require.Empty(t, s.ok("topic", "delete", "fresh", "--if-exists"))
 
 	r = s.run("topic", "describe", "fresh")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "kbroker topic list shows what there is")
 	r = s.run("topic", "alter", "fresh", "--partitions", "9")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	r = s.run("topic", "alter", "fresh", "--config", "retention.ms=5")
-	require.Equal(t, ExitFailed, r.code)
+	require.Equal(t, command.ExitFailed, r.code)
 	require.Contains(t, r.err, "topic fresh does not exist")
 }
 
@@ -74,7 +75,7 @@ func TestOneOfSeveralTopicsIsMissing(t *testing.T) {
 		{"deleted topic a\n", "delete missing a"},
 	} {
 		r := s.run(append([]string{"topic"}, strings.Fields(tc.args)...)...)
-		require.Equal(t, ExitFailed, r.code, tc.args)
+		require.Equal(t, command.ExitFailed, r.code, tc.args)
 		require.Contains(t, r.out, tc.out, tc.args)
 		require.Equal(t, "kbroker: topic missing does not exist (UNKNOWN_TOPIC_OR_PARTITION); kbroker topic list shows what there is\n", r.err, tc.args)
 	}
@@ -83,7 +84,7 @@ func TestOneOfSeveralTopicsIsMissing(t *testing.T) {
 func TestInternalTopicsAreNotDeletedByMistake(t *testing.T) {
 	s := shellFor(t, fake(t, kfake.SeedTopics(1, "__consumer_offsets", "a")))
 	r := s.run("topic", "delete", "a", "__consumer_offsets")
-	require.Equal(t, ExitUsage, r.code)
+	require.Equal(t, command.ExitUsage, r.code)
 	require.Contains(t, r.err, "topic __consumer_offsets holds what the cluster knows of all groups or transactions; --internal deletes it all the same")
 	require.Contains(t, s.ok("topic", "list", "--internal"), "a ", "nothing was deleted")
 	require.Equal(t, "deleted topic __consumer_offsets\n", s.ok("topic", "delete", "__consumer_offsets", "--internal"))

@@ -3,41 +3,45 @@ package cli
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-func (o Options) topicDescribe() *cobra.Command {
+func topicDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "describe [TOPIC...]", Short: "Show partitions, replicas, offsets and configuration of topics",
-		Args: args(0, -1, "names of topics, or none for all"),
+		Args: command.Args(0, -1, "names of topics, or none for all"),
 	}
-	r := o.remote(c)
-	r.complete(c, -1, topicNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, command.TopicNames)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		return r.ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			topics, err := a.DescribeTopics(ctx, names...)
 			switch {
 			case err != nil && len(topics) == 0:
 				return err
-			case r.json:
-				return errors.Join(writeJSON(r.Out, topics), err)
+			case r.JSON:
+				return errors.Join(output.WriteJSON(r.Out, topics), err)
 			}
-			return errors.Join(r.showTopicDetails(topics), err)
+			return errors.Join(showTopicDetails(r, topics), err)
 		})
 	}
 	return c
 }
 
-func (r *remote) showTopicDetails(topics []admin.Topic) error {
+func showTopicDetails(r *command.Remote, topics []admin.Topic) error {
 	if len(topics) == 0 {
-		return say(r.Err, "no topics; make one with: kbroker topic create NAME")
+		return output.Say(r.Err, "no topics; make one with: kbroker topic create NAME")
 	}
 	for i, t := range topics {
 		if i > 0 {
-			if err := say(r.Out, ""); err != nil {
+			if err := output.Say(r.Out, ""); err != nil {
 				return err
 			}
 		}
@@ -45,21 +49,21 @@ func (r *remote) showTopicDetails(topics []admin.Topic) error {
 		for _, p := range t.Partitions {
 			replicas = max(replicas, len(p.Replicas))
 		}
-		if err := say(r.Out, "%s: id %s, %s, %s", t.Topic, t.ID, plural(len(t.Partitions), "partition"),
-			plural(replicas, "replica")); err != nil {
+		if err := output.Say(r.Out, "%s: id %s, %s, %s", t.Topic, t.ID, output.Plural(len(t.Partitions), "partition"),
+			output.Plural(replicas, "replica")); err != nil {
 			return err
 		}
-		for _, key := range sortedKeys(t.Configs) {
-			if err := say(r.Out, "  %s=%s", key, t.Configs[key]); err != nil {
+		for _, key := range slices.Sorted(maps.Keys(t.Configs)) {
+			if err := output.Say(r.Out, "  %s=%s", key, t.Configs[key]); err != nil {
 				return err
 			}
 		}
-		tab := newTable(r.Out, "PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN-SYNC", "OFFLINE", "START", "END")
+		tab := output.NewTable(r.Out, "PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN-SYNC", "OFFLINE", "START", "END")
 		for _, p := range t.Partitions {
-			tab.row(p.Partition, noneIfNegative(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.InSync, p.Offline,
-				noneIfNegative(p.Start), noneIfNegative(p.End))
+			tab.Row(p.Partition, output.Count(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.InSync, p.Offline,
+				output.Count(p.Start), output.Count(p.End))
 		}
-		if err := tab.flush(); err != nil {
+		if err := tab.Flush(); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
@@ -25,8 +27,8 @@ type userCredential struct {
 	mechanism scram.Mechanism
 }
 
-func (o Options) userCommand() *cobra.Command {
-	return group("user", "Set, list and delete the passwords of SCRAM users", o.userSet(), o.userList(), o.userDelete())
+func userCommand(o command.Options) *cobra.Command {
+	return command.Group("user", "Set, list and delete the passwords of SCRAM users", userSet(o), userList(o), userDelete(o))
 }
 
 // mechanismFlag is the value of --mechanism.
@@ -45,35 +47,35 @@ func addMechanismFlag(c *cobra.Command) *mechanismFlag {
 	return f
 }
 
-func (o Options) userSet() *cobra.Command {
+func userSet(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "set USER", Aliases: []string{"create", "add"}, Short: "Create a user or change its password", Args: args(1, 1, "the name of a user"),
+		Use: "set USER", Aliases: []string{"create", "add"}, Short: "Create a user or change its password", Args: command.Args(1, 1, "the name of a user"),
 		Long: "Create a user or change its password. Without --password the command asks for it on a terminal, and otherwise reads\n" +
 			"one line from standard input. Open connections stay logged in.",
 		Example: "  kbroker user set alice\n  kbroker user set alice --mechanism SCRAM-SHA-512 < password.txt",
 	}
-	r, mechanisms := o.remote(c), addMechanismFlag(c)
-	r.complete(c, 1, userNames)
+	r, mechanisms := o.Remote(c), addMechanismFlag(c)
+	r.Complete(c, 1, userNames)
 	password := c.Flags().String("password", "", "the password; other users of this machine can see it in the list of processes")
 	iterations := c.Flags().Int32("iterations", scram.MinIterations, "rounds of hashing, 4096 to 16384")
 	c.RunE = func(c *cobra.Command, names []string) (err error) {
 		if *iterations < scram.MinIterations || *iterations > scram.MaxIterations {
-			return usagef("--iterations %d: want %d to %d", *iterations, scram.MinIterations, scram.MaxIterations)
+			return command.Usagef("--iterations %d: want %d to %d", *iterations, scram.MinIterations, scram.MaxIterations)
 		}
 		if !c.Flags().Changed("password") {
-			if *password, err = o.readPassword(c.Context()); err != nil {
+			if *password, err = readPassword(c.Context(), o); err != nil {
 				return err
 			}
 		}
 		if *password == "" {
-			return usagef("the password is empty: type it at the prompt, pipe it in, or give --password")
+			return command.Usagef("the password is empty: type it at the prompt, pipe it in, or give --password")
 		}
 		var credentials []userCredential
 		for _, m := range *mechanisms {
 			credentials = append(credentials, userCredential{names[0], m.String(), *iterations, m})
 		}
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			return r.alterCredentials("set", credentials, func(u userCredential) (kadm.AlteredUserSCRAMs, error) {
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
+			return alterCredentials(r, "set", credentials, func(u userCredential) (kadm.AlteredUserSCRAMs, error) {
 				salt := scram.NewSalt()
 				salted, err := u.mechanism.SaltPassword(*password, salt, u.Iterations)
 				if err != nil {
@@ -88,35 +90,35 @@ func (o Options) userSet() *cobra.Command {
 	return c
 }
 
-func (o Options) userList() *cobra.Command {
+func userList(o command.Options) *cobra.Command {
 	c := &cobra.Command{Use: "list [USER...]", Aliases: []string{"describe"}, Short: "List users and their mechanisms"}
-	r := o.remote(c)
-	r.complete(c, -1, userNames)
+	r := o.Remote(c)
+	r.Complete(c, -1, userNames)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
 			credentials, err := listCredentials(ctx, adm, names)
 			if err != nil {
 				return err
 			}
-			if r.json {
-				return writeJSON(r.Out, credentials)
+			if r.JSON {
+				return output.WriteJSON(r.Out, credentials)
 			}
-			t := newTable(r.Out, "USER", "MECHANISM", "ITERATIONS")
+			t := output.NewTable(r.Out, "USER", "MECHANISM", "ITERATIONS")
 			for _, u := range credentials {
-				t.row(u.User, u.Mechanism, u.Iterations)
+				t.Row(u.User, u.Mechanism, u.Iterations)
 			}
-			return t.flush()
+			return t.Flush()
 		})
 	}
 	return c
 }
 
-func (o Options) userDelete() *cobra.Command {
-	c := &cobra.Command{Use: "delete USER...", Short: "Delete the passwords of users; their ACLs and tokens stay", Args: args(1, -1, "the names of users")}
-	r, mechanisms := o.remote(c), addMechanismFlag(c)
-	r.complete(c, -1, userNames)
+func userDelete(o command.Options) *cobra.Command {
+	c := &cobra.Command{Use: "delete USER...", Short: "Delete the passwords of users; their ACLs and tokens stay", Args: command.Args(1, -1, "the names of users")}
+	r, mechanisms := o.Remote(c), addMechanismFlag(c)
+	r.Complete(c, -1, userNames)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		return r.admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
+		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
 			credentials, err := listCredentials(ctx, adm, names)
 			if err != nil {
 				return err
@@ -125,7 +127,7 @@ func (o Options) userDelete() *cobra.Command {
 			if len(credentials) == 0 {
 				return fmt.Errorf("there is no %v password to delete; kbroker user list shows what there is", (*mechanisms)[0])
 			}
-			return r.alterCredentials("deleted", credentials, func(u userCredential) (kadm.AlteredUserSCRAMs, error) {
+			return alterCredentials(r, "deleted", credentials, func(u userCredential) (kadm.AlteredUserSCRAMs, error) {
 				return adm.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: u.User, Mechanism: kadm.ScramMechanism(u.mechanism)}}, nil)
 			})
 		})
@@ -135,7 +137,7 @@ func (o Options) userDelete() *cobra.Command {
 
 // alterCredentials sends one request for each credential, because a request may name a user only once. It stops at the
 // first error and reports what was done until then.
-func (r *remote) alterCredentials(verb string, credentials []userCredential, alter func(userCredential) (kadm.AlteredUserSCRAMs, error)) error {
+func alterCredentials(r *command.Remote, verb string, credentials []userCredential, alter func(userCredential) (kadm.AlteredUserSCRAMs, error)) error {
 	var errs []error
 	done := []userCredential{}
 	for _, u := range credentials {
@@ -149,13 +151,13 @@ func (r *remote) alterCredentials(verb string, credentials []userCredential, alt
 		}
 		done = append(done, u)
 	}
-	if r.json {
-		return all(append(errs, writeJSON(r.Out, map[string]any{verb: done})))
+	if r.JSON {
+		return errors.Join(append(errs, output.WriteJSON(r.Out, map[string]any{verb: done}))...)
 	}
 	for _, u := range done {
-		errs = append(errs, say(r.Out, "%s the %s password of user %s", verb, u.Mechanism, u.User))
+		errs = append(errs, output.Say(r.Out, "%s the %s password of user %s", verb, u.Mechanism, u.User))
 	}
-	return all(errs)
+	return errors.Join(errs...)
 }
 
 // listCredentials returns the credentials of the named users, or of all users without names.

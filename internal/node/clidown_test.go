@@ -18,6 +18,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // sharedOutput collects what a command and its client's goroutines write.
@@ -41,9 +42,9 @@ func (c *cluster) commandLine(line string) (code int, output string) {
 		return c.net.Host("client").Dial(ctx, network, address)
 	}
 	root := &cobra.Command{Use: "kbroker"}
-	cli.AddTo(root, cli.Options{In: strings.NewReader("k:hello\n"), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)}})
+	cli.AddTo(root, command.Options{In: strings.NewReader("k:hello\n"), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)}})
 	root.SetArgs(append(strings.Fields(line), "--bootstrap", hostOf(3)+","+hostOf(1)))
-	code = cli.Report(&out, root.ExecuteContext(c.Context()))
+	code = command.Report(&out, root.ExecuteContext(c.Context()))
 	out.mu.Lock()
 	defer out.mu.Unlock()
 	return code, out.text.String()
@@ -90,8 +91,8 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 					want []string
 				}{
 					{"produce t --partition 0 --key-separator :", 0, nil},
-					{"consume t --from-beginning --idle 20s", cli.ExitFailed, []string{"hello", "cannot read t-1"}},
-					{"consume t --until end", cli.ExitFailed, []string{"hello", "cannot read t-1"}},
+					{"consume t --from-beginning --idle 20s", command.ExitFailed, []string{"hello", "cannot read t-1"}},
+					{"consume t --until end", command.ExitFailed, []string{"hello", "cannot read t-1"}},
 					{"consume t --until end --partition 0,2", 0, []string{"hello"}},
 					{"topic list", 0, []string{"TOPIC"}},
 					{"topic describe t --json", 0, []string{`"endOffset": 1`, `"endOffset": -1`, `"compact"`, "offsets of t-1 are missing"}},
@@ -100,7 +101,7 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 					{"group list", 0, []string{"Empty"}},
 					{"group describe g", 0, []string{"lag 1, unknown for 1 partition", "offsets of t-1 are missing"}},
 					{"group reset g --topic t:0 --to-latest --execute", 0, nil},
-					{"group reset g --topic t --to-latest --execute", cli.ExitFailed, []string{"topic t partition 1"}},
+					{"group reset g --topic t --to-latest --execute", command.ExitFailed, []string{"topic t partition 1"}},
 					{"compaction describe t", 0, []string{"t-0", "t-2", "t-1 are missing"}},
 					{"audit --topic t", 0, []string{"2 records of 1 partition compared"}},
 					{"group delete-offsets g --topic t:1", 0, []string{"t-1"}},
@@ -117,7 +118,7 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 					{"feature downgrade transaction.version=1 --dry-run", 0, nil},
 					{"broker list", 0, []string{"controller 1", hostOf(3)}},
 					{"quorum describe", 0, []string{"leader"}},
-					{"health", cli.ExitFailed, []string{"2 of 3 brokers up, controller 1", "broker 3"}},
+					{"health", command.ExitFailed, []string{"2 of 3 brokers up, controller 1", "broker 3"}},
 					{"logdir list", 0, []string{"/data", "missing: broker 3"}},
 					{"transaction list", 0, nil},
 					{"transaction hanging", 0, []string{"may be missing"}},
@@ -125,7 +126,7 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 					{"balance", 0, []string{"a broker is down"}},
 					{"reassign plan __consumer_offsets --replication-factor 2", 0, []string{"3 moves"}},
 					{"reassign start t:2=2", 0, []string{"moved 1 partition"}},
-					{"reassign start t:2=3", cli.ExitFailed, []string{"broker 3 is"}},
+					{"reassign start t:2=3", command.ExitFailed, []string{"broker 3 is"}},
 					{"reassign status", 0, nil},
 					{"reassign wait", 0, nil},
 					{"reassign cancel --all", 0, nil},
@@ -133,7 +134,7 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 					{"broker uncordon 2", 0, nil},
 					{"config alter topic t --set cleanup.policy=delete", 0, nil},
 					{"topic delete-records t:0 --all --execute", 0, nil},
-					{"topic delete-records t --all --execute", cli.ExitFailed, []string{"t-1: "}},
+					{"topic delete-records t --all --execute", command.ExitFailed, []string{"t-1: "}},
 					{"group delete g", 0, nil},
 					{"topic create u", 0, nil},
 					{"topic delete u", 0, nil},

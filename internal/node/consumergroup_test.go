@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // groupCommand runs `kbroker group` over the connections of a client, and returns what it prints.
@@ -22,9 +23,9 @@ func groupCommand(w *world, via *kgo.Client, line string) string {
 	var out strings.Builder
 	root := &cobra.Command{Use: "kbroker"}
 	dial := via.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	cli.AddTo(root, cli.Options{Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)}})
+	cli.AddTo(root, command.Options{Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)}})
 	root.SetArgs(strings.Fields("group " + line + " --bootstrap " + via.OptValue(kgo.SeedBrokers).([]string)[0]))
-	cli.Report(&out, root.ExecuteContext(w.Context()))
+	command.Report(&out, root.ExecuteContext(w.Context()))
 	return out.String()
 }
 

@@ -23,6 +23,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 const adminProperties = "sasl.mechanism=PLAIN\nsasl.jaas.config=" + plainJAAS + "username=admin password=hush-hush-admin;"
@@ -33,9 +34,9 @@ func (w *world) commandWith(properties, input, line string) (output string, code
 	require.NoError(w, os.WriteFile(path, []byte("security.protocol=SASL_PLAINTEXT\n"+properties), 0o600))
 	var out bytes.Buffer
 	root := &cobra.Command{Use: "kbroker"}
-	cli.AddTo(root, cli.Options{In: strings.NewReader(input), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(w.net.Host("client").Dial)}})
+	cli.AddTo(root, command.Options{In: strings.NewReader(input), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(w.net.Host("client").Dial)}})
 	root.SetArgs(append(strings.Fields(line), "--bootstrap", address, "--command-config", path))
-	code = cli.Report(&out, root.ExecuteContext(w.Context()))
+	code = command.Report(&out, root.ExecuteContext(w.Context()))
 	return out.String(), code
 }
 
@@ -54,11 +55,11 @@ func TestUserCommandManagesSCRAMUsers(t *testing.T) {
 		run("", "user delete erin --mechanism SCRAM-SHA-256", 0)
 		require.Equal(w, "USER  MECHANISM      ITERATIONS\nal    SCRAM-SHA-256  4100\nerin  SCRAM-SHA-512  4096\n", run("", "user list", 0))
 
-		require.Contains(w, run("", "user set x", cli.ExitUsage), "the password is empty")
-		require.Contains(w, run("a\nb\n", "user set x", cli.ExitUsage), "one line")
-		require.Contains(w, run("p", "user set x --iterations 1", cli.ExitUsage), "want 4096 to 16384")
-		require.Contains(w, run("p", "user set x --mechanism PLAIN", cli.ExitUsage), "SCRAM-SHA-256 or SCRAM-SHA-512")
-		require.Contains(w, run("", "user delete al x", cli.ExitFailed), "user x does not exist")
+		require.Contains(w, run("", "user set x", command.ExitUsage), "the password is empty")
+		require.Contains(w, run("a\nb\n", "user set x", command.ExitUsage), "one line")
+		require.Contains(w, run("p", "user set x --iterations 1", command.ExitUsage), "want 4096 to 16384")
+		require.Contains(w, run("p", "user set x --mechanism PLAIN", command.ExitUsage), "SCRAM-SHA-256 or SCRAM-SHA-512")
+		require.Contains(w, run("", "user delete al x", command.ExitFailed), "user x does not exist")
 		run("", "user delete al erin al", 0)
 		require.JSONEq(w, `[]`, run("", "user list --json", 0))
 	})

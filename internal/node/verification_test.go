@@ -21,6 +21,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // createCompacted creates the topic t with an assignment.
@@ -105,7 +106,7 @@ func TestValueThatOnlyADamagedLeaderLacksCanBeRestored(t *testing.T) {
 		require.Regexp(t, `^\{"topic":"t","partition":0,"offset":0,.*"key":"lost","value":"precious"\}\n$`, string(saved))
 
 		root, output := &cobra.Command{Use: "kbroker"}, &sharedOutput{}
-		cli.AddTo(root, cli.Options{In: bytes.NewReader(saved), Out: output, Err: output, Client: []kgo.Opt{kgo.Dialer(c.dial)}})
+		cli.AddTo(root, command.Options{In: bytes.NewReader(saved), Out: output, Err: output, Client: []kgo.Opt{kgo.Dialer(c.dial)}})
 		root.SetArgs([]string{"produce", "t", "--format", "json", "--bootstrap", hostOf(1)})
 		require.NoError(t, root.ExecuteContext(t.Context()))
 		require.Contains(t, c.expect(0, "consume t --from-beginning --count 3"), "precious")

@@ -1,0 +1,176 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ConfigEntry is a property of a topic, a broker or another resource.
+type ConfigEntry struct {
+	Name      string            `json:"name"`
+	Value     *string           `json:"value"`
+	Source    kmsg.ConfigSource `json:"source"`
+	ReadOnly  bool              `json:"readOnly"`
+	Sensitive bool              `json:"sensitive"`
+	Type      kmsg.ConfigType   `json:"type"`
+	Synonyms  []ConfigSynonym   `json:"synonyms"`
+	Doc       string            `json:"documentation,omitempty"`
+}
+
+// ConfigSynonym is one of the values that a property can take its own from, in order of precedence.
+type ConfigSynonym struct {
+	Name   string            `json:"name"`
+	Value  *string           `json:"value"`
+	Source kmsg.ConfigSource `json:"source"`
+}
+
+// ConfigQuery selects properties of several resources of one type. The name "" is the default of all brokers.
+type ConfigQuery struct {
+	Type  kmsg.ConfigResourceType
+	Names []string
+	// Keys selects all properties if it is empty.
+	Keys []string
+	// Docs asks for the description of each property, which makes the answer many times larger.
+	Docs bool
+}
+
+// Config returns the named properties of one resource, or all of them, sorted by name and with their descriptions.
+func (c *Client) Config(
+	ctx context.Context, kind kmsg.ConfigResourceType, name string, keys ...string,
+) ([]ConfigEntry, error) {
+	found, err := c.Configs(ctx, ConfigQuery{Type: kind, Names: []string{name}, Keys: keys, Docs: true})
+	if err != nil {
+		return nil, err
+	}
+	entries := append([]ConfigEntry{}, found[name]...)
+	slices.SortFunc(entries, func(a, b ConfigEntry) int { return strings.Compare(a.Name, b.Name) })
+	return entries, nil
+}
+
+// Configs returns the properties of each resource in the broker's order. It fails if one resource is refused.
+func (c *Client) Configs(ctx context.Context, q ConfigQuery) (map[string][]ConfigEntry, error) {
+	perRequest := 500
+	if IsNodeResource(q.Type) {
+		perRequest = 1
+	}
+	found := map[string][]ConfigEntry{}
+	for names := range slices.Chunk(q.Names, perRequest) {
+		req := &kmsg.DescribeConfigsRequest{IncludeSynonyms: true, IncludeDocumentation: q.Docs}
+		for _, name := range names {
+			resource := kmsg.DescribeConfigsRequestResource{ResourceType: q.Type, ResourceName: name}
+			resource.ConfigNames = append(resource.ConfigNames, q.Keys...) // an empty list must be null
+			req.Resources = append(req.Resources, resource)
+		}
+		owner, err := c.configOwner(q.Type, names[0])
+		if err != nil {
+			return nil, err
+		}
+		resp, err := req.RequestWith(ctx, owner)
+		if err != nil {
+			return nil, absentBroker(q.Type, names[0], err)
+		}
+		if len(resp.Resources) != len(names) {
+			return nil, fmt.Errorf("DescribeConfigs: %d answers for %d resources", len(resp.Resources), len(names))
+		}
+		for _, r := range resp.Resources {
+			if err := refusedCode(ResourceName(q.Type, r.ResourceName), r.ErrorCode, r.ErrorMessage); err != nil {
+				return nil, err
+			}
+			found[r.ResourceName] = configEntries(r.Configs)
+		}
+	}
+	return found, nil
+}
+
+func configEntries(configs []kmsg.DescribeConfigsResponseResourceConfig) []ConfigEntry {
+	entries := make([]ConfigEntry, len(configs))
+	for i, c := range configs {
+		entries[i] = ConfigEntry{
+			Name: c.Name, Value: c.Value, Source: c.Source, ReadOnly: c.ReadOnly, Sensitive: c.IsSensitive,
+			Type: c.ConfigType, Doc: orEmpty(c.Documentation), Synonyms: []ConfigSynonym{},
+		}
+		for _, s := range c.ConfigSynonyms {
+			entries[i].Synonyms = append(entries[i].Synonyms, ConfigSynonym{s.Name, s.Value, s.Source})
+		}
+	}
+	return entries
+}
+
+// ConfigChange sets, deletes, appends to or subtracts from one property.
+type ConfigChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+// SetConfig returns the change that sets a property.
+func SetConfig(key, value string) ConfigChange {
+	return ConfigChange{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}
+}
+
+// DeleteConfig returns the change that returns a property to its default.
+func DeleteConfig(key string) ConfigChange {
+	return ConfigChange{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
+}
+
+// AlterConfig applies changes to one resource in one step.
+func (c *Client) AlterConfig(ctx context.Context, kind kmsg.ConfigResourceType, name string, changes ...ConfigChange) error {
+	to := c.Target()
+	if kind == kmsg.ConfigResourceTypeBrokerLogger { // log levels are the only settings that the node itself keeps
+		var err error
+		if to, err = c.configOwner(kind, name); err != nil {
+			return err
+		}
+	}
+	refusals, err := alterResources(ctx, to, configResource{ResourceType: kind, ResourceName: name, Configs: changes})
+	return cmp.Or(absentBroker(kind, name, err), errors.Join(refusals...))
+}
+
+type configResource = kmsg.IncrementalAlterConfigsRequestResource
+
+// alterResources returns an error for each resource that was refused.
+func alterResources(ctx context.Context, to kmsg.Requestor, resources ...configResource) (refusals []error, err error) {
+	if len(resources) == 0 {
+		return nil, nil
+	}
+	resp, err := (&kmsg.IncrementalAlterConfigsRequest{Resources: resources}).RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range resp.Resources {
+		if err := refusedCode(ResourceName(r.ResourceType, r.ResourceName), r.ErrorCode, r.ErrorMessage); err != nil {
+			refusals = append(refusals, err)
+		}
+	}
+	return refusals, nil
+}
+
+// IsNodeResource reports whether the names of a type of resource are node ids.
+func IsNodeResource(kind kmsg.ConfigResourceType) bool {
+	return kind == kmsg.ConfigResourceTypeBroker || kind == kmsg.ConfigResourceTypeBrokerLogger
+}
+
+// configOwner returns the node that answers for a resource. The Kafka client finds brokers, but not controllers.
+func (c *Client) configOwner(kind kmsg.ConfigResourceType, name string) (kmsg.Requestor, error) {
+	if id, err := strconv.ParseInt(name, 10, 32); err == nil && c.controllers != nil && IsNodeResource(kind) {
+		return c.Node(int32(id))
+	}
+	return c.Target(), nil
+}
+
+// absentBroker names the broker that the Kafka client does not know. It does not export that error.
+func absentBroker(kind kmsg.ConfigResourceType, name string, err error) error {
+	if err != nil && IsNodeResource(kind) && strings.Contains(err.Error(), "unknown broker") {
+		return fmt.Errorf("the cluster has no broker %s, or it is down; only a running broker answers for its configuration", name)
+	}
+	return err
+}
+
+// ResourceName returns a resource as the command line names it, such as "topic orders" or "broker default".
+func ResourceName(kind kmsg.ConfigResourceType, name string) string {
+	word := strings.TrimSuffix(strings.ToLower(kind.String()), "_config")
+	return strings.ReplaceAll(word, "_", "-") + " " + cmp.Or(name, "default")
+}

@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ProbeSeeds sends a request to all bootstrap addresses of a client at once, because the client tries them in order and
+// silent ones would use up the time. It returns the index of one that answers, or -1 and the error of each.
+func ProbeSeeds(ctx context.Context, cl *kgo.Client, request func() kmsg.Request) (int, []error) {
+	ctx, decided := context.WithCancel(ctx)
+	defer decided()
+	seeds := cl.SeedBrokers()
+	errs := make([]error, len(seeds))
+	var wg sync.WaitGroup
+	for i, seed := range seeds {
+		wg.Go(func() {
+			_, errs[i] = seed.Request(ctx, request())
+			if errs[i] == nil {
+				decided()
+			}
+		})
+	}
+	wg.Wait()
+	return slices.Index(errs, nil), errs
+}
+
+// APIVersionsRequest returns the request that every listener answers, a controller's too.
+func APIVersionsRequest() *kmsg.ApiVersionsRequest {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "kbroker", "1"
+	return req
+}
+
+// Serves reports whether a node's answer to ApiVersions lists a request.
+func Serves(versions *kmsg.ApiVersionsResponse, key kmsg.Key) bool {
+	return slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == key.Int16()
+	})
+}
+
+// controllerSet holds the connections of a client that talks to controllers (KIP-919).
+type controllerSet struct {
+	active kmsg.Requestor
+	byID   map[int32]kmsg.Requestor
+}
+
+// UseControllers directs the client to the active controller, which the controller at address names. It replaces the
+// client's bootstrap addresses. Only the requests that controllers serve work from then on.
+func (c *Client) UseControllers(ctx context.Context, address string) error {
+	addresses := []string{address}
+	if err := c.Kgo.UpdateSeedBrokers(addresses...); err != nil {
+		return err
+	}
+	c.controllers = &controllerSet{active: c.Kgo.SeedBrokers()[0], byID: map[int32]kmsg.Requestor{}}
+	cluster, err := c.Nodes(ctx, false)
+	if err != nil {
+		return err
+	}
+	for _, n := range cluster.Brokers {
+		addresses = append(addresses, brokerAddress(kadm.BrokerDetail{Host: n.Host, Port: n.Port}))
+	}
+	if err := c.Kgo.UpdateSeedBrokers(addresses...); err != nil {
+		return err
+	}
+	seeds := c.Kgo.SeedBrokers()
+	c.controllers.active = seeds[0]
+	for i, n := range cluster.Brokers {
+		c.controllers.byID[n.NodeID] = seeds[i+1]
+		if n.NodeID == cluster.ControllerID && len(cluster.Brokers) > 1 { // a lone one may advertise another address
+			c.controllers.active = seeds[i+1]
+		}
+	}
+	return nil
+}
+
+// Target returns where requests go: the Kafka client, which routes them, or the active controller after UseControllers.
+func (c *Client) Target() kmsg.Requestor {
+	if c.controllers != nil {
+		return c.controllers.active
+	}
+	return c.Kgo
+}
+
+// Node returns one broker, or one controller after UseControllers.
+func (c *Client) Node(id int32) (kmsg.Requestor, error) {
+	if c.controllers == nil {
+		return c.Kgo.Broker(int(id)), nil
+	}
+	if node := c.controllers.byID[id]; node != nil {
+		return node, nil
+	}
+	return nil, fmt.Errorf("there is no controller %d", id)
+}
+
+// Nodes lists the brokers by id, or the controllers after UseControllers. It does not check that they answer.
+func (c *Client) Nodes(ctx context.Context, includeFenced bool) (*kmsg.DescribeClusterResponse, error) {
+	const controllerEndpoints = 2
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = includeFenced
+	if c.controllers != nil {
+		req.EndpointType = controllerEndpoints
+	}
+	resp, err := req.RequestWith(ctx, c.Target())
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(resp.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	return resp, refusedCode("cluster", resp.ErrorCode, resp.ErrorMessage)
+}

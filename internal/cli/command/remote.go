@@ -1,0 +1,189 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/output"
+)
+
+// DefaultBootstrap is the address of a node without any configuration.
+const DefaultBootstrap = "localhost:9092"
+
+const requestRetries = 3
+
+// Timeouts of interactive commands.
+const (
+	dialTimeout    = 5 * time.Second
+	connectTimeout = 10 * time.Second
+	defaultTimeout = 30 * time.Second
+)
+
+// Remote holds the flags of every command that talks to a cluster.
+type Remote struct {
+	Options
+	// Timeout bounds the requests of a command.
+	Timeout time.Duration
+	// JSON is set if the command writes JSON.
+	JSON bool
+
+	bootstrap string
+	config    string
+	profile   string
+
+	flags       *pflag.FlagSet
+	flagPrefix  string       // of the connection flags of a command's second cluster
+	destination *destination // resolved once, so that all clients of a command reach the same cluster
+}
+
+// NormalizeBootstrap accepts the name that Kafka's own tools use.
+func NormalizeBootstrap(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	if name == "bootstrap-server" {
+		name = "bootstrap"
+	}
+	return pflag.NormalizedName(name)
+}
+
+// Remote adds the connection flags to a command.
+func (o Options) Remote(c *cobra.Command) *Remote {
+	r := &Remote{Options: o, flags: c.Flags()}
+	c.Flags().SetNormalizeFunc(NormalizeBootstrap)
+	c.Flags().StringVar(&r.profile, "profile", "", "`name` of the profile to use in place of the current one")
+	_ = c.RegisterFlagCompletionFunc("profile", o.CompleteProfiles) // the flag exists
+	c.Flags().StringVar(&r.bootstrap, "bootstrap", DefaultBootstrap, "addresses HOST:PORT of brokers to begin with, separated by commas; overrides KBROKER_BOOTSTRAP and the profile")
+	c.Flags().StringVar(&r.config, "command-config", "", "a Kafka client's properties `file`: how to log in, and whom to trust")
+	c.Flags().BoolVar(&r.JSON, "json", false, "write JSON")
+	c.Flags().DurationVar(&r.Timeout, "timeout", defaultTimeout, "how long requests may take")
+	return r
+}
+
+// SplitSeeds returns the addresses of a list; a name without a port gets 9092.
+func SplitSeeds(list string) []string {
+	var seeds []string
+	for _, s := range strings.Split(list, ",") {
+		if s = strings.TrimSpace(s); s == "" {
+			continue
+		}
+		if last := s[strings.LastIndexByte(s, ']')+1:]; !strings.Contains(last, ":") {
+			s += ":9092"
+		}
+		seeds = append(seeds, s)
+	}
+	return seeds
+}
+
+// Connect makes a client and makes sure that a broker answers, so that a wrong address is a clear error and not silence.
+func (r *Remote) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
+	if r.destination == nil {
+		var err error
+		if r.destination, err = r.resolveDestination(); err != nil {
+			return nil, err
+		}
+	}
+	seeds := r.destination.seeds
+	if r.Timeout <= 0 {
+		return nil, Usagef("--timeout %v: want a time such as 30s", r.Timeout)
+	}
+	all := []kgo.Opt{
+		kgo.SeedBrokers(seeds...), kgo.ClientID("kbroker-cli"), kgo.DialTimeout(dialTimeout), kgo.RetryTimeout(r.Timeout),
+		kgo.RequestRetries(requestRetries),
+	}
+	all = append(all, r.destination.access...)
+	all, err := rememberTimeouts(append(all, r.Client...))
+	if err != nil {
+		return nil, fmt.Errorf("client: %w", err)
+	}
+	cl, err := kgo.NewClient(append(all, opts...)...)
+	if err != nil {
+		return nil, fmt.Errorf("client: %w", err)
+	}
+	ping, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	if err := pingAny(ping, cl, seeds); err != nil {
+		cl.Close()
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return nil, r.destination.unreachable(err)
+	}
+	return cl, nil
+}
+
+// Admin runs fn with an admin client and the time limit of --timeout.
+func (r *Remote) Admin(ctx context.Context, fn func(context.Context, *kadm.Client, *kgo.Client) error) error {
+	cl, err := r.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	adm := kadm.NewClient(cl)
+	adm.SetTimeoutMillis(int32(min(r.Timeout.Milliseconds(), 1<<31-1)))
+	return Explain(fn(ctx, adm, cl))
+}
+
+// Warnf writes a line to the error stream.
+func (r *Remote) Warnf(format string, a ...any) {
+	_ = output.Say(r.Err, "kbroker: "+format, a...) // a lost warning does not fail the command
+}
+
+// AdminClient wraps a client so that its warnings go to the error stream.
+func (r *Remote) AdminClient(cl *kgo.Client) *admin.Client {
+	a := admin.New(cl)
+	a.Kadm.SetTimeoutMillis(int32(min(r.Timeout.Milliseconds(), math.MaxInt32)))
+	a.Warn = func(message string) { r.Warnf("%s", message) }
+	return a
+}
+
+// Ask runs fn with a client of package admin and the time limit of --timeout.
+func (r *Remote) Ask(ctx context.Context, fn func(context.Context, *admin.Client) error) error {
+	return r.Admin(ctx, func(ctx context.Context, _ *kadm.Client, cl *kgo.Client) error { return fn(ctx, r.AdminClient(cl)) })
+}
+
+// AskUntil repeats a question until its answer is good, or else until the first answer after the deadline.
+func (r *Remote) AskUntil(ctx context.Context, deadline time.Time, question func(context.Context, *admin.Client) (good bool, err error)) error {
+	for {
+		good := false
+		err := r.Ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
+			good, err = question(ctx, a)
+			return err
+		})
+		if good || ExitCode(err) == ExitUsage || !time.Now().Before(deadline) {
+			return err
+		}
+		if err := admin.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+// TargetFlags adds the flags that name a second cluster, such as --to-bootstrap. The function that it returns gives that
+// cluster once the flags are parsed, or r if they name none.
+func (r *Remote) TargetFlags(c *cobra.Command) func() (*Remote, error) {
+	to := &Remote{flags: c.Flags(), flagPrefix: "to-"}
+	c.Flags().StringVar(&to.bootstrap, "to-bootstrap", "", "addresses of the target's cluster, which does not get the source's credentials")
+	c.Flags().StringVar(&to.config, "to-command-config", "", "a Kafka client's properties `file` for the target's cluster")
+	c.Flags().StringVar(&to.profile, "to-profile", "", "`name` of the profile of the target's cluster")
+	_ = c.RegisterFlagCompletionFunc("to-profile", r.CompleteProfiles) // the flag exists
+	return func() (*Remote, error) {
+		switch {
+		case to.Given("bootstrap") || to.Given("profile"):
+			to.Options, to.Timeout, to.JSON = r.Options, r.Timeout, r.JSON
+			to.Env.Bootstrap = "" // it names the first cluster
+			return to, nil
+		case to.config != "":
+			return nil, Usagef("--to-command-config needs --to-bootstrap or --to-profile")
+		}
+		return r, nil
+	}
+}

@@ -1,0 +1,72 @@
+package localcluster
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
+	"github.com/kbroker/kbroker/internal/cli/profile"
+)
+
+// canonicalDir identifies the cluster from any working directory, also after its folder was deleted.
+func (l localCluster) canonicalDir() string {
+	dir, err := filepath.Abs(l.dir)
+	if err != nil {
+		return l.dir
+	}
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		return resolved
+	}
+	if parent, err := filepath.EvalSymlinks(filepath.Dir(dir)); err == nil {
+		return filepath.Join(parent, filepath.Base(dir))
+	}
+	return dir
+}
+
+// rememberCluster gives a local cluster a profile and makes it current. A failure is only a warning: the cluster runs.
+func rememberCluster(o command.Options, l localCluster, nodes []*localNode) {
+	if o.Env.ProfileFile == "" {
+		return
+	}
+	addresses := make([]string, len(nodes))
+	for i, n := range nodes {
+		addresses[i] = n.address
+	}
+	p := profile.Profile{Bootstrap: strings.Join(addresses, ","), ClusterDir: l.canonicalDir()}
+	if l.adminConfig() != "" {
+		p.CommandConfig = filepath.Join(p.ClusterDir, adminFile)
+	}
+	err := o.ChangeProfiles("", func(s *profile.Set) error {
+		p.Name = s.FreeName("local")
+		if old := s.FindCluster(p.ClusterDir); old != nil {
+			p.Name = old.Name
+		}
+		s.Push(p)
+		return nil
+	})
+	if err != nil {
+		_ = output.Say(o.Err, "kbroker: other commands need --bootstrap to find this cluster: %v", err)
+	}
+}
+
+// forgetCluster deletes the profile of a local cluster unless one of its nodes runs.
+func forgetCluster(o command.Options, l localCluster) {
+	dir := l.canonicalDir()
+	if s, err := o.Env.LoadProfiles(); err != nil || s.FindCluster(dir) == nil {
+		return
+	}
+	if nodes, err := l.nodes(); err == nil && slices.ContainsFunc(nodes, (*localNode).running) {
+		return
+	}
+	err := o.ChangeProfiles("", func(s *profile.Set) error {
+		if p := s.FindCluster(dir); p != nil {
+			s.Delete(p.Name)
+		}
+		return nil
+	})
+	if err != nil {
+		_ = output.Say(o.Err, "kbroker: other commands still look for this cluster: %v", err)
+	}
+}

@@ -1,0 +1,154 @@
+package output
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"github.com/dustin/go-humanize"
+	"golang.org/x/term"
+
+	"github.com/kbroker/kbroker/internal/base/recordjson"
+)
+
+// WriteJSON writes one indented value.
+func WriteJSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", "  ")
+	if err := enc.Encode(v); err != nil {
+		return fmt.Errorf("output: %w", err)
+	}
+	return nil
+}
+
+// Table writes rows in aligned columns under a head.
+type Table struct {
+	w   *tabwriter.Writer
+	err error
+}
+
+// NewTable begins a table. It may have no head.
+func NewTable(w io.Writer, head ...string) *Table {
+	t := &Table{w: tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
+	if len(head) > 0 {
+		t.line(head)
+	}
+	return t
+}
+
+// Row adds a row. An empty cell shows as a dash.
+func (t *Table) Row(cells ...any) {
+	texts := make([]string, len(cells))
+	for i, c := range cells {
+		switch c := c.(type) {
+		case string:
+			texts[i] = orDash(c)
+		case []int32:
+			texts[i] = orDash(JoinInts(c))
+		default:
+			texts[i] = fmt.Sprint(c)
+		}
+	}
+	t.line(texts)
+}
+
+func (t *Table) line(cells []string) {
+	for i, cell := range cells {
+		cells[i] = Escape(cell)
+	}
+	if t.err == nil {
+		_, t.err = fmt.Fprintln(t.w, strings.Join(cells, "\t"))
+	}
+}
+
+// Escape writes control characters as Go escapes. Clients choose the names of groups and transactions, and could
+// otherwise forge rows or send commands to the operator's terminal.
+func Escape(s string) string {
+	if !strings.ContainsFunc(s, unicode.IsControl) {
+		return s
+	}
+	var b strings.Builder
+	for _, r := range s {
+		if unicode.IsControl(r) {
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
+
+// Flush writes the table.
+func (t *Table) Flush() error {
+	if t.err == nil {
+		t.err = t.w.Flush()
+	}
+	if t.err != nil {
+		return fmt.Errorf("output: %w", t.err)
+	}
+	return nil
+}
+
+func orDash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}
+
+// JoinInts separates numbers by commas.
+func JoinInts(list []int32) string {
+	texts := make([]string, len(list))
+	for i, n := range list {
+		texts[i] = strconv.Itoa(int(n))
+	}
+	return strings.Join(texts, ",")
+}
+
+// Say writes a line of text.
+func Say(w io.Writer, format string, a ...any) error {
+	if _, err := fmt.Fprintf(w, format+"\n", a...); err != nil {
+		return fmt.Errorf("output: %w", err)
+	}
+	return nil
+}
+
+// Time writes a time in UTC with milliseconds.
+func Time(t time.Time) string { return t.UTC().Format(recordjson.TimeLayout) }
+
+// Plural writes a number with its noun.
+func Plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return strconv.Itoa(n) + " " + noun + "s"
+}
+
+// Count writes a dash for a negative number, which stands for none.
+func Count(n int64) string {
+	if n < 0 {
+		return "-"
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+// Size returns "" for a number of bytes that is not known.
+func Size(n int64) string {
+	if n < 0 {
+		return ""
+	}
+	return humanize.IBytes(uint64(n))
+}
+
+// IsTerminal reports whether a reader or writer is a terminal.
+func IsTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}

@@ -1,0 +1,153 @@
+package records
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
+)
+
+// consumeFlags holds the flags of the consume command.
+type consumeFlags struct {
+	rangeFlags
+	group, format, null  string
+	fromBeginning, regex bool
+	count                int
+	idle                 time.Duration
+}
+
+// layoutHelp describes the layouts of kgo.RecordFormatter and kgo.RecordReader.
+const layoutHelp = `A layout has %t topic, %p partition, %o offset, %d time in milliseconds, %k key, %v value, %K and %V their lengths,
+%H the number of headers, %h{%k=%v } each header, %% and the escapes \t \n \r \\ \xNN. Braces choose an encoding:
+%v{base64}, %k{hex}, %V{big32}, %d{go[2006-01-02T15:04:05Z07:00]}.`
+
+// ConsumeCommand returns kbroker consume.
+func ConsumeCommand(o command.Options) *cobra.Command {
+	f := consumeFlags{rangeFlags: rangeFlags{isolation: "read_uncommitted"}}
+	c := &cobra.Command{
+		Use: "consume TOPIC...", Short: "Print records as they come", Args: command.Args(1, -1, "the names of topics"),
+		Long: "Print records as they come. With --until it begins at the oldest record and does not wait for new ones.\n" +
+			"With --until, --idle, --count or --timeout it fails when a partition cannot be read for the time of --timeout.\n\n" + layoutHelp,
+		Example: "  kbroker consume orders --from-beginning --count 10\n  kbroker consume orders --group billing --format json\n" +
+			"  kbroker consume orders --until end --json > orders.json\n  kbroker consume --regex 'orders-.*' --offset -15m --format '%t %k %v\\n'",
+	}
+	r := newTransfer(o, c)
+	r.Complete(c, -1, command.TopicNames)
+	f.register(c)
+	c.Flags().StringVar(&f.group, "group", "", "consumer group; goes on where the group is and commits what was printed")
+	c.Flags().BoolVar(&f.fromBeginning, "from-beginning", false, "begin with the oldest record; a group only where it has committed nothing")
+	c.Flags().BoolVar(&f.regex, "regex", false, "the arguments are regular expressions that match whole names, also of topics created later")
+	c.Flags().IntVar(&f.count, "count", 0, "end after this many records")
+	c.Flags().DurationVar(&f.idle, "idle", 0, "end when everything was read and no record has come for this long")
+	c.Flags().StringVar(&f.format, "format", "value", "value, text (with position, time, key and headers), json, or a layout")
+	c.Flags().StringVar(&f.null, "null", "", "print this text for a null key or value, with --format value or a layout")
+	command.OneOf(c, "format", "value", "text", "json")
+	c.RunE = func(c *cobra.Command, topics []string) error {
+		if r.JSON {
+			f.format = "json"
+		}
+		return r.consume(c.Context(), &f, topics)
+	}
+	return c
+}
+
+func (f *consumeFlags) spec(topics []string) (*readSpec, error) {
+	s, err := f.rangeFlags.spec(topics)
+	switch {
+	case err != nil:
+		return nil, err
+	case f.count < 0:
+		return nil, command.Usagef("--count %d: want 1 or more", f.count)
+	case f.idle < 0:
+		return nil, command.Usagef("--idle %v: want a time such as 2s", f.idle)
+	case f.group != "" && (f.offset != "" || len(f.partitions) > 0):
+		return nil, command.Usagef("--group goes on where the group is, so it takes no --offset and no --partition; kbroker group reset moves a group")
+	case f.group != "" && s.bounded() && s.until != logBound{kind: boundLatest}:
+		return nil, command.Usagef("--group takes only --until end")
+	case f.fromBeginning && f.offset != "":
+		return nil, command.Usagef("--from-beginning and --offset contradict each other")
+	case f.fromBeginning:
+		s.from.kind = boundEarliest
+	}
+	s.group, s.count, s.idle = f.group, f.count, f.idle
+	if f.regex {
+		s.pattern, err = topicPattern(topics)
+	}
+	return s, err
+}
+
+// printer returns the function that writes a record in the chosen format.
+func (f *consumeFlags) printer(out *bufio.Writer) (func(*kgo.Record) error, error) {
+	layout := f.format
+	switch {
+	case f.format == "text", f.format == "json", f.format == "value" && f.null == "":
+		return func(rec *kgo.Record) error { return writeRecord(out, f.format, rec) }, nil
+	case f.format == "value":
+		layout = `%v\n`
+	case !strings.Contains(layout, "%"):
+		return nil, command.Usagef(`--format %q: want value, text or json, or a layout such as '%%k %%v\n'`, f.format)
+	}
+	formatter, err := kgo.NewRecordFormatter(layout)
+	if err != nil {
+		return nil, command.Usagef("--format '%s': %v", layout, err)
+	}
+	null := []byte(f.null)
+	return func(rec *kgo.Record) error {
+		if rec.Key == nil {
+			rec.Key = null
+		}
+		if rec.Value == nil {
+			rec.Value = null
+		}
+		_, _ = out.Write(formatter.AppendRecord(out.AvailableBuffer(), rec)) // Flush reports a failure
+		return nil
+	}, nil
+}
+
+func (r *transfer) consume(ctx context.Context, f *consumeFlags, topics []string) error {
+	out := bufio.NewWriterSize(r.Out, 64<<10)
+	printRecord, err := f.printer(out)
+	if err != nil {
+		return err
+	}
+	spec, err := f.spec(topics)
+	if err != nil {
+		return err
+	}
+	if spec.bounded() || f.idle > 0 || f.count > 0 || r.Given("timeout") {
+		spec.patience = r.Timeout
+	}
+	_, toFile := regularSize(r.Out) // the far end of a pipe may write to the terminal
+	defer r.beginTransfer(ctx, toFile && output.IsTerminal(r.Err))()
+	return r.readRecords(ctx, spec, func(records []*kgo.Record) error {
+		for _, rec := range records {
+			r.meter.count(rec)
+			if err := printRecord(rec); err != nil {
+				return err
+			}
+		}
+		if err := out.Flush(); err != nil {
+			return fmt.Errorf("output: %w", err)
+		}
+		return nil
+	})
+}
+
+func havePartitions(topics []kadm.TopicDetail, partitions []int32) error {
+	for _, t := range topics {
+		for _, p := range partitions {
+			if _, ok := t.Partitions[p]; !ok {
+				return fmt.Errorf("topic %s has no partition %d, only 0 to %d", t.Topic, p, len(t.Partitions)-1)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
+)
+
+const timestampTypeKey = "message.timestamp.type"
+
+// retentionKeys are the settings that a new target gets even if the source has them from its broker's defaults.
+var retentionKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}
+
+// topicCopy is one run of the copy command.
+type topicCopy struct {
+	from, to               *transfer
+	targetCluster          func() (*command.Remote, error)
+	source, target         string
+	read                   rangeFlags
+	write                  writeFlags
+	appending, repartition bool
+}
+
+// CopyCommand returns kbroker copy.
+func CopyCommand(o command.Options) *cobra.Command {
+	c := &cobra.Command{
+		Use: "copy SOURCE TARGET", Short: "Copy the records of a topic, also to another cluster", Args: command.Args(2, 2, "the names of two topics"),
+		Long: "Copy the committed records of a topic up to its present end, with their keys, nulls, headers, times, partitions and order.\n" +
+			"Offsets are assigned anew. A missing target is created with the source's number of partitions and its settings.",
+		Example: "  kbroker copy orders orders-backup\n  kbroker copy orders orders --profile prod --to-profile staging --offset -1h",
+	}
+	job := topicCopy{
+		from: newTransfer(o, c),
+		read: rangeFlags{offset: "earliest", until: "end", isolation: "read_committed"},
+	}
+	job.from.Complete(c, 2, command.TopicNames)
+	job.read.register(c)
+	job.write.register(c)
+	job.targetCluster = job.from.TargetFlags(c)
+	c.Flags().BoolVar(&job.appending, "append", false, "write to a target that already has records")
+	c.Flags().BoolVar(&job.repartition, "repartition", false, "choose partitions by key, for a target with another number of them")
+	c.RunE = func(c *cobra.Command, a []string) error {
+		job.source, job.target = a[0], a[1]
+		return job.run(c.Context())
+	}
+	return c
+}
+
+func (j *topicCopy) run(ctx context.Context) error {
+	spec, err := j.read.spec([]string{j.source})
+	if err != nil {
+		return err
+	}
+	if _, err := j.write.options(); err != nil { // before the target is created
+		return err
+	}
+	spec.patience = j.from.Timeout
+	defer j.from.beginTransfer(ctx, output.IsTerminal(j.from.Err))()
+	to, err := j.targetCluster()
+	if err != nil {
+		return err
+	}
+	j.to = &transfer{Remote: to, meter: j.from.meter}
+	var source admin.Topic
+	if err := j.from.Ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
+		source, err = j.describeSource(ctx, a, spec)
+		return err
+	}); err != nil {
+		return err
+	}
+	if err := j.to.Ask(ctx, func(ctx context.Context, a *admin.Client) error { return j.prepareTarget(ctx, a, source) }); err != nil {
+		return err
+	}
+	return j.to.writeRecords(ctx, &j.write, j.target, func(ctx context.Context, w *topicWriter) error {
+		return j.from.readRecords(ctx, spec, func(records []*kgo.Record) error {
+			for _, rec := range records {
+				if ctx.Err() != nil {
+					return context.Cause(ctx)
+				}
+				out := &kgo.Record{Key: rec.Key, Value: rec.Value, Headers: rec.Headers, Timestamp: rec.Timestamp, Partition: rec.Partition}
+				if j.repartition {
+					out.Partition = anyPartition
+				}
+				w.send(out)
+			}
+			return nil
+		})
+	})
+}
+
+// describeSource also warns of open transactions, which hide even the committed records behind them.
+func (j *topicCopy) describeSource(ctx context.Context, a *admin.Client, spec *readSpec) (admin.Topic, error) {
+	found, err := admin.MustExist(ctx, a.Kadm, j.source)
+	if err == nil {
+		err = havePartitions(found, spec.partitions)
+	}
+	if err != nil {
+		return admin.Topic{}, err
+	}
+	topics, err := a.DescribeTopics(ctx, j.source)
+	if err != nil {
+		return admin.Topic{}, err
+	}
+	// The target's cluster may have other defaults, which would delete records that the source keeps.
+	effective, err := a.Config(ctx, kmsg.ConfigResourceTypeTopic, j.source, retentionKeys...)
+	if err != nil {
+		return admin.Topic{}, err
+	}
+	configs := map[string]string{}
+	for _, e := range effective {
+		if e.Value != nil {
+			configs[e.Name] = *e.Value
+		}
+	}
+	maps.Copy(configs, topics[0].Configs)
+	topics[0].Configs = configs
+	if spec.committed {
+		stable, _ := a.Kadm.ListCommittedOffsets(ctx, j.source) // the reader reports leaders that do not answer
+		for _, p := range topics[0].Partitions {
+			if at := admin.OffsetOf(stable, j.source, p.Partition); at >= 0 && at < p.End {
+				j.from.Warnf("%s-%d has an open transaction at offset %d; the copy ends before it", j.source, p.Partition, at)
+			}
+		}
+	}
+	return topics[0], nil
+}
+
+// prepareTarget creates the target, or checks that the existing one can take the records as they are.
+func (j *topicCopy) prepareTarget(ctx context.Context, a *admin.Client, source admin.Topic) error {
+	topics, err := a.DescribeTopics(ctx, j.target)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return j.createTarget(ctx, a, source)
+	}
+	if err != nil {
+		return err
+	}
+	switch target := topics[0]; {
+	case target.Topic == source.Topic && target.ID == source.ID:
+		return command.Usagef("source and target are the same topic; --to-profile or --to-bootstrap names another cluster")
+	case !j.repartition && len(target.Partitions) != len(source.Partitions):
+		return fmt.Errorf("the source has %s and the target has %d; --repartition chooses partitions by key",
+			output.Plural(len(source.Partitions), "partition"), len(target.Partitions))
+	case !j.appending && slices.ContainsFunc(target.Partitions, func(p admin.Partition) bool { return p.End > p.Start }):
+		return fmt.Errorf("the target %s is not empty; --append adds to it", j.target)
+	case !j.appending && slices.ContainsFunc(target.Partitions, func(p admin.Partition) bool { return p.End < 0 }):
+		return fmt.Errorf("the target %s may not be empty, for a leader does not answer; try again, or give --append", j.target)
+	}
+	if found, err := a.Config(ctx, kmsg.ConfigResourceTypeTopic, j.target, timestampTypeKey); err == nil &&
+		len(found) == 1 && found[0].Value != nil && *found[0].Value == "LogAppendTime" {
+		j.to.Warnf("the records lose their times, because %s has %s=LogAppendTime", j.target, timestampTypeKey)
+	}
+	return nil
+}
+
+// createTarget leaves out the settings about replicas, which depend on the cluster, and those that would replace or refuse
+// old timestamps.
+func (j *topicCopy) createTarget(ctx context.Context, a *admin.Client, source admin.Topic) error {
+	configs := map[string]*string{timestampTypeKey: new("CreateTime")}
+	for key, value := range source.Configs {
+		if !strings.HasSuffix(key, ".replicas") && !strings.HasPrefix(key, "message.timestamp.") {
+			configs[key] = &value
+		}
+	}
+	created, err := a.Kadm.CreateTopic(ctx, int32(len(source.Partitions)), -1, configs, j.target)
+	if err != nil {
+		return fmt.Errorf("%w; create the target with kbroker topic create", admin.Refused("topic "+j.target, err, created.ErrMessage))
+	}
+	// Brokers learn of the topic one by one, and the producer must see its max.message.bytes.
+	for {
+		if _, err := a.Config(ctx, kmsg.ConfigResourceTypeTopic, j.target); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return output.Say(j.to.Err, "created topic %s with %s and replication factor %d", j.target,
+				output.Plural(len(source.Partitions), "partition"), created.ReplicationFactor)
+		}
+		if err := admin.Sleep(ctx, watchdogPeriod); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,145 @@
+package records
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+
+	"golang.org/x/text/encoding/unicode"
+)
+
+// maxLine bounds the input of one record; the cluster's own limit is mostly 1 MiB.
+const maxLine = 64 << 20
+
+const byteOrderMark = "\ufeff"
+
+var (
+	errInputTooLong = fmt.Errorf("the record is longer than %d MiB", maxLine>>20)
+	escapePattern   = regexp.MustCompile(`\\(x[[:xdigit:]]{2}|[tnr0\\])`)
+)
+
+// unescapeSeparator replaces \t, \n, \r, \0, \\ and \xNN. Any other backslash stands for itself.
+func unescapeSeparator(s string) []byte {
+	return escapePattern.ReplaceAllFunc([]byte(s), func(escape []byte) []byte {
+		if escape[1] == '0' {
+			return []byte{0}
+		}
+		b, _, _, _ := strconv.UnquoteChar(string(escape), 0) // the pattern admits only valid escapes
+		return []byte{byte(b)}
+	})
+}
+
+// lineReader splits input into lines of text or, with a delimiter, into pieces whose bytes stay as they are.
+type lineReader struct {
+	in        io.Reader
+	delimiter []byte
+	json      bool // the text begins with ASCII, which reveals UTF-16 without a byte order mark
+
+	scanner *bufio.Scanner
+	utf16   bool
+	number  int // of the line that next has last returned or failed on
+}
+
+// next returns a line that is valid until the next call, or io.EOF.
+func (l *lineReader) next() ([]byte, error) {
+	if l.scanner == nil {
+		l.start()
+	}
+	more := l.scanner.Scan()
+	err := l.scanner.Err() // checked first, because the scanner returns the partial line before a failure
+	if !more && err == nil {
+		return nil, io.EOF
+	}
+	l.number++
+	line := l.scanner.Bytes()
+	switch {
+	case errors.Is(err, bufio.ErrTooLong):
+		return nil, errInputTooLong
+	case err != nil:
+		return nil, fmt.Errorf("input: %w", err)
+	case l.utf16 && bytes.ContainsAny(line, "\x00\ufffd"):
+		return nil, errors.New(`the input begins as UTF-16 but is not; convert it to UTF-8, or keep its bytes with --delimiter '\n'`)
+	case l.json || l.number == 1 && len(l.delimiter) == 0:
+		return bytes.TrimPrefix(line, []byte(byteOrderMark)), nil
+	}
+	return line, nil
+}
+
+// locate adds the line to an error. It keeps nil and io.EOF.
+func (l *lineReader) locate(err error) error {
+	if len(l.delimiter) > 0 {
+		return locateInput("record", l.number, err)
+	}
+	return locateInput("line", l.number, err)
+}
+
+func locateInput(unit string, number int, err error) error {
+	if err == nil || errors.Is(err, io.EOF) {
+		return err
+	}
+	return fmt.Errorf("%s %d: %w", unit, number, err)
+}
+
+func (l *lineReader) start() {
+	if len(l.delimiter) > 0 {
+		l.scanner = bufio.NewScanner(l.in)
+		l.scanner.Split(splitAt(l.delimiter))
+	} else {
+		l.scanner = bufio.NewScanner(l.decoded())
+	}
+	l.scanner.Buffer(make([]byte, 0, 64<<10), maxLine)
+}
+
+// decoded converts UTF-16, which Windows PowerShell writes, to UTF-8. Other input passes unchanged.
+func (l *lineReader) decoded() io.Reader {
+	in := bufio.NewReader(l.in)
+	head, err := in.Peek(1)
+	if err == nil && (l.json || head[0] >= 0xfe) { // an empty first line must not wait for a second byte
+		head, err = in.Peek(2)
+	}
+	order := unicode.LittleEndian
+	switch {
+	case errors.Is(err, io.EOF): // a terminal reports the end only once
+		return bytes.NewReader(head)
+	case len(head) < 2:
+		return in
+	case string(head) == "\xff\xfe", l.json && head[1] == 0:
+	case string(head) == "\xfe\xff", l.json && head[0] == 0:
+		order = unicode.BigEndian
+	default:
+		return in
+	}
+	l.utf16 = true
+	return unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in)
+}
+
+func splitAt(delimiter []byte) bufio.SplitFunc {
+	return func(data []byte, atEOF bool) (int, []byte, error) {
+		if i := bytes.Index(data, delimiter); i >= 0 {
+			return i + len(delimiter), data[:i], nil
+		}
+		if atEOF && len(data) > 0 {
+			return len(data), data, nil
+		}
+		return 0, nil, nil
+	}
+}
+
+// cappedReader fails after maxLine bytes, so that a parser cannot buffer endless input. Its user resets it per record.
+type cappedReader struct {
+	in   io.Reader
+	used int
+}
+
+func (r *cappedReader) Read(p []byte) (int, error) {
+	if r.used > maxLine {
+		return 0, errInputTooLong
+	}
+	n, err := r.in.Read(p)
+	r.used += n
+	return n, err
+}

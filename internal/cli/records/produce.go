@@ -1,0 +1,149 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
+)
+
+// produceFlags holds the flags of the produce command.
+type produceFlags struct {
+	writeFlags
+	format, separator, delimiter, key, null string
+	headers, files                          []string
+	partition                               int32
+	keyGiven, partitionGiven                bool
+}
+
+// ProduceCommand returns kbroker produce.
+func ProduceCommand(o command.Options) *cobra.Command {
+	var f produceFlags
+	c := &cobra.Command{
+		Use: "produce TOPIC", Short: "Write every line of standard input as a record", Args: command.Args(1, 1, "the name of a topic"),
+		Long: "Write every line of standard input as a record. --format json reads what consume --json prints, and keeps keys, nulls,\n" +
+			"headers, times and partitions. Topics and offsets in the input are ignored.\n\n" + layoutHelp,
+		Example: "  echo 'hello' | kbroker produce greetings\n  kbroker produce users --key-separator '\\t' < users.tsv\n" +
+			"  kbroker produce orders --format json --transactional-id restore < orders.json\n  kbroker produce images --key logo --file logo.png",
+	}
+	r := newTransfer(o, c)
+	r.Complete(c, 1, command.TopicNames)
+	f.register(c)
+	c.Flags().StringVar(&f.format, "format", "value", "form of the input: value, json, or a layout")
+	c.Flags().StringVar(&f.separator, "key-separator", "", `text between key and value, with the escapes \t \n \r \0 \\ \xNN`)
+	c.Flags().StringVar(&f.delimiter, "delimiter", "", "text between records in place of line ends, with escapes; all other bytes are kept")
+	c.Flags().StringArrayVar(&f.files, "file", nil, "write this whole `file` as one record, repeatable; - is standard input")
+	c.Flags().StringVar(&f.key, "key", "", "key of every record that has none")
+	c.Flags().StringVar(&f.null, "null", "", "a key or value that equals this text is null, which deletes a key of a compacted topic")
+	c.Flags().StringArrayVar(&f.headers, "header", nil, "header `key=value` of every record, repeatable")
+	c.Flags().Int32Var(&f.partition, "partition", anyPartition, "`number` of the partition to write to, whatever the input names; -1 chooses by key")
+	c.Flags().BoolVar(&f.roundRobin, "round-robin", false, "write to the partitions in turn, whatever the key")
+	command.OneOf(c, "format", "value", "json")
+	c.RunE = func(c *cobra.Command, a []string) error {
+		f.keyGiven, f.partitionGiven = c.Flags().Changed("key"), c.Flags().Changed("partition")
+		return r.produce(c.Context(), &f, a[0])
+	}
+	return c
+}
+
+// source checks the flags about the input and returns its parser.
+func (f *produceFlags) source(in io.Reader) (recordSource, error) {
+	splits := f.separator != "" || f.delimiter != ""
+	switch {
+	case f.partition < anyPartition:
+		return recordSource{}, command.Usagef("--partition %d: want 0 or more, or -1 for a choice by key", f.partition)
+	case f.roundRobin && f.partitionGiven:
+		return recordSource{}, command.Usagef("--round-robin and --partition contradict each other")
+	case len(f.files) > 0 && (splits || f.format != "value"):
+		return recordSource{}, command.Usagef("--file writes a whole file as one value; to split it into records, give it as standard input: < FILE")
+	case len(f.files) > 0:
+		return fileSource(f.files, in)
+	case f.format == "value":
+		return lineSource(&lineReader{in: in, delimiter: unescapeSeparator(f.delimiter)}, f.separator), nil
+	case splits:
+		return recordSource{}, command.Usagef("--key-separator and --delimiter apply only to --format value")
+	case f.format == "json":
+		return jsonSource(in), nil
+	case strings.Contains(f.format, "%"):
+		return layoutSource(in, f.format)
+	}
+	return recordSource{}, command.Usagef(`--format %q: want value or json, or a layout such as '%%k %%v\n'`, f.format)
+}
+
+// decorator returns the function that applies the flags to a parsed record.
+func (f *produceFlags) decorator() (func(*kgo.Record), error) {
+	pairs, err := command.ParsePairs("header", f.headers)
+	if err != nil {
+		return nil, err
+	}
+	var headers []kgo.RecordHeader
+	for _, p := range pairs {
+		headers = append(headers, kgo.RecordHeader{Key: p[0], Value: []byte(p[1])})
+	}
+	orNull := func(b []byte) []byte {
+		if f.null != "" && string(b) == f.null {
+			return nil
+		}
+		return b
+	}
+	key := []byte(f.key)
+	return func(rec *kgo.Record) {
+		if rec.Key == nil && f.keyGiven {
+			rec.Key = key
+		}
+		rec.Key, rec.Value = orNull(rec.Key), orNull(rec.Value)
+		if rec.Headers == nil {
+			rec.Headers = headers
+		} else {
+			rec.Headers = append(rec.Headers, headers...)
+		}
+		if f.partitionGiven || f.roundRobin {
+			rec.Partition = f.partition
+		}
+	}, nil
+}
+
+// produce writes records until the input ends, a record fails or ctx ends.
+func (r *transfer) produce(ctx context.Context, f *produceFlags, topic string) error {
+	typed := output.IsTerminal(r.In) && len(f.files) == 0
+	defer r.beginTransfer(ctx, !typed && output.IsTerminal(r.Err))()
+	size, _ := regularSize(r.In)
+	r.meter.setExtent(0, size)
+	source, err := f.source(meteredReader{r.In, r.meter})
+	if err != nil {
+		return err
+	}
+	decorate, err := f.decorator()
+	if err != nil {
+		return err
+	}
+	return r.writeRecords(ctx, &f.writeFlags, topic, func(reading context.Context, w *topicWriter) error {
+		if err := w.checkPartition(f.partition); err != nil {
+			return err
+		}
+		if typed {
+			_ = output.Say(r.Err, "one record per line; Ctrl-D ends") // a lost hint does not fail the command
+		}
+		err := source.each(reading, func(rec *kgo.Record) error {
+			decorate(rec)
+			if err := w.checkPartition(rec.Partition); err != nil {
+				return fmt.Errorf("%w; --partition -1 chooses by key", err)
+			}
+			return checkTimestamp(rec.Timestamp)
+		}, w.send)
+		switch {
+		case ctx.Err() == nil: // checked even at the end of the input, because Ctrl-C also ends the writer of a pipe
+			return err
+		case typed && f.transactionalID == "":
+			return nil
+		}
+		return errors.New("interrupted before the end of the input")
+	})
+}

@@ -1,0 +1,106 @@
+package records
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/command"
+)
+
+// writeFlags holds the flags with which produce and copy configure the producer.
+type writeFlags struct {
+	acks, compression, transactionalID string
+	transactionTimeout                 time.Duration
+	roundRobin                         bool
+}
+
+func (f *writeFlags) register(c *cobra.Command) {
+	c.Flags().StringVar(&f.acks, "acks", "all", "replicas that must have a record: all, 1 or 0")
+	c.Flags().StringVar(&f.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
+	c.Flags().StringVar(&f.transactionalID, "transactional-id", "", "write all records in one transaction with this `id`; an error or Ctrl-C aborts it")
+	c.Flags().DurationVar(&f.transactionTimeout, "transaction-timeout", time.Minute, "how long the transaction may take")
+	command.OneOf(c, "acks", "all", "1", "0")
+	command.OneOf(c, "compression", "none", "gzip", "snappy", "lz4", "zstd")
+}
+
+// defaultBatch is the default max.message.bytes of older Kafka versions, which is the smaller one.
+const defaultBatch = 1000012
+
+// largestBatch returns the topic's max.message.bytes, which also limits batches of many lines. It returns defaultBatch if
+// the topic does not exist yet or its configuration is not readable.
+func largestBatch(ctx context.Context, cl *kgo.Client, topic string) int32 {
+	found, err := admin.New(cl).Config(ctx, kmsg.ConfigResourceTypeTopic, topic, "max.message.bytes")
+	if err != nil || len(found) != 1 || found[0].Value == nil {
+		return defaultBatch
+	}
+	n, err := strconv.ParseInt(*found[0].Value, 10, 32)
+	if err != nil {
+		return defaultBatch
+	}
+	return int32(min(max(n, 512), maxLine)) // the client takes no smaller batches
+}
+
+// options turns the flags into options of the client.
+func (f *writeFlags) options() ([]kgo.Opt, error) {
+	var opts []kgo.Opt
+	switch f.acks {
+	case "all", "-1":
+		opts = append(opts, kgo.RequiredAcks(kgo.AllISRAcks()))
+	case "1":
+		opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+	case "0":
+		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+	default:
+		return nil, command.Usagef("--acks %q: want all, 1 or 0", f.acks)
+	}
+	codecs := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}
+	codec, ok := codecs[f.compression]
+	if !ok {
+		return nil, command.Usagef("--compression %q: want none, gzip, snappy, lz4 or zstd", f.compression)
+	}
+	opts = append(opts, kgo.ProducerBatchCompression(codec))
+	switch {
+	case f.transactionalID == "":
+	case f.acks == "0" || f.acks == "1":
+		return nil, command.Usagef("--transactional-id needs --acks all")
+	case f.transactionTimeout <= 0:
+		return nil, command.Usagef("--transaction-timeout %v: want a time such as 5m", f.transactionTimeout)
+	default:
+		opts = append(opts, kgo.TransactionalID(f.transactionalID), kgo.TransactionTimeout(f.transactionTimeout))
+	}
+	if f.roundRobin {
+		return append(opts, kgo.RecordPartitioner(kgo.RoundRobinPartitioner())), nil
+	}
+	return append(opts, kgo.RecordPartitioner(explicitPartitioner{})), nil
+}
+
+// anyPartition in a record leaves the choice to the partitioner.
+const anyPartition = -1
+
+// explicitPartitioner keeps the partition that a record names. The others go through the client's default partitioner,
+// which hashes keys as Kafka's Java client does.
+type explicitPartitioner struct{ kgo.TopicBackupPartitioner }
+
+func (explicitPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
+	return explicitPartitioner{kgo.UniformBytesPartitioner(64<<10, true, true, nil).ForTopic(topic).(kgo.TopicBackupPartitioner)}
+}
+
+func (p explicitPartitioner) RequiresConsistency(rec *kgo.Record) bool {
+	return rec.Partition != anyPartition || p.TopicBackupPartitioner.RequiresConsistency(rec)
+}
+
+func (p explicitPartitioner) PartitionByBackup(rec *kgo.Record, n int, backlog kgo.TopicBackupIter) int {
+	if rec.Partition != anyPartition {
+		return int(rec.Partition)
+	}
+	return p.TopicBackupPartitioner.PartitionByBackup(rec, n, backlog)
+}

@@ -20,6 +20,7 @@ func (l *loader) build() *Config {
 		return nil
 	}
 	l.buildNode(c)
+	l.buildTopicPolicy(c)
 	l.checkRules(c)
 	l.checkTLS(c)
 	if len(l.problems) > 0 {

@@ -33,6 +33,8 @@ type Config struct {
 	Telemetry        Telemetry
 	HTTP             HTTP
 	Logging          Logging
+	AuditLog         AuditLog
+	TopicPolicy      TopicPolicy
 
 	Authorization    Authorization
 	SASL             SASL
@@ -43,6 +45,7 @@ type Config struct {
 	providers providers
 	// droppedFromEnvironment is the part of DroppedProtections that Load has found in variables.
 	droppedFromEnvironment []string
+	firstUsers             []FirstUser
 	// topic is the configuration of a topic without overrides.
 	topic *Topic
 	// brokerHalf is set by WithoutController.

@@ -71,7 +71,7 @@ func (c *Config) rebuild(defaults, own map[string]string) (*Config, Problems) {
 	if len(l.problems) > 0 {
 		return nil, l.problems
 	}
-	next.providers, next.droppedFromEnvironment = c.providers, c.droppedFromEnvironment
+	next.providers, next.droppedFromEnvironment, next.firstUsers = c.providers, c.droppedFromEnvironment, c.firstUsers
 	if next.brokerHalf = c.brokerHalf; c.brokerHalf {
 		next.Node.dropController()
 	}

@@ -1,6 +1,9 @@
 package config
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // envPrefix marks the environment variables that hold broker keys.
 const envPrefix = "KAFKA_"
@@ -35,13 +38,18 @@ func (l *loader) readEnv(env []string) {
 			if level, ok := log4jLevels[strings.ToUpper(strings.TrimSpace(val))]; ok {
 				l.sources.setVariable("logging.level", level, name)
 			}
+		case name == "KAFKA_LOG4J_LOGGERS": // log4j skips what it cannot read, too
+			entries := slices.DeleteFunc(splitList(val), func(entry string) bool { return !isLoggerLevel(entry) })
+			l.sources.setVariable("logging.levels", strings.Join(entries, ","), name)
+		case isImageVariable(name):
+			l.configured = true
 		case strings.HasPrefix(name, envPrefix) && !notKeys[name] && len(name) > len(envPrefix):
 			l.sources.setVariable(keyOfVariable(name), val, name)
 			l.configured = true
 		}
 	}
-	if adv := l.sources.variables["advertised.listeners"]; adv != "" && !l.sources.has("listeners") {
-		l.listenersFromAdvertised(adv)
+	if l.variables[bitnamiPrefix+"LISTENERS"] == "" {
+		l.listenersFromAdvertised()
 	}
 }
 
@@ -75,7 +83,11 @@ func keyOfVariable(name string) string {
 }
 
 // listenersFromAdvertised opens all addresses at the advertised ports when only those are given, as the image does.
-func (l *loader) listenersFromAdvertised(where string) {
+func (l *loader) listenersFromAdvertised() {
+	where := l.sources.variables["advertised.listeners"]
+	if where == "" || l.sources.has("listeners") {
+		return
+	}
 	var open []string
 	for _, e := range splitList(l.sources.value("advertised.listeners")) {
 		a, err := parseListener(e)

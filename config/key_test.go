@@ -74,13 +74,19 @@ var readBySASL = []string{
 	"sasl.oauthbearer.token.endpoint.url", "sasl.server.callback.handler.class", "sasl.server.max.receive.size",
 }
 
+// readByName are the keys of revocation checks, logger levels and topic policies that have no field.
+var readByName = []string{
+	"logging.levels", "ssl.crl.distribution.points.enable", "ssl.crl.location", "ssl.ocsp.enable", "ssl.ocsp.responder.url",
+	"ssl.revocation.leaf.only", "ssl.revocation.strict", "topic.policy.exempt.pattern",
+}
+
 // Package test/arch tests that other packages read these fields, because it sees the whole tree.
 func TestWhatActsHasAPlace(t *testing.T) {
 	has := map[string]bool{}
 	for key := range taggedFields(reflect.TypeFor[Config]()) {
 		has[key] = true
 	}
-	for _, key := range slices.Concat(readElsewhere, readBySASL) {
+	for _, key := range slices.Concat(readElsewhere, readBySASL, readByName) {
 		has[key] = true
 	}
 	for _, bound := range []string{"max.standby.replicas", "max.warmup.replicas", "min.task.offset.interval.ms"} { // StreamsGroup reads them.

@@ -84,6 +84,8 @@ type loader struct {
 	// variables is the whole environment, for references.
 	variables map[string]string
 	providers providers
+	// firstUsers is the result of Config.FirstUsers.
+	firstUsers []FirstUser
 	// bad are keys whose values were refused.
 	bad      map[string]bool
 	report   Report
@@ -111,7 +113,8 @@ func Load(o Options) (*Config, *Report, error) {
 	if len(l.problems) > 0 {
 		return nil, &l.report, l.problems
 	}
-	c.providers, c.droppedFromEnvironment = l.providers, l.protectionsInEnvironment(c)
+	c.providers, c.droppedFromEnvironment = l.providers, c.DroppedJavaProtections(l.javaOptions())
+	c.firstUsers = l.firstUsers
 	return c, &l.report, nil
 }
 
@@ -166,6 +169,7 @@ func (l *loader) readSources(o Options) error {
 		}
 	}
 	l.readOverrides(o.Overrides)
+	l.readImageVariables()
 	for _, key := range l.sources.keys() {
 		l.set(key, l.sources.value(key), l.sources.origin(key))
 	}

@@ -17,6 +17,7 @@ func (l *loader) checkRules(c *Config) {
 	l.checkReplication(c)
 	l.checkGroups(c)
 	l.checkAuthorization(c)
+	l.checkLoggerLevels(c)
 }
 
 // num returns the number of an integer key, which checkValues has accepted; 0 for null.

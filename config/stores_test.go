@@ -81,17 +81,16 @@ func TestDroppedProtections(t *testing.T) {
 	for _, c := range []struct{ protocol, variable, want string }{
 		{SSL, revocation, "admits revoked certificates"},
 		{Plaintext, revocation, ""},
+		{SSL, revocation + " -Dcom.sun.security.enableCRLDP=true", ""},
+		{SSL, "KAFKA_OPTS=-Djdk.tls.server.protocols=TLSv1.3", "use ssl.enabled.protocols"},
 		{SSL, "JAVA_TOOL_OPTIONS=-Dcom.sun.net.ssl.checkRevocation=false -Djdk.tls.ephemeralDHKeySize=2048", ""},
 		{SSL, `JDK_JAVA_OPTIONS=-Djdk.tls.disabledAlgorithms="RSA keySize < 4096"`, "jdk.tls.disabledAlgorithms"},
 		{SSL, "KAFKA_OPTS=-Djava.security.properties==" + security, "security.provider.1"},
 		{SSL, "KAFKA_LISTENER_NAME_SSL_SSL_PROVIDER=BCJSSE", "ssl.provider=BCJSSE"},
 		{SSL, "KAFKA_SSL_PROVIDER=SunJSSE", ""},
 		{SSL, "KAFKA_SECURITY_PROVIDERS=a.B", "security.providers=a.B"},
-		{Plaintext, "KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME=a.B", "create.topic.policy.class.name=a.B"},
+		{Plaintext, "KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME=a.B", "create.topic.policy.class.name=a.B (use the topic.policy"},
 		{Plaintext, "KAFKA_ALTER_CONFIG_POLICY_CLASS_NAME=a.B", "alter.config.policy.class.name=a.B"},
-		{Plaintext, "KAFKA_CFG_AUTHORIZER_CLASS_NAME=a.B", "KAFKA_CFG_AUTHORIZER_CLASS_NAME (set authorizer.class.name"},
-		{Plaintext, "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT,B:SASL_PLAINTEXT", "KAFKA_CFG_LISTENER_"},
-		{Plaintext, "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT", ""},
 	} {
 		cfg, _ := load(t, Options{Env: []string{c.variable}, Overrides: []string{
 			"listeners=" + c.protocol + "://:9092", "inter.broker.listener.name=" + c.protocol,

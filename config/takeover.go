@@ -41,14 +41,19 @@ func ChangesBehaviour(name, value string) bool {
 
 // CheckTakeover returns an error that lists the static settings for which ChangesBehaviour holds, and the
 // DroppedProtections.
-func (c *Config) CheckTakeover() error {
+func (c *Config) CheckTakeover() error { return c.checkTakeover(c.droppedFromEnvironment) }
+
+// CheckTakeoverRestart is CheckTakeover for a node that has replaced Kafka already. Java's options do not stop it.
+func (c *Config) CheckTakeoverRestart() error { return c.checkTakeover(nil) }
+
+func (c *Config) checkTakeover(javaProtections []string) error {
 	var found []string
 	for _, name := range sortedKeys(c.layers.static) {
 		if value := c.layers.static[name]; ChangesBehaviour(name, value) {
-			found = append(found, name+"="+value)
+			found = append(found, name+"="+value+remedyFor(name))
 		}
 	}
-	found = append(found, c.droppedFromEnvironment...)
+	found = append(found, javaProtections...)
 	if len(found) == 0 {
 		return nil
 	}
@@ -67,7 +72,8 @@ var controllerKeys = []string{
 // WithoutEffectUnderKRaft returns the sorted keys that are set here but are a controller's business. Apache Kafka's controllers go
 // by their own files, and do not know kbroker's keys.
 func (c *Config) WithoutEffectUnderKRaft() []string {
-	return slices.DeleteFunc(slices.Clone(controllerKeys), func(name string) bool {
+	keys := slices.Sorted(slices.Values(slices.Concat(controllerKeys, topicPolicyKeys())))
+	return slices.DeleteFunc(keys, func(name string) bool {
 		return strings.TrimSpace(orEmpty(c.Value(name))) == orEmpty(brokerKeys.byName[name].Default)
 	})
 }

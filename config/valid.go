@@ -27,6 +27,7 @@ type validator interface {
 //     voters         id@host:port, ...
 //     servers        host:port, ...
 //     address        host:port, or empty
+//     regex          a regular expression, or empty
 //     offset-reset   latest, earliest, by_duration:ISO-8601
 func parseValidator(s string) (validator, error) {
 	kind, arg, hasArg := strings.Cut(s, ":")
@@ -57,6 +58,8 @@ func parseValidator(s string) (validator, error) {
 		return serversText{}, nil
 	case "address":
 		return address{}, nil
+	case "regex":
+		return regularExpression{}, nil
 	case "offset-reset":
 		return offsetReset{}, nil
 	}

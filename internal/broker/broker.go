@@ -105,7 +105,7 @@ func New(o Options) (*Broker, error) {
 	b.background = b.newBackground()
 	b.damage.init(len(o.Dirs))
 	var err error
-	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log, Loops: &b.loops, DirFailed: b.dirFailed,
+	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log.Named("storage"), Loops: &b.loops, DirFailed: b.dirFailed,
 		Background: b.background, Damaged: b.logDamaged})
 	if err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ import (
 )
 
 func (b *Broker) newCompactor() *compaction.Compactor {
-	o := compaction.Options{NodeID: b.o.NodeID, BrokerEpoch: b.Epoch, Config: b.Config, Logger: b.log, Loops: &b.loops, Image: b.newest.Load,
+	o := compaction.Options{NodeID: b.o.NodeID, BrokerEpoch: b.Epoch, Config: b.Config, Logger: b.log.Named("cleaner"), Loops: &b.loops, Image: b.newest.Load,
 		Background: b.background}
 	o.Lookup = func(topic model.UUID, partition int32) (*compaction.Replica, error) {
 		r, err := b.lookup(TopicRef{ID: topic}, partition)

@@ -159,7 +159,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 }
 
 func newNode(o Options) *Node {
-	n := &Node{o: o, log: o.Logger, failed: make(chan error, 1), process: model.NewUUID()}
+	n := &Node{o: o, log: leveledLogger(o), failed: make(chan error, 1), process: model.NewUUID()}
 	n.cfg.Store(o.Config)
 	n.clusterID.Store(new(string))
 	return n

@@ -42,16 +42,17 @@ var lockoutHint = zap.String("hint", "if a dynamic config keeps you out, restart
 
 // Server accepts connections and serves the requests on them.
 type Server struct {
-	o       Options
-	log     *zap.Logger
-	badPeer *zap.Logger // rate-limited
-	pool    *bufferPool
-	limits  *limiter
-	pace    pacer
-	paces   map[string]*pacer // by listener
-	metrics *metrics
-	started time.Time
-	names   atomic.Pointer[overrideNames]
+	o          Options
+	log        *zap.Logger
+	badPeer    *zap.Logger // rate-limited
+	requestLog *zap.Logger
+	pool       *bufferPool
+	limits     *limiter
+	pace       pacer
+	paces      map[string]*pacer // by listener
+	metrics    *metrics
+	started    time.Time
+	names      atomic.Pointer[overrideNames]
 	// loginBytes bounds the large SASL tokens in memory.
 	loginBytes *fair.Semaphore
 	// clients and nodes bound the memory of requests.
@@ -76,7 +77,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{
 		o: o, log: o.Logger, badPeer: logging.Limit(o.Logger, badPeerPeriod, badPeerBurst), pool: newBufferPool(),
 		clients: newBudgets(o.Config().Sockets.QueuedRequestBytes), nodes: newBudgets(0), loginBytes: newLoginLimit(largeLoginBytes),
-		limits: newLimiter(), started: time.Now(),
+		limits: newLimiter(), started: time.Now(), requestLog: newRequestLog(o.Logger),
 		paces: map[string]*pacer{},
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())

@@ -128,6 +128,7 @@ func (c *conn) flush(out *outBuffer) error {
 	for _, p := range out.done {
 		p.share.release()
 		c.s.metrics.sent(p, now)
+		c.logRequest(p, now)
 		c.s.metrics.ended(p)
 		if p.api != nil && p.api.Key != int16(kmsg.ApiVersions) && !c.served.Load() {
 			c.served.Store(true)

@@ -7,4 +7,6 @@
 //	warn   something is not as configured or as it should be, and the broker goes on: an unknown key, a rejected peer
 //	info   what an operator wants to read a week later: start, stop, roles taken, topics created, settings changed
 //	debug  single requests and decisions; off by default
+//
+// Each component has a level of its own, which may change while the node runs: see Levels.
 package logging

@@ -58,8 +58,9 @@ func NewAudit(log *zap.Logger, metrics prometheus.Registerer) *Audit {
 func (a *Audit) record(caller *identity.Caller, action *Action, d decision) {
 	switch {
 	case d.allowed:
-		if a.log.Core().Enabled(zap.DebugLevel) {
-			a.log.Debug(auditLine(caller, action, d))
+		if line := a.log.Check(zap.DebugLevel, ""); line != nil {
+			line.Message = auditLine(caller, action, d)
+			line.Write()
 		}
 	case !action.Quiet:
 		a.denied.WithLabelValues(action.ResourceType.String(), OperationName(action.Operation)).Inc()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,7 +23,7 @@ func describeConfigsAPI() API {
 		Since: []string{"v1 sources and synonyms (KIP-226)", "v3 types and documentation (KIP-569)"},
 		Deviations: []string{
 			"Version 0 is served although Apache Kafka 4 has dropped it.",
-			"There is one logger (resource type BROKER_LOGGER), named root.",
+			"The loggers (resource type BROKER_LOGGER) are kbroker's own and the best-known ones of Apache Kafka.",
 		},
 		serve: answer((*Service).describeConfigs),
 	}
@@ -100,7 +99,7 @@ func (s *Service) configEntries(r *Request, c configResource, names []string) ([
 		return nil, err
 	}
 	if c.kind == kmsg.ConfigResourceTypeBrokerLogger {
-		return loggerEntries(cfg), nil
+		return s.loggerEntries(), nil
 	}
 	return cfg.DescribeBroker(), nil
 }
@@ -117,15 +116,6 @@ func (s *Service) checkOwnID(name string) error {
 		return kafkaError(kerr.InvalidRequest, "Unexpected broker id, expected %d or empty string, but received %s", s.NodeID, name)
 	}
 	return nil
-}
-
-func loggerEntries(cfg *config.Config) []config.Entry {
-	level := strings.ToUpper(cfg.Logging.Level)
-	source := kmsg.ConfigSourceDynamicBrokerLoggerConfig
-	return []config.Entry{{
-		Name: "root", Value: &level, Source: source, ReadOnly: true, Type: kmsg.ConfigTypeString,
-		Doc: "The level below which nothing is logged.",
-	}}
 }
 
 func describedConfig(e *config.Entry, q *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {

@@ -10,8 +10,7 @@ import (
 func alterConfigsAPI() API {
 	return API{
 		Key: 33, At: AtAll, Min: 0, Max: 2,
-		Deviations: []string{"Levels of loggers (resource type BROKER_LOGGER) cannot be altered."},
-		serve:      answer((*Service).alterConfigs),
+		serve: answer((*Service).alterConfigs),
 	}
 }
 

@@ -11,7 +11,6 @@ func incrementalAlterConfigsAPI() API {
 	return API{
 		Key: 44, At: AtAll, Min: 0, Max: 1,
 		Deviations: []string{
-			"Levels of loggers (resource type BROKER_LOGGER) cannot be altered.",
 			"Any broker accepts setting another one's `cordoned.log.dirs` to `*`, or deleting it, so that a broker can be cordoned while it is down.",
 			"`cordoned.log.dirs` works at every `metadata.version`, so that a cluster can retire a disk and keep its way back to Apache Kafka.",
 		},

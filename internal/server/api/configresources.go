@@ -37,7 +37,8 @@ func (s *Service) mayConfig(r *Request, op kmsg.ACLOperation, c configResource) 
 	return nil
 }
 
-// refuseAlterations returns one entry per resource: nil if it may go to the controller, and otherwise the reason.
+// refuseAlterations returns one entry per resource: nil if it may go to the controller, and otherwise the reason. Loggers
+// are not the controller's business, so they are altered here.
 func (s *Service) refuseAlterations(r *Request, resources []configResource) []error {
 	times := map[configResource]int{}
 	for _, c := range resources {
@@ -49,10 +50,7 @@ func (s *Service) refuseAlterations(r *Request, resources []configResource) []er
 		case times[c] > 1:
 			errs[i] = kafkaError(kerr.InvalidRequest, "Each resource must appear at most once.")
 		case c.kind == kmsg.ConfigResourceTypeBrokerLogger:
-			errs[i] = fmt.Errorf("the levels of loggers cannot be changed while the broker runs: %w", kerr.InvalidRequest)
-			if _, incremental := r.Body.(*kmsg.IncrementalAlterConfigsRequest); incremental { // AlterConfigs knows no loggers
-				errs[i] = cmp.Or(s.mayConfig(r, kmsg.ACLOperationAlterConfigs, c), errs[i])
-			}
+			errs[i] = s.alterLoggers(r, i, c)
 		default:
 			errs[i] = s.mayConfig(r, kmsg.ACLOperationAlterConfigs, c)
 			if errs[i] == nil && s.BrokerConfigs != nil {
@@ -77,12 +75,16 @@ func alterResources[Q any, R alterResult](s *Service, r *Request, requested []Q,
 	}
 	refused := s.refuseAlterations(r, resources)
 	var accepted []Q
+	decided := map[configResource]R{}
 	for i, err := range refused {
-		if err == nil {
+		switch c := resources[i]; {
+		case err != nil:
+		case c.kind == kmsg.ConfigResourceTypeBrokerLogger:
+			decided[c] = R{ResourceType: c.kind, ResourceName: c.name}
+		default:
 			accepted = append(accepted, requested[i])
 		}
 	}
-	decided := map[configResource]R{}
 	undecided := fmt.Errorf("the controller did not answer for this resource: %w", kerr.UnknownServerError)
 	if len(accepted) > 0 {
 		got, err := send(accepted)

@@ -25,14 +25,18 @@ type Service struct {
 	legacy   *legacyState
 	// limitedLog is rate-limited by message, because clients repeat what has failed.
 	limitedLog *zap.Logger
+	// levels are those of Logger and of all loggers that share its root.
+	levels *logging.Levels
 }
 
 // NewService returns a service for one kind of listener, AtBrokers or AtControllers. The service takes ownership of random,
 // which generates fetch session ids.
 func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
+	log, levels := logging.WithLevels(cmp.Or(b.Logger, zap.NewNop()))
 	s := &Service{
 		Backends:   b,
-		limitedLog: logging.Limit(cmp.Or(b.Logger, zap.NewNop()), time.Minute, 3),
+		limitedLog: logging.Limit(log, time.Minute, 3),
+		levels:     levels,
 		legacy:     newLegacyState(),
 		at:         at,
 		table:      NewTable(at),

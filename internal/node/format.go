@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -92,6 +93,11 @@ func (n *Node) loadBootstrap(dir string) ([]metadata.Record, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(records) == 0 {
+		if records, err = firstUserRecords(n.o.Config); err != nil {
+			return nil, err
+		}
+	}
 	img, _, err := metadata.Empty().Apply(records)
 	if err != nil {
 		return nil, fmt.Errorf("bootstrap records in %s: %w", dir, err)
@@ -100,6 +106,23 @@ func (n *Node) loadBootstrap(dir string) ([]metadata.Record, error) {
 		n.sasl.bootstrapUsers = append(n.sasl.bootstrapUsers, credentials...)
 	}
 	return records, nil
+}
+
+// firstUserRecords returns the SCRAM users that the environment gives a new cluster.
+func firstUserRecords(c *config.Config) ([]metadata.Record, error) {
+	var users []scram.User
+	for _, u := range c.FirstUsers() {
+		mechanism, known := scram.ParseMechanism(u.Mechanism)
+		if !known {
+			continue // the listener reports it
+		}
+		credential, err := mechanism.FromPassword(u.Password)
+		if err != nil {
+			return nil, fmt.Errorf("the password of user %q: %w", u.Name, err)
+		}
+		users = append(users, scram.User{Name: u.Name, Mechanism: mechanism, Credential: credential})
+	}
+	return metadata.SCRAMRecords(users), nil
 }
 
 // noTransport drops the messages of a member that is only being formatted.

@@ -79,7 +79,11 @@ func (n *Node) letKafkaIn(clean map[*logdir.Dir]bool) error {
 
 // admitKRaft decides on the first image of Kafka's controllers, before the broker reads its directories.
 func (n *Node) admitKRaft(img *metadata.Image) error {
-	if err := n.o.Config.CheckTakeover(); err != nil {
+	check := n.o.Config.CheckTakeover
+	if id := n.o.Config.Node.ID; img.Broker(id) != nil && !img.IsKafkaBroker(id) {
+		check = n.o.Config.CheckTakeoverRestart
+	}
+	if err := check(); err != nil {
 		return err
 	}
 	// The registration tells whether Kafka has run here last. It does so until this process has registered, so a crash in between

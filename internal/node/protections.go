@@ -7,7 +7,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// reportDroppedProtections warns of settings that would protect a broker of Apache Kafka. In a takeover they stop the start.
+// reportDroppedProtections reports settings that would protect a broker of Apache Kafka. In a takeover they stop the start.
 func (n *Node) reportDroppedProtections() {
 	dropped := n.o.Config.DroppedProtections()
 	if len(dropped) == 0 {
@@ -15,6 +15,6 @@ func (n *Node) reportDroppedProtections() {
 	}
 	message := fmt.Sprintf("node %d does not apply these protections of Apache Kafka: %s; remove them once nothing "+
 		"depends on them", n.o.Config.Node.ID, strings.Join(dropped, ", "))
-	n.log.Warn(message)
-	n.problems.add(func() []model.Problem { return []model.Problem{{Warning: true, Check: "config", Message: message}} })
+	n.log.Error(message)
+	n.problems.add(func() []model.Problem { return []model.Problem{{Check: "config", Message: message}} })
 }

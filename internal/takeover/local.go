@@ -115,7 +115,7 @@ func (n *LocalNode) checkProtections(r *Report) {
 	for _, protection := range n.config.DroppedJavaProtections(n.javaOptions) {
 		if !slices.Contains(n.config.DroppedProtections(), protection) { // checkConfig has named those
 			r.refuse(n.file, "Apache Kafka runs with a protection that kbroker does not apply: "+protection,
-				"restart Kafka without it once nothing depends on it")
+				"configure the replacement, and restart Kafka without the option if it is still listed here")
 		}
 	}
 }

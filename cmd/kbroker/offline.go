@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools"
-	"github.com/kbroker/kbroker/internal/node"
+	"github.com/kbroker/kbroker/internal/node/recovery"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 )
 
@@ -80,7 +80,7 @@ func (v *conversion) run() (*offline.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := offline.Options{FS: vfs.OS{}, Config: cfg, From: v.copies, Without: v.without, OwnFiles: node.OwnFiles()}
+	o := offline.Options{FS: vfs.OS{}, Config: cfg, From: v.copies, Without: v.without, OwnFiles: recovery.OwnFiles()}
 	if v.release != "" {
 		if o.Levels, err = kafkatools.ReleaseLevels(v.release); err != nil {
 			return nil, configError{fmt.Errorf("--release: %w", err)}

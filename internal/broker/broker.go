@@ -19,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/broker/registration"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/replication"
@@ -28,8 +29,11 @@ import (
 // Options are the dependencies of a Broker. All are required unless noted.
 type Options struct {
 	NodeID int32
+	// Config is the static configuration.
 	Config *config.Config
-	Logger *zap.Logger
+	// Settings is the effective one, which may be ahead of Apply. If it is nil, it follows the images that Apply gets.
+	Settings *settings.Effective
+	Logger   *zap.Logger
 	// Dirs are the claimed log directories, at least one.
 	Dirs []*logdir.Dir
 	// Files bounds the open files of all partitions together.
@@ -41,8 +45,6 @@ type Options struct {
 	Transactions Transactions
 	// ImageChanged is called with each delta once Image shows it. It may be nil.
 	ImageChanged func(*metadata.Delta)
-	// ConfigChanged is called with the new effective configuration when a dynamic setting changed; may be nil.
-	ConfigChanged func(*config.Config)
 	// DataLost is called when a follower has removed committed records. It must not block, and may be nil.
 	DataLost func(dataloss.Event)
 	// ScrubMetadata verifies the metadata log in a scrub of all topics; see private.ScrubRequest. It may be nil.
@@ -56,10 +58,13 @@ type Options struct {
 type Broker struct {
 	o      Options
 	log    *zap.Logger
-	config atomic.Pointer[config.Config]
 	image  atomic.Pointer[metadata.Image] // fully applied
 	newest atomic.Pointer[metadata.Image] // the image being applied, or else the same
 	gate   imageGate
+	// topicDefaults is the configuration in newest. Topics take their defaults from it and not from Config, because
+	// min.insync.replicas must change in step with the roles; see raiseMinInSync.
+	topicDefaults atomic.Pointer[config.Config]
+	hidden        atomic.Pointer[hiddenImage] // caches the result of ImageForClients
 	// applying is held while the hosted replicas change, by Apply and by reopen.
 	applying sync.Mutex
 	rareLog  *zap.Logger
@@ -99,9 +104,12 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
 	b.rareLog = logging.Limit(o.Logger, time.Minute, 1)
 	b.producers.max = o.Config.Log.MaxProducerIDs()
-	b.config.Store(o.Config)
+	b.topicDefaults.Store(o.Config)
 	b.image.Store(metadata.Empty())
 	b.newest.Store(metadata.Empty())
+	if o.Settings == nil {
+		b.o.Settings = settings.New(o.Config, o.NodeID, b.newest.Load)
+	}
 	b.background = b.newBackground()
 	b.damage.init(len(o.Dirs))
 	var err error
@@ -165,7 +173,7 @@ func (b *Broker) stop() {
 }
 
 // Config returns the effective configuration, including dynamic settings.
-func (b *Broker) Config() *config.Config { return b.config.Load() }
+func (b *Broker) Config() *config.Config { return b.o.Settings.Current() }
 
 // Image returns the last cluster image that was fully applied (B2).
 func (b *Broker) Image() *metadata.Image { return b.image.Load() }

@@ -2,46 +2,40 @@ package broker
 
 import (
 	"slices"
-	"strconv"
 
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 )
 
 func (b *Broker) topicConfig(img *metadata.Image, topic string) (*config.Topic, error) {
-	return b.Config().StoredTopic(img.Config(metadata.ResourceTopic, topic))
+	return b.topicDefaults.Load().StoredTopic(img.Config(metadata.ResourceTopic, topic))
 }
 
-// applyBrokerConfig applies changed dynamic broker settings and reports whether there were any. They are also the defaults of all topics.
+// applyBrokerConfig adapts the logs and fetchers to changed dynamic broker settings, and reports whether there were any.
+// They are also the defaults of all topics.
 func (b *Broker) applyBrokerConfig(d *metadata.Delta) (changed bool) {
-	self := strconv.Itoa(int(b.o.NodeID))
-	for _, c := range d.Configs {
-		if c.Type != metadata.ResourceBroker || c.Name != "" && c.Name != self {
-			continue
-		}
-		cfg, left := b.o.Config.WithDynamic(d.New.Config(metadata.ResourceBroker, ""), d.New.Config(metadata.ResourceBroker, self))
-		for _, p := range left {
-			b.log.Error("dynamic broker setting does not fit this broker and is left out", zap.Stringer("setting", p))
-		}
-		if old := b.config.Swap(cfg); !slices.Equal(old.Log.CordonedDirs, cfg.Log.CordonedDirs) {
-			b.log.Info("cordoned log directories changed; they get no new replicas", zap.Strings("dirs", cfg.Log.CordonedDirs))
-			b.registration.HeartbeatNow()
-		}
-		b.store.ConfigChanged()
-		if b.fetchers != nil {
-			b.fetchers.Resize()
-		}
-		if keys := cfg.DynamicWithoutEffect(); len(keys) > 0 {
-			b.log.Info("dynamic settings that have no effect in kbroker", zap.Strings("keys", keys))
-		}
-		if b.o.ConfigChanged != nil {
-			b.o.ConfigChanged(cfg)
-		}
-		return true
+	if len(d.Configs) == 0 || !settings.Differ(b.o.NodeID, d.Old, d.New) {
+		return false
 	}
-	return false
+	cfg, left := b.o.Settings.At(d.New)
+	for _, p := range left {
+		b.log.Error("dynamic broker setting does not fit this broker and is left out", zap.Stringer("setting", p))
+	}
+	if old := b.topicDefaults.Swap(cfg); !slices.Equal(old.Log.CordonedDirs, cfg.Log.CordonedDirs) {
+		b.log.Info("cordoned log directories changed; they get no new replicas", zap.Strings("dirs", cfg.Log.CordonedDirs))
+		b.registration.HeartbeatNow()
+	}
+	b.store.ConfigChanged()
+	if b.fetchers != nil {
+		b.fetchers.Resize()
+	}
+	if keys := cfg.DynamicWithoutEffect(); len(keys) > 0 {
+		b.log.Info("dynamic settings that have no effect in kbroker", zap.Strings("keys", keys))
+	}
+	return true
 }
 
 // reconfigured returns the hosted topics whose settings may have changed.

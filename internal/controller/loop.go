@@ -7,13 +7,15 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"go.uber.org/zap"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 )
 
 // loopState belongs to the goroutine of Run.
@@ -306,7 +308,7 @@ func (c *Controller) refreshConfig(always bool) {
 		return
 	}
 	l.defaultConfigs, l.ownConfigs = defaults, own
-	next, problems := c.opts.Config.WithDynamic(defaults, own)
+	next, problems := settings.ResolveWith(c.opts.Config, l.img, own)
 	for _, p := range problems {
 		c.log.Warn("a dynamic config is not used", zap.String("key", p.Key), zap.String("because", p.Reason))
 	}

@@ -2,57 +2,64 @@ package node
 
 import (
 	"context"
-	"time"
 
+	"github.com/kbroker/kbroker/internal/admin/autobalance"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/controller/membership"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/node/disks"
+	"github.com/kbroker/kbroker/internal/node/monitoring"
 )
 
 // startBackground starts the tasks that no client waits for.
-func (n *Node) startBackground(ctx context.Context) {
-	n.watchShortages(ctx)
-	n.watchDisks(ctx)
-	n.reportOverridden()
-	n.reportDroppedProtections()
-	if n.quorum != nil {
-		n.watchLoneVoter(ctx)
-	}
+func (n *Node) startBackground() {
+	var reacting disks.Broker
 	if n.broker != nil {
-		n.startBalancer(ctx)
-		n.watchBrokers(ctx)
-		n.watchStrays(ctx)
-		n.watchSavedValues(ctx)
+		reacting = brokerDisks{n.broker}
+		n.problems.Add(n.broker.Shortages)
+	}
+	if n.quorum != nil {
+		n.problems.Add(n.health.MetadataDiskProblems)
+		n.spawn(func(ctx context.Context) { n.disks.WatchMetadataSpace(ctx, n.settings.Current) })
+		changed := n.watchConfigs()
+		n.spawn(func(ctx context.Context) { membership.WatchLoneVoter(ctx, changed, n.image, n.log) })
+	}
+	n.problems.Add(n.diskWatcher.Problems)
+	n.o.Registry.MustRegister(monitoring.Impairments{All: n.diskWatcher.Impairments, Controller: n.controller})
+	n.metadata.Subscribe(n.disks.CheckSpaceWithOthers)
+	n.spawn(func(ctx context.Context) { n.diskWatcher.Run(ctx, reacting, n.resign) })
+	n.health.ReportOverridden()
+	n.health.ReportDroppedProtections()
+	if n.broker != nil {
+		n.startBrokerBackground()
 	}
 }
 
-// repeatWhile runs task each time that interval has passed, and not while that is 0, so that an idle node sets no timer. It asks
-// for the interval after each run, and when configs or controllers change.
-func (n *Node) repeatWhile(ctx context.Context, name string, interval func(*metadata.Image) time.Duration, task func()) {
-	changed := make(chan struct{}, 1)
+func (n *Node) startBrokerBackground() {
+	balancer := &autobalance.Balancer{
+		NodeID: n.o.Config.Node.ID, Config: n.settings.Current, Image: n.image, Peer: n.links.ToBrokers(),
+		Address: n.links.BrokerAddress, Logger: n.log.Named("balancer"),
+	}
+	changed := n.watchConfigs()
+	n.spawn(func(ctx context.Context) { balancer.Run(ctx, changed) })
+	n.spawn(n.links.WatchBrokers(n.metadata.Subscribe, n.broker.Registration().Suspect).Run)
+	for _, d := range n.disks.Logs {
+		n.spawn(d.CountStrays)
+		n.spawn(d.CountSavedValues)
+	}
+	n.o.Registry.MustRegister(monitoring.Strays(n.disks.Logs))
+	n.problems.Add(func() []model.Problem { return n.disks.StrayProblems(n.image()) })
+	n.problems.Add(n.disks.SavedValuesProblems)
+}
+
+// watchConfigs returns a hint that is woken when configs or controllers change.
+func (n *Node) watchConfigs() loop.Hint {
+	changed := loop.NewHint()
 	n.metadata.Subscribe(func(_ *metadata.Image, d *metadata.Delta) {
 		if d.Controllers || len(d.Configs) > 0 {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			changed.Wake()
 		}
 	})
-	n.run(name, func() error {
-		var armed time.Duration
-		var due <-chan time.Time
-		for {
-			if wanted := interval(n.metadata.Image()); wanted == 0 {
-				armed, due = 0, nil
-			} else if wanted != armed {
-				armed, due = wanted, time.After(wanted)
-			}
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-changed:
-			case <-due:
-				task()
-				armed = 0
-			}
-		}
-	})
+	return changed
 }

@@ -17,18 +17,18 @@ func (n *Node) banner() error {
 		return nil
 	}
 	var listeners, dirs []string
-	clients := n.advertised()
+	clients := n.sockets.Advertised()
 	for _, l := range slices.Concat(clients, n.o.Config.Node.ControllerEndpoints()) {
 		listeners = append(listeners, l.String())
 	}
-	for _, d := range n.dirs {
+	for _, d := range n.disks.Logs {
 		dirs = append(dirs, d.Path())
 	}
 	console := "off"
 	if n.console != nil {
 		console = n.consoleURL
 	}
-	cluster := n.knownCluster()
+	cluster := n.disks.ClusterID()
 	if cluster == "" {
 		cluster = "as the controllers know it"
 	}

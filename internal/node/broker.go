@@ -4,75 +4,84 @@ import (
 	"context"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/broker/registration"
+	"github.com/kbroker/kbroker/internal/broker/salvage"
+	"github.com/kbroker/kbroker/internal/controller/membership"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/node/dataplane"
-	"github.com/kbroker/kbroker/internal/server"
-	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/internal/node/monitoring"
 )
 
-func (n *Node) startBroker(ctx context.Context) error {
-	n.brokerPool = peer.NewPool(n.brokerPeerOptions())
-	plane, err := dataplane.New(dataplane.Options{Image: n.metadata.Image, Peers: brokerPeers{n}, Broker: broker.Options{
-		NodeID: n.o.Config.Node.ID, Config: n.o.Config, Logger: n.log, Dirs: n.dirs, Files: n.files,
-		Controller: brokerLink{n}, Peers: brokerPeers{n}, ConfigChanged: n.cfg.Store, DataLost: n.losses.Record,
-		ScrubMetadata: n.scrubMetadata,
+// prepareLogs settles whether the logs are Apache Kafka's or kbroker's, before the broker opens any.
+func (n *Node) prepareLogs() error {
+	if err := n.takeover.LeaveKRaft(); err != nil || !n.image().UnderKRaft() {
+		return err
+	}
+	if err := n.disks.OpenKafkaMetadataDir(); err != nil {
+		return err
+	}
+	return n.takeover.KeepKafkaOut()
+}
+
+func (n *Node) startBroker() error {
+	id := n.o.Config.Node.ID
+	plane, err := dataplane.New(dataplane.Options{Image: n.image, Peers: n.links, Broker: broker.Options{
+		NodeID: id, Config: n.o.Config, Settings: n.settings, Logger: n.log, Dirs: n.disks.Logs, Files: n.files,
+		Controller: brokerLink{n}, Peers: n.links, DataLost: n.losses.Record, ScrubMetadata: n.health.Scrub,
 	}})
 	n.broker, n.groups, n.txns = plane.Broker, plane.Groups, plane.Transactions
 	n.shares, n.shareStates = plane.Shares, plane.ShareStates
 	if err != nil {
 		return err
 	}
-	n.o.Registry.MustRegister(n.broker, groupMetrics{n.groups}, transactionMetrics{n.txns}, queueMetrics{n})
-	n.problems.add(n.broker.DamageProblems)
+	n.problems.Add(n.broker.DamageProblems)
 	plane.Start()
-	n.o.Registry.MustRegister(n.shares)
-	n.watchCoordinators()
-	n.run("share coordinator", func() error { return n.shareStates.Run(ctx) })
-	n.run("share sessions", func() error { return n.shares.Run(ctx) })
-	n.run("group coordinator", func() error { return n.groups.Run(ctx) })
-	n.run("transaction coordinator", func() error { return n.txns.Run(ctx) })
+	n.monitorBroker()
+	n.run("share coordinator", n.shareStates.Run)
+	n.run("share sessions", n.shares.Run)
+	n.run("group coordinator", n.groups.Run)
+	n.run("transaction coordinator", n.txns.Run)
 	n.metadata.Subscribe(func(_ *metadata.Image, d *metadata.Delta) { n.broker.Apply(d) })
-	n.metadata.Subscribe((&replicaLog{n.o.Config.Node.ID, n.log, map[model.UUID]map[int32]bool{}}).apply)
+	n.metadata.Subscribe(n.health.LogReplicas())
 	return nil
 }
 
-func (n *Node) register(ctx, run context.Context) error {
-	reg := registration.Info{ClusterID: n.knownCluster(), Incarnation: n.process, Listeners: n.registeredListeners(), Rack: n.o.Config.Node.Rack}
-	reg.Features = n.supportedFeatures()
-	joining, cancel := n.withJoinTimeout(ctx)
-	defer cancel()
-	if err := n.broker.Registration().Register(joining, reg); err != nil {
-		return err
-	}
-	if err := n.broker.Registration().Unfence(ctx); err != nil {
-		return err
-	}
-	n.run("heartbeats", func() error { return n.broker.Registration().HeartbeatLoop(run) })
-	n.run("orphans", func() error { n.reportOrphans(run); return nil })
-	return n.awaitUnfenced(ctx)
+func (n *Node) monitorBroker() {
+	id := n.o.Config.Node.ID
+	coordinators := monitoring.Coordinators{NodeID: id, All: []monitoring.Coordinator{
+		{Name: "group", Topic: model.GroupMetadataTopic, Keeps: "groups",
+			Stats: func() coordinator.Stats { return n.groups.Stats().Runtime }},
+		{Name: "transaction", Topic: model.TransactionStateTopic, Keeps: "transactional ids",
+			Stats: func() coordinator.Stats { return n.txns.Stats().Runtime }},
+		{Name: "share state", Topic: model.ShareGroupStateTopic, Keeps: "share partitions", Stats: n.shareStates.Stats},
+	}}
+	n.problems.Add(coordinators.Problems)
+	leaders := monitoring.Leaders{NodeID: id, Local: n.broker, Send: n.links.Do}
+	n.o.Registry.MustRegister(n.broker, n.shares, coordinators,
+		monitoring.Groups{Coordinator: n.groups}, monitoring.Transactions{Coordinator: n.txns},
+		monitoring.Queues{Controller: n.controller, Quorum: n.quorum, Coordinators: coordinators.All},
+		&monitoring.Lag{Commits: n.groups.AllCommits, HighWatermarks: leaders.HighWatermarks})
 }
 
-func (n *Node) startServer() error {
-	if err := n.certificates.adopt(n.configWithDynamic); err != nil {
-		return err
-	}
-	service := api.NewService(api.AtBrokers, api.Backends{
-		NodeID: n.o.Config.Node.ID, Logger: n.log.Named("api"), Data: n.broker, Cluster: clusterView{n}, Controller: n.router, Groups: n.groups,
-		ProducerIDs: n.broker.Registration(), Transactions: n.txns, Quotas: n.quotas, Authorizer: n.newAuthorizer(n.broker.Image, nil),
-		BrokerConfigs: brokerConfigs{n}, Shares: n.shares, ShareStates: n.shareStates, Handover: handoverView{n}, KafkaAPIs: n.directory.KafkaAPIs,
-		Problems: problemsView{n},
-	}, newRand())
-	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
-	var err error
-	n.server, err = server.New(server.Options{Listeners: n.sockets, Service: service, Config: n.cfg.Load, Logger: n.log.Named("server"), Registerer: n.o.Registry,
-		Beside: n.controllerServer, ConnectionQuota: n.admitConnection, Background: n.broker.Background()})
+func (n *Node) register(ctx context.Context) error {
+	c, client := &n.o.Config.Node, n.broker.Registration()
+	joining, cancel := membership.WithJoinTimeout(ctx, n.o.Config, 0)
+	defer cancel()
+	err := client.Register(joining, registration.Info{
+		ClusterID: n.disks.ClusterID(), Incarnation: n.process, Listeners: n.sockets.Registered(), Rack: c.Rack,
+		Features: n.takeover.SupportedFeatures(),
+	})
 	if err != nil {
 		return err
 	}
-	n.sockets = nil // the server owns them now
-	n.server.Start()
-	return nil
+	if err := client.Unfence(ctx); err != nil {
+		return err
+	}
+	n.run("heartbeats", client.HeartbeatLoop)
+	n.spawn(salvage.Reporter{
+		NodeID: c.ID, Dirs: n.disks.Logs, Image: n.image, Forward: brokerLink{n}.Forward, Logger: n.log,
+	}.Run)
+	return n.takeover.AwaitUnfenced(ctx)
 }

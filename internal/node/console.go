@@ -22,13 +22,13 @@ func (n *Node) startConsole() error {
 		return nil
 	}
 	o := console.Options{
-		Listener: l, Gatherer: n.o.Registry, Ready: n.Ready, InSync: n.inSync, Profiles: c.Profiles, Logger: n.log.Named("console"),
+		Listener: l, Gatherer: n.o.Registry, Ready: n.Ready, InSync: n.health.InSync, Profiles: c.Profiles, Logger: n.log.Named("console"),
 		Access: console.Access{Username: c.Username, Password: n.o.Config.HTTPPassword(), Secured: n.o.Config.IsSecured()},
 	}
 	o.Web = n.newWebConsole(l.Addr())
 	scheme := "http://"
 	if c.TLS {
-		scheme, o.TLS = "https://", n.certificates.byListener[config.HTTPListener].ServerConfig
+		scheme, o.TLS = "https://", n.certificates.Endpoint(config.HTTPListener).ServerConfig
 	}
 	if o.Access.HealthOnly(l.Addr()) {
 		n.log.Warn(console.NoLoginAdvice)

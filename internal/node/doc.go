@@ -7,7 +7,6 @@
 //
 //	N1  Clients are admitted last, when every API can be served, and disconnected before the components behind them stop.
 //	N2  A failed start leaves no goroutine, socket or lock behind.
-//	N3  A node never founds a new cluster on directories that hold records.
 package node
 
 //go:generate go test . -run MetricsPage -rewrite

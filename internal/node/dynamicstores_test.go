@@ -19,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/auth/pki"
+	"github.com/kbroker/kbroker/internal/security/nodeauth"
 )
 
 // trustedAt returns the authorities whose client certificates a listener asks for.
@@ -68,7 +69,7 @@ func TestDynamicTrustStoreFromAConfigProvider(t *testing.T) {
 		require.Equal(t, []string{"CN=next"}, trustedAt(t, dial, at))
 
 		require.NoError(t, os.Remove(filepath.Join(dir, "ca")))
-		time.Sleep(certificateCheckInterval + time.Second)
+		time.Sleep(nodeauth.CertificateCheckInterval + time.Second)
 		require.Equal(t, []string{"CN=next"}, trustedAt(t, dial, at))
 		require.Contains(t, fmt.Sprint(w.node.problems.Problems()), "listener SSL of node 1 still uses its previous")
 		require.NoError(t, w.node.Stop())
@@ -139,7 +140,7 @@ func TestCheckCredentialsAuthenticatesAndOpensDynamicStores(t *testing.T) {
 		check := func(dynamic map[string]string) error {
 			o := w.options()
 			effective, _ := o.Config.WithDynamic(nil, dynamic)
-			return checkCredentials(t.Context(), o, effective)
+			return nodeauth.Check(t.Context(), o.Config, effective, o.Dial)
 		}
 		require.NoError(t, check(nil))
 		require.ErrorContains(t, check(map[string]string{"listener.name.sasl_ssl.ssl.keystore.location": "/gone.pem"}), "/gone.pem")

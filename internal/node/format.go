@@ -12,6 +12,8 @@ import (
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
+	"github.com/kbroker/kbroker/internal/node/disks"
+	"github.com/kbroker/kbroker/internal/node/recovery"
 )
 
 // Format founds a cluster in empty directories, with this node as the only voter of a dynamic quorum and with the given SCRAM
@@ -23,8 +25,8 @@ func Format(o Options, users ...scram.User) (clusterID string, err error) {
 }
 
 func foundCluster(o Options, b quorum.Bootstrap) (clusterID string, err error) {
-	n := newNode(o)
-	defer func() { err = errors.Join(err, n.closeLogs()) }()
+	dirs := disks.New(o.FS, o.Config, o.Logger)
+	defer func() { err = errors.Join(err, dirs.CloseUnused()) }()
 	switch c := &o.Config.Node; {
 	case !c.Controller:
 		return "", errors.New("only a controller can begin a cluster: process.roles has none")
@@ -33,19 +35,20 @@ func foundCluster(o Options, b quorum.Bootstrap) (clusterID string, err error) {
 	case len(c.ControllerEndpoints()) == 0:
 		return "", errors.New("the controller's listener has no port by which others could reach it: set listeners")
 	}
-	if err := n.prepareDirs(b.Records); err != nil {
+	if err := prepareDirs(o, dirs, b.Records); err != nil {
 		return "", err
 	}
-	if n.knownCluster() == "" {
-		if err := n.claimDirs(model.NewUUID().String()); err != nil {
+	if dirs.ClusterID() == "" {
+		if err := dirs.Claim(model.NewUUID().String()); err != nil {
 			return "", err
 		}
 	}
-	q := n.quorumOptions()
-	if q.Founder, q.Founders = nil, b.Founders; b.Standalone {
-		q.Founder = n.describeSelf()
+	q := quorumOptions(o, dirs)
+	q.Founder, q.Founders = nil, b.Founders
+	if b.Standalone {
+		q.Founder = dirs.Self()
 	}
-	return n.knownCluster(), beginLog(q)
+	return dirs.ClusterID(), beginLog(q)
 }
 
 // FormatUsers stores SCRAM users in the empty directories of a controller, and begins no cluster. They become the cluster's
@@ -60,52 +63,30 @@ func FormatWith(o Options, b quorum.Bootstrap) error {
 		_, err := foundCluster(o, b)
 		return err
 	}
-	n := newNode(o)
-	return errors.Join(n.prepareDirs(b.Records), n.closeLogs())
+	dirs := disks.New(o.FS, o.Config, o.Logger)
+	return errors.Join(prepareDirs(o, dirs, b.Records), dirs.CloseUnused())
 }
 
 // prepareDirs checks that the directories hold no cluster, and stores the first records. They precede the metadata log,
 // so a format that a crash interrupts can be repeated and never leaves a cluster without them.
-func (n *Node) prepareDirs(records []metadata.Record) error {
-	if err := n.openDirs(); err != nil {
+func prepareDirs(o Options, dirs *disks.Set, records []metadata.Record) error {
+	if err := dirs.Open(admitsKafkaDirs(o)); err != nil {
 		return err
 	}
-	q := n.quorumOptions()
-	found, err := quorum.Exists(n.o.FS, q.Dir, q.NodeID)
+	found, err := dirs.HasMetadataLog()
 	if err == nil && found {
-		err = fmt.Errorf("%s holds the metadata log of a cluster already", q.Dir)
+		err = fmt.Errorf("%s holds the metadata log of a cluster already", dirs.MetadataLog())
 	}
 	if err == nil {
-		err = n.refuseRecords(q.Dir)
+		err = dirs.RefuseRecords()
 	}
-	if err == nil {
-		err = n.findCluster()
+	if err == nil && !recovery.Pending(dirs) {
+		err = dirs.FindCluster()
 	}
 	if err != nil || len(records) == 0 {
 		return err
 	}
-	return quorum.WriteBootstrap(n.o.FS, q.Dir, records)
-}
-
-// loadBootstrap returns the records that prepareDirs has stored, and lets their users log in until the cluster exists.
-func (n *Node) loadBootstrap(dir string) ([]metadata.Record, error) {
-	records, err := quorum.ReadBootstrap(n.o.FS, dir)
-	if err != nil {
-		return nil, err
-	}
-	if len(records) == 0 {
-		if records, err = firstUserRecords(n.o.Config); err != nil {
-			return nil, err
-		}
-	}
-	img, _, err := metadata.Empty().Apply(records)
-	if err != nil {
-		return nil, fmt.Errorf("bootstrap records in %s: %w", dir, err)
-	}
-	for _, credentials := range img.SCRAMUsers() {
-		n.sasl.bootstrapUsers = append(n.sasl.bootstrapUsers, credentials...)
-	}
-	return records, nil
+	return quorum.WriteBootstrap(o.FS, dirs.MetadataLog(), records)
 }
 
 // firstUserRecords returns the SCRAM users that the environment gives a new cluster.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/controller/membership"
 )
 
 func TestControllerHasNotStartedWithoutAMajority(t *testing.T) {
@@ -54,7 +55,7 @@ func TestControllerSurvivesRemovingItsFormerDiskTwice(t *testing.T) {
 		disk := faultfs.New(n.disk, 1)
 		disk.SetHook(func(call faultfs.Call) error {
 			if call.Op == faultfs.OpSync && strings.HasSuffix(call.Path, ".raftlog") {
-				time.Sleep(membershipRetry * 3 / 2)
+				time.Sleep(membership.RetryInterval * 3 / 2)
 			}
 			return nil
 		})

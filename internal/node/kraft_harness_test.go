@@ -30,7 +30,7 @@ func newKRaftCluster(t *testing.T, roles []string, settings ...string) *kraftClu
 	c.decider = &clusterNode{c: c.cluster, id: deciderID, roles: controllerOnly, disk: memfs.New()}
 	decider := hostOf(deciderID) + ":9093"
 	require.NoError(t, c.decider.start(fmt.Sprintf("controller.quorum.voters=%d@%s", deciderID, decider)))
-	c.kafka = kraftest.New(c.decider.node.knownCluster())
+	c.kafka = kraftest.New(c.decider.node.disks.ClusterID())
 	c.kafka.Relay(c.net.Host(hostOf(deciderID)).Dial, decider)
 	for i, r := range roles {
 		id := int32(i + 1)
@@ -58,7 +58,7 @@ func (c *kraftCluster) startVoter(id int32) {
 func (c *kraftCluster) leaveKafkaFiles(n *clusterNode) {
 	require.NoError(c, c.kafka.WriteDir(n.disk, "/data/"+kraft.Folder))
 	if _, err := n.disk.Stat("/data/meta.properties"); err != nil {
-		meta := fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", c.decider.node.knownCluster(), n.id, model.NewUUID())
+		meta := fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", c.decider.node.disks.ClusterID(), n.id, model.NewUUID())
 		require.NoError(c, vfs.WriteFileAtomic(n.disk, "/data/meta.properties", meta))
 	}
 }

@@ -19,9 +19,11 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/node/disks"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
+	"github.com/kbroker/kbroker/internal/takeover/live"
 )
 
 // writeOne writes a record to partition 0 and returns its offset.
@@ -96,8 +98,10 @@ func TestKRaftBrokerKeepsItsCheckpointsWithoutItsImageFile(t *testing.T) {
 		require.NoError(t, errors.Join(n.stop(), n.disk.Remove("/data/"+follow.ImageFile), vfs.WriteFileAtomic(n.disk, unverified, []byte("0\n0\n"))))
 		o, err := n.options()
 		require.NoError(t, err)
-		starting := newNode(o)
-		require.NoError(t, errors.Join(starting.openDirs(), starting.admitKRaft(c.kafka.Image()), starting.closeLogs()))
+		dirs := disks.New(o.FS, o.Config, o.Logger)
+		require.NoError(t, dirs.Open(true))
+		starting := live.New(live.Options{FS: o.FS, Config: o.Config, Dirs: dirs.Logs, Logger: o.Logger})
+		require.NoError(t, errors.Join(starting.Admit(c.kafka.Image()), dirs.CloseUnused()))
 		_, err = n.disk.Stat(unverified)
 		require.NoError(t, err)
 	})
@@ -159,7 +163,7 @@ func TestKRaftBrokerFitsForwardedRequestsToTheController(t *testing.T) {
 		versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), cl)
 		require.NoError(t, err)
 		require.Contains(t, versions.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.UpdateFeatures.Int16(), MaxVersion: 1})
-		_, err = n.router.Forward(t.Context(), identity.Caller{Principal: identity.Anonymous()}, &kmsg.UpdateFeaturesRequest{Version: 2})
+		_, err = n.links.Router.Forward(t.Context(), identity.Caller{Principal: identity.Anonymous()}, &kmsg.UpdateFeaturesRequest{Version: 2})
 		require.ErrorIs(t, err, kerr.UnsupportedVersion)
 
 		user := kadm.UpsertSCRAM{User: "ada", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"}
@@ -184,7 +188,7 @@ func TestKRaftHeartbeatsNameCordonedDirectoriesByLevel(t *testing.T) {
 		img, _, err := kraft.NewState("c").Image().Apply([]metadata.Record{&metadata.FeatureRecord{Name: metadata.FeatureMetadataVersion, Level: tc.level}})
 		require.NoError(t, err)
 		req := &kmsg.BrokerHeartbeatRequest{Version: int16(1 + len(tc.cordoned)), CordonedLogDirs: tc.cordoned}
-		fitToKRaft(img, req)
+		live.FitRequest(img, req)
 		require.Equal(t, &kmsg.BrokerHeartbeatRequest{Version: tc.version, CordonedLogDirs: tc.sent}, req)
 	}
 }

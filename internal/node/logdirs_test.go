@@ -19,17 +19,17 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 )
 
-// disks is a node with two disks, the second of which can fail.
-type disks struct {
+// diskRig is a node with two disks, the second of which can fail.
+type diskRig struct {
 	*world
 	faults *faultfs.FS
 	// first and second are topics of one partition, by the disk that holds them.
 	first, second []string
 }
 
-func newDisks(t *testing.T) *disks {
+func newDisks(t *testing.T) *diskRig {
 	w := newWorld(t, "log.dirs=/data,/more")
-	d := &disks{world: w, faults: faultfs.New(w.mem, 1)}
+	d := &diskRig{world: w, faults: faultfs.New(w.mem, 1)}
 	w.fs = d.faults
 	w.start()
 	for i := range 6 {
@@ -48,7 +48,7 @@ func newDisks(t *testing.T) *disks {
 }
 
 // fail makes every operation on the second disk fail, until the returned function repairs it.
-func (d *disks) fail() (repair func()) {
+func (d *diskRig) fail() (repair func()) {
 	d.faults.SetHook(func(c faultfs.Call) error {
 		if c.Path == "/more" || len(c.Path) > 6 && c.Path[:6] == "/more/" {
 			return fmt.Errorf("the disk is gone")
@@ -59,7 +59,7 @@ func (d *disks) fail() (repair func()) {
 }
 
 // write sends one record without a repetition.
-func (d *disks) write(topic, value string) error {
+func (d *diskRig) write(topic, value string) error {
 	c := d.client(kgo.DefaultProduceTopic(topic), kgo.RecordRetries(0), kgo.DisableIdempotentWrite())
 	defer c.Close()
 	return c.ProduceSync(d.Context(), &kgo.Record{Value: []byte(value)}).FirstErr()
@@ -73,7 +73,7 @@ func requireOffline(t *testing.T, err error) {
 }
 
 // serves checks that the first disk's topics, and new ones, are served.
-func (d *disks) serves(value string) {
+func (d *diskRig) serves(value string) {
 	d.Helper()
 	for _, topic := range d.first {
 		require.NoError(d, d.write(topic, value))
@@ -205,7 +205,7 @@ func TestDamagedSmallFiles(t *testing.T) {
 		w.start()
 		require.Equal(t, []string{"before"}, w.consume("good", 0, 1))
 		w.produce("good", "after")
-		d := disks{world: w}
+		d := diskRig{world: w}
 		requireOffline(t, d.write("id", "x"))
 		w.produce("epochs", "after") // that file is rebuilt
 		require.Equal(t, []string{"before", "after"}, w.consume("epochs", 0, 2))

@@ -140,7 +140,7 @@ func TestConfigValuesStayReadable(t *testing.T) {
 		create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{
 			{Topic: "old", NumPartitions: 1, ReplicationFactor: 1, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: key, Value: stored}}},
 		}}
-		_, err := w.node.router.Forward(t.Context(), api.Caller{Broker: -1}, create)
+		_, err := w.node.links.Router.Forward(t.Context(), api.Caller{Broker: -1}, create)
 		require.NoError(t, err)
 		for version := range int16(5) {
 			resp := w.ask(&kmsg.DescribeConfigsRequest{Version: version, IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{

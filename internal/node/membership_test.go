@@ -16,7 +16,6 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/kbroker/kbroker/internal/base/memnet"
-	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/controller/controlnet"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -64,13 +63,13 @@ func (c *cluster) demand(req kmsg.Request) error {
 
 func (n *clusterNode) addRequest() *kmsg.AddRaftVoterRequest {
 	req := kmsg.NewPtrAddRaftVoterRequest()
-	req.VoterID, req.VoterDirectoryID = n.id, n.node.metadataDir().ID()
+	req.VoterID, req.VoterDirectoryID = n.id, n.node.disks.MetadataDir().ID()
 	return req
 }
 
 func (n *clusterNode) removeRequest() *kmsg.RemoveRaftVoterRequest {
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
-	req.VoterID, req.VoterDirectoryID = n.id, n.node.metadataDir().ID()
+	req.VoterID, req.VoterDirectoryID = n.id, n.node.disks.MetadataDir().ID()
 	return req
 }
 
@@ -90,7 +89,7 @@ func (c *cluster) awaitVoters(ids ...int32) {
 	c.await("the voters", func() bool {
 		for _, n := range c.running() {
 			var known []int32
-			for _, m := range n.node.controllers("") {
+			for _, m := range n.node.links.Voters() {
 				known = append(known, m.ID)
 			}
 			if !slices.Equal(known, ids) {
@@ -157,7 +156,7 @@ func TestFormattedNodeBeginsTheCluster(t *testing.T) {
 		c.each(func(n *clusterNode) error { return n.start("controller.quorum.auto.join.enable=true") })
 		c.awaitVoters(1, 2, 3)
 		for _, n := range c.running() {
-			require.Equal(t, id, n.node.knownCluster())
+			require.Equal(t, id, n.node.disks.ClusterID())
 		}
 	})
 }
@@ -235,7 +234,7 @@ func TestMembersChangeWhileOneIsCutOff(t *testing.T) {
 			m := away.node.quorum.Image().Controller(away.node.quorum.Member())
 			return m != nil && !m.Voter
 		})
-		require.Len(t, away.node.controllers(""), 3)
+		require.Len(t, away.node.links.Voters(), 3)
 		c.addVoter(away.id)
 		c.awaitVoters(1, 2, 3, 4)
 	})
@@ -292,58 +291,12 @@ func TestNodesFindTheQuorumWithoutBootstrapServers(t *testing.T) {
 		require.NoError(t, c.nodes[4].stop())
 		require.NoError(t, c.nodes[4].start("listeners=PLAINTEXT://"+hostOf(4)+":9092,CONTROLLER://"+hostOf(4)+":9095"))
 		c.await("its new address", func() bool {
-			a, err := c.nodes[2].node.directory.Address(c.nodes[4].node.quorum.Member())
+			a, err := c.nodes[2].node.links.Directory.Address(c.nodes[4].node.quorum.Member())
 			return err == nil && a == hostOf(4)+":9095"
 		})
 		require.NoError(t, c.nodes[2].stop()) // the others are a majority only if they reach each other
 		c.createTopic("u", 1, 3)
 	})
-}
-
-func TestMembershipNextStep(t *testing.T) {
-	self := metadata.Controller{Member: model.NewMemberID(3, 7), Directory: model.UUID{7}, Listeners: []metadata.Listener{{Name: "C", Host: "h3", Port: 9}}}
-	follower, voter, moved, lost := self, self, self, self
-	voter.Voter, moved.Voter, lost.Voter = true, true, true
-	moved.Listeners = []metadata.Listener{{Name: "C", Host: "elsewhere", Port: 9}}
-	lost.Member = model.NewMemberID(3, 6)
-	for name, tc := range map[string]struct {
-		s       membershipState
-		members []metadata.Controller
-		static  bool
-		want    step
-	}{
-		"new, and nobody has said anything":    {s: membershipState{empty: true}, want: discover},
-		"new, and the leader is heard of":      {s: membershipState{led: true}, want: announce},
-		"restarted, and no leader yet":         {s: membershipState{}, members: []metadata.Controller{voter}, want: rest},
-		"no leader for long":                   {s: membershipState{silentFor: rediscoverAfter}, members: []metadata.Controller{voter}, want: discover},
-		"it votes":                             {s: membershipState{led: true, autoJoin: true}, members: []metadata.Controller{voter}, want: rest},
-		"its address is another one":           {s: membershipState{led: true}, members: []metadata.Controller{moved}, want: announce},
-		"it follows":                           {s: membershipState{led: true}, members: []metadata.Controller{follower}, want: rest},
-		"it follows and wants to vote":         {s: membershipState{led: true, autoJoin: true}, members: []metadata.Controller{follower}, want: vote},
-		"a log that it has lost has its vote":  {s: membershipState{led: true, autoJoin: true}, members: []metadata.Controller{lost, follower}, want: replace},
-		"static, under a new leader":           {s: membershipState{led: true, epoch: 4, announced: 3}, static: true, want: announce},
-		"static, and the leader has been told": {s: membershipState{led: true, epoch: 4, announced: 4}, static: true, want: rest},
-		"static, without a leader":             {s: membershipState{silentFor: time.Hour}, static: true, want: rest},
-	} {
-		t.Run(name, func(t *testing.T) {
-			tc.s.self = self
-			var records []metadata.Record
-			if tc.static {
-				tc.s.self.Member = model.NewMemberID(3, 0)
-			} else {
-				records = append(records, &metadata.FeatureRecord{Name: metadata.FeatureKRaftVersion, Level: 1})
-			}
-			for _, m := range tc.members {
-				records = append(records, &metadata.ControllerRecord{Controller: m})
-			}
-			var err error
-			tc.s.img, _, err = metadata.Empty().Apply(records)
-			require.NoError(t, err)
-			next, rival := tc.s.next()
-			require.Equal(t, tc.want, next)
-			require.Equal(t, next == replace, rival != nil && rival.Member == lost.Member)
-		})
-	}
 }
 
 // A request to remove the active controller is answered by the next one, which has to hear of the others first.

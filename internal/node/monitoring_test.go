@@ -135,10 +135,10 @@ func TestReadinessCanWaitForReplicas(t *testing.T) {
 		// The leader has no listener of this name, so the follower cannot fetch.
 		require.NoError(t, n.start("listeners=OTHER://"+hostOf(2)+":9092", "inter.broker.listener.name=OTHER", "listener.security.protocol.map=OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT"))
 		require.NoError(t, n.node.Ready())
-		require.ErrorContains(t, n.node.inSync(), "2 replicas")
+		require.ErrorContains(t, n.node.health.InSync(), "2 replicas")
 		require.NoError(t, n.stop())
 		require.NoError(t, n.start())
 		c.awaitInSync()
-		require.NoError(t, n.node.inSync())
+		require.NoError(t, n.node.health.InSync())
 	})
 }

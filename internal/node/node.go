@@ -22,9 +22,9 @@ import (
 	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker"
-	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
 	"github.com/kbroker/kbroker/internal/console"
 	"github.com/kbroker/kbroker/internal/controller"
@@ -32,11 +32,21 @@ import (
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/coordinator/group"
 	"github.com/kbroker/kbroker/internal/coordinator/share"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
+	"github.com/kbroker/kbroker/internal/node/disks"
+	"github.com/kbroker/kbroker/internal/node/health"
+	"github.com/kbroker/kbroker/internal/node/links"
+	"github.com/kbroker/kbroker/internal/node/monitoring"
+	"github.com/kbroker/kbroker/internal/node/recovery"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
+	"github.com/kbroker/kbroker/internal/security/nodeauth"
 	"github.com/kbroker/kbroker/internal/security/quota"
 	"github.com/kbroker/kbroker/internal/server"
-	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
+	"github.com/kbroker/kbroker/internal/server/sockets"
+	"github.com/kbroker/kbroker/internal/takeover/handover"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
+	"github.com/kbroker/kbroker/internal/takeover/live"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/txncoord"
 )
@@ -61,84 +71,81 @@ type Options struct {
 
 // Node is a running kbroker. Start makes one, Stop ends it.
 type Node struct {
-	o    Options
-	log  *zap.Logger
-	cfg  atomic.Pointer[config.Config]
-	dirs []*logdir.Dir
-	// combined is the configuration of a split node with both roles. Otherwise it is nil.
-	combined *config.Config
-	// hosted is the controller that a split node has taken over. hostFailure is why it cannot.
-	hosted      atomic.Pointer[Node]
-	hostFailure atomic.Pointer[error]
-	// separateMetadataDir holds the metadata log if none of dirs does. Otherwise it is nil.
-	separateMetadataDir *logdir.Dir
-	files               *segment.Cache
-
+	o   Options
+	log *zap.Logger
 	// process identifies this start. The broker registers with it.
-	process model.UUID
-	// clusterID points to an empty string until the node knows its cluster.
-	clusterID atomic.Pointer[string]
+	process  model.UUID
+	settings *settings.Effective
+	// metadata is nil until the node has opened its log or begun to fetch it. images leads to the newest image at any time.
+	metadata clusterLog
+	images   atomic.Pointer[func() *metadata.Image]
 
-	// These fields connect the node to the controllers. quorum, controller and controllerServer are nil unless it is one.
-	directory        *controlnet.Directory
-	pool, own        *peer.Pool // pool carries forwarded requests, own this node's
-	surveys          *peer.Pool // asks the controllers which program they run
-	router           *controlnet.Router
-	metadata         clusterLog
-	kraft            *follow.Follower      // nil if the node is a controller
-	transport        *controlnet.Transport // nil unless the node is a controller
+	disks       *disks.Set
+	diskWatcher *disks.Watcher
+	files       *segment.Cache
+	sockets     sockets.Set
+
+	certificates *nodeauth.Certificates
+	sasl         *nodeauth.SASL
+	audit        *authorizer.Audit
+	quotas       *quota.Manager
+
+	links    *links.Links
+	surveys  *peer.Pool // reaches controllers, also those that wait for a handover
+	takeover *live.Takeover
+	recovery *recovery.Startup
+	// combined is the configuration of a split node with both roles, and hosted the controller that it has taken over.
+	combined *config.Config
+	hosted   atomic.Pointer[Node]
+
+	// These fields are nil unless the node is a controller.
+	transport        *controlnet.Transport
 	quorum           *quorum.Quorum
 	controller       *controller.Controller
 	controllerServer *server.Server
-	refusals         struct {
-		sync.Mutex
-		by map[int32]bool
-	}
 
-	// These fields serve clients. They are nil unless the node is a broker.
-	broker *broker.Broker
-	groups *group.Coordinator
-	txns   *txncoord.Coordinator
-	quotas *quota.Manager
-	server *server.Server
-	// brokerPool carries requests to other brokers. Their listener may be secured differently from the controllers'.
-	brokerPool  *peer.Pool
+	// These fields are nil unless the node is a broker.
+	broker      *broker.Broker
+	groups      *group.Coordinator
+	txns        *txncoord.Coordinator
 	shares      *sharefetch.Manager
 	shareStates *share.Coordinator
+	server      *server.Server
 
-	console      *console.Console
-	consoleURL   string
-	certificates *certificates
-	audit        *authorizer.Audit
-	sasl         saslSetup
-	problems     problemSources
-	losses       *dataloss.Journal
-	diskFaults   diskFaults
-	// obstacle, if set, says what the start is waiting for.
-	obstacle atomic.Pointer[func() string]
-	// sockets and controllerSockets are open, and belong to the node until a server takes them over.
-	sockets, controllerSockets []server.Listener
-	ready, caughtUp            atomic.Bool
+	health     *health.Health
+	problems   problem.List
+	losses     *dataloss.Journal
+	console    *console.Console
+	consoleURL string
 
-	// loops counts the components that run until cancel is called.
-	loops  sync.WaitGroup
-	cancel context.CancelFunc
-	failed chan error              // the first component that ended on its own
-	abort  context.CancelCauseFunc // ends a start that cannot succeed any more
+	// loops counts the components that run until running ends.
+	loops   sync.WaitGroup
+	running context.Context
+	cancel  context.CancelFunc
+	failed  chan error              // the first component that ended on its own
+	abort   context.CancelCauseFunc // ends a start that cannot succeed any more
 }
 
 // Start brings a node up and returns once it serves clients. On error nothing is left running.
 func Start(ctx context.Context, o Options) (*Node, error) {
-	n := newNode(o)
+	begin := time.Now()
 	if o.Dial == nil {
-		n.o.Dial = defaultDial
+		o.Dial = defaultDial
 	}
 	if o.Registry == nil {
-		n.o.Registry = prometheus.NewRegistry()
-		n.o.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+		o.Registry = prometheus.NewRegistry()
+		o.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	}
-	n.quotas = n.newQuotas()
-	begin := time.Now()
+	o.Logger = leveledLogger(o)
+	own, err := live.Roles(o.FS, o.Config, o.Logger)
+	if err != nil {
+		return nil, err
+	}
+	var combined *config.Config
+	if own != o.Config {
+		combined, o.Config = o.Config, own
+	}
+	n := newNode(o, combined)
 	ctx, n.abort = context.WithCancelCause(ctx)
 	if err := n.start(ctx); err != nil {
 		cause := context.Cause(ctx)
@@ -151,19 +158,34 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		}
 		return nil, errors.Join(err, stopped)
 	}
-	n.ready.Store(true)
-	n.checkOwnUsers()
+	n.health.Started.Store(true)
+	n.sasl.CheckOwnUsers()
 	n.releaseStartupMemory()
 	n.log.Info("Transitioning from RECOVERY to RUNNING", zap.Int32("node", o.Config.Node.ID), zap.Duration("took", time.Since(begin)))
 	return n, nil
 }
 
-func newNode(o Options) *Node {
-	n := &Node{o: o, log: leveledLogger(o), failed: make(chan error, 1), process: model.NewUUID()}
-	n.cfg.Store(o.Config)
-	n.clusterID.Store(new(string))
+// newNode builds what needs no I/O.
+func newNode(o Options, combined *config.Config) *Node {
+	n := &Node{o: o, log: o.Logger, combined: combined, failed: make(chan error, 1), process: model.NewUUID()}
+	n.running, n.cancel = context.WithCancel(context.Background())
+	empty := metadata.Empty()
+	n.useImages(func() *metadata.Image { return empty })
+	n.settings = settings.New(o.Config, o.Config.Node.ID, n.image)
+	n.disks, n.files = disks.New(o.FS, o.Config, n.log), disks.NewFileCache()
+	n.diskWatcher = disks.NewWatcher(n.disks, n.image)
+	// Connections leave some descriptors to the logs, which could not work without any.
+	free := sockets.FreeFiles(n.files.CloseSpare)
+	n.o.Listen, n.o.Dial = free.Listen(o.Listen), free.Dial(o.Dial)
+	n.quotas = quota.New(quota.Options{Config: o.Config.Quotas, Logger: n.log.Named("quotas")})
+	o.Registry.MustRegister(n.quotas)
 	return n
 }
+
+// image returns the newest metadata that the node has. Its subscribers may not have applied them yet.
+func (n *Node) image() *metadata.Image { return (*n.images.Load())() }
+
+func (n *Node) useImages(source func() *metadata.Image) { n.images.Store(&source) }
 
 // manyPartitions is the count from which a start leaves more garbage than live data.
 const manyPartitions = 1000
@@ -171,44 +193,33 @@ const manyPartitions = 1000
 // releaseStartupMemory returns garbage to the system. Reading the metadata log and opening the partitions takes twice the
 // memory that stays in use, and an idle node would keep the rest for ever.
 func (n *Node) releaseStartupMemory() {
-	if n.metadata.Image().PartitionCount() >= manyPartitions {
+	if n.image().PartitionCount() >= manyPartitions {
 		debug.FreeOSMemory()
 	}
 }
 
 func (n *Node) start(ctx context.Context) error {
-	var run context.Context
-	run, n.cancel = context.WithCancel(context.Background())
 	steps := []func() error{
-		n.reunite,
-		n.detectSplit,
-		func() error { return n.loadCertificates(run) },
-		func() error { return n.startSASL(run) },
-		func() error { return offline.Resume(n.o.FS, n.o.Config.Node.MetadataLogDir) },
-		n.openDirs,
-		n.prepareShortages,
-		n.openSockets, // early, so that a port in use is reported before anything is written
-		n.findCluster,
-		func() error { return n.openLossJournal(run) },
+		n.loadCredentials,
+		n.openDisks,
+		// The sockets open early, so that a port in use is reported before anything is written.
+		func() error { return n.sockets.Open(&n.o.Config.Node, n.o.Listen) },
+		n.prepareCluster,
+		n.openLossJournal,
 		n.startConsole,
 		n.banner,
-		func() error { return n.awaitHandover(ctx) },
-		func() error { return n.awaitRecovery(ctx) },
-		func() error { return n.checkMovedController(ctx) },
-		func() error { return n.startControl(run) },
-		func() error { return n.hostController(run) },
-		n.registerClusterMetrics,
-		func() error { return n.joinCluster(ctx, run) },
+		func() error { return n.takeover.AwaitHandover(ctx, n.serveHandover, n.admitsEarly()) },
+		func() error { return n.recovery.Await(ctx) },
+		func() error { return n.recovery.CheckMovedController(ctx) },
+		n.startControl,
+		func() error { return n.joinCluster(ctx) },
 	}
 	if n.o.Config.Node.Broker {
 		steps = append(steps,
-			n.leaveKRaft,
-			n.claimMetadataDir,
-			n.keepKafkaOut,
-			func() error { return n.checkBrokerIdentity(ctx) },
-			func() error { return n.startBroker(run) },
-			n.registerLagMetrics,
-			func() error { return n.register(ctx, run) },
+			n.prepareLogs,
+			func() error { return n.recovery.CheckBroker(ctx, n.image()) },
+			n.startBroker,
+			func() error { return n.register(ctx) },
 			n.startServer)
 	}
 	for _, step := range steps {
@@ -216,20 +227,73 @@ func (n *Node) start(ctx context.Context) error {
 			return err
 		}
 	}
-	n.startBackground(run)
+	n.startBackground()
 	return nil
 }
 
-// run starts a component's loop. An error from it takes the node down.
-func (n *Node) run(name string, loop func() error) {
-	n.loops.Add(1)
-	go func() {
-		defer n.loops.Done()
-		if err := loop(); err != nil {
+func (n *Node) openDisks() error {
+	err := offline.Resume(n.o.FS, n.o.Config.Node.MetadataLogDir)
+	if err == nil {
+		err = n.disks.Open(admitsKafkaDirs(n.o))
+	}
+	if err == nil {
+		n.disks.PrepareShortages(n.files)
+	}
+	return err
+}
+
+// admitsKafkaDirs reports whether the node may open directories of Apache Kafka. The takeover then decides on them.
+func admitsKafkaDirs(o Options) bool {
+	return !o.Config.Node.Controller || live.SucceedsKafka(o.FS, &o.Config.Node)
+}
+
+// prepareCluster builds the components that deal with other nodes, and reads the cluster id from the directories.
+func (n *Node) prepareCluster() error {
+	c := n.o.Config
+	dialer := nodeauth.Dialer{Config: c, Dial: n.o.Dial, Certificates: n.certificates, SASL: n.sasl}
+	n.links = links.New(links.Options{
+		Config: c, Peer: dialer.PeerOptions, ClusterID: n.disks.ClusterID, Image: n.image, Logger: n.log,
+		SavedControllers: func() []string { return n.recovery.SavedControllers() },
+	})
+	n.surveys = handover.NewPool(n.links.ToControllers())
+	n.health = health.New(health.Options{
+		Config: n.settings.Current, Image: n.image, Disks: n.disks, Quorum: func() *quorum.Quorum { return n.quorum },
+		Leader: n.quorumLeader, Voters: n.links.Voters, Pool: n.surveys, Problems: &n.problems, Logger: n.log,
+	})
+	n.takeover = live.New(live.Options{
+		FS: n.o.FS, Config: c, Combined: n.combined, Dirs: n.disks.Logs, Peer: n.links.ToControllers(),
+		Surveys: n.surveys, Cluster: takeoverView{n.links, n}, Logger: n.log,
+	})
+	n.recovery = &recovery.Startup{
+		FS: n.o.FS, Config: c, Process: n.process, Disks: n.disks, Links: n.links, Listeners: n.sockets.Registered,
+		Serve: n.serveRecovery, Obstacle: &n.health.Obstacle, Logger: n.log,
+	}
+	if recovery.Pending(n.disks) {
+		return nil
+	}
+	return n.disks.FindCluster()
+}
+
+// openLossJournal makes the losses that this node sees known to health and to Prometheus.
+func (n *Node) openLossJournal() error {
+	n.losses = dataloss.Open(n.o.FS, n.o.Config.Node.MetadataLogDir, n.o.Config.Node.ID, n.log)
+	n.problems.Add(n.losses.Problems)
+	n.o.Registry.MustRegister(monitoring.Losses{Journal: n.losses})
+	n.spawn(n.losses.Run)
+	return nil
+}
+
+// run starts a component's loop, which must end with its context. An error from it takes the node down.
+func (n *Node) run(name string, loop func(context.Context) error) {
+	n.spawn(func(ctx context.Context) {
+		if err := loop(ctx); err != nil {
 			n.fail(fmt.Errorf("%s: %w", name, err))
 		}
-	}()
+	})
 }
+
+// spawn is run for a loop that cannot fail.
+func (n *Node) spawn(loop func(context.Context)) { n.loops.Go(func() { loop(n.running) }) }
 
 // fail aborts the start or reports the error through Failed. It does not block.
 func (n *Node) fail(err error) {
@@ -248,3 +312,6 @@ func newRand() *mathrand.Rand {
 
 // Failed yields an error when a component ends on its own; the node should be stopped then.
 func (n *Node) Failed() <-chan error { return n.failed }
+
+// Ready returns nil while the node can serve, and otherwise the reason; see health.Health.Ready.
+func (n *Node) Ready() error { return n.health.Ready() }

@@ -41,7 +41,7 @@ func TestBannerSaysHowToConnect(t *testing.T) {
 		w := newWorld(t, "http.listener=:9644")
 		w.start()
 		for _, want := range []string{
-			"kbroker test, node 1, cluster " + w.node.knownCluster(), "PLAINTEXT://" + address, "/data", "--bootstrap " + address, "http://localhost:9644\n",
+			"kbroker test, node 1, cluster " + w.node.disks.ClusterID(), "PLAINTEXT://" + address, "/data", "--bootstrap " + address, "http://localhost:9644\n",
 		} {
 			require.Contains(t, w.banner.String(), want)
 		}
@@ -238,13 +238,13 @@ func TestAClusterIDForAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.start()
-		id := w.node.knownCluster()
+		id := w.node.disks.ClusterID()
 		w.stop()
 		o := w.options()
 		o.Config.Node.ClusterID = "another"
 		n, err := Start(t.Context(), o)
 		require.NoError(t, err)
-		require.Equal(t, id, n.knownCluster(), "what the directories say counts")
+		require.Equal(t, id, n.disks.ClusterID(), "what the directories say counts")
 		require.Equal(t, 1, w.logs.FilterMessageSnippet("CLUSTER_ID is only for new directories").Len())
 		require.NoError(t, n.Stop())
 	})

@@ -41,7 +41,7 @@ func TestChangesAreCheckedAgainstTheSettingsOfTheirBroker(t *testing.T) {
 		via := cl.SeedBrokers()[0]
 
 		require.NoError(t, setConfigVia(t, via, broker, "2", "cordoned.log.dirs", "/more"))
-		require.Equal(t, []string{"/more"}, c.nodes[2].node.cfg.Load().Log.CordonedDirs)
+		require.Equal(t, []string{"/more"}, c.nodes[2].node.settings.Current().Log.CordonedDirs)
 		require.Equal(t, kerr.InvalidRequest, setConfigVia(t, via, broker, "2", "cordoned.log.dirs", "/other"))
 		require.Equal(t, kerr.InvalidRequest, setConfigVia(t, via, broker, "2", "log.cleaner.min.compaction.lag.ms", "2000"))
 		require.NoError(t, setConfigVia(t, via, group, "g", "consumer.session.timeout.ms", "80000"))

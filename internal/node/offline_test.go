@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/node/recovery"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 )
 
@@ -16,7 +17,7 @@ func (c *cluster) convertOffline(from offline.Owner, convert func(offline.Option
 	options := func(n *clusterNode) offline.Options {
 		o, err := n.options()
 		require.NoError(c, err)
-		return offline.Options{FS: n.disk, Config: o.Config, From: []string{"/copies"}, OwnFiles: OwnFiles()}
+		return offline.Options{FS: n.disk, Config: o.Config, From: []string{"/copies"}, OwnFiles: recovery.OwnFiles()}
 	}
 	for _, n := range c.nodes {
 		if n.roles == brokerOnly {

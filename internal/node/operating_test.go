@@ -21,6 +21,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/controller/membership"
 )
 
 // expectCommand runs a command, checks its exit code and looks for texts in its output, whose columns it joins with one blank.
@@ -64,7 +65,7 @@ func (c *cluster) fillOnBrokers(partitions int32, brokers string) {
 // throttled reports whether any part of a throttle is set on the topic t or on a running broker.
 func (c *cluster) throttled() bool {
 	return strings.Contains(c.expectCommand(0, "topic describe t"), "throttled") || slices.ContainsFunc(c.running(), func(n *clusterNode) bool {
-		rates := n.node.cfg.Load().Replication
+		rates := n.node.settings.Current().Replication
 		return min(rates.LeaderRate, rates.FollowerRate) < math.MaxInt64
 	})
 }
@@ -85,7 +86,7 @@ func TestReassignCommands(t *testing.T) {
 		c.expectCommand(0, "health", "2 moving")
 		c.expectCommand(0, "reassign cancel t:0", "cancelled the move of t-0")
 		c.expectCommand(0, "topic describe t", "follower.replication.throttled.replicas=1:3 ")
-		require.EqualValues(t, 2000, c.nodes[1].node.cfg.Load().Replication.LeaderRate, "the other move keeps its throttle")
+		require.EqualValues(t, 2000, c.nodes[1].node.settings.Current().Replication.LeaderRate, "the other move keeps its throttle")
 		begin := time.Now()
 		c.expectCommand(0, "reassign wait --throttle 0", "moved 1 partition")
 		require.Less(t, time.Since(begin), 20*time.Second)
@@ -130,7 +131,7 @@ func TestMovesKeepAPermanentThrottle(t *testing.T) {
 		c.expectCommand(0, "reassign start t:0=2", "the brokers keep their")
 		c.expectCommand(0, "reassign wait")
 		require.NotContains(t, c.expectCommand(0, "topic describe t", "leader.replication.throttled.replicas=*"), "follower")
-		require.EqualValues(t, 777777, c.nodes[1].node.cfg.Load().Replication.LeaderRate)
+		require.EqualValues(t, 777777, c.nodes[1].node.settings.Current().Replication.LeaderRate)
 	})
 }
 
@@ -150,7 +151,7 @@ func TestContinuousBalancer(t *testing.T) {
 		c.expectCommand(0, "broker cordon 1")
 		set("tolerance.percent=10")
 		c.expectCommand(0, "health", ", 1 moving")
-		require.EqualValues(t, 20000, c.nodes[3].node.cfg.Load().Replication.FollowerRate)
+		require.EqualValues(t, 20000, c.nodes[3].node.settings.Current().Replication.FollowerRate)
 
 		require.NoError(t, c.nodes[1].stop())
 		time.Sleep(20 * time.Second)
@@ -228,7 +229,7 @@ func TestQuorumCommandsAndLoneVoterWarning(t *testing.T) {
 		core, logs := observer.New(zap.WarnLevel)
 		c.log = zap.New(core)
 		c.enter(3)
-		time.Sleep(loneVoterGrace + time.Second)
+		time.Sleep(membership.LoneVoterGrace + time.Second)
 		require.Equal(t, 1, logs.FilterField(zap.String("run", "kbroker quorum add 2 3")).Len())
 		c.expectCommand(0, "health", "warning quorum controller 1 is the only voter")
 		c.expectCommand(0, "quorum describe", "1 leader", "2 observer", "kbroker quorum add 2 3")
@@ -236,7 +237,7 @@ func TestQuorumCommandsAndLoneVoterWarning(t *testing.T) {
 		c.expectCommand(0, "quorum add 2 3")
 		c.awaitVoters(1, 2, 3)
 		require.NotContains(t, c.expectCommand(0, "health", "3 voters"), "warning")
-		require.Empty(t, standbysOfLoneVoter(c.nodes[3].node.metadata.Image()))
+		require.Empty(t, membership.StandbysOfLoneVoter(c.nodes[3].node.metadata.Image()))
 
 		c.nodes[1].kill(1, 100) // the active controller
 		c.expectCommand(0, "quorum describe", "1 follower")

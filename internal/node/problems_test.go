@@ -15,7 +15,7 @@ func TestHealthShowsTheProblemsOfEveryNode(t *testing.T) {
 		c := newCluster(t, []string{controllerOnly, brokerOnly, brokerOnly})
 		defer c.close()
 		report := func(id int32, p model.Problem) {
-			c.nodes[id].node.problems.add(func() []model.Problem { return []model.Problem{p} })
+			c.nodes[id].node.problems.Add(func() []model.Problem { return []model.Problem{p} })
 		}
 		c.expectCommand(0, "health --wait 10s")
 

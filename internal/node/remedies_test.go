@@ -43,7 +43,7 @@ func TestBrokerThatIsDrainedWhileDownReturnsCordonedWithStrays(t *testing.T) {
 		c.createTopic("next", 12, 3)
 		c.expectCommand(0, "broker list", "up,cordoned 0 0")
 		c.expectCommand(0, "logdir list --broker 4", "2 (394 KiB)")
-		require.Equal(t, 2, c.nodes[4].node.dirs[0].Strays().Count)
+		require.Equal(t, 2, c.nodes[4].node.disks.Logs[0].Strays().Count)
 		health := c.expectCommand(0, "health", "/data of broker 4 has stray partition directories (2, 0.4 MiB)", "rm -r /data/*-stray")
 
 		names, err := vfs.ReadNames(c.nodes[4].disk, "/data")
@@ -130,6 +130,6 @@ func TestSettingsThatStoredValuesOverrideAreReported(t *testing.T) {
 		c.follow(health, `config alter broker default --delete \S+`)
 		c.follow(health, `config alter broker 2 --delete \S+`)
 		require.NotContains(t, c.expectCommand(0, "health"), "warning")
-		require.EqualValues(t, 2, c.nodes[2].node.cfg.Load().Cleaner.Threads)
+		require.EqualValues(t, 2, c.nodes[2].node.settings.Current().Cleaner.Threads)
 	})
 }

@@ -216,7 +216,7 @@ func TestControllerThatMissedANewSCRAMPasswordRejoins(t *testing.T) {
 		c.each(func(n *clusterNode) error { return n.start(nodeSCRAM("node", "new")...) })
 		late := c.nodes[3].node
 		c.await("the controller has caught up", func() bool { return late.metadata.Image().Offset() > changed })
-		c.await("its own user has lapsed", func() bool { return len(late.provisionalUsers()) == 0 })
+		c.await("its own user has lapsed", func() bool { return len(late.sasl.ProvisionalUsers()) == 0 })
 	})
 }
 

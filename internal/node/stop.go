@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -23,7 +22,7 @@ const (
 
 // Stop shuts the node down. It answers and disconnects the clients, flushes the logs and marks them as clean.
 func (n *Node) Stop() error {
-	n.ready.Store(false)
+	n.health.Started.Store(false)
 	n.log.Info("stopping")
 	return n.stop(true)
 }
@@ -41,15 +40,11 @@ func (n *Node) stop(started bool) error {
 	if started {
 		n.resign(ctx)
 	}
-	for _, l := range slices.Concat(n.sockets, n.controllerSockets) {
-		errs = append(errs, l.Socket.Close())
-	}
+	errs = append(errs, n.sockets.Close())
 	if n.console != nil {
 		errs = append(errs, n.console.Close(ctx))
 	}
-	if n.cancel != nil {
-		n.cancel()
-	}
+	n.cancel()
 	n.loops.Wait()
 	if n.controllerServer != nil {
 		errs = append(errs, n.controllerServer.Shutdown(ctx))
@@ -58,12 +53,8 @@ func (n *Node) stop(started bool) error {
 		n.transport.Close()
 	}
 	errs = append(errs, n.closeLogs())
-	if n.brokerPool != nil {
-		n.brokerPool.Close()
-	}
-	if n.pool != nil {
-		n.pool.Close()
-		n.own.Close()
+	if n.links != nil {
+		n.links.Close()
 		n.surveys.Close()
 	}
 	err := errors.Join(errs...)
@@ -98,22 +89,10 @@ func (n *Node) controlledShutdown(ctx context.Context) {
 }
 
 func (n *Node) closeLogs() error {
-	var (
-		clean map[*logdir.Dir]bool
-		epoch = int64(-1)
-		err   error
-	)
-	if n.broker != nil {
-		clean, err = n.broker.Close()
-		epoch = n.broker.Epoch()
-		err = errors.Join(err, n.letKafkaIn(clean))
+	if n.broker == nil {
+		return n.disks.CloseUnused()
 	}
-	for _, d := range n.dirs {
-		untouched := n.broker == nil && d.CleanShutdown().Clean // a port in use must not cost a scan of all logs
-		err = errors.Join(err, d.Close(clean[d] || untouched, epoch))
-	}
-	if n.separateMetadataDir != nil {
-		err = errors.Join(err, n.separateMetadataDir.Close(false, epoch))
-	}
-	return err
+	clean, err := n.broker.Close()
+	err = errors.Join(err, n.takeover.LetKafkaIn(clean))
+	return errors.Join(err, n.disks.Close(func(d *logdir.Dir) bool { return clean[d] }, n.broker.Epoch()))
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/security/auth/pki"
+	"github.com/kbroker/kbroker/internal/security/nodeauth"
 )
 
 // testPKI is an authority and the key store that all nodes of a test share.
@@ -92,7 +93,7 @@ func TestCertificateRenewal(t *testing.T) {
 		}
 
 		current := p.issue("node", p.keyStore)
-		time.Sleep(certificateCheckInterval + time.Second)
+		time.Sleep(nodeauth.CertificateCheckInterval + time.Second)
 		requireServes(current, "the file has changed")
 		for range 2 { // the second time the value stays the same
 			current = p.issue("node", p.keyStore)
@@ -112,7 +113,7 @@ func TestCertificateRenewal(t *testing.T) {
 			require.ErrorContains(t, err, c[2])
 		}
 		require.NoError(t, setBrokerConfig(t, cl, "listener.name.ssl.max.connections", "100"), "a bad file blocks no other change")
-		time.Sleep(3 * certificateCheckInterval)
+		time.Sleep(3 * nodeauth.CertificateCheckInterval)
 		requireServes(current, "after refusals")
 		require.Equal(t, 1, w.logs.FilterMessageSnippet("the previous certificates stay in use").Len())
 

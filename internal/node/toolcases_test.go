@@ -225,7 +225,7 @@ func TestWebConsolesFindWhatTheyShow(t *testing.T) {
 		cluster.IncludeClusterAuthorizedOperations = true
 		c, err := cluster.RequestWith(w.Context(), cl)
 		require.NoError(w, err)
-		require.Equal(w, w.node.knownCluster(), c.ClusterID)
+		require.Equal(w, w.node.disks.ClusterID(), c.ClusterID)
 		require.Positive(w, c.ClusterAuthorizedOperations)
 		require.Len(w, c.Brokers, 1)
 		require.Equal(w, c.Brokers[0].NodeID, c.ControllerID)

@@ -4,13 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/console/web"
-	"github.com/kbroker/kbroker/internal/server"
 )
 
 // consoleDialTimeout keeps a machine that is switched off from stalling the pages.
@@ -19,11 +17,11 @@ const consoleDialTimeout = 2 * time.Second
 // newWebConsole must run while the node still owns its sockets.
 func (n *Node) newWebConsole(at net.Addr) *web.Server {
 	o := web.Options{
-		NodeID: n.o.Config.Node.ID, Version: n.o.Version, Logger: n.log.Named("console"), Serving: n.ready.Load,
-		DependsOnHost: func(user string) bool { return web.DependsOnHost(n.o.Config, n.metadata.Image(), user) },
+		NodeID: n.o.Config.Node.ID, Version: n.o.Version, Logger: n.log.Named("console"), Serving: n.health.Started.Load,
+		DependsOnHost: func(user string) bool { return web.DependsOnHost(n.o.Config, n.image(), user) },
 	}
 	o.Policy = web.NewPolicy(n.o.Config, at, func(listener string) (names []string) {
-		for _, m := range n.sasl.offered[listener] {
+		for _, m := range n.sasl.Offered(listener) {
 			names = append(names, m.Name)
 		}
 		return names
@@ -31,7 +29,7 @@ func (n *Node) newWebConsole(at net.Addr) *web.Server {
 	if o.Policy.Off != "" {
 		o.Logger.Info("the web console is off: " + o.Policy.Off)
 	}
-	for _, l := range n.advertised() {
+	for _, l := range n.sockets.Advertised() {
 		if l.Name == o.Policy.Listener.Name {
 			o.Seed, o.Dial = l.Address(), n.consoleDialer(l)
 		}
@@ -43,8 +41,8 @@ func (n *Node) newWebConsole(at net.Addr) *web.Server {
 // advertised address may be a port that is mapped outside a container.
 func (n *Node) consoleDialer(advertised config.Listener) peer.DialFunc {
 	own := advertised.Address()
-	if i := slices.IndexFunc(n.sockets, func(s server.Listener) bool { return s.Name == advertised.Name }); i >= 0 {
-		own = n.sockets[i].Socket.Addr().String() // Go dials an unspecified address on the local system
+	if bound := n.sockets.Addr(advertised.Name); bound != nil {
+		own = bound.String() // Go dials an unspecified address on the local system
 	}
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, consoleDialTimeout)
@@ -58,7 +56,7 @@ func (n *Node) consoleDialer(advertised config.Listener) peer.DialFunc {
 		return dial
 	}
 	return peer.DialTLS(dial, func(host string) *tls.Config {
-		c := n.certificates.byListener[advertised.Name].Config(host)
+		c := n.certificates.Endpoint(advertised.Name).Config(host)
 		c.Certificates, c.GetClientCertificate = nil, nil
 		return c
 	})

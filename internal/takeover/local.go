@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -96,7 +97,7 @@ func (n *LocalNode) readDynamicConfigs(clusterID string) *config.Config {
 		return n.config
 	}
 	n.dynamic = state.Image().Config(metadata.ResourceBroker, fmt.Sprint(n.config.Node.ID))
-	effective, _ := n.config.WithDynamic(state.Image().Config(metadata.ResourceBroker, ""), n.dynamic) // see checkProtections
+	effective, _ := settings.ResolveWith(n.config, state.Image(), n.dynamic) // see checkProtections
 	return effective
 }
 

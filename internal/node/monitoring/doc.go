@@ -1,4 +1,5 @@
-// Package monitoring computes the metrics that no single component owns: the state of the cluster, and consumer lag.
+// Package monitoring shows Prometheus the state of the cluster, consumer lag, and the figures of the components that
+// do not register metrics themselves.
 // docs/reference/metrics.md is generated from their descriptions.
 //
 // Invariants:

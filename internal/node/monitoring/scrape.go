@@ -31,6 +31,10 @@ func (s scrape) gauge(d *prometheus.Desc, v int64, labels ...string) {
 	s <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v), labels...)
 }
 
+func (s scrape) counter(d *prometheus.Desc, v int64, labels ...string) {
+	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
+}
+
 func (s scrape) flag(d *prometheus.Desc, set bool, labels ...string) {
 	var v int64
 	if set {

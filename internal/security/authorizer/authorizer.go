@@ -57,6 +57,9 @@ func New(o Options) *Authorizer {
 // Enabled returns true: the cluster has access control.
 func (*Authorizer) Enabled() bool { return true }
 
+// ACLVersion changes whenever the ACLs do. Whoever remembers a decision must then ask again.
+func (a *Authorizer) ACLVersion() metadata.ACLVersion { return a.o.Image().ACLVersion() }
+
 func (a *Authorizer) isLoaded() bool {
 	select {
 	case <-a.o.Loaded:

@@ -55,7 +55,7 @@ func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 	fc, err := s.sessions.begin(time.Now(), fetchStart{
 		id: q.SessionID, epoch: q.SessionEpoch, usesIDs: q.Version >= 13, follower: follower,
 		parts: fetchPartitions(q), forgotten: forgottenPartitions(q), maxWait: time.Duration(q.MaxWaitMillis) * time.Millisecond,
-		scope: fetchScope{acls: s.Cluster.Image().ACLVersion(), principal: r.Peer.Principal, host: r.Peer.Host, replica: replica, replicaEpoch: replicaEpoch},
+		scope: fetchScope{acls: s.Authorizer.ACLVersion(), principal: r.Peer.Principal, host: r.Peer.Host, replica: replica, replicaEpoch: replicaEpoch},
 	})
 	if err != nil {
 		resp := newFetchResponse(q.Version)

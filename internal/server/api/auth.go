@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
 
@@ -16,6 +17,7 @@ type Authorizer interface {
 	Ready(Caller) bool
 	Allowed(Caller, authorizer.Action) bool
 	MayWriteAnyTopic(Caller) bool
+	ACLVersion() metadata.ACLVersion
 }
 
 // AllowAll is the Authorizer of a node without access control.
@@ -32,6 +34,9 @@ func (AllowAll) Allowed(Caller, authorizer.Action) bool { return true }
 
 // MayWriteAnyTopic implements Authorizer.
 func (AllowAll) MayWriteAnyTopic(Caller) bool { return true }
+
+// ACLVersion implements Authorizer.
+func (AllowAll) ACLVersion() (constant metadata.ACLVersion) { return constant }
 
 // may reports whether the caller may perform an operation on a resource. A refusal goes to the audit log.
 func (s *Service) may(r *Request, op kmsg.ACLOperation, t kmsg.ACLResourceType, name string) bool {

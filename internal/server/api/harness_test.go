@@ -424,3 +424,5 @@ func fillValue(r *rand.Rand, v reflect.Value) {
 	default: // messages hold nothing else that matters
 	}
 }
+
+func (denyList) ACLVersion() metadata.ACLVersion { return AllowAll{}.ACLVersion() }

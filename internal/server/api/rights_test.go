@@ -210,3 +210,5 @@ func TestAllowedTopicCheckDoesNotAllocate(t *testing.T) {
 	require.True(t, w.mayTopic(r, kmsg.ACLOperationWrite, "a"))
 	require.Zero(t, testing.AllocsPerRun(100, func() { w.mayTopic(r, kmsg.ACLOperationWrite, "a") }))
 }
+
+func (*rightsProbe) ACLVersion() metadata.ACLVersion { return AllowAll{}.ACLVersion() }

@@ -1,0 +1,116 @@
+package autobalance
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+const (
+	// balancerTimeout bounds the requests of one step.
+	balancerTimeout = time.Minute
+	// balancerSample is the longest time over which write rates are measured.
+	balancerSample = time.Minute
+)
+
+// Balancer is the balancer of one broker. All fields are required.
+type Balancer struct {
+	NodeID int32
+	// Config returns the effective configuration.
+	Config func() *config.Config
+	Image  func() *metadata.Image
+	// Peer and Address lead to the inter-broker listener of a broker.
+	Peer    peer.Options
+	Address func(id int32) (string, error)
+	Logger  *zap.Logger
+}
+
+// Run balances until ctx ends. changed must be woken when the configuration may have changed.
+func (b *Balancer) Run(ctx context.Context, changed loop.Hint) {
+	loop.RepeatWhile(ctx, changed, func() time.Duration {
+		if cfg := b.Config().Balancer; cfg.Enable {
+			return cfg.Interval
+		}
+		return 0
+	}, func() {
+		if err := b.balanceOnce(ctx); err != nil && ctx.Err() == nil {
+			b.Logger.Warn("a round of balancing failed; the next one tries again", zap.Error(err))
+		}
+	})
+}
+
+func (b *Balancer) runsHere() bool {
+	for broker := range b.Image().Brokers() { // by id
+		if !broker.Fenced {
+			return broker.ID == b.NodeID && b.Config().Balancer.Enable
+		}
+	}
+	return false
+}
+
+func (b *Balancer) balanceOnce(ctx context.Context) error {
+	if !b.runsHere() {
+		return nil
+	}
+	address, err := b.Address(b.NodeID)
+	if err != nil {
+		return err
+	}
+	opts := []kgo.Opt{kgo.SeedBrokers(address), kgo.Dialer(b.Peer.Dial), kgo.ClientID("kbroker-balancer"), kgo.DisableClientMetrics()}
+	if b.Peer.Login != nil {
+		opts = append(opts, kgo.SASL(struct{ sasl.Mechanism }{b.Peer.Login})) // hides Close: the login belongs to the node
+	}
+	cl, err := kgo.NewClient(opts...)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	a := admin.New(cl)
+	a.Warn = func(message string) { b.Logger.Info(message) }
+	moves, refused := b.startBalancing(ctx, a)
+	if len(moves) == 0 {
+		return refused
+	}
+	if err = a.AwaitMoves(ctx, moves, balancerTimeout, func([]admin.Reassignment) {}); err == nil {
+		b.Logger.Info("the balancer has moved its partitions", zap.Int("partitions", len(moves)))
+	}
+	return errors.Join(refused, err)
+}
+
+// startBalancing plans one round and returns the moves that began.
+func (b *Balancer) startBalancing(ctx context.Context, a *admin.Client) ([]balancer.Move, error) {
+	cfg := b.Config().Balancer
+	ctx, cancel := context.WithTimeout(ctx, balancerTimeout+balancerSample)
+	defer cancel()
+	if err := a.ClearThrottle(ctx, nil); err != nil { // a predecessor may have stopped in the middle of a round
+		return nil, err
+	}
+	p, err := a.Propose(ctx, admin.Goal{
+		Sample:  min(cfg.Interval, balancerSample),
+		Options: balancer.Options{TolerancePercent: int(cfg.TolerancePercent), MaxMoves: int(cfg.MaxMoves)},
+	})
+	switch {
+	case err != nil, len(p.Moves) == 0, !b.runsHere():
+		return nil, err
+	case p.Unsettled:
+		b.Logger.Info("the balancer waits because a broker is down or partitions are moving")
+		return nil, nil
+	}
+	cost := balancer.CostOf(p.Moves, cfg.Rate)
+	if cost.Seconds < 0 {
+		return nil, errors.New("producers write faster than balancer.throttled.rate allows; raise it, or lower balancer.max.moves")
+	}
+	b.Logger.Info("the balancer moves partitions", zap.Int("partitions", len(p.Moves)), zap.Int64("bytes", cost.Bytes), zap.Int64("seconds", cost.Seconds))
+	return a.StartMoves(ctx, p.Moves, cfg.Rate)
+}

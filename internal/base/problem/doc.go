@@ -1,0 +1,2 @@
+// Package problem collects what the components of a node have to tell `kbroker health` and /readyz.
+package problem

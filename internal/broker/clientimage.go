@@ -1,0 +1,25 @@
+package broker
+
+import "github.com/kbroker/kbroker/internal/metadata"
+
+// hiddenImage is an image, and a copy in which this broker is fenced.
+type hiddenImage struct{ original, fenced *metadata.Image }
+
+// ImageForClients returns the broker's image. If a faulty disk keeps that outdated, the broker appears as fenced in it.
+// Clients are then not sent back to it as the leader, and ask other brokers.
+func (b *Broker) ImageForClients() *metadata.Image {
+	img := b.Image()
+	if !b.registration.Outdated() {
+		return img
+	}
+	if h := b.hidden.Load(); h != nil && h.original == img {
+		return h.fenced
+	}
+	self := &metadata.BrokerChangeRecord{ID: b.o.NodeID, Epoch: b.Epoch(), Fenced: new(true)}
+	fenced, _, err := img.Apply([]metadata.Record{self})
+	if err != nil {
+		return img // it is older than this registration
+	}
+	b.hidden.Store(&hiddenImage{img, fenced})
+	return fenced
+}

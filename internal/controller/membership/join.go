@@ -1,0 +1,108 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// OtherClusterAdvice ends the errors of a node whose directories do not belong to the cluster that it has found. That node may be
+// the only one with data, so the advice deletes nothing.
+const OtherClusterAdvice = "check log.dirs and the addresses of the controllers (controller.quorum.voters or " +
+	"controller.quorum.bootstrap.servers). If they are right, the others have founded or recovered a cluster without this node. " +
+	"Keep its directories, which may hold the only copy of the data: docs/operate/recovery.md shows how 'kbroker recover' goes on from there"
+
+// NoMajority is the usual reason why a starting node has no metadata.
+const NoMajority = "no majority of the controllers could be reached (if it is lost for good, use 'kbroker recover')"
+
+// OpenLog opens the metadata log. A damaged one is replaced if the configuration names other controllers to fetch it
+// from. bootstrap are the first records of the cluster, which are then stored again.
+func OpenLog(c *config.Config, o quorum.Options, bootstrap []metadata.Record) (*quorum.Quorum, error) {
+	o.Refetch, o.VoterWait = !c.Node.Standalone, c.Controller.FoundingTimeout
+	q, err := quorum.Open(o)
+	if errors.Is(err, quorum.ErrCorrupt) && !o.Refetch {
+		return nil, fmt.Errorf("%w; the configuration names no other controller to fetch it from: restore a backup, or "+
+			"run 'kbroker recover' with this configuration, which keeps what can be read and rebuilds the topics from "+
+			"their partitions", err)
+	}
+	if err == nil && q.Refetching() && len(bootstrap) > 0 { // the other controllers may log in as one of its users
+		if err := quorum.WriteBootstrap(o.FS, o.Dir, bootstrap); err != nil {
+			o.Logger.Warn("the first users of the cluster cannot be copied from the damaged metadata log", zap.Error(err))
+		}
+	}
+	return q, err
+}
+
+// Obstacle says why a controller takes no part in the quorum, or returns an empty string. q may be nil.
+func Obstacle(q *quorum.Quorum) string {
+	switch {
+	case q == nil:
+		return ""
+	case q.Waiting() != "":
+		return q.Waiting()
+	case q.Refetching():
+		return "the metadata log was damaged, and this controller is fetching it again, which needs a majority of the other voters; " +
+			"if there is none, use 'kbroker recover'"
+	}
+	return ""
+}
+
+// WithJoinTimeout bounds a step of the start that needs the controllers. extra is added to the configured time.
+func WithJoinTimeout(ctx context.Context, c *config.Config, extra time.Duration) (context.Context, context.CancelFunc) {
+	if d := c.Controller.RegistrationTimeout; d > 0 {
+		return context.WithTimeout(ctx, d+extra)
+	}
+	return context.WithCancel(ctx)
+}
+
+// HintAfter is how long a starting node searches for a cluster before it logs a hint.
+const HintAfter = 3 * time.Second
+
+// AskForCluster finds out which cluster this node is to join.
+func AskForCluster(ctx context.Context, findLeader func(context.Context) (string, error), log *zap.Logger) (string, error) {
+	hint := time.AfterFunc(HintAfter, func() {
+		log.Warn("none of controller.quorum.bootstrap.servers knows of a cluster yet; if this is to be the first node of a new one, stop it, " +
+			"run kbroker format --standalone with its configuration, and start it again")
+	})
+	defer hint.Stop()
+	for {
+		id, err := findLeader(ctx)
+		if err != nil {
+			return "", fmt.Errorf("none of controller.quorum.bootstrap.servers knows of a cluster; if this is to be the first node of a new one, "+
+				"run kbroker format --standalone with its configuration: %w", err)
+		}
+		if id != "" {
+			return id, nil
+		}
+		loop.Sleep(ctx, RetryInterval, nil) // the first controller has not committed the id yet
+	}
+}
+
+// Refusals records which controllers have rejected this node's cluster id. It is safe for concurrent use.
+type Refusals struct {
+	mu sync.Mutex
+	by map[int32]bool
+}
+
+// Add records a refusal. It returns an error once a majority of the voters has refused.
+func (r *Refusals) Add(id int32, cause error, voters int) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.by == nil {
+		r.by = map[int32]bool{}
+	}
+	r.by[id] = true
+	if len(r.by) > voters/2 {
+		return fmt.Errorf("the other controllers refuse this node: %w; %s", cause, OtherClusterAdvice)
+	}
+	return nil
+}

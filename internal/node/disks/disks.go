@@ -1,0 +1,122 @@
+package disks
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+)
+
+// Set is the directories of a node. Only the start of the node changes it.
+type Set struct {
+	// Logs are the directories of log.dirs.
+	Logs []*logdir.Dir
+
+	fs  vfs.FS
+	cfg *config.Config
+	log *zap.Logger
+	// separateMetadataDir holds the metadata log if none of Logs does. Otherwise it is nil.
+	separateMetadataDir *logdir.Dir
+	// watched holds the file system of each directory, by path.
+	watched map[string]*vfs.Watched
+	// clusterID points to an empty string until the node knows its cluster.
+	clusterID atomic.Pointer[string]
+}
+
+// New returns a Set in which nothing is open yet.
+func New(fsys vfs.FS, cfg *config.Config, log *zap.Logger) *Set {
+	s := &Set{fs: fsys, cfg: cfg, log: log, watched: map[string]*vfs.Watched{}}
+	s.clusterID.Store(new(string))
+	return s
+}
+
+// Open locks the directories. An unreadable one goes offline, provided that another opens. One that another process
+// uses is a configuration error. So is one of Apache Kafka, unless it names its cluster and admitKafka is set.
+func (s *Set) Open(admitKafka bool) error {
+	var errs []error
+	for _, path := range s.cfg.Node.LogDirs {
+		d, err := s.open(path, admitKafka)
+		if errors.Is(err, vfs.ErrLocked) || errors.Is(err, logdir.ErrForeign) || vfs.IsFileLimit(err) {
+			return err
+		}
+		if err != nil {
+			errs = append(errs, err)
+			d = logdir.Unavailable(s.fs, path, err)
+		}
+		s.Logs = append(s.Logs, d)
+	}
+	if len(errs) == len(s.Logs) {
+		return errors.Join(errs...)
+	}
+	if c := &s.cfg.Node; c.Controller && !slices.Contains(c.LogDirs, c.MetadataLogDir) {
+		var err error
+		if s.separateMetadataDir, err = s.open(c.MetadataLogDir, admitKafka); err != nil {
+			return err
+		}
+	}
+	for _, err := range errs {
+		s.log.Error("log directory is offline; the others are served", zap.Error(err))
+	}
+	return nil
+}
+
+func (s *Set) open(path string, admitKafka bool) (*logdir.Dir, error) {
+	s.watched[path] = vfs.Watch(s.fs)
+	if meta, _, err := logdir.ReadMeta(s.fs, path); err == nil && meta.ClusterID != "" && admitKafka {
+		return logdir.OpenAny(s.watched[path], path)
+	}
+	return logdir.Open(s.watched[path], path)
+}
+
+// OpenKafkaMetadataDir locks and marks a separate metadata.log.dir of a broker, as Apache Kafka would.
+func (s *Set) OpenKafkaMetadataDir() (err error) {
+	path := s.cfg.Node.MetadataLogDir
+	if slices.ContainsFunc(s.cfg.Node.LogDirs, func(d string) bool { return filepath.Clean(d) == filepath.Clean(path) }) {
+		return nil
+	}
+	s.watched[path] = vfs.Watch(s.fs)
+	if s.separateMetadataDir, err = logdir.OpenAny(s.watched[path], path); err != nil {
+		return err
+	}
+	return s.separateMetadataDir.Claim(s.ClusterID(), s.cfg.Node.ID)
+}
+
+// MetadataDir returns the directory that holds the metadata log.
+func (s *Set) MetadataDir() *logdir.Dir {
+	for _, d := range s.Logs {
+		if d.Path() == s.cfg.Node.MetadataLogDir {
+			return d
+		}
+	}
+	return s.separateMetadataDir
+}
+
+// All returns the log directories and that of the metadata log.
+func (s *Set) All() []*logdir.Dir {
+	if s.separateMetadataDir == nil {
+		return s.Logs
+	}
+	return append(slices.Clone(s.Logs), s.separateMetadataDir)
+}
+
+// Close releases the directories. clean tells which of them need no recovery after the broker's run in epoch.
+func (s *Set) Close(clean func(*logdir.Dir) bool, epoch int64) (err error) {
+	for _, d := range s.Logs {
+		err = errors.Join(err, d.Close(clean(d), epoch))
+	}
+	if s.separateMetadataDir != nil {
+		err = errors.Join(err, s.separateMetadataDir.Close(false, epoch))
+	}
+	return err
+}
+
+// CloseUnused is Close if no broker has run. A port in use must not cost a scan of all logs.
+func (s *Set) CloseUnused() error {
+	return s.Close(func(d *logdir.Dir) bool { return d.CleanShutdown().Clean }, -1)
+}

@@ -1,0 +1,203 @@
+package disks
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/controller/liveness"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// Broker is the part of a broker that acts on faulty disks.
+type Broker interface {
+	// ReportDiskFaults has the heartbeats carry all present faults.
+	ReportDiskFaults([]model.Impairment)
+	FailDir(*logdir.Dir, error)
+}
+
+// Watcher makes a node give way while one of its disks is full, read-only or hanging. It is safe for concurrent use.
+type Watcher struct {
+	set   *Set
+	image func() *metadata.Image
+	// broker and resign are set by Run.
+	broker Broker
+	resign func(context.Context)
+	// quorumStuck is set while this node is a controller that cannot write its metadata log.
+	quorumStuck atomic.Bool
+	mu          struct {
+		sync.Mutex
+		list []model.Impairment // replaced, never changed
+	}
+}
+
+// NewWatcher returns a Watcher that knows of no fault yet.
+func NewWatcher(s *Set, image func() *metadata.Image) *Watcher { return &Watcher{set: s, image: image} }
+
+// Run watches the disks until ctx ends. broker is nil on a dedicated controller. resign gives the quorum's leadership away.
+func (w *Watcher) Run(ctx context.Context, broker Broker, resign func(context.Context)) {
+	w.broker, w.resign = broker, resign
+	var watchers sync.WaitGroup
+	defer watchers.Wait()
+	for _, d := range w.set.All() {
+		if d.Err() != nil {
+			continue
+		}
+		watchers.Go(func() {
+			liveness.WatchDisk(ctx, liveness.DiskOptions{
+				FS: w.set.watched[d.Path()], Path: d.Path(), Full: d.Full,
+				Timeout: w.set.cfg.FailureDetection.Timeout, OperationTimeout: w.set.cfg.Log.DirFailureTimeout,
+				Report: func(cause model.ImpairmentCause) { w.diskChanged(ctx, d, cause) },
+			})
+		})
+	}
+}
+
+// QuorumStuck reports whether this node is a controller that cannot write its metadata log, and so may not know the leader.
+func (w *Watcher) QuorumStuck() bool { return w.quorumStuck.Load() }
+
+// isFault is false for a stall, which a busy disk has now and then.
+func isFault(i model.Impairment) bool {
+	return i.Cause != model.NotImpaired && i.Cause != model.DiskStalling
+}
+
+func (w *Watcher) current() []model.Impairment {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(w.mu.list), func(i model.Impairment) bool { return !isFault(i) })
+}
+
+// CheckSpaceWithOthers has the free space measured when another broker's disk becomes full. Writes stall until that broker
+// has given way, so they would not show in time that this disk is full as well.
+func (s *Set) CheckSpaceWithOthers(_ *metadata.Image, delta *metadata.Delta) {
+	isFull := func(i model.Impairment) bool { return i.Cause == model.DiskFull && !i.Recovering }
+	for _, id := range delta.Brokers {
+		if b := delta.New.Broker(id); b != nil && id != s.cfg.Node.ID && slices.ContainsFunc(b.Impairments, isFull) {
+			for _, d := range s.Logs {
+				d.Filled().Wake()
+			}
+		}
+	}
+}
+
+// diskChanged acts on a new state of a directory's disk.
+func (w *Watcher) diskChanged(ctx context.Context, d *logdir.Dir, cause model.ImpairmentCause) {
+	if d.Err() != nil && cause != model.DiskHanging {
+		cause = model.NotImpaired // it is reported as offline
+	}
+	stuck := false
+	if w.set.cfg.Node.Controller && d == w.set.MetadataDir() {
+		stuck = cause == model.DiskHanging || cause == model.DiskReadOnly
+		w.quorumStuck.Store(stuck)
+	}
+	fault := model.Impairment{Cause: cause, Path: d.Path(), Dir: d.ID()}
+	if stuck || cause == model.DiskHanging || cause == model.DiskStalling {
+		// The directories of a broker share its fetchers and the loop that applies metadata, so these stop for all of them.
+		fault.Dir = model.UUID{}
+	} else if d == w.set.separateMetadataDir {
+		fault.Cause = model.NotImpaired // it holds no replicas
+	}
+	w.replaceDiskFault(fault)
+	if stuck && w.set.cfg.DetectsFailedController() {
+		w.resignStuck(ctx)
+	}
+	if cause == model.DiskReadOnly && w.broker != nil && !recordsImpairments(w.image()) {
+		// These controllers move leaders only from a directory that is offline.
+		w.broker.FailDir(d, fmt.Errorf("log directory %s cannot be written: %w", d.Path(), syscall.EROFS))
+	}
+}
+
+func recordsImpairments(img *metadata.Image) bool {
+	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRecovery
+}
+
+// replaceDiskFault records the state of one directory, and has the heartbeats report all faults.
+func (w *Watcher) replaceDiskFault(fault model.Impairment) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	inDir := func(i model.Impairment) bool { return i.Path == fault.Path }
+	if isFault(fault) {
+		w.set.log.Error("the disk of a directory does not take writes", zap.String("dir", fault.Path), zap.Stringer("cause", fault.Cause))
+	} else if at := slices.IndexFunc(w.mu.list, inDir); at >= 0 && isFault(w.mu.list[at]) {
+		w.set.log.Info("the disk of a directory works again", zap.String("dir", fault.Path))
+	}
+	w.mu.list = slices.DeleteFunc(slices.Clone(w.mu.list), inDir)
+	if fault.Cause != model.NotImpaired {
+		w.mu.list = append(w.mu.list, fault)
+	}
+	if w.broker != nil {
+		w.broker.ReportDiskFaults(w.mu.list)
+	}
+}
+
+// resignStuck hands the quorum's leadership over before the next write finds the disk faulty. If a write waits already,
+// the member is silent, and the other voters elect a leader by themselves.
+func (w *Watcher) resignStuck(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, w.set.cfg.Controller.ElectionTimeout)
+	defer cancel()
+	w.resign(ctx)
+}
+
+// Impairments iterates over the Impairments of all running brokers. It takes this node's own disks from their watchers,
+// because a faulty one may keep its image outdated.
+func (w *Watcher) Impairments(yield func(node int32, i model.Impairment) bool) {
+	self, own := w.set.cfg.Node.ID, w.current()
+	for _, i := range own {
+		if !yield(self, i) {
+			return
+		}
+	}
+	for b := range w.image().Brokers() {
+		for _, i := range b.Impairments {
+			listed := b.ID == self && slices.ContainsFunc(own, func(o model.Impairment) bool { return o.Path == i.Path })
+			if !b.Fenced && !listed && !yield(b.ID, i) {
+				return
+			}
+		}
+	}
+}
+
+// Problems names the brokers that cannot work, and why.
+func (w *Watcher) Problems() (problems []model.Problem) {
+	img := w.image()
+	for id, i := range w.Impairments {
+		givesWay := recordsImpairments(img) && img.BrokerCount() > 1 && img.Broker(id) != nil
+		if givesWay || i.Cause != model.DiskFull { // a full disk as such has its own message
+			problems = append(problems, impairmentProblem(id, i, givesWay))
+		}
+	}
+	return problems
+}
+
+func impairmentProblem(node int32, i model.Impairment, givesWay bool) model.Problem {
+	p := model.Problem{Check: "disks", Warning: i.Recovering}
+	subject := "the disk of " + i.Path
+	var state, remedy string
+	switch i.Cause {
+	case model.DiskFull:
+		state, remedy = "full", "free space on it"
+	case model.DiskReadOnly:
+		state, remedy = "read-only", "check the kernel's log, and make the file system writable"
+	case model.DiskHanging:
+		state, remedy = "not responding", "check the kernel's log and the storage"
+	default:
+		p.Check, subject = "brokers", "its inter-broker listener"
+		state, remedy = "unreachable for other brokers", "check the network, firewalls and its advertised.listeners"
+	}
+	switch {
+	case i.Recovering:
+		p.Message = fmt.Sprintf("broker %d is recovering: %s was %s; it takes its partitions back by itself", node, subject, state)
+	case givesWay:
+		p.Message = fmt.Sprintf("broker %d gives way to other replicas: %s is %s; %s", node, subject, state, remedy)
+	default:
+		p.Message = fmt.Sprintf("node %d cannot write: %s is %s; %s", node, subject, state, remedy)
+	}
+	return p
+}

@@ -1,0 +1,78 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/problem"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// maxOverriddenProblems bounds the lines that one node adds to `kbroker health`.
+const maxOverriddenProblems = 5
+
+// ReportOverridden warns of settings that the operator believes to be in force although a dynamic config overrides them.
+func (h *Health) ReportOverridden() {
+	for _, message := range h.overriddenSettings() {
+		h.o.Logger.Warn(message)
+	}
+	h.o.Problems.Add(func() (problems []model.Problem) {
+		messages := h.overriddenSettings()
+		if more := len(messages) - maxOverriddenProblems; more > 1 {
+			messages = append(messages[:maxOverriddenProblems],
+				fmt.Sprintf("stored values override %d more settings of node %d", more, h.nodeID))
+		}
+		for _, message := range messages {
+			problems = append(problems, model.Problem{Warning: true, Check: "config", Message: message})
+		}
+		return problems
+	})
+}
+
+func (h *Health) overriddenSettings() (messages []string) {
+	id := h.nodeID
+	for _, o := range h.o.Config().Overridden() {
+		if o.Stored.Name != metadata.CordonKey { // `kbroker broker cordon` and `uncordon` override it on purpose
+			messages = append(messages, describeOverridden(id, o))
+		}
+	}
+	return messages
+}
+
+func describeOverridden(node int32, o config.Overridden) string {
+	setting := func(s config.Synonym) string {
+		if s.Value == nil {
+			return s.Name
+		}
+		return s.Name + "=" + *s.Value
+	}
+	scope, resource, stored := "all brokers", "default", setting(o.Stored)
+	if o.Stored.Source == kmsg.ConfigSourceDynamicBrokerConfig {
+		scope, resource = "this broker", fmt.Sprint(node)
+	}
+	if o.Stored.Value == nil {
+		stored = "another value"
+	}
+	change := "--delete " + problem.ShellWord(o.Stored.Name)
+	if o.Stored.Name == "min.insync.replicas" && resource == "default" { // eligible leader replicas need a stored value
+		change = "--set " + problem.ShellWord(setting(o.Given))
+	}
+	return fmt.Sprintf("%s in the configuration of node %d has no effect, because the cluster stores %s for %s; "+
+		"correct the configuration, or apply it with: kbroker config alter broker %s %s", setting(o.Given), node, stored, scope, resource, change)
+}
+
+// ReportDroppedProtections reports settings that would protect a broker of Apache Kafka. In a takeover they stop the start.
+func (h *Health) ReportDroppedProtections() {
+	dropped := h.o.Config().DroppedProtections()
+	if len(dropped) == 0 {
+		return
+	}
+	message := fmt.Sprintf("node %d does not apply these protections of Apache Kafka: %s; remove them once nothing "+
+		"depends on them", h.nodeID, strings.Join(dropped, ", "))
+	h.o.Logger.Error(message)
+	h.o.Problems.Add(func() []model.Problem { return []model.Problem{{Check: "config", Message: message}} })
+}

@@ -1,0 +1,76 @@
+package monitoring
+
+import (
+	"fmt"
+	"iter"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/controller"
+)
+
+var impairmentFamily family
+
+var (
+	descImpaired = impairmentFamily.add("kbroker_broker_impaired",
+		"1 for a broker that is alive but cannot work, by cause (disk_full, disk_read_only, disk_hanging or unreachable) and "+
+			"state (active or recovering). Every node reports all brokers.", "broker", "cause", "state")
+	descImpairments = impairmentFamily.add("kbroker_controller_impairments_total",
+		"Times that this controller made a live broker give way to other replicas, by cause.", "cause")
+)
+
+// Impairments shows which brokers give way, and why.
+type Impairments struct {
+	All iter.Seq2[int32, model.Impairment]
+	// Controller is nil unless the node is one.
+	Controller *controller.Controller
+}
+
+// Describe implements prometheus.Collector.
+func (Impairments) Describe(ch chan<- *prometheus.Desc) { impairmentFamily.describe(ch) }
+
+// Collect implements prometheus.Collector.
+func (m Impairments) Collect(ch chan<- prometheus.Metric) {
+	sent := map[[3]string]bool{} // several directories may have the same fault
+	for id, i := range m.All {
+		labels := [3]string{fmt.Sprint(id), i.Cause.String(), "active"}
+		if i.Recovering {
+			labels[2] = "recovering"
+		}
+		if !sent[labels] {
+			sent[labels] = true
+			scrape(ch).gauge(descImpaired, 1, labels[:]...)
+		}
+	}
+	if m.Controller != nil {
+		for cause, count := range m.Controller.Impairments() {
+			scrape(ch).counter(descImpairments, count, cause.String())
+		}
+	}
+}
+
+var strayFamily family
+
+var (
+	descStrays = strayFamily.add("kbroker_log_dir_stray_partitions",
+		"Partition directories that were set aside because the cluster does not know them. They stay until you remove them.", "dir")
+	descStrayBytes = strayFamily.add("kbroker_log_dir_stray_bytes",
+		"Size of the stray partition directories.", "dir")
+)
+
+// Strays shows the stray partition directories of some log directories.
+type Strays []*logdir.Dir
+
+// Describe implements prometheus.Collector.
+func (Strays) Describe(ch chan<- *prometheus.Desc) { strayFamily.describe(ch) }
+
+// Collect implements prometheus.Collector.
+func (dirs Strays) Collect(ch chan<- prometheus.Metric) {
+	for _, d := range dirs {
+		s := d.Strays()
+		scrape(ch).gauge(descStrays, int64(s.Count), d.Path())
+		scrape(ch).gauge(descStrayBytes, s.Bytes, d.Path())
+	}
+}

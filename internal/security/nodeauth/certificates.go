@@ -1,0 +1,190 @@
+package nodeauth
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
+)
+
+// CertificateCheckInterval is how often a node rereads its key stores and trust stores.
+const CertificateCheckInterval = 10 * time.Second
+
+// Certificates holds the TLS endpoints of a node and keeps them current. It is safe for concurrent use.
+type Certificates struct {
+	byListener map[string]*tlsconfig.Endpoint // immutable
+	static     *config.Config
+	log        *zap.Logger
+	// stale has a problem for each listener that uses other stores than the configured ones.
+	stale atomic.Pointer[[]model.Problem]
+
+	mu struct {
+		sync.Mutex
+		// config returns the static configuration until Adopt has run.
+		config func() *config.Config
+		// logged holds each listener's present warnings, so that each is logged once.
+		logged map[string][]string
+	}
+}
+
+// tlsRoles returns the listeners that use TLS, and whether this node accepts on them, dials them, or both.
+func tlsRoles(c *config.Config) map[string]tlsconfig.Role {
+	roles := map[string]tlsconfig.Role{}
+	add := func(listener string, role tlsconfig.Role) {
+		if config.UsesTLS(c.Node.Protocol(listener)) {
+			roles[listener] |= role
+		}
+	}
+	for _, l := range c.Node.Listeners {
+		add(l.Name, tlsconfig.Accepts)
+	}
+	add(c.Node.ControllerListeners[0], tlsconfig.Dials)
+	if c.Node.Broker {
+		add(c.Node.InterBroker, tlsconfig.Dials)
+	}
+	if c.HTTP.TLS && c.HTTP.Listener != "" {
+		roles[config.HTTPListener] |= tlsconfig.Accepts
+	}
+	return roles
+}
+
+// LoadCertificates reads the stores of all listeners.
+func LoadCertificates(cfg *config.Config, log *zap.Logger) (*Certificates, error) {
+	c := &Certificates{byListener: map[string]*tlsconfig.Endpoint{}, static: cfg, log: log}
+	c.mu.logged = map[string][]string{}
+	c.mu.config = func() *config.Config { return c.static }
+	c.stale.Store(new([]model.Problem))
+	for listener, role := range tlsRoles(cfg) {
+		e, err := tlsconfig.New(cfg.TLSSettings(listener), role)
+		if err != nil {
+			return nil, fmt.Errorf("listener %s: %w", listener, err)
+		}
+		c.byListener[listener] = e
+	}
+	return c, nil
+}
+
+// Endpoint returns the TLS of a listener, or nil if it has none.
+func (c *Certificates) Endpoint(listener string) *tlsconfig.Endpoint { return c.byListener[listener] }
+
+// Problems names the listeners that use other stores than the configured ones.
+func (c *Certificates) Problems() []model.Problem { return *c.stale.Load() }
+
+// Run rereads the stores regularly, until ctx ends.
+func (c *Certificates) Run(ctx context.Context) {
+	for alive := len(c.byListener) > 0; alive; alive = loop.Sleep(ctx, CertificateCheckInterval, nil) {
+		c.Reload()
+	}
+}
+
+// Adopt switches a starting node from the stores of its file to those that its dynamic configs name, and follows source
+// from then on. After an error the node must not serve, because the file may name an authority that has been retired.
+func (c *Certificates) Adopt(source func() *config.Config) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	cfg := source()
+	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
+		keys := cfg.DynamicStoreKeys(listener)
+		if len(keys) == 0 {
+			continue
+		}
+		if err := c.apply(cfg, listener, c.byListener[listener].Replace); err != nil {
+			return fmt.Errorf("listener %s: the stores that the dynamic configs name do not open: %w; to go back to those of "+
+				"the file, start with --override dynamic.config.ignore=%s", listener, err, strings.Join(keys, ","))
+		}
+	}
+	c.mu.config = source
+	return nil
+}
+
+// apply passes the settings of a listener to Reload or Replace of its endpoint.
+func (c *Certificates) apply(cfg *config.Config, listener string, load func(tlsconfig.Settings) (bool, error)) error {
+	settings, err := cfg.ResolveTLSSettings(listener)
+	if err != nil {
+		return err
+	}
+	changed, err := load(settings)
+	if changed {
+		expires := c.byListener[listener].Expiry()
+		c.log.Info("key store and trust store reloaded", zap.String("listener", listener), zap.Time("expires", expires))
+	}
+	return err
+}
+
+// Reload applies changed files and dynamic configs. A listener whose new stores are unusable keeps the old ones.
+func (c *Certificates) Reload() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	cfg := c.mu.config()
+	var stale []model.Problem
+	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
+		e := c.byListener[listener]
+		err := c.apply(cfg, listener, e.Reload)
+		warnings := e.Warnings(advertisedHost(&cfg.Node, listener))
+		if err != nil {
+			warnings = append(warnings, "the previous certificates stay in use: "+err.Error())
+			stale = append(stale, model.Problem{Check: "config", Message: fmt.Sprintf(
+				"listener %s of node %d still uses its previous key store and trust store: %v", listener, cfg.Node.ID, err)})
+		}
+		for _, w := range warnings {
+			if !slices.Contains(c.mu.logged[listener], w) {
+				c.log.Warn(w, zap.String("listener", listener))
+			}
+		}
+		c.mu.logged[listener] = warnings
+	}
+	c.stale.Store(&stale)
+}
+
+// CheckStores returns an error unless Reload would succeed with cfg on the listeners that affected selects.
+func (c *Certificates) CheckStores(cfg *config.Config, affected func(listener string) bool) error {
+	for listener, e := range c.byListener {
+		if !affected(listener) {
+			continue
+		}
+		settings, err := cfg.ResolveTLSSettings(listener)
+		if err == nil {
+			err = e.CheckReload(settings)
+		}
+		if err != nil {
+			return fmt.Errorf("listener %s: %w", listener, err)
+		}
+	}
+	return nil
+}
+
+func advertisedHost(n *config.Node, listener string) string {
+	for _, l := range slices.Concat(n.Advertised, n.AdvertisedControllers) {
+		if l.Name == listener {
+			return l.Host
+		}
+	}
+	return ""
+}
+
+var certificateExpiry = prometheus.NewDesc("kbroker_tls_certificate_expiry_timestamp_seconds",
+	"Unix time at which the certificate of a listener expires.", []string{"listener"}, nil)
+
+// Describe implements prometheus.Collector.
+func (c *Certificates) Describe(out chan<- *prometheus.Desc) { out <- certificateExpiry }
+
+// Collect implements prometheus.Collector.
+func (c *Certificates) Collect(out chan<- prometheus.Metric) {
+	for listener, e := range c.byListener {
+		if expiry := e.Expiry(); !expiry.IsZero() {
+			out <- prometheus.MustNewConstMetric(certificateExpiry, prometheus.GaugeValue, float64(expiry.Unix()), listener)
+		}
+	}
+}

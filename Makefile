@@ -96,7 +96,7 @@ upgrade: ## upgrades from each release, which is built from git history: RUN=Rol
 	$(GO) test -tags upgrade -v -count=1 -timeout 30m $(if $(RUN),-run '$(RUN)') ./test/upgrade
 
 takeover: ## Apache Kafka 3.9.1, 4.2.0 and 4.4.0 move to kbroker and back under load; needs Java and Maven: SHORT=1 RUN=WholeMove/3.9
-	$(GO) test -v -count=1 -timeout 90m $(if $(SHORT),-short) -run '$(or $(RUN),$(if $(SHORT),WholeMove/4.4))' ./test/takeover -takeover
+	$(GO) test -v -count=1 -timeout 90m $(if $(SHORT),-short) -run '$(or $(RUN),$(if $(SHORT),WholeMove/4.4|Manual))' ./test/takeover -takeover
 
 .PHONY: console
 console: $(if $(KBROKER),,build) ## the web console in a browser; needs Node.js and Chromium: CHROMIUM=path KBROKER=binary SHOTS=folder
@@ -109,14 +109,14 @@ fuzz: ## every fuzz target for T (default 30s) each
 	  done; \
 	done
 
-# Whole runs write their table into the documentation; RUN=T1 runs the cases whose name matches and only prints.
-MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',$(if $(QUICK),-quick,-page docs/reference/performance.md))
+# A whole run of bench-kafka writes the performance page; RUN=T1 runs the cases whose name matches and only prints.
+MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',$(if $(QUICK),-quick))
 
 bench: ## throughput, latency and footprint beside yardsticks measured in the same run: RUN='T1 |T2'
 	$(MEASURE)
 
 bench-kafka: ## mixed load beside Apache Kafka, about 15 minutes; QUICK=1 for its targets; single clients with RUN='T1 |T2'
-	$(MEASURE) -beside kafka $(if $(RUN),,-run mixed)
+	$(MEASURE) -beside kafka $(if $(RUN),,-run mixed $(if $(QUICK),,-page docs/reference/performance.md))
 
 bench-cost: ## CPU time of produce and fetch beside an older build, about 2 minutes: OLD=path/to/kbroker
 	$(GO) run ./test/bench -beside '$(OLD)' -run '^cost'

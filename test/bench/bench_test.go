@@ -79,31 +79,12 @@ func TestTables(t *testing.T) {
 	var text bytes.Buffer
 	require.NoError(t, rs.print(&text))
 	require.Contains(t, text.String(), machine())
-	md := rs.sections(apacheKafka, "bench -page x")[0]
-	require.Contains(t, md, "| T1 | produce | 1.5 CPU-s/GB | 2 (prototype) | 0.75 | <= 1.30x | met |\n")
-	require.Contains(t, md, "| T12 | RSS | 20.0 MB | - | - | <= 30 MB | met |\n")
-	require.Contains(t, md, "`bench -page x` on "+machine())
+	require.Regexp(t, `T1 +produce +1.5 CPU-s/GB +2 \(prototype\) +0.75 +<= 1.30x +met`, text.String())
 	for v, want := range map[float64]string{485300: "485300", 99.96: "100.0", 12.34: "12.3", 0.6267: "0.627", 0: "0"} {
 		require.Equal(t, want, figure(v))
 	}
 	o := options{rounds: 2, match: "T1 ", beside: "kafka"}
 	require.Equal(t, `go run ./test/bench -beside kafka -rounds 2 -run "T1 "`, o.command())
-}
-
-// A run of some cases leaves the sections of the others alone.
-func TestRowsGoToTheirOwnSections(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/performance.md")
-	require.NoError(t, err)
-	sweep := rows{{id: sweepID, what: "a", kbroker: 1, yardstick: 4}, {id: sweepID, what: "b", kbroker: 1, yardstick: 2}}
-	sections := append(sweep, worstOfSweep(sweep)...).sections(apacheKafka, "bench")
-	require.Len(t, sections, 2)
-	require.Contains(t, sections[0], "the worst of 2 cells of the sweep, b |")
-	require.NotContains(t, sections[1], "the worst")
-	_, rest, _ := strings.Cut(string(page), "\n## ")
-	require.True(t, strings.HasPrefix("## "+rest, mixedSection.heading), "the mixed load comes first")
-	for _, s := range []section{sweepSection, kafkaSection, prototypeSection} {
-		require.Contains(t, string(page), "\n"+s.heading)
-	}
 }
 
 // A mix counts the records of its time exactly, and every kind of client takes part.
@@ -129,22 +110,6 @@ func TestRowsTakeTheTargetOfTheirYardstick(t *testing.T) {
 	made := func() rows { return rows{{target: 1.3, kafkaTarget: 0.5}, {yardstickName: "loop", target: 2}} }
 	require.Equal(t, rows{{target: 1.3, kafkaTarget: 0.5, yardstickName: "prototype"}, {yardstickName: "loop", target: 2}}, made().against(prototypes))
 	require.Equal(t, rows{{target: 0.5, kafkaTarget: 0.5, yardstickName: string(apacheKafka)}, {yardstickName: "loop"}}, made().against(apacheKafka))
-}
-
-func TestASectionIsReplacedOnThePage(t *testing.T) {
-	const page = "# Page\n\nText.\n"
-	one := putInto(page, "## One\n\n1\n")
-	require.Equal(t, page+"\n## One\n\n1\n", one)
-	both := putInto(one, "## Two\n\n2\n")
-	require.Equal(t, one+"\n## Two\n\n2\n", both)
-	require.Equal(t, page+"\n## One\n\nnew\n\n## Two\n\n2\n", putInto(both, "## One\n\nnew\n"))
-	require.Equal(t, one+"\n## Two\n\nnew\n", putInto(both, "## Two\n\nnew\n"))
-	path := filepath.Join(t.TempDir(), "page.md")
-	require.NoError(t, os.WriteFile(path, []byte(both), 0o600))
-	require.NoError(t, updatePage(path, "## Two\n\nnew\n"))
-	got, err := os.ReadFile(path)
-	require.NoError(t, err)
-	require.Equal(t, one+"\n## Two\n\nnew\n", string(got))
 }
 
 // The samples are real output of the clients.

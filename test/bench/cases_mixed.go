@@ -18,7 +18,7 @@ var (
 	quick     = flag.Bool("quick", false, "of the mixed load, only the cells with a target of their own and the extremes of the sweep, for a shorter time")
 )
 
-// The ids of the rows, which select their sections of the page.
+// The ids of the rows, which are those of the performance page.
 const (
 	mixedID = "mixed"
 	sweepID = "sweep"

@@ -10,7 +10,7 @@
 //	make bench-cost OLD=./old-kbroker                        what produce and fetch cost beside another build
 //	go run ./test/bench -beside ./old-kbroker -run mixed     any other case beside it
 //	-cells 'groups|linger'                                   only these cells of the mixed load
-//	-page docs/reference/performance.md                                puts the tables there
+//	-page docs/reference/performance.md                      writes that page and results.json from a whole mixed load
 //
 // It starts the processes that it measures, on ports of the kernel's choice and in a temporary directory, and ends them.
 //
@@ -63,7 +63,7 @@ func main() {
 		return nil
 	})
 	flag.StringVar(&o.profiles, "profiles", "", "directory for CPU and heap profiles of kbroker under each load; the figures are a little worse with them")
-	flag.StringVar(&o.page, "page", "", "Markdown file whose sections for these tables are replaced")
+	flag.StringVar(&o.page, "page", "", "the performance page to write, together with "+resultsFile+"; needs -beside kafka and a whole mixed load")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -98,17 +98,11 @@ func (o *options) command() string {
 	for _, s := range o.settings {
 		c += fmt.Sprintf(" -override %q", s)
 	}
-	if o.page != "" {
-		c += " -page " + o.page
-	}
 	return c
 }
 
 // baseline returns the absolute path of the kbroker that -beside names.
 func (o *options) baseline() (string, error) {
-	if o.page != "" {
-		return "", errors.New("-page has sections only for -beside prototype and -beside kafka")
-	}
 	if _, err := os.Stat(o.beside); err != nil {
 		return "", fmt.Errorf("-beside: %q is not prototype, kafka or a binary: %w", o.beside, err)
 	}
@@ -158,6 +152,9 @@ func run(ctx context.Context, o options) (err error) {
 	if !(o.scale > 0) {
 		return fmt.Errorf("-scale: %g is not above 0", o.scale)
 	}
+	if o.page != "" && (o.beside != "kafka" || *quick || o.scale != 1) {
+		return errors.New("-page needs -beside kafka, without -quick and -scale")
+	}
 	if err := useTempDir(o.dir); err != nil {
 		return err
 	}
@@ -191,10 +188,8 @@ func run(ctx context.Context, o options) (err error) {
 		}
 	}
 	table, err := shared.runAll(list, match)
-	if o.page != "" {
-		for _, text := range table.sections(shared.beside, o.command()) {
-			err = errors.Join(err, updatePage(o.page, text))
-		}
+	if o.page != "" && err == nil {
+		err = table.results(o.command()).write(resultsFile, o.page)
 	}
 	return errors.Join(table.print(os.Stdout), err)
 }

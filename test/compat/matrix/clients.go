@@ -18,6 +18,10 @@ type client struct {
 	Name string `yaml:"name"`
 	// About is the client as its users know it, with its version.
 	About string `yaml:"about"`
+	// Product is the row of the compatibility page that this suite counts for. Without one, it appears only in the detailed results.
+	Product string `yaml:"product"`
+	// Caveat is what a user of the product should know.
+	Caveat string `yaml:"caveat"`
 	// Runner is the name of a runner of this package.
 	Runner string `yaml:"runner"`
 	// With are the runner's own settings: what to install, what to run.

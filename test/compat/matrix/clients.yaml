@@ -1,9 +1,10 @@
 # The clients that kbroker is tried with, see doc.go. `cases` is what must pass on Apache Kafka; `later` names the cases that
-# kbroker cannot serve yet and what they wait for; `skips` names those that do not pass on Apache Kafka either.
+# kbroker cannot serve yet and what they wait for; `skips` names those that are left out, with the reason.
 # `secure` holds what differs with TLS, SCRAM and ACLs, see secure.go.
 
 - name: kcat
   about: kcat 1.7.1 with librdkafka 2.0.2 (Debian)
+  product: kcat 1.7.1
   runner: kcat
   secure:
     only: [producer without rights, consumer without rights]
@@ -11,6 +12,7 @@
 
 - name: kgo
   about: franz-go 1.22.3, its own test suite
+  product: franz-go 1.22.3 (Go)
   runner: go tests
   with:
     module: github.com/twmb/franz-go@v1.22.3
@@ -33,6 +35,7 @@
 
 - name: kgo-cluster
   about: franz-go 1.22.3, its tests of groups and transactions on three nodes, over connections that break
+  product: franz-go 1.22.3 (Go)
   runner: go tests
   with:
     module: github.com/twmb/franz-go@v1.22.3
@@ -46,6 +49,8 @@
 
 - name: kafka-go
   about: segmentio/kafka-go 0.4.51, its own test suite
+  product: segmentio/kafka-go 0.4.51 (Go)
+  caveat: Its tests of transaction requests skip themselves on Kafka 3.0 and later.
   runner: go tests
   with:
     module: github.com/segmentio/kafka-go@v0.4.51
@@ -93,6 +98,7 @@
 
 - name: librdkafka
   about: librdkafka 2.16.0, its own test suite in quick mode
+  product: librdkafka 2.16.0 (C)
   runner: librdkafka
   with:
     omit: &share ^01[78]._share_consumer
@@ -135,6 +141,7 @@
 
 - name: librdkafka-consumer
   about: librdkafka 2.16.0, its tests of groups with group.protocol=consumer
+  product: librdkafka 2.16.0 (C)
   runner: librdkafka
   with:
     protocol: consumer
@@ -156,6 +163,8 @@
 
 - name: librdkafka-share
   about: librdkafka 2.16.0, its tests of share groups
+  product: librdkafka 2.16.0 (C)
+  caveat: One concurrency test of share groups did not finish within ten minutes, and was not tried on Kafka.
   runner: librdkafka
   with: {run: *share, thorough: all}
   nodes: 3
@@ -167,10 +176,11 @@
     group.share.min.heartbeat.interval.ms: "1000"
   cases: 13
   skips:
-    0174_share_consumer_concurrency: did not end within ten minutes on two busy processors
+    0174_share_consumer_concurrency: did not end within ten minutes on two busy cores
 
 - name: sarama
   about: IBM/sarama 1.62.0, its own functional tests
+  product: IBM/sarama 1.62.0 (Go)
   runner: go tests behind toxiproxy
   with:
     toxiproxy: 2.11.0
@@ -195,7 +205,7 @@
       require: github.com/xdg-go/scram@v1.1.2
       edit: // config.Consumer.Retry.Backoff = 0 => compatLogin(config)
     skips:
-      TestFuncProducingNoResponse: counts responses, and does not expect those of a login
+      TestFuncProducingNoResponse: counts responses, and does not expect those of authentication
   cases: 70
   skips:
     TestReadOnlyAndAllCommittedMessages: skips itself
@@ -214,12 +224,15 @@
 
 - name: confluent-kafka
   about: confluent-kafka 2.16.2 (Python, librdkafka 2.16)
+  product: confluent-kafka 2.16.2 (Python)
   runner: python
   with: {client: confluent}
   cases: 35
 
 - name: kafka-python
   about: kafka-python 3.0.12
+  product: kafka-python 3.0.12
+  caveat: The client has no KIP-848 groups.
   runner: python
   with: {client: kafka_python}
   cases: 34
@@ -228,6 +241,8 @@
 
 - name: aiokafka
   about: aiokafka 0.14.0 (Python)
+  product: aiokafka 0.14.0 (Python)
+  caveat: The client has no KIP-848 groups or cooperative rebalancing.
   runner: python
   with: {client: aiokafka}
   cases: 32
@@ -238,6 +253,8 @@
 
 - name: kafkajs
   about: kafkajs 2.2.4 (Node.js)
+  product: KafkaJS 2.2.4 (Node.js)
+  caveat: The client has no KIP-848 groups, cooperative rebalancing or static members.
   runner: node
   with: {client: kafkajs}
   cases: 32
@@ -248,6 +265,8 @@
 
 - name: kafka-javascript
   about: confluent-kafka-javascript 1.11.1 (Node.js, librdkafka 2.16)
+  product: confluent-kafka-javascript 1.11.1 (Node.js)
+  caveat: The client returns null for empty keys and values.
   runner: node
   with: {client: confluent}
   cases: 30
@@ -260,17 +279,20 @@
 
 - name: java
   about: Apache Kafka's Java clients 4.4.0
+  product: Kafka's Java clients 4.4.0
   runner: java
   cases: 35
 
 - name: java-3.9
   about: Apache Kafka's Java clients 3.9.1
+  product: Kafka's Java clients 3.9.1
   runner: java
   with: {version: 3.9.1}
   cases: 35
 
 - name: kafka-tools
   about: 25 of Apache Kafka's own tools, 4.4.0
+  product: Kafka's command-line tools 4.4.0
   runner: tools
   with: {script: tools.txt, abandon: abandoned}
   config:
@@ -290,6 +312,7 @@
 
 - name: streams-tool
   about: kafka-streams-groups of Apache Kafka 4.4.0
+  product: Kafka's command-line tools 4.4.0
   runner: streams tools
   with: {script: tools-streams.txt}
   config:
@@ -299,12 +322,14 @@
   cases: 4
 
 - name: kafka-scripts
-  about: kbroker's stand-ins for Kafka's scripts beside the tools of 4.4.0
+  about: kbroker's stand-ins for Kafka's scripts, compared with the tools of 4.4.0
   runner: scripts
   cases: 8
 
 - name: connect
   about: Kafka Connect 4.2.0, its connectors for files, and MirrorMaker 2
+  product: Kafka Connect and MirrorMaker 2, 4.2.0
+  caveat: Only the file and MirrorMaker connectors are tested.
   runner: connect
   with: {version: 4.2.0}
   config:
@@ -313,6 +338,7 @@
 
 - name: cluster-tools
   about: Apache Kafka's tools for clusters, 4.4.0
+  product: Kafka's command-line tools 4.4.0
   runner: tools
   with: {script: tools-cluster.txt}
   nodes: 3
@@ -328,6 +354,7 @@
 
 - name: telegraf
   about: Telegraf 1.35.2, its consumer with default settings and its producer
+  product: Telegraf 1.35.2
   runner: telegraf
   with:
     module: github.com/influxdata/telegraf@v1.35.2
@@ -342,6 +369,8 @@
 
 - name: burrow
   about: Burrow 1.2.1 (Debian)
+  product: Burrow 1.2.1
+  caveat: Set `offsets.topic.format.version=2.0`.
   runner: burrow
   legacy: true
   secure: *plain
@@ -349,6 +378,8 @@
 
 - name: kafka-node
   about: kafka-node 5.0.0 (Node.js)
+  product: kafka-node 5.0.0 (Node.js)
+  caveat: Snappy is not tested.
   runner: old node
   with: {client: kafka-node}
   legacy: true
@@ -360,6 +391,7 @@
 
 - name: kafkajs-1.0
   about: kafkajs 1.0.0 (Node.js)
+  product: KafkaJS 1.0.0 (Node.js)
   runner: old node
   with: {client: kafkajs}
   legacy: true
@@ -371,6 +403,7 @@
 
 - name: kafka-python-0.9
   about: kafka-python 1.4.7 with api_version 0.9
+  product: kafka-python 1.4.7
   runner: old python
   with: {protocol: "0.9"}
   legacy: true
@@ -380,6 +413,7 @@
 
 - name: kafka-python-0.10
   about: kafka-python 1.4.7 with api_version 0.10.1
+  product: kafka-python 1.4.7
   runner: old python
   with: {protocol: 0.10.1}
   legacy: true
@@ -388,6 +422,7 @@
 
 - name: librdkafka-1.7
   about: librdkafka 1.7.0, from the wheel of confluent-kafka
+  product: librdkafka 1.7.0 (C)
   runner: old librdkafka
   legacy: true
   secure: *plain
@@ -395,6 +430,7 @@
 
 - name: sarama-0.9
   about: IBM/sarama 1.62.0 at V0_9_0_1
+  product: IBM/sarama 1.62.0 set to Kafka 0.9 or 0.10
   runner: old go
   with: &sarama {protocol: 0.9.0.1, module: github.com/IBM/sarama@v1.62.0, package: driver, add: old-sarama.go.txt}
   legacy: true
@@ -406,6 +442,7 @@
 
 - name: sarama-0.10
   about: IBM/sarama 1.62.0 at V0_10_2_0
+  product: IBM/sarama 1.62.0 set to Kafka 0.9 or 0.10
   runner: old go
   with: {<<: *sarama, protocol: 0.10.2.0}
   legacy: true
@@ -414,6 +451,7 @@
 
 - name: sarama-0.11
   about: IBM/sarama 1.62.0 at V0_11_0_0
+  product: IBM/sarama 1.62.0 (Go)
   runner: old go
   with: {<<: *sarama, protocol: 0.11.0.0}
   secure: *plain

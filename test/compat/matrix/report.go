@@ -17,10 +17,11 @@ import (
 
 //go:generate go test . -run CompatibilityPage -rewrite
 
-// The files that a run updates, relative to the module: the results, and the page generated from them and clients.yaml.
+// The files that a run updates, relative to the module: the results, and the pages generated from them and clients.yaml.
 const (
 	resultsPath = "test/compat/matrix/results.yaml"
 	pagePath    = "docs/reference/compatibility.md"
+	detailsPath = "docs/internals/client-tests.md"
 )
 
 // tally is the result of a client's last run against one broker.
@@ -117,25 +118,27 @@ func record(verdicts []*verdict, o kafka.Options, secure bool) error {
 	}
 	return errors.Join(
 		os.WriteFile(filepath.Join(root, resultsPath), text, 0o644),
-		os.WriteFile(filepath.Join(root, pagePath), page(clients, r), 0o644))
+		os.WriteFile(filepath.Join(root, pagePath), overview(clients, r), 0o644),
+		os.WriteFile(filepath.Join(root, detailsPath), details(clients, r), 0o644))
 }
 
-const pageHead = `# Compatibility
+const pageHead = `# Results of the client test suites
 
-Third-party clients, most of them with their own test suites, run against Apache Kafka and against kbroker. Each client gets a fresh
-cluster. ` + "`make compat`" + ` runs them and writes this page: every figure is from that client's last run.
+[Compatibility](../reference/compatibility.md) is the summary. Third-party clients, most of them with their own test
+suites, run against Apache Kafka and against kbroker, each on a fresh cluster. ` + "`make compat`" + ` runs them and writes
+this page. Every figure is from that client's last run, so a suite may have gained cases since it last ran on Kafka.
 
 `
 
-// page is docs/reference/compatibility.md.
-func page(clients []client, r results) []byte {
+// details is docs/internals/client-tests.md.
+func details(clients []client, r results) []byte {
 	var b bytes.Buffer
 	b.WriteString(pageHead)
 	fmt.Fprintf(&b, "| client | brokers | cases | %s | kbroker |\n|---|--:|--:|---|---|\n", kafkaName)
 	for _, c := range clients {
 		onKafka := cell(r[c.Name], kafkaName, 0)
 		if c.Legacy {
-			onKafka = "has dropped its [versions](old-clients.md)"
+			onKafka = "does not serve its [request versions](old-clients.md)"
 		}
 		fmt.Fprintf(&b, "| %s | %d | %d | %s | %s |\n", c.About, max(1, c.Nodes), c.Cases, onKafka, cell(r[c.Name], "kbroker", c.later()))
 	}
@@ -144,19 +147,19 @@ func page(clients []client, r results) []byte {
 		b.WriteString("\n## Not served yet\n\nCases that pass on Apache Kafka and wait for something that kbroker does not have.\n\n")
 		writeReasons(&b, clients, func(c client) map[string]string { return c.Later })
 	}
-	b.WriteString("\n## Not run\n\nCases that do not pass on Apache Kafka either, or cannot run here.\n\n")
+	b.WriteString("\n## Not run\n\nThese cases are left out, for the reason given, and are not counted above.\n\n")
 	writeReasons(&b, clients, func(c client) map[string]string { return c.Skips })
 	return b.Bytes()
 }
 
 func writeSecureRuns(b *bytes.Buffer, clients []client, r results) {
 	b.WriteString("\n## With TLS, SCRAM and ACLs\n\n`make compat SECURE=1` runs the clients against a SASL_SSL listener with SCRAM-SHA-512, " +
-		"as a user that is not a super user.\nIt adds the cases that need a login or an authorizer. Old clients log in with PLAIN.\n\n| client | cases | kbroker |\n|---|--:|---|\n")
+		"as a user that is not a super user.\nIt adds the cases that need authentication or an authorizer. Old clients authenticate with PLAIN.\n\n| client | cases | kbroker |\n|---|--:|---|\n")
 	for _, c := range clients {
 		if c.Secure.Never != "" {
-			fmt.Fprintf(b, "| %s | | %s |\n", c.Name, c.Secure.Never)
+			fmt.Fprintf(b, "| %s | | %s |\n", c.About, c.Secure.Never)
 		} else {
-			fmt.Fprintf(b, "| %s | %d | %s |\n", c.Name, c.secured().Cases, cell(r[c.Name], "kbroker"+secureSuffix, c.later()))
+			fmt.Fprintf(b, "| %s | %d | %s |\n", c.About, c.secured().Cases, cell(r[c.Name], "kbroker"+secureSuffix, c.later()))
 		}
 	}
 	b.WriteString("\nThese cases run only in plaintext:\n\n")
@@ -167,7 +170,7 @@ func writeSecureRuns(b *bytes.Buffer, clients []client, r results) {
 func cell(tallies map[string]tally, broker string, later int) string {
 	t, ran := tallies[broker]
 	if !ran {
-		return "not run yet"
+		return "not run"
 	}
 	parts := []string{fmt.Sprintf("%d passed", t.Passed)}
 	if later > 0 {

@@ -25,14 +25,15 @@ func TestCompatibilityPage(t *testing.T) {
 	require.NoError(t, err)
 	r, err := loadResults(b)
 	require.NoError(t, err)
-	want := page(clients, r)
-	if *rewrite {
-		require.NoError(t, os.WriteFile(filepath.Join(root, pagePath), want, 0o644))
-	}
-	got, err := os.ReadFile(filepath.Join(root, pagePath))
-	require.NoError(t, err)
-	if !bytes.Equal(want, got) {
-		t.Errorf("%s does not follow from clients.yaml and results.yaml: run `go generate ./test/compat/matrix`", pagePath)
+	for path, want := range map[string][]byte{pagePath: overview(clients, r), detailsPath: details(clients, r)} {
+		if *rewrite {
+			require.NoError(t, os.WriteFile(filepath.Join(root, path), want, 0o644))
+		}
+		got, err := os.ReadFile(filepath.Join(root, path))
+		require.NoError(t, err)
+		if !bytes.Equal(want, got) {
+			t.Errorf("%s does not follow from clients.yaml and results.yaml: run `go generate ./test/compat/matrix`", path)
+		}
 	}
 	for name := range r {
 		known := func(c client) bool { return c.Name == name }
@@ -66,8 +67,18 @@ func TestRunsChangeOnlyTheirOwnRows(t *testing.T) {
 	assert.Equal(t, r, again)
 }
 
+func TestOverviewSaysYesOnlyIfEverySuiteOfAProductPassed(t *testing.T) {
+	clients := []client{{Name: "a", Product: "A 1"}, {Name: "b", Product: "A 1", Caveat: "Mind this."}, {Name: "c", Product: "C 2"}, {Name: "d"}}
+	r := results{
+		"a": {"kbroker": {Passed: 3}, "kbroker, secure": {Passed: 3}},
+		"b": {"kbroker": {Passed: 1, Failed: []string{"x"}}},
+		"c": {"kbroker": {Passed: 2}},
+	}
+	assert.Contains(t, string(overview(clients, r)), "|\n| A 1 | Partly | Yes | Mind this. |\n| C 2 | Yes | Not tested |  |\n\n")
+}
+
 func TestCellsListMissingCases(t *testing.T) {
 	tallies := map[string]tally{"kbroker": {Passed: 7, Failed: []string{"a", "b"}, Skipped: []string{"c"}}}
 	assert.Equal(t, "7 passed; 2 not served yet; failed: a, b; skipped: c", cell(tallies, "kbroker", 2))
-	assert.Equal(t, "not run yet", cell(tallies, kafkaName, 0))
+	assert.Equal(t, "not run", cell(tallies, kafkaName, 0))
 }

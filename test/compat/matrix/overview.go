@@ -1,0 +1,67 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const overviewHead = `# Compatibility
+
+These clients and tools are tested against kbroker, most of them with their own test suites. "Secured" means TLS, SASL
+and ACLs. ` + "`make compat`" + ` runs the tests and writes this page.
+
+| Client | Works | Secured | Caveats |
+|---|---|---|---|
+`
+
+const overviewFoot = `
+"Yes" means that all tests that were run passed. The [detailed results](../internals/client-tests.md) list the tests that
+were left out, and why. Kafka Streams is covered by the [exactly-once tests](../internals/testing.md). For other
+software, check the [differences from Kafka](../understand/differences.md).
+`
+
+// overview is docs/reference/compatibility.md. It has one row for each product, however many suites test it.
+func overview(clients []client, r results) []byte {
+	b := bytes.NewBufferString(overviewHead)
+	var products []string
+	suites := map[string][]client{}
+	for _, c := range clients {
+		if c.Product != "" && suites[c.Product] == nil {
+			products = append(products, c.Product)
+		}
+		suites[c.Product] = append(suites[c.Product], c)
+	}
+	for _, product := range products {
+		of := suites[product]
+		var caveats []string
+		if slices.ContainsFunc(of, func(c client) bool { return c.Legacy }) {
+			caveats = append(caveats, "It uses [old requests](old-clients.md) that Kafka 4 has removed.")
+		}
+		for _, c := range of {
+			if c.Caveat != "" {
+				caveats = append(caveats, c.Caveat)
+			}
+		}
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", product, works(of, r, "kbroker"), works(of, r, "kbroker"+secureSuffix), strings.Join(caveats, " "))
+	}
+	b.WriteString(overviewFoot)
+	return b.Bytes()
+}
+
+// works sums up the runs of a product's suites against one broker.
+func works(suites []client, r results, broker string) string {
+	answer := "Not tested"
+	for _, c := range suites {
+		t, ran := r[c.Name][broker]
+		if !ran {
+			continue
+		}
+		if len(t.Failed)+len(t.Skipped)+c.later() > 0 {
+			return "Partly"
+		}
+		answer = "Yes"
+	}
+	return answer
+}

@@ -14,7 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// This file holds the policy for the topics in which coordinators keep their state. docs/reference/internal-topics.md explains it to users.
+// This file holds the policy for the topics in which coordinators keep their state. docs/internals/internal-topics.md explains it.
 
 const (
 	compactPolicy = "compact"

@@ -26,7 +26,7 @@ func TestManualsGoTestPassesInAnotherModule(t *testing.T) {
 	dir := t.TempDir()
 	kbroker, err := filepath.Abs(repository)
 	require.NoError(t, err)
-	write(t, dir+"/orders_test.go", submatches(t, "(?s)```go\n(.*?)```", read(t, repository+"/docs/start/install.md"))[0])
+	write(t, dir+"/orders_test.go", submatches(t, "(?s)```go\n(.*?)```", read(t, repository+"/docs/start/in-tests.md"))[0])
 	run(t, "go", "-C", dir, "mod", "init", "orders")
 	run(t, "go", "-C", dir, "work", "init", ".", kbroker)
 	require.Contains(t, run(t, "go", "-C", dir, "test", "-trimpath", "-vet=off", "-v"), "--- PASS: TestOrders")

@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"bytes"
 	"crypto/rand"
 	"flag"
 	"os"
@@ -18,15 +19,14 @@ import (
 var volumeType = flag.String("manual.volumes", "", "fill small volumes of this type, tmpfs or ext4, before each remedy; needs root")
 
 // The commands run on ordinary disks, unless -manual.volumes gives the nodes disks that can be filled.
-func TestWhenADiskIsFull(t *testing.T) {
+func TestDisksPage(t *testing.T) {
 	long.Test(t)
 	const heading = "When a disk is full"
 	nodes := NewSite(t).Machines("kafka", 3)
-	first, page := nodes[0], OpenPart(t, "operate/operations.md")
+	first, page := nodes[0], Open(t, "operate/disks.md")
 	for _, m := range nodes {
 		m.mountSmallVolume(t)
 	}
-	first.Run("kbroker format --standalone --config server.properties")
 	for _, m := range nodes {
 		m.Run("systemctl start kbroker")
 	}
@@ -61,6 +61,21 @@ func TestWhenADiskIsFull(t *testing.T) {
 		healthy()
 	}
 	page.Run(heading, first)
+	giveUpDamagedRecords(t, page, first)
+}
+
+// The only replica of a topic loses one of its batches.
+func giveUpDamagedRecords(t *testing.T, page *Page, first *Machine) {
+	const heading = "Damaged files"
+	page.Run(heading, first)
+	first.Run("kbroker topic create orders --replication-factor 1 --config min.insync.replicas=1 && kbroker reassign start orders:0=1")
+	first.Run("for i in first second third; do echo $i | kbroker produce orders; done")
+	segment := filepath.Join(first.Dir, "kbroker/data/orders-0/00000000000000000000.log")
+	content, err := os.ReadFile(segment)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(segment, bytes.Replace(content, []byte("second"), []byte("broken"), 1), 0o600))
+	page.Run(heading, first)
+	require.Equal(t, "first\nthird\n", first.Run("kbroker consume orders --until end 2>/dev/null"))
 }
 
 func (m *Machine) mountSmallVolume(t *testing.T) {
@@ -72,7 +87,7 @@ func (m *Machine) mountSmallVolume(t *testing.T) {
 		return
 	}
 	require.NotEmpty(t, mount, "-manual.volumes must be tmpfs or ext4")
-	m.Run("mkdir kbroker && " + mount)
+	m.Run(mount)
 	t.Cleanup(func() {
 		m.Kill()
 		require.NoError(t, exec.Command("umount", filepath.Join(m.Dir, "kbroker")).Run())

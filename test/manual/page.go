@@ -3,6 +3,7 @@ package manual
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,21 +20,19 @@ type Page struct {
 
 type block struct {
 	heading string
-	// fenced is set for a block between lines of backticks, which holds a file or output and is not run.
-	fenced bool
-	lines  []string
-	used   bool
+	// listing is set for a fenced block that holds a file or output, and is not run.
+	listing bool
+	lines   []string
+	used    bool
 }
 
-// Open reads a page of docs/. At its end the test fails if it has neither run nor skipped one of the command blocks.
+// Open reads a page of docs/. At its end the test fails if it has not run one of the command blocks.
 func Open(t *testing.T, name string) *Page {
 	t.Helper()
 	p := read(t, name)
 	t.Cleanup(func() {
-		for _, b := range p.blocks {
-			if !b.used && !b.fenced && !t.Failed() {
-				t.Errorf("%s, %q: nothing has run the block that begins with %q", name, b.heading, b.lines[0])
-			}
+		if lines := p.leftOut(); len(lines) > 0 && !t.Failed() && !t.Skipped() {
+			t.Errorf("%s: nothing has run the blocks that begin with %q", name, lines)
 		}
 	})
 	return p
@@ -55,22 +54,21 @@ func read(t *testing.T, name string) *Page {
 func parse(text string) (blocks []*block) {
 	var heading string
 	var open *block
-	afterBlank := true
+	afterBlank, fenced := true, false
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\r\n")
-		command, indented := strings.CutPrefix(line, "    ")
-		switch fence := strings.HasPrefix(line, "```"); {
-		case open != nil && open.fenced && fence:
-			open = nil
-		case open != nil && open.fenced:
-			open.lines = append(open.lines, line)
+		language, fence := strings.CutPrefix(strings.TrimSpace(line), "```")
+		switch indented := strings.HasPrefix(line, "    "); {
+		case fenced && fence:
+			open, fenced = nil, false
 		case fence:
-			open = &block{heading: heading, fenced: true}
+			open, fenced = &block{heading: heading, listing: !slices.Contains(shellLanguages, language)}, true
 			blocks = append(blocks, open)
-		case indented && open != nil:
-			open.lines = append(open.lines, command)
+		case fenced || indented && open != nil:
+			open.add(line)
 		case indented && afterBlank:
-			open = &block{heading: heading, lines: []string{command}}
+			open = &block{heading: heading}
+			open.add(line)
 			blocks = append(blocks, open)
 		case strings.HasPrefix(line, "#"):
 			heading, open = strings.TrimLeft(line, "# "), nil
@@ -82,11 +80,27 @@ func parse(text string) (blocks []*block) {
 	return blocks
 }
 
+// shellLanguages mark a fenced block as commands. A block without a language counts too, so that none escapes the tests.
+var shellLanguages = []string{"", "sh", "bash", "shell", "console"}
+
+// add appends a line. A command that ends in a backslash is joined with the next line.
+func (b *block) add(line string) {
+	last := len(b.lines) - 1
+	switch {
+	case b.listing:
+		b.lines = append(b.lines, line)
+	case last >= 0 && strings.HasSuffix(b.lines[last], `\`):
+		b.lines[last] = strings.TrimSuffix(b.lines[last], `\`) + strings.TrimSpace(line)
+	default:
+		b.lines = append(b.lines, strings.TrimSpace(line))
+	}
+}
+
 // next returns the first block of a kind under a heading that has not been used.
-func (p *Page) next(heading string, fenced bool) *block {
+func (p *Page) next(heading string, listing bool) *block {
 	p.t.Helper()
 	for _, b := range p.blocks {
-		if b.heading == heading && b.fenced == fenced && !b.used {
+		if b.heading == heading && b.listing == listing && !b.used {
 			b.used = true
 			return b
 		}
@@ -99,7 +113,7 @@ func (p *Page) next(heading string, fenced bool) *block {
 // It returns what the first machine has printed.
 func (p *Page) Run(heading string, machines ...*Machine) (output string) {
 	p.t.Helper()
-	for _, line := range p.next(heading, false).lines {
+	for _, line := range p.Commands(heading) {
 		outputs, errs := make([]string, len(machines)), make([]error, len(machines))
 		var wg sync.WaitGroup
 		for i, m := range machines {
@@ -121,13 +135,13 @@ func (p *Page) Rewind(heading string) {
 	}
 }
 
-// Skip passes over the next command block under a heading, for one that is no command or cannot run in a test.
-func (p *Page) Skip(heading string) {
+// Commands returns the lines of the next command block under a heading, for a test that runs them itself.
+func (p *Page) Commands(heading string) []string {
 	p.t.Helper()
-	p.next(heading, false)
+	return p.next(heading, false).lines
 }
 
-// Listing returns the lines of the next fenced block under a heading.
+// Listing returns the lines of the next file or output under a heading.
 func (p *Page) Listing(heading string) []string {
 	p.t.Helper()
 	return p.next(heading, true).lines

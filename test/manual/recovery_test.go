@@ -2,14 +2,14 @@ package manual
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 func expectOrders(t *testing.T, m *Machine, count int) {
@@ -19,9 +19,7 @@ func expectOrders(t *testing.T, m *Machine, count int) {
 
 // One cluster goes through all the page's bad days, in the page's order.
 func TestRecoveryPage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts real processes")
-	}
+	long.Test(t)
 	page, site := Open(t, "operate/recovery.md"), NewSite(t)
 	kafka := site.Cluster("kafka", 3)
 	first := kafka[0]
@@ -34,11 +32,11 @@ func TestRecoveryPage(t *testing.T) {
 	expectOrders(t, first, 100)
 	first.Run("seq 20 | kbroker produce orders --bootstrap HOST:9092")
 
-	restoreBesideTheOriginal(t, page, site, kafka)
+	restoreWhileTheOriginalRuns(t, page, site, kafka)
 	expectOrders(t, first, 120)
 
 	kafka[2].Kill()
-	kafka[2].Run("rm -r /var/lib/kbroker")
+	kafka[2].Run("rm -r /var/lib/kbroker/data")
 	page.Run("A lost disk", kafka[2])
 
 	out, err := first.Try("kbroker recover --config server.properties --yes")
@@ -50,21 +48,27 @@ func TestRecoveryPage(t *testing.T) {
 	page.Run("A lost majority", first)
 	expectOrders(t, first, 120)
 
-	moved := site.Machine("moved")
-	kafka[2].Run("systemctl stop kbroker")
-	kafka[2].Run("cp -R /var/lib/kbroker " + moved.Dir)
-	moved.Configure(kafka[2].settings...)
-	kafka[2].Run("systemctl start kbroker")
-	kafka[2].Run("kbroker health --wait 2m --bootstrap HOST:9092")
+	moveABroker(t, page, first)
+	damageTheOnlyVoter(t, page, site)
+	putAStrayBack(t, page, first, kafka[1], kafka[2])
+}
+
+// A copy of a broker is refused while the original runs, and then takes its place.
+func moveABroker(t *testing.T, page *Page, first *Machine) {
+	original := first.Like("kafka4", "node.id=4", "process.roles=broker", "listeners=PLAINTEXT://HOST:9092")
+	moved := original.Like("moved")
+	original.Run("systemctl start kbroker")
+	first.Await("kbroker health", "healthy: 4 of 4")
+	original.Run("systemctl stop kbroker")
+	original.Run("cp -R /var/lib/kbroker " + moved.Dir)
+	original.Run("systemctl start kbroker")
+	first.Await("kbroker health", "healthy: 4 of 4")
 	moved.Run("systemctl start kbroker")
 	moved.Await("cat kbroker.log", "these directories are a copy")
 	moved.Kill()
-	kafka[2].Run("systemctl stop kbroker")
+	original.Run("systemctl stop kbroker")
 	page.Run("Move a node", moved)
 	expectOrders(t, moved, 120)
-
-	damageTheOnlyVoter(t, page, site)
-	putAStrayBack(t, page, first, kafka[1], moved)
 }
 
 // A broker is unregistered, and the only other copy of a partition is lost before that broker returns.
@@ -77,7 +81,7 @@ func putAStrayBack(t *testing.T, page *Page, first, second, third *Machine) {
 	third.Run("systemctl stop kbroker")
 	first.Run("kbroker broker remove 3 --force --bootstrap HOST:9092")
 	second.Run("systemctl stop kbroker")
-	second.Run("rm -r /var/lib/kbroker/orders-0")
+	second.Run("rm -r /var/lib/kbroker/data/orders-0")
 	second.Run("systemctl start kbroker")
 	third.Run("systemctl start kbroker")
 	first.Await("kbroker health --bootstrap HOST:9092 || true", "partitions that have no leader (1, such as orders-0)", heading)
@@ -85,7 +89,7 @@ func putAStrayBack(t *testing.T, page *Page, first, second, third *Machine) {
 	expectOrders(t, first, 50)
 }
 
-func restoreBesideTheOriginal(t *testing.T, page *Page, site *Site, original []*Machine) {
+func restoreWhileTheOriginalRuns(t *testing.T, page *Page, site *Site, original []*Machine) {
 	const heading = "Restore on new addresses"
 	restored, settings := site.Machines("restore", 3), page.Listing(heading)
 	for i, m := range restored {
@@ -93,35 +97,35 @@ func restoreBesideTheOriginal(t *testing.T, page *Page, site *Site, original []*
 		original[i].Run("cp backup.tar.gz " + m.Dir)
 	}
 
-	// Without the command the copy says why it does not serve.
+	// Without the command, a majority of the copies has a quorum. The first whose broker starts finds the original and ends.
 	m := restored[0]
-	m.Run("tar -C /var/lib -xzf backup.tar.gz")
-	m.Run("systemctl start kbroker")
-	m.Await("cat kbroker.log", "this node does not serve")
-	require.Contains(t, readiness(t, m), "kbroker recover")
-	m.Run("systemctl stop kbroker")
+	for _, m := range restored[:2] {
+		m.Run("tar -C /var/lib/kbroker -xzf backup.tar.gz")
+		m.Run("systemctl start kbroker")
+	}
+	m.Await("cat kbroker.log "+filepath.Join(restored[1].Dir, "kbroker.log"), "these directories are a copy", "kbroker recover")
+	for _, m := range restored[:2] {
+		m.Run("systemctl stop kbroker")
+	}
 	out, err := m.Try("kbroker recover --config server.properties")
 	require.Error(t, err)
 	require.Contains(t, out, "add --yes")
+	for _, m := range restored[:2] {
+		m.Run("rm -r /var/lib/kbroker/data")
+	}
 
 	page.Run(heading, restored...)
-	require.Len(t, strings.Fields(page.Run("A restore drill", restored...)), 100)
-}
-
-func readiness(t *testing.T, m *Machine) string {
-	resp, err := http.Get(m.localize("http://HOST:9644/readyz"))
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	return string(body)
+	expectOrders(t, m, 100)
+	for _, m := range restored {
+		m.Run("systemctl stop kbroker")
+	}
 }
 
 func damageTheOnlyVoter(t *testing.T, page *Page, site *Site) {
 	only := site.Cluster("only", 1, "default.replication.factor=1", "min.insync.replicas=1")[0]
 	only.Run("seq 10 | kbroker produce orders --bootstrap HOST:9092")
 	only.Run("systemctl stop kbroker")
-	segments, err := filepath.Glob(filepath.Join(only.Dir, "kbroker", "__cluster_metadata-0", "*.raftlog"))
+	segments, err := filepath.Glob(filepath.Join(only.Dir, "kbroker/data", "__cluster_metadata-0", "*.raftlog"))
 	require.NoError(t, err)
 	segment := segments[len(segments)-1]
 	content, err := os.ReadFile(segment)

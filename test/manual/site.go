@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -27,8 +28,8 @@ var (
 // commandTimeout bounds a command. Only a fault exceeds it, even on a busy machine.
 const commandTimeout = 3 * time.Minute
 
-// printedPorts are the ports of a broker, a controller and the console in the pages.
-var printedPorts = []int{9092, 9093, 9644}
+// printedPorts are the ports in the pages: for clients, controllers, other brokers and HTTP.
+var printedPorts = []int{9092, 9093, 9094, 9644}
 
 // Site is a set of machines that can reach each other.
 type Site struct {
@@ -74,7 +75,14 @@ type Machine struct {
 	Name, Dir string
 	ports     []int
 	settings  []string
-	process   *exec.Cmd
+	// env holds further variables of its commands, and stdin their input.
+	env   []string
+	stdin string
+	// workDir replaces Dir as the working directory of its commands.
+	workDir string
+	// words holds pairs of a printed text and its replacement, in addition to the usual ones.
+	words   []string
+	process *exec.Cmd
 }
 
 // Machine adds a machine with an empty disk and no configuration. If the test fails, the end of its log is shown.
@@ -82,12 +90,13 @@ func (s *Site) Machine(name string) *Machine {
 	s.t.Helper()
 	m := &Machine{site: s, Name: name, Dir: s.t.TempDir()}
 	if next := *firstPort; next > 0 {
-		m.ports, *firstPort = []int{next, next + 1, next + 2}, next+len(printedPorts)
+		m.ports, *firstPort = []int{next, next + 1, next + 2, next + 3}, next+len(printedPorts)
 	} else {
 		var err error
 		m.ports, err = kafka.FreePorts(len(printedPorts))
 		require.NoError(s.t, err)
 	}
+	require.NoError(s.t, os.Mkdir(filepath.Join(m.Dir, "kbroker"), 0o755)) // as the package does
 	s.machines = append(s.machines, m)
 	s.t.Cleanup(func() {
 		m.Kill()
@@ -98,39 +107,51 @@ func (s *Site) Machine(name string) *Machine {
 	return m
 }
 
-// Machines adds the machines PREFIX1 and so on, with the README's configuration for these names and further settings.
+// Machines adds the machines PREFIX1 and so on, with the configuration of deploy/cluster.md for these names and further settings.
+// Their commands connect to these machines.
 func (s *Site) Machines(prefix string, count int, settings ...string) (machines []*Machine) {
 	s.t.Helper()
-	var controllers []string
+	var voters, brokers []string
 	for i := range count {
-		machines = append(machines, s.Machine(fmt.Sprint(prefix, i+1)))
-		controllers = append(controllers, machines[i].Name+":9093")
+		m := s.Machine(fmt.Sprint(prefix, i+1))
+		machines, voters, brokers = append(machines, m), append(voters, fmt.Sprint(i+1, "@", m.Name, ":9093")), append(brokers, m.Name+":9092")
 	}
-	readme := read(s.t, "../README.md").Listing("In production")
+	printed := read(s.t, "deploy/cluster.md").Listing("Configure")
 	for i, m := range machines {
-		m.Configure(readme...)
-		m.Configure(fmt.Sprint("node.id=", i+1), "listeners=PLAINTEXT://HOST:9092,CONTROLLER://HOST:9093", "http.listener=HOST:9644",
-			"controller.quorum.bootstrap.servers="+strings.Join(controllers, ","), "log.dirs=/var/lib/kbroker")
+		m.Configure(printed...)
+		m.Configure(fmt.Sprint("node.id=", i+1), strings.ReplaceAll(printed[1], "kafka1", m.Name), "http.listener=HOST:9644")
+		if prefix != "kafka" || count != 3 {
+			m.Configure("controller.quorum.voters=" + strings.Join(voters, ","))
+		}
 		m.Configure(settings...)
+		m.Run("export KBROKER_BOOTSTRAP=" + strings.Join(brokers, ","))
 	}
 	return machines
 }
 
-// Cluster is Machines, formatted and started. It returns when all of them vote.
+// Cluster is Machines, started. It returns when all of them serve.
 func (s *Site) Cluster(prefix string, count int, settings ...string) []*Machine {
 	s.t.Helper()
 	machines := s.Machines(prefix, count, settings...)
-	machines[0].Run("kbroker format --standalone --config server.properties")
 	for _, m := range machines {
 		m.Run("systemctl start kbroker")
 	}
-	machines[0].Await("kbroker health --bootstrap HOST:9092", fmt.Sprintf("healthy: %d of %[1]d broker", count), fmt.Sprint(count, " voter"))
+	machines[0].Await("kbroker health", fmt.Sprintf("healthy: %d of %[1]d broker", count), fmt.Sprint(count, " voter"))
 	return machines
+}
+
+// Like adds a machine with the configuration and the variables of this one, and further settings.
+func (m *Machine) Like(name string, settings ...string) *Machine {
+	m.site.t.Helper()
+	other := m.site.Machine(name)
+	other.env = slices.Clone(m.env)
+	other.Configure(slices.Concat(m.settings, settings)...)
+	return other
 }
 
 // localize puts this machine's directory and the site's ports in the place of the printed ones.
 func (m *Machine) localize(text string) string {
-	pairs := []string{"/var/lib", m.Dir}
+	pairs := append(slices.Clone(m.words), "/var/lib", m.Dir, "/etc/kbroker", m.Dir, "sudo -u kbroker ", "", "sudo ", "")
 	for _, other := range m.site.machines {
 		for i, port := range printedPorts {
 			address := fmt.Sprint("127.0.0.1:", other.ports[i])
@@ -157,23 +178,35 @@ func (m *Machine) Configure(settings ...string) {
 
 func (m *Machine) command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, name, args...)
-	c.Dir, c.WaitDelay = m.Dir, time.Second
+	c.Dir, c.WaitDelay, c.Stdin = cmp.Or(m.workDir, m.Dir), time.Second, strings.NewReader(m.stdin)
 	// The user's profiles and KAFKA_ variables stay out.
 	c.Env = []string{"PATH=" + m.site.bin + string(os.PathListSeparator) + os.Getenv("PATH"), "HOME=" + m.Dir}
+	c.Env = append(c.Env, m.env...)
 	return c
 }
 
 // Try runs one line of a page, and returns what it has printed.
 func (m *Machine) Try(line string) (output string, err error) {
-	switch command, _, _ := strings.Cut(line, "#"); strings.TrimSpace(command) {
-	case "systemctl start kbroker":
-		return "", m.start()
-	case "systemctl stop kbroker":
+	line = m.localize(line)
+	command, _, _ := strings.Cut(line, " #")
+	switch command = strings.TrimSpace(command); command {
+	case "systemctl start kbroker", "systemctl enable --now kbroker":
+		return "", m.startService()
+	case "systemctl stop kbroker", "systemctl disable --now kbroker":
 		return "", m.end(syscall.SIGTERM)
+	case "systemctl restart kbroker":
+		return "", errors.Join(m.end(syscall.SIGTERM), m.startService())
+	}
+	if variable, ok := strings.CutPrefix(command, "export "); ok {
+		m.env = append(m.env, variable)
+		return "", nil
+	}
+	if background, ok := strings.CutSuffix(command, " &"); ok {
+		return "", m.start(m.command(context.Background(), "sh", "-c", "exec "+background))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()
-	out, err := m.command(ctx, "sh", "-c", m.localize(line)).CombinedOutput()
+	out, err := m.command(ctx, "sh", "-c", line).CombinedOutput()
 	return string(out), err
 }
 
@@ -197,7 +230,15 @@ func (m *Machine) Await(line string, texts ...string) {
 	}
 }
 
-func (m *Machine) start() error {
+// startService does what the systemd unit does.
+func (m *Machine) startService() error {
+	c := m.command(context.Background(), filepath.Join(m.site.bin, "kbroker"), "--config", filepath.Join(m.Dir, "server.properties"))
+	c.Dir = filepath.Join(m.Dir, "kbroker")
+	return m.start(c)
+}
+
+// start runs the machine's one long-lived process. It gets a process group, so that its children end with it.
+func (m *Machine) start(c *exec.Cmd) error {
 	if m.process != nil {
 		return errors.New("the service was not stopped")
 	}
@@ -205,8 +246,7 @@ func (m *Machine) start() error {
 	if err != nil {
 		return err
 	}
-	c := m.command(context.Background(), filepath.Join(m.site.bin, "kbroker"), "--config", "server.properties")
-	c.Stdout, c.Stderr = log, log
+	c.Stdout, c.Stderr, c.SysProcAttr = log, log, &syscall.SysProcAttr{Setpgid: true}
 	if err = c.Start(); err == nil {
 		m.process = c
 	}
@@ -214,14 +254,14 @@ func (m *Machine) start() error {
 }
 
 // end signals the process and waits for it. As with systemctl, it is no error if the process has failed.
-func (m *Machine) end(signal os.Signal) error {
+func (m *Machine) end(signal syscall.Signal) error {
 	c := m.process
 	if c == nil {
 		return nil
 	}
 	m.process = nil
-	hung := time.AfterFunc(commandTimeout, func() { _ = c.Process.Kill() })
-	_ = c.Process.Signal(signal) // it may have ended by itself
+	hung := time.AfterFunc(commandTimeout, func() { _ = syscall.Kill(-c.Process.Pid, syscall.SIGKILL) })
+	_ = syscall.Kill(-c.Process.Pid, signal) // it may have ended by itself
 	_ = c.Wait()
 	if !hung.Stop() {
 		return errors.New("the service does not stop")
@@ -230,7 +270,7 @@ func (m *Machine) end(signal os.Signal) error {
 }
 
 // Kill ends the process without warning, if it runs.
-func (m *Machine) Kill() { _ = m.end(os.Kill) } // that cannot be ignored
+func (m *Machine) Kill() { _ = m.end(syscall.SIGKILL) } // that cannot be ignored
 
 // Log returns what all processes of the machine have written. It is the file kbroker.log in Dir.
 func (m *Machine) Log() string {

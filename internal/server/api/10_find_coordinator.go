@@ -22,7 +22,7 @@ func findCoordinatorAPI() API {
 		Since: []string{"v1 coordinators of transactions", "v4 many keys at once (KIP-699)", "v5 retriable transaction errors (KIP-890)", "v6 share groups (KIP-932)"},
 		Deviations: []string{
 			"The response waits while the internal topic is created. Apache Kafka returns COORDINATOR_NOT_AVAILABLE, and the client retries.",
-			"A cluster that is configured as one node creates it with one replica and adds replicas as brokers join ([internal topics](internal-topics.md)).",
+			"A cluster that is configured as one node creates it with one replica and adds replicas as brokers join ([internal topics](../internals/internal-topics.md)).",
 		},
 		serve: answer((*Service).findCoordinator),
 	}

@@ -13,7 +13,7 @@ import (
 func createPartitionsAPI() API {
 	return API{
 		Key: 37, At: AtAll, Weight: topicChangeWeight, Min: 0, Max: 3,
-		Deviations: []string{"Partitions cannot be added to [internal topics](internal-topics.md)."},
+		Deviations: []string{"Partitions cannot be added to [internal topics](../internals/internal-topics.md)."},
 		serve:      answer((*Service).createPartitions),
 	}
 }

@@ -27,4 +27,4 @@
 //	A9  No string of a response is longer than protocol.MaxStringBytes.
 package api
 
-//go:generate go run github.com/kbroker/kbroker/internal/release/gen/apis -o ../../../docs/reference/apis.md
+//go:generate go run github.com/kbroker/kbroker/internal/release/gen/apis -docs ../../../docs

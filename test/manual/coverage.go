@@ -1,0 +1,21 @@
+package manual
+
+// blockStart names a command block by its page and its first line.
+type blockStart struct{ page, line string }
+
+// cannotRun lists the command blocks that no test runs, each with the reason.
+var cannotRun = map[blockStart]string{
+	{"../README.md", "make test"}:                     "it is the command that runs this test",
+	{"deploy/docker.md", "make image"}:                "it needs a container engine; test/dist runs the image's files",
+	{"deploy/docker.md", "docker compose up --build"}: "it needs a container engine",
+}
+
+// leftOut returns the first lines of the command blocks that have not been run and are not listed in cannotRun.
+func (p *Page) leftOut() (lines []string) {
+	for _, b := range p.blocks {
+		if !b.used && !b.listing && cannotRun[blockStart{p.name, b.lines[0]}] == "" {
+			lines = append(lines, b.lines[0])
+		}
+	}
+	return lines
+}

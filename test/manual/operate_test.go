@@ -1,0 +1,81 @@
+package manual
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
+)
+
+// One cluster is deployed and then goes through the pages on everyday work.
+func TestDeployAndOperatePages(t *testing.T) {
+	long.Test(t)
+	deploy, kafka := Open(t, "deploy/cluster.md"), NewSite(t).Machines("kafka", 3)
+	first := kafka[0]
+	deploy.Run("Start", kafka...)
+	first.Await("kbroker health", "3 of 3")
+	requireShown(t, deploy.Listing("Start"), first.Run("kbroker health"))
+
+	first.Run("kbroker topic create orders --partitions 8 && seq 100 | kbroker produce orders --round-robin")
+	page := Open(t, "operate/operations.md")
+	requireShown(t, page.Listing("Check the cluster"), page.Run("Check the cluster", first))
+	page.Run("Restart", kafka[1])
+	page.Run("Reassign partitions", first)
+	page.Run("Reassign partitions", first)
+	require.Len(t, strings.Fields(first.Run("ls -d /var/lib/kbroker/data/orders-?")), 8, "every partition has three replicas again")
+
+	upgrading := Open(t, "operate/upgrading.md")
+	upgrading.Run("Steps", kafka[2])
+	upgrading.Run("Steps", first)
+
+	first.Run("kbroker topic create customers --config cleanup.policy=compact")
+	require.Contains(t, Open(t, "understand/compaction.md").Run("Why a tombstone is still there", first), "WAITS FOR")
+
+	checkGuarantees(t, kafka)
+	addAndRemoveABroker(t, page, first)
+	replaceAVoter(t, page, kafka)
+	expectOrders(t, first, 100)
+}
+
+// All nodes are killed, and one loses most of a log.
+func checkGuarantees(t *testing.T, kafka []*Machine) {
+	page, first := Open(t, "understand/guarantees.md"), kafka[0]
+	page.Run("Surviving a power failure everywhere", first)
+	first.Run("seq 100 | kbroker produce payments")
+	for _, m := range kafka {
+		m.Kill()
+	}
+	first.Run("dd if=/dev/null bs=1 seek=100 of=/var/lib/kbroker/data/payments-0/00000000000000000000.log")
+	for _, m := range kafka {
+		m.Run("systemctl start kbroker")
+	}
+	first.Run("kbroker health --wait 2m")
+	require.Contains(t, page.Run("Equal replicas", first), "300 records of 1 partition compared: all replicas agree")
+}
+
+func addAndRemoveABroker(t *testing.T, page *Page, first *Machine) {
+	fourth := first.Like("kafka4", page.Listing("Add a broker")...)
+	page.Run("Add a broker", fourth)
+	require.Contains(t, fourth.Run("ls /var/lib/kbroker/data"), "orders-")
+	page.Run("Remove a broker", fourth)
+	first.Await("kbroker health", "healthy: 3 of 3")
+}
+
+func replaceAVoter(t *testing.T, page *Page, kafka []*Machine) {
+	const heading = "Add or remove a controller"
+	first := kafka[0]
+	page.Run(heading, first)
+	dynamic := append(page.Listing(heading), "controller.quorum.voters=")
+	for _, m := range kafka {
+		m.Configure(dynamic...)
+	}
+	fifth := first.Like("kafka5", "node.id=5", "process.roles=controller", "listeners=CONTROLLER://HOST:9093")
+	fifth.Run("systemctl start kbroker")
+	fifth.Await("kbroker ready --config server.properties && echo is ready", "is ready")
+	page.Run(heading, first)
+	first.Run("systemctl restart kbroker")
+	first.Await("kbroker health", "healthy: 3 of 3", "3 voters")
+	require.Regexp(t, `(?m)^5 +(follower|leader)`, first.Run("kbroker quorum describe"))
+}

@@ -1,0 +1,76 @@
+package manual
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
+)
+
+// localhost adds the machine on which a node runs without a file. Variables move the defaults to its ports and its directory.
+func (s *Site) localhost() *Machine {
+	m := s.Machine("localhost")
+	for _, variable := range []string{
+		"KAFKA_LISTENERS=PLAINTEXT://HOST:9092", "KAFKA_HTTP_LISTENER=HOST:9644", "KAFKA_LOG_DIRS=/var/lib/kbroker-data",
+		"KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS=0", "KBROKER_BOOTSTRAP=HOST:9092",
+	} {
+		m.Run("export " + variable)
+	}
+	return m
+}
+
+// The README's commands build the binary themselves, so they run in the module with the caller's Go environment.
+func TestReadme(t *testing.T) {
+	page, site := Open(t, "../README.md"), &Site{t: t, bin: t.TempDir()}
+	m := site.localhost()
+	for _, variable := range os.Environ() {
+		if !strings.HasPrefix(variable, "KAFKA_") && !strings.HasPrefix(variable, "KBROKER_") && !strings.HasPrefix(variable, "PATH=") {
+			m.env = append(m.env, variable)
+		}
+	}
+	m.env, m.workDir = append(m.env, "GOBIN="+site.bin, "KBROKER_PROFILES=off"), moduleRoot(t)
+	for _, line := range page.Commands("Run it") {
+		m.Run(line + " &") // the first terminal
+	}
+	require.Subset(t, strings.Split(page.Run("Run it", m), "\n"), strings.Fields("1 2 3 4 5 6 7 8 9 10"))
+}
+
+func TestStartPages(t *testing.T) {
+	long.Test(t)
+	page, site := Open(t, "start/quickstart.md"), NewSite(t)
+	m := site.localhost()
+	page.Run("Start a node", m)
+	requireShown(t, page.Listing("Produce and consume"), page.Run("Produce and consume", m))
+
+	records := Open(t, "start/records.md")
+	records.Run("Produce", m)
+	require.Contains(t, records.Run("Consume", m), ` c {"n":3}`)
+	records.Run("Copy a topic", m)
+	for _, topic := range []string{"backup", "restored"} {
+		require.Equal(t, "1003", strings.TrimSpace(m.Run("kbroker consume "+topic+" --until end | wc -l")), topic)
+	}
+	records.Run("Profiles", m)
+	require.Contains(t, m.Run("env -u KBROKER_BOOTSTRAP kbroker topic list"), "restored")
+
+	laptop := site.Machine("laptop")
+	laptop.words = []string{"cluster start 2", "cluster start 2", "cluster start", "cluster start --port 0"}
+	t.Cleanup(func() { _, _ = laptop.Try("kbroker cluster stop --kill") }) // it runs only after a failure
+	require.Contains(t, page.Run("Try a failover", laptop), "healthy: 3 of 3")
+}
+
+// requireShown compares a page's sample output with the real one. Numbers, addresses and the cluster ID may differ.
+func requireShown(t *testing.T, sample []string, output string) {
+	t.Helper()
+	shape := func(text string) string {
+		return strings.Join(strings.Fields(variablePart.ReplaceAllString(text, "N")), " ")
+	}
+	for _, line := range sample {
+		require.Contains(t, shape(output), shape(line))
+	}
+}
+
+var variablePart = regexp.MustCompile(`cluster [\w-]{22}|kafka\d:\d+|\d[\d.:]*`)

@@ -51,7 +51,7 @@ test-all: ## all tests that need only Go, with the race detector where a C compi
 
 short: test ## the same as test
 
-isolation: ## the largest requests of every API on ten connections, in a cgroup of 512 MB; needs root on Linux: RUN=Fetch
+isolation: ## the largest requests of every API on ten connections, in a cgroup of 512 MB; needs root and half an hour: RUN=^Fetch
 	$(GO) test -v -count=1 -timeout 0 -run '^TestLargestRequestsUnderAMemoryLimit$$' ./test/crash -isolation '$(or $(RUN),.)'
 
 jitter: ## repeat tests while their goroutines pause at random, to find what depends on their order: PKGS=./internal/controller/quorum RUN=Observer FOR=5m

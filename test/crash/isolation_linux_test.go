@@ -31,7 +31,7 @@ import (
 	"github.com/kbroker/kbroker/test/requestgen"
 )
 
-var isolation = flag.String("isolation", "", "run TestLargestRequestsUnderAMemoryLimit for the APIs whose names match")
+var isolation = flag.String("isolation", "", "run TestLargestRequestsUnderAMemoryLimit for the requests whose names match")
 
 const (
 	memoryLimit = 512_000_000
@@ -47,6 +47,8 @@ func TestLargestRequestsUnderAMemoryLimit(t *testing.T) {
 	if *isolation == "" {
 		t.Skip("make isolation runs it")
 	}
+	selected, err := regexp.Compile(*isolation)
+	require.NoError(t, err)
 	p := newProcess(t, "auto.create.topics.enable=false")
 	p.prefix = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, limitedCgroup(t)}
 	p.env = []string{"GOGC=", "GOMEMLIMIT="}
@@ -56,10 +58,10 @@ func TestLargestRequestsUnderAMemoryLimit(t *testing.T) {
 	other, topicID := newBystander(p)
 
 	for _, a := range api.NewTable(api.AtBrokers).Public() {
-		if !regexp.MustCompile(*isolation).MatchString(a.Name()) {
-			continue
-		}
 		for name, req := range largestRequests(a, topicID) {
+			if !selected.MatchString(name) {
+				continue
+			}
 			frame := requestgen.Frame(req)
 			require.NoError(t, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.cmd.Process.Pid), []byte("5"), 0), "reset the peak")
 			var senders sync.WaitGroup

@@ -20,6 +20,8 @@ const (
 	queueLength = 1024
 	// maxOutstanding bounds the batches that are submitted and not committed.
 	maxOutstanding = 256
+	// largeRequestBytes is the size from which a request may take the loop more than a few milliseconds.
+	largeRequestBytes = 64 << 10
 )
 
 // errNotActive is the error for a request that this node may not decide.
@@ -33,8 +35,9 @@ type Controller struct {
 	opts  Options
 	log   *zap.Logger
 	group loop.Group
-	// jobs holds the requests of clients. nodeJobs holds those of other nodes, so that they do not wait behind them.
-	jobs, nodeJobs *loop.Queue[*job]
+	// nodeJobs holds the requests of other nodes, and jobs and largeJobs those of clients. The queues take turns, so that nodes do
+	// not wait behind clients, and ordinary requests do not wait behind a row of large ones.
+	nodeJobs, jobs, largeJobs *loop.Queue[*job]
 	// wake is given when a job is queued, a batch completes or the leadership changes.
 	wake loop.Hint
 	// stateChanged is notified when the leadership changes or Run ends.
@@ -79,6 +82,7 @@ func New(o Options) (*Controller, error) {
 	c := &Controller{opts: o, log: o.Logger, group: loop.Group{Scheduler: o.Scheduler}, wake: loop.NewHint()}
 	c.jobs = loop.NewQueue[*job](&c.group, queueLength, c.wake)
 	c.nodeJobs = loop.NewQueue[*job](&c.group, queueLength, c.wake)
+	c.largeJobs = loop.NewQueue[*job](&c.group, queueLength, c.wake)
 	local := int32(-1)
 	if o.Config.Node.Broker {
 		local = o.NodeID
@@ -134,6 +138,9 @@ func (c *Controller) queueFor(req kmsg.Request) *loop.Queue[*job] {
 		*kmsg.AllocateProducerIDsRequest, *kmsg.AssignReplicasToDirsRequest:
 		return c.nodeJobs
 	}
+	if len(req.AppendTo(nil)) >= largeRequestBytes {
+		return c.largeJobs
+	}
 	return c.jobs
 }
 
@@ -178,7 +185,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	err := c.run(ctx)
 	c.stopped.Store(true)
 	c.stateChanged.Notify()
-	for _, q := range []*loop.Queue[*job]{c.nodeJobs, c.jobs} {
+	for _, q := range []*loop.Queue[*job]{c.nodeJobs, c.jobs, c.largeJobs} {
 		q.Close(func(j *job) { j.finish(reply{err: errClosed}) })
 	}
 	return err
@@ -188,5 +195,5 @@ var _ Quorum = (*quorum.Quorum)(nil)
 
 // Backlog returns how many requests wait for the loop, and how many may. It may be called at any time.
 func (c *Controller) Backlog() (depth, limit int) {
-	return max(c.jobs.Len(), c.nodeJobs.Len()), queueLength
+	return max(c.jobs.Len(), c.largeJobs.Len(), c.nodeJobs.Len()), queueLength
 }

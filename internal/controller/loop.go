@@ -58,7 +58,7 @@ type batch struct {
 	err    error
 }
 
-// run serves one request of each queue per turn, so that a long queue can delay neither the tasks nor the other queue.
+// run serves one request of each queue per turn, so that a long queue can delay neither the tasks nor the other queues.
 func (c *Controller) run(ctx context.Context) error {
 	for {
 		err := c.syncLeadership(ctx)
@@ -77,6 +77,9 @@ func (c *Controller) run(ctx context.Context) error {
 		c.nodeJobs.Drain(1, serve)
 		if err == nil {
 			c.jobs.Drain(1, serve)
+		}
+		if err == nil {
+			c.largeJobs.Drain(1, serve)
 		}
 		if err != nil || !c.group.Sleep(ctx, c.untilNextTask(), c.wake) {
 			return err

@@ -21,6 +21,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/cli"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
@@ -104,6 +105,12 @@ func format(o node.Options, standalone bool, addSCRAM []string) (done string, er
 			return "", configError{fmt.Errorf("--add-scram number %d: %w", i+1, err)}
 		}
 	}
+	handOver := logdir.KeepOwners(append([]string{o.Config.Node.MetadataLogDir}, o.Config.Node.LogDirs...))
+	defer func() {
+		if err := handOver(); err != nil {
+			o.Logger.Warn("the formatted files belong to root", zap.Error(err))
+		}
+	}()
 	switch {
 	case standalone:
 		id, err := node.Format(o, users...)

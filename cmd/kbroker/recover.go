@@ -14,6 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/node/recovery"
 )
 
@@ -52,6 +53,9 @@ func (r *recoverer) run(ctx context.Context) (err error) {
 		return err
 	}
 	node := &cfg.Node
+	if err := logdir.CheckUser(vfs.OS{}, node.MetadataLogDir); err != nil {
+		return err
+	}
 	disk, err := recovery.Hold(vfs.OS{}, node)
 	if err != nil {
 		return err

@@ -149,6 +149,12 @@ func formatStorage(s *session) error {
 		s.printf("All of the log directories are already formatted.")
 		return nil
 	}
+	handOver := logdir.KeepOwners(dirs)
+	defer func() {
+		if err := handOver(); err != nil {
+			s.logf("WARN", "%v", err)
+		}
+	}()
 	levels, err := initialLevels(s, n)
 	founds := false
 	if err == nil && n.Controller && slices.Contains(dirs, n.MetadataLogDir) {

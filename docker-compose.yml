@@ -4,12 +4,11 @@
 #
 # From this machine they are localhost:9092, localhost:9192 and localhost:9292; from containers of the same network kbroker-1:19092
 # and so on. Health and metrics: http://localhost:9644, :9744 and :9844. `docker compose down -v` removes the data too.
+# Nothing here asks for a login, so the ports are published on the loopback address only.
 
 x-node: &node
   image: kbroker
-  build:
-    context: .
-    dockerfile: internal/release/container/Dockerfile
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
 
@@ -28,7 +27,12 @@ x-settings: &settings
 services:
   kbroker-1:
     <<: *node
-    ports: ["9092:9092", "9644:9644"]
+    # The other nodes use this image. Parallel builds of one tag would collide.
+    build:
+      context: .
+      dockerfile: internal/release/container/Dockerfile
+    pull_policy: build
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:9644:9644"]
     volumes: ["data-1:/var/lib/kafka/data"]
     environment:
       <<: *settings
@@ -36,7 +40,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://kbroker-1:19092,EXTERNAL://localhost:9092
   kbroker-2:
     <<: *node
-    ports: ["9192:9092", "9744:9644"]
+    ports: ["127.0.0.1:9192:9092", "127.0.0.1:9744:9644"]
     volumes: ["data-2:/var/lib/kafka/data"]
     environment:
       <<: *settings
@@ -44,7 +48,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://kbroker-2:19092,EXTERNAL://localhost:9192
   kbroker-3:
     <<: *node
-    ports: ["9292:9092", "9844:9644"]
+    ports: ["127.0.0.1:9292:9092", "127.0.0.1:9844:9644"]
     volumes: ["data-3:/var/lib/kafka/data"]
     environment:
       <<: *settings

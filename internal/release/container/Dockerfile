@@ -8,13 +8,17 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-ARG VERSION=dev
-RUN make build VERSION="$VERSION" && internal/release/container/layout bin/kbroker /image
+# Without this argument the version comes from git. The context lacks the tests and the manual, so git cannot tell what is modified.
+ARG VERSION
+RUN GOFLAGS=-buildvcs=false make build VERSION="${VERSION:-$(git describe --tags --always || echo unknown)}"
+RUN internal/release/container/layout bin/kbroker /image
 
 FROM debian:stable-slim
-ARG VERSION=dev
+ARG VERSION
 LABEL org.opencontainers.image.title=kbroker org.opencontainers.image.version=$VERSION org.opencontainers.image.licenses=Apache-2.0
 ENV PATH=$PATH:/opt/kafka/bin
+# The base has no certificate authorities. OAuth providers and clusters with public certificates need them.
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /src/bin/kbroker /usr/local/bin/
 COPY --from=build --chown=1000:1000 /image/ /
 USER 1000:1000

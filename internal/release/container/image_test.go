@@ -24,6 +24,8 @@ type composeFile struct {
 			Context    string
 			Dockerfile string
 		}
+		Image       string
+		PullPolicy  string `yaml:"pull_policy"`
 		Ports       []string
 		Volumes     []string
 		Environment map[string]string
@@ -63,9 +65,11 @@ func TestComposeFileFitsTogether(t *testing.T) {
 				continue
 			}
 			require.Equal(t, "localhost", a.Host)
-			require.Contains(t, s.Ports, fmt.Sprintf("%d:%d", a.Port, inside))
+			require.Contains(t, s.Ports, fmt.Sprintf("127.0.0.1:%d:%d", a.Port, inside))
 		}
 		for _, p := range s.Ports {
+			p, loopback := strings.CutPrefix(p, "127.0.0.1:")
+			require.True(t, loopback, "%s is published on all addresses", p)
 			host, _, _ := strings.Cut(p, ":")
 			require.False(t, hostPorts[host], "port %s is published twice", host)
 			hostPorts[host] = true
@@ -73,7 +77,13 @@ func TestComposeFileFitsTogether(t *testing.T) {
 		volume, at, _ := strings.Cut(s.Volumes[0], ":")
 		require.Contains(t, f.Volumes, volume)
 		require.Equal(t, "/var/lib/kafka/data", at)
-		require.FileExists(t, filepath.Join(root, s.Build.Context, s.Build.Dockerfile))
+		require.Equal(t, "kbroker", s.Image)
+		if name == "kbroker-1" {
+			require.FileExists(t, filepath.Join(root, s.Build.Context, s.Build.Dockerfile))
+		} else {
+			require.Zero(t, s.Build, "parallel builds of one tag collide")
+			require.Equal(t, "never", s.PullPolicy, "a registry's image of that name is a stranger's")
+		}
 	}
 }
 
@@ -96,6 +106,29 @@ func TestDockerfileHasTheRightGo(t *testing.T) {
 	require.NoError(t, err)
 	version := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindSubmatch(mod)
 	require.Contains(t, string(dockerfile), "FROM golang:"+string(version[1])+" ")
+}
+
+// The build step runs here with stand-ins for make and git.
+func TestImageTakesItsVersionFromGitUnlessOneIsGiven(t *testing.T) {
+	shell, err := exec.LookPath("sh")
+	if err != nil {
+		t.Skip("no shell on this system")
+	}
+	dockerfile, err := os.ReadFile("Dockerfile")
+	require.NoError(t, err)
+	step := regexp.MustCompile(`(?m)^RUN (.*make build.*)`).FindSubmatch(dockerfile)[1]
+	for _, c := range []struct{ argument, git, want string }{
+		{"v2.0.0", "echo v1.0.0-3-gabc", "v2.0.0"}, {"", "echo v1.0.0-3-gabc", "v1.0.0-3-gabc"}, {"", "exit 128", "unknown"},
+	} {
+		bin := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(bin, "make"), []byte("#!/bin/sh\necho \"$@\"\n"), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(bin, "git"), []byte("#!/bin/sh\n"+c.git+"\n"), 0o755))
+		cmd := exec.Command(shell, "-c", string(step))
+		cmd.Env = []string{"PATH=" + bin, "VERSION=" + c.argument}
+		out, err := cmd.Output()
+		require.NoError(t, err)
+		require.Equal(t, "build VERSION="+c.want+"\n", string(out))
+	}
 }
 
 func TestSettingsOfAnUnconfiguredContainer(t *testing.T) {

@@ -2,6 +2,7 @@ package dist
 
 import (
 	"context"
+	"crypto/tls"
 	"flag"
 	"fmt"
 	"io"
@@ -111,9 +112,15 @@ func freeAddress(t *testing.T) string {
 	return fmt.Sprint("127.0.0.1:", ports[0])
 }
 
-// get returns the body of a page that must have the given status.
+// unverifying accepts any certificate, as the probes of Kubernetes do.
+var unverifying = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+
+// get returns the body of a page that must have the given status. The default scheme is http.
 func get(t require.TestingT, address string, status int) []byte {
-	resp, err := http.Get("http://" + address)
+	if !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	resp, err := unverifying.Get(address)
 	require.NoError(t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,43 +54,72 @@ func submatches(t *testing.T, pattern, text string) []string {
 	return m[1:]
 }
 
-// useService runs the unit's command as the unit's user, and then reinstalls and removes the package.
+const (
+	unitPath   = "/usr/lib/systemd/system/kbroker.service"
+	configPath = "/etc/kbroker/server.properties"
+)
+
+func serviceUser(t *testing.T, root string) (uid, gid string) {
+	t.Helper()
+	name := submatches(t, `^User=(.*)`, read(t, root+unitPath))[0]
+	ids := submatches(t, "^"+name+`:x:(\d+):(\d+)`, read(t, root+"/etc/passwd"))
+	return ids[0], ids[1]
+}
+
+// startService runs the unit's command as the unit's user.
+func startService(t *testing.T, root string, flags ...string) (stop func()) {
+	t.Helper()
+	uid, gid := serviceUser(t, root)
+	command := strings.Fields(strings.ReplaceAll(" "+submatches(t, `^ExecStart=(.*)`, read(t, root+unitPath))[0], " /", " "+root+"/"))
+	asUser := []string{"setpriv", "--reuid", uid, "--regid", gid, "--clear-groups", "--no-new-privs", "--pdeathsig=keep"}
+	return serve(t, slices.Concat(asUser, command, flags)...)
+}
+
+// useService writes and reads records, and then reinstalls and removes the package.
 func useService(t *testing.T, root string, reinstall, remove func()) {
 	t.Helper()
-	unitFile, configFile := root+"/usr/lib/systemd/system/kbroker.service", root+"/etc/kbroker/server.properties"
+	unitFile, configFile := root+unitPath, root+configPath
 	write(t, root+"/usr/lib/systemd/system/sysinit.target", "[Unit]\n")
 	require.Empty(t, run(t, "systemd-analyze", "verify", "--root="+root, "kbroker.service"))
 	run(t, "systemd-analyze", "security", "--offline=true", "--threshold=20", unitFile)
 
-	unit := read(t, unitFile)
-	ids := submatches(t, "^"+submatches(t, `^User=(.*)`, unit)[0]+`:x:(\d+):(\d+)`, read(t, root+"/etc/passwd"))
-	require.Equal(t, "750 0 "+ids[1]+"\n", run(t, "stat", "-c", "%a %u %g", filepath.Dir(configFile)))
+	_, gid := serviceUser(t, root)
+	require.Equal(t, "750 0 "+gid+"\n", run(t, "stat", "-c", "%a %u %g", filepath.Dir(configFile)))
 	bootstrap, web := freeAddress(t), freeAddress(t)
 	edited := strings.NewReplacer("localhost:9092", bootstrap, "localhost:9644", web, "=/var/", "="+root+"/var/").Replace(read(t, configFile))
 	write(t, configFile, edited)
-	command := strings.Fields(strings.ReplaceAll(" "+submatches(t, `^ExecStart=(.*)`, unit)[0], " /", " "+root+"/"))
-	stop := serve(t, append([]string{"setpriv", "--reuid", ids[0], "--regid", ids[1], "--clear-groups", "--no-new-privs", "--pdeathsig=keep"}, command...)...)
+	binary, stop := root+"/usr/bin/kbroker", startService(t, root)
 	awaitStatus(t, web+"/readyz", http.StatusOK)
-	roundTrip(t, command[0], root+"/usr/lib/kbroker/bin", bootstrap)
+	roundTrip(t, binary, root+"/usr/lib/kbroker/bin", bootstrap)
 	stop()
 
 	reinstall()
 	require.Equal(t, edited, read(t, configFile))
 	remove()
-	require.NoFileExists(t, command[0])
+	require.NoFileExists(t, binary)
 	require.DirExists(t, root+"/var/lib/kbroker/data/orders-0")
+}
+
+func dpkg(t *testing.T, root, action, what string) {
+	t.Helper()
+	run(t, "dpkg", "--root="+root, "--log="+root+"/dpkg.log", "--force-script-chrootless", "--force-depends", action, what)
+}
+
+func debFile(t *testing.T) string { return artifact(t, "*_"+runtime.GOARCH+".deb") }
+
+// installDeb returns a new root file system with the package.
+func installDeb(t *testing.T) string {
+	t.Helper()
+	root := newRoot(t)
+	write(t, root+"/var/lib/dpkg/status", "")
+	dpkg(t, root, "--install", debFile(t))
+	return root
 }
 
 func TestDebInstallsAService(t *testing.T) {
 	distCheckOnly(t)
-	root := newRoot(t)
-	write(t, root+"/var/lib/dpkg/status", "")
-	dpkg := func(action, what string) {
-		run(t, "dpkg", "--root="+root, "--log="+root+"/dpkg.log", "--force-script-chrootless", "--force-depends", action, what)
-	}
-	install := func() { dpkg("--install", artifact(t, "*_"+runtime.GOARCH+".deb")) }
-	install()
-	useService(t, root, install, func() { dpkg("--purge", "kbroker") })
+	root := installDeb(t)
+	useService(t, root, func() { dpkg(t, root, "--install", debFile(t)) }, func() { dpkg(t, root, "--purge", "kbroker") })
 }
 
 func TestRPMInstallsAService(t *testing.T) {

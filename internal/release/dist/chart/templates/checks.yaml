@@ -9,4 +9,7 @@
   {{- if ne (int .data.controllers) (int $.Values.controllers) }}
     {{- fail (printf "controllers cannot change after the installation: set it to %s" .data.controllers) }}
   {{- end }}
+  {{- if ne (hasKey .data "admin.properties") (not (empty ($.Values.security).tlsSecret)) }}
+    {{- fail "security.tlsSecret cannot be added or removed after the installation: updated pods could not reach the others" }}
+  {{- end }}
 {{- end }}

@@ -1,5 +1,11 @@
 {{- $name := include "kbroker.name" . }}
-{{- $scheme := include "kbroker.httpScheme" . -}}
+{{- $scheme := include "kbroker.httpScheme" . }}
+{{- $secrets := include "kbroker.secrets" . | fromJson }}
+{{- $tlsSecret := (.Values.security).tlsSecret }}
+{{- $ownTmp := false }}
+{{- range .Values.volumeMounts }}
+  {{- $ownTmp = or $ownTmp (eq (clean .mountPath) "/tmp") }}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -14,25 +20,36 @@ spec:
     matchLabels: {{- include "kbroker.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "kbroker.labels" . | nindent 8 }}
+      labels: {{- merge (include "kbroker.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
         # A change of settings restarts the pods. The files of added pods do not count.
-        checksum/config: {{ print (include "kbroker.properties" (list . 0)) .Values.external.addresses | sha256sum | quote }}
+        checksum/config: {{ print (include "kbroker.properties" (list . 0)) .Values.external.addresses $secrets | sha256sum | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
+      {{- with include "kbroker.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       # A service named kafka would otherwise add KAFKA_ variables, which are settings.
       enableServiceLinks: false
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- range $key := list "terminationGracePeriodSeconds" "imagePullSecrets" "initContainers" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+      {{- range $key := list "terminationGracePeriodSeconds" "imagePullSecrets" "initContainers" "nodeSelector" "tolerations" "priorityClassName" }}
       {{- with get $.Values $key }}{{ dict $key . | toYaml | nindent 6 }}{{ end }}
       {{- end }}
+      affinity: {{- include "kbroker.affinity" . | nindent 8 }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
+          {{- if eq (toString .Values.voterSpread) "required" }}
+          whenUnsatisfiable: DoNotSchedule
+          # Otherwise a machine that the pods may not use would count as an empty one.
+          nodeTaintsPolicy: Honor
+          labelSelector: {{- include "kbroker.voters" . | nindent 12 }}
+          {{- else }}
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "kbroker.selector" . | nindent 14 }}
+          {{- end }}
         {{- if .Values.racks.enabled }}
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -53,6 +70,13 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             {{- end }}
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- if or $secrets .Values.envFrom }}
+          envFrom:
+            {{- if $secrets }}
+            - secretRef: {name: {{ $name }}-config}
+            {{- end }}
+            {{- with .Values.envFrom }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- end }}
           ports:
             - {name: client, containerPort: 9092}
             - {name: controller, containerPort: 9093}
@@ -77,11 +101,27 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
             - {name: config, mountPath: /etc/kbroker, readOnly: true}
+            {{- if not $ownTmp }}
+            - {name: kbroker-tmp, mountPath: /tmp}
+            {{- end }}
+            {{- if $tlsSecret }}
+            - {name: kbroker-tls, mountPath: /etc/kbroker-tls, readOnly: true}
+            {{- end }}
             {{- with .Values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- with .Values.sidecars }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         - name: config
           configMap:
             name: {{ $name }}
+        {{- if not $ownTmp }}
+        # It has no sizeLimit, because a command that exceeded one would get the broker evicted.
+        - name: kbroker-tmp
+          emptyDir: {}
+        {{- end }}
+        {{- with $tlsSecret }}
+        - name: kbroker-tls
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
         {{- with .Values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:

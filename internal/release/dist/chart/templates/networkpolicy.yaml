@@ -1,0 +1,21 @@
+{{- if (.Values.networkPolicy).enabled -}}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "kbroker.name" . }}
+  labels: {{- include "kbroker.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "kbroker.selector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {{- include "kbroker.selector" . | nindent 14 }}
+    {{- range $who, $port := dict "clients" 9092 "external" 9095 "http" 9644 }}
+    - ports: [{port: {{ $port }}}]
+      {{- with get $.Values.networkPolicy $who }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
+{{- end }}

@@ -134,7 +134,7 @@ func (c *Client) ACLs(ctx context.Context, filters []ACLFilter) ([]ACL, error) {
 		resp, err := (&kmsg.DescribeACLsRequest{
 			ResourceType: f.ResourceType, ResourceName: f.ResourceName, ResourcePatternType: f.ResourcePatternType,
 			Principal: f.Principal, Host: f.Host, Operation: f.Operation, PermissionType: f.PermissionType,
-		}).RequestWith(ctx, c.Kgo)
+		}).RequestWith(ctx, c.Target())
 		if err == nil {
 			err = aclError(resp.ErrorCode, resp.ErrorMessage)
 		}
@@ -153,7 +153,7 @@ func (c *Client) ACLs(ctx context.Context, filters []ACLFilter) ([]ACL, error) {
 
 // CreateACLs returns the ACLs that it has created, and the first error among the others.
 func (c *Client) CreateACLs(ctx context.Context, acls []NewACL) ([]ACL, error) {
-	resp, err := (&kmsg.CreateACLsRequest{Creations: acls}).RequestWith(ctx, c.Kgo)
+	resp, err := (&kmsg.CreateACLsRequest{Creations: acls}).RequestWith(ctx, c.Target())
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func (c *Client) CreateACLs(ctx context.Context, acls []NewACL) ([]ACL, error) {
 
 // DeleteACLs returns the ACLs that it has deleted, and the first error among the others.
 func (c *Client) DeleteACLs(ctx context.Context, filters []ACLFilter) ([]ACL, error) {
-	resp, err := (&kmsg.DeleteACLsRequest{Filters: filters}).RequestWith(ctx, c.Kgo)
+	resp, err := (&kmsg.DeleteACLsRequest{Filters: filters}).RequestWith(ctx, c.Target())
 	if err != nil {
 		return nil, err
 	}
@@ -207,22 +207,24 @@ func sortedACLs(acls []ACL) []ACL {
 
 // aclError explains an error code of the ACL APIs. It returns nil for 0.
 func aclError(code int16, message *string) error {
+	refusal := &Refusal{What: "ACLs", Message: orEmpty(message), Err: kerr.ErrorForCode(code)}
 	switch code {
+	case 0:
+		return nil
 	case kerr.SecurityDisabled.Code:
-		return fmt.Errorf("the cluster has no access control (%w); set super.users and authorizer.class.name=%s on every node",
-			Code(kerr.SecurityDisabled), config.StandardAuthorizer)
+		refusal.Advice = "the cluster has no access control (SECURITY_DISABLED); set super.users and authorizer.class.name=" +
+			config.StandardAuthorizer + " on every node"
 	case kerr.ClusterAuthorizationFailed.Code:
-		return fmt.Errorf("listing ACLs needs DESCRIBE on the cluster, and changing them needs ALTER (%w)",
-			Code(kerr.ClusterAuthorizationFailed))
+		refusal.Advice = "listing ACLs needs DESCRIBE on the cluster, and changing them needs ALTER (CLUSTER_AUTHORIZATION_FAILED)"
 	}
-	return refusedCode("ACLs", code, message)
+	return refusal
 }
 
 // ClusterOperations returns the names of the operations that the user may perform on the cluster.
 func (c *Client) ClusterOperations(ctx context.Context) ([]string, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeClusterAuthorizedOperations = true
-	resp, err := req.RequestWith(ctx, c.Kgo)
+	resp, err := req.RequestWith(ctx, c.Target())
 	if err != nil {
 		return nil, err
 	}

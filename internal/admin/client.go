@@ -2,9 +2,12 @@ package admin
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -13,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/recordjson"
 )
 
 // Client asks one cluster. Apart from UseControllers, it is safe for concurrent use if Warn is.
@@ -38,11 +42,15 @@ func (c *Client) warnf(format string, a ...any) {
 type Refusal struct {
 	What, Message string
 	Err           error
+	// Advice replaces the text of the error if it is set.
+	Advice string
 }
 
 func (r *Refusal) Error() string {
 	code, isCode := errors.AsType[*kerr.Error](r.Err)
 	switch {
+	case r.Advice != "":
+		return r.Advice
 	case errors.Is(r.Err, kerr.UnknownTopicOrPartition):
 		return fmt.Sprintf("%s does not exist (%s)", r.What, code.Message)
 	case r.Message != "" && isCode:
@@ -95,10 +103,58 @@ func notNil(list []int32) []int32 {
 	return list
 }
 
-// formatMillis returns "" for a time that is not set.
-func formatMillis(ms int64) string {
-	if ms < 0 {
+// Time is a point in time that may be unset, which is the zero value. Its text has milliseconds and is in UTC.
+type Time struct{ time.Time }
+
+// timeOf converts a timestamp of the protocol, which is negative if it is not set.
+func timeOf(millis int64) Time {
+	if millis < 0 {
+		return Time{}
+	}
+	return Time{time.UnixMilli(millis).UTC()}
+}
+
+// Millis returns the milliseconds since 1970, or -1 if the time is not set.
+func (t Time) Millis() int64 {
+	if t.IsZero() {
+		return -1
+	}
+	return t.UnixMilli()
+}
+
+// String returns "" if the time is not set.
+func (t Time) String() string {
+	if t.IsZero() {
 		return ""
 	}
-	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
+	return t.Format(recordjson.TimeLayout)
+}
+
+// MarshalJSON writes String.
+func (t Time) MarshalJSON() ([]byte, error) { return json.Marshal(t.String()) }
+
+// Outcomes holds the result of a change for each name. It is nil for a success.
+type Outcomes map[string]error
+
+// Succeeded returns the sorted names without an error.
+func (o Outcomes) Succeeded() []string {
+	return slices.DeleteFunc(append([]string{}, sortedKeys(o)...), func(name string) bool { return o[name] != nil })
+}
+
+// Err joins the errors in the order of their names.
+func (o Outcomes) Err() error {
+	var errs []error
+	for _, name := range sortedKeys(o) {
+		errs = append(errs, o[name])
+	}
+	return errors.Join(errs...)
+}
+
+// timeoutMillis tells the broker how long the caller waits.
+func timeoutMillis(ctx context.Context) int32 {
+	left := time.Minute
+	if deadline, ok := ctx.Deadline(); ok {
+		left = time.Until(deadline)
+	}
+	return int32(min(max(left.Milliseconds(), 1), math.MaxInt32))
 }

@@ -31,12 +31,12 @@ type Compaction struct {
 	HeldBytes       int64  `json:"heldBytes"`
 	CleanableUpTo   int64  `json:"cleanableUpTo"`
 	Reason          string `json:"reason"`
-	LastPass        string `json:"lastPass,omitempty"`
+	LastPass        Time   `json:"lastPass,omitzero"`
 	Error           string `json:"error,omitempty"`
 	// HeldSince is when the replicas in WaitsFor began to delay a removal.
-	HeldSince string `json:"heldSince,omitempty"`
-	// NextPass is the time of the next pass without further writes, or empty if none is planned.
-	NextPass   string              `json:"nextPass,omitempty"`
+	HeldSince Time `json:"heldSince,omitzero"`
+	// NextPass is the time of the next pass without further writes, or zero if none is planned.
+	NextPass   Time                `json:"nextPass,omitzero"`
 	NextReason string              `json:"nextReason"`
 	Replicas   []CompactionReplica `json:"replicas"`
 	// WaitsFor lists the replicas that have compacted less than the leader or have not reported.
@@ -137,7 +137,7 @@ func compactionOf(p *private.CompactionState, nameOf map[[16]byte]string, leader
 		Tombstones: p.Tombstones, Markers: p.Markers, HeldBytes: p.HeldBytes, CleanableUpTo: p.CleanableUpTo, Reason: p.Reason, Error: p.Error,
 		WaitsFor: []int32{},
 	}
-	d.LastPass, d.HeldSince, d.NextPass, d.NextReason = formatMillis(p.LastPass), formatMillis(p.HeldSince), formatMillis(p.NextPass), p.NextReason
+	d.LastPass, d.HeldSince, d.NextPass, d.NextReason = timeOf(p.LastPass), timeOf(p.HeldSince), timeOf(p.NextPass), p.NextReason
 	for _, r := range p.Replicas {
 		d.Replicas = append(d.Replicas, CompactionReplica{r.ID, r.CleanUpTo, r.TransactionsTo})
 		if own := p.Replicas[0]; r.CleanUpTo < own.CleanUpTo || r.TransactionsTo < own.TransactionsTo {

@@ -15,7 +15,7 @@ func TestCompactionNamesLaggingReplicas(t *testing.T) {
 	}}, map[[16]byte]string{{1}: "t"}, 1)
 	require.Equal(t, []int32{3, 4}, d.WaitsFor)
 	require.Equal(t, "t", d.Topic)
-	require.Equal(t, "1970-01-01T00:00:00.001Z", d.LastPass)
+	require.Equal(t, "1970-01-01T00:00:00.001Z", d.LastPass.String())
 	require.Empty(t, d.HeldSince)
 	require.Equal(t, "1970-01-01T00:00:00.002Z", d.NextPass)
 }

@@ -85,8 +85,11 @@ type GroupOffset struct {
 // ErrNoGroup means that a group has neither members nor committed offsets.
 var ErrNoGroup = errors.New("no such group")
 
-// GroupError adds the name of a group to an error.
+// GroupError adds the name of a group to an error. It returns nil if err is nil.
 func GroupError(name string, err error) error {
+	if err == nil {
+		return nil
+	}
 	if errors.Is(err, ErrNoGroup) {
 		return fmt.Errorf("group %s does not exist; kbroker group list shows what there is", name)
 	}

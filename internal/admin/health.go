@@ -70,7 +70,7 @@ func (c *Client) Health(ctx context.Context) (*Health, error) {
 	wg.Go(func() { f.dirs, f.dirsErr = New(c.Kgo).LogDirs(ctx) }) // without warnings: the findings name the silent brokers
 	wg.Go(func() { f.minISR = c.minInSync(ctx, cluster.Partitions) })
 	if f.quorum, f.quorumErr = c.Quorum(ctx); f.quorumErr == nil {
-		f.moving, f.quorumErr = c.listReassignments(ctx)
+		f.moving, f.quorumErr = c.ListReassignments(ctx)
 	}
 	f.problems = c.problems(ctx, cluster.Brokers, f.quorum)
 	wg.Wait()

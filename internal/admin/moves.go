@@ -54,28 +54,27 @@ func (c *Client) CancelMoves(ctx context.Context, moves []balancer.Move) ([]bala
 
 // reassign starts or cancels moves and returns those that the controller accepted.
 func (c *Client) reassign(ctx context.Context, moves []balancer.Move, cancel bool) ([]balancer.Move, error) {
-	var req kadm.AlterPartitionAssignmentsReq
+	targets := map[model.TopicPartition][]int32{}
 	for _, m := range moves {
+		targets[m.Key()] = m.To
 		if cancel {
-			req.CancelAssign(m.Topic, m.Partition)
-		} else {
-			req.Assign(m.Topic, m.Partition, m.To)
+			targets[m.Key()] = nil
 		}
 	}
-	accepted, refused := []balancer.Move{}, gaps{}
-	resp, err := c.Kadm.AlterPartitionAssignments(ctx, req)
+	accepted, failed := []balancer.Move{}, gaps{}
+	refused, err := c.Reassign(ctx, targets, false)
 	if err != nil {
 		return accepted, err
 	}
 	for _, m := range moves {
-		switch r := resp[m.Topic][m.Partition]; {
-		case r.Err == nil:
+		switch err := refused[m.Key()]; {
+		case err == nil:
 			accepted = append(accepted, m)
-		case !errors.Is(r.Err, kerr.NoReassignmentInProgress): // it has ended meanwhile
-			refused.add(m.Topic, m.Partition, Refused("partition", r.Err, r.ErrMessage))
+		case !errors.Is(err, kerr.NoReassignmentInProgress): // it has ended meanwhile
+			failed.add(m.Topic, m.Partition, err)
 		}
 	}
-	return accepted, refused.asError()
+	return accepted, failed.asError()
 }
 
 // asError has one line for each reason. It is nil if there are no gaps.
@@ -177,7 +176,7 @@ func (c *Client) ElectLeaders(ctx context.Context, how kadm.ElectLeadersHow, in 
 	if len(in) == 0 { // the request would mean all partitions
 		return elected, nil
 	}
-	results, err := c.Kadm.ElectLeaders(ctx, how, in)
+	results, err := c.Elect(ctx, how, in)
 	if err != nil {
 		return nil, err
 	}
@@ -185,15 +184,15 @@ func (c *Client) ElectLeaders(ctx context.Context, how kadm.ElectLeadersHow, in 
 	failed := gaps{}
 	for _, t := range in.Sorted() {
 		for _, p := range t.Partitions {
-			switch r, ok := results[t.Topic][p]; {
+			switch err, ok := results[model.TopicPartition{Topic: t.Topic, Partition: p}]; {
 			case !ok:
 				failed.add(t.Topic, p, ErrNoController)
-			case r.Err == nil:
+			case err == nil:
 				elected = append(elected, partitionName(t.Topic, p))
-			case errors.Is(r.Err, kerr.PreferredLeaderNotAvailable):
+			case errors.Is(err, kerr.PreferredLeaderNotAvailable):
 				absent = append(absent, partitionName(t.Topic, p))
-			case !errors.Is(r.Err, kerr.ElectionNotNeeded):
-				failed.add(t.Topic, p, Refused("partition", r.Err, r.ErrMessage))
+			case !errors.Is(err, kerr.ElectionNotNeeded):
+				failed.add(t.Topic, p, err)
 			}
 		}
 	}
@@ -201,4 +200,20 @@ func (c *Client) ElectLeaders(ctx context.Context, how kadm.ElectLeadersHow, in 
 		c.warnf("the preferred leader of %s is down or not in sync", AbridgePartitions(absent))
 	}
 	return elected, failed.asError()
+}
+
+// Elect returns the controller's answer for each partition, which is nil for a new leader. An empty set means every partition
+// that needs an election.
+func (c *Client) Elect(ctx context.Context, how kadm.ElectLeadersHow, in kadm.TopicsSet) (map[model.TopicPartition]error, error) {
+	if len(in) == 0 {
+		in = nil
+	}
+	results, err := c.Kadm.ElectLeaders(ctx, how, in)
+	answers := map[model.TopicPartition]error{}
+	for topic, partitions := range results {
+		for n, r := range partitions {
+			answers[model.TopicPartition{Topic: topic, Partition: n}] = Refused("partition", r.Err, r.ErrMessage)
+		}
+	}
+	return answers, err
 }

@@ -81,7 +81,7 @@ func listAroundDeadBroker(
 func OffsetsAfter(ctx context.Context, adm *kadm.Client, at time.Time, topics []string) (kadm.ListedOffsets, error) {
 	ctx, cancel := halfOfDeadline(ctx)
 	defer cancel()
-	return perPartition(adm.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topics...))
+	return perPartition(adm.ListOffsetsAfterMilli(ctx, max(0, at.UnixMilli()), topics...)) // negative times are special values
 }
 
 // perPartition moves the failures of single brokers into the entries of the partitions that they lead.

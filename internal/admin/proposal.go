@@ -63,14 +63,14 @@ func (c *Client) survey(ctx context.Context) (s *survey, err error) {
 	s = &survey{moving: map[model.TopicPartition]*Reassignment{}}
 	// The moves are listed on both sides of the assignments. One that begins or ends in between would otherwise pass for a
 	// partition with more replicas, and the plan would keep that number.
-	before, err := c.listReassignments(ctx)
+	before, err := c.ListReassignments(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if s.Cluster, err = c.Cluster(ctx); err != nil {
 		return nil, err
 	}
-	after, err := c.listReassignments(ctx)
+	after, err := c.ListReassignments(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -42,10 +42,12 @@ type QuorumMember struct {
 	End       int64    `json:"logEndOffset"`        // -1: unknown
 	Lag       int64    `json:"lag"`                 // offsets behind the leader; -1: unknown
 	// SilentMillis is the time since the leader last heard from the member, by the leader's clock. It is -1 for never.
-	SilentMillis int64  `json:"silentMs"`
-	LastCaughtUp string `json:"lastCaughtUp,omitempty"`
+	SilentMillis int64 `json:"silentMs"`
+	LastCaughtUp Time  `json:"lastCaughtUp,omitzero"`
+	LastFetch    Time  `json:"-"`
+	// DirectoryID is the id in the answer, also where Directory is empty.
+	DirectoryID model.UUID `json:"-"`
 
-	directory   model.UUID
 	kafkaBroker bool
 }
 
@@ -62,19 +64,33 @@ var ErrNoController = errors.New("no active controller answers; a majority of th
 
 // Quorum describes the controllers. It fails with ErrNoController if the quorum has no leader.
 func (c *Client) Quorum(ctx context.Context) (*Quorum, error) {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: model.ClusterMetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
 	ctx, cancel := halfOfDeadline(ctx)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, c.Kgo)
-	if err == nil {
-		err = refusedCode("quorum", resp.ErrorCode, resp.ErrorMessage)
-	}
+	q, err := c.DescribeQuorum(ctx)
 	switch {
-	case errors.As(err, new(net.Error)), errors.Is(err, kerr.RequestTimedOut), errors.Is(err, kerr.NotController):
+	case errors.As(err, new(net.Error)), errors.Is(err, kerr.RequestTimedOut), errors.Is(err, kerr.NotController),
+		errors.Is(err, kerr.NotLeaderForPartition):
 		return nil, fmt.Errorf("%w (%s)", ErrNoController, err.Error())
 	case err != nil:
 		return nil, err
+	}
+	if c.controllers == nil {
+		c.markKafkaBrokers(ctx, q)
+	}
+	return q, nil
+}
+
+// DescribeQuorum is Quorum in one request. Standbys of its result may include brokers of Apache Kafka.
+func (c *Client) DescribeQuorum(ctx context.Context) (*Quorum, error) {
+	req := &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
+		{Topic: model.ClusterMetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)},
+	}}
+	resp, err := req.RequestWith(ctx, c.Target())
+	switch {
+	case err != nil:
+		return nil, err
+	case resp.ErrorCode != 0:
+		return nil, refusedCode("quorum", resp.ErrorCode, resp.ErrorMessage)
 	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
 		return nil, errors.New("quorum: the answer does not describe the metadata log")
 	}
@@ -82,9 +98,7 @@ func (c *Client) Quorum(ctx context.Context) (*Quorum, error) {
 	if err := refusedCode("quorum", p.ErrorCode, p.ErrorMessage); err != nil {
 		return nil, err
 	}
-	q := quorumOf(p, resp.Nodes)
-	c.markKafkaBrokers(ctx, q)
-	return q, nil
+	return quorumOf(p, resp.Nodes), nil
 }
 
 // markKafkaBrokers tells Apache Kafka's brokers from standby controllers. Its answer gives both a directory id.
@@ -114,7 +128,7 @@ func quorumOf(p *kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.Describ
 	}
 	if q.Static() { // a static quorum has no standbys, so its observers are brokers
 		for i := range q.Observers {
-			q.Observers[i].Directory, q.Observers[i].directory = "", model.UUID{}
+			q.Observers[i].Directory = ""
 		}
 	}
 	endpoints := map[int32][]string{}
@@ -137,11 +151,11 @@ func membersOf(states []replicaState, role string, leader *replicaState) []Quoru
 	members := []QuorumMember{}
 	for _, s := range states {
 		m := QuorumMember{
-			ID: s.ReplicaID, Role: role, End: s.LogEndOffset, Lag: -1, SilentMillis: -1, LastCaughtUp: formatMillis(s.LastCaughtUpTimestamp),
-			directory: s.ReplicaDirectoryID,
+			ID: s.ReplicaID, Role: role, End: s.LogEndOffset, Lag: -1, SilentMillis: -1, LastCaughtUp: timeOf(s.LastCaughtUpTimestamp),
+			LastFetch: timeOf(s.LastFetchTimestamp), DirectoryID: s.ReplicaDirectoryID,
 		}
-		if m.directory != (model.UUID{}) {
-			m.Directory = m.directory.String()
+		if m.DirectoryID != (model.UUID{}) {
+			m.Directory = m.DirectoryID.String()
 		}
 		if s.LogEndOffset >= 0 {
 			m.Lag = max(0, leader.LogEndOffset-s.LogEndOffset)
@@ -186,9 +200,14 @@ func (c *Client) AddVoter(ctx context.Context, id int32) error {
 		return fmt.Errorf("no controller %d follows the metadata log; start it with controller in process.roles and with "+
 			"controller.quorum.bootstrap.servers (%s)", id, staticQuorumAdvice)
 	}
+	return c.AddVoterAt(ctx, id, standbys[i].DirectoryID, nil)
+}
+
+// AddVoterAt is AddVoter for a caller that knows the controller's directory and endpoints.
+func (c *Client) AddVoterAt(ctx context.Context, id int32, directory model.UUID, endpoints []kmsg.AddRaftVoterRequestListener) error {
 	req := kmsg.NewPtrAddRaftVoterRequest()
-	req.VoterID, req.VoterDirectoryID = id, standbys[i].directory
-	resp, err := req.RequestWith(ctx, c.Kgo)
+	req.VoterID, req.VoterDirectoryID, req.Listeners = id, directory, endpoints
+	resp, err := req.RequestWith(ctx, c.Target())
 	if err != nil {
 		return err
 	}
@@ -208,9 +227,12 @@ func (c *Client) RemoveVoter(ctx context.Context, id int32) error {
 	case len(q.Voters) == 1:
 		return fmt.Errorf("controller %d is the only voter; add another one first", id)
 	}
-	req := kmsg.NewPtrRemoveRaftVoterRequest()
-	req.VoterID, req.VoterDirectoryID = id, voter.directory
-	resp, err := req.RequestWith(ctx, c.Kgo)
+	return c.RemoveVoterAt(ctx, id, voter.DirectoryID)
+}
+
+// RemoveVoterAt is RemoveVoter for a caller that knows the controller's directory.
+func (c *Client) RemoveVoterAt(ctx context.Context, id int32, directory model.UUID) error {
+	resp, err := (&kmsg.RemoveRaftVoterRequest{VoterID: id, VoterDirectoryID: directory}).RequestWith(ctx, c.Target())
 	if err != nil {
 		return err
 	}
@@ -221,7 +243,7 @@ const staticQuorumAdvice = "a quorum with controller.quorum.voters first needs k
 
 func voterRefusal(id int32, code int16, message *string) error {
 	if code == kerr.UnsupportedVersion.Code {
-		return fmt.Errorf("the voters are fixed: %s", staticQuorumAdvice)
+		return &Refusal{Err: kerr.UnsupportedVersion, Message: orEmpty(message), Advice: "the voters are fixed: " + staticQuorumAdvice}
 	}
 	return refusedCode(fmt.Sprint("controller ", id), code, message)
 }

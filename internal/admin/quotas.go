@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -30,14 +29,14 @@ func (e QuotaEntity) String() string {
 }
 
 // components puts the user first. It keeps unknown types, so that the broker refuses them and no wider entity is changed.
-func (e QuotaEntity) components() kadm.ClientQuotaEntity {
+func (e QuotaEntity) components() []kmsg.AlterClientQuotasRequestEntryEntity {
 	types := sortedKeys(e)
 	slices.SortStableFunc(types, func(a, b string) int {
 		return slices.Index(quota.Types(), a) - slices.Index(quota.Types(), b)
 	})
-	var out kadm.ClientQuotaEntity
+	var out []kmsg.AlterClientQuotasRequestEntryEntity
 	for _, t := range types {
-		out = append(out, kadm.ClientQuotaEntityComponent{Type: t, Name: e[t]})
+		out = append(out, kmsg.AlterClientQuotasRequestEntryEntity{Type: t, Name: e[t]})
 	}
 	return out
 }
@@ -62,17 +61,21 @@ type EntityQuotas struct {
 
 // Quotas returns the entities that contain filter, sorted. With strict it returns only the entity that equals filter.
 func (c *Client) Quotas(ctx context.Context, filter QuotaEntity, strict bool) ([]EntityQuotas, error) {
-	var components []kadm.DescribeClientQuotaComponent
+	req := &kmsg.DescribeClientQuotasRequest{Strict: strict}
 	for _, part := range filter.components() {
 		match := kmsg.QuotasMatchTypeExact
 		if part.Name == nil {
 			match = kmsg.QuotasMatchTypeDefault
 		}
-		components = append(components, kadm.DescribeClientQuotaComponent{Type: part.Type, MatchName: part.Name, MatchType: match})
+		req.Components = append(req.Components,
+			kmsg.DescribeClientQuotasRequestComponent{EntityType: part.Type, Match: part.Name, MatchType: match})
 	}
-	described, err := c.Kadm.DescribeClientQuotas(ctx, strict, components)
+	resp, err := req.RequestWith(ctx, c.Target())
+	if err != nil {
+		return nil, err
+	}
 	list := []EntityQuotas{}
-	for _, d := range described {
+	for _, d := range resp.Entries {
 		q := EntityQuotas{QuotaEntity{}, map[string]float64{}}
 		for _, part := range d.Entity {
 			q.Entity[part.Type] = part.Name
@@ -83,21 +86,25 @@ func (c *Client) Quotas(ctx context.Context, filter QuotaEntity, strict bool) ([
 		list = append(list, q)
 	}
 	slices.SortFunc(list, func(a, b EntityQuotas) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
-	return list, err
+	return list, refusedCode("quotas", resp.ErrorCode, resp.ErrorMessage)
 }
 
 // AlterQuotas sets some quotas of an entity and removes others, in one step. The rest stay.
 func (c *Client) AlterQuotas(ctx context.Context, entity QuotaEntity, set map[string]float64, remove []string) error {
-	entry := kadm.AlterClientQuotaEntry{Entity: entity.components()}
+	entry := kmsg.AlterClientQuotasRequestEntry{Entity: entity.components()}
 	for _, key := range sortedKeys(set) {
-		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Value: set[key]})
+		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: set[key]})
 	}
 	for _, key := range remove {
-		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
+		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Remove: true})
 	}
-	results, err := c.Kadm.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
-	for _, r := range results {
-		err = cmp.Or(err, Refused("quotas of "+entity.String(), r.Err, r.ErrMessage))
+	req := &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{entry}}
+	resp, err := req.RequestWith(ctx, c.Target())
+	if err != nil {
+		return err
+	}
+	for _, r := range resp.Entries {
+		err = cmp.Or(err, refusedCode("quotas of "+entity.String(), r.ErrorCode, r.ErrorMessage))
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,11 +12,13 @@ import (
 
 // Reassignment is a partition whose replicas are moving.
 type Reassignment struct {
-	Topic     string  `json:"topic"`
-	Partition int32   `json:"partition"`
-	Target    []int32 `json:"target"`
-	Adding    []int32 `json:"adding"`
-	Removing  []int32 `json:"removing"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Replicas are all that the partition has while it moves.
+	Replicas []int32 `json:"-"`
+	Target   []int32 `json:"target"`
+	Adding   []int32 `json:"adding"`
+	Removing []int32 `json:"removing"`
 	// Bytes is what the new replicas have to copy in all, and CopiedBytes is what they have.
 	Bytes       int64 `json:"bytes"`
 	CopiedBytes int64 `json:"copiedBytes"`
@@ -31,7 +34,7 @@ func (r *Reassignment) Key() model.TopicPartition {
 
 // Reassignments returns the moves that are under way, with their progress.
 func (c *Client) Reassignments(ctx context.Context) ([]Reassignment, error) {
-	moving, err := c.listReassignments(ctx)
+	moving, err := c.ListReassignments(ctx)
 	if err != nil || len(moving) == 0 {
 		return moving, err
 	}
@@ -51,9 +54,9 @@ func (c *Client) Reassignments(ctx context.Context) ([]Reassignment, error) {
 	return moving, nil
 }
 
-// listReassignments is Reassignments without the sizes.
-func (c *Client) listReassignments(ctx context.Context) ([]Reassignment, error) {
-	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, c.Kgo)
+// ListReassignments is Reassignments without the sizes.
+func (c *Client) ListReassignments(ctx context.Context) ([]Reassignment, error) {
+	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, c.Target())
 	if err != nil {
 		return nil, err
 	}
@@ -61,11 +64,44 @@ func (c *Client) listReassignments(ctx context.Context) ([]Reassignment, error) 
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			moving = append(moving, Reassignment{
-				Topic: t.Topic, Partition: p.Partition, Target: without(p.Replicas, p.RemovingReplicas),
+				Topic: t.Topic, Partition: p.Partition, Replicas: p.Replicas, Target: without(p.Replicas, p.RemovingReplicas),
 				Adding: notNil(p.AddingReplicas), Removing: notNil(p.RemovingReplicas),
 			})
 		}
 	}
 	slices.SortFunc(moving, func(a, b Reassignment) int { return a.Key().Compare(b.Key()) })
 	return moving, refusedCode("reassignments", resp.ErrorCode, resp.ErrorMessage)
+}
+
+// Reassign gives partitions new replicas, and cancels the reassignment of those whose list is nil. It sets no throttle and does
+// not wait. With keepFactor the controller refuses to change the number of replicas. The result has the refused partitions.
+func (c *Client) Reassign(
+	ctx context.Context, targets map[model.TopicPartition][]int32, keepFactor bool,
+) (map[model.TopicPartition]error, error) {
+	if len(targets) == 0 {
+		return nil, nil
+	}
+	req := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: timeoutMillis(ctx), AllowReplicationFactorChange: !keepFactor}
+	for _, t := range SetOf(slices.Collect(maps.Keys(targets))).Sorted() {
+		topic := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: t.Topic}
+		for _, n := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{
+				Partition: n, Replicas: targets[model.TopicPartition{Topic: t.Topic, Partition: n}],
+			})
+		}
+		req.Topics = append(req.Topics, topic)
+	}
+	resp, err := req.RequestWith(ctx, c.Target())
+	if err != nil {
+		return nil, err
+	}
+	refused := map[model.TopicPartition]error{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if err := refusedCode("partition", p.ErrorCode, p.ErrorMessage); err != nil {
+				refused[model.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = err
+			}
+		}
+	}
+	return refused, refusedCode("reassignments", resp.ErrorCode, resp.ErrorMessage)
 }

@@ -25,7 +25,7 @@ func (c *Client) PlanTruncation(ctx context.Context, in kadm.TopicsSet, offset i
 	starts, limits, err := OffsetRanges(ctx, c.Kadm, in.Topics())
 	if err == nil && !before.IsZero() {
 		offset = -1
-		limits, err = OffsetsAfter(ctx, c.Kadm, time.UnixMilli(max(0, before.UnixMilli())), in.Topics()) // negative times are special values
+		limits, err = OffsetsAfter(ctx, c.Kadm, before, in.Topics())
 	}
 	if err != nil {
 		return nil, err

@@ -54,13 +54,3 @@ func (c *Client) GroupOffsets(ctx context.Context, name, groupType string) (kadm
 	_, starts, err := c.shareOffsets(ctx, name)
 	return starts, err
 }
-
-// SetGroupOffsets moves a group without members. It creates a group that does not exist.
-func (c *Client) SetGroupOffsets(ctx context.Context, name, groupType string, offsets kadm.Offsets) error {
-	if groupType == ShareGroup {
-		done, err := c.Kadm.AlterShareGroupOffsets(ctx, name, offsets)
-		return cmp.Or(err, done.Error())
-	}
-	done, err := c.Kadm.CommitOffsets(ctx, name, offsets)
-	return cmp.Or(err, done.Error())
-}

@@ -24,6 +24,8 @@ const (
 	followerReplicasKey = "follower.replication.throttled.replicas"
 	leaderRateKey       = "leader.replication.throttled.rate"
 	followerRateKey     = "follower.replication.throttled.rate"
+	// logDirRateKey limits moves between the log directories of a broker. It needs no lists.
+	logDirRateKey = "replica.alter.log.dirs.io.max.bytes.per.second"
 )
 
 // setOrDelete sets a key, or deletes it if the value is empty.
@@ -137,13 +139,66 @@ func (c *Client) writeThrottledReplicas(ctx context.Context, lists throttledRepl
 // writeThrottleRate sets the rates of the running brokers, or deletes them if rate is empty. A rate that stays on a stopped
 // broker has no effect without the lists.
 func (c *Client) writeThrottleRate(ctx context.Context, cluster *Cluster, rate string) error {
-	var resources []configResource
+	var running []int32
 	for _, b := range cluster.Brokers {
 		if b.State == BrokerUp {
-			resources = append(resources, brokerResource(b.ID, setOrDelete(leaderRateKey, rate), setOrDelete(followerRateKey, rate)))
+			running = append(running, b.ID)
 		}
 	}
+	return c.writeRate(ctx, running, rate, leaderRateKey, followerRateKey)
+}
+
+// writeRate sets some properties of brokers to a rate, or deletes them if rate is empty.
+func (c *Client) writeRate(ctx context.Context, brokers []int32, rate string, keys ...string) error {
+	var changes []ConfigChange
+	for _, key := range keys {
+		changes = append(changes, setOrDelete(key, rate))
+	}
+	var resources []configResource
+	for _, id := range brokers {
+		resources = append(resources, brokerResource(id, changes...))
+	}
 	return alterConfigs(ctx, c.Kgo, resources...)
+}
+
+// fitAndWrite stores lists that may be too long for a config value.
+func (c *Client) fitAndWrite(ctx context.Context, lists throttledReplicas) error {
+	shortened, err := lists.fit()
+	if err != nil {
+		return err
+	}
+	for _, topic := range shortened {
+		c.warnf("so many partitions of topic %s move that some are throttled only at the brokers that receive them", topic)
+	}
+	return c.writeThrottledReplicas(ctx, lists)
+}
+
+// ReplaceThrottle is Throttle as kafka-reassign-partitions does it: the moves replace the lists of their topics, and only the
+// given brokers get the rate.
+func (c *Client) ReplaceThrottle(ctx context.Context, moves []balancer.Move, brokers []int32, rate int64) error {
+	if err := c.fitAndWrite(ctx, replicasOf(moves)); err != nil {
+		return err
+	}
+	return c.writeRate(ctx, brokers, strconv.FormatInt(rate, 10), leaderRateKey, followerRateKey)
+}
+
+// ThrottleLogDirMoves limits the bytes per second that brokers copy between their log directories.
+func (c *Client) ThrottleLogDirMoves(ctx context.Context, brokers []int32, rate int64) error {
+	return c.writeRate(ctx, brokers, strconv.FormatInt(rate, 10), logDirRateKey)
+}
+
+// RemoveThrottleRates deletes all rates of brokers, whether replicas still move or not.
+func (c *Client) RemoveThrottleRates(ctx context.Context, brokers []int32) error {
+	return c.writeRate(ctx, brokers, "", leaderRateKey, followerRateKey, logDirRateKey)
+}
+
+// RemoveThrottleLists deletes the lists of topics, whether replicas still move or not.
+func (c *Client) RemoveThrottleLists(ctx context.Context, topics []string) error {
+	lists := throttledReplicas{}
+	for _, topic := range topics {
+		lists[throttleList{topic, leaderReplicasKey}], lists[throttleList{topic, followerReplicasKey}] = nil, nil
+	}
+	return c.writeThrottledReplicas(ctx, lists)
 }
 
 // Throttle limits the copies of moves to rate bytes per second into and out of each broker. All throttled moves share that rate.
@@ -170,14 +225,7 @@ func (c *Client) Throttle(ctx context.Context, moves []balancer.Move, rate int64
 			lists[l] = append(lists[l], entries...)
 		}
 	}
-	shortened, err := lists.fit()
-	if err != nil {
-		return err
-	}
-	for _, topic := range shortened {
-		c.warnf("so many partitions of topic %s move that some are throttled only at the brokers that receive them", topic)
-	}
-	if err := c.writeThrottledReplicas(ctx, lists); err != nil {
+	if err := c.fitAndWrite(ctx, lists); err != nil {
 		return err
 	}
 	if permanent != "" {
@@ -198,7 +246,7 @@ func (c *Client) ClearThrottle(ctx context.Context, moves []balancer.Move) error
 	if err != nil {
 		return err
 	}
-	moving, err := c.listReassignments(ctx)
+	moving, err := c.ListReassignments(ctx)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ type Transaction struct {
 	ProducerID    int64  `json:"producerId"`
 	ProducerEpoch int16  `json:"producerEpoch"`
 	TimeoutMillis int32  `json:"timeoutMs"`
-	Started       string `json:"started,omitempty"`
+	Started       Time   `json:"started,omitzero"`
 	// Partitions are those that still wait for the transaction's marker, by topic.
 	Partitions map[string][]int32 `json:"partitions"`
 }
@@ -48,7 +48,7 @@ func (c *Client) Transactions(ctx context.Context, ids ...string) ([]Transaction
 		switch {
 		case t.Err == nil:
 			out = append(out, Transaction{
-				t.TxnID, t.State, t.Coordinator, t.ProducerID, t.ProducerEpoch, t.TimeoutMillis, formatMillis(t.StartTimestamp), partitionLists(t.Topics),
+				t.TxnID, t.State, t.Coordinator, t.ProducerID, t.ProducerEpoch, t.TimeoutMillis, timeOf(t.StartTimestamp), partitionLists(t.Topics),
 			})
 		case !errors.Is(t.Err, kerr.TransactionalIDNotFound):
 			errs = append(errs, Refused("transactional id "+t.TxnID, t.Err, ""))
@@ -68,7 +68,7 @@ type OpenTransaction struct {
 	ProducerID       int64  `json:"producerId"`
 	ProducerEpoch    int16  `json:"producerEpoch"`
 	CoordinatorEpoch int32  `json:"coordinatorEpoch"`
-	LastWrite        string `json:"lastWrite,omitempty"`
+	LastWrite        Time   `json:"lastWrite,omitzero"`
 }
 
 // openTransactions returns the open transactions whose last record is at least minAge old. An empty set means all partitions.
@@ -86,7 +86,7 @@ func (c *Client) openTransactions(ctx context.Context, in kadm.TopicsSet, minAge
 			// Producers set the timestamps, so one in the future says nothing about the age.
 			if age := time.Since(time.UnixMilli(p.LastTimestamp)); p.CurrentTxnStartOffset >= 0 && (age >= minAge || age < 0) {
 				open = append(open, OpenTransaction{
-					p.Topic, p.Partition, p.CurrentTxnStartOffset, p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, formatMillis(p.LastTimestamp),
+					p.Topic, p.Partition, p.CurrentTxnStartOffset, p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, timeOf(p.LastTimestamp),
 				})
 			}
 		}
@@ -177,13 +177,19 @@ func (c *Client) AbortTransaction(ctx context.Context, tp model.TopicPartition, 
 	if t, err = find(); err != nil { // the marker would otherwise hit the producer's next transaction
 		return nil, err
 	}
+	return t, c.WriteAbortMarker(ctx, t)
+}
+
+// WriteAbortMarker ends the transaction of a producer in one partition, without any check. StartOffset does not count.
+func (c *Client) WriteAbortMarker(ctx context.Context, t *OpenTransaction) error {
 	written, err := c.Kadm.WriteTxnMarkers(ctx, kadm.TxnMarkers{
-		ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: max(0, t.CoordinatorEpoch), Topics: in,
+		ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: max(0, t.CoordinatorEpoch),
+		Topics: kadm.TopicsSet{t.Topic: {t.Partition: {}}},
 	})
 	written.EachPartition(func(p kadm.TxnMarkersPartitionResponse) {
-		err = cmp.Or(err, Refused("partition "+tp.String(), p.Err, ""))
+		err = cmp.Or(err, Refused("partition "+partitionName(t.Topic, t.Partition), p.Err, ""))
 	})
-	return t, err
+	return err
 }
 
 // FenceProducer aborts the ongoing transaction of a transactional id by raising its epoch. The producer that used the id gets

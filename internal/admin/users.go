@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
@@ -22,26 +22,38 @@ type Credential struct {
 
 // Credentials returns the credentials of the named users, or of all users without names.
 func (c *Client) Credentials(ctx context.Context, names ...string) ([]Credential, error) {
-	users, err := c.Kadm.DescribeUserSCRAMs(ctx, slices.Compact(slices.Sorted(slices.Values(names)))...)
+	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
+	}
+	resp, err := req.RequestWith(ctx, c.Target())
+	if err != nil {
+		return nil, err
+	}
+	if err := refusedCode("users", resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return nil, err
+	}
 	credentials := []Credential{}
-	for _, u := range users.Sorted() {
-		if errors.Is(u.Err, kerr.ResourceNotFound) {
-			return nil, fmt.Errorf("user %s does not exist; kbroker user list shows what there is", u.User)
+	for _, u := range resp.Results {
+		if u.ErrorCode == kerr.ResourceNotFound.Code {
+			advice := fmt.Sprintf("user %s does not exist; kbroker user list shows what there is", u.User)
+			return nil, &Refusal{Err: kerr.ResourceNotFound, Advice: advice}
 		}
-		if u.Err != nil {
-			return nil, Refused("user "+u.User, u.Err, u.ErrMessage)
+		if err := refusedCode("user "+u.User, u.ErrorCode, u.ErrorMessage); err != nil {
+			return nil, err
 		}
-		for _, info := range u.CredInfos {
+		for _, info := range u.CredentialInfos {
 			credentials = append(credentials, Credential{u.User, scram.Mechanism(info.Mechanism).String(), info.Iterations})
 		}
 	}
-	return credentials, err
+	slices.SortStableFunc(credentials, func(a, b Credential) int { return cmp.Compare(a.User, b.User) })
+	return credentials, nil
 }
 
 // SetPassword creates or replaces credentials, and returns those that it has set before the first error. The password itself
 // does not leave this process.
 func (c *Client) SetPassword(ctx context.Context, credentials []Credential, password string) ([]Credential, error) {
-	return alterCredentials(credentials, func(u Credential, m scram.Mechanism) (kadm.AlteredUserSCRAMs, error) {
+	return c.alterCredentials(ctx, credentials, func(u Credential, m scram.Mechanism) (*credentialChange, error) {
 		switch {
 		case password == "":
 			return nil, errors.New("the password is empty")
@@ -50,25 +62,24 @@ func (c *Client) SetPassword(ctx context.Context, credentials []Credential, pass
 		}
 		salt := scram.NewSalt()
 		salted, err := m.SaltPassword(password, salt, u.Iterations)
-		if err != nil {
-			return nil, err
-		}
-		return c.Kadm.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{
-			{User: u.User, Mechanism: kadm.ScramMechanism(m), Iterations: u.Iterations, Salt: salt, SaltedPassword: salted},
-		})
+		return &credentialChange{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+			{Name: u.User, Mechanism: int8(m), Iterations: u.Iterations, Salt: salt, SaltedPassword: salted},
+		}}, err
 	})
 }
 
 // DeleteCredentials returns the credentials that it has deleted before the first error. ACLs and tokens of the users stay.
 func (c *Client) DeleteCredentials(ctx context.Context, credentials []Credential) ([]Credential, error) {
-	return alterCredentials(credentials, func(u Credential, m scram.Mechanism) (kadm.AlteredUserSCRAMs, error) {
-		return c.Kadm.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: u.User, Mechanism: kadm.ScramMechanism(m)}}, nil)
+	return c.alterCredentials(ctx, credentials, func(u Credential, m scram.Mechanism) (*credentialChange, error) {
+		return &credentialChange{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: u.User, Mechanism: int8(m)}}}, nil
 	})
 }
 
+type credentialChange = kmsg.AlterUserSCRAMCredentialsRequest
+
 // alterCredentials sends one request for each credential, because a request may name a user only once.
-func alterCredentials(
-	credentials []Credential, alter func(Credential, scram.Mechanism) (kadm.AlteredUserSCRAMs, error),
+func (c *Client) alterCredentials(
+	ctx context.Context, credentials []Credential, change func(Credential, scram.Mechanism) (*credentialChange, error),
 ) ([]Credential, error) {
 	done := []Credential{}
 	for _, u := range credentials {
@@ -76,10 +87,18 @@ func alterCredentials(
 		if !ok {
 			return done, fmt.Errorf("mechanism %q: want SCRAM-SHA-256 or SCRAM-SHA-512", u.Mechanism)
 		}
-		results, err := alter(u, m)
-		result := results[u.User]
-		if err := cmp.Or(Refused("user "+u.User, result.Err, result.ErrMessage), err); err != nil {
+		req, err := change(u, m)
+		if err != nil {
 			return done, err
+		}
+		resp, err := req.RequestWith(ctx, c.Target())
+		if err != nil {
+			return done, err
+		}
+		for _, r := range resp.Results {
+			if err := refusedCode("user "+u.User, r.ErrorCode, r.ErrorMessage); err != nil {
+				return done, err
+			}
 		}
 		done = append(done, u)
 	}

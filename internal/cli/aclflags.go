@@ -2,13 +2,13 @@ package cli
 
 import (
 	"cmp"
-	"net/netip"
-	"slices"
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
@@ -24,9 +24,6 @@ type aclFlags struct {
 }
 
 type aclClients struct{ principals, hosts []string }
-
-// aclFilter is one combination of the flags. A field for which no flag was given is nil or ANY.
-type aclFilter = kmsg.DeleteACLsRequestFilter
 
 // newACLFlags adds the flags to a command. Principals and names may contain commas, so several of them need several flags.
 func newACLFlags(c *cobra.Command, patternType string) *aclFlags {
@@ -56,7 +53,7 @@ func newACLFilterFlags(c *cobra.Command, patternType string) *aclFlags {
 }
 
 // filters returns every combination of resource, operation and client. There is at least one.
-func (a *aclFlags) filters() ([]aclFilter, error) {
+func (a *aclFlags) filters() ([]admin.ACLFilter, error) {
 	resources, err := a.resources()
 	if err != nil {
 		return nil, err
@@ -65,7 +62,7 @@ func (a *aclFlags) filters() ([]aclFilter, error) {
 	if err != nil {
 		return nil, err
 	}
-	var filters []aclFilter
+	var filters []admin.ACLFilter
 	for _, f := range resources {
 		ops, err := a.operationsOn(f.ResourceType)
 		if err != nil {
@@ -81,28 +78,28 @@ func (a *aclFlags) filters() ([]aclFilter, error) {
 	return filters, nil
 }
 
-func (a *aclFlags) resources() ([]aclFilter, error) {
+func (a *aclFlags) resources() ([]admin.ACLFilter, error) {
 	pattern, err := kmsg.ParseACLResourcePatternType(a.patternType)
 	if err != nil {
 		return nil, command.Usagef("--resource-pattern-type %q: want literal, prefixed, any or match", a.patternType)
 	}
-	var resources []aclFilter
+	var resources []admin.ACLFilter
 	for t, names := range a.names {
 		for _, name := range names {
-			resources = append(resources, aclFilter{ResourceType: kmsg.ACLResourceType(t), ResourceName: &name, ResourcePatternType: pattern})
+			resources = append(resources, admin.ACLFilter{ResourceType: kmsg.ACLResourceType(t), ResourceName: &name, ResourcePatternType: pattern})
 		}
 	}
 	if a.cluster {
-		resources = append(resources, aclFilter{ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: new(authorizer.ClusterName), ResourcePatternType: pattern})
+		resources = append(resources, admin.ACLFilter{ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: new(authorizer.ClusterName), ResourcePatternType: pattern})
 	}
 	if len(resources) == 0 {
-		return []aclFilter{{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: pattern}}, nil
+		return []admin.ACLFilter{{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: pattern}}, nil
 	}
 	return resources, nil
 }
 
-func (a *aclFlags) clients() ([]aclFilter, error) {
-	var clients []aclFilter
+func (a *aclFlags) clients() ([]admin.ACLFilter, error) {
+	var clients []admin.ACLFilter
 	for permission, c := range [...]aclClients{kmsg.ACLPermissionTypeAny: a.either, kmsg.ACLPermissionTypeDeny: a.deny, kmsg.ACLPermissionTypeAllow: a.allow} {
 		if len(c.hosts) > 0 && len(c.principals) == 0 {
 			return nil, command.Usagef("--allow-host needs --allow-principal, and --deny-host needs --deny-principal")
@@ -111,7 +108,7 @@ func (a *aclFlags) clients() ([]aclFilter, error) {
 			if !strings.Contains(principal, ":") {
 				return nil, command.Usagef("principal %q has no type: write User:%s", principal, principal)
 			}
-			client := aclFilter{PermissionType: kmsg.ACLPermissionType(permission), Principal: &principal}
+			client := admin.ACLFilter{PermissionType: kmsg.ACLPermissionType(permission), Principal: &principal}
 			if len(c.hosts) == 0 {
 				clients = append(clients, client)
 			}
@@ -122,7 +119,7 @@ func (a *aclFlags) clients() ([]aclFilter, error) {
 		}
 	}
 	if len(clients) == 0 {
-		return []aclFilter{{PermissionType: kmsg.ACLPermissionTypeAny}}, nil
+		return []admin.ACLFilter{{PermissionType: kmsg.ACLPermissionTypeAny}}, nil
 	}
 	return clients, nil
 }
@@ -142,9 +139,9 @@ var (
 func (a *aclFlags) operationsOn(t kmsg.ACLResourceType) ([]kmsg.ACLOperation, error) {
 	var ops []kmsg.ACLOperation
 	for _, name := range a.operations {
-		op, err := parseOperation(name)
+		op, err := admin.ParseOperation(name)
 		if err != nil {
-			return nil, err
+			return nil, command.Usagef("--operation %v", err)
 		}
 		ops = append(ops, op)
 	}
@@ -163,30 +160,8 @@ func (a *aclFlags) operationsOn(t kmsg.ACLResourceType) ([]kmsg.ACLOperation, er
 	return []kmsg.ACLOperation{kmsg.ACLOperationAny}, nil
 }
 
-// parseOperation accepts DescribeConfigs, DESCRIBE_CONFIGS and describe-configs alike.
-func parseOperation(text string) (kmsg.ACLOperation, error) {
-	letters := strings.NewReplacer("-", "", "_", "", " ", "").Replace
-	var known []kmsg.ACLOperation
-	for op := kmsg.ACLOperationAll; op <= authorizer.OperationTwoPhaseCommit; op++ {
-		if strings.EqualFold(letters(text), letters(authorizer.OperationName(op))) {
-			return op, nil
-		}
-		known = append(known, op)
-	}
-	return 0, command.Usagef("--operation %q: want one of %s", text, operationList(known...))
-}
-
-func operationList(ops ...kmsg.ACLOperation) string {
-	names := make([]string, len(ops))
-	for i, op := range ops {
-		names[i] = strings.ToLower(strings.ReplaceAll(authorizer.OperationName(op), "_", "-"))
-	}
-	return strings.Join(names, ", ")
-}
-
 // creationOf turns a filter into the ACL to create. It refuses ACLs that the cluster would store although they never match.
-func creationOf(f aclFilter) (c kmsg.CreateACLsRequestCreation, err error) {
-	host, valid := *cmp.Or(f.Host, new(metadata.ACLWildcard)), authorizer.Operations(f.ResourceType)
+func creationOf(f admin.ACLFilter) (c admin.NewACL, err error) {
 	switch {
 	case f.Principal == nil:
 		return c, command.Usagef("want --allow-principal or --deny-principal")
@@ -196,24 +171,16 @@ func creationOf(f aclFilter) (c kmsg.CreateACLsRequestCreation, err error) {
 		return c, command.Usagef("want --operation, --producer or --consumer")
 	case f.ResourcePatternType < kmsg.ACLResourcePatternTypeLiteral:
 		return c, command.Usagef("--resource-pattern-type: a new ACL is literal or prefixed")
-	case f.Operation != kmsg.ACLOperationAll && !slices.Contains(valid, f.Operation):
-		return c, command.Usagef("a resource of type %s has no operation %s; it has %s", f.ResourceType, operationList(f.Operation), operationList(valid...))
-	case f.ResourceType == kmsg.ACLResourceTypeTopic && strings.Contains(*f.ResourceName, "*") &&
-		(*f.ResourceName != metadata.ACLWildcard || f.ResourcePatternType != kmsg.ACLResourcePatternTypeLiteral):
-		return c, command.Usagef("--topic %q matches no topic: use a literal * for all, or a prefix without * and --resource-pattern-type prefixed", *f.ResourceName)
 	}
-	return kmsg.CreateACLsRequestCreation{
+	c = admin.NewACL{
 		ResourceType: f.ResourceType, ResourceName: *f.ResourceName, ResourcePatternType: f.ResourcePatternType,
-		Principal: *f.Principal, Host: host, Operation: f.Operation, PermissionType: f.PermissionType,
-	}, checkACLHost(host)
-}
-
-func checkACLHost(host string) error {
-	if host == metadata.ACLWildcard || metadata.ACLHostRange(host).IsValid() {
-		return nil
+		Principal: *f.Principal, Host: *cmp.Or(f.Host, new(metadata.ACLWildcard)), Operation: f.Operation, PermissionType: f.PermissionType,
 	}
-	if addr, err := netip.ParseAddr(host); err == nil {
-		return command.Usagef("host %s matches no client in this spelling: write %s", host, metadata.ACLHost(addr))
+	switch err := admin.CheckNewACL(c); {
+	case errors.Is(err, admin.ErrTopicWildcard):
+		return c, command.Usagef("--topic %q matches no topic: use a literal * for all, or a prefix without * and --resource-pattern-type prefixed", c.ResourceName)
+	case err != nil:
+		return c, command.Usagef("%v", err)
 	}
-	return command.Usagef("host %q matches no client: want an IP address or a range such as 10.0.0.0/8", host)
+	return c, nil
 }

@@ -45,13 +45,13 @@ func compactionDescribe(o command.Options) *cobra.Command {
 			}
 			tab := output.NewTable(r.Out, "PARTITION", "LEADER", "CLEAN UP TO", "CLEANABLE UP TO", "BECAUSE OF", "TOMBSTONES", "MARKERS", "REMOVABLE BELOW", "WAITS FOR", "SINCE", "LAST PASS", "NEXT PASS")
 			for _, p := range out {
-				last := p.LastPass
+				last := p.LastPass.String()
 				if p.Error != "" {
 					last = "failed: " + p.Error
 				}
 				next := p.NextReason
-				if p.NextPass != "" {
-					next = p.NextPass + ", " + next
+				if !p.NextPass.IsZero() {
+					next = p.NextPass.String() + ", " + next
 				}
 				tab.Row(fmt.Sprintf("%s-%d", p.Topic, p.Partition), p.Leader, p.Replicas[0].CleanUpTo, p.CleanableUpTo, p.Reason, formatCount(p.Tombstones),
 					formatCount(p.Markers), min(p.TombstonesBelow, p.MarkersBelow), p.WaitsFor, p.HeldSince, last, next)
@@ -72,5 +72,5 @@ func formatCount(n int64) string {
 
 // isQuietInternal selects the many partitions of the cluster's own topics that would bury the user's.
 func isQuietInternal(p admin.Compaction) bool {
-	return model.IsInternalTopic(p.Topic) && p.Error == "" && p.HeldSince == "" && p.HeldBytes <= 0
+	return model.IsInternalTopic(p.Topic) && p.Error == "" && p.HeldSince.IsZero() && p.HeldBytes <= 0
 }

@@ -138,7 +138,7 @@ func TestGroupWithMembers(t *testing.T) {
 
 			r := s.run("group", "reset", "busy", "--topic", "t", "--to-earliest", "--execute")
 			require.Equal(t, command.ExitFailed, r.code)
-			require.Contains(t, r.err, "group busy is in use by 1 member (Stable): stop them first")
+			require.Contains(t, r.err, "group busy has members (1, Stable): stop them first")
 			require.Zero(t, s.run("group", "reset", "busy", "--topic", "t", "--to-earliest").code, "a plan disturbs nobody")
 		})
 	}
@@ -189,16 +189,16 @@ func TestResetsOfAGroup(t *testing.T) {
 
 	var moved struct {
 		Executed bool
-		Offsets  []movedOffset
+		Offsets  []admin.OffsetMove
 	}
 	s.json(&moved, "group", "reset", "g", "--topic", "u", "--to-latest")
 	require.False(t, moved.Executed)
-	require.Equal(t, []movedOffset{{Topic: "u", From: -1, To: 1}}, moved.Offsets)
+	require.Equal(t, []admin.OffsetMove{{Topic: "u", From: -1, To: 1}}, moved.Offsets)
 
 	s.ok("group", "reset", "fresh", "--topic", "t", "--to-earliest", "--execute") // before its first member
 	for flags, want := range map[string]string{
 		"g --topic u --shift-by 1":          "has committed nothing that could be shifted",
-		"g --topic t:7 --to-earliest":       "topic t partition 7: does not exist",
+		"g --topic t:7 --to-earliest":       "topic t has no partition 7",
 		"g --topic missing --to-earliest":   "topic missing does not exist (UNKNOWN_TOPIC_OR_PARTITION)",
 		"nobody --all-topics --to-earliest": "group nobody does not exist",
 		"nobody --topic t --shift-by 1":     "group nobody does not exist",

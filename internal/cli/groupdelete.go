@@ -9,7 +9,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/cli/command"
-	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
 func groupDelete(o command.Options) *cobra.Command {
@@ -24,14 +23,7 @@ func groupDelete(o command.Options) *cobra.Command {
 			if gone == nil {
 				return err
 			}
-			errs := []error{err}
-			if r.JSON {
-				return errors.Join(append(errs, output.WriteJSON(r.Out, map[string]any{"deleted": gone}))...)
-			}
-			for _, name := range gone {
-				errs = append(errs, output.Say(r.Out, "deleted group %s", name))
-			}
-			return errors.Join(errs...)
+			return errors.Join(err, showNames(r, "deleted", "group", gone))
 		})
 	}
 	return c

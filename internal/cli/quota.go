@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -11,14 +10,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/quota"
 )
 
@@ -26,40 +21,15 @@ func quotaCommand(o command.Options) *cobra.Command {
 	return command.Group("quota", "List, set and delete the quotas of users, clients and addresses", quotaList(o), quotaSet(o), quotaDelete(o))
 }
 
-// quotaEntity maps entity types to names. A nil name is the default of its type.
-type quotaEntity map[string]*string
-
-// String returns the entity as the flags that select it, without their dashes.
-func (e quotaEntity) String() string {
-	var parts []string
-	for _, c := range e.components() {
-		if c.Name == nil {
-			parts = append(parts, "default-"+c.Type)
-		} else {
-			parts = append(parts, c.Type+"="+*c.Name)
-		}
-	}
-	return strings.Join(parts, " ")
-}
-
-func (e quotaEntity) components() (out kadm.ClientQuotaEntity) {
-	for _, t := range quota.Types() {
-		if name, ok := e[t]; ok {
-			out = append(out, kadm.ClientQuotaEntityComponent{Type: t, Name: name})
-		}
-	}
-	return out
-}
-
 // quotaEntityFlags adds the flags that select an entity and returns the function that reads them.
-func quotaEntityFlags(c *cobra.Command, required bool) func() (quotaEntity, error) {
+func quotaEntityFlags(c *cobra.Command, required bool) func() (admin.QuotaEntity, error) {
 	names, defaults := map[string]*string{}, map[string]*bool{}
 	for _, t := range quota.Types() {
 		names[t] = c.Flags().String(t, "", "the "+t+" with this `name`")
 		defaults[t] = c.Flags().Bool("default-"+t, false, "every "+t+" that has no quota of its own")
 	}
-	return func() (quotaEntity, error) {
-		e := quotaEntity{}
+	return func() (admin.QuotaEntity, error) {
+		e := admin.QuotaEntity{}
 		for _, t := range quota.Types() {
 			switch named := c.Flags().Changed(t); {
 			case named && *defaults[t]:
@@ -82,30 +52,13 @@ func quotaEntityFlags(c *cobra.Command, required bool) func() (quotaEntity, erro
 	}
 }
 
-// keys returns the quota keys that fit the entity.
-func (e quotaEntity) keys() (keys []string) {
-	_, ip := e[quota.TypeIP]
-	for key := range metadata.QuotaKeys {
-		if (key == metadata.ConnectionCreationRate) == ip {
-			keys = append(keys, key.String())
-		}
-	}
-	return keys
-}
-
-// parseKey accepts a key in any case, and with dashes or dots for underscores.
-func (e quotaEntity) parseKey(text string) (string, error) {
+// parseQuotaKey accepts a key in any case, and with dashes or dots for underscores.
+func parseQuotaKey(e admin.QuotaEntity, text string) (string, error) {
 	key := strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToLower(strings.TrimSpace(text)))
-	if !slices.Contains(e.keys(), key) {
-		return "", command.Usagef("%q is not a quota of %s; want %s", text, e, strings.Join(e.keys(), ", "))
+	if !slices.Contains(e.Keys(), key) {
+		return "", command.Usagef("%q is not a quota of %s; want %s", text, e, strings.Join(e.Keys(), ", "))
 	}
 	return key, nil
-}
-
-// entityQuotas is the JSON form of an entity and its limits.
-type entityQuotas struct {
-	Entity quotaEntity        `json:"entity"`
-	Quotas map[string]float64 `json:"quotas"`
 }
 
 func quotaList(o command.Options) *cobra.Command {
@@ -119,8 +72,8 @@ func quotaList(o command.Options) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			list, err := describeQuotas(ctx, adm, filter, false)
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			list, err := a.Quotas(ctx, filter, false)
 			if err != nil {
 				return err
 			}
@@ -137,32 +90,6 @@ func quotaList(o command.Options) *cobra.Command {
 		})
 	}
 	return c
-}
-
-// describeQuotas returns the entities that contain filter, sorted. With strict it returns only the entity that equals filter.
-func describeQuotas(ctx context.Context, adm *kadm.Client, filter quotaEntity, strict bool) ([]entityQuotas, error) {
-	var components []kadm.DescribeClientQuotaComponent
-	for _, c := range filter.components() {
-		match := kmsg.QuotasMatchTypeExact
-		if c.Name == nil {
-			match = kmsg.QuotasMatchTypeDefault
-		}
-		components = append(components, kadm.DescribeClientQuotaComponent{Type: c.Type, MatchName: c.Name, MatchType: match})
-	}
-	described, err := adm.DescribeClientQuotas(ctx, strict, components)
-	list := []entityQuotas{}
-	for _, d := range described {
-		q := entityQuotas{quotaEntity{}, map[string]float64{}}
-		for _, c := range d.Entity {
-			q.Entity[c.Type] = c.Name
-		}
-		for _, v := range d.Values {
-			q.Quotas[v.Key] = v.Value
-		}
-		list = append(list, q)
-	}
-	slices.SortFunc(list, func(a, b entityQuotas) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
-	return list, err
 }
 
 func quotaSet(o command.Options) *cobra.Command {
@@ -186,7 +113,7 @@ func quotaSet(o command.Options) *cobra.Command {
 		limits := map[string]float64{}
 		for _, pair := range pairs {
 			name, text, _ := strings.Cut(pair, "=")
-			key, err := e.parseKey(name)
+			key, err := parseQuotaKey(e, name)
 			if err != nil {
 				return err
 			}
@@ -196,8 +123,11 @@ func quotaSet(o command.Options) *cobra.Command {
 			}
 			limits[key] = limit
 		}
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			return alterQuotas(ctx, r, adm, entityQuotas{e, limits}, false)
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			if err := a.AlterQuotas(ctx, e, limits, nil); err != nil {
+				return err
+			}
+			return showQuotaChange(r, "set", e, limits)
 		})
 	}
 	return c
@@ -212,13 +142,13 @@ func quotaDelete(o command.Options) *cobra.Command {
 	c.RunE = func(c *cobra.Command, keys []string) error {
 		e, err := entity()
 		for i := 0; err == nil && i < len(keys); i++ {
-			keys[i], err = e.parseKey(keys[i])
+			keys[i], err = parseQuotaKey(e, keys[i])
 		}
 		if err != nil {
 			return err
 		}
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			found, err := describeQuotas(ctx, adm, e, true)
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			found, err := a.Quotas(ctx, e, true)
 			if err != nil {
 				return err
 			}
@@ -230,33 +160,18 @@ func quotaDelete(o command.Options) *cobra.Command {
 			if len(limits) == 0 {
 				return fmt.Errorf("%s has no such quota; kbroker quota list shows those that exist", e)
 			}
-			return alterQuotas(ctx, r, adm, entityQuotas{e, limits}, true)
+			if err := a.AlterQuotas(ctx, e, nil, slices.Sorted(maps.Keys(limits))); err != nil {
+				return err
+			}
+			return showQuotaChange(r, "deleted", e, limits)
 		})
 	}
 	return c
 }
 
-// alterQuotas sets or removes the quotas in q and reports them.
-func alterQuotas(ctx context.Context, r *command.Remote, adm *kadm.Client, q entityQuotas, remove bool) error {
-	entry, keys := kadm.AlterClientQuotaEntry{Entity: q.Entity.components()}, slices.Sorted(maps.Keys(q.Quotas))
-	for _, key := range keys {
-		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Value: q.Quotas[key], Remove: remove})
-	}
-	results, err := adm.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
-	if err != nil {
-		return err
-	}
-	for _, res := range results {
-		if res.Err != nil {
-			return admin.Refused("quotas of "+q.Entity.String(), res.Err, res.ErrMessage)
-		}
-	}
-	verb := "set"
-	if remove {
-		verb = "deleted"
-	}
+func showQuotaChange(r *command.Remote, verb string, e admin.QuotaEntity, limits map[string]float64) error {
 	if r.JSON {
-		return output.WriteJSON(r.Out, map[string]any{"entity": q.Entity, verb: q.Quotas})
+		return output.WriteJSON(r.Out, map[string]any{"entity": e, verb: limits})
 	}
-	return output.Say(r.Out, "%s %s of %s", verb, strings.Join(keys, ", "), q.Entity)
+	return output.Say(r.Out, "%s %s of %s", verb, strings.Join(slices.Sorted(maps.Keys(limits)), ", "), e)
 }

@@ -7,9 +7,7 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
@@ -48,51 +46,24 @@ func topicCreate(o command.Options) *cobra.Command {
 		for _, p := range pairs {
 			values[p[0]] = &p[1]
 		}
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			created, err := adm.CreateTopics(ctx, partitions, replicas, values, names...)
-			if err != nil {
+		spec := admin.NewTopic{Partitions: partitions, ReplicationFactor: replicas, Configs: values, IfNotExists: ifNotExists}
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			created, err := a.CreateTopics(ctx, spec, names...)
+			if created == nil {
 				return err
 			}
-			return showCreated(r, created, ifNotExists)
+			return errors.Join(err, showCreated(r, created))
 		})
 	}
 	return c
 }
 
-// uuid writes a topic's id as Kafka's own tools do.
-func uuid(id kadm.TopicID) string { return model.UUID(id).String() }
-
-type createdTopic struct {
-	Topic      string `json:"topic"`
-	ID         string `json:"id,omitempty"`
-	Partitions int32  `json:"partitions,omitempty"`
-	Replicas   int16  `json:"replicationFactor,omitempty"`
-	Existed    bool   `json:"existed,omitempty"`
-}
-
-func showCreated(r *command.Remote, created kadm.CreateTopicResponses, ifNotExists bool) error {
-	var (
-		errs []error
-		out  = []createdTopic{}
-	)
-	for _, name := range slices.Sorted(maps.Keys(created)) {
-		t := created[name]
-		existed := errors.Is(t.Err, kerr.TopicAlreadyExists) && ifNotExists
-		if t.Err != nil && !existed {
-			errs = append(errs, admin.Refused("topic "+name, t.Err, t.ErrMessage))
-			continue
-		}
-		done := createdTopic{Topic: name, Existed: existed}
-		if !existed {
-			done.ID, done.Partitions, done.Replicas = uuid(t.ID), t.NumPartitions, t.ReplicationFactor
-		}
-		out = append(out, done)
-	}
+func showCreated(r *command.Remote, created []admin.CreatedTopic) error {
 	if r.JSON {
-		errs = append(errs, output.WriteJSON(r.Out, out))
-		return errors.Join(errs...)
+		return output.WriteJSON(r.Out, created)
 	}
-	for _, t := range out {
+	var errs []error
+	for _, t := range created {
 		if t.Existed {
 			errs = append(errs, output.Say(r.Out, "topic %s exists already", t.Topic))
 			continue
@@ -147,29 +118,13 @@ func topicDelete(o command.Options) *cobra.Command {
 		if i := slices.IndexFunc(names, model.IsInternalTopic); i >= 0 && !internal {
 			return command.Usagef("topic %s holds what the cluster knows of all groups or transactions; --internal deletes it all the same", names[i])
 		}
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			deleted, err := adm.DeleteTopics(ctx, names...)
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			outcomes, err := a.DeleteTopics(ctx, names...)
 			if err != nil {
 				return err
 			}
-			var errs []error
-			gone := []string{}
-			for _, name := range slices.Sorted(maps.Keys(deleted)) { // deleted.Sorted goes by random ids
-				t := deleted[name]
-				switch {
-				case t.Err == nil:
-					gone = append(gone, name)
-				case !ifExists || !errors.Is(t.Err, kerr.UnknownTopicOrPartition):
-					errs = append(errs, admin.Refused("topic "+name, t.Err, t.ErrMessage))
-				}
-			}
-			if r.JSON {
-				return errors.Join(append(errs, output.WriteJSON(r.Out, map[string]any{"deleted": gone}))...)
-			}
-			for _, name := range gone {
-				errs = append(errs, output.Say(r.Out, "deleted topic %s", name))
-			}
-			return errors.Join(errs...)
+			maps.DeleteFunc(outcomes, func(_ string, err error) bool { return ifExists && errors.Is(err, kerr.UnknownTopicOrPartition) })
+			return errors.Join(outcomes.Err(), showNames(r, "deleted", "topic", outcomes.Succeeded()))
 		})
 	}
 	return c
@@ -177,7 +132,7 @@ func topicDelete(o command.Options) *cobra.Command {
 
 func topicAlter(o command.Options) *cobra.Command {
 	var (
-		partitions   int
+		partitions   int32
 		sets, resets []string
 	)
 	c := &cobra.Command{
@@ -186,7 +141,7 @@ func topicAlter(o command.Options) *cobra.Command {
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
-	c.Flags().IntVar(&partitions, "partitions", 0, "new number of partitions, more than now")
+	c.Flags().Int32Var(&partitions, "partitions", 0, "new number of partitions, more than now")
 	c.Flags().StringArrayVar(&sets, "config", nil, "configuration key=value to set, repeatable")
 	c.Flags().StringArrayVar(&resets, "delete-config", nil, "configuration key to return to its default, repeatable")
 	c.RunE = func(c *cobra.Command, names []string) error {
@@ -197,56 +152,40 @@ func topicAlter(o command.Options) *cobra.Command {
 		if partitions == 0 && len(ops) == 0 {
 			return command.UsageOf(c, errors.New("nothing to do: want --partitions, --config or --delete-config"))
 		}
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, cl *kgo.Client) error {
-			return alterTopics(ctx, r, adm, cl, names, partitions, ops)
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			return alterTopics(ctx, r, a, names, partitions, ops)
 		})
 	}
 	return c
 }
 
-func alterTopics(ctx context.Context, r *command.Remote, adm *kadm.Client, cl *kgo.Client, names []string, partitions int,
-	ops []admin.ConfigChange,
-) error {
-	errs := map[string]error{}
+func alterTopics(
+	ctx context.Context, r *command.Remote, a *admin.Client, names []string, partitions int32, ops []admin.ConfigChange,
+) (err error) {
+	outcomes := admin.Outcomes{}
 	if partitions != 0 {
-		changed, err := adm.UpdatePartitions(ctx, partitions, names...)
-		if err != nil {
+		if outcomes, err = a.AddPartitions(ctx, partitions, nil, names...); err != nil {
 			return err
 		}
-		for _, t := range changed {
-			if t.Err != nil {
-				errs[t.Topic] = admin.Refused("topic "+t.Topic, t.Err, t.ErrMessage)
-			}
-		}
 	}
-	altered := []string{}
 	for _, name := range names {
 		if len(ops) > 0 {
-			errs[name] = errors.Join(errs[name], admin.New(cl).AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, name, ops...))
+			outcomes[name] = errors.Join(outcomes[name], a.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, name, ops...))
 		}
-		if errs[name] == nil {
-			warnIneffective(ctx, r, admin.New(cl), kmsg.ConfigResourceTypeTopic, name, ops)
-			altered = append(altered, name)
+		if outcomes[name] == nil {
+			warnIneffective(ctx, r, a, kmsg.ConfigResourceTypeTopic, name, ops)
 		}
 	}
-	return errors.Join(showAltered(r, altered), joinByName(errs))
+	return errors.Join(showNames(r, "altered", "topic", outcomes.Succeeded()), outcomes.Err())
 }
 
-// joinByName joins errors in the order of their keys.
-func joinByName(errs map[string]error) error {
-	var out []error
-	for _, name := range slices.Sorted(maps.Keys(errs)) {
-		out = append(out, errs[name])
-	}
-	return errors.Join(out...)
-}
-
-func showAltered(r *command.Remote, names []string) error {
+// showNames reports the topics or groups that a change succeeded for. verb names them in JSON.
+func showNames(r *command.Remote, verb, noun string, names []string) error {
 	if r.JSON {
-		return output.WriteJSON(r.Out, map[string]any{"altered": names})
+		return output.WriteJSON(r.Out, map[string]any{verb: names})
 	}
 	for _, name := range names {
-		if err := output.Say(r.Out, "altered topic %s", name); err != nil {
+		if err := output.Say(r.Out, "%s %s %s", verb, noun, name); err != nil {
 			return err
 		}
 	}

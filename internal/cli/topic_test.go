@@ -97,7 +97,7 @@ func TestTopicsAsJSON(t *testing.T) {
 	require.Len(t, list, 2)
 	require.Equal(t, "a", list[0].Topic)
 	require.Equal(t, 2, list[0].Partitions)
-	var made []createdTopic
+	var made []admin.CreatedTopic
 	s.json(&made, "topic", "create", "c", "--partitions", "1", "--replication-factor", "1")
 	require.Equal(t, "c", made[0].Topic)
 	require.NotEmpty(t, made[0].ID)

@@ -9,23 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
-
-// userCredential is one row in the output of the user commands.
-type userCredential struct {
-	User       string `json:"user"`
-	Mechanism  string `json:"mechanism"`
-	Iterations int32  `json:"iterations"`
-
-	mechanism scram.Mechanism
-}
 
 func userCommand(o command.Options) *cobra.Command {
 	return command.Group("user", "Set, list and delete the passwords of SCRAM users", userSet(o), userList(o), userDelete(o))
@@ -70,21 +59,13 @@ func userSet(o command.Options) *cobra.Command {
 		if *password == "" {
 			return command.Usagef("the password is empty: type it at the prompt, pipe it in, or give --password")
 		}
-		var credentials []userCredential
+		var credentials []admin.Credential
 		for _, m := range *mechanisms {
-			credentials = append(credentials, userCredential{names[0], m.String(), *iterations, m})
+			credentials = append(credentials, admin.Credential{User: names[0], Mechanism: m.String(), Iterations: *iterations})
 		}
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			return alterCredentials(r, "set", credentials, func(u userCredential) (kadm.AlteredUserSCRAMs, error) {
-				salt := scram.NewSalt()
-				salted, err := u.mechanism.SaltPassword(*password, salt, u.Iterations)
-				if err != nil {
-					return nil, err
-				}
-				return adm.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{
-					{User: u.User, Mechanism: kadm.ScramMechanism(u.mechanism), Iterations: u.Iterations, Salt: salt, SaltedPassword: salted},
-				})
-			})
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			done, err := a.SetPassword(ctx, credentials, *password)
+			return errors.Join(err, showCredentials(r, "set", done))
 		})
 	}
 	return c
@@ -95,8 +76,8 @@ func userList(o command.Options) *cobra.Command {
 	r := o.Remote(c)
 	r.Complete(c, -1, userNames)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			credentials, err := listCredentials(ctx, adm, names)
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			credentials, err := a.Credentials(ctx, names...)
 			if err != nil {
 				return err
 			}
@@ -118,65 +99,33 @@ func userDelete(o command.Options) *cobra.Command {
 	r, mechanisms := o.Remote(c), addMechanismFlag(c)
 	r.Complete(c, -1, userNames)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		return r.Admin(c.Context(), func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) error {
-			credentials, err := listCredentials(ctx, adm, names)
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
+			credentials, err := a.Credentials(ctx, names...)
 			if err != nil {
 				return err
 			}
-			credentials = slices.DeleteFunc(credentials, func(u userCredential) bool { return !slices.Contains(*mechanisms, u.mechanism) })
+			credentials = slices.DeleteFunc(credentials, func(u admin.Credential) bool {
+				return !slices.ContainsFunc(*mechanisms, func(m scram.Mechanism) bool { return m.String() == u.Mechanism })
+			})
 			if len(credentials) == 0 {
 				return fmt.Errorf("there is no %v password to delete; kbroker user list shows what there is", (*mechanisms)[0])
 			}
-			return alterCredentials(r, "deleted", credentials, func(u userCredential) (kadm.AlteredUserSCRAMs, error) {
-				return adm.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: u.User, Mechanism: kadm.ScramMechanism(u.mechanism)}}, nil)
-			})
+			done, err := a.DeleteCredentials(ctx, credentials)
+			return errors.Join(err, showCredentials(r, "deleted", done))
 		})
 	}
 	return c
 }
 
-// alterCredentials sends one request for each credential, because a request may name a user only once. It stops at the
-// first error and reports what was done until then.
-func alterCredentials(r *command.Remote, verb string, credentials []userCredential, alter func(userCredential) (kadm.AlteredUserSCRAMs, error)) error {
-	var errs []error
-	done := []userCredential{}
-	for _, u := range credentials {
-		results, err := alter(u)
-		if result := results[u.User]; result.Err != nil {
-			err = admin.Refused("user "+u.User, result.Err, result.ErrMessage)
-		}
-		if err != nil {
-			errs = append(errs, err)
-			break
-		}
-		done = append(done, u)
-	}
+func showCredentials(r *command.Remote, verb string, done []admin.Credential) error {
 	if r.JSON {
-		return errors.Join(append(errs, output.WriteJSON(r.Out, map[string]any{verb: done}))...)
+		return output.WriteJSON(r.Out, map[string]any{verb: done})
 	}
+	var errs []error
 	for _, u := range done {
 		errs = append(errs, output.Say(r.Out, "%s the %s password of user %s", verb, u.Mechanism, u.User))
 	}
 	return errors.Join(errs...)
-}
-
-// listCredentials returns the credentials of the named users, or of all users without names.
-func listCredentials(ctx context.Context, adm *kadm.Client, names []string) ([]userCredential, error) {
-	users, err := adm.DescribeUserSCRAMs(ctx, slices.Compact(slices.Sorted(slices.Values(names)))...)
-	credentials := []userCredential{}
-	for _, u := range users.Sorted() {
-		if errors.Is(u.Err, kerr.ResourceNotFound) {
-			return nil, fmt.Errorf("user %s does not exist; kbroker user list shows what there is", u.User)
-		}
-		if u.Err != nil {
-			return nil, admin.Refused("user "+u.User, u.Err, u.ErrMessage)
-		}
-		for _, info := range u.CredInfos {
-			m := scram.Mechanism(info.Mechanism)
-			credentials = append(credentials, userCredential{u.User, m.String(), info.Iterations, m})
-		}
-	}
-	return credentials, err
 }
 
 func userNames(ctx context.Context, adm *kadm.Client) ([]string, error) {

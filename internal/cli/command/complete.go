@@ -7,7 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 // completeTimeout bounds how long a shell waits for names after the tab key.
@@ -44,8 +45,8 @@ func (r *Remote) Complete(c *cobra.Command, most int, names Lister) {
 func (r *Remote) NamesFor(c *cobra.Command, names Lister) (found []string) {
 	ctx, cancel := context.WithTimeout(c.Context(), completeTimeout)
 	defer cancel()
-	_ = r.Admin(ctx, func(ctx context.Context, adm *kadm.Client, _ *kgo.Client) (err error) {
-		found, err = names(ctx, adm)
+	_ = r.Ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
+		found, err = names(ctx, a.Kadm)
 		return err
 	}) // a shell cannot show errors during completion
 	return found

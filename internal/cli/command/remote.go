@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
@@ -118,20 +117,6 @@ func (r *Remote) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 	return cl, nil
 }
 
-// Admin runs fn with an admin client and the time limit of --timeout.
-func (r *Remote) Admin(ctx context.Context, fn func(context.Context, *kadm.Client, *kgo.Client) error) error {
-	cl, err := r.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	adm := kadm.NewClient(cl)
-	adm.SetTimeoutMillis(int32(min(r.Timeout.Milliseconds(), 1<<31-1)))
-	return Explain(fn(ctx, adm, cl))
-}
-
 // Warnf writes a line to the error stream.
 func (r *Remote) Warnf(format string, a ...any) {
 	_ = output.Say(r.Err, "kbroker: "+format, a...) // a lost warning does not fail the command
@@ -147,7 +132,14 @@ func (r *Remote) AdminClient(cl *kgo.Client) *admin.Client {
 
 // Ask runs fn with a client of package admin and the time limit of --timeout.
 func (r *Remote) Ask(ctx context.Context, fn func(context.Context, *admin.Client) error) error {
-	return r.Admin(ctx, func(ctx context.Context, _ *kadm.Client, cl *kgo.Client) error { return fn(ctx, r.AdminClient(cl)) })
+	cl, err := r.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	return Explain(fn(ctx, r.AdminClient(cl)))
 }
 
 // AskUntil repeats a question until its answer is good, or else until the first answer after the deadline.

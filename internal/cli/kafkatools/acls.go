@@ -1,13 +1,14 @@
 package kafkatools
 
 import (
-	"cmp"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
 func aclsTool() tool {
@@ -74,21 +75,32 @@ func runACLs(s *session) error {
 
 // fetchACLs returns the ACLs whose resources match a filter.
 func fetchACLs(s *session, r aclResource) (aclSet, error) {
-	resp, err := (&kmsg.DescribeACLsRequest{
-		ResourceType: r.kind, ResourceName: choose(r.kind == kmsg.ACLResourceTypeAny, nil, &r.name), ResourcePatternType: r.pattern,
-		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-	}).RequestWith(s.deadline(), s.target)
-	if err != nil {
-		return nil, err
-	}
+	acls, err := s.admin.ACLs(s.deadline(), []admin.ACLFilter{r.filter()})
 	found := aclSet{}
-	for _, r := range resp.Resources {
-		key := aclResource{r.ResourceType, r.ResourceName, r.ResourcePatternType}
-		for _, a := range r.ACLs {
-			found[key] = append(found[key], aclEntry{a.Principal, a.Host, a.Operation, a.PermissionType})
-		}
+	for _, a := range acls {
+		kind, _ := kmsg.ParseACLResourceType(a.ResourceType) // a failure gives UNKNOWN
+		pattern, _ := kmsg.ParseACLResourcePatternType(a.PatternType)
+		permission, _ := kmsg.ParseACLPermissionType(a.Permission)
+		key := aclResource{kind, a.ResourceName, pattern}
+		found[key] = append(found[key], aclEntry{a.Principal, a.Host, parseOperation(a.Operation), permission})
 	}
-	return found, refusal(resp.ErrorCode, resp.ErrorMessage)
+	return found, err
+}
+
+// filter matches all ACLs of the resource.
+func (r aclResource) filter() admin.ACLFilter {
+	f := admin.AllACLs()
+	if r.kind != kmsg.ACLResourceTypeAny {
+		f.ResourceType, f.ResourceName, f.ResourcePatternType = r.kind, &r.name, r.pattern
+	}
+	return f
+}
+
+func (r aclResource) with(e aclEntry) admin.NewACL {
+	return admin.NewACL{
+		ResourceType: r.kind, ResourceName: r.name, ResourcePatternType: r.pattern,
+		Principal: e.principal, Host: e.host, Operation: e.operation, PermissionType: e.permission,
+	}
 }
 
 func listACLs(s *session, filters aclSet) error {
@@ -121,28 +133,15 @@ func addACLs(s *session, r aclResource, entries []aclEntry) error {
 	if err != nil {
 		return err
 	}
-	req := kmsg.NewPtrCreateACLsRequest()
-	for _, e := range entries {
-		if slices.Contains(existing[r], e) {
-			s.printf("Acl (pattern=%s, entry=%s) already exists.", r, e)
-			continue
-		}
-		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
-			ResourceType: r.kind, ResourceName: r.name, ResourcePatternType: r.pattern,
-			Principal: e.principal, Host: e.host, Operation: e.operation, PermissionType: e.permission,
-		})
+	missing := without(entries, existing[r])
+	for _, e := range without(entries, missing) {
+		s.printf("Acl (pattern=%s, entry=%s) already exists.", r, e)
 	}
-	if len(req.Creations) == 0 {
+	if len(missing) == 0 {
 		return nil
 	}
-	s.printf("Adding ACLs for resource `%s`: \n %s\n", r, formatEntries(without(entries, existing[r])))
-	resp, err := req.RequestWith(s.change(), s.target)
-	if err != nil {
-		return err
-	}
-	for _, result := range resp.Results {
-		err = cmp.Or(err, refusal(result.ErrorCode, result.ErrorMessage))
-	}
+	s.printf("Adding ACLs for resource `%s`: \n %s\n", r, formatEntries(missing))
+	_, err = s.admin.CreateACLs(s.change(), mapped(missing, r.with))
 	return err
 }
 
@@ -155,7 +154,7 @@ func confirmRemoval(s *session, wanted aclSet) error {
 		} else {
 			s.printf("Are you sure you want to remove ACLs: \n %s\n from resource filter `%s`? (y/n)", formatEntries(wanted[r]), r)
 		}
-		if !isTerminal(s.env.In) || s.flush() != nil || !answers().Scan() {
+		if !output.IsTerminal(s.env.In) || s.flush() != nil || !answers().Scan() {
 			return tersef("there is no answer from a terminal; --force removes without asking")
 		}
 		if !strings.EqualFold(strings.TrimSpace(answers().Text()), "y") {
@@ -171,28 +170,13 @@ func removeACLs(s *session, wanted aclSet) error {
 			return err
 		}
 	}
-	req := kmsg.NewPtrDeleteACLsRequest()
+	var filters []admin.ACLFilter
 	for r, entries := range wanted {
-		f := kmsg.DeleteACLsRequestFilter{
-			ResourceType: r.kind, ResourceName: &r.name, ResourcePatternType: r.pattern, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-		}
 		if len(entries) == 0 {
-			req.Filters = append(req.Filters, f)
+			filters = append(filters, r.filter())
 		}
-		for _, e := range entries {
-			f.Principal, f.Host, f.Operation, f.PermissionType = &e.principal, &e.host, e.operation, e.permission
-			req.Filters = append(req.Filters, f)
-		}
+		filters = append(filters, mapped(mapped(entries, r.with), admin.FilterOf)...)
 	}
-	resp, err := req.RequestWith(s.change(), s.target)
-	if err != nil {
-		return err
-	}
-	for _, result := range resp.Results {
-		err = cmp.Or(err, refusal(result.ErrorCode, result.ErrorMessage))
-		for _, a := range result.MatchingACLs {
-			err = cmp.Or(err, refusal(a.ErrorCode, a.ErrorMessage))
-		}
-	}
+	_, err := s.admin.DeleteACLs(s.change(), filters)
 	return err
 }

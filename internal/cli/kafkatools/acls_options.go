@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
 
 type aclResource struct {
@@ -26,17 +28,10 @@ type aclEntry struct {
 	permission      kmsg.ACLPermissionType
 }
 
-// twoPhaseCommit is the operation of KIP-939, for which kmsg has no name.
-const twoPhaseCommit kmsg.ACLOperation = 15
-
-func operationName(op kmsg.ACLOperation) string {
-	return choose(op == twoPhaseCommit, "TWO_PHASE_COMMIT", op.String())
-}
-
 // parseOperation ignores case and underscores. It returns the unknown operation for any other name.
 func parseOperation(name string) kmsg.ACLOperation {
-	for op := range twoPhaseCommit + 1 {
-		if strings.EqualFold(strings.ReplaceAll(name, "_", ""), strings.ReplaceAll(operationName(op), "_", "")) {
+	for op := range authorizer.OperationTwoPhaseCommit + 1 {
+		if strings.EqualFold(strings.ReplaceAll(name, "_", ""), strings.ReplaceAll(authorizer.OperationName(op), "_", "")) {
 			return op
 		}
 	}
@@ -44,7 +39,7 @@ func parseOperation(name string) kmsg.ACLOperation {
 }
 
 func (e aclEntry) String() string {
-	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)", e.principal, e.host, operationName(e.operation), e.permission)
+	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)", e.principal, e.host, authorizer.OperationName(e.operation), e.permission)
 }
 
 func formatEntries(entries []aclEntry) string {
@@ -77,7 +72,10 @@ var aclResourceTypes = []aclResourceType{
 
 // trimmedOr returns an option's distinct values, or the fallback if it has none.
 func (a *arguments) trimmedOr(name string, fallback ...string) []string {
-	return choose(a.has(name), sortedSet(mapped(a.values(name), strings.TrimSpace)), fallback)
+	if !a.has(name) {
+		return fallback
+	}
+	return sortedSet(mapped(a.values(name), strings.TrimSpace))
 }
 
 func checkACLOptions(s *session) error {
@@ -122,13 +120,13 @@ func parseACLs(s *session) (aclSet, error) {
 		resources := mapped(s.trimmedOr(t.option), func(name string) aclResource { return aclResource{t.kind, name, pattern} })
 		if t.option == "cluster" {
 			resources = nil
-			if s.has(choose(s.has("producer"), "idempotent", "cluster")) {
+			if s.has("idempotent") || s.has("cluster") && !s.has("producer") {
 				resources = []aclResource{{t.kind, "kafka-cluster", kmsg.ACLResourcePatternTypeLiteral}}
 			}
 		}
 		operations, valid := t.operations(s), strings.Fields(t.valid)
 		for _, r := range resources {
-			if len(without(mapped(operations, operationName), valid)) > 0 {
+			if len(without(mapped(operations, authorizer.OperationName), valid)) > 0 {
 				return nil, usagef("ResourceType %s only supports operations [%s]", t.kind, strings.Join(valid, ", "))
 			}
 			if len(operations) > 0 {
@@ -143,9 +141,15 @@ func parseACLs(s *session) (aclSet, error) {
 }
 
 func (t aclResourceType) operations(s *session) []kmsg.ACLOperation {
-	words := s.trimmedOr("operation", "All")
-	if s.has("producer") || s.has("consumer") {
-		words = strings.Fields(choose(s.has("producer"), t.producer, "") + " " + choose(s.has("consumer"), t.consumer, ""))
+	var words []string
+	if s.has("producer") {
+		words = strings.Fields(t.producer)
+	}
+	if s.has("consumer") {
+		words = append(words, strings.Fields(t.consumer)...)
+	}
+	if len(s.among("producer", "consumer")) == 0 {
+		words = s.trimmedOr("operation", "All")
 	}
 	return sortedSet(mapped(words, parseOperation))
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 func apiVersionsTool() tool {
@@ -43,12 +45,12 @@ func formatNode(address string, n clusterNode) string {
 
 func printAPIVersions(s *session, cluster *kmsg.DescribeClusterResponse) error {
 	for _, n := range cluster.Brokers {
-		target, err := s.node(n.NodeID)
+		target, err := s.admin.Node(n.NodeID)
 		if err != nil {
 			return err
 		}
 		name := formatNode(fmt.Sprintf("%s:%d", n.Host, n.Port), n)
-		if resp, err := apiVersionsRequest().RequestWith(s.deadline(), target); err != nil {
+		if resp, err := admin.APIVersionsRequest().RequestWith(s.deadline(), target); err != nil {
 			s.printf("%s -> ERROR: %v", name, asException(err))
 		} else {
 			s.printf("%s -> (\n\t%s\n)", name, strings.Join(formatAPIs(resp.ApiKeys), ",\n\t"))

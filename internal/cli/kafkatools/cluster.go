@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 func clusterTool() tool {
@@ -41,12 +43,22 @@ func printClusterID(s *session, cluster *kmsg.DescribeClusterResponse) error {
 }
 
 func printEndpoints(s *session, cluster *kmsg.DescribeClusterResponse) error {
-	controllers := s.has("bootstrap-controller")
-	racks := slices.ContainsFunc(cluster.Brokers, func(n clusterNode) bool { return n.Rack != nil })
+	role, rackWidth := "broker", 10
+	if s.has("bootstrap-controller") {
+		role = "controller"
+	}
+	if slices.ContainsFunc(cluster.Brokers, func(n clusterNode) bool { return n.Rack != nil }) {
+		rackWidth = 0
+	}
 	s.table([]column{
-		{"ID", 10, false}, {"HOST", 0, false}, {"PORT", 10, false}, {"RACK", choose(racks, 0, 10), false}, {"STATE", 10, controllers}, {"ENDPOINT_TYPE", 15, false},
+		{"ID", 10, false}, {"HOST", 0, false}, {"PORT", 10, false}, {"RACK", rackWidth, false},
+		{"STATE", 10, role == "controller"}, {"ENDPOINT_TYPE", 15, false},
 	}, mapped(cluster.Brokers, func(n clusterNode) []any {
-		return []any{n.NodeID, n.Host, n.Port, valueOr(n.Rack, "null"), choose(n.IsFenced, "fenced", "unfenced"), choose(controllers, "controller", "broker")}
+		state := "unfenced"
+		if n.IsFenced {
+			state = "fenced"
+		}
+		return []any{n.NodeID, n.Host, n.Port, valueOr(n.Rack, "null"), state, role}
 	}))
 	return nil
 }
@@ -69,17 +81,11 @@ func unregister(s *session) error {
 	return nil
 }
 
-func unregisterBroker(s *session, id int32) error {
-	resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: id}).RequestWith(s.change(), s.target)
-	if err != nil {
-		return err
-	}
-	return refusal(resp.ErrorCode, resp.ErrorMessage)
-}
+func unregisterBroker(s *session, id int32) error { return s.admin.UnregisterBroker(s.change(), id) }
 
 func checkUnregisterController(s *session) error {
-	resp, err := apiVersionsRequest().RequestWith(s.deadline(), s.target)
-	if err == nil && !slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.UnregisterController.Int16() }) {
+	resp, err := admin.APIVersionsRequest().RequestWith(s.deadline(), s.admin.Target())
+	if err == nil && !admin.Serves(resp, kmsg.UnregisterController) {
 		return tersef("The target cluster does not support the controller unregistration API.")
 	}
 	return err
@@ -89,7 +95,7 @@ func unregisterController(s *session, id int32) error {
 	if err := checkUnregisterController(s); err != nil {
 		return err
 	}
-	resp, err := (&kmsg.UnregisterControllerRequest{ControllerID: id}).RequestWith(s.change(), s.target)
+	resp, err := (&kmsg.UnregisterControllerRequest{ControllerID: id}).RequestWith(s.change(), s.admin.Target())
 	if err != nil {
 		return err
 	}

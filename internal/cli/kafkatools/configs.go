@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 // entityType is a kind of thing that has settings. It has either a config resource or a quota entity.
@@ -98,7 +99,11 @@ func runConfigs(s *session) error {
 	case s.has("alter"):
 		return alterEntity(s, entities)
 	}
-	if err := s.connect(choose(entities[0].name == "topics", "listTopics", "describeConfigs")); err != nil {
+	call := "describeConfigs"
+	if entities[0].name == "topics" {
+		call = "listTopics"
+	}
+	if err := s.connect(call); err != nil {
 		return err
 	}
 	if entities[0].quota != "" {
@@ -126,7 +131,10 @@ func parseEntities(s *session) (entities []entity, err error) {
 		}
 		entities = append(entities, entity{entityType: entityTypes[i]})
 		if n < len(ids) {
-			entities[n].id = new(choose(ids[n].kind == flag, "", ids[n].value))
+			entities[n].id = new("")
+			if ids[n].kind != flag {
+				entities[n].id = &ids[n].value
+			}
 		}
 	}
 	switch types := sortedSet(mapped(entities, func(e entity) string { return e.name })); {
@@ -155,7 +163,7 @@ func checkEntity(s *session, e entity) error {
 		return tersef("An entity name must be specified with --%s of %s", s.among("alter", "describe")[0], e.name)
 	case e.id != nil && id == "" && !e.hasDefault:
 		return tersef("--entity-default must not be specified with %s", e.name)
-	case id != "" && isNodeResource(e.resource) && notNumber != nil:
+	case id != "" && admin.IsNodeResource(e.resource) && notNumber != nil:
 		return tersef("The entity name for %s must be a valid integer broker id, but it is: %s", e.name, id)
 	}
 	return nil
@@ -207,7 +215,11 @@ func alterEntity(s *session, entities []entity) error {
 	first := entities[0]
 	switch {
 	case first.quota == "":
-		err = s.alterConfigs(first.resource, *first.id, set, remove...)
+		changes := mapped(remove, admin.DeleteConfig)
+		for _, key := range sortedKeys(set) {
+			changes = append(changes, admin.SetConfig(key, set[key]))
+		}
+		err = s.admin.AlterConfig(s.change(), first.resource, *first.id, changes...)
 	case slices.ContainsFunc(append(sortedKeys(set), remove...), isSCRAMKey):
 		err = alterCredentials(s, entities, set, remove)
 	default:
@@ -224,7 +236,7 @@ func alterEntity(s *session, entities []entity) error {
 // listResources returns the names that can be described. For brokers it ends with "", the default.
 func listResources(s *session, e entity) (names []string, err error) {
 	switch {
-	case isNodeResource(e.resource):
+	case admin.IsNodeResource(e.resource):
 		cluster, err := s.describeCluster()
 		if err != nil {
 			return nil, err
@@ -244,11 +256,11 @@ func listResources(s *session, e entity) (names []string, err error) {
 		}
 		names = groups.Groups()
 	}
-	resp, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(e.resource)}}).RequestWith(s.deadline(), s.target)
+	resp, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(e.resource)}}).RequestWith(s.deadline(), s.admin.Target())
 	if err != nil {
 		return nil, err
 	}
-	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code && e.id != nil { // a right on the one resource is enough
+	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code && e.id != nil { // a permission on the one resource is enough
 		return []string{*e.id}, nil
 	}
 	for _, r := range resp.ConfigResources {
@@ -263,33 +275,37 @@ func describeResources(s *session, e entity) error {
 	case err != nil:
 		return err
 	case e.id == nil:
-	case slices.Contains(names, *e.id), s.has("all") && !isNodeResource(e.resource):
+	case slices.Contains(names, *e.id), s.has("all") && !admin.IsNodeResource(e.resource):
 		names = []string{*e.id}
 	default:
 		s.printf("The %s '%s' doesn't exist and doesn't have dynamic config.", e.singular(), *e.id)
 		return nil
 	}
-	entries, err := s.describeConfigs(e.resource, names)
+	entries, err := s.admin.Configs(s.deadline(), admin.ConfigQuery{Type: e.resource, Names: names})
 	if err != nil {
 		return err
+	}
+	scope := "Dynamic"
+	if s.has("all") {
+		scope = "All"
 	}
 	for _, name := range names {
 		if name == "" {
 			s.printf("Default configs for %s in the cluster are:", e.name)
 		} else {
-			s.printf("%s configs for %s %s are:", choose(s.has("all"), "All", "Dynamic"), e.singular(), name)
+			s.printf("%s configs for %s %s are:", scope, e.singular(), name)
 		}
-		slices.SortFunc(entries[name], func(a, b configEntry) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortFunc(entries[name], func(a, b admin.ConfigEntry) int { return strings.Compare(a.Name, b.Name) })
 		for _, c := range entries[name] {
 			if s.has("all") || name == "" || c.Source == e.source {
-				s.printf("  %s=%s sensitive=%t synonyms={%s}", c.Name, valueOr(c.Value, "null"), c.IsSensitive, strings.Join(mapped(c.ConfigSynonyms, formatSynonym), ", "))
+				s.printf("  %s=%s sensitive=%t synonyms={%s}", c.Name, valueOr(c.Value, "null"), c.Sensitive, strings.Join(mapped(c.Synonyms, formatSynonym), ", "))
 			}
 		}
 	}
 	return nil
 }
 
-func formatSynonym(c kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) string {
+func formatSynonym(c admin.ConfigSynonym) string {
 	source := c.Source.String()
 	if c.Source == kmsg.ConfigSourceGroupConfig || c.Source == kmsg.ConfigSourceClientMetricsConfig {
 		source = "DYNAMIC_" + source

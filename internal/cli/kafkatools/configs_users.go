@@ -2,6 +2,7 @@ package kafkatools
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,36 +10,35 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/recordschema"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
-// quotaName returns nil for the default entity, as the protocol wants it.
-func (e entity) quotaName() *string { return choose(valueOr(e.id, "") == "", nil, e.id) }
-
-func fetchQuotas(s *session, entities []entity) ([]kmsg.DescribeClientQuotasResponseEntry, error) {
-	req := &kmsg.DescribeClientQuotasRequest{Strict: true}
+// quotaEntity leaves out the entities that stand for all of their type.
+func quotaEntity(entities []entity) admin.QuotaEntity {
+	named := admin.QuotaEntity{}
 	for _, e := range entities {
-		c := kmsg.DescribeClientQuotasRequestComponent{EntityType: e.quota, Match: e.quotaName()}
-		if c.Match == nil {
-			c.MatchType = choose(e.id == nil, kmsg.QuotasMatchTypeAny, kmsg.QuotasMatchTypeDefault)
+		switch {
+		case e.id == nil:
+		case *e.id == "":
+			named[e.quota] = nil
+		default:
+			named[e.quota] = e.id
 		}
-		req.Components = append(req.Components, c)
 	}
-	resp, err := req.RequestWith(s.deadline(), s.target)
-	if err != nil {
-		return nil, err
-	}
-	return resp.Entries, refusal(resp.ErrorCode, resp.ErrorMessage)
+	return named
 }
 
 // describeQuotas also prints the SCRAM credentials if only users are asked for.
 func describeQuotas(s *session, entities []entity) error {
-	quotas, err := fetchQuotas(s, entities)
+	quotas, err := s.admin.Quotas(s.deadline(), quotaEntity(entities), false)
 	if err != nil {
 		return err
 	}
+	types := sortedSet(mapped(entities, func(e entity) string { return e.quota }))
+	quotas = filter(quotas, func(q admin.EntityQuotas) bool { return slices.Equal(sortedKeys(q.Entity), types) })
 	for _, line := range sortedSet(mapped(quotas, formatQuota)) {
 		s.printf("%s", line)
 	}
@@ -46,64 +46,46 @@ func describeQuotas(s *session, entities []entity) error {
 	if len(entities) > 1 || user.name != "users" || user.id != nil && *user.id == "" {
 		return nil
 	}
-	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	var names []string
 	if user.id != nil {
-		req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: *user.id})
+		names = []string{*user.id}
 	}
-	resp, err := req.RequestWith(s.deadline(), s.target)
-	if err != nil {
+	credentials, err := s.admin.Credentials(s.deadline(), names...)
+	if err != nil && !errors.Is(err, kerr.ResourceNotFound) {
 		return err
 	}
-	for _, r := range resp.Results {
-		var credentials []string
-		for _, c := range r.CredentialInfos {
-			credentials = append(credentials, fmt.Sprintf("%s=iterations=%d", scram.Mechanism(c.Mechanism), c.Iterations))
-		}
-		if r.ErrorCode == 0 {
-			s.printf("SCRAM credential configs for user-principal '%s' are %s", r.User, strings.Join(credentials, ", "))
-		} else if r.ErrorCode != kerr.ResourceNotFound.Code {
-			return refusal(r.ErrorCode, r.ErrorMessage)
-		}
+	byUser := map[string][]string{}
+	for _, c := range credentials {
+		byUser[c.User] = append(byUser[c.User], fmt.Sprintf("%s=iterations=%d", c.Mechanism, c.Iterations))
 	}
-	return refusal(resp.ErrorCode, resp.ErrorMessage)
+	for _, name := range sortedKeys(byUser) {
+		s.printf("SCRAM credential configs for user-principal '%s' are %s", name, strings.Join(byUser[name], ", "))
+	}
+	return nil
 }
 
-func formatQuota(q kmsg.DescribeClientQuotasResponseEntry) string {
-	var parts, values []string
-	for _, e := range q.Entity {
-		label := choose(e.Type == "user", "user-principal", e.Type)
-		part := choose(e.Name == nil, "the default "+label, label+" '"+valueOr(e.Name, "")+"'")
-		parts = slices.Insert(parts, choose(e.Type == "user", 0, len(parts)), part)
+func formatQuota(q admin.EntityQuotas) string {
+	var parts []string
+	for _, kind := range slices.Backward(sortedKeys(q.Entity)) { // the user comes before the client id
+		label := strings.Replace(kind, "user", "user-principal", 1)
+		if name := q.Entity[kind]; name != nil {
+			parts = append(parts, label+" '"+*name+"'")
+		} else {
+			parts = append(parts, "the default "+label)
+		}
 	}
-	for _, v := range q.Values {
-		values = append(values, v.Key+"="+javaFloat(v.Value, 64))
-	}
-	return fmt.Sprintf("Quota configs for %s are %s", strings.Join(parts, ", "), strings.Join(sortedSet(values), ", "))
+	values := mapped(sortedKeys(q.Quotas), func(key string) string { return key + "=" + recordschema.JavaFloat(q.Quotas[key], 64) })
+	return fmt.Sprintf("Quota configs for %s are %s", strings.Join(parts, ", "), strings.Join(values, ", "))
 }
 
-func alterQuotas(s *session, entities []entity, set settings, remove []string) error {
-	var entry kmsg.AlterClientQuotasRequestEntry
-	for _, e := range entities {
-		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: e.quota, Name: e.quotaName()})
-	}
+func alterQuotas(s *session, entities []entity, set settings, remove []string) (err error) {
+	limits := map[string]float64{}
 	for _, key := range sortedKeys(set) {
-		value, err := strconv.ParseFloat(set[key], 64)
-		if err != nil {
+		if limits[key], err = strconv.ParseFloat(set[key], 64); err != nil {
 			return tersef("Cannot parse quota configuration value for %s: want a number", key)
 		}
-		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: value})
 	}
-	for _, key := range remove {
-		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Remove: true})
-	}
-	resp, err := (&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{entry}}).RequestWith(s.change(), s.target)
-	if err != nil {
-		return err
-	}
-	for _, e := range resp.Entries {
-		err = cmp.Or(err, refusal(e.ErrorCode, e.ErrorMessage))
-	}
-	return err
+	return s.admin.AlterQuotas(s.change(), quotaEntity(entities), limits, remove)
 }
 
 func isSCRAMKey(key string) bool {
@@ -111,54 +93,37 @@ func isSCRAMKey(key string) bool {
 	return ok
 }
 
-// alterCredentials sends one request for each mechanism, because a request may name a user only once.
-func alterCredentials(s *session, entities []entity, set settings, remove []string) error {
-	user := *entities[0].id
-	if len(entities) > 1 || entities[0].name != "users" || user == "" {
+// alterCredentials checks all keys before it changes one.
+func alterCredentials(s *session, entities []entity, set settings, remove []string) (err error) {
+	user, mechanisms := *entities[0].id, sortedKeys(set)
+	switch {
+	case len(entities) > 1 || entities[0].name != "users" || user == "":
 		return tersef("SCRAM credentials belong to one named user: use --entity-type users --entity-name NAME")
+	case len(filter(slices.Concat(remove, mechanisms), isSCRAMKey)) < len(remove)+len(mechanisms):
+		return tersef("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.")
 	}
-	var requests []*kmsg.AlterUserSCRAMCredentialsRequest
-	for i, key := range slices.Concat(remove, sortedKeys(set)) {
-		mechanism, ok := scram.ParseMechanism(key)
-		if !ok {
-			return tersef("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.")
-		}
-		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-		requests = append(requests, req)
-		if i < len(remove) {
-			req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: user, Mechanism: int8(mechanism)})
-			continue
-		}
-		credential, err := parseCredential(user, mechanism, set[key])
-		if err != nil {
+	credential := func(mechanism string) admin.Credential { return admin.Credential{User: user, Mechanism: mechanism} }
+	added, passwords := mapped(mechanisms, credential), make([]string, len(mechanisms))
+	for i, mechanism := range mechanisms {
+		if added[i].Iterations, passwords[i], err = parseCredential(mechanism, set[mechanism]); err != nil {
 			return err
 		}
-		req.Upsertions = append(req.Upsertions, credential)
 	}
-	for _, req := range requests {
-		resp, err := req.RequestWith(s.change(), s.target)
-		if err != nil {
-			return err
-		}
-		for _, r := range resp.Results {
-			if err := refusal(r.ErrorCode, r.ErrorMessage); err != nil {
-				return err
-			}
-		}
+	_, err = s.admin.DeleteCredentials(s.change(), mapped(remove, credential))
+	for i := 0; i < len(added) && err == nil; i++ {
+		_, err = s.admin.SetPassword(s.change(), added[i:i+1], passwords[i])
 	}
-	return nil
+	return err
 }
 
-func parseCredential(user string, mechanism scram.Mechanism, value string) (c kmsg.AlterUserSCRAMCredentialsRequestUpsertion, err error) {
+func parseCredential(mechanism, value string) (iterations int32, password string, err error) {
 	parts := regexp.MustCompile(`^(?:iterations=(?:-1|(\d+)),)?password=(.+)$`).FindStringSubmatch(value)
 	if parts == nil {
-		return c, tersef("Invalid credential property %s: want [password=PASSWORD] or [iterations=N,password=PASSWORD]", mechanism)
+		return 0, "", tersef("Invalid credential property %s: want [password=PASSWORD] or [iterations=N,password=PASSWORD]", mechanism)
 	}
-	iterations, err := strconv.Atoi(cmp.Or(parts[1], strconv.Itoa(scram.MinIterations)))
-	if err != nil || iterations < scram.MinIterations || iterations > scram.MaxIterations {
-		return c, tersef("Iterations of %s must be from %d to %d", mechanism, scram.MinIterations, scram.MaxIterations)
+	n, err := strconv.Atoi(cmp.Or(parts[1], strconv.Itoa(scram.MinIterations)))
+	if err != nil || n < scram.MinIterations || n > scram.MaxIterations {
+		return 0, "", tersef("Iterations of %s must be from %d to %d", mechanism, scram.MinIterations, scram.MaxIterations)
 	}
-	c.Name, c.Mechanism, c.Iterations, c.Salt = user, int8(mechanism), int32(iterations), scram.NewSalt()
-	c.SaltedPassword, err = mechanism.SaltPassword(parts[2], c.Salt, c.Iterations)
-	return c, err
+	return int32(n), parts[2], nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -48,8 +47,6 @@ type connection struct {
 	// timeout bounds each request with its retries.
 	timeout time.Duration
 	admin   *admin.Client
-	// target is the client, which routes requests, or the active controller with --bootstrap-controller.
-	target kmsg.Requestor
 	// changed is set once a request may have changed the cluster's metadata.
 	changed bool
 }
@@ -172,16 +169,17 @@ func (s *session) awaitCluster(call string, patience time.Duration) error {
 		if err != nil {
 			return err
 		}
-		s.admin, s.target = admin.New(cl), cl
+		s.admin = admin.New(cl)
 		s.admin.Warn = func(message string) { s.logf("WARN", "%s", message) }
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, cmp.Or(patience, s.timeout))
 	defer cancel()
 	for try := 0; ; try++ {
-		seed, err := probeSeeds(ctx, s.admin.Kgo.SeedBrokers())
-		switch {
-		case err == nil:
-			return s.useSeed(seed)
+		seed, errs := admin.ProbeSeeds(ctx, s.admin.Kgo, func() kmsg.Request { return admin.APIVersionsRequest() })
+		if seed >= 0 {
+			return s.useSeed(s.seeds[seed])
+		}
+		switch err := seedsFailure(errs); {
 		case errors.As(err, new(*exception)):
 			return err
 		case try == 0:
@@ -193,70 +191,33 @@ func (s *session) awaitCluster(call string, patience time.Duration) error {
 	}
 }
 
-// probeSeeds returns the index of the first seed that answers. Its error is an exception if another try cannot help.
-func probeSeeds(ctx context.Context, seeds []*kgo.Broker) (int, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	errs, done := make([]error, len(seeds)), make(chan int, len(seeds))
-	for i, seed := range seeds {
-		go func() {
-			_, errs[i] = seed.Request(ctx, apiVersionsRequest())
-			done <- i
-		}()
-	}
+// seedsFailure chooses among the errors of all seeds. The result is an exception if another try cannot help.
+func seedsFailure(errs []error) error {
 	failure := setupFailed(unresolvable())
-	for range seeds {
-		i := <-done
-		lookup, isLookup := errors.AsType[*net.DNSError](errs[i])
-		operation, isOperation := errors.AsType[*net.OpError](errs[i])
-		switch err := errs[i]; {
-		case err == nil:
-			return i, nil
+	for _, err := range errs {
+		lookup, isLookup := errors.AsType[*net.DNSError](err)
+		operation, isOperation := errors.AsType[*net.OpError](err)
+		switch {
 		case errors.As(err, new(*kerr.Error)):
-			return 0, asException(err)
+			return asException(err)
 		case strings.Contains(err.Error(), "x509: "), isOperation && operation.Op == "remote error":
-			return 0, throw(kafkaErrors+"SslAuthenticationException", "SSL handshake failed: %v", err).from(fromCluster)
+			return throw(kafkaErrors+"SslAuthenticationException", "SSL handshake failed: %v", err).from(fromCluster)
 		case !isLookup || !lookup.IsNotFound:
 			failure = err
 		}
 	}
-	return 0, failure
+	return failure
 }
 
 // useSeed directs the session's requests to a seed that answers, or to the active controller that this seed names.
-func (s *session) useSeed(i int) error {
-	if !s.has("bootstrap-controller") {
-		if len(s.seeds) == 1 {
-			return nil
-		}
-		return s.admin.Kgo.UpdateSeedBrokers(s.seeds[i])
+func (s *session) useSeed(address string) error {
+	switch {
+	case s.has("bootstrap-controller"):
+		return s.admin.UseControllers(s.deadline(), address)
+	case len(s.seeds) == 1:
+		return nil
 	}
-	s.target = s.admin.Kgo.SeedBrokers()[i]
-	cluster, err := s.describeCluster()
-	if err == nil && cluster.ControllerID >= 0 && len(cluster.Brokers) > 1 {
-		s.target, err = s.node(cluster.ControllerID)
-	}
-	return err
-}
-
-// node returns one broker, or one controller with --bootstrap-controller.
-func (s *session) node(id int32) (kmsg.Requestor, error) {
-	if !s.has("bootstrap-controller") {
-		return s.admin.Kgo.Broker(int(id)), nil
-	}
-	cluster, err := s.describeCluster()
-	if err != nil {
-		return nil, err
-	}
-	i := slices.Index(nodeIDs(cluster), id)
-	if i < 0 {
-		return nil, illegalf("There is no controller %d", id)
-	}
-	cl, err := s.newClient([]string{net.JoinHostPort(cluster.Brokers[i].Host, fmt.Sprint(cluster.Brokers[i].Port))})
-	if err != nil {
-		return nil, err
-	}
-	return cl.SeedBrokers()[0], nil
+	return s.admin.Kgo.UpdateSeedBrokers(address)
 }
 
 // deadline returns the context of one request. It is not safe for concurrent use.
@@ -273,29 +234,9 @@ func (s *session) change() context.Context {
 }
 
 // awaitPropagation waits up to a second until all brokers have applied the committed metadata. Scripts were written for tools
-// that take longer to start than metadata takes to spread. A broker reports its metadata offset as the epoch of its features.
-// Failures only end the wait, because the change itself is done.
+// that take longer to start than metadata takes to spread.
 func (s *session) awaitPropagation() {
 	ctx, cancel := context.WithTimeout(s.ctx, time.Second)
 	defer cancel()
-	if _, err := s.admin.Kadm.BrokerMetadata(ctx); err != nil {
-		return
-	}
-	var newest int64
-	if q, err := s.quorum(ctx); err == nil {
-		newest = q.HighWatermark - 1
-	}
-	for range 2 { // without the right to describe the quorum, the first pass finds the broker that is furthest
-		for _, broker := range s.admin.Kgo.DiscoveredBrokers() {
-			for {
-				resp, err := apiVersionsRequest().RequestWith(ctx, broker)
-				if err == nil {
-					newest = max(newest, resp.FinalizedFeaturesEpoch)
-				}
-				if err != nil || resp.FinalizedFeaturesEpoch == newest || admin.Sleep(ctx, 5*time.Millisecond) != nil {
-					break
-				}
-			}
-		}
-	}
+	s.admin.AwaitPropagation(ctx)
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 func consumerTool() tool {
@@ -27,7 +29,8 @@ func consumerTool() tool {
 		{"max-messages", integer, "stop after this many records"},
 		{"timeout-ms", long, "stop when no record has come for this long"},
 		{"isolation-level", text, "read_uncommitted (default) or read_committed"},
-		{"formatter", text, "Kafka's DefaultMessageFormatter, NoOpMessageFormatter or OffsetsMessageFormatter"},
+		{"formatter", text, "one of Kafka's formatters: Default, NoOp, Offsets, GroupMetadata, ConsumerGroup, ShareGroup, StreamsGroup, " +
+			"ShareGroupState or TransactionLog, followed by MessageFormatter"},
 		{"formatter-property|property", repeated, "KEY=VALUE for print.{timestamp,partition,offset,epoch,headers,key,value}, " +
 			"{key,line,headers}.separator, null.literal, {key,value,headers}.deserializer"},
 		{"formatter-config", text, "a file of such properties"},
@@ -203,11 +206,13 @@ func (c *consumer) options() ([]kgo.Opt, error) {
 	}
 	opts := slices.Concat(source, group, []kgo.Opt{
 		kgo.ConsumeStartOffset(reset), kgo.ConsumeResetOffset(reset), kgo.Rack(p.take("client.rack", "")),
-		kgo.FetchIsolationLevel(choose(c.committedOnly, kgo.ReadCommitted(), kgo.ReadUncommitted())),
 		kgo.FetchMaxWait(millis(max(wait, 10))), kgo.FetchMinBytes(int32(least)), kgo.FetchMaxPartitionBytes(int32(perPartition)),
 		kgo.FetchMaxBytes(int32(min(most, maxLineBytes))), kgo.BrokerMaxReadBytes(2 * maxLineBytes),
 		kgo.KeepControlRecords(), // the position must pass a transaction's marker, or the lag never reaches 0
 	})
+	if c.committedOnly {
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
 	if p.takeBool("allow.auto.create.topics", true) && c.has("topic") {
 		opts = append(opts, kgo.AllowAutoTopicCreation())
 	}
@@ -215,14 +220,18 @@ func (c *consumer) options() ([]kgo.Opt, error) {
 }
 
 func (c *consumer) resetPolicy() (reset kgo.Offset, err error) {
-	policy := c.properties.takeWord("auto.offset.reset", choose(c.has("from-beginning"), "earliest", "latest"))
+	policy := "latest"
+	if c.has("from-beginning") {
+		policy = "earliest"
+	}
+	policy = c.properties.takeWord("auto.offset.reset", policy)
 	switch duration, byDuration := strings.CutPrefix(policy, "by_duration:"); {
 	case policy == "earliest":
-		c.start, reset = earliest, kgo.NewOffset().AtStart()
+		c.start, reset = admin.EarliestTimestamp, kgo.NewOffset().AtStart()
 	case c.has("from-beginning"):
 		err = usagef("Can't simultaneously specify --from-beginning and 'auto.offset.reset=%s', please remove one option", policy)
 	case policy == "latest":
-		c.start, reset = latest, kgo.NewOffset().AtEnd()
+		c.start, reset = admin.LatestTimestamp, kgo.NewOffset().AtEnd()
 	case policy == "none":
 		c.mustHaveOffset, reset = true, kgo.NoResetOffset()
 	case byDuration:

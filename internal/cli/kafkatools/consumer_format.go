@@ -5,13 +5,14 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/recordschema"
 )
 
 // formatter appends the text of a record, or of one of its fields.
@@ -28,15 +29,17 @@ func newFormatter(s *session) (format formatter, err error) {
 	for _, name := range s.among("key-deserializer", "value-deserializer") {
 		p[strings.Replace(name, "-", ".", 1)] = s.value(name)
 	}
-	switch kafkaClass(s.value("formatter")) {
+	switch class := kafkaClass(s.value("formatter")); class {
 	case "", "DefaultMessageFormatter":
 		format, err = defaultFormatter(p)
 	case "NoOpMessageFormatter":
 		format = func(dst []byte, _ *kgo.Record) ([]byte, error) { return dst, nil }
-	case "OffsetsMessageFormatter":
-		format = formatOffsetCommit
 	default:
-		return nil, usagef("--formatter %s is not supported: %s", s.value("formatter"), noJavaClasses)
+		internal, ok := internalFormatters[class]
+		if !ok {
+			return nil, usagef("--formatter %s is not supported: %s", s.value("formatter"), noJavaClasses)
+		}
+		format = internal.format
 	}
 	return format, cmp.Or(err, s.checkLeftovers(p))
 }
@@ -61,17 +64,21 @@ func defaultFormatter(p settings) (formatter, error) {
 	add("key", func(dst []byte, r *kgo.Record) ([]byte, error) { return key(dst, r.Key) })
 	add("value", func(dst []byte, r *kgo.Record) ([]byte, error) { return value(dst, r.Value) })
 	between, end := p.take("key.separator", "\t"), p.take("line.separator", "\n")
+	endings := append(slices.Repeat([]string{between}, max(0, len(fields)-1)), end)
 	return func(dst []byte, r *kgo.Record) (_ []byte, err error) {
 		for i := 0; i < len(fields) && err == nil; i++ {
 			dst, err = fields[i](dst, r)
-			dst = append(dst, choose(i == len(fields)-1, end, between)...)
+			dst = append(dst, endings[i]...)
 		}
 		return dst, err
 	}, cmp.Or(badKey, badValue, badHeader)
 }
 
 func formatTimestamp(dst []byte, r *kgo.Record) ([]byte, error) {
-	label := choose(r.Attrs.TimestampType() == 0, "CreateTime:", "LogAppendTime:")
+	label := "CreateTime:"
+	if r.Attrs.TimestampType() != 0 {
+		label = "LogAppendTime:"
+	}
 	return strconv.AppendInt(append(dst, label...), r.Timestamp.UnixMilli(), 10), nil
 }
 
@@ -90,7 +97,10 @@ func headersField(separator string, value deserializer) formatter {
 			return append(dst, "NO_HEADERS"...), nil
 		}
 		for i := 0; i < len(r.Headers) && err == nil; i++ {
-			dst = append(append(dst, choose(i == 0, "", separator)...), r.Headers[i].Key...)
+			if i > 0 {
+				dst = append(dst, separator...)
+			}
+			dst = append(dst, r.Headers[i].Key...)
 			dst, err = value(append(dst, ':'), r.Headers[i].Value)
 		}
 		return dst, err
@@ -108,8 +118,8 @@ var deserializers = map[string]struct {
 	"ShortDeserializer":   {2, func(n uint64) string { return fmt.Sprint(int16(n)) }},
 	"IntegerDeserializer": {4, func(n uint64) string { return fmt.Sprint(int32(n)) }},
 	"LongDeserializer":    {8, func(n uint64) string { return fmt.Sprint(int64(n)) }},
-	"FloatDeserializer":   {4, func(n uint64) string { return javaFloat(float64(math.Float32frombits(uint32(n))), 32) }},
-	"DoubleDeserializer":  {8, func(n uint64) string { return javaFloat(math.Float64frombits(n), 64) }},
+	"FloatDeserializer":   {4, func(n uint64) string { return recordschema.JavaFloat(float64(math.Float32frombits(uint32(n))), 32) }},
+	"DoubleDeserializer":  {8, func(n uint64) string { return recordschema.JavaFloat(math.Float64frombits(n), 64) }},
 }
 
 func takeDeserializer(p settings, key, null string) (deserializer, error) {
@@ -133,27 +143,35 @@ func takeDeserializer(p settings, key, null string) (deserializer, error) {
 	}, nil
 }
 
-// formatOffsetCommit prints a commit in __consumer_offsets as JSON, and nothing for that topic's other records. Like Kafka's
-// formatter it adds no line end.
-func formatOffsetCommit(dst []byte, r *kgo.Record) ([]byte, error) {
-	const lastCommitKeyType = 1
-	if len(r.Key) < 2 || binary.BigEndian.Uint16(r.Key) > lastCommitKeyType {
+// internalFormatter prints some types of records of an internal topic as JSON, and nothing for the others.
+type internalFormatter struct {
+	topic string
+	types []int16
+}
+
+// internalFormatters holds Kafka's classes by their simple names.
+var internalFormatters = map[string]internalFormatter{
+	"OffsetsMessageFormatter":         {model.GroupMetadataTopic, []int16{0, 1}},
+	"GroupMetadataMessageFormatter":   {model.GroupMetadataTopic, []int16{2}},
+	"ConsumerGroupMessageFormatter":   {model.GroupMetadataTopic, []int16{3, 4, 5, 6, 7, 8, 16}},
+	"ShareGroupMessageFormatter":      {model.GroupMetadataTopic, []int16{10, 11, 12, 13, 14, 15}},
+	"StreamsGroupMessageFormatter":    {model.GroupMetadataTopic, []int16{17, 19, 20, 21, 22, 23}},
+	"TransactionLogMessageFormatter":  {model.TransactionStateTopic, []int16{0}},
+	"ShareGroupStateMessageFormatter": {model.ShareGroupStateTopic, []int16{0, 1}},
+}
+
+// format adds no line end, like Kafka's formatters.
+func (f internalFormatter) format(dst []byte, r *kgo.Record) ([]byte, error) {
+	if len(r.Key) < 2 || !slices.Contains(f.types, int16(binary.BigEndian.Uint16(r.Key))) {
 		return dst, nil
 	}
-	key, value := kmsg.NewOffsetCommitKey(), kmsg.NewOffsetCommitValue()
-	if err := key.ReadFrom(r.Key); err != nil {
-		return dst, err
+	decoded, err := recordschema.Decode(f.topic, r.Key, r.Value)
+	if err != nil {
+		return dst, throw(runtimeException, "Could not read record at offset %d due to: %v", r.Offset, err)
 	}
-	dst = fmt.Appendf(dst, `{"key":{"type":%d,"data":{"group":%s,"topic":%s,"partition":%d}},"value":`,
-		key.Version, compactJSON(key.Group), compactJSON(key.Topic), key.Partition)
-	if r.Value == nil {
+	dst = fmt.Appendf(dst, `{"key":{"type":%d,"data":%s},"value":`, decoded.Type, decoded.Key)
+	if decoded.Value == nil {
 		return append(dst, "null}"...), nil
 	}
-	if err := value.ReadFrom(r.Value); err != nil {
-		return dst, err
-	}
-	return fmt.Appendf(dst, `{"version":%d,"data":{"offset":%d%s,"metadata":%s,"commitTimestamp":%d%s%s}}}`, value.Version, value.Offset,
-		choose(value.Version >= 3, fmt.Sprintf(`,"leaderEpoch":%d`, value.LeaderEpoch), ""), compactJSON(value.Metadata), value.CommitTimestamp,
-		choose(value.Version == 1, fmt.Sprintf(`,"expireTimestamp":%d`, value.ExpireTimestamp), ""),
-		choose(value.TopicID != [16]byte{}, fmt.Sprintf(`,"topicId":"%s"`, model.UUID(value.TopicID)), "")), nil
+	return fmt.Appendf(dst, `{"version":%d,"data":%s}}`, decoded.Version, decoded.Value), nil
 }

@@ -1,11 +1,13 @@
 package kafkatools
 
 import (
-	"slices"
+	"errors"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 func electionTool() tool {
@@ -49,24 +51,19 @@ func runElection(s *session) error {
 	if err != nil {
 		return err
 	}
-	req, kind := kmsg.NewPtrElectLeadersRequest(), s.value("election-type")
-	if req.ElectionType = int8(slices.Index([]string{"PREFERRED", "UNCLEAN"}, strings.ToUpper(kind))); req.ElectionType < 0 {
+	kind := s.value("election-type")
+	how, ok := map[string]kadm.ElectLeadersHow{"PREFERRED": kadm.ElectPreferredReplica, "UNCLEAN": kadm.ElectLiveReplica}[strings.ToUpper(kind)]
+	if !ok {
 		return cannotParse("election-type", kind).causedBy(throw("joptsimple.ValueConversionException", "Value [%s] is not one of [[PREFERRED,UNCLEAN]]", kind))
-	}
-	for _, t := range topicsSet(partitions).Sorted() {
-		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
 	if err := s.connect("electLeaders"); err != nil {
 		return electionFailed(s, err)
 	}
-	resp, err := req.RequestWith(s.change(), s.target)
-	if err == nil {
-		err = refusal(resp.ErrorCode, nil)
-	}
+	answers, err := s.admin.Elect(s.change(), how, admin.SetOf(partitions))
 	if err != nil {
 		return electionFailed(s, err)
 	}
-	return printElection(s, strings.ToUpper(kind), resp)
+	return printElection(s, strings.ToUpper(kind), answers)
 }
 
 func electionFailed(s *session, err error) error {
@@ -81,22 +78,26 @@ func electionFailed(s *session, err error) error {
 	return throw(commandFailed, "%s", message).causedBy(err)
 }
 
-func printElection(s *session, kind string, resp *kmsg.ElectLeadersResponse) error {
-	elected, unchanged, failed := map[topicPartition]error{}, map[topicPartition]error{}, map[topicPartition]error{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			outcome := choose(p.ErrorCode == 0, elected, choose(p.ErrorCode == kerr.ElectionNotNeeded.Code, unchanged, failed))
-			outcome[partitionOf(t.Topic, p.Partition)] = refusal(p.ErrorCode, p.ErrorMessage)
+func printElection(s *session, kind string, answers map[topicPartition]error) error {
+	var elected, unchanged, failed []topicPartition
+	for _, tp := range sortedPartitions(answers) {
+		switch err := answers[tp]; {
+		case err == nil:
+			elected = append(elected, tp)
+		case errors.Is(err, kerr.ElectionNotNeeded):
+			unchanged = append(unchanged, tp)
+		default:
+			failed = append(failed, tp)
 		}
 	}
 	if len(elected) > 0 {
-		s.printf("Successfully completed leader election (%s) for partitions %s", kind, joined(sortedPartitions(elected), ", "))
+		s.printf("Successfully completed leader election (%s) for partitions %s", kind, joined(elected, ", "))
 	}
 	if len(unchanged) > 0 {
-		s.printf("Valid replica already elected for partitions %s", joined(sortedPartitions(unchanged), ", "))
+		s.printf("Valid replica already elected for partitions %s", joined(unchanged, ", "))
 	}
-	for _, tp := range sortedPartitions(failed) {
-		s.printf("Error completing leader election (%s) for partition: %s: %v", kind, tp, failed[tp])
+	for _, tp := range failed {
+		s.printf("Error completing leader election (%s) for partition: %s: %v", kind, tp, asException(answers[tp]))
 	}
 	if len(failed) > 0 {
 		return throw(commandFailed, "%d replica(s) could not be elected", len(failed))

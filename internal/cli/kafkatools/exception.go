@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 // Java classes that several tools name.
@@ -114,6 +116,9 @@ func explained(err error, message string) error {
 func asException(err error) *exception {
 	if e, ok := errors.AsType[*exception](err); ok {
 		return e
+	}
+	if refused, ok := errors.AsType[*admin.Refusal](err); ok {
+		return asException(explained(refused.Err, refused.Message))
 	}
 	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
 		return asException(shards.Errs[0].Err)

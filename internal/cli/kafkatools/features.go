@@ -3,11 +3,10 @@ package kafkatools
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -28,38 +27,26 @@ func featuresTool() tool {
 	}
 }
 
-func fetchFeatures(s *session) (_ *kmsg.ApiVersionsResponse, err error) {
-	if err := s.connect("describeFeatures"); err != nil {
-		return nil, err
+func fetchFeatures(s *session) (admin.Features, error) {
+	var node kmsg.Requestor
+	err := s.connect("describeFeatures")
+	if err == nil && s.has("node-id") {
+		node, err = s.admin.Node(s.integer("node-id"))
 	}
-	target := s.target
-	if s.has("node-id") {
-		if target, err = s.node(s.integer("node-id")); err != nil {
-			return nil, err
-		}
-	}
-	resp, err := apiVersionsRequest().RequestWith(s.deadline(), target)
 	if err != nil {
-		return nil, err
+		return admin.Features{}, err
 	}
-	return resp, refusal(resp.ErrorCode, nil)
+	return s.admin.Features(s.deadline(), node)
 }
 
-type supportedFeature = kmsg.ApiVersionsResponseSupportedFeature
-
 func describeFeatures(s *session) error {
-	resp, err := fetchFeatures(s)
+	features, err := fetchFeatures(s)
 	if err != nil {
 		return err
 	}
-	finalized := map[string]int16{}
-	for _, f := range resp.FinalizedFeatures {
-		finalized[f.Name] = f.MaxVersionLevel
-	}
-	slices.SortFunc(resp.SupportedFeatures, func(a, b supportedFeature) int { return strings.Compare(a.Name, b.Name) })
-	for _, f := range resp.SupportedFeatures {
-		s.printf("Feature: %-40s  SupportedMinVersion: %-15s  SupportedMaxVersion: %-15s  FinalizedVersionLevel: %-15s  Epoch: %s", f.Name,
-			levelName(f.Name, f.MinVersion), levelName(f.Name, f.MaxVersion), levelName(f.Name, finalized[f.Name]), numberOr(resp.FinalizedFeaturesEpoch, "-"))
+	for _, f := range features.Sorted() {
+		s.printf("Feature: %-40s  SupportedMinVersion: %-15s  SupportedMaxVersion: %-15s  FinalizedVersionLevel: %-15s  Epoch: %s", f.Feature,
+			levelName(f.Feature, f.Min), levelName(f.Feature, f.Max), levelName(f.Feature, f.Level), numberOr(features.Epoch, "-"))
 	}
 	return nil
 }
@@ -79,7 +66,10 @@ func namedLevels(s *session) (levels map[string]int16, err error) {
 		}
 	}
 	for _, pair := range s.values("feature") {
-		name, level, err := parseFeature(pair + choose(s.subcommand.name == "disable", "=0", ""))
+		if s.subcommand.name == "disable" {
+			pair += "=0"
+		}
+		name, level, err := parseFeature(pair)
 		if _, twice := levels[name]; err != nil || twice {
 			return nil, cmp.Or(err, tersef("Feature %s was specified more than once.", name))
 		}
@@ -89,18 +79,22 @@ func namedLevels(s *session) (levels map[string]int16, err error) {
 }
 
 // addReleaseLevels adds the levels that go with metadata.version, as far as the cluster supports them.
-func addReleaseLevels(levels map[string]int16, supported []supportedFeature, upgrade bool) {
+func addReleaseLevels(levels map[string]int16, supported map[string]admin.Feature, upgrade bool) {
 	for _, f := range kafkaFeatures {
 		level := f.levelAt(levels[metadata.FeatureMetadataVersion])
-		if i := slices.IndexFunc(supported, func(s supportedFeature) bool { return s.Name == f.name }); i >= 0 && (level > 0 || !upgrade) {
-			levels[f.name] = min(level, supported[i].MaxVersion)
+		if known, ok := supported[f.name]; ok && (level > 0 || !upgrade) {
+			levels[f.name] = min(level, known.Max)
 		}
 	}
 }
 
 func updateFeatures(s *session) error {
-	const upgrade, safeDowngrade, unsafeDowngrade int8 = 1, 2, 3
-	direction := choose(s.subcommand.name == "upgrade", upgrade, choose(s.has("unsafe"), unsafeDowngrade, safeDowngrade))
+	how := admin.SafeDowngrade
+	if s.subcommand.name == "upgrade" {
+		how = admin.Upgrade
+	} else if s.has("unsafe") {
+		how = admin.UnsafeDowngrade
+	}
 	levels, err := namedLevels(s)
 	if err != nil {
 		return err
@@ -110,33 +104,31 @@ func updateFeatures(s *session) error {
 		return err
 	}
 	if s.has("release-version") {
-		addReleaseLevels(levels, current.SupportedFeatures, direction == upgrade)
+		addReleaseLevels(levels, current.ByName, how == admin.Upgrade)
 	}
-	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.ValidateOnly = s.has("dry-run")
-	for _, name := range sortedKeys(levels) {
-		req.FeatureUpdates = append(req.FeatureUpdates, kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: name, MaxVersionLevel: levels[name], UpgradeType: direction})
-	}
-	resp, err := req.RequestWith(s.change(), s.target)
-	if err != nil {
+	outcomes, err := s.admin.UpdateFeatures(s.change(), levels, how, s.has("dry-run"))
+	if outcomes == nil {
 		return err
 	}
-	return printUpdates(s, levels, resp)
+	return printUpdates(s, levels, outcomes, err)
 }
 
-func printUpdates(s *session, levels map[string]int16, resp *kmsg.UpdateFeaturesResponse) error {
-	results := map[string]error{}
-	for _, r := range resp.Results {
-		results[r.Feature] = refusal(r.ErrorCode, r.ErrorMessage)
+// printUpdates counts a refusal of the whole request against every feature.
+func printUpdates(s *session, levels map[string]int16, outcomes admin.Outcomes, refused error) error {
+	verb, could, was, failures := s.subcommand.name, "Could", "was", 0
+	if s.has("dry-run") {
+		could, was = "Can", "can be"
 	}
-	verb, failures := s.subcommand.name, 0
 	for _, name := range sortedKeys(levels) {
-		to := choose(verb == "disable", "", fmt.Sprint(" to ", levels[name]))
-		if err := cmp.Or(refusal(resp.ErrorCode, resp.ErrorMessage), results[name]); err != nil {
+		to := fmt.Sprint(" to ", levels[name])
+		if verb == "disable" {
+			to = ""
+		}
+		if err := cmp.Or(refused, outcomes[name]); err != nil {
 			failures++
-			s.printf("%s not %s %s%s. %s", choose(s.has("dry-run"), "Can", "Could"), verb, name, to, asException(err).message)
+			s.printf("%s not %s %s%s. %s", could, verb, name, to, asException(err).message)
 		} else {
-			s.printf("%s %s %sd%s.", name, choose(s.has("dry-run"), "can be", "was"), verb, to)
+			s.printf("%s %s %sd%s.", name, was, verb, to)
 		}
 	}
 	if failures > 0 {

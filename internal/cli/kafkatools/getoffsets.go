@@ -52,13 +52,15 @@ type partitionRule struct {
 
 func parsePartitionRules(s *session) (rules []partitionRule, err error) {
 	if !s.has("topic-partitions") {
-		topics := choose(s.has("topic"), s.value("topic"), ".*")
+		topics := s.valueOr("topic", ".*")
 		numbers, err := parseIDs(s.value("partitions"), ",")
 		if err != nil {
 			return nil, tersef("--partitions expects a comma separated list of numeric partition ids, but received: %s", s.value("partitions"))
 		}
-		rules = mapped(numbers, func(n int32) partitionRule { return partitionRule{topics, n, n} })
-		return choose(len(rules) > 0, rules, []partitionRule{{topics, 0, math.MaxInt32}}), nil
+		if len(numbers) == 0 {
+			return []partitionRule{{topics, 0, math.MaxInt32}}, nil
+		}
+		return mapped(numbers, func(n int32) partitionRule { return partitionRule{topics, n, n} }), nil
 	}
 	if s.has("topic") || s.has("partitions") {
 		return nil, tersef("--topic-partitions cannot be used with --topic or --partitions")
@@ -70,7 +72,11 @@ func parsePartitionRules(s *session) (rules []partitionRule, err error) {
 		if err != nil || len(bounds) != 2 {
 			return nil, tersef("Invalid rule specification: %s", item)
 		}
-		rules = append(rules, partitionRule{cmp.Or(topics, ".*"), bounds[0], choose(isRange, bounds[1]-1, bounds[0])})
+		last := bounds[0]
+		if isRange {
+			last = bounds[1] - 1
+		}
+		rules = append(rules, partitionRule{cmp.Or(topics, ".*"), bounds[0], last})
 	}
 	return rules, nil
 }

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -73,8 +72,10 @@ func checkGroupsOptions(s *session) error {
 	switch action := s.among(actions...)[0]; {
 	case action == "delete-offsets" && (len(s.values("group")) != 1 || !s.has("topic")):
 		return usagef("Option [delete-offsets] takes the following options: [topic], [group]")
+	case action == "delete" && len(s.among("group", "all-groups")) != 1:
+		return usagef("Option [delete] takes one of these options: [group], [all-groups]")
 	case action != "list" && len(s.among("group", "all-groups")) != 1:
-		return usagef("Option [%s] takes one of these options: %s", action, choose(action == "delete", "[group], [all-groups]", "[all-groups], [group]"))
+		return usagef("Option [%s] takes one of these options: [all-groups], [group]", action)
 	case action == "describe" && len(s.among("members", "offsets", "state")) > 1:
 		return usagef("Option [describe] takes at most one of these options: [members], [offsets], [state]")
 	case action == "describe" && s.value("state") != "":
@@ -90,11 +91,14 @@ func runGroups(s *session) error {
 		return err
 	}
 	if pattern := s.value("validate-regex"); s.has("validate-regex") {
-		_, invalid := regexp.Compile(pattern)
-		s.printf("The regular expression `%s` is %s.", pattern, choose(invalid == nil, "valid", fmt.Sprint("invalid: ", invalid)))
+		verdict := "valid"
+		if _, err := regexp.Compile(pattern); err != nil {
+			verdict = "invalid: " + err.Error()
+		}
+		s.printf("The regular expression `%s` is %s.", pattern, verdict)
 		return nil
 	}
-	s.timeout = choose(s.has("timeout"), millis(int(max(1, s.integer("timeout")))), 30*time.Second)
+	s.timeout = millis(int(max(1, s.longOr("timeout", 30000))))
 	if s.has("list") {
 		return listGroups(s)
 	}
@@ -117,7 +121,7 @@ func runGroups(s *session) error {
 	case s.has("delete-offsets"):
 		return deleteOffsets(s, groups[0])
 	}
-	return resetOffsets(s, groups)
+	return resetOffsets(s, groups, consumerGroup)
 }
 
 // consumerGroups leaves out share groups, streams groups and the groups of other protocols, such as Connect's.
@@ -226,16 +230,19 @@ func deleteOffsets(s *session, group string) error {
 	if err != nil {
 		return err
 	}
-	results, refused := s.admin.Kadm.DeleteOffsets(s.deadline(), group, topicsSet(partitions))
+	results, refused := s.admin.Kadm.DeleteOffsets(s.deadline(), group, admin.SetOf(partitions))
 	summary := "Request succeeded for deleting offsets from group " + group + "."
 	var rows [][]any
 	for _, tp := range partitions {
 		status := "Successful"
 		if err := cmp.Or(refused, results[tp.Topic][tp.Partition]); err != nil {
 			status = "Error: " + asException(err).Error()
-			summary = "\nError: " + choose(refused != nil, asException(err).message, "Encountered some partition-level error, see the follow-up details.")
+			summary = "\nError: Encountered some partition-level error, see the follow-up details."
 		}
 		rows = append(rows, []any{tp.Topic, tp.Partition, status})
+	}
+	if refused != nil {
+		summary = "\nError: " + asException(refused).message
 	}
 	s.printf("%s\n", summary)
 	s.table([]column{{"TOPIC", 15, false}, {"PARTITION", 10, false}, {"STATUS", 15, false}}, rows)

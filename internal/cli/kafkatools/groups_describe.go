@@ -13,21 +13,24 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 )
 
-// consumerGroupState fails with GROUP_ID_NOT_FOUND for a missing group and for one of another kind.
-func consumerGroupState(s *session, name string) (*admin.Group, error) {
+// consumerGroup is the type of group that kafka-consumer-groups handles. It stands for classic groups too.
+const consumerGroup = "consumer"
+
+// groupState fails with GROUP_ID_NOT_FOUND for a missing group and for one of another type.
+func groupState(s *session, name, groupType string) (*admin.Group, error) {
 	g, err := s.admin.GroupState(s.deadline(), name)
 	switch {
 	case errors.Is(err, admin.ErrNoGroup):
 		return nil, explained(kerr.GroupIDNotFound, "Group "+name+" not found.")
-	case err == nil && g.Type != "classic" && g.Type != "consumer":
-		return nil, explained(kerr.GroupIDNotFound, "Group "+name+" is not a consumer group.")
+	case err == nil && strings.Replace(g.Type, "classic", consumerGroup, 1) != groupType:
+		return nil, explained(kerr.GroupIDNotFound, "Group "+name+" is not a "+groupType+" group.")
 	}
 	return g, err
 }
 
 func describeGroups(s *session, groups []string) error {
 	for _, name := range groups {
-		g, err := consumerGroupState(s, name)
+		g, err := groupState(s, name, consumerGroup)
 		if s.has("all-groups") && errors.Is(err, kerr.GroupIDNotFound) { // it was deleted after the listing
 			continue
 		}
@@ -39,7 +42,15 @@ func describeGroups(s *session, groups []string) error {
 		} else if g.State != "Stable" {
 			s.errorf("\nWarning: Consumer group '%s' is rebalancing.", name)
 		}
-		if err := choose(s.has("members"), printMembers, choose(s.has("state"), printGroupState, printGroupOffsets))(s, g); err != nil {
+		switch {
+		case s.has("members"):
+			err = printMembers(s, g)
+		case s.has("state"):
+			err = printGroupState(s, g)
+		default:
+			err = printGroupOffsets(s, g)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -75,7 +86,7 @@ func printGroupOffsets(s *session, g *admin.Group) error {
 	if len(partitions) == 0 {
 		return nil
 	}
-	ends, _ := s.listOffsets(partitions, latest, false) // a partition without a leader shows dashes
+	ends, _ := s.listOffsets(partitions, admin.LatestTimestamp, false) // a partition without a leader shows dashes
 	rows := mapped(partitions, func(tp topicPartition) []any {
 		offset, hasOffset := committed[tp]
 		end, hasEnd := ends[tp]
@@ -94,7 +105,12 @@ func printGroupOffsets(s *session, g *admin.Group) error {
 }
 
 // known returns a cell, or a dash if its value is not known.
-func known(ok bool, cell any) any { return choose[any](ok, cell, "-") }
+func known(ok bool, cell any) any {
+	if !ok {
+		return "-"
+	}
+	return cell
+}
 
 // targetEpoch returns the cell for the epoch of a group's target assignment, which only --verbose shows.
 func targetEpoch(s *session, g *admin.Group) (any, error) {
@@ -115,13 +131,16 @@ func printMembers(s *session, g *admin.Group) error {
 	if err != nil {
 		return err
 	}
-	brief := !s.has("verbose")
+	brief, countWidth := true, 16
+	if s.has("verbose") {
+		brief, countWidth = false, 15
+	}
 	static := slices.ContainsFunc(g.Members, func(m admin.GroupMember) bool { return m.Instance != "" })
 	migrating := slices.ContainsFunc(g.Members, func(m admin.GroupMember) bool { return m.Protocol != g.Members[0].Protocol })
 	s.printf("")
 	s.table([]column{
 		{"GROUP", 15, false}, {"CONSUMER-ID", 15, false}, {"GROUP-INSTANCE-ID", 17, !static}, {"HOST", 15, false}, {"CLIENT-ID", 15, false},
-		{"#PARTITIONS", choose(brief, 16, 15), false}, {"CURRENT-EPOCH", 15, brief}, {"CURRENT-ASSIGNMENT", 20, brief}, {"TARGET-EPOCH", 15, brief},
+		{"#PARTITIONS", countWidth, false}, {"CURRENT-EPOCH", 15, brief}, {"CURRENT-ASSIGNMENT", 20, brief}, {"TARGET-EPOCH", 15, brief},
 		{"TARGET-ASSIGNMENT", 20, brief}, {"UPGRADED", 0, brief || !migrating},
 	}, mapped(g.Members, func(m admin.GroupMember) []any {
 		return []any{

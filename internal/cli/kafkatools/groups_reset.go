@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 func checkResetOptions(s *session) error {
@@ -27,19 +29,22 @@ func checkResetOptions(s *session) error {
 	return s.exclude(given[0], given[1:]...)
 }
 
-// resetOffsets plans for all groups before it commits for any, so a wrong argument changes nothing.
-func resetOffsets(s *session, groups []string) error {
+// resetOffsets plans for all groups before it commits for any, so a wrong argument changes nothing. groupType is the type of a
+// group that does not exist yet.
+func resetOffsets(s *session, groups []string, groupType string) error {
 	file, err := readResetFile(s)
 	if err != nil {
 		return err
 	}
-	plans := map[string]kadm.Offsets{}
+	plans := map[string][]admin.OffsetMove{}
 	var rows [][]any
 	for _, group := range groups {
-		g, err := consumerGroupState(s, group)
+		g, err := groupState(s, group, groupType)
 		switch {
 		case err != nil && !errors.Is(err, kerr.GroupIDNotFound):
 			return err
+		case err == nil && g.State != "Empty" && groupType == admin.ShareGroup:
+			return illegalf("Share group '%s' is not empty.", group)
 		case err == nil && g.State != "Empty":
 			s.printf("\nError: Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, g.State)
 			continue
@@ -47,22 +52,19 @@ func resetOffsets(s *session, groups []string) error {
 			s.printf("\nError: No reset plan for group %s found", group)
 			continue
 		}
-		offsets, err := planReset(s, group, file[group])
-		if err != nil {
+		if plans[group], err = planReset(s, group, groupType, file[group]); err != nil {
 			return err
 		}
-		var plan kadm.Offsets
-		for _, tp := range sortedPartitions(offsets) {
-			plan.AddOffset(tp.Topic, tp.Partition, offsets[tp], -1)
-			rows = append(rows, []any{group, tp.Topic, tp.Partition, offsets[tp]})
+		for _, m := range plans[group] {
+			rows = append(rows, []any{group, m.Topic, m.Partition, m.To})
 		}
-		plans[group] = plan
 	}
 	for _, group := range groups {
-		if s.has("execute") && len(plans[group]) > 0 {
-			if err := s.admin.Kadm.CommitAllOffsets(s.deadline(), group, plans[group]); err != nil {
-				return err
-			}
+		if !s.has("execute") {
+			break
+		}
+		if err := s.admin.ResetOffsets(s.deadline(), &admin.Group{Group: group, Type: groupType}, plans[group]); err != nil {
+			return cmp.Or(errors.Unwrap(err), err) // Kafka's tools do not name the group
 		}
 	}
 	return printReset(s, rows)
@@ -74,7 +76,10 @@ func printReset(s *session, rows [][]any) error {
 		s.table([]column{{"GROUP", 15, false}, {"TOPIC", 15, false}, {"PARTITION", 10, false}, {"NEW-OFFSET", 0, false}}, rows)
 		return nil
 	}
-	firstColumn := choose(len(s.values("group")) == 1, 1, 0)
+	firstColumn := 0
+	if len(s.values("group")) == 1 {
+		firstColumn = 1
+	}
 	var b strings.Builder
 	err := csv.NewWriter(&b).WriteAll(mapped(rows, func(row []any) []string {
 		return mapped(row[firstColumn:], func(cell any) string { return fmt.Sprint(cell) })
@@ -118,59 +123,58 @@ func readResetFile(s *session) (map[string]map[topicPartition]int64, error) {
 	return plans, nil
 }
 
-// resetTimestamp returns the timestamp that the scenario looks up. Scenarios that compute offsets get the end of the log.
-func resetTimestamp(s *session) (int64, error) {
+// resetRule reads the scenario of the command line.
+func resetRule(s *session, file map[topicPartition]int64) (admin.Reset, error) {
+	r := admin.Reset{Offset: s.long("to-offset"), Shift: s.long("shift-by"), Offsets: file}
+	for name, kind := range map[string]admin.ResetKind{
+		"to-earliest": admin.ResetToEarliest, "to-latest": admin.ResetToLatest, "to-current": admin.ResetToCurrent,
+		"to-offset": admin.ResetToOffset, "from-file": admin.ResetToOffsets, "shift-by": admin.ResetByShift,
+		"by-duration": admin.ResetToTime, "to-datetime": admin.ResetToTime,
+	} {
+		if s.has(name) {
+			r.Kind = kind
+		}
+	}
 	switch {
 	case s.has("by-duration"):
-		return millisAgo(s.value("by-duration"))
+		at, err := millisAgo(s.value("by-duration"))
+		r.Time = time.UnixMilli(at)
+		return r, err
 	case !s.has("to-datetime"):
-		return choose(s.has("to-earliest"), earliest, latest), nil
+		return r, nil
 	}
 	for _, zone := range []string{"", "Z07:00", "Z0700", "Z07"} {
 		if at, err := time.Parse("2006-01-02T15:04:05"+zone, s.value("to-datetime")); err == nil {
-			return max(0, at.UnixMilli()), nil
+			r.Time = at
+			return r, nil
 		}
 	}
-	return 0, throw("java.text.ParseException", "Unparseable date: %q is not of the form 2026-01-31T08:00:00.000", s.value("to-datetime"))
+	return r, throw("java.text.ParseException", "Unparseable date: %q is not of the form 2026-01-31T08:00:00.000", s.value("to-datetime"))
 }
 
-func planReset(s *session, group string, file map[topicPartition]int64) (map[topicPartition]int64, error) {
-	committed, err := committedOffsets(s, group)
+func planReset(s *session, group, groupType string, file map[topicPartition]int64) ([]admin.OffsetMove, error) {
+	committed, err := s.admin.GroupOffsets(s.deadline(), group, groupType)
 	if err != nil {
 		return nil, err
 	}
-	partitions := sortedPartitions(committed)
+	committed.DeleteFunc(func(o kadm.OffsetResponse) bool { return o.Err != nil || o.At < 0 })
+	in := committed.Partitions()
 	if s.has("from-file") {
-		partitions = sortedPartitions(file)
+		in = admin.SetOf(sortedPartitions(file))
 	} else if !s.has("all-topics") {
-		partitions, err = namedPartitions(s)
+		named, err := namedPartitions(s)
+		if err != nil {
+			return nil, err
+		}
+		in = admin.SetOf(named)
 	}
-	timestamp, badTime := resetTimestamp(s)
-	if err := cmp.Or(err, badTime); err != nil {
-		return nil, err
-	}
-	offsets, err := s.offsetsAt(partitions, timestamp, false)
-	if err != nil || timestamp != latest {
-		return offsets, err
-	}
-	starts, err := s.offsetsAt(partitions, earliest, false)
+	rule, err := resetRule(s, file)
 	if err != nil {
 		return nil, err
 	}
-	for _, tp := range partitions {
-		start, end := starts[tp], offsets[tp]
-		switch current, ok := committed[tp]; {
-		case s.has("to-current") && ok:
-			offsets[tp] = current.At
-		case s.has("to-offset"):
-			offsets[tp] = min(max(s.long("to-offset"), start), end)
-		case s.has("from-file"):
-			offsets[tp] = min(max(file[tp], start), end)
-		case s.has("shift-by") && !ok:
-			return nil, illegalf("Cannot shift offset for partition %s since there is no current offset", tp)
-		case s.has("shift-by"):
-			offsets[tp] = current.At + min(max(s.long("shift-by"), start-current.At), end-current.At)
-		}
+	moves, err := s.admin.PlanReset(s.deadline(), in, committed, rule)
+	if failed, ok := errors.AsType[*admin.PartitionError](err); ok && errors.Is(err, admin.ErrNothingToShift) {
+		return nil, illegalf("Cannot shift offset for partition %s since there is no current offset", failed.TopicPartition)
 	}
-	return offsets, nil
+	return moves, err
 }

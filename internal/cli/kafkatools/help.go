@@ -46,6 +46,13 @@ func (s *session) usage() string {
 
 // help prints the usage to the stream that Kafka's tool uses, and returns that tool's exit code.
 func (s *session) help() int {
-	choose(s.tool.argparse(), s.printf, s.errorf)("%s", s.usage())
-	return choose(s.tool.helpSucceeds, 0, 1)
+	if s.tool.argparse() {
+		s.printf("%s", s.usage())
+	} else {
+		s.errorf("%s", s.usage())
+	}
+	if s.tool.helpSucceeds {
+		return 0
+	}
+	return 1
 }

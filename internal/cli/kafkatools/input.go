@@ -14,8 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/term"
-
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/security/auth/javaregex"
 )
@@ -152,17 +150,18 @@ func javaLines() bufio.SplitFunc {
 	searched := 0
 	return func(data []byte, atEOF bool) (int, []byte, error) {
 		found := bytes.IndexAny(data[searched:], "\r\n")
-		end := choose(found < 0, len(data), searched+found)
+		end := searched + found
+		if found < 0 {
+			end = len(data)
+		}
 		if len(data) == 0 || !atEOF && (found < 0 || string(data[end:]) == "\r") {
 			searched = end
 			return 0, nil, nil
 		}
 		searched = 0
-		return min(len(data), end+choose(bytes.HasPrefix(data[end:], []byte("\r\n")), 2, 1)), data[:end], nil
+		if bytes.HasPrefix(data[end:], []byte("\r\n")) {
+			return end + 2, data[:end], nil
+		}
+		return min(len(data), end+1), data[:end], nil
 	}
-}
-
-func isTerminal(stream any) bool {
-	f, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -20,14 +18,6 @@ func partitionOf(topic string, partition int32) topicPartition {
 
 func sortedPartitions[V any](m map[topicPartition]V) []topicPartition {
 	return slices.SortedFunc(maps.Keys(m), topicPartition.Compare)
-}
-
-func topicsSet(partitions []topicPartition) kadm.TopicsSet {
-	set := kadm.TopicsSet{}
-	for _, tp := range partitions {
-		set.Add(tp.Topic, tp.Partition)
-	}
-	return set
 }
 
 // flatten returns the sorted partitions of lists by topic.
@@ -76,13 +66,6 @@ func duplicates[T comparable](list []T) []T {
 
 func joined[T any](list []T, separator string) string {
 	return strings.Join(mapped(list, func(v T) string { return fmt.Sprint(v) }), separator)
-}
-
-func choose[T any](condition bool, yes, no T) T {
-	if condition {
-		return yes
-	}
-	return no
 }
 
 func valueOr(s *string, fallback string) string { return *cmp.Or(s, &fallback) }

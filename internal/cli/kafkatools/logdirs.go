@@ -28,7 +28,10 @@ func runLogDirs(s *session) error {
 		return err
 	}
 	live := nodeIDs(cluster)
-	brokers = choose(len(brokers) == 0, live, sortedSet(brokers))
+	if len(brokers) == 0 {
+		brokers = live
+	}
+	brokers = sortedSet(brokers)
 	if missing := without(brokers, live); len(missing) > 0 {
 		return tersef("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", joined(missing, ","), joined(live, ","))
 	}

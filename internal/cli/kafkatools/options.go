@@ -163,11 +163,13 @@ func (a *arguments) values(name string) (values []string) {
 }
 
 // value returns an option's last value, or "".
-func (a *arguments) value(name string) string {
+func (a *arguments) value(name string) string { return a.valueOr(name, "") }
+
+func (a *arguments) valueOr(name, fallback string) string {
 	if values := a.values(name); len(values) > 0 {
 		return values[len(values)-1]
 	}
-	return ""
+	return fallback
 }
 
 func (a *arguments) has(name string) bool { return len(a.values(name)) > 0 }
@@ -176,11 +178,13 @@ func (a *arguments) has(name string) bool { return len(a.values(name)) > 0 }
 func (a *arguments) among(names ...string) []string { return filter(names, a.has) }
 
 // long returns a numeric option, or -1 if it is absent.
-func (a *arguments) long(name string) int64 {
+func (a *arguments) long(name string) int64 { return a.longOr(name, -1) }
+
+func (a *arguments) longOr(name string, fallback int64) int64 {
 	if n, err := strconv.ParseInt(a.value(name), 10, 64); err == nil {
 		return n
 	}
-	return -1
+	return fallback
 }
 
 func (a *arguments) integer(name string) int32 { return int32(a.long(name)) }

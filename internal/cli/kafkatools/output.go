@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -80,10 +79,18 @@ func (s *session) printRows(separator string, columns []column, rows [][]any) {
 
 // numberOr returns a placeholder for a negative number, which stands for none.
 func numberOr(n int64, placeholder string) string {
-	return choose(n < 0, placeholder, strconv.FormatInt(n, 10))
+	if n < 0 {
+		return placeholder
+	}
+	return strconv.FormatInt(n, 10)
 }
 
-func plural(n int) string { return choose(n == 1, "", "s") }
+func plural(n int) string {
+	if n == 1 {
+		return ""
+	}
+	return "s"
+}
 
 func capitalized(word string) string {
 	first := min(1, len(word))
@@ -97,23 +104,4 @@ func compactJSON(v any) string {
 	encoder.SetEscapeHTML(false)
 	_ = encoder.Encode(v)
 	return strings.TrimSuffix(b.String(), "\n")
-}
-
-// javaFloat formats a number of 32 or 64 bits as Java's toString does: 1024.0, but 1.048576E7.
-func javaFloat(f float64, bits int) string {
-	switch {
-	case math.IsNaN(f):
-		return "NaN"
-	case math.IsInf(f, 0):
-		return choose(f < 0, "-Infinity", "Infinity")
-	}
-	plain := f == 0 || math.Abs(f) >= 1e-3 && math.Abs(f) < 1e7
-	digits, exponent, _ := strings.Cut(strconv.FormatFloat(f, choose[byte](plain, 'f', 'E'), -1, bits), "E")
-	if !strings.Contains(digits, ".") {
-		digits += ".0"
-	}
-	if power, err := strconv.Atoi(exponent); err == nil {
-		digits += "E" + strconv.Itoa(power)
-	}
-	return digits
 }

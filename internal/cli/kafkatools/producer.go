@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
 // producerShorthands are the options that set a client property. A later one overrides an earlier one.
@@ -135,12 +136,15 @@ func producerChoices(p settings) ([]kgo.Opt, error) {
 	if id := p.take("transactional.id", ""); id != "" {
 		return nil, invalidSetting("transactional.id", id, "the console producer makes no transactions")
 	}
-	idempotence := choose(p.takeBool("enable.idempotence", acks == kgo.AllISRAcks()), kgo.AllowIdempotentProduceCancellation(), kgo.DisableIdempotentWrite())
+	idempotence := kgo.DisableIdempotentWrite()
+	if p.takeBool("enable.idempotence", acks == kgo.AllISRAcks()) {
+		idempotence = kgo.AllowIdempotentProduceCancellation()
+	}
 	return []kgo.Opt{kgo.RequiredAcks(acks), kgo.ProducerBatchCompression(codec), kgo.RecordPartitioner(partitioner), idempotence}, cmp.Or(badAcks, badCodec)
 }
 
 func (p *producer) sendLines(ctx context.Context, reader *lineReader) error {
-	lines, prompt, synchronous := p.inputLines(), isTerminal(p.env.In) && isTerminal(p.env.Out), p.has("sync")
+	lines, prompt, synchronous := p.inputLines(), output.IsTerminal(p.env.In) && output.IsTerminal(p.env.Out), p.has("sync")
 	report := p.report
 	for {
 		if prompt {
@@ -181,14 +185,22 @@ func batchSizeBound(r *kgo.Record) int {
 // report logs a record that failed. As with Kafka's tool, that does not change the exit code.
 func (p *producer) report(r *kgo.Record, err error) {
 	if err != nil {
-		size := func(b []byte) string { return choose(b == nil, "null", fmt.Sprint(len(b), " bytes")) }
+		size := func(b []byte) string {
+			if b == nil {
+				return "null"
+			}
+			return fmt.Sprint(len(b), " bytes")
+		}
 		p.logf("ERROR", "Error when sending message to topic %s with key: %s, value: %s with error: %v", p.topic, size(r.Key), size(r.Value), topicFailure(err, p.topic))
 	}
 }
 
-// topicFailure names the topic in a refusal for lack of rights, as Java's clients do.
+// topicFailure names the topic in a refusal for lack of permissions, as Java's clients do.
 func topicFailure(err error, topic string) error {
-	return explained(err, choose(errors.Is(err, kerr.TopicAuthorizationFailed), "Not authorized to access topics: ["+topic+"]", ""))
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return explained(err, "Not authorized to access topics: ["+topic+"]")
+	}
+	return explained(err, "")
 }
 
 // awaitTopic waits up to max.block.ms for the topic, which the broker may create.
@@ -203,7 +215,7 @@ func (p *producer) awaitTopic() error {
 	}
 	req := &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &p.topic}}}
 	for ctx.Err() == nil {
-		if resp, err := req.RequestWith(ctx, p.target); err == nil && len(resp.Topics) == 1 {
+		if resp, err := req.RequestWith(ctx, p.admin.Target()); err == nil && len(resp.Topics) == 1 {
 			if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); !kerr.IsRetriable(err) {
 				p.topicReady = err == nil
 				return topicFailure(err, p.topic)

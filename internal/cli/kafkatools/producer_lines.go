@@ -81,7 +81,10 @@ func (r *lineReader) malformed(format string, a ...any) error {
 }
 
 func (r *lineReader) nullable(field []byte) []byte {
-	return choose(r.nullMarker != nil && bytes.Equal(field, r.nullMarker), nil, field)
+	if r.nullMarker != nil && bytes.Equal(field, r.nullMarker) {
+		return nil
+	}
+	return field
 }
 
 func (r *lineReader) splitHeaders(field []byte) (headers []kgo.RecordHeader, err error) {

@@ -2,16 +2,15 @@ package kafkatools
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 )
@@ -39,39 +38,6 @@ func quorumTool() tool {
 	}
 }
 
-type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
-
-// quorumState is the answer to DescribeQuorum, with its members sorted by id.
-type quorumState struct {
-	kmsg.DescribeQuorumResponseTopicPartition
-	leader    replicaState
-	endpoints map[int32][]string
-}
-
-func (s *session) quorum(ctx context.Context) (*quorumState, error) {
-	topic := kmsg.DescribeQuorumRequestTopic{Topic: model.ClusterMetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}
-	resp, err := (&kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{topic}}).RequestWith(ctx, s.target)
-	if err != nil {
-		return nil, err
-	}
-	if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, refusal(cmp.Or(resp.ErrorCode, kerr.UnknownServerError.Code), resp.ErrorMessage)
-	}
-	q := &quorumState{DescribeQuorumResponseTopicPartition: resp.Topics[0].Partitions[0], endpoints: map[int32][]string{}}
-	for _, members := range [][]replicaState{q.Observers, q.CurrentVoters} {
-		slices.SortStableFunc(members, func(a, b replicaState) int { return cmp.Compare(a.ReplicaID, b.ReplicaID) })
-		if i := slices.IndexFunc(members, func(m replicaState) bool { return m.ReplicaID == q.LeaderID }); i >= 0 {
-			q.leader = members[i]
-		}
-	}
-	for _, n := range resp.Nodes {
-		for _, l := range n.Listeners {
-			q.endpoints[n.NodeID] = append(q.endpoints[n.NodeID], compactJSON(l.Name+"://"+net.JoinHostPort(l.Host, fmt.Sprint(l.Port))))
-		}
-	}
-	return q, refusal(q.ErrorCode, q.ErrorMessage)
-}
-
 func describeQuorum(s *session) error {
 	switch {
 	case s.has("status") && s.has("replication"):
@@ -85,59 +51,64 @@ func describeQuorum(s *session) error {
 	if err != nil {
 		return err
 	}
-	q, err := s.quorum(s.deadline())
-	if err == nil && s.has("status") {
-		q.printStatus(s, cluster.ClusterID)
-	} else if err == nil {
-		q.printReplication(s)
+	q, err := s.admin.DescribeQuorum(s.deadline())
+	if err != nil {
+		return err
 	}
-	return err
+	leader := cmp.Or(q.Voter(q.Leader), &admin.QuorumMember{ID: q.Leader})
+	if s.has("status") {
+		printQuorumStatus(s, q, leader, cluster.ClusterID)
+	} else {
+		printReplication(s, q, leader)
+	}
+	return nil
 }
 
-func (q *quorumState) printStatus(s *session, clusterID string) {
-	slowest := q.leader
-	for _, v := range q.CurrentVoters {
-		if v.LogEndOffset < slowest.LogEndOffset {
+func printQuorumStatus(s *session, q *admin.Quorum, leader *admin.QuorumMember, clusterID string) {
+	slowest := *leader
+	for _, v := range q.Voters {
+		if v.End < slowest.End {
 			slowest = v
 		}
 	}
+	lagMillis := int64(-1)
+	if !slowest.LastCaughtUp.IsZero() {
+		lagMillis = leader.LastCaughtUp.Millis() - slowest.LastCaughtUp.Millis()
+	}
 	line := func(label string, value any) { s.printf("%-24s%v", label+":", value) }
 	line("ClusterId", clusterID)
-	line("LeaderId", q.LeaderID)
-	line("LeaderEpoch", q.LeaderEpoch)
+	line("LeaderId", q.Leader)
+	line("LeaderEpoch", q.Epoch)
 	line("HighWatermark", q.HighWatermark)
-	line("MaxFollowerLag", q.leader.LogEndOffset-slowest.LogEndOffset)
-	line("MaxFollowerLagTimeMs", choose(slowest.LastCaughtUpTimestamp < 0, -1, q.leader.LastCaughtUpTimestamp-slowest.LastCaughtUpTimestamp))
-	line("CurrentVoters", "["+strings.Join(mapped(q.CurrentVoters, q.formatMember), ", ")+"]")
-	line("CurrentObservers", "["+strings.Join(mapped(q.Observers, q.formatMember), ", ")+"]")
+	line("MaxFollowerLag", leader.End-slowest.End)
+	line("MaxFollowerLagTimeMs", lagMillis)
+	line("CurrentVoters", "["+strings.Join(mapped(q.Voters, formatQuorumMember), ", ")+"]")
+	line("CurrentObservers", "["+strings.Join(mapped(q.Observers, formatQuorumMember), ", ")+"]")
 }
 
-func (q *quorumState) formatMember(m replicaState) string {
-	fields := fmt.Sprintf(`"id": %d`, m.ReplicaID)
-	if id := model.UUID(m.ReplicaDirectoryID); !id.IsZero() {
-		fields += fmt.Sprintf(`, "directoryId": "%s"`, id)
+func formatQuorumMember(m admin.QuorumMember) string {
+	fields := fmt.Sprintf(`"id": %d`, m.ID)
+	if !m.DirectoryID.IsZero() {
+		fields += fmt.Sprintf(`, "directoryId": "%s"`, m.DirectoryID)
 	}
-	if endpoints := q.endpoints[m.ReplicaID]; len(endpoints) > 0 {
-		fields += `, "endpoints": [` + strings.Join(endpoints, ", ") + "]"
+	if len(m.Endpoints) > 0 {
+		fields += `, "endpoints": [` + strings.Join(mapped(m.Endpoints, strconv.Quote), ", ") + "]"
 	}
 	return "{" + fields + "}"
 }
 
-func (q *quorumState) printReplication(s *session) {
-	when := func(ms int64) any {
-		return choose[any](ms >= 0 && s.has("human-readable"), fmt.Sprintf("%d ms ago", max(0, time.Now().UnixMilli()-ms)), ms)
+func printReplication(s *session, q *admin.Quorum, leader *admin.QuorumMember) {
+	when := func(t admin.Time) any {
+		if t.IsZero() || !s.has("human-readable") {
+			return t.Millis()
+		}
+		return fmt.Sprintf("%d ms ago", max(0, time.Since(t.Time).Milliseconds()))
 	}
-	rows := func(status string, members ...replicaState) [][]any {
-		return mapped(members, func(m replicaState) []any {
-			return []any{
-				m.ReplicaID, model.UUID(m.ReplicaDirectoryID), m.LogEndOffset, q.leader.LogEndOffset - m.LogEndOffset,
-				when(m.LastFetchTimestamp), when(m.LastCaughtUpTimestamp), status,
-			}
-		})
-	}
-	followers := filter(q.CurrentVoters, func(m replicaState) bool { return m.ReplicaID != q.LeaderID })
+	followers := filter(q.Voters, func(m admin.QuorumMember) bool { return m.ID != q.Leader })
 	s.tabTable("NodeId DirectoryId LogEndOffset Lag LastFetchTimestamp LastCaughtUpTimestamp Status",
-		slices.Concat(rows("Leader", q.leader), rows("Follower", followers...), rows("Observer", q.Observers...)))
+		mapped(slices.Concat([]admin.QuorumMember{*leader}, followers, q.Observers), func(m admin.QuorumMember) []any {
+			return []any{m.ID, m.DirectoryID, m.End, leader.End - m.End, when(m.LastFetch), when(m.LastCaughtUp), capitalized(m.Role)}
+		}))
 }
 
 func addController(s *session) error {
@@ -155,24 +126,21 @@ func addController(s *session) error {
 	case !found:
 		return cmp.Or(err, tersef("Unable to read meta.properties from %s", cfg.Node.MetadataLogDir))
 	}
-	req := kmsg.NewPtrAddRaftVoterRequest()
-	req.VoterID, req.VoterDirectoryID = cfg.Node.ID, meta.DirectoryID
+	var endpoints []kmsg.AddRaftVoterRequestListener
 	for _, l := range cfg.Node.ControllerEndpoints() {
-		req.Listeners = append(req.Listeners, kmsg.AddRaftVoterRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
+		endpoints = append(endpoints, kmsg.AddRaftVoterRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
 	}
+	added := "DRY RUN of adding"
 	if !s.has("dry-run") {
+		added = "Added"
 		if err := s.connect("addRaftVoter"); err != nil {
 			return err
 		}
-		resp, err := req.RequestWith(s.change(), s.target)
-		if err != nil {
-			return err
-		}
-		if err := refusal(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		if err := s.admin.AddVoterAt(s.change(), cfg.Node.ID, meta.DirectoryID, endpoints); err != nil {
 			return err
 		}
 	}
-	s.printf("%s controller %d with directory id %s and endpoints: %s", choose(s.has("dry-run"), "DRY RUN of adding", "Added"),
+	s.printf("%s controller %d with directory id %s and endpoints: %s", added,
 		cfg.Node.ID, meta.DirectoryID, joined(cfg.Node.ControllerEndpoints(), ", "))
 	return nil
 }
@@ -182,6 +150,7 @@ func removeController(s *session) error {
 		return err
 	}
 	id, dry := s.integer("controller-id"), s.has("dry-run")
+	removed, unregistered := "DRY RUN of removing", "DRY RUN of unregistering"
 	directory, err := model.ParseUUID(s.value("controller-directory-id"))
 	switch {
 	case id < 0:
@@ -189,16 +158,17 @@ func removeController(s *session) error {
 	case err != nil:
 		return tersef("Failed to parse --controller-directory-id: %v", err)
 	case !dry:
+		removed, unregistered = "Removed", "Unregistered"
 		if err := removeVoter(s, id, directory); err != nil {
 			return err
 		}
 	}
-	s.printf("%s KRaft controller %d with directory id %s", choose(dry, "DRY RUN of removing", "Removed"), id, directory)
+	s.printf("%s KRaft controller %d with directory id %s", removed, id, directory)
 	if s.has("unregister") && !dry {
 		err = unregisterController(s, id)
 	}
 	if s.has("unregister") && err == nil {
-		s.printf("%s KRaft controller %d", choose(dry, "DRY RUN of unregistering", "Unregistered"), id)
+		s.printf("%s KRaft controller %d", unregistered, id)
 	}
 	return err
 }
@@ -211,9 +181,5 @@ func removeVoter(s *session, id int32, directory model.UUID) error {
 	if err != nil {
 		return err
 	}
-	resp, err := (&kmsg.RemoveRaftVoterRequest{VoterID: id, VoterDirectoryID: directory}).RequestWith(s.change(), s.target)
-	if err != nil {
-		return err
-	}
-	return refusal(resp.ErrorCode, resp.ErrorMessage)
+	return s.admin.RemoveVoterAt(s.change(), id, directory)
 }

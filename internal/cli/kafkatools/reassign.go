@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 func reassignTool() tool {
@@ -31,7 +32,10 @@ func reassignTool() tool {
 			{"timeout", integer, "milliseconds to wait for moves between directories to start (default 10000)"},
 		}, runReassign},
 		report: func(s *session, e *exception) int {
-			s.printf("%s%s", choose(e.class == "", "", "Error: "), e.awaited().messageAndTrace())
+			if e.class != "" {
+				s.write([]byte("Error: "))
+			}
+			s.printf("%s", e.awaited().messageAndTrace())
 			return 1
 		},
 	}
@@ -79,13 +83,20 @@ func listMoves(s *session, _ plan) error {
 	if err != nil {
 		return err
 	}
-	s.printf("%s", choose(len(moving) == 0, "No partition reassignments found.", "Current partition reassignments:"))
+	if len(moving) == 0 {
+		s.printf("No partition reassignments found.")
+		return nil
+	}
+	s.printf("Current partition reassignments:")
 	part := func(label string, ids []int32) string {
-		return choose(len(ids) == 0, "", " "+label+": "+joined(ids, ",")+".")
+		if len(ids) == 0 {
+			return ""
+		}
+		return " " + label + ": " + joined(ids, ",") + "."
 	}
 	for _, tp := range sortedPartitions(moving) {
 		m := moving[tp]
-		s.printf("%s:%s%s%s", tp, part("replicas", m.Replicas), part("adding", m.AddingReplicas), part("removing", m.RemovingReplicas))
+		s.printf("%s:%s%s%s", tp, part("replicas", m.Replicas), part("adding", m.Adding), part("removing", m.Removing))
 	}
 	return nil
 }
@@ -95,7 +106,7 @@ type layout struct {
 	brokers  []clusterNode
 	live     []int32
 	replicas map[topicPartition][]int32
-	moving   map[topicPartition]reassignment
+	moving   map[topicPartition]admin.Reassignment
 	// dirs and futureDirs lack the replicas of brokers that do not answer.
 	dirs, futureDirs map[replica]string
 }
@@ -153,31 +164,13 @@ func executePlan(s *session, p plan) error {
 
 // alterAssignments cancels the move of a partition whose target is nil. It lists the refused partitions under the heading.
 func alterAssignments(s *session, targets map[topicPartition][]int32, heading string) error {
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.AllowReplicationFactorChange = !s.has("disallow-replication-factor-change")
-	for _, t := range topicsSet(sortedPartitions(targets)).Sorted() {
-		topic := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: t.Topic}
-		for _, n := range t.Partitions {
-			topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: n, Replicas: targets[partitionOf(t.Topic, n)]})
-		}
-		req.Topics = append(req.Topics, topic)
-	}
-	resp, err := req.RequestWith(s.change(), s.target)
-	if err != nil {
+	refused, err := s.admin.Reassign(s.change(), targets, s.has("disallow-replication-factor-change"))
+	if len(refused) == 0 {
 		return err
 	}
-	var failures []string
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if err := refusal(p.ErrorCode, p.ErrorMessage); err != nil {
-				failures = append(failures, fmt.Sprintf("%s: %s", partitionOf(t.Topic, p.Partition), asException(err).message))
-			}
-		}
-	}
-	if len(failures) > 0 {
-		return tersef("%s\n%s", heading, strings.Join(failures, "\n"))
-	}
-	return refusal(resp.ErrorCode, resp.ErrorMessage)
+	return tersef("%s\n%s", heading, strings.Join(mapped(sortedPartitions(refused), func(tp topicPartition) string {
+		return fmt.Sprintf("%s: %s", tp, asException(refused[tp]).message)
+	}), "\n"))
 }
 
 func verifyPlan(s *session, p plan) error {
@@ -225,7 +218,7 @@ func cancelPlan(s *session, p plan) error {
 	}
 	var back []dirMove
 	for _, m := range p.dirMoves() {
-		if _, reverted := active[m.tp]; l.futureDirs[m.replica] != "" && (!reverted || !slices.Contains(l.moving[m.tp].AddingReplicas, m.broker)) {
+		if _, reverted := active[m.tp]; l.futureDirs[m.replica] != "" && (!reverted || !slices.Contains(l.moving[m.tp].Adding, m.broker)) {
 			back = append(back, dirMove{m.replica, l.dirs[m.replica]})
 		}
 	}

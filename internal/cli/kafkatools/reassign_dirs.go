@@ -45,7 +45,11 @@ func (l *layout) fetchDirs(s *session) {
 			s.logf("WARN", "The log directories of broker %d are unknown: %v", id, err)
 		}
 		dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
-			choose(p.IsFuture, l.futureDirs, l.dirs)[replica{partitionOf(p.Topic, p.Partition), id}] = p.Dir
+			into := l.dirs
+			if p.IsFuture {
+				into = l.futureDirs
+			}
+			into[replica{partitionOf(p.Topic, p.Partition), id}] = p.Dir
 		})
 	}
 }
@@ -66,10 +70,10 @@ func (l *layout) describeDirMove(m dirMove) string {
 
 // startDirMoves retries until --timeout, because a broker may not have made a new replica yet.
 func startDirMoves(s *session, moves []dirMove) error {
-	giveUp := time.Now().Add(choose(s.has("timeout"), millis(int(s.integer("timeout"))), 10*time.Second))
+	giveUp := time.Now().Add(millis(int(s.longOr("timeout", 10000))))
 	for len(moves) > 0 {
 		m := moves[0]
-		results, err := s.admin.Kadm.AlterBrokerReplicaLogDirs(s.deadline(), m.broker, kadm.AlterReplicaLogDirsReq{m.dir: topicsSet([]topicPartition{m.tp})})
+		results, err := s.admin.Kadm.AlterBrokerReplicaLogDirs(s.deadline(), m.broker, kadm.AlterReplicaLogDirsReq{m.dir: admin.SetOf([]topicPartition{m.tp})})
 		switch err = cmp.Or(err, results[m.tp.Topic][m.tp.Partition].Err); {
 		case err == nil:
 			s.printf("Successfully started moving log directory to %s for replica %s with broker %d ", m.dir, m.tp, m.broker)

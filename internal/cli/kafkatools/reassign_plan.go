@@ -69,7 +69,7 @@ func generatePlan(s *session, _ plan) error {
 	}
 	partitions, proposed, next := sortedPartitions(l.replicas), map[topicPartition][]int32{}, spreadReplicas(racks)
 	for _, tp := range partitions {
-		factor := len(without(l.replicas[tp], l.moving[tp].AddingReplicas))
+		factor := len(without(l.replicas[tp], l.moving[tp].Adding))
 		if factor > len(racks) {
 			return throw(classOf(kerr.InvalidReplicationFactor), "Replication factor: %d larger than available brokers: %d.", factor, len(racks))
 		}
@@ -92,7 +92,10 @@ func chosenRacks(s *session, l *layout) (map[int32]string, error) {
 		if i < 0 {
 			return nil, throw(commandFailed, "Unknown broker id %d", id)
 		}
-		racks[id] = choose(s.has("disable-rack-aware"), "", valueOr(l.brokers[i].Rack, ""))
+		racks[id] = valueOr(l.brokers[i].Rack, "")
+		if s.has("disable-rack-aware") {
+			racks[id] = ""
+		}
 		if (racks[id] == "") != (racks[ids[0]] == "") {
 			return nil, throw(operationFailed, "Not all brokers have rack information. --disable-rack-aware makes a plan without it.")
 		}

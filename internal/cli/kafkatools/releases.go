@@ -48,8 +48,11 @@ func metadataVersionName(level int16) (name string, ok bool) {
 
 // levelName returns a level as Kafka prints it: by name for metadata.version, and otherwise as a number.
 func levelName(feature string, level int16) string {
+	if feature != metadata.FeatureMetadataVersion {
+		return fmt.Sprint(level)
+	}
 	name, _ := metadataVersionName(level)
-	return choose(feature == metadata.FeatureMetadataVersion, name, fmt.Sprint(level))
+	return name
 }
 
 // parseRelease returns the level of metadata.version for 4.0-IV1, or the release's last level for 4.0 and 4.0.1.
@@ -67,8 +70,11 @@ func parseRelease(release string) (int16, error) {
 func parseFeature(pair string) (name string, level int16, err error) {
 	name, number, ok := strings.Cut(pair, "=")
 	n, err := strconv.ParseUint(strings.TrimSpace(number), 10, 15)
-	if err != nil {
-		return "", 0, tersef("Can't parse feature=level string %s: %s.", pair, choose(ok, "unable to parse "+number+" as a short", "equals sign not found"))
+	switch {
+	case !ok:
+		return "", 0, tersef("Can't parse feature=level string %s: equals sign not found.", pair)
+	case err != nil:
+		return "", 0, tersef("Can't parse feature=level string %s: unable to parse %s as a short.", pair, number)
 	}
 	return strings.TrimSpace(name), int16(n), nil
 }

@@ -182,3 +182,13 @@ func reportTrace(s *session, e *exception) int {
 	s.errorf("%s", e.awaited().messageAndTrace())
 	return 1
 }
+
+// reportUncaught prints a failure as Java does for an exception that no code catches.
+func reportUncaught(s *session, e *exception) int {
+	if e.class == "" {
+		s.errorf("%s", e.trace())
+	} else {
+		s.errorf(`Exception in thread "main" %s`, e.trace())
+	}
+	return 1
+}

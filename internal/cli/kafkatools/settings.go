@@ -33,8 +33,11 @@ func (a *arguments) readSettings(fileOption, pairOption string) (settings, error
 // take removes a key and returns its value. The keys that remain in the end are those without effect.
 func (p settings) take(key, fallback string) string {
 	value, ok := p[key]
+	if !ok {
+		return fallback
+	}
 	delete(p, key)
-	return choose(ok, value, fallback)
+	return value
 }
 
 // takeWord is take for values whose case and surrounding blanks do not count.

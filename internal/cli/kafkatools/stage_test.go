@@ -97,7 +97,13 @@ func (s *stage) run(ctx context.Context, line string) (code int, out, errOut str
 	}
 	script, args, _ := Find(words)
 	var stdout, stderr strings.Builder
-	code = Run(ctx, script, args, s.env(input, choose[io.Writer](full || closed, failingWriter{choose(full, syscall.ENOSPC, syscall.EPIPE)}, &stdout), &stderr))
+	var w io.Writer = &stdout
+	if full {
+		w = failingWriter{syscall.ENOSPC}
+	} else if closed {
+		w = failingWriter{syscall.EPIPE}
+	}
+	code = Run(ctx, script, args, s.env(input, w, &stderr))
 	return code, stdout.String(), stderr.String()
 }
 

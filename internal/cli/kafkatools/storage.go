@@ -34,10 +34,7 @@ func storageTool() tool {
 			}, formatStorage},
 			{"random-uuid", "Print a new id.", nil, func(s *session) error { s.printf("%s", model.NewUUID()); return nil }},
 		}, releaseCommands()...),
-		report: func(s *session, e *exception) int {
-			s.errorf("%s%s", choose(e.class == "", "", `Exception in thread "main" `), e.trace())
-			return 1
-		},
+		report: reportUncaught,
 	}
 }
 
@@ -54,7 +51,10 @@ func (s *session) loadNodeConfig(path string) (*config.Config, error) {
 
 // storageDirs returns the directories that a node uses. Only a controller stores metadata.
 func storageDirs(n *config.Node) []string {
-	return sortedSet(append(choose(n.Controller, []string{n.MetadataLogDir}, nil), n.LogDirs...))
+	if n.Controller {
+		return sortedSet(append([]string{n.MetadataLogDir}, n.LogDirs...))
+	}
+	return sortedSet(n.LogDirs)
 }
 
 func storageInfo(s *session) error {
@@ -83,8 +83,10 @@ func storageInfo(s *session) error {
 			problems = append(problems, "Mismatched node IDs between storage directories.")
 		}
 	}
-	if len(dirs) > 0 {
-		s.printf("Found log %s:\n  %s\n", choose(len(dirs) == 1, "directory", "directories"), strings.Join(dirs, "\n  "))
+	if len(dirs) == 1 {
+		s.printf("Found log directory:\n  %s\n", dirs[0])
+	} else if len(dirs) > 1 {
+		s.printf("Found log directories:\n  %s\n", strings.Join(dirs, "\n  "))
 	}
 	if first != nil {
 		s.printf("Found metadata: {cluster.id=%s, directory.id=%s, node.id=%d, version=%d}\n", first.ClusterID, first.DirectoryID, first.NodeID, first.Version)
@@ -168,7 +170,12 @@ func formatStorage(s *session) error {
 		if err := claimDir(s, n, dir, model.UUID{}); err != nil {
 			return err
 		}
-		role := choose(dir != n.MetadataLogDir, "data", choose(founds, "dynamic metadata voter", "metadata"))
+		role := "metadata"
+		if dir != n.MetadataLogDir {
+			role = "data"
+		} else if founds {
+			role = "dynamic metadata voter"
+		}
 		s.printf("Formatting %s directory %s with metadata.version %s.", role, dir, levelName(release.Name, cmp.Or(levels[release.Name], release.Initial)))
 	}
 	return nil

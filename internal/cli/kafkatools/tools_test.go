@@ -60,12 +60,6 @@ func TestJavaLinesInAnyPieces(t *testing.T) {
 	}
 }
 
-func TestJavaFloat(t *testing.T) {
-	for f, want := range map[float64]string{0: "0.0", 0.001: "0.001", 0.0005: "5.0E-4", 9999999: "9999999.0", 1e7: "1.0E7", -10485760: "-1.048576E7"} {
-		require.Equal(t, want, javaFloat(f, 64))
-	}
-}
-
 func TestSpreadReplicasIsEvenAndSpansRacks(t *testing.T) {
 	for _, shape := range []struct{ brokers, racks, factor int }{{1, 1, 1}, {3, 1, 2}, {5, 1, 3}, {6, 3, 3}, {6, 2, 3}, {9, 3, 2}} {
 		racks, leads, holds := map[int32]string{}, map[int32]int{}, map[int32]int{}

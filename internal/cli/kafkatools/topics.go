@@ -6,9 +6,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -107,11 +106,8 @@ func runTopics(s *session) error {
 	case s.has("alter"):
 		return addPartitions(s, topics, all, assignment)
 	}
-	deleted, err := s.admin.Kadm.DeleteTopics(s.change(), topics...)
-	for _, t := range deleted.Sorted() {
-		err = cmp.Or(err, explained(t.Err, t.ErrMessage))
-	}
-	return err
+	outcomes, err := s.admin.DeleteTopics(s.change(), topics...)
+	return cmp.Or(err, outcomes.Err())
 }
 
 func selectTopics(s *session, all kadm.TopicDetails) (topics []string, err error) {
@@ -149,15 +145,15 @@ func parseAssignment(value string) (assignment [][]int32, err error) {
 
 func createTopic(s *session, assignment [][]int32) error {
 	factor := s.integer("replication-factor")
-	topic := kmsg.CreateTopicsRequestTopic{Topic: s.value("topic"), NumPartitions: s.integer("partitions"), ReplicationFactor: int16(factor)}
-	for i, replicas := range assignment {
-		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
+	spec := admin.NewTopic{
+		Partitions: s.integer("partitions"), ReplicationFactor: int16(factor), Assignment: assignment,
+		Configs: map[string]*string{}, IfNotExists: s.has("if-not-exists"),
 	}
 	configs, ok := parsePairs(s.values("config"))
-	for _, key := range sortedKeys(configs) {
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(configs[key])})
+	for key, value := range configs {
+		spec.Configs[key] = &value
 	}
-	if strings.ContainsAny(topic.Topic, "._") {
+	if strings.ContainsAny(s.value("topic"), "._") {
 		s.printf("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. " +
 			"To avoid issues it is best to use either, but not both.")
 	}
@@ -166,46 +162,25 @@ func createTopic(s *session, assignment [][]int32) error {
 		return illegalf(`requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".`)
 	case s.has("replication-factor") && (factor < 1 || factor > math.MaxInt16):
 		return illegalf("The replication factor must be between 1 and %d inclusive", math.MaxInt16)
-	case s.has("partitions") && topic.NumPartitions < 1:
+	case s.has("partitions") && spec.Partitions < 1:
 		return illegalf("The partitions must be greater than 0")
 	}
 	if err := s.connect("createTopics"); err != nil {
 		return err
 	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics = append(req.Topics, topic)
-	resp, err := req.RequestWith(s.change(), s.target)
-	if err != nil {
-		return err
+	created, err := s.admin.CreateTopics(s.change(), spec, s.value("topic"))
+	if len(created) > 0 && !created[0].Existed {
+		s.printf("Created topic %s.", created[0].Topic)
 	}
-	for _, t := range resp.Topics {
-		if t.ErrorCode == 0 {
-			s.printf("Created topic %s.", t.Topic)
-		} else if t.ErrorCode != kerr.TopicAlreadyExists.Code || !s.has("if-not-exists") {
-			return refusal(t.ErrorCode, t.ErrorMessage)
-		}
-	}
-	return nil
+	return err
 }
 
 // addPartitions takes an assignment of all partitions and uses the part for the new ones.
 func addPartitions(s *session, topics []string, all kadm.TopicDetails, assignment [][]int32) error {
-	req := kmsg.NewPtrCreatePartitionsRequest()
+	placed := map[string][][]int32{}
 	for _, name := range topics {
-		topic := kmsg.CreatePartitionsRequestTopic{Topic: name, Count: s.integer("partitions")}
-		if len(assignment) > 0 {
-			topic.Assignment = mapped(assignment[min(len(assignment), len(all[name].Partitions)):], func(replicas []int32) kmsg.CreatePartitionsRequestTopicAssignment {
-				return kmsg.CreatePartitionsRequestTopicAssignment{Replicas: replicas}
-			})
-		}
-		req.Topics = append(req.Topics, topic)
+		placed[name] = assignment[min(len(assignment), len(all[name].Partitions)):]
 	}
-	resp, err := req.RequestWith(s.change(), s.target)
-	if err != nil {
-		return err
-	}
-	for _, t := range resp.Topics {
-		err = cmp.Or(err, refusal(t.ErrorCode, t.ErrorMessage))
-	}
-	return err
+	outcomes, err := s.admin.AddPartitions(s.change(), s.integer("partitions"), placed, topics...)
+	return cmp.Or(err, outcomes.Err())
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -26,11 +27,11 @@ func describeTopics(s *session, names []string) error {
 	if err != nil {
 		return err
 	}
-	configs, err := s.describeConfigs(kmsg.ConfigResourceTypeTopic, names)
+	configs, err := s.admin.Configs(s.deadline(), admin.ConfigQuery{Type: kmsg.ConfigResourceTypeTopic, Names: names})
 	if err != nil {
 		return err
 	}
-	// Only the controller knows the moves. The rest is worth printing without it, and without the right to ask it.
+	// Only the controller knows the moves. The rest is worth printing without it, and without the permission to ask it.
 	ctx, cancel := context.WithTimeout(s.deadline(), dialTimeout)
 	defer cancel()
 	moving, err := s.reassignments(ctx)
@@ -54,7 +55,7 @@ func describePartitions(s *session, names []string) (map[string]describedTopic, 
 	}
 	topics := map[string]describedTopic{}
 	for {
-		resp, err := req.RequestWith(s.deadline(), s.target)
+		resp, err := req.RequestWith(s.deadline(), s.admin.Target())
 		if err != nil {
 			return nil, err
 		}
@@ -73,7 +74,7 @@ func describePartitions(s *session, names []string) (map[string]describedTopic, 
 	}
 }
 
-func printTopic(s *session, name string, t describedTopic, configs []configEntry, moving map[topicPartition]reassignment) {
+func printTopic(s *session, name string, t describedTopic, configs []admin.ConfigEntry, moving map[topicPartition]admin.Reassignment) {
 	filters, overrides, minISR := s.among(partitionFilters()...), formatOverrides(configs), 1
 	for _, c := range configs {
 		if n, err := strconv.Atoi(valueOr(c.Value, "")); err == nil && c.Name == "min.insync.replicas" {
@@ -82,7 +83,7 @@ func printTopic(s *session, name string, t describedTopic, configs []configEntry
 	}
 	for i, p := range t.Partitions {
 		move, isMoving := moving[partitionOf(name, p.Partition)]
-		factor := len(without(p.Replicas, move.AddingReplicas))
+		factor := len(without(p.Replicas, move.Adding))
 		if i == 0 && len(filters) == 0 && (overrides != "" || !s.has("topics-with-overrides")) {
 			s.printf("Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s",
 				name, model.UUID(t.TopicID), len(t.Partitions), factor, overrides)
@@ -97,7 +98,7 @@ func printTopic(s *session, name string, t describedTopic, configs []configEntry
 		}
 		moves := ""
 		if isMoving {
-			moves = fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s", joined(move.AddingReplicas, ","), joined(move.RemovingReplicas, ","))
+			moves = fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s", joined(move.Adding, ","), joined(move.Removing, ","))
 		}
 		s.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s%s\tElr: %s\tLastKnownElr: %s", name, p.Partition,
 			numberOr(int64(p.LeaderID), "none"), joined(p.Replicas, ","), joined(p.ISR, ","), moves, joined(p.EligibleLeaderReplicas, ","), joined(p.LastKnownELR, ","))
@@ -105,10 +106,10 @@ func printTopic(s *session, name string, t describedTopic, configs []configEntry
 }
 
 // formatOverrides lists the settings that are not defaults. Scripts compare the whole text, so the order is Kafka's.
-func formatOverrides(configs []configEntry) string {
-	overrides := filter(configs, func(c configEntry) bool { return c.Source != kmsg.ConfigSourceDefaultConfig })
-	slices.SortStableFunc(overrides, func(a, b configEntry) int { return cmp.Compare(javaBucket(a.Name), javaBucket(b.Name)) })
-	return strings.Join(mapped(overrides, func(c configEntry) string { return c.Name + "=" + valueOr(c.Value, "null") }), ",")
+func formatOverrides(configs []admin.ConfigEntry) string {
+	overrides := filter(configs, func(c admin.ConfigEntry) bool { return c.Source != kmsg.ConfigSourceDefaultConfig })
+	slices.SortStableFunc(overrides, func(a, b admin.ConfigEntry) int { return cmp.Compare(javaBucket(a.Name), javaBucket(b.Name)) })
+	return strings.Join(mapped(overrides, func(c admin.ConfigEntry) string { return c.Name + "=" + valueOr(c.Value, "null") }), ",")
 }
 
 // javaBucket returns a key's position in a Java HashMap with 64 buckets, which is the size for a topic's settings.

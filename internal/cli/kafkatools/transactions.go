@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -98,22 +97,19 @@ func namedTransaction(s *session) (*admin.Transaction, error) {
 	return nil, err
 }
 
-// unixMillis converts a time of package admin. It returns -1 for one that is not set.
-func unixMillis(formatted string) int64 {
-	at, err := time.Parse(time.RFC3339, formatted)
-	return choose(err == nil, at.UnixMilli(), -1)
-}
-
 func describeTransaction(s *session) error {
 	t, err := namedTransaction(s)
 	if err != nil {
 		return err
 	}
-	start := unixMillis(t.Started)
+	duration := "None"
+	if !t.Started.IsZero() {
+		duration = fmt.Sprint(time.Since(t.Started.Time).Milliseconds())
+	}
 	s.tabTable("CoordinatorId TransactionalId ProducerId ProducerEpoch TransactionState TransactionTimeoutMs CurrentTransactionStartTimeMs "+
 		"TransactionDurationMs TopicPartitions", [][]any{{
-		t.Coordinator, t.ID, t.ProducerID, t.ProducerEpoch, t.State, t.TimeoutMillis, numberOr(start, "None"),
-		choose[any](start < 0, "None", time.Now().UnixMilli()-start), joined(flatten(t.Partitions), ","),
+		t.Coordinator, t.ID, t.ProducerID, t.ProducerEpoch, t.State, t.TimeoutMillis, numberOr(t.Started.Millis(), "None"),
+		duration, joined(flatten(t.Partitions), ","),
 	}})
 	return nil
 }
@@ -128,7 +124,11 @@ func terminateTransaction(s *session) error {
 
 func describeProducers(s *session) error {
 	req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: s.value("topic"), Partitions: []int32{s.integer("partition")}}}}
-	resp, err := req.RequestWith(s.deadline(), choose[kmsg.Requestor](s.has("broker-id"), s.admin.Kgo.Broker(int(s.integer("broker-id"))), s.target))
+	to := s.admin.Target()
+	if s.has("broker-id") {
+		to = s.admin.Kgo.Broker(int(s.integer("broker-id")))
+	}
+	resp, err := req.RequestWith(s.deadline(), to)
 	if err != nil {
 		return err
 	}
@@ -158,11 +158,10 @@ func abortTransaction(s *session) error {
 	case epoch < 0 || epoch > math.MaxInt16:
 		return tersef("--producer-epoch must be from 0 to %d", math.MaxInt16)
 	}
-	written, err := s.admin.Kadm.WriteTxnMarkers(s.deadline(), kadm.TxnMarkers{
-		ProducerID: s.long("producer-id"), ProducerEpoch: int16(epoch), CoordinatorEpoch: max(0, s.integer("coordinator-epoch")), Topics: topicsSet([]topicPartition{tp}),
+	return s.admin.WriteAbortMarker(s.deadline(), &admin.OpenTransaction{
+		Topic: tp.Topic, Partition: tp.Partition,
+		ProducerID: s.long("producer-id"), ProducerEpoch: int16(epoch), CoordinatorEpoch: s.integer("coordinator-epoch"),
 	})
-	written.EachPartition(func(p kadm.TxnMarkersPartitionResponse) { err = cmp.Or(err, p.Err) })
-	return err
 }
 
 func findHanging(s *session) error {
@@ -173,7 +172,7 @@ func findHanging(s *session) error {
 		return tersef("The --partition argument requires --topic to be provided")
 	}
 	const longest = math.MaxInt64 / int64(time.Minute)
-	minutes := choose(s.has("max-transaction-timeout"), min(s.long("max-transaction-timeout"), longest), 15)
+	minutes := min(s.longOr("max-transaction-timeout", 15), longest)
 	hanging, err := s.admin.HangingTransactions(s.deadline(), time.Duration(minutes)*time.Minute, s.values("topic")...)
 	if err != nil {
 		return err
@@ -187,7 +186,7 @@ func findHanging(s *session) error {
 			(!s.has("broker-id") || slices.Contains(replicas[partitionOf(t.Topic, t.Partition)], s.integer("broker-id")))
 	})
 	s.tabTable("Topic Partition ProducerId ProducerEpoch CoordinatorEpoch StartOffset LastTimestamp Duration(min)", mapped(hanging, func(t admin.OpenTransaction) []any {
-		last := unixMillis(t.LastWrite)
+		last := t.LastWrite.Millis()
 		return []any{t.Topic, t.Partition, t.ProducerID, t.ProducerEpoch, t.CoordinatorEpoch, t.StartOffset, last, int64(time.Since(time.UnixMilli(last)).Minutes())}
 	}))
 	return nil

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -47,14 +48,10 @@ func NewTable(w io.Writer, head ...string) *Table {
 func (t *Table) Row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, c := range cells {
-		switch c := c.(type) {
-		case string:
-			texts[i] = orDash(c)
-		case []int32:
-			texts[i] = orDash(JoinInts(c))
-		default:
-			texts[i] = fmt.Sprint(c)
+		if list, ok := c.([]int32); ok {
+			c = JoinInts(list)
 		}
+		texts[i] = cmp.Or(fmt.Sprint(c), "-")
 	}
 	t.line(texts)
 }
@@ -94,13 +91,6 @@ func (t *Table) Flush() error {
 		return fmt.Errorf("output: %w", t.err)
 	}
 	return nil
-}
-
-func orDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
 }
 
 // JoinInts separates numbers by commas.

@@ -173,15 +173,19 @@ func (j *topicCopy) createTarget(ctx context.Context, a *admin.Client, source ad
 			configs[key] = &value
 		}
 	}
-	created, err := a.Kadm.CreateTopic(ctx, int32(len(source.Partitions)), -1, configs, j.target)
+	spec := admin.NewTopic{Partitions: int32(len(source.Partitions)), ReplicationFactor: -1, Configs: configs}
+	created, err := a.CreateTopics(ctx, spec, j.target)
+	if err == nil && len(created) == 0 {
+		err = errors.New("the answer does not name the topic")
+	}
 	if err != nil {
-		return fmt.Errorf("%w; create the target with kbroker topic create", admin.Refused("topic "+j.target, err, created.ErrMessage))
+		return fmt.Errorf("%w; create the target with kbroker topic create", err)
 	}
 	// Brokers learn of the topic one by one, and the producer must see its max.message.bytes.
 	for {
 		if _, err := a.Config(ctx, kmsg.ConfigResourceTypeTopic, j.target); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return output.Say(j.to.Err, "created topic %s with %s and replication factor %d", j.target,
-				output.Plural(len(source.Partitions), "partition"), created.ReplicationFactor)
+				output.Plural(len(source.Partitions), "partition"), created[0].Replicas)
 		}
 		if err := admin.Sleep(ctx, watchdogPeriod); err != nil {
 			return err

@@ -76,7 +76,7 @@ func (t *topicReader) onOffsetsFetched(ctx context.Context, offsets startOffsets
 	for topic, partitions := range offsets {
 		for p, offset := range partitions {
 			at := offset.EpochOffset().Offset
-			if at == latestTimestamp {
+			if at == admin.LatestTimestamp {
 				if !listed {
 					ends, _ = list(ctx, slices.Sorted(maps.Keys(offsets))...) // the survey reports leaders that do not answer
 					listed = true

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,12 +15,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
-)
-
-// Special timestamps of ListOffsets.
-const (
-	latestTimestamp   = -1
-	earliestTimestamp = -2
 )
 
 // A probe looks only for batches without records, which are small.
@@ -53,18 +49,8 @@ func (qs partitionQueries) byTopic() map[string][]model.TopicPartition {
 }
 
 // listOffsets asks for one timestamp. A partition is either in the result or has failed.
-func (qs partitionQueries) listOffsets(ctx context.Context, leader *kgo.Broker, isolation int8, timestamp int64) map[model.TopicPartition]int64 {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.IsolationLevel = isolation
-	for name, partitions := range qs.byTopic() {
-		topic := kmsg.ListOffsetsRequestTopic{Topic: name}
-		for _, tp := range partitions {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition, p.Timestamp = tp.Partition, timestamp
-			topic.Partitions = append(topic.Partitions, p)
-		}
-		req.Topics = append(req.Topics, topic)
-	}
+func (qs partitionQueries) listOffsets(ctx context.Context, leader *kgo.Broker, committed bool, timestamp int64) map[model.TopicPartition]int64 {
+	req := admin.ListOffsetsRequest(slices.Concat(slices.Collect(maps.Values(qs.byTopic()))...), timestamp, committed)
 	if len(req.Topics) == 0 {
 		return nil
 	}
@@ -95,12 +81,12 @@ func (t *topicReader) resolveBounds(ctx context.Context, leader *kgo.Broker, que
 			open[tp] = q
 		}
 	}
-	_, isolation := t.isolationLevel()
-	starts, ends := open.listOffsets(ctx, leader, isolation, earliestTimestamp), open.listOffsets(ctx, leader, isolation, latestTimestamp)
+	starts := open.listOffsets(ctx, leader, t.committed, admin.EarliestTimestamp)
+	ends := open.listOffsets(ctx, leader, t.committed, admin.LatestTimestamp)
 	byTime := map[logBound]map[model.TopicPartition]int64{}
 	for _, b := range []logBound{t.from, t.until} {
 		if b.kind == boundTime {
-			byTime[b] = open.listOffsets(ctx, leader, isolation, b.n)
+			byTime[b] = open.listOffsets(ctx, leader, t.committed, b.n)
 		}
 	}
 	for tp, q := range open {

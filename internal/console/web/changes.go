@@ -3,11 +3,13 @@ package web
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
 )
@@ -21,8 +23,9 @@ func (c *call) createTopic(ctx context.Context) (object, error) {
 	if err := decode(c.request, &body); err != nil {
 		return nil, err
 	}
-	created, err := c.Kadm.CreateTopic(ctx, body.Partitions, body.ReplicationFactor, body.Configs, c.name)
-	return object{}, admin.Refused("topic "+c.name, err, created.ErrMessage)
+	spec := admin.NewTopic{Partitions: body.Partitions, ReplicationFactor: body.ReplicationFactor, Configs: body.Configs}
+	_, err := c.CreateTopics(ctx, spec, c.name)
+	return object{}, err
 }
 
 // topicToChange decodes the body of a request and returns its topic. It refuses the cluster's own topics, where a slip would
@@ -43,8 +46,8 @@ func (c *call) addPartitions(ctx context.Context) (object, error) {
 	if _, err := c.topicToChange(ctx, &body); err != nil {
 		return nil, err
 	}
-	results, err := c.Kadm.UpdatePartitions(ctx, int(body.Partitions), c.name)
-	return object{}, admin.Refused("topic "+c.name, cmp.Or(err, results[c.name].Err), results[c.name].ErrMessage)
+	outcomes, err := c.AddPartitions(ctx, body.Partitions, nil, c.name)
+	return object{}, cmp.Or(err, outcomes.Err())
 }
 
 // alterConfig removes the topic's own setting if the value is null.
@@ -56,15 +59,11 @@ func (c *call) alterConfig(ctx context.Context) (object, error) {
 	if _, err := c.topicToChange(ctx, &body); err != nil {
 		return nil, err
 	}
-	change := kadm.AlterConfig{Name: body.Key, Value: body.Value}
-	if body.Value == nil {
-		change.Op = kadm.DeleteConfig
+	change := admin.DeleteConfig(body.Key)
+	if body.Value != nil {
+		change = admin.SetConfig(body.Key, *body.Value)
 	}
-	results, err := c.Kadm.AlterTopicConfigs(ctx, []kadm.AlterConfig{change}, c.name)
-	for _, r := range results {
-		err = cmp.Or(err, admin.Refused("topic "+c.name, r.Err, r.ErrMessage))
-	}
-	return object{}, err
+	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, c.name, change)
 }
 
 // produce writes one record. Without a partition the key chooses it, as in Kafka's Java client.
@@ -117,8 +116,8 @@ func (c *call) deleteTopic(ctx context.Context) (object, error) {
 	if err := cmp.Or(err, body.check(c.name)); err != nil {
 		return nil, err
 	}
-	deleted, err := c.Kadm.DeleteTopic(ctx, c.name)
-	return object{}, admin.Refused("topic "+c.name, err, deleted.ErrMessage)
+	outcomes, err := c.DeleteTopics(ctx, c.name)
+	return object{}, cmp.Or(err, outcomes.Err())
 }
 
 func (c *call) deleteGroup(ctx context.Context) (object, error) {
@@ -141,15 +140,13 @@ func (c *call) commitOffsets(ctx context.Context) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(g.Members) > 0 {
-		return nil, failf(http.StatusConflict, "group %s has members: stop them first, or they would overwrite the new offsets", c.name)
-	}
-	offsets := kadm.Offsets{}
+	var moves []admin.OffsetMove
 	for _, o := range body.Offsets {
-		if o.Offset < 0 {
-			return nil, fmt.Errorf("the offset for %s-%d is negative", o.Topic, o.Partition)
-		}
-		offsets.AddOffset(o.Topic, o.Partition, o.Offset, -1)
+		moves = append(moves, admin.OffsetMove{Topic: o.Topic, Partition: o.Partition, To: o.Offset})
 	}
-	return object{}, c.SetGroupOffsets(ctx, c.name, g.Type, offsets)
+	err = c.ResetOffsets(ctx, g, moves)
+	if errors.Is(err, admin.ErrGroupActive) {
+		return nil, failf(http.StatusConflict, "group %s has members: %v", c.name, admin.ErrGroupActive)
+	}
+	return object{}, err
 }

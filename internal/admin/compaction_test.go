@@ -17,5 +17,5 @@ func TestCompactionNamesLaggingReplicas(t *testing.T) {
 	require.Equal(t, "t", d.Topic)
 	require.Equal(t, "1970-01-01T00:00:00.001Z", d.LastPass.String())
 	require.Empty(t, d.HeldSince)
-	require.Equal(t, "1970-01-01T00:00:00.002Z", d.NextPass)
+	require.Equal(t, "1970-01-01T00:00:00.002Z", d.NextPass.String())
 }

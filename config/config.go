@@ -268,6 +268,8 @@ type HTTP struct {
 	Listener string `key:"http.listener"`
 	// Profiles offers /debug/pprof.
 	Profiles bool `key:"http.pprof.enable"`
+	// JMXNames is off, exporter or confluent.
+	JMXNames string `key:"http.metrics.jmx.names"`
 	// TLS serves HTTPS with the TLSSettings of HTTPListener.
 	TLS bool `key:"http.ssl.enable"`
 	// Username is empty if there is no login. Config.HTTPPassword belongs to it.

@@ -58,7 +58,9 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 		return err
 	})
 	if moved != (LogChange{}) {
-		moved.Behind = a.HighWatermark > p.offset
+		if a.HighWatermark > p.offset {
+			moved.Behind, moved.CatchUpTo = true, a.HighWatermark
+		}
 		p.Replica.LogChanged(moved)
 	}
 	if err != nil {

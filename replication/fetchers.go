@@ -67,6 +67,8 @@ type LogChange struct {
 	Bytes int
 	// Behind is set if the log still ends below the leader's high watermark.
 	Behind bool
+	// CatchUpTo is that high watermark if Behind is set, and otherwise 0.
+	CatchUpTo int64
 }
 
 // Key names a partition by its topic's id, as the requests do.

@@ -105,6 +105,22 @@ groups:
           summary: "{{ $value }} partitions of {{ $labels.job }} have replicas out of sync."
           description: Look for a broker that is down, slow or out of disk space.
 
+      - alert: KbrokerFollowerFallingBehind
+        expr: sum by (job, broker) (kbroker_follower_lag_offsets) > 10000 and sum by (job, broker) (deriv(kbroker_follower_lag_offsets[15m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replicas on broker {{ $labels.broker }} of {{ $labels.job }} are falling behind."
+          description: Check its disk and its network. During a reassignment, raise the throttle.
+
+      - alert: KbrokerSlowSync
+        expr: sum by (job, instance, dir) (rate(kbroker_log_sync_seconds_count[10m])) > 0.1 and histogram_quantile(0.5, sum by (job, instance, dir, le) (rate(kbroker_log_sync_seconds_bucket[10m]))) > 5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Most syncs of {{ $labels.dir }} on {{ $labels.instance }} take more than 5 seconds."
+          description: The disk is overloaded or failing. Check it, or move partitions away.
+
       - alert: KbrokerLogDirOffline
         expr: kbroker_log_dir_offline == 1
         for: 1m

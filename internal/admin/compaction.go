@@ -135,14 +135,11 @@ func compactionOf(p *private.CompactionState, nameOf map[[16]byte]string, leader
 	d := Compaction{
 		Topic: nameOf[p.TopicID], Partition: p.Partition, Leader: leader, TombstonesBelow: p.TombstonesBelow, MarkersBelow: p.MarkersBelow,
 		Tombstones: p.Tombstones, Markers: p.Markers, HeldBytes: p.HeldBytes, CleanableUpTo: p.CleanableUpTo, Reason: p.Reason, Error: p.Error,
-		WaitsFor: []int32{},
+		WaitsFor: p.WaitsFor(),
 	}
 	d.LastPass, d.HeldSince, d.NextPass, d.NextReason = timeOf(p.LastPass), timeOf(p.HeldSince), timeOf(p.NextPass), p.NextReason
 	for _, r := range p.Replicas {
 		d.Replicas = append(d.Replicas, CompactionReplica{r.ID, r.CleanUpTo, r.TransactionsTo})
-		if own := p.Replicas[0]; r.CleanUpTo < own.CleanUpTo || r.TransactionsTo < own.TransactionsTo {
-			d.WaitsFor = append(d.WaitsFor, r.ID)
-		}
 	}
 	return d
 }

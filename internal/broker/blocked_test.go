@@ -41,12 +41,14 @@ func TestBrokerThatBlocksRemovalIsLogged(t *testing.T) {
 		s := c.nodes[1].b.DescribeCompaction(nil)[0]
 		require.EqualValues(t, 1, s.Tombstones)
 		require.EqualValues(t, -1, s.HeldSince)
+		require.Zero(t, c.nodes[1].metric("kbroker_compaction_waits_for_broker"), "nothing is due yet")
 		require.Equal(t, "idle log", s.NextReason)
 		time.Sleep(110 * time.Minute)
 		require.Empty(t, said())
 		s = c.nodes[1].b.DescribeCompaction(nil)[0]
 		require.Equal(t, "nothing to do", s.NextReason)
 		require.InDelta(t, begin.Add(2*time.Hour).UnixMilli(), s.HeldSince, 60_000)
+		require.EqualValues(t, 2, c.nodes[1].metric("kbroker_compaction_waits_for_broker", "3"))
 		time.Sleep(time.Hour)
 		require.Len(t, said(), 1)
 		fields := said()[0].ContextMap()

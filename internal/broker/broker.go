@@ -112,9 +112,10 @@ func New(o Options) (*Broker, error) {
 	}
 	b.background = b.newBackground()
 	b.damage.init(len(o.Dirs))
+	b.stats.syncTimes = newSyncTimes()
 	var err error
 	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log.Named("storage"), Loops: &b.loops, DirFailed: b.dirFailed,
-		Background: b.background, Damaged: b.logDamaged})
+		Background: b.background, Damaged: b.logDamaged, SyncTimes: b.stats.syncTimes})
 	if err != nil {
 		return nil, err
 	}

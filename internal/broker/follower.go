@@ -85,6 +85,7 @@ func (r *replica) LogChanged(m replication.LogChange) {
 	if m.Truncated {
 		r.compaction.Truncated()
 	}
+	r.catchUpTo.Store(m.CatchUpTo)
 	r.b.stats.bytesReplicated.Add(int64(m.Bytes))
 	r.recordReceived(m.Bytes)
 	if !m.Behind {

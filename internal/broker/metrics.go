@@ -20,6 +20,7 @@ type stats struct {
 	// trackedTopics counts the topics with their own traffic counters. The rest share otherTopics.
 	trackedTopics atomic.Int32
 	otherTopics   traffic
+	syncTimes     *prometheus.HistogramVec
 }
 
 // descs lists the metrics of this package. docs/reference/metrics.md is generated from their descriptions.
@@ -49,7 +50,7 @@ var (
 	descLateTxns        = newDesc("kbroker_partitions_with_late_transactions", "Partitions led here with a transaction open for longer than transaction.max.timeout.ms. It blocks read_committed consumers; kafka-transactions can abort it.")
 
 	descLogSize    = newDesc("kbroker_log_size_bytes", "Size of a topic's logs on this broker.", "topic")
-	descLogEnd     = newDesc("kbroker_log_end_offset", "Next offset of a partition led here. A broker reports at most "+strconv.Itoa(maxOffsetSeries)+" partitions, the first by topic name.", "topic", "partition")
+	descLogEnd     = newDesc("kbroker_log_end_offset", "Next offset of a partition led here."+partitionBound, "topic", "partition")
 	descFilesOpen  = newDesc("kbroker_open_log_files", "Open segment files, and the limit of their cache.", "what")
 	descDirOffline = newDesc("kbroker_log_dir_offline", "1 if the log directory has failed.", "dir")
 	descDirFree    = newDesc("kbroker_log_dir_free_bytes", "Usable space on the volume of an online log directory.", "dir")
@@ -61,7 +62,7 @@ var (
 // lateTransactionBuffer is the time beyond transaction.max.timeout.ms that a coordinator gets to abort a transaction before it counts as late.
 const lateTransactionBuffer = 5 * time.Minute
 
-// maxOffsetSeries bounds the series of kbroker_log_end_offset.
+// maxOffsetSeries bounds the series of each metric that has one for every partition.
 const maxOffsetSeries = 5000
 
 // scrape receives the samples of one collection.
@@ -82,6 +83,7 @@ func (s scrape) total(d *prometheus.Desc, v int64, labels ...string) {
 // Describe implements prometheus.Collector.
 func (b *Broker) Describe(ch chan<- *prometheus.Desc) {
 	b.compactor.Describe(ch)
+	b.stats.syncTimes.Describe(ch)
 	for _, d := range descs {
 		ch <- d
 	}
@@ -101,6 +103,9 @@ func (b *Broker) Collect(ch chan<- prometheus.Metric) {
 	b.collectReplicas(s)
 	b.collectISRs(s)
 	b.collectEndOffsets(s, maxOffsetSeries)
+	b.collectSizes(s, maxOffsetSeries)
+	b.collectLag(s)
+	b.stats.syncTimes.Collect(ch)
 	b.collectTraffic(s)
 	b.collectDisks(s)
 	b.collectDamage(s)
@@ -140,7 +145,7 @@ func (b *Broker) collectReplicas(s scrape) {
 
 // collectISRs reports the health of partitions according to the applied image.
 func (b *Broker) collectISRs(s scrape) {
-	var offline, underReplicated, underMin, atMin int64
+	var offline, underReplicated, underMin, atMin, reassigning int64
 	for t := range b.Image().AllTopics() {
 		for i, p := range t.Partitions {
 			if p.Leader == model.NoLeader {
@@ -149,18 +154,28 @@ func (b *Broker) collectISRs(s scrape) {
 			if p.Leader != b.o.NodeID {
 				continue
 			}
-			if len(p.ISR) < len(p.Replicas)-len(p.Adding) {
+			if len(p.Adding)+len(p.Removing) > 0 {
+				reassigning++
+			}
+			missing := len(p.Replicas) - len(p.Adding) - len(p.ISR)
+			if missing > 0 {
 				underReplicated++
 			}
 			r, err := b.lookup(TopicRef{ID: t.ID}, int32(i))
 			if err != nil {
 				continue
 			}
+			minISR := "above"
 			switch required := min(int(r.log().Config().MinInsyncReplicas), len(p.Replicas)); {
 			case len(p.ISR) < required:
 				underMin++
+				minISR = "below"
 			case len(p.ISR) == required:
 				atMin++
+				minISR = "at"
+			}
+			if missing > 0 && underReplicated <= maxOffsetSeries {
+				s.gauge(descMissingReplicas, int64(missing), t.Name, strconv.Itoa(i), minISR)
 			}
 		}
 	}
@@ -168,9 +183,10 @@ func (b *Broker) collectISRs(s scrape) {
 	s.gauge(descUnderReplicated, underReplicated)
 	s.gauge(descUnderMinISR, underMin)
 	s.gauge(descAtMinISR, atMin)
+	s.gauge(descReassigning, reassigning)
 }
 
-// collectEndOffsets reports at most limit partitions. It goes by name, so that successive scrapes have the same series.
+// collectEndOffsets reports both ends of at most limit partitions. It goes by name, so that successive scrapes have the same series.
 func (b *Broker) collectEndOffsets(s scrape, limit int) {
 	for t := range b.Image().AllTopics() {
 		for i, p := range t.Partitions {
@@ -181,7 +197,9 @@ func (b *Broker) collectEndOffsets(s scrape, limit int) {
 				continue
 			}
 			if r, err := b.lookup(TopicRef{ID: t.ID}, int32(i)); err == nil {
-				s.gauge(descLogEnd, r.log().Offsets().LogEnd, t.Name, strconv.Itoa(i))
+				offsets, partition := r.log().Offsets(), strconv.Itoa(i)
+				s.gauge(descLogStart, offsets.LogStart, t.Name, partition)
+				s.gauge(descLogEnd, offsets.LogEnd, t.Name, partition)
 				limit--
 			}
 		}

@@ -83,8 +83,8 @@ func TestEndOffsetMetricsComeFromLeadersAndAreBounded(t *testing.T) {
 		n.must("t", "a", "b")
 		require.EqualValues(t, 2, n.metric("kbroker_log_end_offset", "0", "t"))
 		require.Zero(t, c.nodes[2].metric("kbroker_log_end_offset"))
-		samples := make(chan prometheus.Metric, 2)
+		samples := make(chan prometheus.Metric, 4)
 		n.b.collectEndOffsets(samples, 1)
-		require.Len(t, samples, 1)
+		require.Len(t, samples, 2, "the start and the end of one partition")
 	})
 }

@@ -32,6 +32,8 @@ type replica struct {
 	resigning atomic.Bool
 	// matchedIn is one more than the leader epoch in which the log was last found to be a prefix of the leader's.
 	matchedIn atomic.Int32
+	// catchUpTo is replication.LogChange.CatchUpTo of the last change.
+	catchUpTo atomic.Int64
 	reads     readWatch
 	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
 	throttled atomic.Pointer[throttledSides]

@@ -17,10 +17,12 @@ var (
 	descTopicMessagesIn = newDesc("kbroker_topic_messages_in_total", "Records accepted from producers."+trafficBound, "topic")
 	descTopicBytesIn    = newDesc("kbroker_topic_bytes_in_total", "Record bytes accepted from producers."+trafficBound, "topic")
 	descTopicBytesOut   = newDesc("kbroker_topic_bytes_out_total", "Record bytes sent to consumers."+trafficBound, "topic")
+	descTopicAppends    = newDesc("kbroker_topic_appends_total", "Partitions of Produce requests whose records were accepted."+trafficBound, "topic")
+	descTopicReads      = newDesc("kbroker_topic_reads_total", "Partitions with records in Fetch responses to consumers."+trafficBound, "topic")
 )
 
 // traffic counts what clients write to a topic and read from it.
-type traffic struct{ messagesIn, bytesIn, bytesOut atomic.Int64 }
+type traffic struct{ messagesIn, bytesIn, bytesOut, appends, reads atomic.Int64 }
 
 // trafficOf returns the counters of a topic, and assigns them on first use.
 func (s *stats) trafficOf(h *hostedTopic) *traffic {
@@ -43,6 +45,7 @@ func (s *stats) untrack(h *hostedTopic) {
 
 func (s *stats) countAppend(h *hostedTopic, records int64, bytes int) {
 	t := s.trafficOf(h)
+	t.appends.Add(1)
 	t.messagesIn.Add(records)
 	t.bytesIn.Add(int64(bytes))
 }
@@ -53,7 +56,9 @@ func (s *stats) countFetch(out []FetchedPartition, consumer bool) {
 		if n := int64(out[i].Read.Len()); n > 0 {
 			s.bytesOut.Add(n)
 			if consumer {
-				s.trafficOf(out[i].topic).bytesOut.Add(n)
+				t := s.trafficOf(out[i].topic)
+				t.reads.Add(1)
+				t.bytesOut.Add(n)
 			}
 		}
 	}
@@ -71,5 +76,7 @@ func (b *Broker) collectTraffic(s scrape) {
 		s.counter(descTopicMessagesIn, &t.messagesIn, name)
 		s.counter(descTopicBytesIn, &t.bytesIn, name)
 		s.counter(descTopicBytesOut, &t.bytesOut, name)
+		s.counter(descTopicAppends, &t.appends, name)
+		s.counter(descTopicReads, &t.reads, name)
 	}
 }

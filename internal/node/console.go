@@ -7,6 +7,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/console"
+	"github.com/kbroker/kbroker/internal/node/monitoring/jmx"
 )
 
 // startConsole opens the HTTP listener. A port in use is only a warning, so that several nodes can share a machine.
@@ -22,7 +23,8 @@ func (n *Node) startConsole() error {
 		return nil
 	}
 	o := console.Options{
-		Listener: l, Gatherer: n.o.Registry, Ready: n.Ready, InSync: n.health.InSync, Profiles: c.Profiles, Logger: n.log.Named("console"),
+		Listener: l, Gatherer: jmx.Wrap(n.o.Registry, jmx.Style(c.JMXNames)),
+		Ready: n.Ready, InSync: n.health.InSync, Profiles: c.Profiles, Logger: n.log.Named("console"),
 		Access: console.Access{Username: c.Username, Password: n.o.Config.HTTPPassword(), Secured: n.o.Config.IsSecured()},
 	}
 	o.Web = n.newWebConsole(l.Addr())

@@ -20,6 +20,7 @@ type metrics struct {
 	inFlight              prometheus.Gauge
 	inFlightBytes         prometheus.Gauge
 	requests              *prometheus.HistogramVec
+	phases                *phaseMetrics
 
 	// byKey holds the histogram of each API, so that a request costs no look-up by name.
 	byKey map[int16]prometheus.Observer
@@ -50,6 +51,7 @@ func newMetrics() *metrics {
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "kbroker_request_seconds", Help: "Time from the last byte of a request to the last byte of its answer.", Buckets: latencies(),
 		}, []string{"api"}),
+		phases: newPhaseMetrics(),
 	}
 	for _, reason := range []string{"not kafka", "bad request", "too many", "idle", "pushed out", "too fast", "authentication"} {
 		m.refused.WithLabelValues(reason)
@@ -76,6 +78,7 @@ func (m *metrics) forServer(table *api.Table, listeners []Listener) *metrics {
 func (m *metrics) register(s *Server, r prometheus.Registerer) error {
 	for _, c := range []prometheus.Collector{
 		m.received, m.transmitted, m.connections, m.opened, m.refused, m.logins, m.errors, m.inFlight, m.inFlightBytes, m.requests,
+		m.phases.work, m.phases.wait, m.phases.fetch,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kbroker_frame_pool_bytes", Help: "Bytes of idle request buffers that are kept for reuse; at most 64 MiB."},
 			func() float64 { return float64(s.pool.retained()) }),
 	} {
@@ -87,6 +90,7 @@ func (m *metrics) register(s *Server, r prometheus.Registerer) error {
 }
 
 func (m *metrics) begun(p *pending) {
+	p.phases = m.phases.of(p.request.Body)
 	m.inFlight.Inc()
 	m.inFlightBytes.Add(float64(p.size))
 }
@@ -106,5 +110,8 @@ func (m *metrics) countErrors(p *pending, response any) {
 func (m *metrics) sent(p *pending, now time.Time) {
 	if p.api != nil {
 		m.byKey[p.api.Key].Observe(now.Sub(p.received).Seconds())
+	}
+	if p.phases != nil {
+		p.phases.observe(now.Sub(p.received), time.Duration(p.worked.Load()))
 	}
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/server/api"
@@ -25,6 +26,9 @@ type pending struct {
 	corr     int32
 	tagged   bool // the response header has tagged fields
 	received time.Time
+	// phases is nil unless the request's time is split. worked is the duration of its work, and 0 until that has ended.
+	phases *requestPhases
+	worked atomic.Int64
 	// intercepted means that reply was set before the request was queued, and the service never sees the request.
 	intercepted bool
 	// direct means that the goroutine that has answered holds the write token. Only that goroutine uses the field.

@@ -226,6 +226,7 @@ func (c *conn) serve(p *pending) {
 		ctx = p.share.serving(p.api)
 	}
 	c.s.o.Service.Serve(ctx, p.api, &p.request, func(r api.Reply) { c.answer(p, r) })
+	p.endWork()
 	if p.overlaps() {
 		p.releaseFrame() // S4
 	}
@@ -271,6 +272,7 @@ func (p *pending) abandon() {
 
 // answer queues the answer to a request. Any goroutine may call it. It blocks only if the reply is Direct.
 func (c *conn) answer(p *pending, r api.Reply) {
+	p.endWork()
 	if r.Throttle > 0 {
 		c.throttle(r)
 	}

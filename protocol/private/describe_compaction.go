@@ -130,3 +130,14 @@ func (m *DescribeCompactionResponse) ReadFrom(src []byte) error {
 	}
 	return r.end("DescribeCompaction response")
 }
+
+// WaitsFor lists the replicas that have compacted less than the leader or have not reported.
+func (s *CompactionState) WaitsFor() []int32 {
+	behind := []int32{}
+	for _, r := range s.Replicas {
+		if own := s.Replicas[0]; r.CleanUpTo < own.CleanUpTo || r.TransactionsTo < own.TransactionsTo {
+			behind = append(behind, r.ID)
+		}
+	}
+	return behind
+}

@@ -1,8 +1,9 @@
 // Package dist tests what kbroker ships: the results of `make dist`, the files of the image, the alert rules and the dashboard.
 // `make dist-check` runs all tests; a plain `go test` runs only those that need no further tool.
 //
-// The tests need Debian, root's rights, Python with pip, and either helm or micromamba. They install rpm and systemd's tools if
-// these are missing, and keep Prometheus, helm and kubernetes-validate in the user's cache.
+// The tests need Debian, root, the history of the repository, OpenSSL 3, Python with pip, and either helm or micromamba.
+// They install rpm and systemd's tools if these are missing, and keep Prometheus, helm and
+// kubernetes-validate in the user's cache.
 //
 // Invariants:
 //

@@ -75,7 +75,7 @@ func (p prometheus) await(t *testing.T, expression string) {
 	eventually(t, func(c *assert.CollectT) { require.NotEmpty(c, p.query(c, expression), expression) })
 }
 
-func startPrometheus(t *testing.T, target string) prometheus {
+func startPrometheus(t *testing.T, targets ...string) prometheus {
 	t.Helper()
 	dir, address := t.TempDir(), freeAddress(t)
 	rules, err := filepath.Abs(alertsFile)
@@ -83,8 +83,8 @@ func startPrometheus(t *testing.T, target string) prometheus {
 	write(t, dir+"/config.yml", fmt.Sprintf(`
 global: {scrape_interval: 1s, evaluation_interval: 1s}
 rule_files: [%q]
-scrape_configs: [{job_name: shop, static_configs: [{targets: [%q]}]}]
-`, rules, target))
+scrape_configs: [{job_name: shop, static_configs: [{targets: ["%s"]}]}]
+`, rules, strings.Join(targets, `", "`)))
 	serve(t, prometheusDir(t)+"/prometheus", "--config.file="+dir+"/config.yml", "--storage.tsdb.path="+dir, "--web.listen-address="+address)
 	return prometheus(address)
 }
@@ -111,8 +111,8 @@ func TestPrometheusEvaluatesEveryExpression(t *testing.T) {
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
 			expression := strings.NewReplacer("$job", "shop", "$__rate_interval", "10m").Replace(target.Expr)
-			if strings.Contains(expression, "compaction_held") || strings.Contains(expression, "compaction_waits") {
-				p.query(t, expression) // these have series only after a compaction
+			if regexp.MustCompile(`compaction_held|compaction_waits|follower_lag`).MatchString(expression) {
+				p.query(t, expression) // these have series only after a compaction, or with a second broker
 			} else {
 				p.await(t, expression)
 			}

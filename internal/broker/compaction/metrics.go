@@ -2,6 +2,7 @@ package compaction
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -12,7 +13,7 @@ var (
 	descFreed         = prometheus.NewDesc("kbroker_compaction_freed_bytes_total", "Bytes that compaction has freed.", nil, nil)
 	descRetained      = prometheus.NewDesc("kbroker_compaction_held", "Tombstones and transaction markers in the compacted part of a topic's logs on this broker.", []string{"topic", "kind"}, nil)
 	descRetainedBytes = prometheus.NewDesc("kbroker_compaction_held_bytes", "Size of the tombstones and transaction markers in the compacted part of a topic's logs on this broker.", []string{"topic"}, nil)
-	descBlocked       = prometheus.NewDesc("kbroker_compaction_waits_for_broker", "Partitions led here where removal of tombstones and markers waits for a broker that has not compacted as far.", []string{"broker"}, nil)
+	descBlocked       = prometheus.NewDesc("kbroker_compaction_waits_for_broker", "Partitions led here where a tombstone or marker is due for removal, but waits for a broker that has not compacted as far.", []string{"broker"}, nil)
 	descUncleanable   = prometheus.NewDesc("kbroker_compaction_uncleanable_partitions", "Logs whose last compaction failed.", nil, nil)
 )
 
@@ -27,17 +28,19 @@ func (c *Compactor) Describe(ch chan<- *prometheus.Desc) {
 func (c *Compactor) Collect(ch chan<- prometheus.Metric) {
 	type totals struct{ tombstones, markers, bytes int64 }
 	retained, blocked, uncleanable := map[string]totals{}, map[int32]int64{}, int64(0)
+	now := time.Now()
 	for r := range c.compactedReplicas {
 		r.mu.Lock()
 		h := *r.historyLocked()
-		by, isBlocked := r.mu.machine.BlockedBy()
 		r.mu.Unlock()
 		if topic := r.log.Name().Topic; h.surveyed {
 			t := retained[topic]
 			retained[topic] = totals{t.tombstones + h.retained.Tombstones, t.markers + h.retained.Markers, t.bytes + h.retained.Bytes}
 		}
-		if isBlocked {
-			blocked[by.Replica]++
+		if s, leading := r.state(now); leading && s.HeldSince >= 0 {
+			for _, id := range s.WaitsFor() {
+				blocked[id]++
+			}
 		}
 		if h.failures > 0 {
 			uncleanable++

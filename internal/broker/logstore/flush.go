@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/throttle"
 	"github.com/kbroker/kbroker/partition"
@@ -20,6 +22,8 @@ type flusher struct {
 	// pacing is set while a goroutine is in writeBack. The others must stay free for the syncs that requests wait for.
 	pacing atomic.Bool
 	stream throttle.Stream
+	// times may be nil.
+	times prometheus.Observer
 
 	mu struct {
 		sync.Mutex
@@ -117,7 +121,12 @@ func (l *Log) RequestFlush() { l.dir().flusher.request(l) }
 
 // Flush syncs the log and passes the result to Owner.Flushed. A deleted log is skipped.
 func (l *Log) Flush() {
-	err := l.Partition().Flush()
+	p, began := l.Partition(), time.Now()
+	synced := p.RecoveryPoint()
+	err := p.Flush()
+	if times := l.dir().flusher.times; times != nil && p.RecoveryPoint() > synced { // a flush without work would hide a slow disk
+		times.Observe(time.Since(began).Seconds())
+	}
 	switch {
 	case errors.Is(err, partition.ErrDeleted):
 		return

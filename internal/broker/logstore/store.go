@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
@@ -38,6 +39,8 @@ type Options struct {
 	DirFailed func(*logdir.Dir)
 	// Damaged is called when a log has new holes. It may run under the locks of the log and must not block. It may be nil.
 	Damaged func(Owner)
+	// SyncTimes receives the seconds of each Flush, with the path of the directory as its label. It may be nil.
+	SyncTimes *prometheus.HistogramVec
 }
 
 // Store holds the logs of one broker. Calls of Repair, Open, Reopen, Activate, Release and Delete must not overlap. The other methods are safe for
@@ -101,6 +104,9 @@ func New(o Options) (*Store, error) {
 	var errs []error
 	for _, ld := range o.Dirs {
 		d := &dir{Dir: ld, flusher: newFlusher()}
+		if o.SyncTimes != nil {
+			d.flusher.times = o.SyncTimes.WithLabelValues(ld.Path())
+		}
 		d.upkeep.hint, d.trash.hint = loop.NewHint(), loop.NewHint()
 		s.dirs = append(s.dirs, d)
 		if d.offline() { // logged when it was opened

@@ -33,6 +33,7 @@ var (
 	descBrokers    = clusterFamily.add("kbroker_cluster_brokers", "Registered brokers, by state: live, stopping or fenced. A fenced broker has stopped or missed its heartbeats."+onEveryNode, "state")
 	descTopics     = clusterFamily.add("kbroker_cluster_topics", "Topics of the cluster, including internal ones."+onEveryNode)
 	descPartitions = clusterFamily.add("kbroker_cluster_partitions", "Partitions of the cluster, each counted once whatever its replication factor."+onEveryNode)
+	descLeaderless = clusterFamily.add("kbroker_cluster_partitions_without_leader", "Partitions of the cluster that are offline."+onEveryNode)
 	descImbalance  = clusterFamily.add("kbroker_cluster_partitions_without_preferred_leader", "Partitions of the cluster that are led by another replica than their first."+onEveryNode)
 )
 
@@ -78,7 +79,7 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 }
 
 func (s scrape) image(img *metadata.Image) {
-	var live, stopping, fenced, imbalance int64
+	var live, stopping, fenced, leaderless, imbalance int64
 	for b := range img.Brokers() {
 		switch {
 		case b.Fenced:
@@ -91,7 +92,9 @@ func (s scrape) image(img *metadata.Image) {
 	}
 	for t := range img.AllTopics() {
 		for _, p := range t.Partitions {
-			if p.Leader != model.NoLeader && p.Leader != p.Replicas[0] {
+			if p.Leader == model.NoLeader {
+				leaderless++
+			} else if p.Leader != p.Replicas[0] {
 				imbalance++
 			}
 		}
@@ -99,6 +102,7 @@ func (s scrape) image(img *metadata.Image) {
 	s.gauge(descBrokers, live, "live")
 	s.gauge(descBrokers, stopping, "stopping")
 	s.gauge(descBrokers, fenced, "fenced")
+	s.gauge(descLeaderless, leaderless)
 	s.gauge(descImbalance, imbalance)
 	s.gauge(descOffset, img.Offset())
 	s.gauge(descTopics, int64(img.TopicCount()))

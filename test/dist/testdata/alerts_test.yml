@@ -262,3 +262,29 @@ tests:
       - expr: count by (job) (ALERTS{alertname="KbrokerCertificateExpiring", alertstate="firing"})
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
+
+  - name: KbrokerFollowerFallingBehind
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_follower_lag_offsets{job="bad",broker="3"}', values: 0+1000x90}
+      - {series: 'kbroker_follower_lag_offsets{job="good",broker="3"}', values: 900000-1000x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerFollowerFallingBehind", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
+  - name: KbrokerSlowSync
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_log_sync_seconds_bucket{job="bad",le="5"}', values: 0+1x90}
+      - {series: 'kbroker_log_sync_seconds_bucket{job="bad",le="10"}', values: 0+10x90}
+      - {series: 'kbroker_log_sync_seconds_bucket{job="bad",le="+Inf"}', values: 0+10x90}
+      - {series: 'kbroker_log_sync_seconds_count{job="bad"}', values: 0+10x90}
+      - {series: 'kbroker_log_sync_seconds_bucket{job="good",le="5"}', values: 0+9x90}
+      - {series: 'kbroker_log_sync_seconds_bucket{job="good",le="10"}', values: 0+10x90}
+      - {series: 'kbroker_log_sync_seconds_bucket{job="good",le="+Inf"}', values: 0+10x90}
+      - {series: 'kbroker_log_sync_seconds_count{job="good"}', values: 0+10x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerSlowSync", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]

@@ -122,6 +122,9 @@ func (v *view) planTopic(t *kmsg.CreateTopicsRequestTopic, limit error, incarnat
 	if err != nil {
 		return nil, err
 	}
+	if err := v.checkNewTopicPolicy(t.Topic, configs, assignment); err != nil {
+		return nil, err
+	}
 	made := &newTopic{req: t, configs: configs}
 	for _, replicas := range assignment {
 		made.partitions = append(made.partitions, v.newPartition(replicas, incarnation))

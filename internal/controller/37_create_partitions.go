@@ -86,6 +86,9 @@ func (v *view) growTopic(req *kmsg.CreatePartitionsRequestTopic, limit error) ([
 		return nil, refuse(kerr.InvalidReplicaAssignment,
 			"Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", more, len(req.Assignment))
 	}
+	if err := v.checkPartitionsPolicy(t.Name, int(req.Count)); err != nil {
+		return nil, err
+	}
 	assignment, err := v.growthAssignment(t, req, more)
 	if err != nil {
 		return nil, err

@@ -77,6 +77,10 @@ func (v *view) reassign(topic string, index int32, target []int32, mayResize boo
 	if err := v.checkTarget(p, target, mayResize); err != nil {
 		return nil, err
 	}
+	// During a reassignment, both its origin and its target are replica counts that the partition may keep.
+	if err := v.checkReplicasPolicy(topic, len(p.Replicas)-max(len(p.Adding), len(p.Removing)), len(target)); err != nil {
+		return nil, err
+	}
 	c := v.newPartitionChange(t, index)
 	dropped := c.superseded(target)
 	c.isr = without(p.ISR, dropped)

@@ -63,6 +63,9 @@ func (v *view) alterConfig(kind kmsg.ConfigResourceType, name string, ops []conf
 	if err := v.validateConfig(res, next); err != nil {
 		return nil, err
 	}
+	if err := v.checkConfigPolicy(res, current, next); err != nil {
+		return nil, err
+	}
 	records := configChanges(res, current, next)
 	if current[minISRKey] == next[minISRKey] && current[uncleanKey] == next[uncleanKey] {
 		return records, nil

@@ -29,6 +29,10 @@ const (
 
 func (s *Service) describeCluster(_ context.Context, r *Request, q *kmsg.DescribeClusterRequest) *kmsg.DescribeClusterResponse {
 	resp := kmsg.NewPtrDescribeClusterResponse()
+	if s.at == AtControllers && !s.mayCluster(r, kmsg.ACLOperationAlter) { // Kafka keeps its controllers for administrators
+		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		return resp
+	}
 	if err := s.checkEndpointType(q.EndpointType); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = protocol.CodeOf(err), protocol.MessageOf(err)
 		return resp

@@ -104,6 +104,9 @@ func TestRightsOfEveryAPI(t *testing.T) {
 			return rightsByVersion(t, controller, directly, a, d.Input)
 		}
 		rights := rightsByVersion(t, broker, directly, a, d.Input)
+		if a.Key == int16(kmsg.DescribeCluster) { // the one API whose permissions depend on the listener, as in Kafka
+			return rights + "at a controller: " + rightsByVersion(t, controller, directly, a, d.Input)
+		}
 		if a.At == AtAll {
 			require.Equal(t, rights, rightsByVersion(t, controller, directly, a, d.Input), "%s at a controller", d.Cmd)
 			require.Equal(t, rights, rightsByVersion(t, controller, inEnvelope, a, d.Input), "%s in an Envelope", d.Cmd)

@@ -68,6 +68,7 @@ func (n *Node) useMetadata(log clusterLog) {
 func (n *Node) startHosted(ctx context.Context, cfg *config.Config, log *zap.Logger) (live.Controller, error) {
 	o := n.o
 	o.Config, o.Logger, o.Banner, o.Registry = cfg, log, nil, prometheus.NewRegistry()
+	o.hostAuditLog = n.auditLog
 	hosted, err := Start(ctx, o)
 	if err != nil {
 		return nil, err

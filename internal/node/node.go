@@ -39,6 +39,7 @@ import (
 	"github.com/kbroker/kbroker/internal/node/links"
 	"github.com/kbroker/kbroker/internal/node/monitoring"
 	"github.com/kbroker/kbroker/internal/node/recovery"
+	"github.com/kbroker/kbroker/internal/security/auditlog"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 	"github.com/kbroker/kbroker/internal/security/nodeauth"
 	"github.com/kbroker/kbroker/internal/security/quota"
@@ -67,6 +68,9 @@ type Options struct {
 	Version string
 	// Registry takes the metrics; nil makes a new one.
 	Registry *prometheus.Registry
+
+	// hostAuditLog is set for a controller that runs inside another node.
+	hostAuditLog *auditlog.Log
 }
 
 // Node is a running kbroker. Start makes one, Stop ends it.
@@ -88,6 +92,7 @@ type Node struct {
 	certificates *nodeauth.Certificates
 	sasl         *nodeauth.SASL
 	audit        *authorizer.Audit
+	auditLog     *auditlog.Log
 	quotas       *quota.Manager
 
 	links    *links.Links
@@ -200,6 +205,7 @@ func (n *Node) releaseStartupMemory() {
 
 func (n *Node) start(ctx context.Context) error {
 	steps := []func() error{
+		n.openAuditLog,
 		n.loadCredentials,
 		n.openDisks,
 		// The sockets open early, so that a port in use is reported before anything is written.

@@ -44,6 +44,7 @@ func (n *Node) adoptStoresOnceCaughtUp(ctx context.Context) error {
 func (n *Node) newAuthorizer(loaded <-chan struct{}) api.Authorizer {
 	if n.audit == nil {
 		n.audit = authorizer.NewAudit(n.log.Named("authorizer"), n.o.Registry)
+		n.audit.Trail = n.auditLog
 		n.o.Registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kbroker_acls", Help: "ACLs in the cluster's metadata."},
 			func() float64 { return float64(n.image().ACLCount()) }))
 	}
@@ -61,6 +62,7 @@ func (n *Node) earlyAuthorizer(loaded <-chan struct{}) api.Authorizer {
 		return api.AllowAll{}
 	}
 	audit := authorizer.NewAudit(n.log.Named("authorizer"), prometheus.NewRegistry())
+	audit.Trail = n.auditLog
 	return authorizer.New(authorizer.Options{Config: c, Image: n.image, Loaded: loaded, Audit: audit})
 }
 

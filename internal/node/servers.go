@@ -34,7 +34,7 @@ func (n *Node) serve(open *[]sockets.Socket, o server.Options) (*server.Server, 
 		l.Protected = l.ForNodes && !forControllers && slices.ContainsFunc(c.Listeners, isOtherForClients)
 		o.Listeners = append(o.Listeners, l)
 	}
-	o.Logger = n.log.Named("server")
+	o.Logger, o.Audit = n.log.Named("server"), n.auditLog
 	srv, err := server.New(o)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func (n *Node) startServer() (err error) {
 		Groups:  n.groups, Transactions: n.txns, Shares: n.shares, ShareStates: n.shareStates,
 		ProducerIDs: n.broker.Registration(), Quotas: n.quotas, Authorizer: n.newAuthorizer(nil),
 		BrokerConfigs: settings.Checker{Settings: n.settings, Stores: n.certificates},
-		Handover:      n.takeover, KafkaAPIs: n.links.Directory.KafkaAPIs, Problems: n.health,
+		Handover:      n.takeover, KafkaAPIs: n.links.Directory.KafkaAPIs, Problems: n.health, Audit: n.auditLog,
 	}, newRand())
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
 	n.server, err = n.serve(&n.sockets.Brokers, server.Options{
@@ -79,7 +79,7 @@ func (n *Node) startControllerServer() (err error) {
 		NodeID: id, Logger: n.log.Named("api"), Cluster: clusterView{n.image, n.quorum.Leader, n.settings.Current},
 		Controller: localController{n}, Quorum: member{n, controlnet.NewInbox(id, n.disks.ClusterID, n.quorum)},
 		Quotas: n.quotas, Authorizer: n.newAuthorizer(n.quorum.CaughtUp()), Handover: n.takeover,
-		Problems: n.health, Recovery: n.recovery.Unmarked(n.image), ScrubMetadata: n.health.Scrub,
+		Problems: n.health, Recovery: n.recovery.Unmarked(n.image), ScrubMetadata: n.health.Scrub, Audit: n.auditLog,
 	}, newRand())
 	// The configuration is the static one, because a dynamic limit must not break the quorum that has to undo it.
 	o := server.Options{Service: service, Config: n.staticConfig, Registerer: n.o.Registry}

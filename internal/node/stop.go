@@ -52,6 +52,7 @@ func (n *Node) stop(started bool) error {
 	if n.transport != nil {
 		n.transport.Close()
 	}
+	n.closeAuditLog()
 	errs = append(errs, n.closeLogs())
 	if n.links != nil {
 		n.links.Close()

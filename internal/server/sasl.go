@@ -37,8 +37,8 @@ type saslSession struct {
 func (s *saslSession) authenticate() error {
 	ctx, cancel := context.WithTimeout(s.c.waiting, loginTimeout)
 	defer cancel()
-	outcome := "authenticated"
-	if s.state.Identity() != nil {
+	outcome, repeated := "authenticated", s.state.Identity() != nil
+	if repeated {
 		outcome = "reauthenticated"
 	}
 	for !s.state.Authenticated() {
@@ -53,6 +53,7 @@ func (s *saslSession) authenticate() error {
 	s.count(outcome)
 	id := s.state.Identity()
 	s.c.setPrincipal(identity.User(id.User), id.Delegated)
+	s.c.auditLogin(s.state.Mechanism(), repeated, nil)
 	return nil
 }
 
@@ -235,6 +236,7 @@ func (s *saslSession) reply(answer []byte, failure error) (err error) {
 	c := s.c
 	if failure != nil {
 		s.count("failed")
+		c.auditLogin(s.state.Mechanism(), s.state.Identity() != nil, failure)
 		failure = fmt.Errorf("%w: %s: %w", errAuthentication, cmp.Or(s.state.Mechanism(), "SASL"), failure)
 		loop.Sleep(c.waiting, c.s.cfg().SASL.FailureDelay, nil)
 	}

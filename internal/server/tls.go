@@ -30,9 +30,11 @@ func (c *conn) handshake() error {
 	state := c.encrypted.ConnectionState()
 	principal, err := c.listener.TLS.Principal(&state)
 	if err != nil {
+		c.auditLogin(certificateMechanism, false, err)
 		return fmt.Errorf("%w: %w", errAuthentication, err)
 	}
 	c.setPrincipal(principal, false)
+	c.auditLogin(certificateMechanism, false, nil)
 	return nil
 }
 
@@ -45,6 +47,7 @@ func (c *conn) failHandshake(err error) error {
 		_, _ = c.socket.Write([]byte(internalErrorAlert)) // the connection is closed either way
 		err = errors.New("the peer speaks plaintext; it needs security.protocol=SSL or SASL_SSL")
 	}
+	c.auditLogin(certificateMechanism, false, err)
 	// Closing a socket with unread bytes resets it, and the client would see the reset instead of the alert.
 	_ = c.pause(alertDelay) // an early end changes nothing
 	return fmt.Errorf("%w: SSL handshake failed: %w", errAuthentication, err)

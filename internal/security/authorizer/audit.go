@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/security/auditlog"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -31,6 +32,9 @@ const (
 // Audit logs and counts decisions: refusals at level info, and allowed operations at level debug. The authorizers of a
 // node share one Audit. It is safe for concurrent use.
 type Audit struct {
+	// Trail also gets the decisions, if its level asks for them. It may be nil, and must be set before the first decision.
+	Trail *auditlog.Log
+
 	log, startLog *zap.Logger
 	limits        [auditBuckets]*rate.Limiter
 	denied        *prometheus.CounterVec
@@ -56,6 +60,7 @@ func NewAudit(log *zap.Logger, metrics prometheus.Registerer) *Audit {
 }
 
 func (a *Audit) record(caller *identity.Caller, action *Action, d decision) {
+	a.recordInTrail(caller, action, d)
 	switch {
 	case d.allowed:
 		if line := a.log.Check(zap.DebugLevel, ""); line != nil {
@@ -72,6 +77,21 @@ func (a *Audit) record(caller *identity.Caller, action *Action, d decision) {
 	}
 }
 
+func (a *Audit) recordInTrail(caller *identity.Caller, action *Action, d decision) {
+	kind, outcome := auditlog.Denial, auditlog.Denied
+	if d.allowed {
+		kind, outcome = auditlog.Permit, auditlog.Success
+	}
+	if action.Quiet || !a.Trail.Enabled(kind) {
+		return
+	}
+	a.Trail.Record(auditlog.Event{
+		Kind: kind, Action: apiName(action.API), Caller: *caller, Forwarded: caller.Broker >= 0, Outcome: outcome,
+		ResourceType: strings.ToLower(action.ResourceType.String()), Resource: action.ResourceName,
+		Details: auditlog.Details{"operation": OperationName(action.Operation), "rule": d.describeRule()},
+	})
+}
+
 func (a *Audit) notReady(caller identity.Caller) {
 	a.startLog.Warn("a request is turned away because the ACLs are not loaded yet; if it comes from another controller, "+
 		"add its principal to super.users, and the listener to early.start.listeners if that is set",
@@ -80,32 +100,38 @@ func (a *Audit) notReady(caller identity.Caller) {
 
 // auditLine has the wording of Kafka's authorizer log, because operators search for it and alert on it.
 func auditLine(caller *identity.Caller, action *Action, d decision) string {
-	verdict, rule, host, api := "Denied", d.rule, caller.Host, kmsg.NameForKey(action.API)
+	verdict, host := "Denied", caller.Host
 	if d.allowed {
 		verdict = "Allowed"
-	}
-	if acl := d.acl; acl != nil {
-		rule += fmt.Sprintf("(acl=StandardAcl[resourceType=%s, resourceName=%s, patternType=%s, principal=%s, host=%s, operation=%s, permissionType=%s])",
-			acl.ResourceType, printable(acl.ResourceName), acl.PatternType, printable(acl.Principal), acl.Host, OperationName(acl.Operation), acl.Permission)
 	}
 	if addr := addressOf(caller); addr.IsValid() {
 		host = metadata.ACLHost(addr)
 	}
-	if action.API >= private.FirstKey {
-		api = private.Name(action.API)
-	}
 	return fmt.Sprintf("Principal = %s is %s operation = %s from host = %s on resource = %s:LITERAL:%s for request = %s with resourceRefCount = 1 based on rule %s",
 		printable(caller.Principal.String()), verdict, OperationName(action.Operation), host,
-		resourceNames[action.ResourceType], printable(action.ResourceName), kafkaSpelling.Replace(api), rule)
+		resourceNames[action.ResourceType], printable(action.ResourceName), apiName(action.API), d.describeRule())
+}
+
+func (d decision) describeRule() string {
+	acl := d.acl
+	if acl == nil {
+		return d.rule
+	}
+	return d.rule + fmt.Sprintf("(acl=StandardAcl[resourceType=%s, resourceName=%s, patternType=%s, principal=%s, host=%s, operation=%s, permissionType=%s])",
+		acl.ResourceType, printable(acl.ResourceName), acl.PatternType, printable(acl.Principal), acl.Host, OperationName(acl.Operation), acl.Permission)
+}
+
+func apiName(key int16) string {
+	if key >= private.FirstKey {
+		return private.Name(key)
+	}
+	return auditlog.APIName(key)
 }
 
 var resourceNames = map[kmsg.ACLResourceType]string{
 	kmsg.ACLResourceTypeTopic: "Topic", kmsg.ACLResourceTypeGroup: "Group", kmsg.ACLResourceTypeCluster: "Cluster",
 	kmsg.ACLResourceTypeTransactionalId: "TransactionalId", kmsg.ACLResourceTypeDelegationToken: "DelegationToken", kmsg.ACLResourceTypeUser: "User",
 }
-
-// kafkaSpelling turns kmsg's names of APIs into Kafka's.
-var kafkaSpelling = strings.NewReplacer("ACL", "Acl", "ID", "Id", "SCRAM", "Scram", "PartitionAssignments", "PartitionReassignments")
 
 // printable shortens a name that a client chose, and quotes it if it could break the line.
 func printable(name string) string {

@@ -66,6 +66,11 @@ func (s *Service) unseal(ctx context.Context, r *Request, q *kmsg.EnvelopeReques
 		who.ClientID = *h.ClientID
 	}
 	answer, err := s.serveForwarded(ctx, a, who, inner, r.Memory)
+	if who.Principal == (identity.Principal{}) { // no handler has seen it, so it is recorded here, under the sender's name
+		sender := r.Caller()
+		sender.Broker = who.Broker
+		s.Audit.RecordRequest(sender, true, inner, answer)
+	}
 	if err != nil {
 		return nil, err
 	}

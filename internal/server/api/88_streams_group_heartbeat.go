@@ -53,7 +53,9 @@ func (s *Service) createStreamsTopics(ctx context.Context, r *Request, topics []
 	defer cancel()
 	q := &kmsg.CreateTopicsRequest{Version: createTopicsAPI().Max, Topics: topics, TimeoutMillis: int32(streamsTopicsWait.Milliseconds())}
 	creation := &Request{Peer: r.Peer, ClientID: r.ClientID, Version: q.Version, Body: q}
-	for _, t := range s.createTopicsRequest(ctx, creation, q).Topics {
+	resp := s.createTopicsRequest(ctx, creation, q)
+	s.auditCreation(r.Caller(), q, resp)
+	for _, t := range resp.Topics {
 		if err := kerr.TypedErrorForCode(t.ErrorCode); err != nil && err != kerr.TopicAlreadyExists {
 			return fmt.Sprintf("; %s cannot be created: %s: %s", t.Topic, err.Message, *cmp.Or(t.ErrorMessage, &err.Description))
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/security/auditlog"
 	"github.com/kbroker/kbroker/internal/security/quota"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -25,6 +26,8 @@ type Backends struct {
 	NodeID int32
 	// Logger gets the causes of failures that clients cannot see. It may be nil.
 	Logger *zap.Logger
+	// Audit records the changes that clients ask for. It may be nil.
+	Audit *auditlog.Log
 	// Quotas holds the usage of clients. Nil enforces no quotas.
 	Quotas *quota.Manager
 	// Data holds the partitions of this broker.

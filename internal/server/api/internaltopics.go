@@ -91,6 +91,7 @@ func (s *Service) requestTopics(ctx context.Context, who Caller, names []string)
 	ctx, cancel := context.WithTimeout(ctx, creationTimeout)
 	defer cancel()
 	resp, err := s.Controller.Forward(ctx, who, req)
+	s.auditCreation(who, req, resp)
 	created, ok := resp.(*kmsg.CreateTopicsResponse)
 	if err == nil && !ok {
 		err = fmt.Errorf("the controller answered %T to CreateTopics: %w", resp, kerr.UnknownServerError)

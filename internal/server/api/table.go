@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
+	"github.com/kbroker/kbroker/internal/security/auditlog"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -158,6 +159,9 @@ func NewTable(at Listeners) *Table {
 		}
 		if t.byKey[slotOf(a.Key)] != nil {
 			panic(fmt.Sprintf("api: key %d is registered twice", a.Key)) // a programming error that every test hits
+		}
+		if auditlog.IsChange(a.Key) {
+			a.serve = audited(a.serve)
 		}
 		t.byKey[slotOf(a.Key)] = &a
 	}

@@ -3,6 +3,7 @@ package sasl
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -49,6 +50,16 @@ func (f *Failure) Error() string {
 	}
 	return f.Message
 }
+
+// Unwrap returns the cause.
+func (f *Failure) Unwrap() error { return f.Cause }
+
+// WrongPasswordError is a failed login of a user that exists. Other names stay out of the logs, because people type
+// passwords into the field for the name.
+type WrongPasswordError struct{ User string }
+
+// Error returns the text for the log.
+func (e WrongPasswordError) Error() string { return fmt.Sprintf("wrong password for user %q", e.User) }
 
 // ErrAuthorizationID refuses a client that asks to act as another user.
 var ErrAuthorizationID = &Failure{Message: "Authentication failed: Client requested an authorization id that is different from username"}

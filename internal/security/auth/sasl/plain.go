@@ -42,7 +42,7 @@ func (p plain) Step(_ context.Context, message []byte, _ time.Time) ([]byte, *Id
 	case !known:
 		return nil, nil, &Failure{invalid, errors.New("the user has no user_NAME option in the listener's JAAS configuration")}
 	case !matches:
-		return nil, nil, &Failure{invalid, fmt.Errorf("wrong password for user %q", user)}
+		return nil, nil, &Failure{invalid, WrongPasswordError{string(user)}}
 	case len(authorizationID) > 0 && !bytes.Equal(authorizationID, user):
 		return nil, nil, ErrAuthorizationID
 	}

@@ -133,7 +133,7 @@ func (e *exchange) verify(message string) ([]byte, error) {
 	case e.miss != nil:
 		return nil, e.miss
 	case !matches:
-		return nil, fmt.Errorf("wrong password for user %q", e.identity.User)
+		return nil, sasl.WrongPasswordError{User: e.identity.User}
 	}
 	return base64.StdEncoding.AppendEncode([]byte("v="), m.Sign(e.credential.ServerKey, authMessage)), nil
 }

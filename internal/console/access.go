@@ -10,6 +10,8 @@ import (
 	"os"
 	"regexp"
 	"strings"
+
+	"github.com/kbroker/kbroker/internal/console/web"
 )
 
 // Access protects everything but the health checks. The zero value admits every client.
@@ -18,6 +20,8 @@ type Access struct {
 	Username, Password string
 	// Secured is set on a node with TLS, SASL or ACLs.
 	Secured bool
+	// Hosts are the names under which a browser may read the metrics and profiles of a listener without a password (H4).
+	Hosts web.Hosts
 }
 
 // NoLoginAdvice explains why a secured node hides its metrics.
@@ -26,8 +30,33 @@ const NoLoginAdvice = "this node is secured, so its HTTP listener serves only he
 
 // HealthOnly reports whether a console at addr refuses everything but health checks to clients without a certificate (H2).
 func (a Access) HealthOnly(addr net.Addr) bool {
+	return a.Secured && a.Username == "" && !isLoopback(addr)
+}
+
+func isLoopback(addr net.Addr) bool {
 	tcp, ok := addr.(*net.TCPAddr)
-	return a.Secured && a.Username == "" && (!ok || !tcp.IP.IsLoopback())
+	return ok && tcp.IP.IsLoopback()
+}
+
+// refuseRebinding enforces H4. A password or the name in a certificate already stops a foreign page.
+func (a Access) refuseRebinding(addr net.Addr, next http.Handler) http.Handler {
+	if a.Username != "" || !isLoopback(addr) {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := a.Hosts.Check(r); err != nil && r.TLS == nil && isFromBrowser(r) {
+			answer(w, http.StatusForbidden, err.Error())
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// isFromBrowser tells browsers from scrapers, which may use any name, as they do through a sidecar or a proxy. A page can
+// replace User-Agent in some browsers, but it cannot remove Accept-Language.
+func isFromBrowser(r *http.Request) bool {
+	_, hasLanguage := r.Header["Accept-Language"]
+	return hasLanguage || strings.HasPrefix(r.UserAgent(), "Mozilla/") || r.Referer() != "" || r.Header.Get("Origin") != ""
 }
 
 // protect enforces H1 and H2. A verified client certificate counts as a login where no password is configured.

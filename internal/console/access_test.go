@@ -50,6 +50,36 @@ func TestAccess(t *testing.T) { // H1, H2
 	}
 }
 
+func TestOnlyBrowsersNeedAKnownName(t *testing.T) { // H4
+	browser := http.Header{"User-Agent": {"Mozilla/5.0"}, "Accept-Language": {"en"}}
+	for name, c := range map[string]struct {
+		ip, url, user string
+		header        http.Header
+		want          int
+	}{
+		"foreign name":          {"127.0.0.1", "http://other.invalid:9644", "", browser, 403},
+		"replaced headers":      {"127.0.0.1", "http://other.invalid", "", http.Header{"Accept-Language": {""}}, 403},
+		"known name":            {"127.0.0.1", "http://LocalHost:9644", "", browser, 200},
+		"address":               {"::1", "http://[::1]:9644", "", browser, 200},
+		"scraper with any name": {"127.0.0.1", "http://other.invalid", "", http.Header{"User-Agent": {"Prometheus/3.5.0"}}, 200},
+		"HTTPS":                 {"127.0.0.1", "https://other.invalid", "", browser, 200},
+		"password":              {"127.0.0.1", "http://other.invalid", "u", browser, 200},
+		"open to the network":   {"::", "http://other.invalid", "", browser, 200},
+	} {
+		h := handler(Options{
+			Listener: boundTo{ip: c.ip}, Access: Access{Username: c.user, Hosts: []string{"localhost"}},
+			Profiles: true, Gatherer: prometheus.NewRegistry(),
+		})
+		for path, want := range map[string]int{"/healthz": 200, "/metrics": c.want, "/debug/pprof/cmdline": c.want} {
+			r, w := httptest.NewRequest(http.MethodGet, c.url+path, nil), httptest.NewRecorder()
+			r.Header = c.header.Clone()
+			r.SetBasicAuth(c.user, "")
+			h.ServeHTTP(w, r)
+			require.Equal(t, want, w.Code, "%s: %s", name, path)
+		}
+	}
+}
+
 func TestCommandLineHidesSecrets(t *testing.T) { // H3
 	got := withoutSecrets([]string{"--override=ssl.key.password=hush", "ssl.keystore.key=a\nhush", `x.sasl.jaas.config=M user_a="hush";`, "node.id=1"})
 	require.Equal(t, "--override=ssl.key.password=[hidden]\x00ssl.keystore.key=[hidden]\x00x.sasl.jaas.config=[hidden]\x00node.id=1", got)

@@ -75,6 +75,9 @@ func New(o Options) *Console {
 	return c
 }
 
+// Summary tells in a few words what the web console offers. Options.Web must have been set.
+func (c *Console) Summary() string { return c.web.Summary() }
+
 // Close stops serving; requests under way have until ctx ends.
 func (c *Console) Close(ctx context.Context) error {
 	if c.web != nil {
@@ -102,7 +105,8 @@ func handler(o Options) http.Handler {
 		}
 		answer(w, http.StatusOK, "ready")
 	})
-	mux.Handle("/", withWeb(o, o.Access.protect(o.Listener.Addr(), protectedHandler(o))))
+	at := o.Listener.Addr()
+	mux.Handle("/", withWeb(o, o.Access.protect(at, o.Access.refuseRebinding(at, protectedHandler(o)))))
 	return mux
 }
 

@@ -26,7 +26,7 @@ func (n *Node) banner() error {
 	}
 	console := "off"
 	if n.console != nil {
-		console = n.consoleURL
+		console = n.consoleURL + "\n             " + n.console.Summary()
 	}
 	cluster := n.disks.ClusterID()
 	if cluster == "" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/console"
+	"github.com/kbroker/kbroker/internal/console/web"
 	"github.com/kbroker/kbroker/internal/node/monitoring/jmx"
 )
 
@@ -25,7 +26,9 @@ func (n *Node) startConsole() error {
 	o := console.Options{
 		Listener: l, Gatherer: jmx.Wrap(n.o.Registry, jmx.Style(c.JMXNames)),
 		Ready: n.Ready, InSync: n.health.InSync, Profiles: c.Profiles, Logger: n.log.Named("console"),
-		Access: console.Access{Username: c.Username, Password: n.o.Config.HTTPPassword(), Secured: n.o.Config.IsSecured()},
+		Access: console.Access{
+			Username: c.Username, Password: n.o.Config.HTTPPassword(), Secured: n.o.Config.IsSecured(), Hosts: web.HostsOf(n.o.Config),
+		},
 	}
 	o.Web = n.newWebConsole(l.Addr())
 	scheme := "http://"

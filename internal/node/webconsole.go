@@ -8,7 +8,9 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/console/history"
 	"github.com/kbroker/kbroker/internal/console/web"
+	"github.com/kbroker/kbroker/internal/security/nodeauth"
 )
 
 // consoleDialTimeout keeps a machine that is switched off from stalling the pages.
@@ -28,23 +30,29 @@ func (n *Node) newWebConsole(at net.Addr) *web.Server {
 	})
 	if o.Policy.Off != "" {
 		o.Logger.Info("the web console is off: " + o.Policy.Off)
+	} else {
+		o.Logger.Info("the web console is on: " + o.Policy.String())
 	}
 	for _, l := range n.sockets.Advertised() {
 		if l.Name == o.Policy.Listener.Name {
 			o.Seed, o.Dial = l.Address(), n.consoleDialer(l)
 		}
+		if l.Name == n.o.Config.Node.InterBroker {
+			asNode := nodeauth.Dialer{Config: n.o.Config, Certificates: n.certificates, SASL: n.sasl, Dial: n.shortcutTo(l)}
+			o.Recorder = &history.Recorder{Seed: l.Address(), Peer: asNode.PeerOptions(l.Name), Serving: o.Serving, Logger: o.Logger}
+		}
 	}
 	return web.New(o)
 }
 
-// consoleDialer connects to a listener without the node's certificate. It reaches this broker at its socket, because the
-// advertised address may be a port that is mapped outside a container.
-func (n *Node) consoleDialer(advertised config.Listener) peer.DialFunc {
+// shortcutTo returns a dialer that reaches this broker at its socket, because the advertised address may be a port that is
+// mapped outside a container.
+func (n *Node) shortcutTo(advertised config.Listener) peer.DialFunc {
 	own := advertised.Address()
 	if bound := n.sockets.Addr(advertised.Name); bound != nil {
 		own = bound.String() // Go dials an unspecified address on the local system
 	}
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, consoleDialTimeout)
 		defer cancel()
 		if address == advertised.Address() {
@@ -52,6 +60,11 @@ func (n *Node) consoleDialer(advertised config.Listener) peer.DialFunc {
 		}
 		return n.o.Dial(ctx, network, address)
 	}
+}
+
+// consoleDialer connects to a listener without the node's certificate.
+func (n *Node) consoleDialer(advertised config.Listener) peer.DialFunc {
+	dial := n.shortcutTo(advertised)
 	if !config.UsesTLS(advertised.SecurityProtocol) {
 		return dial
 	}

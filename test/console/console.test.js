@@ -1,9 +1,12 @@
 // One visit to the console, in order. SHOTS names a folder for screenshots, and PATIENCE the seconds to wait for each step.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { after, afterEach, before, test } from 'node:test';
 import { startBrowser, startCluster, startProxy } from './harness.js';
 
 const markup = '<img/src=x>&../#?';
+// An escape sequence, a line break and a character that reverses the text behind it, and how the console shows them.
+const [controls, controlsShown] = ['a\u001b[2Jb\nc\u202etxt', 'a\\u001b[2Jb\\nc\\u202etxt'];
 const problems = [];
 let cluster, browser, page, base;
 
@@ -11,6 +14,8 @@ const visit = (path) => page.goto(`${base}#/${path}`);
 const see = (text, where = 'main') => page.locator(where).filter({ hasText: text }).first().waitFor();
 const press = (name, role = 'button') => page.getByRole(role, { name, exact: true }).last().press('Enter');
 const fill = (label, text) => page.getByLabel(label, { exact: true }).fill(text);
+const choose = (label, value) => page.locator('label').filter({ hasText: new RegExp(`^${label}`) }).locator('select').last().selectOption(value);
+const check = (label) => page.getByLabel(label, { exact: true }).check();
 const shot = (name) => process.env.SHOTS && page.screenshot({ path: `${process.env.SHOTS}/${name}.png` });
 const lines = (length, line) => Array.from({ length }, (_, i) => line(i) + '\n').join('');
 
@@ -56,13 +61,52 @@ test('records are paged and searched', async () => {
   await visit('topic?name=orders');
   await see('50 records in 50 offsets of 3 partitions');
   await shot('records');
-  await fill('Key, value or header contains', 'order-11');
+  await fill('Text', 'order-11');
   await press('Search');
   await see('11 records in 120 offsets');
   await visit('topic?name=orders&from=time&at=1000&cursor=10,10,10');
   await see('50 records');
   await press('Continue', 'link');
   await see('40 records in 40 offsets');
+});
+
+test('records are searched by pattern and by field', async () => {
+  await visit('topic?name=orders');
+  await choose('Match', 'regex');
+  await fill('Text', '^ORDER-1[01]$');
+  await press('Search');
+  await see('No record in the searched offsets matches');
+  await check('Ignore case');
+  await press('Search');
+  await see('2 records in 120 offsets');
+  await fill('Text', 'order-(1');
+  await press('Search');
+  await see('The regular expression is not valid: missing closing )');
+  await fill('JSON field', 'total');
+  await choose('Match', 'equals');
+  await fill('Text', '49.50');
+  await press('Search');
+  await see('1 record in 120 offsets');
+  await see('order-7', 'td');
+  await shot('search');
+});
+
+test('a downloaded page can be produced again', async () => {
+  const records = [
+    { key: 'k', value: 'ü'.repeat(5000), headers: [{ key: 'h', value: null }, { key: 'b', valueBase64: '/wA=' }] },
+    { keyBase64: 'AP8=', value: controls },
+    { key: '', value: '' },
+    { key: 'k', value: null },
+  ];
+  await cluster.command('topic create original copy --partitions 1');
+  await cluster.command('produce original --format json', records.map((r) => JSON.stringify(r)).join('\n'));
+  await visit('topic?name=original');
+  await see('4 records');
+  const [file] = await Promise.all([page.waitForEvent('download'), press('Download page')]);
+  await cluster.command('produce copy --format json', readFileSync(await file.path()));
+  const read = async (topic) => (await cluster.command(`consume ${topic} --from-beginning --count 4 --format json`)).stdout;
+  assert.equal(await read('copy'), (await read('original')).replaceAll('"topic":"original"', '"topic":"copy"'));
+  await cluster.command('topic delete original copy');
 });
 
 test('a topic is created, written, changed and deleted, and its text stays text', async () => {
@@ -109,6 +153,111 @@ test('offsets are reset after a preview', async () => {
   await shot('group');
 });
 
+test('users, ACLs and quotas are changed, and their names stay text', async () => {
+  await visit('users');
+  await press('Create user');
+  await fill('Name', markup);
+  await fill('Password', 'first-secret');
+  await fill('Repeat the password', 'first-secre');
+  await press('Create');
+  await see('The two passwords differ', 'dialog');
+  await fill('Repeat the password', 'first-secret');
+  await press('Create');
+  await see(`${markup}SCRAM-SHA-256 SCRAM-SHA-512`, 'tr');
+  await shot('users');
+  assert.doesNotMatch(await page.content(), /first-secret/);
+
+  await visit('acls');
+  await press('Create ACL');
+  await fill('Principal', `User:${markup}`);
+  await choose('Match', 'PREFIXED');
+  await fill('Name', 'orders*');
+  await check('read');
+  await check('write');
+  await press('Create');
+  await see('matches no topic', 'dialog');
+  await shot('acl-form');
+  await fill('Name', 'orders');
+  await press('Create');
+  await see(`User:${markup}allowread, writetopics that begin with orders`, 'tr');
+  await press('Delete…');
+  await page.getByLabel('read', { exact: true }).uncheck();
+  await press('Delete');
+  await see('allowreadtopics', 'tr');
+
+  await visit('quotas');
+  await press('Set quota');
+  await choose('Applies to', 'user,client-id');
+  await fill('Name of the user', markup);
+  await fill('Produce, bytes per second', '1048576');
+  await press('Save');
+  await see(`user ${markup}, default client id1.0 MiB/s`, 'tr');
+  await press('Change');
+  await fill('Produce, bytes per second', '');
+  await fill('Request time, percent of one CPU', '12.5');
+  await press('Save');
+  await see('default client id12.5%', 'tr');
+  await shot('quotas');
+});
+
+test('control characters are shown as escapes, and such a user can be deleted', async () => {
+  await cluster.command(`user set ${controls}`, 'secret\n');
+  await visit('users?users.filter=txt');
+  await see(controlsShown, 'td');
+  await press('Delete…');
+  await fill('Type the name of the user', controlsShown);
+  await press('Delete user');
+  await see('2 SCRAM users');
+});
+
+test('a broker shows its settings with their sources, and its log levels', async () => {
+  await visit('brokers');
+  await press('Broker 2', 'link');
+  await see('node.id2static', 'tr');
+  await fill('Filter settings', 'jaas');
+  await see('hidden', 'td');
+  await fill('Filter settings', 'log.retention.ms');
+  await press('log.retention.ms');
+  await fill('Value', '86400000');
+  await choose('Applies to', 'default');
+  await press('Save');
+  await see('86400000dynamic, all brokers', 'tr');
+  await press('log.retention.ms');
+  await shot('setting');
+  await check('Remove the dynamic value instead');
+  await press('Save');
+  await see('log.retention.msnot setdefault', 'tr');
+  await press('Log levels', 'link');
+  await press('root');
+  await choose('Level', 'WARN');
+  await press('Save');
+  await see('rootWARN', 'tr');
+});
+
+test('charts show the last hour, and leave gaps open', async () => {
+  await visit(`group?name=${encodeURIComponent(markup)}`);
+  await see('All topics 120', 'figcaption');
+
+  // A whole hour has to be canned: 60 values, a gap, 40 lower bounds and 60 values.
+  const values = Array.from({ length: 180 }, (_, i) => (i >= 60 && i < 80 ? -1 : i));
+  const line = { values, partial: values.slice(80, 120) };
+  const json = { at: 1, chart: { start: Date.now() - 36e5, stepMs: 20_000, produced: line, consumed: line, lag: line, untracked: 0 } };
+  await page.route(`${base}api/history`, (r) => r.fulfill({ contentType: 'application/json', json }));
+  await visit('overview');
+  await see('All groups 179', 'figcaption');
+  const plot = page.locator('.plot').last();
+  const stretches = async (selector) => (await plot.locator(selector).getAttribute('d')).split('M').slice(1)
+    .map((path) => path.split('L').map((point) => parseInt(point))).map((steps) => [steps[0], steps.at(-1)]);
+  assert.deepEqual(await stretches('.stroke:not(.partial)'), [[0, 59], [120, 179]]);
+  assert.deepEqual(await stretches('.partial'), [[80, 120]]);
+  const { width } = await plot.boundingBox();
+  await plot.hover({ position: { x: width * 80 / 179, y: 20 } });
+  await see('All groups at least 80', 'figcaption');
+  await plot.press('ArrowLeft');
+  await see('All groups no data', 'figcaption');
+  await page.unroute(`${base}api/history`);
+});
+
 test('updates keep the focus and what was typed', async () => {
   await visit('topics');
   await see('customers');
@@ -141,6 +290,7 @@ test('hanging transactions and differences are listed', async () => {
 });
 
 test('a stopped broker is shown as holding tombstones back', async () => {
+  await cluster.command('topic create solo --partitions 3 --replication-factor 1');
   await cluster.control('stop', '3');
   await cluster.command('produce customers --key-separator = --null gone', lines(25, (i) => `${i}=gone`));
   await page.emulateMedia({ colorScheme: 'dark' });
@@ -156,10 +306,23 @@ test('a stopped broker is shown as holding tombstones back', async () => {
   await shot('replicas');
 });
 
+test('problems are listed by topic, and what is known stays known', async () => {
+  await visit('overview');
+  await see('__consumer_offsets internal', 'section');
+  const topics = await page.locator('section', { hasText: 'Affected topics' }).locator('td:first-child').allTextContents();
+  assert.deepEqual(topics, ['solo', 'customers', 'orders', '__consumer_offsets internal']);
+  await see(/^Size≥ [\d.]+ KiB/, '.tiles > div');
+  await visit('brokers');
+  await see('Node 3follower, silent', 'tr');
+});
+
 test('every page fits a phone', async () => {
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize({ width: 360, height: 900 });
-  for (const path of ['overview', 'brokers', 'topic?name=orders', 'topics', 'topic?name=orders&tab=partitions', 'groups', 'transactions', 'compaction', 'audit']) {
+  for (const path of [
+    'overview', 'brokers', 'topic?name=orders', 'topics', 'topic?name=orders&tab=partitions', 'groups', 'transactions', 'compaction', 'audit',
+    'acls', 'users', 'quotas', 'broker?name=1', 'topic?name=orders&tab=charts',
+  ]) {
     await visit(path);
     await see(path.split('?')[0].replace('overview', 'health'), 'main[aria-busy=false] footer');
     await shot(`phone-${path.replace(/\W/g, '-')}`);
@@ -178,5 +341,18 @@ test('a user sees only what the ACLs allow', async () => {
   await see('one more');
   assert.equal(await page.locator('.heading button').count(), 0);
   await visit('topic?name=customers');
-  await see('Your rights do not allow this');
+  await see('Your permissions do not allow this');
+  for (const path of ['acls', 'users', 'quotas']) {
+    await visit(path);
+    await see('Your permissions do not allow this (CLUSTER_AUTHORIZATION_FAILED)', 'main[aria-busy=false]');
+    assert.equal(await page.locator('.heading button').count(), 0);
+  }
+});
+
+test('a read-only console tells how to allow changes', async () => {
+  await page.route(`${base}api/session`, async (r) => r.fulfill({ json: { ...await (await r.fetch()).json(), access: 'read' } }));
+  await visit('topics');
+  await page.reload();
+  await press('Allow changes…');
+  await see('http.console.access=write', 'dialog');
 });

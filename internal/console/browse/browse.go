@@ -25,6 +25,10 @@ const (
 	pageBudget    = 64 << 20
 	fetchBytes    = 256 << 10
 	parallelScans = 4
+	// searchTime is shared likewise. It counts the time in which records are compared. A scan still finishes its batch.
+	searchTime = 2 * time.Second
+	// searchTimeout ends a comparison even within a record.
+	searchTimeout = 10 * time.Second
 )
 
 // The starting points of a query. Only FromNewest reads backwards.
@@ -45,8 +49,7 @@ type Query struct {
 	From        string
 	// At is the offset, or the time in Unix milliseconds, that From refers to.
 	At int64
-	// Text must occur in the key, the value or a header. Case matters.
-	Text string
+	Search
 	// Cursor is the Next of the previous page of the same query, or empty.
 	Cursor []int64
 }
@@ -91,13 +94,20 @@ func Read(ctx context.Context, c *admin.Client, q Query) (*Page, error) {
 	if err := q.check(); err != nil {
 		return nil, err
 	}
+	filter, err := q.compile()
+	if err != nil {
+		return nil, err
+	}
 	scans, err := plan(ctx, c, &q)
 	if err != nil {
 		return nil, err
 	}
+	searching, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
 	var group errgroup.Group
 	group.SetLimit(parallelScans)
 	for _, s := range scans {
+		s.filter, s.searching, s.timeLeft = filter, searching, searchTime/time.Duration(len(scans))
 		group.Go(func() error {
 			if s.run(ctx); errors.Is(s.err, kerr.TopicAuthorizationFailed) {
 				return admin.Refused("topic "+q.Topic, kerr.TopicAuthorizationFailed, "")

@@ -1,9 +1,9 @@
-// Package browse reads pages of records for a person, forwards or backwards and with an optional text filter. It fetches from
+// Package browse reads pages of records for a person, forwards or backwards and with an optional search. It fetches from
 // the leaders as a plain consumer, without a group or a commit.
 //
 // Invariants:
 //
 //	B1  Following Page.Next to its end yields every matching record exactly once, in offset order within each partition.
 //	B2  A page names the offsets that it covers, and the partitions that could not be read.
-//	B3  The work for a page is bounded, and every page makes progress unless a partition fails.
+//	B3  The work for a page is bounded in bytes and in time. Every page makes progress unless a partition fails.
 package browse

@@ -81,15 +81,3 @@ func newData(b []byte, n int) *Data {
 	}
 	return &Data{Text: string(b[:n]), Size: len(b)}
 }
-
-func contains(r *record.Record, text []byte) bool {
-	if bytes.Contains(r.Key, text) || bytes.Contains(r.Value, text) {
-		return true
-	}
-	for h := range r.Headers() {
-		if bytes.Contains(h.Key, text) || bytes.Contains(h.Value, text) {
-			return true
-		}
-	}
-	return false
-}

@@ -2,8 +2,10 @@ package browse
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -26,6 +28,10 @@ type scan struct {
 	start, end int64
 	// budget is the number of bytes that the scan may still fetch and decode.
 	budget int
+	// filter may compare records for timeLeft. It is interrupted when searching ends.
+	filter    *filter
+	timeLeft  time.Duration
+	searching context.Context
 	// found holds all matches between origin and position, in the direction of the scan.
 	origin, position int64
 	found            []Record
@@ -100,7 +106,7 @@ func (s *scan) read(ctx context.Context, decoder *record.Decoder, from, end int6
 	case len(chunk.Batches) == 0:
 		return from, end, nil
 	}
-	first, text := max(s.start, min(from, chunk.Batches[0].BaseOffset())), []byte(s.query.Text)
+	first = max(s.start, min(from, chunk.Batches[0].BaseOffset()))
 	for batch, err := range chunk.Entries() {
 		if err != nil {
 			return 0, 0, err
@@ -108,22 +114,50 @@ func (s *scan) read(ctx context.Context, decoder *record.Decoder, from, end int6
 		if batch.BaseOffset() >= end {
 			return first, end, nil
 		}
-		if s.budget -= len(batch.Batch); !batch.IsControl() {
-			for r, err := range batch.Records(decoder) {
-				if err != nil {
-					return 0, 0, fmt.Errorf("batch at offset %d: %w", batch.BaseOffset(), err)
-				}
-				if s.budget -= len(r.Encoded()); r.Offset >= first && r.Offset < end && contains(&r, text) {
-					visit(&r, stateOf(batch, unstable))
-				}
+		s.budget -= len(batch.Batch)
+		if !batch.IsControl() {
+			state := stateOf(batch, unstable)
+			if err := s.search(decoder, batch, first, end, func(r *record.Record) { visit(r, state) }); err != nil {
+				return 0, 0, fmt.Errorf("batch at offset %d: %w", batch.BaseOffset(), err)
 			}
 		}
-		if next = min(batch.NextOffset(), end); s.budget <= 0 {
+		next = min(batch.NextOffset(), end)
+		if s.budget <= 0 {
 			break
 		}
 	}
 	return first, next, nil
 }
+
+var errSlowSearch = errors.New("the search takes too long: use a simpler pattern, or choose one partition")
+
+// search visits the matches of a batch from first up to end, and charges the work to the budget.
+func (s *scan) search(decoder *record.Decoder, batch audit.Entry, first, end int64, visit func(*record.Record)) error {
+	began := time.Now()
+	for r, err := range batch.Records(decoder) {
+		if err != nil {
+			return err
+		}
+		s.budget -= len(r.Encoded())
+		if r.Offset < first || r.Offset >= end {
+			continue
+		}
+		selected := s.selects(&r)
+		if !s.filter.selectsAll() && s.searching.Err() != nil {
+			return errSlowSearch
+		}
+		if selected {
+			visit(&r)
+		}
+	}
+	s.timeLeft -= time.Since(began)
+	if s.timeLeft <= 0 && !s.filter.selectsAll() {
+		s.budget = 0
+	}
+	return nil
+}
+
+func (s *scan) selects(r *record.Record) bool { return s.filter.selects(s.searching, r) }
 
 func stateOf(batch audit.Entry, unstable bool) string {
 	switch {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,7 +16,9 @@ import (
 
 // randomLog returns a scan of a compacted log with markers, and the offsets that match the query.
 func randomLog(t *testing.T, rng *rand.Rand, q *Query) (s scan, matches []int64) {
-	s = scan{query: q, start: 2}
+	filter, err := q.compile()
+	require.NoError(t, err)
+	s = scan{query: q, start: 2, filter: filter, searching: t.Context()}
 	var batches []record.Batch
 	for range 1 + rng.IntN(20) {
 		base := s.end + []int64{0, 0, 7, 1 << 40}[rng.IntN(4)]
@@ -50,7 +53,8 @@ func randomLog(t *testing.T, rng *rand.Rand, q *Query) (s scan, matches []int64)
 func TestPagesYieldEveryMatchOnce(t *testing.T) { // B1, B3
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 0))
-		q := &Query{From: []string{FromNewest, FromOldest}[seed%2], Text: []string{"", "needle", "absent"}[seed%3]}
+		q := &Query{From: []string{FromNewest, FromOldest}[seed%2]}
+		q.Text, q.Match = []string{"", "needle", "absent"}[seed%3], []string{MatchContains, MatchRegex}[seed/6%2]
 		var scans []*scan
 		var want, got [3][]int64
 		for p := range want {
@@ -61,6 +65,7 @@ func TestPagesYieldEveryMatchOnce(t *testing.T) { // B1, B3
 			require.Less(t, pages, 500, "seed %d makes no progress", seed)
 			for _, s := range scans {
 				s.origin, s.found, s.err, s.budget = s.position, nil, nil, []int{1, 2000, 1 << 20}[rng.IntN(3)]
+				s.timeLeft = []time.Duration{0, time.Hour, time.Hour}[rng.IntN(3)]
 				s.run(t.Context())
 			}
 			page := merge(q, scans)

@@ -3,6 +3,8 @@ package web
 import (
 	"context"
 	"time"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 // hangingAfter is how long a transaction without a coordinator must have been idle to be listed.
@@ -10,7 +12,14 @@ const hangingAfter = time.Minute
 
 func (c *call) health(ctx context.Context) (object, error) {
 	health, err := c.Health(ctx)
-	return object{"health": health}, err
+	if err != nil {
+		return nil, err
+	}
+	return object{"health": health, "byTopic": object{
+		"offline":         admin.GroupByTopic(health.Offline),
+		"underMinIsr":     admin.GroupByTopic(health.UnderMinISR),
+		"underReplicated": admin.GroupByTopic(health.UnderReplicated),
+	}}, nil
 }
 
 func (c *call) brokers(ctx context.Context) (object, error) {
@@ -27,10 +36,21 @@ func (c *call) brokers(ctx context.Context) (object, error) {
 	c.optional("quorum", err)
 	answer := object{"brokers": cluster.Brokers, "logDirs": dirs, "quorum": quorum}
 	if err == nil {
+		answer["silentVoters"] = silentVoters(quorum)
 		answer["reassignments"], err = c.Reassignments(ctx)
 		c.optional("reassignments", err)
 	}
 	return answer, nil
+}
+
+func silentVoters(q *admin.Quorum) []int32 {
+	ids := []int32{}
+	for _, v := range q.Voters {
+		if !v.Responsive() {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
 }
 
 // transactions answers null for the hanging ones if it cannot tell.

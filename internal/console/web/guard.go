@@ -3,23 +3,20 @@ package web
 import (
 	"mime"
 	"net/http"
-	"net/netip"
-	"net/url"
 	"slices"
-	"strings"
 )
 
 // admit makes the checks that need no session (W2, W3, W4).
 func (p *Policy) admit(r *http.Request, needed level) error {
-	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
+	unknownHost := p.hosts.Check(r)
 	contentType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // a malformed one is refused below
 	switch {
 	case p.Off != "":
 		return failf(http.StatusForbidden, "%s", p.Off)
-	case p.localOnly && isProxied(r):
-		return failf(http.StatusForbidden, exposedAdvice)
-	case !p.knowsHost(host):
-		return failf(http.StatusForbidden, "the console does not answer to the name %q: add it to http.console.hosts", host)
+	case p.localOnly != "" && isProxied(r):
+		return failf(http.StatusForbidden, "%s", p.localOnly)
+	case unknownHost != nil:
+		return &statusError{unknownHost, http.StatusForbidden}
 	case isCrossOrigin(r):
 		return failf(http.StatusForbidden, "the console does not answer pages of other sites")
 	case needed > p.level:
@@ -28,12 +25,6 @@ func (p *Policy) admit(r *http.Request, needed level) error {
 		return failf(http.StatusUnsupportedMediaType, "send Content-Type: application/json")
 	}
 	return nil
-}
-
-// knowsHost accepts every IP address, because rebinding needs a name.
-func (p *Policy) knowsHost(host string) bool {
-	_, err := netip.ParseAddr(host)
-	return err == nil || slices.ContainsFunc(p.hosts, func(known string) bool { return strings.EqualFold(known, host) })
 }
 
 func isProxied(r *http.Request) bool {

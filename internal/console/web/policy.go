@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -34,9 +35,9 @@ type Policy struct {
 	level level
 	// mechanisms are those of the listener that a person can log in with. There are none if it has no login.
 	mechanisms []string
-	hosts      []string
-	// localOnly is set if the console is on only because its address is a loopback one.
-	localOnly bool
+	hosts      Hosts
+	// localOnly is set if the console is on only because its address is a loopback one. It explains that to other machines.
+	localOnly string
 }
 
 // NewPolicy decides what a console at an address offers (W4). offered returns the SASL mechanisms of a listener.
@@ -52,19 +53,18 @@ func NewPolicy(c *config.Config, at net.Addr, offered func(listener string) []st
 	if p.Off != "" {
 		return p
 	}
-	own, _, _ := net.SplitHostPort(c.HTTP.Listener) // config has checked it
-	p.hosts = append([]string{"localhost", own}, c.HTTP.ConsoleHosts...)
-	for _, l := range c.Node.Advertised {
-		p.hosts = append(p.hosts, l.Host)
-	}
+	p.hosts = HostsOf(c)
 	tcp, _ := at.(*net.TCPAddr)
+	bypass := bypassAdvice(c, p.Listener, offered)
 	switch {
 	case access != "auto":
 		p.level = level(slices.Index(levelNames, access))
-	case p.hasLogin() && c.HTTP.TLS:
+	case p.hasLogin() && c.HTTP.TLS && bypass == "":
 		p.level = levelRead
 	case tcp != nil && tcp.IP.IsLoopback():
-		p.level, p.localOnly = levelRead, true
+		p.level, p.localOnly = levelRead, cmp.Or(bypass, exposedAdvice)
+	case bypass != "":
+		return Policy{Off: bypass}
 	case p.hasLogin():
 		return Policy{Off: "passwords would cross the network in clear: set http.ssl.enable=true, or http.console.access=read behind a proxy with HTTPS"}
 	default:
@@ -77,6 +77,43 @@ const exposedAdvice = "other machines can reach this address: set http.console.a
 	"or http.console.access=metadata to do so without records"
 
 func (p *Policy) hasLogin() bool { return len(p.mechanisms) > 0 }
+
+// String describes the policy for the start of a node.
+func (p *Policy) String() string {
+	switch {
+	case p.Off != "":
+		return "health checks and metrics only"
+	case p.hasLogin():
+		return fmt.Sprintf("%s access for the users of listener %s", levelNames[p.level], p.Listener.Name)
+	}
+	return fmt.Sprintf("%s access through listener %s", levelNames[p.level], p.Listener.Name)
+}
+
+// bypassAdvice is not empty if the console would carry passwords to the listener between brokers while clients identify
+// themselves with certificates or Kerberos. A firewall may keep clients from that listener, and the console would lead around
+// it. An operator who has named the listener wants that.
+func bypassAdvice(c *config.Config, chosen config.Listener, offered func(string) []string) string {
+	if c.HTTP.ConsoleListener != "" || chosen.Name != c.Node.InterBroker {
+		return ""
+	}
+	for _, l := range c.Node.Advertised {
+		if l.Name != chosen.Name && (clientAuth(c, l) != "none" || slices.Contains(offered(l.Name), "GSSAPI")) {
+			return fmt.Sprintf("clients of listener %s authenticate with certificates or Kerberos, and the console would let "+
+				"them use a password of %s, the listener between brokers: add a SASL listener for people, or allow this "+
+				"with http.console.listener.name=%[2]s", l.Name, chosen.Name)
+		}
+	}
+	return ""
+}
+
+// clientAuth returns whether a listener asks for client certificates: none, requested or required.
+func clientAuth(c *config.Config, l config.Listener) string {
+	value, _ := c.TLSSettings(l.Name)("ssl.client.auth")
+	if !config.UsesTLS(l.SecurityProtocol) {
+		return "none"
+	}
+	return cmp.Or(strings.ToLower(strings.TrimSpace(value)), "none")
+}
 
 // chooseListener never picks a listener without a login on a secured node, because that one may be meant for brokers alone. An
 // unsecured node uses the listener between brokers, whose addresses it is sure to reach.
@@ -92,9 +129,8 @@ func chooseListener(c *config.Config, offered func(string) []string) Policy {
 	for _, l := range c.Node.Advertised {
 		p := Policy{Listener: l}
 		p.mechanisms = slices.DeleteFunc(slices.Clone(loginMechanisms), func(m string) bool { return !slices.Contains(offered(l.Name), m) })
-		clientAuth, _ := c.TLSSettings(l.Name)("ssl.client.auth")
 		switch {
-		case config.UsesTLS(l.SecurityProtocol) && strings.EqualFold(strings.TrimSpace(clientAuth), "required"):
+		case clientAuth(c, l) == "required":
 		case auth.UsesSASL(l.SecurityProtocol) && !p.hasLogin():
 		case strings.EqualFold(named, l.Name):
 			return p

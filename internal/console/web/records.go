@@ -23,7 +23,14 @@ func (c *call) records(ctx context.Context) (object, error) {
 	params := c.request.URL.Query()
 	q := browse.Query{
 		Topic: c.name, Last: browse.MaxPartitions - 1, From: cmp.Or(params.Get("from"), browse.FromNewest),
-		At: number("at", cmp.Or(params.Get("at"), "0")), Text: params.Get("text"),
+		At:     number("at", cmp.Or(params.Get("at"), "0")),
+		Search: browse.Search{Text: params.Get("text"), Match: params.Get("match"), Field: params.Get("field")},
+	}
+	if text := params.Get("ignoreCase"); text != "" {
+		var err error
+		if q.IgnoreCase, err = strconv.ParseBool(text); err != nil {
+			return nil, fmt.Errorf("ignoreCase is %q: want true or false", text)
+		}
 	}
 	if chosen := params.Get("partition"); chosen != "" {
 		first, last, _ := strings.Cut(chosen, "-")

@@ -118,7 +118,7 @@ const maxErrorLength = 1000
 
 func explain(err error) string {
 	if code := denial(err); code != nil {
-		return "your rights do not allow this (" + code.Message + ")"
+		return "your permissions do not allow this (" + code.Message + ")"
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "the cluster did not answer in time"

@@ -30,6 +30,14 @@ func routes() []route {
 		{"GET /api/groups", levelMetadata, true, (*call).groups},
 		{"GET /api/transactions", levelMetadata, true, (*call).transactions},
 		{"GET /api/compaction", levelMetadata, true, (*call).compaction},
+		{"GET /api/acls", levelMetadata, true, (*call).acls},
+		{"GET /api/users", levelMetadata, true, (*call).users},
+		{"GET /api/quotas", levelMetadata, true, (*call).quotas},
+		{"GET /api/history", levelMetadata, true, (*call).clusterHistory},
+		{"GET /api/topic/history", levelMetadata, false, (*call).topicHistory},
+		{"GET /api/group/history", levelMetadata, false, (*call).groupHistory},
+		{"GET /api/broker/settings", levelMetadata, false, (*call).brokerSettings},
+		{"GET /api/broker/loggers", levelMetadata, false, (*call).brokerLoggers},
 		{"GET /api/topic", levelMetadata, false, (*call).topic},
 		{"GET /api/group", levelMetadata, false, (*call).group},
 		{"GET /api/group/offsets-at", levelMetadata, false, (*call).offsetsAt},
@@ -44,6 +52,13 @@ func routes() []route {
 		{"POST /api/topic/delete", levelWrite, false, (*call).deleteTopic},
 		{"POST /api/group/offsets", levelWrite, false, (*call).commitOffsets},
 		{"POST /api/group/delete", levelWrite, false, (*call).deleteGroup},
+		{"POST /api/acls/create", levelWrite, false, (*call).createACLs},
+		{"POST /api/acls/delete", levelWrite, false, (*call).deleteACLs},
+		{"POST /api/user/password", levelWrite, false, (*call).setPassword},
+		{"POST /api/user/delete", levelWrite, false, (*call).deleteUser},
+		{"POST /api/quotas/alter", levelWrite, false, (*call).alterQuotas},
+		{"POST /api/broker/config", levelWrite, false, (*call).alterBrokerSetting},
+		{"POST /api/broker/logger", levelWrite, false, (*call).alterLogger},
 	}
 }
 
@@ -53,8 +68,10 @@ type call struct {
 	server  *Server
 	session *session
 	request *http.Request
-	// name is the topic or group. It is a query parameter, because a group's name may hold slashes and dots.
+	// name is the topic, group, user or broker. It is a query parameter, because a group's name may hold slashes and dots.
 	name string
+	// content is what the audit log tells about the request besides its name. It must hold no secret and no record.
+	content any
 }
 
 // optional turns the failure of a part of an answer into a warning.

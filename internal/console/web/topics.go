@@ -22,6 +22,8 @@ type topicRow struct {
 	Offsets int64 `json:"offsets"`
 	Written int64 `json:"written"`
 	Bytes   int64 `json:"bytes"` // of one replica of each partition
+	// KnownBytes is Bytes without the partitions whose size is unknown. It is -1 only if no size is known.
+	KnownBytes int64 `json:"knownBytes"`
 }
 
 type partitionRow struct {
@@ -49,11 +51,12 @@ func (c *call) measure(ctx context.Context, topics []string, only kadm.TopicsSet
 }
 
 func (m *measures) describe(t *kadm.TopicDetail) (row topicRow, partitions []partitionRow) {
-	row.TopicSummary = admin.SummaryOf(t)
+	row.TopicSummary, row.KnownBytes = admin.SummaryOf(t), -1
 	for _, detail := range t.Partitions.Sorted() {
 		p := partitionRow{admin.PartitionOf(detail, m.starts, m.ends), -1}
 		if tp := (model.TopicPartition{Topic: t.Topic, Partition: detail.Partition}); len(m.sizes[tp]) > 0 {
 			p.Bytes = m.sizes.Largest(tp)
+			row.KnownBytes = max(0, row.KnownBytes) + p.Bytes
 		}
 		retained := int64(-1)
 		if p.Start >= 0 && p.End >= 0 {
@@ -79,7 +82,7 @@ func addKnown(a, b int64) int64 {
 }
 
 func (c *call) topics(ctx context.Context) (object, error) {
-	topics, err := c.Kadm.ListTopicsWithInternal(ctx)
+	topics, err := c.AllTopics(ctx)
 	rows := make([]topicRow, 0, len(topics))
 	if err != nil || len(topics) == 0 {
 		return object{"topics": rows}, err

@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"path"
 	"sync"
+	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/fair"
 	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/console/history"
 )
 
 // Options configures a Server. Its functions are called concurrently.
@@ -25,9 +27,11 @@ type Options struct {
 	Serving func() bool
 	// DependsOnHost applies the function of that name to the current ACLs. It is called only after Serving has been true.
 	DependsOnHost func(user string) bool
-	NodeID        int32
-	Version       string
-	Logger        *zap.Logger
+	// Recorder samples the cluster for the charts. It runs only if the console is on. Nil leaves the charts empty.
+	Recorder *history.Recorder
+	NodeID   int32
+	Version  string
+	Logger   *zap.Logger
 }
 
 // These many requests of each kind run at once. Others wait until their deadline (W5).
@@ -47,6 +51,9 @@ type Server struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 
+	history   *history.Store
+	recording sync.WaitGroup
+
 	queries, reads semaphore
 	logins         *fair.Semaphore
 	// auditing is locked while an audit runs.
@@ -63,6 +70,10 @@ func New(o Options) *Server {
 	s := &Server{o: o, mux: http.NewServeMux(), queries: make(semaphore, maxQueries), reads: make(semaphore, maxReads)}
 	s.logins = fair.New(fair.Options{Size: maxLogins, MaxWaiters: maxQueuedLogins})
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.history = history.NewStore(time.Now())
+	if o.Policy.Off == "" && o.Recorder != nil {
+		s.recording.Go(func() { o.Recorder.Run(s.ctx, s.history) })
+	}
 	s.mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, "assets/index.html") })
 	s.mux.HandleFunc("GET /assets/", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, r.URL.Path[1:]) })
 	s.handle("GET /api/session", levelMetadata, s.describeSession)
@@ -77,10 +88,14 @@ func New(o Options) *Server {
 // HasLogin reports whether the server demands a Kafka user's login for all data.
 func (s *Server) HasLogin() bool { return s.o.Policy.hasLogin() }
 
-// Close ends all requests, sessions and audits.
+// Summary tells in a few words what the console offers, and at which listener.
+func (s *Server) Summary() string { return s.o.Policy.String() }
+
+// Close ends all requests, sessions and audits, and the recorder.
 func (s *Server) Close() {
 	s.cancel()
 	s.sessions.close()
+	s.recording.Wait()
 	s.auditing.Lock() // waits until the audit has removed its temporary files
 	defer s.auditing.Unlock()
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
@@ -22,7 +23,7 @@ import (
 // newServer returns a console with a login and without a cluster.
 func newServer(t *testing.T, l level) *Server {
 	s := New(Options{
-		Policy: Policy{level: l, mechanisms: []string{"PLAIN"}, hosts: []string{"localhost"}, localOnly: true},
+		Policy: Policy{level: l, mechanisms: []string{"PLAIN"}, hosts: []string{"localhost"}, localOnly: exposedAdvice},
 		Seed:   "127.0.0.1:1", Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed },
 		Serving: func() bool { return true }, Logger: zap.NewNop(),
 	})
@@ -104,6 +105,40 @@ func TestPolicyOfANode(t *testing.T) { // W4
 	}
 }
 
+func TestAutoOpensNoWayAroundCertificates(t *testing.T) { // W4
+	const node = "listeners=BROKERS://127.0.0.1:1,CLIENTS://127.0.0.1:2 inter.broker.listener.name=BROKERS http.ssl.enable=true " +
+		"listener.security.protocol.map=BROKERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,CLIENTS:"
+	const mutual, on = "SSL ssl.client.auth=required", "read access for the users of listener BROKERS"
+	for _, c := range []struct{ ip, clients, mechanism, want string }{
+		{"::", mutual, "", "off"},
+		{"::", "SSL ssl.client.auth=requested", "", "off"},
+		{"::", "SASL_SSL listener.name.clients.ssl.client.auth=required", "PLAIN", "off"},
+		{"::", "SASL_SSL", "GSSAPI", "off"},
+		{"127.0.0.1", mutual, "", "local"},
+		{"::", mutual + " http.console.listener.name=brokers", "", on},
+		{"::", mutual + " http.console.access=read", "", on},
+		{"::", "SSL", "", on},
+		{"::", "SASL_SSL", "PLAIN", "read access for the users of listener CLIENTS"},
+	} {
+		cfg, _, err := config.Load(config.Options{Overrides: strings.Fields(node + c.clients)})
+		require.NoError(t, err)
+		p := NewPolicy(cfg, &net.TCPAddr{IP: net.ParseIP(c.ip)}, func(listener string) []string {
+			return map[string][]string{"BROKERS": {"PLAIN"}, "CLIENTS": strings.Fields(c.mechanism)}[listener]
+		})
+		const remedy = "http.console.listener.name=BROKERS"
+		switch c.want {
+		case "off":
+			require.Contains(t, p.Off, remedy, c)
+		case "local":
+			require.Equal(t, on, p.String())
+			require.Contains(t, p.localOnly, remedy)
+		default:
+			require.Equal(t, c.want, p.String(), c)
+			require.Empty(t, p.localOnly, c)
+		}
+	}
+}
+
 func TestSessionsAreBounded(t *testing.T) { // W5
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t, levelRead)
@@ -142,4 +177,17 @@ func TestOneAddressCannotHoldUpTheLoginsOfAnother(t *testing.T) {
 		require.Equal(t, 2*failedLoginDelay, time.Since(began), "one turn, and its own delay")
 		guesses.Wait()
 	})
+}
+
+func TestAnOfflinePartitionLeavesTheOtherSizesKnown(t *testing.T) {
+	topic := &kadm.TopicDetail{Topic: "t", Partitions: kadm.PartitionDetails{0: {Topic: "t"}, 1: {Topic: "t", Partition: 1, Leader: -1}}}
+	row, _ := (&measures{}).describe(topic)
+	require.Equal(t, []int64{-1, -1}, []int64{row.Bytes, row.KnownBytes})
+	row, _ = (&measures{sizes: admin.ReplicaSizes{{Topic: "t"}: {1: 500}}}).describe(topic)
+	require.Equal(t, []int64{-1, 500}, []int64{row.Bytes, row.KnownBytes})
+}
+
+func TestSilentVotersAreNamed(t *testing.T) {
+	voters := []admin.QuorumMember{{ID: 1}, {ID: 2, SilentMillis: 95_000}, {ID: 3, SilentMillis: -1}}
+	require.Equal(t, []int32{2, 3}, silentVoters(&admin.Quorum{Voters: voters}))
 }

@@ -1,27 +1,35 @@
 // Starts the console and connects the address, the feeds and the pages.
 //
 // A page has sources(params), which names the addresses of its data, and view(data, params), which returns its content. The
-// view must cope with data that has not arrived. An optional isLive(source, params) exempts sources from polling.
+// view must cope with data that has not arrived. An optional isLive(source, params) exempts sources from polling,
+// and optional intervals give some of them a longer pause.
 import { mayRead, mayWrite, post, request, session, url } from './api.js';
-import { toast } from './dialog.js';
+import { readOnlyButton, toast } from './dialog.js';
 import { h, render } from './dom.js';
 import { Feed } from './feed.js';
 import { localTime, muted, sentence } from './format.js';
+import * as acls from './pages/acls.js';
 import * as audit from './pages/audit.js';
+import * as broker from './pages/broker.js';
 import * as brokers from './pages/brokers.js';
 import * as compaction from './pages/compaction.js';
 import * as group from './pages/group.js';
 import * as groups from './pages/groups.js';
 import { brand, loginPage, unavailablePage } from './pages/login.js';
 import * as overview from './pages/overview.js';
+import * as quotas from './pages/quotas.js';
+import { securityPages } from './pages/security.js';
 import * as topic from './pages/topic.js';
 import * as topics from './pages/topics.js';
 import * as transactions from './pages/transactions.js';
+import * as users from './pages/users.js';
 import { current, href } from './route.js';
-import { button, heading, notice } from './widgets.js';
+import { button, heading, notice, tabs } from './widgets.js';
 
-const pages = new Map(Object.entries({ overview, brokers, topics, topic, groups, group, transactions, compaction, audit }));
-const menu = ['Overview', 'Brokers', 'Topics', 'Groups', 'Transactions', 'Compaction', 'Audit'];
+const pages = new Map(Object.entries({
+  overview, brokers, broker, topics, topic, groups, group, transactions, compaction, audit, acls, users, quotas,
+}));
+const menu = ['Overview', 'Brokers', 'Topics', 'Groups', 'Transactions', 'Compaction', 'Audit', 'Security'];
 const notFound = { sources: () => ({}), view: () => heading('No such page', 'Choose one from the menu.') };
 const themes = ['auto', 'light', 'dark'];
 const retryMs = 2000;
@@ -44,7 +52,7 @@ function navigate() {
   for (const [name, address] of Object.entries(sources)) {
     const isLive = () => currentPage().isLive?.(name, current().params) ?? true;
     const isDue = (mayRecover) => !paused && !document.hidden && (mayRecover || isLive());
-    if (address && !feeds.has(name)) feeds.set(name, new Feed(address, isDue, onAnswer));
+    if (address && !feeds.has(name)) feeds.set(name, new Feed(address, isDue, onAnswer, currentPage().intervals?.[name]));
   }
   const subject = href(page, { name: params.name });
   if (shownSubject && subject !== shownSubject) {
@@ -83,7 +91,8 @@ function frame(stale) {
   const { page } = current();
   const entry = (label) => {
     const target = label.toLowerCase();
-    return h('a', { href: href(target), 'aria-current': [page, page + 's'].includes(target) && 'page' }, label);
+    if (target === 'security') return [label, href(securityPages[0]), securityPages.includes(page)];
+    return [label, href(target), [page, page + 's'].includes(target)];
   };
   const [state, tone] = (paused && ['Paused', 'plain']) || (stale && ['Stale', 'bad']) || ['Live', 'good'];
   const { theme } = document.documentElement.dataset;
@@ -91,8 +100,9 @@ function frame(stale) {
   return [
     button('Skip to content', () => main.focus(), { class: 'skip' }),
     brand(),
-    h('nav.tabs', { 'aria-label': 'Main' }, menu.filter((label) => label !== 'Audit' || mayRead()).map(entry)),
+    tabs('Main', menu.filter((label) => label !== 'Audit' || mayRead()).map(entry)),
     h('div.row',
+      !mayWrite() && readOnlyButton('Read-only'),
       button([h(`span.dot.${tone}`), state], () => { paused = !paused; draw(); }, { title: paused ? 'Resume updates' : 'Pause updates' }),
       button(['Theme', h('span.detail', `: ${theme}`)], () => { setTheme(themes[(themes.indexOf(theme) + 1) % themes.length]); draw(); }),
       session.mechanisms.length > 0 && button(['Log out', h('span.detail', ` ${session.user}`)], logOut)),

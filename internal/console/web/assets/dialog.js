@@ -1,6 +1,6 @@
 // Dialogs lie outside the page, so a refresh never moves what the user is about to confirm.
-import { post } from './api.js';
-import { h, render } from './dom.js';
+import { post, session } from './api.js';
+import { h, render, visible } from './dom.js';
 import { sentence } from './format.js';
 import { href, refresh } from './route.js';
 import { button, input, notice, withValues } from './widgets.js';
@@ -48,12 +48,21 @@ export function ask(title, fields, action, submit, style) {
   }, style));
 }
 
-/** kind is topic or group. */
-export function deleteButton(kind, name, consequence) {
+/** kind is topic, group or user. A name with invisible characters is typed as it is shown. */
+export function deleteButton(kind, name, consequence, style = 'danger') {
   const fields = () => [h('p', consequence, ' This cannot be undone.'), input(`Type the name of the ${kind}`, 'confirm', { required: true })];
-  return button('Delete…', () => ask(`Delete ${name}`, fields(), `Delete ${kind}`, async (values) => {
-    await post(`${kind}/delete`, name, values);
+  return button('Delete…', () => ask(`Delete ${name}`, fields(), `Delete ${kind}`, async ({ confirm }) => {
+    await post(`${kind}/delete`, name, { confirm: confirm === visible(name) ? name : confirm });
     location.assign(href(`${kind}s`));
     return `Deleted ${name}.`;
-  }, 'danger'), { class: 'danger' });
+  }, 'danger'), { class: style });
 }
+
+/** Explains how to allow changes. It stands where a page would offer them. */
+export const readOnlyButton = (label) => button(label, () => openDialog('This console is read-only', h('div.stack',
+  h('p', 'To create topics, produce records, reset offsets and change settings here, add this line to the node’s configuration and restart it:'),
+  h('pre', 'http.console.access=write'),
+  h('p', 'On the command line that is ', h('code', '--override http.console.access=write'), ', and in a container ',
+    h('code', 'KAFKA_HTTP_CONSOLE_ACCESS=write'), '.'),
+  h('p.muted', session.mechanisms.length ? 'Each user can then do what their ACLs allow.' : 'Everyone who can open the console can then make changes.'),
+)), { title: 'How to allow changes' });

@@ -1,8 +1,20 @@
 // Builds and updates elements. A string always becomes a text node, never markup.
 
-const svgTags = new Set(['svg', 'polyline', 'polygon']);
-const handlers = ['onclick', 'oninput', 'onchange', 'onsubmit', 'onclose'];
+const svgTags = new Set(['svg', 'polyline', 'polygon', 'g', 'path', 'text']);
+const handlers = ['onclick', 'oninput', 'onchange', 'onsubmit', 'onclose', 'onpointermove', 'onpointerleave', 'onkeydown', 'onblur'];
 const present = (value) => value != null && value !== false;
+
+// Control characters, and those that have no width or reverse the text behind them. They could make one name look like another.
+const invisible = /[\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff]/gu;
+const layout = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+/** Writes invisible characters as escapes. With keepLayout, line breaks and tabs stay. */
+export function visible(text, keepLayout) {
+  return text.replace(invisible, (c) => {
+    if (c in layout) return keepLayout ? c : layout[c];
+    return `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  });
+}
 
 /** Creates an element, as in h('a.button', {href}, 'text'). Attributes are optional. Null and false are omitted. */
 export function h(selector, ...children) {
@@ -14,7 +26,7 @@ export function h(selector, ...children) {
     if (handlers.includes(name)) element[name] = value;
     else if (present(value)) element.setAttribute(name, value === true ? '' : value);
   }
-  element.append(...children.flat(Infinity).filter(present));
+  element.append(...children.flat(Infinity).filter(present).map((c) => (typeof c === 'string' ? visible(c, tag === 'pre') : c)));
   return element;
 }
 

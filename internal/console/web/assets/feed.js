@@ -2,7 +2,7 @@
 import { request } from './api.js';
 import { addRates } from './rates.js';
 
-const intervalMs = 2000;
+const defaultIntervalMs = 2000;
 // A slow answer is requested less often: the pause is at least this multiple of its duration.
 const backoffFactor = 4;
 const maxIntervalMs = 20_000;
@@ -14,8 +14,8 @@ export class Feed {
   #abort;
 
   /** isDue tells whether to poll now, given whether the last request had a passing failure. onChange runs after each answer or error. */
-  constructor(address, isDue, onChange) {
-    Object.assign(this, { address, isDue, onChange });
+  constructor(address, isDue, onChange, intervalMs = defaultIntervalMs) {
+    Object.assign(this, { address, isDue, onChange, intervalMs });
     this.load();
   }
 
@@ -31,7 +31,7 @@ export class Feed {
       this.error = error;
       if (error.status < 500) this.answer = undefined; // the thing is gone or forbidden, not just out of reach
     }
-    this.#schedule(Math.min(Math.max(intervalMs, backoffFactor * (performance.now() - began)), maxIntervalMs));
+    this.#schedule(Math.min(Math.max(this.intervalMs, backoffFactor * (performance.now() - began)), maxIntervalMs));
     this.onChange(this);
   }
 
@@ -50,6 +50,6 @@ export class Feed {
 
   #schedule(delay) {
     const mayRecover = this.error && ![400, 403].includes(this.error.status); // a new topic takes a moment to reach all brokers
-    this.#timer = setTimeout(() => (this.isDue(mayRecover) ? this.load() : this.#schedule(intervalMs)), delay);
+    this.#timer = setTimeout(() => (this.isDue(mayRecover) ? this.load() : this.#schedule(defaultIntervalMs)), delay);
   }
 }

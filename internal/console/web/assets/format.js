@@ -12,15 +12,26 @@ const ifKnown = (format) => (n) => (known(n) ? format(n) : muted('unknown'));
 export const count = ifKnown((n) => whole.format(n));
 /** Offsets and ids have no separators, so that they can be copied. */
 export const exact = ifKnown(String);
-export const plural = (n, noun) => `${whole.format(n)} ${noun}${n === 1 ? '' : 's'}`;
+export const plural = (n, noun, nouns = `${noun}s`) => `${whole.format(n)} ${n === 1 ? noun : nouns}`;
 /** Makes a sentence of a message. It leaves the case of a leading configuration key alone. */
-export const sentence = (text) => text.replace(/^[a-z](?=[a-z]*:? )/, (c) => c.toUpperCase()).replace(/\.?$/, '.');
-export const rate = (n) => (known(n) ? short.format(n) : muted('–'));
+export const sentence = (text) => text.replaceAll('\n', '; ').replace(/^[a-z](?=[a-z]*:? )/, (c) => c.toUpperCase()).replace(/\.?$/, '.');
+export function rate(n) {
+  if (!known(n)) return muted('–');
+  return n > 0 && n < 0.1 ? '<0.1' : short.format(n);
+}
 
 export const bytes = ifKnown((n) => {
   const power = Math.min(Math.floor(Math.log2(Math.max(n, 1)) / 10), byteUnits.length - 1);
   return `${(n / 1024 ** power).toFixed(power ? 1 : 0)} ${byteUnits[power]}`;
 });
+
+/** Shows the size of topics. If that of some partitions is unknown, it shows the rest as a lower bound. */
+export function sizeOf(topics) {
+  const total = sum(topics, 'bytes');
+  const measured = topics?.filter((t) => known(t.knownBytes));
+  if (known(total) || !measured?.length) return bytes(total);
+  return h('span', { title: 'The size of some partitions is unknown' }, '≥ ', bytes(sum(measured, 'knownBytes')));
+}
 
 export const duration = ifKnown((ms) => {
   const [size, unit] = [[864e5, 'days'], [36e5, 'h'], [6e4, 'min']].find(([size]) => ms >= 2 * size) ?? [1000, 's'];

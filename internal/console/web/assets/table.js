@@ -4,7 +4,6 @@ import { count } from './format.js';
 import { current, update } from './route.js';
 import { button } from './widgets.js';
 
-const pageRows = 50;
 const collator = new Intl.Collator('en', { numeric: true });
 
 /** Defines a column. value is a field name or a function of the row, and is what sorts and filters. show gets it and the row. */
@@ -17,6 +16,9 @@ export const number = (label, value, show = count) => ({ ...text(label, value, s
 /** Marks a column of long text, which gets a line of its own on a phone. */
 export const wide = (column) => ({ ...column, wide: true });
 
+/** Defines the last column, with the buttons of a row. */
+export const actions = (buttons) => ({ ...text('', () => null, (_, row) => h('div.row', buttons(row))), actions: true });
+
 /** Shows rows in the given order. Missing rows have not been loaded. */
 export function plainTable(columns, rows, empty, header = (c) => h('th', { class: classOf(c) }, c.label)) {
   if (!rows?.length) return h('p.card.empty', rows ? empty : 'No data');
@@ -26,13 +28,13 @@ export function plainTable(columns, rows, empty, header = (c) => h('th', { class
     h('tbody', rows.map((row) => h('tr', columns.map((c) => cell(c, row)))))));
 }
 
-const classOf = (column) => (column.numeric ? 'number' : column.wide && 'wide');
+const classOf = (column) => (column.numeric ? 'number' : (column.wide && 'wide') || (column.actions && 'actions'));
 
 /**
  * Shows rows with a filter, sorting and pages. name is a plural noun, and also prefixes the parameters in the address.
  * sort is the label of a column, with a leading minus for descending order. Short tables have a filter only if they have tools.
  */
-export function table(name, columns, rows, { sort: defaultSort, tools, empty = `No ${name}.` } = {}) {
+export function table(name, columns, rows, { sort: defaultSort, tools, empty = `No ${name}.`, pageRows = 50 } = {}) {
   const param = (key) => current().params[`${name}.${key}`];
   const set = (key, value) => update({ [`${name}.page`]: null, [`${name}.${key}`]: value });
   const [filter, sort] = [param('filter') ?? '', param('sort') ?? defaultSort];
@@ -41,6 +43,7 @@ export function table(name, columns, rows, { sort: defaultSort, tools, empty = `
   const [first, end] = [(page - 1) * pageRows, Math.min(page * pageRows, shown.length)];
 
   const header = (c) => {
+    if (c.actions) return h('th', { 'aria-label': 'Actions' });
     const order = (sort === c.label && 'ascending') || (sort === '-' + c.label && 'descending');
     const descendNext = order ? order === 'ascending' : c.numeric;
     return h('th', { class: classOf(c), 'aria-sort': order }, button(c.label, () => set('sort', (descendNext ? '-' : '') + c.label)));

@@ -5,6 +5,7 @@ import { current, href, update } from './route.js';
 
 export const link = (page, params, ...content) => h('a', { href: href(page, params) }, content);
 export const topicLink = (name) => link('topic', { name }, name);
+export const brokerLink = (id) => link('broker', { name: id }, `Broker ${id}`);
 export const partitionLink = (p) => link('topic', { name: p.topic, partition: p.partition }, `${p.topic}-${p.partition}`);
 export const offsetLink = (p, at) => link('topic', { name: p.topic, partition: p.partition, from: 'offset', at }, at);
 
@@ -15,12 +16,19 @@ export const heading = (title, subtitle, ...actions) => h('div.heading', h('div'
 export const section = (title, ...content) => h('section', h('h2', title), content);
 export const tiles = (...content) => h('dl.tiles', content);
 export const tile = (label, value, note) => h('div', h('dt', label), h('dd.figure', value), h('dd.muted', note));
+/** Each entry is [label, address, whether it is the present one]. */
+export const tabs = (name, entries) => h('nav.tabs', { 'aria-label': name },
+  entries.map(([label, address, chosen]) => h('a', { href: address, 'aria-current': chosen && 'page' }, label)));
 export const meter = (value, max, label, high) => h('meter', { max, value, high, 'aria-label': label });
 
 export const field = (label, control) => h('label.field', h('span', label), control);
 export const input = (label, name, attributes) =>
   field(label, h('input', { name, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...attributes }));
 export const checkbox = (label, attributes) => h('label.check', h('input', { type: 'checkbox', ...attributes }), label);
+
+/** Groups checkboxes whose names have the form kind:value. checked returns the values of the chosen ones. */
+export const choices = (label, boxes, note) => h('fieldset', h('legend', label), h('div.row', boxes), note && h('p.muted', note));
+export const checked = (values, kind) => Object.keys(values).filter((name) => name.startsWith(`${kind}:`)).map((name) => name.slice(kind.length + 1));
 
 /** options is a list of [value, label]. */
 export const select = (label, name, options, chosen, onchange) =>

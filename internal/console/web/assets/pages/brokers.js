@@ -1,22 +1,26 @@
 import { url } from '../api.js';
 import { bytes, duration, exact, known } from '../format.js';
 import { number, table, text, wide } from '../table.js';
-import { badge, heading, meter, partitionLink, section } from '../widgets.js';
+import { badge, brokerLink, heading, meter, partitionLink, section } from '../widgets.js';
 
 export const sources = () => ({ brokers: url('brokers') });
 
+export const stateBadges = (b) => [badge(b.state === 'up' ? 'good' : 'bad', b.state), b.cordoned && [' ', badge('warn', 'cordoned')]];
+
 const brokerColumns = [
-  text('Broker', (b) => `Broker ${b.id}`),
-  text('State', 'state', (state) => badge(state === 'up' ? 'good' : 'bad', state)),
+  text('Broker', (b) => `Broker ${b.id}`, (_, b) => brokerLink(b.id)),
+  text('State', 'state', (_, b) => stateBadges(b)),
   number('Leaders', 'leaders'),
   number('Replicas', 'replicas'),
   wide(text('Address', 'address')),
   text('Rack', 'rack'),
 ];
 
-const quorumColumns = [
+const quorumColumns = (silentVoters) => [
   text('Node', (m) => `Node ${m.id}`),
-  text('Role', 'role', (role) => badge(role === 'leader' ? 'good' : 'plain', role)),
+  text('Role', 'role', (role, m) => (role === 'follower' && silentVoters.includes(m.id)
+    ? badge('bad', 'follower, silent')
+    : badge(role === 'leader' ? 'good' : 'plain', role))),
   number('Log end', 'logEndOffset', exact),
   number('Lag', 'lag'),
   number('Silent for', 'silentMs', duration),
@@ -25,7 +29,7 @@ const quorumColumns = [
 
 const usedShare = (d) => (d.totalBytes > 0 && known(d.usableBytes) ? 1 - d.usableBytes / d.totalBytes : -1);
 
-const directoryColumns = [
+export const directoryColumns = [
   wide(text('Directory', 'path', (path, d) => [path, ' ', d.error && badge('bad', 'offline'), d.cordoned && badge('warn', 'cordoned')])),
   number('Broker', 'broker', exact),
   number('Logs', (d) => (d.error ? -1 : d.bytes), bytes),
@@ -42,11 +46,11 @@ const moveColumns = [
 ];
 
 export function view(data) {
-  const { brokers, quorum, logDirs, reassignments } = data.brokers ?? {};
+  const { brokers, quorum, silentVoters = [], logDirs, reassignments } = data.brokers ?? {};
   return [
     heading('Brokers', quorum && `Node ${quorum.leader} is the active controller, in epoch ${quorum.epoch}.`),
     table('brokers', brokerColumns, brokers),
-    section('Metadata quorum', table('nodes', quorumColumns, quorum && [...quorum.voters, ...quorum.observers])),
+    section('Metadata quorum', table('nodes', quorumColumns(silentVoters), quorum && [...quorum.voters, ...quorum.observers])),
     section('Log directories', table('directories', directoryColumns, logDirs)),
     reassignments?.length > 0 && section('Moving partitions', table('moves', moveColumns, reassignments)),
   ];

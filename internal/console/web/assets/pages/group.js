@@ -1,12 +1,14 @@
 import { mayWrite, post, request, url } from '../api.js';
-import { ask, deleteButton } from '../dialog.js';
+import { charts } from '../chart.js';
+import { ask, deleteButton, readOnlyButton } from '../dialog.js';
 import { h, render } from '../dom.js';
 import { count, exact, known, muted, plural } from '../format.js';
 import { number, plainTable, table, text, wide } from '../table.js';
 import { assignments, button, heading, input, offsetLink, partitionLink, section, select, tile, tiles } from '../widgets.js';
 import { stateBadge } from './groups.js';
 
-export const sources = ({ name }) => ({ group: url('group', { name }) });
+export const sources = ({ name }) => ({ group: url('group', { name }), history: url('group/history', { name }) });
+export const intervals = { history: 10_000 };
 
 const nameOf = (p) => `${p.topic}-${p.partition}`;
 
@@ -33,11 +35,12 @@ export function view(data, { name }) {
     deleteButton('group', name, 'The group loses its position in all topics.'),
   ];
   return [
-    heading(name, [stateBadge(g.state), ` ${g.type} group`], mayWrite() && actions),
+    heading(name, [stateBadge(g.state), ` ${g.type} group`], mayWrite() ? actions : readOnlyButton('Allow changes…')),
     tiles(
       tile('Lag', count(g.lag), `in ${plural(g.partitions.length, 'partition')}`),
       tile('Members', count(g.members.length), g.assignor),
       tile('Coordinator', `Broker ${g.coordinator}`, g.epoch && `group epoch ${g.epoch}`)),
+    charts(data.history?.chart, ['Lag', ['All topics', 'lag']], ['Records per second', ['Consumed', 'consumed']]),
     section('Partitions', table('partitions', partitionColumns, g.partitions)),
     section('Members', table('members', memberColumns, g.members)),
   ];

@@ -11,7 +11,7 @@ const gate = (title, ...content) => h('div.card.gate.stack', brand(), h('h1', ti
 export function loginPage() {
   const logIn = (credentials) => post('login', null, credentials).then(() => location.reload());
   return gate('Log in',
-    h('p.muted', 'Use your Kafka login. The console shows what your rights allow.'),
+    h('p.muted', 'Use your Kafka login. The console shows what your permissions allow.'),
     !isSecureContext && notice('warn', 'This connection is not encrypted.'),
     session.mechanisms.some((m) => m !== 'OAUTHBEARER') && form([
       input('User', 'user', { required: true, autocomplete: 'username' }),

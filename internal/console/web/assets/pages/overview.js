@@ -1,7 +1,8 @@
 import { url } from '../api.js';
+import { charts } from '../chart.js';
 import { h } from '../dom.js';
-import { bytes, count, known, plural, sentence, sum } from '../format.js';
-import { plainTable, sorted } from '../table.js';
+import { count, known, muted, plural, sentence, sizeOf, sum } from '../format.js';
+import { plainTable, sorted, table, text, wide } from '../table.js';
 import { badge, heading, link, notice, rateTiles, section, tile, tiles } from '../widgets.js';
 import { columns as groupColumns } from './groups.js';
 import { columns as topicColumns } from './topics.js';
@@ -9,7 +10,8 @@ import { columns as topicColumns } from './topics.js';
 const topRows = 6;
 const troubledTopics = { 'topics.sort': '-State', internal: 1 };
 
-export const sources = () => ({ health: url('health'), topics: url('topics'), groups: url('groups') });
+export const sources = () => ({ health: url('health'), topics: url('topics'), groups: url('groups'), history: url('history') });
+export const intervals = { history: 10_000 };
 
 export function view(data) {
   const health = data.health?.health;
@@ -18,14 +20,18 @@ export function view(data) {
   return [
     heading('Overview', health ? `Cluster ${health.clusterId}` : 'Cluster'),
     h('div', health && verdict(health)),
+    h('div', health && affectedTopics(data.health.byTopic)),
     tiles(
       tile('Brokers up', health ? link('brokers', {}, `${up} of ${health.brokers.length}`) : count(),
         known(health?.controller) && `controller is node ${health.controller}`),
       tile('Topics', link('topics', {}, count(topics?.length)), topics && plural(sum(topics, 'partitions'), 'partition')),
-      tile('Size', bytes(sum(topics, 'bytes')), 'before replication'),
+      tile('Size', sizeOf(topics), 'before replication'),
       rateTiles(data.topics?.history)),
+    charts(data.history?.chart,
+      ['Records per second', ['Produced', 'produced'], ['Consumed', 'consumed']],
+      ['Lag', ['All groups', 'lag']]),
     h('div.columns',
-      section('Busiest topics', top(topicColumns, ['Topic', 'Records / s', 'Size'], topics?.toSorted((a, b) => b.bytes - a.bytes), '-Records / s',
+      section('Busiest topics', top(topicColumns, ['Topic', 'Records / s', 'Size'], topics?.toSorted((a, b) => b.knownBytes - a.knownBytes), '-Records / s',
         ['No topics yet. Try ', h('code', 'kbroker topic create orders')])),
       section('Groups with the most lag', top(groupColumns, ['Group', 'State', 'Lag'], data.groups?.groups, '-Lag', 'No groups yet.'))),
   ];
@@ -41,4 +47,28 @@ function verdict(health) {
     h('div.row.verdict', h('strong', health.healthy ? 'The cluster is healthy' : 'The cluster needs attention'),
       figure(health.offline, 'offline'), figure(health.underMinIsr, 'below min ISR'), figure(health.underReplicated, 'under-replicated')),
     health.findings.map((f) => h('p', badge(f.severity === 'error' ? 'bad' : 'warn', f.check), ' ', sentence(f.message))));
+}
+
+const maxListedPartitions = 8;
+
+function partitionsColumn(label, kind, tone) {
+  const show = (n, row) => n > 0 && [badge(tone, plural(n, 'partition')), n <= maxListedPartitions && muted(` ${row[kind].join(', ')}`)];
+  return text(label, (row) => row[kind]?.length ?? 0, show);
+}
+
+const affectedColumns = [
+  wide(text('Topic', 'topic', (name, row) => [link('topic', { name, tab: 'partitions' }, name), row.internal && muted(' internal')])),
+  partitionsColumn('Offline', 'offline', 'bad'),
+  partitionsColumn('Below min ISR', 'underMinIsr', 'bad'),
+  partitionsColumn('Under-replicated', 'underReplicated', 'warn'),
+];
+
+/** Gives each topic one row. The gravest problems come first, and the cluster's own topics last. */
+function affectedTopics(byTopic) {
+  const rows = new Map();
+  for (const kind of ['offline', 'underMinIsr', 'underReplicated']) {
+    for (const { topic, internal, partitions } of byTopic[kind] ?? []) rows.set(topic, { ...rows.get(topic), topic, internal, [kind]: partitions });
+  }
+  const ordered = [...rows.values()].sort((a, b) => a.internal - b.internal);
+  return rows.size > 0 && section('Affected topics', table('affected topics', affectedColumns, ordered, { pageRows: topRows }));
 }

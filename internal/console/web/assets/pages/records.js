@@ -2,11 +2,12 @@ import { request, url } from '../api.js';
 import { hexDump, toBase64, toBytes, toHex } from '../data.js';
 import { ask, openDialog, toast } from '../dialog.js';
 import { h } from '../dom.js';
+import { headerName, jsonLine } from '../export.js';
 import { bytes, localTime, muted, plural, sentence } from '../format.js';
 import { indent } from '../json.js';
 import { href, hrefWith, refresh } from '../route.js';
 import { number, plainTable, text, wide } from '../table.js';
-import { badge, button, download, input, notice, offsetLink, select, toggle, withValues } from '../widgets.js';
+import { badge, button, checkbox, download, input, notice, offsetLink, select, toggle, withValues } from '../widgets.js';
 import { send } from './topic-forms.js';
 
 // This is browse.MaxPartitions.
@@ -14,28 +15,34 @@ const maxPartitions = 100;
 const maxCellLength = 200;
 const maxDialogLength = 256 * 1024;
 const origins = [['newest', 'Newest'], ['oldest', 'Oldest'], ['offset', 'Offset'], ['time', 'Time']];
+const matches = [['', 'Contains'], ['equals', 'Equals'], ['regex', 'Regular expression']];
 
-export const recordsAddress = ({ name, partition, from, at, text, cursor }) => url('records', { name, partition, from, at, text, cursor });
+export const recordsAddress = ({ name, partition, from, at, text, match, field, ignoreCase, cursor }) =>
+  url('records', { name, partition, from, at, text, match, field, ignoreCase, cursor });
+
+const complain = (error) => toast(sentence(error.message));
 
 export function recordsTab(page, topic, params, mayProduce) {
-  const open = (r) => showRecord(topic.topic, r, mayProduce).catch((error) => toast(sentence(error.message)));
+  const open = (r) => showRecord(topic.topic, r, mayProduce).catch(complain);
   const columns = [
     text('Offset', 'offset', (offset, r) => [
       button(offset, () => open(r), { class: 'link', 'aria-label': `Open offset ${offset} of partition ${r.partition}` }),
       r.state && [' ', badge('warn', r.state)]]),
     text('Partition', 'partition'),
     text('Local time', 'timestamp', localTime),
-    text('Key', 'key', preview),
-    wide(text('Value', 'value', (value) => (value ? preview(value) : badge('plain', 'tombstone')))),
+    page?.records.some((r) => r.decoded) && text('Type', (r) => r.decoded?.type),
+    text('Key', (r) => r.decoded?.key ?? r.key, preview),
+    wide(text('Value', (r) => r.decoded?.value ?? r.value, (value) => (value ? preview(value) : badge('plain', 'tombstone')))),
     number('Size', (r) => r.value?.size ?? 0, bytes),
-  ];
+  ].filter(Boolean);
   return h('div.records',
     searchForm(topic, params),
     page?.covered.filter((c) => c.error).map((c) => notice('warn', `Partition ${c.partition} is missing: ${c.error}`)),
     page?.limited && notice('plain', 'The search stopped at the limit for one page. Continue to search the rest.'),
-    plainTable(columns, page?.records, params.text ? 'No record in the searched offsets contains this text.' : 'No records here.'),
+    plainTable(columns, page?.records, params.text || params.field ? 'No record in the searched offsets matches.' : 'No records here.'),
     page && h('div.row.pager', coverage(page),
-      button('Download page', () => download(`${topic.topic}.json`, JSON.stringify(page.records, null, 2))),
+      page.records.length > 0 && button('Download page', () => downloadPage(topic.topic, page.records).catch(complain),
+        { title: 'Lines of JSON, as kbroker produce --format json reads them' }),
       page.next && h('a.button', { href: hrefWith({ cursor: page.next.join(), follow: null }) }, 'Continue')));
 }
 
@@ -53,7 +60,10 @@ function searchForm(topic, params) {
     select('Start at', 'from', origins, from, submit),
     from === 'offset' && input('Offset', 'offset', { inputmode: 'numeric', value: params.at, placeholder: '0' }),
     from === 'time' && input('Local time', 'time', { type: 'datetime-local', step: 1, value: localTime(params.at ?? 0).slice(0, -4) }),
-    input('Key, value or header contains', 'text', { type: 'search', value: params.text }),
+    input('JSON field', 'field', { value: params.field, placeholder: 'such as customer.id', size: 16 }),
+    select('Match', 'match', matches, params.match ?? ''),
+    input('Text', 'text', { type: 'search', value: params.text, placeholder: params.field ? 'any value' : 'in key, value or headers' }),
+    checkbox('Ignore case', { name: 'ignoreCase', value: 1, checked: Boolean(params.ignoreCase) }),
     h('button', 'Search'),
     from === 'newest' && !params.cursor && toggle('Follow', 'follow'));
 }
@@ -76,7 +86,7 @@ const absent = (data) => muted(data ? 'empty' : 'null');
 
 function preview(data) {
   if (!data?.size) return absent(data);
-  return h('code.clip', data.base64 ? [muted('hex '), toHex(toBytes(data).subarray(0, maxCellLength))] : data.text.slice(0, maxCellLength));
+  return h('code.clip', data.base64 ? [muted('hex '), toHex(toBytes(data).subarray(0, maxCellLength))] : data.text.slice(0, maxCellLength).replace(/[\n\r\t] */g, ' '));
 }
 
 function block(data) {
@@ -93,22 +103,33 @@ async function loadWhole(name, { partition, offset }) {
   return page.records[0];
 }
 
+/** Saves whole records in the order in which they were written, so that producing the file keeps the last value of each key. */
+async function downloadPage(topic, records) {
+  const kept = records.filter((r) => r.state !== 'aborted');
+  kept.sort((a, b) => a.partition - b.partition || Number(BigInt(a.offset) - BigInt(b.offset)));
+  const lines = [];
+  for (const r of kept) lines.push(jsonLine(topic, r.truncated ? await loadWhole(topic, r) : r));
+  download(`${topic}.jsonl`, new Blob(lines));
+  const omitted = records.length - kept.length;
+  toast(`Saved ${plural(kept.length, 'record')}${omitted ? `, without ${omitted} of aborted transactions` : ''}.`);
+}
+
 async function showRecord(topic, listed, mayProduce) {
   const r = listed.truncated ? await loadWhole(topic, listed) : listed;
-  const nameOf = (header) => new TextDecoder().decode(toBytes(header.key));
   const sendAgain = () => {
     dialog.close();
     ask('Send the record again', h('p', `A copy with the same key, value and headers is appended to partition ${r.partition}.`), 'Send',
       () => send(topic, {
         partition: r.partition, key: toBase64(r.key), value: toBase64(r.value),
-        headers: r.headers.map((header) => ({ key: nameOf(header), value: toBase64(header.value) })),
+        headers: r.headers.map((header) => ({ key: headerName(header), value: toBase64(header.value) })),
       }));
   };
   const dialog = openDialog(`Record of ${topic}`, h('div.stack',
-    h('p.muted', `Partition ${r.partition} · offset `, offsetLink({ topic, ...r }, r.offset), ` · ${localTime(r.timestamp)}`),
-    h('div', h('h3', 'Key'), block(r.key)),
-    h('div', h('h3', 'Value ', r.value && muted(bytes(r.value.size))), block(r.value)),
-    r.headers.map((header) => h('div', h('h3', muted('Header '), nameOf(header)), block(header.value))),
+    h('p.muted', `Partition ${r.partition} · offset `, offsetLink({ topic, ...r }, r.offset), ` · ${localTime(r.timestamp)}`,
+      r.decoded && ` · decoded as ${r.decoded.type}`),
+    h('div', h('h3', 'Key'), block(r.decoded?.key ?? r.key)),
+    h('div', h('h3', 'Value ', r.value && muted(bytes(r.value.size))), block(r.decoded?.value ?? r.value)),
+    r.headers.map((header) => h('div', h('h3', muted('Header '), headerName(header)), block(header.value))),
     h('div.row',
       r.value && button('Download value', () => download(`${topic}-${r.partition}-${r.offset}`, toBytes(r.value))),
       mayProduce && button('Send again…', sendAgain))));

@@ -1,10 +1,11 @@
 import { mayRead, mayWrite, url } from '../api.js';
-import { deleteButton } from '../dialog.js';
+import { charts } from '../chart.js';
+import { deleteButton, readOnlyButton } from '../dialog.js';
 import { h } from '../dom.js';
-import { bytes, count, exact, known, muted, plural, rate } from '../format.js';
+import { bytes, count, exact, known, muted, plural, rate, sizeOf } from '../format.js';
 import { href } from '../route.js';
 import { number, table, text, wide } from '../table.js';
-import { badge, button, heading, link, rateTiles, tile, tiles } from '../widgets.js';
+import { badge, button, heading, link, rateTiles, tabs, tile, tiles } from '../widgets.js';
 import { partitionTable } from './compaction.js';
 import { columns as groupColumns } from './groups.js';
 import { recordsAddress, recordsTab } from './records.js';
@@ -18,7 +19,10 @@ export const sources = (params) => ({
   records: tabOf(params) === 'records' && recordsAddress(params),
   groups: params.tab === 'groups' && url('groups'),
   compaction: params.tab === 'compaction' && url('compaction'),
+  history: params.tab === 'charts' && url('topic/history', { name: params.name }),
 });
+
+export const intervals = { history: 10_000 };
 
 // Records stand still while the user reads them.
 export const isLive = (source, params) => source !== 'records' || Boolean(params.follow);
@@ -29,29 +33,35 @@ export function view(data, params) {
   const { topic, partitions, settings, rights, history } = data.topic;
   const may = (operation) => mayWrite() && !topic.internal && rights.includes(operation);
   const policy = settings?.find((s) => s.key === 'cleanup.policy')?.value;
-  const tabs = [
+  const offeredTabs = [
     ['Records', () => recordsTab(data.records?.page, topic, params, may('WRITE')), mayRead() && rights.includes('READ')],
     ['Partitions', () => table('partitions', partitionColumns(name), partitions), true],
+    ['Charts', () => charts(data.history?.chart, ...chartsOfTopic), true],
     ['Groups', () => readers(name, data.groups?.groups), true],
     ['Settings', () => table('settings', settingColumns(name, may('ALTER_CONFIGS')), settings, { sort: '-Source' }), settings],
     ['Compaction', () => partitionTable(data.compaction, (p) => p.topic === name), policy?.includes('compact')],
   ].filter(([, , offered]) => offered);
-  const [chosen, content] = tabs.find(([label]) => label.toLowerCase() === tabOf(params)) ?? tabs[0];
+  const [chosen, content] = offeredTabs.find(([label]) => label.toLowerCase() === tabOf(params)) ?? offeredTabs[0];
   return [
     heading(name, [stateBadge(topic), policy && ` cleanup.policy=${policy}`],
+      !mayWrite() && !topic.internal && readOnlyButton('Allow changes…'),
       may('WRITE') && button('Produce', () => produce(topic), { class: 'primary' }),
       may('ALTER') && button('Add partitions', () => addPartitions(topic)),
       may('DELETE') && deleteButton('topic', name, 'All records of the topic are deleted on all brokers.')),
     tiles(
       tile('Partitions', count(topic.partitions), `${plural(topic.replicationFactor, 'replica')} each`),
       tile('Offsets', count(topic.offsets), 'from start to end'),
-      tile('Size', bytes(topic.bytes), 'before replication'),
+      tile('Size', sizeOf([topic]), 'before replication'),
       rateTiles(history)),
-    h('nav.tabs', { 'aria-label': 'Topic' }, tabs.map(([label]) =>
-      h('a', { href: href('topic', { name, tab: label.toLowerCase() }), 'aria-current': label === chosen && 'page' }, label))),
+    tabs('Topic', offeredTabs.map(([label]) => [label, href('topic', { name, tab: label.toLowerCase() }), label === chosen])),
     content(),
   ];
 }
+
+const chartsOfTopic = [
+  ['Records per second', ['Produced', 'produced'], ['Consumed by all groups', 'consumed']],
+  ['Lag', ['Slowest group', 'maxLag']],
+];
 
 const partitionColumns = (name) => [
   text('Partition', (p) => `Partition ${p.partition}`, (label, { partition }) => link('topic', { name, partition }, label)),

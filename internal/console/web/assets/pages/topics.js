@@ -1,5 +1,6 @@
 import { mayWrite, url } from '../api.js';
-import { bytes, count, plural, rate, sum } from '../format.js';
+import { readOnlyButton } from '../dialog.js';
+import { count, plural, rate, sizeOf, sum } from '../format.js';
 import { number, table, text, wide } from '../table.js';
 import { badge, button, heading, link, toggle, topicLink } from '../widgets.js';
 import { createTopic } from './topic-forms.js';
@@ -18,7 +19,7 @@ export const columns = [
   number('Replicas', 'replicationFactor'),
   number('Offsets', 'offsets'),
   number('Records / s', 'rate', rate),
-  number('Size', 'bytes', bytes),
+  number('Size', 'knownBytes', (_, t) => sizeOf([t])),
   number('State', (t) => (t.offline ? 1 + t.offline : t.underReplicated / t.partitions), (_, t) => stateBadge(t)),
 ];
 
@@ -33,7 +34,7 @@ export function view(data, params) {
   const rows = data.topics?.topics.filter((t) => params.internal || !t.internal);
   return [
     heading('Topics', rows && `${plural(rows.length, 'topic')} with ${plural(sum(rows, 'partitions'), 'partition')}`,
-      mayWrite() && button('Create topic', createTopic, { class: 'primary' })),
+      mayWrite() ? button('Create topic', createTopic, { class: 'primary' }) : readOnlyButton('Allow changes…')),
     table('topics', columns.toSpliced(-1, 0, lagColumn(data.groups?.groups)), rows, { sort: 'Topic', tools: toggle('Internal topics', 'internal') }),
   ];
 }

@@ -1,0 +1,83 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/admin"
+)
+
+// checkBrokerID refuses the empty name, which Kafka takes for the default of all brokers.
+func (c *call) checkBrokerID() error {
+	if _, err := strconv.ParseUint(c.name, 10, 31); err != nil {
+		return fmt.Errorf("name is %q: want the id of a broker", c.name)
+	}
+	return nil
+}
+
+// brokerSettings relies on the broker, which sends no value of a sensitive property.
+func (c *call) brokerSettings(ctx context.Context) (object, error) {
+	if err := c.checkBrokerID(); err != nil {
+		return nil, err
+	}
+	settings, err := c.Config(ctx, kmsg.ConfigResourceTypeBroker, c.name)
+	if err != nil {
+		return nil, err
+	}
+	return c.withClusterRights(ctx, object{"settings": settings}), nil
+}
+
+func (c *call) brokerLoggers(ctx context.Context) (object, error) {
+	if err := c.checkBrokerID(); err != nil {
+		return nil, err
+	}
+	loggers, err := c.Config(ctx, kmsg.ConfigResourceTypeBrokerLogger, c.name)
+	if err != nil {
+		return nil, err
+	}
+	return c.withClusterRights(ctx, object{"loggers": loggers}), nil
+}
+
+// propertyChange sets a property, or removes it if the value is null.
+type propertyChange struct {
+	Key   string  `json:"key"`
+	Value *string `json:"value"`
+}
+
+func (p *propertyChange) operation() admin.ConfigChange {
+	if p.Value == nil {
+		return admin.DeleteConfig(p.Key)
+	}
+	return admin.SetConfig(p.Key, *p.Value)
+}
+
+// alterBrokerSetting takes the name "default" for all brokers.
+func (c *call) alterBrokerSetting(ctx context.Context) (object, error) {
+	var body propertyChange
+	if err := decode(c.request, &body); err != nil {
+		return nil, err
+	}
+	c.content = object{"key": body.Key} // the value may be a password
+	if c.name == "default" {
+		return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeBroker, "", body.operation())
+	}
+	if err := c.checkBrokerID(); err != nil {
+		return nil, err
+	}
+	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeBroker, c.name, body.operation())
+}
+
+func (c *call) alterLogger(ctx context.Context) (object, error) {
+	var body propertyChange
+	if err := decode(c.request, &body); err != nil {
+		return nil, err
+	}
+	if err := c.checkBrokerID(); err != nil {
+		return nil, err
+	}
+	c.content = body
+	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeBrokerLogger, c.name, body.operation())
+}

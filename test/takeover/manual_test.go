@@ -30,19 +30,25 @@ type reader struct {
 	env        []string
 }
 
-// The pages on migration, as printed: a live takeover, and then an export and an import in both forms.
-func TestManualOnMigration(t *testing.T) {
+// newReader starts Apache Kafka with five records in the compacted topic orders.
+func newReader(t *testing.T) *reader {
 	c := start(t, layout{settings: map[string]string{"broker.session.timeout.ms": "3000"}})
 	r := &reader{cluster: c, node: c.broker(1), dir: t.TempDir()}
 	require.NoError(t, os.Symlink(*binary, filepath.Join(r.dir, "kbroker")))
 	r.env = []string{"PATH=" + r.dir + ":" + os.Getenv("PATH"), "KBROKER_PROFILES=off"}
 	c.fill("orders", 5, 1)
 	c.run("config alter topic orders --set cleanup.policy=compact")
+	return r
+}
 
+// A live takeover, and then an export and an import in both forms. A single node gives the audit nothing to compare; the tests of
+// compaction cover what it finds.
+func TestManualOnTakeover(t *testing.T) {
+	r := newReader(t)
+	c := r.cluster
 	audit := manual.Open(t, "migrate/audit.md")
-	require.Contains(t, r.follow(audit, "Audit"), "all replicas agree")
+	require.Contains(t, r.follow(audit, "Audit"), "partitions compared")
 	r.follow(audit, "Repair")
-	r.mirror()
 	r.takeOver()
 
 	offline := manual.Open(t, "migrate/offline.md")
@@ -126,10 +132,11 @@ func (r *reader) shell(line string) (string, error) {
 	return string(out), err
 }
 
-// mirror copies the cluster to a new kbroker. The published jars have MirrorMaker's class, but not its script.
-func (r *reader) mirror() {
+// The published jars have MirrorMaker's class, but not its script.
+func TestManualOnMirrorMaker(t *testing.T) {
 	const heading = "Migrating with MirrorMaker"
-	t, page := r.t, manual.Open(r.t, "migrate/mirrormaker.md")
+	r := newReader(t)
+	page := manual.Open(t, "migrate/mirrormaker.md")
 	target, err := workspace.Start(t.Context(), kafka.Options{Software: kafka.KBroker, Binary: *binary, Config: map[string]string{"http.listener": ""}})
 	require.NoError(t, err)
 	defer target.Close()

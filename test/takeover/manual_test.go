@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -18,6 +20,9 @@ import (
 	"github.com/kbroker/kbroker/test/load"
 	"github.com/kbroker/kbroker/test/manual"
 )
+
+// slowJVM bounds the wait for a Java program to start on a busy machine.
+const slowJVM = 10 * time.Minute
 
 // reader types the commands of the manual on a cluster of one combined node. Its lines that start a server go to the harness, and
 // all others to sh.
@@ -32,7 +37,11 @@ type reader struct {
 
 // newReader starts Apache Kafka with five records in the compacted topic orders.
 func newReader(t *testing.T) *reader {
-	c := start(t, layout{settings: map[string]string{"broker.session.timeout.ms": "3000"}})
+	c := start(t, layout{settings: map[string]string{
+		"broker.session.timeout.ms": "3000",
+		// After the split, the broker waits for a JVM that may start slowly.
+		"initial.broker.registration.timeout.ms": fmt.Sprint(slowJVM.Milliseconds()),
+	}})
 	r := &reader{cluster: c, node: c.broker(1), dir: t.TempDir()}
 	require.NoError(t, os.Symlink(*binary, filepath.Join(r.dir, "kbroker")))
 	r.env = []string{"PATH=" + r.dir + ":" + os.Getenv("PATH"), "KBROKER_PROFILES=off"}
@@ -148,17 +157,22 @@ func TestManualOnMirrorMaker(t *testing.T) {
 	args := strings.Fields(page.Commands(heading)[0])
 	require.Equal(t, "connect-mirror-maker.sh", args[0])
 	cmd := kafka.Java(t.Context(), filepath.Join(libs, "*"), "org.apache.kafka.connect.mirror.MirrorMaker", args[1:]...)
-	cmd.Dir = r.dir
+	var log strings.Builder
+	cmd.Dir, cmd.Stdout, cmd.Stderr = r.dir, &log, &log
+	cmd.Args = slices.Insert(cmd.Args, 1, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn")
 	require.NoError(t, cmd.Start())
 	defer func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait() // the error only reports the kill
+		if t.Failed() {
+			t.Log(log.String())
+		}
 	}()
-	r.eventually(func(ct *assert.CollectT) {
+	require.EventuallyWithT(t, func(ct *assert.CollectT) {
 		records, err := load.Read(t.Context(), []kgo.Opt{kgo.SeedBrokers(target.Bootstrap())}, "orders", true)
 		require.NoError(ct, err)
 		require.Len(ct, records, 5)
-	})
+	}, slowJVM, time.Second)
 }
 
 // connectVersion is the version of Kafka Connect that the compatibility tests install too.

@@ -82,7 +82,7 @@ func (b *Broker) Apply(d *metadata.Delta) {
 	if first {
 		b.registration.LogsOpened()
 	}
-	if d.Old.UnderKRaft() && !d.New.UnderKRaft() {
+	if d.HandedOver() {
 		b.leaveKRaft(d.New)
 	}
 	if shutdownBegins(d) || b.expectsLogEndQueries(d) {

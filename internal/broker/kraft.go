@@ -14,7 +14,7 @@ import (
 func (b *Broker) mayReplaceLostLog(img *metadata.Image, t *metadata.Topic, index int32) bool {
 	self, p := b.o.NodeID, t.Partitions[index]
 	switch {
-	case !img.UnderKRaft():
+	case img.Policy().Incarnations:
 		return false
 	case p.Leader != self && p.Leader != model.NoLeader && !slices.Contains(p.ISR, self):
 		return true
@@ -34,7 +34,7 @@ func (r *replica) obsolete(img *metadata.Image, t *metadata.Topic) bool {
 // electableThoughEmpty reports whether an empty log may stand in for a lost one that is still in the ELR. The controller would elect it if
 // the leader failed, and the leader would then truncate everything. So its directory is reported as lost until it has caught up.
 func (r *replica) electableThoughEmpty(img *metadata.Image) bool {
-	if !img.UnderKRaft() || r.log().LogEndOffset() > 0 {
+	if img.Policy().Incarnations || r.log().LogEndOffset() > 0 {
 		return false
 	}
 	p := img.Partition(r.tp)

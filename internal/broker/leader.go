@@ -24,7 +24,10 @@ func (m members) Broker(id int32) isr.Broker {
 	if b == nil {
 		return isr.Broker{}
 	}
-	return isr.Broker{Epoch: b.Epoch, Alive: !b.Fenced, ShuttingDown: b.InControlledShutdown, Kafka: img.IsKafkaBroker(id)}
+	return isr.Broker{
+		Epoch: b.Epoch, Alive: !b.Fenced, ShuttingDown: b.InControlledShutdown,
+		Kafka: !img.Policy().PrivateMessagesWith(id),
+	}
 }
 
 // updateISRLocked applies the image's assignment and ISR. The caller holds role exclusively.

@@ -11,7 +11,7 @@ import (
 // expectsLogEndQueries reports whether a change makes the controller ask this broker for log ends. The queries come with the
 // response to a heartbeat.
 func (b *Broker) expectsLogEndQueries(d *metadata.Delta) bool {
-	if d.New.UnderKRaft() {
+	if !d.New.Policy().PrivateMessages {
 		return false
 	}
 	for i := range d.Topics {

@@ -18,7 +18,7 @@ import (
 func (b *Broker) LogDirs(filter func(model.TopicPartition) bool) []logstore.DirInfo {
 	dirs, img := b.store.Describe(filter), b.newest.Load()
 	for i := range dirs {
-		dirs[i].VerifiesCopies = img != nil && img.UnderKRaft()
+		dirs[i].VerifiesCopies = img != nil && !img.Policy().TrustInSync
 	}
 	return dirs
 }
@@ -94,7 +94,7 @@ func (r *replica) Location() registration.Location {
 	if d.ID().IsZero() || r.refilling.Load() || r.resigning.Load() || d.Err() == nil && (r.log() == nil || r.log().Err() != nil) {
 		at.Dir = model.LostDirectory
 	}
-	if r.stored.Lost() && !r.b.newest.Load().UnderKRaft() {
+	if r.stored.Lost() && r.b.newest.Load().Policy().Incarnations {
 		at.LostIncarnation = r.stored.Incarnation()
 	}
 	return at

@@ -20,7 +20,7 @@ var _ replication.Resumable = verifiableLog{}
 
 // verifiable returns nil unless Apache Kafka may have compacted a log of this cluster.
 func (r *replica) verifiable() replication.Verifiable {
-	if !r.b.newest.Load().FromKafka() {
+	if !r.b.newest.Load().Policy().VerifyLogs {
 		return nil
 	}
 	return verifiableLog{r.stored, r}
@@ -29,7 +29,7 @@ func (r *replica) verifiable() replication.Verifiable {
 // TrustedFrom knows no offset under KRaft. A stored one is from before the cluster went back to Apache Kafka.
 func (l verifiableLog) TrustedFrom() (offset int64, ok bool) {
 	offset, ok = l.Log.TrustedFrom()
-	return offset, ok && !l.r.b.newest.Load().UnderKRaft()
+	return offset, ok && l.r.b.newest.Load().Policy().TrustInSync
 }
 
 // IncarnationOn implements replication.Resumable.
@@ -50,7 +50,7 @@ func (l verifiableLog) EndRewrite() {
 // (rule M4 of cleaner/coord).
 func (r *replica) updateTrust(img *metadata.Image, p *metadata.Partition) {
 	self := r.b.o.NodeID
-	if !img.FromKafka() || r.log() == nil || !slices.Contains(p.ISR, self) {
+	if !img.Policy().VerifyLogs || r.log() == nil || !slices.Contains(p.ISR, self) {
 		return
 	}
 	if from, unverified := r.stored.UnverifiedFrom(); unverified && p.Leader == self {
@@ -63,7 +63,7 @@ func (r *replica) updateTrust(img *metadata.Image, p *metadata.Partition) {
 			zap.Stringer("partition", r.tp), zap.Int64("unverified_from", from))
 		r.compaction.Check()
 	}
-	if _, known := r.stored.TrustedFrom(); !known && !img.UnderKRaft() {
+	if _, known := r.stored.TrustedFrom(); !known && img.Policy().TrustInSync {
 		r.stored.SetTrustedFrom(r.log().LogEndOffset())
 	}
 }

@@ -4,7 +4,7 @@ import "slices"
 
 // UnderKRaft reports whether Apache Kafka's controllers decide this image. They know none of kbroker's records, messages and
 // tags, and FeatureKbrokerVersion stays at 0. Like the position, the mark is in no record: later images inherit it, and an image
-// that is rebuilt from Records loses it.
+// that is rebuilt from Records loses it. Only the takeover asks this; other code asks the Policy.
 func (img *Image) UnderKRaft() bool { return img.underKRaft }
 
 // SetUnderKRaft marks the image to be built as one of Apache Kafka's controllers.

@@ -16,7 +16,7 @@ import (
 
 // prepareLogs settles whether the logs are Apache Kafka's or kbroker's, before the broker opens any.
 func (n *Node) prepareLogs() error {
-	if err := n.takeover.LeaveKRaft(); err != nil || !n.image().UnderKRaft() {
+	if err := n.takeover.LeaveKRaft(); err != nil || !n.image().Policy().KeepKafkaLayout {
 		return err
 	}
 	if err := n.disks.OpenKafkaMetadataDir(); err != nil {

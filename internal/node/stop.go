@@ -73,7 +73,7 @@ func (n *Node) controlledShutdown(ctx context.Context) {
 	}
 	var err error
 	attempts := handOverAttempts
-	if n.broker.Image().UnderKRaft() {
+	if !n.broker.Image().Policy().PromptShutdown {
 		attempts = kraftHandOverAttempts
 	}
 	for range attempts {

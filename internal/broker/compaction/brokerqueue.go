@@ -108,7 +108,8 @@ func (q *brokerQueue) nextBatch(now time.Time) (batch []*Replica, wait time.Dura
 
 // exchange sends one request for a batch and applies the response.
 func (q *brokerQueue) exchange(ctx context.Context, peer Peer, batch []*Replica) {
-	if q.c.o.Image().IsKafkaBroker(q.broker) { // it would close the connection; kbroker may take its place later
+	if !q.c.o.Image().Policy().PrivateMessagesWith(q.broker) {
+		// It would close the connection. kbroker may take its place later.
 		q.scheduleRetries(batch, true)
 		return
 	}

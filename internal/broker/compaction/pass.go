@@ -125,7 +125,8 @@ func (r *Replica) runPass(ctx context.Context, now time.Time) (cleaner.Result, e
 	return cleaner.Run(ctx, log, a, limits, now, cleaner.Settings{
 		MapBytes: cfg.DedupeBuffer / int64(max(cfg.Threads, 1)), LoadFactor: cfg.LoadFactor, Throttle: r.keepingRoom(r.throttleFor(progress)),
 		Helpers:           r.c.helpers(&a),
-		KeepTransactional: r.c.o.Image().UnderKRaft(), GivingWay: func() bool { return r.c.o.Background.Holding(time.Now()) },
+		KeepTransactional: !r.c.o.Image().Policy().ClearTransactional,
+		GivingWay:         func() bool { return r.c.o.Background.Holding(time.Now()) },
 	})
 }
 

@@ -78,7 +78,7 @@ func (c *Compactor) NewReplica(log Log, compactedOffset int64) *Replica {
 	r := &Replica{c: c, log: log}
 	r.mu.leader = model.NoLeader
 	r.mu.machine = coord.New(coord.Progress{CleanUpTo: compactedOffset, TxnFreeUpTo: compactedOffset}, coord.Limits{}, log.Partition().LogEndOffset())
-	if c.o.Image().FromKafka() {
+	if c.o.Image().Policy().VerifyLogs {
 		r.mu.machine.DistrustLimits()
 		if segs := log.Partition().Segments(); compactedOffset == 0 {
 			r.inherited = segs[len(segs)-1].Base()

@@ -23,7 +23,7 @@ func (c *Compactor) takeoverRate() float64 {
 // log, because the replica is out of sync until that is done.
 func (r *Replica) throttleFor(p coord.Progress) func(context.Context, int) error {
 	wait := r.c.pace()
-	if !r.c.o.Image().FromKafka() {
+	if !r.c.o.Image().Policy().VerifyLogs {
 		return wait
 	}
 	paced := p.CleanUpTo < r.inherited || r.hasKeptBits(p)
@@ -42,7 +42,7 @@ func (r *Replica) throttleFor(p coord.Progress) func(context.Context, int) error
 
 // hasKeptBits reports whether passes under KRaft have left transactional bits that may be cleared now. They block the removal of markers.
 func (r *Replica) hasKeptBits(p coord.Progress) bool {
-	return p.TxnFreeUpTo < p.CleanUpTo && !r.c.o.Image().UnderKRaft()
+	return p.TxnFreeUpTo < p.CleanUpTo && r.c.o.Image().Policy().ClearTransactional
 }
 
 func (r *Replica) unverified() bool {

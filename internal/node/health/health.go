@@ -69,7 +69,7 @@ func (h *Health) Describe(ctx context.Context, req *private.DescribeProblemsRequ
 	for _, p := range own {
 		problems = append(problems, private.Problem(p))
 	}
-	if !req.AskControllers || h.o.Image().UnderKRaft() {
+	if !req.AskControllers || !h.o.Image().Policy().PrivateMessages {
 		return problems
 	}
 	controllers := slices.DeleteFunc(h.o.Voters(), func(m config.Voter) bool {
@@ -106,7 +106,7 @@ func (h *Health) askController(ctx context.Context, m config.Voter) []private.Pr
 // pendingUpgrade reminds of the last step of an upgrade. Until then the cluster lacks the safeguards of the new level.
 func pendingUpgrade(img *metadata.Image) []model.Problem {
 	level := img.Feature(metadata.FeatureKbrokerVersion)
-	if img.UnderKRaft() || level >= metadata.LatestLevel {
+	if !img.Policy().FeatureLevels || level >= metadata.LatestLevel {
 		return nil
 	}
 	supportsLatest := func(f metadata.FeatureRange) bool {

@@ -47,7 +47,7 @@ func (h *Health) Scrub(ctx context.Context, controllers bool) (findings []privat
 		findings = append(findings, metadataFinding(h.nodeID, private.ScrubRepaired, checked.Damage))
 	}
 	img := h.o.Image()
-	if !controllers || img.UnderKRaft() {
+	if !controllers || !img.Policy().PrivateMessages {
 		return findings
 	}
 	for _, m := range h.o.Voters() {

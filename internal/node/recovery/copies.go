@@ -182,7 +182,7 @@ func (s *Startup) askOnce(ctx context.Context, o peer.Options, address string, r
 // CheckBroker runs before a broker registers. It refuses a copy, and the metadata of another history.
 func (s *Startup) CheckBroker(ctx context.Context, img *metadata.Image) error {
 	c := &s.Config.Node
-	if img.UnderKRaft() || c.Standalone && img.BrokerCount() <= 1 && len(img.Controllers()) <= 1 {
+	if !img.Policy().RefuseCopies || c.Standalone && img.BrokerCount() <= 1 && len(img.Controllers()) <= 1 {
 		return nil // Kafka's controllers decide by their own rules, and a copy of a single node has no cluster to enter
 	}
 	id := s.disk().ReadIdentity()

@@ -34,7 +34,7 @@ func (s *Service) checkAtBroker(r *Request, i int, c configResource) error {
 	switch {
 	case s.isOwnConfig(c):
 		return s.BrokerConfigs.Check(c.name, ops, replace)
-	case img.UnderKRaft() && c.kind == kmsg.ConfigResourceTypeBroker:
+	case !img.Policy().ForwardBrokerConfigs && c.kind == kmsg.ConfigResourceTypeBroker:
 		return kafkaError(kerr.InvalidRequest, "Unexpected broker id, expected %d, but received %s", s.NodeID, c.name)
 	case c.kind == kmsg.ConfigResourceTypeGroupConfig && c.name != "":
 		current := img.Config(metadata.ResourceGroup, c.name)

@@ -34,7 +34,7 @@ func (s *Service) checkBrokerListener(r *Request) bool {
 		return true // the first release registers its listeners in any order
 	}
 	for b := range img.Brokers() {
-		if len(b.Listeners) > 0 && b.Listeners[0].Name == listener && !img.IsKafkaBroker(b.ID) {
+		if len(b.Listeners) > 0 && b.Listeners[0].Name == listener && img.Policy().PrivateMessagesWith(b.ID) {
 			return true
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // requireSecurityLevel returns an error unless the controllers can store what, which is a plural. Apache Kafka's always can.
 func (s *Service) requireSecurityLevel(what string) error {
-	if img := s.Cluster.Image(); !img.UnderKRaft() {
+	if img := s.Cluster.Image(); img.Policy().FeatureLevels {
 		return img.RequireLevel(metadata.LevelSecurity, what)
 	}
 	return nil

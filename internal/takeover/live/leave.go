@@ -23,7 +23,7 @@ func (t *Takeover) handedOver() bool {
 
 // NoticeHandover notices the handover while the broker runs. LeaveKRaft notices it at a start.
 func (t *Takeover) NoticeHandover(img *metadata.Image, d *metadata.Delta) {
-	if d.Old.UnderKRaft() && !img.UnderKRaft() {
+	if d.HandedOver() {
 		t.closeToKafka(img)
 	}
 }

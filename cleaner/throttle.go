@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/kbroker/kbroker/internal/base/throttle"
 )
 
 // Throttle spreads the bytes of all passes over time. Safe for concurrent use.
@@ -13,9 +15,9 @@ type Throttle struct {
 	// Sleep waits and reports whether ctx is still alive.
 	Sleep func(ctx context.Context, d time.Duration) bool
 
-	mu   sync.Mutex
-	free time.Time // when the bytes so far are paid for
-	rate float64   // at which free was computed
+	mu     sync.Mutex
+	bucket throttle.Bucket
+	rate   float64 // at which the debt in bucket was made
 }
 
 // burst is how far passes may run ahead: many short sleeps cost more than they even out.
@@ -34,12 +36,12 @@ func (t *Throttle) Wait(ctx context.Context, n int) error {
 		return ctx.Err()
 	}
 	t.mu.Lock()
-	now := time.Now()
-	if t.free.Before(now) || rate != t.rate {
-		t.free, t.rate = now, rate
+	if rate != t.rate {
+		t.bucket, t.rate = throttle.Bucket{}, rate
 	}
-	t.free = t.free.Add(time.Duration(float64(n) / rate * float64(time.Second)))
-	ahead := t.free.Sub(now)
+	t.bucket.Refill(rate, 0, time.Now())
+	t.bucket.Credit -= float64(n)
+	ahead := t.bucket.Delay(rate)
 	t.mu.Unlock()
 	for ahead > burst && t.Sleep(ctx, min(ahead, rateCheckInterval)) && t.Rate() == rate {
 		ahead -= rateCheckInterval

@@ -103,8 +103,6 @@ func (c *Config) alterList(r kmsg.ConfigResourceType, current map[string]string,
 	return strings.Join(list, ","), nil
 }
 
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
-
 // NullTopicConfig is the error for a config without a value in CreateTopics.
 func NullTopicConfig(name string) error {
 	return invalidf("Null value not supported for topic configs: %s", name)

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -37,19 +38,19 @@ func (c *Config) FirstUsers() []FirstUser { return c.firstUsers }
 
 // readBitnamiProperties reads everything that does not depend on the listeners.
 func (l *loader) readBitnamiProperties() {
-	for _, name := range sortedKeys(l.variables) {
+	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		base, inFile := strings.CutSuffix(name, "_FILE")
 		if inFile && bitnamiVariable.MatchString(base) && l.variables[name] != "" {
 			l.variables[base] = l.readVariableFile(name, l.variables[name])
 			delete(l.variables, name)
 		}
 	}
-	for _, name := range sortedKeys(l.variables) {
+	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		if rest, ok := strings.CutPrefix(name, bitnamiPrefix); ok {
 			l.readBitnamiProperty(name, bitnamiSpelling.Replace(keyOfVariable(envPrefix+rest)))
 		}
 	}
-	for _, name := range sortedKeys(l.variables) {
+	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		base, command := strings.CutSuffix(name, "_COMMAND")
 		if key := keyOfVariable(base); command && isBitnamiVariable(name) && !l.sources.has(key) && l.variables[name] != "" {
 			l.variableProblem(name, "kbroker runs no commands: set "+base+" to the result")
@@ -125,7 +126,7 @@ func (l *loader) readBitnamiSecurity(protocols map[string]string) {
 	if m := orDefault(mechanismsVariable, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"); m != "" && anyProtocol(protocols, usesSASL) {
 		l.setDefault("sasl.enabled.mechanisms", m, mechanismsVariable)
 	}
-	for _, listener := range sortedKeys(protocols) {
+	for _, listener := range slices.Sorted(maps.Keys(protocols)) {
 		if variable := "KAFKA_TLS_" + listener + "_CLIENT_AUTH"; l.variables[variable] != "" && UsesTLS(protocols[listener]) {
 			l.setDefault(listenerPrefix+strings.ToLower(listener)+".ssl.client.auth", l.variables[variable], variable)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -89,5 +90,5 @@ func TestDescribeConfigsAnswersAsKafkaDoes(t *testing.T) {
 func missing(want map[string]string, seen map[string]bool) []string {
 	left := maps.Clone(want)
 	maps.DeleteFunc(left, func(name, _ string) bool { return seen[name] })
-	return sortedKeys(left)
+	return slices.Sorted(maps.Keys(left))
 }

@@ -2,6 +2,8 @@ package config
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,7 +25,7 @@ func (k *Key) describedDoc() string {
 
 // CheckTakesEffect refuses dynamic broker configs that the user would rely on although they change nothing.
 func CheckTakesEffect(configs map[string]string) error {
-	for _, name := range sortedKeys(configs) {
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		switch k, text := lookupBrokerKey(name), strings.TrimSpace(configs[name]); {
 		case k == nil:
 		case k.AtStart:
@@ -46,7 +48,7 @@ func (c *Config) DynamicWithoutEffect() []string {
 			}
 		}
 	}
-	return sortedKeys(names)
+	return slices.Sorted(maps.Keys(names))
 }
 
 // RefusedAtLevelZero describes a valid dynamic broker config that nodes of kbroker.version 0 refuse, or returns "". Such a node

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -96,7 +97,7 @@ var matchNames = []string{
 // ValidateClientMetrics checks all values that a client metrics subscription is to have. The error is an InvalidError
 // with Kafka's text.
 func ValidateClientMetrics(overrides map[string]string) error {
-	for _, name := range sortedKeys(overrides) {
+	for _, name := range slices.Sorted(maps.Keys(overrides)) {
 		if clientMetricsKeys.byName[name] == nil {
 			return &InvalidError{Message: "Unknown client metrics configuration: " + name, Code: kerr.InvalidRequest}
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -46,7 +47,7 @@ func (l *loader) readVariableFile(variable, path string) string {
 
 // readImageVariables must run after all other sources have been read.
 func (l *loader) readImageVariables() {
-	bitnami := slices.ContainsFunc(sortedKeys(l.variables), isBitnamiVariable)
+	bitnami := slices.ContainsFunc(slices.Sorted(maps.Keys(l.variables)), isBitnamiVariable)
 	if bitnami {
 		l.readBitnamiProperties()
 	}
@@ -63,7 +64,7 @@ func (l *loader) readImageVariables() {
 }
 
 func (l *loader) readSecretVariables() {
-	for _, variable := range sortedKeys(secretVariables) {
+	for _, variable := range slices.Sorted(maps.Keys(secretVariables)) {
 		key, file := secretVariables[variable], l.variables[variable]
 		if file == "" || l.sources.has(key) {
 			continue
@@ -97,7 +98,7 @@ func (l *loader) listenerProtocols() map[string]string {
 func usesSASL(protocol string) bool { return protocol == SASLPlaintext || protocol == SASLSSL }
 
 func anyProtocol(protocols map[string]string, is func(protocol string) bool) bool {
-	return slices.ContainsFunc(sortedKeys(protocols), func(name string) bool { return is(protocols[name]) })
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(protocols)), func(name string) bool { return is(protocols[name]) })
 }
 
 var (

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -162,7 +163,7 @@ func (l *loader) readSources(o Options) error {
 		inFile[key] = l.sources.value(key)
 	}
 	l.readEnv(o.Env)
-	for _, key := range sortedKeys(l.sources.variables) {
+	for _, key := range slices.Sorted(maps.Keys(l.sources.variables)) {
 		k := lookupBrokerKey(key)
 		if o.File != "" && k != nil && !k.Own && l.sources.value(key) != inFile[key] {
 			l.report.FromEnvironment = append(l.report.FromEnvironment, Origin{Key: key, Where: l.sources.variables[key]})
@@ -203,7 +204,7 @@ func (l *loader) readOverrides(overrides []string) {
 
 // findUnknown reports the keys that change nothing.
 func (l *loader) findUnknown() {
-	for _, name := range sortedKeys(l.layers.static) {
+	for _, name := range slices.Sorted(maps.Keys(l.layers.static)) {
 		if strings.HasPrefix(name, providersKey) {
 			continue
 		}

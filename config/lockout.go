@@ -60,7 +60,7 @@ func (c *Config) admitsNoAddress(configs map[string]string) bool {
 }
 
 func (c *Config) checkLockouts(configs map[string]string) error {
-	for _, name := range sortedKeys(configs) {
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		if err := c.checkLockout(configs, name); err != nil {
 			return err
 		}

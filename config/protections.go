@@ -103,7 +103,7 @@ func (c *Config) DroppedJavaProtections(options string) (found []string) {
 		found = append(found, "Java's option -D"+checkRevocation+"=true (kbroker admits revoked certificates until "+
 			"ssl.crl.location, ssl.crl.distribution.points.enable or ssl.ocsp.enable is set)")
 	}
-	for _, name := range sortedKeys(properties) {
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
 		switch {
 		case tlsRestriction.MatchString(name):
 			found = append(found, "Java's property "+name+" ("+useSuites+")")
@@ -117,7 +117,7 @@ func (c *Config) DroppedJavaProtections(options string) (found []string) {
 // DroppedProtections names what protects a broker of Apache Kafka with this configuration and environment, and does not
 // protect kbroker, each with its remedy.
 func (c *Config) DroppedProtections() (found []string) {
-	for _, name := range sortedKeys(c.layers.static) {
+	for _, name := range slices.Sorted(maps.Keys(c.layers.static)) {
 		if value := c.layers.static[name]; remedyFor(name) != "" && ChangesBehaviour(name, value) {
 			found = append(found, name+"="+value+remedyFor(name))
 		}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -33,7 +34,7 @@ func (l *loader) resolveReferences() {
 	if len(l.providers) == 0 {
 		return
 	}
-	for _, name := range sortedKeys(l.layers.static) {
+	for _, name := range slices.Sorted(maps.Keys(l.layers.static)) {
 		if strings.HasPrefix(name, providersKey) {
 			continue
 		}

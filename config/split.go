@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf16"
@@ -44,7 +45,7 @@ func (c *Config) ControllerProperties(o Options, dir string) ([]byte, error) {
 		}
 	}
 	text := fmt.Appendf(nil, "# The controller of node %d, written by kbroker takeover split.\n", c.Node.ID)
-	for _, key := range sortedKeys(settings) {
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		text = fmt.Appendf(text, "%s=%s\n", escapeProperty(key, `\ =:#!`), escapeProperty(settings[key], `\`))
 	}
 	return text, nil

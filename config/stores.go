@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,7 +30,7 @@ func onlyStoreKeys(configs map[string]string) map[string]string {
 
 // DynamicStoreKeys returns the sorted names of the dynamic configs that set the key store or trust store of a listener.
 func (c *Config) DynamicStoreKeys(listener string) (names []string) {
-	for _, name := range sortedKeys(c.layers.dynamic) {
+	for _, name := range slices.Sorted(maps.Keys(c.layers.dynamic)) {
 		if isStoreKey(name) && strings.HasPrefix(name, listenerPrefix+strings.ToLower(listener)+".") {
 			names = append(names, name)
 		}
@@ -67,7 +68,7 @@ func (c *Config) ResolveTLSSettings(listener string) (func(key string) (value st
 
 // CheckReferences refuses dynamic broker configs that refer to a config provider where that is not resolved.
 func CheckReferences(configs map[string]string) error {
-	for _, name := range sortedKeys(configs) {
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		if k := lookupBrokerKey(name); k != nil && k.Acts && !k.Sensitive() && reference.MatchString(configs[name]) {
 			return &InvalidError{Code: kerr.InvalidRequest, Message: name + " refers to a config provider, which only " +
 				"the passwords and PEM texts of stores may do in a dynamic config: set the value itself"}

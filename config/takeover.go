@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -48,7 +49,7 @@ func (c *Config) CheckTakeoverRestart() error { return c.checkTakeover(nil) }
 
 func (c *Config) checkTakeover(javaProtections []string) error {
 	var found []string
-	for _, name := range sortedKeys(c.layers.static) {
+	for _, name := range slices.Sorted(maps.Keys(c.layers.static)) {
 		if value := c.layers.static[name]; ChangesBehaviour(name, value) {
 			found = append(found, name+"="+value+remedyFor(name))
 		}

@@ -312,7 +312,7 @@ func (f *fetcher) pause(p *followed, backoff time.Duration) {
 
 // nextBackoff returns the backoff after one more failure.
 func (f *fetcher) nextBackoff(backoff time.Duration) time.Duration {
-	return min(max(minBackoff, 2*backoff), max(minBackoff, f.m.o.Config().FetchBackoff))
+	return loop.Backoff(backoff, minBackoff, max(minBackoff, f.m.o.Config().FetchBackoff))
 }
 
 // resumeDue resumes the partitions whose pause has ended.

@@ -72,10 +72,7 @@ type LogChange struct {
 }
 
 // Key names a partition by its topic's id, as the requests do.
-type Key struct {
-	Topic     model.UUID
-	Partition int32
-}
+type Key = model.PartitionID
 
 // Assignment makes a replica follow a leader.
 type Assignment struct {

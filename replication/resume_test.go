@@ -293,7 +293,7 @@ func (l localLeader) Read(_ context.Context, from int64) ([]record.Batch, error)
 	defer read.Release()
 	data, err := read.Records.ReadAll()
 	require.NoError(l, err)
-	return wholeBatches(data, from)
+	return verifiedBatches(data, from)
 }
 
 func TestPruneAloneSettlesTheGaps(t *testing.T) {

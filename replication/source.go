@@ -33,7 +33,7 @@ func (v *verification) Read(ctx context.Context, from int64) ([]record.Batch, er
 		a, err := v.fetchAt(ctx, from, model.NoEpoch)
 		if err == nil {
 			v.p.Replica.LogChanged(LogChange{Bytes: len(a.RecordBatches)}) // for the throttle
-			return wholeBatches(bytes.Clone(a.RecordBatches), from)
+			return verifiedBatches(bytes.Clone(a.RecordBatches), from)
 		}
 		if !errors.Is(err, kerr.OffsetOutOfRange) {
 			return nil, err
@@ -50,14 +50,17 @@ func (v *verification) Read(ctx context.Context, from int64) ([]record.Batch, er
 	return nil, nil
 }
 
-// wholeBatches returns the batches of an answer that end after an offset. There must be one: a missing batch makes the follower remove its
+// verifiedBatches returns the batches of an answer that end after an offset. There must be one: a missing batch makes the follower remove its
 // own.
-func wholeBatches(data []byte, from int64) (out []record.Batch, err error) {
-	for b, cut := record.ParseBatch(data); cut == nil; b, cut = record.ParseBatch(data) {
+func verifiedBatches(data []byte, from int64) (out []record.Batch, err error) {
+	for b, cut := range record.Split(data) {
+		if cut != nil {
+			break // the limit of the answer may cut its last batch
+		}
 		if err := b.VerifyCRC(); err != nil {
 			return nil, &suspicion{offset: b.BaseOffset(), cause: fmt.Errorf("the leader's batch at offset %d: %w", b.BaseOffset(), err)}
 		}
-		if data = data[len(b):]; b.NextOffset() > from {
+		if b.NextOffset() > from {
 			out = append(out, b)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
 // Describe answers for one id of a DescribeTransactions request.
@@ -106,7 +105,7 @@ func (c *Coordinator) ListTransactions(ctx context.Context, q *kmsg.ListTransact
 // compilePattern returns the expression that matches whole ids, or nil if the pattern is invalid or too large.
 func compilePattern(pattern string) *regexp.Regexp {
 	pattern = "^(?:" + pattern + ")$"
-	if parsed, err := syntax.Parse(pattern, syntax.Perl); err != nil || kind.IsRegexTooLarge(parsed) {
+	if parsed, err := syntax.Parse(pattern, syntax.Perl); err != nil || coordinator.IsRegexTooLarge(parsed) {
 		return nil
 	}
 	compiled, _ := regexp.Compile(pattern) // the result is nil after an error

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -124,7 +125,7 @@ func (c *Client) Cluster(ctx context.Context) (*Cluster, error) {
 		}
 	}
 	cluster := &Cluster{ID: resp.ClusterID, Brokers: []Broker{}, Partitions: partitions}
-	for _, id := range sortedKeys(brokers) {
+	for _, id := range lists.SortedKeys(brokers) {
 		cluster.Brokers = append(cluster.Brokers, *brokers[id])
 	}
 	return cluster, ctx.Err()

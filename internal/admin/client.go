@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/recordjson"
 )
@@ -84,15 +84,8 @@ func (c *codeOnly) Unwrap() error { return c.err }
 
 func orEmpty(s *string) string { return *cmp.Or(s, new(string)) }
 
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
-
 func partitionName(topic string, partition int32) string {
 	return model.TopicPartition{Topic: topic, Partition: partition}.String()
-}
-
-// without returns the brokers of list that are not in others, in the order of list.
-func without(list, others []int32) []int32 {
-	return slices.DeleteFunc(append([]int32{}, list...), func(id int32) bool { return slices.Contains(others, id) })
 }
 
 // notNil makes an empty list encode as [] rather than null.
@@ -138,13 +131,13 @@ type Outcomes map[string]error
 
 // Succeeded returns the sorted names without an error.
 func (o Outcomes) Succeeded() []string {
-	return slices.DeleteFunc(append([]string{}, sortedKeys(o)...), func(name string) bool { return o[name] != nil })
+	return slices.DeleteFunc(append([]string{}, lists.SortedKeys(o)...), func(name string) bool { return o[name] != nil })
 }
 
 // Err joins the errors in the order of their names.
 func (o Outcomes) Err() error {
 	var errs []error
-	for _, name := range sortedKeys(o) {
+	for _, name := range lists.SortedKeys(o) {
 		errs = append(errs, o[name])
 	}
 	return errors.Join(errs...)

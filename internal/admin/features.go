@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // Feature is a feature with its finalized level and the range that the answering node supports.
@@ -42,7 +44,7 @@ func (c *Client) Features(ctx context.Context, node kmsg.Requestor) (Features, e
 // Sorted returns the features in the order of their names.
 func (f Features) Sorted() []Feature {
 	sorted := []Feature{}
-	for _, name := range sortedKeys(f.ByName) {
+	for _, name := range lists.SortedKeys(f.ByName) {
 		sorted = append(sorted, f.ByName[name])
 	}
 	return sorted
@@ -67,7 +69,7 @@ func (c *Client) UpdateFeatures(ctx context.Context, levels map[string]int16, ho
 	}
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.ValidateOnly = dryRun
-	for _, name := range sortedKeys(levels) {
+	for _, name := range lists.SortedKeys(levels) {
 		req.FeatureUpdates = append(req.FeatureUpdates,
 			kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: name, MaxVersionLevel: levels[name], UpgradeType: int8(how)})
 	}

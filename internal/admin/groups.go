@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -108,7 +109,7 @@ func FetchCommitted(ctx context.Context, adm *kadm.Client, name string) (kadm.Of
 // DescribeGroups returns the groups that it could describe, in the order of names, and an error that names the others.
 func (c *Client) DescribeGroups(ctx context.Context, names ...string) ([]*Group, error) {
 	found, failed := c.groupStates(ctx, names)
-	committed := c.Kadm.FetchManyOffsets(ctx, sortedKeys(found)...)
+	committed := c.Kadm.FetchManyOffsets(ctx, lists.SortedKeys(found)...)
 	groups, topics := []*Group{}, map[string]bool{}
 	var errs []error
 	for _, name := range names {
@@ -129,7 +130,7 @@ func (c *Client) DescribeGroups(ctx context.Context, names ...string) ([]*Group,
 		groups = append(groups, g)
 	}
 	if len(topics) > 0 {
-		starts, ends, err := OffsetRanges(ctx, c.Kadm, sortedKeys(topics))
+		starts, ends, err := OffsetRanges(ctx, c.Kadm, lists.SortedKeys(topics))
 		if err != nil {
 			return nil, err
 		}

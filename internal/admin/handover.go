@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -95,7 +96,7 @@ func handoverOf(views map[int32]*private.DescribeHandoverResponse) *Handover {
 		h.Obstacle = "every broker runs Apache Kafka: replace the brokers first"
 	}
 	byID, switched := map[int32]HandoverController{}, 0
-	for _, broker := range sortedKeys(views) {
+	for _, broker := range lists.SortedKeys(views) {
 		v := views[broker]
 		if h.Obstacle = cmp.Or(h.Obstacle, v.Obstacle); v.Approved {
 			h.Phase = PhaseApproved
@@ -109,7 +110,7 @@ func handoverOf(views map[int32]*private.DescribeHandoverResponse) *Handover {
 			}
 		}
 	}
-	for _, id := range sortedKeys(byID) {
+	for _, id := range lists.SortedKeys(byID) {
 		h.Controllers = append(h.Controllers, byID[id])
 	}
 	switch serving := len(h.In(private.ControllerKbroker)); {

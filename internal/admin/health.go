@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -88,7 +89,7 @@ func (c *Client) minInSync(ctx context.Context, partitions []Placement) map[stri
 			limits[p.Topic] = 1
 		}
 	}
-	described, _ := c.Kadm.DescribeTopicConfigs(ctx, sortedKeys(limits)...) // the partitions are reported as under-replicated anyway
+	described, _ := c.Kadm.DescribeTopicConfigs(ctx, lists.SortedKeys(limits)...) // the partitions are reported as under-replicated anyway
 	for _, t := range described {
 		for _, setting := range t.Configs {
 			if setting.Key == "min.insync.replicas" {

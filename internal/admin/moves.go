@@ -12,12 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // Move returns the reassignment as a move from the replicas that a cancel would restore.
 func (r *Reassignment) Move() balancer.Move {
-	return balancer.Move{Topic: r.Topic, Partition: r.Partition, From: slices.Concat(without(r.Target, r.Adding), r.Removing), To: r.Target}
+	return balancer.Move{Topic: r.Topic, Partition: r.Partition, From: slices.Concat(lists.Without(r.Target, r.Adding), r.Removing), To: r.Target}
 }
 
 // StartMoves throttles moves to a rate (see Throttle) and hands them to the controller. They go on without this client, but the
@@ -80,7 +81,7 @@ func (c *Client) reassign(ctx context.Context, moves []balancer.Move, cancel boo
 // asError has one line for each reason. It is nil if there are no gaps.
 func (g gaps) asError() error {
 	var errs []error
-	for _, reason := range sortedKeys(g) {
+	for _, reason := range lists.SortedKeys(g) {
 		errs = append(errs, fmt.Errorf("%s: %s", AbridgePartitions(g[reason]), strings.TrimPrefix(reason, "partition: ")))
 	}
 	return errors.Join(errs...)

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // The helpers in this file make do with the brokers that are up (invariant 1).
@@ -134,7 +136,7 @@ func (g gaps) add(topic string, partition int32, reason error) {
 // failedOffsets returns the partitions whose offsets could not be listed.
 func failedOffsets(listed kadm.ListedOffsets) gaps {
 	g := gaps{}
-	for _, topic := range sortedKeys(listed) {
+	for _, topic := range lists.SortedKeys(listed) {
 		for _, p := range slices.Sorted(maps.Keys(listed[topic])) {
 			if p >= 0 { // kadm files an unknown topic under partition -1
 				g.add(topic, p, listed[topic][p].Err)
@@ -157,7 +159,7 @@ const maxListed = 10
 
 // warnMissing gives one warning for each reason. what is a plural noun.
 func (c *Client) warnMissing(what string, g gaps) {
-	for _, reason := range sortedKeys(g) {
+	for _, reason := range lists.SortedKeys(g) {
 		c.warnf("%s of %s are missing: %s", what, AbridgePartitions(g[reason]), reason)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -188,7 +189,7 @@ func (s *survey) joinMoving(moves []balancer.Move, drain []int32) []balancer.Mov
 		}
 	}
 	for tp, r := range others {
-		if len(without(r.Removing, drain)) < len(r.Removing) {
+		if len(lists.Without(r.Removing, drain)) < len(r.Removing) {
 			m := r.Move()
 			m.Bytes, m.Reason = s.sizes.Largest(tp), balancer.ReasonDrain
 			moves = append(moves, m)

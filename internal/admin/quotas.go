@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/quota"
 )
@@ -30,7 +31,7 @@ func (e QuotaEntity) String() string {
 
 // components puts the user first. It keeps unknown types, so that the broker refuses them and no wider entity is changed.
 func (e QuotaEntity) components() []kmsg.AlterClientQuotasRequestEntryEntity {
-	types := sortedKeys(e)
+	types := lists.SortedKeys(e)
 	slices.SortStableFunc(types, func(a, b string) int {
 		return slices.Index(quota.Types(), a) - slices.Index(quota.Types(), b)
 	})
@@ -92,7 +93,7 @@ func (c *Client) Quotas(ctx context.Context, filter QuotaEntity, strict bool) ([
 // AlterQuotas sets some quotas of an entity and removes others, in one step. The rest stay.
 func (c *Client) AlterQuotas(ctx context.Context, entity QuotaEntity, set map[string]float64, remove []string) error {
 	entry := kmsg.AlterClientQuotasRequestEntry{Entity: entity.components()}
-	for _, key := range sortedKeys(set) {
+	for _, key := range lists.SortedKeys(set) {
 		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: set[key]})
 	}
 	for _, key := range remove {

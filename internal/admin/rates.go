@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -60,7 +61,7 @@ func (c *Client) logExtents(ctx context.Context) (map[model.TopicPartition]logEx
 	if len(topics) == 0 {
 		return extents, nil
 	}
-	starts, ends, err := OffsetRanges(ctx, c.Kadm, sortedKeys(topics))
+	starts, ends, err := OffsetRanges(ctx, c.Kadm, lists.SortedKeys(topics))
 	for tp := range sizes {
 		if e := (logExtent{sizes.Largest(tp), OffsetOf(starts, tp.Topic, tp.Partition), OffsetOf(ends, tp.Topic, tp.Partition)}); e.start >= 0 && e.end >= 0 {
 			extents[tp] = e

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -64,7 +65,8 @@ func (c *Client) ListReassignments(ctx context.Context) ([]Reassignment, error) 
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			moving = append(moving, Reassignment{
-				Topic: t.Topic, Partition: p.Partition, Replicas: p.Replicas, Target: without(p.Replicas, p.RemovingReplicas),
+				Topic: t.Topic, Partition: p.Partition, Replicas: p.Replicas,
+				Target: notNil(lists.Without(p.Replicas, p.RemovingReplicas)),
 				Adding: notNil(p.AddingReplicas), Removing: notNil(p.RemovingReplicas),
 			})
 		}

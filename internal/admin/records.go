@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // Truncation is the deletion of a partition's records from offset From up to, but not including, offset To.
@@ -82,8 +84,8 @@ func (c *Client) DeleteOffsets(ctx context.Context, group string, in kadm.Topics
 		return nil, GroupError(group, err)
 	}
 	deleted, failed := []string{}, gaps{}
-	for _, topic := range sortedKeys(results) {
-		for _, p := range sortedKeys(results[topic]) {
+	for _, topic := range lists.SortedKeys(results) {
+		for _, p := range lists.SortedKeys(results[topic]) {
 			if failed.add(topic, p, results[topic][p]); results[topic][p] == nil {
 				deleted = append(deleted, partitionName(topic, p))
 			}

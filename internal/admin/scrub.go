@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -170,7 +171,7 @@ func (s *scrub) selectBrokers(cluster *Cluster) ([]Broker, error) {
 // follow repeats the request to one broker until it is done and its repairs have ended or Wait has passed.
 func (s *scrub) follow(ctx context.Context, i int, address string) error {
 	var answered, done time.Time
-	for pause := firstScrubPoll; ; pause = min(2*pause, lastScrubPoll) {
+	for pause := firstScrubPoll; ; pause = loop.Backoff(pause, firstScrubPoll, lastScrubPoll) {
 		state, err := s.ask(ctx, address, i == s.relay)
 		switch {
 		case errors.Is(err, peer.ErrUnsupported):

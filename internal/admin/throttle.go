@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -130,7 +131,7 @@ func (c *Client) writeThrottledReplicas(ctx context.Context, lists throttledRepl
 		ops[l.topic] = append(ops[l.topic], setOrDelete(l.key, strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ",")))
 	}
 	var resources []configResource
-	for _, topic := range sortedKeys(ops) {
+	for _, topic := range slices.Sorted(maps.Keys(ops)) {
 		resources = append(resources, configResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: ops[topic]})
 	}
 	return alterConfigs(ctx, c.Kgo, resources...)

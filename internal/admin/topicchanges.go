@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -40,7 +41,7 @@ func (c *Client) CreateTopics(ctx context.Context, spec NewTopic, names ...strin
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment,
 			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
 	}
-	for _, key := range sortedKeys(spec.Configs) {
+	for _, key := range lists.SortedKeys(spec.Configs) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: spec.Configs[key]})
 	}
 	req := &kmsg.CreateTopicsRequest{TimeoutMillis: timeoutMillis(ctx)}

@@ -15,7 +15,7 @@ func (b *Broker) follow(rs ...*replica) {
 	}
 	b.assigning.Lock()
 	defer b.assigning.Unlock()
-	var release []replication.Key
+	var release []model.PartitionID
 	var follow []replication.Assignment
 	for i, r := range rs {
 		r.role.RLock()
@@ -39,7 +39,7 @@ func (b *Broker) unfollow(rs []*replica) {
 	if b.fetchers == nil || len(rs) == 0 {
 		return
 	}
-	keys := make([]replication.Key, len(rs))
+	keys := make([]model.PartitionID, len(rs))
 	for i, r := range rs {
 		keys[i] = r.key()
 	}
@@ -48,8 +48,8 @@ func (b *Broker) unfollow(rs []*replica) {
 	b.fetchers.Change(keys, nil)
 }
 
-func (r *replica) key() replication.Key {
-	return replication.Key{Topic: r.stored.TopicID(), Partition: r.tp.Partition}
+func (r *replica) key() model.PartitionID {
+	return model.PartitionID{Topic: r.stored.TopicID(), Partition: r.tp.Partition}
 }
 
 // WhileFollowing implements replication.Follower.

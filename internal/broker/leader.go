@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/broker/registration"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/replication/isr"
 )
@@ -135,7 +134,7 @@ func (r *replica) maybeShrinkISR(now time.Time) {
 }
 
 // PartitionID implements registration.Leader and registration.Replica.
-func (r *replica) PartitionID() registration.PartitionID { return registration.PartitionID(r.key()) }
+func (r *replica) PartitionID() model.PartitionID { return r.key() }
 
 // ProposalAnswered implements registration.Leader.
 func (r *replica) ProposalAnswered(p *isr.Proposal, a isr.Answer) (resend bool) {

@@ -29,7 +29,7 @@ const (
 // reopenLoop tries to open such logs again for as long as there are any.
 func (b *Broker) reopenLoop(ctx context.Context) {
 	for b.loops.Sleep(ctx, loop.Forever, b.store.Interrupted()) {
-		for pause := minReopenPause; b.loops.Sleep(ctx, pause, nil); pause = min(2*pause, maxReopenPause) {
+		for pause := minReopenPause; b.loops.Sleep(ctx, pause, nil); pause = loop.Backoff(pause, minReopenPause, maxReopenPause) {
 			offline := b.reopenable()
 			if len(offline) == 0 { // mutant: no-reopen
 				break

@@ -150,7 +150,7 @@ func (s *damageState) scheduleRetry(d *damagedReplica, request int, resign bool)
 	now, repeated := time.Now(), d.backoff > 0
 	d.served, s.mu.repairing = request, nil
 	if d.requested == request {
-		d.backoff = min(max(2*d.backoff, minRepairBackoff), maxRepairBackoff)
+		d.backoff = loop.Backoff(d.backoff, minRepairBackoff, maxRepairBackoff)
 		d.retryAt = now.Add(d.backoff)
 		if !resign && !slices.ContainsFunc(d.holes, func(h hole) bool { return !h.lost() }) {
 			d.retryAt = now.Add(d.lostBackoff(now))

@@ -3,10 +3,12 @@ package controller
 import (
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // A reassignment, step by step:
@@ -28,11 +30,7 @@ func (v *view) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRe
 	if len(req.Topics) == 0 {
 		resp.ErrorMessage = new(string) // Kafka's answer to nothing has an empty text, all others have none
 	}
-	type place struct {
-		topic string
-		index int32
-	}
-	seen := map[place]bool{}
+	seen := map[model.TopicPartition]bool{}
 	var records []metadata.Record
 	for i := range req.Topics {
 		t := &req.Topics[i]
@@ -43,7 +41,7 @@ func (v *view) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRe
 			p.Partition = target.Partition
 			var r *metadata.PartitionChangeRecord
 			err := refuse(kerr.InvalidRequest, "Partition %s:%d is mentioned more than once.", t.Topic, target.Partition)
-			if at := (place{t.Topic, target.Partition}); !seen[at] {
+			if at := (model.TopicPartition{Topic: t.Topic, Partition: target.Partition}); !seen[at] {
 				seen[at] = true
 				r, err = v.reassign(t.Topic, target.Partition, target.Replicas, mayResize)
 			}
@@ -83,11 +81,11 @@ func (v *view) reassign(topic string, index int32, target []int32, mayResize boo
 	}
 	c := v.newPartitionChange(t, index)
 	dropped := c.superseded(target)
-	c.isr = without(p.ISR, dropped)
-	c.removing = without(p.Replicas, slices.Concat(target, dropped))
+	c.isr = lists.Without(p.ISR, dropped)
+	c.removing = lists.Without(p.Replicas, slices.Concat(target, dropped))
 	slices.Sort(c.removing)
 	// A replica that was being added and is still wanted stays in Adding, so that a cancel restores the original assignment.
-	c.adding = keepOnly(target, append(without(target, p.Replicas), p.Adding...))
+	c.adding = keepOnly(target, append(lists.Without(target, p.Replicas), p.Adding...))
 	slices.Sort(c.adding)
 	c.replicas = slices.Concat(target, c.removing)
 	return c.record(), nil
@@ -97,12 +95,12 @@ func (v *view) reassign(topic string, index int32, target []int32, mayResize boo
 // copying, and a cancel then makes them permanent. ISR members stay until the end if the partition would not be writable without
 // them.
 func (c *partitionChange) superseded(target []int32) []int32 {
-	given := without(c.old.Adding, target)
+	given := lists.Without(c.old.Adding, target)
 	if c.old.Leader == model.NoLeader {
-		return without(given, c.lastInSync()) // one of them may hold the only complete log
+		return lists.Without(given, c.lastInSync()) // one of them may hold the only complete log
 	}
-	if left := without(c.old.ISR, given); len(left) < min(c.minISR, len(c.old.ISR)) {
-		return without(given, c.old.ISR)
+	if left := lists.Without(c.old.ISR, given); len(left) < min(c.minISR, len(c.old.ISR)) {
+		return lists.Without(given, c.old.ISR)
 	}
 	return given
 }
@@ -112,10 +110,10 @@ func (v *view) checkTarget(p *metadata.Partition, target []int32, mayResize bool
 	if err := v.checkReplicas(target); err != nil {
 		return err
 	}
-	if err := v.checkNotCordoned(without(target, p.Replicas)); err != nil {
+	if err := v.checkNotCordoned(lists.Without(target, p.Replicas)); err != nil {
 		return err
 	}
-	if now := len(without(p.Replicas, p.Removing)); !mayResize && now != len(target) {
+	if now := len(lists.Without(p.Replicas, p.Removing)); !mayResize && now != len(target) {
 		return refuse(kerr.InvalidReplicationFactor, "The replication factor is changed from %d to %d", now, len(target))
 	}
 	return nil
@@ -128,8 +126,8 @@ func (v *view) cancelReassignment(t *metadata.Topic, index int32) (*metadata.Par
 		return nil, kerr.NoReassignmentInProgress
 	}
 	c := v.newPartitionChange(t, index)
-	c.replicas, c.adding, c.removing = without(p.Replicas, p.Adding), nil, nil
-	c.isr = without(p.ISR, p.Adding)
+	c.replicas, c.adding, c.removing = lists.Without(p.Replicas, p.Adding), nil, nil
+	c.isr = lists.Without(p.ISR, p.Adding)
 	if len(c.isr) > 0 {
 		return c.record(), nil
 	}

@@ -1,11 +1,13 @@
 package controller
 
 import (
-	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // unregisterBroker answers UnregisterBroker (key 64), by which an operator declares a broker gone for good. The broker stays in
@@ -25,7 +27,7 @@ func (v *view) unregisterBroker(req *kmsg.UnregisterBrokerRequest) decision {
 			return nil
 		}
 		c := after.newPartitionChange(t, index)
-		c.isr = without(p.ISR, []int32{b.ID})
+		c.isr = lists.Without(p.ISR, []int32{b.ID})
 		if p.Leader == model.NoLeader && len(c.lastInSync()) > 1 {
 			c.lost = []int32{b.ID} // the election has been waiting for it, and goes on with the other last in-sync replicas
 		}

@@ -3,13 +3,15 @@ package controller
 import (
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 )
 
 // assignReplicasToDirs answers AssignReplicasToDirs (key 73, KIP-858), by which a broker reports the directories of its replicas.
@@ -81,7 +83,7 @@ func (v *view) placeReplica(b *metadata.Broker, dir, topic model.UUID, req *kmsg
 	case dir != model.LostDirectory || gone == 0:
 		c.placed = &placedReplica{b.ID, dir}
 		if !dirOnline(b, dir) {
-			c.isr = without(p.ISR, []int32{b.ID})
+			c.isr = lists.Without(p.ISR, []int32{b.ID})
 			if p.Directory(b.ID) != dir {
 				v.sessions.of(b.ID, b.Epoch, v.now).offlineSince = v.now
 			}
@@ -104,7 +106,7 @@ func (v *view) loseReplica(t *metadata.Topic, index, broker int32) *metadata.Par
 		// The others may have crashed too. Then the election has to know that this log is gone, and its disk may still return.
 		if slices.Contains(c.lastInSync(), broker) { // mutant: forget-lost-disk
 			c = v.newPartitionChange(t, index)
-			c.isr, c.lost = without(c.isr, []int32{broker}), []int32{broker}
+			c.isr, c.lost = lists.Without(c.isr, []int32{broker}), []int32{broker}
 			c.placed = &placedReplica{broker, model.MissingDirectory}
 			r = c.record()
 		}
@@ -112,7 +114,7 @@ func (v *view) loseReplica(t *metadata.Topic, index, broker int32) *metadata.Par
 		return r
 	}
 	c = v.newPartitionChange(t, index)
-	c.isr = without(c.isr, []int32{broker})
+	c.isr = lists.Without(c.isr, []int32{broker})
 	c.placed = &placedReplica{broker, model.MissingDirectory}
 	r = c.record()
 	if r != nil && len(c.lastInSync()) > 1 {

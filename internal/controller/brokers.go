@@ -3,9 +3,11 @@ package controller
 import (
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // These functions update partitions when a broker leaves or returns. Each scans all partitions, which takes milliseconds for
@@ -53,7 +55,7 @@ func (v *view) brokerLeaves(id int32, change metadata.Record, lost bool) ([]meta
 			return nil
 		}
 		c := after.newPartitionChange(t, index)
-		c.isr = without(p.ISR, []int32{id})
+		c.isr = lists.Without(p.ISR, []int32{id})
 		if lost {
 			c.lost = []int32{id}
 		}
@@ -86,7 +88,7 @@ func (v *view) dirsFail(id int32, change metadata.Record, failed []model.UUID) (
 			return nil
 		}
 		c := after.newPartitionChange(t, index)
-		c.isr = without(p.ISR, []int32{id})
+		c.isr = lists.Without(p.ISR, []int32{id})
 		return c
 	})
 }

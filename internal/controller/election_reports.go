@@ -87,7 +87,7 @@ func (c *Controller) reportElections(before *metadata.Image, records []metadata.
 		if !ok || r.Leader < 0 {
 			continue
 		}
-		_, old := partitionOf(before, partitionKey{r.TopicID, r.Index})
+		_, old := partitionOf(before, model.PartitionID{Topic: r.TopicID, Partition: r.Index})
 		event, byLogs := e.byLogs[r]
 		switch {
 		case event.Kind == dataloss.UncleanElection || event.Kind == dataloss.EmptyLeader:

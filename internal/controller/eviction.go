@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -65,7 +66,7 @@ func (v *view) evictNext() ([]metadata.Record, error) {
 			return nil
 		}
 		c := after.newPartitionChange(t, index)
-		c.isr = without(p.ISR, []int32{b.ID})
+		c.isr = lists.Without(p.ISR, []int32{b.ID})
 		if p.Leader == model.NoLeader || !c.survives(suspects) {
 			kept++
 			return nil

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -163,7 +164,7 @@ func (a assessment) workingISR(p *metadata.Partition, minISR int) []int32 {
 // checkISRChange refuses an impaired replica that would join the ISR. It also keeps a leader that may be impaired from
 // removing fit followers: they lag through its fault, and one of them has to take over.
 func (a assessment) checkISRChange(t *metadata.Topic, p *metadata.Partition, isr []int32) error {
-	for _, r := range without(isr, p.ISR) {
+	for _, r := range lists.Without(isr, p.ISR) {
 		belowMin := len(p.ISR) < min(a.minISR(t.Name), len(p.Replicas))
 		if a.img.Broker(r).BarredFromISR(p.Directory(r), belowMin) {
 			return kerr.IneligibleReplica
@@ -172,7 +173,7 @@ func (a assessment) checkISRChange(t *metadata.Topic, p *metadata.Partition, isr
 	if !a.recordsImpairments() || a.fitness(p, p.Leader) < suspected {
 		return nil
 	}
-	if slices.ContainsFunc(without(p.ISR, isr), func(r int32) bool { return a.fitness(p, r) == fit }) { // mutant: impaired-shrinks-isr
+	if slices.ContainsFunc(lists.Without(p.ISR, isr), func(r int32) bool { return a.fitness(p, r) == fit }) { // mutant: impaired-shrinks-isr
 		return kerr.IneligibleReplica
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -132,9 +133,9 @@ func (v *view) planGrowth(topic string) (plan growthPlan) {
 			if len(p.Replicas) < plan.factor {
 				plan.grow = append(plan.grow, int32(i))
 			}
-		case len(v.eligibleOf(without(p.Adding, p.ISR))) > 0:
+		case len(v.eligibleOf(lists.Without(p.Adding, p.ISR))) > 0:
 			room--
-		case len(p.ISR) < min(v.minISR(topic), len(p.Replicas)) && containsAll(p.ISR, without(p.Replicas, p.Adding)):
+		case len(p.ISR) < min(v.minISR(topic), len(p.Replicas)) && containsAll(p.ISR, lists.Without(p.Replicas, p.Adding)):
 			plan.cancel = append(plan.cancel, int32(i)) // only the lost new replicas keep it from accepting writes
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -37,7 +38,7 @@ func (c *partitionChange) electByLogs() logElection {
 	}
 	required, loss := c.remaining(last)
 	if !c.sawLastCommit(last, required) {
-		return waitFor(without(last, required))
+		return waitFor(lists.Without(last, required))
 	}
 	if awaited := c.unreported(required); len(awaited) > 0 { // mutant: no-wait-for-logs
 		return waitFor(awaited)
@@ -96,7 +97,7 @@ func (c *partitionChange) electUncleanly() logElection {
 	if end := c.logEnd(e.leader); slices.Contains(c.renewed, e.leader) || end != nil && end.Offset == 0 {
 		e.loss = dataloss.EmptyLeader
 	}
-	c.abandoned = without(c.replicas, live)
+	c.abandoned = lists.Without(c.replicas, live)
 	return e
 }
 
@@ -161,7 +162,7 @@ func (c *partitionChange) logEnd(r int32) *private.LogEnd {
 	if c.old.Leader != model.NoLeader || c.hasLostLog(r) {
 		return nil
 	}
-	return c.v.reportedLogEnd(r, partitionKey{c.topic, c.index}, c.old)
+	return c.v.reportedLogEnd(r, model.PartitionID{Topic: c.topic, Partition: c.index}, c.old)
 }
 
 // knownHighWatermark returns an offset below which all records are known to have been committed.
@@ -176,8 +177,8 @@ func (c *partitionChange) knownHighWatermark() (known int64) {
 // by their last leader epoch and log end, and then by age, because a newer incarnation probably holds less.
 func (c *partitionChange) byRecency() []int32 {
 	known := c.lastInSync()
-	known = append(known, without(c.formerInSync(), known)...)
-	others := without(c.replicas, known)
+	known = append(known, lists.Without(c.formerInSync(), known)...)
+	others := lists.Without(c.replicas, known)
 	slices.SortStableFunc(others, func(a, b int32) int {
 		return cmp.Or(compareLogEnds(c.logEnd(b), c.logEnd(a)), cmp.Compare(c.incarnationOf(a), c.incarnationOf(b)))
 	})

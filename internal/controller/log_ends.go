@@ -16,16 +16,10 @@ import (
 // at once. The answers belong to the broker's session. So they end with the process that gave them, and a new controller asks
 // again.
 
-// partitionKey identifies a partition.
-type partitionKey struct {
-	topic model.UUID
-	index int32
-}
-
 // logEndState is the part of a session that holds a broker's answers.
 type logEndState struct {
 	// logEnds holds the answers about partitions without a leader.
-	logEnds map[partitionKey]*private.LogEnd
+	logEnds map[model.PartitionID]*private.LogEnd
 	// queriedAt is since when queries have gone without any answer. It is zero if none is open.
 	queriedAt time.Time
 }
@@ -36,7 +30,9 @@ type unsettledPartition struct {
 	index int32
 }
 
-func (u unsettledPartition) key() partitionKey          { return partitionKey{u.topic.ID, u.index} }
+func (u unsettledPartition) key() model.PartitionID {
+	return model.PartitionID{Topic: u.topic.ID, Partition: u.index}
+}
 func (u unsettledPartition) state() *metadata.Partition { return u.topic.Partitions[u.index] }
 
 // unsettled returns the unsettled partitions. It scans each image once, so an idle cluster's heartbeats cost nothing.
@@ -85,7 +81,7 @@ func (v *view) ignoresQueries(id int32) bool {
 
 // reportedLogEnd returns a broker's answer about a partition without a leader, or nil. A log cannot change within such a leader
 // epoch.
-func (v *view) reportedLogEnd(id int32, key partitionKey, p *metadata.Partition) *private.LogEnd {
+func (v *view) reportedLogEnd(id int32, key model.PartitionID, p *metadata.Partition) *private.LogEnd {
 	s := v.logEndStateOf(id)
 	if s == nil || p == nil {
 		return nil
@@ -130,20 +126,20 @@ func (v *view) withAny(records []metadata.Record) (*view, error) {
 
 // takeLogEnds returns the changes that a broker's answers make possible. It ignores answers about an earlier state.
 func (v *view) takeLogEnds(id int32, s *logEndState, ends []private.LogEnd) (records []metadata.Record) {
-	seen := map[partitionKey]bool{}
+	seen := map[model.PartitionID]bool{}
 	for i := range ends {
 		end := &ends[i]
-		key := partitionKey{end.Topic, end.Partition}
+		key := model.PartitionID{Topic: end.Topic, Partition: end.Partition}
 		t, p := partitionOf(v.img, key)
 		if p == nil || seen[key] || !p.NeedsLogEnd(id) || end.LeaderEpoch != p.LeaderEpoch {
 			continue
 		}
 		seen[key], s.queriedAt = true, time.Time{}
-		c := v.newPartitionChange(t, key.index)
+		c := v.newPartitionChange(t, key.Partition)
 		switch {
 		case p.Leader == model.NoLeader:
 			if s.logEnds == nil {
-				s.logEnds = map[partitionKey]*private.LogEnd{}
+				s.logEnds = map[model.PartitionID]*private.LogEnd{}
 			}
 			s.logEnds[key], v.sessions.elections.surveyDue = end, true
 		case end.PartitionEpoch == p.PartitionEpoch:
@@ -157,12 +153,12 @@ func (v *view) takeLogEnds(id int32, s *logEndState, ends []private.LogEnd) (rec
 }
 
 // partitionOf returns a partition and its topic. The partition is nil if it does not exist.
-func partitionOf(img *metadata.Image, key partitionKey) (*metadata.Topic, *metadata.Partition) {
-	t := img.TopicByID(key.topic)
+func partitionOf(img *metadata.Image, key model.PartitionID) (*metadata.Topic, *metadata.Partition) {
+	t := img.TopicByID(key.Topic)
 	if t == nil {
 		return nil, nil
 	}
-	return t, t.Partition(key.index)
+	return t, t.Partition(key.Partition)
 }
 
 // electWithout holds the elections that have only waited for a live broker which does not answer.
@@ -203,7 +199,7 @@ func (v *view) queryLogEnds(id int32, s *logEndState) (queries []private.LogEndQ
 	if answered == 0 {
 		s.logEnds = nil
 	} else if len(s.logEnds) > answered {
-		maps.DeleteFunc(s.logEnds, func(key partitionKey, _ *private.LogEnd) bool {
+		maps.DeleteFunc(s.logEnds, func(key model.PartitionID, _ *private.LogEnd) bool {
 			_, p := partitionOf(v.img, key)
 			return v.reportedLogEnd(id, key, p) == nil
 		})

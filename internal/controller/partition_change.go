@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -99,7 +100,7 @@ func (v *view) newPartitionChange(t *metadata.Topic, index int32) *partitionChan
 
 // renew gives a replica a new incarnation, which makes its broker set the log on disk aside.
 func (c *partitionChange) renew(broker int32) {
-	c.isr = without(c.isr, []int32{broker})
+	c.isr = lists.Without(c.isr, []int32{broker})
 	c.lost, c.renewed = append(c.lost, broker), append(c.renewed, broker)
 }
 
@@ -136,8 +137,8 @@ func (c *partitionChange) completeReassignment() {
 	if len(c.adding)+len(c.removing) == 0 {
 		return
 	}
-	isr := without(c.isr, c.removing)
-	replicas := without(c.replicas, c.removing)
+	isr := lists.Without(c.isr, c.removing)
+	replicas := lists.Without(c.replicas, c.removing)
 	if len(isr) == 0 || !containsAll(isr, c.adding) || len(c.adding) < len(c.removing) && !containsAll(isr, replicas) {
 		return
 	}
@@ -157,8 +158,8 @@ func (c *partitionChange) targetELR() {
 	candidates := append(slices.Clone(c.old.ELR), c.old.ISR...)
 	slices.Sort(candidates)
 	candidates = slices.Compact(candidates)
-	candidates = keepOnly(without(candidates, c.isr), c.replicas)
-	c.newELR = without(candidates, c.lost)
+	candidates = keepOnly(lists.Without(candidates, c.isr), c.replicas)
+	c.newELR = lists.Without(candidates, c.lost)
 }
 
 // meetsMinISR reports whether the ISR is large enough to commit anything.
@@ -175,7 +176,7 @@ func (c *partitionChange) elect(r *metadata.PartitionChangeRecord) (clean bool) 
 	}
 	if clean {
 		if slices.Contains(c.newELR, leader) {
-			c.isr, c.newELR = []int32{leader}, without(c.newELR, []int32{leader})
+			c.isr, c.newELR = []int32{leader}, lists.Without(c.newELR, []int32{leader})
 			c.completeReassignment()
 			c.newELR = keepOnly(c.newELR, c.replicas)
 			if c.meetsMinISR() {
@@ -259,7 +260,7 @@ func (c *partitionChange) setELR(r *metadata.PartitionChangeRecord, clean bool) 
 // keepsLastISR reports whether an ISR that would become empty stays as it is. Without an ELR that is the only record of which
 // replica holds every committed record. After an unclean shutdown another replica may hold more, so then the logs decide.
 func (c *partitionChange) keepsLastISR() bool {
-	if c.elr || len(c.isr) > 0 || len(without(c.old.ISR, c.renewed)) == 0 || !containsAll(c.replicas, c.old.ISR) {
+	if c.elr || len(c.isr) > 0 || len(lists.Without(c.old.ISR, c.renewed)) == 0 || !containsAll(c.replicas, c.old.ISR) {
 		return false
 	}
 	return len(keepOnly(c.old.ISR, c.lost)) == 0 || !c.othersWereInSync() // mutant: crashed-stays-last-in-isr
@@ -291,7 +292,7 @@ func (c *partitionChange) release(r *metadata.PartitionChangeRecord) {
 		}
 	}
 	dispensable = slices.DeleteFunc(dispensable, func(id int32) bool { return c.mustOutlive(leader, id) })
-	c.renewed = append(c.renewed, without(dispensable, c.newELR)...)
+	c.renewed = append(c.renewed, lists.Without(dispensable, c.newELR)...)
 }
 
 // mustOutlive reports whether a missing replica, or that of an unregistered broker, was in sync so recently that it is kept until
@@ -345,17 +346,6 @@ func containsAll(set, members []int32) bool {
 		}
 	}
 	return true
-}
-
-// without returns a copy of set less the given members, in order.
-func without(set, members []int32) []int32 {
-	var out []int32
-	for _, s := range set {
-		if !slices.Contains(members, s) {
-			out = append(out, s)
-		}
-	}
-	return out
 }
 
 // keepOnly returns a copy of set that holds only members of allowed.

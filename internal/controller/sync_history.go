@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -56,17 +57,17 @@ func (c *partitionChange) setSyncHistory(r *metadata.PartitionChangeRecord) {
 		leader = r.Leader
 	}
 	forgotten := slices.Concat(isr, c.renewed, c.abandoned)
-	last := without(c.lastInSync(), forgotten)
+	last := lists.Without(c.lastInSync(), forgotten)
 	if leader != model.NoLeader && !c.v.reportsLogEnds(leader) {
 		last = nil // such a leader would never report, and its coordinators would wait for these replicas
 	}
 	var former metadata.FormerISR
 	if c.old.FormerISR != nil {
 		former = *c.old.FormerISR
-		former.Replicas = without(c.formerInSync(), slices.Concat(forgotten, last))
+		former.Replicas = lists.Without(c.formerInSync(), slices.Concat(forgotten, last))
 	}
 	if end := c.leaderEnd; end != nil {
-		former.Replicas = append(without(last, c.newELR), former.Replicas...) // mutant: forget-former-isr
+		former.Replicas = append(lists.Without(last, c.newELR), former.Replicas...) // mutant: forget-former-isr
 		former.LogEnd, former.HighWatermark = end.Offset, end.HighWatermark
 		last = keepOnly(last, c.newELR)
 	}

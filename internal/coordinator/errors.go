@@ -65,3 +65,8 @@ func ErrorOf(err error) *kerr.Error {
 	}
 	return ke
 }
+
+// Refuse returns an error with a code and a message for the client.
+func Refuse(code *kerr.Error, format string, args ...any) error {
+	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), code)
+}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
 // load is the progress of a load.
@@ -106,7 +108,7 @@ func (p *part[S]) finishLoad(ctx context.Context, now time.Time) {
 }
 
 func (p *part[S]) loadFailed(now time.Time, err error) {
-	p.backoff = min(max(2*p.backoff, minLoadRetry), maxLoadRetry)
+	p.backoff = loop.Backoff(p.backoff, minLoadRetry, maxLoadRetry)
 	p.logger().Error("a coordinator partition cannot be loaded", epochField(p.epoch), zap.Int64("offset", p.load.at),
 		zap.Duration("retry_in", p.backoff), errField(fmt.Errorf("load %s: %w", p.tp, err)))
 	p.failure.Store(&LoadFailure{Partition: p.tp.Partition, Err: err})

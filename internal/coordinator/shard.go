@@ -60,3 +60,6 @@ type Result struct {
 	// instead.
 	Then func(now time.Time, err error) Result
 }
+
+// ReadOnly is the result of an operation that writes nothing and whose answer reveals no uncommitted record.
+func ReadOnly() Result { return Result{Soft: true} }

@@ -170,7 +170,7 @@ func (s *Server) acceptLoop(l *Listener) {
 		if !loop.Sleep(s.stopping, delay, nil) {
 			return
 		}
-		delay = min(2*delay, acceptRetryMax)
+		delay = loop.Backoff(delay, acceptRetry, acceptRetryMax)
 	}
 }
 

@@ -7,6 +7,8 @@
 package model
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
@@ -96,6 +98,17 @@ var ReleasedDirectory = UUID{15: 99}
 
 // IsReserved reports whether u is one of the first hundred ids, which Kafka gives to no directory.
 func (u UUID) IsReserved() bool { return u[15] < 100 && u == UUID{15: u[15]} }
+
+// PartitionID names a partition by its topic's id.
+type PartitionID struct {
+	Topic     UUID
+	Partition int32
+}
+
+// Compare orders by topic id and then by partition.
+func (p PartitionID) Compare(o PartitionID) int {
+	return cmp.Or(bytes.Compare(p.Topic[:], o.Topic[:]), cmp.Compare(p.Partition, o.Partition))
+}
 
 // TopicPartition names a partition by its topic's name.
 type TopicPartition struct {

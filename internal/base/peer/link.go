@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
 // Options configures connections to other nodes. It must not change once it is in use.
@@ -59,14 +61,14 @@ type Link struct {
 	o       *Options
 	address Address
 	conn    *conn
-	backoff backoff
+	// backoff is the pause after the last failed connection attempt, and retryAt its end.
+	backoff time.Duration
+	retryAt time.Time
 }
 
 // NewLink returns a Link that connects with its first request.
 func NewLink(o Options, address Address) *Link {
-	l := &Link{o: o.withDefaults(), address: address}
-	l.backoff = backoff{first: l.o.Retry, longest: l.o.RetryMax}
-	return l
+	return &Link{o: o.withDefaults(), address: address}
 }
 
 // Do sends a request and waits for its answer or the end of ctx. The answer and its byte slices stay valid until the next Do
@@ -96,7 +98,7 @@ func (l *Link) try(ctx context.Context, req kmsg.Request) (resp kmsg.Response, s
 		}
 		return nil, sent, err
 	}
-	l.backoff.reset()
+	l.backoff, l.retryAt = 0, time.Time{}
 	return resp, true, nil
 }
 
@@ -106,7 +108,10 @@ func (l *Link) connect(ctx context.Context) error {
 		return nil
 	}
 	l.Close()
-	if err := l.backoff.wait(ctx); err != nil {
+	if wait := time.Until(l.retryAt); wait > 0 && !loop.Sleep(ctx, wait, nil) {
+		return fmt.Errorf("the node could not be reached a moment ago: %w", context.Cause(ctx))
+	}
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	address, err := l.address()
@@ -115,7 +120,8 @@ func (l *Link) connect(ctx context.Context) error {
 	}
 	if err != nil {
 		if !errors.Is(ctx.Err(), context.Canceled) {
-			l.backoff.failed()
+			l.backoff = loop.Backoff(l.backoff, l.o.Retry, l.o.RetryMax)
+			l.retryAt = time.Now().Add(l.backoff)
 		}
 		return err
 	}
@@ -127,34 +133,5 @@ func (l *Link) Close() {
 	if l.conn != nil {
 		l.conn.close()
 		l.conn = nil
-	}
-}
-
-// backoff is the growing delay after failed connection attempts. It is not safe for concurrent use.
-type backoff struct {
-	first, longest time.Duration
-	last           time.Duration
-	until          time.Time
-}
-
-func (p *backoff) failed() {
-	p.last = min(max(p.first, 2*p.last), p.longest)
-	p.until = time.Now().Add(p.last)
-}
-
-func (p *backoff) reset() { p.last, p.until = 0, time.Time{} }
-
-func (p *backoff) wait(ctx context.Context) error {
-	d := time.Until(p.until)
-	if p.until.IsZero() || d <= 0 {
-		return ctx.Err()
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("the node could not be reached a moment ago: %w", context.Cause(ctx))
 	}
 }

@@ -64,9 +64,8 @@ func (b *Background) Paused() time.Duration { return time.Duration(b.paused.Load
 type Stream struct {
 	mu struct {
 		sync.Mutex
-		credit  float64       // bytes; negative while the transfer is ahead
-		at      time.Duration // of the last Pause, since Background.start
-		written int64         // Background.written at that time
+		Bucket
+		written int64 // Background.written at the last Pause
 	}
 }
 
@@ -78,13 +77,16 @@ func (b *Background) Pause(s *Stream, n int, now time.Time) time.Duration {
 	rate := float64(b.rate())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at, written, credit := max(s.mu.at, now.Sub(b.start)), b.written.Load(), s.mu.credit
-	credit = max(credit, min(credit+rate*(at-s.mu.at).Seconds(), maxIdleCredit))
-	if s.mu.written > 0 { // a new stream has no claim to what was written before it
-		credit = min(credit+inflowFactor*float64(written-s.mu.written), maxInflowCredit)
+	if s.mu.at.IsZero() {
+		s.mu.at = b.start
 	}
-	s.mu.credit, s.mu.at, s.mu.written = max(credit-float64(n), -rate*maxPause.Seconds()), at, written
-	pause := time.Duration(max(0, -s.mu.credit) / rate * float64(time.Second))
+	s.mu.Refill(rate, maxIdleCredit, now)
+	written := b.written.Load()
+	if s.mu.written > 0 { // a new stream has no claim to what was written before it
+		s.mu.Credit = min(s.mu.Credit+inflowFactor*float64(written-s.mu.written), maxInflowCredit)
+	}
+	s.mu.Credit, s.mu.written = max(s.mu.Credit-float64(n), -rate*maxPause.Seconds()), written
+	pause := s.mu.Delay(rate)
 	if pause > 0 {
 		b.paused.Add(int64(pause))
 	}

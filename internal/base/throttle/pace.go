@@ -18,8 +18,7 @@ const burst = time.Second
 type Pace struct {
 	mu struct {
 		sync.Mutex
-		owed float64 // bytes whose time has not passed yet
-		at   time.Time
+		Bucket
 	}
 }
 
@@ -30,8 +29,8 @@ func (p *Pace) Record(n int, rate int64, now time.Time) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.repayLocked(rate, now)
-	p.mu.owed += float64(n)
+	p.mu.Refill(float64(max(1, rate)), 0, now)
+	p.mu.Credit -= float64(n)
 }
 
 // Delay returns how long the next transfer must wait.
@@ -41,11 +40,6 @@ func (p *Pace) Delay(rate int64, now time.Time) time.Duration {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.repayLocked(rate, now)
-	return max(0, time.Duration(math.Ceil(p.mu.owed/float64(max(1, rate))*float64(time.Second)))-burst)
-}
-
-func (p *Pace) repayLocked(rate int64, now time.Time) {
-	passed := max(0, now.Sub(p.mu.at).Seconds())
-	p.mu.owed, p.mu.at = max(0, p.mu.owed-passed*float64(max(1, rate))), now
+	p.mu.Refill(float64(max(1, rate)), 0, now)
+	return max(0, p.mu.Delay(float64(max(1, rate)))-burst)
 }

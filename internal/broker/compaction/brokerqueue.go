@@ -162,7 +162,7 @@ func (q *brokerQueue) scheduleRetries(sent []*Replica, failed bool) {
 	defer q.mu.Unlock()
 	switch {
 	case failed:
-		q.mu.retryAt = now.Add(min(wait, minExchangeInterval<<min(q.mu.failures, 20)))
+		q.mu.retryAt = now.Add(loop.NthBackoff(q.mu.failures, minExchangeInterval, wait))
 		q.mu.failures++
 	case q.mu.failures > 0:
 		q.mu.failures, q.mu.retryAt = 0, now

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -155,11 +156,12 @@ func (r *Replica) backOff(now time.Time, err error) {
 	}
 	r.mu.Lock()
 	h := r.historyLocked()
-	pause, level := min(minRetry<<min(h.failures, 20), maxRetry), zap.DebugLevel
+	pause, level := loop.NthBackoff(h.failures, minRetry, maxRetry), zap.DebugLevel
 	if vfs.IsPassing(err) {
 		pause = min(pause, maxShortageRetry)
 	}
-	if h.failures++; h.failures == 1 {
+	h.failures++
+	if h.failures == 1 {
 		level = zap.ErrorLevel
 	}
 	h.retryAt, h.failure = now.Add(pause), err.Error()

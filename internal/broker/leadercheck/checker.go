@@ -78,7 +78,7 @@ type Checker struct {
 
 // check is one call of Confirm. The Checker's lock guards the fields that change.
 type check struct {
-	partition partitionID
+	partition model.PartitionID
 	name      model.TopicPartition
 	epoch     int32
 	began     time.Time
@@ -135,7 +135,7 @@ func (c *Checker) Confirm(img *metadata.Image, tp model.TopicPartition, leaderEp
 		return
 	}
 	k := &check{
-		partition: partitionID{img.Topic(tp.Topic).ID, tp.Partition}, name: tp, epoch: leaderEpoch, began: time.Now(), done: done,
+		partition: model.PartitionID{Topic: img.Topic(tp.Topic).ID, Partition: tp.Partition}, name: tp, epoch: leaderEpoch, began: time.Now(), done: done,
 		missing: len(witnesses),
 	}
 	if err := c.open(k, witnesses); err != nil {

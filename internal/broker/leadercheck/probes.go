@@ -1,7 +1,6 @@
 package leadercheck
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -19,23 +18,14 @@ const (
 	alterPartitionVersion = 3
 )
 
-type partitionID struct {
-	topic model.UUID
-	index int32
-}
-
-func (p partitionID) compare(o partitionID) int {
-	return cmp.Or(bytes.Compare(p.topic[:], o.topic[:]), cmp.Compare(p.index, o.index))
-}
-
 // claim states that this broker leads a partition in a leader epoch.
 type claim struct {
-	partitionID
+	model.PartitionID
 	epoch int32
 }
 
 // verdicts holds true for a confirmed claim and false for a refuted one. A partition is missing if the witness could not tell.
-type verdicts map[partitionID]bool
+type verdicts map[model.PartitionID]bool
 
 // claimsOf returns one claim per partition, sorted, with the latest epoch among its checks.
 func claimsOf(checks []*check) []claim {
@@ -43,12 +33,12 @@ func claimsOf(checks []*check) []claim {
 	for i, k := range checks {
 		claims[i] = claim{k.partition, k.epoch}
 	}
-	slices.SortFunc(claims, func(a, b claim) int { return cmp.Or(a.compare(b.partitionID), cmp.Compare(b.epoch, a.epoch)) })
-	return slices.CompactFunc(claims, func(a, b claim) bool { return a.partitionID == b.partitionID })
+	slices.SortFunc(claims, func(a, b claim) int { return cmp.Or(a.Compare(b.PartitionID), cmp.Compare(b.epoch, a.epoch)) })
+	return slices.CompactFunc(claims, func(a, b claim) bool { return a.PartitionID == b.PartitionID })
 }
 
-func claimedEpoch(claims []claim, p partitionID) int32 {
-	if i, found := slices.BinarySearchFunc(claims, p, claim.compare); found {
+func claimedEpoch(claims []claim, p model.PartitionID) int32 {
+	if i, found := slices.BinarySearchFunc(claims, p, claim.Compare); found {
 		return claims[i].epoch
 	}
 	return model.NoEpoch
@@ -61,11 +51,11 @@ func (c *Checker) probeReplica(ctx context.Context, peer Peer, claims []claim) v
 	req.Version, req.SessionEpoch = fetchVersion, -1
 	req.ReplicaState.ID, req.ReplicaState.Epoch = c.o.NodeID, c.o.BrokerEpoch()
 	for i, cl := range claims {
-		if i == 0 || claims[i-1].topic != cl.topic {
-			req.Topics = append(req.Topics, kmsg.FetchRequestTopic{TopicID: cl.topic})
+		if i == 0 || claims[i-1].Topic != cl.Topic {
+			req.Topics = append(req.Topics, kmsg.FetchRequestTopic{TopicID: cl.Topic})
 		}
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.CurrentLeaderEpoch = cl.index, cl.epoch
+		p.Partition, p.CurrentLeaderEpoch = cl.Partition, cl.epoch
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, p)
 	}
@@ -78,7 +68,7 @@ func (c *Checker) probeReplica(ctx context.Context, peer Peer, claims []claim) v
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			switch id, known := (partitionID{t.TopicID, p.Partition}), p.CurrentLeader.LeaderEpoch; {
+			switch id, known := (model.PartitionID{Topic: t.TopicID, Partition: p.Partition}), p.CurrentLeader.LeaderEpoch; {
 			case p.ErrorCode == kerr.UnknownLeaderEpoch.Code:
 				out[id] = true
 			case p.ErrorCode == kerr.FencedLeaderEpoch.Code:
@@ -98,11 +88,11 @@ func (c *Checker) probeController(ctx context.Context, claims []claim) verdicts 
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version, req.BrokerID, req.BrokerEpoch = alterPartitionVersion, c.o.NodeID, c.o.BrokerEpoch()
 	for i, cl := range claims {
-		if i == 0 || claims[i-1].topic != cl.topic {
-			req.Topics = append(req.Topics, kmsg.AlterPartitionRequestTopic{TopicID: cl.topic})
+		if i == 0 || claims[i-1].Topic != cl.Topic {
+			req.Topics = append(req.Topics, kmsg.AlterPartitionRequestTopic{TopicID: cl.Topic})
 		}
 		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.AlterPartitionRequestTopicPartition{Partition: cl.index, LeaderEpoch: cl.epoch, PartitionEpoch: -1})
+		t.Partitions = append(t.Partitions, kmsg.AlterPartitionRequestTopicPartition{Partition: cl.Partition, LeaderEpoch: cl.epoch, PartitionEpoch: -1})
 	}
 	answer, err := c.o.Controller(ctx, req)
 	resp, ok := answer.(*kmsg.AlterPartitionResponse)
@@ -112,7 +102,7 @@ func (c *Checker) probeController(ctx context.Context, claims []claim) verdicts 
 	out := verdicts{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			switch id := (partitionID{t.TopidID, p.Partition}); p.ErrorCode {
+			switch id := (model.PartitionID{Topic: t.TopidID, Partition: p.Partition}); p.ErrorCode {
 			case kerr.InvalidUpdateVersion.Code:
 				out[id] = true
 			case kerr.FencedLeaderEpoch.Code, kerr.UnknownTopicID.Code:

@@ -16,15 +16,9 @@ import (
 	"github.com/kbroker/kbroker/replication/isr"
 )
 
-// PartitionID names a partition as requests to the controller do.
-type PartitionID struct {
-	Topic     model.UUID
-	Partition int32
-}
-
 // Leader is a replica that proposes changes to its ISR. Its dynamic type must be comparable.
 type Leader interface {
-	PartitionID() PartitionID
+	PartitionID() model.PartitionID
 	// ProposalAnswered applies the outcome of a proposal and reports whether it must be sent again.
 	ProposalAnswered(*isr.Proposal, isr.Answer) (resend bool)
 }
@@ -136,7 +130,7 @@ func (c *Client) alterPartition(ctx context.Context, batch []proposal) (map[Lead
 	answers := map[Leader]isr.Answer{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if l := leaders[PartitionID{t.TopidID, p.Partition}]; l != nil {
+			if l := leaders[model.PartitionID{Topic: t.TopidID, Partition: p.Partition}]; l != nil {
 				answers[l] = isr.Answer{Err: kerr.ErrorForCode(p.ErrorCode), LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, ISR: p.ISR}
 			}
 		}
@@ -144,10 +138,10 @@ func (c *Client) alterPartition(ctx context.Context, batch []proposal) (map[Lead
 	return answers, nil
 }
 
-func (c *Client) alterPartitionRequest(batch []proposal) (*kmsg.AlterPartitionRequest, map[PartitionID]Leader) {
+func (c *Client) alterPartitionRequest(batch []proposal) (*kmsg.AlterPartitionRequest, map[model.PartitionID]Leader) {
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version, req.BrokerID, req.BrokerEpoch = alterPartitionVersion, c.o.NodeID, c.Epoch()
-	topics, leaders := map[model.UUID]int{}, map[PartitionID]Leader{}
+	topics, leaders := map[model.UUID]int{}, map[model.PartitionID]Leader{}
 	for _, p := range batch {
 		id := p.leader.PartitionID()
 		leaders[id] = p.leader

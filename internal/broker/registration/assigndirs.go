@@ -17,7 +17,7 @@ import (
 
 // Replica is a replica whose directory the controller must learn. Its dynamic type must be comparable.
 type Replica interface {
-	PartitionID() PartitionID
+	PartitionID() model.PartitionID
 	// Location is called for each request, so a retry carries the current state.
 	Location() Location
 }

@@ -92,7 +92,9 @@ type fakeReplica struct {
 	dir, resends atomic.Int32
 }
 
-func (r *fakeReplica) PartitionID() PartitionID                        { return PartitionID{Partition: r.partition} }
+func (r *fakeReplica) PartitionID() model.PartitionID {
+	return model.PartitionID{Partition: r.partition}
+}
 func (r *fakeReplica) Location() Location                              { return Location{Dir: model.UUID{byte(r.dir.Load())}} }
 func (r *fakeReplica) ProposalAnswered(*isr.Proposal, isr.Answer) bool { return r.resends.Add(-1) >= 0 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -28,7 +29,7 @@ const (
 // Unfence follows Register. It returns when the controller may elect the broker, or when ctx ends. It waits for the logs to open (G1),
 // which can take hours after a crash. If the broker is unregistered meanwhile, it registers again.
 func (c *Client) Unfence(ctx context.Context) error {
-	for retry := heartbeatRetry; !c.stopping.Load(); retry = min(2*retry, registrationRetry) {
+	for retry := heartbeatRetry; !c.stopping.Load(); retry = loop.Backoff(retry, heartbeatRetry, registrationRetry) {
 		resp, err := c.heartbeat(ctx)
 		if err == nil && !resp.IsFenced {
 			return nil

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -60,7 +61,7 @@ func (c *Client) Register(ctx context.Context, info Info) error {
 			c.o.Logger.Warn("this broker is not registered yet; asking again", zap.Error(err))
 		}
 		if errors.Is(err, kerr.DuplicateBrokerRegistration) {
-			wait = min(2*wait, duplicateRetry)
+			wait = loop.Backoff(wait, registrationRetry, duplicateRetry)
 		}
 		if !c.o.Loops.Sleep(ctx, wait, nil) {
 			return fmt.Errorf("not registered in time: %w", err)

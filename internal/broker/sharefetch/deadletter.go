@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch/inflight"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -65,7 +66,7 @@ func (w *deadLetterWriter) run(ctx context.Context) bool {
 				zap.Int64("first_offset", w.letters[0].FirstOffset), zap.String("topic", w.settings.group.DeadLetterTopic), zap.Error(err))
 			return true
 		}
-		m.loops.Sleep(ctx, deadLetterBackoff<<(attempt-1), nil)
+		m.loops.Sleep(ctx, loop.NthBackoff(attempt-1, deadLetterBackoff, time.Minute), nil)
 	}
 	return true
 }
@@ -95,7 +96,7 @@ func (w *deadLetterWriter) findTarget(ctx context.Context) error {
 		return cmp.Or(err, errors.New("the topic needs errors.deadletterqueue.group.enable=true"))
 	}
 	w.source, w.maxBytes = source.Name, int(cfg.MaxMessageBytes)
-	w.target = model.TopicPartition{Topic: target.Name, Partition: w.p.key.Index % int32(len(target.Partitions))}
+	w.target = model.TopicPartition{Topic: target.Name, Partition: w.p.key.Partition % int32(len(target.Partitions))}
 	return nil
 }
 
@@ -186,7 +187,7 @@ func (w *deadLetterWriter) headers(letter inflight.DeadLetter, offset int64) []r
 	if letter.Rejected {
 		message = "Offset rejected by client."
 	}
-	return []record.KeyValue{header("topic", w.source), header("partition", w.p.key.Index), header("offset", offset),
+	return []record.KeyValue{header("topic", w.source), header("partition", w.p.key.Partition), header("offset", offset),
 		header("group", w.p.key.Group), header("delivery.count", letter.DeliveryCount), header("message", message)}
 }
 

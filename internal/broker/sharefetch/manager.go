@@ -51,7 +51,7 @@ type Log interface {
 type Cluster interface {
 	Config() *config.Config
 	Image() *metadata.Image
-	LeaderLog(sharestate.Partition) (Log, error)
+	LeaderLog(model.PartitionID) (Log, error)
 	// Produce appends a batch on its leader, with acks=all. It may modify the batch's offset and epoch.
 	Produce(ctx context.Context, tp model.TopicPartition, batch []byte) error
 	CreateDeadLetterTopic(ctx context.Context, name string) error
@@ -129,7 +129,7 @@ func (s *settings) end(o partition.Offsets) int64 {
 
 // attach returns the share partition of a key, which stays in memory until the session detaches.
 func (m *Manager) attach(key sharestate.Key, s *session) (*sharePartition, error) {
-	log, err := m.cluster.LeaderLog(key.Partition)
+	log, err := m.cluster.LeaderLog(key.PartitionID)
 	if err != nil {
 		return nil, err
 	}

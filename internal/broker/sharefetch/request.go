@@ -23,7 +23,7 @@ type Request struct {
 	Epoch         int32
 	// Partitions are added to the session if IsFetch is set. Forgotten ones are removed.
 	Partitions         []PartitionAcks
-	Forgotten          []sharestate.Partition
+	Forgotten          []model.PartitionID
 	IsFetch, IsRenewal bool
 	// Authorize returns the error for a topic that does not exist or that the client may not read.
 	Authorize func(topic model.UUID) error
@@ -38,7 +38,7 @@ type Request struct {
 
 // PartitionAcks is a partition that a request names.
 type PartitionAcks struct {
-	sharestate.Partition
+	model.PartitionID
 	Acks []inflight.Ack
 }
 
@@ -52,7 +52,7 @@ type Response struct {
 
 // Result is the answer for one partition.
 type Result struct {
-	sharestate.Partition
+	model.PartitionID
 	Err, AckErr error
 	// Records holds whole batches, or is nil. The receiver must release it. Only the Acquired offsets in it count.
 	Records  *segment.Slice
@@ -87,7 +87,7 @@ func (op *operation) run(ctx, fetchCtx context.Context) Response {
 	}
 	var pending []pendingAck
 	for _, p := range req.Partitions {
-		if sl := s.slots[p.Partition]; len(p.Acks) > 0 && sl.result.AckErr == nil {
+		if sl := s.slots[p.PartitionID]; len(p.Acks) > 0 && sl.result.AckErr == nil {
 			at, err := op.acknowledge(sl, p.Acks)
 			if sl.reported, sl.result.AckErr = true, err; err == nil {
 				pending = append(pending, pendingAck{sl, sl.shared, at})
@@ -111,15 +111,15 @@ func (op *operation) updateSession() error {
 		s.order[i].fetching = false
 	}
 	for _, p := range req.Partitions {
-		if s.slots[p.Partition] != nil {
+		if s.slots[p.PartitionID] != nil {
 			continue
 		}
-		if err := op.m.addSlot(s, p.Partition, !op.isReadable(p.Partition)); err != nil {
+		if err := op.m.addSlot(s, p.PartitionID, !op.isReadable(p.PartitionID)); err != nil {
 			return err
 		}
 	}
 	for _, p := range req.Partitions {
-		if sl := s.slots[p.Partition]; req.IsFetch && req.Epoch != CloseEpoch && !sl.fetching {
+		if sl := s.slots[p.PartitionID]; req.IsFetch && req.Epoch != CloseEpoch && !sl.fetching {
 			sl.fetching, sl.reported = true, true
 		}
 	}
@@ -132,9 +132,9 @@ func (op *operation) updateSession() error {
 }
 
 // isReadable reports whether a partition exists and the client may read it.
-func (op *operation) isReadable(id sharestate.Partition) bool {
+func (op *operation) isReadable(id model.PartitionID) bool {
 	t := op.s.settings.image.TopicByID(id.Topic)
-	return t != nil && id.Index >= 0 && int(id.Index) < len(t.Partitions) && op.authorize(id.Topic) == nil
+	return t != nil && id.Partition >= 0 && int(id.Partition) < len(t.Partitions) && op.authorize(id.Topic) == nil
 }
 
 // authorize calls Request.Authorize once for each topic.
@@ -276,7 +276,7 @@ func (op *operation) finish() (results []Result) {
 	var served []*slot
 	s.order = slices.DeleteFunc(s.order, func(sl *slot) bool {
 		r := sl.result
-		if r.Partition = sl.id; sl.reported || r.Err != nil || r.Records != nil {
+		if r.PartitionID = sl.id; sl.reported || r.Err != nil || r.Records != nil {
 			results = append(results, r)
 		}
 		sl.result, sl.reported = Result{}, false
@@ -294,7 +294,7 @@ func (op *operation) finish() (results []Result) {
 	})
 	s.order = append(s.order, served...)
 	slices.SortFunc(results, func(a, b Result) int {
-		return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Index, b.Index))
+		return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
 	})
 	return results
 }

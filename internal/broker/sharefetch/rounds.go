@@ -64,7 +64,7 @@ func (p *sharePartition) callLocked(ctx context.Context, op kmsg.Key, state shar
 	p.mu.Unlock()
 	defer p.mu.Lock()
 	state.StateEpoch, state.LeaderEpoch = p.stateEpoch, p.log.LeaderEpoch()
-	answer := p.m.persister.Do(ctx, op, p.key.Group, []sharestate.Entry{{Partition: p.key.Partition, State: state, DeliveryCompleteCount: complete}})[0]
+	answer := p.m.persister.Do(ctx, op, p.key.Group, []sharestate.Entry{{PartitionID: p.key.PartitionID, State: state, DeliveryCompleteCount: complete}})[0]
 	return answer.State, answer.Err
 }
 

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch/inflight"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 )
@@ -38,7 +39,7 @@ type session struct {
 
 	// Only the running request uses these fields.
 	settings *settings
-	slots    map[sharestate.Partition]*slot
+	slots    map[model.PartitionID]*slot
 	// order lists the slots. A partition that has delivered goes to the end, so that none starves.
 	order []*slot
 	// refusedSlots is the session's part of Manager.refusedSlots.
@@ -47,7 +48,7 @@ type session struct {
 
 // slot is a partition of a session.
 type slot struct {
-	id sharestate.Partition
+	id model.PartitionID
 	// fetching is false for a partition that is kept only because the session holds locks in it.
 	fetching bool
 	// refused is set if the slot counts against maxRefusedSlots rather than maxSlots.
@@ -102,7 +103,7 @@ func (m *Manager) sessionLocked(ctx context.Context, req *Request) (*session, er
 		m.logger.Warn("a share consumer is refused: raise group.share.max.share.sessions", zap.String("group", req.Group))
 		return nil, kerr.ShareSessionLimitReached
 	case s == nil:
-		s = &session{key: key, owner: inflight.Owner(m.clock.Add(1)), slots: map[sharestate.Partition]*slot{}}
+		s = &session{key: key, owner: inflight.Owner(m.clock.Add(1)), slots: map[model.PartitionID]*slot{}}
 		s.changes.wake = loop.NewHint()
 		m.sessions[key] = s
 	}
@@ -156,7 +157,7 @@ func (m *Manager) enqueueLocked(ctx context.Context, s *session, req *Request, d
 }
 
 // addSlot adds a partition that the session lacks. It fails if the broker has too many of its kind.
-func (m *Manager) addSlot(s *session, id sharestate.Partition, refused bool) error {
+func (m *Manager) addSlot(s *session, id model.PartitionID, refused bool) error {
 	switch {
 	case refused && s.refusedSlots >= reservedRefusedSlots && m.refusedSlots.Load() >= maxRefusedSlots:
 		return fmt.Errorf("the share session has too many unknown or unauthorized partitions: %w", kerr.ShareSessionLimitReached)
@@ -185,7 +186,7 @@ func (m *Manager) connect(s *session, sl *slot) (err error) {
 		return nil
 	}
 	s.disconnect(sl)
-	if sl.shared, err = m.attach(sharestate.Key{Group: s.key.group, Partition: sl.id}, s); err == nil {
+	if sl.shared, err = m.attach(sharestate.Key{Group: s.key.group, PartitionID: sl.id}, s); err == nil {
 		sl.unobserve = sl.shared.log.Observe(func() { s.changes.logOf(sl) })
 		if sl.refused && m.slots.Load() < maxSlots {
 			m.countSlot(s, sl, -1)

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -16,9 +15,9 @@ func TestUnknownPartitionsCannotExhaustTheSlots(t *testing.T) {
 	fetch := func(partitions int32) Response {
 		req := &Request{IsFetch: true, MaxRecords: 1, Authorize: func(model.UUID) error { return kerr.UnknownTopicID }}
 		for i := range partitions {
-			req.Partitions = append(req.Partitions, PartitionAcks{Partition: sharestate.Partition{Index: i}})
+			req.Partitions = append(req.Partitions, PartitionAcks{PartitionID: model.PartitionID{Partition: i}})
 		}
-		s := &session{settings: &settings{image: metadata.Empty()}, slots: map[sharestate.Partition]*slot{}}
+		s := &session{settings: &settings{image: metadata.Empty()}, slots: map[model.PartitionID]*slot{}}
 		return (&operation{m: m, s: s, req: req}).run(t.Context(), t.Context())
 	}
 	require.Len(t, fetch(maxRefusedSlots).Results, maxRefusedSlots)

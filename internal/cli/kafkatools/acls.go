@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
@@ -133,8 +134,8 @@ func addACLs(s *session, r aclResource, entries []aclEntry) error {
 	if err != nil {
 		return err
 	}
-	missing := without(entries, existing[r])
-	for _, e := range without(entries, missing) {
+	missing := lists.Without(entries, existing[r])
+	for _, e := range lists.Without(entries, missing) {
 		s.printf("Acl (pattern=%s, entry=%s) already exists.", r, e)
 	}
 	if len(missing) == 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
 
@@ -126,7 +127,7 @@ func parseACLs(s *session) (aclSet, error) {
 		}
 		operations, valid := t.operations(s), strings.Fields(t.valid)
 		for _, r := range resources {
-			if len(without(mapped(operations, authorizer.OperationName), valid)) > 0 {
+			if len(lists.Without(mapped(operations, authorizer.OperationName), valid)) > 0 {
 				return nil, usagef("ResourceType %s only supports operations [%s]", t.kind, strings.Join(valid, ", "))
 			}
 			if len(operations) > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 func apiVersionsTool() tool {
@@ -76,7 +77,7 @@ func formatAPIs(served []kmsg.ApiVersionsResponseApiKey) []string {
 		}
 	}
 	javaName := strings.NewReplacer("SASL", "Sasl", "ACL", "Acl", "SCRAM", "Scram", "ID", "Id", "PartitionAssignments", "PartitionReassignments", "Unknown", "UNKNOWN")
-	return mapped(sortedKeys(versions), func(key int16) string {
+	return mapped(lists.SortedKeys(versions), func(key int16) string {
 		return fmt.Sprintf("%s(%d): %s", javaName.Replace(kmsg.NameForKey(key)), key, versions[key])
 	})
 }

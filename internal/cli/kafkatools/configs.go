@@ -13,6 +13,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // entityType is a kind of thing that has settings. It has either a config resource or a quota entity.
@@ -183,7 +184,7 @@ func parseAddedConfigs(value string) (settings, error) {
 			items, start = append(items, value[start:i]), i+1
 		}
 	}
-	added, ok := parsePairs(without(items, []string{""}))
+	added, ok := parsePairs(lists.Without(items, []string{""}))
 	if !ok || depth > 0 {
 		return nil, tersef(`Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group values which contain commas.`)
 	}
@@ -216,11 +217,11 @@ func alterEntity(s *session, entities []entity) error {
 	switch {
 	case first.quota == "":
 		changes := mapped(remove, admin.DeleteConfig)
-		for _, key := range sortedKeys(set) {
+		for _, key := range lists.SortedKeys(set) {
 			changes = append(changes, admin.SetConfig(key, set[key]))
 		}
 		err = s.admin.AlterConfig(s.change(), first.resource, *first.id, changes...)
-	case slices.ContainsFunc(append(sortedKeys(set), remove...), isSCRAMKey):
+	case slices.ContainsFunc(append(lists.SortedKeys(set), remove...), isSCRAMKey):
 		err = alterCredentials(s, entities, set, remove)
 	default:
 		err = alterQuotas(s, entities, set, remove)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/recordschema"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
@@ -38,7 +39,7 @@ func describeQuotas(s *session, entities []entity) error {
 		return err
 	}
 	types := sortedSet(mapped(entities, func(e entity) string { return e.quota }))
-	quotas = filter(quotas, func(q admin.EntityQuotas) bool { return slices.Equal(sortedKeys(q.Entity), types) })
+	quotas = filter(quotas, func(q admin.EntityQuotas) bool { return slices.Equal(lists.SortedKeys(q.Entity), types) })
 	for _, line := range sortedSet(mapped(quotas, formatQuota)) {
 		s.printf("%s", line)
 	}
@@ -58,7 +59,7 @@ func describeQuotas(s *session, entities []entity) error {
 	for _, c := range credentials {
 		byUser[c.User] = append(byUser[c.User], fmt.Sprintf("%s=iterations=%d", c.Mechanism, c.Iterations))
 	}
-	for _, name := range sortedKeys(byUser) {
+	for _, name := range lists.SortedKeys(byUser) {
 		s.printf("SCRAM credential configs for user-principal '%s' are %s", name, strings.Join(byUser[name], ", "))
 	}
 	return nil
@@ -66,7 +67,7 @@ func describeQuotas(s *session, entities []entity) error {
 
 func formatQuota(q admin.EntityQuotas) string {
 	var parts []string
-	for _, kind := range slices.Backward(sortedKeys(q.Entity)) { // the user comes before the client id
+	for _, kind := range slices.Backward(lists.SortedKeys(q.Entity)) { // the user comes before the client id
 		label := strings.Replace(kind, "user", "user-principal", 1)
 		if name := q.Entity[kind]; name != nil {
 			parts = append(parts, label+" '"+*name+"'")
@@ -74,13 +75,13 @@ func formatQuota(q admin.EntityQuotas) string {
 			parts = append(parts, "the default "+label)
 		}
 	}
-	values := mapped(sortedKeys(q.Quotas), func(key string) string { return key + "=" + recordschema.JavaFloat(q.Quotas[key], 64) })
+	values := mapped(lists.SortedKeys(q.Quotas), func(key string) string { return key + "=" + recordschema.JavaFloat(q.Quotas[key], 64) })
 	return fmt.Sprintf("Quota configs for %s are %s", strings.Join(parts, ", "), strings.Join(values, ", "))
 }
 
 func alterQuotas(s *session, entities []entity, set settings, remove []string) (err error) {
 	limits := map[string]float64{}
-	for _, key := range sortedKeys(set) {
+	for _, key := range lists.SortedKeys(set) {
 		if limits[key], err = strconv.ParseFloat(set[key], 64); err != nil {
 			return tersef("Cannot parse quota configuration value for %s: want a number", key)
 		}
@@ -95,7 +96,7 @@ func isSCRAMKey(key string) bool {
 
 // alterCredentials checks all keys before it changes one.
 func alterCredentials(s *session, entities []entity, set settings, remove []string) (err error) {
-	user, mechanisms := *entities[0].id, sortedKeys(set)
+	user, mechanisms := *entities[0].id, lists.SortedKeys(set)
 	switch {
 	case len(entities) > 1 || entities[0].name != "users" || user == "":
 		return tersef("SCRAM credentials belong to one named user: use --entity-type users --entity-name NAME")

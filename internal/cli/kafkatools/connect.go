@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
 )
 
@@ -131,7 +132,7 @@ func (s *session) applyCommonProperties(clientID string) error {
 		kgo.ProduceRequestTimeout(max(millis(request), pollInterval)),
 		kgo.MetadataMinAge(pollInterval), kgo.MetadataMaxAge(min(max(millis(maxAge), pollInterval), time.Hour)),
 		kgo.RetryBackoffFn(func(tries int) time.Duration {
-			return min(millis(backoff)<<min(max(tries-1, 0), 10), millis(max(backoff, maxBackoff)))
+			return loop.NthBackoff(tries-1, millis(backoff), millis(max(backoff, maxBackoff)))
 		}),
 	}, security...)
 	return err

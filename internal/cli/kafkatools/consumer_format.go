@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/recordschema"
 )
@@ -126,7 +127,7 @@ func takeDeserializer(p settings, key, null string) (deserializer, error) {
 	class := kafkaClass(p.take(key, "StringDeserializer"))
 	d, ok := deserializers[class]
 	if !ok {
-		return nil, invalidSetting(key, class, noJavaClasses+"; it has Kafka's "+strings.Join(sortedKeys(deserializers), ", "))
+		return nil, invalidSetting(key, class, noJavaClasses+"; it has Kafka's "+strings.Join(lists.SortedKeys(deserializers), ", "))
 	}
 	return func(dst, data []byte) ([]byte, error) {
 		switch {

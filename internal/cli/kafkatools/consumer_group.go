@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // groupOptions returns nothing if no option or property asks for a group. Kafka's tool would join a group of its own, which
@@ -69,7 +71,7 @@ func assignorOptions(p settings) ([]kgo.Opt, error) {
 	classes := p.take(key, "RangeAssignor,CooperativeStickyAssignor")
 	balancers := mapped(splitList(classes, ","), func(class string) kgo.GroupBalancer { return byClass[kafkaClass(class)] })
 	if len(balancers) == 0 || slices.Contains(balancers, nil) {
-		return nil, invalidSetting(key, classes, "want Kafka's "+strings.Join(sortedKeys(byClass), ", "))
+		return nil, invalidSetting(key, classes, "want Kafka's "+strings.Join(lists.SortedKeys(byClass), ", "))
 	}
 	return []kgo.Opt{kgo.Balancers(balancers...)}, err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 func electionTool() tool {
@@ -24,7 +25,7 @@ func electionTool() tool {
 // electionPartitions returns nil for all partitions.
 func electionPartitions(s *session) ([]topicPartition, error) {
 	required := []string{"bootstrap-server", "election-type"}
-	switch missing := without(required, s.among(required...)); {
+	switch missing := lists.Without(required, s.among(required...)); {
 	case len(missing) > 0:
 		return nil, throw(commandFailed, "Missing required option(s): %s", strings.Join(missing, ", "))
 	case len(s.among("topic", "all-topic-partitions", "path-to-json-file")) != 1:

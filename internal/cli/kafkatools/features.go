@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -119,7 +120,7 @@ func printUpdates(s *session, levels map[string]int16, outcomes admin.Outcomes, 
 	if s.has("dry-run") {
 		could, was = "Can", "can be"
 	}
-	for _, name := range sortedKeys(levels) {
+	for _, name := range lists.SortedKeys(levels) {
 		to := fmt.Sprint(" to ", levels[name])
 		if verb == "disable" {
 			to = ""

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 func getOffsetsTool() tool {
@@ -111,7 +113,7 @@ func runGetOffsets(s *session) error {
 	if len(byName) == 0 {
 		return tersef("Could not match any topic-partitions with the specified filters")
 	}
-	partitions := mapped(sortedKeys(byName), func(name string) topicPartition { return byName[name] })
+	partitions := mapped(lists.SortedKeys(byName), func(name string) topicPartition { return byName[name] })
 	offsets, failed := s.listOffsets(partitions, timestamp, false)
 	for _, tp := range partitions {
 		if failed[tp] != nil {

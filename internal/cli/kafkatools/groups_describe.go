@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // consumerGroup is the type of group that kafka-consumer-groups handles. It stands for classic groups too.
@@ -122,7 +123,7 @@ func targetEpoch(s *session, g *admin.Group) (any, error) {
 }
 
 func formatAssignment(byTopic map[string][]int32) string {
-	topics := mapped(sortedKeys(byTopic), func(topic string) string { return topic + ":" + joined(sortedSet(byTopic[topic]), ",") })
+	topics := mapped(lists.SortedKeys(byTopic), func(topic string) string { return topic + ":" + joined(sortedSet(byTopic[topic]), ",") })
 	return cmp.Or(strings.Join(topics, ";"), "-")
 }
 

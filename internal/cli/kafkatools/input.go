@@ -15,12 +15,13 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/security/auth/javaregex"
 )
 
 // splitList returns the trimmed items that are not empty.
 func splitList(list, separator string) []string {
-	return without(mapped(strings.Split(list, separator), strings.TrimSpace), []string{""})
+	return lists.Without(mapped(strings.Split(list, separator), strings.TrimSpace), []string{""})
 }
 
 // parseIDs parses a list of broker or partition numbers.

@@ -31,8 +31,6 @@ func flatten(byTopic map[string][]int32) (partitions []topicPartition) {
 	return partitions
 }
 
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
-
 func sortedSet[T cmp.Ordered](list []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
@@ -52,10 +50,6 @@ func filter[T any](list []T, keep func(T) bool) (kept []T) {
 		}
 	}
 	return kept
-}
-
-func without[T comparable](list, others []T) []T {
-	return filter(list, func(v T) bool { return !slices.Contains(others, v) })
 }
 
 // duplicates returns each value that occurs more than once.

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 func logDirsTool() tool {
@@ -32,7 +34,7 @@ func runLogDirs(s *session) error {
 		brokers = live
 	}
 	brokers = sortedSet(brokers)
-	if missing := without(brokers, live); len(missing) > 0 {
+	if missing := lists.Without(brokers, live); len(missing) > 0 {
 		return tersef("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", joined(missing, ","), joined(live, ","))
 	}
 	s.printf("Querying brokers for log directories information")

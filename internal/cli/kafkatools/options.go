@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // valueKind is what follows an option.
@@ -99,7 +101,7 @@ func (s *session) parseOption(word string, rest []string) ([]string, error) {
 	}
 	name, value, attached := strings.Cut(strings.TrimPrefix(word[1:], "-"), "=")
 	if s.tool.argparse() {
-		switch found := completions(name, sortedKeys(known)); {
+		switch found := completions(name, lists.SortedKeys(known)); {
 		case word[1] != '-' && len(name) > 1 && known[name[:1]].kind == flag: // -gs
 			name, attached, rest = name[:1], false, append([]string{"-" + word[2:]}, rest...)
 		case word[1] != '-' && len(name) > 1: // -cFILE

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // lineReader makes records of lines that have the form [HEADERS delimiter][KEY separator]VALUE.
@@ -91,7 +93,7 @@ func (r *lineReader) splitHeaders(field []byte) (headers []kgo.RecordHeader, err
 	if r.nullable(field) == nil {
 		return nil, nil
 	}
-	for _, pair := range without(r.headersSeparator.Split(string(field), -1), []string{""}) {
+	for _, pair := range lists.Without(r.headersSeparator.Split(string(field), -1), []string{""}) {
 		key, value, ok := bytes.Cut([]byte(pair), r.headerKeySeparator)
 		if !ok {
 			err = cmp.Or(err, r.malformed("No header key separator found in pair '%s' on line number %d", pair, r.lineNumber))

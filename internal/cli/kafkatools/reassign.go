@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 func reassignTool() tool {
@@ -53,10 +54,10 @@ func runReassign(s *session) error {
 		"cancel":   {planFile, "preserve-throttles timeout", cancelPlan},
 		"list":     {"", "bootstrap-controller", listMoves},
 	}
-	if err := s.oneAction(sortedKeys(actions)...); err != nil {
+	if err := s.oneAction(lists.SortedKeys(actions)...); err != nil {
 		return err
 	}
-	name := s.among(sortedKeys(actions)...)[0]
+	name := s.among(lists.SortedKeys(actions)...)[0]
 	action := actions[name]
 	permitted := append(strings.Fields(action.required+" "+action.permitted), name, "bootstrap-server", "command-config")
 	for _, a := range s.given {
@@ -141,7 +142,7 @@ func executePlan(s *session, p plan) error {
 	}
 	targets := map[topicPartition][]int32{}
 	for _, e := range p {
-		if unknown := without(e.Replicas, l.live); len(unknown) > 0 {
+		if unknown := lists.Without(e.Replicas, l.live); len(unknown) > 0 {
 			return throw(commandFailed, "Unknown broker id %d", unknown[0])
 		}
 		if l.replicas[e.key()] == nil {

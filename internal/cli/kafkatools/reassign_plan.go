@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // plan is a sorted list of partitions with the replicas that they should get.
@@ -69,7 +71,7 @@ func generatePlan(s *session, _ plan) error {
 	}
 	partitions, proposed, next := sortedPartitions(l.replicas), map[topicPartition][]int32{}, spreadReplicas(racks)
 	for _, tp := range partitions {
-		factor := len(without(l.replicas[tp], l.moving[tp].Adding))
+		factor := len(lists.Without(l.replicas[tp], l.moving[tp].Adding))
 		if factor > len(racks) {
 			return throw(classOf(kerr.InvalidReplicationFactor), "Replication factor: %d larger than available brokers: %d.", factor, len(racks))
 		}
@@ -107,7 +109,7 @@ func chosenRacks(s *session, l *layout) (map[int32]string, error) {
 // the rack with the fewest replicas of the partition, and there to the broker that follows least. Ties go to the next broker
 // after the leader, at a distance that changes each round, so the same brokers are not always paired.
 func spreadReplicas(racks map[int32]string) func(factor int) []int32 {
-	ids, follows, placed := sortedKeys(racks), map[int32]int{}, 0
+	ids, follows, placed := lists.SortedKeys(racks), map[int32]int{}, 0
 	return func(factor int) []int32 {
 		leader, shift := placed%len(ids), placed/len(ids)%max(1, len(ids)-1)
 		placed++
@@ -115,7 +117,7 @@ func spreadReplicas(racks map[int32]string) func(factor int) []int32 {
 		others = slices.Concat(others[shift:], others[:shift])
 		replicas, inRack := []int32{ids[leader]}, map[string]int{racks[ids[leader]]: 1}
 		for len(replicas) < factor {
-			id := slices.MinFunc(without(others, replicas), func(a, b int32) int {
+			id := slices.MinFunc(lists.Without(others, replicas), func(a, b int32) int {
 				return cmp.Or(inRack[racks[a]]-inRack[racks[b]], follows[a]-follows[b])
 			})
 			replicas = append(replicas, id)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // settings are Java properties.
@@ -51,7 +52,7 @@ func (p settings) takeBool(key string, fallback bool) bool {
 
 // takeNumbers stores the values of the keys that are present. It caps them at 31 bits, which is the protocol's limit.
 func (p settings) takeNumbers(targets map[string]*int) error {
-	for _, key := range sortedKeys(targets) {
+	for _, key := range lists.SortedKeys(targets) {
 		value := p.takeWord(key, strconv.Itoa(*targets[key]))
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil || n < -1 {
@@ -69,7 +70,7 @@ func invalidSetting(key, value, reason string) error {
 // checkLeftovers handles the keys that no code took. It refuses those that would change the records. It only warns of the
 // others, because one file often serves producers, consumers and administrators.
 func (s *session) checkLeftovers(p settings) error {
-	for _, key := range sortedKeys(p) {
+	for _, key := range lists.SortedKeys(p) {
 		switch family, _, _ := strings.Cut(key, "."); {
 		case p[key] == "", slices.Contains([]string{"security", "sasl", "ssl", "config"}, family):
 		case key == "interceptor.classes":
@@ -109,7 +110,7 @@ func takeChoice[T any](p settings, key, fallback string, choices map[string]T) (
 	word := p.takeWord(key, fallback)
 	choice, ok := choices[word]
 	if !ok {
-		return choice, invalidSetting(key, word, "String must be one of: "+strings.Join(sortedKeys(choices), ", "))
+		return choice, invalidSetting(key, word, "String must be one of: "+strings.Join(lists.SortedKeys(choices), ", "))
 	}
 	return choice, nil
 }

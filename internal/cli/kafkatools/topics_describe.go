@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -38,7 +39,7 @@ func describeTopics(s *session, names []string) error {
 	if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		s.logf("WARN", "Reassignments are not shown: %v", err)
 	}
-	for _, name := range sortedKeys(topics) {
+	for _, name := range lists.SortedKeys(topics) {
 		printTopic(s, name, topics[name], configs[name], moving)
 	}
 	return nil
@@ -83,7 +84,7 @@ func printTopic(s *session, name string, t describedTopic, configs []admin.Confi
 	}
 	for i, p := range t.Partitions {
 		move, isMoving := moving[partitionOf(name, p.Partition)]
-		factor := len(without(p.Replicas, move.Adding))
+		factor := len(lists.Without(p.Replicas, move.Adding))
 		if i == 0 && len(filters) == 0 && (overrides != "" || !s.has("topics-with-overrides")) {
 			s.printf("Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s",
 				name, model.UUID(t.TopicID), len(t.Partitions), factor, overrides)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 func transactionsTool() tool {
@@ -81,7 +82,7 @@ func listTransactions(s *session) error {
 			rows[t.TransactionalID] = []any{t.TransactionalID, shard.Meta.NodeID, t.ProducerID, t.TransactionState}
 		}
 	}
-	s.tabTable("TransactionalId Coordinator ProducerId TransactionState", mapped(sortedKeys(rows), func(id string) []any { return rows[id] }))
+	s.tabTable("TransactionalId Coordinator ProducerId TransactionState", mapped(lists.SortedKeys(rows), func(id string) []any { return rows[id] }))
 	return nil
 }
 

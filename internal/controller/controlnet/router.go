@@ -91,7 +91,7 @@ func (r *Router) route(ctx context.Context, who sender, req kmsg.Request) (kmsg.
 		if !loop.Sleep(ctx, pause, tenure.Done()) {
 			return nil, fmt.Errorf("no active controller has answered in time: %w: %w", context.Cause(ctx), err)
 		}
-		pause = min(2*pause, longestPause)
+		pause = loop.Backoff(pause, firstPause, longestPause)
 	}
 }
 

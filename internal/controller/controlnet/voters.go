@@ -39,7 +39,7 @@ func (r *Router) SendToVoters(ctx context.Context, voters []int32, req kmsg.Requ
 
 // askUntilActive returns the answer of one voter, or nil when ctx ends.
 func (r *Router) askUntilActive(ctx context.Context, id int32, req kmsg.Request) kmsg.Response {
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for pause := firstPause; ; pause = loop.Backoff(pause, firstPause, longestPause) {
 		to := Active{ID: id, Address: r.o.Directory.voter(id)}
 		if resp, err := r.ask(ctx, to, r.ownSender(), req); err == nil {
 			return resp

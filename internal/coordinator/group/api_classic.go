@@ -84,7 +84,7 @@ func (c *Coordinator) join(ctx context.Context, client identity.Caller, req *kms
 func (s *shard) join(now time.Time, client identity.Caller, req *kmsg.JoinGroupRequest, reply func(*kmsg.JoinGroupResponse)) coordinator.Result {
 	refuse := func(err *kerr.Error) coordinator.Result {
 		reply(kind.JoinError(err, req.MemberID))
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	joinClassic := func(now time.Time, err error) coordinator.Result {
 		switch {

@@ -48,7 +48,7 @@ func (c *Coordinator) commit(ctx context.Context, in *offsets.Commit, guard veri
 		case guard.isStale():
 			return coordinator.Result{Immediate: true}, nil, errVerifyAgain
 		case s.checkRoomFor(in.Group) != nil:
-			return kind.Soft(), nil, kerr.InvalidCommitOffsetSize
+			return coordinator.ReadOnly(), nil, kerr.InvalidCommitOffsetSize
 		}
 		return s.offsets.Commit(now, s.find(in.Group), in)
 	})

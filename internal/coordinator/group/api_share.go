@@ -13,7 +13,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/share"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -72,7 +71,7 @@ func (c *Coordinator) beginJob(ctx context.Context, id string, start jobStart) (
 }
 
 func (s *shard) noShareGroup(id string) error {
-	return kind.Refuse(kerr.GroupIDNotFound, "%s", *s.notFoundMessage(id, share.Type))
+	return coordinator.Refuse(kerr.GroupIDNotFound, "%s", *s.notFoundMessage(id, share.Type))
 }
 
 // runJob takes a job, which may be nil, to the share coordinators and records their answers.

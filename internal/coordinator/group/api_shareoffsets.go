@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/share"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -38,7 +38,7 @@ func (c *Coordinator) DescribeShareGroupOffsets(ctx context.Context, req kmsg.De
 	var entries []sharestate.Entry
 	var names []model.TopicPartition
 	var results []*result
-	for _, name := range kind.SortedKeys(wanted) {
+	for _, name := range lists.SortedKeys(wanted) {
 		indexes := slices.Compact(slices.Sorted(slices.Values(wanted[name])))
 		t := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: name, TopicID: c.topicID(name), Partitions: make([]result, len(indexes))}
 		for i, index := range indexes {
@@ -84,9 +84,9 @@ func (c *Coordinator) AlterShareGroupOffsets(ctx context.Context, _ identity.Cal
 			case c.opts.Image().Partition(tp) == nil:
 				err = kerr.UnknownTopicOrPartition
 			case p.StartOffset < 0 || p.StartOffset > sharestate.MaxOffset:
-				err = kind.Refuse(kerr.InvalidRequest, "The start offset %d is out of range.", p.StartOffset)
+				err = coordinator.Refuse(kerr.InvalidRequest, "The start offset %d is out of range.", p.StartOffset)
 			case seen[tp]:
-				err = kind.Refuse(kerr.InvalidRequest, "The partition is named twice.")
+				err = coordinator.Refuse(kerr.InvalidRequest, "The partition is named twice.")
 			default:
 				seen[tp], entries = true, append(entries, share.NewEntry(rt.TopicID, p.Partition, p.StartOffset))
 			}
@@ -125,7 +125,7 @@ func (c *Coordinator) DeleteShareGroupOffsets(ctx context.Context, _ identity.Ca
 	for _, a := range answers {
 		deleted[a.Topic] = true
 	}
-	for _, name := range kind.SortedKeys(chosen) {
+	for _, name := range lists.SortedKeys(chosen) {
 		t := kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: name, TopicID: c.topicID(name)}
 		if !deleted[t.TopicID] {
 			t.TopicID, t.ErrorCode, t.ErrorMessage = model.UUID{}, kerr.UnknownTopicOrPartition.Code, new("There is no offset information to delete.")

@@ -12,7 +12,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -50,7 +49,7 @@ func (c *Coordinator) measureChangelogs(ctx context.Context, group string, m *st
 func (s *shard) streamsHeartbeat(now time.Time, h *streams.Heartbeat) (coordinator.Result, streams.Answer, error) {
 	previous, err := s.routeHeartbeat(&h.Heartbeat, s.streams, streams.Type)
 	if previous != nil && len(previous.Members) > 0 {
-		err = kind.Refuse(kerr.GroupIDNotFound, "%s", *s.notFoundMessage(h.Group, streams.Type))
+		err = coordinator.Refuse(kerr.GroupIDNotFound, "%s", *s.notFoundMessage(h.Group, streams.Type))
 	}
 	if err != nil {
 		return coordinator.Result{}, streams.Answer{}, err

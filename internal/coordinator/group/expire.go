@@ -7,7 +7,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
 // maxExpired bounds the tombstones of one round of expiry. The next round follows as soon as waiting operations have run.
@@ -47,6 +46,6 @@ func (s *shard) expire(now time.Time) coordinator.Result {
 		} else {
 			s.stats.offsets.Expirations.Add(int64(len(ofOffsets)))
 		}
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}}
 }

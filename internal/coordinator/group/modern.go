@@ -19,10 +19,10 @@ import (
 // older node never becomes the coordinator of such a group.
 func (c *Coordinator) checkEnabled(groupType, feature string) error {
 	if c.opts.Image().Feature(feature) < 1 {
-		return kind.Refuse(kerr.UnsupportedVersion, "The %s protocol needs the feature %s at level 1: raise it with `kbroker feature upgrade`.", groupType, feature)
+		return coordinator.Refuse(kerr.UnsupportedVersion, "The %s protocol needs the feature %s at level 1: raise it with `kbroker feature upgrade`.", groupType, feature)
 	}
 	if groupType != share.Type && !slices.Contains(c.opts.Config().Groups.Protocols, groupType) { // Kafka ignores the list for share groups.
-		return kind.Refuse(kerr.UnsupportedVersion, "The %s protocol is not in the broker's group.coordinator.rebalance.protocols.", groupType)
+		return coordinator.Refuse(kerr.UnsupportedVersion, "The %s protocol is not in the broker's group.coordinator.rebalance.protocols.", groupType)
 	}
 	return nil
 }
@@ -49,9 +49,9 @@ func (s *shard) routeHeartbeat(h *modern.Heartbeat, groups kind.Groups, groupTyp
 	}
 	switch exists := s.find(h.Group) != nil; {
 	case !exists && h.Epoch > 0:
-		return nil, kind.Refuse(kerr.GroupIDNotFound, "%s group %s not found.", strings.ToUpper(groupType[:1])+groupType[1:], h.Group)
+		return nil, coordinator.Refuse(kerr.GroupIDNotFound, "%s group %s not found.", strings.ToUpper(groupType[:1])+groupType[1:], h.Group)
 	case h.Epoch != modern.JoinEpoch || exists && s.classic.Find(h.Group) == nil:
-		return nil, kind.Refuse(kerr.GroupIDNotFound, "%s", *s.notFoundMessage(h.Group, groupType))
+		return nil, coordinator.Refuse(kerr.GroupIDNotFound, "%s", *s.notFoundMessage(h.Group, groupType))
 	}
 	if err := s.checkRoomFor(h.Group); err != nil {
 		return nil, err

@@ -5,7 +5,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -23,7 +23,7 @@ func (c *Coordinator) checkRoom(group string, exists bool) error {
 	}
 	c.limitedLog.Warn("the group coordinator is full and refuses new state: delete unused groups, or raise group.coordinator.max.bytes",
 		zap.String("group", group), zap.Int64("bytes", used), zap.Int64("limit", limit))
-	return kind.Refuse(kerr.GroupMaxSizeReached, "The groups and offsets of this broker have reached group.coordinator.max.bytes (%d).", limit)
+	return coordinator.Refuse(kerr.GroupMaxSizeReached, "The groups and offsets of this broker have reached group.coordinator.max.bytes (%d).", limit)
 }
 
 // checkRoomFor returns an error unless a group exists or may be created.
@@ -48,7 +48,7 @@ func (c *Coordinator) checkSubscriptionFits(group string, names []string) error 
 	if limit == 0 || bytes <= limit {
 		return nil
 	}
-	return kind.Refuse(kerr.InvalidRequest,
+	return coordinator.Refuse(kerr.InvalidRequest,
 		"The names of the %d subscribed topics take %d bytes. Subscribe to fewer, or raise max.message.bytes of %s, which is %d.",
 		len(names), bytes, model.GroupMetadataTopic, limit)
 }

@@ -83,7 +83,7 @@ func (s *shard) ImageChanged(d *metadata.Delta, _ time.Time) coordinator.Result 
 		}
 	}
 	if len(deleted) == 0 {
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	return coordinator.Result{Records: s.offsets.OfDeletedTopics(deleted), Split: true}
 }

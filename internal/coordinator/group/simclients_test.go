@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/coordinator/group/assignor"
 	"github.com/kbroker/kbroker/internal/coordinator/group/consumer"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
@@ -21,7 +21,7 @@ import (
 )
 
 // accept takes a new assignment. The client starts on new partitions at once, and revokes the others in a later step.
-func (c *simClient) accept(told []assignor.Partition) {
+func (c *simClient) accept(told []model.PartitionID) {
 	c.told, c.owned = told, modern.NewAssignment(slices.Concat(c.owned, told), 0).Units()
 }
 
@@ -41,7 +41,7 @@ func (w *world) stepConsumer(c *simClient) {
 	r := consumerHeartbeat(c.id, c.epoch)
 	r.InstanceID, r.Topics = modern.OrNil(c.instance), []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	for _, p := range c.owned {
-		r.Topics = append(r.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: p.Topic, Partitions: []int32{p.Index}})
+		r.Topics = append(r.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: p.Topic, Partitions: []int32{p.Partition}})
 	}
 	if !c.upToDate {
 		r.RebalanceTimeoutMillis, r.SubscribedTopicNames, r.SubscribedTopicRegex = int32(simRebalance.Milliseconds()), c.topics, new("")
@@ -58,10 +58,10 @@ func (w *world) stepConsumer(c *simClient) {
 	}
 	before, epochBefore := c.told, c.epoch
 	if c.epoch = resp.MemberEpoch; resp.Assignment != nil {
-		var told []assignor.Partition
+		var told []model.PartitionID
 		for _, t := range resp.Assignment.Topics {
 			for _, p := range t.Partitions {
-				told = append(told, assignor.Partition{Topic: t.TopicID, Index: p})
+				told = append(told, model.PartitionID{Topic: t.TopicID, Partition: p})
 			}
 		}
 		c.accept(told)
@@ -73,10 +73,10 @@ func (w *world) stepConsumer(c *simClient) {
 }
 
 // commitInFlight commits for a partition that the member has kept, with the epoch before its last heartbeat (KIP-1251).
-func (w *world) commitInFlight(member string, epoch int32, p assignor.Partition) {
+func (w *world) commitInFlight(member string, epoch int32, p model.PartitionID) {
 	r, _, err := w.shard.offsets.Commit(w.now, w.shard.find("g"), &offsets.Commit{
 		Group: "g", RetentionMs: offsets.DefaultRetention, Committer: kind.Committer{MemberID: member, Epoch: epoch, Version: 9},
-		Items: []offsets.Item{{Topic: string(p.Topic[:1]), TopicID: p.Topic, Partition: p.Index, Offset: w.end, CommitMs: kind.NoTimestamp}},
+		Items: []offsets.Item{{Topic: string(p.Topic[:1]), TopicID: p.Topic, Partition: p.Partition, Offset: w.end, CommitMs: kind.NoTimestamp}},
 	})
 	require.NoError(w.t, err)
 	w.run(r)
@@ -131,7 +131,7 @@ func (w *world) joinClassic(c *simClient) {
 	sub := kmsg.ConsumerMemberMetadata{Version: 1, Topics: c.topics}
 	for _, p := range c.owned {
 		if t := w.image.Load().TopicByID(p.Topic); t != nil {
-			sub.OwnedPartitions = append(sub.OwnedPartitions, kmsg.ConsumerMemberMetadataOwnedPartition{Topic: t.Name, Partitions: []int32{p.Index}})
+			sub.OwnedPartitions = append(sub.OwnedPartitions, kmsg.ConsumerMemberMetadataOwnedPartition{Topic: t.Name, Partitions: []int32{p.Partition}})
 		}
 	}
 	req := &kmsg.JoinGroupRequest{Version: 5, Group: "g", MemberID: c.id, ProtocolType: "consumer",
@@ -155,9 +155,9 @@ func (w *world) syncClassic(c *simClient) {
 		}
 		var a kmsg.ConsumerMemberAssignment
 		require.NoError(w.t, a.ReadFrom(r.MemberAssignment))
-		var told []assignor.Partition
+		var told []model.PartitionID
 		for _, t := range a.Topics {
-			told = append(told, slices.DeleteFunc(w.partitionsOf(t.Topic), func(p assignor.Partition) bool { return !slices.Contains(t.Partitions, p.Index) })...)
+			told = append(told, slices.DeleteFunc(w.partitionsOf(t.Topic), func(p model.PartitionID) bool { return !slices.Contains(t.Partitions, p.Partition) })...)
 		}
 		c.accept(told)
 		c.upToDate = c.upToDate && len(c.owned) == len(told)
@@ -178,11 +178,11 @@ func (w *world) assignAsLeader(members []kmsg.JoinGroupResponseMember) (out []km
 		}
 	}
 	assignments := make([]kmsg.ConsumerMemberAssignment, len(members))
-	for _, t := range kind.SortedKeys(subscribers) {
+	for _, t := range lists.SortedKeys(subscribers) {
 		for i, p := range w.partitionsOf(t) {
 			to := subscribers[t][i%len(subscribers[t])]
-			if from, owned := owner[model.TopicPartition{Topic: t, Partition: p.Index}]; !owned || from == to {
-				assignments[to].Topics = append(assignments[to].Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: t, Partitions: []int32{p.Index}})
+			if from, owned := owner[model.TopicPartition{Topic: t, Partition: p.Partition}]; !owned || from == to {
+				assignments[to].Topics = append(assignments[to].Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: t, Partitions: []int32{p.Partition}})
 			}
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/assignor"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
@@ -60,7 +60,7 @@ type simClient struct {
 	epoch        int32
 	topics       []string
 	// told is the last assignment. owned lags behind it while the client revokes.
-	told, owned  []assignor.Partition
+	told, owned  []model.PartitionID
 	stalledUntil time.Time
 	byRegex      bool
 	upToDate     bool // The coordinator knows the subscription, and no answer was lost.
@@ -163,8 +163,8 @@ func (w *world) isMember(id string) bool {
 }
 
 // owners checks N3 on what the clients believe. A client that the coordinator has removed is fenced and owns nothing.
-func (w *world) owners() map[assignor.Partition]*simClient {
-	owners := map[assignor.Partition]*simClient{}
+func (w *world) owners() map[model.PartitionID]*simClient {
+	owners := map[model.PartitionID]*simClient{}
 	for _, c := range w.clients {
 		if !w.isMember(c.id) {
 			c.owned, c.told = nil, nil
@@ -179,11 +179,11 @@ func (w *world) owners() map[assignor.Partition]*simClient {
 	return owners
 }
 
-func (w *world) partitionsOf(topics ...string) (out []assignor.Partition) {
+func (w *world) partitionsOf(topics ...string) (out []model.PartitionID) {
 	for _, name := range topics {
 		t := w.image.Load().Topic(name)
 		for i := range t.Partitions {
-			out = append(out, assignor.Partition{Topic: t.ID, Index: int32(i)})
+			out = append(out, model.PartitionID{Topic: t.ID, Partition: int32(i)})
 		}
 	}
 	return out

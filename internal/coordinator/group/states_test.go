@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
 // answersFile holds what Apache Kafka 4.4.0 answered to every request of this file in every state of a group. It is written
@@ -261,7 +261,7 @@ func (s *scene) print(b *strings.Builder, v any) {
 	switch v := v.(type) {
 	case map[string]any:
 		b.WriteString("{")
-		for _, k := range kind.SortedKeys(v) {
+		for _, k := range lists.SortedKeys(v) {
 			if k == "ThrottleMillis" || k == "UnknownTags" || k == "Version" || k == "AuthorizedOperations" {
 				continue
 			}
@@ -402,7 +402,7 @@ func recordAnswers(t *testing.T, addr string) {
 	got := collect(p, 150)
 	var b strings.Builder
 	b.WriteString("# Answers of Apache Kafka 4.4.0, see states_test.go. Written by: KAFKA=host:port go test -run TestAnswersAreKafkas\n")
-	for _, k := range kind.SortedKeys(got) {
+	for _, k := range lists.SortedKeys(got) {
 		b.WriteString(k + " => " + got[k] + "\n")
 	}
 	require.NoError(t, os.WriteFile(answersFile, []byte(b.String()), 0o644))

@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 )
 
@@ -61,7 +63,7 @@ func (c *Client) Do(ctx context.Context, op kmsg.Key, group string, entries []sh
 	defer cancel()
 	if len(entries) > 0 && o.Image().Topic(model.ShareGroupStateTopic) == nil {
 		if err := c.CreateTopic(ctx, model.ShareGroupStateTopic); err != nil {
-			return sharestate.Refuse(entries, kind.Refuse(kerr.CoordinatorNotAvailable,
+			return sharestate.Refuse(entries, coordinator.Refuse(kerr.CoordinatorNotAvailable,
 				"%s cannot be created (see share.coordinator.state.topic.replication.factor): %v", model.ShareGroupStateTopic, err))
 		}
 	}
@@ -72,15 +74,15 @@ func (c *Client) Do(ctx context.Context, op kmsg.Key, group string, entries []sh
 		return kerr.IsRetriable(a.Err) && !errors.Is(a.Err, kerr.FencedLeaderEpoch) &&
 			(op != sharestate.Initialize && op != sharestate.Delete || !errors.Is(a.Err, errNoAnswer))
 	}
-	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
+	for backoff := minBackoff; ; backoff = loop.Backoff(backoff, minBackoff, maxBackoff) {
 		img, byBroker := o.Image(), map[int32][]int{}
 		for i, a := range answers {
-			index := PartitionFor(img, sharestate.Key{Group: group, Partition: a.Partition})
+			index := PartitionFor(img, sharestate.Key{Group: group, PartitionID: a.PartitionID})
 			if p := img.Partition(model.TopicPartition{Topic: model.ShareGroupStateTopic, Partition: index}); open(a) && p != nil && p.Leader >= 0 {
 				byBroker[p.Leader] = append(byBroker[p.Leader], i)
 			}
 		}
-		for _, id := range kind.SortedKeys(byBroker) {
+		for _, id := range lists.SortedKeys(byBroker) {
 			var part []sharestate.Entry
 			for _, i := range byBroker[id] {
 				part = append(part, entries[i])

@@ -13,7 +13,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
@@ -111,7 +110,7 @@ func PartitionFor(img *metadata.Image, key sharestate.Key) int32 {
 func (c *Coordinator) Do(ctx context.Context, op kmsg.Key, group string, entries []sharestate.Entry) []sharestate.Entry {
 	running, out := make([]coordinator.Pending[sharestate.State], len(entries)), make([]sharestate.Entry, len(entries))
 	for i, e := range entries {
-		key := sharestate.Key{Group: group, Partition: e.Partition}
+		key := sharestate.Key{Group: group, PartitionID: e.PartitionID}
 		running[i] = coordinator.Start(c.rt, PartitionFor(c.o.Image(), key), func(s *shard, now time.Time) (coordinator.Result, sharestate.State, error) {
 			records, answer, err := s.serve(now, op, key, e.State)
 			if err != nil {
@@ -125,9 +124,9 @@ func (c *Coordinator) Do(ctx context.Context, op kmsg.Key, group string, entries
 		if own, ok := errors.AsType[refusal](err); ok {
 			err = own.error
 		} else if err != nil {
-			err = kind.Refuse(coordinator.ErrorOf(err), "%s", *protocol.MessageOf(err))
+			err = coordinator.Refuse(coordinator.ErrorOf(err), "%s", *protocol.MessageOf(err))
 		}
-		out[i] = sharestate.Entry{Partition: entries[i].Partition, State: state, DeliveryCompleteCount: state.CompleteCount(), Err: err}
+		out[i] = sharestate.Entry{PartitionID: entries[i].PartitionID, State: state, DeliveryCompleteCount: state.CompleteCount(), Err: err}
 	}
 	return out
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -74,7 +73,7 @@ func (*shard) Check(r coordinator.Record) error {
 func (*shard) ReplayMarker(coordinator.Position, bool) {}
 
 // Loaded implements coordinator.Shard.
-func (*shard) Loaded(time.Time) coordinator.Result { return kind.Soft() }
+func (*shard) Loaded(time.Time) coordinator.Result { return coordinator.ReadOnly() }
 
 // Unloaded implements coordinator.Shard.
 func (*shard) Unloaded() {}
@@ -90,7 +89,7 @@ func (s *shard) serve(now time.Time, op kmsg.Key, key sharestate.Key, in sharest
 	case current == nil && (op == sharestate.Summarize || op == sharestate.Delete):
 		out.StartOffset = model.NoOffset
 	case current == nil:
-		err = kind.Refuse(kerr.InvalidRequest, "The share partition is not initialized.")
+		err = coordinator.Refuse(kerr.InvalidRequest, "The share partition is not initialized.")
 	case op == sharestate.Delete:
 		records = append(records, tombstone(key))
 	case op == sharestate.Summarize || op == sharestate.Read && in.LeaderEpoch == current.LeaderEpoch:
@@ -110,11 +109,11 @@ func (s *shard) serve(now time.Time, op kmsg.Key, key sharestate.Key, in sharest
 
 func (s *shard) validate(op kmsg.Key, key sharestate.Key, in *sharestate.State) error {
 	switch t := s.image().TopicByID(key.Topic); {
-	case key.Index < 0:
-		return kind.Refuse(kerr.InvalidRequest, "The partition id cannot be a negative number.")
+	case key.Partition < 0:
+		return coordinator.Refuse(kerr.InvalidRequest, "The partition id cannot be a negative number.")
 	case in.LeaderEpoch < 0 && (op == sharestate.Read || op == sharestate.Write):
-		return kind.Refuse(kerr.InvalidRequest, "The leader epoch cannot be a negative number.")
-	case op != sharestate.Delete && (t == nil || t.Partition(key.Index) == nil):
+		return coordinator.Refuse(kerr.InvalidRequest, "The leader epoch cannot be a negative number.")
+	case op != sharestate.Delete && (t == nil || t.Partition(key.Partition) == nil):
 		return kerr.UnknownTopicOrPartition
 	}
 	return in.Validate()
@@ -124,7 +123,7 @@ func (s *shard) initialize(now time.Time, key sharestate.Key, in sharestate.Stat
 	v := value{snapshotEpoch: -1, createdMs: now.UnixMilli()}
 	switch current := s.states[key]; {
 	case current == nil && len(s.states) >= maxStates:
-		return nil, kind.Refuse(kerr.PolicyViolation, "A share coordinator keeps at most %d share partitions: delete unused groups.", maxStates)
+		return nil, coordinator.Refuse(kerr.PolicyViolation, "A share coordinator keeps at most %d share partitions: delete unused groups.", maxStates)
 	case current == nil:
 	case in.StateEpoch < current.StateEpoch:
 		return nil, kerr.FencedStateEpoch

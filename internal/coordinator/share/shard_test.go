@@ -18,7 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-var testKey = sharestate.Key{Group: "g", Partition: sharestate.Partition{Topic: model.UUID{1}}}
+var testKey = sharestate.Key{Group: "g", PartitionID: model.PartitionID{Topic: model.UUID{1}}}
 
 // rig is a shard with its log, without a runtime.
 type rig struct {

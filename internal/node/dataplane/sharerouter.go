@@ -46,8 +46,8 @@ func (r *shareRouter) Config() *config.Config { return r.broker.Config() }
 
 func (r *shareRouter) Image() *metadata.Image { return r.broker.Image() }
 
-func (r *shareRouter) LeaderLog(p sharestate.Partition) (sharefetch.Log, error) {
-	return r.broker.LeaderLog(p.Topic, p.Index)
+func (r *shareRouter) LeaderLog(p model.PartitionID) (sharefetch.Log, error) {
+	return r.broker.LeaderLog(p.Topic, p.Partition)
 }
 
 func (r *shareRouter) timeout() time.Duration { return r.Config().ShareCoordinator.WriteTimeout }

@@ -69,7 +69,7 @@ func (s *Service) produce(ctx context.Context, r *Request, reply func(Reply)) {
 		return
 	}
 	if r.Version < produceMin {
-		job.req.Convert = s.upConverter(ctx, r)
+		job.req.Convert = s.legacy.Up(ctx, r.meter.charge, r.Peer.Host)
 	}
 	s.Data.Produce(ctx, job.req, func(results []broker.ProduceResult) { reply(s.produceReply(job, listener, results)) })
 	job.dropFrame()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/server/fetchsession"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -52,10 +53,13 @@ func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 		replica, replicaEpoch = q.ReplicaState.ID, q.ReplicaState.Epoch
 	}
 	follower := replica >= 0 && s.mayCluster(r, kmsg.ACLOperationClusterAction)
-	fc, err := s.sessions.begin(time.Now(), fetchStart{
-		id: q.SessionID, epoch: q.SessionEpoch, usesIDs: q.Version >= 13, follower: follower,
-		parts: fetchPartitions(q), forgotten: forgottenPartitions(q), maxWait: time.Duration(q.MaxWaitMillis) * time.Millisecond,
-		scope: fetchScope{acls: s.Authorizer.ACLVersion(), principal: r.Peer.Principal, host: r.Peer.Host, replica: replica, replicaEpoch: replicaEpoch},
+	fc, err := s.sessions.Begin(time.Now(), fetchsession.Request{
+		ID: q.SessionID, Epoch: q.SessionEpoch, UsesIDs: q.Version >= 13, Follower: follower,
+		Parts: fetchPartitions(q), Forgotten: forgottenPartitions(q), MaxWait: time.Duration(q.MaxWaitMillis) * time.Millisecond,
+		Scope: fetchsession.Scope{
+			ACLs: s.Authorizer.ACLVersion(), Principal: r.Peer.Principal, Host: r.Peer.Host,
+			Replica: replica, ReplicaEpoch: replicaEpoch,
+		},
 	})
 	if err != nil {
 		resp := newFetchResponse(q.Version)
@@ -64,12 +68,12 @@ func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 		return
 	}
 	if replica >= 0 && !follower {
-		for i := range fc.parts {
-			fc.parts[i].Err = kerr.TopicAuthorizationFailed
+		for i := range fc.Parts {
+			fc.Parts[i].Err = kerr.TopicAuthorizationFailed
 		}
 		replica = -1 // the broker must not take the request as a sign of life from that replica
 	} else {
-		s.authorizeFetch(r, follower, fc.parts)
+		s.authorizeFetch(r, follower, fc.Parts)
 	}
 	maxBytes := min(q.MaxBytes, s.Cluster.Config().Sockets.FetchMaxBytes)
 	req := broker.FetchRequest{
@@ -77,17 +81,18 @@ func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 		MaxWait:  time.Duration(q.MaxWaitMillis) * time.Millisecond,
 		MinBytes: min(q.MinBytes, maxBytes), MaxBytes: maxBytes,
 		ReadCommitted: q.IsolationLevel == readCommitted, AnyReplica: replica < 0 && q.Version >= 11, Rack: q.Rack,
-		Listener: r.Peer.Listener, Partitions: fc.parts, Watch: fc.watch, Quiet: fc.quiet,
+		Listener: r.Peer.Listener, Partitions: fc.Parts, Watch: fc.Watch, Quiet: fc.Quiet,
 	}
 	if q.Version < fetchMin {
 		reply(s.fetchLegacy(ctx, r, fc, req))
 		return
 	}
-	q.Topics = nil // a follower's take several times the memory of fc.parts, and the request may wait
+	// The decoded topics of a follower's request take several times the memory of fc.Parts, and the request may wait.
+	q.Topics = nil
 	version, listener, meter := q.Version, r.Peer.Listener, r.meter
 	consumer, committed := req.ReplicaID < 0, req.ReadCommitted
 	s.Data.Fetch(ctx, req, func(results []broker.FetchedPartition) {
-		fc.create = fc.create && ctx.Err() == nil // a client that has hung up would never use the session
+		fc.Create = fc.Create && ctx.Err() == nil // a client that has hung up would never use the session
 		throttle := meter.throttleFetch(results)
 		answer := s.fetchAnswer(fc, version, listener, committed, results, nil)
 		reply(Reply{Throttle: throttle, Background: consumer, Direct: true, Fetch: answer})
@@ -113,34 +118,18 @@ func fetchPartitions(q *kmsg.FetchRequest) []broker.FetchPartition {
 			})
 		}
 	}
-	if len(parts) > 1 && q.SessionEpoch <= initialEpoch { // an existing session removes duplicates itself
-		return dropRepeated(parts)
+	if len(parts) > 1 && q.SessionEpoch <= fetchsession.InitialEpoch { // an existing session removes duplicates itself
+		return fetchsession.DropRepeated(parts)
 	}
 	return parts
 }
 
-// dropRepeated keeps the last entry of each partition, at the position of its first.
-func dropRepeated(parts []broker.FetchPartition) []broker.FetchPartition {
-	places := make(map[partitionKey]int, len(parts))
-	kept := parts[:0]
-	for i := range parts {
-		key := keyOf(&parts[i])
-		if at, ok := places[key]; ok {
-			kept[at] = parts[i]
-			continue
-		}
-		places[key] = len(kept)
-		kept = append(kept, parts[i])
-	}
-	return kept
-}
-
-func forgottenPartitions(q *kmsg.FetchRequest) []partitionKey {
-	var keys []partitionKey
+func forgottenPartitions(q *kmsg.FetchRequest) []fetchsession.Key {
+	var keys []fetchsession.Key
 	for i := range q.ForgottenTopics {
 		t := &q.ForgottenTopics[i]
 		for _, p := range t.Partitions {
-			keys = append(keys, partitionKey{topic: broker.TopicRef{Name: t.Topic, ID: t.TopicID}, partition: p})
+			keys = append(keys, fetchsession.Key{Topic: broker.TopicRef{Name: t.Topic, ID: t.TopicID}, Partition: p})
 		}
 	}
 	return keys
@@ -183,14 +172,14 @@ func emptyFetchAnswer(version int16) (*FetchAnswer, *kmsg.FetchResponse) {
 }
 
 // fetchAnswer builds the response, and releases the results that it leaves out. sets is nil, or has the converted records of each result.
-func (s *Service) fetchAnswer(fc *fetchContext, version int16, listener string, committed bool, results []broker.FetchedPartition, sets [][]byte) *FetchAnswer {
+func (s *Service) fetchAnswer(fc *fetchsession.Context, version int16, listener string, committed bool, results []broker.FetchedPartition, sets [][]byte) *FetchAnswer {
 	a, resp := emptyFetchAnswer(version)
 	for i := range results {
 		if r := &results[i]; r.Err != nil { // a failed partition reports no offsets
 			r.Read.HighWatermark, r.Read.LastStableOffset, r.Read.LogStartOffset = model.NoOffset, model.NoOffset, model.NoOffset
 		}
 	}
-	id, include, err := fc.finish(time.Now(), results)
+	id, include, err := fc.Finish(time.Now(), results)
 	resp.SessionID = id
 	if err != nil {
 		resp.ErrorCode = protocol.CodeOf(err)
@@ -214,11 +203,11 @@ func (s *Service) fetchAnswer(fc *fetchContext, version int16, listener string, 
 			res.Read.Release()
 			return
 		}
-		t := fetchTopic(resp, fc.parts[i].Topic)
+		t := fetchTopic(resp, fc.Parts[i].Topic)
 		if t.Partitions == nil {
 			t.Partitions = room[len(a.records):][:0]
 		}
-		t.Partitions = append(t.Partitions, fetchedPartition(version, committed, fc.parts[i].Partition, res))
+		t.Partitions = append(t.Partitions, fetchedPartition(version, committed, fc.Parts[i].Partition, res))
 		if sets != nil {
 			t.Partitions[len(t.Partitions)-1].RecordBatches = sets[i]
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch/inflight"
-	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
 )
@@ -51,7 +50,7 @@ func (s *Service) shareFetch(ctx context.Context, r *Request, reply func(Reply))
 	}
 	for _, t := range q.ForgottenTopicsData {
 		for _, index := range t.Partitions {
-			req.Forgotten = append(req.Forgotten, sharestate.Partition{Topic: t.TopicID, Index: index})
+			req.Forgotten = append(req.Forgotten, model.PartitionID{Topic: t.TopicID, Partition: index})
 		}
 	}
 	switch {
@@ -102,7 +101,7 @@ func (s *Service) servesShareGroups() bool {
 type ackBatch = kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch
 
 func partitionAcks[B ackBatch | kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch](topic model.UUID, index int32, batches []B) sharefetch.PartitionAcks {
-	p := sharefetch.PartitionAcks{Partition: sharestate.Partition{Topic: topic, Index: index}, Acks: make([]inflight.Ack, len(batches))}
+	p := sharefetch.PartitionAcks{PartitionID: model.PartitionID{Topic: topic, Partition: index}, Acks: make([]inflight.Ack, len(batches))}
 	for i := range batches {
 		b := ackBatch(batches[i])
 		p.Acks[i] = inflight.Ack{First: b.FirstOffset, Last: b.LastOffset, Types: b.AcknowledgeTypes}
@@ -115,12 +114,12 @@ func (s *Service) shareFetchAnswer(r *Request, from *sharefetch.Response) *Fetch
 		AcquisitionLockTimeoutMillis: int32(from.LockDuration.Milliseconds())}
 	a, leaders := &FetchAnswer{share: resp, records: make([]Records, len(from.Results))}, newLeaderHints(s.Cluster.Image(), r.Peer.Listener)
 	for i, res := range from.Results {
-		p := kmsg.ShareFetchResponseTopicPartition{Partition: res.Index, ErrorCode: protocol.CodeOf(res.Err), ErrorMessage: protocol.MessageOf(res.Err),
+		p := kmsg.ShareFetchResponseTopicPartition{Partition: res.Partition, ErrorCode: protocol.CodeOf(res.Err), ErrorMessage: protocol.MessageOf(res.Err),
 			AcknowledgeErrorCode: protocol.CodeOf(res.AckErr), AcknowledgeErrorMessage: protocol.MessageOf(res.AckErr)}
 		if err := cmp.Or(res.Err, res.AckErr); errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.FencedLeaderEpoch) {
 			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = model.NoLeader, model.NoEpoch // The default would name broker 0.
-			if t := leaders.img.TopicByID(res.Topic); t != nil && t.Partition(res.Index) != nil && leaders.add(err, t.Partitions[res.Index].Leader) {
-				p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = t.Partitions[res.Index].Leader, t.Partitions[res.Index].LeaderEpoch
+			if t := leaders.img.TopicByID(res.Topic); t != nil && t.Partition(res.Partition) != nil && leaders.add(err, t.Partitions[res.Partition].Leader) {
+				p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = t.Partitions[res.Partition].Leader, t.Partitions[res.Partition].LeaderEpoch
 			}
 		}
 		for _, b := range res.Acquired {

@@ -66,7 +66,7 @@ func BenchmarkFetchHandler(b *testing.B) {
 					q.SessionID = rep.Fetch.Response.SessionID
 				})
 				q.Topics = nil // the session has the partitions now
-				q.SessionEpoch = nextEpoch(q.SessionEpoch)
+				q.SessionEpoch = q.SessionEpoch + 1
 			}
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/server/legacy"
 )
 
 // Records is a range of a log file. *segment.Slice implements it.
@@ -27,7 +28,7 @@ type FetchAnswer struct {
 	// records has one entry per partition of Response, nil for a partition without records.
 	records []Records
 	// converted is set for a legacy version. The partitions of Response then point into it, and records are all nil.
-	converted *messageBuffer
+	converted *legacy.Buffer
 }
 
 // NewFetchAnswer pairs a response with its records: one entry per partition, nil for a partition without records.
@@ -66,7 +67,7 @@ func (c *Cut) Len() int {
 // RecordBytes returns the number of bytes of all records.
 func (a *FetchAnswer) RecordBytes() int {
 	if a.converted != nil {
-		return len(a.converted.bytes)
+		return a.converted.Len()
 	}
 	n := 0
 	for _, r := range a.records {
@@ -79,7 +80,7 @@ func (a *FetchAnswer) RecordBytes() int {
 
 // Release frees the records.
 func (a *FetchAnswer) Release() {
-	a.converted.release()
+	a.converted.Release()
 	for i, r := range a.records {
 		if r != nil {
 			r.Release()

@@ -1,14 +1,12 @@
 package api
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -69,35 +67,11 @@ func TestFollowersCannotUseLegacyFetch(t *testing.T) {
 	require.Contains(t, out, "ErrorCode=UNSUPPORTED_VERSION")
 }
 
-func TestLegacyClientSeriesAreBounded(t *testing.T) {
-	w := newWorld(t)
-	for i := range maxLegacyClients + 5 {
-		w.admitLegacy(w.Table().Find(1), &Request{Peer: &Peer{}, ClientID: new(fmt.Sprint(i, "\xff", strings.Repeat("é", 200)))})
-	}
-	active := w.legacy.clients.active(time.Now())
-	require.Len(t, active, maxLegacyClients+1)
-	require.EqualValues(t, 5, active[legacyClient{1, 0, otherClients, otherClients}].requests)
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(w.Service)
-	_, err := registry.Gather()
-	require.NoError(t, err)
-	require.Empty(t, w.legacy.clients.active(time.Now().Add(2*legacyClientExpiry)))
-}
-
-func TestConversionsWaitForASlotAndChargeOnlyTheirWork(t *testing.T) {
+func TestConversionsAreChargedWithoutTheirWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, began := newLegacyState(), time.Now()
-		work := func() int { time.Sleep(time.Second); return 1 }
-		for range cap(l.slots) {
-			go l.convert(t.Context(), nil, &l.fetched, work)
-		}
-		synctest.Wait()
-		ended, cancel := context.WithCancel(t.Context())
-		cancel()
-		require.ErrorIs(t, l.convert(ended, nil, &l.fetched, work), context.Canceled)
-		m := &meter{Context: t.Context(), began: began}
-		require.NoError(t, l.convert(m, m, &l.fetched, work))
-		require.Equal(t, 2*time.Second, time.Since(began))
+		m := &meter{Context: t.Context(), began: time.Now()}
+		time.Sleep(time.Second)
+		m.charge(func() { time.Sleep(time.Second) })
 		require.Equal(t, time.Second, m.worked)
 	})
 }

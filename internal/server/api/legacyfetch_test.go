@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/server/legacy"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -39,7 +40,7 @@ func withLogData(t *testing.T, test func(t *testing.T, d logData), settings ...s
 		test(t, d)
 		require.NoError(t, log.Close())
 		require.Empty(t, fs.OpenFiles())
-		require.Zero(t, d.w.legacy.unsent.Load())
+		require.Zero(t, d.w.legacy.Unsent.Load())
 	})
 }
 
@@ -85,7 +86,7 @@ func (d logData) read(maxBytes int32, from ...int64) (got legacyRead) {
 	got.offsets = make([][]int64, len(from))
 	d.w.Serve(d.t.Context(), d.w.Table().Find(1), &Request{Peer: &Peer{}, Version: req.Version, Body: req}, func(r Reply) {
 		defer r.Fetch.Release()
-		require.GreaterOrEqual(d.t, d.w.legacy.unsent.Load(), int64(r.Fetch.RecordBytes()))
+		require.GreaterOrEqual(d.t, d.w.legacy.Unsent.Load(), int64(r.Fetch.RecordBytes()))
 		for i, p := range r.Fetch.Response.Topics[0].Partitions {
 			got.err = kerr.ErrorForCode(p.ErrorCode)
 			for _, m := range script.ReadMessages(p.RecordBatches) {
@@ -132,8 +133,8 @@ func TestLegacyFetchWithinMemoryLimits(t *testing.T) {
 		d.append(40_000, 40_000, 100_000, 300_000)
 		require.Equal(t, legacyRead{offsets: [][]int64{{0, 1, 2}}}, d.read(1<<20, 0))
 		require.Equal(t, legacyRead{offsets: [][]int64{nil}, err: kerr.MessageTooLarge}, d.read(1<<20, 3))
-		d.w.legacy.unsent.Add(2 * maxUnsentBytes)
-		defer d.w.legacy.unsent.Add(-2 * maxUnsentBytes)
+		d.w.legacy.Unsent.Add(2 * legacy.MaxUnsentBytes)
+		defer d.w.legacy.Unsent.Add(-2 * legacy.MaxUnsentBytes)
 		require.Equal(t, legacyRead{offsets: [][]int64{{0}}}, d.read(1<<20, 0))
 		require.Equal(t, legacyRead{offsets: [][]int64{nil}, waited: time.Second}, d.read(1<<20, 2))
 	}, "fetch.max.bytes=200000")

@@ -1,12 +1,6 @@
 package api
 
-import (
-	"strconv"
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/twmb/franz-go/pkg/kmsg"
-)
+import "github.com/prometheus/client_golang/prometheus"
 
 // The metrics of this package; docs/reference/metrics.md is made from the descriptions.
 var (
@@ -14,42 +8,22 @@ var (
 		"Fetch sessions in memory, and their limit (max.incremental.fetch.session.cache.slots).", []string{"what"}, nil)
 	descSessionPartitions = prometheus.NewDesc("kbroker_fetch_session_partitions", "Partitions of all fetch sessions.", nil, nil)
 	descSessionsEvicted   = prometheus.NewDesc("kbroker_fetch_sessions_evicted_total", "Fetch sessions that had to make room for another one.", nil, nil)
-
-	descLegacyRequests = prometheus.NewDesc("kbroker_legacy_requests_total",
-		"Requests in the versions that legacy.clients.enable governs, served or not. Beyond 1000 series, clients count as (other). A series ends after a day of silence.",
-		[]string{"api", "version", "user", "client_id"}, nil)
-	descConversions = prometheus.NewDesc("kbroker_message_conversions_total",
-		"Records converted from (Produce) or to (Fetch) the message formats before Kafka 0.11.", []string{"api"}, nil)
-	descConversionTime = prometheus.NewDesc("kbroker_message_conversion_seconds_total", "Time spent converting message formats.", []string{"api"}, nil)
-	descConvertedBytes = prometheus.NewDesc("kbroker_message_conversion_unsent_bytes",
-		"Memory of converted Fetch responses that are not sent yet. Above 256 MiB, new ones shrink to 64 KiB.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (s *Service) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descSessions, descSessionPartitions, descSessionsEvicted, descLegacyRequests, descConversions, descConversionTime, descConvertedBytes} {
+	for _, d := range []*prometheus.Desc{descSessions, descSessionPartitions, descSessionsEvicted} {
 		ch <- d
 	}
+	s.legacy.Describe(ch)
 }
 
 // Collect implements prometheus.Collector.
 func (s *Service) Collect(ch chan<- prometheus.Metric) {
-	st := s.sessions.stats()
-	ch <- prometheus.MustNewConstMetric(descSessions, prometheus.GaugeValue, float64(st.sessions), "open")
-	ch <- prometheus.MustNewConstMetric(descSessions, prometheus.GaugeValue, float64(s.sessions.slots), "limit")
-	ch <- prometheus.MustNewConstMetric(descSessionPartitions, prometheus.GaugeValue, float64(st.partitions))
-	ch <- prometheus.MustNewConstMetric(descSessionsEvicted, prometheus.CounterValue, float64(st.evicted))
-	s.legacy.collect(ch)
-}
-
-func (l *legacyState) collect(ch chan<- prometheus.Metric) {
-	for c, use := range l.clients.active(time.Now()) {
-		ch <- prometheus.MustNewConstMetric(descLegacyRequests, prometheus.CounterValue, float64(use.requests),
-			kmsg.NameForKey(c.key), strconv.Itoa(int(c.version)), c.user, c.clientID)
-	}
-	for api, stats := range map[string]*conversionStats{"Produce": &l.produced, "Fetch": &l.fetched} {
-		ch <- prometheus.MustNewConstMetric(descConversions, prometheus.CounterValue, float64(stats.records.Load()), api)
-		ch <- prometheus.MustNewConstMetric(descConversionTime, prometheus.CounterValue, time.Duration(stats.nanoseconds.Load()).Seconds(), api)
-	}
-	ch <- prometheus.MustNewConstMetric(descConvertedBytes, prometheus.GaugeValue, float64(l.unsent.Load()))
+	st := s.sessions.Stats()
+	ch <- prometheus.MustNewConstMetric(descSessions, prometheus.GaugeValue, float64(st.Sessions), "open")
+	ch <- prometheus.MustNewConstMetric(descSessions, prometheus.GaugeValue, float64(s.sessions.Slots), "limit")
+	ch <- prometheus.MustNewConstMetric(descSessionPartitions, prometheus.GaugeValue, float64(st.Partitions))
+	ch <- prometheus.MustNewConstMetric(descSessionsEvicted, prometheus.CounterValue, float64(st.Evicted))
+	s.legacy.Collect(ch)
 }

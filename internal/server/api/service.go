@@ -9,8 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/server/clientmetrics"
+	"github.com/kbroker/kbroker/internal/server/fetchsession"
+	"github.com/kbroker/kbroker/internal/server/legacy"
 )
 
 // Service answers requests. It is safe for concurrent use and has no goroutine of its own.
@@ -21,8 +24,8 @@ type Service struct {
 
 	at       Listeners
 	table    *Table
-	sessions *sessionCache
-	legacy   *legacyState
+	sessions *fetchsession.Cache
+	legacy   *legacy.Converter
 	// limitedLog is rate-limited by message, because clients repeat what has failed.
 	limitedLog *zap.Logger
 	// levels are those of Logger and of all loggers that share its root.
@@ -37,14 +40,14 @@ func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
 		Backends:   b,
 		limitedLog: logging.Limit(log, time.Minute, 3),
 		levels:     levels,
-		legacy:     newLegacyState(),
 		at:         at,
 		table:      NewTable(at),
-		sessions:   newSessionCache(int(b.Cluster.Config().Sockets.FetchSessions), random),
+		sessions:   fetchsession.NewCache(int(b.Cluster.Config().Sockets.FetchSessions), random),
 	}
+	s.legacy = legacy.New(func() *config.Config { return s.Cluster.Config() }, s.limitedLog)
 	s.ClientMetrics = clientmetrics.NewReceiver(b.Cluster.Config().Telemetry, s.limitedLog)
-	s.sessions.maxPartitions = b.Cluster.Config().Sockets.MaxSessionPartitions()
-	s.sessions.refused = func() {
+	s.sessions.MaxPartitions = b.Cluster.Config().Sockets.MaxSessionPartitions()
+	s.sessions.Refused = func() {
 		s.limitedLog.Warn("a consumer gets no fetch session and sends full requests (max.incremental.fetch.session.cache.partitions)")
 	}
 	return s

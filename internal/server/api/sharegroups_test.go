@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 )
@@ -40,7 +41,7 @@ func (f fakeShares) Serve(_ context.Context, req *sharefetch.Request, done func(
 	f.w.note("share session of %s\n", req.Group)
 	var resp sharefetch.Response
 	for _, p := range req.Partitions {
-		resp.Results = append(resp.Results, sharefetch.Result{Partition: p.Partition, AckErr: req.Authorize(p.Topic)})
+		resp.Results = append(resp.Results, sharefetch.Result{PartitionID: p.PartitionID, AckErr: req.Authorize(p.Topic)})
 	}
 	done(resp)
 }
@@ -55,7 +56,7 @@ func TestShareFetchAnswerNamesTheLeaderAndIsEncodedAsKmsgDoes(t *testing.T) {
 	w.imageLine(t, []string{"broker", "1"})
 	w.imageLine(t, []string{"topic", "a"})
 	a := w.shareFetchAnswer(&Request{Version: 2, Peer: &Peer{Listener: "PLAINTEXT"}}, &sharefetch.Response{LockDuration: time.Second, Results: []sharefetch.Result{{
-		Partition: sharestate.Partition{Topic: topicID("a")}, Err: kerr.NotLeaderForPartition, AckErr: kerr.InvalidRecordState,
+		PartitionID: model.PartitionID{Topic: topicID("a")}, Err: kerr.NotLeaderForPartition, AckErr: kerr.InvalidRecordState,
 		Acquired: []sharestate.Batch{{FirstOffset: 3, LastOffset: 4, DeliveryCount: 5}},
 	}}})
 	require.Len(t, a.share.NodeEndpoints, 1)

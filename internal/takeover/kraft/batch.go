@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -58,7 +59,7 @@ func (t *recordType) read(body []byte, version uint32) (Record, error) {
 		return nil, fmt.Errorf("%s version %d is %w", t.name, version, ErrUnknown)
 	}
 	v := reflect.New(t.goType)
-	if err := t.decodeAll(body, v.Elem(), int16(version)); err != nil {
+	if err := flex.Read(body, func(c *flex.Codec) { t.decodeAll(c, v.Elem(), int16(version)) }); err != nil {
 		return nil, fmt.Errorf("%s version %d: %w", t.name, version, err)
 	}
 	return v.Interface(), nil

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -73,7 +74,7 @@ func Unmarshal(data []byte) (*State, error) {
 		s.noteACL(&acl)
 	}
 	for _, e := range saved.Unfiltered {
-		s.unfiltered[partitionID{e.TopicID, e.Index}] = e
+		s.unfiltered[model.PartitionID{Topic: e.TopicID, Partition: e.Index}] = e
 	}
 	for _, c := range saved.Controllers {
 		s.controllers[c.ControllerID] = &c

@@ -20,25 +20,20 @@ func incarnations(replicas []int32) []int64 {
 	return convert(replicas, func(int32) int64 { return Incarnation })
 }
 
-type partitionID struct {
-	topic model.UUID
-	index int32
-}
-
 func (t *translator) addPartition(r *Partition) error {
 	t.noteEligible(eligible{r.TopicID, r.PartitionID, r.ELR, r.LastKnownELR}, r.Replicas)
 	if topic := t.current().TopicByID(r.TopicID); topic != nil && int(r.PartitionID) > len(topic.Partitions) {
 		if t.early == nil {
-			t.early = map[partitionID]*Partition{}
+			t.early = map[model.PartitionID]*Partition{}
 		}
-		t.early[partitionID{r.TopicID, r.PartitionID}] = r
+		t.early[model.PartitionID{Topic: r.TopicID, Partition: r.PartitionID}] = r
 		return nil
 	}
 	for r != nil {
 		if err := t.emit(&metadata.PartitionRecord{TopicID: r.TopicID, Index: r.PartitionID, State: r.state()}); err != nil {
 			return err
 		}
-		next := partitionID{r.TopicID, r.PartitionID + 1}
+		next := model.PartitionID{Topic: r.TopicID, Partition: r.PartitionID + 1}
 		r = t.early[next]
 		delete(t.early, next)
 	}
@@ -79,8 +74,8 @@ func changed(change, old []int32) []int32 {
 }
 
 func (t *translator) changePartition(r *PartitionChange) error {
-	id := partitionID{r.TopicID, r.PartitionID}
-	old := id.in(t.current())
+	id := model.PartitionID{Topic: r.TopicID, Partition: r.PartitionID}
+	old := partitionIn(t.current(), id)
 	if old == nil {
 		return fmt.Errorf("partition %d of topic %s does not exist: %w", r.PartitionID, r.TopicID, metadata.ErrMismatch)
 	}
@@ -102,9 +97,9 @@ func (t *translator) changePartition(r *PartitionChange) error {
 	return t.emit(out)
 }
 
-func (id partitionID) in(img *metadata.Image) *metadata.Partition {
-	if topic := img.TopicByID(id.topic); topic != nil {
-		return topic.Partition(id.index)
+func partitionIn(img *metadata.Image, id model.PartitionID) *metadata.Partition {
+	if topic := img.TopicByID(id.Topic); topic != nil {
+		return topic.Partition(id.Partition)
 	}
 	return nil
 }
@@ -116,17 +111,17 @@ type eligible struct {
 	ELR, LastKnownELR []int32
 }
 
-func (s *State) eligibleOf(id partitionID, p *metadata.Partition) eligible {
+func (s *State) eligibleOf(id model.PartitionID, p *metadata.Partition) eligible {
 	if e, ok := s.unfiltered[id]; ok {
 		return e
 	}
-	return eligible{id.topic, id.index, p.ELR, p.LastKnownELR}
+	return eligible{id.Topic, id.Partition, p.ELR, p.LastKnownELR}
 }
 
 // noteEligible remembers lists that the image holds only in part. They decide whether ClearELR raises the partition epoch, and
 // the controller refuses the ISR changes of a leader that has the wrong epoch.
 func (s *State) noteEligible(e eligible, replicas []int32) {
-	id, all := partitionID{e.TopicID, e.Index}, slices.Concat(e.ELR, e.LastKnownELR)
+	id, all := model.PartitionID{Topic: e.TopicID, Partition: e.Index}, slices.Concat(e.ELR, e.LastKnownELR)
 	if len(among(replicas, all)) < len(all) {
 		s.unfiltered[id] = e
 	} else {
@@ -142,7 +137,7 @@ func (t *translator) clearELR(name string) error {
 			break
 		}
 		for i, p := range topic.Partitions {
-			if e := t.eligibleOf(partitionID{topic.ID, int32(i)}, p); len(e.ELR)+len(e.LastKnownELR) > 0 {
+			if e := t.eligibleOf(model.PartitionID{Topic: topic.ID, Partition: int32(i)}, p); len(e.ELR)+len(e.LastKnownELR) > 0 {
 				changes = append(changes, &PartitionChange{
 					TopicID: topic.ID, PartitionID: int32(i), Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1, ELR: []int32{}, LastKnownELR: []int32{},
 				})
@@ -158,6 +153,6 @@ func (t *translator) clearELR(name string) error {
 }
 
 func (t *translator) removeTopic(topic model.UUID) error {
-	maps.DeleteFunc(t.unfiltered, func(id partitionID, _ eligible) bool { return id.topic == topic })
+	maps.DeleteFunc(t.unfiltered, func(id model.PartitionID, _ eligible) bool { return id.Topic == topic })
 	return t.emit(&metadata.RemoveTopicRecord{ID: topic})
 }

@@ -26,7 +26,7 @@ type State struct {
 	acls      map[model.UUID]*AccessControlEntry
 	aclCopies map[metadata.ACL]int
 	// unfiltered has the partitions whose ELR names a broker that is no replica.
-	unfiltered map[partitionID]eligible
+	unfiltered map[model.PartitionID]eligible
 
 	controllers map[int32]*RegisterController
 	voters      []Voter
@@ -48,7 +48,7 @@ func NewState(clusterID string) *State {
 	img, _ := b.Build()
 	return &State{
 		image: img, acls: map[model.UUID]*AccessControlEntry{}, aclCopies: map[metadata.ACL]int{}, controllers: map[int32]*RegisterController{},
-		unfiltered: map[partitionID]eligible{},
+		unfiltered: map[model.PartitionID]eligible{},
 	}
 }
 

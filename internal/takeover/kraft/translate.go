@@ -16,7 +16,7 @@ type translator struct {
 	// next is nil until a record concerns the image. Most batches hold only a NoOp.
 	next *metadata.Builder
 	// early has the partitions that came before one with a lower number. Kafka writes them in the order of a hash table.
-	early map[partitionID]*Partition
+	early map[model.PartitionID]*Partition
 }
 
 func (t *translator) builder() *metadata.Builder {
@@ -33,7 +33,7 @@ func (t *translator) current() *metadata.Image { return t.builder().Peek() }
 
 func (t *translator) finish() (d *metadata.Delta, err error) {
 	for id := range t.early {
-		return nil, fmt.Errorf("offset %d: topic %s lacks a partition below %d: %w", t.read.EndOffset-1, id.topic, id.index, metadata.ErrMismatch)
+		return nil, fmt.Errorf("offset %d: topic %s lacks a partition below %d: %w", t.read.EndOffset-1, id.Topic, id.Partition, metadata.ErrMismatch)
 	}
 	if t.next != nil {
 		t.next.SetPosition(t.settled.EndOffset-1, t.settled.Epoch)

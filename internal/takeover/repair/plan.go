@@ -8,6 +8,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -118,7 +119,7 @@ func (p *Plan) add(part *audit.Partition, rep *audit.Report, c Choices) {
 		findings = slices.Concat(findings, rep.Notes)
 	}
 	// A broker that was removed copies its partitions anew if it ever returns, so it need not be compared.
-	unread := without(slices.Collect(maps.Keys(rep.Unread)), part.Removed...)
+	unread := lists.Without(slices.Collect(maps.Keys(rep.Unread)), part.Removed)
 	if len(findings)+rep.Uncounted+len(unread) == 0 {
 		return
 	}
@@ -142,12 +143,12 @@ func (p *Plan) add(part *audit.Partition, rep *audit.Report, c Choices) {
 		return
 	}
 	p.Repairs = append(p.Repairs, Repair{Topic: part.Topic, Partition: part.ID, Reasons: reasons,
-		Steps: Steps{Replicas: part.Replicas, Source: right[0], Wrong: without(part.Replicas, right...)}})
+		Steps: Steps{Replicas: part.Replicas, Source: right[0], Wrong: lists.Without(part.Replicas, right)}})
 }
 
 // borrow picks a spare broker if the repair would otherwise leave a single copy, or too few for writes.
 func (r *Repair) borrow(brokers []int32, minInSync int) {
-	left, free := len(r.Replicas)-1, without(brokers, r.Replicas...)
+	left, free := len(r.Replicas)-1, lists.Without(brokers, r.Replicas)
 	if left < max(minInSync, 2) && len(free) > 0 {
 		r.Spare = []int32{free[int(r.Partition)%len(free)]}
 	}
@@ -156,9 +157,5 @@ func (r *Repair) borrow(brokers []int32, minInSync int) {
 
 // working returns the assignment during the repair. The wrong replicas come last, so that an election prefers the others.
 func (s *Steps) working() []int32 {
-	return slices.Concat([]int32{s.Source}, without(without(s.Replicas, s.Source), s.Wrong...), s.Spare, s.Wrong)
-}
-
-func without(list []int32, others ...int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(list), func(id int32) bool { return slices.Contains(others, id) })
+	return slices.Concat([]int32{s.Source}, lists.Without(lists.Without(s.Replicas, []int32{s.Source}), s.Wrong), s.Spare, s.Wrong)
 }

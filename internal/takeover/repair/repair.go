@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 const pollInterval = 200 * time.Millisecond
@@ -35,7 +36,7 @@ func (m *Mender) checkAssignment(ctx context.Context, r *Repair) error {
 	if err != nil {
 		return err
 	}
-	if len(without(p.Replicas, r.working()...))+len(without(without(r.Replicas, r.Wrong...), p.Replicas...)) > 0 {
+	if len(lists.Without(p.Replicas, r.working()))+len(lists.Without(lists.Without(r.Replicas, r.Wrong), p.Replicas)) > 0 {
 		return errors.Join(fmt.Errorf("its replicas have changed from %v to %v, so the repair was dropped", r.Replicas, p.Replicas), m.forget(ctx, r))
 	}
 	moving, err := m.Kadm.ListPartitionReassignments(ctx, r.set())
@@ -70,9 +71,9 @@ func (m *Mender) empty(ctx context.Context, r *Repair) error {
 	if err != nil {
 		return err
 	}
-	wrong, absent := r.Wrong[0], without(r.working(), p.Replicas...)
+	wrong, absent := r.Wrong[0], lists.Without(r.working(), p.Replicas)
 	m.stepf(r, "broker %d leads", r.Source)
-	if err := m.assignUnderSource(ctx, r, without(r.working(), absent...)); err != nil {
+	if err := m.assignUnderSource(ctx, r, lists.Without(r.working(), absent)); err != nil {
 		return err
 	}
 	if !slices.Contains(absent, wrong) {
@@ -82,7 +83,7 @@ func (m *Mender) empty(ctx context.Context, r *Repair) error {
 	}
 	// A spare broker takes its place in one reassignment, which removes the wrong replica only when the spare is in sync.
 	m.stepf(r, "broker %d deletes its log", wrong)
-	if err := m.assignUnderSource(ctx, r, without(r.working(), wrong)); err != nil {
+	if err := m.assignUnderSource(ctx, r, lists.Without(r.working(), []int32{wrong})); err != nil {
 		return err
 	}
 	if err := m.await(ctx, func(ctx context.Context) error { return m.checkGone(ctx, r, wrong) }); err != nil {

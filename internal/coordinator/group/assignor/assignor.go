@@ -1,23 +1,10 @@
 package assignor
 
 import (
-	"bytes"
-	"cmp"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 )
-
-// Partition is a partition of a topic.
-type Partition struct {
-	Topic model.UUID
-	Index int32
-}
-
-// Compare orders by topic id, then by index.
-func (p Partition) Compare(o Partition) int {
-	return cmp.Or(bytes.Compare(p.Topic[:], o.Topic[:]), cmp.Compare(p.Index, o.Index))
-}
 
 // Topic is a topic that exists.
 type Topic struct {
@@ -30,7 +17,7 @@ type Member struct {
 	// Subscription is an index into Group.Subscriptions.
 	Subscription int
 	// Previous is the member's last target. It may hold partitions that are gone, unsubscribed or also in another target.
-	Previous []Partition
+	Previous []model.PartitionID
 }
 
 // Group is the input of an assignor.
@@ -82,14 +69,14 @@ func (g *Group) pools() (pools []*pool) {
 
 // Range gives each subscriber of a topic a contiguous range of its partitions. The first members get the remainder (A4).
 // The result has one list for each member.
-func Range(g *Group) [][]Partition {
-	out := make([][]Partition, len(g.Members))
+func Range(g *Group) [][]model.PartitionID {
+	out := make([][]model.PartitionID, len(g.Members))
 	for _, p := range g.pools() {
 		n := int32(len(p.members))
 		for _, t := range p.topics {
 			for i, next := int32(0), int32(0); next < t.Partitions; i++ {
 				for end := (i+1)*(t.Partitions/n) + min(i+1, t.Partitions%n); next < end; next++ {
-					out[p.members[i]] = append(out[p.members[i]], Partition{t.ID, next})
+					out[p.members[i]] = append(out[p.members[i]], model.PartitionID{Topic: t.ID, Partition: next})
 				}
 			}
 		}

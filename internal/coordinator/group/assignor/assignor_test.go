@@ -24,18 +24,18 @@ func randomGroup(rng *rand.Rand, subscriptions int) *Group {
 	for i := range g.Members {
 		g.Members[i].Subscription = i % subscriptions
 		for range rng.IntN(20) { // Some are repeated, unsubscribed or out of range.
-			g.Members[i].Previous = append(g.Members[i].Previous, Partition{model.UUID{byte(rng.IntN(6))}, rng.Int32N(22) - 1})
+			g.Members[i].Previous = append(g.Members[i].Previous, model.PartitionID{Topic: model.UUID{byte(rng.IntN(6))}, Partition: rng.Int32N(22) - 1})
 		}
 	}
 	return g
 }
 
-func (g *Group) subscribes(member int, p Partition) bool {
+func (g *Group) subscribes(member int, p model.PartitionID) bool {
 	return slices.ContainsFunc(g.Subscriptions[g.Members[member].Subscription], func(t Topic) bool { return t.ID == p.Topic })
 }
 
 // keep makes a result the previous target, and counts the partitions that left a member.
-func (g *Group) keep(result [][]Partition) (moved int) {
+func (g *Group) keep(result [][]model.PartitionID) (moved int) {
 	for i := range g.Members {
 		for _, p := range g.Members[i].Previous {
 			if !slices.Contains(result[i], p) {
@@ -51,14 +51,14 @@ func (g *Group) keep(result [][]Partition) (moved int) {
 func TestEveryPartitionGoesToOneSubscriber(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for range 200 {
-		g, want := randomGroup(rng, 1+rng.IntN(5)), map[Partition]int{}
+		g, want := randomGroup(rng, 1+rng.IntN(5)), map[model.PartitionID]int{}
 		for _, topic := range slices.Concat(g.Subscriptions...) {
 			for i := range topic.Partitions {
-				want[Partition{topic.ID, i}] = 1
+				want[model.PartitionID{Topic: topic.ID, Partition: i}] = 1
 			}
 		}
-		for _, result := range [][][]Partition{Uniform(g), Range(g)} {
-			got := map[Partition]int{}
+		for _, result := range [][][]model.PartitionID{Uniform(g), Range(g)} {
+			got := map[model.PartitionID]int{}
 			for m, partitions := range result {
 				for _, p := range partitions {
 					require.True(t, g.subscribes(m, p))
@@ -78,7 +78,7 @@ func TestUniformIsBalancedAndStable(t *testing.T) {
 		result := Uniform(g)
 		for _, rich := range result {
 			for m, poor := range result {
-				require.False(t, len(rich) > len(poor)+1 && slices.ContainsFunc(rich, func(p Partition) bool { return g.subscribes(m, p) }))
+				require.False(t, len(rich) > len(poor)+1 && slices.ContainsFunc(rich, func(p model.PartitionID) bool { return g.subscribes(m, p) }))
 			}
 		}
 		g.keep(result)
@@ -104,8 +104,8 @@ func TestUniformMovesTheMinimum(t *testing.T) {
 func TestTwoTopicsForFourMembers(t *testing.T) {
 	a, b := model.UUID{1}, model.UUID{2}
 	g := &Group{Subscriptions: [][]Topic{{{a, 3}, {b, 3}}}, Members: make([]Member, 4)}
-	require.Equal(t, [][]Partition{{{a, 0}, {b, 0}}, {{a, 1}, {b, 1}}, {{a, 2}, {b, 2}}, nil}, Range(g))
-	require.Equal(t, [][]Partition{{{a, 0}, {b, 0}}, {{a, 1}, {b, 1}}, {{a, 2}}, {{b, 2}}}, Uniform(g))
+	require.Equal(t, [][]model.PartitionID{{at(a, 0), at(b, 0)}, {at(a, 1), at(b, 1)}, {at(a, 2), at(b, 2)}, nil}, Range(g))
+	require.Equal(t, [][]model.PartitionID{{at(a, 0), at(b, 0)}, {at(a, 1), at(b, 1)}, {at(a, 2)}, {at(b, 2)}}, Uniform(g))
 }
 
 // BenchmarkUniform assigns 50,000 partitions of 1,000 topics to 10,000 members.
@@ -126,4 +126,8 @@ func BenchmarkUniform(b *testing.B) {
 			}
 		})
 	}
+}
+
+func at(topic model.UUID, partition int32) model.PartitionID {
+	return model.PartitionID{Topic: topic, Partition: partition}
 }

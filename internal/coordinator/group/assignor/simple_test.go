@@ -21,7 +21,7 @@ func TestSimpleSharesEvenlyAndKeepsItsResult(t *testing.T) {
 				require.NotEmpty(t, target)
 				g.Members[i].Previous = target
 				for _, p := range target {
-					readers[p.Index]++
+					readers[p.Partition]++
 				}
 			}
 			require.Positive(t, slices.Min(readers))

@@ -16,12 +16,12 @@ type share struct {
 	// quota is the number of partitions for each of the pool's members.
 	quota []int
 	// owner maps a partition to the position, among the pool's members, of its previous owner.
-	owner map[Partition]int
+	owner map[model.PartitionID]int
 }
 
 // Uniform spreads the partitions of all topics as evenly as the subscriptions allow, and moves as few as it can (A2, A3).
 // It first decides how many partitions of each pool a member gets, then which ones. The result has one list for each member.
-func Uniform(g *Group) [][]Partition {
+func Uniform(g *Group) [][]model.PartitionID {
 	shares, load := previousShares(g)
 	// Pools with few subscribers leave the least choice, so they go first.
 	slices.SortStableFunc(shares, func(a, b *share) int { return len(a.members) - len(b.members) })
@@ -31,7 +31,7 @@ func Uniform(g *Group) [][]Partition {
 			changed = s.level(load) || changed
 		}
 	}
-	out := make([][]Partition, len(g.Members))
+	out := make([][]model.PartitionID, len(g.Members))
 	for _, s := range shares {
 		s.distribute(out)
 	}
@@ -42,7 +42,7 @@ func Uniform(g *Group) [][]Partition {
 func previousShares(g *Group) (shares []*share, load []int) {
 	shareOf, size := map[model.UUID]*share{}, map[model.UUID]int32{}
 	for _, p := range g.pools() {
-		s := &share{p, make([]int, len(p.members)), make(map[Partition]int, p.partitions)}
+		s := &share{p, make([]int, len(p.members)), make(map[model.PartitionID]int, p.partitions)}
 		shares = append(shares, s)
 		for _, t := range p.topics {
 			shareOf[t.ID], size[t.ID] = s, t.Partitions
@@ -51,7 +51,7 @@ func previousShares(g *Group) (shares []*share, load []int) {
 	load = make([]int, len(g.Members))
 	for i, m := range g.Members {
 		for _, p := range m.Previous {
-			if p.Index < 0 || p.Index >= size[p.Topic] {
+			if p.Partition < 0 || p.Partition >= size[p.Topic] {
 				continue
 			}
 			s := shareOf[p.Topic]
@@ -99,16 +99,16 @@ func (s *share) level(load []int) bool {
 }
 
 // distribute fills the quotas, previous owners first. It interleaves the topics, so that each is spread over the members.
-func (s *share) distribute(out [][]Partition) {
-	give := func(at int, p Partition) {
+func (s *share) distribute(out [][]model.PartitionID) {
+	give := func(at int, p model.PartitionID) {
 		s.quota[at]--
 		out[s.members[at]] = append(out[s.members[at]], p)
 	}
-	var free []Partition
+	var free []model.PartitionID
 	for index, topics := int32(0), slices.Clone(s.topics); len(topics) > 0; index++ {
 		topics = slices.DeleteFunc(topics, func(t Topic) bool { return t.Partitions <= index })
 		for _, t := range topics {
-			p := Partition{t.ID, index}
+			p := model.PartitionID{Topic: t.ID, Partition: index}
 			if at, owned := s.owner[p]; owned && s.quota[at] > 0 {
 				give(at, p)
 			} else {

@@ -101,8 +101,8 @@ func TestEveryValueVersionIsRead(t *testing.T) {
 	}
 	for _, bad := range [][]byte{nil, {0}, {0, 5}, {0xff, 0xff}, {0, 4, 0, 0}} {
 		_, err := decodeGroup("g", bad)
-		require.ErrorIs(t, err, kind.ErrRecord)
+		require.ErrorIs(t, err, coordinator.ErrRecord)
 	}
 	_, err := New(nil, nil).Replay(coordinator.Position{}, coordinator.Record{Key: []byte{0, 2, 0, 9, 'x'}})
-	require.ErrorIs(t, err, kind.ErrRecord)
+	require.ErrorIs(t, err, coordinator.ErrRecord)
 }

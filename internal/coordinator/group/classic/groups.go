@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
@@ -104,7 +105,7 @@ func (s *Groups) dropPending(g *group, memberID string) {
 
 // Loaded implements kind.Groups.
 func (s *Groups) Loaded(now time.Time) {
-	for _, id := range kind.SortedKeys(s.Table) {
+	for _, id := range lists.SortedKeys(s.Table) {
 		s.activate(now, s.Table[id])
 	}
 }

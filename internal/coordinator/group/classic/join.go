@@ -29,7 +29,7 @@ type join struct {
 
 func (j *join) fail(err *kerr.Error, memberID string) coordinator.Result {
 	j.reply(kind.JoinError(err, memberID))
-	return kind.Soft()
+	return coordinator.ReadOnly()
 }
 
 // reason adds the client's own reason for joining to a log text.
@@ -88,14 +88,14 @@ func (s *Groups) persistNew(g *group) coordinator.Result {
 	empty := newGroup(g.id, g.sinceMs)
 	return s.persist(g, empty.snapshot(), func(_ time.Time, err error) coordinator.Result {
 		if err == nil || errors.Is(err, kerr.RequestTimedOut) {
-			return kind.Soft()
+			return coordinator.ReadOnly()
 		}
 		s.env.Logger.Warn("a new group could not be written", zap.String("group", g.id), zap.Error(err))
 		for _, m := range g.members {
 			g.answerJoin(m, kind.JoinError(coordinator.ErrorOf(err), "")) // The member id is void too.
 		}
 		s.dropGroup(g, coordinator.ErrorOf(err))
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	})
 }
 
@@ -191,13 +191,13 @@ func (s *Groups) rejoin(j *join, g *group) coordinator.Result {
 	case CompletingRebalance:
 		if m.protocols.Equal(j.protocols) {
 			j.reply(g.joinResponse(m)) // The member missed the first answer.
-			return kind.Soft()
+			return coordinator.ReadOnly()
 		}
 		reason = "member " + id + " has changed its metadata"
 	case Stable:
 		if id != g.leader && m.protocols.Equal(j.protocols) {
 			j.reply(g.joinResponse(m))
-			return kind.Soft()
+			return coordinator.ReadOnly()
 		}
 		if id == g.leader {
 			reason = "leader " + id + " joins again" // The leader wants to reassign, for example because a topic grew.

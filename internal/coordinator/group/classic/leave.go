@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
 // Leave handles a LeaveGroup request in the form of version 3 and later. Each member is removed or gets an error.
@@ -30,7 +29,7 @@ func (s *Groups) Leave(now time.Time, req *kmsg.LeaveGroupRequest) (coordinator.
 		resp.Members = append(resp.Members, rm)
 	}
 	if len(left) == 0 || g.state == Empty {
-		return kind.Soft(), resp
+		return coordinator.ReadOnly(), resp
 	}
 	return s.rebalanceOrComplete(now, g, "members left: "+strings.Join(left, ", ")), resp
 }

@@ -23,7 +23,7 @@ func (s *Groups) rebalanceOrComplete(now time.Time, g *group, reason string) coo
 // maybeCompleteJoin ends the join phase if all members have joined. A group's first rebalance always waits for its delay.
 func (s *Groups) maybeCompleteJoin(now time.Time, g *group) coordinator.Result {
 	if g.state != PreparingRebalance || g.previous == Empty || !g.allJoined() {
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	return s.completeJoin(now, g)
 }
@@ -46,13 +46,13 @@ func (s *Groups) prepareRebalance(now time.Time, g *group, reason string) coordi
 		// Wait for more members, or the first one would get all partitions and lose most of them at once.
 		delay := s.env.Config().Groups.InitialRebalanceDelay
 		s.delayJoin(now, g, delay, max(kind.Millis(g.rebalanceMs())-delay, 0))
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	if g.allJoined() {
 		return s.completeJoin(now, g)
 	}
 	s.awaitJoins(now, g)
-	return kind.Soft()
+	return coordinator.ReadOnly()
 }
 
 // awaitJoins ends the join phase after the longest rebalance timeout.
@@ -69,7 +69,7 @@ func (s *Groups) delayJoin(now time.Time, g *group, delay, remaining time.Durati
 		}
 		g.newMemberAdded = false
 		s.delayJoin(now, g, min(s.env.Config().Groups.InitialRebalanceDelay, remaining), max(remaining-delay, 0))
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	s.env.Timers.Set(&g.joinTimer, now.Add(delay))
 }
@@ -85,7 +85,7 @@ func (s *Groups) completeJoin(now time.Time, g *group) coordinator.Result {
 	if len(g.members) > 0 && !g.electLeader() {
 		// Only static members are left and none has joined. They stay until their sessions expire.
 		s.awaitJoins(now, g)
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	g.generation++
 	g.newMemberAdded, g.converted = false, false
@@ -101,7 +101,7 @@ func (s *Groups) completeJoin(now time.Time, g *group) coordinator.Result {
 	g.subscribed = g.subscriptions()
 	s.transitionTo(now, g, CompletingRebalance)
 	s.answerJoins(now, g)
-	return kind.Soft()
+	return coordinator.ReadOnly()
 }
 
 // electLeader makes sure that the leader has a parked join. It returns false if no member has one.
@@ -160,7 +160,7 @@ func (s *Groups) logFailure(g *group) func(time.Time, error) coordinator.Result 
 		if err != nil {
 			s.env.Logger.Warn("an empty group could not be written", zap.String("group", g.id), zap.Error(err))
 		}
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 }
 
@@ -177,7 +177,7 @@ func (s *Groups) removeMember(g *group, m *member) {
 // sessionExpired removes a member whose heartbeats have stopped.
 func (s *Groups) sessionExpired(now time.Time, g *group, m *member) coordinator.Result {
 	if m.isParked() {
-		return kind.Soft() // The answer to its parked request starts a new session.
+		return coordinator.ReadOnly() // The answer to its parked request starts a new session.
 	}
 	s.env.Logger.Info("group member is gone", zap.String("group", g.id), zap.String("member", m.id))
 	s.removeMember(g, m)
@@ -198,7 +198,7 @@ func (s *Groups) pendingExpired(now time.Time, g *group, memberID string) coordi
 // syncExpired removes the members that joined a generation and never asked for their assignment.
 func (s *Groups) syncExpired(now time.Time, g *group, generation int32) coordinator.Result {
 	if generation != g.generation || g.toSync == 0 || g.state != CompletingRebalance && g.state != Stable {
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	for _, m := range slices.Clone(g.members) {
 		if m.toSync {

@@ -21,7 +21,7 @@ func (*Groups) Owns(recordType int16) bool { return recordType == kind.ClassicRe
 
 // Check implements kind.Groups.
 func (*Groups) Check(r coordinator.Record) error {
-	err := kind.CheckKey(r.Key, 1, 0)
+	err := coordinator.CheckKey(r.Key, 1, 0)
 	if err == nil && r.Value != nil {
 		_, err = decodeGroup("", r.Value)
 	}
@@ -32,7 +32,7 @@ func (*Groups) Check(r coordinator.Record) error {
 func (s *Groups) Replay(_ coordinator.Position, r coordinator.Record) (string, error) {
 	var k kmsg.GroupMetadataKey
 	if err := k.ReadFrom(r.Key); err != nil {
-		return "", fmt.Errorf("%w: group key of %d bytes: %w", kind.ErrRecord, len(r.Key), err)
+		return "", fmt.Errorf("%w: group key of %d bytes: %w", coordinator.ErrRecord, len(r.Key), err)
 	}
 	s.Drop(k.Group)
 	if r.Value == nil {
@@ -85,7 +85,7 @@ func (g *group) snapshot() *kind.ClassicGroup {
 func (s *Groups) persist(g *group, snapshot *kind.ClassicGroup, then func(time.Time, error) coordinator.Result) coordinator.Result {
 	return coordinator.Result{Records: []coordinator.Record{snapshot.Record(s.env.ValueVersions())}, Applied: true, Then: func(now time.Time, err error) coordinator.Result {
 		if s.Table[g.id] != g {
-			return kind.Soft()
+			return coordinator.ReadOnly()
 		}
 		return then(now, err)
 	}}
@@ -94,7 +94,7 @@ func (s *Groups) persist(g *group, snapshot *kind.ClassicGroup, then func(time.T
 // decodeGroup builds a group from a record value. Its members have no sessions yet.
 func decodeGroup(id string, b []byte) (*group, error) {
 	var v kmsg.GroupMetadataValue
-	if err := kind.ReadValue(b, newestValueVersion, v.ReadFrom); err != nil {
+	if err := coordinator.ReadValue(b, newestValueVersion, v.ReadFrom); err != nil {
 		return nil, fmt.Errorf("value of group %q: %w", id, err)
 	}
 	g := newGroup(id, kind.NoTimestamp)
@@ -108,7 +108,7 @@ func decodeGroup(id string, b []byte) (*group, error) {
 			return nil, fmt.Errorf("value of group %q: %w", id, err)
 		}
 		if g.byID[m.id] != nil || m.instance != nil && g.static[*m.instance] != "" {
-			return nil, fmt.Errorf("value of group %q: %w: member %q is there twice", id, kind.ErrRecord, m.id)
+			return nil, fmt.Errorf("value of group %q: %w: member %q is there twice", id, coordinator.ErrRecord, m.id)
 		}
 		g.insert(m)
 		g.assignmentBytes += len(m.assignment)
@@ -126,7 +126,7 @@ func decodeGroup(id string, b []byte) (*group, error) {
 
 func decodeMember(v *kmsg.GroupMetadataValue, vm *kmsg.GroupMetadataValueMember) (*member, error) {
 	if v.Protocol == nil || v.ProtocolType == "" || vm.MemberID == "" {
-		return nil, fmt.Errorf("%w: member %q without protocol or id", kind.ErrRecord, vm.MemberID)
+		return nil, fmt.Errorf("%w: member %q without protocol or id", coordinator.ErrRecord, vm.MemberID)
 	}
 	m := &member{id: vm.MemberID, instance: vm.InstanceID, clientID: vm.ClientID, clientHost: vm.ClientHost,
 		rebalanceMs: vm.RebalanceTimeoutMillis, sessionMs: vm.SessionTimeoutMillis,

@@ -61,13 +61,13 @@ func (s *Groups) afterReplace(j *join, g *group, m *member, before *member, lead
 	id := m.id
 	return func(now time.Time, err error) coordinator.Result {
 		if g.byID[id] != m || m.join == nil || g.state != Stable {
-			return kind.Soft() // The join was answered already, or the next generation answers it and writes the id.
+			return coordinator.ReadOnly() // The join was answered already, or the next generation answers it and writes the id.
 		}
 		if err != nil {
 			s.env.Logger.Warn("a static member's new id could not be written, the old one stays", zap.String("group", g.id),
 				zap.String("instance", *m.instance), zap.Error(err))
 			s.undoReplace(now, g, m, before, leader, coordinator.ErrorOf(err))
-			return kind.Soft()
+			return coordinator.ReadOnly()
 		}
 		r := g.joinResponse(m)
 		if j.req.Version >= joinSkipAssignment {
@@ -80,7 +80,7 @@ func (s *Groups) afterReplace(j *join, g *group, m *member, before *member, lead
 		}
 		g.answerJoin(m, r)
 		m.renewSession(now) // The session may have run out while the join was parked.
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 }
 

@@ -17,18 +17,18 @@ func (s *Groups) Sync(now time.Time, req *kmsg.SyncGroupRequest, reply func(*kms
 	g := s.Table[req.Group]
 	if err := validateSync(g, req); err != nil {
 		reply(kind.SyncError(err))
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	m := g.byID[req.MemberID]
 	s.markSynced(g, m)
 	if g.state == Stable {
 		reply(g.syncResponse(m))
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	m.answerSync(kind.SyncError(kerr.RebalanceInProgress)) // The member has given up on its earlier request.
 	m.sync = reply
 	if m.id != g.leader || g.assigned == g.generation {
-		return kind.Soft() // The assignment has yet to arrive or to be committed.
+		return coordinator.ReadOnly() // The assignment has yet to arrive or to be committed.
 	}
 	return s.assign(now, g, req)
 }
@@ -75,7 +75,7 @@ func (s *Groups) assign(now time.Time, g *group, req *kmsg.SyncGroupRequest) coo
 	}
 	return s.persist(g, assigned, func(now time.Time, err error) coordinator.Result {
 		if g.state != CompletingRebalance || g.generation != req.Generation {
-			return kind.Soft() // Another rebalance has begun and has answered the parked syncs.
+			return coordinator.ReadOnly() // Another rebalance has begun and has answered the parked syncs.
 		}
 		if err != nil {
 			s.resetAssignments(now, g, coordinator.ErrorOf(err))
@@ -93,7 +93,7 @@ func (s *Groups) assign(now time.Time, g *group, req *kmsg.SyncGroupRequest) coo
 				m.renewSession(now)
 			}
 		}
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	})
 }
 
@@ -113,7 +113,7 @@ func (s *Groups) Heartbeat(now time.Time, req *kmsg.HeartbeatRequest) (coordinat
 	if g := s.Table[req.Group]; err == nil && s.topicsChanged(g) {
 		return s.prepareRebalance(now, g, "the subscribed topics have changed"), kerr.RebalanceInProgress
 	}
-	return kind.Soft(), err
+	return coordinator.ReadOnly(), err
 }
 
 func (s *Groups) heartbeat(now time.Time, req *kmsg.HeartbeatRequest) *kerr.Error {

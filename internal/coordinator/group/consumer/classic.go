@@ -29,14 +29,14 @@ func (s *Groups) Join(now time.Time, c identity.Caller, req *kmsg.JoinGroupReque
 	}
 	r.Then = func(now time.Time, err error) coordinator.Result {
 		if err != nil {
-			return kind.Soft()
+			return coordinator.ReadOnly()
 		}
 		if m := g.Members[resp.MemberID]; m != nil && g.IsClassic(m) {
 			g.RenewSession(now, m.ID)
 			g.RebalanceDeadline(m).Set(now.Add(kind.Millis(m.RebalanceMs))) // for its SyncGroup
 		}
 		reply(resp)
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	return r
 }
@@ -142,7 +142,7 @@ func (s *Groups) Sync(now time.Time, req *kmsg.SyncGroupRequest, reply func(*kms
 		if err == nil {
 			reply(resp)
 		}
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	return r
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
@@ -22,7 +23,7 @@ func (g *group) upgrade(old *kind.ClassicGroup) error {
 	g.Append(kind.ClassicTombstone(old.ID))
 	g.Convert(&kind.Conversion{Deadlines: old.Deadlines})
 	refuse := func(why string) error {
-		return kind.Refuse(kerr.GroupIDNotFound, "The classic group %s cannot become a consumer group while it has members: %s.", g.ID, why)
+		return coordinator.Refuse(kerr.GroupIDNotFound, "The classic group %s cannot become a consumer group while it has members: %s.", g.ID, why)
 	}
 	switch {
 	case len(old.Members) == 0:

@@ -6,7 +6,6 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/coordinator/group/assignor"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
@@ -15,7 +14,7 @@ import (
 const Type = "consumer"
 
 type (
-	partition  = assignor.Partition
+	partition  = model.PartitionID
 	assignment = modern.Assignment[partition]
 	member     = modern.Member[partition, details]
 )

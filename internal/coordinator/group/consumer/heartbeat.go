@@ -33,13 +33,13 @@ func NewHeartbeat(cfg *config.Config, caller identity.Caller, req *kmsg.Consumer
 	case err != nil:
 		return nil, err
 	case joins && (req.Topics == nil || len(req.Topics) > 0):
-		return nil, kind.Refuse(kerr.InvalidRequest, "TopicPartitions must be empty when (re-)joining.")
+		return nil, coordinator.Refuse(kerr.InvalidRequest, "TopicPartitions must be empty when (re-)joining.")
 	case joins && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil:
-		return nil, kind.Refuse(kerr.InvalidRequest, "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
+		return nil, coordinator.Refuse(kerr.InvalidRequest, "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
 	}
 	if name := req.ServerAssignor; name != nil {
 		if known := config.AssignorNames(cfg.ConsumerGroups.Assignors); !slices.Contains(known, *name) {
-			return nil, kind.Refuse(kerr.UnsupportedAssignor, "ServerAssignor %.200s is not supported. Supported assignors: %s.", *name, strings.Join(known, ", "))
+			return nil, coordinator.Refuse(kerr.UnsupportedAssignor, "ServerAssignor %.200s is not supported. Supported assignors: %s.", *name, strings.Join(known, ", "))
 		}
 	}
 	if req.Topics != nil {

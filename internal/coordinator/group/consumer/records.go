@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
@@ -23,22 +25,22 @@ var schema = &modern.Schema[partition, details]{
 	Types: modern.RecordTypes{Group: groupRecord, Metadata: 5, TargetEpoch: 6, Target: 7, Current: 8,
 		Other: []int16{partitionMetadataRecord}, OtherNamed: []int16{regexRecord}},
 	Metadata: metadataLayout,
-	Units: func(c *modern.Codec, a *assignment, epochs bool) {
-		modern.CodeRuns(c, a, epochs, (*modern.Codec).UUID, splitPartition, joinPartition)
+	Units: func(c *flex.Codec, a *assignment, epochs bool) {
+		modern.CodeRuns(c, a, epochs, (*flex.Codec).UUID, splitPartition, joinPartition)
 	},
 }
 
-func splitPartition(p partition) (model.UUID, int32) { return p.Topic, p.Index }
+func splitPartition(p partition) (model.UUID, int32) { return p.Topic, p.Partition }
 
 func joinPartition(topic model.UUID, index int32) partition {
-	return partition{Topic: topic, Index: index}
+	return partition{Topic: topic, Partition: index}
 }
 
-func metadataLayout(c *modern.Codec, m *modern.Metadata[details]) {
+func metadataLayout(c *flex.Codec, m *modern.Metadata[details]) {
 	d := &m.Details
 	m.CodeIdentity(c)
 	names := d.names.List()
-	if modern.Array(c, &names, (*modern.Codec).String); c.Reading() {
+	if flex.Array(c, &names, (*flex.Codec).String); c.Reading() {
 		d.names = modern.NewNameSet(names)
 		c.Nullable(&d.regex)
 	} else {
@@ -47,10 +49,10 @@ func metadataLayout(c *modern.Codec, m *modern.Metadata[details]) {
 	c.Int32(&m.RebalanceMs)
 	c.Nullable(&d.assignor)
 	// The tag's default is an empty struct, so null must be written too.
-	c.End(modern.Tag{Present: true, Layout: d.classicLayout})
+	c.End(flex.Tag{Present: true, Layout: d.classicLayout})
 }
 
-func (d *details) classicLayout(c *modern.Codec) {
+func (d *details) classicLayout(c *flex.Codec) {
 	var present int8
 	if d.classic != nil {
 		present = 1
@@ -62,7 +64,7 @@ func (d *details) classicLayout(c *modern.Codec) {
 		d.classic = &classicDetails{}
 	}
 	c.Int32(&d.classic.sessionMs)
-	modern.Array(c, &d.classic.protocols, func(c *modern.Codec, p *kind.Protocol) {
+	flex.Array(c, &d.classic.protocols, func(c *flex.Codec, p *kind.Protocol) {
 		c.String(&p.Name)
 		c.Bytes(&p.Metadata)
 		c.End()
@@ -75,9 +77,9 @@ type groupValue struct {
 	topicsHash int64
 }
 
-func (v *groupValue) layout(c *modern.Codec) {
+func (v *groupValue) layout(c *flex.Codec) {
 	c.Int32(&v.epoch)
-	c.End(modern.Tag{Present: v.topicsHash != 0, Layout: func(c *modern.Codec) { c.Int64(&v.topicsHash) }})
+	c.End(flex.Tag{Present: v.topicsHash != 0, Layout: func(c *flex.Codec) { c.Int64(&v.topicsHash) }})
 }
 
 type regexValue struct {
@@ -85,8 +87,8 @@ type regexValue struct {
 	imageOffset, atMs int64
 }
 
-func (v *regexValue) layout(c *modern.Codec) {
-	modern.Array(c, &v.topics, (*modern.Codec).String)
+func (v *regexValue) layout(c *flex.Codec) {
+	flex.Array(c, &v.topics, (*flex.Codec).String)
 	c.Int64(&v.imageOffset)
 	c.Int64(&v.atMs)
 	c.End()
@@ -97,12 +99,12 @@ func (g *group) Apply(recordType int16, name string, value []byte) (err error) {
 	switch recordType {
 	case groupRecord:
 		var v groupValue
-		err = modern.Decode(value, v.layout)
+		err = coordinator.DecodeValue(value, v.layout)
 		modern.Set(g.Group, &g.Epoch, v.epoch)
 		modern.Set(g.Group, &g.topicsHash, v.topicsHash)
 	case regexRecord:
 		var v regexValue
-		err = modern.Decode(value, v.layout)
+		err = coordinator.DecodeValue(value, v.layout)
 		slices.Sort(v.topics)
 		before, wasResolved := g.matches[name]
 		g.setMatches(name, v.topics, value != nil)
@@ -121,7 +123,7 @@ func (g *group) setMatches(regex string, topics []string, resolved bool) {
 
 // OtherTombstones implements modern.Protocol.
 func (g *group) OtherTombstones() (out []coordinator.Record) {
-	for _, regex := range kind.SortedKeys(g.matches) {
+	for _, regex := range lists.SortedKeys(g.matches) {
 		out = append(out, g.Tombstone(regexRecord, regex))
 	}
 	return append(out, g.Tombstone(partitionMetadataRecord, ""))

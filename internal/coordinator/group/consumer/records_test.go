@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/coordtest"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
@@ -30,15 +31,15 @@ func TestRecordsAreKafkasByteForByte(t *testing.T) {
 		require.Equal(t, r.Key, newGroup(nil, id).Tombstone(recordType, name).Key)
 		for n := range len(r.Value) {
 			_, err := New(&kind.Env{}, &modern.Stats{}).Replay(coordinator.Position{}, coordinator.Record{Key: r.Key, Value: r.Value[:n]})
-			require.ErrorIs(t, err, kind.ErrRecord, "type %d cut to %d bytes", recordType, n)
+			require.ErrorIs(t, err, coordinator.ErrRecord, "type %d cut to %d bytes", recordType, n)
 		}
 		_, err := groups.Replay(coordinator.Position{}, r)
 		if require.NoError(t, err); r.Value != nil {
 			require.Equal(t, r.Value, groups.Table[id].rewrite(t, recordType, name, r.Value), "type %d", recordType)
 		}
 	}
-	require.Equal(t, []int16{3, 4, 5, 6, 7, 8, 16}, kind.SortedKeys(seen))
-	require.Equal(t, []string{"idle", "regex"}, kind.SortedKeys(groups.Table))
+	require.Equal(t, []int16{3, 4, 5, 6, 7, 8, 16}, lists.SortedKeys(seen))
+	require.Equal(t, []string{"idle", "regex"}, lists.SortedKeys(groups.Table))
 }
 
 func (g *group) rewrite(t *testing.T, recordType int16, name string, original []byte) []byte {
@@ -56,7 +57,7 @@ func (g *group) rewrite(t *testing.T, recordType int16, name string, original []
 			g.Write(recordType, "", (&groupValue{g.Epoch, g.topicsHash}).layout)
 		case regexRecord:
 			var v regexValue
-			require.NoError(t, modern.Decode(original, v.layout))
+			require.NoError(t, coordinator.DecodeValue(original, v.layout))
 			g.Write(recordType, name, (&regexValue{g.matches[name], v.imageOffset, v.atMs}).layout)
 		}
 		return nil

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -29,10 +29,10 @@ func validateRegex(regex string) error {
 	}
 	parsed, err := syntax.Parse(regex, syntax.Perl)
 	if bad, ok := errors.AsType[*syntax.Error](err); ok {
-		return kind.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", regex, bad.Code)
+		return coordinator.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", regex, bad.Code)
 	}
-	if err == nil && kind.IsRegexTooLarge(parsed) {
-		return kind.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex is too large: use fewer or smaller counted repetitions.")
+	if err == nil && coordinator.IsRegexTooLarge(parsed) {
+		return coordinator.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex is too large: use fewer or smaller counted repetitions.")
 	}
 	return err
 }
@@ -90,7 +90,7 @@ const maxMatchTime = 5 * time.Second
 // It abandons the expressions that it cannot finish within maxMatchTime by the clock.
 func (r *Resolution) Match(clock func() time.Time, mayDescribe func(topic string) bool) {
 	end := clock().Add(maxMatchTime)
-	regexes := kind.SortedKeys(r.matches)
+	regexes := lists.SortedKeys(r.matches)
 	for i, regex := range regexes {
 		deadline := end
 		if i < len(regexes)-1 { // A slow expression leaves half of the remaining time to the others.
@@ -127,7 +127,7 @@ func (r *Resolution) matchOne(regex string, expired func() bool, mayDescribe fun
 func (s *Groups) Resolved(now time.Time, job *Resolution) coordinator.Result {
 	g := s.Table[job.group]
 	if g == nil {
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	g.refresh.busyUntil = time.Time{}
 	for _, regex := range job.abandoned {
@@ -154,7 +154,7 @@ func (s *Groups) Resolved(now time.Time, job *Resolution) coordinator.Result {
 		if errors.Is(err, kerr.MessageTooLarge) && len(written) == 1 {
 			g.markOversized(now, written[0], len(job.matches[written[0]]))
 		}
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	return r
 }
@@ -163,14 +163,14 @@ func (s *Groups) Resolved(now time.Time, job *Resolution) coordinator.Result {
 // next heartbeat resolves the rest again.
 func (g *group) writeMatches(now time.Time, job *Resolution) (written []string) {
 	bump := false
-	for _, regex := range kind.SortedKeys(job.matches) {
+	for _, regex := range lists.SortedKeys(job.matches) {
 		changed := !slices.Equal(job.matches[regex], g.matches[regex])
 		if g.regexes[regex] == 0 || !changed && g.isResolved(regex) || g.isOversized(now, regex) {
 			continue
 		}
 		value := &regexValue{job.matches[regex], job.imageOffset, now.UnixMilli()}
 		record := g.Tombstone(regexRecord, regex)
-		record.Value = modern.Encode(value.layout)
+		record.Value = coordinator.EncodeValue(value.layout)
 		if len(written) > 0 && !g.FitsOneBatch(record, g.Tombstone(groupRecord, "")) {
 			g.refresh.at = time.Time{}
 			continue
@@ -216,6 +216,6 @@ func (g *group) checkMatchesFit(now time.Time, h *Heartbeat) error {
 	if !g.isOversized(now, regex) {
 		return nil
 	}
-	return kind.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex matches %d topics, whose names take more than %d bytes: "+
+	return coordinator.Refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex matches %d topics, whose names take more than %d bytes: "+
 		"narrow it, or raise max.message.bytes of %s.", g.oversized[regex].topics, g.oversized[regex].batchBytes, model.GroupMetadataTopic)
 }

@@ -1,10 +1,7 @@
 package kind
 
 import (
-	"cmp"
 	"iter"
-	"maps"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -54,17 +51,11 @@ func (e *Env) CheckRoom(group string, exists bool) error {
 	return e.Room(group, exists)
 }
 
-// Soft is the result of an operation that writes nothing and whose answer reveals no uncommitted record.
-func Soft() coordinator.Result { return coordinator.Result{Soft: true} }
-
 // Millis converts a timeout of the protocol. Negative values count as zero.
 func Millis(n int32) time.Duration { return time.Duration(max(n, 0)) * time.Millisecond }
 
 // ClientHost returns the caller's address as Kafka stores it, with a leading slash.
 func ClientHost(c identity.Caller) string { return "/" + c.Host }
-
-// SortedKeys returns a map's keys in order. Records, answers and timers must not depend on the order of a map (G5).
-func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 // Table holds the groups of a kind by id. Embedding it implements Find, All and Len of Groups.
 type Table[G Group] map[string]G

@@ -37,7 +37,7 @@ func (s *Session) Init(env *Env, expired func(now time.Time) coordinator.Result)
 		}
 		s.Set(env.graceEnd)
 		s.extended = true
-		return Soft()
+		return coordinator.ReadOnly()
 	}
 }
 

@@ -16,7 +16,7 @@ func TestSessionsAreExtendedOnceAfterAPause(t *testing.T) {
 		s := &Session{}
 		s.Init(env, func(time.Time) coordinator.Result {
 			expired = append(expired, name)
-			return Soft()
+			return coordinator.ReadOnly()
 		})
 		s.Set(time.Unix(second, 0))
 		return s

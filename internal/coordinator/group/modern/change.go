@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
@@ -32,7 +33,7 @@ func (g *Group[U, D]) Change(now time.Time, fn func() error) (coordinator.Result
 		undo()
 	}
 	if err = cmp.Or(err, c.err); err != nil {
-		return kind.Soft(), err
+		return coordinator.ReadOnly(), err
 	}
 	if len(c.records) > 0 {
 		g.Env.WriteTime, g.Env.Conversion = now, c.conversion
@@ -65,10 +66,10 @@ func SetIndexed[U Unit[U], D comparable, T any](g *Group[U, D], field *T, value 
 }
 
 // Write adds a record to the change and applies it. A nil layout writes a tombstone.
-func (g *Group[U, D]) Write(recordType int16, name string, layout func(*Codec)) {
+func (g *Group[U, D]) Write(recordType int16, name string, layout func(*flex.Codec)) {
 	r := g.Tombstone(recordType, name)
 	if layout != nil {
-		r.Value = Encode(layout)
+		r.Value = coordinator.EncodeValue(layout)
 	}
 	g.Append(r)
 	g.change.err = cmp.Or(g.change.err, g.apply(recordType, name, r.Value))
@@ -97,7 +98,7 @@ func (g *Group[U, D]) SetMetadata(id string, meta Metadata[D]) *Member[U, D] {
 		return m
 	}
 	written := meta // Only this copy escapes, so an unchanged heartbeat allocates nothing here.
-	g.Write(g.schema.Types.Metadata, id, func(c *Codec) { g.schema.Metadata(c, &written) })
+	g.Write(g.schema.Types.Metadata, id, func(c *flex.Codec) { g.schema.Metadata(c, &written) })
 	old, known := g.valueBytes[recordKey{g.schema.Types.Metadata, id}]
 	if size := len(g.change.records[len(g.change.records)-1].Value); !known || size > max(old, kind.OrdinaryMemberBytes) {
 		g.change.err = cmp.Or(g.change.err, g.Env.CheckRoom(g.ID, true))
@@ -107,12 +108,12 @@ func (g *Group[U, D]) SetMetadata(id string, meta Metadata[D]) *Member[U, D] {
 
 // SetTarget writes a member's target.
 func (g *Group[U, D]) SetTarget(id string, target Assignment[U]) {
-	g.Write(g.schema.Types.Target, id, func(c *Codec) { g.schema.target(c, &target) })
+	g.Write(g.schema.Types.Target, id, func(c *flex.Codec) { g.schema.target(c, &target) })
 }
 
 // SetCurrent writes what a member holds.
 func (g *Group[U, D]) SetCurrent(id string, cur Current[U]) {
-	g.Write(g.schema.Types.Current, id, func(c *Codec) { g.schema.current(c, &cur) })
+	g.Write(g.schema.Types.Current, id, func(c *flex.Codec) { g.schema.current(c, &cur) })
 }
 
 // SealTarget declares the members' targets valid for the group epoch. atMs is the Unix time of the assignor's run, or 0.

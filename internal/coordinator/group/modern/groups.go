@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
@@ -69,9 +70,9 @@ func (s *Groups[G]) Owns(t int16) bool {
 // Check implements kind.Groups. Group.Write has decoded the value already.
 func (s *Groups[G]) Check(r coordinator.Record) error {
 	if s.types.named((&kbin.Reader{Src: r.Key}).Int16()) {
-		return kind.CheckKey(r.Key, 2, 0)
+		return coordinator.CheckKey(r.Key, 2, 0)
 	}
-	return kind.CheckKey(r.Key, 1, 0)
+	return coordinator.CheckKey(r.Key, 1, 0)
 }
 
 // Replay implements kind.Groups. A group exists for as long as any of its keys has a value (N2).
@@ -84,7 +85,7 @@ func (s *Groups[G]) Replay(at coordinator.Position, r coordinator.Record) (strin
 	g, exists := s.Table[id]
 	switch {
 	case !key.Ok():
-		return "", fmt.Errorf("%w: key of type %d and %d bytes", kind.ErrRecord, recordType, len(r.Key))
+		return "", fmt.Errorf("%w: key of type %d and %d bytes", coordinator.ErrRecord, recordType, len(r.Key))
 	case r.Value == nil && (!exists || recordType == s.types.Group):
 		s.Drop(id)
 		return id, nil
@@ -115,7 +116,7 @@ func (s *Groups[G]) Drop(id string) {
 
 // Loaded implements kind.Groups.
 func (s *Groups[G]) Loaded(now time.Time) {
-	for _, id := range kind.SortedKeys(s.Table) {
+	for _, id := range lists.SortedKeys(s.Table) {
 		s.Table[id].StartTimers(now)
 	}
 }

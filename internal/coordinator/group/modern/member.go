@@ -1,6 +1,10 @@
 package modern
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
+)
 
 // Unit is a piece of work that is assigned as a whole, such as a partition.
 type Unit[U any] interface {
@@ -105,7 +109,7 @@ type Metadata[D comparable] struct {
 }
 
 // CodeIdentity codes the fields with which every metadata record begins.
-func (m *Metadata[D]) CodeIdentity(c *Codec) {
+func (m *Metadata[D]) CodeIdentity(c *flex.Codec) {
 	c.Nullable(&m.InstanceID)
 	c.Nullable(&m.Rack)
 	c.String(&m.ClientID)

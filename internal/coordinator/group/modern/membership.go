@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
@@ -28,16 +29,16 @@ func (h *Heartbeat) Validate() error {
 	names := [...]string{"MemberId", "GroupId", "InstanceId", "RackId"}
 	for i, value := range [...]*string{&h.MemberID, &h.Group, h.InstanceID, h.Rack} {
 		if value != nil && strings.TrimSpace(*value) == "" {
-			return kind.Refuse(kerr.InvalidRequest, "%s can't be empty.", names[i])
+			return coordinator.Refuse(kerr.InvalidRequest, "%s can't be empty.", names[i])
 		}
 	}
 	switch {
 	case h.Epoch < StaticLeaveEpoch:
-		return kind.Refuse(kerr.InvalidRequest, "MemberEpoch is invalid.")
+		return coordinator.Refuse(kerr.InvalidRequest, "MemberEpoch is invalid.")
 	case h.Epoch == StaticLeaveEpoch && h.InstanceID == nil:
-		return kind.Refuse(kerr.InvalidRequest, "InstanceId can't be null.")
+		return coordinator.Refuse(kerr.InvalidRequest, "InstanceId can't be null.")
 	case h.Epoch == JoinEpoch && h.RebalanceMs < 0:
-		return kind.Refuse(kerr.InvalidRequest, "RebalanceTimeoutMs must be provided in first request.")
+		return coordinator.Refuse(kerr.InvalidRequest, "RebalanceTimeoutMs must be provided in first request.")
 	}
 	return nil
 }
@@ -62,7 +63,7 @@ func (g *Group[U, D]) CheckSize(h *Heartbeat, limit int32) error {
 	if len(g.Members) < int(limit) || g.Members[h.MemberID] != nil || g.static[Or(h.InstanceID, "")] != nil {
 		return nil
 	}
-	return kind.Refuse(kerr.GroupMaxSizeReached, "The %s group has reached its maximum capacity of %d members.", g.schema.Name, limit)
+	return coordinator.Refuse(kerr.GroupMaxSizeReached, "The %s group has reached its maximum capacity of %d members.", g.schema.Name, limit)
 }
 
 // Member returns the member that a request names. If an instance id is given, it must be that member's.
@@ -70,15 +71,15 @@ func (g *Group[U, D]) Member(id string, instanceID *string) (*Member[U, D], erro
 	if instance := Or(instanceID, ""); instance != "" {
 		switch m := g.static[instance]; {
 		case m == nil:
-			return nil, kind.Refuse(kerr.UnknownMemberID, "Instance id %s is unknown.", instance)
+			return nil, coordinator.Refuse(kerr.UnknownMemberID, "Instance id %s is unknown.", instance)
 		case m.ID != id:
-			return nil, kind.Refuse(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", id, instance, m.ID)
+			return nil, coordinator.Refuse(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", id, instance, m.ID)
 		}
 	}
 	if m := g.Members[id]; m != nil {
 		return m, nil
 	}
-	return nil, kind.Refuse(kerr.UnknownMemberID, "Member %s is not a member of group %s.", id, g.ID)
+	return nil, coordinator.Refuse(kerr.UnknownMemberID, "Member %s is not a member of group %s.", id, g.ID)
 }
 
 // Admit checks the sender of a heartbeat that does not leave, and renews its session. A returning static member takes
@@ -95,7 +96,7 @@ func (g *Group[U, D]) Admit(now time.Time, h *Heartbeat, owned []U) error {
 	} else if old := g.static[Or(h.InstanceID, "")]; old != nil && old.ID != h.MemberID {
 		// A classic member has no way to announce its return, so it is replaced as in a classic group.
 		if released := old.Epoch == StaticLeaveEpoch || g.protocol.IsClassic(old); !released || g.Members[h.MemberID] != nil {
-			return kind.Refuse(kerr.UnreleasedInstanceID,
+			return coordinator.Refuse(kerr.UnreleasedInstanceID,
 				"Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", h.MemberID, old.InstanceID, old.ID)
 		}
 		g.Replace(old, h.MemberID)
@@ -115,7 +116,7 @@ func (g *Group[U, D]) checkEpoch(m *Member[U, D], epoch int32, owned []U) error 
 	case epoch == m.PreviousEpoch && owned != nil && !slices.ContainsFunc(owned, func(u U) bool { return !g.schema.covers(m.Assigned, u) }):
 		return nil
 	}
-	return kind.Refuse(kerr.FencedMemberEpoch, "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d). "+
+	return coordinator.Refuse(kerr.FencedMemberEpoch, "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d). "+
 		"The member must abandon all its partitions and rejoin.", g.schema.Name, relation, epoch, m.Epoch)
 }
 

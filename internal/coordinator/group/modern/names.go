@@ -53,3 +53,19 @@ func (x NameIndex) Count(set NameSet, by int, topics map[string]int) {
 		Count(topics, names.List[i], by)
 	}
 }
+
+// Or returns *p, or otherwise if p is nil.
+func Or[T any](p *T, otherwise T) T {
+	if p == nil {
+		return otherwise
+	}
+	return *p
+}
+
+// OrNil returns nil for the empty string.
+func OrNil(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return new(s)
+}

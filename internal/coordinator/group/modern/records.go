@@ -5,8 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
 // RecordTypes lists the record types of a kind. Every key is the type, the group id and, for some types, a name.
@@ -39,9 +40,9 @@ type Schema[U Unit[U], D comparable] struct {
 	// StableCode is the stored number of MemberStable. The other states follow it.
 	StableCode int8
 	// Metadata is the layout of a whole metadata record.
-	Metadata func(*Codec, *Metadata[D])
+	Metadata func(*flex.Codec, *Metadata[D])
 	// Units is the layout of an assignment, with or without the epochs of its grants.
-	Units func(c *Codec, a *Assignment[U], epochs bool)
+	Units func(c *flex.Codec, a *Assignment[U], epochs bool)
 	// Promote returns the unit into which a member can turn u without revoking it first, or u itself. It may be nil.
 	Promote func(u U) U
 	// KeptUntilPromoted reports whether a unit stays with its member while another one releases the promoted unit. It may be nil.
@@ -63,12 +64,12 @@ func (s *Schema[U, D]) promote(u U) U {
 // covers reports whether a unit that a member reports is in a. The member may not have heard of its promotion yet.
 func (s *Schema[U, D]) covers(a Assignment[U], u U) bool { return a.Has(u) || a.Has(s.promote(u)) }
 
-func (s *Schema[U, D]) target(c *Codec, a *Assignment[U]) {
+func (s *Schema[U, D]) target(c *flex.Codec, a *Assignment[U]) {
 	s.Units(c, a, false)
 	c.End()
 }
 
-func (s *Schema[U, D]) current(c *Codec, cur *Current[U]) {
+func (s *Schema[U, D]) current(c *flex.Codec, cur *Current[U]) {
 	c.Int32(&cur.Epoch)
 	c.Int32(&cur.PreviousEpoch)
 	code := int8(cur.State) + s.StableCode
@@ -95,9 +96,9 @@ type targetEpoch struct {
 	atMs int64
 }
 
-func (t *targetEpoch) layout(c *Codec) {
+func (t *targetEpoch) layout(c *flex.Codec) {
 	c.Int32(&t.epoch)
-	c.End(Tag{t.atMs != 0, func(c *Codec) { c.Int64(&t.atMs) }})
+	c.End(flex.Tag{t.atMs != 0, func(c *flex.Codec) { c.Int64(&t.atMs) }})
 }
 
 // noGrantEpoch marks a grant that was stored without an epoch, as Kafka did before 4.3. The member's epoch applies.
@@ -123,14 +124,14 @@ func Runs[U Unit[U], K comparable](a Assignment[U], split func(U) (K, int32)) (r
 }
 
 // CodeRuns codes an assignment as a list of runs. join is the inverse of split.
-func CodeRuns[U Unit[U], K comparable](c *Codec, a *Assignment[U], epochs bool, key func(*Codec, *K), split func(U) (K, int32), join func(K, int32) U) {
+func CodeRuns[U Unit[U], K comparable](c *flex.Codec, a *Assignment[U], epochs bool, key func(*flex.Codec, *K), split func(U) (K, int32), join func(K, int32) U) {
 	runs := Runs(*a, split)
-	Array(c, &runs, func(c *Codec, r *Run[K]) {
+	flex.Array(c, &runs, func(c *flex.Codec, r *Run[K]) {
 		key(c, &r.Key)
-		Array(c, &r.Partitions, (*Codec).Int32)
-		c.End(Tag{epochs, func(c *Codec) { Array(c, &r.Epochs, (*Codec).Int32) }})
+		flex.Array(c, &r.Partitions, (*flex.Codec).Int32)
+		c.End(flex.Tag{epochs, func(c *flex.Codec) { flex.Array(c, &r.Epochs, (*flex.Codec).Int32) }})
 	})
-	if !c.reading {
+	if !c.Reading() {
 		return
 	}
 	var grants Assignment[U]
@@ -157,7 +158,7 @@ func (g *Group[U, D]) Tombstone(recordType int16, name string) coordinator.Recor
 
 // Tombstones implements kind.Group. The order is Kafka's, whose loader insists on it.
 func (g *Group[U, D]) Tombstones() (out []coordinator.Record) {
-	types, ids := &g.schema.Types, kind.SortedKeys(g.Members)
+	types, ids := &g.schema.Types, lists.SortedKeys(g.Members)
 	forMembers := func(recordType int16) {
 		for _, id := range ids {
 			out = append(out, g.Tombstone(recordType, id))
@@ -177,7 +178,7 @@ func (g *Group[U, D]) apply(recordType int16, name string, value []byte) error {
 		return g.applyToMember(recordType, name, value)
 	case recordType == types.TargetEpoch:
 		t := targetEpoch{epoch: firstEpoch}
-		err := Decode(value, t.layout)
+		err := coordinator.DecodeValue(value, t.layout)
 		Set(g, &g.target, t)
 		return err
 	}
@@ -200,15 +201,15 @@ func (g *Group[U, D]) applyToMember(recordType int16, id string, value []byte) (
 	switch recordType {
 	case g.schema.Types.Target:
 		var target Assignment[U]
-		stored.target, err = value != nil, Decode(value, func(c *Codec) { g.schema.target(c, &target) })
+		stored.target, err = value != nil, coordinator.DecodeValue(value, func(c *flex.Codec) { g.schema.target(c, &target) })
 		Set(g, &m.Target, target)
 	case g.schema.Types.Current:
 		var cur Current[U]
-		stored.current, err = value != nil, Decode(value, func(c *Codec) { g.schema.current(c, &cur) })
+		stored.current, err = value != nil, coordinator.DecodeValue(value, func(c *flex.Codec) { g.schema.current(c, &cur) })
 		SetIndexed(g, &m.Current, cur, func(by int) { g.indexCurrent(m, by) })
 	default:
 		var meta Metadata[D]
-		stored.metadata, err = value != nil, Decode(value, func(c *Codec) { g.schema.Metadata(c, &meta) })
+		stored.metadata, err = value != nil, coordinator.DecodeValue(value, func(c *flex.Codec) { g.schema.Metadata(c, &meta) })
 		SetIndexed(g, &m.Metadata, meta, func(by int) { g.indexMetadata(m, by) })
 	}
 	if Set(g, &m.stored, stored); stored == (storedKeys{}) {

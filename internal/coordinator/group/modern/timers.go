@@ -79,7 +79,7 @@ func (g *Group[U, D]) removeOnExpiry(m *Member[U, D], deadline *kind.Session, re
 				g.stats.Timeouts.Add(1)
 				g.Env.Logger.Info("group member is gone", zap.String("group", g.ID), zap.String("member", m.ID), zap.String("reason", reason))
 			}
-			return kind.Soft()
+			return coordinator.ReadOnly()
 		}
 		return r
 	})

@@ -29,10 +29,10 @@ func TestEveryValueVersionIsRead(t *testing.T) {
 	}
 	for _, bad := range [][]byte{nil, {0}, {0, 5}, {0xff, 0xff}, {0, 4, 0, 0}} {
 		_, err := DecodeValue(bad)
-		require.ErrorIs(t, err, kind.ErrRecord)
+		require.ErrorIs(t, err, coordinator.ErrRecord)
 	}
 	_, err := DecodeKey([]byte{0, 1, 0, 9, 'x'})
-	require.ErrorIs(t, err, kind.ErrRecord)
+	require.ErrorIs(t, err, coordinator.ErrRecord)
 }
 
 func TestMetadataLengthIsJavas(t *testing.T) {

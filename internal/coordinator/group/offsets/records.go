@@ -73,26 +73,26 @@ func (v *Value) Record(k Key, versions kind.ValueVersions) coordinator.Record {
 // Check returns an error unless Replay would read an offset's record as it is meant.
 func Check(r coordinator.Record) error {
 	const partitionBytes = 4
-	err := kind.CheckKey(r.Key, 2, partitionBytes)
+	err := coordinator.CheckKey(r.Key, 2, partitionBytes)
 	if err == nil && r.Value != nil {
 		_, err = DecodeValue(r.Value)
 	}
 	return err
 }
 
-// DecodeKey reads a record key. Errors wrap kind.ErrRecord.
+// DecodeKey reads a record key. Errors wrap coordinator.ErrRecord.
 func DecodeKey(b []byte) (Key, error) {
 	var k kmsg.OffsetCommitKey
 	if err := k.ReadFrom(b); err != nil {
-		return Key{}, fmt.Errorf("%w: offset key of %d bytes: %w", kind.ErrRecord, len(b), err)
+		return Key{}, fmt.Errorf("%w: offset key of %d bytes: %w", coordinator.ErrRecord, len(b), err)
 	}
 	return Key{k.Group, k.Topic, k.Partition}, nil
 }
 
-// DecodeValue reads a record value of any version. Errors wrap kind.ErrRecord.
+// DecodeValue reads a record value of any version. Errors wrap coordinator.ErrRecord.
 func DecodeValue(b []byte) (Value, error) {
 	var in kmsg.OffsetCommitValue
-	if err := kind.ReadValue(b, newestVersion, in.ReadFrom); err != nil {
+	if err := coordinator.ReadValue(b, newestVersion, in.ReadFrom); err != nil {
 		return Value{}, fmt.Errorf("offset value: %w", err)
 	}
 	v := Value{Offset: in.Offset, LeaderEpoch: model.NoEpoch, Metadata: in.Metadata, CommitMs: in.CommitTimestamp,

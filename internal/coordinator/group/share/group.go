@@ -10,7 +10,6 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/coordinator/group/assignor"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
@@ -19,7 +18,7 @@ import (
 const Type = "share"
 
 type (
-	unit   = assignor.Partition
+	unit   = model.PartitionID
 	member = modern.Member[unit, modern.NameSet]
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/assignor"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 )
@@ -29,9 +29,9 @@ func NewHeartbeat(caller identity.Caller, req *kmsg.ShareGroupHeartbeatRequest) 
 	h := &Heartbeat{Heartbeat: modern.Heartbeat{Caller: caller, Group: req.GroupID, MemberID: req.MemberID, Epoch: req.MemberEpoch, Rack: req.RackID}}
 	switch {
 	case h.Epoch < modern.LeaveEpoch:
-		return nil, kind.Refuse(kerr.InvalidRequest, "MemberEpoch is invalid.")
+		return nil, coordinator.Refuse(kerr.InvalidRequest, "MemberEpoch is invalid.")
 	case h.Epoch == modern.JoinEpoch && len(req.SubscribedTopicNames) == 0:
-		return nil, kind.Refuse(kerr.InvalidRequest, "SubscribedTopicNames must be set in first request.")
+		return nil, coordinator.Refuse(kerr.InvalidRequest, "SubscribedTopicNames must be set in first request.")
 	case req.SubscribedTopicNames != nil:
 		h.names = new(modern.NewNameSet(req.SubscribedTopicNames))
 	}
@@ -112,7 +112,7 @@ func (g *group) bumpEpochForRetry() {
 // uninitialized returns the subscribed partitions without state. A new partition of a known topic starts at offset 0, whatever
 // share.auto.offset.reset says, or the records from before the group noticed it would be skipped.
 func (g *group) uninitialized() (entries []sharestate.Entry) {
-	for _, name := range kind.SortedKeys(g.topics) {
+	for _, name := range lists.SortedKeys(g.topics) {
 		t := g.Env.Image().Topic(name)
 		if t == nil {
 			continue

@@ -9,7 +9,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 )
 
@@ -30,7 +29,7 @@ type Job struct {
 
 // NewEntry returns the entry for one partition.
 func NewEntry(topic model.UUID, index int32, startOffset int64) sharestate.Entry {
-	return sharestate.Entry{Partition: sharestate.Partition{Topic: topic, Index: index}, State: sharestate.State{StartOffset: startOffset}}
+	return sharestate.Entry{PartitionID: model.PartitionID{Topic: topic, Partition: index}, State: sharestate.State{StartOffset: startOffset}}
 }
 
 func (s *Groups) isBusy(now time.Time, id string) bool {
@@ -47,7 +46,7 @@ func (s *Groups) begin(now time.Time, r coordinator.Result, job *Job, err error)
 		if err != nil && s.jobs[job.Group] == job {
 			delete(s.jobs, job.Group)
 		}
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	return r, job, nil
 }
@@ -57,8 +56,8 @@ func (g *group) initialize(entries []sharestate.Entry) *Job {
 	states := g.liveStates()
 	for i, e := range entries {
 		entries[i].StateEpoch = g.Epoch
-		if t, topic := states[e.Topic], g.Env.Image().TopicByID(e.Topic); topic != nil && !contains(t.initialized, e.Index) {
-			states[e.Topic] = topicState{name: topic.Name, initializing: append(t.initializing, e.Index), initialized: t.initialized}
+		if t, topic := states[e.Topic], g.Env.Image().TopicByID(e.Topic); topic != nil && !contains(t.initialized, e.Partition) {
+			states[e.Topic] = topicState{name: topic.Name, initializing: append(t.initializing, e.Partition), initialized: t.initialized}
 		}
 	}
 	g.Write(statesRecord, "", states.layout)
@@ -74,7 +73,7 @@ func (s *Groups) whileEmpty(now time.Time, id string, start func(*group) *Job) (
 		case !g.IsEmpty():
 			return kerr.NonEmptyGroup
 		case s.isBusy(now, id):
-			return kind.Refuse(kerr.CoordinatorLoadInProgress, "Another change to the offsets of group %s is in progress.", id)
+			return coordinator.Refuse(kerr.CoordinatorLoadInProgress, "Another change to the offsets of group %s is in progress.", id)
 		}
 		job = start(g)
 		return nil
@@ -120,15 +119,15 @@ func (s *Groups) DeleteOffsets(now time.Time, id string, chosen func(topic strin
 func (s *Groups) Finish(now time.Time, job *Job, answers []sharestate.Entry) (coordinator.Result, error) {
 	g := s.Table[job.Group]
 	if s.jobs[job.Group] != job {
-		return kind.Soft(), kind.Refuse(kerr.CoordinatorLoadInProgress, "The change to the offsets of group %s was interrupted.", job.Group)
+		return coordinator.ReadOnly(), coordinator.Refuse(kerr.CoordinatorLoadInProgress, "The change to the offsets of group %s was interrupted.", job.Group)
 	}
 	if delete(s.jobs, job.Group); g == nil {
-		return kind.Soft(), kerr.GroupIDNotFound
+		return coordinator.ReadOnly(), kerr.GroupIDNotFound
 	}
 	states, done, failed := g.liveStates(), map[model.UUID][]int32{}, map[model.UUID]bool{}
 	for i, a := range answers {
 		if a.Err == nil {
-			done[a.Topic] = append(done[a.Topic], a.Index)
+			done[a.Topic] = append(done[a.Topic], a.Partition)
 			continue
 		}
 		g.retryAt = now.Add(initializeBackoff)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
@@ -21,28 +22,28 @@ const (
 var schema = &modern.Schema[unit, modern.NameSet]{
 	Name: Type, Shared: true,
 	Types: modern.RecordTypes{Metadata: 10, Group: groupRecord, TargetEpoch: 12, Target: 13, Current: 14, Other: []int16{statesRecord}},
-	Metadata: func(c *modern.Codec, m *modern.Metadata[modern.NameSet]) {
+	Metadata: func(c *flex.Codec, m *modern.Metadata[modern.NameSet]) {
 		c.Nullable(&m.Rack)
 		c.String(&m.ClientID)
 		c.String(&m.ClientHost)
 		names := m.Details.List()
-		modern.Array(c, &names, (*modern.Codec).String)
+		flex.Array(c, &names, (*flex.Codec).String)
 		m.Details = modern.NewNameSet(names)
 		c.End()
 	},
-	Units: func(c *modern.Codec, a *modern.Assignment[unit], _ bool) {
-		modern.CodeRuns(c, a, false, (*modern.Codec).UUID, splitUnit, func(topic model.UUID, index int32) unit { return unit{Topic: topic, Index: index} })
+	Units: func(c *flex.Codec, a *modern.Assignment[unit], _ bool) {
+		modern.CodeRuns(c, a, false, (*flex.Codec).UUID, splitUnit, func(topic model.UUID, index int32) unit { return unit{Topic: topic, Partition: index} })
 	},
 }
 
-func splitUnit(u unit) (model.UUID, int32) { return u.Topic, u.Index }
+func splitUnit(u unit) (model.UUID, int32) { return u.Topic, u.Partition }
 
 type groupValue struct {
 	epoch      int32
 	topicsHash int64
 }
 
-func (v *groupValue) layout(c *modern.Codec) {
+func (v *groupValue) layout(c *flex.Codec) {
 	c.Int32(&v.epoch)
 	c.Int64(&v.topicsHash)
 	c.End()
@@ -65,10 +66,10 @@ func (s topicStates) ids() []model.UUID {
 }
 
 // layout codes three lists of topics: initializing, initialized and deleting.
-func (s topicStates) layout(c *modern.Codec) {
+func (s topicStates) layout(c *flex.Codec) {
 	list := func(has func(topicState) bool, rest func(*topicState)) {
 		ids := slices.DeleteFunc(s.ids(), func(id model.UUID) bool { return !has(s[id]) })
-		modern.Array(c, &ids, func(c *modern.Codec, id *model.UUID) {
+		flex.Array(c, &ids, func(c *flex.Codec, id *model.UUID) {
 			c.UUID(id)
 			t := s[*id]
 			c.String(&t.name)
@@ -79,7 +80,7 @@ func (s topicStates) layout(c *modern.Codec) {
 	}
 	partitions := func(indexes *[]int32) {
 		*indexes = slices.Compact(slices.Sorted(slices.Values(*indexes)))
-		modern.Array(c, indexes, (*modern.Codec).Int32)
+		flex.Array(c, indexes, (*flex.Codec).Int32)
 		slices.Sort(*indexes)
 	}
 	list(func(t topicState) bool { return len(t.initializing) > 0 }, func(t *topicState) { partitions(&t.initializing) })
@@ -104,10 +105,10 @@ func (g *group) Apply(recordType int16, _ string, value []byte) error {
 	if g.checkedAt = 0; recordType == statesRecord {
 		states := topicStates{}
 		modern.Set(g.Group, &g.states, states)
-		return modern.Decode(value, states.layout)
+		return coordinator.DecodeValue(value, states.layout)
 	}
 	var v groupValue
-	err := modern.Decode(value, v.layout)
+	err := coordinator.DecodeValue(value, v.layout)
 	modern.Set(g.Group, &g.Epoch, v.epoch)
 	modern.Set(g.Group, &g.topicsHash, v.topicsHash)
 	return err

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/coordtest"
@@ -39,11 +40,11 @@ type history struct {
 	epochs map[string]int32
 	job    *Job
 	// states stands in for the share coordinator. It holds the state epochs.
-	states map[sharestate.Partition]int32
+	states map[model.PartitionID]int32
 }
 
 func newHistory(t *testing.T, seed uint64) *history {
-	h := &history{T: t, rng: rand.New(rand.NewPCG(seed, 4)), now: time.Unix(1, 0), image: metadata.Empty(), epochs: map[string]int32{}, states: map[sharestate.Partition]int32{},
+	h := &history{T: t, rng: rand.New(rand.NewPCG(seed, 4)), now: time.Unix(1, 0), image: metadata.Empty(), epochs: map[string]int32{}, states: map[model.PartitionID]int32{},
 		cfg: &config.Config{ShareGroups: config.ShareGroups{MaxSize: 10, SessionTimeout: 30 * time.Second, AssignmentInterval: 2 * time.Second}}}
 	h.addPartition("a")
 	h.load()
@@ -99,7 +100,7 @@ func (h *history) heartbeat(id string, epoch int32, topics ...string) {
 	if h.epochs[id] = 0; h.run(h.groups.Heartbeat(h.now, req, &resp)) && epoch >= 0 {
 		h.epochs[id] = resp.MemberEpoch
 		for _, u := range h.groups.Table["g"].Members[id].Assigned.Units() {
-			require.NotZero(h, h.states[sharestate.Partition(u)], "H13")
+			require.NotZero(h, h.states[model.PartitionID(u)], "H13")
 		}
 	}
 }
@@ -116,10 +117,10 @@ func (h *history) finishJob() {
 			}
 		}
 		if h.job.Op == sharestate.Delete {
-			delete(h.states, e.Partition)
+			delete(h.states, e.PartitionID)
 		} else {
-			require.Greater(h, e.StateEpoch, h.states[e.Partition], "H15")
-			h.states[e.Partition] = e.StateEpoch
+			require.Greater(h, e.StateEpoch, h.states[e.PartitionID], "H15")
+			h.states[e.PartitionID] = e.StateEpoch
 		}
 	}
 	r, err := h.groups.Finish(h.now, h.job, answers)
@@ -156,7 +157,7 @@ func (h *history) compactAndLoad() {
 }
 
 func (h *history) administer() {
-	for _, id := range kind.SortedKeys(h.epochs) {
+	for _, id := range lists.SortedKeys(h.epochs) {
 		h.heartbeat(id, modern.LeaveEpoch)
 	}
 	if h.fault(2) {
@@ -206,12 +207,12 @@ func TestReplayIsTheSameWhateverCompactionHasLeft(t *testing.T) {
 			for range 4 {
 				h.finishJob()
 				h.now = h.now.Add(5 * time.Second)
-				for _, id := range kind.SortedKeys(h.epochs) {
+				for _, id := range lists.SortedKeys(h.epochs) {
 					h.heartbeat(id, modern.JoinEpoch, "a")
 				}
 			}
 			for i := range h.image.Topic("a").Partitions {
-				require.NotEmpty(t, h.groups.Table["g"].Holders(unit{Topic: model.UUID{'a'}, Index: int32(i)}), "every partition is read in the end")
+				require.NotEmpty(t, h.groups.Table["g"].Holders(unit{Topic: model.UUID{'a'}, Partition: int32(i)}), "every partition is read in the end")
 			}
 		})
 	}
@@ -247,7 +248,7 @@ func TestRecordsOfApacheKafkaAreReadAndWrittenAlike(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []coordinator.Record{rec}, r.Records)
 	}
-	require.Equal(t, []string{"committed", "dead"}, kind.SortedKeys(h.groups.Table))
+	require.Equal(t, []string{"committed", "dead"}, lists.SortedKeys(h.groups.Table))
 }
 
 // H16. The epochs are those of Kafka 4.4.0.

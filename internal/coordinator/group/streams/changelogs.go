@@ -8,7 +8,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/assignor"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
 // MeasurementTimeout bounds the time for a Measurement. One that has not returned after twice this time counts as lost.
@@ -85,12 +84,12 @@ func (g *group) startMeasurement(now time.Time) *Measurement {
 func (s *Groups) Measured(now time.Time, m *Measurement) coordinator.Result {
 	g := s.Table[m.group]
 	if g == nil || g.topology != m.plan.source {
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	g.measuringUntil = time.Time{}
 	settings := g.settings()
 	if !g.needsTarget() || g.assignmentDelay(now, &settings) != nil || g.inputs != g.currentInputs() {
-		return kind.Soft()
+		return coordinator.ReadOnly()
 	}
 	r, _ := g.Change(now, func() error {
 		members := g.SortedMembers()

@@ -133,8 +133,8 @@ func (g *group) admit(now time.Time, h *Heartbeat, settings *config.StreamsGroup
 		return g.checkTasks(g.Members[h.MemberID], h.owned)
 	case g.topology == nil:
 		g.Write(topologyRecord, "", t.layout)
-	case t.Epoch >= g.topology.Epoch && !bytes.Equal(modern.Encode(t.layout), modern.Encode(g.topology.layout)):
-		return kind.Refuse(kerr.InvalidRequest, "Topology updates are not supported yet.")
+	case t.Epoch >= g.topology.Epoch && !bytes.Equal(coordinator.EncodeValue(t.layout), coordinator.EncodeValue(g.topology.layout)):
+		return coordinator.Refuse(kerr.InvalidRequest, "Topology updates are not supported yet.")
 	}
 	return g.CheckSize(&h.Heartbeat, settings.MaxSize)
 }
@@ -146,9 +146,9 @@ func (g *group) checkTasks(m *member, owned []replica) error {
 		switch count, exists := p.tasks[r.Subtopology]; {
 		case p.problem != nil || m.HeldSince(r, math.MaxInt32) || m.HeldSince(r.promoted(), math.MaxInt32):
 		case !exists:
-			return kind.Refuse(kerr.InvalidRequest, "Subtopology %.300s does not exist in the topology.", r.Subtopology)
+			return coordinator.Refuse(kerr.InvalidRequest, "Subtopology %.300s does not exist in the topology.", r.Subtopology)
 		case r.Partition < 0 || r.Partition >= count:
-			return kind.Refuse(kerr.InvalidRequest, "Task %d for subtopology %.300s is invalid. Number of tasks for this subtopology: %d", r.Partition, r.Subtopology, count)
+			return coordinator.Refuse(kerr.InvalidRequest, "Task %d for subtopology %.300s is invalid. Number of tasks for this subtopology: %d", r.Partition, r.Subtopology, count)
 		}
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -104,7 +104,7 @@ func (p *plan) isFlexible(name string) bool {
 // sizeInputs finds the partition counts of all input topics, and returns the source topics that do not exist. A flexible
 // repartition topic gets the largest count upstream of it. Large counts spread first, so each subtopology is visited once.
 func (p *plan) sizeInputs(existing func(topic string) int32) (missing []string) {
-	fixed := slices.DeleteFunc(kind.SortedKeys(p.readers), p.isFlexible)
+	fixed := slices.DeleteFunc(lists.SortedKeys(p.readers), p.isFlexible)
 	for _, name := range fixed {
 		if p.partitions[name] = cmp.Or(p.internal[name].NumPartitions, existing(name)); p.partitions[name] == 0 {
 			missing = append(missing, name)
@@ -179,7 +179,7 @@ func (p *plan) sizeTasks() *status {
 // checkInternal compares the internal topics with the cluster, and lists those to create.
 func (p *plan) checkInternal(existing func(topic string) int32) *status {
 	var missing []string
-	for _, name := range kind.SortedKeys(p.internal) {
+	for _, name := range lists.SortedKeys(p.internal) {
 		if found := existing(name); found == 0 {
 			missing = append(missing, name)
 		} else if found != p.partitions[name] {

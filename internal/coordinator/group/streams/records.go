@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
@@ -26,11 +27,11 @@ var schema = &modern.Schema[replica, details]{
 	KeptUntilPromoted: isWarmup, // A revoked warm-up would lose its in-memory stores.
 
 	Metadata: metadataLayout,
-	Units: func(c *modern.Codec, a *assignment, epochs bool) {
+	Units: func(c *flex.Codec, a *assignment, epochs bool) {
 		var all assignment
 		for r := range roles {
 			part := r.in(*a)
-			modern.CodeRuns(c, &part, epochs && r == active, (*modern.Codec).String, splitReplica, r.of)
+			modern.CodeRuns(c, &part, epochs && r == active, (*flex.Codec).String, splitReplica, r.of)
 			all = append(all, part...)
 		}
 		*a = all
@@ -40,7 +41,7 @@ var schema = &modern.Schema[replica, details]{
 // pair is a key with a value.
 type pair = kmsg.TopicInfoConfig
 
-func pairLayout(c *modern.Codec, p *pair) {
+func pairLayout(c *flex.Codec, p *pair) {
 	c.String(&p.Key)
 	c.String(&p.Value)
 	c.End()
@@ -75,13 +76,13 @@ func (p pairs) get(key string) string {
 	return ""
 }
 
-func pairsLayout(c *modern.Codec, p *pairs) {
+func pairsLayout(c *flex.Codec, p *pairs) {
 	list := p.list()
-	modern.Array(c, &list, pairLayout)
+	flex.Array(c, &list, pairLayout)
 	*p = newPairs(list)
 }
 
-func metadataLayout(c *modern.Codec, m *modern.Metadata[details]) {
+func metadataLayout(c *flex.Codec, m *modern.Metadata[details]) {
 	d := &m.Details
 	m.CodeIdentity(c)
 	c.Int32(&m.RebalanceMs)
@@ -116,26 +117,26 @@ type groupValue struct {
 	epochInputs
 }
 
-func (v *groupValue) layout(c *modern.Codec) {
+func (v *groupValue) layout(c *flex.Codec) {
 	c.Int32(&v.epoch)
 	c.Int64(&v.topicsHash)
-	c.End(modern.Tag{Present: v.readyTopology != noTopology, Layout: func(c *modern.Codec) { c.Int32(&v.readyTopology) }},
-		modern.Tag{Present: true, Layout: func(c *modern.Codec) { pairsLayout(c, &v.configs) }})
+	c.End(flex.Tag{Present: v.readyTopology != noTopology, Layout: func(c *flex.Codec) { c.Int32(&v.readyTopology) }},
+		flex.Tag{Present: true, Layout: func(c *flex.Codec) { pairsLayout(c, &v.configs) }})
 }
 
-func (t *topology) layout(c *modern.Codec) {
+func (t *topology) layout(c *flex.Codec) {
 	c.Int32(&t.Epoch)
-	modern.Array(c, &t.Subtopologies, func(c *modern.Codec, s *subtopology) {
+	flex.Array(c, &t.Subtopologies, func(c *flex.Codec, s *subtopology) {
 		c.String(&s.SubtopologyID)
-		modern.Array(c, &s.SourceTopics, (*modern.Codec).String)
-		modern.Array(c, &s.SourceTopicRegex, (*modern.Codec).String)
-		modern.Array(c, &s.StateChangelogTopics, topicLayout)
-		modern.Array(c, &s.RepartitionSinkTopics, (*modern.Codec).String)
-		modern.Array(c, &s.RepartitionSourceTopics, topicLayout)
-		modern.Array(c, &s.CopartitionGroups, func(c *modern.Codec, g *copartitionGroup) {
-			modern.Array(c, &g.SourceTopics, (*modern.Codec).Int16)
-			modern.Array(c, &g.SourceTopicRegex, (*modern.Codec).Int16)
-			modern.Array(c, &g.RepartitionSourceTopics, (*modern.Codec).Int16)
+		flex.Array(c, &s.SourceTopics, (*flex.Codec).String)
+		flex.Array(c, &s.SourceTopicRegex, (*flex.Codec).String)
+		flex.Array(c, &s.StateChangelogTopics, topicLayout)
+		flex.Array(c, &s.RepartitionSinkTopics, (*flex.Codec).String)
+		flex.Array(c, &s.RepartitionSourceTopics, topicLayout)
+		flex.Array(c, &s.CopartitionGroups, func(c *flex.Codec, g *copartitionGroup) {
+			flex.Array(c, &g.SourceTopics, (*flex.Codec).Int16)
+			flex.Array(c, &g.SourceTopicRegex, (*flex.Codec).Int16)
+			flex.Array(c, &g.RepartitionSourceTopics, (*flex.Codec).Int16)
 			c.End()
 		})
 		c.End()
@@ -143,11 +144,11 @@ func (t *topology) layout(c *modern.Codec) {
 	c.End()
 }
 
-func topicLayout(c *modern.Codec, t *kmsg.TopicInfo) {
+func topicLayout(c *flex.Codec, t *kmsg.TopicInfo) {
 	c.String(&t.Topic)
 	c.Int32(&t.NumPartitions)
 	c.Int16(&t.ReplicationFactor)
-	modern.Array(c, &t.Configs, pairLayout)
+	flex.Array(c, &t.Configs, pairLayout)
 	c.End()
 }
 
@@ -155,7 +156,7 @@ func topicLayout(c *modern.Codec, t *kmsg.TopicInfo) {
 func (g *group) Apply(recordType int16, _ string, value []byte) (err error) {
 	if recordType == groupRecord {
 		v := groupValue{epochInputs: epochInputs{readyTopology: noTopology}}
-		err = modern.Decode(value, v.layout)
+		err = coordinator.DecodeValue(value, v.layout)
 		modern.Set(g.Group, &g.Epoch, v.epoch)
 		modern.Set(g.Group, &g.inputs, v.epochInputs)
 		return err
@@ -163,7 +164,7 @@ func (g *group) Apply(recordType int16, _ string, value []byte) (err error) {
 	var t *topology
 	if value != nil {
 		t = &topology{}
-		err = modern.Decode(value, t.layout)
+		err = coordinator.DecodeValue(value, t.layout)
 		t.sort()
 	}
 	modern.Set(g.Group, &g.topology, t)

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
 
@@ -30,12 +30,12 @@ func NewHeartbeat(caller identity.Caller, req *kmsg.StreamsGroupHeartbeatRequest
 	case err != nil:
 		return nil, err
 	case joins && h.topology == nil:
-		return nil, kind.Refuse(kerr.InvalidRequest, "Topology must be non-null when (re-)joining.")
+		return nil, coordinator.Refuse(kerr.InvalidRequest, "Topology must be non-null when (re-)joining.")
 	case joins:
 		h.topology.sort()
 		return h, h.topology.validate()
 	case h.topology != nil:
-		return nil, kind.Refuse(kerr.InvalidRequest, "Topology can only be provided when (re-)joining.")
+		return nil, coordinator.Refuse(kerr.InvalidRequest, "Topology can only be provided when (re-)joining.")
 	}
 	return h, nil
 }
@@ -56,7 +56,7 @@ func (h *Heartbeat) checkSubtopologyIDs() error {
 		longest = max(longest, len(o.SubtopologyID))
 	}
 	if longest > maxSubtopologyID {
-		return kind.Refuse(kerr.InvalidRequest, "SubtopologyId can't be longer than %d bytes.", maxSubtopologyID)
+		return coordinator.Refuse(kerr.InvalidRequest, "SubtopologyId can't be longer than %d bytes.", maxSubtopologyID)
 	}
 	return nil
 }
@@ -68,13 +68,13 @@ func (h *Heartbeat) readTasks() error {
 	for r, list := range [roles][]kmsg.TaskIDs{h.req.ActiveTasks, h.req.StandbyTasks, h.req.WarmupTasks} {
 		switch {
 		case h.Epoch == modern.JoinEpoch && (list == nil || len(list) > 0):
-			return kind.Refuse(kerr.InvalidRequest, "%sTasks must be empty when (re-)joining.", [roles]string{"Active", "Standby", "Warmup"}[r])
+			return coordinator.Refuse(kerr.InvalidRequest, "%sTasks must be empty when (re-)joining.", [roles]string{"Active", "Standby", "Warmup"}[r])
 		case (list == nil) != (h.owned == nil):
-			return kind.Refuse(kerr.InvalidRequest, "If one task-type is non-null, all must be non-null.")
+			return coordinator.Refuse(kerr.InvalidRequest, "If one task-type is non-null, all must be non-null.")
 		}
 		for _, ids := range list {
 			if len(h.owned)+len(ids.Partitions) > int(roles)*maxTasks {
-				return kind.Refuse(kerr.InvalidRequest, "The request lists more tasks than a group can have.")
+				return coordinator.Refuse(kerr.InvalidRequest, "The request lists more tasks than a group can have.")
 			}
 			for _, partition := range ids.Partitions {
 				h.owned = append(h.owned, role(r).of(ids.SubtopologyID, partition))

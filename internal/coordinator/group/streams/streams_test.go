@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/coordtest"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
@@ -36,7 +38,7 @@ func TestRecordsAreKafkasByteForByte(t *testing.T) {
 		again, err := g.Change(time.Time{}, func() error {
 			map[int16]func(){
 				17: func() { g.Write(17, "", (&groupValue{g.Epoch, g.inputs}).layout) },
-				19: func() { g.Write(19, name, func(c *modern.Codec) { metadataLayout(c, &g.Members[name].Metadata) }) },
+				19: func() { g.Write(19, name, func(c *flex.Codec) { metadataLayout(c, &g.Members[name].Metadata) }) },
 				20: func() { g.SealTarget((&kbin.Reader{Src: r.Value[min(9, len(r.Value)):]}).Int64()) },
 				21: func() { g.SetTarget(name, g.Members[name].Target) },
 				22: func() { g.SetCurrent(name, g.Members[name].Current) },
@@ -49,7 +51,7 @@ func TestRecordsAreKafkasByteForByte(t *testing.T) {
 		compared[recordType] = true
 	}
 	require.Len(t, compared, 6)
-	require.Equal(t, []string{"changelog", "copartition", "delayed", "missing"}, kind.SortedKeys(groups.Table))
+	require.Equal(t, []string{"changelog", "copartition", "delayed", "missing"}, lists.SortedKeys(groups.Table))
 }
 
 func TestPartitionCountsOfInternalTopics(t *testing.T) {

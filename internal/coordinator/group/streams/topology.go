@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
+	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
 type (
@@ -51,13 +52,13 @@ func inputTopics(s *subtopology) []string {
 }
 
 func invalidTopology(format string, args ...any) error {
-	return kind.Refuse(kerr.StreamsInvalidTopology, format, args...)
+	return coordinator.Refuse(kerr.StreamsInvalidTopology, format, args...)
 }
 
 // validate finds the faults that do not depend on the cluster's topics.
 func (t *topology) validate() error {
 	if t.Epoch < 0 {
-		return kind.Refuse(kerr.InvalidRequest, "The topology epoch can't be negative.")
+		return coordinator.Refuse(kerr.InvalidRequest, "The topology epoch can't be negative.")
 	}
 	for _, name := range t.topics() {
 		if model.IsInternalTopic(name) {
@@ -71,7 +72,7 @@ func (t *topology) validate() error {
 	for i := range t.Subtopologies {
 		s := &t.Subtopologies[i]
 		if i > 0 && s.SubtopologyID == t.Subtopologies[i-1].SubtopologyID {
-			return kind.Refuse(kerr.InvalidRequest, "Subtopology %.300s appears twice.", s.SubtopologyID)
+			return coordinator.Refuse(kerr.InvalidRequest, "Subtopology %.300s appears twice.", s.SubtopologyID)
 		}
 		if err := validateSubtopology(s); err != nil {
 			return err
@@ -82,7 +83,7 @@ func (t *topology) validate() error {
 	}
 	trial := indexTopology(t)
 	trial.sizeInputs(func(string) int32 { return 1 })
-	for _, name := range kind.SortedKeys(trial.readers) {
+	for _, name := range lists.SortedKeys(trial.readers) {
 		const prefix = "Failed to compute number of partitions for all repartition topics"
 		switch {
 		case trial.partitions[name] > 0:
@@ -98,7 +99,7 @@ func (t *topology) validate() error {
 func validateSubtopology(s *subtopology) error {
 	switch {
 	case len(s.SourceTopicRegex) > 0:
-		return kind.Refuse(kerr.InvalidRequest, "Regular expressions for source topics are not supported yet.")
+		return coordinator.Refuse(kerr.InvalidRequest, "Regular expressions for source topics are not supported yet.")
 	case len(inputTopics(s)) == 0:
 		return invalidTopology("No source topics found for subtopology %.300s", s.SubtopologyID)
 	}

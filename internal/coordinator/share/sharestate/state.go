@@ -14,21 +14,15 @@ import (
 // MaxOffset bounds the offsets in a state, so that arithmetic on them cannot overflow.
 const MaxOffset = 1 << 62
 
-// Partition names a partition by its topic's id.
-type Partition struct {
-	Topic model.UUID
-	Index int32
-}
-
 // Key names a share partition.
 type Key struct {
 	Group string
-	Partition
+	model.PartitionID
 }
 
 // String returns the key as FindCoordinator takes it. Its hash selects the share coordinator.
 func (k Key) String() string {
-	return k.Group + ":" + k.Topic.String() + ":" + strconv.Itoa(int(k.Index))
+	return k.Group + ":" + k.Topic.String() + ":" + strconv.Itoa(int(k.Partition))
 }
 
 // ParseKey is the inverse of String. A group id may contain colons. The error wraps INVALID_REQUEST.
@@ -37,7 +31,7 @@ func ParseKey(text string) (Key, error) {
 		first := strings.LastIndexByte(text[:last], ':')
 		topic, topicErr := model.ParseUUID(text[first+1 : last])
 		if index, err := strconv.ParseInt(text[last+1:], 10, 32); first > 0 && err == nil && topicErr == nil {
-			return Key{text[:first], Partition{topic, int32(index)}}, nil
+			return Key{text[:first], model.PartitionID{Topic: topic, Partition: int32(index)}}, nil
 		}
 	}
 	return Key{}, fmt.Errorf("the key of a share partition has the form group:topicId:partition: %w", kerr.InvalidRequest)

@@ -48,7 +48,7 @@ func TestMergeAgreesWithAnArray(t *testing.T) {
 
 func TestEntriesSurviveTheWire(t *testing.T) {
 	state := State{1, 2, 3, []Batch{{4, 5, Archived, 6}, {7, 8, Available, 1}}}
-	entries := []Entry{{Partition{model.UUID{1}, 0}, state, 2, nil}, {Partition{model.UUID{1}, 1}, State{}, 0, nil}, {Partition{model.UUID{2}, 0}, state, 0, nil}}
+	entries := []Entry{{model.PartitionID{Topic: model.UUID{1}, Partition: 0}, state, 2, nil}, {model.PartitionID{Topic: model.UUID{1}, Partition: 1}, State{}, 0, nil}, {model.PartitionID{Topic: model.UUID{2}, Partition: 0}, state, 0, nil}}
 	sent, received := &kmsg.WriteShareGroupStateRequest{Version: 1}, &kmsg.WriteShareGroupStateRequest{Version: 1}
 	Pack(sent, "g", entries)
 	require.NoError(t, received.ReadFrom(sent.AppendTo(nil)))
@@ -64,7 +64,7 @@ func TestEntriesSurviveTheWire(t *testing.T) {
 }
 
 func TestParseKey(t *testing.T) {
-	key := Key{"a:b", Partition{model.UUID{1}, 7}}
+	key := Key{"a:b", model.PartitionID{Topic: model.UUID{1}, Partition: 7}}
 	got, err := ParseKey(key.String())
 	require.NoError(t, err)
 	require.Equal(t, key, got)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -28,7 +29,7 @@ const (
 
 // Entry is one partition of a request or of its answer.
 type Entry struct {
-	Partition
+	model.PartitionID
 	State
 	DeliveryCompleteCount int32
 	// Err wraps a *kerr.Error.
@@ -59,7 +60,7 @@ func Pack(message any, group string, entries []Entry) {
 			topic.FieldByName("TopicID").Set(reflect.ValueOf([16]byte(e.Topic)))
 		}
 		copyFields(appendZero(topic.FieldByName("Partitions")), reflect.ValueOf(wireEntry{
-			e.Index, e.StateEpoch, e.LeaderEpoch, e.DeliveryCompleteCount, e.StartOffset, e.StateBatches, protocol.CodeOf(e.Err), protocol.MessageOf(e.Err),
+			e.Partition, e.StateEpoch, e.LeaderEpoch, e.DeliveryCompleteCount, e.StartOffset, e.StateBatches, protocol.CodeOf(e.Err), protocol.MessageOf(e.Err),
 		}))
 	}
 }
@@ -79,7 +80,7 @@ func Unpack(message any) (group string, entries []Entry) {
 			if err != nil && w.ErrorMessage != nil {
 				err = fmt.Errorf("%s: %w", *w.ErrorMessage, err)
 			}
-			entries = append(entries, Entry{Partition{id, w.Partition}, State{w.StateEpoch, w.LeaderEpoch, w.StartOffset, w.StateBatches}, w.DeliveryCompleteCount, err})
+			entries = append(entries, Entry{model.PartitionID{Topic: id, Partition: w.Partition}, State{w.StateEpoch, w.LeaderEpoch, w.StartOffset, w.StateBatches}, w.DeliveryCompleteCount, err})
 		}
 	}
 	return group, entries
@@ -89,7 +90,7 @@ func Unpack(message any) (group string, entries []Entry) {
 func Refuse(entries []Entry, err error) []Entry {
 	out := make([]Entry, len(entries))
 	for i := range entries {
-		out[i] = Entry{Partition: entries[i].Partition, DeliveryCompleteCount: -1, Err: err}
+		out[i] = Entry{PartitionID: entries[i].PartitionID, DeliveryCompleteCount: -1, Err: err}
 	}
 	return out
 }

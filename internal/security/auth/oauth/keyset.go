@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
 // demandInterval is the shortest time between a fetch and the next one that a client causes (O2).
@@ -55,7 +57,7 @@ func (s *KeySet) Run(ctx context.Context, schedule Schedule, failed func(error))
 		pause := schedule.Refresh
 		if err := s.Fetch(ctx); err != nil && ctx.Err() == nil {
 			failed(err)
-			backoff = min(max(schedule.Backoff, 2*backoff), schedule.MaxBackoff)
+			backoff = loop.Backoff(backoff, schedule.Backoff, schedule.MaxBackoff)
 			pause = backoff
 		} else {
 			backoff = 0

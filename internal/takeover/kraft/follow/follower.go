@@ -160,7 +160,7 @@ func (f *Follower) follow(ctx context.Context, publish quorum.Subscriber) error 
 		if idle || f.state.Position() != from {
 			pause = firstPause
 		} else if f.loops.Sleep(ctx, pause, nil) {
-			pause = min(2*pause, longestPause)
+			pause = loop.Backoff(pause, firstPause, longestPause)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package api
+package fetchsession
 
 import (
 	"container/list"
@@ -23,16 +23,18 @@ const sessionGrace = 2 * time.Minute
 // which takes memory and slows every append to its partitions. It is the default of max.poll.interval.ms.
 const sessionLife = 5 * time.Minute
 
-// sessionCache holds a fixed maximum of fetch sessions for all connections. When it is full, any session can evict one that was
+// Cache holds a fixed maximum of fetch sessions for all connections. When it is full, any session can evict one that was
 // idle for sessionGrace. A follower's session can evict any consumer's. A larger session can evict a smaller one that is older
 // than sessionGrace. Otherwise the client gets no session and must send full requests.
 //
 // The cache's lock is never held together with a session's lock.
-type sessionCache struct {
-	slots int
-	// maxPartitions bounds the partitions of all sessions. Followers count, but are never refused. refused is told of a consumer that is.
-	maxPartitions int64
-	refused       func()
+type Cache struct {
+	// Slots bounds the number of sessions.
+	Slots int
+	// MaxPartitions bounds the partitions of all sessions. Followers count, but are never refused. Refused is told of a
+	// consumer that is. Both may be set before the first request.
+	MaxPartitions int64
+	Refused       func()
 
 	mu struct {
 		sync.Mutex
@@ -51,95 +53,100 @@ type sessionEntry struct {
 	// maxWait is how long the request of that time may wait.
 	maxWait time.Duration
 	// creator is the scope of the first request.
-	creator fetchScope
+	creator Scope
 	// partitions is the size when the session was last used.
 	partitions int
 }
 
-func newSessionCache(slots int, random *rand.Rand) *sessionCache {
-	c := &sessionCache{slots: slots, maxPartitions: math.MaxInt64, refused: func() {}}
+// NewCache returns an empty cache. It takes ownership of random, which generates the session ids.
+func NewCache(slots int, random *rand.Rand) *Cache {
+	c := &Cache{Slots: slots, MaxPartitions: math.MaxInt64, Refused: func() {}}
 	c.mu.random = random
 	c.mu.byID = map[int32]*list.Element{}
 	c.mu.lru = list.New()
 	return c
 }
 
-// sessionStats describes the cache for metrics.
-type sessionStats struct {
-	sessions, partitions, evicted int64
+// Stats describes the cache for metrics.
+type Stats struct {
+	Sessions, Partitions, Evicted int64
 }
 
-func (c *sessionCache) stats() sessionStats {
+// Stats returns the present figures.
+func (c *Cache) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return sessionStats{sessions: int64(len(c.mu.byID)), partitions: c.mu.partitions, evicted: c.mu.evicted}
+	return Stats{Sessions: int64(len(c.mu.byID)), Partitions: c.mu.partitions, Evicted: c.mu.evicted}
 }
 
-// fetchContext is the session state of one Fetch request.
-type fetchContext struct {
-	cache *sessionCache
+// Context is the session state of one Fetch request.
+type Context struct {
+	cache *Cache
 	// readSet lists the partitions to read, in order.
 	readSet
-	// create is set if the request asks for a new session.
-	create, privileged, usesIDs bool
+	// Create is set if the request asks for a new session.
+	Create              bool
+	privileged, usesIDs bool
 	// session is set for incremental requests; epoch is that of the request.
 	session *session
 	epoch   int32
-	scope   fetchScope
+	scope   Scope
 }
 
-// fetchStart holds the fields of a Fetch request that concern its session.
-type fetchStart struct {
-	id, epoch int32
-	usesIDs   bool
-	follower  bool
-	parts     []broker.FetchPartition
-	forgotten []partitionKey
-	scope     fetchScope
-	maxWait   time.Duration
+// Request holds the fields of a Fetch request that concern its session.
+type Request struct {
+	ID, Epoch         int32
+	UsesIDs, Follower bool
+	Parts             []broker.FetchPartition
+	Forgotten         []Key
+	Scope             Scope
+	MaxWait           time.Duration
 }
 
-// fetchScope is everything besides a partition's replica that its result depends on. An idle partition of a session is not
+// Scope is everything besides a partition's replica that its result depends on. An idle partition of a session is not
 // authorized again, so a request with another scope must wake all of them.
-type fetchScope struct {
-	acls         metadata.ACLVersion
-	principal    identity.Principal
-	host         string
-	replica      int32
-	replicaEpoch int64
+type Scope struct {
+	ACLs         metadata.ACLVersion
+	Principal    identity.Principal
+	Host         string
+	Replica      int32
+	ReplicaEpoch int64
 }
 
-// begin resolves a request to the partitions that it reads. An error is a *kerr.Error for the whole response.
-func (c *sessionCache) begin(now time.Time, f fetchStart) (*fetchContext, error) {
-	fc := &fetchContext{cache: c, readSet: readSet{parts: f.parts}, privileged: f.follower, usesIDs: f.usesIDs, epoch: f.epoch, scope: f.scope}
-	if f.epoch == initialEpoch || f.epoch == finalEpoch {
-		if f.id != noSession {
-			c.remove(f.id)
+// Begin resolves a request to the partitions that it reads. An error is a *kerr.Error for the whole response.
+func (c *Cache) Begin(now time.Time, f Request) (*Context, error) {
+	fc := &Context{
+		cache: c, readSet: readSet{Parts: f.Parts},
+		privileged: f.Follower, usesIDs: f.UsesIDs, epoch: f.Epoch, scope: f.Scope,
+	}
+	if f.Epoch == InitialEpoch || f.Epoch == finalEpoch {
+		if f.ID != noSession {
+			c.remove(f.ID)
 		}
-		fc.create = f.epoch == initialEpoch
+		fc.Create = f.Epoch == InitialEpoch
 		return fc, nil
 	}
-	s := c.find(f.id)
+	s := c.find(f.ID)
 	switch {
 	case s == nil:
 		return nil, kerr.FetchSessionIDNotFound
-	case s.usesIDs != f.usesIDs:
-		return nil, s.refuse(f.epoch)
+	case s.usesIDs != f.UsesIDs:
+		return nil, s.refuse(f.Epoch)
 	}
 	r, err := s.begin(&f)
 	if err != nil {
 		return nil, err
 	}
-	size := len(r.parts) + r.quiet
+	size := len(r.Parts) + r.Quiet
 	if size == 0 {
 		c.remove(s.id)
 		return fc, nil
 	}
-	dropped, fits := c.touch(s, now, size, f.maxWait)
+	dropped, fits := c.touch(s, now, size, f.MaxWait)
 	if dropped {
 		c.closeDropped()
 	}
-	if !fits || !f.usesIDs && hasImpossibleName(f.parts) {
+	if !fits || !f.UsesIDs && hasImpossibleName(f.Parts) {
 		c.remove(s.id)
 		return nil, kerr.FetchSessionIDNotFound // the client starts again with a full request
 	}
@@ -154,11 +161,11 @@ func hasImpossibleName(parts []broker.FetchPartition) bool {
 }
 
 // hasRoomLocked reports whether the sessions may have so many more partitions.
-func (c *sessionCache) hasRoomLocked(privileged bool, more int) bool {
-	if privileged || more <= 0 || c.mu.partitions+int64(more) <= c.maxPartitions {
+func (c *Cache) hasRoomLocked(privileged bool, more int) bool {
+	if privileged || more <= 0 || c.mu.partitions+int64(more) <= c.MaxPartitions {
 		return true
 	}
-	c.refused()
+	c.Refused()
 	return false
 }
 
@@ -172,22 +179,22 @@ func (s *session) refuse(epoch int32) error {
 	return kerr.FetchSessionTopicIDError
 }
 
-// finish returns the session id for the response, and which results to include; nil means all. An error is a *kerr.Error for
+// Finish returns the session id for the response, and which results to include; nil means all. An error is a *kerr.Error for
 // the whole response.
-func (fc *fetchContext) finish(now time.Time, results []broker.FetchedPartition) (id int32, include []bool, err error) {
+func (fc *Context) Finish(now time.Time, results []broker.FetchedPartition) (id int32, include []bool, err error) {
 	if fc.session != nil {
 		include, err = fc.session.finish(fc.epoch, &fc.readSet, results)
 		return fc.session.id, include, err
 	}
-	if fc.create {
+	if fc.Create {
 		id = fc.cache.create(now, fc, results)
 	}
 	return id, nil, nil
 }
 
 // create starts a session from a full response, if the cache has room.
-func (c *sessionCache) create(now time.Time, fc *fetchContext, results []broker.FetchedPartition) int32 {
-	if c.slots <= 0 || hasImpossibleName(fc.parts) {
+func (c *Cache) create(now time.Time, fc *Context, results []broker.FetchedPartition) int32 {
+	if c.Slots <= 0 || hasImpossibleName(fc.Parts) {
 		return noSession
 	}
 	c.mu.Lock()
@@ -197,16 +204,16 @@ func (c *sessionCache) create(now time.Time, fc *fetchContext, results []broker.
 	if fc.privileged {
 		c.dropPredecessorsLocked(fc.scope)
 	}
-	if !c.hasRoomLocked(fc.privileged, len(fc.parts)) {
+	if !c.hasRoomLocked(fc.privileged, len(fc.Parts)) {
 		return noSession
 	}
-	if len(c.mu.byID) >= c.slots && !c.evictLocked(now, fc.privileged, len(fc.parts)) {
+	if len(c.mu.byID) >= c.Slots && !c.evictLocked(now, fc.privileged, len(fc.Parts)) {
 		return noSession
 	}
 	id := c.newIDLocked()
 	s := newSession(id, fc.usesIDs, fc.privileged, now)
-	for i := range fc.parts {
-		s.putLocked(&fc.parts[i]).update(&results[i]) // s is not shared yet, so it needs no lock
+	for i := range fc.Parts {
+		s.putLocked(&fc.Parts[i]).update(&results[i]) // s is not shared yet, so it needs no lock
 	}
 	e := &sessionEntry{session: s, used: now, creator: fc.scope, partitions: len(s.mu.partitions)}
 	c.mu.byID[id] = c.mu.lru.PushBack(e)
@@ -214,7 +221,7 @@ func (c *sessionCache) create(now time.Time, fc *fetchContext, results []broker.
 	return id
 }
 
-func (c *sessionCache) newIDLocked() int32 {
+func (c *Cache) newIDLocked() int32 {
 	for {
 		id := c.mu.random.Int32()
 		if id != noSession && c.mu.byID[id] == nil {
@@ -224,30 +231,32 @@ func (c *sessionCache) newIDLocked() int32 {
 }
 
 // expireLocked drops the sessions that have not been used for sessionLife.
-func (c *sessionCache) expireLocked(now time.Time) {
+func (c *Cache) expireLocked(now time.Time) {
 	for next := c.mu.lru.Front(); next != nil; {
 		el, e := next, next.Value.(*sessionEntry)
 		if now.Sub(e.used) <= sessionLife {
 			return
 		}
-		if next = el.Next(); now.Sub(e.used)-e.maxWait > sessionLife {
+		next = el.Next()
+		if now.Sub(e.used)-e.maxWait > sessionLife {
 			c.dropLocked(el)
 		}
 	}
 }
 
 // dropPredecessorsLocked drops the sessions of a follower's earlier processes. They can be as large as all its live ones.
-func (c *sessionCache) dropPredecessorsLocked(of fetchScope) {
+func (c *Cache) dropPredecessorsLocked(of Scope) {
 	for next := c.mu.lru.Front(); next != nil; {
 		el, e := next, next.Value.(*sessionEntry)
-		if next = el.Next(); e.privileged && e.creator.replica == of.replica && e.creator.replicaEpoch < of.replicaEpoch {
+		next = el.Next()
+		if e.privileged && e.creator.Replica == of.Replica && e.creator.ReplicaEpoch < of.ReplicaEpoch {
 			c.dropLocked(el)
 		}
 	}
 }
 
 // evictLocked tries to make room for a session of the given size.
-func (c *sessionCache) evictLocked(now time.Time, privileged bool, partitions int) bool {
+func (c *Cache) evictLocked(now time.Time, privileged bool, partitions int) bool {
 	oldest := c.mu.lru.Front()
 	if oldest == nil {
 		return false
@@ -288,7 +297,7 @@ func (e *sessionEntry) lessThan(o *sessionEntry) bool {
 	return e.id < o.id
 }
 
-func (c *sessionCache) dropLocked(el *list.Element) {
+func (c *Cache) dropLocked(el *list.Element) {
 	e := el.Value.(*sessionEntry)
 	c.mu.lru.Remove(el)
 	delete(c.mu.byID, e.id)
@@ -297,7 +306,7 @@ func (c *sessionCache) dropLocked(el *list.Element) {
 }
 
 // closeDropped closes the evicted sessions. It runs without the lock, because its cost grows with their size.
-func (c *sessionCache) closeDropped() {
+func (c *Cache) closeDropped() {
 	c.mu.Lock()
 	dropped := c.mu.dropped
 	c.mu.dropped = nil
@@ -307,7 +316,7 @@ func (c *sessionCache) closeDropped() {
 	}
 }
 
-func (c *sessionCache) remove(id int32) {
+func (c *Cache) remove(id int32) {
 	defer c.closeDropped()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -316,7 +325,7 @@ func (c *sessionCache) remove(id int32) {
 	}
 }
 
-func (c *sessionCache) find(id int32) *session {
+func (c *Cache) find(id int32) *session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if el := c.mu.byID[id]; el != nil {
@@ -327,7 +336,7 @@ func (c *sessionCache) find(id int32) *session {
 
 // touch marks a session as used. It may have been evicted since it was found; then this request is its last.
 // touch also expires other sessions, and reports whether there are any to close. fits is false if the session has grown too large.
-func (c *sessionCache) touch(s *session, now time.Time, partitions int, maxWait time.Duration) (dropped, fits bool) {
+func (c *Cache) touch(s *session, now time.Time, partitions int, maxWait time.Duration) (dropped, fits bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	el := c.mu.byID[s.id]

@@ -1,4 +1,4 @@
-package api
+package fetchsession
 
 import (
 	"math/rand/v2"
@@ -24,12 +24,12 @@ func TestNextEpochWrapsAroundToOne(t *testing.T) {
 // cacheClient drives a cache as clients would.
 type cacheClient struct {
 	t   *testing.T
-	c   *sessionCache
+	c   *Cache
 	now time.Time
 }
 
 func newCacheClient(t *testing.T, slots int) *cacheClient {
-	return &cacheClient{t: t, c: newSessionCache(slots, rand.New(rand.NewPCG(1, 2))), now: time.Unix(1000, 0)}
+	return &cacheClient{t: t, c: NewCache(slots, rand.New(rand.NewPCG(1, 2))), now: time.Unix(1000, 0)}
 }
 
 func parts(topic string, n int) []broker.FetchPartition {
@@ -50,9 +50,9 @@ func results(n int) []broker.FetchedPartition {
 
 // open makes a session of n partitions and returns its id, 0 when there is no room.
 func (c *cacheClient) open(n int, follower bool) int32 {
-	fc, err := c.c.begin(c.now, fetchStart{parts: parts("t", n), follower: follower})
+	fc, err := c.c.Begin(c.now, Request{Parts: parts("t", n), Follower: follower})
 	require.NoError(c.t, err)
-	id, include, err := fc.finish(c.now, results(n))
+	id, include, err := fc.Finish(c.now, results(n))
 	require.NoError(c.t, err)
 	require.Nil(c.t, include)
 	return id
@@ -60,11 +60,11 @@ func (c *cacheClient) open(n int, follower bool) int32 {
 
 // use sends an empty incremental request.
 func (c *cacheClient) use(id, epoch int32) error {
-	fc, err := c.c.begin(c.now, fetchStart{id: id, epoch: epoch})
+	fc, err := c.c.Begin(c.now, Request{ID: id, Epoch: epoch})
 	if err != nil {
 		return err
 	}
-	_, _, err = fc.finish(c.now, results(len(fc.parts)))
+	_, _, err = fc.Finish(c.now, results(len(fc.Parts)))
 	return err
 }
 
@@ -75,7 +75,7 @@ func TestFetchSessionCacheCapacity(t *testing.T) {
 	require.NotZero(t, b)
 	require.NotEqual(t, a, b)
 	require.Zero(t, c.open(100, false), "young sessions are not pushed out, however small")
-	require.Equal(t, sessionStats{sessions: 2, partitions: 4}, c.c.stats())
+	require.Equal(t, Stats{Sessions: 2, Partitions: 4}, c.c.Stats())
 	require.Zero(t, newCacheClient(t, 0).open(1, false), "no slots, no sessions")
 }
 
@@ -89,7 +89,7 @@ func TestIdleFetchSessionsAreEvictedFirst(t *testing.T) {
 	require.NotZero(t, n)
 	require.ErrorIs(t, c.use(a, 1), kerr.FetchSessionIDNotFound)
 	require.NoError(t, c.use(b, 2))
-	require.Equal(t, sessionStats{sessions: 2, partitions: 2, evicted: 1}, c.c.stats())
+	require.Equal(t, Stats{Sessions: 2, Partitions: 2, Evicted: 1}, c.c.Stats())
 }
 
 func TestLargerFetchSessionsEvictOldSmallerOnes(t *testing.T) {
@@ -126,10 +126,10 @@ func TestFollowerFetchSessionsEvictConsumers(t *testing.T) {
 func TestFetchSessionEvictionUsesTheLatestSize(t *testing.T) {
 	c := newCacheClient(t, 1)
 	a := c.open(1, false)
-	fc, err := c.c.begin(c.now, fetchStart{id: a, epoch: 1, parts: parts("u", 9)})
+	fc, err := c.c.Begin(c.now, Request{ID: a, Epoch: 1, Parts: parts("u", 9)})
 	require.NoError(t, err)
-	require.Len(t, fc.parts, 10)
-	require.Equal(t, int64(10), c.c.stats().partitions)
+	require.Len(t, fc.Parts, 10)
+	require.Equal(t, int64(10), c.c.Stats().Partitions)
 	c.now = c.now.Add(sessionGrace)
 	require.NoError(t, c.use(a, 2))
 	c.now = c.now.Add(time.Second)
@@ -141,10 +141,10 @@ func TestFetchSessionEvictionUsesTheLatestSize(t *testing.T) {
 func TestOvertakenFetchSessionRequestFails(t *testing.T) {
 	c := newCacheClient(t, 1)
 	a := c.open(2, false)
-	first, err := c.c.begin(c.now, fetchStart{id: a, epoch: 1})
+	first, err := c.c.Begin(c.now, Request{ID: a, Epoch: 1})
 	require.NoError(t, err)
 	require.NoError(t, c.use(a, 2))
-	_, _, err = first.finish(c.now, results(2))
+	_, _, err = first.Finish(c.now, results(2))
 	require.ErrorIs(t, err, kerr.InvalidFetchSessionEpoch)
 }
 
@@ -152,16 +152,16 @@ func TestOvertakenFetchSessionRequestFails(t *testing.T) {
 func TestFetchSessionEvictionDuringARequest(t *testing.T) {
 	c := newCacheClient(t, 1)
 	a := c.open(2, false)
-	fc, err := c.c.begin(c.now, fetchStart{id: a, epoch: 1})
+	fc, err := c.c.Begin(c.now, Request{ID: a, Epoch: 1})
 	require.NoError(t, err)
 	require.NotZero(t, c.open(1, true))
-	id, include, err := fc.finish(c.now, results(2))
+	id, include, err := fc.Finish(c.now, results(2))
 	require.NoError(t, err)
 	require.Equal(t, a, id)
 	require.Equal(t, []bool{false, false}, include)
 	require.ErrorIs(t, c.use(a, 2), kerr.FetchSessionIDNotFound)
 	c.c.touch(fc.session, c.now, 7, 0) // no longer counted
-	require.Equal(t, int64(1), c.c.stats().partitions)
+	require.Equal(t, int64(1), c.c.Stats().Partitions)
 }
 
 // A partition that returned records moves to the end, so that a small byte budget reaches every partition.
@@ -174,9 +174,9 @@ func TestServedPartitionsGoLast(t *testing.T) {
 	}
 	s.mu.Unlock()
 	order := func(epoch int32) (out []int32) {
-		r, err := s.begin(&fetchStart{epoch: epoch})
+		r, err := s.begin(&Request{Epoch: epoch})
 		require.NoError(t, err)
-		for _, p := range r.parts {
+		for _, p := range r.Parts {
 			out = append(out, p.Partition)
 		}
 		return out
@@ -190,7 +190,7 @@ func TestServedPartitionsGoLast(t *testing.T) {
 	}
 	s.mu.Unlock()
 	require.Equal(t, []int32{1, 3, 0, 2}, order(2))
-	_, err := s.begin(&fetchStart{epoch: 3, forgotten: []partitionKey{keyOf(&ps[3])}})
+	_, err := s.begin(&Request{Epoch: 3, Forgotten: []Key{keyOf(&ps[3])}})
 	require.NoError(t, err)
 	require.Equal(t, []int32{1, 0, 2}, order(4))
 }
@@ -231,45 +231,45 @@ func TestFetchSessionResendsHighWatermarkToFollowers(t *testing.T) {
 	for _, follower := range []bool{true, false} {
 		c := newCacheClient(t, 1)
 		id := c.open(2, follower)
-		fc, err := c.c.begin(c.now, fetchStart{id: id, epoch: 1, parts: parts("t", 1)})
+		fc, err := c.c.Begin(c.now, Request{ID: id, Epoch: 1, Parts: parts("t", 1)})
 		require.NoError(t, err)
-		_, include, err := fc.finish(c.now, results(2))
+		_, include, err := fc.Finish(c.now, results(2))
 		require.NoError(t, err)
 		require.Equal(t, []bool{follower, false}, include)
 	}
 }
 
 func TestFetchSessionCacheUnderConcurrentUse(t *testing.T) {
-	c := newSessionCache(8, rand.New(rand.NewPCG(1, 2)))
+	c := NewCache(8, rand.New(rand.NewPCG(1, 2)))
 	var wg sync.WaitGroup
 	for g := range 8 {
 		wg.Go(func() {
 			now := time.Unix(1000, 0)
 			for i := range 200 {
-				fc, err := c.begin(now, fetchStart{parts: parts("t", 1+i%5), follower: g == 0})
+				fc, err := c.Begin(now, Request{Parts: parts("t", 1+i%5), Follower: g == 0})
 				if err != nil {
 					panic(err)
 				}
-				id, _, _ := fc.finish(now, results(1+i%5))
+				id, _, _ := fc.Finish(now, results(1+i%5))
 				for e := int32(1); id != 0 && e < 4; e++ {
-					inc, err := c.begin(now, fetchStart{id: id, epoch: e})
+					inc, err := c.Begin(now, Request{ID: id, Epoch: e})
 					if err != nil {
 						break // evicted
 					}
-					_, _, _ = inc.finish(now, results(len(inc.parts)))
+					_, _, _ = inc.Finish(now, results(len(inc.Parts)))
 				}
 				now = now.Add(time.Minute)
 			}
 		})
 	}
 	wg.Wait()
-	st := c.stats()
-	require.LessOrEqual(t, st.sessions, int64(8))
+	st := c.Stats()
+	require.LessOrEqual(t, st.Sessions, int64(8))
 	sum := 0
 	for el := c.mu.lru.Front(); el != nil; el = el.Next() {
 		sum += el.Value.(*sessionEntry).partitions
 	}
-	require.Equal(t, int64(sum), st.partitions)
+	require.Equal(t, int64(sum), st.Partitions)
 }
 
 // quietClient drives a session whose partitions become quiet after every response.
@@ -279,20 +279,20 @@ type quietClient struct {
 	image     *metadata.Image
 }
 
-func (c *quietClient) begin(parts []broker.FetchPartition, forgotten ...partitionKey) *fetchContext {
+func (c *quietClient) begin(parts []broker.FetchPartition, forgotten ...Key) *Context {
 	c.t.Helper()
 	c.epoch++
-	fc, err := c.c.begin(c.now, fetchStart{id: c.id, epoch: c.epoch, parts: parts, forgotten: forgotten, scope: fetchScope{acls: c.image.ACLVersion()}})
+	fc, err := c.c.Begin(c.now, Request{ID: c.id, Epoch: c.epoch, Parts: parts, Forgotten: forgotten, Scope: Scope{ACLs: c.image.ACLVersion()}})
 	require.NoError(c.t, err)
 	return fc
 }
 
-func (c *quietClient) finish(fc *fetchContext, rs []broker.FetchedPartition) []bool {
+func (c *quietClient) finish(fc *Context, rs []broker.FetchedPartition) []bool {
 	c.t.Helper()
 	for i := range rs {
 		rs[i].Quiet = rs[i].Err == nil
 	}
-	_, include, err := fc.finish(c.now, rs)
+	_, include, err := fc.Finish(c.now, rs)
 	require.NoError(c.t, err)
 	return include
 }
@@ -301,11 +301,11 @@ func (c *quietClient) finish(fc *fetchContext, rs []broker.FetchedPartition) []b
 func (c *quietClient) ask(parts ...broker.FetchPartition) (out []int32) {
 	c.t.Helper()
 	fc := c.begin(parts)
-	for _, p := range fc.parts {
+	for _, p := range fc.Parts {
 		out = append(out, p.Partition)
 	}
-	require.Equal(c.t, 4, len(fc.parts)+fc.quiet)
-	c.finish(fc, results(len(fc.parts)))
+	require.Equal(c.t, 4, len(fc.Parts)+fc.Quiet)
+	c.finish(fc, results(len(fc.Parts)))
 	return out
 }
 
@@ -334,34 +334,34 @@ func TestQuietPartitionsAreLeftOut(t *testing.T) {
 	rs[0].Read.HighWatermark++
 	rs[1].Err = kerr.NotLeaderForPartition
 	require.Equal(t, []bool{true, true}, c.finish(fc, rs), "moved while the request was waiting")
-	require.Equal(t, []int32{1, 3}, []int32{fc.parts[0].Partition, fc.parts[1].Partition})
+	require.Equal(t, []int32{1, 3}, []int32{fc.Parts[0].Partition, fc.Parts[1].Partition})
 	require.Equal(t, []int32{3}, c.ask(), "trouble")
 
 	fc = c.begin(nil, keyOf(&parts("t", 4)[0]), keyOf(&parts("t", 4)[1]))
-	require.Equal(t, 2, fc.quiet)
-	require.Equal(t, int64(2), c.c.stats().partitions)
+	require.Equal(t, 2, fc.Quiet)
+	require.Equal(t, int64(2), c.c.Stats().Partitions)
 	fc = c.begin(nil, keyOf(&parts("t", 4)[2]), keyOf(&parts("t", 4)[3]))
 	require.Nil(t, fc.session, "nothing is left")
-	require.Zero(t, c.c.stats().sessions)
+	require.Zero(t, c.c.Stats().Sessions)
 }
 
 func TestAbandonedFetchSessionsExpire(t *testing.T) {
 	c := newCacheClient(t, 10)
 	abandoned, waiting, busy := c.open(1, false), c.open(1, false), c.open(1, false)
-	_, err := c.c.begin(c.now, fetchStart{id: waiting, epoch: 1, maxWait: time.Hour})
+	_, err := c.c.Begin(c.now, Request{ID: waiting, Epoch: 1, MaxWait: time.Hour})
 	require.NoError(t, err)
-	_, err = c.c.begin(c.now.Add(sessionLife+time.Second), fetchStart{id: busy, epoch: 1})
+	_, err = c.c.Begin(c.now.Add(sessionLife+time.Second), Request{ID: busy, Epoch: 1})
 	require.NoError(t, err)
 	require.Nil(t, c.c.find(abandoned))
-	require.Equal(t, sessionStats{sessions: 2, partitions: 2}, c.c.stats())
+	require.Equal(t, Stats{Sessions: 2, Partitions: 2}, c.c.Stats())
 }
 
 func TestRestartedFollowerReplacesItsFetchSessions(t *testing.T) {
 	c := newCacheClient(t, 10)
 	open := func(replica int32, epoch int64) int32 {
-		fc, err := c.c.begin(c.now, fetchStart{follower: true, parts: parts("t", 1), scope: fetchScope{replica: replica, replicaEpoch: epoch}})
+		fc, err := c.c.Begin(c.now, Request{Follower: true, Parts: parts("t", 1), Scope: Scope{Replica: replica, ReplicaEpoch: epoch}})
 		require.NoError(t, err)
-		id, _, err := fc.finish(c.now, results(1))
+		id, _, err := fc.Finish(c.now, results(1))
 		require.NoError(t, err)
 		return id
 	}

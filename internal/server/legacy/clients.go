@@ -1,4 +1,4 @@
-package api
+package legacy
 
 import (
 	"maps"
@@ -26,19 +26,19 @@ type legacyClient struct {
 	user, clientID string
 }
 
-func newLegacyClient(a *API, r *Request) legacyClient {
+// Count records a request of a legacy version. It returns the client for the log, and whether it is a new one.
+func (l *Converter) Count(key, version int16, user, clientID string) (fields []zap.Field, first bool) {
 	label := func(s string) string {
 		if len(s) > maxLegacyLabel {
 			s = s[:maxLegacyLabel] + "…"
 		}
 		return strings.ToValidUTF8(s, "\uFFFD") // Prometheus refuses other labels
 	}
-	return legacyClient{a.Key, r.Version, label(r.Peer.Principal.Name), label(r.Caller().ClientID)}
-}
-
-func (c legacyClient) fields(r *Request) []zap.Field {
-	return []zap.Field{zap.String("api", kmsg.NameForKey(c.key)), zap.Int16("version", c.version), zap.String("user", c.user),
-		zap.String("client_id", c.clientID), zap.String("host", r.Peer.Host), zap.String("listener", r.Peer.Listener)}
+	c := legacyClient{key, version, label(user), label(clientID)}
+	return []zap.Field{
+		zap.String("api", kmsg.NameForKey(key)), zap.Int16("version", version),
+		zap.String("user", c.user), zap.String("client_id", c.clientID),
+	}, l.clients.count(c, time.Now())
 }
 
 type legacyUse struct {

@@ -1,4 +1,4 @@
-package api
+package legacy
 
 import (
 	"context"
@@ -19,15 +19,14 @@ import (
 const (
 	fetchFormat1    = 2 // Messages have timestamps.
 	fetchWholeFirst = 3 // The first message may exceed the limits, and clients rotate their partitions (KIP-74).
-	fetchMin        = 4 // Records travel as batches.
 )
 
 const (
 	// maxConvertedBytes bounds the messages of one response, except its first.
 	maxConvertedBytes = 8 << 20
-	// Above maxUnsentBytes in all converted responses, a new one has about scarceBytes. Consumers that have stopped reading then
-	// slow the others down, but do not block them.
-	maxUnsentBytes = 256 << 20
+	// MaxUnsentBytes in all converted responses is the limit above which a new one has about scarceBytes. Consumers that
+	// have stopped reading then slow the others down, but do not block them.
+	MaxUnsentBytes = 256 << 20
 	scarceBytes    = 64 << 10
 	// skipBytes is the size of the reads that pass over batches without messages.
 	skipBytes = 1 << 20
@@ -35,18 +34,20 @@ const (
 	maxLegacyWait = 30 * time.Second
 )
 
-// legacyFetch serves one Fetch request of a version below fetchMin.
+// legacyFetch serves one Fetch request of a version below 4.
 //
 // An old consumer advances only by the offsets of the messages that it gets. Markers and batches that compaction has emptied
 // yield none, so the request itself must read past them. It moves the offsets in req for that.
 type legacyFetch struct {
-	s   *Service
-	r   *Request
-	req broker.FetchRequest
+	*Converter
+	logs    Logs
+	charge  Charge
+	version int16
+	req     broker.FetchRequest
 
 	results []broker.FetchedPartition
 	// buffer holds the message sets, and spans the place of each result's set in it.
-	buffer *messageBuffer
+	buffer *Buffer
 	spans  []struct{ from, to int }
 	// room and maxRecord bound the response and a single record in bytes. scarce is set if they were lowered for lack of memory.
 	room, maxRecord int
@@ -55,7 +56,16 @@ type legacyFetch struct {
 	skipped bool
 }
 
-func (s *Service) fetchLegacy(ctx context.Context, r *Request, fc *fetchContext, req broker.FetchRequest) Reply {
+// Logs reads partitions; see broker.DataPlane.
+type Logs interface {
+	Fetch(ctx context.Context, r broker.FetchRequest, done func([]broker.FetchedPartition))
+}
+
+// Fetch serves a request of a version below 4. It returns the message set of each result. They point into buffer, which
+// the caller releases. The records of the results are released already.
+func (l *Converter) Fetch(
+	ctx context.Context, logs Logs, charge Charge, version int16, req broker.FetchRequest,
+) (results []broker.FetchedPartition, sets [][]byte, buffer *Buffer) {
 	if req.ReplicaID >= 0 { // a follower would acknowledge batches that it has not got
 		for i := range req.Partitions {
 			req.Partitions[i].Err = kerr.UnsupportedVersion
@@ -63,21 +73,14 @@ func (s *Service) fetchLegacy(ctx context.Context, r *Request, fc *fetchContext,
 		req.ReplicaID = -1
 	}
 	req.OneBatchEach = true // a part of a large batch may fit
-	f := &legacyFetch{s: s, r: r, req: req, buffer: &messageBuffer{unsent: &s.legacy.unsent}}
-	f.spans = make([]struct{ from, to int }, len(req.Partitions))
+	f := &legacyFetch{Converter: l, logs: logs, charge: charge, version: version, req: req}
+	f.buffer, f.spans = &Buffer{unsent: &l.Unsent}, make([]struct{ from, to int }, len(req.Partitions))
 	f.poll(ctx)
-	throttle, admitted := r.meter.admitFetch(len(f.buffer.bytes))
-	if !admitted {
-		f.buffer.release()
-		clear(f.spans)
-	}
-	sets := make([][]byte, len(f.spans))
+	sets = make([][]byte, len(f.spans))
 	for i, span := range f.spans {
 		sets[i] = f.buffer.bytes[span.from:span.to]
 	}
-	a := s.fetchAnswer(fc, r.Version, r.Peer.Listener, false, f.results, sets)
-	a.converted = f.buffer
-	return Reply{Throttle: throttle, Fetch: a}
+	return f.results, sets, f.buffer
 }
 
 // poll reads and converts until there is a message or an error, or the request has waited long enough.
@@ -89,7 +92,7 @@ func (f *legacyFetch) poll(ctx context.Context) {
 		if !slices.ContainsFunc(f.results, func(p broker.FetchedPartition) bool { return p.Read.Len() > 0 }) {
 			return
 		}
-		err := f.s.legacy.convert(ctx, f.r.meter, &f.s.legacy.fetched, func() int { return f.convertAll(ctx) })
+		err := f.convert(ctx, f.charge, &f.fetched, func() int { return f.convertAll(ctx) })
 		failed := err != nil || ctx.Err() != nil
 		for i := range f.results {
 			f.results[i].Read.Release()
@@ -98,7 +101,7 @@ func (f *legacyFetch) poll(ctx context.Context) {
 		if failed || len(f.buffer.bytes) > 0 || !time.Now().Before(deadline) {
 			return
 		}
-		f.buffer.release()
+		f.buffer.Release()
 		if !f.skipped { // the next record needs more memory than there is now; an immediate answer would make the client spin
 			select {
 			case <-time.After(time.Until(deadline)):
@@ -112,14 +115,15 @@ func (f *legacyFetch) poll(ctx context.Context) {
 func (f *legacyFetch) read(ctx context.Context, req broker.FetchRequest) []broker.FetchedPartition {
 	req.Partitions = slices.Clone(req.Partitions) // the broker modifies the partitions of a request that waits
 	done := make(chan []broker.FetchedPartition, 1)
-	f.s.Data.Fetch(ctx, req, func(results []broker.FetchedPartition) { done <- results })
+	f.logs.Fetch(ctx, req, func(results []broker.FetchedPartition) { done <- results })
 	return <-done
 }
 
 // convertAll converts the results while the response has room, and returns the number of records.
 func (f *legacyFetch) convertAll(ctx context.Context) (records int) {
-	f.room, f.maxRecord = min(int(f.req.MaxBytes), maxConvertedBytes), int(f.s.Cluster.Config().Sockets.FetchMaxBytes)
-	if f.scarce = f.s.legacy.unsent.Load() > maxUnsentBytes; f.scarce {
+	f.room, f.maxRecord = min(int(f.req.MaxBytes), maxConvertedBytes), int(f.config().Sockets.FetchMaxBytes)
+	f.scarce = f.Unsent.Load() > MaxUnsentBytes
+	if f.scarce {
 		f.room, f.maxRecord = min(f.room, scarceBytes), min(f.maxRecord, scarceBytes)
 	} else {
 		f.buffer.reuse()
@@ -128,7 +132,7 @@ func (f *legacyFetch) convertAll(ctx context.Context) (records int) {
 	c := sliceConverters.Get().(*sliceConverter)
 	defer c.release()
 	first := 0
-	if f.r.Version < fetchWholeFirst { // these clients keep their order, so the last partitions could starve
+	if f.version < fetchWholeFirst { // these clients keep their order, so the last partitions could starve
 		first = rand.IntN(len(f.results))
 	}
 	for n := range f.results {
@@ -137,7 +141,8 @@ func (f *legacyFetch) convertAll(ctx context.Context) (records int) {
 			continue
 		}
 		converted, roomLeft := f.convertPartition(ctx, c, i)
-		if records += converted; !roomLeft {
+		records += converted
+		if !roomLeft {
 			break
 		}
 	}
@@ -149,7 +154,7 @@ func (f *legacyFetch) convertPartition(ctx context.Context, c *sliceConverter, i
 	p, res, from := &f.req.Partitions[i], &f.results[i], len(f.buffer.bytes)
 	asked, room := max(0, int(p.MaxBytes)), f.room-from
 	o := record.DownOptions{From: p.Offset, MaxBytes: min(asked, room), MaxRecordBytes: f.maxRecord}
-	if f.r.Version >= fetchFormat1 {
+	if f.version >= fetchFormat1 {
 		o.Magic = 1
 	}
 	c.Reset(f.buffer.bytes, o)
@@ -158,7 +163,7 @@ func (f *legacyFetch) convertPartition(ctx context.Context, c *sliceConverter, i
 	}
 	out := c.Finish()
 	size, records := len(out)-from, c.Records()
-	if size > asked && f.r.Version < fetchWholeFirst {
+	if size > asked && f.version < fetchWholeFirst {
 		size, records = asked, 0 // a truncated message tells these clients to raise their limit
 	}
 	if size > o.MaxBytes && from > 0 {
@@ -185,7 +190,7 @@ func (f *legacyFetch) addUntilMessage(ctx context.Context, c *sliceConverter, p 
 	return nil
 }
 
-// conversionError logs why a partition cannot be converted and returns the consumer's error. A passing lack of memory is none.
+// conversionError logs why a partition cannot be converted and returns the consumer's error. A transient lack of memory is none.
 func (f *legacyFetch) conversionError(p *broker.FetchPartition, err error) error {
 	code := kerr.KafkaStorageError
 	switch {
@@ -196,6 +201,6 @@ func (f *legacyFetch) conversionError(p *broker.FetchPartition, err error) error
 	case errors.Is(err, record.ErrCorrupt):
 		code = kerr.CorruptMessage
 	}
-	f.s.limitedLog.Warn("records cannot be converted for a legacy consumer", zap.String("topic", p.Topic.Name), zap.Int32("partition", p.Partition), zap.Error(err))
+	f.log.Warn("records cannot be converted for a legacy consumer", zap.String("topic", p.Topic.Name), zap.Int32("partition", p.Partition), zap.Error(err))
 	return code
 }

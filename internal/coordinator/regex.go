@@ -1,4 +1,4 @@
-package kind
+package coordinator
 
 import (
 	"regexp/syntax"

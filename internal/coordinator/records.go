@@ -1,4 +1,4 @@
-package kind
+package coordinator
 
 import (
 	"encoding/binary"
@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // ErrRecord marks a record of a known type that cannot be read.
@@ -38,4 +40,20 @@ func ReadValue(b []byte, newest int16, read func([]byte) error) error {
 		return fmt.Errorf("%w: %w", ErrRecord, err)
 	}
 	return nil
+}
+
+// flexibleVersion is the only version of the values in the flexible encoding. Kafka adds fields as tags.
+const flexibleVersion = 0
+
+// EncodeValue returns a record value in the flexible encoding.
+func EncodeValue(layout func(*flex.Codec)) []byte {
+	return flex.Append(kbin.AppendInt16(make([]byte, 0, 64), flexibleVersion), layout)
+}
+
+// DecodeValue is the inverse of EncodeValue. A nil value, a tombstone, reads nothing. Errors wrap ErrRecord.
+func DecodeValue(value []byte, layout func(*flex.Codec)) error {
+	if value == nil {
+		return nil
+	}
+	return ReadValue(value, flexibleVersion, func(b []byte) error { return flex.Read(b[2:], layout) })
 }

@@ -1,4 +1,4 @@
-package api
+package fetchsession
 
 import (
 	"slices"
@@ -11,18 +11,10 @@ import (
 	"github.com/kbroker/kbroker/internal/broker"
 )
 
-// Fetch sessions (KIP-227): a client names its partitions once and from then on only what changes; the answer leaves out
-// partitions about which there is nothing new.
-//
-//	request (id, epoch)    meaning
-//	(0, 0)                 everything is named; make a session if there is room
-//	(id, 0)                likewise, and forget session id
-//	(x, -1)                everything is named; forget session x, make none
-//	(id, n>0)              only changes; n must follow the epoch of the last answer
-
 const (
-	noSession    int32 = 0
-	initialEpoch int32 = 0
+	noSession int32 = 0
+	// InitialEpoch asks for a new session. Requests up to it name all their partitions.
+	InitialEpoch int32 = 0
 	finalEpoch   int32 = -1
 )
 
@@ -37,14 +29,14 @@ func nextEpoch(e int32) int32 {
 	return e + 1
 }
 
-// partitionKey names a partition in a session, by topic name or by topic id as the client does.
-type partitionKey struct {
-	topic     broker.TopicRef
-	partition int32
+// Key names a partition in a session, by topic name or by topic id as the client does.
+type Key struct {
+	Topic     broker.TopicRef
+	Partition int32
 }
 
-func keyOf(p *broker.FetchPartition) partitionKey {
-	return partitionKey{topic: p.Topic, partition: p.Partition}
+func keyOf(p *broker.FetchPartition) Key {
+	return Key{Topic: p.Topic, Partition: p.Partition}
 }
 
 // cachedPartition is a partition of a session, with its last request and the offsets last sent for it.
@@ -70,18 +62,18 @@ type session struct {
 		epoch int32
 		// Every partition is in one of two rings. Requests read those in ring, in order, and skip those in quiet. A partition that
 		// returned records moves to the end, so that a small byte budget reaches all partitions in turn.
-		partitions  map[partitionKey]*cachedPartition
+		partitions  map[Key]*cachedPartition
 		ring, quiet cachedPartition // sentinels
 		quietCount  int
 		watch       *broker.Watch
-		scope       fetchScope // of the last request
+		scope       Scope // of the last request
 	}
 }
 
 func newSession(id int32, usesIDs, privileged bool, now time.Time) *session {
 	s := &session{id: id, usesIDs: usesIDs, privileged: privileged, created: now}
-	s.mu.epoch = nextEpoch(initialEpoch)
-	s.mu.partitions = map[partitionKey]*cachedPartition{}
+	s.mu.epoch = nextEpoch(InitialEpoch)
+	s.mu.partitions = map[Key]*cachedPartition{}
 	for _, ring := range []*cachedPartition{&s.mu.ring, &s.mu.quiet} {
 		ring.prev, ring.next = ring, ring
 	}
@@ -126,7 +118,7 @@ func (s *session) wakeLocked(c *cachedPartition) {
 }
 
 // wakeChangedLocked wakes the partitions whose logs have changed. It wakes all partitions if the scope has changed.
-func (s *session) wakeChangedLocked(scope fetchScope) {
+func (s *session) wakeChangedLocked(scope Scope) {
 	for _, p := range s.mu.watch.Moved() {
 		if c := s.mu.partitions[keyOf(&p)]; c != nil {
 			s.wakeLocked(c)
@@ -145,7 +137,7 @@ func (c *cachedPartition) unlink() {
 	c.prev.next, c.next.prev = c.next, c.prev
 }
 
-func (s *session) forgetLocked(key partitionKey) {
+func (s *session) forgetLocked(key Key) {
 	if c := s.mu.partitions[key]; c != nil {
 		s.wakeLocked(c)
 		c.unlink()
@@ -165,33 +157,33 @@ func (s *session) close() {
 
 // readSet holds the partitions that one request reads.
 type readSet struct {
-	parts  []broker.FetchPartition
-	cached []*cachedPartition // parallel to parts
-	quiet  int                // partitions that are left out
-	watch  *broker.Watch
+	Parts  []broker.FetchPartition
+	cached []*cachedPartition // parallel to Parts
+	Quiet  int                // partitions that are left out
+	Watch  *broker.Watch
 }
 
 // begin applies an incremental request to the session and returns all partitions that are not quiet. If the session becomes
 // empty, the caller drops it and serves the request without a session.
-func (s *session) begin(f *fetchStart) (r readSet, err error) {
+func (s *session) begin(f *Request) (r readSet, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.epoch != f.epoch {
+	if s.mu.epoch != f.Epoch {
 		return r, kerr.InvalidFetchSessionEpoch
 	}
-	s.wakeChangedLocked(f.scope)
-	for i := range f.parts {
-		s.putLocked(&f.parts[i])
+	s.wakeChangedLocked(f.Scope)
+	for i := range f.Parts {
+		s.putLocked(&f.Parts[i])
 	}
-	for _, key := range f.forgotten {
+	for _, key := range f.Forgotten {
 		s.forgetLocked(key)
 	}
-	s.mu.epoch = nextEpoch(f.epoch)
-	r.quiet, r.watch = s.mu.quietCount, s.mu.watch
-	n := len(s.mu.partitions) - r.quiet
-	r.parts, r.cached = make([]broker.FetchPartition, 0, n), make([]*cachedPartition, 0, n)
+	s.mu.epoch = nextEpoch(f.Epoch)
+	r.Quiet, r.Watch = s.mu.quietCount, s.mu.watch
+	n := len(s.mu.partitions) - r.Quiet
+	r.Parts, r.cached = make([]broker.FetchPartition, 0, n), make([]*cachedPartition, 0, n)
 	for c := s.mu.ring.next; c != &s.mu.ring; c = c.next {
-		r.parts, r.cached = append(r.parts, c.watched.Request()), append(r.cached, c)
+		r.Parts, r.cached = append(r.Parts, c.watched.Request()), append(r.cached, c)
 	}
 	return r, nil
 }
@@ -208,7 +200,7 @@ func (s *session) finish(epoch int32, r *readSet, results []broker.FetchedPartit
 	for i := range results {
 		res := &results[i]
 		if res.Added != nil {
-			r.parts = append(slices.Grow(r.parts, len(results)-i), *res.Added)
+			r.Parts = append(slices.Grow(r.Parts, len(results)-i), *res.Added)
 			r.cached = append(slices.Grow(r.cached, len(results)-i), s.mu.partitions[keyOf(res.Added)])
 		}
 		c := r.cached[i]
@@ -241,4 +233,20 @@ func (c *cachedPartition) update(r *broker.FetchedPartition) bool {
 		include = true
 	}
 	return include
+}
+
+// DropRepeated keeps the last entry of each partition, at the position of its first.
+func DropRepeated(parts []broker.FetchPartition) []broker.FetchPartition {
+	places := make(map[Key]int, len(parts))
+	kept := parts[:0]
+	for i := range parts {
+		key := keyOf(&parts[i])
+		if at, ok := places[key]; ok {
+			kept[at] = parts[i]
+			continue
+		}
+		places[key] = len(kept)
+		kept = append(kept, parts[i])
+	}
+	return kept
 }

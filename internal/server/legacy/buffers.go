@@ -1,4 +1,4 @@
-package api
+package legacy
 
 import (
 	"bufio"
@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -23,7 +24,7 @@ type sliceConverter struct {
 var sliceConverters = sync.Pool{New: func() any { return &sliceConverter{reader: bufio.NewReaderSize(nil, 64<<10)} }}
 
 // addSlice adds whole batches until the set is full. It returns the offset after the last one.
-func (c *sliceConverter) addSlice(slice Records) (next int64, err error) {
+func (c *sliceConverter) addSlice(slice *segment.Slice) (next int64, err error) {
 	file, pos := slice.File()
 	left := int64(slice.Len())
 	c.reader.Reset(io.NewSectionReader(file, pos, left))
@@ -49,36 +50,41 @@ func (c *sliceConverter) addSlice(slice Records) (next int64, err error) {
 }
 
 func (c *sliceConverter) release() {
-	if c.reader.Reset(nil); cap(c.batch) > maxPooledBytes {
+	c.reader.Reset(nil)
+	if cap(c.batch) > maxPooledBytes {
 		c.batch = nil
 	}
 	sliceConverters.Put(c)
 }
 
-// messageBuffer holds the message sets of one response until it is sent.
-type messageBuffer struct {
+// Buffer holds the message sets of one response until it is sent.
+type Buffer struct {
 	bytes []byte
-	// unsent includes the capacity of bytes from account until release.
+	// unsent includes the capacity of bytes from account until Release.
 	unsent *atomic.Int64
 }
 
 var messageBytes sync.Pool // of *[]byte
 
 // reuse starts with the memory of an earlier response, if there is any.
-func (b *messageBuffer) reuse() {
+func (b *Buffer) reuse() {
 	if pooled, ok := messageBytes.Get().(*[]byte); ok {
 		b.bytes = *pooled
 	}
 }
 
-func (b *messageBuffer) account() { b.unsent.Add(int64(cap(b.bytes))) }
+func (b *Buffer) account() { b.unsent.Add(int64(cap(b.bytes))) }
 
-// release empties the buffer. It may be called repeatedly, and on nil.
-func (b *messageBuffer) release() {
+// Len returns the size of the message sets.
+func (b *Buffer) Len() int { return len(b.bytes) }
+
+// Release empties the buffer. It may be called repeatedly, and on nil.
+func (b *Buffer) Release() {
 	if b == nil || b.bytes == nil {
 		return
 	}
-	if b.unsent.Add(-int64(cap(b.bytes))); cap(b.bytes) <= maxPooledBytes {
+	b.unsent.Add(-int64(cap(b.bytes)))
+	if cap(b.bytes) <= maxPooledBytes {
 		messageBytes.Put(new(b.bytes[:0]))
 	}
 	b.bytes = nil

@@ -49,8 +49,8 @@ var whyNames = [...]string{"active segment", "open transaction", "high watermark
 // String returns the text that kbroker compaction describe shows.
 func (w Why) String() string { return whyNames[w] }
 
-// Bound is the first offset that must not be cleaned, and why.
-type Bound struct {
+// Uncleanable is the first offset that must not be cleaned, and why.
+type Uncleanable struct {
 	Offset int64
 	Why    Why
 }
@@ -59,7 +59,7 @@ type Bound struct {
 type Assessment struct {
 	// From is the first dirty offset, End the first uncleanable one.
 	From int64
-	End  Bound
+	End  Uncleanable
 	// CleanBytes lie below From, DirtyBytes between From and End.
 	CleanBytes, DirtyBytes int64
 	// Overdue is set when the oldest dirty record is older than max.compaction.lag.ms.
@@ -91,7 +91,7 @@ func (a *Assessment) stopAtDamage(l Log) error {
 	}
 	below, damaged, err := d.CleanableBelow()
 	if damaged && below < max(a.End.Offset, a.From) { // mutant: compact-across-damage
-		a.From, a.End = min(a.From, below), Bound{below, Damaged}
+		a.From, a.End = min(a.From, below), Uncleanable{below, Damaged}
 	}
 	return err
 }
@@ -100,9 +100,9 @@ func (a *Assessment) stopAtDamage(l Log) error {
 func Assess(l Log, cleanUpTo int64, now time.Time) (Assessment, error) {
 	generation := l.Generation()
 	segs, cfg := l.Segments(), l.Config()
-	a := Assessment{generation: generation, From: max(cleanUpTo, l.LogStartOffset()), End: Bound{segs[len(segs)-1].Base(), ActiveSegment}}
+	a := Assessment{generation: generation, From: max(cleanUpTo, l.LogStartOffset()), End: Uncleanable{segs[len(segs)-1].Base(), ActiveSegment}}
 	if o := l.LastStableOffset(); o < a.End.Offset {
-		a.End = Bound{o, OpenTransaction}
+		a.End = Uncleanable{o, OpenTransaction}
 		if o == l.HighWatermark() {
 			a.End.Why = NotReplicated
 		}
@@ -125,7 +125,7 @@ func Assess(l Log, cleanUpTo int64, now time.Time) (Assessment, error) {
 		}
 		if cfg.MinCompactionLag > 0 && newest > now.Add(-cfg.MinCompactionLag).UnixMilli() {
 			if s.Base() < a.End.Offset {
-				a.End, a.RecheckAt = Bound{s.Base(), TooYoung}, time.UnixMilli(newest).Add(cfg.MinCompactionLag)
+				a.End, a.RecheckAt = Uncleanable{s.Base(), TooYoung}, time.UnixMilli(newest).Add(cfg.MinCompactionLag)
 			}
 			break
 		}

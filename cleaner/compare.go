@@ -65,14 +65,14 @@ type reading struct {
 
 	ahead []record.Batch // read from the source and not compared yet
 	// unread is the offset from which the source has not been read.
-	unread int64
-	theirs *worker
-	shared []int64 // of the records in the source's copy of a batch
+	unread       int64
+	sourceWorker *worker
+	shared       []int64 // of the records in the source's copy of a batch
 }
 
 // Read completes the present reading, if there is one. Only source.KeepUp may append meanwhile, and no pass may run.
 func (c *Comparison) Read(ctx context.Context, l FollowerLog, source Source) error {
-	r := &reading{Comparison: c, editing: newEditing(l, source.KeepUp), source: source, unread: c.Next, theirs: newWorker()}
+	r := &reading{Comparison: c, editing: newEditing(l, source.KeepUp), source: source, unread: c.Next, sourceWorker: newWorker()}
 	defer r.close()
 	for c.Next < c.Below || len(c.Changes) > 0 {
 		for _, step := range []func(context.Context) error{r.compare, r.search, r.save, r.prune} {
@@ -124,9 +124,9 @@ func (r *reading) compare(ctx context.Context) (err error) {
 		if b.BaseOffset() >= r.Below || full() {
 			return errEnough
 		}
-		theirs, err := r.sourcesCopy(ctx, b.BaseOffset())
-		if err == nil && !bytes.Equal(theirs, b) {
-			err = r.judge(b, theirs)
+		sourceBatch, err := r.readSource(ctx, b.BaseOffset())
+		if err == nil && !bytes.Equal(sourceBatch, b) {
+			err = r.judge(b, sourceBatch)
 		}
 		if err == nil {
 			r.Next, r.BytesCompared = b.NextOffset(), r.BytesCompared+int64(len(b))
@@ -136,16 +136,16 @@ func (r *reading) compare(ctx context.Context) (err error) {
 	if err != nil || full() {
 		return err
 	}
-	if _, err := r.sourcesCopy(ctx, r.Below); err != nil { // it may have records behind the follower's last one
+	if _, err := r.readSource(ctx, r.Below); err != nil { // it may have records behind the follower's last one
 		return err
 	}
 	r.Next = max(r.Next, r.Below)
 	return nil
 }
 
-// sourcesCopy returns the source's batch with that base offset, which compaction preserves, or nil. Offsets must ascend. The source's
+// readSource returns the source's batch with that base offset, which compaction preserves, or nil. Offsets must ascend. The source's
 // batches in between are those that the follower lacks.
-func (r *reading) sourcesCopy(ctx context.Context, base int64) (record.Batch, error) {
+func (r *reading) readSource(ctx context.Context, base int64) (record.Batch, error) {
 	for {
 		if len(r.ahead) == 0 {
 			if err := r.readAhead(ctx, base); err != nil {
@@ -187,13 +187,13 @@ func (r *reading) readAhead(ctx context.Context, base int64) (err error) {
 
 // judge lists what happens to a batch that differs from the source's copy, which may be nil. An empty batch stays where the source has
 // one, for the producer's sequence.
-func (r *reading) judge(b, theirs record.Batch) error {
-	state, err := r.listRecords(theirs)
+func (r *reading) judge(b, sourceBatch record.Batch) error {
+	state, err := r.listRecords(sourceBatch)
 	if err != nil {
 		return err
 	}
-	verdict, doomed := r.Judge(b.BaseOffset(), b.IsTransactional(), state)
-	removed, values, shared, err := r.selectRecords(b, doomed)
+	verdict, dropTombstones := r.Judge(b.BaseOffset(), b.IsTransactional(), state)
+	removed, values, shared, err := r.selectRecords(b, dropTombstones)
 	switch {
 	case err != nil:
 		return err
@@ -208,7 +208,7 @@ func (r *reading) judge(b, theirs record.Batch) error {
 		r.Postpone(b.BaseOffset())
 	}
 	if len(removed) > 0 || settles {
-		r.Changes = append(r.Changes, Change{Base: b.BaseOffset(), Drop: emptied && theirs == nil, ClearTransactional: settles})
+		r.Changes = append(r.Changes, Change{Base: b.BaseOffset(), Drop: emptied && sourceBatch == nil, ClearTransactional: settles})
 		r.Removals = append(r.Removals, removed...)
 	}
 	if !r.knownAborted(b) {
@@ -219,7 +219,7 @@ func (r *reading) judge(b, theirs record.Batch) error {
 
 // selectRecords returns the offsets of the records that a batch loses, and the values among them that the source has not given up to
 // retention. shared counts the records that are in r.shared too.
-func (r *reading) selectRecords(b record.Batch, doomed bool) (removed []int64, values []Value, shared int, err error) {
+func (r *reading) selectRecords(b record.Batch, dropTombstones bool) (removed []int64, values []Value, shared int, err error) {
 	if b.Count() == 0 {
 		return nil, nil, 0, nil
 	}
@@ -234,7 +234,7 @@ func (r *reading) selectRecords(b record.Batch, doomed bool) (removed []int64, v
 				shared++
 				continue
 			}
-			if doomed || !rec.Tombstone {
+			if dropTombstones || !rec.Tombstone {
 				removed = append(removed, rec.Offset)
 			}
 			if !rec.Tombstone && rec.Offset >= start {
@@ -251,7 +251,7 @@ func (r *reading) listRecords(b record.Batch) (c coord.Copy, err error) {
 		return c, nil
 	}
 	if c = (coord.Copy{Records: b.Count() > 0, Transactional: b.IsTransactional()}); c.Records {
-		err = r.theirs.records.Scan(b, func(records []record.Outline) {
+		err = r.sourceWorker.records.Scan(b, func(records []record.Outline) {
 			for i := range records {
 				r.shared = append(r.shared, records[i].Offset)
 			}

@@ -34,3 +34,8 @@ func (h *Retained) Next(l coord.Limits) (at time.Time, ok bool) { return h.NextR
 func (h *Retained) Since(l coord.Limits, now time.Time) (at time.Time, ok bool) {
 	return h.BlockedSince(l, now)
 }
+
+// Bound is the former name of [Uncleanable].
+//
+// Deprecated: Use Uncleanable.
+type Bound = Uncleanable

@@ -136,7 +136,7 @@ type view struct {
 	lines  []string          // everything that is there, for a look
 }
 
-func (l *lab) read(bound partition.Bound) view {
+func (l *lab) read(bound partition.Isolation) view {
 	l.Helper()
 	v := view{newest: map[string]string{}}
 	from := l.log.LogStartOffset()

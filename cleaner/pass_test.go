@@ -159,7 +159,7 @@ func TestAssessmentNamesItsBound(t *testing.T) {
 		require.NoError(t, err)
 		return a
 	}
-	require.Equal(t, cleaner.Bound{Offset: 1, Why: cleaner.OpenTransaction}, look().End)
+	require.Equal(t, cleaner.Uncleanable{Offset: 1, Why: cleaner.OpenTransaction}, look().End)
 	l.end(1, true)
 	require.Equal(t, cleaner.ActiveSegment, look().End.Why)
 	require.True(t, func() bool { a := look(); return a.Due(&l.cfg) }())

@@ -255,7 +255,7 @@ func (p *Partition) ioFailed(err error) error {
 	if errors.Is(err, record.ErrCorrupt) && !errors.Is(err, seglog.ErrInterrupted) {
 		return fmt.Errorf("%s: %w: %w", p.tp, kerr.CorruptMessage, err)
 	}
-	passing := vfs.IsPassing(err) || errors.Is(err, segment.ErrUnreadable)
+	passing := vfs.IsTransient(err) || errors.Is(err, segment.ErrUnreadable)
 	if passing && !errors.Is(err, segment.ErrSync) && !errors.Is(err, seglog.ErrInterrupted) {
 		return fmt.Errorf("%s: %w: %w", p.tp, kerr.KafkaStorageError, err)
 	}

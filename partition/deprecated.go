@@ -1,8 +1,6 @@
 package partition
 
-import (
-	"github.com/kbroker/kbroker/internal/base/model"
-)
+import "github.com/kbroker/kbroker/internal/base/model"
 
 // This file keeps the names of earlier releases, so that programs written against them still compile.
 
@@ -10,3 +8,8 @@ import (
 //
 // Deprecated: Only a broker of this module can open a Partition.
 type Marker = model.Marker
+
+// Bound is the former name of [Isolation].
+//
+// Deprecated: Use Isolation.
+type Bound = Isolation

@@ -64,11 +64,11 @@ func (p *Partition) assignEpochLocked(e int32, start int64) {
 func (p *Partition) saveEpochs() error {
 	p.changing.Lock()
 	defer p.changing.Unlock()
-	return p.saveEpochsChanging()
+	return p.saveEpochsExclusive()
 }
 
-// saveEpochsChanging is saveEpochs for a caller that holds changing but not mu.
-func (p *Partition) saveEpochsChanging() error {
+// saveEpochsExclusive is saveEpochs for a caller that holds the lock Partition.changing, but not mu.
+func (p *Partition) saveEpochsExclusive() error {
 	text := p.takeUnsavedEpochs()
 	if text == nil {
 		return nil

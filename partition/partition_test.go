@@ -136,7 +136,7 @@ func (b *bench) end(pid int64, epoch int16, commit bool) {
 }
 
 // values reads everything from an offset on, without regard to transactions.
-func (b *bench) values(from int64, upTo Bound) (out []string) {
+func (b *bench) values(from int64, upTo Isolation) (out []string) {
 	b.Helper()
 	for {
 		res, err := b.part.Read(ReadRequest{Offset: from, MaxBytes: 300, MinOneBatch: true, UpTo: upTo})

@@ -30,7 +30,7 @@ func TestReadAfterAgreesWithRead(t *testing.T) {
 			b.produce(strings.Repeat("x", rng.IntN(200)))
 		}
 		for _, end := range ends {
-			r := ReadRequest{Offset: end.offset + rng.Int64N(5)/4, MaxBytes: rng.IntN(1000), UpTo: Bound(rng.IntN(3)), MinOneBatch: step%2 == 0}
+			r := ReadRequest{Offset: end.offset + rng.Int64N(5)/4, MaxBytes: rng.IntN(1000), UpTo: Isolation(rng.IntN(3)), MinOneBatch: step%2 == 0}
 			want, wantErr := b.part.Read(r)
 			got, err := b.part.ReadAfter(end, r)
 			require.Equal(t, wantErr, err, "step %d", step)

@@ -34,7 +34,7 @@ func TestReadersAndOneBusyWriter(t *testing.T) {
 					return
 				default:
 				}
-				readSome(t, b.part, Bound(g), int64(i%40))
+				readSome(t, b.part, Isolation(g), int64(i%40))
 			}
 		})
 	}
@@ -60,7 +60,7 @@ func TestReadersAndOneBusyWriter(t *testing.T) {
 	require.NoError(t, b.part.Err())
 }
 
-func readSome(t *testing.T, p *Partition, upTo Bound, ahead int64) {
+func readSome(t *testing.T, p *Partition, upTo Isolation, ahead int64) {
 	from := p.LogStartOffset() + ahead
 	res, err := p.Read(ReadRequest{Offset: from, MaxBytes: 500, MinOneBatch: true, UpTo: upTo, WithAborted: true})
 	if err != nil {

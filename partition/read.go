@@ -173,7 +173,7 @@ func (v *view) skippedDamage(s *segment.Segment, offset int64, found segment.Fou
 	return nil
 }
 
-func (b *bounds) bound(k Bound) int64 {
+func (b *bounds) bound(k Isolation) int64 {
 	switch k {
 	case LogEnd:
 		return b.LogEnd

@@ -56,21 +56,21 @@ func (r *repair) correctLater(ctx context.Context) error {
 
 // agreesWith reports whether a snapshot has the same open transactions as the repaired log, and knows every producer's last batch.
 func (r *repair) agreesWith(saved *producer.State) bool {
-	for theirs := range saved.All() {
-		if ours, ok := r.producers.Get(theirs.ProducerID); theirs.TxnFirstOffset >= 0 && (!ok || ours.TxnFirstOffset < 0) {
+	for atSource := range saved.All() {
+		if own, ok := r.producers.Get(atSource.ProducerID); atSource.TxnFirstOffset >= 0 && (!ok || own.TxnFirstOffset < 0) {
 			return false
 		}
 	}
 	r.p.mu.Lock()
 	expiration, now := r.p.expirationMs(), time.Now().UnixMilli()
 	r.p.mu.Unlock()
-	for ours := range r.producers.All() {
-		theirs, ok := saved.Get(ours.ProducerID)
-		if !ok && ours.TxnFirstOffset < 0 && now-ours.LastTimestamp >= expiration {
+	for own := range r.producers.All() {
+		atSource, ok := saved.Get(own.ProducerID)
+		if !ok && own.TxnFirstOffset < 0 && now-own.LastTimestamp >= expiration {
 			continue
 		}
-		if !ok || theirs.TxnFirstOffset != ours.TxnFirstOffset || theirs.Epoch < ours.Epoch ||
-			theirs.Epoch == ours.Epoch && theirs.LastOffset < ours.LastOffset {
+		if !ok || atSource.TxnFirstOffset != own.TxnFirstOffset || atSource.Epoch < own.Epoch ||
+			atSource.Epoch == own.Epoch && atSource.LastOffset < own.LastOffset {
 			return false
 		}
 	}

@@ -82,13 +82,13 @@ type AppendResult struct {
 // ProducerState describes a producer, for DescribeProducers.
 type ProducerState = producer.Info
 
-// Bound selects the offset up to which a reader may read.
-type Bound uint8
+// Isolation selects the offset up to which a reader may read.
+type Isolation uint8
 
 // The bounds of reads.
 const (
 	// LogEnd is for followers.
-	LogEnd Bound = iota
+	LogEnd Isolation = iota
 	// HighWatermark is for consumers that read uncommitted.
 	HighWatermark
 	// LastStable is for consumers that read committed.
@@ -101,7 +101,7 @@ type ReadRequest struct {
 	MaxBytes int
 	// MinOneBatch yields the first batch whole even when it is larger than MaxBytes.
 	MinOneBatch bool
-	UpTo        Bound
+	UpTo        Isolation
 	// WithAborted asks for the aborted transactions among what is read.
 	WithAborted bool
 }
@@ -123,7 +123,7 @@ type ReadResult struct {
 func (r *ReadResult) Len() int { return r.Records.Len() }
 
 // End returns the exclusive end offset for a reader with that bound.
-func (r *ReadResult) End(b Bound) int64 {
+func (r *ReadResult) End(b Isolation) int64 {
 	switch b {
 	case LogEnd:
 		return r.LogEndOffset

@@ -48,7 +48,7 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 		if err == nil {
 			err = appendAnswer(l, p.LeaderEpoch, a, &moved)
 		}
-		if err == nil || vfs.IsPassing(err) {
+		if err == nil || vfs.IsTransient(err) {
 			err = errors.Join(err, f.adoptBounds(p, l, a))
 		}
 		moved.setFrom(before, l.Offsets())

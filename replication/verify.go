@@ -157,7 +157,7 @@ func isInterruption(err error) bool {
 	if errors.Is(err, errSourceLost) || errors.As(err, &refused) || errors.As(err, &suspected) || errors.Is(err, kerr.CorruptMessage) {
 		return false
 	}
-	return errors.Is(err, errNotFollowing) || errors.Is(err, errLogBroken) || errors.Is(err, errNotStored) || vfs.IsPassing(err) ||
+	return errors.Is(err, errNotFollowing) || errors.Is(err, errLogBroken) || errors.Is(err, errNotStored) || vfs.IsTransient(err) ||
 		kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch)
 }
 

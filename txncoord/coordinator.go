@@ -154,7 +154,7 @@ func (c *Coordinator) assignProducer(ctx context.Context, id string, op func(s *
 func execute[T any](ctx context.Context, c *Coordinator, id string, op func(*Shard, time.Time) (coordinator.Result, T, error)) (T, error) {
 	return coordinator.Write(ctx, c.rt, c.PartitionFor(id), func(s *Shard, now time.Time) (coordinator.Result, T, error) {
 		r, v, err := op(s, now)
-		r.Immediate = errors.Is(err, errNeedsID) || errors.Is(err, kerr.ConcurrentTransactions)
+		r.SkipLeaderCheck = errors.Is(err, errNeedsID) || errors.Is(err, kerr.ConcurrentTransactions)
 		return r, v, err
 	})
 }

@@ -81,7 +81,7 @@ func NewShard(o ShardOptions, timers *coordinator.Timers) *Shard {
 }
 
 // soft is the result of an operation that writes nothing and reveals no uncommitted state.
-func soft() coordinator.Result { return coordinator.Result{Soft: true} }
+func soft() coordinator.Result { return coordinator.Result{SkipCommitWait: true} }
 
 // write returns the records that move an id through the given states, in one batch.
 func (s *Shard) write(id string, ts ...*txn) (r coordinator.Result) {

@@ -107,7 +107,7 @@ func (c *simCoordinator) apply(r coordinator.Result, done func(error)) {
 			c.s.after(c.s.upTo(10*time.Millisecond), c.fail)
 		}
 	}
-	if len(r.Records) == 0 && (r.Soft || len(c.records) == c.committed) {
+	if len(r.Records) == 0 && (r.SkipCommitWait || len(c.records) == c.committed) {
 		c.finish(simWait{then: r.Then, done: done}, nil)
 		return
 	}

@@ -125,7 +125,7 @@ func (w *world) interceptFetch(n, l *node) bool {
 	n.trust.OneLeader = n.trust.OneLeader || n.end() == 0
 	switch {
 	case n.kafka && gap && slices.ContainsFunc(w.truth[n.end():e.off], func(missed entry) bool { return missed.kind != put }):
-		// This is Kafka's own fault. The replica is mended at once, so that every fault found is kbroker's.
+		// This is Kafka's own fault. The replica is repaired at once, so that every fault found is kbroker's.
 		n.log, n.hist, n.moving = slices.Clone(l.log), slices.Clone(l.hist), false
 		n.losses++
 	case n.kafka:
@@ -227,16 +227,16 @@ func (w *world) verifyNext(n, source *node) bool {
 		if !slices.Equal(n.hist, source.hist[:n.end()]) && w.off != checkLineage {
 			return false
 		}
-		if theirs, _ := source.next(n.end()); theirs.off > n.end() && w.off != verifyAgain {
-			if v.Skip(min(theirs.off+1, source.end())) && w.off != storeBeforeGap {
+		if atSource, _ := source.next(n.end()); atSource.off > n.end() && w.off != verifyAgain {
+			if v.Skip(min(atSource.off+1, source.end())) && w.off != storeBeforeGap {
 				n.storeVerification()
 			}
 		}
 		n.copyNext(source)
 	case v.Next < v.Below:
 		own, _ := n.next(v.Next)
-		theirs, _ := source.next(v.Next)
-		at := min(own.off, theirs.off, v.Below)
+		atSource, _ := source.next(v.Next)
+		at := min(own.off, atSource.off, v.Below)
 		v.Next = at + 1
 		if at == v.Below || at >= source.end() {
 			return at == v.Below
@@ -256,15 +256,15 @@ func (w *world) prune(n, source *node, e entry) {
 		return
 	}
 	var sources Copy
-	if theirs, ok := source.next(e.off); ok && theirs.off == e.off {
-		sources = Copy{Records: true, Transactional: theirs.txn}
+	if atSource, ok := source.next(e.off); ok && atSource.off == e.off {
+		sources = Copy{Records: true, Transactional: atSource.txn}
 	}
 	i := slices.Index(n.log, e)
-	switch verdict, doomed := n.running.Judge(e.off, e.txn, sources); {
+	switch verdict, dropTombstones := n.running.Judge(e.off, e.txn, sources); {
 	case verdict == Committed:
 		n.log[i].txn = false
 	case sources.Records:
-	case e.kind == put, doomed, w.off == keepTombstones, verdict == Undecided && w.off == dropUndecidedLater:
+	case e.kind == put, dropTombstones, w.off == keepTombstones, verdict == Undecided && w.off == dropUndecidedLater:
 		n.log = slices.Delete(n.log, i, i+1)
 	case verdict == Undecided && w.off != dropUndecided:
 		n.running.Postpone(e.off)

@@ -72,8 +72,8 @@ func (v *Verification) DueBelow() int64 {
 }
 
 // Judge is the function Judge for the batch at a base offset. It does not take the source's word on a transaction whose marker the
-// follower has. doomed is set if the batch's tombstones go now.
-func (v *Verification) Judge(base int64, transactional bool, sources Copy) (verdict Verdict, doomed bool) {
+// follower has. dropTombstones is set if the batch's tombstones go now.
+func (v *Verification) Judge(base int64, transactional bool, sources Copy) (verdict Verdict, dropTombstones bool) {
 	verdict = Judge(transactional && base >= v.Stable, sources)
 	_, listed := slices.BinarySearch(v.Doomed, base)
 	return verdict, listed && verdict == Undecided

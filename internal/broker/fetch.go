@@ -239,7 +239,7 @@ func (r *replica) diverges(p *FetchPartition, res *FetchedPartition) bool {
 }
 
 // bound returns how far the requester may read: followers to the log end, consumers to the high watermark or the last stable offset.
-func (op *fetchOp) bound() partition.Bound {
+func (op *fetchOp) bound() partition.Isolation {
 	switch {
 	case op.req.ReplicaID >= 0 || op.req.ReplicaID == debugConsumer: // mutant: dirty-read
 		return partition.LogEnd

@@ -149,12 +149,12 @@ func (r *replica) ProposalAnswered(p *isr.Proposal, a isr.Answer) (resend bool) 
 }
 
 // commitBlocker returns what the high watermark waits for. It returns false if that is not a matter of replication.
-func (r *replica) commitBlocker() (isr.Bound, bool) {
+func (r *replica) commitBlocker() (isr.WatermarkBound, bool) {
 	r.insync.Lock()
 	defer r.insync.Unlock()
 	o := r.log().Offsets()
 	if r.insync.leader == nil || o.HighWatermark == o.LogEnd {
-		return isr.Bound{}, false
+		return isr.WatermarkBound{}, false
 	}
 	bound := r.insync.leader.Bound(o.LogEnd, time.Now())
 	return bound, bound.Why != isr.LogEnd

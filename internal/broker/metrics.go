@@ -114,7 +114,7 @@ func (b *Broker) Collect(ch chan<- prometheus.Metric) {
 
 func (b *Broker) collectReplicas(s scrape) {
 	late, now, longest := int64(0), time.Now(), b.Config().Transactions.MaxTimeout+lateTransactionBuffer
-	states, sizes, waiting := map[string]int64{"leader": 0, "follower": 0, "offline": 0}, map[string]int64{}, map[isr.Bound]int64{}
+	states, sizes, waiting := map[string]int64{"leader": 0, "follower": 0, "offline": 0}, map[string]int64{}, map[isr.WatermarkBound]int64{}
 	for r := range b.replicas {
 		state := r.state()
 		states[state]++
@@ -128,7 +128,7 @@ func (b *Broker) collectReplicas(s scrape) {
 			late++
 		}
 		if bound, ok := r.commitBlocker(); ok {
-			waiting[isr.Bound{Why: bound.Why, Replica: bound.Replica}]++
+			waiting[isr.WatermarkBound{Why: bound.Why, Replica: bound.Replica}]++
 		}
 	}
 	for state, n := range states {

@@ -174,22 +174,40 @@ type DeletedRecords struct {
 // DataPlane is the interface for request handlers. Its methods are safe for concurrent use. A done callback runs exactly once, on any
 // goroutine including the caller's, and must not block. When ctx ends, a request completes early with what it has.
 // Only the callback of Fetch may block: it runs on the caller's goroutine, or on one that has nothing else to do.
+//
+// Results are in the order of the request, and each partition fails alone. Its error wraps a *kerr.Error:
+// UNKNOWN_TOPIC_OR_PARTITION or UNKNOWN_TOPIC_ID if there is no such partition, NOT_LEADER_OR_FOLLOWER if this broker
+// does not serve it, FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH if the request names another epoch, and
+// KAFKA_STORAGE_ERROR if its log is offline. No method authorizes its caller.
 type DataPlane interface {
+	// Produce appends batches, and stamps their offsets into the request's bytes. With acks 0 and 1 it answers after the
+	// append, or after the sync if flush.messages requires one. With acks -1 it answers once they are committed. After
+	// REQUEST_TIMED_OUT or NOT_ENOUGH_REPLICAS_AFTER_APPEND the batch is in the log, and may still be committed.
 	Produce(ctx context.Context, r ProduceRequest, done func([]ProduceResult))
+	// Fetch answers when it has MinBytes or something to report, or after MaxWait. It may modify r.Partitions until then.
+	// The results hold files open: the caller must release the Read of each. A position outside the log gets
+	// OFFSET_OUT_OF_RANGE. A follower's fetch also acknowledges everything below its offset.
 	Fetch(ctx context.Context, r FetchRequest, done func([]FetchedPartition))
+	// ListOffsets finds offsets by time or position. It may read the disk, but waits for no other broker.
 	ListOffsets(ctx context.Context, r ListOffsetsRequest) []ListedOffset
+	// EpochEnds returns where leader epochs end in this broker's logs, so that a reader can detect a truncation.
 	EpochEnds(ctx context.Context, ps []EpochEndPartition) []EpochEnd
+	// DeleteRecords moves log starts. Success means that the new start is durable on every live replica. After a timeout
+	// the leader has moved its start already, and the followers will.
 	DeleteRecords(ctx context.Context, timeout time.Duration, ps []DeleteRecordsPartition) []DeletedRecords
-	// LogDirs lists all directories; only the replicas of the given topics' partitions, or all when filter is nil.
+	// LogDirs lists all directories, also offline ones, with the replicas that filter selects. Nil selects all.
 	LogDirs(filter func(model.TopicPartition) bool) []logstore.DirInfo
-	// MoveReplica begins to move the replica of a partition to another log directory.
+	// MoveReplica begins to move a replica to another log directory, and does not wait for the copy. For a replica that
+	// is not here yet it returns an error, but remembers the directory.
 	MoveReplica(tp model.TopicPartition, path string) error
 	// WriteMarkers appends and waits until the markers are as durable as acks=all makes them. Errors are by request and
 	// partition.
 	WriteMarkers(ctx context.Context, rs []MarkerRequest) [][]error
+	// DescribeProducers returns the producers that a log knows. The caller owns the result.
 	DescribeProducers(tp model.TopicPartition) ([]partition.ProducerState, error)
 	// ExchangeOffsets exchanges compaction limits and progress with another broker.
 	ExchangeOffsets(req *private.OffsetExchangeRequest) *private.OffsetExchangeResponse
+	// DescribeCompaction returns the progress and limits of the compacted replicas of some topics on this broker.
 	DescribeCompaction(topics []model.UUID) []private.CompactionState
 	// ServeRepair answers a Fetch for which private.IsRepair holds. It waits for the disk.
 	ServeRepair(req *kmsg.FetchRequest) *kmsg.FetchResponse

@@ -57,7 +57,7 @@ type Watched struct {
 	seen       seen
 	gained     int64 // at most so many bytes have become readable since the last read; 0 unless it has moved
 	index      int32 // in the partitions of that request
-	bound      partition.Bound
+	bound      partition.Isolation
 	removed    bool
 }
 
@@ -292,14 +292,14 @@ func (p *Watched) setSeen(op *fetchOp, r *replica, s seen) {
 }
 
 // readers returns the list of fetches that wait for a bound.
-func (r *replica) readers(b partition.Bound) *waitList[*Watched] {
+func (r *replica) readers(b partition.Isolation) *waitList[*Watched] {
 	if b == partition.LogEnd {
 		return &r.waits.tails
 	}
 	return &r.waits.reads
 }
 
-func (r *replica) unsubscribe(p *Watched, b partition.Bound) {
+func (r *replica) unsubscribe(p *Watched, b partition.Isolation) {
 	r.waits.Lock()
 	r.readers(b).remove(&p.entry)
 	r.waits.Unlock()

@@ -82,7 +82,7 @@ func (w *watcher) begin(maxWait time.Duration) (answer func() []FetchedPartition
 	}
 }
 
-func reader(r *FetchRequest) partition.Bound { return (&fetchOp{req: *r}).bound() }
+func reader(r *FetchRequest) partition.Isolation { return (&fetchOp{req: *r}).bound() }
 
 // settle asks until everything is quiet.
 func (w *watcher) settle() {

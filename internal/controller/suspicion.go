@@ -49,11 +49,11 @@ type suspicionState struct {
 	resumed time.Time
 	// evicted is set from an eviction until the next heartbeat.
 	evicted evidence
-	// mistaken is when the broker last outlived an eviction. For mistakeMemory after it, the broker may be silent for patience, and
-	// refusals count only as silence if refusalsMislead is set.
-	mistaken        time.Time
-	patience        time.Duration
-	refusalsMislead bool
+	// wronglyEvicted is when the broker last came back from an eviction without a restart. For mistakeMemory after
+	// that, it may be silent for allowedSilence. If ignoreRefusals is set, refused connections count only as silence.
+	wronglyEvicted time.Time
+	allowedSilence time.Duration
+	ignoreRefusals bool
 }
 
 // hear records a heartbeat.
@@ -90,20 +90,20 @@ func (v *view) recordSuspicions(id int32, e *session, suspicions []private.Suspi
 	v.sessions.reports = reports
 }
 
-// learnFromMistake doubles the patience with a broker that has outlived its eviction, so that a slow machine does not flap.
+// learnFromMistake doubles the allowed silence of a broker that was evicted although it was alive, so that a slow machine does not flap.
 func (v *view) learnFromMistake(id int32, e *session) {
-	if v.now.Sub(e.mistaken) > mistakeMemory {
-		e.patience, e.refusalsMislead = 0, false
+	if v.now.Sub(e.wronglyEvicted) > mistakeMemory {
+		e.allowedSilence, e.ignoreRefusals = 0, false
 	}
 	if e.evicted == noEvidence {
 		return
 	}
-	e.mistaken, e.patience = v.now, min(2*max(e.patience, v.overdueAfter()), v.sessions.timeout)
-	e.refusalsMislead = e.refusalsMislead || e.evicted == refusedConnections
+	e.wronglyEvicted, e.allowedSilence = v.now, min(2*max(e.allowedSilence, v.overdueAfter()), v.sessions.timeout)
+	e.ignoreRefusals = e.ignoreRefusals || e.evicted == refusedConnections
 	e.refusedAlive = e.evicted == refusedConnections && v.recordsImpairments()
 	e.evicted = noEvidence
 	v.sessions.counts.returns.Add(1)
-	v.log.Warn("a suspected broker is back without a restart: it was stalled or cut off", zap.Int32("broker", id), zap.Duration("next_timeout", e.patience))
+	v.log.Warn("a suspected broker is back without a restart: it was stalled or cut off", zap.Int32("broker", id), zap.Duration("next_timeout", e.allowedSilence))
 }
 
 // verdict is an eviction that is due at a time, unless the broker sends a heartbeat before.
@@ -152,7 +152,7 @@ func (v *view) weigh(b *metadata.Broker, reports []report, needed int) (_ verdic
 		if r.Epoch != b.Epoch || w == nil || !v.eligible(r.witness) || v.now.Sub(w.heard) > overdue {
 			continue
 		}
-		if r.Refused && r.refuted.IsZero() && !e.refusalsMislead {
+		if r.Refused && r.refuted.IsZero() && !e.ignoreRefusals {
 			refused = append(refused, r.witness)
 		}
 		if v.now.Sub(w.resumed) >= v.cfg.FailureDetection.Timeout {
@@ -165,5 +165,5 @@ func (v *view) weigh(b *metadata.Broker, reports []report, needed int) (_ verdic
 	case len(refused) >= needed:
 		return verdict{b.ID, v.now, refusedConnections, refused}, true
 	}
-	return verdict{b.ID, e.heard.Add(max(overdue, e.patience)), silence, steady}, len(steady) >= needed
+	return verdict{b.ID, e.heard.Add(max(overdue, e.allowedSilence)), silence, steady}, len(steady) >= needed
 }

@@ -37,7 +37,7 @@ func (p *part[S]) apply(ctx context.Context, now time.Time, r Result, done func(
 
 // mustWait reports whether the answer to r has to wait for the high watermark (C3).
 func (p *part[S]) mustWait(r *Result) bool {
-	return len(r.Records) > 0 || !r.Soft && !r.Immediate && p.written > p.committed
+	return len(r.Records) > 0 || !r.SkipCommitWait && !r.SkipLeaderCheck && p.written > p.committed
 }
 
 // await defers the answer until everything that was appended so far is committed.
@@ -98,7 +98,7 @@ func (p *part[S]) appendBatch(ctx context.Context, now time.Time, r *Result, rec
 		return fmt.Errorf("append to %s: %w", p.tp, err)
 	}
 	p.written = last + 1
-	if r.Applied {
+	if r.SkipReplay {
 		return nil
 	}
 	at := Position{Offset: last - int64(len(recs)) + 1, ProducerID: -1, ProducerEpoch: -1}

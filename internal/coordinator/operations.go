@@ -104,7 +104,7 @@ func (p Pending[T]) Wait(ctx context.Context) (T, error) {
 
 // Start runs fn on the shard of a partition. The value is available once the Result is committed (C3).
 //
-// An error from fn refuses the request. Nothing is written then, and only the Immediate field of the Result counts. A refusal and
+// An error from fn refuses the request. Nothing is written then, and only the SkipLeaderCheck field of the Result counts. A refusal and
 // a Result without records wait for the leadership check; they become NOT_COORDINATOR if it fails (C8).
 func Start[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now time.Time) (Result, T, error)) Pending[T] {
 	a := &answer[T]{done: make(chan struct{})}
@@ -116,9 +116,9 @@ func Start[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now tim
 	run := func(ctx context.Context, p *part[S], now time.Time) {
 		var res Result
 		if res, a.value, a.refusal = fn(p.shard, now); a.refusal != nil {
-			res = Result{Soft: true, Immediate: res.Immediate}
+			res = Result{SkipCommitWait: true, SkipLeaderCheck: res.SkipLeaderCheck}
 		}
-		if len(res.Records) == 0 && !res.Immediate { // mutant: stale-coordinator
+		if len(res.Records) == 0 && !res.SkipLeaderCheck { // mutant: stale-coordinator
 			a.steps.Add(1)
 			rt.opts.Log.ConfirmLeader(p.tp, p.epoch, func(err error) {
 				if err != nil {
@@ -148,7 +148,7 @@ func Write[S Shard, T any](ctx context.Context, rt *Runtime[S], partition int32,
 // StartPeek runs fn on the shard of a partition. The value waits for the leadership check (C8) but not for the high watermark. fn must
 // not change the shard.
 func StartPeek[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now time.Time) T) Pending[T] {
-	return Start(rt, partition, func(s S, now time.Time) (Result, T, error) { return Result{Soft: true}, fn(s, now), nil })
+	return Start(rt, partition, func(s S, now time.Time) (Result, T, error) { return Result{SkipCommitWait: true}, fn(s, now), nil })
 }
 
 // Peek runs fn as StartPeek does and waits for the value.

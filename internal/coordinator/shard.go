@@ -45,14 +45,14 @@ type Result struct {
 	Records []Record
 	// Split allows Records to be spread over several batches when they do not fit into one.
 	Split bool
-	// Applied means that the operation has already applied Records to the state, so they are not replayed.
-	Applied bool
-	// Soft means that the answer reveals no uncommitted state, so it need not wait for the high watermark. It is ignored when there
+	// SkipReplay means that the operation has already applied Records to the state, so they are not replayed.
+	SkipReplay bool
+	// SkipCommitWait means that the answer reveals no uncommitted state, so it need not wait for the high watermark. It is ignored when there
 	// are Records.
-	Soft bool
-	// Immediate is like Soft and also skips the leadership check (C8). Use it only for answers that are harmless when they come
+	SkipCommitWait bool
+	// SkipLeaderCheck implies SkipCommitWait and skips the leadership check (C8). Use it only for answers that are harmless when they come
 	// from a deposed coordinator, such as "try again" or the acknowledgement of a heartbeat.
-	Immediate bool
+	SkipLeaderCheck bool
 	// Transaction, when set, makes the records part of this producer's transaction.
 	Transaction *Producer
 	// Then runs on the shard before the operation is answered. Its error is nil if the records are committed. Otherwise they were not
@@ -62,4 +62,4 @@ type Result struct {
 }
 
 // ReadOnly is the result of an operation that writes nothing and whose answer reveals no uncommitted record.
-func ReadOnly() Result { return Result{Soft: true} }
+func ReadOnly() Result { return Result{SkipCommitWait: true} }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // aclCluster has one controller and two brokers, so that every change travels in an Envelope. All connections are anonymous
@@ -140,4 +141,46 @@ func TestFetchSessionAuthorizesIdlePartitions(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRevokedACLsAndChangedSettingsDoNotWaitForTheBroker(t *testing.T) {
+	withACLCluster(t, func(c *aclCluster) {
+		require.NoError(c, c.create(c.admin, "orders"))
+		c.grant(forApp(kadm.OpDescribe).Topics("orders"))
+		describe := func() error {
+			req := kmsg.NewPtrMetadataRequest()
+			req.Topics = []kmsg.MetadataRequestTopic{{Topic: new("orders")}}
+			resp, err := req.RequestWith(c.Context(), c.app.Broker(2))
+			require.NoError(c, err)
+			return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		}
+		require.NoError(c, describe())
+
+		// This subscriber holds up all later images, as Broker.Apply does while a disk hangs.
+		stuck, release := c.nodes[2].node, make(chan struct{})
+		defer close(release)
+		stuck.metadata.Subscribe(func(*metadata.Image, *metadata.Delta) { <-release })
+		synctest.Wait()
+		applied := stuck.broker.Image()
+
+		revoke := kmsg.NewPtrDeleteACLsRequest()
+		revoke.Filters = []kmsg.DeleteACLsRequestFilter{{
+			ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: new("orders"), Operation: kmsg.ACLOperationDescribe,
+			ResourcePatternType: kmsg.ACLResourcePatternTypePrefixed, PermissionType: kmsg.ACLPermissionTypeAllow,
+		}}
+		_, err := revoke.RequestWith(c.Context(), c.admin.Broker(3))
+		require.NoError(c, err)
+		_, err = c.nodes[1].node.quorum.Propose(c.Context(), []metadata.Record{
+			&metadata.ConfigRecord{
+				Resource: metadata.ConfigResource{Type: metadata.ResourceBroker},
+				Key:      "log.cleaner.threads", Value: new("3"),
+			},
+		})
+		require.NoError(c, err)
+		time.Sleep(time.Second)
+
+		require.Same(c, applied, stuck.broker.Image())
+		require.ErrorIs(c, describe(), kerr.TopicAuthorizationFailed)
+		require.EqualValues(c, 3, stuck.broker.Config().Cleaner.Threads)
+	})
 }

@@ -57,9 +57,9 @@ type share struct {
 		phase       phase
 		since       time.Time
 		timer       *time.Timer
-		// interrupt ends the request's wait, which may last for patience while others wait.
+		// interrupt ends the request's wait, which may last for waitLimit while others wait.
 		interrupt func()
-		patience  time.Duration
+		waitLimit time.Duration
 	}
 }
 
@@ -130,7 +130,7 @@ func (s *share) serving(a *api.API) context.Context {
 	defer s.mu.Unlock()
 	s.enterLocked(phaseWorking)
 	if !a.LongPoll {
-		s.mu.patience = waitTimeout
+		s.mu.waitLimit = waitTimeout
 	}
 	if a.Overlaps { // its context is shared with the requests around it
 		s.Context, s.mu.interrupt = s.c.alive, func() { s.c.close(errWaited) }
@@ -227,7 +227,7 @@ func (s *share) overdueLocked() (end func()) {
 		return func() { s.c.close(errStalled) }
 	case p == phaseSending && age >= sendTimeout && s.c.silence() >= sendTimeout:
 		return func() { s.c.close(errUnread) }
-	case p == phaseWaiting && age >= s.mu.patience:
+	case p == phaseWaiting && age >= s.mu.waitLimit:
 		return s.mu.interrupt
 	}
 	return nil

@@ -19,7 +19,7 @@ import (
 const changeSetting = "change the setting before kbroker starts on that node"
 
 // checkBrokerSettings loads the settings of every Kafka broker as kbroker would at its start. The local node's file replaces what
-// its broker has told, because the operator may have mended it since Kafka started.
+// its broker has told, because the operator may have repaired it since Kafka started.
 func (s *Survey) checkBrokerSettings(r *Report, local *LocalNode) {
 	for _, id := range slices.Sorted(maps.Keys(s.static)) {
 		if !s.software[id].Kafka || local != nil && local.config != nil && local.config.Node.ID == id {

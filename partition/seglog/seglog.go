@@ -309,7 +309,7 @@ func (l *Log) DropFirst(n int) ([]string, error) {
 		return nil, err
 	}
 	paths, err := l.drop(segs[:n], nil, l.names)
-	if vfs.IsPassing(err) && !errors.Is(err, ErrInterrupted) {
+	if vfs.IsTransient(err) && !errors.Is(err, ErrInterrupted) {
 		return l.dropOneByOne(n)
 	}
 	return paths, err

@@ -220,3 +220,27 @@ func (s *Segment) LooksTorn(h Hole) (bool, error) {
 	}
 	return false, nil
 }
+
+// DamagedAt reports whether the bytes where a scan stopped are corruption rather than a torn tail. A crash leaves a short
+// write, or unwritten sectors that read as zeros. A complete batch without such sectors that is followed by a good batch
+// must have been damaged later.
+func (s *Segment) DamagedAt(pos int64) bool {
+	f, err := s.log.acquire()
+	if err != nil {
+		return false
+	}
+	defer s.log.release()
+	w := window{f: f, size: s.Size(), buf: make([]byte, 0, chunkSize)}
+	h, ok := w.peek(pos)
+	if !ok {
+		return false
+	}
+	next, err := w.verify(pos + h.Size())
+	if err != nil {
+		return false
+	}
+	torn, err := s.LooksTorn(Hole{From: next.BaseOffset, Pos: pos, End: pos + h.Size()})
+	return err == nil && !torn
+}
+
+const sectorSize = 512

@@ -297,36 +297,36 @@ func (l *Leader) Tick(logEnd int64, now time.Time) *Proposal {
 	return l.propose(slices.DeleteFunc(slices.Clone(l.isr), func(id int32) bool { return slices.Contains(late, id) }))
 }
 
-// Limit is the reason why the high watermark cannot advance.
-type Limit int
+// StallReason is the reason why the high watermark cannot advance.
+type StallReason int
 
 // The limits.
 const (
-	LogEnd    Limit = iota // everything in the leader's log is replicated
-	InSync                 // a member of the maximal ISR (R1)
-	Joining                // a replica that is about to join (R2)
-	MinInSync              // too few replicas in sync (R3)
+	LogEnd    StallReason = iota // everything in the leader's log is replicated
+	InSync                       // a member of the maximal ISR (R1)
+	Joining                      // a replica that is about to join (R2)
+	MinInSync                    // too few replicas in sync (R3)
 )
 
 // String returns the label value for metrics.
-func (l Limit) String() string {
+func (l StallReason) String() string {
 	return [...]string{"log end", "in-sync replica", "joining replica", "min.insync.replicas"}[l]
 }
 
-// Bound is how far the high watermark may advance, and which replica stops it there.
-type Bound struct {
+// WatermarkBound is how far the high watermark may advance, and which replica stops it there.
+type WatermarkBound struct {
 	// Offset is exclusive. It is 0 for MinInSync, because the high watermark must not move at all.
 	Offset int64
-	Why    Limit
+	Why    StallReason
 	// Replica is the leader itself for LogEnd and MinInSync.
 	Replica int32
 }
 
 // Bound computes the limit of the high watermark for the leader's log end. It does not allocate.
-func (l *Leader) Bound(logEnd int64, now time.Time) Bound {
-	b := Bound{logEnd, LogEnd, l.o.Self}
+func (l *Leader) Bound(logEnd int64, now time.Time) WatermarkBound {
+	b := WatermarkBound{logEnd, LogEnd, l.o.Self}
 	if l.BelowMin() { // mutant: below-min-isr
-		return Bound{0, MinInSync, l.o.Self}
+		return WatermarkBound{0, MinInSync, l.o.Self}
 	}
 	at := l.sinceBase(now)
 	for i := range l.followers {
@@ -334,9 +334,9 @@ func (l *Leader) Bound(logEnd int64, now time.Time) Bound {
 		switch {
 		case f.logEnd >= b.Offset:
 		case f.inSync || l.pending != nil && f.proposed: // mutant: ignore-joiner
-			b = Bound{f.logEnd, InSync, f.id}
+			b = WatermarkBound{f.logEnd, InSync, f.id}
 		case l.caughtUp(f, logEnd, at) && l.eligible(f):
-			b = Bound{f.logEnd, Joining, f.id}
+			b = WatermarkBound{f.logEnd, Joining, f.id}
 		}
 	}
 	return b

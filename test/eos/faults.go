@@ -24,7 +24,7 @@ type chaos struct {
 	}
 }
 
-// fault harms something and mends it; it returns once that is done.
+// fault harms something and repairs it; it returns once that is done.
 type fault struct {
 	name string
 	do   func(ctx context.Context, c *chaos, r *rand.Rand) error

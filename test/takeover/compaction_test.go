@@ -287,12 +287,12 @@ func TestCompactionAcrossALostLogAndTheHandover(t *testing.T) {
 	c.checkKafkaLogs()
 }
 
-// One topic is mended on Apache Kafka alone, one in the mixed cluster, and one after the handover.
-func TestBittenClusterIsMended(t *testing.T) {
+// One topic is repaired on Apache Kafka alone, one in the mixed cluster, and one after the handover.
+func TestBittenClusterIsRepaired(t *testing.T) {
 	c := start(t, forgetful)
 	before, during, after := c.beginAbsence("before", 3, 1, 2), c.beginAbsence("during", 3, 1, 2), c.beginAbsence("after", 3, 1, 2)
 	c.away(3, kafka.ApacheKafka, map[int32]bool{1: false, 2: false}, func() {}, before, during, after)
-	mend := func(a *absence) {
+	repair := func(a *absence) {
 		a.awaitLeader(3)
 		out, err := c.try("audit --json --topic %s", a.topic)
 		var found audit.Summary
@@ -307,10 +307,10 @@ func TestBittenClusterIsMended(t *testing.T) {
 		t.Log(c.run("takeover mend --execute --topic %s --save-dir %s", a.topic, t.TempDir()))
 		a.requireRight()
 	}
-	mend(before)
+	repair(before)
 	c.replace(c.broker(3), kafka.KBroker)
 	c.awaitInSync()
-	mend(during)
+	repair(during)
 	for _, id := range []int32{1, 2} {
 		c.replace(c.broker(id), kafka.KBroker)
 		c.awaitInSync()
@@ -318,6 +318,6 @@ func TestBittenClusterIsMended(t *testing.T) {
 	_, err := c.try("takeover controllers --no-wait")
 	require.ErrorContains(t, err, "the replicas of after-0")
 	c.handOverUnaudited()
-	mend(after)
+	repair(after)
 	c.run("takeover mend")
 }

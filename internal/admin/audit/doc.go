@@ -9,7 +9,7 @@
 //	replica 2 --Fetch-->        "          -->          "           ----> merge by key -> suspects -> read again -> findings
 //	replica 3 --Fetch-->        "          -->          "           --/
 //
-// Each key raises suspicions (blame.go), and all keys together decide which replicas are right (verdict.go). Package mend repairs
+// Each key raises suspicions (blame.go), and all keys together decide which replicas are right (verdict.go). Package takeover/repair repairs
 // the others.
 //
 // Invariants:

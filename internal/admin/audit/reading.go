@@ -24,8 +24,8 @@ type reading struct {
 }
 
 const (
-	// patience bounds the wait for a replica that is behind.
-	patience        = 10 * time.Second
+	// catchUpTimeout bounds the wait for a replica that is behind.
+	catchUpTimeout  = 10 * time.Second
 	defaultSettling = 2 * time.Second
 	pollEvery       = 100 * time.Millisecond
 	maxRestart      = 10 // how often retention may overtake a reading
@@ -79,7 +79,7 @@ func (r *reading) reach(ctx context.Context, g goal) {
 		case now.Sub(still) >= r.stuckAfter:
 			r.stuck = true
 			return
-		case now.Sub(begin) >= patience:
+		case now.Sub(begin) >= catchUpTimeout:
 			r.err = fmt.Errorf("it is behind: its high watermark is %d, others have %d", r.bounds.HighWatermark, g.highWatermark)
 			return
 		}

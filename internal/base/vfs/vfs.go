@@ -74,9 +74,9 @@ func IsReadError(err error) bool {
 	return errors.As(err, &failed) && failed.Op == "read" // mutant: no-sector-repair
 }
 
-// IsPassing reports whether an error is a transient shortage of disk space or file descriptors, or a read-only volume. The
+// IsTransient reports whether an error is a transient shortage of disk space or file descriptors, or a read-only volume. The
 // data on disk is intact then. The result is meaningless for a failed sync.
-func IsPassing(err error) bool {
+func IsTransient(err error) bool {
 	for _, e := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.EROFS} {
 		if errors.Is(err, e) { // mutant: permanent-shortage
 			return true

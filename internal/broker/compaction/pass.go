@@ -157,7 +157,7 @@ func (r *Replica) backOff(now time.Time, err error) {
 	r.mu.Lock()
 	h := r.historyLocked()
 	pause, level := loop.NthBackoff(h.failures, minRetry, maxRetry), zap.DebugLevel
-	if vfs.IsPassing(err) {
+	if vfs.IsTransient(err) {
 		pause = min(pause, maxShortageRetry)
 	}
 	h.failures++

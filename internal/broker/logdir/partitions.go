@@ -162,7 +162,7 @@ func (d *Dir) create(tp model.TopicPartition, name string, topicID model.UUID) (
 	if err == nil {
 		err = d.fs.SyncDir(d.path)
 	}
-	if vfs.IsPassing(err) { // the partition may be created in another directory, and must not be found in two
+	if vfs.IsTransient(err) { // the partition may be created in another directory, and must not be found in two
 		id := filepath.Join(path, checkpoint.TopicIDFile)
 		_ = d.fs.Remove(id)
 		_ = d.fs.Remove(vfs.TempName(id))

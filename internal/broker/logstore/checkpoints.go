@@ -173,7 +173,7 @@ func (s *Store) save(d *dir, k kind) error {
 	err := s.saveIfDirty(d, k)
 	if err != nil {
 		s.rare.Error("checkpoint cannot be written", zap.String("dir", d.Path()), zap.String("file", string(fileNames[k])), zap.Error(err))
-		if !vfs.IsPassing(err) {
+		if !vfs.IsTransient(err) {
 			s.failDir(d, err)
 		}
 	}

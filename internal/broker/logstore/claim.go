@@ -87,7 +87,7 @@ func (s *Store) claimLiveLocked(spec *Spec) (own home, err error) {
 		switch {
 		case state != logdir.Live:
 			path, err := f.dir.Mark(spec.Name, f.Path, state)
-			if vfs.IsPassing(err) { // it is set aside when a new folder needs its name, or by the next start
+			if vfs.IsTransient(err) { // it is set aside when a new folder needs its name, or by the next start
 				continue
 			}
 			if err != nil {

@@ -34,7 +34,7 @@ func (s *Store) Delete(logs []*Log) {
 			continue
 		}
 		// One sync covers all renames. Files are removed only after it, or a crash could leave half a log under its live name.
-		if err := d.FS().SyncDir(d.Path()); vfs.IsPassing(err) {
+		if err := d.FS().SyncDir(d.Path()); vfs.IsTransient(err) {
 			for i := range renamed[d] {
 				renamed[d][i].unsynced = true
 			}
@@ -118,7 +118,7 @@ func (l *Log) renameForDeletion() (f pendingDelete, ok bool) {
 func (d *dir) discardCopy(tp model.TopicPartition, path string) {
 	if renamed, err := d.Mark(tp, path, logdir.PendingDelete); renamed != "" {
 		d.trash.add(pendingDelete{path: renamed, due: time.Now()})
-	} else if vfs.IsPassing(err) { // no other folder will have that name
+	} else if vfs.IsTransient(err) { // no other folder will have that name
 		d.trash.add(pendingDelete{path: path, due: time.Now()})
 	}
 }
@@ -215,7 +215,7 @@ func (s *Store) emptyTrash(ctx context.Context, d *dir, list []pendingDelete) {
 		if err != nil {
 			s.rare.Error("deleted partition's folder cannot be removed", zap.String("folder", f.path), zap.Error(err))
 		}
-		if vfs.IsPassing(err) {
+		if vfs.IsTransient(err) {
 			d.trash.add(pendingDelete{path: f.path, due: time.Now(), unsynced: f.unsynced})
 		}
 	}

@@ -57,7 +57,7 @@ func (s *Store) ProbeDirs() {
 		if !d.suspect.Swap(false) || d.offline() {
 			continue
 		}
-		if err := d.Try(); err != nil && !vfs.IsPassing(err) {
+		if err := d.Try(); err != nil && !vfs.IsTransient(err) {
 			s.failDir(d, err)
 		}
 	}
@@ -87,7 +87,7 @@ func refusal(err error) string {
 		return "the disk of a log directory is read-only, records are refused: check the kernel's log, and make the file system writable"
 	case errors.Is(err, segment.ErrUnreadable):
 		return "a read from a log directory has failed with an I/O error: check the kernel's log and the disk"
-	case vfs.IsPassing(err):
+	case vfs.IsTransient(err):
 		return "no more files can be opened, and requests are refused: raise the limit of open files, or let fewer clients connect with max.connections"
 	}
 	return "a log directory does not take what is written to it"

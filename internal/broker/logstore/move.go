@@ -183,10 +183,10 @@ func (s *Store) stepMove(ctx context.Context, m *dirMove, throttled time.Duratio
 	if err == nil {
 		err = s.completeMove(ctx, m)
 	}
-	if vfs.IsPassing(err) && m.log.Partition().Err() == nil {
+	if vfs.IsTransient(err) && m.log.Partition().Err() == nil {
 		return s.postpone(m, err)
 	}
-	if vfs.IsPassing(err) {
+	if vfs.IsTransient(err) {
 		m.log.interruptedMove.Store(m.to)
 	}
 	s.endMove(m, err)

@@ -20,7 +20,7 @@ import (
 
 // mayPass reports whether the reason why a log is offline can end without a restart.
 func mayPass(err error) bool {
-	return vfs.IsPassing(err) || (vfs.IsReadError(err) || errors.Is(err, segment.ErrUnreadable)) && !errors.Is(err, segment.ErrSync)
+	return vfs.IsTransient(err) || (vfs.IsReadError(err) || errors.Is(err, segment.ErrUnreadable)) && !errors.Is(err, segment.ErrSync)
 }
 
 // Interrupted is woken when a log has become Reopenable.

@@ -108,7 +108,7 @@ func (m *dirMove) swapFolders() (path string, err error) {
 	}
 	m.path = ""
 	from.folders.Add(-1)
-	if err == nil || vfs.IsPassing(err) { // otherwise the disk of the copy may have failed
+	if err == nil || vfs.IsTransient(err) { // otherwise the disk of the copy may have failed
 		from.trash.add(original)
 	}
 	return path, err

@@ -67,8 +67,8 @@ func checkCommand(o command.Options) *cobra.Command {
 // from a wrong leader is wrong too.
 func auditBeforeMove(ctx context.Context, r *command.Remote, a *admin.Client, report *takeover.Report, throttle command.ByteRate) {
 	switch err := requireAgreement(ctx, r, a.Kgo, throttle); {
-	case errors.Is(err, repair.ErrNotMended):
-		reason := strings.TrimSuffix(err.Error(), ": "+repair.ErrNotMended.Error())
+	case errors.Is(err, repair.ErrNotRepaired):
+		reason := strings.TrimSuffix(err.Error(), ": "+repair.ErrNotRepaired.Error())
 		report.Refuse("audit", reason, "run kbroker takeover mend, and repair them before you replace a broker")
 	case err != nil:
 		report.Refuse("audit", "the replicas could not be compared: "+err.Error(), "fix that; --skip-audit goes on without the comparison")

@@ -70,7 +70,7 @@ func approveHandover(ctx context.Context, r *command.Remote, h *admin.Handover, 
 		return fmt.Errorf("controller %d (%s) is down, so stopping another one may leave no majority: start it, or pass --ignore-down", down[0].ID, down[0].Address)
 	}
 	if !f.skipAudit {
-		if err := requireMended(ctx, r, *f.readThrottle); err != nil {
+		if err := requireRepaired(ctx, r, *f.readThrottle); err != nil {
 			return fmt.Errorf("%w; --skip-audit approves all the same", err)
 		}
 	}
@@ -78,8 +78,8 @@ func approveHandover(ctx context.Context, r *command.Remote, h *admin.Handover, 
 	return r.Ask(ctx, func(ctx context.Context, a *admin.Client) error { return a.ApproveHandover(ctx, true) })
 }
 
-// requireMended reads every replica of the compacted topics, so --timeout does not bound it.
-func requireMended(ctx context.Context, r *command.Remote, throttle command.ByteRate) error {
+// requireRepaired reads every replica of the compacted topics, so --timeout does not bound it.
+func requireRepaired(ctx context.Context, r *command.Remote, throttle command.ByteRate) error {
 	cl, err := r.Connect(ctx)
 	if err != nil {
 		return err

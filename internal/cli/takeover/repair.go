@@ -21,8 +21,8 @@ import (
 	"github.com/kbroker/kbroker/internal/takeover/repair"
 )
 
-// mending holds the flags of takeover mend.
-type mending struct {
+// repairFlags holds the flags of takeover mend.
+type repairFlags struct {
 	*command.Remote
 	throttle              *command.ByteRate
 	topics, sources       []string
@@ -42,24 +42,24 @@ func repairCommand(o command.Options) *cobra.Command {
 		Example: "  kbroker takeover mend\n  kbroker takeover mend --execute --from orders-3=2",
 		Args:    command.Args(0, 0, "no argument; --topic names topics"),
 	}
-	m := &mending{Remote: o.Remote(c), throttle: command.ThrottleFlag(c)}
+	m := &repairFlags{Remote: o.Remote(c), throttle: command.ThrottleFlag(c)}
 	c.Flags().StringSliceVar(&m.topics, "topic", nil, "look only at this topic, repeatable (default all compacted topics)")
 	c.Flags().StringSliceVar(&m.sources, "from", nil, "`TOPIC-PARTITION=BROKER`: if the replicas differ, keep this one and copy all others from it; repeatable")
 	c.Flags().BoolVar(&m.acceptLikely, "accept-likely", false, "where two histories fit the logs, act on the likelier one")
 	c.Flags().BoolVar(&m.perform, "execute", false, "make the repairs")
 	c.Flags().StringVar(&m.saveDir, "save-dir", ".", "`directory` for the values that a repair removes")
 	m.readThrottle = command.ReadThrottleFlag(c)
-	c.RunE = func(c *cobra.Command, _ []string) error { return m.mend(c.Context()) }
+	c.RunE = func(c *cobra.Command, _ []string) error { return m.run(c.Context()) }
 	return c
 }
 
-var mendSource = regexp.MustCompile(`^\s*(\S+)-(\d+)\s*=\s*(\d+)\s*$`)
+var sourceChoice = regexp.MustCompile(`^\s*(\S+)-(\d+)\s*=\s*(\d+)\s*$`)
 
-func (m *mending) choices() (repair.Choices, error) {
+func (m *repairFlags) choices() (repair.Choices, error) {
 	c := repair.Choices{AcceptLikely: m.acceptLikely, Sources: map[model.TopicPartition]int32{}}
 	for _, text := range m.sources {
 		wrong := command.Usagef("--from %q: want TOPIC-PARTITION=BROKER once for a partition, such as orders-3=2", text)
-		parts := mendSource.FindStringSubmatch(text)
+		parts := sourceChoice.FindStringSubmatch(text)
 		if parts == nil {
 			return c, wrong
 		}
@@ -74,7 +74,7 @@ func (m *mending) choices() (repair.Choices, error) {
 	return c, nil
 }
 
-func (m *mending) mend(ctx context.Context) error {
+func (m *repairFlags) run(ctx context.Context) error {
 	choices, err := m.choices()
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (m *mending) mend(ctx context.Context) error {
 	}
 	defer cl.Close()
 	note := func(sentence string) { _ = output.Say(m.Err, "%s", sentence) } // a repair must not stop halfway for a lost line
-	mender := &repair.Mender{
+	mender := &repair.Repairer{
 		Client: admin.New(cl), Choices: choices, Throttle: int64(*m.throttle), ReadThrottle: int64(*m.readThrottle),
 		Timeout: m.Timeout, Step: note, Save: m.save,
 	}
@@ -115,7 +115,7 @@ func (m *mending) mend(ctx context.Context) error {
 }
 
 // planRepairs compares the replicas of the named topics, or else of all compacted ones, and shows its progress. It changes nothing.
-func planRepairs(ctx context.Context, r *command.Remote, mender *repair.Mender, topics []string) (*repair.Plan, error) {
+func planRepairs(ctx context.Context, r *command.Remote, mender *repair.Repairer, topics []string) (*repair.Plan, error) {
 	partitions, err := mender.AuditScope(ctx, topics...)
 	if err != nil {
 		return nil, command.Explain(err)
@@ -151,15 +151,15 @@ func noteRemovedBrokers(ctx context.Context, a *admin.Client, partitions []audit
 
 // requireAgreement returns an error unless the replicas of all compacted topics were compared and agree.
 func requireAgreement(ctx context.Context, r *command.Remote, cl *kgo.Client, throttle command.ByteRate) error {
-	plan, err := planRepairs(ctx, r, &repair.Mender{Client: admin.New(cl), ReadThrottle: int64(throttle)}, nil)
+	plan, err := planRepairs(ctx, r, &repair.Repairer{Client: admin.New(cl), ReadThrottle: int64(throttle)}, nil)
 	if err != nil {
 		return err
 	}
 	return plan.Err()
 }
 
-// save implements repair.Mender.Save.
-func (m *mending) save(tp model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error {
+// save implements repair.Repairer.Save.
+func (m *repairFlags) save(tp model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error {
 	file := newSavedValues(m.saveDir, tp, broker)
 	if err := errors.Join(read(file.add), file.close()); err != nil || file.count == 0 {
 		return err
@@ -168,7 +168,7 @@ func (m *mending) save(tp model.TopicPartition, broker int32, read func(add func
 		" kbroker produce %s --format json < %s", tp, output.Plural(file.count, "value"), broker, tp.Topic, shellWord(file.path))
 }
 
-func (m *mending) show(plan *repair.Plan) error {
+func (m *repairFlags) show(plan *repair.Plan) error {
 	if m.JSON {
 		return output.WriteJSON(m.Out, plan)
 	}

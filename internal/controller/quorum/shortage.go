@@ -40,7 +40,7 @@ func (q *Quorum) runThroughShortages(ctx context.Context) error {
 	log := logging.Limit(q.log, time.Minute, 1)
 	for {
 		err := q.run(ctx)
-		if !vfs.IsPassing(err) { // mutant: full-disk-ends-quorum
+		if !vfs.IsTransient(err) { // mutant: full-disk-ends-quorum
 			return err
 		}
 		log.Error("the metadata log cannot be written; this controller leaves the quorum to the others until it can",
@@ -64,7 +64,7 @@ func (q *Quorum) waitOut(ctx context.Context, cause error) error {
 		if err == nil && reset != nil {
 			err = q.loop.wal.append(&appended{hard: q.loop.hard, reset: reset})
 		}
-		if !vfs.IsPassing(err) {
+		if !vfs.IsTransient(err) {
 			q.writeErr.Store(nil)
 			q.wake.Wake() // for a snapshot that was finished meanwhile
 			return err

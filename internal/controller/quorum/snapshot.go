@@ -9,10 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kbroker/kbroker/internal/base/vfs"
-	"github.com/kbroker/kbroker/internal/metadata"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 const (
@@ -183,7 +184,7 @@ func writeSnapshot(fsys vfs.FS, dir string, s *snapshot) (bytes int64, err error
 	return bytes, nil
 }
 
-// installSnapshot stores bytes that came from the leader and were decoded as s.
+// installSnapshot stores a snapshot that came from the leader. The caller has checked that it can be decoded.
 func installSnapshot(fsys vfs.FS, dir string, p position, data []byte) error {
 	if err := vfs.WriteFileAtomic(fsys, snapshotPath(dir, p), data); err != nil {
 		return fmt.Errorf("install snapshot of the metadata: %w", err)

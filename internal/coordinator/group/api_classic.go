@@ -159,7 +159,7 @@ func (c *Coordinator) Heartbeat(ctx context.Context, _ identity.Caller, req *kms
 	}
 	answer, err := coordinator.Write(ctx, c.rt, c.PartitionFor(req.Group), func(s *shard, now time.Time) (coordinator.Result, *kerr.Error, error) {
 		res, answer := s.hostOf(req.Group).Heartbeat(now, req)
-		res.Immediate = res.Soft && answer == nil
+		res.SkipLeaderCheck = res.SkipCommitWait && answer == nil
 		return res, answer, nil
 	})
 	if e := cmp.Or(coordinator.ErrorOf(err), answer); e != nil && e != kerr.CoordinatorLoadInProgress {

@@ -46,7 +46,7 @@ func (c *Coordinator) commit(ctx context.Context, in *offsets.Commit, guard veri
 	codes, err := coordinator.Write(ctx, c.rt, c.PartitionFor(in.Group), func(s *shard, now time.Time) (coordinator.Result, []int16, error) {
 		switch {
 		case guard.isStale():
-			return coordinator.Result{Immediate: true}, nil, errVerifyAgain
+			return coordinator.Result{SkipLeaderCheck: true}, nil, errVerifyAgain
 		case s.checkRoomFor(in.Group) != nil:
 			return coordinator.ReadOnly(), nil, kerr.InvalidCommitOffsetSize
 		}

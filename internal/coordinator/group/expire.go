@@ -39,7 +39,7 @@ func (s *shard) expire(now time.Time) coordinator.Result {
 		s.env.Logger.Info("offsets and groups expire", zap.Int("offsets", len(ofOffsets)), zap.Int("groups", groups))
 	}
 	records := slices.Concat(s.offsets.Orphans(), ofOffsets, ofGroups) // Orphans remain when the log refused their tombstones (G9).
-	return coordinator.Result{Records: records, Split: true, Soft: true, Then: func(now time.Time, err error) coordinator.Result {
+	return coordinator.Result{Records: records, Split: true, SkipCommitWait: true, Then: func(now time.Time, err error) coordinator.Result {
 		if err != nil {
 			s.env.Logger.Warn("expired offsets and groups could not be deleted", zap.Error(err))
 			s.scheduleExpiry(now) // An immediate next round would fail too.

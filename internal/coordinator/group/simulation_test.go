@@ -73,7 +73,7 @@ func (w *world) fault(oneIn int) bool { return w.faulty && w.rng.IntN(oneIn) == 
 
 // run does with a result what the runtime does.
 func (w *world) run(r coordinator.Result) (err error) {
-	if len(r.Records) > 0 && !r.Applied && w.fault(15) {
+	if len(r.Records) > 0 && !r.SkipReplay && w.fault(15) {
 		written := 0
 		if firstTarget := slices.IndexFunc(r.Records, func(r coordinator.Record) bool { return r.Key[1] == 7 || r.Key[1] == 21 }); r.Split && firstTarget >= 0 &&
 			!slices.ContainsFunc(r.Records, func(r coordinator.Record) bool { return r.Value == nil }) {
@@ -84,7 +84,7 @@ func (w *world) run(r coordinator.Result) (err error) {
 	}
 	before := w.shard.find("g")
 	for _, record := range r.Records {
-		if !r.Applied {
+		if !r.SkipReplay {
 			require.NoError(w.t, w.shard.Replay(coordinator.Position{Offset: w.end}, record))
 		}
 		w.log = append(w.log, loggedRecord{record, w.end})

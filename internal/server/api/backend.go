@@ -110,8 +110,9 @@ type ProducerIDs interface {
 	NextProducerID(ctx context.Context) (int64, error)
 }
 
-// Groups is the coordinator of classic groups. Requests for a group that belongs to another broker are answered with
-// NOT_COORDINATOR. Byte slices of a request that the coordinator keeps belong to it: the frame they point into is never
+// Groups is the coordinator of classic, consumer, share and streams groups, and of their offsets. Requests for a group
+// that belongs to another broker are answered with NOT_COORDINATOR.
+// Byte slices of a request that the coordinator keeps belong to it: the frame they point into is never
 // reused. Join and Sync block until the rebalance is over or ctx ends.
 type Groups interface {
 	// PartitionFor returns the partition of the offsets topic that a group belongs to.

@@ -36,11 +36,11 @@ func (s *Service) advertisedAPIs(asked int16) (keys []kmsg.ApiVersionsResponseAp
 		}
 		k := apiKey(a, s.advertisesLegacy(a, asked))
 		if kafka != nil && a.At == AtAll && !slices.Contains(answeredLocally, kmsg.Key(a.Key)) {
-			theirs, served := kafka[kmsg.Key(a.Key)]
-			if theirs.Min <= lowestForwarded[kmsg.Key(a.Key)] {
-				theirs.Min = 0 // forward raises the lower versions
+			atKafka, served := kafka[kmsg.Key(a.Key)]
+			if atKafka.Min <= lowestForwarded[kmsg.Key(a.Key)] {
+				atKafka.Min = 0 // forward raises the lower versions
 			}
-			if k.MinVersion, k.MaxVersion = max(k.MinVersion, theirs.Min), min(k.MaxVersion, theirs.Max); !served || k.MinVersion > k.MaxVersion {
+			if k.MinVersion, k.MaxVersion = max(k.MinVersion, atKafka.Min), min(k.MaxVersion, atKafka.Max); !served || k.MinVersion > k.MaxVersion {
 				continue
 			}
 		}

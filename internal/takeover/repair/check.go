@@ -15,8 +15,8 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// Mender plans and makes repairs in one cluster. It is for one goroutine, and only one Mender should make repairs at a time.
-type Mender struct {
+// Repairer plans and makes repairs in one cluster. It is for one goroutine, and only one Repairer should make repairs at a time.
+type Repairer struct {
 	*admin.Client
 	Choices
 	// Throttle bounds a copy, in bytes per second. 0 is no limit.
@@ -33,21 +33,21 @@ type Mender struct {
 	Save func(tp model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error
 }
 
-func (m *Mender) auditor() *audit.Auditor {
-	return &audit.Auditor{Client: m.Kgo, Throttle: audit.NewThrottle(m.ReadThrottle)}
+func (rp *Repairer) auditor() *audit.Auditor {
+	return &audit.Auditor{Client: rp.Kgo, Throttle: audit.NewThrottle(rp.ReadThrottle)}
 }
 
 // Plan audits partitions and changes nothing. The plan begins with all interrupted repairs, also those of other partitions.
-func (m *Mender) Plan(ctx context.Context, partitions []audit.Partition) (*Plan, error) {
-	if err := m.checkSources(partitions); err != nil {
+func (rp *Repairer) Plan(ctx context.Context, partitions []audit.Partition) (*Plan, error) {
+	if err := rp.checkSources(partitions); err != nil {
 		return nil, err
 	}
-	unfinished, err := m.readJournal(ctx)
+	unfinished, err := rp.readJournal(ctx)
 	if err != nil {
 		return nil, err
 	}
-	plan, auditor := &Plan{Repairs: unfinished, Undecided: []Undecided{}}, m.auditor()
-	auditor.Read = m.Read
+	plan, auditor := &Plan{Repairs: unfinished, Undecided: []Undecided{}}, rp.auditor()
+	auditor.Read = rp.Read
 	for i := range partitions {
 		p := &partitions[i]
 		if len(p.Replicas) < 2 || slices.ContainsFunc(unfinished, func(r Repair) bool { return r.Topic == p.Topic && r.Partition == p.ID }) {
@@ -57,9 +57,9 @@ func (m *Mender) Plan(ctx context.Context, partitions []audit.Partition) (*Plan,
 		if err != nil {
 			return nil, err
 		}
-		plan.add(p, rep, m.Choices)
+		plan.add(p, rep, rp.Choices)
 	}
-	return plan, m.borrowSpares(ctx, plan.Repairs[len(unfinished):])
+	return plan, rp.pickSpares(ctx, plan.Repairs[len(unfinished):])
 }
 
 func findPartition(partitions []audit.Partition, tp model.TopicPartition) *audit.Partition {
@@ -69,8 +69,8 @@ func findPartition(partitions []audit.Partition, tp model.TopicPartition) *audit
 	return nil
 }
 
-func (m *Mender) checkSources(partitions []audit.Partition) error {
-	for tp, id := range m.Sources {
+func (rp *Repairer) checkSources(partitions []audit.Partition) error {
+	for tp, id := range rp.Sources {
 		switch p := findPartition(partitions, tp); {
 		case p == nil:
 			return fmt.Errorf("--from %s=%d: that partition is not among those to compare", tp, id)
@@ -81,7 +81,7 @@ func (m *Mender) checkSources(partitions []audit.Partition) error {
 	return nil
 }
 
-func (m *Mender) borrowSpares(ctx context.Context, repairs []Repair) error {
+func (rp *Repairer) pickSpares(ctx context.Context, repairs []Repair) error {
 	if len(repairs) == 0 {
 		return nil
 	}
@@ -89,11 +89,11 @@ func (m *Mender) borrowSpares(ctx context.Context, repairs []Repair) error {
 	for i := range repairs {
 		topics.Add(repairs[i].Topic, repairs[i].Partition)
 	}
-	brokers, err := m.Kadm.ListBrokers(ctx)
+	brokers, err := rp.Kadm.ListBrokers(ctx)
 	if err != nil {
 		return err
 	}
-	configs, err := m.Kadm.DescribeTopicConfigs(ctx, topics.Topics()...)
+	configs, err := rp.Kadm.DescribeTopicConfigs(ctx, topics.Topics()...)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (m *Mender) borrowSpares(ctx context.Context, repairs []Repair) error {
 		}
 	}
 	for i := range repairs {
-		repairs[i].borrow(brokers.NodeIDs(), minInSync[repairs[i].Topic])
+		repairs[i].pickSpare(brokers.NodeIDs(), minInSync[repairs[i].Topic])
 	}
 	return nil
 }

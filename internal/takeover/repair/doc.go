@@ -1,4 +1,5 @@
-// Package repair has the replicas that an audit finds wrong copied anew from a right one. It is a client and uses only Kafka's own requests,
+// Package repair replaces the replicas that an audit finds wrong with new copies of a correct one.
+// It is a client and uses only Kafka's own requests,
 // so it works under Apache Kafka's controllers and under kbroker's. For replicas 3, 1, 2, of which 3 is wrong and leads:
 //
 //	1 2 3    a right replica leads

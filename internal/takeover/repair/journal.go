@@ -26,13 +26,13 @@ func journalError(err error) error {
 	return fmt.Errorf("the journal of repairs in group %s: %w", JournalGroup, err)
 }
 
-func (m *Mender) readJournal(ctx context.Context) ([]Repair, error) {
+func (rp *Repairer) readJournal(ctx context.Context) ([]Repair, error) {
 	repairs := []Repair{}
-	topics, err := m.Kadm.ListTopicsWithInternal(ctx, model.GroupMetadataTopic)
+	topics, err := rp.Kadm.ListTopicsWithInternal(ctx, model.GroupMetadataTopic)
 	if err == nil && errors.Is(topics[model.GroupMetadataTopic].Err, kerr.UnknownTopicOrPartition) {
 		return repairs, nil // a question to the coordinator would create the topic
 	}
-	offsets, err := m.Kadm.FetchOffsets(ctx, JournalGroup)
+	offsets, err := rp.Kadm.FetchOffsets(ctx, JournalGroup)
 	if err != nil {
 		return repairs, journalError(err)
 	}
@@ -50,40 +50,40 @@ func (m *Mender) readJournal(ctx context.Context) ([]Repair, error) {
 	return repairs, nil
 }
 
-// valid reports whether a plan can have made these steps. Any client with rights on the group can write to the journal.
+// valid reports whether a plan can have made these steps. Any client with permissions on the group can write to the journal.
 func (s *Steps) valid() bool {
 	all := slices.Sorted(slices.Values(slices.Concat(s.Replicas, s.Spare)))
 	return len(s.Replicas) >= 2 && len(s.Spare) <= 1 &&
 		slices.Equal(all, slices.Sorted(slices.Values(s.working()))) && len(slices.Compact(all)) == len(all)
 }
 
-// note stores the state of a repair. It retries, because the repair may just have moved the journal's coordinator.
-func (m *Mender) note(ctx context.Context, r *Repair) error {
+// writeJournal stores the state of a repair. It retries, because the repair may just have moved the journal's coordinator.
+func (rp *Repairer) writeJournal(ctx context.Context, r *Repair) error {
 	text, err := json.Marshal(r.Steps)
 	if err != nil {
 		return err
 	}
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, LeaderEpoch: model.NoEpoch, Metadata: string(text)})
-	return m.await(ctx, func(ctx context.Context) error {
-		if err := m.Kadm.CommitAllOffsets(ctx, JournalGroup, offsets); err != nil {
+	return rp.await(ctx, func(ctx context.Context) error {
+		if err := rp.Kadm.CommitAllOffsets(ctx, JournalGroup, offsets); err != nil {
 			return fmt.Errorf("the repair cannot be noted in group %s: %w", JournalGroup, err)
 		}
 		return nil
 	})
 }
 
-// forget removes a repair from the journal, and the group with the last one.
-func (m *Mender) forget(ctx context.Context, r *Repair) error {
-	return m.await(ctx, func(ctx context.Context) error {
-		deleted, err := m.Kadm.DeleteOffsets(ctx, JournalGroup, r.set())
+// removeFromJournal removes a repair from the journal, and the group with the last one.
+func (rp *Repairer) removeFromJournal(ctx context.Context, r *Repair) error {
+	return rp.await(ctx, func(ctx context.Context) error {
+		deleted, err := rp.Kadm.DeleteOffsets(ctx, JournalGroup, r.set())
 		if err = cmp.Or(err, deleted.Error()); err != nil {
 			return journalError(err)
 		}
-		if left, err := m.readJournal(ctx); err != nil || len(left) > 0 {
+		if left, err := rp.readJournal(ctx); err != nil || len(left) > 0 {
 			return err
 		}
-		_, err = m.Kadm.DeleteGroup(ctx, JournalGroup)
+		_, err = rp.Kadm.DeleteGroup(ctx, JournalGroup)
 		return journalError(err)
 	})
 }

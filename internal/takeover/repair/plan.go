@@ -18,7 +18,7 @@ type Plan struct {
 	Undecided []Undecided `json:"undecided"`
 }
 
-// Repair has the wrong replicas of one partition copied anew.
+// Repair replaces the wrong replicas of one partition with new copies.
 type Repair struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -49,7 +49,7 @@ func (r *Repair) Key() model.TopicPartition {
 	return model.TopicPartition{Topic: r.Topic, Partition: r.Partition}
 }
 
-// Undecided is a partition that cannot be mended as things are.
+// Undecided is a partition that cannot be repaired in its present state.
 type Undecided struct {
 	Topic     string   `json:"topic"`
 	Partition int32    `json:"partition"`
@@ -62,8 +62,8 @@ func (u *Undecided) Key() model.TopicPartition {
 	return model.TopicPartition{Topic: u.Topic, Partition: u.Partition}
 }
 
-// ErrNotMended is wrapped by the result of Plan.Err.
-var ErrNotMended = errors.New("kbroker takeover mend shows what to do")
+// ErrNotRepaired is wrapped by the result of Plan.Err.
+var ErrNotRepaired = errors.New("kbroker takeover mend shows what to do")
 
 // Err returns nil if all replicas were compared and agree, and no repair is unfinished. Only then does a cluster count as moved.
 func (p *Plan) Err() error {
@@ -77,7 +77,7 @@ func (p *Plan) Err() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the replicas of %s differ or could not be compared: %w", admin.Abridge(names), ErrNotMended)
+	return fmt.Errorf("the replicas of %s differ or could not be compared: %w", admin.Abridge(names), ErrNotRepaired)
 }
 
 // Choices are the operator's answers where the logs give none (N4).
@@ -106,8 +106,8 @@ func reasonsOf(part *audit.Partition, rep *audit.Report, findings []audit.Findin
 	return reasons
 }
 
-// hangsEverywhere reports whether all replicas wait for the same marker.
-func hangsEverywhere(f audit.Finding) bool {
+// isStuckOnAllReplicas reports whether all replicas wait for the same marker.
+func isStuckOnAllReplicas(f audit.Finding) bool {
 	return len(f.Wrong) == 0 && f.Kind == audit.StableOffsetIsStuck
 }
 
@@ -129,7 +129,7 @@ func (p *Plan) add(part *audit.Partition, rep *audit.Report, c Choices) {
 	switch {
 	case len(rep.Unread) > 0:
 		remedy = "try again when all replicas are in sync"
-	case slices.ContainsFunc(findings, hangsEverywhere):
+	case slices.ContainsFunc(findings, isStuckOnAllReplicas):
 		remedy = "a copy would not help"
 	case chosen:
 		right = []int32{source}
@@ -146,8 +146,8 @@ func (p *Plan) add(part *audit.Partition, rep *audit.Report, c Choices) {
 		Steps: Steps{Replicas: part.Replicas, Source: right[0], Wrong: lists.Without(part.Replicas, right)}})
 }
 
-// borrow picks a spare broker if the repair would otherwise leave a single copy, or too few for writes.
-func (r *Repair) borrow(brokers []int32, minInSync int) {
+// pickSpare picks a spare broker if the repair would otherwise leave a single copy, or too few for writes.
+func (r *Repair) pickSpare(brokers []int32, minInSync int) {
 	left, free := len(r.Replicas)-1, lists.Without(brokers, r.Replicas)
 	if left < max(minInSync, 2) && len(free) > 0 {
 		r.Spare = []int32{free[int(r.Partition)%len(free)]}

@@ -45,7 +45,7 @@ func TestPlanDiscardsNothingThatMayBeTheOnlyRightCopy(t *testing.T) {
 			got += u.Remedy
 		}
 		require.Equal(t, tc.want, got)
-		require.Equal(t, tc.want != "", errors.Is(p.Err(), ErrNotMended), tc.want)
+		require.Equal(t, tc.want != "", errors.Is(p.Err(), ErrNotRepaired), tc.want)
 	}
 }
 
@@ -57,7 +57,7 @@ func TestRepairBorrowsABrokerOnlyIfItNeedsOne(t *testing.T) {
 		refuses                      bool
 	}{{3, 4, 2, nil, false}, {3, 4, 3, []int32{4}, false}, {3, 3, 3, nil, true}, {2, 3, 1, []int32{3}, false}, {2, 2, 1, nil, false}} {
 		r := Repair{Steps: Steps{Replicas: ids[:tc.replicas]}}
-		r.borrow(ids[:tc.brokers], tc.minInSync)
+		r.pickSpare(ids[:tc.brokers], tc.minInSync)
 		require.Equal(t, tc.spare, r.Spare, "%+v", tc)
 		require.Equal(t, tc.refuses, r.RefusesWrites, "%+v", tc)
 	}

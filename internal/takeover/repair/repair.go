@@ -21,8 +21,8 @@ import (
 const pollInterval = 200 * time.Millisecond
 
 // Execute makes one repair of a plan, and returns when an audit has confirmed it. After an error the next plan resumes it.
-func (m *Mender) Execute(ctx context.Context, r Repair) error {
-	for _, step := range []func(context.Context, *Repair) error{m.checkAssignment, m.note, m.copyAll, m.restore, m.forget, m.confirm} {
+func (rp *Repairer) Execute(ctx context.Context, r Repair) error {
+	for _, step := range []func(context.Context, *Repair) error{rp.checkAssignment, rp.writeJournal, rp.copyAll, rp.restore, rp.removeFromJournal, rp.confirm} {
 		if err := step(ctx, &r); err != nil {
 			return fmt.Errorf("%s: %w", r.Key(), err)
 		}
@@ -31,80 +31,80 @@ func (m *Mender) Execute(ctx context.Context, r Repair) error {
 }
 
 // checkAssignment refuses a partition that was reassigned since its plan was made. The repair would undo that.
-func (m *Mender) checkAssignment(ctx context.Context, r *Repair) error {
-	p, err := m.describe(ctx, r)
+func (rp *Repairer) checkAssignment(ctx context.Context, r *Repair) error {
+	p, err := rp.describe(ctx, r)
 	if err != nil {
 		return err
 	}
 	if len(lists.Without(p.Replicas, r.working()))+len(lists.Without(lists.Without(r.Replicas, r.Wrong), p.Replicas)) > 0 {
-		return errors.Join(fmt.Errorf("its replicas have changed from %v to %v, so the repair was dropped", r.Replicas, p.Replicas), m.forget(ctx, r))
+		return errors.Join(fmt.Errorf("its replicas have changed from %v to %v, so the repair was dropped", r.Replicas, p.Replicas), rp.removeFromJournal(ctx, r))
 	}
-	moving, err := m.Kadm.ListPartitionReassignments(ctx, r.set())
+	moving, err := rp.Kadm.ListPartitionReassignments(ctx, r.set())
 	if err == nil && len(moving[r.Topic]) > 0 && !r.resumed {
 		return errors.New("it is being reassigned; kbroker reassign wait waits for that")
 	}
 	return err
 }
 
-func (m *Mender) copyAll(ctx context.Context, r *Repair) error {
+func (rp *Repairer) copyAll(ctx context.Context, r *Repair) error {
 	for len(r.Wrong) > 0 {
 		if !r.Emptied {
-			if err := m.empty(ctx, r); err != nil {
+			if err := rp.deleteWrongLog(ctx, r); err != nil {
 				return err
 			}
 		}
-		m.stepf(r, "broker %d copies from broker %d", r.Wrong[0], r.Source)
-		if err := m.assign(ctx, r, r.working()); err != nil {
+		rp.stepf(r, "broker %d copies from broker %d", r.Wrong[0], r.Source)
+		if err := rp.assign(ctx, r, r.working()); err != nil {
 			return err
 		}
 		r.Wrong, r.Emptied = r.Wrong[1:], false
-		if err := m.note(ctx, r); err != nil {
+		if err := rp.writeJournal(ctx, r); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// empty makes the first wrong replica delete its log (N1, N2).
-func (m *Mender) empty(ctx context.Context, r *Repair) error {
-	p, err := m.describe(ctx, r)
+// deleteWrongLog makes the first wrong replica delete its log (N1, N2).
+func (rp *Repairer) deleteWrongLog(ctx context.Context, r *Repair) error {
+	p, err := rp.describe(ctx, r)
 	if err != nil {
 		return err
 	}
 	wrong, absent := r.Wrong[0], lists.Without(r.working(), p.Replicas)
-	m.stepf(r, "broker %d leads", r.Source)
-	if err := m.assignUnderSource(ctx, r, lists.Without(r.working(), absent)); err != nil {
+	rp.stepf(r, "broker %d leads", r.Source)
+	if err := rp.assignWithSourceLeading(ctx, r, lists.Without(r.working(), absent)); err != nil {
 		return err
 	}
 	if !slices.Contains(absent, wrong) {
-		if err := m.saveSurplus(ctx, r, wrong); err != nil {
+		if err := rp.saveExtraValues(ctx, r, wrong); err != nil {
 			return fmt.Errorf("the values that only broker %d has could not be saved, so its log was kept: %w", wrong, err)
 		}
 	}
 	// A spare broker takes its place in one reassignment, which removes the wrong replica only when the spare is in sync.
-	m.stepf(r, "broker %d deletes its log", wrong)
-	if err := m.assignUnderSource(ctx, r, lists.Without(r.working(), []int32{wrong})); err != nil {
+	rp.stepf(r, "broker %d deletes its log", wrong)
+	if err := rp.assignWithSourceLeading(ctx, r, lists.Without(r.working(), []int32{wrong})); err != nil {
 		return err
 	}
-	if err := m.await(ctx, func(ctx context.Context) error { return m.checkGone(ctx, r, wrong) }); err != nil {
+	if err := rp.await(ctx, func(ctx context.Context) error { return rp.checkDeleted(ctx, r, wrong) }); err != nil {
 		return err
 	}
 	r.Emptied = true
-	return m.note(ctx, r)
+	return rp.writeJournal(ctx, r)
 }
 
-func (m *Mender) saveSurplus(ctx context.Context, r *Repair, broker int32) error {
-	p, err := m.auditedPartition(ctx, r)
+func (rp *Repairer) saveExtraValues(ctx context.Context, r *Repair, broker int32) error {
+	p, err := rp.auditedPartition(ctx, r)
 	if err != nil {
 		return err
 	}
-	return m.Save(r.Key(), broker, func(add func(*kgo.Record) error) error {
-		return m.auditor().Surplus(ctx, *p, broker, r.Source, add)
+	return rp.Save(r.Key(), broker, func(add func(*kgo.Record) error) error {
+		return rp.auditor().Surplus(ctx, *p, broker, r.Source, add)
 	})
 }
 
-func (m *Mender) auditedPartition(ctx context.Context, r *Repair) (*audit.Partition, error) {
-	partitions, err := audit.Partitions(ctx, m.Kadm, r.Topic)
+func (rp *Repairer) auditedPartition(ctx context.Context, r *Repair) (*audit.Partition, error) {
+	partitions, err := audit.Partitions(ctx, rp.Kadm, r.Topic)
 	if p := findPartition(partitions, r.Key()); p != nil {
 		return p, nil
 	}
@@ -113,8 +113,8 @@ func (m *Mender) auditedPartition(ctx context.Context, r *Repair) (*audit.Partit
 
 var errNotListed = errors.New("the cluster does not list the partition")
 
-func (m *Mender) checkGone(ctx context.Context, r *Repair, broker int32) error {
-	dirs, err := m.Kadm.DescribeBrokerLogDirs(ctx, broker, r.set())
+func (rp *Repairer) checkDeleted(ctx context.Context, r *Repair, broker int32) error {
+	dirs, err := rp.Kadm.DescribeBrokerLogDirs(ctx, broker, r.set())
 	if err = cmp.Or(err, dirs.Error()); err != nil {
 		return fmt.Errorf("log directories of broker %d: %w", broker, err)
 	}
@@ -124,18 +124,18 @@ func (m *Mender) checkGone(ctx context.Context, r *Repair, broker int32) error {
 	return nil
 }
 
-func (m *Mender) restore(ctx context.Context, r *Repair) error {
-	m.stepf(r, "the replicas return to their order")
-	return m.assign(ctx, r, r.Replicas)
+func (rp *Repairer) restore(ctx context.Context, r *Repair) error {
+	rp.stepf(r, "the replicas return to their order")
+	return rp.assign(ctx, r, r.Replicas)
 }
 
 // confirm audits the partition again. A wrong replica may have led during a copy, if the source failed.
-func (m *Mender) confirm(ctx context.Context, r *Repair) error {
-	p, err := m.auditedPartition(ctx, r)
+func (rp *Repairer) confirm(ctx context.Context, r *Repair) error {
+	p, err := rp.auditedPartition(ctx, r)
 	if err != nil {
 		return err
 	}
-	rep, err := m.auditor().Audit(ctx, *p)
+	rep, err := rp.auditor().Audit(ctx, *p)
 	if err == nil && len(rep.Findings)+len(rep.Unread) > 0 {
 		return errors.New("it was copied, but its replicas still differ or could not be compared")
 	}
@@ -143,25 +143,25 @@ func (m *Mender) confirm(ctx context.Context, r *Repair) error {
 }
 
 // assign reassigns the partition, waits for the copies, and elects the first replica.
-func (m *Mender) assign(ctx context.Context, r *Repair, to []int32) error {
-	p, err := m.describe(ctx, r)
+func (rp *Repairer) assign(ctx context.Context, r *Repair, to []int32) error {
+	p, err := rp.describe(ctx, r)
 	if err != nil {
 		return err
 	}
-	moves, err := m.StartMoves(ctx, []balancer.Move{{Topic: r.Topic, Partition: r.Partition, From: p.ISR, To: to}}, m.Throttle)
+	moves, err := rp.StartMoves(ctx, []balancer.Move{{Topic: r.Topic, Partition: r.Partition, From: p.ISR, To: to}}, rp.Throttle)
 	if err != nil {
 		return err
 	}
-	return m.AwaitMoves(ctx, moves, m.Timeout, func([]admin.Reassignment) {})
+	return rp.AwaitMoves(ctx, moves, rp.Timeout, func([]admin.Reassignment) {})
 }
 
-// assignUnderSource is assign, and then waits until the source leads and all replicas are in sync.
-func (m *Mender) assignUnderSource(ctx context.Context, r *Repair, to []int32) error {
-	if err := m.assign(ctx, r, to); err != nil {
+// assignWithSourceLeading is assign, and then waits until the source leads and all replicas are in sync.
+func (rp *Repairer) assignWithSourceLeading(ctx context.Context, r *Repair, to []int32) error {
+	if err := rp.assign(ctx, r, to); err != nil {
 		return err
 	}
-	return m.await(ctx, func(ctx context.Context) error {
-		p, err := m.describe(ctx, r)
+	return rp.await(ctx, func(ctx context.Context) error {
+		p, err := rp.describe(ctx, r)
 		if err == nil && (p.Leader != r.Source || !slices.Equal(p.Replicas, to) || len(p.ISR) < len(to)) {
 			return fmt.Errorf("broker %d should lead with %v in sync, but the leader is %d and the ISR is %v", r.Source, to, p.Leader, p.ISR)
 		}
@@ -170,10 +170,10 @@ func (m *Mender) assignUnderSource(ctx context.Context, r *Repair, to []int32) e
 }
 
 // describe asks a broker, not the client's cache.
-func (m *Mender) describe(ctx context.Context, r *Repair) (p kadm.PartitionDetail, err error) {
+func (rp *Repairer) describe(ctx context.Context, r *Repair) (p kadm.PartitionDetail, err error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &r.Topic}}
-	resp, err := req.RequestWith(ctx, m.Kgo)
+	resp, err := req.RequestWith(ctx, rp.Kgo)
 	if err != nil {
 		return p, err
 	}
@@ -188,8 +188,8 @@ func (m *Mender) describe(ctx context.Context, r *Repair) (p kadm.PartitionDetai
 }
 
 // await calls try until it succeeds. After Timeout it returns the last error.
-func (m *Mender) await(ctx context.Context, try func(context.Context) error) error {
-	for deadline := time.Now().Add(m.Timeout); ; {
+func (rp *Repairer) await(ctx context.Context, try func(context.Context) error) error {
+	for deadline := time.Now().Add(rp.Timeout); ; {
 		if err := try(ctx); err == nil || time.Now().After(deadline) {
 			return err
 		}
@@ -199,8 +199,8 @@ func (m *Mender) await(ctx context.Context, try func(context.Context) error) err
 	}
 }
 
-func (m *Mender) stepf(r *Repair, format string, a ...any) {
-	if m.Step != nil {
-		m.Step(r.Key().String() + ": " + fmt.Sprintf(format, a...))
+func (rp *Repairer) stepf(r *Repair, format string, a ...any) {
+	if rp.Step != nil {
+		rp.Step(r.Key().String() + ": " + fmt.Sprintf(format, a...))
 	}
 }

@@ -83,7 +83,7 @@ func (g *group) snapshot() *kind.ClassicGroup {
 // persist writes a snapshot of g. The record is not replayed: the group has that state already, or gets it in then.
 // then does not run if the group was dropped in the meantime.
 func (s *Groups) persist(g *group, snapshot *kind.ClassicGroup, then func(time.Time, error) coordinator.Result) coordinator.Result {
-	return coordinator.Result{Records: []coordinator.Record{snapshot.Record(s.env.ValueVersions())}, Applied: true, Then: func(now time.Time, err error) coordinator.Result {
+	return coordinator.Result{Records: []coordinator.Record{snapshot.Record(s.env.ValueVersions())}, SkipReplay: true, Then: func(now time.Time, err error) coordinator.Result {
 		if s.Table[g.id] != g {
 			return coordinator.ReadOnly()
 		}

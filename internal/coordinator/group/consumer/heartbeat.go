@@ -90,7 +90,7 @@ func (s *Groups) ConsumerGroupHeartbeat(now time.Time, h *Heartbeat, previous *k
 		}
 		return g.heartbeat(now, h, &a)
 	})
-	r.Immediate = err == nil && r.Soft && a.Response.Assignment == nil // An answer without news needs no leadership check.
+	r.SkipLeaderCheck = err == nil && r.SkipCommitWait && a.Response.Assignment == nil // An answer without news needs no leadership check.
 	return r, a, err
 }
 

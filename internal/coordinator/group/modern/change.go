@@ -39,7 +39,7 @@ func (g *Group[U, D]) Change(now time.Time, fn func() error) (coordinator.Result
 		g.Env.WriteTime, g.Env.Conversion = now, c.conversion
 		return coordinator.Result{Records: c.records, Split: c.split}, nil
 	}
-	return coordinator.Result{Soft: g.logEnd <= g.Env.HighWatermark()}, nil // N4
+	return coordinator.Result{SkipCommitWait: g.logEnd <= g.Env.HighWatermark()}, nil // N4
 }
 
 // OnUndo registers the inverse of a step of Protocol.Apply. Outside Change it does nothing.

@@ -65,7 +65,7 @@ func (s *Store) Fetch(g kind.Group, req *kmsg.OffsetFetchRequestGroup, requireSt
 			return coordinator.Result{}, nil, err
 		}
 	}
-	r := coordinator.Result{Soft: s.loadedEnd <= s.env.HighWatermark()}
+	r := coordinator.Result{SkipCommitWait: s.loadedEnd <= s.env.HighWatermark()}
 	v, img, topics := s.view(req.Group, requireStable), s.env.Image(), req.Topics
 	if topics == nil {
 		topics = v.all(img)

@@ -68,7 +68,7 @@ func TestFetchShowsTheStateAtTheHighWatermark(t *testing.T) {
 		r, got, _ := live.Fetch(nil, &kmsg.OffsetFetchRequestGroup{Group: k.Group}, false)
 		_, want, _ := committed.Fetch(nil, &kmsg.OffsetFetchRequestGroup{Group: k.Group}, false)
 		require.Equal(t, want, got)
-		require.True(t, r.Soft)
+		require.True(t, r.SkipCommitWait)
 	}
 	hw = int64(len(log))
 	live.TrimUndo()

@@ -49,7 +49,7 @@ func (s *Groups) Heartbeat(now time.Time, h *Heartbeat, resp *kmsg.ShareGroupHea
 		job, err = g.heartbeat(now, h, resp, !s.isBusy(now, g.ID) && !now.Before(g.retryAt))
 		return err
 	})
-	r.Immediate = err == nil && r.Soft && resp.Assignment == nil // An answer without news needs no leadership check.
+	r.SkipLeaderCheck = err == nil && r.SkipCommitWait && resp.Assignment == nil // An answer without news needs no leadership check.
 	return s.begin(now, r, job, err)
 }
 

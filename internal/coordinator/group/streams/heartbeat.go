@@ -59,7 +59,7 @@ func (s *Groups) Heartbeat(now time.Time, h *Heartbeat, replacesClassic bool) (c
 		}
 		return err
 	})
-	r.Immediate = err == nil && r.Soft && a.Response.ActiveTasks == nil && len(a.Response.Status) == 0 // The answer has no news.
+	r.SkipLeaderCheck = err == nil && r.SkipCommitWait && a.Response.ActiveTasks == nil && len(a.Response.Status) == 0 // The answer has no news.
 	return r, a, err
 }
 

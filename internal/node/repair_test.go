@@ -57,7 +57,7 @@ func (c *cluster) expect(code int, line string) string {
 	return out
 }
 
-func (c *cluster) requireMended(assignment []int32) {
+func (c *cluster) requireRepaired(assignment []int32) {
 	c.Helper()
 	require.Contains(c, c.expect(0, "audit --topic t"), fmt.Sprintf("%d records of 1 partition compared: all replicas agree", len(assignment)))
 	require.Contains(c, c.expect(0, "takeover mend"), "all replicas agree")
@@ -72,7 +72,7 @@ func (c *cluster) requireMended(assignment []int32) {
 
 var threeBrokersAndAController = []string{brokerOnly, brokerOnly, brokerOnly, controllerOnly}
 
-func TestMendUnderKRaftWithAWrongLeaderAndNoSpareBroker(t *testing.T) {
+func TestRepairUnderKRaftWithAWrongLeaderAndNoSpareBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newKRaftCluster(t, threeBrokersAndAController, "log.cleaner.backoff.ms=100")
 		defer c.close()
@@ -87,7 +87,7 @@ func TestMendUnderKRaftWithAWrongLeaderAndNoSpareBroker(t *testing.T) {
 		out := c.expect(0, "takeover mend --execute --read-throttle 1MB --save-dir "+dir)
 		require.Contains(t, out, "t-0: mended")
 		require.Contains(t, out, fmt.Sprintf("the copy removes 1 value that only broker %d has", ids[0]))
-		c.requireMended(ids)
+		c.requireRepaired(ids)
 
 		files, err := filepath.Glob(filepath.Join(dir, "*"))
 		require.NoError(t, err)
@@ -98,7 +98,7 @@ func TestMendUnderKRaftWithAWrongLeaderAndNoSpareBroker(t *testing.T) {
 	})
 }
 
-func TestMendOfTwoReplicasNeedsAChoiceAndBorrowsABroker(t *testing.T) {
+func TestRepairOfTwoReplicasNeedsAChoiceAndBorrowsABroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, threeBrokersAndAController, "log.cleaner.backoff.ms=100")
 		defer c.close()
@@ -107,18 +107,18 @@ func TestMendOfTwoReplicasNeedsAChoiceAndBorrowsABroker(t *testing.T) {
 		require.Contains(t, c.expect(2, "takeover mend --from t=1"), "want TOPIC-PARTITION=BROKER")
 		require.Contains(t, c.expect(1, "takeover mend --from t-0=9"), "its replicas are on brokers")
 		require.Contains(t, c.expect(0, fmt.Sprintf("takeover mend --execute --from t-0=%d --save-dir %s", ids[1], t.TempDir())), "holds an extra copy")
-		c.requireMended(ids)
+		c.requireRepaired(ids)
 	})
 }
 
 // Each run is cut off a little later than the one before, and has only the journal to go by.
-func TestMendResumesAfterInterruptions(t *testing.T) {
+func TestRepairResumesAfterInterruptions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, threeBrokersAndAController, "log.cleaner.backoff.ms=100")
 		defer c.close()
 		ids, cl := c.bite(3, 2), c.client()
 		defer cl.Close()
-		m := &repair.Mender{Client: admin.New(cl), Timeout: time.Minute}
+		m := &repair.Repairer{Client: admin.New(cl), Timeout: time.Minute}
 		saved := map[int32]string{}
 		m.Save = func(_ model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error {
 			return read(func(r *kgo.Record) error {
@@ -142,11 +142,11 @@ func TestMendResumesAfterInterruptions(t *testing.T) {
 			require.ErrorIs(t, err, context.Canceled)
 			plan, err := m.Plan(t.Context(), nil)
 			require.NoError(t, err)
-			require.ErrorIs(t, plan.Err(), repair.ErrNotMended)
+			require.ErrorIs(t, plan.Err(), repair.ErrNotRepaired)
 			planned, lastStep = plan.Repairs[0], lastStep%3+1
 		}
 		require.GreaterOrEqual(t, runs, 6)
 		require.Equal(t, map[int32]string{ids[0]: "deleted", ids[1]: "deleted"}, saved)
-		c.requireMended(ids)
+		c.requireRepaired(ids)
 	})
 }

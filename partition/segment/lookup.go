@@ -1,0 +1,165 @@
+package segment
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"sort"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+)
+
+// floor returns the last index entry that is not above an offset. Its position is 0 if there is none.
+func (s *Segment) floor(offset int64) (e offsetEntry, err error) {
+	rel := offset - s.base
+	if rel <= 0 || s.IndexSuspect() {
+		return e, nil
+	}
+	s.idx.RLock()
+	if s.idx.entries != nil {
+		defer s.idx.RUnlock()
+		return s.floorInMemory(rel), nil
+	}
+	s.idx.RUnlock()
+	err = s.withIndexes(func(offsets, _ table) error {
+		i, err := lastAtMost(offsets, func(b []byte) bool { return int64(parseOffsetEntry(b).rel) > rel })
+		if err != nil || i < 0 {
+			return err
+		}
+		var buf [timeEntrySize]byte
+		b, err := offsets.entry(i, &buf)
+		if err == nil {
+			e = parseOffsetEntry(b)
+		}
+		return err
+	})
+	return e, err
+}
+
+func (s *Segment) floorInMemory(rel int64) offsetEntry {
+	lo, hi := 0, len(s.idx.offsets)
+	for lo < hi {
+		if m := (lo + hi) / 2; int64(s.idx.offsets[m].rel) <= rel {
+			lo = m + 1
+		} else {
+			hi = m
+		}
+	}
+	if lo == 0 {
+		return offsetEntry{}
+	}
+	return s.idx.offsets[lo-1]
+}
+
+// floorTime returns the last entry of the time index that is not above a time. Its time is -1 if there is none.
+func (s *Segment) floorTime(ms int64) (e timeEntry, err error) {
+	e.ts = model.NoTimestamp
+	if s.IndexSuspect() {
+		return e, nil
+	}
+	s.idx.RLock()
+	if s.idx.entries != nil {
+		defer s.idx.RUnlock()
+		for i := len(s.idx.times) - 1; i >= 0; i-- {
+			if s.idx.times[i].ts <= ms {
+				return s.idx.times[i], nil
+			}
+		}
+		return e, nil
+	}
+	s.idx.RUnlock()
+	err = s.withIndexes(func(_, times table) error {
+		i, err := lastAtMost(times, func(b []byte) bool { return parseTimeEntry(b).ts > ms })
+		if err != nil || i < 0 {
+			return err
+		}
+		var buf [timeEntrySize]byte
+		b, err := times.entry(i, &buf)
+		if err == nil {
+			e = parseTimeEntry(b)
+		}
+		return err
+	})
+	return e, err
+}
+
+// entryFrom returns the first index entry at or after a position.
+func (s *Segment) entryFrom(pos int64) (e offsetEntry, ok bool, err error) {
+	s.idx.RLock()
+	if s.idx.entries != nil {
+		defer s.idx.RUnlock()
+		list := s.idx.offsets
+		if i := sort.Search(len(list), func(i int) bool { return int64(list[i].pos) >= pos }); i < len(list) {
+			return list[i], true, nil
+		}
+		return e, false, nil
+	}
+	s.idx.RUnlock()
+	err = s.withIndexes(func(offsets, _ table) error {
+		i, err := lastAtMost(offsets, func(b []byte) bool { return int64(parseOffsetEntry(b).pos) >= pos })
+		if err != nil || i+1 >= offsets.len() {
+			return err
+		}
+		var buf [timeEntrySize]byte
+		b, err := offsets.entry(i+1, &buf)
+		e, ok = parseOffsetEntry(b), err == nil
+		return err
+	})
+	return e, ok && int64(e.pos) >= pos, err
+}
+
+// withIndexes runs fn with the index files of a sealed segment. Files that are missing count as empty: a search then
+// begins at the start of the segment.
+func (s *Segment) withIndexes(fn func(offsets, times table) error) error {
+	err := s.useIndexes(fn)
+	// A file may have shrunk or gone since its entries were counted.
+	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) || vfs.IsReadError(err) {
+		s.SuspectIndex()
+		return fn(fileTable{}, fileTable{})
+	}
+	return err
+}
+
+func (s *Segment) useIndexes(fn func(offsets, times table) error) error {
+	s.idx.Lock()
+	if s.idx.files == nil {
+		files, err := s.openIndexes()
+		if err != nil {
+			s.idx.Unlock()
+			return err
+		}
+		s.idx.files = files
+	}
+	files := s.idx.files
+	s.idx.Unlock()
+	if !files.present {
+		return fn(fileTable{}, fileTable{})
+	}
+	of, err := files.offsets.acquire()
+	if err != nil {
+		return err
+	}
+	defer files.offsets.release()
+	tf, err := files.times.acquire()
+	if err != nil {
+		return err
+	}
+	defer files.times.release()
+	return fn(fileTable{of, files.offsetN, offsetEntrySize}, fileTable{tf, files.timeN, timeEntrySize})
+}
+
+// openIndexes counts the entries of the index files, without the zeros behind them.
+func (s *Segment) openIndexes() (*indexFiles, error) {
+	offsets, err := readTable(s.in.FS, s.path(OffsetSuffix), offsetEntrySize)
+	var times []byte
+	if err == nil {
+		times, err = readTable(s.in.FS, s.path(TimeSuffix), timeEntrySize)
+	}
+	f := &indexFiles{offsets: &file{s: s, kind: offsetFile}, times: &file{s: s, kind: timeFile}}
+	if errors.Is(err, fs.ErrNotExist) {
+		return f, nil
+	}
+	f.present, f.offsetN, f.timeN = err == nil, len(offsets)/offsetEntrySize, len(times)/timeEntrySize
+	return f, err
+}

@@ -83,7 +83,7 @@ func (a *Assessment) Due(c *config.Topic) bool {
 	return a.DirtyBytes > 0 && (a.Overdue || a.Ratio() > c.MinCleanableDirtyRatio)
 }
 
-// stopAtDamage keeps a pass, and the progress that it reports, below the first hole (C8).
+// stopAtDamage keeps a pass, and the progress that it reports, below the first hole (cleaner.C8).
 func (a *Assessment) stopAtDamage(l Log) error {
 	d, ok := l.(damageable)
 	if !ok {

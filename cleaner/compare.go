@@ -24,9 +24,9 @@ type Source interface {
 // ErrOtherLog means that the source of a Comparison has records that it lacked when the follower copied from it (M8).
 var ErrOtherLog = errors.New("the log of the source has been replaced")
 
-// Comparison removes the data from a follower's log that its source no longer has (C7). It works in steps:
+// Comparison removes the data from a follower's log that its source no longer has (cleaner.C7). It works in steps:
 //
-//	compare: list the changes ---> search: which values are superseded ---> save the other values (C9) ---> prune: rewrite segments
+//	compare: list the changes ---> search: which values are superseded ---> save the other values (cleaner.C9) ---> prune: rewrite segments
 //
 // Only the first step needs the source, and only the last changes the log. The fields say how far it has come. They may be stored after
 // any error and during any call of the Source, and a comparison goes on from any stored state.

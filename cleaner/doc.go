@@ -28,18 +28,18 @@
 //
 // Invariants (tests cite them):
 //
-//	C1  Before and after a pass, a reader of the whole log gets the same newest value for every key, the same outcome of
+//	cleaner.C1  Before and after a pass, a reader of the whole log gets the same newest value for every key, the same outcome of
 //	    every transaction, and for committed reads nothing that was not committed.
-//	C2  A tombstone at or above Limits.TombstonesBelow and a marker at or above Limits.MarkersBelow stay, emptied markers
+//	cleaner.C2  A tombstone at or above Limits.TombstonesBelow and a marker at or above Limits.MarkersBelow stay, emptied markers
 //	    included.
-//	C3  Progress describes the synced files on disk.
-//	C4  A map that is too small for a log makes passes shorter, not wrong.
-//	C5  Memory is bounded by log.cleaner.dedupe.buffer.size and a few of the largest batches; a log that has little to map takes little.
-//	C6  What a pass leaves on the disk does not depend on how many goroutines work on it.
-//	C7  After a Comparison, no record below the last gap needs a tombstone or a marker that the gaps have hidden. Segments are replaced in
+//	cleaner.C3  Progress describes the synced files on disk.
+//	cleaner.C4  A map that is too small for a log makes passes shorter, not wrong.
+//	cleaner.C5  Memory is bounded by log.cleaner.dedupe.buffer.size and a few of the largest batches; a log that has little to map takes little.
+//	cleaner.C6  What a pass leaves on the disk does not depend on how many goroutines work on it.
+//	cleaner.C7  After a Comparison, no record below the last gap needs a tombstone or a marker that the gaps have hidden. Segments are replaced in
 //	    offset order, so an interrupted one never leaves a value without the tombstone that the log had for it.
-//	C8  A pass ends before the first damaged segment, and before any transaction that runs into it. It fails if it meets damage that
+//	cleaner.C8  A pass ends before the first damaged segment, and before any transaction that runs into it. It fails if it meets damage that
 //	    was not known, so it never turns missing or misplaced records into a legitimate gap.
-//	C9  A Comparison removes a value only once it is saved outside the log, unless the log itself shows that it was superseded or aborted,
+//	cleaner.C9  A Comparison removes a value only once it is saved outside the log, unless the log itself shows that it was superseded or aborted,
 //	    or retention has deleted it. It rewrites only the segments that change.
 package cleaner

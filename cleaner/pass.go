@@ -34,7 +34,7 @@ type Settings struct {
 
 // Result is what a pass has done.
 type Result struct {
-	// Progress holds for the files on disk (C3).
+	// Progress holds for the files on disk (cleaner.C3).
 	coord.Progress
 	// Retained is what the pass has left in place.
 	Retained
@@ -59,7 +59,7 @@ type pass struct {
 	*pipeline
 }
 
-// Run cleans a log up to the end of the assessment, or until the map is full (C4). It blocks neither appends nor reads. seglog.ErrChanged
+// Run cleans a log up to the end of the assessment, or until the map is full (cleaner.C4). It blocks neither appends nor reads. seglog.ErrChanged
 // means that the log was truncated or lost segments. Nothing is lost then, and the caller may try again.
 func Run(ctx context.Context, l Log, a Assessment, limits coord.Limits, now time.Time, s Settings) (Result, error) {
 	p := &pass{Settings: s, log: l, limits: limits, now: now.UnixMilli(), from: a.From, end: a.End.Offset, upTo: a.End.Offset,

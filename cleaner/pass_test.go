@@ -44,7 +44,7 @@ func TestOfEveryKeyTheNewestStays(t *testing.T) {
 	}
 }
 
-// The clock of a tombstone starts with the first cleaning that meets it, and it waits for all replicas (C2).
+// The clock of a tombstone starts with the first cleaning that meets it, and it waits for all replicas (cleaner.C2).
 func TestTombstonesWaitForTheirTimeAndForAllReplicas(t *testing.T) {
 	l := newLab(t)
 	l.put(0, "k=v1")
@@ -106,7 +106,7 @@ func TestTransactionsLeaveNothingButWhatWasCommitted(t *testing.T) {
 	require.NotContains(t, fmt.Sprint(l.read(partition.LastStable).lines), "remnant of 2")
 }
 
-// C4
+// cleaner.C4
 func TestASmallMapCleansStepByStep(t *testing.T) {
 	for name, segment := range map[string]int32{"small segments": 600, "one segment holds them all": 1 << 20} {
 		t.Run(name, func(t *testing.T) { cleanStepByStep(newLab(t, func(c *config.Topic) { c.SegmentBytes = segment })) })

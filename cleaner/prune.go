@@ -28,7 +28,7 @@ type Leader interface {
 // Gaps locates the gaps that a follower has appended past: First and Last are its log ends before the first and the last one.
 type Gaps struct{ First, Last int64 }
 
-// Prune removes the data below gaps.Last that the leader no longer has, and corrects the index of aborted transactions (C7). It returns
+// Prune removes the data below gaps.Last that the leader no longer has, and corrects the index of aborted transactions (cleaner.C7). It returns
 // the number of records removed. Only leader.KeepUp may append meanwhile, and no pass may run. The caller must reload the log's producers.
 //
 // Prune saves no values and cannot be resumed. A Comparison does both.
@@ -79,7 +79,7 @@ func (e editing) edit(ctx context.Context, s *segment.Segment, aborted abortedTx
 	})
 }
 
-// prune carries out the changes that a comparison has decided, in offset order (C7). Other segments are not touched.
+// prune carries out the changes that a comparison has decided, in offset order (cleaner.C7). Other segments are not touched.
 func (r *reading) prune(ctx context.Context) error {
 	for len(r.Changes) > 0 {
 		segs := r.log.Segments()

@@ -15,7 +15,7 @@ import (
 )
 
 // TestRandomLogs writes, ends transactions, cleans, restarts and advances time at random. Cleaning must not change the committed data
-// (C1), and a pass must report its progress correctly (C3).
+// (cleaner.C1), and a pass must report its progress correctly (cleaner.C3).
 func TestRandomLogs(t *testing.T) {
 	long.Search(t)
 	for seed := range uint64(50) {

@@ -11,7 +11,7 @@ import (
 )
 
 // A value that the source lacks was superseded, deleted or aborted, or the source has lost it. The follower can prove only the first
-// from its own log, and sometimes the third. It saves all other values before it removes them (C9).
+// from its own log, and sometimes the third. It saves all other values before it removes them (cleaner.C9).
 
 const (
 	// saveBytes is the size of the records that are saved together, before compression.

@@ -90,7 +90,7 @@ func (w *sifting) data(b record.Batch) error {
 			case w.superseded[i]:
 				continue
 			case !r.Tombstone || r.Offset >= w.end:
-			case stamped && horizon <= w.now && r.Offset < w.limits.TombstonesBelow: // C2; mutant: early-tombstone-removal
+			case stamped && horizon <= w.now && r.Offset < w.limits.TombstonesBelow: // cleaner.C2; mutant: early-tombstone-removal
 				continue
 			default:
 				tombstones = true
@@ -130,7 +130,7 @@ func (w *sifting) level(c record.Codec) int {
 // marker applies the rules for a marker, or for what an earlier pass has left of one.
 func (w *sifting) marker(b record.Batch) error {
 	horizon, stamped := b.DeleteHorizon()
-	free := b.BaseOffset() < w.limits.MarkersBelow // C2; mutant: early-marker-removal
+	free := b.BaseOffset() < w.limits.MarkersBelow // cleaner.C2; mutant: early-marker-removal
 	if free && (b.Count() == 0 || stamped && horizon <= w.now) {
 		w.dropRecords(b)
 		return nil

@@ -248,7 +248,7 @@ func (p *Partition) activateLocked(s *segment.Segment) error {
 	return s.Activate()
 }
 
-// ioFailed handles a failed read or write (P3). A full disk leaves the log intact, so the next append may succeed. Bad
+// ioFailed handles a failed read or write (partition.P3). A full disk leaves the log intact, so the next append may succeed. Bad
 // bytes and blocks concern only their readers. Any other error takes the partition offline. So does a failed sync or an
 // interrupted change of segments, even on a full disk.
 func (p *Partition) ioFailed(err error) error {

@@ -17,19 +17,19 @@
 //
 // Invariants:
 //
-//	P1  The offsets that a reader sees are consistent, because they are published as one value.
-//	P2  The log end is published only after the records below it were written completely.
-//	P3  A failed write leaves nothing in the log. If that cannot be ensured, the partition goes offline.
-//	P4  An offline partition answers every call with KAFKA_STORAGE_ERROR and the cause, and touches nothing.
-//	P5  The recovery point never passes what was synced: log, indexes, and the snapshot at each segment's base. If it is at
-//	    the base of a provisional segment (seglog L6), recovery does not trust the preceding segment either.
-//	P6  After an unclean stop, bytes above the recovery point that a power failure explains are a torn tail and are truncated.
+//	partition.P1  The offsets that a reader sees are consistent, because they are published as one value.
+//	partition.P2  The log end is published only after the records below it were written completely.
+//	partition.P3  A failed write leaves nothing in the log. If that cannot be ensured, the partition goes offline.
+//	partition.P4  An offline partition answers every call with KAFKA_STORAGE_ERROR and the cause, and touches nothing.
+//	partition.P5  The recovery point never passes what was synced: log, indexes, and the snapshot at each segment's base. If it is at
+//	    the base of a provisional segment (seglog.L6), recovery does not trust the preceding segment either.
+//	partition.P6  After an unclean stop, bytes above the recovery point that a power failure explains are a torn tail and are truncated.
 //	    All other damage is a hole (Damage): it moves no bound and takes nothing offline, and no read passes it silently.
-//	P7  The epoch file covers all records below the recovery point. Recovery reads later epochs from the records, so an
+//	partition.P7  The epoch file covers all records below the recovery point. Recovery reads later epochs from the records, so an
 //	    epoch without records may be lost. The file omits deleted records; if a crash brings some back, Open scans them.
-//	P8  The manifest never claims more than the files hold. It is weakened durably before a truncation, a deletion, a swap or a
+//	partition.P8  The manifest never claims more than the files hold. It is weakened durably before a truncation, a deletion, a swap or a
 //	    new gap, and strengthened only after a sync. So whatever it misses at Open is damage.
-//	P9  A segment's transaction index follows from the snapshot at its base, if there is one, and from its batches. Both may be
+//	partition.P9  A segment's transaction index follows from the snapshot at its base, if there is one, and from its batches. Both may be
 //	    wrong for transactions that are open at a hole, so readers of committed data and the cleaner stop before those. Repair
 //	    corrects them before it closes the hole.
 package partition

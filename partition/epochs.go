@@ -41,7 +41,7 @@ func (p *Partition) EpochEnd(e int32) (found int32, end int64) {
 	return p.mu.epochs.EndOf(e, p.LogEndOffset())
 }
 
-// BecomeLeader begins a leader epoch at the end of the log. It is durable when its first records are (P7).
+// BecomeLeader begins a leader epoch at the end of the log. It is durable when its first records are (partition.P7).
 func (p *Partition) BecomeLeader(e int32) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -20,7 +20,7 @@ import (
 const manifestVersion = 1
 
 // manifest states what Kafka's files cannot show about themselves: which offsets and segments must exist, where gaps are legitimate,
-// and a checksummed copy of the leader epochs (P8). Every statement may be weaker than the truth, so an old manifest stays right
+// and a checksummed copy of the leader epochs (partition.P8). Every statement may be weaker than the truth, so an old manifest stays right
 // while the log only grows. Without one or its summary, the log is taken as it is found.
 type manifest struct {
 	Version int `json:"version"`

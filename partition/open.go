@@ -17,7 +17,7 @@ import (
 )
 
 // Open loads a log. After a clean stop it reads only the tail. Otherwise it scans from the recovery point, truncates a
-// torn tail, and rebuilds indexes and producer state (P6). Other damage becomes Partition.Damage, and never moves the log
+// torn tail, and rebuilds indexes and producer state (partition.P6). Other damage becomes Partition.Damage, and never moves the log
 // start or the log end. Cancelling ctx ends the scan.
 func Open(ctx context.Context, o Options) (*Partition, error) {
 	p := &Partition{in: segment.Folder{FS: o.FS, Dir: o.Dir, Cache: o.Files}, tp: o.TP, expiration: o.ProducerIDExpiration, needsUpkeep: o.NeedsUpkeep}

@@ -50,7 +50,7 @@ type Partition struct {
 		// epochsFrom is the offset below which the epochs have not been compared with the batches yet.
 		epochsFrom int64
 		manifest   manifestState
-		// epochsUnsaved is set while the epoch file is out of date (P7).
+		// epochsUnsaved is set while the epoch file is out of date (partition.P7).
 		epochsUnsaved bool
 		closed        bool
 		hasKeptBytes  bool // there may be files of bad bytes
@@ -88,7 +88,7 @@ type pendingFile struct {
 	at   time.Time
 }
 
-// bounds is the immutable state that readers use (P1).
+// bounds is the immutable state that readers use (partition.P1).
 type bounds struct {
 	Offsets
 	// activeBase and endPos are the base and size of the active segment when LogEnd was published. Bytes after endPos are
@@ -143,10 +143,10 @@ func (p *Partition) Err() error {
 	return nil
 }
 
-// Fail takes the partition offline (P4), for example when its disk has failed. The first cause is kept.
+// Fail takes the partition offline (partition.P4), for example when its disk has failed. The first cause is kept.
 func (p *Partition) Fail(cause error) { p.failed.CompareAndSwap(nil, &cause) }
 
-// fail takes the partition offline (P4) and returns the error to report.
+// fail takes the partition offline (partition.P4) and returns the error to report.
 func (p *Partition) fail(cause error) error {
 	p.failed.CompareAndSwap(nil, &cause)
 	return p.Err()

@@ -469,7 +469,7 @@ func TestLeaderEpochs(t *testing.T) {
 	}
 }
 
-// P7: epochs are written when their records are synced. Unwritten epochs are recovered from the records.
+// partition.P7: epochs are written when their records are synced. Unwritten epochs are recovered from the records.
 func TestLeaderEpochsSurviveACrash(t *testing.T) {
 	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 300 })
 	lead := func(epoch int32, records int) {

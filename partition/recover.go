@@ -71,7 +71,7 @@ func (p *Partition) recover(ctx context.Context, start int64) (end int64, err er
 		if i > first && s.Base() != end && s.Base() > o.end && (s.Provisional() || torn || last && s.Size() == 0) {
 			return end, p.log.DropProvisional(i)
 		}
-		// The producer state at the base of a segment determines which transactions its markers abort (P9).
+		// The producer state at the base of a segment determines which transactions its markers abort (partition.P9).
 		if i == first || len(segs[i-1].Holes()) > 0 {
 			if err := p.loadProducersLocked(s.Base(), s.Base()); err != nil {
 				return 0, err
@@ -125,7 +125,7 @@ func borrowRecoveryBuffer(logBytes int64) (buf []byte, release func()) {
 var errTorn = errors.New("a torn tail")
 
 // scan reads the first of some segments, rebuilding its indexes, and returns the end of the log so far. It cuts a torn tail, and
-// records all other damage as holes (P6).
+// records all other damage as holes (partition.P6).
 func (p *Partition) scan(segs []*segment.Segment, buf []byte) (end int64, torn bool, err error) {
 	s, o := segs[0], p.checks.opening
 	mayBeTorn := len(segs) == 1 || segs[1].Provisional() || o.afterKafka
@@ -226,7 +226,7 @@ func (p *Partition) recordHolesLocked(s *segment.Segment, holes []segment.Hole) 
 	}
 }
 
-// epochInRecovery is a segment.Expect.Epoch. The files need not have the epochs of records that were not synced (P7).
+// epochInRecovery is a segment.Expect.Epoch. The files need not have the epochs of records that were not synced (partition.P7).
 func (p *Partition) epochInRecovery(offset int64) (epoch int32, certain bool) {
 	o := p.checks.opening
 	if offset >= o.synced {

@@ -179,7 +179,7 @@ func (r *repair) add(b record.Batch) error {
 	return r.write()
 }
 
-// enter keeps P9 for a new segment. After a hole, an existing snapshot knows more than the replay.
+// enter keeps partition.P9 for a new segment. After a hole, an existing snapshot knows more than the replay.
 func (r *repair) enter(base int64) error {
 	if !r.holed {
 		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})

@@ -13,7 +13,7 @@ import (
 
 // correctLater corrects what was derived without the damaged batches, or from a more compacted copy of them: the transaction
 // indexes and snapshots of later segments, and the producers in memory. It stops at a snapshot that agrees with the repaired log, or
-// at another hole, whose repair will go on from there. All of this is true of the damaged log too, so it precedes the swap (P9).
+// at another hole, whose repair will go on from there. All of this is true of the damaged log too, so it precedes the swap (partition.P9).
 func (r *repair) correctLater(ctx context.Context) error {
 	p := r.p
 	p.checks.rebuilding.Lock()

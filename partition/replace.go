@@ -53,7 +53,7 @@ func (p *Partition) replace(generation uint64, old, new []*segment.Segment, gaps
 	if err := p.Err(); err != nil {
 		return err
 	}
-	if err := p.saveEpochsExclusive(); err != nil { // compaction may remove the records that show where an epoch starts (P7)
+	if err := p.saveEpochsExclusive(); err != nil { // compaction may remove the records that show where an epoch starts (partition.P7)
 		return p.ioFailed(err)
 	}
 	p.checks.gapsBelow.Store(max(gapsBelow, p.GapsBelow()))

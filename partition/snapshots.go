@@ -138,7 +138,7 @@ func (p *Partition) loadProducersLocked(limit, end int64) error {
 	if err := p.replay(&p.mu.producers, from, end); err != nil {
 		return err
 	}
-	// A snapshot behind a hole knows more than a replay across it (P9).
+	// A snapshot behind a hole knows more than a replay across it (partition.P9).
 	for _, d := range slices.Backward(p.damageIn(from, end)) {
 		if i, _ := slices.BinarySearch(p.mu.snapshots, d.To); i < len(p.mu.snapshots) && p.mu.snapshots[i] <= end {
 			return p.loadProducersLocked(p.mu.snapshots[i], end)

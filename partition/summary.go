@@ -11,7 +11,7 @@ import (
 )
 
 // Without a manifest, lost first segments would look like retention, and the other replicas would delete their copies. So the
-// manifest's offsets are also kept in a seglog.Summary. It changes whenever the manifest does, and P8 holds for both. The log start
+// manifest's offsets are also kept in a seglog.Summary. It changes whenever the manifest does, and partition.P8 holds for both. The log start
 // checkpoint cannot serve, because it is written only after a deletion.
 
 // findSummary looks for the summary among the files of the log. If a crash has left several, none counts.

@@ -6,7 +6,7 @@
 //
 // Invariants:
 //
-//	F1  No frame causes a panic. A body that passes Guard decodes to at most 64 MiB plus four times its size.
-//	F2  A code is assigned to an error in one place, CodeOf.
-//	F3  No string of a body that passes Guard, and no result of MessageOf, is longer than MaxStringBytes.
+//	protocol.F1  No frame causes a panic. A body that passes Guard decodes to at most 64 MiB plus four times its size.
+//	protocol.F2  A code is assigned to an error in one place, CodeOf.
+//	protocol.F3  No string of a body that passes Guard, and no result of MessageOf, is longer than MaxStringBytes.
 package protocol

@@ -82,7 +82,7 @@ func TestGuardPassesLargeRequests(t *testing.T) {
 	}
 }
 
-func TestGuardRefusesRequestsThatDecodeOutOfProportion(t *testing.T) { // F1
+func TestGuardRefusesRequestsThatDecodeOutOfProportion(t *testing.T) { // protocol.F1
 	emptyNames := append([]byte{0, 0x40, 0, 0}, make([]byte, 2<<22)...) // Metadata v1 for 4 Mi topics
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -122,7 +122,7 @@ func eachString(v reflect.Value, path, text string, visit func(path string)) {
 	}
 }
 
-func TestGuardBoundsEveryString(t *testing.T) { // F3
+func TestGuardBoundsEveryString(t *testing.T) { // protocol.F3
 	checked := 0
 	for key := range int16(kmsg.MaxKey + 1) {
 		for version := int16(0); kmsg.RequestForKey(key) != nil && version <= kmsg.RequestForKey(key).MaxVersion(); version++ {
@@ -162,7 +162,7 @@ func TestMeasureCountsANameForEachEntryBelowIt(t *testing.T) {
 	}
 }
 
-func TestLongMessagesAreTruncated(t *testing.T) { // F3
+func TestLongMessagesAreTruncated(t *testing.T) { // protocol.F3
 	for _, text := range []string{strings.Repeat("é", 20_000), "x" + strings.Repeat("é", 20_000)} {
 		message := *MessageOf(errors.New(text))
 		require.InDelta(t, MaxStringBytes-1, len(message), 1)

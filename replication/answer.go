@@ -36,7 +36,7 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 	err := p.withLog(func(l *partition.Partition) error {
 		before, synced := l.Offsets(), l.RecoveryPoint()
 		if before.LogEnd != p.offset {
-			return nil // F2; withLog reads the position again
+			return nil // replication.F2; withLog reads the position again
 		}
 		if p.mustVerify(before, a.RecordBatches) {
 			p.Verifiable.SetUnverifiedFrom(before.LogEnd, true)
@@ -79,7 +79,7 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 	return nil
 }
 
-// withLog runs fn on the log under F1, and then reads the position again.
+// withLog runs fn on the log under replication.F1, and then reads the position again.
 func (p *followed) withLog(fn func(*partition.Partition) error) error {
 	var err error
 	following := p.Replica.WhileFollowing(p.LeaderEpoch, func(l *partition.Partition) {
@@ -110,7 +110,7 @@ func appendAnswer(l *partition.Partition, leaderEpoch int32, a *kmsg.FetchRespon
 	return cmp.Or(suspectEpochs(l, leaderEpoch, a.RecordBatches, err), err)
 }
 
-// adoptBounds copies the leader's high watermark (F5) and log start, as far as this log reaches.
+// adoptBounds copies the leader's high watermark (replication.F5) and log start, as far as this log reaches.
 func (f *fetcher) adoptBounds(p *followed, l *partition.Partition, a *kmsg.FetchResponseTopicPartition) error {
 	o := l.Offsets()
 	l.SetHighWatermark(max(o.HighWatermark, isr.FollowerHighWatermark(a.HighWatermark, o.LogEnd)))

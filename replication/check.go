@@ -14,7 +14,7 @@ import (
 )
 
 // A follower cannot tell whether a bad response comes from the leader's disk, from the network or from its own state. So it only
-// reports where it has stopped, and the leader verifies its own log there (F11).
+// reports where it has stopped, and the leader verifies its own log there (replication.F11).
 
 // suspicion is an error that may be caused by damage in the leader's log at an offset.
 type suspicion struct {

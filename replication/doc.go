@@ -16,21 +16,21 @@
 //
 // Invariants:
 //
-//	F1  A log is touched only while its replica follows in the leader epoch that the request was made for, and that cannot
+//	replication.F1  A log is touched only while its replica follows in the leader epoch that the request was made for, and that cannot
 //	    change meanwhile (Follower.WhileFollowing).
-//	F2  What is appended begins at the log end that the request named; the answer to any other request is dropped.
-//	F3  A partition that fails backs off alone. The other partitions of its fetcher continue.
-//	F4  A request carries the replica's incarnation (protocol.Incarnation). The leader ignores other incarnations.
-//	F5  The high watermark is the leader's as far as the log reaches, and never moves back through an answer.
-//	F6  A request reports only a log start that is durable. The leader acknowledges DeleteRecords on the strength of it.
-//	F7  Two fetchers never work on a partition in the same leader epoch. After a Resize the new ones wait for the old ones to end.
-//	F8  In a cluster that came from Apache Kafka, a log is marked durably before it skips a gap that coord.Trust does not allow. Until it is
+//	replication.F2  What is appended begins at the log end that the request named; the answer to any other request is dropped.
+//	replication.F3  A partition that fails backs off alone. The other partitions of its fetcher continue.
+//	replication.F4  A request carries the replica's incarnation (protocol.Incarnation). The leader ignores other incarnations.
+//	replication.F5  The high watermark is the leader's as far as the log reaches, and never moves back through an answer.
+//	replication.F6  A request reports only a log start that is durable. The leader acknowledges DeleteRecords on the strength of it.
+//	replication.F7  Two fetchers never work on a partition in the same leader epoch. After a Resize the new ones wait for the old ones to end.
+//	replication.F8  In a cluster that came from Apache Kafka, a log is marked durably before it skips a gap that coord.Trust does not allow. Until it is
 //	    verified (verify.go), its high watermark stays below the gap, and its requests stay below the leader's. So it serves nothing
 //	    unverified and does not join the ISR. The gap shows that it lacked committed records, so it was not electable before either.
-//	F9  A verification outlasts elections and restarts, and stays with the replica that it began with (source.go). Without that replica
+//	replication.F9  A verification outlasts elections and restarts, and stays with the replica that it began with (source.go). Without that replica
 //	    it is undone by a truncation to its first gap: another one may still have the data whose tombstone was skipped.
-//	F10 A partition that is behind gives way to other work only while it advances at least twice as fast as its leader.
-//	F11 A follower removes committed records, or accepts a gap in a topic that is not compacted, only after the leader has verified its
+//	replication.F10 A partition that is behind gives way to other work only while it advances at least twice as fast as its leader.
+//	replication.F11 A follower removes committed records, or accepts a gap in a topic that is not compacted, only after the leader has verified its
 //	    own log there (check.go).
-//	F12 A repair takes only verified records, from the present incarnation of a replica whose log agrees with the damaged one (repair.go).
+//	replication.F12 A repair takes only verified records, from the present incarnation of a replica whose log agrees with the damaged one (repair.go).
 package replication

@@ -159,7 +159,7 @@ func (f *fetcher) interrupt() (wait time.Duration) {
 	return 0
 }
 
-// run fetches until ctx ends. It first waits for the fetchers that it replaces (F7), even if it is itself replaced meanwhile.
+// run fetches until ctx ends. It first waits for the fetchers that it replaces (replication.F7), even if it is itself replaced meanwhile.
 func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 	defer close(f.done)
 	defer f.peer.Close()
@@ -187,14 +187,14 @@ func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 	}
 }
 
-// syncLogStarts saves the log starts that the next request will report (F6). A partition for which that fails backs off.
+// syncLogStarts saves the log starts that the next request will report (replication.F6). A partition for which that fails backs off.
 func (f *fetcher) syncLogStarts() {
 	for _, p := range f.changed {
 		if p.index < 0 {
 			continue
 		}
 		err := f.saveLogStart(p)
-		if err == nil && p.Verifiable != nil { // the request may put the replica into the ISR, and then F9 must not truncate it
+		if err == nil && p.Verifiable != nil { // the request may put the replica into the ISR, and then replication.F9 must not truncate it
 			err = p.Verifiable.SyncUnverified()
 		}
 		if err != nil {
@@ -290,7 +290,7 @@ func positionOf(l *partition.Partition) position {
 // learns of first.
 const warnBackoff = 8 * minBackoff
 
-// backOff pauses a partition after a failure (F3).
+// backOff pauses a partition after a failure (replication.F3).
 func (f *fetcher) backOff(p *followed, err error) {
 	was := p.backoff
 	p.backoff = f.nextBackoff(p.backoff)

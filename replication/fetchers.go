@@ -40,7 +40,7 @@ type Follower interface {
 	// LogChanged is called after a response has moved the log end, the high watermark or the log start. When it returns, the appended
 	// records must be as durable as the topic requires.
 	LogChanged(LogChange)
-	// SyncLogStart makes the log start durable (F6), and SavedLogStart returns the durable one without blocking.
+	// SyncLogStart makes the log start durable (replication.F6), and SavedLogStart returns the durable one without blocking.
 	SyncLogStart() error
 	SavedLogStart() int64
 	// MatchedLeader is called once the log is known to be a prefix of the leader's log in that epoch.
@@ -165,7 +165,7 @@ func (f *Fetchers) Close() {
 }
 
 // Change releases some partitions and follows others, with one notification per fetcher. An assignment replaces the previous one of its
-// partition. Change does not block. A response in flight may still be handled, which F1 makes harmless.
+// partition. Change does not block. A response in flight may still be handled, which replication.F1 makes harmless.
 func (f *Fetchers) Change(release []Key, follow []Assignment) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -214,7 +214,7 @@ func (f *Fetchers) changeLocked(release []Key, follow []Assignment) {
 	}
 	for _, a := range follow {
 		if old := f.mu.assignments[a.Key]; old != nil && old.Leader == a.Leader {
-			a.bulk = old.bulk // the leader epoch may be the same (F7)
+			a.bulk = old.bulk // the leader epoch may be the same (replication.F7)
 		} else {
 			f.releaseLocked(a.Key, changes)
 		}

@@ -64,7 +64,7 @@ func (f *fetcher) weigh(p *followed, bytes int, begin time.Time) {
 	}
 }
 
-// changeLanes hands the partitions that the last response has singled out to the twin fetcher. No request names them at this moment (F7).
+// changeLanes hands the partitions that the last response has singled out to the twin fetcher. No request names them at this moment (replication.F7).
 func (f *fetcher) changeLanes() {
 	for _, p := range f.leaving {
 		if f.parts[p.Key] == p && p.cancelJob == nil && p.trimTo == 0 { // it may be paused

@@ -16,7 +16,7 @@ func (f *fetcher) pace(p *followed, highWatermark int64, bytes int) {
 		return
 	}
 	pause := p.Replica.ThrottleDelay()
-	if meetAt < p.meetAt { // F10
+	if meetAt < p.meetAt { // replication.F10
 		p.meetAt, pause = meetAt, max(pause, p.Replica.CatchUpPause(bytes))
 	}
 	if pause > 0 {

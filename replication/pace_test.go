@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// F10
+// replication.F10
 func TestCatchUpPausesOnlyWhileItGainsOnTheLeader(t *testing.T) {
 	following(t, 1, func(l *leader) {
 		l.next()

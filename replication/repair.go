@@ -151,7 +151,7 @@ func (r *RangeReader) ask(ctx context.Context, s Source, want *Range, from int64
 	return private.RangeResponseOf(resp)
 }
 
-// sharesHistory reports whether the source's records are those that the damaged log had (F12). A replica that missed an election may
+// sharesHistory reports whether the source's records are those that the damaged log had (replication.F12). A replica that missed an election may
 // hold others at the same offsets. Either test suffices: compaction can hide the start of an epoch from one replica, and without a leader
 // no replica is synced.
 func (want *Range) sharesHistory(a *private.RangeResponse) bool {

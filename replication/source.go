@@ -80,7 +80,7 @@ func (v *verification) listOffset(ctx context.Context, which int64) (int64, erro
 	return listed[v.p.Key].offset, errors.Join(err, listed[v.p.Key].err)
 }
 
-// fetchAt returns the source's records from an offset on, which must be committed (F8). The source must have lastEpoch up to that
+// fetchAt returns the source's records from an offset on, which must be committed (replication.F8). The source must have lastEpoch up to that
 // offset, unless it is model.NoEpoch. fetchAt outlasts throttles, lost connections and restarts of the source.
 func (v *verification) fetchAt(ctx context.Context, offset int64, lastEpoch int32) (*kmsg.FetchResponseTopicPartition, error) {
 	for pause := time.Duration(0); v.m.loops.Sleep(ctx, pause, nil); {

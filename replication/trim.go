@@ -10,7 +10,7 @@ import (
 )
 
 // A new log start costs several syncs, and retention moves starts all day. Writes to any partition of the fetcher would wait for them.
-// So a follower that has caught up trims its log in the background and keeps fetching. Its requests report no log start meanwhile (F6).
+// So a follower that has caught up trims its log in the background and keeps fetching. Its requests report no log start meanwhile (replication.F6).
 // One that has not caught up trims at once, because it must not enter the ISR with records whose deletion was acknowledged.
 
 // trimPoll bounds the leader's wait while logs are trimmed, so that DeleteRecords learns of the end soon.
@@ -37,7 +37,7 @@ func (t *trims) request(p *followed, to int64) {
 	p.trimTo, p.stale = max(to, p.trimTo), true
 }
 
-// saveLogStart makes sure that the next request reports no log start that a crash could undo (F6). The follower's own retention moves
+// saveLogStart makes sure that the next request reports no log start that a crash could undo (replication.F6). The follower's own retention moves
 // the start too, so the answers of the leader do not announce every move.
 func (f *fetcher) saveLogStart(p *followed) error {
 	switch {

@@ -27,7 +27,7 @@ func reported(req *kmsg.FetchRequest) []int64 {
 	return []int64{p.FetchOffset, p.LogStartOffset}
 }
 
-// F6
+// replication.F6
 func TestFetchingGoesOnWhileALogStartIsSynced(t *testing.T) {
 	following(t, 1, func(l *leader) {
 		l.next()
@@ -49,7 +49,7 @@ func TestFetchingGoesOnWhileALogStartIsSynced(t *testing.T) {
 	})
 }
 
-// F6. A follower applies retention itself, and may do so before its leader.
+// replication.F6. A follower applies retention itself, and may do so before its leader.
 func TestFetchingGoesOnWhileTheResultOfRetentionIsSynced(t *testing.T) {
 	following(t, 1, func(l *leader) {
 		l.next()

@@ -31,7 +31,7 @@ var (
 	errNotStored  = errors.New("the verification waits for its disk")
 )
 
-// verification brings one follower past the gaps in its leader's log (F8, F9). It implements cleaner.Source.
+// verification brings one follower past the gaps in its leader's log (replication.F8, replication.F9). It implements cleaner.Source.
 type verification struct {
 	*fetcher // has its own connection, and neither a session nor a loop
 	p        *followed
@@ -89,7 +89,7 @@ func (v *verification) begin(ctx context.Context) error {
 	return v.verify(ctx)
 }
 
-// resume goes on with an interrupted verification, or undoes it (F9).
+// resume goes on with an interrupted verification, or undoes it (replication.F9).
 func (v *verification) resume(ctx context.Context) error {
 	if v.p.offset <= v.First { // no gap was skipped, and a stored state may be that of an earlier verification
 		return v.rewind(ctx)
@@ -205,7 +205,7 @@ func (v *verification) copyPastGaps(ctx context.Context) error {
 	return nil
 }
 
-// catchUp copies up to the source's present high watermark. The log's own high watermark stays (F8).
+// catchUp copies up to the source's present high watermark. The log's own high watermark stays (replication.F8).
 func (v *verification) catchUp(ctx context.Context) error {
 	if v.p.offset >= v.committed && time.Since(v.heard) >= keepUpInterval { // learn the high watermark from below it
 		if _, err := v.fetchAt(ctx, v.committed-1, model.NoEpoch); err != nil {

@@ -84,7 +84,7 @@ func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *Sha
 
 // complete writes the completion of a transaction whose markers are all written, and retries if the log refuses it. If the partition
 // was lost meanwhile, its next coordinator completes the transaction. That may be this broker again. It then sends the markers a
-// second time, and the next transaction must wait for those too (T1).
+// second time, and the next transaction must wait for those too (txncoord.T1).
 func (c *Coordinator) complete(d *delivery) {
 	complete := func(s *Shard, now time.Time) coordinator.Result {
 		if !c.sender.isCurrent(d) {

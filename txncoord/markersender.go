@@ -66,7 +66,7 @@ type pendingMarker struct {
 	retryAt time.Time
 }
 
-// markerSender sends markers until each partition has written its marker or is deleted (T5). It batches them by broker and has one
+// markerSender sends markers until each partition has written its marker or is deleted (txncoord.T5). It batches them by broker and has one
 // request in flight per broker. Safe for concurrent use.
 type markerSender struct {
 	leaders Leaders

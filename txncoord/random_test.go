@@ -70,12 +70,12 @@ func randomHistory(t *testing.T, r *rand.Rand) {
 	awaitCompletion()
 	h.check(w)
 	for id, st := range map[string]string{"id-0": l.state("id-0"), "id-1": l.state("id-1")} {
-		require.False(t, strings.HasPrefix(st, "Prepare"), "%s is in state %s", id, st) // T5
+		require.False(t, strings.HasPrefix(st, "Prepare"), "%s is in state %s", id, st) // txncoord.T5
 	}
 	reloaded := w.start(t, epoch)
 	awaitCompletion()
 	for _, id := range []string{"id-0", "id-1"} {
-		require.Equal(t, l.Describe(t.Context(), id), reloaded.Describe(t.Context(), id)) // T2
+		require.Equal(t, l.Describe(t.Context(), id), reloaded.Describe(t.Context(), id)) // txncoord.T2
 	}
 }
 
@@ -86,7 +86,7 @@ func (h *history) step(l *lab, a *actor, r *rand.Rand) {
 		if err != nil {
 			return
 		}
-		require.Empty(h.t, h.given[p], "%v is given out twice", p) // T4
+		require.Empty(h.t, h.given[p], "%v is given out twice", p) // txncoord.T4
 		h.given[p] = a.id
 		a.p, a.joined = p, map[model.TopicPartition]bool{}
 	case n < 6:

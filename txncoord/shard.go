@@ -49,7 +49,7 @@ type Shard struct {
 	timers *coordinator.Timers
 	ids    map[string]*entry
 	// writing holds the states that are being appended. Replay uses them instead of decoding the records, because they have fields
-	// that the record format lacks (T2).
+	// that the record format lacks (txncoord.T2).
 	writing struct {
 		id   string
 		txns []*txn
@@ -196,7 +196,7 @@ func (e *entry) completion() <-chan struct{} {
 }
 
 // Loaded implements coordinator.Shard. It resumes the transactions that an earlier coordinator decided but did not complete, once their
-// decisions are known to be committed (T5).
+// decisions are known to be committed (txncoord.T5).
 func (s *Shard) Loaded(now time.Time) coordinator.Result {
 	s.timers.Set(&s.expiry, now.Add(s.o.Config.ExpireInterval))
 	left := map[string]coordinator.Producer{}
@@ -245,7 +245,7 @@ func (s *Shard) deliver(e *entry) {
 	})
 }
 
-// decide writes the outcome of a transaction and delivers it once that is committed (T1).
+// decide writes the outcome of a transaction and delivers it once that is committed (txncoord.T1).
 func (s *Shard) decide(id string, t *txn) coordinator.Result {
 	r := s.write(id, t)
 	r.Then = s.deliverWhenCommitted(id, t.producer)
@@ -310,7 +310,7 @@ func (s *Shard) fence(now time.Time, e *entry) coordinator.Result {
 	return s.decide(e.id, t)
 }
 
-// nextEpoch stops at the highest epoch, which is never given to a client (T4).
+// nextEpoch stops at the highest epoch, which is never given to a client (txncoord.T4).
 func nextEpoch(e int16) int16 { return min(e, lastUsableEpoch) + 1 }
 
 // expire deletes the ids that were idle for transactional.id.expiration.ms.
@@ -365,7 +365,7 @@ func (s *Shard) available(id string) (*entry, error) {
 	return e, nil
 }
 
-// availableTo is like available, but first refuses every producer except the current one (T3).
+// availableTo is like available, but first refuses every producer except the current one (txncoord.T3).
 func (s *Shard) availableTo(id string, p coordinator.Producer) (*entry, error) {
 	if e := s.ids[id]; e != nil {
 		if err := e.check(p); err != nil {

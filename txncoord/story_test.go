@@ -38,7 +38,7 @@ func TestATransactionReachesAllItsPartitions(t *testing.T) {
 	}
 }
 
-// T1
+// txncoord.T1
 func TestTheNextTransactionWaitsForTheMarkersOfTheLast(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
 		p := l.mustInit("a")
@@ -121,7 +121,7 @@ func TestEarlyJoinNeedsANewEpoch(t *testing.T) {
 	})
 }
 
-// T1
+// txncoord.T1
 func TestNoMarkerBeforeTheDecisionIsCommitted(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
 		p := l.mustInit("a")
@@ -134,7 +134,7 @@ func TestNoMarkerBeforeTheDecisionIsCommitted(t *testing.T) {
 		w.log.Manual(false)
 		w.log.CommitAll()
 		awaitCompletion()
-		require.Len(t, w.marks(), 1, "it is committed after all (T5)")
+		require.Len(t, w.marks(), 1, "it is committed after all (txncoord.T5)")
 		require.Equal(t, "CompleteCommit", l.state("a"))
 	})
 }
@@ -206,7 +206,7 @@ func TestAProducerRecoversItsEpoch(t *testing.T) {
 	})
 }
 
-// T3
+// txncoord.T3
 func TestALateInitProducerIDLeavesTheOpenTransactionAlone(t *testing.T) {
 	story(t, func(t *testing.T, _ *world, l *lab) {
 		p := l.mustInit("a")
@@ -222,7 +222,7 @@ func TestALateInitProducerIDLeavesTheOpenTransactionAlone(t *testing.T) {
 	})
 }
 
-// T4
+// txncoord.T4
 func TestExhaustedEpochsBringANewProducerID(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
 		p := l.mustInit("a")
@@ -249,7 +249,7 @@ func TestExhaustedEpochsBringANewProducerID(t *testing.T) {
 	})
 }
 
-// T4
+// txncoord.T4
 func TestFencingEpochIsNeverAssigned(t *testing.T) {
 	for name, ask := range map[string]func(l *lab, p identity) (identity, error){
 		"EndTxn":         func(l *lab, p identity) (identity, error) { return l.end("a", p, 2, false) },
@@ -284,7 +284,7 @@ func (w *world) exhaust(t *testing.T, l *lab, id string) {
 	require.NoError(t, <-done)
 }
 
-// T4
+// txncoord.T4
 func TestEpochOfAnOlderClientIsNotReassigned(t *testing.T) {
 	story(t, func(t *testing.T, _ *world, l *lab) {
 		p := l.mustInit("a")
@@ -393,7 +393,7 @@ func TestAPartitionThatTheCoordinatorDoesNotKnowYet(t *testing.T) {
 	})
 }
 
-// T5
+// txncoord.T5
 func TestNewCoordinatorResumesDeliveries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld()
@@ -421,7 +421,7 @@ func TestNewCoordinatorResumesDeliveries(t *testing.T) {
 	})
 }
 
-// T1
+// txncoord.T1
 func TestDecisionDuringLoadIsDeliveredOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld()
@@ -498,7 +498,7 @@ func (l *lab) regain(epoch int32) {
 	synctest.Wait()
 }
 
-// T1: a coordinator that loses and regains its partition sends the markers again. The first delivery must not complete the transaction
+// txncoord.T1: a coordinator that loses and regains its partition sends the markers again. The first delivery must not complete the transaction
 // while markers of the second are in flight. They would end the next transaction of a client that keeps its epoch.
 func TestOnlyTheLastDeliveryCompletesATransaction(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
@@ -519,7 +519,7 @@ func TestOnlyTheLastDeliveryCompletesATransaction(t *testing.T) {
 	})
 }
 
-// T5: an abort without partitions has no markers to wait for, only its end to be written.
+// txncoord.T5: an abort without partitions has no markers to wait for, only its end to be written.
 func TestAnEmptyAbortWhoseEndIsRefused(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
 		p := l.mustInit("a")

@@ -49,7 +49,7 @@ func (s State) decided() bool { return s == PrepareCommit || s == PrepareAbort }
 // epochBump is the first transaction version in which every transaction has an epoch of its own (KIP-890).
 const epochBump = 2
 
-// lastUsableEpoch is the highest epoch that a client gets; the one above is kept for fencing it (T4).
+// lastUsableEpoch is the highest epoch that a client gets; the one above is kept for fencing it (txncoord.T4).
 const lastUsableEpoch = math.MaxInt16 - 1
 
 // txn is the replicated state of a transactional id. It is replaced as a whole and never changed in place.
@@ -66,7 +66,7 @@ type txn struct {
 	startedMs, updatedMs int64
 	// version is the transaction version of the client that last changed the transaction.
 	version int16
-	// lastEpoch is the client's previous epoch, or NoProducerEpoch if it may not recover with that. It is not in the log (T2), so a
+	// lastEpoch is the client's previous epoch, or NoProducerEpoch if it may not recover with that. It is not in the log (txncoord.T2), so a
 	// client that repeats InitProducerId after a reload is fenced.
 	lastEpoch int16
 }

@@ -24,7 +24,7 @@ type Coordinator interface {
 	WriteMarker(partition int32, m model.Marker, done func(error))
 }
 
-// imageGate postpones images until one holds the registration of this process (B1). Only Apply uses it.
+// imageGate postpones images until one holds the registration of this process (broker.B1). Only Apply uses it.
 type imageGate struct {
 	open      bool
 	postponed *metadata.Delta
@@ -46,7 +46,7 @@ func (g *imageGate) admit(d *metadata.Delta, registered bool) (_ *metadata.Delta
 	return d, true
 }
 
-// Apply makes this broker host what the new image assigns to it, and then publishes the image (B2). Changes must come in order, from one
+// Apply makes this broker host what the new image assigns to it, and then publishes the image (broker.B2). Changes must come in order, from one
 // goroutine. A call waits for the disks.
 func (b *Broker) Apply(d *metadata.Delta) {
 	d, first := b.gate.admit(d, b.registration.RegisteredIn(d.New))

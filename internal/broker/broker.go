@@ -176,7 +176,7 @@ func (b *Broker) stop() {
 // Config returns the effective configuration, including dynamic settings.
 func (b *Broker) Config() *config.Config { return b.o.Settings.Current() }
 
-// Image returns the last cluster image that was fully applied (B2).
+// Image returns the last cluster image that was fully applied (broker.B2).
 func (b *Broker) Image() *metadata.Image { return b.image.Load() }
 
 // Registration returns the broker's link to the controller. The caller registers the broker through it after Start.

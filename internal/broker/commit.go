@@ -50,7 +50,7 @@ func (r *replica) await(epoch int32, list *waitList[offsetWait], c offsetWait, r
 	}
 }
 
-// park adds w to the list unless its outcome is already known. A concurrent change is either seen here or finds w (B4).
+// park adds w to the list unless its outcome is already known. A concurrent change is either seen here or finds w (broker.B4).
 func (r *replica) park(epoch int32, list *waitList[offsetWait], w *wait[offsetWait], reached func(*partition.Partition) int64) (parked bool, err error) {
 	r.role.RLock()
 	defer r.role.RUnlock()

@@ -18,12 +18,12 @@
 //
 // Invariants:
 //
-//	B1  Nothing is hosted before an image holds the registration of this process. Earlier images name leaderships of a previous process,
+//	broker.B1  Nothing is hosted before an image holds the registration of this process. Earlier images name leaderships of a previous process,
 //	    whose logs may have lost their ends.
-//	B2  A log is open before its role is set, and its role is set before Image shows it.
-//	B3  An append holds the role lock from the leadership check to the write, so no election or move comes between them.
-//	B4  A parked request is answered exactly once. It checks its condition under the locks that a change takes to find waiters.
-//	B5  An idle replica owns no goroutine, timer or open file.
+//	broker.B2  A log is open before its role is set, and its role is set before Image shows it.
+//	broker.B3  An append holds the role lock from the leadership check to the write, so no election or move comes between them.
+//	broker.B4  A parked request is answered exactly once. It checks its condition under the locks that a change takes to find waiters.
+//	broker.B5  An idle replica owns no goroutine, timer or open file.
 //
 // Lock order: Broker.applying, markerSource, Broker.assigning, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the four
 // packages above come after replica.role. Waiters are woken with no lock of the replica held.

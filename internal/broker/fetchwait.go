@@ -40,7 +40,7 @@ func (op *fetchOp) watchWithoutSession() {
 }
 
 // claim reports whether the caller has become the one that works on the request. Otherwise the goroutine that does will
-// look once more, so nobody ever waits for a request. The claim of an answered request is never given up (B4).
+// look once more, so nobody ever waits for a request. The claim of an answered request is never given up (broker.B4).
 func (op *fetchOp) claim() bool { return op.claims.Add(1) == 1 }
 
 // wake lets the request read again. That happens on a goroutine of its own, because the caller is a producer or a

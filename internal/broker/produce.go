@@ -123,7 +123,7 @@ func (r *replica) appendMarker(m model.Marker) (appended, error) {
 	return r.append(-1, func() (partition.AppendResult, error) { return r.log().AppendMarker(m, r.role.epoch) })
 }
 
-// append runs write under the role lock (B3), then wakes the followers and advances the high watermark.
+// append runs write under the role lock (broker.B3), then wakes the followers and advances the high watermark.
 func (r *replica) append(acks int16, write func() (partition.AppendResult, error)) (appended, error) {
 	r.role.RLock()
 	if !r.role.leading {

@@ -38,7 +38,7 @@ type replica struct {
 	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
 	throttled atomic.Pointer[throttledSides]
 
-	// role is held shared by everything that appends to the log or relies on its end (B3). A change of role and the swap at the end of a
+	// role is held shared by everything that appends to the log or relies on its end (broker.B3). A change of role and the swap at the end of a
 	// move hold it exclusively.
 	role struct {
 		sync.RWMutex

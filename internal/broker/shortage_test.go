@@ -335,7 +335,7 @@ func TestASmallerReserveOpensAFullDisk(t *testing.T) {
 	})
 }
 
-// L2: after a crash the old recovery point would make the unsynced records in place of the truncated ones look damaged.
+// logstore.L2: after a crash the old recovery point would make the unsynced records in place of the truncated ones look damaged.
 func TestATruncatedLogTakesNoRecordsUntilItsCheckpointsAreWritten(t *testing.T) {
 	run(t, func(t *testing.T) {
 		n := movable(t, "data")

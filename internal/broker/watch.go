@@ -21,10 +21,10 @@ import (
 //
 // Invariants:
 //
-//	W1  A partition is on its replica's list before the read that finds it quiet, so no later change is missed.
-//	W2  A write costs a waiting request constant time and no read. It adds the bytes that it may have made readable to a
+//	broker.W1  A partition is on its replica's list before the read that finds it quiet, so no later change is missed.
+//	broker.W2  A write costs a waiting request constant time and no read. It adds the bytes that it may have made readable to a
 //	    count, and wakes the request once that is enough. The count may be too high but never too low.
-//	W3  Only the newest request of a session receives changes. The client never reads the answer to an older one.
+//	broker.W3  Only the newest request of a session receives changes. The client never reads the answer to an older one.
 //
 // The zero value is ready and safe for concurrent use. Its lock is a leaf: take it last and call nothing under it.
 type Watch struct {
@@ -167,7 +167,7 @@ func (w *Watch) park(op *fetchOp) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.op != op {
-		return true // a superseded request ends by its timeout (W3)
+		return true // a superseded request ends by its timeout (broker.W3)
 	}
 	w.mu.missing = int64(op.missingBytes())
 	w.mu.parked = !w.mu.missed && w.mu.gained < w.mu.missing
@@ -254,12 +254,12 @@ func (p *Watched) lastFetchLocked() time.Time {
 	return p.watch.mu.begun
 }
 
-// subscribe adds the partition to its replica's list. It must precede the read (W1), and setSeen must follow that. It
+// subscribe adds the partition to its replica's list. It must precede the read (broker.W1), and setSeen must follow that. It
 // returns where the last read has ended.
 func (p *Watched) subscribe(op *fetchOp, r *replica) (next partition.Position) {
 	b := op.bound()
 	p.watch.mu.Lock()
-	if p.watch.mu.op != op { // W3
+	if p.watch.mu.op != op { // broker.W3
 		p.watch.mu.Unlock()
 		return unseen.next
 	}
@@ -317,7 +317,7 @@ const (
 )
 
 // wakeReaders tells the fetches that wait for such a change. It takes constant time for each of them and reads nothing
-// (W2). Call it without locks.
+// (broker.W2). Call it without locks.
 func (r *replica) wakeReaders(m movement) {
 	var few [4]*fetchOp
 	ops := few[:0]

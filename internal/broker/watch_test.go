@@ -261,7 +261,7 @@ func TestFollowerStaysInSyncForOmittedPartitions(t *testing.T) {
 	})
 }
 
-// The client never reads the answer to a superseded request, so that request must not consume changes (W3).
+// The client never reads the answer to a superseded request, so that request must not consume changes (broker.W3).
 func TestSupersededFetchReceivesNoChanges(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, 1)

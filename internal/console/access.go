@@ -28,7 +28,7 @@ type Access struct {
 const NoLoginAdvice = "this node is secured, so its HTTP listener serves only health checks without a login: " +
 	"set http.auth.username and http.auth.password, or bind http.listener to localhost"
 
-// HealthOnly reports whether a console at addr refuses everything but health checks to clients without a certificate (H2).
+// HealthOnly reports whether a console at addr refuses everything but health checks to clients without a certificate (console.H2).
 func (a Access) HealthOnly(addr net.Addr) bool {
 	return a.Secured && a.Username == "" && !isLoopback(addr)
 }
@@ -59,7 +59,7 @@ func isFromBrowser(r *http.Request) bool {
 	return hasLanguage || strings.HasPrefix(r.UserAgent(), "Mozilla/") || r.Referer() != "" || r.Header.Get("Origin") != ""
 }
 
-// protect enforces H1 and H2. A verified client certificate counts as a login where no password is configured.
+// protect enforces console.H1 and console.H2. A verified client certificate counts as a login where no password is configured.
 func (a Access) protect(addr net.Addr, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -98,7 +98,7 @@ func (l tlsListener) Accept() (net.Conn, error) {
 // secretArgument matches the value of an --override that holds a secret, up to the end of the argument.
 var secretArgument = regexp.MustCompile(`(?i)((?:password|secret|jaas\.config|\.key|passphrase)\s*=)[^\x00]*`)
 
-// commandLine is pprof.Cmdline without secrets (H3).
+// commandLine is pprof.Cmdline without secrets (console.H3).
 func commandLine(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = io.WriteString(w, withoutSecrets(os.Args)) // a client that has left needs no answer

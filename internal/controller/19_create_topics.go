@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// maxPartitionsPerRequest bounds the batch that one request makes (C6), as Kafka does.
+// maxPartitionsPerRequest bounds the batch that one request makes (controller.C6), as Kafka does.
 const maxPartitionsPerRequest = 10000
 
 // newTopic is a topic that will be created.
@@ -262,8 +262,8 @@ func (v *view) checkReplicas(replicas []int32) error {
 	return nil
 }
 
-// newPartition returns an empty partition. All its live replicas start in the ISR, because there is nothing to catch up with (C2,
-// C3).
+// newPartition returns an empty partition. All its live replicas start in the ISR, because there is nothing to catch up with (controller.C2,
+// controller.C3).
 func (v *view) newPartition(replicas []int32, incarnation int64) *metadata.Partition {
 	p := &metadata.Partition{
 		Replicas: replicas, ISR: v.eligibleOf(replicas),

@@ -50,7 +50,7 @@ func (v *view) createPartitions(req *kmsg.CreatePartitionsRequest) decision {
 	return decision{response: resp, records: records, visible: true}
 }
 
-// checkGrowth refuses the whole request when it would make too many partitions at once (C6).
+// checkGrowth refuses the whole request when it would make too many partitions at once (controller.C6).
 func (v *view) checkGrowth(req *kmsg.CreatePartitionsRequest, seen map[string]int) error {
 	total := 0
 	for i := range req.Topics {

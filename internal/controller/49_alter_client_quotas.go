@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/security/quota"
 )
 
-// maxQuotaEntriesPerRequest bounds the batch that one request makes (C6).
+// maxQuotaEntriesPerRequest bounds the batch that one request makes (controller.C6).
 const maxQuotaEntriesPerRequest = 10000
 
 // alterClientQuotas answers AlterClientQuotas (key 49, KIP-546). Each entry is applied whole or not at all.

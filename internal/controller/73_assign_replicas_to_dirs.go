@@ -18,7 +18,7 @@ import (
 //
 //	an online directory            the replica follows the fate of that directory
 //	an offline one, or "lost"      the replica cannot be used: it leaves the ISR, and the ELR keeps it
-//	"lost", with its incarnation   the log is in no directory of the broker: the replica begins a new incarnation (C7), but
+//	"lost", with its incarnation   the log is in no directory of the broker: the replica begins a new incarnation (controller.C7), but
 //	                               not while it may hold the only copy. Its directory may only have been left out
 //	                               of log.dirs, so it waits for that, or for an unclean election.
 //

@@ -330,7 +330,7 @@ func TestAllocateProducerIDs(t *testing.T) {
 	require.Equal(t, kerr.UnknownServerError.Code, ask[*kmsg.AllocateProducerIDsResponse](w, r).ErrorCode)
 }
 
-// C5
+// controller.C5
 func TestSessions(t *testing.T) {
 	w := newWorld(t, 3)
 	s := w.v.sessions

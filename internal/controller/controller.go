@@ -98,7 +98,7 @@ func (c *Controller) leadershipChanged() {
 	c.wake.Wake()
 }
 
-// Handle decides a request and returns the answer once it is committed (C4). By then the broker of this process has also applied
+// Handle decides a request and returns the answer once it is committed (controller.C4). By then the broker of this process has also applied
 // changes that a client asked for. Handle waits while the quorum has no leader. The error wraps a *kerr.Error or comes from ctx.
 // kerr.NotController means that another node is active; if this node was deposed during the call, the change may still have been
 // made.

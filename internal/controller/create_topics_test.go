@@ -108,7 +108,7 @@ func TestCreateTopicsMakesThem(t *testing.T) {
 	}
 	require.Len(t, w.v.img.Topic("b").Partitions, 1)
 	w.create("later", []int32{1, 2})
-	require.Equal(t, []int64{2, 2}, w.part("later", 0).Incarnations, "C3")
+	require.Equal(t, []int64{2, 2}, w.part("later", 0).Incarnations, "controller.C3")
 }
 
 func TestCreateTopicsDescribesConfigs(t *testing.T) {

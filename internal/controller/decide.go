@@ -5,7 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// decide computes the effect of a request (C1). It returns an error only if it cannot build a response.
+// decide computes the effect of a request (controller.C1). It returns an error only if it cannot build a response.
 func (v *view) decide(req kmsg.Request) (decision, error) {
 	switch r := req.(type) {
 	case *kmsg.CreateTopicsRequest:

@@ -20,24 +20,24 @@
 //
 // Invariants (tests cite them):
 //
-//	C1  A decision is a pure function of the view. It has no clock, no global random numbers, and it never ranges over a
+//	controller.C1  A decision is a pure function of the view. It has no clock, no global random numbers, and it never ranges over a
 //	    map into its output.
-//	C2  The leader of a partition is in its ISR, and every member of an ISR is registered, not fenced and not shutting
+//	controller.C2  The leader of a partition is in its ISR, and every member of an ISR is registered, not fenced and not shutting
 //	    down, unless it was the last one and the partition could not lose it.
-//	C3  A replica that is added gets an incarnation number that no replica of the cluster had before.
-//	C4  Nothing is answered before it is committed.
-//	C5  A broker is fenced only at its own request, by a new registration, by C8, or when it was silent for a whole session while
+//	controller.C3  A replica that is added gets an incarnation number that no replica of the cluster had before.
+//	controller.C4  Nothing is answered before it is committed.
+//	controller.C5  A broker is fenced only at its own request, by a new registration, by controller.C8, or when it was silent for a whole session while
 //	    this loop was running. The broker in this process is never fenced for silence: it shares our fate.
-//	C6  Every request costs at most maxPartitionsPerRequest new partitions.
-//	C7  A replica whose log is gone begins a new incarnation, at the latest when another replica leads. It is in no ISR and no
+//	controller.C6  Every request costs at most maxPartitionsPerRequest new partitions.
+//	controller.C7  A replica whose log is gone begins a new incarnation, at the latest when another replica leads. It is in no ISR and no
 //	    ELR then, and not among the last in-sync replicas: only an unclean election that an operator allows or asks for makes an empty
 //	    log lead.
-//	C8  A broker is evicted before its session ends only if two other brokers report it, or the only other one. It stays in every
+//	controller.C8  A broker is evicted before its session ends only if two other brokers report it, or the only other one. It stays in every
 //	    partition that would be left with fewer than min.insync.replicas, and is fenced only if there is no such partition. So a
 //	    suspicion never removes a last replica and never causes an unclean election.
-//	C9  A replica outside the ISR and the ELR leads only after its log was compared with that of every replica that was in sync and
+//	controller.C9  A replica outside the ISR and the ELR leads only after its log was compared with that of every replica that was in sync and
 //	    may hold more. An election that goes without such a replica is reported to Options.DataLost.
-//	C10 An impaired broker hands a leadership only to a member of the ISR against which there is no report, and leaves an ISR only
+//	controller.C10 An impaired broker hands a leadership only to a member of the ISR against which there is no report, and leaves an ISR only
 //	    if min.insync.replicas working members remain. Until it has recovered, no preferred election picks it, and it joins only
 //	    an ISR that is too small without it.
 package controller

@@ -48,7 +48,7 @@ func (c *Controller) evictSuspect(ctx context.Context) (more bool, err error) {
 	return false, err
 }
 
-// evictNext takes the first broker whose verdict is due out of every partition that can do without it (C8). It fences the broker if that
+// evictNext takes the first broker whose verdict is due out of every partition that can do without it (controller.C8). It fences the broker if that
 // is all of them. Otherwise the broker keeps the rest until its session ends.
 func (v *view) evictNext() ([]metadata.Record, error) {
 	verdicts := v.verdicts()

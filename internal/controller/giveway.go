@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// An impaired broker (impairment.go) hands its partitions to replicas that do better (C10). It stays a candidate of
+// An impaired broker (impairment.go) hands its partitions to replicas that do better (controller.C10). It stays a candidate of
 // every other election, because a leader with a full disk still serves reads and deletions.
 
 // fitness is how well a replica can work. Higher is worse.

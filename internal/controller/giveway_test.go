@@ -56,7 +56,7 @@ func (w *world) proposeISR(topic string, isr ...int32) error {
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// C10
+// controller.C10
 func TestGivingWayNeverMakesAPartitionWorse(t *testing.T) {
 	w := newWorld(t, 4)
 	w.create("replicated", []int32{1, 2, 3})

@@ -267,7 +267,7 @@ func checkInvariants(t testing.TB, v *view) {
 				require.Contains(t, p.ISR, p.Leader, at)
 				require.True(t, v.replicaOnline(p, p.Leader), "the leader lives: %s", at)
 				for _, r := range p.ISR {
-					require.True(t, v.replicaOnline(p, r), "C2: %d is in an ISR: %s", r, at)
+					require.True(t, v.replicaOnline(p, r), "controller.C2: %d is in an ISR: %s", r, at)
 				}
 			}
 			for _, r := range p.ELR {

@@ -12,7 +12,7 @@ import (
 
 // A broker can be alive and yet unable to work. It reports a full, read-only or hanging disk in its heartbeats, and its
 // watchers report a port that they cannot reach. This file turns the reports into Broker.Impairments, which a new
-// controller inherits. giveway.go acts on them (C10).
+// controller inherits. giveway.go acts on them (controller.C10).
 //
 //	        the reports last               they end                 it has worked for a while
 //	none ---------------------> impaired ------------> recovering -----------------------------> none

@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// This file elects a leader by comparing logs, when no replica is known to hold every committed record (C9). It follows the
+// This file elects a leader by comparing logs, when no replica is known to hold every committed record (controller.C9). It follows the
 // unclean recovery of KIP-966.
 
 // logElection is the result of comparing logs.

@@ -242,7 +242,7 @@ func (c *Controller) serve(ctx context.Context, j *job) reply {
 	return reply{response: d.response, visible: d.visible, after: b}
 }
 
-// replyReadOnly answers a decision without records. The answer may reflect uncommitted batches, so it shares their fate (C4).
+// replyReadOnly answers a decision without records. The answer may reflect uncommitted batches, so it shares their fate (controller.C4).
 func (c *Controller) replyReadOnly(d decision) reply {
 	l := &c.loop
 	c.prune()

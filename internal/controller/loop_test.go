@@ -92,7 +92,7 @@ func TestFirstStartWritesTheBasics(t *testing.T) {
 		require.Equal(t, map[string]string{minISRKey: "1"}, img.Config(metadata.ResourceBroker, ""))
 		got := handle[*kmsg.CreateTopicsResponse](n, createRequest(topicRequest("t", 3, 1)))
 		require.Zero(t, got.Topics[0].ErrorCode)
-		require.Len(t, n.q.Image().Topic("t").Partitions, 3, "C4: the answer comes after the commit")
+		require.Len(t, n.q.Image().Topic("t").Partitions, 3, "controller.C4: the answer comes after the commit")
 		n.stop()
 
 		n = startNode(t, disk, config.Default())
@@ -177,7 +177,7 @@ func TestManyCallersAtOnce(t *testing.T) {
 	n.stop()
 }
 
-// C5, through the loop's timer and in virtual time.
+// controller.C5, through the loop's timer and in virtual time.
 func TestSilentBrokersAreFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := startNode(t, memfs.New(), config.Default())
@@ -401,7 +401,7 @@ func (f *fakeQuorum) commit(t *testing.T) quorum.Turn {
 	return b.turn
 }
 
-// C4: decisions run ahead of commits, but answers do not. A refused batch fails all later ones. The loop resumes from the committed
+// controller.C4: decisions run ahead of commits, but answers do not. A refused batch fails all later ones. The loop resumes from the committed
 // image and reuses the refused batch's number.
 func TestRefusedBatchTakesLaterDecisionsAlong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -576,7 +576,7 @@ func lead(t *testing.T) (f *fakeQuorum, c *Controller, request func(kmsg.Request
 	}
 }
 
-// C5: a stalled loop receives no heartbeats, and must not blame the brokers for that.
+// controller.C5: a stalled loop receives no heartbeats, and must not blame the brokers for that.
 func TestStalledLoopFencesNoBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _, request := lead(t)

@@ -43,7 +43,7 @@ type partitionChange struct {
 	recovering                      bool
 	// lost are replicas whose logs may be incomplete. They leave the ISR and the ELR.
 	lost []int32
-	// renewed are lost replicas that get a new incarnation: their log is gone, or counts as gone from now on (C7).
+	// renewed are lost replicas that get a new incarnation: their log is gone, or counts as gone from now on (controller.C7).
 	renewed []int32
 	// released are replicas whose brokers are not expected back. They are renewed unless they may hold the only copy of committed
 	// records. Compaction ignores them until they start again.
@@ -54,7 +54,7 @@ type partitionChange struct {
 	leaderEnd *private.LogEnd
 
 	election electionKind
-	// incarnation is given to newly added replicas (C3).
+	// incarnation is given to newly added replicas (controller.C3).
 	incarnation int64
 	minISR      int
 	elr         bool

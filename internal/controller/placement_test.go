@@ -94,7 +94,7 @@ func TestPlacementWithADeadRack(t *testing.T) {
 	}
 }
 
-// Same seed, same placement (C1).
+// Same seed, same placement (controller.C1).
 func TestPlacementIsReproducible(t *testing.T) {
 	run := func() (out [][]int32) {
 		p := newPlacer(brokersIn(t, 7, 3), rand.New(rand.NewPCG(9, 9)))

@@ -66,7 +66,7 @@ func (c *chaos) transition(before *metadata.Image, event string, uncleanRestart 
 			in := slices.Contains(o.ISR, n.Leader) || slices.Contains(o.ELR, n.Leader) || slices.Contains(c.asked, n.Leader)
 			require.True(c.t, in, "a clean leader holds all that is committed: %s", at)
 			require.NotEqual(c.t, uncleanRestart, n.Leader, "what it held may be gone: %s", at)
-			require.True(c.t, n.Incarnation(n.Leader) == o.Incarnation(n.Leader) || slices.Contains(c.asked, n.Leader), "C7: %s", at)
+			require.True(c.t, n.Incarnation(n.Leader) == o.Incarnation(n.Leader) || slices.Contains(c.asked, n.Leader), "controller.C7: %s", at)
 		}
 	}
 	if uncleanRestart < 0 {
@@ -153,8 +153,8 @@ func (c *chaos) step() {
 			require.Equal(c.t, model.NoLeader, p.Leader, "nobody waits for a log while somebody leads: %+v", *p)
 			break
 		}
-		require.False(c.t, slices.Contains(slices.Concat(p.ELR, p.LastKnownELR), b.ID), "C7: %+v", *p)
-		require.False(c.t, slices.Contains(p.ISR, b.ID) && !p.Recovering, "C7: %+v", *p)
+		require.False(c.t, slices.Contains(slices.Concat(p.ELR, p.LastKnownELR), b.ID), "controller.C7: %+v", *p)
+		require.False(c.t, slices.Contains(p.ISR, b.ID) && !p.Recovering, "controller.C7: %+v", *p)
 	case n < 83:
 		event = "elect leaders of " + t.Name
 		c.elect(int8(c.rng.IntN(2)), electTopic(t.Name, 0))
@@ -209,7 +209,7 @@ func TestRandomEventsKeepTheInvariants(t *testing.T) {
 	}
 }
 
-// Same seed, same history, byte for byte (C1).
+// Same seed, same history, byte for byte (controller.C1).
 func TestDecisionsAreReproducible(t *testing.T) {
 	run := func() []byte {
 		c := newChaos(t, 2)

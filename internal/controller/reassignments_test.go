@@ -64,7 +64,7 @@ func TestReassignmentAddsThenRemoves(t *testing.T) {
 	require.Equal(t, answer{}, w.move(3, 4))
 	require.Equal(t, assignment{[]int32{3, 4, 1, 2}, []int32{4}, []int32{1, 2}, []int32{1, 2, 3}}, w.assignment())
 	p := w.part("t", 0)
-	require.Equal(t, []int64{old.Incarnation(3), fresh, old.Incarnation(1), old.Incarnation(2)}, p.Incarnations, "C3")
+	require.Equal(t, []int64{old.Incarnation(3), fresh, old.Incarnation(1), old.Incarnation(2)}, p.Incarnations, "controller.C3")
 	require.Equal(t, []int32{1, old.LeaderEpoch}, []int32{p.Leader, p.LeaderEpoch}, "followers go on")
 
 	got := w.alterISR(1, "t", 1, 2, 3, 4)

@@ -97,7 +97,7 @@ func TestReplicaInAnOfflineDirectoryIsOut(t *testing.T) {
 	}
 }
 
-// C7
+// controller.C7
 func TestLostReplicaGetsANewIncarnation(t *testing.T) {
 	for name, tc := range map[string]struct {
 		replicas []int32

@@ -16,7 +16,7 @@ import (
 type sessions struct {
 	// timeout is how long a broker may be silent.
 	timeout time.Duration
-	// local is the broker in this process, which is never fenced for silence (C5); -1 for none.
+	// local is the broker in this process, which is never fenced for silence (controller.C5); -1 for none.
 	local int32
 	byID  map[int32]*session
 	// reports holds the suspicions in the last heartbeat of each broker.
@@ -182,7 +182,7 @@ func (s *sessions) next(img *metadata.Image, now time.Time) (at time.Time, ok bo
 }
 
 // extendAfterStall restarts all sessions if the loop runs much later than due. A stalled controller could not have received heartbeats
-// (C5).
+// (controller.C5).
 func (s *sessions) extendAfterStall(due, now time.Time) {
 	if now.Sub(due) < s.timeout/4 {
 		return

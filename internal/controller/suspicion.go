@@ -11,7 +11,7 @@ import (
 )
 
 // Brokers watch each other (internal/controller/liveness) and list their suspects in their heartbeats. This file decides when the reports are
-// enough to act before the session ends (C8). eviction.go acts.
+// enough to act before the session ends (controller.C8). eviction.go acts.
 
 const (
 	// witnessesNeeded is how many brokers must report a suspect, if the cluster has that many others.

@@ -8,7 +8,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// A partition remembers every replica that was in sync, in the order in which they left the ISR (C9):
+// A partition remembers every replica that was in sync, in the order in which they left the ISR (controller.C9):
 //
 //	      leaves, for any reason                  the leader reports its log end
 //	ISR --------------------------> LastKnownELR --------------------------------> FormerISR

@@ -119,7 +119,7 @@ func fencingDue(v *view, _ time.Time) time.Time {
 	return at
 }
 
-// fenceSilentBrokers fences the brokers whose session has expired (C5).
+// fenceSilentBrokers fences the brokers whose session has expired (controller.C5).
 func (c *Controller) fenceSilentBrokers(ctx context.Context) (more bool, err error) {
 	l, now := &c.loop, time.Now()
 	if due, ok := l.sessions.next(l.img, now); ok {

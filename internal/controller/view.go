@@ -20,7 +20,7 @@ import (
 // Caller is the sender of a request.
 type Caller = identity.Caller
 
-// view holds all inputs of a decision (C1).
+// view holds all inputs of a decision (controller.C1).
 type view struct {
 	img *metadata.Image
 	// cfg is the configuration of the active controller with the cluster's dynamic configs applied.

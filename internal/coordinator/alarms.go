@@ -8,7 +8,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
-// alarms wakes each partition when its earliest timer is due. One loop serves all partitions (C6). Safe for concurrent use.
+// alarms wakes each partition when its earliest timer is due. One loop serves all partitions (coordinator.C6). Safe for concurrent use.
 type alarms struct {
 	changed loop.Hint
 

@@ -35,7 +35,7 @@ func (p *part[S]) apply(ctx context.Context, now time.Time, r Result, done func(
 	p.await(ctx, now, r, done)
 }
 
-// mustWait reports whether the answer to r has to wait for the high watermark (C3).
+// mustWait reports whether the answer to r has to wait for the high watermark (coordinator.C3).
 func (p *part[S]) mustWait(r *Result) bool {
 	return len(r.Records) > 0 || !r.SkipCommitWait && !r.SkipLeaderCheck && p.written > p.committed
 }
@@ -70,7 +70,7 @@ func (p *part[S]) finish(ctx context.Context, now time.Time, then func(time.Time
 // appendRecords appends and replays the records of a result, in as many batches as it allows.
 func (p *part[S]) appendRecords(ctx context.Context, now time.Time, r *Result) error {
 	for _, rec := range r.Records {
-		if err := p.shard.Check(rec); err != nil { // C10
+		if err := p.shard.Check(rec); err != nil { // coordinator.C10
 			return fmt.Errorf("%s could not load the record again (%s): %w", p.tp, err.Error(), kerr.InvalidRequest)
 		}
 	}

@@ -29,18 +29,18 @@
 //
 // Invariants (tests cite them):
 //
-//	C1  One goroutine at a time touches a shard and its timers, so a shard needs no lock.
-//	C2  Replay gets every record of the log once and in order, during a load and afterwards. The exception is the records of a
+//	coordinator.C1  One goroutine at a time touches a shard and its timers, so a shard needs no lock.
+//	coordinator.C2  Replay gets every record of the log once and in order, during a load and afterwards. The exception is the records of a
 //	    Result that is marked SkipReplay.
-//	C3  A successful operation is answered after everything appended up to then is below the high watermark, unless its Result
+//	coordinator.C3  A successful operation is answered after everything appended up to then is below the high watermark, unless its Result
 //	    is marked SkipCommitWait or SkipLeaderCheck.
-//	C4  Every operation is answered exactly once, whatever happens to the partition or to the runtime.
-//	C5  State survives a change of the leader epoch only if no other broker can have led in between.
-//	C6  An idle partition costs no goroutine and no timer beyond the shard's own.
-//	C7  Everything is bounded: queued operations and uncommitted operations per partition, bytes per read, bytes per batch.
+//	coordinator.C4  Every operation is answered exactly once, whatever happens to the partition or to the runtime.
+//	coordinator.C5  State survives a change of the leader epoch only if no other broker can have led in between.
+//	coordinator.C6  An idle partition costs no goroutine and no timer beyond the shard's own.
+//	coordinator.C7  Everything is bounded: queued operations and uncommitted operations per partition, bytes per read, bytes per batch.
 //	    The bound on uncommitted operations does not affect operations that need no commit.
-//	C8  Start, Write and Peek return a read or a refusal only after this broker was confirmed as the leader, unless the Result is
+//	coordinator.C8  Start, Write and Peek return a read or a refusal only after this broker was confirmed as the leader, unless the Result is
 //	    marked SkipLeaderCheck. The confirmation begins after the request has arrived.
-//	C9  PeekAll and Stats account for every partition that the metadata gives this broker, whether it is loaded or not.
-//	C10 The records of a Result are appended only if Shard.Check accepts them all.
+//	coordinator.C9  PeekAll and Stats account for every partition that the metadata gives this broker, whether it is loaded or not.
+//	coordinator.C10 The records of a Result are appended only if Shard.Check accepts them all.
 package coordinator

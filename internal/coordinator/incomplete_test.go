@@ -16,7 +16,7 @@ func (w *world) list() ([]string, error) {
 	return coordinator.PeekAll(w.t.Context(), w.rt, func(d *dict, _ time.Time) string { return d.String() })
 }
 
-func TestListFailsUntilEveryLedPartitionIsLoaded(t *testing.T) { // C9
+func TestListFailsUntilEveryLedPartitionIsLoaded(t *testing.T) { // coordinator.C9
 	led := []int32{0, 1}
 	bubble(t, func(w *world) {
 		w.elect(0, 0)
@@ -39,7 +39,7 @@ func TestListFailsUntilEveryLedPartitionIsLoaded(t *testing.T) { // C9
 	}, func(o *coordinator.Options[*dict]) { o.Led = func() []int32 { return led } })
 }
 
-func TestFailedLoadIsShownUntilARetrySucceeds(t *testing.T) { // C9
+func TestFailedLoadIsShownUntilARetrySucceeds(t *testing.T) { // coordinator.C9
 	bubble(t, func(w *world) {
 		damaged := errors.New("wrong CRC")
 		w.log.FailReads(damaged)

@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
-// C8
+// coordinator.C8
 func TestDeposedCoordinatorNeitherReadsNorRefuses(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.elect(0, 1)

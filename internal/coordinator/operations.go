@@ -20,7 +20,7 @@ type operation[S Shard] struct {
 }
 
 // Submit runs fn on the shard of a partition. done is called once, from any goroutine, and must not block. Its error is nil if fn has
-// run and its Result is committed (C3). fn does not run if the partition is not led by this broker, is loading, or has a full queue.
+// run and its Result is committed (coordinator.C3). fn does not run if the partition is not led by this broker, is loading, or has a full queue.
 // Submit makes no leadership check: see ConfirmLeader.
 func (rt *Runtime[S]) Submit(partition int32, fn func(s S, now time.Time) Result, done func(error)) {
 	rt.enqueue(partition, operation[S]{
@@ -102,10 +102,10 @@ func (p Pending[T]) Wait(ctx context.Context) (T, error) {
 	return a.value, a.logErr
 }
 
-// Start runs fn on the shard of a partition. The value is available once the Result is committed (C3).
+// Start runs fn on the shard of a partition. The value is available once the Result is committed (coordinator.C3).
 //
 // An error from fn refuses the request. Nothing is written then, and only the SkipLeaderCheck field of the Result counts. A refusal and
-// a Result without records wait for the leadership check; they become NOT_COORDINATOR if it fails (C8).
+// a Result without records wait for the leadership check; they become NOT_COORDINATOR if it fails (coordinator.C8).
 func Start[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now time.Time) (Result, T, error)) Pending[T] {
 	a := &answer[T]{done: make(chan struct{})}
 	a.steps.Store(1)
@@ -133,7 +133,7 @@ func Start[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now tim
 	return Pending[T]{a, &rt.loops}
 }
 
-// ConfirmLeader returns nil if the shard of a partition was current when the call began (C8). Call it before Submit when the shard
+// ConfirmLeader returns nil if the shard of a partition was current when the call began (coordinator.C8). Call it before Submit when the shard
 // answers the request itself, because the runtime cannot delay such an answer.
 func (rt *Runtime[S]) ConfirmLeader(ctx context.Context, partition int32) error {
 	_, err := Peek(ctx, rt, partition, func(S, time.Time) struct{} { return struct{}{} })
@@ -145,7 +145,7 @@ func Write[S Shard, T any](ctx context.Context, rt *Runtime[S], partition int32,
 	return Start(rt, partition, fn).Wait(ctx)
 }
 
-// StartPeek runs fn on the shard of a partition. The value waits for the leadership check (C8) but not for the high watermark. fn must
+// StartPeek runs fn on the shard of a partition. The value waits for the leadership check (coordinator.C8) but not for the high watermark. fn must
 // not change the shard.
 func StartPeek[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now time.Time) T) Pending[T] {
 	return Start(rt, partition, func(s S, now time.Time) (Result, T, error) { return Result{SkipCommitWait: true}, fn(s, now), nil })
@@ -157,7 +157,7 @@ func Peek[S Shard, T any](ctx context.Context, rt *Runtime[S], partition int32, 
 }
 
 // PeekAll runs fn on every shard of this broker and returns the values in partition order. The error is set if a partition
-// that this broker leads gave no value, so that an incomplete list cannot pass for a complete one (C9).
+// that this broker leads gave no value, so that an incomplete list cannot pass for a complete one (coordinator.C9).
 func PeekAll[S Shard, T any](ctx context.Context, rt *Runtime[S], fn func(s S, now time.Time) T) (values []T, incomplete error) {
 	parts := rt.expected()
 	ps := make([]Pending[T], len(parts))

@@ -34,7 +34,7 @@ type part[S Shard] struct {
 
 	mu struct {
 		sync.Mutex
-		// queued is set while the partition is in the ready list or a worker has it (C1).
+		// queued is set while the partition is in the ready list or a worker has it (coordinator.C1).
 		queued bool
 		closed bool
 		ops    []operation[S]
@@ -235,7 +235,7 @@ func (p *part[S]) applyRole(ctx context.Context, now time.Time) {
 }
 
 // becomeLeader starts leading in a newer epoch. If the epochs are consecutive, no other broker can have led in between, so the state
-// is kept (C5).
+// is kept (coordinator.C5).
 func (p *part[S]) becomeLeader(ctx context.Context, now time.Time, epoch int32) {
 	if p.status() == statusActive && epoch == p.epoch+1 {
 		p.epoch = epoch
@@ -250,7 +250,7 @@ func (p *part[S]) becomeLeader(ctx context.Context, now time.Time, epoch int32) 
 }
 
 // applyCommits answers the operations that the log has committed. Operations of an older epoch keep waiting: the log is the same, and
-// the newer epoch commits them (C5).
+// the newer epoch commits them (coordinator.C5).
 func (p *part[S]) applyCommits(ctx context.Context, now time.Time) {
 	p.mu.Lock()
 	logChanged, committed, lost, lostErr := p.mu.logChanged, p.mu.committed, p.mu.lost, p.mu.lostErr

@@ -114,7 +114,7 @@ func (h *history) elect() {
 	}
 }
 
-// C2, C3, C4, C5
+// coordinator.C2, coordinator.C3, coordinator.C4, coordinator.C5
 func TestRandomHistories(t *testing.T) {
 	for seed := range uint64(100) {
 		synctest.Test(t, func(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// C3: the answer waits for the high watermark, the state does not.
+// coordinator.C3: the answer waits for the high watermark, the state does not.
 func TestAnswerWaitsForCommit(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.log.Manual(true)
@@ -41,7 +41,7 @@ func TestAnswerWaitsForCommit(t *testing.T) {
 	})
 }
 
-// C3: a read may have seen uncommitted state, so its answer waits unless it declares that it saw none.
+// coordinator.C3: a read may have seen uncommitted state, so its answer waits unless it declares that it saw none.
 func TestReadWaitsForWhatItMayHaveSeen(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.log.Manual(true)
@@ -87,7 +87,7 @@ func TestWriteReturnsValueAndError(t *testing.T) {
 	})
 }
 
-// C2, C4: a failed append changes nothing, and is answered.
+// coordinator.C2, coordinator.C4: a failed append changes nothing, and is answered.
 func TestFailedAppendLeavesStateAlone(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.elect(0, 1)
@@ -141,7 +141,7 @@ func TestCommitTimeout(t *testing.T) {
 	})
 }
 
-// C2: a load replays the same records with the same positions and flags, including the uncommitted tail.
+// coordinator.C2: a load replays the same records with the same positions and flags, including the uncommitted tail.
 func TestLoadReplaysEverything(t *testing.T) {
 	for _, hide := range []bool{false, true} {
 		t.Run(fmt.Sprintf("hideTail=%v", hide), func(t *testing.T) {
@@ -302,7 +302,7 @@ func TestLostLogUnloads(t *testing.T) {
 	})
 }
 
-// C5: the log reports the old epoch's end and the cluster the new epoch, and the worker hears of both at once.
+// coordinator.C5: the log reports the old epoch's end and the cluster the new epoch, and the worker hears of both at once.
 func TestNextEpochOfTheSameLeaderKeepsTheState(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.log.Manual(true)
@@ -419,7 +419,7 @@ func TestLoadedMayWriteAndSetTimers(t *testing.T) {
 	})
 }
 
-// C7
+// coordinator.C7
 func TestBatchesAreBounded(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.log.LimitBatches(1000)
@@ -485,7 +485,7 @@ func TestReplayErrorDropsTheState(t *testing.T) {
 	})
 }
 
-// C7: operations over the limit get a retriable error, and accepted ones are answered (C4).
+// coordinator.C7: operations over the limit get a retriable error, and accepted ones are answered (coordinator.C4).
 func TestQueuesAreBounded(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.log.Manual(true)
@@ -535,7 +535,7 @@ func TestQueuesAreBounded(t *testing.T) {
 	}, func(o *coordinator.Options[*dict]) { o.Workers = 1 })
 }
 
-// C4
+// coordinator.C4
 func TestCloseAnswersEverything(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.log.Manual(true)
@@ -730,7 +730,7 @@ func TestDamagedLog(t *testing.T) {
 	})
 }
 
-func TestRecordThatFailsItsCheckIsNotAppended(t *testing.T) { // C10
+func TestRecordThatFailsItsCheckIsNotAppended(t *testing.T) { // coordinator.C10
 	bubble(t, func(w *world) {
 		w.elect(0, 0)
 		w.log.LimitBatches(100)

@@ -2,7 +2,7 @@ package coordinator
 
 import "time"
 
-// Shard is the state of one partition. The runtime calls its methods from one goroutine at a time (C1).
+// Shard is the state of one partition. The runtime calls its methods from one goroutine at a time (coordinator.C1).
 type Shard interface {
 	// Replay applies one record of the log. The record's slices are valid only during the call. An error means that the record is
 	// unreadable; the partition is then unavailable until a later load succeeds.
@@ -50,7 +50,7 @@ type Result struct {
 	// SkipCommitWait means that the answer reveals no uncommitted state, so it need not wait for the high watermark. It is ignored when there
 	// are Records.
 	SkipCommitWait bool
-	// SkipLeaderCheck implies SkipCommitWait and skips the leadership check (C8). Use it only for answers that are harmless when they come
+	// SkipLeaderCheck implies SkipCommitWait and skips the leadership check (coordinator.C8). Use it only for answers that are harmless when they come
 	// from a deposed coordinator, such as "try again" or the acknowledgement of a heartbeat.
 	SkipLeaderCheck bool
 	// Transaction, when set, makes the records part of this producer's transaction.

@@ -22,7 +22,7 @@ type Timer struct {
 func (t *Timer) Armed() bool { return t.pos > 0 }
 
 // Timers is a heap of the deadlines of one shard. It never reads the clock. Equal deadlines fire in the order in which they were set.
-// Not safe for concurrent use (C1).
+// Not safe for concurrent use (coordinator.C1).
 type Timers struct {
 	heap timerHeap
 	seq  uint64

@@ -90,7 +90,7 @@ func (img *Image) HasACL(a ACL) bool {
 }
 
 // ACLsFrom iterates over the ACLs in the order of resource name and then principal, starting at the given pair.
-// Two empty strings give all ACLs. The ACLs must not be modified (M1).
+// Two empty strings give all ACLs. The ACLs must not be modified (metadata.M1).
 func (img *Image) ACLsFrom(resourceName, principal string) iter.Seq[*ACL] {
 	start := &ACL{ResourceName: resourceName, Principal: principal}
 	return seconds(img.acls.from(&start))

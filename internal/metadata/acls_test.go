@@ -32,11 +32,11 @@ func TestACLRecords(t *testing.T) {
 	require.NoError(t, err)
 	restored, _, err := Empty().Apply(snapshot)
 	require.NoError(t, err)
-	require.Equal(t, slices.Collect(img.ACLsFrom("", "")), slices.Collect(restored.ACLsFrom("", "")), "M7")
+	require.Equal(t, slices.Collect(img.ACLsFrom("", "")), slices.Collect(restored.ACLsFrom("", "")), "metadata.M7")
 
 	for _, r := range []Record{&ACLRecord{numberedACL(1)}, &RemoveACLRecord{numberedACL(100)}, &ACLRecord{ACL{ResourceType: 8}}, &ACLRecord{ACL{ResourceType: -1}}} {
 		_, _, err := img.Apply([]Record{r})
-		require.ErrorIs(t, err, ErrMismatch, "M6")
+		require.ErrorIs(t, err, ErrMismatch, "metadata.M6")
 	}
 	var removals []Record
 	for i := range 100 {
@@ -46,8 +46,8 @@ func TestACLRecords(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, emptied.ACLCount())
 	require.Zero(t, emptied.aclIndexes, "the index gives its memory back")
-	require.Equal(t, 100, img.ACLCount(), "M1")
-	require.True(t, img.ACLIndex(kmsg.ACLResourceTypeTopic).Covers("topic-5"), "M1")
+	require.Equal(t, 100, img.ACLCount(), "metadata.M1")
+	require.True(t, img.ACLIndex(kmsg.ACLResourceTypeTopic).Covers("topic-5"), "metadata.M1")
 }
 
 func TestOneACLChangeDoesNotRebuildTheIndex(t *testing.T) {

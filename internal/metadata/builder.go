@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// ErrMismatch is in the chain of Apply's error when a record does not fit the image (M6).
+// ErrMismatch is in the chain of Apply's error when a record does not fit the image (metadata.M6).
 var ErrMismatch = errors.New("record does not fit the cluster image")
 
 // Builder makes the next image from records. It is for one goroutine and for one use: after an error, or after Build,

@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// ErrUnknownRecord is in the chain of DecodeBatch's error when the bytes were written by a newer binary (M8).
+// ErrUnknownRecord is in the chain of DecodeBatch's error when the bytes were written by a newer binary (metadata.M8).
 var ErrUnknownRecord = errors.New("written by a version of kbroker that this one does not know")
 
 // ErrMalformed is in the chain of DecodeBatch's error when the bytes are no batch at all.

@@ -121,7 +121,7 @@ func TestWritingTouchesNothing(t *testing.T) {
 	writers.Wait()
 }
 
-// M8
+// metadata.M8
 func TestUnknownIsAnError(t *testing.T) {
 	for name, tc := range map[string]struct {
 		bytes []byte
@@ -184,7 +184,7 @@ func FuzzDecodeBatch(f *testing.F) {
 			require.Same(t, img, d.New)
 			restored, _, err := Empty().Apply(collect(img))
 			require.NoError(t, err)
-			require.Equal(t, dump(img), dump(restored), "M7")
+			require.Equal(t, dump(img), dump(restored), "metadata.M7")
 		}
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// Controller is a member of a dynamic metadata quorum (KIP-853). It is immutable (M1). Raft's own membership determines
+// Controller is a member of a dynamic metadata quorum (KIP-853). It is immutable (metadata.M1). Raft's own membership determines
 // the voters, and changes with the same log entry.
 type Controller struct {
 	Member model.MemberID
@@ -71,7 +71,7 @@ func (c *coder) member(v *model.MemberID) {
 }
 
 // Controllers returns the members of a dynamic quorum by node id, those that vote first among the logs of one node. It is
-// empty for a static quorum. The slice must not be modified (M1).
+// empty for a static quorum. The slice must not be modified (metadata.M1).
 func (img *Image) Controllers() []*Controller { return img.controllers }
 
 // Controller returns a member of a dynamic quorum, nil when there is none of that id.

@@ -27,8 +27,8 @@ func TestControllersOfOneNode(t *testing.T) {
 	require.Equal(t, []model.MemberID{other, again}, members(next))
 	require.True(t, next.Controller(again).Voter)
 	require.Nil(t, next.Controller(lost))
-	require.Len(t, img.Controllers(), 3, "M1")
-	require.False(t, img.Controller(again).Voter, "M1")
+	require.Len(t, img.Controllers(), 3, "metadata.M1")
+	require.False(t, img.Controller(again).Voter, "metadata.M1")
 
 	require.True(t, Diff(img, next).Controllers)
 	require.False(t, Diff(img, img).Controllers)

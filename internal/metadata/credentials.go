@@ -42,7 +42,7 @@ type DelegationTokenRecord struct{ Token DelegationToken }
 // RemoveDelegationTokenRecord removes a token, which must exist.
 type RemoveDelegationTokenRecord struct{ ID string }
 
-// DelegationToken is the public part of a delegation token (KIP-48). It is immutable (M1).
+// DelegationToken is the public part of a delegation token (KIP-48). It is immutable (metadata.M1).
 type DelegationToken struct {
 	ID               string
 	Owner, Requester identity.Principal
@@ -68,7 +68,7 @@ func (t *DelegationToken) Involves(p identity.Principal) bool {
 	return p == t.Requester || t.RenewableBy(p)
 }
 
-// SCRAMUser returns the credentials of a user, ordered by mechanism. The slice must not be modified (M1).
+// SCRAMUser returns the credentials of a user, ordered by mechanism. The slice must not be modified (metadata.M1).
 func (img *Image) SCRAMUser(name string) []scram.User {
 	credentials, _ := img.scramUsers.get(name)
 	return credentials

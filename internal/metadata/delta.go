@@ -115,7 +115,7 @@ func changedPartitions(o, n *Topic) []int32 {
 	return changed
 }
 
-// samePartition relies on M4: within one topic id, equal epochs are equal values.
+// samePartition relies on metadata.M4: within one topic id, equal epochs are equal values.
 func samePartition(a, b *Partition) bool {
 	return a == b || a.PartitionEpoch == b.PartitionEpoch && a.LeaderEpoch == b.LeaderEpoch
 }

@@ -105,7 +105,7 @@ func covers(t *testing.T, d *Delta) {
 }
 
 // Deltas of random batches, merged deltas and differences agree, and a restored image is equal to the one it was made
-// from (M7), however the history went.
+// from (metadata.M7), however the history went.
 func TestDeltasOfRandomHistories(t *testing.T) {
 	for seed := range uint64(20) {
 		h := &history{rng: rand.New(rand.NewPCG(seed, 3)), img: Empty()}

@@ -12,17 +12,17 @@
 //
 // Invariants (tests cite them):
 //
-//	M1  An image that was handed out never changes; slices and maps reached through it must not be written to.
-//	M2  The partitions of a topic are numbered 0..n-1 without holes.
-//	M3  Replicas, Directories and Incarnations of a partition have the same length, and replicas are distinct.
-//	M4  A partition's epoch grows by one with every change; its leader epoch grows by one with every change that names a
+//	metadata.M1  An image that was handed out never changes; slices and maps reached through it must not be written to.
+//	metadata.M2  The partitions of a topic are numbered 0..n-1 without holes.
+//	metadata.M3  Replicas, Directories and Incarnations of a partition have the same length, and replicas are distinct.
+//	metadata.M4  A partition's epoch grows by one with every change; its leader epoch grows by one with every change that names a
 //	    leader and never otherwise.
-//	M5  Replica incarnations and broker epochs come from counters of the image that never go back, not even when the
+//	metadata.M5  Replica incarnations and broker epochs come from counters of the image that never go back, not even when the
 //	    topic or broker that used a number is gone.
-//	M6  Apply either takes the whole batch or returns an error and no image. A batch that does not fit the image means
-//	    that log and image belong to different histories: it is never skipped, except by M9.
-//	M7  Applying Image.Records to an empty image gives an equal image.
-//	M8  A record of a type or version that this binary does not know is an error that names both, never ignored.
-//	M9  A Replayer repairs the damage of RepairKind, and only in a cluster that has run the first release. The repair depends
+//	metadata.M6  Apply either takes the whole batch or returns an error and no image. A batch that does not fit the image means
+//	    that log and image belong to different histories: it is never skipped, except by metadata.M9.
+//	metadata.M7  Applying Image.Records to an empty image gives an equal image.
+//	metadata.M8  A record of a type or version that this binary does not know is an error that names both, never ignored.
+//	metadata.M9  A Replayer repairs the damage of RepairKind, and only in a cluster that has run the first release. The repair depends
 //	    on the records alone, so every node that replays them gets the same image.
 package metadata

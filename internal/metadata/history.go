@@ -41,7 +41,7 @@ func (b *Builder) setHistory(r *HistoryRecord) error {
 	return nil
 }
 
-// History returns how the metadata log began, or the zero value if that was not recorded. Its slices must not be modified (M1).
+// History returns how the metadata log began, or the zero value if that was not recorded. Its slices must not be modified (metadata.M1).
 func (img *Image) History() HistoryRecord {
 	if img.history == nil {
 		return HistoryRecord{}

@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
-// Image is the state of the cluster after some prefix of the metadata log, immutable (M1) and safe for concurrent use.
+// Image is the state of the cluster after some prefix of the metadata log, immutable (metadata.M1) and safe for concurrent use.
 type Image struct {
 	clusterID string
 	offset    int64
@@ -29,7 +29,7 @@ type Image struct {
 	byName  sortedMap[string, *Topic]
 	byID    sortedMap[model.UUID, *Topic]
 	brokers []*Broker // sorted by id
-	// departed has the last registration of every broker that was unregistered. It is replaced, never changed (M1).
+	// departed has the last registration of every broker that was unregistered. It is replaced, never changed (metadata.M1).
 	departed map[int32]departure
 	configs  sortedMap[ConfigResource, map[string]string]
 	// controllers are in the order of compareControllers.
@@ -160,13 +160,13 @@ type departure struct {
 // BrokerCount returns the number of registered brokers.
 func (img *Image) BrokerCount() int { return len(img.brokers) }
 
-// Config returns the overrides of a resource, nil when it has none. The map must not be modified (M1).
+// Config returns the overrides of a resource, nil when it has none. The map must not be modified (metadata.M1).
 func (img *Image) Config(t ResourceType, name string) map[string]string {
 	m, _ := img.configs.get(ConfigResource{t, name})
 	return m
 }
 
-// Configs iterates over all resources with overrides, by type and name. The maps must not be modified (M1).
+// Configs iterates over all resources with overrides, by type and name. The maps must not be modified (metadata.M1).
 func (img *Image) Configs() iter.Seq2[ConfigResource, map[string]string] {
 	return img.configs.from(nil)
 }
@@ -199,13 +199,13 @@ func (img *Image) Features() iter.Seq2[string, int16] {
 // NextProducerID is the first producer id that no block holds yet.
 func (img *Image) NextProducerID() int64 { return img.nextProducerID }
 
-// NextIncarnation is the number to give to replicas that are added by the next batch (M5).
+// NextIncarnation is the number to give to replicas that are added by the next batch (metadata.M5).
 func (img *Image) NextIncarnation() int64 { return img.lastIncarnation + 1 }
 
-// NextBrokerEpoch is the epoch to give to the next registration (M5).
+// NextBrokerEpoch is the epoch to give to the next registration (metadata.M5).
 func (img *Image) NextBrokerEpoch() int64 { return img.lastBrokerEpoch + 1 }
 
-// Apply returns the image after a batch of records and what the batch changed. On error there is neither (M6). The
+// Apply returns the image after a batch of records and what the batch changed. On error there is neither (metadata.M6). The
 // records belong to the image afterwards.
 func (img *Image) Apply(records []Record) (*Image, *Delta, error) {
 	b := NewBuilder(img)
@@ -216,7 +216,7 @@ func (img *Image) Apply(records []Record) (*Image, *Delta, error) {
 	return next, delta, nil
 }
 
-// Records returns the image as a list of records in an order that can be applied to an empty image (M7). Offset and
+// Records returns the image as a list of records in an order that can be applied to an empty image (metadata.M7). Offset and
 // epoch are not part of it.
 func (img *Image) Records() iter.Seq[Record] {
 	return func(yield func(Record) bool) {

@@ -109,7 +109,7 @@ func TestLookups(t *testing.T) {
 	require.True(t, p.Directory(9).IsZero())
 }
 
-// M4: what raises which epoch.
+// metadata.M4: what raises which epoch.
 func TestPartitionChangeEpochs(t *testing.T) {
 	img := small(t)
 	for _, tc := range []struct {
@@ -133,7 +133,7 @@ func TestPartitionChangeEpochs(t *testing.T) {
 			require.Equal(t, []TopicDelta{{Old: img.Topic("a"), New: next.Topic("a"), Partitions: []int32{0}}}, d.Topics)
 			require.Same(t, img.Topic("a").Partition(1), next.Topic("a").Partition(1), "the other partition is shared")
 			require.Same(t, img.Topic("b"), next.Topic("b"))
-			require.Equal(t, int32(0), img.Topic("a").Partition(0).PartitionEpoch, "M1")
+			require.Equal(t, int32(0), img.Topic("a").Partition(0).PartitionEpoch, "metadata.M1")
 		})
 	}
 }
@@ -157,7 +157,7 @@ func TestChangeListsKeepOrEmpty(t *testing.T) {
 	require.Equal(t, int64(7), p.Incarnation(4))
 }
 
-// M6: each record that does not fit is refused whole.
+// metadata.M6: each record that does not fit is refused whole.
 func TestMismatches(t *testing.T) {
 	img := small(t)
 	before := dump(img)
@@ -248,10 +248,10 @@ func TestDeltaOfEverything(t *testing.T) {
 	require.Nil(t, next.Config(ResourceBroker, ""))
 	require.Nil(t, next.Broker(3))
 	require.False(t, next.Broker(2).Fenced)
-	require.True(t, img.Broker(2).Fenced, "M1")
+	require.True(t, img.Broker(2).Fenced, "metadata.M1")
 	require.Zero(t, next.Feature(FeatureMetadataVersion))
 	require.Equal(t, 2, next.PartitionCount())
-	require.Equal(t, int64(4), next.NextBrokerEpoch(), "M5: broker 3 is gone, its epoch stays used")
+	require.Equal(t, int64(4), next.NextBrokerEpoch(), "metadata.M5: broker 3 is gone, its epoch stays used")
 }
 
 func TestConfigEmptiedAndSetAgainInOneBatch(t *testing.T) {
@@ -263,11 +263,11 @@ func TestConfigEmptiedAndSetAgainInOneBatch(t *testing.T) {
 		&ConfigRecord{Resource: res, Key: "y", Value: ptr("2")},
 	)
 	require.Equal(t, map[string]string{"x": "1", "y": "2"}, next.Config(res.Type, res.Name))
-	require.Equal(t, map[string]string{"k": "v"}, img.Config(res.Type, res.Name), "M1")
+	require.Equal(t, map[string]string{"k": "v"}, img.Config(res.Type, res.Name), "metadata.M1")
 	require.Equal(t, []ConfigResource{res}, d.Configs)
 }
 
-// M7
+// metadata.M7
 func TestRecordsRestoreTheImage(t *testing.T) {
 	img := small(t)
 	img, _ = apply(t, img, &RemoveTopicRecord{ID: id(2)}, &UnregisterBrokerRecord{ID: 3, Epoch: 3},
@@ -326,7 +326,7 @@ func TestBrokerIsAway(t *testing.T) {
 	require.EqualValues(t, 77, img.Broker(1).AwaySince)
 	require.Equal(t, []int32{1}, d.Brokers)
 	restored, _ := apply(t, Empty(), collect(img)...)
-	require.Equal(t, dump(img), dump(restored), "M7")
+	require.Equal(t, dump(img), dump(restored), "metadata.M7")
 	require.EqualValues(t, 77, restored.Broker(1).AwaySince)
 	for name, r := range map[string]Record{
 		"unfenced":          &BrokerChangeRecord{ID: 1, Epoch: 5, Fenced: ptr(false)},
@@ -354,10 +354,10 @@ func TestLastEpochOfUnregisteredBrokers(t *testing.T) {
 	last := func(img *Image) []int64 {
 		return []int64{img.LastEpoch(1), img.LastEpoch(2), img.LastEpoch(3), img.LastEpoch(4)}
 	}
-	require.Equal(t, []int64{1, 2, 3, 0}, last(before), "M1")
+	require.Equal(t, []int64{1, 2, 3, 0}, last(before), "metadata.M1")
 	require.Equal(t, []int64{4, 2, 3, 0}, last(img))
 	again, _ := apply(t, Empty(), slices.Collect(img.Records())...)
-	require.Equal(t, dump(img), dump(again), "M7")
+	require.Equal(t, dump(img), dump(again), "metadata.M7")
 	require.Equal(t, last(img), last(again))
 	require.Equal(t, 2, again.BrokerCount())
 }

@@ -38,7 +38,7 @@ func TestRadixTreeAgreesWithAMap(t *testing.T) {
 				}
 			}
 			require.Nil(t, tree, "an empty tree keeps no nodes")
-			requireSameTree(t, wantFull, full) // M1
+			requireSameTree(t, wantFull, full) // metadata.M1
 		}
 	}
 }

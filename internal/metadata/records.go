@@ -32,12 +32,12 @@ const (
 )
 
 // ClusterRecord names the cluster. It is the first record of every metadata log; a second one of another name does not
-// fit (M6).
+// fit (metadata.M6).
 type ClusterRecord struct {
 	ClusterID string
 }
 
-// CountersRecord raises the counters of M5. Only snapshots need it: in the log the records that use a number raise them.
+// CountersRecord raises the counters of metadata.M5. Only snapshots need it: in the log the records that use a number raise them.
 type CountersRecord struct {
 	LastIncarnation, LastBrokerEpoch int64
 }
@@ -48,7 +48,7 @@ type FeatureRecord struct {
 	Level int16
 }
 
-// RegisterBrokerRecord registers a broker or replaces its registration. Epoch must be above every earlier one (M5).
+// RegisterBrokerRecord registers a broker or replaces its registration. Epoch must be above every earlier one (metadata.M5).
 type RegisterBrokerRecord struct {
 	ID                           int32
 	Epoch                        int64
@@ -87,7 +87,7 @@ type TopicRecord struct {
 	ID   model.UUID
 }
 
-// PartitionRecord creates the next partition of a topic (M2). State is owned by the image afterwards.
+// PartitionRecord creates the next partition of a topic (metadata.M2). State is owned by the image afterwards.
 type PartitionRecord struct {
 	TopicID model.UUID
 	Index   int32
@@ -97,8 +97,8 @@ type PartitionRecord struct {
 // NoLeaderChange is the value of PartitionChangeRecord.Leader that leaves leader and leader epoch alone.
 const NoLeaderChange int32 = -2
 
-// PartitionChangeRecord changes a partition and raises its epochs (M4). A nil slice leaves its field alone, an empty one
-// empties it. When Replicas is set, Directories and Incarnations must be set with it (M3).
+// PartitionChangeRecord changes a partition and raises its epochs (metadata.M4). A nil slice leaves its field alone, an empty one
+// empties it. When Replicas is set, Directories and Incarnations must be set with it (metadata.M3).
 type PartitionChangeRecord struct {
 	TopicID model.UUID
 	Index   int32

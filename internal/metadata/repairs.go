@@ -35,7 +35,7 @@ type Repair struct {
 }
 
 // Repairs returns the repairs that were made since the last snapshot was loaded, that snapshot's own included, each once
-// and in order. The slice must not be modified (M1).
+// and in order. The slice must not be modified (metadata.M1).
 func (img *Image) Repairs() []Repair { return img.repairs }
 
 func (b *Builder) noteRepair(r Repair) {

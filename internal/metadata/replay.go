@@ -9,7 +9,7 @@ import (
 )
 
 // Replayer makes the next image from records that are committed. It is as strict as a Builder, except in a cluster that
-// has run the first release: there it makes the repairs of RepairKind (M9). It is for one goroutine and one use.
+// has run the first release: there it makes the repairs of RepairKind (metadata.M9). It is for one goroutine and one use.
 type Replayer struct {
 	b        *Builder
 	snapshot bool
@@ -147,7 +147,7 @@ func (p *Replayer) listTopic(r *TopicRecord) error {
 	return nil
 }
 
-// listPartition keeps the newer of two states of a partition (M4).
+// listPartition keeps the newer of two states of a partition (metadata.M4).
 func (t *listedTopic) listPartition(r *PartitionRecord) {
 	switch {
 	case r.Index < 0 || int(r.Index) >= len(t.partitions):
@@ -157,7 +157,7 @@ func (t *listedTopic) listPartition(r *PartitionRecord) {
 	}
 }
 
-// firstIncarnation orders topics by age (M5).
+// firstIncarnation orders topics by age (metadata.M5).
 func (t *listedTopic) firstIncarnation() int64 {
 	first := int64(math.MaxInt64)
 	for _, r := range t.partitions {

@@ -41,7 +41,7 @@ func setting(topic, key, value string) Record {
 	return &ConfigRecord{Resource: ConfigResource{ResourceTopic, topic}, Key: key, Value: &value}
 }
 
-// M9
+// metadata.M9
 func TestReplayKeepsBothTopicsOfOneName(t *testing.T) {
 	settings := []Record{setting("a", "cleanup.policy", "compact"), setting("a", "retention.ms", "5")}
 	before := releasedSnapshot(t, append(topicA(1, 0, 0), settings...)...)
@@ -51,7 +51,7 @@ func TestReplayKeepsBothTopicsOfOneName(t *testing.T) {
 	older := "a-recovered-" + id(1).String()
 	require.Equal(t, id(2), img.Topic("a").ID)
 	require.Same(t, img.TopicByID(id(1)), img.Topic(older))
-	require.Equal(t, "a", before.TopicByID(id(1)).Name, "M1")
+	require.Equal(t, "a", before.TopicByID(id(1)).Name, "metadata.M1")
 	require.Equal(t, map[string]string{"cleanup.policy": "compact", "retention.ms": "-1", "retention.bytes": "-1"}, img.Config(ResourceTopic, older))
 	require.Equal(t, "5", img.Config(ResourceTopic, "a")["retention.ms"])
 	require.Equal(t, []Repair{{Kind: RenamedTopic, Topic: "a", ID: id(1)}}, img.Repairs())
@@ -84,7 +84,7 @@ func TestReplayRepairsTheSettingsOfASnapshot(t *testing.T) {
 	require.Equal(t, []Repair{{Kind: ConflictingConfig, Topic: "a", Key: "k"}}, img.Repairs())
 }
 
-// M6, M9
+// metadata.M6, metadata.M9
 func TestReplayRepairsOnlyWhatTheFirstReleaseExplains(t *testing.T) {
 	level := &FeatureRecord{Name: FeatureKbrokerVersion, Level: 1}
 	released := releasedSnapshot(t, topicA(1, 0)...)

@@ -2,7 +2,7 @@ package metadata
 
 import "slices"
 
-// Images are immutable (M1), so equal values can share their memory.
+// Images are immutable (metadata.M1), so equal values can share their memory.
 
 // share replaces a list by another one that is equal.
 func share[T comparable](list *[]T, other []T) {

@@ -31,7 +31,7 @@ func (v version) check(t *testing.T) {
 }
 
 // The tree is compared with a plain map through random batches; every published version is checked again at the end,
-// when many later batches have been built on top of it (M1).
+// when many later batches have been built on top of it (metadata.M1).
 func TestSortedMapAgainstPlainMap(t *testing.T) {
 	for seed := range uint64(8) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -124,7 +124,7 @@ func TestSortedMapInEveryOrder(t *testing.T) {
 	}
 }
 
-// The controller and the quorum build on one published image at the same time (M1).
+// The controller and the quorum build on one published image at the same time (metadata.M1).
 func TestSortedMapIsEditedFromTwoGoroutines(t *testing.T) {
 	base := newSortedMap[int32, int](compareInt32).put(new(editToken), 0, 0)
 	var edited [2]sortedMap[int32, int]

@@ -157,7 +157,7 @@ func replaceList[T any](list *[]T, with []T) {
 	}
 }
 
-// finish checks M3 and what every reader relies on, shares equal lists to save memory, and raises the counter of M5.
+// finish checks metadata.M3 and what every reader relies on, shares equal lists to save memory, and raises the counter of metadata.M5.
 func (b *Builder) finish(e *topicEdit, index int32, p *Partition) error {
 	n := len(p.Replicas)
 	if n == 0 || len(p.Directories) != n || len(p.Incarnations) != n {

@@ -61,7 +61,7 @@ func (r ConfigResource) Compare(o ConfigResource) int {
 	return 0
 }
 
-// Topic is a topic and all its partitions, immutable (M1). Partitions[i] is partition i (M2) and never nil. Partitions in
+// Topic is a topic and all its partitions, immutable (metadata.M1). Partitions[i] is partition i (metadata.M2) and never nil. Partitions in
 // the same state may share a pointer.
 type Topic struct {
 	Name       string
@@ -77,7 +77,7 @@ func (t *Topic) Partition(i int32) *Partition {
 	return t.Partitions[i]
 }
 
-// Partition is what the cluster knows about one partition, immutable (M1). Nil and empty slices mean the same.
+// Partition is what the cluster knows about one partition, immutable (metadata.M1). Nil and empty slices mean the same.
 type Partition struct {
 	// Replicas lists the brokers of the assignment in order of preference; during a reassignment the target ones first,
 	// then those that will go.
@@ -101,7 +101,7 @@ type Partition struct {
 	Incarnations []int64
 	// Leader is model.NoLeader when no replica may lead.
 	Leader int32
-	// LeaderEpoch and PartitionEpoch follow M4.
+	// LeaderEpoch and PartitionEpoch follow metadata.M4.
 	LeaderEpoch, PartitionEpoch int32
 	// Recovering is set by an unclean election until the leader has written an ISR of its own.
 	Recovering bool
@@ -141,7 +141,7 @@ type FeatureRange struct {
 	Min, Max int16
 }
 
-// Broker is a registered broker, immutable (M1).
+// Broker is a registered broker, immutable (metadata.M1).
 type Broker struct {
 	ID int32
 	// Epoch is new at every registration, so that requests from an earlier process can be recognized.

@@ -5,8 +5,8 @@
 //
 // Invariants:
 //
-//	N1  Clients are admitted last, when every API can be served, and disconnected before the components behind them stop.
-//	N2  A failed start leaves no goroutine, socket or lock behind.
+//	node.N1  Clients are admitted last, when every API can be served, and disconnected before the components behind them stop.
+//	node.N2  A failed start leaves no goroutine, socket or lock behind.
 package node
 
 //go:generate go test . -run MetricsPage -rewrite

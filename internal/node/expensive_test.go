@@ -17,7 +17,7 @@ import (
 	"github.com/kbroker/kbroker/test/requestgen"
 )
 
-// No request allocates out of proportion to socket.response.max.bytes (A8). The count includes garbage, and the copies that the
+// No request allocates out of proportion to socket.response.max.bytes (api.A8). The count includes garbage, and the copies that the
 // network in memory makes.
 func TestMostExpensiveRequestOfEveryAPI(t *testing.T) {
 	long.Test(t)
@@ -45,7 +45,7 @@ func (w *world) allocatedFor(frame []byte) int {
 	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
-func TestClientsLearnOfTheResponseLimit(t *testing.T) { // A8
+func TestClientsLearnOfTheResponseLimit(t *testing.T) { // api.A8
 	synctest.Test(t, func(t *testing.T) {
 		w := startWithState(t, 1, "socket.response.max.bytes=1")
 		defer w.stop()

@@ -203,7 +203,7 @@ func TestHandoverRefusesAndCanBeWithdrawn(t *testing.T) {
 		c.await("the directory is free", func() bool { return c.lock(1) })
 		c.startVoter(1)
 		for _, n := range c.nodes {
-			require.False(t, handover.ClosedToKafka(n.disk, n.controllerDir()), "H4")
+			require.False(t, handover.ClosedToKafka(n.disk, n.controllerDir()), "handover.H4")
 		}
 	})
 }

@@ -218,7 +218,7 @@ func bothQuorums(t *testing.T, test func(t *testing.T, dynamic bool)) {
 	}
 }
 
-// R3: two drills run beside the original, and none of the three notices another.
+// recovery.R3: two drills run beside the original, and none of the three notices another.
 func TestDrillsFromOneBackup(t *testing.T) {
 	for name, roles := range map[string][]string{
 		"combined": threeCombined, "separate": {controllerOnly, controllerOnly, controllerOnly, brokerOnly, brokerOnly},
@@ -315,7 +315,7 @@ func lagging(t *testing.T, dynamic bool, roles []string) (s *site, newest *metad
 	return s, newest
 }
 
-// R2, whichever node starts first.
+// recovery.R2, whichever node starts first.
 func TestNewestMetadataWins(t *testing.T) {
 	bothQuorums(t, func(t *testing.T, dynamic bool) {
 		s, _ := lagging(t, dynamic, threeCombined)
@@ -336,7 +336,7 @@ func TestNewestMetadataWins(t *testing.T) {
 	})
 }
 
-// R4 and R5: the only controller that is left knows less than the brokers' disks.
+// recovery.R4 and recovery.R5: the only controller that is left knows less than the brokers' disks.
 func TestRecoveryKeepsLogsThatAreNewerThanTheMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, newest := lagging(t, false, []string{controllerOnly, controllerOnly, controllerOnly, brokerOnly, brokerOnly, brokerOnly})
@@ -419,7 +419,7 @@ func TestLateNodesAreRefused(t *testing.T) {
 	})
 }
 
-// R1 and R6. The recovered node is the only voter, whose log is damaged so early that only the partitions are left.
+// recovery.R1 and recovery.R6. The recovered node is the only voter, whose log is damaged so early that only the partitions are left.
 func TestRecoveryOfADamagedOnlyVoterSurvivesCrashes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, true, []string{combined})

@@ -92,7 +92,7 @@ func TestShareGroupReadsThroughLeaderChanges(t *testing.T) {
 	})
 }
 
-// H9, H10
+// sharefetch.H9, sharefetch.H10
 func TestShareLeaderThatIsDeposedDeliversNothing(t *testing.T) {
 	withShareGroup(t, 3, func(r *shareRig) {
 		r.produce(0, "a", "b", "c")
@@ -118,7 +118,7 @@ func TestShareLeaderThatIsDeposedDeliversNothing(t *testing.T) {
 	})
 }
 
-// H9
+// sharefetch.H9
 func TestShareAcknowledgementFailsUntilItIsStored(t *testing.T) {
 	withShareGroup(t, 3, func(r *shareRig) {
 		r.produce(0, "a")

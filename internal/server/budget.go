@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// These constants bound the memory of all requests of a server together (S11). Requests below the thresholds never wait, so
+// These constants bound the memory of all requests of a server together (server.S11). Requests below the thresholds never wait, so
 // heartbeats and most producers and consumers go on whatever others send.
 const (
 	// largeFrame is the size above which a frame counts. With queued.max.request.bytes it is tinyFrame.
@@ -29,7 +29,7 @@ const (
 	waitingBytes = 64 << 20
 )
 
-// budgets are the memory of one class of peers. Clients and nodes have their own, so that neither waits for the other (S13).
+// budgets are the memory of one class of peers. Clients and nodes have their own, so that neither waits for the other (server.S13).
 type budgets struct {
 	// produceFrames and otherFrames bound the frames above countedFrom.
 	produceFrames, otherFrames *budget

@@ -20,7 +20,7 @@ import (
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 
-func TestLargeRequestsAreBoundedByDefault(t *testing.T) { // S11
+func TestLargeRequestsAreBoundedByDefault(t *testing.T) { // server.S11
 	largeMetadata := padded(metadataRequest(), largeFrame)
 	largeProduce := produceRequest(make([]byte, largeFrame))
 	for limit, c := range map[int]struct{ waits, passes kmsg.Request }{
@@ -92,7 +92,7 @@ func roundTrip(t *testing.T, c net.Conn, frame []byte) time.Duration {
 	return time.Since(began)
 }
 
-func TestWaitingRequestsKeepNobodyFromMemory(t *testing.T) { // S11
+func TestWaitingRequestsKeepNobodyFromMemory(t *testing.T) { // server.S11
 	const size = 100_000
 	for key, patience := range map[kmsg.Key]time.Duration{
 		kmsg.Produce: 0, kmsg.Fetch: reviewPause, kmsg.ShareFetch: reviewPause, kmsg.JoinGroup: reviewPause, kmsg.SyncGroup: reviewPause,
@@ -129,7 +129,7 @@ func TestWaitingRequestsKeepNobodyFromMemory(t *testing.T) { // S11
 	}
 }
 
-func TestRequestBehindAWaitingOneHoldsNoMemory(t *testing.T) { // S11
+func TestRequestBehindAWaitingOneHoldsNoMemory(t *testing.T) { // server.S11
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, func(c *config.Config) { c.Sockets.QueuedRequestBytes = 100_000 })
 		f.service.serve = waitForever
@@ -140,7 +140,7 @@ func TestRequestBehindAWaitingOneHoldsNoMemory(t *testing.T) { // S11
 	})
 }
 
-func TestNodesDoNotQueueBehindClients(t *testing.T) { // S13
+func TestNodesDoNotQueueBehindClients(t *testing.T) { // server.S13
 	synctest.Test(t, func(t *testing.T) {
 		clientsOnly := newPipes()
 		f := start(t, func(c *config.Config) { c.Sockets.QueuedRequestBytes = 100_000 }, Listener{Name: "CLIENTS", Socket: clientsOnly})
@@ -158,7 +158,7 @@ func TestNodesDoNotQueueBehindClients(t *testing.T) { // S13
 }
 
 // Responses of any size are built a few at a time, and one that is not read gives way.
-func TestLargeResponsesAreBoundedTogether(t *testing.T) { // S11
+func TestLargeResponsesAreBoundedTogether(t *testing.T) { // server.S11
 	for size, together := range map[int]int32{smallWork: 10, mediumWork: 2, mediumWork + 1: 1} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -188,7 +188,7 @@ func TestLargeResponsesAreBoundedTogether(t *testing.T) { // S11
 	}
 }
 
-func TestUnreadResponseGivesWay(t *testing.T) { // S11
+func TestUnreadResponseGivesWay(t *testing.T) { // server.S11
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, nil)
 		f.clients.waiting = newBudget(smallWork)

@@ -20,7 +20,7 @@ type session interface {
 	check(p *pending) (reply api.Reply, handled bool, err error)
 }
 
-// authenticate establishes the peer's identity. No request reaches the service before it has succeeded (S8).
+// authenticate establishes the peer's identity. No request reaches the service before it has succeeded (server.S8).
 func (c *conn) authenticate() error {
 	if c.encrypted != nil || c.session != nil {
 		end, err := c.beginLogin()
@@ -44,7 +44,7 @@ func (c *conn) setPrincipal(p identity.Principal, byToken bool) {
 	c.peer = c.peer.WithPrincipal(p, byToken)
 }
 
-// checkpoint stands between decoding and serving (S8). It waits for the request's turn and for the end of a throttle, and
+// checkpoint stands between decoding and serving (server.S8). It waits for the request's turn and for the end of a throttle, and
 // then asks the session. An error closes the connection.
 func (c *conn) checkpoint(p *pending) error {
 	c.aside.Wait()

@@ -51,7 +51,7 @@ type conn struct {
 	current    context.Context
 	endCurrent context.CancelFunc
 
-	// deferred counts the bytes of served requests whose answers the reader has not sent yet (S7). Only the reader uses it.
+	// deferred counts the bytes of served requests whose answers the reader has not sent yet (server.S7). Only the reader uses it.
 	deferred int
 
 	// used is when bytes last moved in either direction, as time since the server's start.

@@ -21,21 +21,21 @@
 //
 // Invariants (tests cite them):
 //
-//	S1  Answers leave in the order of the requests, each whole or the connection is closed.
-//	S2  A request other than Produce is handled only after every earlier one that is not a Produce was sent.
-//	S3  Nothing a peer sends makes the process panic or allocate more than protocol.Guard allows. Memory for a large
+//	server.S1  Answers leave in the order of the requests, each whole or the connection is closed.
+//	server.S2  A request other than Produce is handled only after every earlier one that is not a Produce was sent.
+//	server.S3  Nothing a peer sends makes the process panic or allocate more than protocol.Guard allows. Memory for a large
 //	    frame is allocated only as its bytes arrive.
-//	S4  A Produce frame is reused as soon as its handler has returned; frames of other requests are never reused.
-//	S5  Record slices of Fetch answers are released exactly once, whatever happens to the connection.
-//	S6  Shutdown returns only after every goroutine of the package has ended.
-//	S7  An answer that is ready waits only for requests that have come in already, maxDeferredBytes of them at most, never for
+//	server.S4  A Produce frame is reused as soon as its handler has returned; frames of other requests are never reused.
+//	server.S5  Record slices of Fetch answers are released exactly once, whatever happens to the connection.
+//	server.S6  Shutdown returns only after every goroutine of the package has ended.
+//	server.S7  An answer that is ready waits only for requests that have come in already, maxDeferredBytes of them at most, never for
 //	    the peer or for another answer.
-//	S8  A request reaches the service only through conn.checkpoint, and only after the connection has authenticated.
-//	S9  A throttled answer leaves at once. No later request of its connection is served until the throttle time is over.
-//	S10 A listening socket reads from at most maxLogins connections that have not authenticated, each for at most loginTimeout.
+//	server.S8  A request reaches the service only through conn.checkpoint, and only after the connection has authenticated.
+//	server.S9  A throttled answer leaves at once. No later request of its connection is served until the throttle time is over.
+//	server.S10 A listening socket reads from at most maxLogins connections that have not authenticated, each for at most loginTimeout.
 //	    One address cannot keep another from its turn.
-//	S11 Large frames, requests and responses are bounded over all connections, whatever the configuration. A request that waits
+//	server.S11 Large frames, requests and responses are bounded over all connections, whatever the configuration. A request that waits
 //	    keeps no other from its memory: see share.
-//	S12 The handlers of a connection run one at a time, in the order of the requests.
-//	S13 A request of another node never waits for memory that a client holds.
+//	server.S12 The handlers of a connection run one at a time, in the order of the requests.
+//	server.S13 A request of another node never waits for memory that a client holds.
 package server

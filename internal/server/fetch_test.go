@@ -195,7 +195,7 @@ func TestFetchBetweenOtherAnswers(t *testing.T) {
 	})
 }
 
-// However a connection ends, every piece of a log file is given back once (S5).
+// However a connection ends, every piece of a log file is given back once (server.S5).
 func TestRecordsAreReleasedWhenTheConnectionEnds(t *testing.T) {
 	content := testContent(1 << 20)
 	for name, end := range map[string]func(t *testing.T, f *fixture, c net.Conn, answer func()){

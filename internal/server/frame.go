@@ -126,7 +126,7 @@ func (f *frameReader) body(h frameHead) (frame, error) {
 }
 
 // grow returns a larger buffer with the first got bytes of a frame. The buffer holds the whole frame if the frame is small or
-// the pool has one ready. Otherwise it holds frameGrowth times the bytes that have arrived (S3).
+// the pool has one ready. Otherwise it holds frameGrowth times the bytes that have arrived (server.S3).
 func (f *frameReader) grow(fr *frame, size, got int) []byte {
 	old := fr.bytes
 	if fr.pool == nil {

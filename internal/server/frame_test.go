@@ -105,7 +105,7 @@ func (z *zeros) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// A peer that announces a huge frame and sends little must not make the broker allocate it (S3).
+// A peer that announces a huge frame and sends little must not make the broker allocate it (server.S3).
 func TestMemoryFollowsTheBytesThatCameIn(t *testing.T) {
 	head := binary.BigEndian.AppendUint32(nil, 100<<20)
 	head = append(head, 0, 0)

@@ -23,7 +23,7 @@ func heldFixture(t *testing.T) (*fixture, net.Conn) {
 	return f, c
 }
 
-// An answer is not held back for a request of which only a part has come in (S7).
+// An answer is not held back for a request of which only a part has come in (server.S7).
 func TestNoAnswerWaitsForThePeer(t *testing.T) {
 	_, c := heldFixture(t)
 	next := encode(2, produceRequest(make([]byte, 2*windowBytes)))
@@ -39,7 +39,7 @@ func TestNoAnswerWaitsForThePeer(t *testing.T) {
 	}
 }
 
-// An answer is not held back for a request whose handler may block (S7).
+// An answer is not held back for a request whose handler may block (server.S7).
 func TestNoAnswerWaitsForAnother(t *testing.T) {
 	f, c := heldFixture(t)
 	done := make(chan struct{})

@@ -8,7 +8,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/fair"
 )
 
-// These constants bound what peers can hold before they have authenticated (S10).
+// These constants bound what peers can hold before they have authenticated (server.S10).
 const (
 	// loginTimeout covers the TLS handshake and the SASL login together. Java clients give up after as long.
 	loginTimeout = 30 * time.Second

@@ -87,7 +87,7 @@ func (h *held) release(i int) {
 	reply(api.Reply{Message: resp})
 }
 
-// Produce does not hold up the next request, but its answer keeps its place (S1, S2).
+// Produce does not hold up the next request, but its answer keeps its place (server.S1, server.S2).
 func TestPipelinedProducesAreHandledAtOnceAndAnsweredInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, nil)
@@ -234,7 +234,7 @@ func TestQueuedRequestBytesBoundAllConnections(t *testing.T) {
 	})
 }
 
-// The frame of a Produce request is used again only after its handler has returned, also if that has answered already (S4).
+// The frame of a Produce request is used again only after its handler has returned, also if that has answered already (server.S4).
 func TestProduceFramesAreReusedAfterTheHandlerOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, nil)

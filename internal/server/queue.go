@@ -55,7 +55,7 @@ type queue struct {
 		head, tail *pending
 		requests   int
 		bytes      int
-		// blocking is the request that the next one has to wait for (S2).
+		// blocking is the request that the next one has to wait for (server.S2).
 		blocking *pending
 		// writing is set while a goroutine holds the write token. reading is set from push until handled.
 		writing, reading bool
@@ -81,7 +81,7 @@ func (q *queue) hasRoom(n int) bool {
 	return q.mu.requests == 0 || q.mu.requests < pendingRequests && q.mu.bytes+n <= pendingBytes
 }
 
-// isTurn reports whether the next request may be handled (S2).
+// isTurn reports whether the next request may be handled (server.S2).
 func (q *queue) isTurn() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -188,7 +188,7 @@ func (c *conn) reserveWork(p *pending) error {
 const maxDeferredBytes = 64 << 10
 
 // handle serves a request. If the answer is ready when the handler returns, the reader sends it itself. It defers the answer
-// to a small Produce, so that one write covers the requests that have arrived behind it (S7).
+// to a small Produce, so that one write covers the requests that have arrived behind it (server.S7).
 func (c *conn) handle(p *pending) {
 	aside := c.encrypted != nil && p.overlaps() && p.size >= asideBytes
 	if aside || !p.overlaps() {
@@ -228,7 +228,7 @@ func (c *conn) serve(p *pending) {
 	c.s.o.Service.Serve(ctx, p.api, &p.request, func(r api.Reply) { c.answer(p, r) })
 	p.endWork()
 	if p.overlaps() {
-		p.releaseFrame() // S4
+		p.releaseFrame() // server.S4
 	}
 	p.share.enter(phaseWaiting)
 }
@@ -237,7 +237,7 @@ func (c *conn) serve(p *pending) {
 const asideBytes = 256 << 10
 
 // serveAside serves a request on another goroutine, so that the reader can decrypt the next one meanwhile. One core would otherwise
-// limit the connection. The checkpoint waits for that goroutine (S12).
+// limit the connection. The checkpoint waits for that goroutine (server.S12).
 func (c *conn) serveAside(p *pending) {
 	c.aside.Go(func() {
 		c.serve(p)
@@ -247,7 +247,7 @@ func (c *conn) serveAside(p *pending) {
 	})
 }
 
-// sendDeferred sends the answers that the reader has deferred. The reader must call it before it blocks (S7).
+// sendDeferred sends the answers that the reader has deferred. The reader must call it before it blocks (server.S7).
 func (c *conn) sendDeferred() {
 	if c.deferred > 0 {
 		c.deferred = 0

@@ -40,7 +40,7 @@ const (
 	phaseOver
 )
 
-// share is the part of the budgets that one request holds (S11). Only working requests may keep others waiting. One that begins to
+// share is the part of the budgets that one request holds (server.S11). Only working requests may keep others waiting. One that begins to
 // wait, or to send its response, moves to the waiting budget. If that is full, it keeps its share until another request needs
 // it: then its wait is cut short.
 //

@@ -14,7 +14,7 @@ import (
 // errConnectionRate ends a connection whose address has exceeded its connection_creation_rate quota.
 var errConnectionRate = errors.New("the address opens connections faster than its connection_creation_rate quota allows")
 
-// throttle writes the throttle time into an answer and mutes the connection for as long (S9, KIP-219). Any goroutine may
+// throttle writes the throttle time into an answer and mutes the connection for as long (server.S9, KIP-219). Any goroutine may
 // call it.
 func (c *conn) throttle(r api.Reply) {
 	millis := int32(min(r.Throttle.Milliseconds(), math.MaxInt32))

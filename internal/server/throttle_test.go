@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 
-func TestThrottleAnswersAtOnceAndMutesOneConnection(t *testing.T) { // S9
+func TestThrottleAnswersAtOnceAndMutesOneConnection(t *testing.T) { // server.S9
 	fetch := kmsg.NewPtrFetchRequest()
 	fetch.Version = 12
 	for _, req := range []kmsg.Request{metadataRequest(), produceRequest(nil), fetch} {

@@ -75,7 +75,7 @@ func TestPlaintextOnATLSListenerGetsKafkasAlert(t *testing.T) {
 	})
 }
 
-func TestLoginsAreBoundedInTimeAndNumber(t *testing.T) { // S10
+func TestLoginsAreBoundedInTimeAndNumber(t *testing.T) { // server.S10
 	synctest.Test(t, func(t *testing.T) {
 		f, socket, client := startTLS(t)
 		begin := time.Now()
@@ -96,7 +96,7 @@ func TestLoginsAreBoundedInTimeAndNumber(t *testing.T) { // S10
 	})
 }
 
-func TestOneAddressCannotHoldUpTheLoginsOfAnother(t *testing.T) { // S10
+func TestOneAddressCannotHoldUpTheLoginsOfAnother(t *testing.T) { // server.S10
 	synctest.Test(t, func(t *testing.T) {
 		f, socket, client := startTLS(t)
 		begin := time.Now()
@@ -110,7 +110,7 @@ func TestOneAddressCannotHoldUpTheLoginsOfAnother(t *testing.T) { // S10
 	})
 }
 
-func TestTheNextFrameIsDecryptedWhileALargeProduceIsServed(t *testing.T) { // S12
+func TestTheNextFrameIsDecryptedWhileALargeProduceIsServed(t *testing.T) { // server.S12
 	synctest.Test(t, func(t *testing.T) {
 		f, socket, client := startTLS(t)
 		served, proceed := make(chan int, 3), make(chan struct{})
@@ -140,7 +140,7 @@ func TestTheNextFrameIsDecryptedWhileALargeProduceIsServed(t *testing.T) { // S1
 	})
 }
 
-func TestALargeProduceIsAnsweredWhenTheServerStops(t *testing.T) { // S6
+func TestALargeProduceIsAnsweredWhenTheServerStops(t *testing.T) { // server.S6
 	synctest.Test(t, func(t *testing.T) {
 		f, socket, client := startTLS(t)
 		f.service.serve = func(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply)) {

@@ -9,6 +9,6 @@
 //
 // Invariants:
 //
-//	E1  Epochs and start offsets both increase strictly from entry to entry.
-//	E2  An entry may be missing (a leader that never wrote); it is never wrong for a batch in the log.
+//	epoch.E1  Epochs and start offsets both increase strictly from entry to entry.
+//	epoch.E2  An entry may be missing (a leader that never wrote); it is never wrong for a batch in the log.
 package epoch

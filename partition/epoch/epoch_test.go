@@ -116,7 +116,7 @@ func TestPrecede(t *testing.T) {
 	}
 }
 
-// E1, and E2 against a dumb model: the epoch of every record, written down one by one.
+// epoch.E1, and epoch.E2 against a dumb model: the epoch of every record, written down one by one.
 func TestAgreesWithADumbModel(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))

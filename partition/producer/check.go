@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// Guard identifies one verification of one producer's transaction (P7). The zero value verifies nothing.
+// Guard identifies one verification of one producer's transaction (producer.P7). The zero value verifies nothing.
 type Guard uint64
 
 // verification is the time between asking the coordinator whether a transaction is open and the append that relies on
@@ -63,7 +63,7 @@ func (s *State) Check(b *Batch, o Origin, v Verification) (Duplicate, bool, erro
 			return Duplicate{}, false, err
 		}
 	}
-	if e != nil && e.txnFirst >= 0 && !b.Transactional { // P5
+	if e != nil && e.txnFirst >= 0 && !b.Transactional { // producer.P5
 		return Duplicate{}, false, fmt.Errorf(
 			"producer %d has an open transaction and wrote a batch outside of it for offset %d: %w",
 			b.ProducerID, b.BaseOffset, kerr.InvalidTxnState)
@@ -76,7 +76,7 @@ func staleEpoch(id int64, epoch int16, offset int64, current int16) error {
 		epoch, id, offset, current, kerr.InvalidProducerEpoch)
 }
 
-// checkVerified applies P7.
+// checkVerified applies producer.P7.
 func (s *State) checkVerified(e *entry, b *Batch, v Verification) error {
 	if !b.Transactional || !v.Required || e != nil && e.txnFirst >= 0 && e.epoch == b.ProducerEpoch {
 		return nil
@@ -88,7 +88,7 @@ func (s *State) checkVerified(e *entry, b *Batch, v Verification) error {
 	return nil
 }
 
-// checkSequence applies P2. The epoch is not below the entry's.
+// checkSequence applies producer.P2. The epoch is not below the entry's.
 func (s *State) checkSequence(e *entry, b *Batch) error {
 	if v := s.verification(b.ProducerID); v != nil {
 		if v.epochBump && b.BaseSequence != 0 && (e == nil || e.used == 0) {
@@ -130,7 +130,7 @@ func (s *State) CheckMarker(m *MarkerBatch) error {
 	if m.ProducerEpoch < e.epoch {
 		return staleEpoch(m.ProducerID, m.ProducerEpoch, m.Offset, e.epoch)
 	}
-	repeated := e.txnFirst < 0 || m.ProducerEpoch == math.MaxInt16 // P6
+	repeated := e.txnFirst < 0 || m.ProducerEpoch == math.MaxInt16 // producer.P6
 	if m.TransactionVersion >= 2 && m.ProducerEpoch == e.epoch && !repeated {
 		return fmt.Errorf("epoch %d of producer %d for the marker at offset %d is that of the open transaction; "+
 			"transaction version 2 ends it with a higher one: %w",

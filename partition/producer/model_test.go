@@ -198,7 +198,7 @@ func checkInvariants(t *testing.T, s *State) {
 }
 
 // checkReplay: a follower that replays the log, or a broker that scans it after loading a snapshot taken anywhere, knows
-// the same as the leader (P4).
+// the same as the leader (producer.P4).
 func checkReplay(t *testing.T, m *naive, leader *State) {
 	t.Helper()
 	const forever = math.MaxInt64
@@ -270,7 +270,7 @@ func TestWhatIsForgottenCostsNothing(t *testing.T) {
 	require.False(t, ok)
 }
 
-// P1 applies to clients only. A coordinator never repeats an append that has failed.
+// producer.P1 applies to clients only. A coordinator never repeats an append that has failed.
 func TestOnlyClientsHaveDuplicates(t *testing.T) {
 	var s State
 	b := Batch{ProducerID: 1, LastOffset: 3}

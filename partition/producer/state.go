@@ -113,7 +113,7 @@ type txn struct {
 type entry struct {
 	window           [windowSize]lastBatch
 	used, newest     uint8 // newest is the index of the youngest when used > 0
-	partial          bool  // batches before those of the window are in the log (P9)
+	partial          bool  // batches before those of the window are in the log (producer.P9)
 	epoch            int16
 	coordinatorEpoch int32
 	txnFirst         int64
@@ -173,7 +173,7 @@ func (e *entry) push(b lastBatch) {
 	e.window[e.newest] = b
 }
 
-// Partial reports whether the log may hold earlier batches of a producer than the state has (P9). Those batches end below
+// Partial reports whether the log may hold earlier batches of a producer than the state has (producer.P9). Those batches end below
 // the returned offset.
 func (s *State) Partial(id int64) (below int64, partial bool) {
 	e := s.find(id)
@@ -213,7 +213,7 @@ func (e *entry) last() lastBatch {
 	return e.window[e.newest]
 }
 
-// duplicate finds the batch with exactly this range of sequences (P1).
+// duplicate finds the batch with exactly this range of sequences (producer.P1).
 func (e *entry) duplicate(b *Batch) (lastBatch, bool) {
 	if b.ProducerEpoch != e.epoch {
 		return lastBatch{}, false
@@ -228,7 +228,7 @@ func (e *entry) duplicate(b *Batch) (lastBatch, bool) {
 	return lastBatch{}, false
 }
 
-// Append records a data batch that the log has taken. It does not allocate for a producer that is known (P4, P5).
+// Append records a data batch that the log has taken. It does not allocate for a producer that is known (producer.P4, producer.P5).
 func (s *State) Append(b *Batch) {
 	e := s.entry(b.ProducerID, b.ProducerEpoch)
 	e.push(newLastBatch(b))
@@ -362,7 +362,7 @@ func (s *State) shrink() {
 	}
 }
 
-// Expire forgets the producers without an open transaction (P8) and the verifications that have been silent for
+// Expire forgets the producers without an open transaction (producer.P8) and the verifications that have been silent for
 // expirationMs at nowMs, and returns how many producers.
 func (s *State) Expire(nowMs, expirationMs int64) int {
 	if s.t == nil {

@@ -8,20 +8,20 @@
 //
 // Invariants:
 //
-//	L1  There is always an active segment, the last one; only it is appended to.
-//	L2  Segments are ordered by base offset, and no batch of one reaches into the next.
-//	L3  A segment is retired before its files are touched, so a reader can tell that its result is stale. Files stay open
+//	seglog.L1  There is always an active segment, the last one; only it is appended to.
+//	seglog.L2  Segments are ordered by base offset, and no batch of one reaches into the next.
+//	seglog.L3  A segment is retired before its files are touched, so a reader can tell that its result is stale. Files stay open
 //	    for the readers that hold them.
-//	L4  Open ignores files that await deletion (.deleted) or are half written (.cleaned). It first completes or undoes an
+//	seglog.L4  Open ignores files that await deletion (.deleted) or are half written (.cleaned). It first completes or undoes an
 //	    interrupted replacement (.swap).
-//	L5  A change of several segments is atomic. Its plan (segments.plan) is written durably, applied in idempotent steps,
+//	seglog.L5  A change of several segments is atomic. Its plan (segments.plan) is written durably, applied in idempotent steps,
 //	    and removed durably. A crash before the plan is durable leaves the old segments; a later one leads to the new ones.
 //
 //	      new segments      segments.plan       x.cleaned -> x.swap     old x -> x.deleted     x.swap -> x      no plan
 //	      written, synced -> written, synced -> (as Kafka does) ------> ---------------------> ---------------> synced
 //	      undone by Open  |  completed by Open                                                                |  done
 //
-//	L6  A segment's log gets its plain name only when all earlier segments are durable. Until then the segment is
+//	seglog.L6  A segment's log gets its plain name only when all earlier segments are durable. Until then the segment is
 //	    provisional and named x.log.swap. Open keeps it only if it starts where its predecessor ends. This distinguishes
 //	    records lost in a power failure from a gap that compaction made. A plan never includes a provisional segment.
 package seglog

@@ -17,7 +17,7 @@ const planFile = "segments.plan"
 
 const planVersion = 1
 
-// plan is an atomic change of the folder (L5). It is written, applied in idempotent steps, and removed. The next Open
+// plan is an atomic change of the folder (seglog.L5). It is written, applied in idempotent steps, and removed. The next Open
 // completes a plan that a crash has interrupted.
 type plan struct {
 	Version int `json:"version"`

@@ -118,7 +118,7 @@ type found struct {
 	others      []string
 }
 
-// removeLeftovers removes the files that L4 ignores and classifies the others.
+// removeLeftovers removes the files that seglog.L4 ignores and classifies the others.
 func (l *Log) removeLeftovers(files []string) (found, error) {
 	var f found
 	indexes := map[int64][]string{}

@@ -8,7 +8,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
-// Cache bounds the files that idle segments hold open (S4). It is shared by all partitions and safe for concurrent use.
+// Cache bounds the files that idle segments hold open (segment.S4). It is shared by all partitions and safe for concurrent use.
 // Its lock is taken when a file is opened or closed, never when an open one is used.
 type Cache struct {
 	limit    int

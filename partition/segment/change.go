@@ -120,7 +120,7 @@ func (s *Segment) timesOfIndex() (times, error) {
 	}
 	e := parseTimeEntry(b[len(b)-timeEntrySize:])
 	t := times{model.NoTimestamp, e.ts, s.base + int64(e.rel)}
-	// Retention deletes by this time, so the log has to confirm it (S1).
+	// Retention deletes by this time, so the log has to confirm it (segment.S1).
 	at, ok, err := s.Find(t.at)
 	confirmed := ok && at.Header.MaxTimestamp == t.top
 	if err == nil && confirmed {

@@ -13,11 +13,11 @@
 //
 // Invariants:
 //
-//	S1  The log file is the truth. An index that is missing, torn or at odds with it is rebuilt by a scan; it never
+//	segment.S1  The log file is the truth. An index that is missing, torn or at odds with it is rebuilt by a scan; it never
 //	    decides what exists.
-//	S2  Bytes below Size do not change while the segment exists, so readers need no lock.
-//	S3  A file in use by a reader stays readable whatever happens to its segment: files are closed by the last user.
-//	S4  The number of open files is bounded by the Cache, except for those in use.
-//	S5  Damage is a hole: a range of bytes and offsets that readers skip and report. A read of headers that meets a bad length, magic
+//	segment.S2  Bytes below Size do not change while the segment exists, so readers need no lock.
+//	segment.S3  A file in use by a reader stays readable whatever happens to its segment: files are closed by the last user.
+//	segment.S4  The number of open files is bounded by the Cache, except for those in use.
+//	segment.S5  Damage is a hole: a range of bytes and offsets that readers skip and report. A read of headers that meets a bad length, magic
 //	    or offset examines the whole segment at once. Holes only grow while the segment exists, except by truncation.
 package segment

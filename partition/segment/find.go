@@ -37,7 +37,7 @@ func (s *Segment) Find(offset int64) (found Found, ok bool, err error) {
 	}
 }
 
-// search is Headers from a batch on that does not end after an offset. An index entry that leads elsewhere is not followed (S1).
+// search is Headers from a batch on that does not end after an offset. An index entry that leads elsewhere is not followed (segment.S1).
 func (s *Segment) search(offset int64, fn func(Found) bool) error {
 	e, err := s.floor(offset)
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *Segment) OffsetUpperBound(pos int64) (offset int64, err error) {
 		return 0, err
 	}
 	defer s.log.release()
-	// A bound that is too low would hide aborted transactions, so the log has to confirm it (S1).
+	// A bound that is too low would hide aborted transactions, so the log has to confirm it (segment.S1).
 	w := window{f: f, size: s.Size()}
 	if h, ok := w.peek(int64(e.pos)); !ok || h.LastOffset() >= offset {
 		return math.MaxInt64, nil

@@ -11,7 +11,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// Hole is a damaged part of a segment (S5).
+// Hole is a damaged part of a segment (segment.S5).
 type Hole struct {
 	// From and To are the offsets that may be missing: from the end of the last good batch to the next good one. They are equal
 	// if stray bytes lie between two batches that continue each other.
@@ -213,7 +213,7 @@ func (s *Segment) CopyBytes(to io.WriterAt, h Hole) error {
 // errEntry means that an entry of an index does not lead to the batch that it names.
 var errEntry = errors.New("an index entry does not match the log")
 
-// SuspectIndex stops the use of the indexes until SetIndexes replaces them (S1).
+// SuspectIndex stops the use of the indexes until SetIndexes replaces them (segment.S1).
 func (s *Segment) SuspectIndex() {
 	if !s.indexSuspect.Swap(true) && s.in.Owner != nil {
 		s.in.Owner.IndexSuspect(s)

@@ -106,7 +106,7 @@ func allZero(b []byte) bool {
 	return true
 }
 
-// writeTable replaces an index file. It is not synced: an index that does not survive a crash is rebuilt (S1).
+// writeTable replaces an index file. It is not synced: an index that does not survive a crash is rebuilt (segment.S1).
 func writeTable(fsys vfs.FS, path string, b []byte) error {
 	f, err := fsys.Open(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
 	if err != nil {

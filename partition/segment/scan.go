@@ -37,7 +37,7 @@ func (s *Segment) Scan(pos int64, buf []byte, fn func(b record.Batch, pos int64)
 	}
 }
 
-// Reader reads the batches of a segment in order, many at a time. They stay readable until Close, whatever happens to the segment (S3).
+// Reader reads the batches of a segment in order, many at a time. They stay readable until Close, whatever happens to the segment (segment.S3).
 type Reader struct {
 	s         *Segment
 	f         vfs.File

@@ -48,7 +48,7 @@ type Folder struct {
 	Dir string
 	// Cache bounds the open files, of all logs together.
 	Cache *Cache
-	// Owner, if set, lets reads check offsets and turn damage into holes (S5).
+	// Owner, if set, lets reads check offsets and turn damage into holes (segment.S5).
 	Owner Owner
 }
 

@@ -153,7 +153,7 @@ func TestTruncateCutsIndexesToo(t *testing.T) {
 	require.True(t, s.IndexSane())
 }
 
-// S3 and S4: readers keep their data while the segment is removed, and the cache stays within its limit.
+// segment.S3 and segment.S4: readers keep their data while the segment is removed, and the cache stays within its limit.
 func TestReadersOutliveTheirSegment(t *testing.T) {
 	fsys, c := memory(t), NewCache(3)
 	var segs []*Segment

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// The memory that all streams of the process may use at once (R5). Streams that need a lot have a budget of their own, so
+// The memory that all streams of the process may use at once (record.R5). Streams that need a lot have a budget of their own, so
 // that ordinary batches never queue behind them.
 var (
 	ordinaryBudget = &budget{capacity: max(128<<20, int64(runtime.GOMAXPROCS(0))*16<<20)}

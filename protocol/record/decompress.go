@@ -36,7 +36,7 @@ func newZstdDecoder() any {
 	return d
 }
 
-// Decompress appends the whole decompressed payload to dst. It returns ErrTooLarge above limit bytes (R3), and ErrCorrupt
+// Decompress appends the whole decompressed payload to dst. It returns ErrTooLarge above limit bytes (record.R3), and ErrCorrupt
 // if the codec cannot read src. Only limit bounds its memory.
 func Decompress(dst []byte, c Codec, src []byte, limit int) ([]byte, error) {
 	f := readFraming(c, src)

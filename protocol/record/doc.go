@@ -23,12 +23,12 @@
 //
 // Invariants:
 //
-//	R1  An accessor of a Batch never reads outside it, whatever the bytes contain.
-//	R2  Walking the records of a batch never allocates per record and never reads past the batch, even if it lies about
+//	record.R1  An accessor of a Batch never reads outside it, whatever the bytes contain.
+//	record.R2  Walking the records of a batch never allocates per record and never reads past the batch, even if it lies about
 //	    its count, its lengths or its compressed size.
-//	R3  Decompression never yields more than the given limit.
-//	R4  A rewritten batch keeps base offset, last offset delta, producer id, epoch, base sequence, leader epoch and codec.
-//	R5  Validate, Outlines and Rewriter read a compressed batch through a window of fixed size, however large its records
+//	record.R3  Decompression never yields more than the given limit.
+//	record.R4  A rewritten batch keeps base offset, last offset delta, producer id, epoch, base sequence, leader epoch and codec.
+//	record.R5  Validate, Outlines and Rewriter read a compressed batch through a window of fixed size, however large its records
 //	    are. They reserve window and codec state from a budget of the process first, and wait if it is used up.
-//	R6  Conversions between formats read through such a window too, but reserve from a budget of their own.
+//	record.R6  Conversions between formats read through such a window too, but reserve from a budget of their own.
 package record

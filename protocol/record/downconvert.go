@@ -65,7 +65,7 @@ func (c *DownConverter) Finish() (out []byte) {
 }
 
 // Add appends the records of a batch until the set is full. It returns ErrTooLarge for a record above MaxRecordBytes, and
-// ErrCorrupt for a damaged batch. It must not be called again after an error. It may wait for other conversions (R6).
+// ErrCorrupt for a damaged batch. It must not be called again after an error. It may wait for other conversions (record.R6).
 func (c *DownConverter) Add(b Batch) error {
 	// The messages get new checksums, which would hide damage from the consumer.
 	if err := b.VerifyCRC(); err != nil || b.IsControl() || b.Count() == 0 {

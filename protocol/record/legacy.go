@@ -38,7 +38,7 @@ func messageOverhead(magic int8) int { return atKeyLength(magic) + 2*lengthBytes
 // IsMessageSet reports whether b starts with a message in format 0 or 1.
 func IsMessageSet(b []byte) bool { return len(b) > atMagic && b[atMagic] < Magic }
 
-// Conversions have their own budget, so that other batches never wait for them (R6).
+// Conversions have their own budget, so that other batches never wait for them (record.R6).
 var (
 	conversionBudget  = &budget{capacity: 128 << 20}
 	conversionStreams = sync.Pool{New: func() any { return &stream{window: windowBytes, budget: conversionBudget} }}

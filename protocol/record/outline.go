@@ -52,7 +52,7 @@ func outlineKey(buf []byte, h *hop) []byte {
 }
 
 // Outlines passes the outlines of the records to visit, in order and in chunks, until visit returns false. A chunk is only
-// valid during the call. Visit must not block or read another batch, because the scan holds shared memory (R5). The checks
+// valid during the call. Visit must not block or read another batch, because the scan holds shared memory (record.R5). The checks
 // and errors are those of Records; limit bounds the decompressed size in bytes.
 func (b Batch) Outlines(limit int, visit func([]Outline) bool) error {
 	s := streams.Get().(*stream)

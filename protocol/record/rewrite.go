@@ -9,7 +9,7 @@ import (
 )
 
 // Rewriter builds the batches that compaction leaves: with some of the records, with a delete horizon, or with no records.
-// It keeps the fields that identify a batch in the log and to its producer (R4). It reuses its buffers from batch to
+// It keeps the fields that identify a batch in the log and to its producer (record.R4). It reuses its buffers from batch to
 // batch. Not safe for concurrent use.
 //
 //	err := w.Scan(batch, func(records []Outline) {

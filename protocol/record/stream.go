@@ -10,7 +10,7 @@ import (
 // windowBytes is how much of a decompressed payload a stream holds at a time. Ordinary batches fit into one window.
 const windowBytes = 2 << 20
 
-// stream reads the plain records of one batch at a time through a window of bounded size (R5). An uncompressed payload is
+// stream reads the plain records of one batch at a time through a window of bounded size (record.R5). An uncompressed payload is
 // its own window. The first error sticks: later reads return zero values. Not safe for concurrent use.
 type stream struct {
 	window int    // size of the window; tests lower it

@@ -15,7 +15,7 @@ import (
 
 // UpConvert returns a message set as one batch in the same codec, which must still pass Validate. The set must satisfy
 // IsMessageSet, and may be modified. maxBytes bounds each message as it was sent, and the batch. maxDecompressed bounds the
-// content of a wrapper in bytes. Errors wrap the *kerr.Error that Kafka 3.9 returns. It may wait for other conversions (R6).
+// content of a wrapper in bytes. Errors wrap the *kerr.Error that Kafka 3.9 returns. It may wait for other conversions (record.R6).
 func UpConvert(set []byte, maxBytes, maxDecompressed int) (Batch, error) {
 	u := upConverters.Get().(*upConverter)
 	defer upConverters.Put(u)

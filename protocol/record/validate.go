@@ -71,7 +71,7 @@ type Validated struct {
 
 // Validate checks a client's batch for one partition, sets its times in place, and converts it to the topic's codec if
 // needed. Offsets are assigned later. The rules, their order and the error codes are those of Kafka's ProduceRequest and
-// LogValidator. It may wait for other batches to release memory (R5).
+// LogValidator. It may wait for other batches to release memory (record.R5).
 func Validate(recs []byte, o ValidateOptions) (Validated, error) {
 	b, err := onlyBatch(recs, &o)
 	if err != nil {

@@ -81,7 +81,7 @@ func (d *Decoder) payload(b Batch) ([]byte, error) {
 	return d.buf, nil
 }
 
-// Records iterates over the records of a batch (R2). The iteration ends with an error if there are fewer records than the
+// Records iterates over the records of a batch (record.R2). The iteration ends with an error if there are fewer records than the
 // header declares, or bytes after the last one.
 func (b Batch) Records(d *Decoder) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {

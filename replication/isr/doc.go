@@ -15,29 +15,29 @@
 //	    +-------- not attempted, ineligible: as before ------------------+
 //	                                  fenced, outdated, unknown: wait for metadata;  anything else: send it again
 //
-// Rules that the code cites (Kafka's, checked against the byte code of 4.4.0, except R8, R9, and R11 to R13):
+// Rules that the code cites (Kafka's, checked against the byte code of 4.4.0, except isr.R8, isr.R9, and isr.R11 to isr.R13):
 //
-//	R1  The high watermark is the lowest log end of the leader and the *maximal* ISR: the committed one and what a pending
+//	isr.R1  The high watermark is the lowest log end of the leader and the *maximal* ISR: the committed one and what a pending
 //	    proposal adds. Either may be what the controller elects from next.
-//	R2  It also waits for a replica outside the ISR that is caught up and may join, or that replica could never reach it.
-//	R3  It does not move while the committed ISR is smaller than min.insync.replicas, capped at the number of replicas
+//	isr.R2  It also waits for a replica outside the ISR that is caught up and may join, or that replica could never reach it.
+//	isr.R3  It does not move while the committed ISR is smaller than min.insync.replicas, capped at the number of replicas
 //	    (KIP-966), and never moves back.
-//	R4  A follower is caught up when it is at the leader's log end or was so within replica.lag.time.max.ms; being at
+//	isr.R4  A follower is caught up when it is at the leader's log end or was so within replica.lag.time.max.ms; being at
 //	    what was the log end at its last fetch counts as of that fetch. Requests of its session that do not name the
 //	    partition are fetches too.
-//	R5  A follower may join when it has reached the high watermark and the first offset of the leader's epoch, and its
+//	isr.R5  A follower may join when it has reached the high watermark and the first offset of the leader's epoch, and its
 //	    broker is neither fenced nor shutting down and still has the epoch that it fetched with (KIP-903). A fetch from
 //	    an older incarnation of the broker is refused.
-//	R6  A member that is not caught up leaves.
-//	R7  One proposal at a time. It names the epochs it was made in, and an answer to another one is ignored. A proposal
+//	isr.R6  A member that is not caught up leaves.
+//	isr.R7  One proposal at a time. It names the epochs it was made in, and an answer to another one is ignored. A proposal
 //	    that may have been applied stays pending until metadata or an answer gives its outcome.
-//	R8  Metadata with an unchanged partition epoch has no new ISR, so a pending proposal stays. (Kafka
+//	isr.R8  Metadata with an unchanged partition epoch has no new ISR, so a pending proposal stays. (Kafka
 //	    drops it, and then counts less than what the controller may be committing.)
-//	R9  A follower is a replica incarnation, not a broker id: fetches of another incarnation do not count, and a new
+//	isr.R9  A follower is a replica incarnation, not a broker id: fetches of another incarnation do not count, and a new
 //	    incarnation begins with nothing. An Apache Kafka broker names none and counts as the present one.
-//	R10 In a new leader epoch nothing of the old one is known; members of the ISR have the time of R4 to show up.
-//	R11 A released replica does not fetch: it could copy a value and miss the tombstone that compaction removes meanwhile.
-//	R12 A member that the controller removes has to catch up again before R2 applies. Otherwise writes would wait for a failed
+//	isr.R10 In a new leader epoch nothing of the old one is known; members of the ISR have the time of isr.R4 to show up.
+//	isr.R11 A released replica does not fetch: it could copy a value and miss the tombstone that compaction removes meanwhile.
+//	isr.R12 A member that the controller removes has to catch up again before isr.R2 applies. Otherwise writes would wait for a failed
 //	    broker that is not fenced, and for one that returns with a backlog.
-//	R13 A replica whose broker gives way, because of a faulty disk for example, neither joins nor is waited for under R2.
+//	isr.R13 A replica whose broker gives way, because of a faulty disk for example, neither joins nor is waited for under isr.R2.
 package isr

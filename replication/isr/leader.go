@@ -35,7 +35,7 @@ type Options struct {
 	Self      int32
 	SelfEpoch func() int64
 	Cluster   Cluster
-	// Barred reports whether a replica in a log directory of a live broker must stay out of the ISR (R13). It is called like
+	// Barred reports whether a replica in a log directory of a live broker must stay out of the ISR (isr.R13). It is called like
 	// Cluster and may be nil.
 	Barred func(broker int32, directory [16]byte, belowMinInSync bool) bool
 	// Lag is replica.lag.time.max.ms.
@@ -47,9 +47,9 @@ type Options struct {
 // Replica is a member of the assignment.
 type Replica struct {
 	ID int32
-	// Incarnation is the number that the controller gave this copy (R9).
+	// Incarnation is the number that the controller gave this copy (isr.R9).
 	Incarnation int64
-	// Released is set while compaction no longer waits for the replica. It must not fetch then (R11).
+	// Released is set while compaction no longer waits for the replica. It must not fetch then (isr.R11).
 	Released bool
 	// Directory is the id of its log directory, for Options.Barred.
 	Directory [16]byte
@@ -126,8 +126,8 @@ func (l *Leader) Update(a Assignment, logEnd int64, now time.Time) bool {
 	return true
 }
 
-// assign adopts the replicas and the ISR, and keeps the state of unchanged incarnations (R9). A pending proposal survives only if all its
-// members are still assigned (R8).
+// assign adopts the replicas and the ISR, and keeps the state of unchanged incarnations (isr.R9). A pending proposal survives only if all its
+// members are still assigned (isr.R8).
 func (l *Leader) assign(a Assignment) {
 	old := l.followers
 	l.followers = make([]follower, 0, max(0, len(a.Replicas)-1))
@@ -142,7 +142,7 @@ func (l *Leader) assign(a Assignment) {
 			}
 		}
 		if f.inSync && !slices.Contains(a.ISR, r.ID) {
-			f.caughtUp, f.fetched, f.session = never, never, nil // R12
+			f.caughtUp, f.fetched, f.session = never, never, nil // isr.R12
 		}
 		f.released, f.directory = r.Released, r.Directory
 		l.followers = append(l.followers, f)
@@ -166,7 +166,7 @@ func (l *Leader) setISR(isr []int32) {
 	}
 }
 
-// beginEpoch starts a leader epoch (R10). A broker that was already leading keeps the followers' last positions as an estimate.
+// beginEpoch starts a leader epoch (isr.R10). A broker that was already leading keeps the followers' last positions as an estimate.
 func (l *Leader) beginEpoch(a Assignment, logEnd int64, now time.Time) {
 	l.epoch, l.start = a.LeaderEpoch, logEnd
 	for i := range l.followers {
@@ -204,7 +204,7 @@ type Fetch struct {
 }
 
 // Session is a follower's fetch session (KIP-227). While a partition has no new records, each request that omits it counts as a fetch from
-// the same offset (R4). It is called under the owner's locks.
+// the same offset (isr.R4). It is called under the owner's locks.
 type Session interface {
 	// LastFetch returns the time of the last such request, or zero.
 	LastFetch() time.Time
@@ -224,7 +224,7 @@ func (l *Leader) applySession(f *follower) {
 }
 
 // Fetched records a follower's position. logEnd is the leader's log end when the request was read. It returns a proposal if the follower
-// may join the ISR (R5). An error goes to the follower, which retries with newer metadata.
+// may join the ISR (isr.R5). An error goes to the follower, which retries with newer metadata.
 func (l *Leader) Fetched(r Fetch, logEnd, highWatermark int64, now time.Time) (*Proposal, error) {
 	f := l.find(r.Replica)
 	if f == nil || f.released || r.Incarnation > f.incarnation {
@@ -240,7 +240,7 @@ func (l *Leader) Fetched(r Fetch, logEnd, highWatermark int64, now time.Time) (*
 	}
 	l.applySession(f)
 	at := l.sinceBase(now)
-	switch { // R4
+	switch { // isr.R4
 	case r.Offset >= logEnd:
 		f.caughtUp = max(f.caughtUp, at)
 	case r.Offset >= f.leaderEnd:
@@ -264,7 +264,7 @@ func (l *Leader) unknownReplica(r Fetch) error {
 		r.Replica, r.Incarnation, cause)
 }
 
-// eligible reports whether the state of a replica's broker allows it to be in the ISR (R5, R13).
+// eligible reports whether the state of a replica's broker allows it to be in the ISR (isr.R5, isr.R13).
 func (l *Leader) eligible(f *follower) bool {
 	if l.o.Barred != nil && l.o.Barred(f.id, f.directory, l.BelowMin()) {
 		return false
@@ -277,7 +277,7 @@ func (l *Leader) caughtUp(f *follower, logEnd, at int64) bool {
 	return f.logEnd == logEnd || f.caughtUp != never && at-f.caughtUp <= int64(l.o.Lag)
 }
 
-// Tick looks for members of the ISR that have fallen behind and returns the proposal to leave them out (R6). It is called
+// Tick looks for members of the ISR that have fallen behind and returns the proposal to leave them out (isr.R6). It is called
 // every half of Options.Lag.
 func (l *Leader) Tick(logEnd int64, now time.Time) *Proposal {
 	if l.pending != nil {
@@ -303,9 +303,9 @@ type StallReason int
 // The limits.
 const (
 	LogEnd    StallReason = iota // everything in the leader's log is replicated
-	InSync                       // a member of the maximal ISR (R1)
-	Joining                      // a replica that is about to join (R2)
-	MinInSync                    // too few replicas in sync (R3)
+	InSync                       // a member of the maximal ISR (isr.R1)
+	Joining                      // a replica that is about to join (isr.R2)
+	MinInSync                    // too few replicas in sync (isr.R3)
 )
 
 // String returns the label value for metrics.
@@ -342,7 +342,7 @@ func (l *Leader) Bound(logEnd int64, now time.Time) WatermarkBound {
 	return b
 }
 
-// Advance returns the new high watermark, which is never lower than the given one (R3). Call it after every event and every append. It does
+// Advance returns the new high watermark, which is never lower than the given one (isr.R3). Call it after every event and every append. It does
 // not allocate.
 func (l *Leader) Advance(logEnd, highWatermark int64, now time.Time) int64 {
 	if len(l.followers) == 0 {

@@ -30,7 +30,7 @@ func (p *Proposal) NewerThan(q *Proposal) bool {
 	return cmp.Or(cmp.Compare(p.LeaderEpoch, q.LeaderEpoch), cmp.Compare(p.PartitionEpoch, q.PartitionEpoch), cmp.Compare(p.ID, q.ID)) > 0
 }
 
-// propose makes the ISR pending (R7).
+// propose makes the ISR pending (isr.R7).
 func (l *Leader) propose(isr []int32) *Proposal {
 	l.proposals++
 	p := &Proposal{ID: l.proposals, LeaderEpoch: l.epoch, PartitionEpoch: l.partEpoch, ISR: make([]Member, 0, len(isr))}
@@ -68,7 +68,7 @@ var awaitMetadata = []*kerr.Error{
 }
 
 // Answer applies the answer to the proposal with that id. It returns the proposal when it has to be sent again, after a
-// back-off, and whether the committed ISR changed. Answers to other proposals change nothing (R7).
+// back-off, and whether the committed ISR changed. Answers to other proposals change nothing (isr.R7).
 func (l *Leader) Answer(id uint64, a Answer) (resend *Proposal, changed bool) {
 	if l.pending == nil || l.pending.ID != id {
 		return nil, false

@@ -7,6 +7,6 @@
 //
 // Invariants:
 //
-//	D1  kbroker's packages are installed into temporary directories only.
-//	D2  Every node listens and connects on 127.0.0.1 only. No container engine, service manager or Kubernetes is used.
+//	dist.D1  kbroker's packages are installed into temporary directories only.
+//	dist.D2  Every node listens and connects on 127.0.0.1 only. No container engine, service manager or Kubernetes is used.
 package dist

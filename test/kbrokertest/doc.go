@@ -12,6 +12,6 @@
 //
 // Invariants:
 //
-//	K1  Brokers share no port, directory or global state, so tests may run in parallel. KAFKA_ variables have no effect.
-//	K2  The broker has stopped and its data is removed when the test ends.
+//	kbrokertest.K1  Brokers share no port, directory or global state, so tests may run in parallel. KAFKA_ variables have no effect.
+//	kbrokertest.K2  The broker has stopped and its data is removed when the test ends.
 package kbrokertest

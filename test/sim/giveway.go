@@ -14,7 +14,7 @@ import (
 )
 
 // In some seeds brokers are alive but report that they cannot work. The reports stand in for internal/controller/liveness, and need
-// not be true. The checks are those of the controller's rule C10: giving way never makes a partition worse.
+// not be true. The checks are those of the controller's rule controller.C10: giving way never makes a partition worse.
 
 // impairments is the state of these faults in a run.
 type impairments struct {

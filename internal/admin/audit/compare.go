@@ -32,7 +32,7 @@ func (w *work) compareKeys() (suspects []suspect, err error) {
 	return suspects, err
 }
 
-// confirm reads the suspects again and returns those about which nothing has changed (A2).
+// confirm reads the suspects again and returns those about which nothing has changed (audit.A2).
 func (w *work) confirm(ctx context.Context, suspects []suspect) (disputes []dispute, err error) {
 	if len(suspects) == 0 {
 		return nil, nil

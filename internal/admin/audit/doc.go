@@ -14,13 +14,13 @@
 //
 // Invariants:
 //
-//	A1  A replica is judged only on the offsets that were read from it. A replica that lags is not judged at all.
-//	A2  A difference counts only if a second scan, started after the first has ended, shows it again. All replicas are read
+//	audit.A1  A replica is judged only on the offsets that were read from it. A replica that lags is not judged at all.
+//	audit.A2  A difference counts only if a second scan, started after the first has ended, shows it again. All replicas are read
 //	    at least as far as the first one that reached its end. A healthy replica can still show an old value without the
 //	    newer record, if its cleaner removed that record during the scan. But the cleaner removes the old value first, so
 //	    the second scan does not find it.
-//	A3  Memory is bounded, whatever the size of the log: keys are kept as hashes, in tables of fixed size that are sorted and
+//	audit.A3  Memory is bounded, whatever the size of the log: keys are kept as hashes, in tables of fixed size that are sorted and
 //	    written to a temporary file when they are full.
-//	A4  A replica "is wrong" only if no history makes it right. Otherwise it is "probably wrong", and the other history is named.
-//	A5  An answer without records is never taken for the end of a log.
+//	audit.A4  A replica "is wrong" only if no history makes it right. Otherwise it is "probably wrong", and the other history is named.
+//	audit.A5  An answer without records is never taken for the end of a log.
 package audit

@@ -3,8 +3,8 @@
 //
 // Invariants (tests cite them):
 //
-//	FA1  The next to be served is the oldest waiter of the address that holds the least.
-//	FA2  The waiters are bounded. Beyond the bound, the address with the most waiters loses its newest.
-//	FA3  A holder is evicted only for a waiter: after UnfairAge if its address holds more than the waiter's would, and otherwise
+//	fair.FA1  The next to be served is the oldest waiter of the address that holds the least.
+//	fair.FA2  The waiters are bounded. Beyond the bound, the address with the most waiters loses its newest.
+//	fair.FA3  A holder is evicted only for a waiter: after UnfairAge if its address holds more than the waiter's would, and otherwise
 //	     after MaxAge.
 package fair

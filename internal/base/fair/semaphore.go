@@ -16,7 +16,7 @@ var ErrCrowded = errors.New("too many requests of this address are waiting")
 type Options struct {
 	// Size is the amount that can be held at once. MaxWaiters bounds the calls that wait.
 	Size, MaxWaiters int
-	// UnfairAge and MaxAge are the ages from which a holder can be evicted (FA3). If MaxAge is 0, none is.
+	// UnfairAge and MaxAge are the ages from which a holder can be evicted (fair.FA3). If MaxAge is 0, none is.
 	UnfairAge, MaxAge time.Duration
 }
 
@@ -165,7 +165,7 @@ func (s *Semaphore) serveLocked() (victim *ticket) {
 	return nil
 }
 
-// nextLocked returns the waiter whose turn it is (FA1).
+// nextLocked returns the waiter whose turn it is (fair.FA1).
 func (s *Semaphore) nextLocked() (next *ticket) {
 	for _, from := range s.mu.sources {
 		if from.waiters.Len() == 0 {
@@ -179,7 +179,7 @@ func (s *Semaphore) nextLocked() (next *ticket) {
 	return next
 }
 
-// evictForLocked returns the holder that can be evicted for a waiter (FA3). If that is still too young, it sets the timer.
+// evictForLocked returns the holder that can be evicted for a waiter (fair.FA3). If that is still too young, it sets the timer.
 func (s *Semaphore) evictForLocked(waiter *ticket) (victim *ticket) {
 	if s.o.MaxAge == 0 || s.mu.evicted != nil {
 		return nil

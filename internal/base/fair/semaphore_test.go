@@ -32,7 +32,7 @@ func acquire(ctx context.Context, s *Semaphore, host string, amount int) *call {
 	return c
 }
 
-func TestAddressThatHoldsLeastIsServedFirst(t *testing.T) { // FA1
+func TestAddressThatHoldsLeastIsServedFirst(t *testing.T) { // fair.FA1
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := New(Options{Size: 2, MaxWaiters: 10}), t.Context()
 		first, second := acquire(ctx, s, "2001:db8::1", 1), acquire(ctx, s, "2001:db8::2", 1)
@@ -51,7 +51,7 @@ func TestAddressThatHoldsLeastIsServedFirst(t *testing.T) { // FA1
 	})
 }
 
-func TestCrowdedAddressLosesItsNewestWaiter(t *testing.T) { // FA2
+func TestCrowdedAddressLosesItsNewestWaiter(t *testing.T) { // fair.FA2
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := New(Options{Size: 1, MaxWaiters: 2}), t.Context()
 		acquire(ctx, s, "a", 1)
@@ -77,7 +77,7 @@ func TestWaiterThatGivesUpLetsTheNextPass(t *testing.T) {
 	})
 }
 
-func TestHoldersAreEvictedOnlyForWaiters(t *testing.T) { // FA3
+func TestHoldersAreEvictedOnlyForWaiters(t *testing.T) { // fair.FA3
 	for waiter, after := range map[string]time.Duration{"other": time.Second, "same": time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			s, ctx := New(Options{Size: 30, MaxWaiters: 2, UnfairAge: time.Second, MaxAge: time.Minute}), t.Context()

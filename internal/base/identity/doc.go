@@ -3,7 +3,7 @@
 //
 // Invariants:
 //
-//	I1  Principal and Caller are comparable values. Copying or comparing them allocates nothing.
-//	I2  ParsePrincipal(p.String()) returns p for every principal whose type has no colon.
-//	I3  Neither value holds a secret, so both may be logged.
+//	identity.I1  Principal and Caller are comparable values. Copying or comparing them allocates nothing.
+//	identity.I2  ParsePrincipal(p.String()) returns p for every principal whose type has no colon.
+//	identity.I3  Neither value holds a secret, so both may be logged.
 package identity

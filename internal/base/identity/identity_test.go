@@ -17,7 +17,7 @@ func TestParsePrincipal(t *testing.T) {
 		got, err := ParsePrincipal(text)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
-		require.Equal(t, text, got.String(), "I2")
+		require.Equal(t, text, got.String(), "identity.I2")
 		require.Equal(t, text == "User:ANONYMOUS", got.IsAnonymous())
 	}
 	_, err := ParsePrincipal("alice")

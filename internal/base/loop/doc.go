@@ -4,7 +4,7 @@
 //
 // Invariants of code that is to be simulated:
 //
-//	L1  It waits only in Group.Sleep, Group.Await, Queue.Put and calls to other nodes, and holds no lock meanwhile.
-//	L2  It starts goroutines only with Group.Go.
-//	L3  The iteration order of a map does not decide what it writes or sends.
+//	loop.L1  It waits only in Group.Sleep, Group.Await, Queue.Put and calls to other nodes, and holds no lock meanwhile.
+//	loop.L2  It starts goroutines only with Group.Go.
+//	loop.L3  The iteration order of a map does not decide what it writes or sends.
 package loop

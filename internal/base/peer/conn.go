@@ -134,7 +134,7 @@ func AppendRequest(b []byte, req kmsg.Request, correlationID int32, clientID str
 }
 
 // read returns the answer after its correlation id. The result points into the connection's buffer. Only one answer is in
-// flight (P1), so the first read cannot consume bytes of another.
+// flight (peer.P1), so the first read cannot consume bytes of another.
 func (c *conn) read() ([]byte, error) {
 	if len(c.in) == 0 || len(c.in) > keptBytes {
 		c.in = make([]byte, smallestBuffer)
@@ -161,7 +161,7 @@ func (c *conn) read() ([]byte, error) {
 	return c.in[frameHead:size:size], nil
 }
 
-// grow enlarges the buffer in proportion to the bytes that have arrived (P2).
+// grow enlarges the buffer in proportion to the bytes that have arrived (peer.P2).
 func (c *conn) grow(got, size int) {
 	room := 4 * got
 	if size <= firstRead {

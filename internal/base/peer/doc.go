@@ -4,8 +4,8 @@
 //
 // Invariants:
 //
-//	P1  A connection carries one request at a time. One whose answer was not read to its end is never used again.
-//	P2  Memory for an answer is allocated as its bytes arrive, and is bounded by Options.MaxAnswerBytes.
-//	P3  What a Link returns stays valid until its next request: record bytes are not copied on their way to the disk.
-//	P4  With Options.Negotiate, a peer gets no version that it has not listed. Apache Kafka would close the connection and log an error.
+//	peer.P1  A connection carries one request at a time. One whose answer was not read to its end is never used again.
+//	peer.P2  Memory for an answer is allocated as its bytes arrive, and is bounded by Options.MaxAnswerBytes.
+//	peer.P3  What a Link returns stays valid until its next request: record bytes are not copied on their way to the disk.
+//	peer.P4  With Options.Negotiate, a peer gets no version that it has not listed. Apache Kafka would close the connection and log an error.
 package peer

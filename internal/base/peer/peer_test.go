@@ -137,7 +137,7 @@ func TestAnswersOfEverySizeOverOneConnection(t *testing.T) {
 	})
 }
 
-// P3: a response points into the read buffer, and is valid until the next request.
+// peer.P3: a response points into the read buffer, and is valid until the next request.
 func TestAnswersAreNotCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -154,7 +154,7 @@ func TestAnswersAreNotCopied(t *testing.T) {
 	})
 }
 
-// P1, P2: an invalid response closes the connection, and the next request opens a new one.
+// peer.P1, peer.P2: an invalid response closes the connection, and the next request opens a new one.
 func TestBadAnswersEndTheConnection(t *testing.T) {
 	frame := func(change func(b []byte) []byte) answer {
 		return func(conn net.Conn, id uint32) {

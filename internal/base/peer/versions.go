@@ -59,7 +59,7 @@ func (c *conn) askVersions(ctx context.Context) error {
 	return nil
 }
 
-// negotiatedTrip is roundTrip in a version that the peer serves (P4).
+// negotiatedTrip is roundTrip in a version that the peer serves (peer.P4).
 func (c *conn) negotiatedTrip(ctx context.Context, req kmsg.Request) (resp kmsg.Response, sent bool, err error) {
 	version, err := c.versions.Choose(req)
 	if err != nil {

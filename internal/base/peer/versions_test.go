@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// P4
+// peer.P4
 func TestNegotiationLowersOrWithholdsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)

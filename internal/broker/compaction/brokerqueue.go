@@ -26,7 +26,7 @@ const (
 	maxExchangeInterval = 5 * time.Minute
 )
 
-// brokerQueue holds the partitions that may have news for one broker (K4).
+// brokerQueue holds the partitions that may have news for one broker (compaction.K4).
 type brokerQueue struct {
 	c      *Compactor
 	broker int32

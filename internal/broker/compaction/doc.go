@@ -9,13 +9,13 @@
 //
 // Invariants:
 //
-//	K1  A log is checked only after an event or at a time that the last check computed. A log at rest causes no work and no request.
-//	K2  A log is read in bulk or changed only between Log.BeginRewrite and EndRewrite. So it has one pass at a time, and none during a
+//	compaction.K1  A log is checked only after an event or at a time that the last check computed. A log at rest causes no work and no request.
+//	compaction.K2  A log is read in bulk or changed only between Log.BeginRewrite and EndRewrite. So it has one pass at a time, and none during a
 //	    move to another directory.
-//	K3  Progress is recorded after the pass is durable, and never beyond a truncation that happened during the pass.
-//	K4  The queue for a broker holds every partition with news for it. It may also hold some without.
-//	K5  A log that cannot be compacted is retried with backoff and delays no other log.
-//	K6  Neither max.compaction.lag.ms nor the removal of a tombstone or marker depends on a later write (idle.go).
+//	compaction.K3  Progress is recorded after the pass is durable, and never beyond a truncation that happened during the pass.
+//	compaction.K4  The queue for a broker holds every partition with news for it. It may also hold some without.
+//	compaction.K5  A log that cannot be compacted is retried with backoff and delays no other log.
+//	compaction.K6  Neither max.compaction.lag.ms nor the removal of a tombstone or marker depends on a later write (idle.go).
 //
 // Lock order: Replica.mu, scheduler.mu, exchange.mu and brokerQueue.mu are leaf locks, and none is held during I/O. A caller may hold any
 // lock of its own around the methods of Replica.

@@ -75,7 +75,7 @@ func (l *fakeLog) write(timestamp time.Time, value []byte) {
 
 const day = 24 * time.Hour
 
-// K1, K6, with the default settings.
+// compaction.K1, compaction.K6, with the default settings.
 func TestIdleLogRollsOnlyForATombstoneAndThenCostsNothing(t *testing.T) {
 	withLog(t, nil, func(t *testing.T, l *fakeLog) {
 		for rolls, value := range [][]byte{[]byte("v"), nil} {
@@ -143,7 +143,7 @@ func TestTruncatedOffsetsAreSearchedAgain(t *testing.T) {
 	})
 }
 
-// K2.
+// compaction.K2.
 func TestBusyLogIsLeftAloneUntilTheNextCheck(t *testing.T) {
 	withLog(t, nil, func(t *testing.T, l *fakeLog) {
 		l.busy.Store(true)

@@ -28,7 +28,7 @@ const (
 
 // work does what the log needs now, and schedules the next check.
 func (r *Replica) work(ctx context.Context) {
-	if !r.usable() || !r.compacted() || !r.log.BeginRewrite() { // K2
+	if !r.usable() || !r.compacted() || !r.log.BeginRewrite() { // compaction.K2
 		return
 	}
 	err := r.execute(ctx, time.Now())
@@ -83,7 +83,7 @@ func (r *Replica) survey() error {
 	return nil
 }
 
-// clean runs one pass and records its result (K3).
+// clean runs one pass and records its result (compaction.K3).
 func (r *Replica) clean(ctx context.Context, start time.Time) error {
 	res, err := r.runPass(ctx, start)
 	now := time.Now()
@@ -149,7 +149,7 @@ func (c *Compactor) helpers(a *cleaner.Assessment) int {
 	return c.o.Loops.Parallelism(min(2, runtime.GOMAXPROCS(0))) - 1
 }
 
-// backOff delays the next attempt after a failure (K5). Only the first failure in a row is logged as an error.
+// backOff delays the next attempt after a failure (compaction.K5). Only the first failure in a row is logged as an error.
 func (r *Replica) backOff(now time.Time, err error) {
 	if r.removed.Load() {
 		return

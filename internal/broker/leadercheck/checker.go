@@ -195,7 +195,7 @@ func (c *Checker) witnessLoop(w *witness) {
 	}
 	for c.loops.Sleep(c.ctx, loop.Forever, w.hint) {
 		c.mu.Lock()
-		batch := slices.DeleteFunc(w.queue, (*check).hasEnded) // L1: later checks wait for the next request
+		batch := slices.DeleteFunc(w.queue, (*check).hasEnded) // leadercheck.L1: later checks wait for the next request
 		w.queue = nil
 		c.mu.Unlock()
 		if len(batch) == 0 {
@@ -213,7 +213,7 @@ func (c *Checker) witnessLoop(w *witness) {
 	}
 }
 
-// applyVerdicts counts the answers of a witness (L2). It queues the unanswered checks again and reports whether there are any.
+// applyVerdicts counts the answers of a witness (leadercheck.L2). It queues the unanswered checks again and reports whether there are any.
 func (c *Checker) applyVerdicts(w *witness, batch []*check, claims []claim, answers verdicts) (ended endedChecks, retry bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -270,7 +270,7 @@ func (c *Checker) reviewOpen(now time.Time) (expired endedChecks) {
 // endedChecks collects checks under the Checker's lock, so that their callbacks can run after it is released.
 type endedChecks []*check
 
-// add ends k, unless it has already ended (L3).
+// add ends k, unless it has already ended (leadercheck.L3).
 func (e *endedChecks) add(k *check, err error) {
 	if !k.ended {
 		k.ended, k.err = true, err

@@ -63,7 +63,7 @@ func withFixture(t *testing.T, test func(t *testing.T, f *fixture)) {
 func (f *fixture) confirm(epoch int32) chan error {
 	result := make(chan error, 2)
 	f.Confirm(f.img, model.TopicPartition{Topic: "t"}, epoch, func(err error) { result <- err })
-	f.t.Cleanup(func() { require.Empty(f.t, result, "L3: the check ended twice") })
+	f.t.Cleanup(func() { require.Empty(f.t, result, "leadercheck.L3: the check ended twice") })
 	synctest.Wait()
 	return result
 }
@@ -75,7 +75,7 @@ func (f *fixture) replicaAnswers(id int32, code *kerr.Error, knownEpoch int32) {
 	synctest.Wait()
 }
 
-// L2
+// leadercheck.L2
 func TestReplicaVerdicts(t *testing.T) {
 	for _, tc := range []struct {
 		code  *kerr.Error
@@ -99,7 +99,7 @@ func TestReplicaVerdicts(t *testing.T) {
 	}
 }
 
-// L2
+// leadercheck.L2
 func TestControllerDecidesWhenReplicasAreSilent(t *testing.T) {
 	for code, want := range map[*kerr.Error]error{kerr.InvalidUpdateVersion: nil, kerr.FencedLeaderEpoch: errDeposed, kerr.NotController: errTimeout} {
 		withFixture(t, func(t *testing.T, f *fixture) {
@@ -113,7 +113,7 @@ func TestControllerDecidesWhenReplicasAreSilent(t *testing.T) {
 	}
 }
 
-// L1, L4
+// leadercheck.L1, leadercheck.L4
 func TestChecksShareOnlyLaterRequests(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
 		round := func() {
@@ -130,7 +130,7 @@ func TestChecksShareOnlyLaterRequests(t *testing.T) {
 	})
 }
 
-// L3
+// leadercheck.L3
 func TestCloseEndsChecks(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
 		require.Equal(t, errDeposed, <-f.confirm(4))

@@ -14,8 +14,8 @@
 //
 // Invariants (tests cite them):
 //
-//	L1  Only the answer to a request that was sent after a check began counts for that check.
-//	L2  A check succeeds when all its witnesses or the controller confirm the epoch. It fails when any of them knows a later one.
-//	L3  Every check ends exactly once: at the latest when it times out or the Checker closes.
-//	L4  Each witness has at most one request in flight, which concurrent checks share. Nothing is sent while no check is open.
+//	leadercheck.L1  Only the answer to a request that was sent after a check began counts for that check.
+//	leadercheck.L2  A check succeeds when all its witnesses or the controller confirm the epoch. It fails when any of them knows a later one.
+//	leadercheck.L3  Every check ends exactly once: at the latest when it times out or the Checker closes.
+//	leadercheck.L4  Each witness has at most one request in flight, which concurrent checks share. Nothing is sent while no check is open.
 package leadercheck

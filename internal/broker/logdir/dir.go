@@ -52,9 +52,9 @@ func newDir(fsys vfs.FS, path string, lock io.Closer) *Dir {
 	return d
 }
 
-// Open creates the directory if it is missing, locks it and reads meta.properties. It consumes the clean-shutdown file (D3).
+// Open creates the directory if it is missing, locks it and reads meta.properties. It consumes the clean-shutdown file (logdir.D3).
 // It fails with vfs.ErrLocked if another process uses the directory. It fails with ErrForeign, and changes nothing, if the
-// directory holds Apache Kafka's data (D6).
+// directory holds Apache Kafka's data (logdir.D6).
 func Open(fsys vfs.FS, path string) (*Dir, error) {
 	if info, err := fsys.Stat(path); err == nil && info.IsDir() {
 		if err := refuseForeign(fsys, path); err != nil {
@@ -64,7 +64,7 @@ func Open(fsys vfs.FS, path string) (*Dir, error) {
 	return OpenAny(fsys, path)
 }
 
-// OpenAny is Open for a directory that may hold Apache Kafka's data. The caller must heed Foreign (D6).
+// OpenAny is Open for a directory that may hold Apache Kafka's data. The caller must heed Foreign (logdir.D6).
 func OpenAny(fsys vfs.FS, path string) (*Dir, error) {
 	if err := vfs.MkdirAllDurable(fsys, path, 0o755); err != nil {
 		return nil, fmt.Errorf("log directory %s cannot be created: %w", path, err)
@@ -81,7 +81,7 @@ func OpenAny(fsys vfs.FS, path string) (*Dir, error) {
 	return d, nil
 }
 
-// lockDir keeps other processes out of an existing directory (D1), Apache Kafka included. It fails with vfs.ErrLocked if one uses it.
+// lockDir keeps other processes out of an existing directory (logdir.D1), Apache Kafka included. It fails with vfs.ErrLocked if one uses it.
 func lockDir(fsys vfs.FS, path, remedy string) (io.Closer, error) {
 	lock, err := fsys.Lock(filepath.Join(path, lockFile))
 	if errors.Is(err, vfs.ErrLocked) {
@@ -135,7 +135,7 @@ func (d *Dir) Identify(id model.UUID) {
 	}
 }
 
-// Claim durably marks a new directory as belonging to this node. It refuses a directory of another cluster or node (D2),
+// Claim durably marks a new directory as belonging to this node. It refuses a directory of another cluster or node (logdir.D2),
 // with an error that names the remedy.
 func (d *Dir) Claim(clusterID string, nodeID int32) error {
 	if d.known {

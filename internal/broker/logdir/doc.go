@@ -23,12 +23,12 @@
 //
 // Invariants:
 //
-//	D1  A directory is used by at most one process (.lock).
-//	D2  A directory with a meta.properties of another cluster or node is refused and left untouched.
-//	D3  .kafka_cleanshutdown is durably removed before the first write, so it never covers later writes.
-//	D4  A partition's folder is used only after its partition.metadata is durable.
-//	D5  An error on one directory takes only that directory offline.
-//	D6  A directory with data that Apache Kafka has written is used only with the metadata of Kafka's cluster.
-//	D7  Records are refused while a reserve is still free (space.go), and never get space from the ballast.
-//	D8  If another directory takes the place of an open one, as when a disk is mounted late, nothing in it is changed (replaced.go).
+//	logdir.D1  A directory is used by at most one process (.lock).
+//	logdir.D2  A directory with a meta.properties of another cluster or node is refused and left untouched.
+//	logdir.D3  .kafka_cleanshutdown is durably removed before the first write, so it never covers later writes.
+//	logdir.D4  A partition's folder is used only after its partition.metadata is durable.
+//	logdir.D5  An error on one directory takes only that directory offline.
+//	logdir.D6  A directory with data that Apache Kafka has written is used only with the metadata of Kafka's cluster.
+//	logdir.D7  Records are refused while a reserve is still free (space.go), and never get space from the ballast.
+//	logdir.D8  If another directory takes the place of an open one, as when a disk is mounted late, nothing in it is changed (replaced.go).
 package logdir

@@ -28,7 +28,7 @@ func kafkaFiles(t *testing.T, fsys vfs.FS, metadata, partitions bool) {
 	}
 }
 
-// D6: neither the marks of a clean stop nor a lock file of ours may change what Kafka finds when it starts again.
+// logdir.D6: neither the marks of a clean stop nor a lock file of ours may change what Kafka finds when it starts again.
 func TestKafkasDataAreRefusedAndUntouched(t *testing.T) {
 	for name, tc := range map[string]struct {
 		metadata, partitions, noMeta bool

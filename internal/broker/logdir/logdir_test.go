@@ -65,7 +65,7 @@ func TestALostIdentityIsGivenBack(t *testing.T) {
 	require.Equal(t, lost, open(t, fsys).ID())
 }
 
-// D2: a directory of another cluster or node is refused with the reason, and stays unchanged.
+// logdir.D2: a directory of another cluster or node is refused with the reason, and stays unchanged.
 func TestForeignDirectoriesAreRefused(t *testing.T) {
 	fsys := memfs.New()
 	d := open(t, fsys)
@@ -109,7 +109,7 @@ func TestDamagedMetaNamesTheFile(t *testing.T) {
 	}
 }
 
-// D1
+// logdir.D1
 func TestOneProcessAtATime(t *testing.T) {
 	fsys := memfs.New()
 	d := open(t, fsys)
@@ -119,7 +119,7 @@ func TestOneProcessAtATime(t *testing.T) {
 	open(t, fsys)
 }
 
-// D3: the file vouches once, for what was closed cleanly, whatever happens next.
+// logdir.D3: the file vouches once, for what was closed cleanly, whatever happens next.
 func TestCleanShutdownIsConsumed(t *testing.T) {
 	fsys := memfs.New()
 	d := open(t, fsys)
@@ -230,7 +230,7 @@ func TestCreateTakesOverNoRecords(t *testing.T) {
 	}
 }
 
-// D4: a crash at any file operation of a creation leaves no folder, or one that is recognised and can be created again.
+// logdir.D4: a crash at any file operation of a creation leaves no folder, or one that is recognised and can be created again.
 func TestCreateSurvivesACrashAtEveryFileOperation(t *testing.T) {
 	tp, id := model.TopicPartition{Topic: "t", Partition: 0}, model.NewUUID()
 	for stopAt := 0; ; stopAt++ {

@@ -108,7 +108,7 @@ type cleanJSON struct {
 	BrokerEpoch int64 `json:"brokerEpoch"`
 }
 
-// takeCleanShutdown reads and removes the file (D3). A malformed file counts as an unclean shutdown, which costs a scan
+// takeCleanShutdown reads and removes the file (logdir.D3). A malformed file counts as an unclean shutdown, which costs a scan
 // of the logs.
 func takeCleanShutdown(fsys vfs.FS, dir string) (CleanShutdown, error) {
 	name := filepath.Join(dir, cleanFile)

@@ -131,7 +131,7 @@ func (d *Dir) ignores(name string) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
 }
 
-// Create durably creates the folder of a new partition and returns its path (D4). A crash leaves nothing, or a folder without
+// Create durably creates the folder of a new partition and returns its path (logdir.D4). A crash leaves nothing, or a folder without
 // partition.metadata that the next Create reuses. A folder that still holds another log is renamed first. Otherwise the new
 // partition would begin with those records.
 func (d *Dir) Create(tp model.TopicPartition, topicID model.UUID) (string, error) {

@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// ErrReplaced means that the path of an open directory leads to another one now (D8).
+// ErrReplaced means that the path of an open directory leads to another one now (logdir.D8).
 var ErrReplaced = errors.New("a disk was mounted there or the directory was replaced while the node was running; " +
 	"nothing is written to it until the node is restarted")
 

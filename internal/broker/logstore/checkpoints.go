@@ -17,7 +17,7 @@ import (
 
 // A checkpoint file holds one number for each log of a directory. Periodic writes are enough while the offsets only grow. Otherwise a
 // start after a crash would apply them to other records: it could refuse a log as damaged where it was never synced, or hide its first
-// records. L2 names the cases that need an immediate write.
+// records. logstore.L2 names the cases that need an immediate write.
 
 // kind identifies one of the checkpoint files.
 type kind uint8
@@ -30,7 +30,7 @@ const (
 	cleaned // the same offsets for Apache Kafka, in case the directory goes back to it
 	trusted
 	unverified
-	incarnations // written last, because it makes a log count (L1)
+	incarnations // written last, because it makes a log count (logstore.L1)
 	kindCount
 )
 
@@ -130,7 +130,7 @@ func (s *Store) markDirty(kinds ...kind) {
 	}
 }
 
-// Checkpoint writes all offsets that have changed and returns when they are durable. Call it between a truncation and the next append (L2).
+// Checkpoint writes all offsets that have changed and returns when they are durable. Call it between a truncation and the next append (logstore.L2).
 func (s *Store) Checkpoint() {
 	for _, d := range s.dirs {
 		s.checkpointDir(d, offsetKinds...)
@@ -151,7 +151,7 @@ func (s *Store) checkpointDir(d *dir, kinds ...kind) {
 // SavedLogStart returns the log start that the last checkpoint has made durable. It does not block.
 func (l *Log) SavedLogStart() int64 { return l.savedStart.Load() }
 
-// SyncLogStart makes the current log start durable (L6), or fails with KAFKA_STORAGE_ERROR. One write covers all logs of the directory.
+// SyncLogStart makes the current log start durable (logstore.L6), or fails with KAFKA_STORAGE_ERROR. One write covers all logs of the directory.
 // The call costs a few atomic loads if the start has not moved. The caller must not hold the lock of Owner.SwapLog.
 func (l *Log) SyncLogStart() error {
 	if l.Partition().LogStartOffset() == l.savedStart.Load() {
@@ -167,7 +167,7 @@ func (l *Log) SyncLogStart() error {
 
 // save brings one checkpoint file up to date. A failure is logged, and a permanent one takes the directory offline.
 func (s *Store) save(d *dir, k kind) error {
-	if d.offline() || !s.loaded.Load() { // L3
+	if d.offline() || !s.loaded.Load() { // logstore.L3
 		return d.Err()
 	}
 	err := s.saveIfDirty(d, k)

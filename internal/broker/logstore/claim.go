@@ -26,7 +26,7 @@ import (
 //	assigned directory is no longer in log.dirs
 //	no folder, and a directory is offline               offline: the log may be there
 //
-// An unlisted log holds no records (L1), so a crash between creating and listing it loses nothing. A broker with a lost log is unfenced
+// An unlisted log holds no records (logstore.L1), so a crash between creating and listing it loses nothing. A broker with a lost log is unfenced
 // only after the controller has recorded the loss. A wiped disk therefore never leads in place of the disk it replaced.
 
 var errLost = errors.New("its log is in none of this broker's log directories, and all of them can be read: it is fetched anew" +
@@ -109,7 +109,7 @@ func (s *Store) claimLiveLocked(spec *Spec) (own home, err error) {
 	return own, nil
 }
 
-// claimCopyLocked completes a move that a crash interrupted after the original was renamed (L5).
+// claimCopyLocked completes a move that a crash interrupted after the original was renamed (logstore.L5).
 func (s *Store) claimCopyLocked(spec *Spec) (home, error) {
 	copies := s.unclaimed.copies[spec.Name]
 	for i, f := range copies {

@@ -11,17 +11,17 @@
 //
 // Invariants:
 //
-//	L1  A log belongs to one incarnation of a replica. The number is durable after the folder exists and before the log is used
+//	logstore.L1  A log belongs to one incarnation of a replica. The number is durable after the folder exists and before the log is used
 //	    (claim.go).
-//	L2  A checkpoint never describes other records than the log holds. It is rewritten after a truncation before the next append, and
+//	logstore.L2  A checkpoint never describes other records than the log holds. It is rewritten after a truncation before the next append, and
 //	    before a new log with the name of an older one is used.
-//	L3  No checkpoint is written before the first Activate. It would leave out the logs that are not open yet.
-//	L4  A log is never copied and rewritten at the same time (Log.BeginRewrite).
-//	L5  A crash during a move leaves the original in place, or a complete copy that its directory lists (move.go).
-//	L6  The log start survives a crash once Log.SyncLogStart has returned, also across a move.
-//	L7  A full disk or a lack of file descriptors never takes a directory offline.
-//	L8  Whatever has failed for such a reason is tried again: logs (reopen.go), checkpoints, moves and removals.
-//	L9  While a directory is full, retention and removals do not wait for their intervals (space.go).
+//	logstore.L3  No checkpoint is written before the first Activate. It would leave out the logs that are not open yet.
+//	logstore.L4  A log is never copied and rewritten at the same time (Log.BeginRewrite).
+//	logstore.L5  A crash during a move leaves the original in place, or a complete copy that its directory lists (move.go).
+//	logstore.L6  The log start survives a crash once Log.SyncLogStart has returned, also across a move.
+//	logstore.L7  A full disk or a lack of file descriptors never takes a directory offline.
+//	logstore.L8  Whatever has failed for such a reason is tried again: logs (reopen.go), checkpoints, moves and removals.
+//	logstore.L9  While a directory is full, retention and removals do not wait for their intervals (space.go).
 //
 // Lock order: the lock that Owner.SwapLog takes, dir.checkpointing, the locks of a partition, Store.unclaimed, and then the leaf locks
 // (Store.mu, dirMoves.mu and those of a directory's queues). The store holds none of its locks while it calls an Owner or

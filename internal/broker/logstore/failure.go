@@ -15,7 +15,7 @@ import (
 
 // A log fails because it is damaged or because its disk has failed. A probe of the directory tells the two apart:
 //
-//	a log goes offline --> ProbeDirs --works--> only this log is offline; it is opened again if the reason passes (L8)
+//	a log goes offline --> ProbeDirs --works--> only this log is offline; it is opened again if the reason passes (logstore.L8)
 //	                                 --fails--> the directory goes offline with all its logs
 //
 // The other directories are served throughout.

@@ -15,7 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 )
 
-// L1
+// logstore.L1
 func TestIncarnationFilesListTheLogsAfterEveryAddition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, r, live := startEmpty(t), rand.New(rand.NewPCG(1, 2)), map[int32]*Log{}

@@ -60,7 +60,7 @@ type location struct {
 	// failed is set once the partition has gone offline and that was reported. It must not outlive a move: the original can fail when
 	// its folder is renamed, and a later failure of the copy would then go unreported.
 	failed atomic.Bool
-	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (L2).
+	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (logstore.L2).
 	staleCheckpoint bool
 	// moved is set if an offline log's folder is no longer where it was opened or looked for.
 	moved *home

@@ -25,7 +25,7 @@ import (
 //	from/t-0.ID-delete          complete               t 0 N
 //	from/t-0.ID-delete          to/t-0, in use         t 0 N
 //
-// An incomplete copy resumes after a restart. The original is not compacted during a move (L4), so its compacted offset also holds for
+// An incomplete copy resumes after a restart. The original is not compacted during a move (logstore.L4), so its compacted offset also holds for
 // the copy.
 
 // ErrMoveCanceled ends a move whose copy is no longer wanted.
@@ -97,7 +97,7 @@ func (ms *dirMoves) remove(m *dirMove) {
 func (l *Log) Move(to Target) { l.s.moves.request(&dirMove{log: l, to: to.dir}) }
 
 // BeginRewrite reserves the log for a change of its segments, until EndRewrite. It fails while the log is Busy: a copy could hold a value
-// and miss the tombstone that compaction removes behind it (L4). A move that is requested later waits.
+// and miss the tombstone that compaction removes behind it (logstore.L4). A move that is requested later waits.
 func (l *Log) BeginRewrite() bool {
 	l.s.moves.mu.Lock()
 	defer l.s.moves.mu.Unlock()

@@ -106,7 +106,7 @@ func (l *Log) openFolder(ctx context.Context, d *dir, path string, o partition.O
 	return partition.Open(ctx, o)
 }
 
-// Activate records opened logs durably (L1, L2) and starts to maintain them. Their owners may append once it returns. The first call
+// Activate records opened logs durably (logstore.L1, logstore.L2) and starts to maintain them. Their owners may append once it returns. The first call
 // also quarantines the folders that no replica has claimed, and resumes interrupted moves.
 func (s *Store) Activate(logs []*Log) {
 	defer s.commitRepair()

@@ -16,7 +16,7 @@ import (
 )
 
 // A lack of space or file descriptors can keep a log from being opened, or interrupt a change of its files. So can a disk that
-// fails reads. The log is offline then. Reopen does for that one log what a restart would do (L8).
+// fails reads. The log is offline then. Reopen does for that one log what a restart would do (logstore.L8).
 
 // mayPass reports whether the reason why a log is offline can end without a restart.
 func mayPass(err error) bool {

@@ -15,7 +15,7 @@ import (
 )
 
 // Admit fails with KAFKA_STORAGE_ERROR if n bytes must not be written to the log now: its directory has to keep the
-// reserve, or a checkpoint still describes records that the log has lost (L2). It takes no lock.
+// reserve, or a checkpoint still describes records that the log has lost (logstore.L2). It takes no lock.
 func (l *Log) Admit(u logdir.Use, n int) error {
 	d := l.dir()
 	err := d.Admit(u, n)

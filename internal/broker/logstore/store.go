@@ -94,7 +94,7 @@ func (d *dir) offline() bool { return d.Err() != nil }
 const rareLines = 3
 
 // New lists the folders of the directories and reads their checkpoints. A directory that cannot be read goes offline. New fails only if
-// none is left, or for a reason that passes (L7).
+// none is left, or for a reason that passes (logstore.L7).
 func New(o Options) (*Store, error) {
 	s := &Store{o: o, whenLoaded: make(chan struct{}), interrupted: loop.NewHint()}
 	s.rare = logging.Limit(o.Logger, time.Minute, rareLines)

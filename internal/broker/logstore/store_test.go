@@ -211,7 +211,7 @@ func (f *fixture) trimmed() *Log {
 	return l
 }
 
-// L3.
+// logstore.L3.
 func TestNoCheckpointBeforeTheLogsAreLoaded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startEmpty(t)
@@ -222,7 +222,7 @@ func TestNoCheckpointBeforeTheLogsAreLoaded(t *testing.T) {
 	})
 }
 
-// L5, L6.
+// logstore.L5, logstore.L6.
 func TestLogStartSurvivesPowerLossAtEveryStepOfAMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startEmpty(t)
@@ -244,7 +244,7 @@ func TestLogStartSurvivesPowerLossAtEveryStepOfAMove(t *testing.T) {
 	})
 }
 
-// L4.
+// logstore.L4.
 func TestMoveAndRewriteExcludeEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startEmpty(t)

@@ -24,7 +24,7 @@ func (s *Store) completeMove(ctx context.Context, m *dirMove) error {
 		return err
 	}
 	s.saveIncarnations()
-	s.rewriteCheckpoints() // the former directory must forget the log, in case the log returns there (L2)
+	s.rewriteCheckpoints() // the former directory must forget the log, in case the log returns there (logstore.L2)
 	s.o.Logger.Info("replica has moved to another log directory", zap.Stringer("partition", l.name), zap.String("to", m.to.Path()),
 		zap.Int64("log_end", l.Partition().LogEndOffset()))
 	return nil
@@ -63,8 +63,8 @@ func (m *dirMove) swap(ctx context.Context) error {
 	return nil
 }
 
-// addEntriesLocked prepares the checkpoints for a log that is about to arrive. It writes the log start (L6) and the incarnation (L5), and
-// corrects entries left by an older log of that name (L2). The other offsets can wait, because recovery works without them.
+// addEntriesLocked prepares the checkpoints for a log that is about to arrive. It writes the log start (logstore.L6) and the incarnation (logstore.L5), and
+// corrects entries left by an older log of that name (logstore.L2). The other offsets can wait, because recovery works without them.
 func (d *dir) addEntriesLocked(l *Log) error {
 	for k := range kindCount {
 		value, listed := l.entry(k)
@@ -84,7 +84,7 @@ func (d *dir) addEntriesLocked(l *Log) error {
 }
 
 // swapFolders gives the copy the partition's name and returns its new path. On failure the original gets its name back. If
-// that fails too, a start would delete the original. So the log goes offline, and the copy is its folder from then on (L5).
+// that fails too, a start would delete the original. So the log goes offline, and the copy is its folder from then on (logstore.L5).
 func (m *dirMove) swapFolders() (path string, err error) {
 	name, from, old := m.log.name, m.log.dir(), m.log.Partition()
 	renamed, err := from.Mark(name, old.Dir(), logdir.PendingDelete)

@@ -59,7 +59,7 @@ func (c *Client) ReportDirs(rs ...Replica) {
 }
 
 // LogsOpened is called once, when the broker has opened the logs of its first image. The broker stays fenced until the replicas queued so
-// far are reported (G1). Before that, the controller could elect a lost replica, or pass over a repaired one.
+// far are reported (registration.G1). Before that, the controller could elect a lost replica, or pass over a repaired one.
 func (c *Client) LogsOpened() {
 	d := &c.dirReporter
 	d.mu.Lock()

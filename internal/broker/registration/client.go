@@ -45,7 +45,7 @@ type Client struct {
 	o     Options
 	info  atomic.Pointer[Info]
 	epoch atomic.Int64
-	// stopping is set when a controlled shutdown begins, and stopped when the controller has agreed (G2).
+	// stopping is set when a controlled shutdown begins, and stopped when the controller has agreed (registration.G2).
 	stopping, stopped atomic.Bool
 	heartbeatHint     loop.Hint
 	suspicions        atomic.Pointer[[]private.Suspicion]

@@ -98,7 +98,7 @@ func (r *fakeReplica) PartitionID() model.PartitionID {
 func (r *fakeReplica) Location() Location                              { return Location{Dir: model.UUID{byte(r.dir.Load())}} }
 func (r *fakeReplica) ProposalAnswered(*isr.Proposal, isr.Answer) bool { return r.resends.Add(-1) >= 0 }
 
-// G1.
+// registration.G1.
 func TestUnfenceWaitsForTheLogsAndTheirReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, start := registered(t, slow(kmsg.AssignReplicasToDirs)), time.Now()
@@ -108,7 +108,7 @@ func TestUnfenceWaitsForTheLogsAndTheirReport(t *testing.T) {
 	})
 }
 
-// G2.
+// registration.G2.
 func TestHeartbeatsEndAfterControlledShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeController{}
@@ -141,7 +141,7 @@ func TestReplicaThatChangesDuringItsReportIsReportedAgain(t *testing.T) {
 	})
 }
 
-// G3.
+// registration.G3.
 func TestProposalsShareARequestAndTheNewestWins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, a, b := slow(kmsg.AlterPartition), &fakeReplica{}, &fakeReplica{partition: 1}
@@ -188,7 +188,7 @@ func TestALateProposalDoesNotReplaceANewerOne(t *testing.T) {
 	}
 }
 
-// G4.
+// registration.G4.
 func TestProducerIDsAreUniqueAndUseWholeBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ids := registered(t, slow(kmsg.AllocateProducerIDs)), make([]int64, 35)

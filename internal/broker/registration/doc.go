@@ -7,11 +7,11 @@
 //
 // Invariants:
 //
-//	G1  The broker asks to be unfenced only after its logs are open and the controller knows which of them are lost or offline.
-//	G2  After ControlledShutdown is called, every new heartbeat asks to shut down and the broker does not register again. Once the
+//	registration.G1  The broker asks to be unfenced only after its logs are open and the controller knows which of them are lost or offline.
+//	registration.G2  After ControlledShutdown is called, every new heartbeat asks to shut down and the broker does not register again. Once the
 //	    controller has agreed, heartbeats end.
-//	G3  At most one AlterPartition and one AssignReplicasToDirs request is in flight. Changes that arise meanwhile share the next one.
-//	G4  No producer id is handed out twice. A block belongs to one process, and its unused ids are lost when the process ends.
+//	registration.G3  At most one AlterPartition and one AssignReplicasToDirs request is in flight. Changes that arise meanwhile share the next one.
+//	registration.G4  No producer id is handed out twice. A block belongs to one process, and its unused ids are lost when the process ends.
 //
 // Lock order: every lock here is a leaf. None is held during a request or a call to a replica, so a caller may hold any lock of its own
 // around the methods that do not block.

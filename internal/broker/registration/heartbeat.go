@@ -26,7 +26,7 @@ const (
 	shutdownRetry = 8 * heartbeatRetry
 )
 
-// Unfence follows Register. It returns when the controller may elect the broker, or when ctx ends. It waits for the logs to open (G1),
+// Unfence follows Register. It returns when the controller may elect the broker, or when ctx ends. It waits for the logs to open (registration.G1),
 // which can take hours after a crash. If the broker is unregistered meanwhile, it registers again.
 func (c *Client) Unfence(ctx context.Context) error {
 	for retry := heartbeatRetry; !c.stopping.Load(); retry = loop.Backoff(retry, heartbeatRetry, registrationRetry) {
@@ -88,7 +88,7 @@ func (c *Client) Suspect(suspicions []private.Suspicion) {
 }
 
 // ControlledShutdown asks the controller to move all leaderships away. It returns when the controller agrees to the stop or ctx ends. It
-// may be called again, but it cannot be undone (G2).
+// may be called again, but it cannot be undone (registration.G2).
 func (c *Client) ControlledShutdown(ctx context.Context) error {
 	c.stopping.Store(true)
 	for retry := heartbeatRetry; ; retry *= 2 {

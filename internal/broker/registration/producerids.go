@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// producerIDs is the block of ids that the controller has allocated to this process (G4).
+// producerIDs is the block of ids that the controller has allocated to this process (registration.G4).
 type producerIDs struct {
 	mu struct {
 		sync.Mutex

@@ -13,10 +13,10 @@
 //
 // Invariants:
 //
-//	V1  No record is deleted. Only files that are derived from the records are.
-//	V2  A folder becomes the log of a replica only if the image counts that replica as complete. Any other may have been
+//	salvage.V1  No record is deleted. Only files that are derived from the records are.
+//	salvage.V2  A folder becomes the log of a replica only if the image counts that replica as complete. Any other may have been
 //	    passed by the compaction limits, and would bring deleted keys back.
-//	V3  Decisions rest on topic ids and records, not on folder names. So a crash before Commit leads to the same result.
-//	V4  After Commit a family is left alone: the strays that it gets later have other causes.
-//	V5  Nothing is done while a log directory is offline, because the newest folder may lie there.
+//	salvage.V3  Decisions rest on topic ids and records, not on folder names. So a crash before Commit leads to the same result.
+//	salvage.V4  After Commit a family is left alone: the strays that it gets later have other causes.
+//	salvage.V5  Nothing is done while a log directory is offline, because the newest folder may lie there.
 package salvage

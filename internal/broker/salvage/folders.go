@@ -88,7 +88,7 @@ func lastEpoch(fsys vfs.FS, path string) (int32, error) {
 	}
 }
 
-// removeDerived deletes the files that a namesake may have written into the folder. Recovery rebuilds them (V1).
+// removeDerived deletes the files that a namesake may have written into the folder. Recovery rebuilds them (salvage.V1).
 func (f *folder) removeDerived() error {
 	files, err := f.dir.FS().ReadDir(f.Path)
 	if err != nil {

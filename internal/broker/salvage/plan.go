@@ -16,7 +16,7 @@ import (
 type family struct {
 	name    string
 	members []*metadata.Topic
-	// evidence holds the ids of the topics that show the damage. Commit records them (V4).
+	// evidence holds the ids of the topics that show the damage. Commit records them (salvage.V4).
 	evidence []string
 }
 
@@ -87,7 +87,7 @@ func (f *family) isInOrder(folders, all []*folder) bool {
 // plan is what becomes of a family's folders. Those that it does not name become strays.
 type plan struct {
 	homes []home
-	// orphans are in the order in which they must be marked: the newest folder of a partition comes last (V3).
+	// orphans are in the order in which they must be marked: the newest folder of a partition comes last (salvage.V3).
 	orphans []orphanFolder
 }
 
@@ -161,13 +161,13 @@ func homeOf(t *metadata.Topic, partition, broker int32, own, namesake *folder) (
 	return h, true
 }
 
-// isComplete reports whether the cluster relies on a replica for every committed record (V2).
+// isComplete reports whether the cluster relies on a replica for every committed record (salvage.V2).
 func isComplete(p *metadata.Partition, broker int32) bool {
 	awaited := p.Leader == model.NoLeader && slices.Contains(p.LastKnownELR, broker)
 	return awaited || slices.Contains(slices.Concat(p.ISR, p.ELR), broker) || p.Directory(broker) == model.MissingDirectory
 }
 
-// deriveID returns a topic id that depends on its arguments alone (V3).
+// deriveID returns a topic id that depends on its arguments alone (salvage.V3).
 func deriveID(from ...any) (id model.UUID) {
 	sum := sha256.Sum256(fmt.Appendln(nil, from...))
 	copy(id[:], sum[:])

@@ -45,7 +45,7 @@ type Repair struct {
 	adopted []*folder
 }
 
-// doneFile lists, in every log directory, the ids of the topics that were salvaged or whose families were repaired (V4).
+// doneFile lists, in every log directory, the ids of the topics that were salvaged or whose families were repaired (salvage.V4).
 const doneFile = "kbroker-repaired-topics"
 
 func readDone(dirs []*logdir.Dir) ([]string, error) {
@@ -93,7 +93,7 @@ func Begin(o Options, d *metadata.Delta) (r *Repair, err error) {
 		return r, err
 	}
 	if i := slices.IndexFunc(o.Dirs, func(d *logdir.Dir) bool { return d.Err() != nil }); i >= 0 {
-		return r, fmt.Errorf("log directory %s is offline: %w", o.Dirs[i].Path(), o.Dirs[i].Err()) // V5
+		return r, fmt.Errorf("log directory %s is offline: %w", o.Dirs[i].Path(), o.Dirs[i].Err()) // salvage.V5
 	}
 	folders, err := listFolders(o.Dirs)
 	if err == nil {

@@ -96,7 +96,7 @@ func whereabouts(t *testing.T, o Options) map[string]string {
 	return places
 }
 
-// V1 to V4
+// salvage.V1 to salvage.V4
 func TestRepairSurvivesACrashAtEveryFileOperation(t *testing.T) {
 	disk := memfs.New()
 	watched := faultfs.New(disk, 1)
@@ -135,7 +135,7 @@ func TestRepairSurvivesACrashAtEveryFileOperation(t *testing.T) {
 	require.Nil(t, again, "later starts have nothing to repair, so an offline directory does not hold these topics back")
 }
 
-// V5
+// salvage.V5
 func TestRepairWaitsForAnOfflineDirectory(t *testing.T) {
 	o := options(t, memfs.New())
 	addLog(t, o.Dirs[0], older, 0, 0, "first topic")

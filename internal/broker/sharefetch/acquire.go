@@ -72,7 +72,7 @@ func (p *sharePartition) acquire(s *settings, demand inflight.Demand, maxBytes i
 	return next != from
 }
 
-// offer passes the batches of one read to an acquisition. It returns those from the first to the last acquired one (H11), also
+// offer passes the batches of one read to an acquisition. It returns those from the first to the last acquired one (sharefetch.H11), also
 // beside an error.
 func (p *sharePartition) offer(a *inflight.Acquisition, req partition.ReadRequest) (*segment.Slice, error) {
 	read, err := p.log.Read(req)

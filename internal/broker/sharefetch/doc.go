@@ -12,9 +12,9 @@
 //
 // Invariants (tests cite them):
 //
-//	H9   An acknowledgement is answered with success only after a round has stored it.
-//	H10  A request acquires records only after a round that began after its arrival has succeeded. A deposed leader, or one
+//	sharefetch.H9   An acknowledgement is answered with success only after a round has stored it.
+//	sharefetch.H10  A request acquires records only after a round that began after its arrival has succeeded. A deposed leader, or one
 //	     whose state was reset, therefore delivers nothing.
-//	H11  Records stay in their files. An acquisition reads only batch headers.
-//	H12  Locks are taken in the order Manager, sharePartition. None is held during a call to another broker.
+//	sharefetch.H11  Records stay in their files. An acquisition reads only batch headers.
+//	sharefetch.H12  Locks are taken in the order Manager, sharePartition. None is held during a call to another broker.
 package sharefetch

@@ -116,7 +116,7 @@ func (p *sharePartition) holds(owner inflight.Owner) bool {
 	return p.window != nil && !p.closed && p.window.Holds(owner)
 }
 
-// acknowledge changes the window at once. The change is stored once awaitRound(at) has succeeded (H9).
+// acknowledge changes the window at once. The change is stored once awaitRound(at) has succeeded (sharefetch.H9).
 func (p *sharePartition) acknowledge(s *session, acks []inflight.Ack) (at uint64, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -130,7 +130,7 @@ func (p *sharePartition) acknowledge(s *session, acks []inflight.Ack) (at uint64
 	return at, err
 }
 
-// prepare estimates how many records a fetch can acquire, and starts the round that it needs (H10). It hides errors that pass
+// prepare estimates how many records a fetch can acquire, and starts the round that it needs (sharefetch.H10). It hides errors that pass
 // by themselves, because the Java client fails on codes that it does not expect.
 func (p *sharePartition) prepare(s *settings, arrival uint64) (records int64, err error) {
 	p.mu.Lock()

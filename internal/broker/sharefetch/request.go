@@ -70,7 +70,7 @@ type operation struct {
 	bytes int
 }
 
-// pendingAck is an acknowledgement that waits for a round (H9).
+// pendingAck is an acknowledgement that waits for a round (sharefetch.H9).
 type pendingAck struct {
 	slot   *slot
 	shared *sharePartition
@@ -188,7 +188,7 @@ func (op *operation) fetch(ctx context.Context) {
 	}
 }
 
-// candidates returns the partitions that may have records, and starts their rounds (H10). It stops when they have enough.
+// candidates returns the partitions that may have records, and starts their rounds (sharefetch.H10). It stops when they have enough.
 func (op *operation) candidates() (ready []*slot, urgent bool) {
 	missing := int64(op.req.MaxRecords)
 	for _, sl := range op.s.order {

@@ -55,7 +55,7 @@ func (p *sharePartition) sleepLocked(ctx context.Context, d time.Duration, hint 
 	p.m.loops.Sleep(ctx, d, hint)
 }
 
-// callLocked asks the share coordinator. It releases the lock meanwhile (H12).
+// callLocked asks the share coordinator. It releases the lock meanwhile (sharefetch.H12).
 func (p *sharePartition) callLocked(ctx context.Context, op kmsg.Key, state sharestate.State) (sharestate.State, error) {
 	complete := state.CompleteCount()
 	if p.window != nil && op == sharestate.Write {

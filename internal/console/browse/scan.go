@@ -74,7 +74,7 @@ func (s *scan) stepForward(ctx context.Context, decoder *record.Decoder) error {
 }
 
 // stepBack reads the window from low up to the position. A log can only be read forwards, so a window counts only when it is
-// complete. The first window ignores the budget (B3).
+// complete. The first window ignores the budget (browse.B3).
 func (s *scan) stepBack(ctx context.Context, decoder *record.Decoder, low int64) error {
 	var newest []Record
 	for at := low; at < s.position; {

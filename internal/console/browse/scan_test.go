@@ -50,7 +50,7 @@ func randomLog(t *testing.T, rng *rand.Rand, q *Query) (s scan, matches []int64)
 	return s, matches
 }
 
-func TestPagesYieldEveryMatchOnce(t *testing.T) { // B1, B3
+func TestPagesYieldEveryMatchOnce(t *testing.T) { // browse.B1, browse.B3
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		q := &Query{From: []string{FromNewest, FromOldest}[seed%2]}

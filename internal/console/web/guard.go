@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// admit makes the checks that need no session (W2, W3, W4).
+// admit makes the checks that need no session (web.W2, web.W3, web.W4).
 func (p *Policy) admit(r *http.Request, needed level) error {
 	unknownHost := p.hosts.Check(r)
 	contentType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // a malformed one is refused below

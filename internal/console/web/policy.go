@@ -40,7 +40,7 @@ type Policy struct {
 	localOnly string
 }
 
-// NewPolicy decides what a console at an address offers (W4). offered returns the SASL mechanisms of a listener.
+// NewPolicy decides what a console at an address offers (web.W4). offered returns the SASL mechanisms of a listener.
 func NewPolicy(c *config.Config, at net.Addr, offered func(listener string) []string) Policy {
 	access := strings.ToLower(c.HTTP.ConsoleAccess)
 	switch {

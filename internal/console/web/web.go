@@ -21,7 +21,7 @@ type Options struct {
 	Policy Policy
 	// Seed is this broker's advertised address at the policy's listener.
 	Seed string
-	// Dial connects to that listener of any broker. It must not show a client certificate (W1).
+	// Dial connects to that listener of any broker. It must not show a client certificate (web.W1).
 	Dial peer.DialFunc
 	// Serving reports whether the broker accepts clients.
 	Serving func() bool
@@ -34,7 +34,7 @@ type Options struct {
 	Logger   *zap.Logger
 }
 
-// These many requests of each kind run at once. Others wait until their deadline (W5).
+// These many requests of each kind run at once. Others wait until their deadline (web.W5).
 const (
 	maxQueries = 8
 	maxReads   = 2

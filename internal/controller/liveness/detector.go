@@ -26,7 +26,7 @@ type detector struct {
 	timeout time.Duration
 	// due is when the next check should run.
 	due time.Time
-	// impaired is the last time at which this watcher was found stalled or cut off (D2).
+	// impaired is the last time at which this watcher was found stalled or cut off (liveness.D2).
 	impaired time.Time
 }
 
@@ -41,7 +41,7 @@ func (d *detector) check(seen []observation, now time.Time) (suspicions []privat
 	d.due = now.Add(interval)
 	for _, o := range seen {
 		left := d.timeout - min(now.Sub(o.answered), now.Sub(d.impaired))
-		if o.answered.IsZero() { // D1
+		if o.answered.IsZero() { // liveness.D1
 			left, o.refused = 2*d.timeout-min(now.Sub(o.began), now.Sub(d.impaired)), false
 		}
 		switch {

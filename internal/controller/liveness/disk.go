@@ -13,7 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
-// Time is counted in samples, so a process that was stopped does not blame its disk (D6).
+// Time is counted in samples, so a process that was stopped does not blame its disk (liveness.D6).
 const (
 	// samplesPerTimeout is how often a disk in use is sampled within DiskOptions.Timeout.
 	samplesPerTimeout = 8
@@ -90,7 +90,7 @@ func (d *diskDetector) state(full bool) model.ImpairmentCause {
 	return model.NotImpaired
 }
 
-// WatchDisk reports whether a directory's disk is full, read-only or hanging, until ctx ends (D5 to D7).
+// WatchDisk reports whether a directory's disk is full, read-only or hanging, until ctx ends (liveness.D5 to liveness.D7).
 func WatchDisk(ctx context.Context, o DiskOptions) {
 	var probes loop.Group
 	defer probes.Wait()

@@ -64,7 +64,7 @@ func TestDiskStates(t *testing.T) {
 					require.GreaterOrEqual(t, took, tc.after)
 					require.LessOrEqual(t, took, tc.within)
 				}
-				require.Equal(t, name == "fast" || name == "another error", probes.Load() == 0, "D7")
+				require.Equal(t, name == "fast" || name == "another error", probes.Load() == 0, "liveness.D7")
 			})
 		})
 	}

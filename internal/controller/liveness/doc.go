@@ -11,15 +11,15 @@
 //
 // Invariants:
 //
-//	D1  A target that has never answered this watcher in its current epoch is only reported as silent, and after twice the
+//	liveness.D1  A target that has never answered this watcher in its current epoch is only reported as silent, and after twice the
 //	    timeout. So a wrong address or a missing permission evicts no broker that sends heartbeats.
-//	D2  Silence does not count while the watcher is stalled, or while none of its several targets answers.
-//	D3  An answer ends a suspicion.
-//	D4  A broker watches at most three others, whatever the numbers of brokers and partitions. Without targets it sets no timer.
-//	D5  A disk hangs if an operation waits and no sync completes meanwhile, not even the small one of a probe. A disk that
+//	liveness.D2  Silence does not count while the watcher is stalled, or while none of its several targets answers.
+//	liveness.D3  An answer ends a suspicion.
+//	liveness.D4  A broker watches at most three others, whatever the numbers of brokers and partitions. Without targets it sets no timer.
+//	liveness.D5  A disk hangs if an operation waits and no sync completes meanwhile, not even the small one of a probe. A disk that
 //	    completes syncs is only slow, unless one operation outlasts log.dir.failure.timeout.ms.
-//	D6  Time in which the process did not run does not count against its disk.
-//	D7  A disk is probed only while an operation waits or writes are refused. An idle one costs no write and no timer.
+//	liveness.D6  Time in which the process did not run does not count against its disk.
+//	liveness.D7  A disk is probed only while an operation waits or writes are refused. An idle one costs no write and no timer.
 //
 // The Monitor's lock is a leaf.
 package liveness

@@ -17,7 +17,7 @@ type Target struct {
 	Epoch int64
 }
 
-// Neighbors returns the brokers that self watches: its successors on a ring of the serving brokers (D4). The ring alternates between
+// Neighbors returns the brokers that self watches: its successors on a ring of the serving brokers (liveness.D4). The ring alternates between
 // racks, so that the brokers of a failed rack have watchers elsewhere. All nodes must list the brokers in the same order.
 func Neighbors(brokers iter.Seq[*metadata.Broker], self int32) []Target {
 	type place struct {

@@ -489,7 +489,7 @@ func TestImpossibleMessageEndsTheNodeInOrder(t *testing.T) {
 	})
 }
 
-// strictWire refuses to carry a promise that a power failure at this moment would break (Q1).
+// strictWire refuses to carry a promise that a power failure at this moment would break (quorum.Q1).
 type strictWire struct {
 	wire
 	t    *testing.T

@@ -87,7 +87,7 @@ func TestTornTailIsCut(t *testing.T) {
 	}
 }
 
-// Q2: damage to synced data is never mistaken for a torn write.
+// quorum.Q2: damage to synced data is never mistaken for a torn write.
 func TestDamageIsRefused(t *testing.T) {
 	for name, tc := range map[string]struct {
 		snapshots bool
@@ -192,7 +192,7 @@ func TestAnotherNodesLogIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "belongs to node 0, not to node 5")
 }
 
-// Q6: a disk that fails ends the node, and its proposals with an error.
+// quorum.Q6: a disk that fails ends the node, and its proposals with an error.
 func TestFailingDiskEndsRun(t *testing.T) {
 	fsys := &plugFS{FS: memfs.New(), left: -1}
 	n := start(t, single(fsys)).caught()

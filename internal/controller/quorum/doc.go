@@ -22,18 +22,18 @@
 //
 // Invariants (tests cite them):
 //
-//	Q1  Nothing is sent or acknowledged before what it rests on is synced: handleReady is the only place that does either.
-//	Q2  One write is one frame and one sync, and the next frame is written only after that sync. So after a crash at most
+//	quorum.Q1  Nothing is sent or acknowledged before what it rests on is synced: handleReady is the only place that does either.
+//	quorum.Q2  One write is one frame and one sync, and the next frame is written only after that sync. So after a crash at most
 //	    the last frame of the last segment is damaged. A damaged frame with a good one of a later number after it is not
 //	    a torn write but lost data: open refuses.
-//	Q3  A segment is renamed into place with its head synced, a snapshot with all of its content synced. Older files go
+//	quorum.Q3  A segment is renamed into place with its head synced, a snapshot with all of its content synced. Older files go
 //	    only after the rename is durable.
-//	Q4  A batch that does not fit the image is refused when it is proposed, because once in the log it would stop every
+//	quorum.Q4  A batch that does not fit the image is refused when it is proposed, because once in the log it would stop every
 //	    node for good.
-//	Q5  Subscribers see images in log order, none twice, and never one from before the node has caught up.
-//	Q6  The first error of a write or sync ends Run: what is on disk is no longer known, so nothing may be built on it. A lack
+//	quorum.Q5  Subscribers see images in log order, none twice, and never one from before the node has caught up.
+//	quorum.Q6  The first error of a write or sync ends Run: what is on disk is no longer known, so nothing may be built on it. A lack
 //	    of space or file descriptors only suspends the member, until the log is cut back to its last sync (shortage.go).
-//	Q7  A node without peers does not tick: an idle single voter costs no CPU.
-//	Q8  A voter that may have lost its log neither votes nor acknowledges before it knows what it may have promised (rollcall.go).
-//	Q9  Members of different histories ignore each other, also with the same cluster id (history.go).
+//	quorum.Q7  A node without peers does not tick: an idle single voter costs no CPU.
+//	quorum.Q8  A voter that may have lost its log neither votes nor acknowledges before it knows what it may have promised (rollcall.go).
+//	quorum.Q9  Members of different histories ignore each other, also with the same cluster id (history.go).
 package quorum

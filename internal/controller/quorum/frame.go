@@ -114,7 +114,7 @@ func cutFrame(b []byte, salt uint32) (seq uint64, payload, rest []byte, err erro
 	return binary.BigEndian.Uint64(b[12:]), b[frameHeaderSize:end], b[end:], nil
 }
 
-// laterFrame searches b for an intact frame with a number above seq. None can follow a torn write (Q2).
+// laterFrame searches b for an intact frame with a number above seq. None can follow a torn write (quorum.Q2).
 func laterFrame(b []byte, salt uint32, seq uint64) (at int, found bool) {
 	magic := binary.BigEndian.AppendUint32(nil, frameMagic)
 	for at = 0; ; at++ {

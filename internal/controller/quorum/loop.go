@@ -31,7 +31,7 @@ type loopState struct {
 	nextTick time.Time
 	early    earlyElection
 
-	// ahead is the image with everything proposed in this term, committed or not; nil unless this node may decide (Q4).
+	// ahead is the image with everything proposed in this term, committed or not; nil unless this node may decide (quorum.Q4).
 	ahead *metadata.Image
 	// accepted is the number of the last Turn that was accepted in this term.
 	accepted uint64
@@ -67,7 +67,7 @@ type loopState struct {
 	observers map[int32]*observerState
 }
 
-// Run drives the node until ctx ends (then it returns nil) or the node cannot go on: its log failed (Q6), or what was
+// Run drives the node until ctx ends (then it returns nil) or the node cannot go on: its log failed (quorum.Q6), or what was
 // committed cannot be applied. It may be called once. When it returns, all proposals were answered and no goroutine is
 // left.
 func (q *Quorum) Run(ctx context.Context) error {
@@ -153,7 +153,7 @@ func (q *Quorum) turn() error {
 	return q.processReady()
 }
 
-// untilTick returns how long the loop may sleep. It starts and stops raft's clock (Q7).
+// untilTick returns how long the loop may sleep. It starts and stops raft's clock (quorum.Q7).
 func (q *Quorum) untilTick() time.Duration {
 	l := &q.loop
 	if q.alone() && l.soft.RaftState == raft.StateLeader {

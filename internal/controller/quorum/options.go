@@ -63,7 +63,7 @@ type Options struct {
 	// HasRecords, if set, reports whether the node holds records of partitions. A voter with a new log then founds no cluster,
 	// nor lets the others.
 	HasRecords func() bool
-	// VoterWait is how long a voter with a new log waits for all other voters before it goes on with a majority (Q8).
+	// VoterWait is how long a voter with a new log waits for all other voters before it goes on with a majority (quorum.Q8).
 	VoterWait time.Duration
 	// Transport may be nil when this node is the only voter.
 	Transport Transport

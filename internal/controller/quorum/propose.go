@@ -95,7 +95,7 @@ func (q *Quorum) accept(p *proposal) {
 	}
 	ahead, _, err := l.ahead.Apply(p.records)
 	if err != nil {
-		p.done(model.NoOffset, err) // Q4
+		p.done(model.NoOffset, err) // quorum.Q4
 		return
 	}
 	if p.conf != nil {

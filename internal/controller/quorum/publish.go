@@ -8,7 +8,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// Subscriber is told of every new image, in log order and from one goroutine (Q5). Changes that come while it is busy
+// Subscriber is told of every new image, in log order and from one goroutine (quorum.Q5). Changes that come while it is busy
 // are merged into one delta. It may block, but must not wait for a proposal or for WaitPublished.
 type Subscriber func(img *metadata.Image, d *metadata.Delta)
 

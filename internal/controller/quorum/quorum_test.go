@@ -120,7 +120,7 @@ func TestSingleVoterLeadsAtOnceAndRestarts(t *testing.T) {
 	})
 }
 
-// Q7: in a bubble, time moves only when all goroutines wait. Ten years of ticks would take minutes of real time.
+// quorum.Q7: in a bubble, time moves only when all goroutines wait. Ten years of ticks would take minutes of real time.
 func TestSingleVoterDoesNotTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, single(memfs.New())).caught()
@@ -201,7 +201,7 @@ func TestConcurrentProposalsShareSyncs(t *testing.T) {
 	n.stop()
 }
 
-// Q4
+// quorum.Q4
 func TestBatchThatDoesNotFitIsRefused(t *testing.T) {
 	n := start(t, single(memfs.New())).caught()
 	_, err := n.Propose(t.Context(), []metadata.Record{conf("a", "1"), &metadata.RemoveTopicRecord{ID: model.UUID{1}}})
@@ -297,7 +297,7 @@ func TestProposeGivesUpWithItsContext(t *testing.T) {
 	n.stop()
 }
 
-// Q5
+// quorum.Q5
 func TestSubscribersSeeEverythingInOrder(t *testing.T) {
 	fsys := memfs.New()
 	n := start(t, single(fsys)).caught()

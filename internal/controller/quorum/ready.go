@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// handleReady is the one place that writes, sends and applies, in this order (Q1).
+// handleReady is the one place that writes, sends and applies, in this order (quorum.Q1).
 func (q *Quorum) handleReady() error {
 	l := &q.loop
 	rd, hard := l.node.Ready(), l.hard

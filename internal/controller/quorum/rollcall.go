@@ -18,7 +18,7 @@ import (
 )
 
 // A voter with a new log cannot tell a new cluster from a lost disk. It may have voted and acknowledged entries before, and raft
-// relies on both. So it holds a roll call, and takes no part in raft until one of these has happened (Q8):
+// relies on both. So it holds a roll call, and takes no part in raft until one of these has happened (quorum.Q8):
 //
 //	a leader has confirmed its leadership without this voter   that leader has every committed entry
 //	all other voters have said where their logs end            the longest log has every committed entry that still exists

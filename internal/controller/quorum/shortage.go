@@ -17,7 +17,7 @@ import (
 
 // Raft cannot take back a Ready, so a member whose write has failed for lack of space or file descriptors restarts raft
 // from what is durable. To the others that looks like a restart of the process: it has sent nothing that rests on the
-// failed write (Q1), and it leads again only in a new term. It stays silent until its log can be written.
+// failed write (quorum.Q1), and it leads again only in a new term. It stays silent until its log can be written.
 
 const (
 	// writeRetry is the pause between two attempts to write the log.
@@ -35,7 +35,7 @@ func (q *Quorum) WriteError() error {
 	return nil
 }
 
-// runThroughShortages is run, except that it waits out the errors that pass (Q6).
+// runThroughShortages is run, except that it waits out the errors that pass (quorum.Q6).
 func (q *Quorum) runThroughShortages(ctx context.Context) error {
 	log := logging.Limit(q.log, time.Minute, 1)
 	for {
@@ -125,7 +125,7 @@ func (w *wal) repair() error {
 	if err := w.cutAtEnd(); err != nil {
 		return err
 	}
-	_, err := w.file.WriteAt(make([]byte, trialBytes), w.end) // after a crash this is a torn write (Q2)
+	_, err := w.file.WriteAt(make([]byte, trialBytes), w.end) // after a crash this is a torn write (quorum.Q2)
 	if err == nil {
 		err = w.file.Sync()
 	}

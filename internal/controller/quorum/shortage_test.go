@@ -17,7 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// Q6: the others elect a leader, and the member catches up once it has room.
+// quorum.Q6: the others elect a leader, and the member catches up once it has room.
 func TestALeaderWithAFullDiskGivesWayAndReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, nil)

@@ -18,7 +18,7 @@ import (
 const segmentSuffix = ".raftlog"
 
 // wal is the log on disk, open for appending. It belongs to the loop and is for one goroutine. After an error it must
-// not be used again before repair has succeeded (Q6).
+// not be used again before repair has succeeded (quorum.Q6).
 type wal struct {
 	fs  vfs.FS
 	dir string
@@ -100,7 +100,7 @@ func openWAL(fsys vfs.FS, dir string, nodeID int32) (w *wal, r *replayed, found 
 	if err := w.openLast(r.dropped > 0); err != nil {
 		return nil, nil, false, err
 	}
-	// A killed process may have left a frame or a file name that can be read but is not durable (Q1).
+	// A killed process may have left a frame or a file name that can be read but is not durable (quorum.Q1).
 	if err := errors.Join(w.file.Sync(), fsys.SyncDir(dir)); err != nil {
 		return nil, nil, false, errors.Join(fmt.Errorf("sync metadata log: %w", err), w.close())
 	}
@@ -235,7 +235,7 @@ func (w *wal) replaySegment(number uint64, first, last bool, r *replayed) error 
 	return nil
 }
 
-// replayHead reads a segment's first frame. It can not be torn, because it was synced before the file got its name (Q3).
+// replayHead reads a segment's first frame. It can not be torn, because it was synced before the file got its name (quorum.Q3).
 func (w *wal) replayHead(b []byte, first bool) (*head, []byte, error) {
 	seq, payload, rest, err := cutFrame(b, 0)
 	if err != nil {
@@ -261,7 +261,7 @@ func (w *wal) replayHead(b []byte, first bool) (*head, []byte, error) {
 	return h, rest, nil
 }
 
-// checkTorn decides whether the bytes from position on are the remains of a torn write (nil) or damage (Q2).
+// checkTorn decides whether the bytes from position on are the remains of a torn write (nil) or damage (quorum.Q2).
 func (w *wal) checkTorn(b []byte, position int, last bool, cause error) error {
 	if !last {
 		return fmt.Errorf("position %d: %w, and it is not the last segment: %w", position, cause, ErrCorrupt)
@@ -292,7 +292,7 @@ func (w *wal) openLast(cut bool) error {
 	return nil
 }
 
-// append writes one frame and syncs it (Q2).
+// append writes one frame and syncs it (quorum.Q2).
 func (w *wal) append(a *appended) error {
 	frame := appendFrame(nil, w.salt, w.nextFrame, a.encode())
 	if _, err := w.file.WriteAt(frame, w.end); err != nil {

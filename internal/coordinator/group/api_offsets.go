@@ -151,7 +151,7 @@ func (c *Coordinator) WriteMarker(partition int32, m model.Marker, done func(err
 }
 
 // OffsetFetch handles OffsetFetch in the form of version 9: a list of groups, with topics by name. It returns the offsets
-// at the high watermark (G7).
+// at the high watermark (offsets.G7).
 func (c *Coordinator) OffsetFetch(ctx context.Context, _ identity.Caller, req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	resp := &kmsg.OffsetFetchResponse{Version: req.Version}
 	for _, g := range req.Groups {

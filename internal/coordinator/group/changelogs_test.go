@@ -52,7 +52,7 @@ func (l *lab) scaleOut(localOffset int64) string {
 	return fmt.Sprintf("%d active, %d warm-ups", len(taskNames(b.ActiveTasks)), len(taskNames(b.WarmupTasks)))
 }
 
-// N13
+// streams.N13
 func TestTasksWithLittleToRestoreMoveAtOnce(t *testing.T) {
 	const moved, deferred = "12 active, 0 warm-ups", "0 active, 2 warm-ups"
 	for name, c := range map[string]struct {

@@ -138,7 +138,7 @@ func TestConsumerGroupConfigs(t *testing.T) {
 	})
 }
 
-// N5
+// modern.N5
 func TestConsumerThatDoesNotRevokeIsRemoved(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.beat("A", 0, "2: t[0 1]")
@@ -184,7 +184,7 @@ func TestStaticConsumerReturnsWithAnotherAssignor(t *testing.T) {
 	})
 }
 
-// N1, N4, KAFKA-20845, KAFKA-20634
+// modern.N1, modern.N4, KAFKA-20845, KAFKA-20634
 func TestConsumerAnswersFollowTheLog(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.beat("A", 0, "2: t[0 1]")
@@ -277,7 +277,7 @@ func TestMigrationPolicies(t *testing.T) {
 			require.Equal(l.t, want.classicJoin, code(s.rejoin("").ErrorCode))
 			l.beat("A", -1, "-1")
 			l.is(want.afterLeave)
-			l.elect() // N7
+			l.elect() // consumer.N7
 			l.is(want.afterLeave)
 		}, func(o *Options) { o.Config().ConsumerGroups.MigrationPolicy = policy })
 	}
@@ -300,7 +300,7 @@ func TestClassicGroupsThatCannotBeUpgraded(t *testing.T) {
 	}
 }
 
-// N6. Kafka 4.4.0 leaves the partition unassigned here.
+// consumer.N6. Kafka 4.4.0 leaves the partition unassigned here.
 func TestClassicHeartbeatRunsTheAssignor(t *testing.T) {
 	inLab(t, func(l *lab) {
 		s := l.classicConsumer("consumer", nil)

@@ -30,7 +30,7 @@ func (l *lab) addPartition(topic string) {
 	l.co.ImageChanged(l.apply(topicRecords(topic, topicID(topic), 2, 3)...))
 }
 
-// G10, N7
+// classic.G10, consumer.N7
 func TestConvertedGroupRebalancesForNewPartitions(t *testing.T) {
 	for name, meanwhile := range map[string]func(l *lab, s *scene) (member string){
 		"the same coordinator": func(*lab, *scene) string { return "i-1" },
@@ -67,7 +67,7 @@ func TestConvertedGroupRebalancesForNewPartitions(t *testing.T) {
 	}
 }
 
-// G10. Before version 9, the answer cannot tell a restarted static member that it leads.
+// classic.G10. Before version 9, the answer cannot tell a restarted static member that it leads.
 func TestGroupOfRestartedStaticLeaderRebalancesForNewPartitions(t *testing.T) {
 	for version, want := range map[int16]string{5: "REBALANCE_IN_PROGRESS", 9: "ok"} {
 		inLab(t, func(l *lab) {
@@ -82,7 +82,7 @@ func TestGroupOfRestartedStaticLeaderRebalancesForNewPartitions(t *testing.T) {
 	}
 }
 
-// N7
+// consumer.N7
 func TestConversionsExtendNoSession(t *testing.T) {
 	for _, alive := range []bool{false, true} {
 		inLab(t, func(l *lab) {
@@ -117,7 +117,7 @@ func (l *lab) epochOf(member string) int32 {
 	return -1
 }
 
-// N7
+// consumer.N7
 func TestExpiryThatConvertsAGroupSavesNoOtherMember(t *testing.T) {
 	inLab(t, func(l *lab) {
 		s := l.classicScene()

@@ -15,12 +15,12 @@
 //	    +-- streams    groups of KIP-1071, likewise
 //	    +-- share      groups of KIP-932, likewise; internal/coordinator/share keeps their progress
 //
-// Invariants (tests cite them). G1, G4 and G7 are in package offsets, G2, G3 and G10 in package classic.
+// Invariants (tests cite them). Packages offsets and classic have the missing numbers.
 //
-//	G5  The order of a map decides nothing visible: not the next leader, nor the order of answers or records. One history
+//	group.G5  The order of a map decides nothing visible: not the next leader, nor the order of answers or records. One history
 //	    gives one log.
-//	G6  A record of an unknown type is skipped and stays in the log. An unknown version of a known type fails the load,
+//	group.G6  A record of an unknown type is skipped and stays in the log. An unknown version of a known type fails the load,
 //	    because the state would be wrong without that record.
-//	G8  Every offset has a group, so that it can be listed, deleted and expired.
-//	G9  The offsets of a deleted topic are deleted, even if the partition had no coordinator or refused writes at the time.
+//	group.G8  Every offset has a group, so that it can be listed, deleted and expired.
+//	group.G9  The offsets of a deleted topic are deleted, even if the partition had no coordinator or refused writes at the time.
 package group

@@ -38,7 +38,7 @@ func (s *shard) expire(now time.Time) coordinator.Result {
 	if len(ofOffsets)+groups > 0 {
 		s.env.Logger.Info("offsets and groups expire", zap.Int("offsets", len(ofOffsets)), zap.Int("groups", groups))
 	}
-	records := slices.Concat(s.offsets.Orphans(), ofOffsets, ofGroups) // Orphans remain when the log refused their tombstones (G9).
+	records := slices.Concat(s.offsets.Orphans(), ofOffsets, ofGroups) // Orphans remain when the log refused their tombstones (group.G9).
 	return coordinator.Result{Records: records, Split: true, SkipCommitWait: true, Then: func(now time.Time, err error) coordinator.Result {
 		if err != nil {
 			s.env.Logger.Warn("expired offsets and groups could not be deleted", zap.Error(err))

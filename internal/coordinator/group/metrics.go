@@ -34,7 +34,7 @@ type Stats struct {
 	Commits, Expirations, Deletions, Rebalances int64
 	// Bytes estimates the memory of the groups and offsets. MaxBytes is its limit.
 	Bytes, MaxBytes int64
-	// UnknownRecords counts the records that loads have skipped (G6).
+	// UnknownRecords counts the records that loads have skipped (group.G6).
 	UnknownRecords int64
 	// Runtime describes partitions, loads and queues.
 	Runtime coordinator.Stats

@@ -33,7 +33,7 @@ func (l *lab) fetchOffset(requireStable bool) string {
 	return fmt.Sprint(code(p.ErrorCode), " ", p.Offset, time.Since(start))
 }
 
-// G7
+// offsets.G7
 func TestOffsetFetchWithAStalledFollower(t *testing.T) {
 	inLab(t, func(l *lab) {
 		require.Zero(l.t, l.commitOffset(1))
@@ -58,7 +58,7 @@ func TestOffsetFetchWithAStalledFollower(t *testing.T) {
 	})
 }
 
-// G9
+// group.G9
 func TestOffsetsOfDeletedTopicsAreDeleted(t *testing.T) {
 	for name, deletion := range map[string]func(l *lab){
 		"without a coordinator": func(l *lab) {

@@ -213,7 +213,7 @@ func (s *shard) consistent(t require.TestingT) {
 		require.NoError(t, k.CheckInvariants())
 	}
 	ids := s.groupIDs()
-	require.Len(t, slices.Compact(slices.Clone(ids)), len(ids), "K1")
+	require.Len(t, slices.Compact(slices.Clone(ids)), len(ids), "kind.K1")
 	var stored, pending int64
 	byState := map[string]int64{}
 	for _, id := range ids {
@@ -227,7 +227,7 @@ func (s *shard) consistent(t require.TestingT) {
 			}
 		}
 	}
-	require.Equal(t, [2]int64{stored, pending}, [2]int64{s.stats.offsets.Offsets.Load(), s.stats.offsets.Pending.Load()}, "G8")
+	require.Equal(t, [2]int64{stored, pending}, [2]int64{s.stats.offsets.Offsets.Load(), s.stats.offsets.Pending.Load()}, "group.G8")
 	for state, n := range snapshot(&s.stats.consumer).Groups {
 		require.Equal(t, byState[consumer.Type+state.String()], n)
 		require.Equal(t, byState[streams.Type+state.String()], s.stats.streams.Groups[state].Load())
@@ -298,7 +298,7 @@ func offsetsOf(dump string) (lines []string) {
 	return lines
 }
 
-// G1, G2: the offsets equal those in the log, also when the log fails at times.
+// offsets.G1, classic.G2: the offsets equal those in the log, also when the log fails at times.
 func TestOffsetsOutliveFaults(t *testing.T) {
 	for seed := range uint64(24) {
 		inLab(t, func(l *lab) {
@@ -313,7 +313,7 @@ func TestOffsetsOutliveFaults(t *testing.T) {
 			l.log.FailAppends(nil)
 			l.log.CommitAll()
 			synctest.Wait()
-			time.Sleep(l.opts.Config().Offsets.CheckInterval) // Deletions that the log refused are repeated (G9).
+			time.Sleep(l.opts.Config().Offsets.CheckInterval) // Deletions that the log refused are repeated (group.G9).
 			synctest.Wait()
 			live, _ := c.dump(nil)
 			l.elect()
@@ -327,7 +327,7 @@ func TestOffsetsOutliveFaults(t *testing.T) {
 	}
 }
 
-// G1, G2, G4: after any history the state is what the log says, and every request is answered.
+// offsets.G1, classic.G2, offsets.G4: after any history the state is what the log says, and every request is answered.
 func TestReloadedStateIsTheLiveState(t *testing.T) {
 	groups := 0
 	for seed := range uint64(24) {

@@ -49,7 +49,7 @@ func (s *shard) find(id string) kind.Group {
 	return nil
 }
 
-// groupIDs returns the ids of all groups in order (G5).
+// groupIDs returns the ids of all groups in order (group.G5).
 func (s *shard) groupIDs() (ids []string) {
 	for _, k := range s.kinds {
 		for id := range k.All() {
@@ -61,7 +61,7 @@ func (s *shard) groupIDs() (ids []string) {
 }
 
 // Loaded implements coordinator.Shard. The image includes this broker's election, so it has every topic that an earlier
-// coordinator knew. A topic that it lacks was deleted (G9).
+// coordinator knew. A topic that it lacks was deleted (group.G9).
 func (s *shard) Loaded(now time.Time) coordinator.Result {
 	s.offsets.Loaded()
 	for _, k := range s.kinds {
@@ -71,7 +71,7 @@ func (s *shard) Loaded(now time.Time) coordinator.Result {
 	return coordinator.Result{Records: s.offsets.Orphans(), Split: true}
 }
 
-// ImageChanged implements coordinator.ImageObserver (G9).
+// ImageChanged implements coordinator.ImageObserver (group.G9).
 func (s *shard) ImageChanged(d *metadata.Delta, _ time.Time) coordinator.Result {
 	s.consumer.TopicsChanged()
 	s.streams.TopicsChanged()
@@ -121,11 +121,11 @@ func (s *shard) Check(r coordinator.Record) error {
 // Replay implements coordinator.Shard.
 func (s *shard) Replay(at coordinator.Position, r coordinator.Record) error {
 	if len(r.Key) < 2 {
-		return nil // The key has no type (G6).
+		return nil // The key has no type (group.G6).
 	}
 	id, err := s.replayByType(int16(binary.BigEndian.Uint16(r.Key)), at, r)
 	if err == nil && s.find(id) == nil && s.offsets.Has(id) {
-		s.classic.AddSimple(id) // G8
+		s.classic.AddSimple(id) // group.G8
 	}
 	return err
 }
@@ -144,7 +144,7 @@ func (s *shard) replayByType(recordType int16, at coordinator.Position, r coordi
 	}
 	for i, k := range s.kinds {
 		if i != owner {
-			k.Drop(group) // K1
+			k.Drop(group) // kind.K1
 		}
 	}
 	return group, nil

@@ -122,7 +122,7 @@ func (w *world) load() *shard {
 	return s
 }
 
-// failOver compacts the log and moves the group to a new shard, which must find the same state (N1, N2).
+// failOver compacts the log and moves the group to a new shard, which must find the same state (modern.N1, modern.N2).
 func (w *world) failOver() {
 	w.compact()
 	next := w.load()
@@ -162,7 +162,7 @@ func (w *world) isMember(id string) bool {
 	return g != nil && slices.ContainsFunc(g.Members, func(m kind.ClassicMember) bool { return m.ID == id })
 }
 
-// owners checks N3 on what the clients believe. A client that the coordinator has removed is fenced and owns nothing.
+// owners checks modern.N3 on what the clients believe. A client that the coordinator has removed is fenced and owns nothing.
 func (w *world) owners() map[model.PartitionID]*simClient {
 	owners := map[model.PartitionID]*simClient{}
 	for _, c := range w.clients {
@@ -276,7 +276,7 @@ func simulate(t *testing.T, newClient func(*world) *simClient, checkSettled func
 }
 
 // Members of both protocols come, go, crash, stall, lose answers and repeat requests. Topics change, appends fail, and the
-// coordinator moves over a randomly compacted log (N1-N3, N5-N7).
+// coordinator moves over a randomly compacted log (modern.N1-N3, modern.N5-N7).
 func TestConsumerGroupSimulation(t *testing.T) {
 	seen := simulate(t, func(w *world) *simClient {
 		if w.rng.IntN(5) < 2 {

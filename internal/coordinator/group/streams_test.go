@@ -84,7 +84,7 @@ func TestStreamsGroupConfigs(t *testing.T) {
 	})
 }
 
-// N10. KAFKA-20254: the offsets of a former classic group precede the group's records in the log.
+// streams.N10. KAFKA-20254: the offsets of a former classic group precede the group's records in the log.
 func TestStreamsGroupFollowsItsTopics(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.commitOffset(5)
@@ -102,7 +102,7 @@ func TestStreamsGroupFollowsItsTopics(t *testing.T) {
 	})
 }
 
-// N12.
+// streams.N12.
 // Dynamic keys: streams.num.warmup.replicas
 func TestStatefulTaskMovesAfterItsWarmup(t *testing.T) {
 	for name, end := range map[string]struct {
@@ -196,7 +196,7 @@ func (w *world) measure(m *streams.Measurement) {
 	w.run(w.shard.streams.Measured(w.now, m))
 }
 
-// taskHolders checks N9, and returns the member behind each "t0 active" and "t0 in PROCESS".
+// taskHolders checks streams.N9, and returns the member behind each "t0 active" and "t0 in PROCESS".
 func (w *world) taskHolders() map[string]string {
 	holders := map[string]string{}
 	for _, c := range w.clients {
@@ -214,7 +214,7 @@ func (w *world) taskHolders() map[string]string {
 	return holders
 }
 
-// The faults are those of TestConsumerGroupSimulation (N1-N3, N5, N9).
+// The faults are those of TestConsumerGroupSimulation (modern.N1-N3, modern.N5, streams.N9).
 func TestStreamsGroupSimulation(t *testing.T) {
 	seen := simulate(t, func(w *world) *simClient {
 		if w.shard.find("g") == nil {

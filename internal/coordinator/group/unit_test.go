@@ -469,7 +469,7 @@ func TestMemberIDFitsTheProtocol(t *testing.T) {
 	require.Len(t, randomMemberID(strings.Repeat("x", 1<<15-1)), 1<<15-1)
 }
 
-// G6
+// group.G6
 func TestRecordOfAnUnknownTypeIsSkipped(t *testing.T) {
 	s := newCluster().bareShard()
 	require.NoError(t, s.Replay(coordinator.Position{}, coordinator.Record{Key: []byte{0, 99}, Value: []byte{1}}))

@@ -70,7 +70,7 @@ func (c *Coordinator) prune(ctx context.Context, index int32) error {
 	c.rt.Submit(index, func(s *shard, now time.Time) coordinator.Result {
 		return coordinator.Result{Records: s.refresh(now), Split: true}
 	}, func(error) {})
-	// The answer waits until all that it has seen is committed (H4). If the refresh failed, the bound is only lower.
+	// The answer waits until all that it has seen is committed (share.H4). If the refresh failed, the bound is only lower.
 	bound, err := coordinator.Write(ctx, c.rt, index, func(s *shard, _ time.Time) (coordinator.Result, int64, error) {
 		return coordinator.Result{}, s.firstNeeded(), nil
 	})

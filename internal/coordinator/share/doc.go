@@ -7,7 +7,7 @@
 //
 // Invariants (tests cite them):
 //
-//	H3  A write is accepted only from the leader that read the state last, and only if the state was not initialized since.
-//	H4  Pruning deletes only records that committed snapshots or tombstones supersede. A load gives the same state from any
+//	share.H3  A write is accepted only from the leader that read the state last, and only if the state was not initialized since.
+//	share.H4  Pruning deletes only records that committed snapshots or tombstones supersede. A load gives the same state from any
 //	    log start up to that bound.
 package share

@@ -39,7 +39,7 @@ func newShard(cfg func() *config.Config, image func() *metadata.Image) *shard {
 	return &shard{config: cfg, image: image, states: map[sharestate.Key]*stored{}}
 }
 
-// Replay implements coordinator.Shard. It skips an update whose snapshot was pruned, because a later record supersedes both (H4).
+// Replay implements coordinator.Shard. It skips an update whose snapshot was pruned, because a later record supersedes both (share.H4).
 func (s *shard) Replay(at coordinator.Position, r coordinator.Record) error {
 	s.logEnd = at.Offset + 1
 	key, v, err := decode(r)
@@ -99,7 +99,7 @@ func (s *shard) serve(now time.Time, op kmsg.Key, key sharestate.Key, in sharest
 	case op == sharestate.Read:
 		records, out = s.update(now, key, sharestate.State{LeaderEpoch: in.LeaderEpoch}, current.StartOffset), current.State
 	case in.StateEpoch != current.StateEpoch || in.LeaderEpoch != current.LeaderEpoch:
-		// The state epoch alone is not enough: it repeats when a group is deleted and created again (H3).
+		// The state epoch alone is not enough: it repeats when a group is deleted and created again (share.H3).
 		err = kerr.FencedStateEpoch
 	default:
 		records = s.update(now, key, in, in.StartOffset)

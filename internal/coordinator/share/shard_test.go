@@ -60,7 +60,7 @@ func (r *rig) prune() {
 	r.pruned = max(r.pruned, r.shard.firstNeeded())
 }
 
-// failOver loads the log of a replica that may lag behind in pruning (H4).
+// failOver loads the log of a replica that may lag behind in pruning (share.H4).
 func (r *rig) failOver() {
 	next := newShard(r.shard.config, r.shard.image)
 	for offset := max(r.pruned-r.rng.Int64N(3)*r.rng.Int64N(20), 0); offset < int64(len(r.log)); offset++ {
@@ -116,7 +116,7 @@ func TestRecordsOfApacheKafkaAreReadAndWrittenAlike(t *testing.T) {
 	}
 }
 
-// H3
+// share.H3
 func TestLeaderOfADeletedGroupCannotWriteToItsSuccessor(t *testing.T) {
 	r, state := newRig(t, 1), sharestate.State{StateEpoch: 2}
 	for _, op := range []kmsg.Key{sharestate.Initialize, sharestate.Read, sharestate.Write, sharestate.Delete, sharestate.Initialize} {

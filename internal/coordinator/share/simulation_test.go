@@ -175,7 +175,7 @@ func (s *simulation) step() {
 }
 
 // Members come, go, stall and repeat themselves, leaders and coordinators move, and writes are lost, delayed and repeated.
-// No record has two owners, none is delivered after its acknowledgement was confirmed, and none is lost (H1, H3 to H6).
+// No record has two owners, none is delivered after its acknowledgement was confirmed, and none is lost (sharestate.H1, H3 to inflight.H6).
 func TestSharePartitionSimulation(t *testing.T) {
 	var counters inflight.Counters
 	for seed := range uint64(48) {

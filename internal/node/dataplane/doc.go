@@ -4,6 +4,6 @@
 //
 // Invariants:
 //
-//	D1  The package has no loop and no socket of its own. It reaches other brokers only through Options.
-//	D2  A request for this broker or its own coordinator is a direct call.
+//	dataplane.D1  The package has no loop and no socket of its own. It reaches other brokers only through Options.
+//	dataplane.D2  A request for this broker or its own coordinator is a direct call.
 package dataplane

@@ -89,7 +89,7 @@ func (s *Set) Self() *metadata.Controller {
 	return c
 }
 
-// RefuseLostLog keeps a sole voter that has lost its metadata log from founding a new cluster (DISK1). The new cluster
+// RefuseLostLog keeps a sole voter that has lost its metadata log from founding a new cluster (disks.D1). The new cluster
 // would not know the topics, and their directories would be set aside.
 func (s *Set) RefuseLostLog() error {
 	if c := &s.cfg.Node; len(c.Voters) > 1 || len(c.Voters) == 0 && !c.Standalone {

@@ -3,5 +3,5 @@
 //
 // Invariants:
 //
-//	DISK1  A node never founds a new cluster on directories that hold records.
+//	disks.D1  A node never founds a new cluster on directories that hold records.
 package disks

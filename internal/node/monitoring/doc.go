@@ -4,8 +4,8 @@
 //
 // Invariants:
 //
-//	O1  All work happens during a scrape. A node that is not scraped sends no request for its metrics.
-//	O2  A collector waits for other goroutines and brokers for collectTimeout at most.
-//	O3  A value that is unknown has no series. Zero would hide the fault that makes it unknown.
-//	O4  The number of series and the length of labels are bounded, whatever clients commit.
+//	monitoring.O1  All work happens during a scrape. A node that is not scraped sends no request for its metrics.
+//	monitoring.O2  A collector waits for other goroutines and brokers for collectTimeout at most.
+//	monitoring.O3  A value that is unknown has no series. Zero would hide the fault that makes it unknown.
+//	monitoring.O4  The number of series and the length of labels are bounded, whatever clients commit.
 package monitoring

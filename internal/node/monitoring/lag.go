@@ -16,7 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/group/offsets"
 )
 
-// These constants bound each lag metric on one broker (O4).
+// These constants bound each lag metric on one broker (monitoring.O4).
 const (
 	maxLagSeries  = 10_000
 	maxLabelBytes = 255
@@ -96,7 +96,7 @@ func (s scrape) lag(c offsets.TopicCommits, ends map[model.TopicPartition]int64,
 			s.gauge(descPartitionLag, lag, group, c.Topic, partition)
 		}
 	}
-	if unavailable == 0 { // O3
+	if unavailable == 0 { // monitoring.O3
 		s.gauge(descTopicLag, sum, group, c.Topic)
 	}
 	return unavailable

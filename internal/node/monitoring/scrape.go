@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// collectTimeout is well below Prometheus's default scrape timeout of 10 seconds (O2).
+// collectTimeout is well below Prometheus's default scrape timeout of 10 seconds (monitoring.O2).
 const collectTimeout = 2 * time.Second
 
 // family lists the metrics of one collector.

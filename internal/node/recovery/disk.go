@@ -166,7 +166,7 @@ func (d *Disk) readDir(dir *logdir.Dir, c *Contents) error {
 	return err
 }
 
-// Mark makes the next start a recovery. One marked directory is enough for that (R1).
+// Mark makes the next start a recovery. One marked directory is enough for that (recovery.R1).
 func (d *Disk) Mark(c *Contents) error {
 	if !slices.ContainsFunc(d.Dirs, func(dir *logdir.Dir) bool { _, claimed := dir.Meta(); return claimed }) {
 		return fmt.Errorf("no directory has a meta.properties; start the node once, which writes it for cluster %s", c.ClusterID)
@@ -244,7 +244,7 @@ func (d *Disk) Complete(forget func() error) error {
 	return d.reassign(id)
 }
 
-// swapLogs moves the old log and its damaged copies into the staged one (R6), and that into its place.
+// swapLogs moves the old log and its damaged copies into the staged one (recovery.R6), and that into its place.
 func (d *Disk) swapLogs() error {
 	log, staged := d.logPath(), d.logPath()+stagedSuffix
 	if _, err := d.logFS().Stat(staged); errors.Is(err, fs.ErrNotExist) {

@@ -18,10 +18,10 @@
 //
 // Invariants (tests cite them):
 //
-//	R1  After a crash at any step, a start or the command completes the recovery.
-//	R2  The recovered cluster has one source: the newest metadata of the controllers that the configuration names.
-//	R3  It has a new, random cluster id, and knows no address of the old cluster.
-//	R4  It reuses no producer id, incarnation number, broker epoch or leader epoch that lost changes may have given out.
-//	R5  A reported log that is newer than the metadata becomes a replica. It is neither deleted nor set aside.
-//	R6  The old metadata log is kept.
+//	recovery.R1  After a crash at any step, a start or the command completes the recovery.
+//	recovery.R2  The recovered cluster has one source: the newest metadata of the controllers that the configuration names.
+//	recovery.R3  It has a new, random cluster id, and knows no address of the old cluster.
+//	recovery.R4  It reuses no producer id, incarnation number, broker epoch or leader epoch that lost changes may have given out.
+//	recovery.R5  A reported log that is newer than the metadata becomes a replica. It is neither deleted nor set aside.
+//	recovery.R6  The old metadata log is kept.
 package recovery

@@ -22,7 +22,7 @@ func (m *Meeting) ask(other *Meeting) Step {
 	return m.Next([]Answer{{Address: "other", Response: other.Answer(m.Question())}}, time.Now())
 }
 
-// R2: the long log of a deposed leader loses against a short one of a later epoch.
+// recovery.R2: the long log of a deposed leader loses against a short one of a later epoch.
 func TestALaterEpochBeatsALongerLog(t *testing.T) {
 	long, late := meetingAt(t, 1, 100, 2), meetingAt(t, 2, 50, 3)
 	require.Contains(t, long.ask(late).Obstacle, "newest metadata")

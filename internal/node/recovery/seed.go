@@ -13,7 +13,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// Lost changes have given out numbers that the metadata do not show. The recovered cluster skips far more than that (R4).
+// Lost changes have given out numbers that the metadata do not show. The recovered cluster skips far more than that (recovery.R4).
 const (
 	// epochGap is added to the leader epoch and the partition epoch of every partition.
 	epochGap = 1 << 20
@@ -63,7 +63,7 @@ type seeder struct {
 	floor int64
 }
 
-// Seed returns the first image of a recovered cluster. No broker has an address in it (R3) and no partition a leader. A partition
+// Seed returns the first image of a recovered cluster. No broker has an address in it (recovery.R3) and no partition a leader. A partition
 // waits for its reported replicas and then elects the longest log, as after a crash of all its brokers.
 func Seed(o SeedOptions) (*metadata.Image, Outcome, error) {
 	s := &seeder{SeedOptions: o, logs: map[model.UUID]map[int32][]heldLog{}, adopted: map[string]heldLog{}}
@@ -167,7 +167,7 @@ func inOrder(brokers, order []int32) (sorted []int32) {
 	return sorted
 }
 
-// place makes the logs replicas of a partition, except outdated ones, and returns their brokers (R5).
+// place makes the logs replicas of a partition, except outdated ones, and returns their brokers (recovery.R5).
 func (s *seeder) place(p *metadata.Partition, logs []heldLog) (survivors []int32) {
 	p.Replicas, p.Directories, p.Incarnations = slices.Clone(p.Replicas), slices.Clone(p.Directories), slices.Clone(p.Incarnations)
 	for _, l := range logs {

@@ -6,7 +6,7 @@
 //
 // Invariants:
 //
-//	U1  A setting that names Java code which cannot run here is an error. Ignoring it could let the wrong clients in.
-//	U2  An error is one line that names the key or file. It holds no secret.
-//	U3  Every SCRAM login is checked against the newest cluster image.
+//	auth.U1  A setting that names Java code which cannot run here is an error. Ignoring it could let the wrong clients in.
+//	auth.U2  An error is one line that names the key or file. It holds no secret.
+//	auth.U3  Every SCRAM login is checked against the newest cluster image.
 package auth

@@ -46,7 +46,7 @@ func findMechanism(key, name string) (mechanism, error) {
 	return mechanism{}, fmt.Errorf("%s names %q: want one of %s", key, name, strings.Join(known, ", "))
 }
 
-// checkModule enforces U1 for the class of a listener's login module.
+// checkModule enforces auth.U1 for the class of a listener's login module.
 func (m mechanism) checkModule(module loginModule) error {
 	if module.Class == "" || slices.ContainsFunc(mechanisms, func(other mechanism) bool { return other.module == module.Class }) {
 		return nil

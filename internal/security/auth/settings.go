@@ -111,7 +111,7 @@ func (s settings) class(key string) string {
 	return class
 }
 
-// checkClasses enforces U1.
+// checkClasses enforces auth.U1.
 func (s settings) checkClasses(builtIn map[string][]string) error {
 	for _, key := range slices.Sorted(maps.Keys(builtIn)) {
 		if class := s.class(key); class != "" && !slices.Contains(builtIn[key], class) {

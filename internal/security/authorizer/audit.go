@@ -19,7 +19,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// Limits of the audit log (Z5). Principals are spread over buckets, each with its own limit, so that one client in a
+// Limits of the audit log (authorizer.Z5). Principals are spread over buckets, each with its own limit, so that one client in a
 // retry loop does not crowd out the refusals of all others.
 const (
 	auditBuckets   = 32

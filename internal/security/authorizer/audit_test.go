@@ -40,8 +40,8 @@ func TestAuditLines(t *testing.T) {
 	require.Regexp(t, `host = 0:0:0:0:0:0:0:1 .* rule MatchingAcl\(acl=StandardAcl\[resourceType=TOPIC, resourceName=t, patternType=PREFIXED`, lines[1].Message)
 	require.Equal(t, zap.DebugLevel, lines[2].Level)
 	require.Regexp(t, "is Allowed .* rule SuperUser", lines[2].Message)
-	require.NotContains(t, lines[3].Message, "\n", "Z5")
-	require.Less(t, len(lines[3].Message), 1000, "Z5")
+	require.NotContains(t, lines[3].Message, "\n", "authorizer.Z5")
+	require.Less(t, len(lines[3].Message), 1000, "authorizer.Z5")
 }
 
 func TestAuditLogIsRateLimitedPerPrincipal(t *testing.T) {
@@ -55,7 +55,7 @@ func TestAuditLogIsRateLimitedPerPrincipal(t *testing.T) {
 			f.Allowed(user("alice", "::1"), writeTo("t"))
 			time.Sleep(time.Second)
 		}
-		require.Equal(t, lineBurst+linesPerSecond, logs.FilterMessageSnippet("bob").Len(), "Z5")
+		require.Equal(t, lineBurst+linesPerSecond, logs.FilterMessageSnippet("bob").Len(), "authorizer.Z5")
 		require.Equal(t, 2, logs.FilterMessageSnippet("alice").Len())
 		families, err := metrics.Gather()
 		require.NoError(t, err)

@@ -78,7 +78,7 @@ func TestHostMatching(t *testing.T) {
 func TestSuperUsersIgnoreDeny(t *testing.T) {
 	f := newFixture(t, config.Authorization{SuperUsers: "User:admin; User:*;user:a"}, "DENY User:* * ALL LITERAL *")
 	for name, want := range map[string]bool{"admin": true, "*": true, "a": false, "Admin": false} {
-		require.Equal(t, want, f.Allowed(user(name, "::1"), writeTo("t")), "Z1: %s", name)
+		require.Equal(t, want, f.Allowed(user(name, "::1"), writeTo("t")), "authorizer.Z1: %s", name)
 		require.Equal(t, want, f.MayWriteAnyTopic(user(name, "::1")), name)
 	}
 }
@@ -86,10 +86,10 @@ func TestSuperUsersIgnoreDeny(t *testing.T) {
 func TestAllowEveryoneOpensOnlyResourcesWithoutACLs(t *testing.T) {
 	f, bob := newFixture(t, config.Authorization{AllowIfNoACL: true}, "DENY User:other 10.9.9.9 READ PREFIXED ab"), user("bob", "::1")
 	require.True(t, f.Allowed(bob, writeTo("a")))
-	require.False(t, f.Allowed(bob, writeTo("abc")), "Z2")
+	require.False(t, f.Allowed(bob, writeTo("abc")), "authorizer.Z2")
 	require.True(t, f.MayWriteAnyTopic(bob))
 	f.apply(t, &metadata.ACLRecord{ACL: parseACL(t, "ALLOW User:other * READ LITERAL *")})
-	require.False(t, f.Allowed(bob, writeTo("a")), "Z2")
+	require.False(t, f.Allowed(bob, writeTo("a")), "authorizer.Z2")
 	require.False(t, f.MayWriteAnyTopic(bob))
 	require.True(t, f.Allowed(bob, Action{Operation: kmsg.ACLOperationRead, ResourceType: kmsg.ACLResourceTypeGroup, ResourceName: "a"}))
 }
@@ -100,7 +100,7 @@ func TestOnlySuperUsersPassBeforeACLsAreLoaded(t *testing.T) {
 	f.o.Loaded = loaded
 	admin, bob := user("admin", "::1"), user("bob", "::1")
 	require.True(t, f.Ready(admin) && f.Allowed(admin, writeTo("t")))
-	require.False(t, f.Ready(bob) || f.Allowed(bob, writeTo("t")) || f.Allowed(bob, writeTo("open")) || f.MayWriteAnyTopic(bob), "Z3")
+	require.False(t, f.Ready(bob) || f.Allowed(bob, writeTo("t")) || f.Allowed(bob, writeTo("open")) || f.MayWriteAnyTopic(bob), "authorizer.Z3")
 	f.o.Config.EarlyStartListeners = []string{"controller"}
 	require.True(t, f.Ready(admin))
 	admin.Listener = "LATE"
@@ -195,7 +195,7 @@ func amongCrowd(t testing.TB, n int, acl func(int) string) func() {
 
 func TestAllowedOperationDoesNotAllocate(t *testing.T) {
 	for _, c := range crowds {
-		require.Zero(t, testing.AllocsPerRun(100, amongCrowd(t, 1000, c.acl)), "Z4: %s", c.name)
+		require.Zero(t, testing.AllocsPerRun(100, amongCrowd(t, 1000, c.acl)), "authorizer.Z4: %s", c.name)
 	}
 }
 

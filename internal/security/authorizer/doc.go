@@ -4,9 +4,9 @@
 //
 // Invariants (tests cite them):
 //
-//	Z1  A super user may do everything. For other callers, any matching DENY wins over any matching ALLOW.
-//	Z2  allow.everyone.if.no.acl.found opens only resources that no ACL of any principal matches.
-//	Z3  Until the node has loaded the current ACLs, only super users are allowed.
-//	Z4  An allowed operation takes no lock and allocates nothing, unless the log level is debug.
-//	Z5  A client cannot fill the disk with audit lines or forge one. Every refusal is counted, logged or not.
+//	authorizer.Z1  A super user may do everything. For other callers, any matching DENY wins over any matching ALLOW.
+//	authorizer.Z2  allow.everyone.if.no.acl.found opens only resources that no ACL of any principal matches.
+//	authorizer.Z3  Until the node has loaded the current ACLs, only super users are allowed.
+//	authorizer.Z4  An allowed operation takes no lock and allocates nothing, unless the log level is debug.
+//	authorizer.Z5  A client cannot fill the disk with audit lines or forge one. Every refusal is counted, logged or not.
 package authorizer

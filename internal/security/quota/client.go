@@ -9,7 +9,7 @@ import (
 // level is a form of entity: how it matches the user and the client id.
 type level struct{ user, clientID metadata.QuotaMatch }
 
-// precedence lists the levels from the most specific to the least (Q2).
+// precedence lists the levels from the most specific to the least (quota.Q2).
 var precedence = [...]level{
 	{metadata.QuotaNamed, metadata.QuotaNamed},
 	{metadata.QuotaNamed, metadata.QuotaDefault},
@@ -124,7 +124,7 @@ func (c *Client) AdmitFetch(bytes int, now time.Time) (throttle time.Duration, a
 	return s.admit(c.m.clientWindow, float64(bytes), maxThrottle, now)
 }
 
-// admit records an amount if it fits the limit. It always admits into an empty window, because waiting would not make more room (Q6).
+// admit records an amount if it fits the limit. It always admits into an empty window, because waiting would not make more room (quota.Q6).
 func (s *sensor) admit(w window, amount float64, longest time.Duration, now time.Time) (throttle time.Duration, admitted bool) {
 	empty := s.rate.total(w, now) == 0
 	throttle = min(s.rate.record(w, amount, s.limit, now), longest)

@@ -10,10 +10,10 @@
 //
 // Invariants (tests cite them):
 //
-//	Q1  Without quotas in the image, a request costs one comparison: no lock, no allocation and no reading of the clock.
-//	Q2  Each key comes from the most specific entity that sets this key. A default gives every name a budget of its own.
-//	Q3  A changed limit applies to the next request, and recorded usage stays.
-//	Q4  The memory of sensors is bounded. When the table is full, new clients share one budget per configured entity.
-//	Q5  The number of metric series is bounded.
-//	Q6  A consumer always makes progress, even if one batch exceeds the budget of a whole window.
+//	quota.Q1  Without quotas in the image, a request costs one comparison: no lock, no allocation and no reading of the clock.
+//	quota.Q2  Each key comes from the most specific entity that sets this key. A default gives every name a budget of its own.
+//	quota.Q3  A changed limit applies to the next request, and recorded usage stays.
+//	quota.Q4  The memory of sensors is bounded. When the table is full, new clients share one budget per configured entity.
+//	quota.Q5  The number of metric series is bounded.
+//	quota.Q6  A consumer always makes progress, even if one batch exceeds the budget of a whole window.
 package quota

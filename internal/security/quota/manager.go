@@ -19,7 +19,7 @@ import (
 const (
 	// shardCount spreads the sensors over locks, so that clients with different budgets rarely contend.
 	shardCount = 64
-	// shardBytes bounds the sensors of one shard (Q4). All shards hold about 125,000 sensors with short names in 128 MiB.
+	// shardBytes bounds the sensors of one shard (quota.Q4). All shards hold about 125,000 sensors with short names in 128 MiB.
 	shardBytes = 2 << 20
 	// sensorBytes is the approximate size of a sensor with the default window, without its names.
 	sensorBytes = 1024
@@ -61,7 +61,7 @@ func New(o Options) *Manager {
 	}
 }
 
-// sensorID names a budget. Its entity is the configured one, with each default replaced by the client's own name (Q2).
+// sensorID names a budget. Its entity is the configured one, with each default replaced by the client's own name (quota.Q2).
 type sensorID struct {
 	key    metadata.QuotaKey
 	entity metadata.QuotaEntity

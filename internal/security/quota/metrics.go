@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maxReported bounds the budgets in the metrics (Q5). Clients choose their ids, so there may be very many.
+	// maxReported bounds the budgets in the metrics (quota.Q5). Clients choose their ids, so there may be very many.
 	maxReported = 1000
 	// maxLabelBytes bounds a name in a label.
 	maxLabelBytes = 256
@@ -83,7 +83,7 @@ func (m *Manager) mostThrottled(now time.Time) (rows []metricRow, total int) {
 
 func label(n metadata.QuotaName) string {
 	if n.Match == metadata.QuotaDefault {
-		return "<overflow>" // the shared budget of Q4
+		return "<overflow>" // the shared budget of quota.Q4
 	}
 	return strings.ToValidUTF8(n.Name[:min(len(n.Name), maxLabelBytes)], "\uFFFD")
 }

@@ -54,7 +54,7 @@ type outcome struct {
 
 func outcomeOf(throttle time.Duration, admitted bool) outcome { return outcome{throttle, admitted} }
 
-// Q2
+// quota.Q2
 func TestPrecedenceIsPerKey(t *testing.T) {
 	var records []metadata.Record
 	for i, entity := range []string{
@@ -67,7 +67,7 @@ func TestPrecedenceIsPerKey(t *testing.T) {
 	require.False(t, c.Limited(), "a user named <default> is not the default")
 }
 
-// Q2
+// quota.Q2
 func TestBudgetSharing(t *testing.T) {
 	for entity, want := range map[string][2]bool{ // whether alice/other and bob/app share the budget of alice/app
 		"user=alice": {true, false}, "user": {true, false}, "client-id=app": {false, true}, "client-id": {false, true},
@@ -89,7 +89,7 @@ func TestProduceThrottleTime(t *testing.T) {
 	require.Equal(t, 2934*ms, c.RecordProduce(30_000, start.Add(66*ms)))
 	require.Equal(t, 2924*ms, c.RecordProduce(10, start.Add(3077*ms)))
 	raised := c.m.Client(quotasOf(t, set("user", metadata.ProducerByteRate, 13_000)), "alice", "app")
-	require.Equal(t, time.Second, raised.RecordProduce(12_990, start.Add(4*time.Second)), "Q3")
+	require.Equal(t, time.Second, raised.RecordProduce(12_990, start.Add(4*time.Second)), "quota.Q3")
 	require.Zero(t, c.RecordProduce(10, start.Add(11066*ms)))
 }
 
@@ -137,7 +137,7 @@ func TestFetchAdmission(t *testing.T) {
 	require.Equal(t, outcome{0, true}, outcomeOf(c.AdmitFetch(6000, start)))
 	require.Equal(t, outcome{2 * time.Second, false}, outcomeOf(c.AdmitFetch(6000, start)))
 	require.Equal(t, outcome{0, true}, outcomeOf(c.AdmitFetch(4000, start)), "refused bytes do not count")
-	require.Equal(t, outcome{40 * time.Second, true}, outcomeOf(c.AdmitFetch(50_000, start.Add(time.Minute))), "Q6")
+	require.Equal(t, outcome{40 * time.Second, true}, outcomeOf(c.AdmitFetch(50_000, start.Add(time.Minute))), "quota.Q6")
 }
 
 func TestRequestTimeThrottleIsCapped(t *testing.T) {
@@ -184,7 +184,7 @@ func TestConnectionRateByAddress(t *testing.T) {
 	require.Equal(t, 100, burst("127.0.10.5", 2*addressTTL))
 }
 
-// Q4
+// quota.Q4
 func TestSensorMemoryIsBounded(t *testing.T) {
 	m, q := newManager(), quotasOf(t, set("client-id", metadata.ProducerByteRate, 10))
 	produce := func(id string, now time.Time) time.Duration { return new(m.Client(q, "", id)).RecordProduce(100, now) }
@@ -204,7 +204,7 @@ func TestSensorMemoryIsBounded(t *testing.T) {
 	require.Zero(t, total)
 }
 
-// Q5
+// quota.Q5
 func TestMetricsAreBoundedAndShowThrottledClients(t *testing.T) {
 	m, q, now := newManager(), quotasOf(t, set("user client-id", metadata.ProducerByteRate, 10)), time.Now()
 	for i := range 2 * maxReported {

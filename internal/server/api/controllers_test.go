@@ -71,7 +71,7 @@ func (w *world) ask(t *testing.T, req kmsg.Request) kmsg.Response {
 	return got
 }
 
-// A1 and A2 hold without the backends for data, groups and transactions.
+// api.A1 and api.A2 hold without the backends for data, groups and transactions.
 func TestEveryVersionIsAnsweredByAController(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	w := controllerWorld(t)

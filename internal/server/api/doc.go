@@ -13,18 +13,18 @@
 //
 // Invariants (tests cite them):
 //
-//	A1  Every request gets exactly one Reply. Only the reply to a Produce with acks=0 sends nothing.
-//	A2  A handler never panics, and it allocates in proportion to the request's size.
-//	A3  Responses are deterministic. Lists follow the order of the request, or are sorted if the request names no items.
-//	A4  An item that a handler refuses (no right, unknown id, duplicate) fails alone. The backend still serves the others.
-//	A5  Fetch responses are encoded here exactly as kmsg would, but without the record bytes. Those stay in their files
+//	api.A1  Every request gets exactly one Reply. Only the reply to a Produce with acks=0 sends nothing.
+//	api.A2  A handler never panics, and it allocates in proportion to the request's size.
+//	api.A3  Responses are deterministic. Lists follow the order of the request, or are sorted if the request names no items.
+//	api.A4  An item that a handler refuses (no right, unknown id, duplicate) fails alone. The backend still serves the others.
+//	api.A5  Fetch responses are encoded here exactly as kmsg would, but without the record bytes. Those stay in their files
 //	    until they are sent, or in one buffer if they were converted.
-//	A6  A handler authorizes an item before a backend acts on it, on every listener and inside an Envelope.
+//	api.A6  A handler authorizes an item before a backend acts on it, on every listener and inside an Envelope.
 //	    testdata/rights.txt lists the rights.
-//	A7  A legacy version passes the same checks as the others. Only its requests wait for conversions or hold their memory.
-//	A8  No response takes more memory than socket.response.max.bytes. API.Cost bounds what grows with the request, withinLimit
+//	api.A7  A legacy version passes the same checks as the others. Only its requests wait for conversions or hold their memory.
+//	api.A8  No response takes more memory than socket.response.max.bytes. API.Cost bounds what grows with the request, withinLimit
 //	    what a request can repeat, and finish the rest before it is encoded. Records in files do not count.
-//	A9  No string of a response is longer than protocol.MaxStringBytes.
+//	api.A9  No string of a response is longer than protocol.MaxStringBytes.
 package api
 
 //go:generate go run github.com/kbroker/kbroker/internal/release/gen/apis -docs ../../../docs

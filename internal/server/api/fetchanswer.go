@@ -89,7 +89,7 @@ func (a *FetchAnswer) Release() {
 	}
 }
 
-// AppendTo encodes the response as kmsg would, but without the record bytes. The cuts mark where those belong (A5).
+// AppendTo encodes the response as kmsg would, but without the record bytes. The cuts mark where those belong (api.A5).
 func (a *FetchAnswer) AppendTo(dst []byte) ([]byte, []Cut) {
 	e := fetchEncoder{dst: dst, version: a.Message().GetVersion(), flexible: a.Message().IsFlexible(), records: a.records}
 	if a.share != nil {

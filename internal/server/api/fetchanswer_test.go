@@ -92,7 +92,7 @@ func randomFetch(r *rand.Rand, version int16, content []byte, released *int) (wh
 	return whole, NewFetchAnswer(&bare, records), pieces
 }
 
-// The encoder here agrees with kmsg's on every version (A5).
+// The encoder here agrees with kmsg's on every version (api.A5).
 func TestFetchEncodingMatchesKmsg(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 12))
 	content := make([]byte, 40_000)

@@ -280,7 +280,7 @@ func (w *world) request(t testing.TB, name string, version int16, body string) s
 	id := "client"
 	r := &Request{Peer: &Peer{Listener: "PLAINTEXT", Host: "10.0.0.1", Principal: identity.Anonymous()}, ClientID: &id, Version: version, Body: decoded}
 	w.Serve(context.Background(), a, r, func(rep Reply) { replies++; answered = rep })
-	require.Equal(t, 1, replies, "A1")
+	require.Equal(t, 1, replies, "api.A1")
 	return w.log.String() + w.show(t, answered)
 }
 

@@ -30,7 +30,7 @@ const (
 	minResponseBytes = 4 << 20
 )
 
-// responseLimit returns the most memory that the response to one request may take (A8).
+// responseLimit returns the most memory that the response to one request may take (api.A8).
 func (s *Service) responseLimit() int {
 	if set := s.Cluster.Config().Sockets.ResponseMaxBytes; set > 0 {
 		return max(int(set), minResponseBytes)
@@ -137,7 +137,7 @@ func withinLimit[T any](s *Service, r *Request, build func() T, refuse func(erro
 	return entry
 }
 
-// finish makes a response fit to be encoded (A8, A9).
+// finish makes a response fit to be encoded (api.A8, api.A9).
 func (s *Service) finish(r *Request, resp kmsg.Response) Reply {
 	if resp.Key() >= private.FirstKey { // their senders bound them, and their strings may be longer
 		return Reply{Message: resp}

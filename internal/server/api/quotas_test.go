@@ -53,7 +53,7 @@ func TestRequestQuotaCountsWorkButNotWaiting(t *testing.T) {
 	})
 }
 
-// Q1 of package quota
+// quota.Q1
 func TestServeWithoutQuotasDoesNotAllocate(t *testing.T) {
 	w, r := newQuotaWorld(t), &Request{Peer: &Peer{}}
 	a := &API{serve: func(_ *Service, _ context.Context, _ *Request, reply func(Reply)) { reply(Reply{}) }}

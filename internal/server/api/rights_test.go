@@ -83,7 +83,7 @@ func inEnvelope(t *testing.T, w *world, req kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// Every served API has a row in rightsFile, which holds for all its versions, on every listener, and inside an Envelope (A6).
+// Every served API has a row in rightsFile, which holds for all its versions, on every listener, and inside an Envelope (api.A6).
 func TestRightsOfEveryAPI(t *testing.T) {
 	broker, controller := newWorld(t, "delegation.token.secret.key=k"), controllerWorld(t)
 	broker.imageLine(t, []string{"broker", "1"})

@@ -123,7 +123,7 @@ func typical(r *rand.Rand, key, version int16) kmsg.Request {
 	return req
 }
 
-// Every API answers every version it serves exactly once and in a form that decodes (A1).
+// Every API answers every version it serves exactly once and in a form that decodes (api.A1).
 func TestEveryVersionIsAnswered(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	w := newWorld(t)
@@ -156,7 +156,7 @@ func serveBytes(t testing.TB, w *world, a *API, version int16, body []byte) {
 	require.Equal(t, 1, replies, "%s v%d", a.Name(), version)
 }
 
-// Allocation follows the bytes of a request, even if an array, string or tag section claims to be huge (A2).
+// Allocation follows the bytes of a request, even if an array, string or tag section claims to be huge (api.A2).
 func TestHugeCountsAllocateLittle(t *testing.T) {
 	const perBody = 64 << 10
 	r := rand.New(rand.NewPCG(7, 8))
@@ -182,7 +182,7 @@ func TestHugeCountsAllocateLittle(t *testing.T) {
 	}
 }
 
-// No request makes a handler panic, and each gets one response that decodes (A1, A2).
+// No request makes a handler panic, and each gets one response that decodes (api.A1, api.A2).
 func FuzzHandlers(f *testing.F) {
 	r := rand.New(rand.NewPCG(5, 6))
 	table := NewTable(AtBrokers)

@@ -9,12 +9,12 @@
 //
 // Invariants (tests cite them):
 //
-//	CM1  Only a push that a subscription asks for leaves state behind. Asking for the subscription leaves none.
-//	CM2  Memory is bounded: by telemetry.max.bytes for a payload, also after decompression, and by telemetry.max.series and
+//	clientmetrics.CM1  Only a push that a subscription asks for leaves state behind. Asking for the subscription leaves none.
+//	clientmetrics.CM2  Memory is bounded: by telemetry.max.bytes for a payload, also after decompression, and by telemetry.max.series and
 //	     maxSeriesBytes for what is kept.
-//	CM3  No payload makes a scrape fail. Every series has a valid name under namePrefix, which the broker's own do not use. Its
+//	clientmetrics.CM3  No payload makes a scrape fail. Every series has a valid name under namePrefix, which the broker's own do not use. Its
 //	     type follows from its name, and its labels tell it from all others.
-//	CM4  A connection holds the series of one client instance at most, and only the same user can replace them.
+//	clientmetrics.CM4  A connection holds the series of one client instance at most, and only the same user can replace them.
 //
 // No lock is held while another is taken.
 package clientmetrics

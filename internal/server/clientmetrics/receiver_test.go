@@ -202,7 +202,7 @@ func TestPushesThatAreRefused(t *testing.T) {
 	})
 }
 
-// CM2
+// clientmetrics.CM2
 func TestDecompressionIsBounded(t *testing.T) {
 	r := newRig(t, 100)
 	r.subscribe("s", "metrics=*")
@@ -218,7 +218,7 @@ func TestDecompressionIsBounded(t *testing.T) {
 	}
 }
 
-// CM2, CM4
+// clientmetrics.CM2, clientmetrics.CM4
 func TestSeriesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, maxClientSeries+10)
@@ -240,7 +240,7 @@ func TestSeriesAreBounded(t *testing.T) {
 	})
 }
 
-// CM3
+// clientmetrics.CM3
 func TestHostileNamesAndLabels(t *testing.T) {
 	r := newRig(t, 100)
 	r.subscribe("s", "metrics=*")
@@ -268,7 +268,7 @@ func TestHostileNamesAndLabels(t *testing.T) {
 	require.Len(t, r.scrape("kbroker_client_telemetry_info"), 2)
 }
 
-// CM3
+// clientmetrics.CM3
 func TestDamagedPayloadsNeverBreakAScrape(t *testing.T) {
 	r, random := newRig(t, 10_000), rand.New(rand.NewPCG(1, 2))
 	r.subscribe("s", "metrics=*")

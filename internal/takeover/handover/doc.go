@@ -9,9 +9,9 @@
 //
 // Invariants (tests cite them):
 //
-//	H1  No seed is installed before a majority of KRaft's voters are sealed. KRaft can commit nothing from then on.
-//	H2  The seed comes from the newest log of such a majority, so it holds everything that KRaft has ever committed.
-//	H3  All controllers install the same seed, or a later image of the quorum that began with it.
-//	H4  A directory stays unchanged until a majority is present and its newest log approves, or the handover has happened.
-//	H5  A status is durable before it is published. After a crash, exactly one of the two programs can run the controller.
+//	handover.H1  No seed is installed before a majority of KRaft's voters are sealed. KRaft can commit nothing from then on.
+//	handover.H2  The seed comes from the newest log of such a majority, so it holds everything that KRaft has ever committed.
+//	handover.H3  All controllers install the same seed, or a later image of the quorum that began with it.
+//	handover.H4  A directory stays unchanged until a majority is present and its newest log approves, or the handover has happened.
+//	handover.H5  A status is durable before it is published. After a crash, exactly one of the two programs can run the controller.
 package handover

@@ -132,7 +132,7 @@ func lastAccepted(list []Status) Status {
 }
 
 // proposal returns the controller whose seed a proposer must take. An accepted seed comes first, because it may be installed
-// somewhere (H3). Otherwise the newest log has everything that KRaft has committed (H2).
+// somewhere (handover.H3). Otherwise the newest log has everything that KRaft has committed (handover.H2).
 func (r rules) proposal(promised []Status) Status {
 	if best := lastAccepted(promised); best.Accepted > 0 && !r.ignoreAccepted || r.ignoreLogs {
 		return best

@@ -39,7 +39,7 @@ func (o *offer) answer(req *private.HandoverRequest) *private.HandoverResponse {
 	return resp
 }
 
-// AnswerServing answers for a member of kbroker's quorum. Its committed image is the seed of a controller that comes late (H3).
+// AnswerServing answers for a member of kbroker's quorum. Its committed image is the seed of a controller that comes late (handover.H3).
 func AnswerServing(nodeID int32, img *metadata.Image, req *private.HandoverRequest) (resp *private.HandoverResponse, err error) {
 	if !img.FromKafka() {
 		return nil, fmt.Errorf("controller %d runs kbroker without the metadata of Apache Kafka: %w", nodeID, kerr.NotController)

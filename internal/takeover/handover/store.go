@@ -97,7 +97,7 @@ func (s store) readBallot(o *offer) error {
 	if o.Promised, o.Accepted = int64(binary.BigEndian.Uint64(b[1:])), int64(binary.BigEndian.Uint64(b[9:])); o.Accepted > 0 {
 		o.seed = b[ballotHead:end]
 	}
-	return s.fs.SyncDir(s.folder) // a killed process may have left its last rename unsynced (H5)
+	return s.fs.SyncDir(s.folder) // a killed process may have left its last rename unsynced (handover.H5)
 }
 
 // Pending reports whether a directory holds a metadata log of Apache Kafka and none of kbroker.

@@ -110,7 +110,7 @@ func (s *Successor) Answer(req *private.HandoverRequest) *private.HandoverRespon
 	return s.offer.Load().answer(req)
 }
 
-// carryOut makes a step durable and then publishes it (H5). seed is the one that the step takes or keeps.
+// carryOut makes a step durable and then publishes it (handover.H5). seed is the one that the step takes or keeps.
 func (s *Successor) carryOut(st step, seed []byte) error {
 	switch st.action {
 	case refuse:

@@ -59,7 +59,7 @@ func open(t *testing.T, disk vfs.FS) *Successor {
 	return s
 }
 
-// H5: a crash at any file operation leaves Kafka's directory as it was, or one in which kbroker keeps its word and finishes.
+// handover.H5: a crash at any file operation leaves Kafka's directory as it was, or one in which kbroker keeps its word and finishes.
 func TestCrashAtEveryStepOfAHandover(t *testing.T) {
 	seed := open(t, splitNode(t, approval, &metadata.ProducerIDsRecord{Next: 5000})).offer.Load().seed
 	disk := splitNode(t, approval)

@@ -43,7 +43,7 @@ func sortedIDs(voters []private.HandoverController) (ids []int32) {
 }
 
 // electorate returns Status.Voters. It refuses other static voters than Apache Kafka ran with, because their majority would not
-// stop KRaft (H1).
+// stop KRaft (handover.H1).
 func electorate(node *config.Node, directory model.UUID, log *kraft.State, state quorumState) ([]int32, error) {
 	ids := sortedIDs(Voters(node, log.Voters()))
 	if len(log.Voters()) > 0 {

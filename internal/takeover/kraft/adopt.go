@@ -6,7 +6,7 @@ import (
 )
 
 // Adopt turns an image of KRaft into the first image of kbroker's own quorum, at the same position and without controllers.
-// All readers get the same records for one offset (K4). The counters are above every number that KRaft has used until then.
+// All readers get the same records for one offset (kraft.K4). The counters are above every number that KRaft has used until then.
 func Adopt(img *metadata.Image) (*metadata.Image, error) {
 	extra := append(currentTopicConfigs(img),
 		&metadata.FeatureRecord{Name: metadata.FeatureKRaftVersion},

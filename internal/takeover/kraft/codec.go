@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	// ErrUnknown marks a type, version, tag or value that only a newer Apache Kafka writes (K2).
+	// ErrUnknown marks a type, version, tag or value that only a newer Apache Kafka writes (kraft.K2).
 	ErrUnknown = errors.New("unknown to this version of kbroker")
 	// ErrMalformed marks bytes that are damaged or incomplete.
 	ErrMalformed = errors.New("malformed KRaft metadata")

@@ -42,7 +42,7 @@ func TestRareRecords(t *testing.T) {
 	}
 }
 
-func TestDecodeNamesRecordAndOffset(t *testing.T) { // K2
+func TestDecodeNamesRecordAndOffset(t *testing.T) { // kraft.K2
 	for _, c := range []struct {
 		key, value, text string
 		kind             error

@@ -7,10 +7,10 @@
 //
 // Invariants (tests cite them):
 //
-//	K1  A record is described once, by its struct. Encoding and decoding both follow that description.
-//	K2  An unknown type, version or tag is an error that names the record and its offset. It is never skipped.
-//	K3  The records of a metadata transaction become visible together at its end, or never.
-//	K4  Readers at the same offset have the same image, whichever snapshot they began with, except for the epochs of
+//	kraft.K1  A record is described once, by its struct. Encoding and decoding both follow that description.
+//	kraft.K2  An unknown type, version or tag is an error that names the record and its offset. It is never skipped.
+//	kraft.K3  The records of a metadata transaction become visible together at its end, or never.
+//	kraft.K4  Readers at the same offset have the same image, whichever snapshot they began with, except for the epochs of
 //	    unregistered brokers. Adopt removes that difference.
-//	K5  Decoding allocates in proportion to its input and keeps no reference to it.
+//	kraft.K5  Decoding allocates in proportion to its input and keeps no reference to it.
 package kraft

@@ -66,7 +66,7 @@ func content(t *testing.T, img *metadata.Image) []metadata.Record {
 	return records
 }
 
-func TestKafkasRecordsEncodeToTheSameBytes(t *testing.T) { // K1
+func TestKafkasRecordsEncodeToTheSameBytes(t *testing.T) { // kraft.K1
 	seen := map[string]bool{}
 	for _, g := range goldens(t) {
 		for b := range record.Split(slices.Concat(g.log, g.snapshot)) {
@@ -89,7 +89,7 @@ func TestKafkasRecordsEncodeToTheSameBytes(t *testing.T) { // K1
 	require.Len(t, seen, 27+5)
 }
 
-func TestReplayOfTheLogEqualsKafkasSnapshot(t *testing.T) { // K4
+func TestReplayOfTheLogEqualsKafkasSnapshot(t *testing.T) { // kraft.K4
 	for _, g := range goldens(t) {
 		s := NewState("cluster")
 		for b := range record.Split(g.log) {

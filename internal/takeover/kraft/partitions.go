@@ -13,7 +13,7 @@ import (
 var UnassignedDirectory = model.UUID{15: 1}
 
 // Incarnation is the number of every replica under KRaft. A snapshot does not tell when a replica was added, so no other number
-// would be the same for all readers (K4).
+// would be the same for all readers (kraft.K4).
 const Incarnation int64 = 1
 
 func incarnations(replicas []int32) []int64 {

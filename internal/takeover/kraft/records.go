@@ -3,7 +3,7 @@ package kraft
 import "github.com/kbroker/kbroker/internal/base/model"
 
 // Record is a pointer to one of the record structs of this file or of control.go. The fields stand in their order on disk, and
-// struct tags give the rest of Kafka's schema (K1):
+// struct tags give the rest of Kafka's schema (kraft.K1):
 //
 //	since    the first version that has the field
 //	tag      the number of a tagged field, which is left out at its default
@@ -222,7 +222,7 @@ type NoOp struct{}
 // ZKMigrationState is 0 in a cluster that never had ZooKeeper, 3 after a migration, and another number during one.
 type ZKMigrationState struct{ State int8 }
 
-// BeginTransaction holds the following records back, over any number of batches (K3).
+// BeginTransaction holds the following records back, over any number of batches (kraft.K3).
 type BeginTransaction struct {
 	Name *string `tag:"0"`
 }

@@ -102,7 +102,7 @@ func (s *State) Apply(b record.Batch) (*metadata.Delta, error) {
 	return t.finish()
 }
 
-// step translates a record, or holds it back until its transaction ends (K3). Control records belong to no transaction.
+// step translates a record, or holds it back until its transaction ends (kraft.K3). Control records belong to no transaction.
 func (t *translator) step(l located) error {
 	switch l.record.(type) {
 	case *BeginTransaction:

@@ -29,7 +29,7 @@ func newPartition(index int32, replicas ...int32) *Partition {
 	return &Partition{TopicID: topicID, PartitionID: index, Replicas: replicas, ISR: replicas[:1], Leader: replicas[0]}
 }
 
-func TestTransactionIsVisibleOnlyAtItsEnd(t *testing.T) { // K3
+func TestTransactionIsVisibleOnlyAtItsEnd(t *testing.T) { // kraft.K3
 	s := NewState("cluster")
 	first := EncodeBatch(0, 1, MaxMetadataVersion, &Topic{"before", model.UUID{2}}, &BeginTransaction{}, &Topic{"t", topicID})
 	for range 2 { // a restart reads the open transaction again

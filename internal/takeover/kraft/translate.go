@@ -108,7 +108,7 @@ func (t *translator) registerBroker(r *RegisterBroker) error {
 	if r.Rack != nil {
 		out.Rack = *r.Rack
 	}
-	// Kafka's snapshots list both in another order than its log does (K4).
+	// Kafka's snapshots list both in another order than its log does (kraft.K4).
 	slices.SortFunc(out.Listeners, func(a, b metadata.Listener) int { return strings.Compare(a.Name, b.Name) })
 	slices.SortFunc(out.Features, func(a, b metadata.FeatureRange) int { return strings.Compare(a.Name, b.Name) })
 	return t.builder().PutBroker(out)

@@ -28,7 +28,7 @@ type Repairer struct {
 	Step func(sentence string)
 	// ReadThrottle bounds the reading of all audits, in bytes per second. 0 is no limit.
 	ReadThrottle int64
-	// Save durably stores the values that a repair is about to remove from a replica (N5). read hands them to its argument.
+	// Save durably stores the values that a repair is about to remove from a replica (repair.N5). read hands them to its argument.
 	// Execute needs it.
 	Save func(tp model.TopicPartition, broker int32, read func(add func(*kgo.Record) error) error) error
 }

@@ -9,9 +9,9 @@
 //
 // Invariants:
 //
-//	N1  A replica is removed only while a right one leads and all others are in sync, and only one at a time.
-//	N2  It is added again only after its broker has shown that the log is gone. Under KRaft, a broker that sees both changes as one keeps it.
-//	N3  A repair is in the journal before the first change and until after the last. Every step can be repeated.
-//	N4  A replica that may be the only right one is discarded only at the operator's choice.
-//	N5  A log is deleted only after the values that the source lacks are saved. A wrong verdict can be undone with them.
+//	repair.N1  A replica is removed only while a right one leads and all others are in sync, and only one at a time.
+//	repair.N2  It is added again only after its broker has shown that the log is gone. Under KRaft, a broker that sees both changes as one keeps it.
+//	repair.N3  A repair is in the journal before the first change and until after the last. Every step can be repeated.
+//	repair.N4  A replica that may be the only right one is discarded only at the operator's choice.
+//	repair.N5  A log is deleted only after the values that the source lacks are saved. A wrong verdict can be undone with them.
 package repair

@@ -14,7 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// JournalGroup is the group whose committed offsets hold the unfinished repairs, as JSON in their metadata (N3). That is the one place
+// JournalGroup is the group whose committed offsets hold the unfinished repairs, as JSON in their metadata (repair.N3). That is the one place
 // where both kinds of cluster store a client's note about a partition. So a repair can be seen and resumed from any machine, for
 // offsets.retention.minutes after its last step.
 const JournalGroup = "kbroker-takeover-mend"

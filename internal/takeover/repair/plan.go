@@ -80,7 +80,7 @@ func (p *Plan) Err() error {
 	return fmt.Errorf("the replicas of %s differ or could not be compared: %w", admin.Abridge(names), ErrNotRepaired)
 }
 
-// Choices are the operator's answers where the logs give none (N4).
+// Choices are the operator's answers where the logs give none (repair.N4).
 type Choices struct {
 	// Sources names the right replica of partitions. All their other replicas are copied from it.
 	Sources map[model.TopicPartition]int32

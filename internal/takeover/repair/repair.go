@@ -65,7 +65,7 @@ func (rp *Repairer) copyAll(ctx context.Context, r *Repair) error {
 	return nil
 }
 
-// deleteWrongLog makes the first wrong replica delete its log (N1, N2).
+// deleteWrongLog makes the first wrong replica delete its log (repair.N1, repair.N2).
 func (rp *Repairer) deleteWrongLog(ctx context.Context, r *Repair) error {
 	p, err := rp.describe(ctx, r)
 	if err != nil {

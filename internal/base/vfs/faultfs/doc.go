@@ -12,7 +12,7 @@
 //
 // Invariants:
 //
-//	F1  Rules are tried in the order they were added; a call counts towards a rule's Nth only when op and path match
+//	faultfs.F1  Rules are tried in the order they were added; a call counts towards a rule's Nth only when op and path match
 //	    and no earlier rule fired.
-//	F2  A failed operation has not reached the base FS, except the bytes that Rule.Partial lets through.
+//	faultfs.F2  A failed operation has not reached the base FS, except the bytes that Rule.Partial lets through.
 package faultfs

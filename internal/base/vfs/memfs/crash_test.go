@@ -147,7 +147,7 @@ func TestAnUnsyncedTimeMayBeLost(t *testing.T) {
 	require.Equal(t, time.Unix(1, 0), st.ModTime())
 }
 
-// M3: a change to a name survives only if all earlier changes to that name do.
+// memfs.M3: a change to a name survives only if all earlier changes to that name do.
 func TestChangesOfOneNameKeepTheirOrder(t *testing.T) {
 	f := New()
 	for _, name := range []string{"target", "tmp"} {

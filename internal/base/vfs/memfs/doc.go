@@ -19,11 +19,11 @@
 //
 // Invariants that the code cites:
 //
-//	M1  A page reachable from a durable state (of this FS or of a clone) is immutable; writers copy it first. Hence a
+//	memfs.M1  A page reachable from a durable state (of this FS or of a clone) is immutable; writers copy it first. Hence a
 //	    clone costs pointers, not bytes, and a test can afford one at every file operation.
-//	M2  The list of pending folder operations is in the order they happened, and applying all of them to the durable
+//	memfs.M2  The list of pending folder operations is in the order they happened, and applying all of them to the durable
 //	    tree gives the live tree.
-//	M3  An operation becomes durable only together with the earlier pending ones it builds on: those on the same names, a
+//	memfs.M3  An operation becomes durable only together with the earlier pending ones it builds on: those on the same names, a
 //	    removed folder's emptying, the making of a folder that something was moved into. So a rename never loses a file.
 //
 // The volume has a size (SetCapacity): a write beyond it writes what fits and fails with ENOSPC. Sparse files cost only

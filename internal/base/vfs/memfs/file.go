@@ -63,7 +63,7 @@ func (n *inode) markDirty(from, to int) {
 	n.dirtyFrom, n.dirtyTo = min(n.dirtyFrom, from), max(n.dirtyTo, to)
 }
 
-// samePage reports whether a and b are the same memory. Such a page is shared and must not be written (M1).
+// samePage reports whether a and b are the same memory. Such a page is shared and must not be written (memfs.M1).
 func samePage(a, b page) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil
@@ -173,7 +173,7 @@ func (n *inode) crash(r *rand.Rand, percent int) *inode {
 		out.mtime = n.live.mtime
 	}
 	out.pages = make([]page, (out.size+pageSize-1)/pageSize)
-	copy(out.pages, n.durable.pages) // clean pages are shared: both sides hold them as durable (M1)
+	copy(out.pages, n.durable.pages) // clean pages are shared: both sides hold them as durable (memfs.M1)
 	for i := n.dirtyFrom; i < min(n.dirtyTo, len(out.pages)); i++ {
 		out.pages[i] = mixPage(r, percent, n.durable.page(i), n.live.page(i))
 	}

@@ -30,7 +30,7 @@ type key struct {
 type change struct {
 	from, to key
 	node     *inode // what to points at afterwards, or what from pointed at before
-	// synced is set for each side once its folder was synced. A rename is durable when both are (M3 aside).
+	// synced is set for each side once its folder was synced. A rename is durable when both are (memfs.M3 aside).
 	fromSynced, toSynced bool
 }
 
@@ -61,7 +61,7 @@ func durableView(n *inode) map[string]*inode { return n.dir.durable }
 
 func liveView(n *inode) map[string]*inode { return n.dir.live }
 
-// changeLocked performs c on the live tree and remembers it as pending (M2).
+// changeLocked performs c on the live tree and remembers it as pending (memfs.M2).
 func (f *FS) changeLocked(c change) {
 	now := time.Now()
 	c.eachKey(func(k key) { k.dir.live.mtime = now })
@@ -69,7 +69,7 @@ func (f *FS) changeLocked(c change) {
 	f.mu.pending = append(f.mu.pending, &c)
 }
 
-// needs collects what earlier pending changes must be part of a durable state, walking the list backwards (M3).
+// needs collects what earlier pending changes must be part of a durable state, walking the list backwards (memfs.M3).
 type needs struct {
 	keys    map[key]bool
 	emptied map[*inode]bool // removed folders: earlier removals of their entries must be durable too
@@ -91,7 +91,7 @@ func (s *needs) add(c *change) {
 	}
 }
 
-// syncDirLocked makes the pending changes of one folder durable, with all those they build on (M3).
+// syncDirLocked makes the pending changes of one folder durable, with all those they build on (memfs.M3).
 func (f *FS) syncDirLocked(dir *inode) {
 	for _, c := range f.mu.pending {
 		c.fromSynced = c.fromSynced || c.from.dir == dir

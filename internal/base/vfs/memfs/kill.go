@@ -33,7 +33,7 @@ func (copies inodeCopies) of(n *inode) *inode {
 	c.handles, c.locked = 0, false
 	c.live.pages, c.durable.pages = slices.Clone(n.live.pages), slices.Clone(n.durable.pages)
 	for i, p := range c.live.pages {
-		if !samePage(p, n.durable.page(i)) { // durable pages are immutable and can be shared (M1)
+		if !samePage(p, n.durable.page(i)) { // durable pages are immutable and can be shared (memfs.M1)
 			c.live.pages[i] = slices.Clone(p)
 		}
 	}

@@ -29,7 +29,7 @@ type FS struct {
 	root *inode
 	mu   struct {
 		sync.RWMutex
-		pending        []*change // M2
+		pending        []*change // memfs.M2
 		capacity, used int64
 		open           map[*file]struct{}
 	}

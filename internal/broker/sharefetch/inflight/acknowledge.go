@@ -73,7 +73,7 @@ func runs(acks []Ack) iter.Seq[Ack] {
 	}
 }
 
-// Acknowledge applies valid acknowledgements (H7). It ignores offsets below the start offset. Errors wrap a *kerr.Error.
+// Acknowledge applies valid acknowledgements (inflight.H7). It ignores offsets below the start offset. Errors wrap a *kerr.Error.
 func (w *Window) Acknowledge(now time.Time, rules Rules, owner Owner, acks []Ack) error {
 	for run := range runs(acks) {
 		if err := w.checkOwner(owner, run); err != nil {

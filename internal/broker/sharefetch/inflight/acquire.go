@@ -7,7 +7,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
 )
 
-// maxOvershoot is how far one batch may take a window beyond MaxLocks. A larger batch is delivered in parts (H8).
+// maxOvershoot is how far one batch may take a window beyond MaxLocks. A larger batch is delivered in parts (inflight.H8).
 const maxOvershoot = 10_000
 
 // Demand is what a fetch asks of a partition.

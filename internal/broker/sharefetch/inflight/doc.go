@@ -11,8 +11,8 @@
 //
 // Invariants (tests cite them):
 //
-//	H5  A record has at most one owner. An accepted, rejected or archived record is never acquired again.
-//	H6  The start offset passes only finished records.
-//	H7  An acknowledgement applies to all of its offsets or to none.
-//	H8  A window has at most MaxLocks + maxOvershoot deliverable offsets, so its snapshot fits into one record.
+//	inflight.H5  A record has at most one owner. An accepted, rejected or archived record is never acquired again.
+//	inflight.H6  The start offset passes only finished records.
+//	inflight.H7  An acknowledgement applies to all of its offsets or to none.
+//	inflight.H8  A window has at most MaxLocks + maxOvershoot deliverable offsets, so its snapshot fits into one record.
 package inflight

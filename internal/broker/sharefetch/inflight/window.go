@@ -133,7 +133,7 @@ func (w *Window) within(first, last int64, state sharestate.DeliveryState) iter.
 	}
 }
 
-// normalize ends every change. It moves the start offset (H6), joins equal neighbors and recomputes the derived fields.
+// normalize ends every change. It moves the start offset (inflight.H6), joins equal neighbors and recomputes the derived fields.
 func (w *Window) normalize() {
 	kept := w.spans[:0]
 	for _, s := range w.spans {

@@ -63,7 +63,7 @@ func TestLockLimitDoesNotCutOrdinaryBatches(t *testing.T) {
 	require.Empty(t, fetch(w, everything, 60, 600), "one open record holds the window")
 }
 
-// H8
+// inflight.H8
 func TestHugeBatchIsDeliveredInParts(t *testing.T) {
 	w := newWindow()
 	require.Equal(t, "[{0 10099 1 1}]", fmt.Sprint(fetch(w, everything, 15_000, 30_000)))
@@ -71,7 +71,7 @@ func TestHugeBatchIsDeliveredInParts(t *testing.T) {
 	require.Equal(t, "[{10100 14999 1 1}]", fmt.Sprint(fetch(w, everything, 15_000, 30_000)))
 }
 
-// H5, H6, H7: acknowledgements in ascending, descending and random order agree with an array.
+// inflight.H5, inflight.H6, inflight.H7: acknowledgements in ascending, descending and random order agree with an array.
 func TestWindowAgreesWithAnArray(t *testing.T) {
 	const n = 300
 	for seed := range uint64(9) {

@@ -67,7 +67,7 @@ func (g *Group) pools() (pools []*pool) {
 	return pools
 }
 
-// Range gives each subscriber of a topic a contiguous range of its partitions. The first members get the remainder (A4).
+// Range gives each subscriber of a topic a contiguous range of its partitions. The first members get the remainder (assignor.A4).
 // The result has one list for each member.
 func Range(g *Group) [][]model.PartitionID {
 	out := make([][]model.PartitionID, len(g.Members))

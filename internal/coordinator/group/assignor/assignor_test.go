@@ -47,7 +47,7 @@ func (g *Group) keep(result [][]model.PartitionID) (moved int) {
 	return moved
 }
 
-// A1
+// assignor.A1
 func TestEveryPartitionGoesToOneSubscriber(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for range 200 {
@@ -70,7 +70,7 @@ func TestEveryPartitionGoesToOneSubscriber(t *testing.T) {
 	}
 }
 
-// A2
+// assignor.A2
 func TestUniformIsBalancedAndStable(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))
 	for range 300 {
@@ -86,7 +86,7 @@ func TestUniformIsBalancedAndStable(t *testing.T) {
 	}
 }
 
-// A3
+// assignor.A3
 func TestUniformMovesTheMinimum(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	for range 200 {
@@ -100,7 +100,7 @@ func TestUniformMovesTheMinimum(t *testing.T) {
 	}
 }
 
-// A4. The counts are those of Kafka 4.4.0.
+// assignor.A4. The counts are those of Kafka 4.4.0.
 func TestTwoTopicsForFourMembers(t *testing.T) {
 	a, b := model.UUID{1}, model.UUID{2}
 	g := &Group{Subscriptions: [][]Topic{{{a, 3}, {b, 3}}}, Members: make([]Member, 4)}

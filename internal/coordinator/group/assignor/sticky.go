@@ -78,7 +78,7 @@ type sticky struct {
 	base, extra int
 }
 
-// Sticky assigns the active and standby tasks of a streams group (A5, A6). The result has one entry for each thread.
+// Sticky assigns the active and standby tasks of a streams group (assignor.A5, assignor.A6). The result has one entry for each thread.
 func Sticky(app *Application) []Tasks {
 	s := newSticky(app)
 	s.assignActive(app.Tasks)

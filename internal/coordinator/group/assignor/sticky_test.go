@@ -22,7 +22,7 @@ func application(partitions int32, standbys int, processes string) *Application 
 	return app
 }
 
-// A5, A6, KAFKA-20899
+// assignor.A5, assignor.A6, KAFKA-20899
 func TestStickyPlacesEveryReplica(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))
 	var previous []Tasks

@@ -19,7 +19,7 @@ type share struct {
 	owner map[model.PartitionID]int
 }
 
-// Uniform spreads the partitions of all topics as evenly as the subscriptions allow, and moves as few as it can (A2, A3).
+// Uniform spreads the partitions of all topics as evenly as the subscriptions allow, and moves as few as it can (assignor.A2, assignor.A3).
 // It first decides how many partitions of each pool a member gets, then which ones. The result has one list for each member.
 func Uniform(g *Group) [][]model.PartitionID {
 	shares, load := previousShares(g)

@@ -9,7 +9,7 @@ type move struct {
 }
 
 // DeferMoves changes a result of Sticky so that a running stateful task stays where it is while its new thread would first have
-// to restore it (A7). isCold reports that for the index of the new thread. Up to limit such threads get the task as a warm-up,
+// to restore it (assignor.A7). isCold reports that for the index of the new thread. Up to limit such threads get the task as a warm-up,
 // and those that had it before come first. With a limit of 0 nothing changes.
 func DeferMoves(app *Application, out []Tasks, limit int, isCold func(thread int, task Task) bool) {
 	if limit == 0 {

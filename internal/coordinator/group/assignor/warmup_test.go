@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A7. Each round stands for the warm-ups of the last one catching up.
+// assignor.A7. Each round stands for the warm-ups of the last one catching up.
 func TestDeferredMovesEndInBalance(t *testing.T) {
 	deferred := 0
 	for seed := range uint64(300) {

@@ -14,8 +14,8 @@
 //
 // Invariants (tests cite them; the numbers continue those of package group):
 //
-//	G2  Every Join and Sync is answered exactly once: by the rebalance, by the removal or replacement of its member, or by
+//	classic.G2  Every Join and Sync is answered exactly once: by the rebalance, by the removal or replacement of its member, or by
 //	    the loss of the partition.
-//	G3  An assignment is handed out only after it is committed in the log.
-//	G10 A change of the subscribed topics starts a rebalance even if no member was told that it leads.
+//	classic.G3  An assignment is handed out only after it is committed in the log.
+//	classic.G10 A change of the subscribed topics starts a rebalance even if no member was told that it leads.
 package classic

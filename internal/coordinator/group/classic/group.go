@@ -47,7 +47,7 @@ type member struct {
 	isNew bool
 	// toSync is set from the answer to a join until the member asks for its assignment.
 	toSync bool
-	// join and sync are the parked requests of the member (G2).
+	// join and sync are the parked requests of the member (classic.G2).
 	join func(*kmsg.JoinGroupResponse)
 	sync func(*kmsg.SyncGroupResponse)
 	// session removes the member when its heartbeats stop.
@@ -82,7 +82,7 @@ type group struct {
 	protocol        *string
 	leader          string // member id, empty without members
 
-	members []*member // in the order of joining (G5)
+	members []*member // in the order of joining (group.G5)
 	byID    map[string]*member
 	static  map[string]string // instance id -> member id
 	// pending are member ids that were handed out and not used yet, each with its deadline.

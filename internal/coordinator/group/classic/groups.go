@@ -78,7 +78,7 @@ func (s *Groups) Drop(id string) {
 	s.dropGroup(g, kerr.RebalanceInProgress)
 }
 
-// dropGroup forgets a group, cancels its timers and fails its parked requests (G2).
+// dropGroup forgets a group, cancels its timers and fails its parked requests (classic.G2).
 func (s *Groups) dropGroup(g *group, err *kerr.Error) {
 	delete(s.Table, g.id)
 	s.recount(g)

@@ -40,7 +40,7 @@ func (j *join) reason(what string) string {
 	return what
 }
 
-// Join handles a JoinGroup request whose group id and session timeout are valid. It calls reply exactly once (G2), at once or
+// Join handles a JoinGroup request whose group id and session timeout are valid. It calls reply exactly once (classic.G2), at once or
 // at the end of the join phase. It keeps parts of the request.
 func (s *Groups) Join(now time.Time, c identity.Caller, req *kmsg.JoinGroupRequest, reply func(*kmsg.JoinGroupResponse)) coordinator.Result {
 	j := &join{now: now, client: c, req: req, reply: reply, protocols: kind.ProtocolsOf(req)}

@@ -11,8 +11,8 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
-// Sync handles a SyncGroup request. It calls reply exactly once (G2): at once, or when the leader's assignment is committed
-// (G3) or has failed. It keeps parts of the request.
+// Sync handles a SyncGroup request. It calls reply exactly once (classic.G2): at once, or when the leader's assignment is committed
+// (classic.G3) or has failed. It keeps parts of the request.
 func (s *Groups) Sync(now time.Time, req *kmsg.SyncGroupRequest, reply func(*kmsg.SyncGroupResponse)) coordinator.Result {
 	g := s.Table[req.Group]
 	if err := validateSync(g, req); err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// topicWatch stands in for a leader that does not know its role (G10). Only the leader of a classic group asks for a
+// topicWatch stands in for a leader that does not know its role (classic.G10). Only the leader of a classic group asks for a
 // rebalance when the subscribed topics change, so new partitions would otherwise have no owner.
 type topicWatch struct {
 	// hash summarizes the subscribed topics as of image.

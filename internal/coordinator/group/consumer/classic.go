@@ -147,7 +147,7 @@ func (s *Groups) Sync(now time.Time, req *kmsg.SyncGroupRequest, reply func(*kms
 	return r
 }
 
-// Heartbeat handles a classic Heartbeat and returns the error of its response. It may write a new target (N6).
+// Heartbeat handles a classic Heartbeat and returns the error of its response. It may write a new target (consumer.N6).
 func (s *Groups) Heartbeat(now time.Time, req *kmsg.HeartbeatRequest) (r coordinator.Result, answer *kerr.Error) {
 	g := s.Table[req.Group]
 	r, err := g.Change(now, func() error {

@@ -18,7 +18,7 @@ func (g *group) policyIs(values ...string) bool {
 	return slices.Contains(values, strings.ToLower(g.settings().MigrationPolicy))
 }
 
-// upgrade fills a new group from a classic one (N7). Members keep their ids and partitions. The generation becomes their epoch.
+// upgrade fills a new group from a classic one (consumer.N7). Members keep their ids and partitions. The generation becomes their epoch.
 func (g *group) upgrade(old *kind.ClassicGroup) error {
 	g.Append(kind.ClassicTombstone(old.ID))
 	g.Convert(&kind.Conversion{Deadlines: old.Deadlines})
@@ -87,7 +87,7 @@ func (g *group) importMember(old *kind.ClassicGroup, m *kind.ClassicMember) bool
 		Details: details{subscription: subscription{names: sub.names}, classic: &classicDetails{m.SessionMs, m.Protocols}},
 	})
 	cur := modern.Current[partition]{Epoch: old.Generation, PreviousEpoch: old.Generation, Assigned: modern.NewAssignment(assigned, old.Generation)}
-	// In the middle of a cooperative rebalance, a member still owns partitions that are no longer in its assignment (N3).
+	// In the middle of a cooperative rebalance, a member still owns partitions that are no longer in its assignment (modern.N3).
 	if _, cur.Revoking = modern.NewAssignment(sub.owned, old.Generation).Split(cur.Assigned.Has); len(cur.Revoking) > 0 {
 		cur.State = modern.MemberUnrevoked
 	}
@@ -103,8 +103,8 @@ func (g *group) Remove(now time.Time, members ...*member) {
 	g.maybeDowngrade(now, generation)
 }
 
-// maybeDowngrade converts a group that has only classic members (N7). It must be the last step of a change. A group that is
-// too large for one batch stays a consumer group, which serves its members as well (N6).
+// maybeDowngrade converts a group that has only classic members (consumer.N7). It must be the last step of a change. A group that is
+// too large for one batch stays a consumer group, which serves its members as well (consumer.N6).
 func (g *group) maybeDowngrade(now time.Time, generation int32) {
 	if g.IsEmpty() || g.classicMembers < len(g.Members) || !g.policyIs("bidirectional", "downgrade") ||
 		len(g.Members) > int(g.Env.Config().Groups.MaxSize) {

@@ -4,9 +4,9 @@
 //
 // Invariants (tests cite them; the numbers continue those of modern):
 //
-//	N6  A heartbeat of either protocol notices changed topics and runs the assignor when it is due. A group that has only
+//	consumer.N6  A heartbeat of either protocol notices changed topics and runs the assignor when it is due. A group that has only
 //	    classic members therefore leaves no partition unassigned.
-//	N7  A conversion is one batch, and extends no session. The record of a downgrade names no leader, so a failover cannot
+//	consumer.N7  A conversion is one batch, and extends no session. The record of a downgrade names no leader, so a failover cannot
 //	    skip the rebalance that chooses one.
-//	N8  Regular expressions are compiled and matched outside the shard.
+//	consumer.N8  Regular expressions are compiled and matched outside the shard.
 package consumer

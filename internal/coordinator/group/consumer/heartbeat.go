@@ -25,7 +25,7 @@ type Heartbeat struct {
 	owned []partition
 }
 
-// NewHeartbeat validates and prepares a request. It needs no shard (N8). Errors wrap a *kerr.Error.
+// NewHeartbeat validates and prepares a request. It needs no shard (consumer.N8). Errors wrap a *kerr.Error.
 func NewHeartbeat(cfg *config.Config, caller identity.Caller, req *kmsg.ConsumerGroupHeartbeatRequest) (*Heartbeat, error) {
 	h := &Heartbeat{req: req, names: modern.NewNameSet(req.SubscribedTopicNames), Heartbeat: modern.Heartbeat{Caller: caller, Group: req.Group,
 		MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID, RebalanceMs: req.RebalanceTimeoutMillis}}

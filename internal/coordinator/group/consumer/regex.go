@@ -46,7 +46,7 @@ type regexRefresh struct {
 	busyUntil time.Time
 }
 
-// Resolution is the job of finding the topics of a group's regular expressions. Call Match outside the shard (N8), then pass
+// Resolution is the job of finding the topics of a group's regular expressions. Call Match outside the shard (consumer.N8), then pass
 // the job to Groups.Resolved.
 type Resolution struct {
 	group         string

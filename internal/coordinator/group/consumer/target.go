@@ -34,7 +34,7 @@ func (g *group) updateMember(now time.Time, id string, meta modern.Metadata[deta
 	return m
 }
 
-// updateTarget starts an epoch if subscribed topics have changed, and runs the assignor if it is due (N6).
+// updateTarget starts an epoch if subscribed topics have changed, and runs the assignor if it is due (consumer.N6).
 func (g *group) updateTarget(now time.Time) {
 	switch {
 	case g.hashedAt == g.TopicsVersion:

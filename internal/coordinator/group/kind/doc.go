@@ -6,6 +6,6 @@
 //
 // Invariants:
 //
-//	K1  A group id belongs to at most one kind. The kind of the newest record that is not a tombstone wins.
-//	K2  Nothing here blocks, and only Env.Clock reads the clock. One goroutine at a time uses it (package coordinator's C1).
+//	kind.K1  A group id belongs to at most one kind. The kind of the newest record that is not a tombstone wins.
+//	kind.K2  Nothing here blocks, and only Env.Clock reads the clock. One goroutine at a time uses it (coordinator.C1).
 package kind

@@ -28,7 +28,7 @@ type Groups interface {
 	// Replay applies one record and returns the id of its group. Compaction may have removed any record that a later one
 	// supersedes, so only unreadable bytes are an error. The record's slices are valid only during the call.
 	Replay(at coordinator.Position, r coordinator.Record) (id string, err error)
-	// Drop forgets a group, if it exists, because another kind has taken its id (K1).
+	// Drop forgets a group, if it exists, because another kind has taken its id (kind.K1).
 	Drop(id string)
 	// Loaded starts the timers after the log has been replayed.
 	Loaded(now time.Time)

@@ -22,7 +22,7 @@ type change struct {
 	err        error
 }
 
-// Change runs fn, undoes what it wrote, and returns its records for the log (N1). An error discards them. Pointers to
+// Change runs fn, undoes what it wrote, and returns its records for the log (modern.N1). An error discards them. Pointers to
 // members that fn created are dead afterwards.
 func (g *Group[U, D]) Change(now time.Time, fn func() error) (coordinator.Result, error) {
 	g.change = change{open: true}
@@ -39,7 +39,7 @@ func (g *Group[U, D]) Change(now time.Time, fn func() error) (coordinator.Result
 		g.Env.WriteTime, g.Env.Conversion = now, c.conversion
 		return coordinator.Result{Records: c.records, Split: c.split}, nil
 	}
-	return coordinator.Result{SkipCommitWait: g.logEnd <= g.Env.HighWatermark()}, nil // N4
+	return coordinator.Result{SkipCommitWait: g.logEnd <= g.Env.HighWatermark()}, nil // modern.N4
 }
 
 // OnUndo registers the inverse of a step of Protocol.Apply. Outside Change it does nothing.

@@ -18,9 +18,9 @@
 //
 // Invariants (tests cite them):
 //
-//	N1  Replicated state changes only by applying a record. A failed append leaves no trace.
-//	N2  The state is a function of the newest record of each key, so compaction cannot change what a load finds.
-//	N3  A member gets a unit only after the previous holder's revocation or removal is in the log.
-//	N4  A successful answer waits until all records of its group are committed.
-//	N5  Every member of a loaded group has a session timer. A removal that cannot be written is tried again.
+//	modern.N1  Replicated state changes only by applying a record. A failed append leaves no trace.
+//	modern.N2  The state is a function of the newest record of each key, so compaction cannot change what a load finds.
+//	modern.N3  A member gets a unit only after the previous holder's revocation or removal is in the log.
+//	modern.N4  A successful answer waits until all records of its group are committed.
+//	modern.N5  Every member of a loaded group has a session timer. A removal that cannot be written is tried again.
 package modern

@@ -55,7 +55,7 @@ type Protocol[U Unit[U], D comparable] interface {
 	IsReady() bool
 	// Wants reports whether a member may have a unit at all.
 	Wants(m *Member[U, D], u U) bool
-	// IsFree reports whether no other member stands in the way of granting u to m (N3).
+	// IsFree reports whether no other member stands in the way of granting u to m (modern.N3).
 	IsFree(m *Member[U, D], u U) bool
 	// OwnedSince reports whether a member has owned a partition since the given epoch.
 	OwnedSince(m *Member[U, D], topic model.UUID, partition, epoch int32) bool
@@ -84,7 +84,7 @@ type Group[U Unit[U], D comparable] struct {
 	// valueBytes holds the size of every value in the log, by key. recordBytes estimates their memory.
 	valueBytes  map[recordKey]int
 	recordBytes int
-	// logEnd is the offset after the group's newest record (N4).
+	// logEnd is the offset after the group's newest record (modern.N4).
 	logEnd int64
 	change change
 }
@@ -177,7 +177,7 @@ func (g *Group[U, D]) indexMetadata(m *Member[U, D], by int) {
 	g.protocol.Index(m.Details, by)
 }
 
-// indexCurrent allows several holders of a unit, which a compacted log can show while it loads (N2).
+// indexCurrent allows several holders of a unit, which a compacted log can show while it loads (modern.N2).
 func (g *Group[U, D]) indexCurrent(m *Member[U, D], by int) {
 	if m.State == MemberStable {
 		Count(g.stableAt, m.Epoch, by)
@@ -193,7 +193,7 @@ func (g *Group[U, D]) indexCurrent(m *Member[U, D], by int) {
 	}
 }
 
-// CheckInvariants implements Hosted. It recomputes the indexes and checks the timers (N5).
+// CheckInvariants implements Hosted. It recomputes the indexes and checks the timers (modern.N5).
 func (g *Group[U, D]) CheckInvariants() error {
 	rebuilt := NewGroup(g.Host, g.ID, g.schema, g.protocol)
 	for _, m := range g.Members {

@@ -75,7 +75,7 @@ func (s *Groups[G]) Check(r coordinator.Record) error {
 	return coordinator.CheckKey(r.Key, 1, 0)
 }
 
-// Replay implements kind.Groups. A group exists for as long as any of its keys has a value (N2).
+// Replay implements kind.Groups. A group exists for as long as any of its keys has a value (modern.N2).
 func (s *Groups[G]) Replay(at coordinator.Position, r coordinator.Record) (string, error) {
 	key := kbin.Reader{Src: r.Key}
 	recordType, id, name := key.Int16(), key.String(), ""

@@ -116,7 +116,7 @@ func (m *Metadata[D]) CodeIdentity(c *flex.Codec) {
 	c.String(&m.ClientHost)
 }
 
-// Member is one member of a group. Kinds only read its fields (N1).
+// Member is one member of a group. Kinds only read its fields (modern.N1).
 type Member[U Unit[U], D comparable] struct {
 	ID string
 	Metadata[D]

@@ -17,7 +17,7 @@ func (g *Group[U, D]) AssignedAt() time.Time { return time.UnixMilli(g.target.at
 
 // Assign writes an assignor's result, in which targets[i] belongs to members[i].
 //
-// A large result takes several batches. If only some of them are written, targets may overlap. N3 still holds, and the
+// A large result takes several batches. If only some of them are written, targets may overlap. modern.N3 still holds, and the
 // assignor runs again because the assignment epoch comes last.
 func (g *Group[U, D]) Assign(now time.Time, members []*Member[U, D], targets [][]U) {
 	for i, m := range members {
@@ -60,7 +60,7 @@ func (g *Group[U, D]) Reconcile(m *Member[U, D], owned []U, wantsChanged bool) {
 	}
 }
 
-// advance gives a member that has nothing to revoke the assignment epoch and the free part of its target (N3).
+// advance gives a member that has nothing to revoke the assignment epoch and the free part of its target (modern.N3).
 func (g *Group[U, D]) advance(m *Member[U, D], target Assignment[U]) Current[U] {
 	kept, _ := m.Assigned.Split(target.Has)
 	_, missing := target.Split(kept.Has)

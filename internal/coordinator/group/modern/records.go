@@ -171,7 +171,7 @@ func (g *Group[U, D]) Tombstones() (out []coordinator.Record) {
 	return append(append(out, g.protocol.OtherTombstones()...), g.Tombstone(types.Group, ""))
 }
 
-// apply is the only place where replicated state changes (N1). A nil value resets what its key stores.
+// apply is the only place where replicated state changes (modern.N1). A nil value resets what its key stores.
 func (g *Group[U, D]) apply(recordType int16, name string, value []byte) error {
 	switch types := &g.schema.Types; {
 	case types.ofMember(recordType):
@@ -189,7 +189,7 @@ func (g *Group[U, D]) apply(recordType int16, name string, value []byte) error {
 type storedKeys struct{ metadata, target, current bool }
 
 // applyToMember keeps a member for as long as any of its keys has a value. Compaction decides which of its records comes
-// first and which of its tombstones remain (N2).
+// first and which of its tombstones remain (modern.N2).
 func (g *Group[U, D]) applyToMember(recordType int16, id string, value []byte) (err error) {
 	m := g.Members[id]
 	if m == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 )
 
-// removalRetry is the wait after a member's removal could not be written (N5).
+// removalRetry is the wait after a member's removal could not be written (modern.N5).
 const removalRetry = time.Second
 
 // timers are a member's deadlines: for its next heartbeat, and for its next step in a rebalance.

@@ -3,8 +3,8 @@
 //
 // Invariants (tests cite them; the numbers continue those of package group):
 //
-//	G1  Offsets change only in Replay and ReplayMarker, so a reload of the log gives the same state.
-//	G4  A transactional offset becomes visible with its producer's COMMIT marker. It never replaces an offset whose record
+//	offsets.G1  Offsets change only in Replay and ReplayMarker, so a reload of the log gives the same state.
+//	offsets.G4  A transactional offset becomes visible with its producer's COMMIT marker. It never replaces an offset whose record
 //	    is later in the log.
-//	G7  Fetch shows the state at the high watermark: every acknowledged commit, and nothing that a failover could undo.
+//	offsets.G7  Fetch shows the state at the high watermark: every acknowledged commit, and nothing that a failover could undo.
 package offsets

@@ -54,7 +54,7 @@ func (s *Store) view(group string, requireStable bool) view {
 	return v
 }
 
-// Fetch answers for one group of an OffsetFetch request (G7). Nil topics mean all. With requireStable, an offset that a
+// Fetch answers for one group of an OffsetFetch request (offsets.G7). Nil topics mean all. With requireStable, an offset that a
 // transaction may still change gets UNSTABLE_OFFSET_COMMIT. g is nil if the group does not exist.
 //
 // The answer waits for followers in one case: until the loaded log is committed. The previous coordinator may have

@@ -40,7 +40,7 @@ func TestMetadataLengthIsJavas(t *testing.T) {
 	require.Equal(t, 5, utf16Len("grüße"))
 }
 
-// G7: the undo log gives the same answer as a store that has replayed only the records below the high watermark.
+// offsets.G7: the undo log gives the same answer as a store that has replayed only the records below the high watermark.
 func TestFetchShowsTheStateAtTheHighWatermark(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var hw int64

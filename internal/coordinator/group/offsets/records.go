@@ -106,7 +106,7 @@ func DecodeValue(b []byte) (Value, error) {
 	return v, nil
 }
 
-// tombstones deletes each key once, in order (G5).
+// tombstones deletes each key once, in order (group.G5).
 func tombstones(keys []Key) []coordinator.Record {
 	slices.SortFunc(keys, Key.compare)
 	var out []coordinator.Record

@@ -25,11 +25,11 @@ type Store struct {
 	stats *Stats
 	// groups holds the newest offsets, including those above the high watermark.
 	groups map[string]byTopic
-	// pending holds the offsets of open transactions by group, key and producer id (G4).
+	// pending holds the offsets of open transactions by group, key and producer id (offsets.G4).
 	pending map[string]map[Key]map[int64]*Value
 	// txns indexes pending by producer id.
 	txns map[int64]map[Key]struct{}
-	// undo lists the changes since the load that may be above the high watermark, oldest first (G7).
+	// undo lists the changes since the load that may be above the high watermark, oldest first (offsets.G7).
 	undo []change
 	// loadedEnd is the log offset after the last change that the load replayed.
 	loadedEnd int64
@@ -130,7 +130,7 @@ func (s *Store) Replay(at coordinator.Position, r coordinator.Record) (string, e
 	return k.Group, nil
 }
 
-// ReplayMarker ends the transaction of at.ProducerID (G4).
+// ReplayMarker ends the transaction of at.ProducerID (offsets.G4).
 func (s *Store) ReplayMarker(at coordinator.Position, commit bool) {
 	for k := range s.txns[at.ProducerID] {
 		v := s.pending[k.Group][k][at.ProducerID]

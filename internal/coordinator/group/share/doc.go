@@ -6,8 +6,8 @@
 //
 // Invariants (tests cite them):
 //
-//	H13  A partition is assigned only after its state exists. Only AlterOffsets initializes it again after that.
-//	H14  Any state that a job may have created is on record, so deleting the group leaves none behind.
-//	H15  A group has one job at a time. Each initialization has a new group epoch, which fences earlier ones that arrive late.
-//	H16  An initialization raises the members' epochs at most once, when it has succeeded.
+//	group/share.H13  A partition is assigned only after its state exists. Only AlterOffsets initializes it again after that.
+//	group/share.H14  Any state that a job may have created is on record, so deleting the group leaves none behind.
+//	group/share.H15  A group has one job at a time. Each initialization has a new group epoch, which fences earlier ones that arrive late.
+//	group/share.H16  An initialization raises the members' epochs at most once, when it has succeeded.
 package share

@@ -25,7 +25,7 @@ type (
 // Groups holds the share groups of one partition and implements kind.Groups. It is not safe for concurrent use.
 type Groups struct {
 	*modern.Groups[*group]
-	// jobs holds the running job of each group (H15). It is not replicated.
+	// jobs holds the running job of each group (group/share.H15). It is not replicated.
 	jobs map[string]*Job
 }
 

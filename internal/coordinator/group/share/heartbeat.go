@@ -97,10 +97,10 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, resp *kmsg.ShareGroupHear
 	return job, nil
 }
 
-// needsTarget reports whether the input of the assignor has changed since its last run (H16).
+// needsTarget reports whether the input of the assignor has changed since its last run (group/share.H16).
 func (g *group) needsTarget() bool { return g.Epoch > g.AssignmentEpoch() && g.Epoch != g.retryEpoch }
 
-// bumpEpochForRetry starts a group epoch that only fences an earlier initialization (H15).
+// bumpEpochForRetry starts a group epoch that only fences an earlier initialization (group/share.H15).
 func (g *group) bumpEpochForRetry() {
 	targetIsCurrent := !g.needsTarget()
 	g.BumpEpoch()
@@ -130,7 +130,7 @@ func (g *group) uninitialized() (entries []sharestate.Entry) {
 	return entries
 }
 
-// assignable returns the topics that exist, each up to its first partition without state (H13).
+// assignable returns the topics that exist, each up to its first partition without state (group/share.H13).
 func (g *group) assignable(names []string) (topics []assignor.Topic) {
 	for _, name := range names {
 		if t := g.Env.Image().Topic(name); t != nil {

@@ -51,7 +51,7 @@ func (s *Groups) begin(now time.Time, r coordinator.Result, job *Job, err error)
 	return r, job, nil
 }
 
-// initialize records the intent to create states in the current group epoch (H14).
+// initialize records the intent to create states in the current group epoch (group/share.H14).
 func (g *group) initialize(entries []sharestate.Entry) *Job {
 	states := g.liveStates()
 	for i, e := range entries {
@@ -88,7 +88,7 @@ func (s *Groups) AlterOffsets(now time.Time, id string, entries []sharestate.Ent
 			return nil
 		}
 		if s.Table[id] != nil {
-			g.BumpEpoch() // H15
+			g.BumpEpoch() // group/share.H15
 			g.SealTarget(0)
 		}
 		return g.initialize(entries)
@@ -149,14 +149,14 @@ func (s *Groups) Finish(now time.Time, job *Job, answers []sharestate.Entry) (co
 	return g.Change(now, func() error {
 		awaitsAssignor := g.needsTarget() && g.hashTopics() == g.topicsHash
 		g.Write(statesRecord, "", states.layout)
-		if hash := g.hashTopics(); awaitsAssignor && hash != g.topicsHash { // The new partitions join that epoch (H16).
+		if hash := g.hashTopics(); awaitsAssignor && hash != g.topicsHash { // The new partitions join that epoch (group/share.H16).
 			g.Write(groupRecord, "", (&groupValue{g.Epoch, hash}).layout)
 		}
 		return nil
 	})
 }
 
-// HasState reports whether the share coordinator may have state of a group. Such a group must not be deleted (H14).
+// HasState reports whether the share coordinator may have state of a group. Such a group must not be deleted (group/share.H14).
 func (s *Groups) HasState(id string) bool {
 	return s.Table[id] != nil && len(s.Table[id].liveStates()) > 0
 }

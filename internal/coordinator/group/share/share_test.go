@@ -100,7 +100,7 @@ func (h *history) heartbeat(id string, epoch int32, topics ...string) {
 	if h.epochs[id] = 0; h.run(h.groups.Heartbeat(h.now, req, &resp)) && epoch >= 0 {
 		h.epochs[id] = resp.MemberEpoch
 		for _, u := range h.groups.Table["g"].Members[id].Assigned.Units() {
-			require.NotZero(h, h.states[model.PartitionID(u)], "H13")
+			require.NotZero(h, h.states[model.PartitionID(u)], "group/share.H13")
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (h *history) finishJob() {
 		if h.job.Op == sharestate.Delete {
 			delete(h.states, e.PartitionID)
 		} else {
-			require.Greater(h, e.StateEpoch, h.states[e.PartitionID], "H15")
+			require.Greater(h, e.StateEpoch, h.states[e.PartitionID], "group/share.H15")
 			h.states[e.PartitionID] = e.StateEpoch
 		}
 	}
@@ -167,7 +167,7 @@ func (h *history) administer() {
 	h.run(h.groups.DeleteOffsets(h.now, "g", func(string) bool { return true }))
 	h.finishJob()
 	if g := h.groups.Find("g"); g != nil && g.IsEmpty() && !h.groups.HasState("g") {
-		require.Empty(h, h.states, "H14")
+		require.Empty(h, h.states, "group/share.H14")
 		h.run(coordinator.Result{Records: g.Tombstones()}, nil, nil)
 	}
 }
@@ -251,7 +251,7 @@ func TestRecordsOfApacheKafkaAreReadAndWrittenAlike(t *testing.T) {
 	require.Equal(t, []string{"committed", "dead"}, lists.SortedKeys(h.groups.Table))
 }
 
-// H16. The epochs are those of Kafka 4.4.0.
+// group/share.H16. The epochs are those of Kafka 4.4.0.
 func TestInitializedPartitionsJoinTheEpochThatAwaitsTheAssignor(t *testing.T) {
 	h := newHistory(t, 0)
 	h.heartbeat("m", modern.JoinEpoch, "b")
@@ -267,7 +267,7 @@ func TestInitializedPartitionsJoinTheEpochThatAwaitsTheAssignor(t *testing.T) {
 	require.Len(t, h.groups.Table["g"].Members["m"].Assigned, 1)
 }
 
-// H15, H16
+// group/share.H15, group/share.H16
 func TestFailingInitializationsRaiseNoMemberEpoch(t *testing.T) {
 	h := newHistory(t, 0)
 	h.heartbeat("m", modern.JoinEpoch, "a")

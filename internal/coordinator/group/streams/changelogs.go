@@ -27,7 +27,7 @@ func (c changelogEnds) restoresQuickly(t *assignor.Thread, task assignor.Task, a
 	return known && end-local <= acceptableLag
 }
 
-// Measurement finds the sizes of a group's changelogs for an assignment that waits for them (N13). Members report a lag only
+// Measurement finds the sizes of a group's changelogs for an assignment that waits for them (streams.N13). Members report a lag only
 // for tasks that they have, so they cannot tell that a task needs no warm-up. The caller calls Run and then Groups.Measured.
 type Measurement struct {
 	group string

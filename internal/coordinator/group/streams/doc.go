@@ -4,9 +4,9 @@
 //
 // Invariants (tests cite them; the numbers continue those of consumer):
 //
-//	N9   A task is active on at most one member, and a process has it in at most one role.
-//	N10  No task is in a target unless all topics of the topology exist with fitting partition counts.
-//	N11  A group's topology never changes.
-//	N12  While a move is deferred, a target holds a warm-up. Its end starts a group epoch, also on another coordinator.
-//	N13  No task waits for a warm-up if its changelogs are known to be within the acceptable recovery lag.
+//	streams.N9   A task is active on at most one member, and a process has it in at most one role.
+//	streams.N10  No task is in a target unless all topics of the topology exist with fitting partition counts.
+//	streams.N11  A group's topology never changes.
+//	streams.N12  While a move is deferred, a target holds a warm-up. Its end starts a group epoch, also on another coordinator.
+//	streams.N13  No task waits for a warm-up if its changelogs are known to be within the acceptable recovery lag.
 package streams

@@ -190,7 +190,7 @@ func (g *group) IsReady() bool {
 // Wants implements modern.Protocol. Every member runs the whole topology.
 func (*group) Wants(*member, replica) bool { return true }
 
-// IsFree implements modern.Protocol (N9). Two threads of a process would contend for the task's state directory.
+// IsFree implements modern.Protocol (streams.N9). Two threads of a process would contend for the task's state directory.
 func (g *group) IsFree(m *member, wanted replica) bool {
 	for r := range roles {
 		for _, holder := range g.Holders(replica{r, wanted.Task}) {

@@ -120,7 +120,7 @@ func (g *group) tellsTasks(now time.Time, h *Heartbeat, m *member, isNews bool, 
 	return tells
 }
 
-// admit checks the member, its topology and its tasks. The first member's topology becomes the group's (N11).
+// admit checks the member, its topology and its tasks. The first member's topology becomes the group's (streams.N11).
 func (g *group) admit(now time.Time, h *Heartbeat, settings *config.StreamsGroups) error {
 	if g.IsEmpty() {
 		g.delayUntil, g.shutdownBy = now.Add(settings.InitialRebalanceDelay), ""

@@ -46,7 +46,7 @@ type plan struct {
 	internal map[string]kmsg.TopicInfo // repartition and changelog topics
 	// partitions holds the count that each topic has or must have. tasks holds the count of each subtopology.
 	partitions, tasks map[string]int32
-	// problem is nil if tasks can be assigned (N10).
+	// problem is nil if tasks can be assigned (streams.N10).
 	problem *status
 	create  []kmsg.CreateTopicsRequestTopic
 }

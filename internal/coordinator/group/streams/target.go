@@ -27,7 +27,7 @@ func (g *group) assignmentDelay(now time.Time, settings *config.StreamsGroups) *
 }
 
 // updateTarget runs the assignor if the target is outdated. It returns the reason if that must wait, and the measurement
-// that the caller must run if the result would have warm-ups (N13).
+// that the caller must run if the result would have warm-ups (streams.N13).
 func (g *group) updateTarget(now time.Time, settings *config.StreamsGroups) (*status, *Measurement) {
 	if !g.needsTarget() {
 		return nil, nil
@@ -48,7 +48,7 @@ func (g *group) updateTarget(now time.Time, settings *config.StreamsGroups) (*st
 // computeTargets returns the target of each member. ends may be nil.
 func (g *group) computeTargets(now time.Time, members []*member, settings *config.StreamsGroups, ends changelogEnds) [][]replica {
 	targets := make([][]replica, len(members))
-	if !g.IsReady() { // N10
+	if !g.IsReady() { // streams.N10
 		return targets
 	}
 	app := g.assignorInput(members, settings)

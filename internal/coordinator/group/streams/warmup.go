@@ -57,7 +57,7 @@ func (g *group) readyTasks(now time.Time, m *member, settings *config.StreamsGro
 
 func isWarmup(r replica) bool { return r.role == warmup }
 
-// warmupEnded reports whether a move that waits for this member can go ahead (N12).
+// warmupEnded reports whether a move that waits for this member can go ahead (streams.N12).
 func (g *group) warmupEnded(now time.Time, m *member, settings *config.StreamsGroups) bool {
 	if g.needsTarget() || !hasWarmups(m) {
 		return false

@@ -4,7 +4,7 @@
 //
 // Invariants (tests cite them):
 //
-//	H1  Merge only moves forward: the start offset never falls, and a finished record stays finished. Updates may therefore
+//	sharestate.H1  Merge only moves forward: the start offset never falls, and a finished record stays finished. Updates may therefore
 //	    be repeated or arrive in any order.
-//	H2  The batches of a merged state are ordered and disjoint, and none lies below the start offset.
+//	sharestate.H2  The batches of a merged state are ordered and disjoint, and none lies below the start offset.
 package sharestate

@@ -112,7 +112,7 @@ func (s *State) Complete() (n int64) {
 	return n
 }
 
-// Merge applies a valid update (H1, H2).
+// Merge applies a valid update (sharestate.H1, sharestate.H2).
 func (s *State) Merge(update State) {
 	s.LeaderEpoch, s.StartOffset = max(s.LeaderEpoch, update.LeaderEpoch), max(s.StartOffset, update.StartOffset)
 	s.StateBatches = overlay(s.StateBatches, normalize(update.StateBatches), s.StartOffset)

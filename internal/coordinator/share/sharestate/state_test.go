@@ -11,7 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// H1, H2: Merge agrees with an array of offsets, in whatever order the updates come.
+// sharestate.H1, sharestate.H2: Merge agrees with an array of offsets, in whatever order the updates come.
 func TestMergeAgreesWithAnArray(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 1))

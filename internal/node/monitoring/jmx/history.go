@@ -30,7 +30,7 @@ func (h *history) advance(now time.Time, s *scrape) {
 	}
 }
 
-// runningTotal sums counters by topic, and keeps what deleted topics had contributed (J3).
+// runningTotal sums counters by topic, and keeps what deleted topics had contributed (jmx.J3).
 type runningTotal struct {
 	total float64
 	last  map[string]float64

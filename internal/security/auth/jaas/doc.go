@@ -5,6 +5,6 @@
 //
 // Invariants:
 //
-//	J1  An error gives a position and quotes none of the input. After a missing quote any word may be part of a password.
-//	J2  Time and memory are proportional to the input.
+//	jaas.J1  An error gives a position and quotes none of the input. After a missing quote any word may be part of a password.
+//	jaas.J2  Time and memory are proportional to the input.
 package jaas

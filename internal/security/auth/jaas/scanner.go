@@ -21,7 +21,7 @@ type token struct {
 	offset int
 }
 
-// errorAt describes a fault at a byte offset of the input (J1).
+// errorAt describes a fault at a byte offset of the input (jaas.J1).
 func errorAt(input string, offset int, problem string) error {
 	before := input[:offset]
 	column := 1 + utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:])

@@ -4,6 +4,6 @@
 //
 // Invariants:
 //
-//	J1  A search that backtracks for longer than a second fails with an error.
-//	J2  A Pattern is safe for concurrent use.
+//	javaregex.J1  A search that backtracks for longer than a second fails with an error.
+//	javaregex.J2  A Pattern is safe for concurrent use.
 package javaregex

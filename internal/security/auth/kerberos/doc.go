@@ -11,7 +11,7 @@
 //
 // Invariants:
 //
-//	K1  The client's name and realm come from the ticket, which the KDC has sealed, never from the authenticator.
-//	K2  An authenticator is accepted once.
-//	K3  A panic of the library becomes an error. Its errors about keytabs, which quote their keys, are dropped.
+//	kerberos.K1  The client's name and realm come from the ticket, which the KDC has sealed, never from the authenticator.
+//	kerberos.K2  An authenticator is accepted once.
+//	kerberos.K3  A panic of the library becomes an error. Its errors about keytabs, which quote their keys, are dropped.
 package kerberos

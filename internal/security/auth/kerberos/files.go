@@ -15,7 +15,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// recovered turns a panic into an error about the thing being read (K3). Call it with defer.
+// recovered turns a panic into an error about the thing being read (kerberos.K3). Call it with defer.
 func recovered(err *error, what string) {
 	if recover() != nil {
 		*err = errors.New(what + " is malformed")

@@ -14,7 +14,7 @@ const (
 	maxAuthenticators = 1 << 20
 )
 
-// ReplayCache remembers accepted authenticators for at least replayWindow (K2). The zero value is ready, and it is safe for
+// ReplayCache remembers accepted authenticators for at least replayWindow (kerberos.K2). The zero value is ready, and it is safe for
 // concurrent use. The library's cache is global, unbounded, and owns a goroutine that never ends.
 type ReplayCache struct {
 	mu                sync.Mutex

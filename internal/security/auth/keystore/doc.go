@@ -6,9 +6,9 @@
 //
 // Invariants:
 //
-//	D1  No input causes a panic.
-//	D2  No error contains a password or key material.
-//	D3  A decoded key belongs to the first certificate of its chain, and each further certificate issued the one before it.
-//	D4  A JKS or PKCS12 key store that serves as a trust store vouches for its own certificate and its trusted entries, as in
+//	keystore.D1  No input causes a panic.
+//	keystore.D2  No error contains a password or key material.
+//	keystore.D3  A decoded key belongs to the first certificate of its chain, and each further certificate issued the one before it.
+//	keystore.D4  A JKS or PKCS12 key store that serves as a trust store vouches for its own certificate and its trusted entries, as in
 //	    Java. It does not vouch for the issuers in its chain.
 package keystore

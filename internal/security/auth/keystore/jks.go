@@ -95,7 +95,7 @@ func jksTrusted(data []byte, password string) ([][]byte, error) {
 		if entry, err := store.GetTrustedCertificateEntry(alias); err == nil {
 			ders = append(ders, entry.Certificate.Content)
 		} else if chain, err := store.GetPrivateKeyEntryCertificateChain(alias); err == nil && len(chain) > 0 {
-			ders = append(ders, chain[0].Content) // D4
+			ders = append(ders, chain[0].Content) // keystore.D4
 		}
 	}
 	return ders, nil

@@ -73,7 +73,7 @@ func DecodeTrusted(data []byte, password string) (certs []*x509.Certificate, err
 	return certs, nil
 }
 
-// recoverDecoder turns a panic into an error (D1). A damaged file must not end a node that is reloading its certificates.
+// recoverDecoder turns a panic into an error (keystore.D1). A damaged file must not end a node that is reloading its certificates.
 func recoverDecoder(err *error) {
 	if r := recover(); r != nil {
 		*err = fmt.Errorf("it is damaged: %v", r)
@@ -92,7 +92,7 @@ func parseCertificates(ders [][]byte) (certs []*x509.Certificate, failed error) 
 	return certs, failed
 }
 
-// assemble finds the key's certificate and its issuers among certs, which may come in any order (D3).
+// assemble finds the key's certificate and its issuers among certs, which may come in any order (keystore.D3).
 func assemble(key any, certs []*x509.Certificate) (tls.Certificate, error) {
 	signer, ok := key.(crypto.Signer)
 	if !ok {

@@ -36,7 +36,7 @@ func chainOf(t *testing.T, data []byte) string {
 	return commonNames(certs)
 }
 
-func TestDecodeKeysOfOpenSSLAndKeytool(t *testing.T) { // D3
+func TestDecodeKeysOfOpenSSLAndKeytool(t *testing.T) { // keystore.D3
 	for _, file := range []string{
 		"unordered.pem", "sec1.pem", "traditional-aes.pem", "pbes1.pem", "pbes2.pem", "pbes2-des3.pem",
 		"openssl.p12", "legacy.p12", "keytool.p12", "keytool.jks",
@@ -63,7 +63,7 @@ func TestDecodeTrusted(t *testing.T) {
 		{"trust.p12", storeSecret, "root"},
 		{"nokeys.p12", storeSecret, "middle root"},
 		{"unordered.pem", "unused", "root node middle"},
-		{"openssl.p12", storeSecret, "node"}, // D4
+		{"openssl.p12", storeSecret, "node"}, // keystore.D4
 		{"keytool.p12", storeSecret, "node root"},
 		{"keytool.jks", storeSecret, "node root"},
 	} {
@@ -96,7 +96,7 @@ func TestDecodeKeysErrors(t *testing.T) {
 	} {
 		_, err := DecodeKeys(read(t, c.file), c.store, c.key)
 		require.ErrorContains(t, err, c.want, c.file)
-		require.NotContains(t, err.Error(), "-secret", "D2")
+		require.NotContains(t, err.Error(), "-secret", "keystore.D2")
 	}
 }
 
@@ -111,7 +111,7 @@ func TestTruncatedStoresAreRefused(t *testing.T) {
 	}
 }
 
-func FuzzDecode(f *testing.F) { // D1
+func FuzzDecode(f *testing.F) { // keystore.D1
 	for _, file := range []string{"pbes1.pem", "pbes2.pem", "traditional-aes.pem", "nokeys.p12", "keytool.jks"} {
 		f.Add(read(f, file))
 	}

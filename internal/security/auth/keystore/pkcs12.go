@@ -135,7 +135,7 @@ func openSafe(safe *typedValue, password string) (plain []byte, err error) {
 	return decrypt(encrypted.Content.Algorithm, encrypted.Content.Bytes, password)
 }
 
-// trustedBags returns every certificate of a store without a key, and otherwise those that D4 names.
+// trustedBags returns every certificate of a store without a key, and otherwise those that keystore.D4 names.
 func trustedBags(bags []typedValue) ([][]byte, error) {
 	hasKey := slices.ContainsFunc(bags, func(b typedValue) bool { return b.Type.String() == oidKeyBag || b.Type.String() == oidShroudedKeyBag })
 	vouches := func(a attribute) bool { return a.Type.String() == oidJavaTrusted || a.Type.String() == oidLocalKeyID }

@@ -3,8 +3,8 @@
 //
 // Invariants:
 //
-//	O1  A Validator with keys accepts only asymmetric signatures, and reads no claim before the signature is verified.
-//	O2  Only configured URLs are fetched. Clients cause at most one fetch of the key set a second.
-//	O3  A failed fetch keeps the keys that are known.
-//	O4  No error holds a token, a client secret, or the password or query of a URL.
+//	oauth.O1  A Validator with keys accepts only asymmetric signatures, and reads no claim before the signature is verified.
+//	oauth.O2  Only configured URLs are fetched. Clients cause at most one fetch of the key set a second.
+//	oauth.O3  A failed fetch keeps the keys that are known.
+//	oauth.O4  No error holds a token, a client secret, or the password or query of a URL.
 package oauth

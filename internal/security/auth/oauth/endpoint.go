@@ -34,7 +34,7 @@ func NewEndpoint(address string, client *http.Client) (Endpoint, error) {
 // IsFile reports whether the endpoint is a local file.
 func (e Endpoint) IsFile() bool { return e.url.Scheme == "file" }
 
-// String returns the URL without the parts that may hold secrets (O4).
+// String returns the URL without the parts that may hold secrets (oauth.O4).
 func (e Endpoint) String() string {
 	return (&url.URL{Scheme: e.url.Scheme, Opaque: e.url.Opaque, Host: e.url.Host, Path: e.url.Path}).String()
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
-// demandInterval is the shortest time between a fetch and the next one that a client causes (O2).
+// demandInterval is the shortest time between a fetch and the next one that a client causes (oauth.O2).
 const demandInterval = time.Second
 
 var algorithms = []jose.SignatureAlgorithm{
@@ -75,7 +75,7 @@ func (s *KeySet) Run(ctx context.Context, schedule Schedule, failed func(error))
 	}
 }
 
-// Fetch replaces the keys with those of the endpoint. After an error the old keys stay (O3).
+// Fetch replaces the keys with those of the endpoint. After an error the old keys stay (oauth.O3).
 func (s *KeySet) Fetch(ctx context.Context) error {
 	s.mu.Lock()
 	defer close(s.mu.next)

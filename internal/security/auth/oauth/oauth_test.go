@@ -149,12 +149,12 @@ func TestKeySetFollowsRotationAndSurvivesOutages(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		logins.Wait()
-		require.LessOrEqual(t, p.serve(200, object{"keys": []any{first.Public(), second.Public()}}), 4, "O2")
+		require.LessOrEqual(t, p.serve(200, object{"keys": []any{first.Public(), second.Public()}}), 4, "oauth.O2")
 		require.True(t, accepts(second), "the first login with a new key")
 
 		p.serve(200, "a page of a proxy")
 		time.Sleep(2 * time.Hour)
-		require.True(t, accepts(first), "O3")
+		require.True(t, accepts(first), "oauth.O3")
 		require.Less(t, p.serve(200, object{"keys": []any{second.Public()}}), 140, "retries back off")
 		time.Sleep(2 * time.Minute)
 		require.False(t, accepts(first), "a withdrawn key")

@@ -2,6 +2,6 @@
 //
 // Invariants:
 //
-//	K1  Keys are ECDSA P-256 in unencrypted PKCS#8, which Java, librdkafka and Go all read.
-//	K2  An issued certificate is valid for servers and for clients, because a node is both.
+//	pki.K1  Keys are ECDSA P-256 in unencrypted PKCS#8, which Java, librdkafka and Go all read.
+//	pki.K2  An issued certificate is valid for servers and for clients, because a node is both.
 package pki

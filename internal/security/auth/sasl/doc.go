@@ -6,8 +6,8 @@
 //
 // Invariants:
 //
-//	A1  Admit returns Serve only between a completed exchange and the end of its lifetime.
-//	A2  Re-authentication changes neither the user nor the mechanism.
-//	A3  A failure is final: the session admits nothing afterwards.
-//	A4  No error holds a password, a token or the name of an unknown user, which may be a mistyped password.
+//	sasl.A1  Admit returns Serve only between a completed exchange and the end of its lifetime.
+//	sasl.A2  Re-authentication changes neither the user nor the mechanism.
+//	sasl.A3  A failure is final: the session admits nothing afterwards.
+//	sasl.A4  No error holds a password, a token or the name of an unknown user, which may be a mistyped password.
 package sasl

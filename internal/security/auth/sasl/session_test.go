@@ -61,7 +61,7 @@ func TestLifetimeIsTheShorterOfLimitAndCredential(t *testing.T) {
 	}
 }
 
-// FuzzSession checks A1 to A3 for any order of requests, one second apart.
+// FuzzSession checks sasl.A1 to sasl.A3 for any order of requests, one second apart.
 func FuzzSession(f *testing.F) {
 	f.Add([]byte{0, 1, 2, 4, 1, 2, 4, 4, 4, 4, 1}, "\x00a\x00p", "")
 	f.Add([]byte{1, 2, 1, 3, 4}, "\x00a\x00p", "\x00b\x00q")

@@ -5,7 +5,7 @@
 //
 // Invariants:
 //
-//	R1  An exchange for an unknown user takes the same steps and ends with the same answer as one with a wrong password.
-//	R2  An exchange derives no key from a password: it costs a few hashes, whatever the number of iterations.
-//	R3  The proof covers a fresh nonce of the server, so a recorded exchange cannot be replayed.
+//	scramserver.R1  An exchange for an unknown user takes the same steps and ends with the same answer as one with a wrong password.
+//	scramserver.R2  An exchange derives no key from a password: it costs a few hashes, whatever the number of iterations.
+//	scramserver.R3  The proof covers a fresh nonce of the server, so a recorded exchange cannot be replayed.
 package scramserver

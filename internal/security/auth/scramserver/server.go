@@ -104,7 +104,7 @@ func (e *exchange) challenge(message string) ([]byte, error) {
 	return []byte(answer), nil
 }
 
-// decoy returns a credential that no proof matches (R1). Its salt looks like one of NewSalt and is the same on every attempt.
+// decoy returns a credential that no proof matches (scramserver.R1). Its salt looks like one of NewSalt and is the same on every attempt.
 func (e *exchange) decoy(name string) scram.Credential {
 	salt := base32.StdEncoding.AppendEncode(nil, e.mechanism.Sign(e.decoyKey, name))
 	return scram.Credential{Salt: salt[:min(len(salt), len(e.decoyKey))], Iterations: scram.MinIterations}
@@ -122,7 +122,7 @@ func (e *exchange) verify(message string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// librdkafka before 2.6.1 repeats its own nonce in front. The proof still covers the server's nonce (R3).
+	// librdkafka before 2.6.1 repeats its own nonce in front. The proof still covers the server's nonce (scramserver.R3).
 	if !strings.HasSuffix(nonce, e.nonce) || binding != base64.StdEncoding.EncodeToString([]byte(e.header)) {
 		return nil, errors.New("the final SCRAM message does not repeat the nonce and the GS2 header")
 	}

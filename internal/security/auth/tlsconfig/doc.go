@@ -6,10 +6,10 @@
 //
 // Invariants:
 //
-//	T1  A handshake sees one complete set of keys and trusted certificates. A reload that fails changes nothing.
-//	T2  A reload changes only the two stores. It keeps the certificate's subject and host names, unless
+//	tlsconfig.T1  A handshake sees one complete set of keys and trusted certificates. A reload that fails changes nothing.
+//	tlsconfig.T2  A reload changes only the two stores. It keeps the certificate's subject and host names, unless
 //	    ssl.allow.dn.changes or ssl.allow.san.changes is set.
-//	T3  On a listener between nodes, a node that has reloaded and one that has not accept each other.
-//	T4  A client always verifies the server's chain. Only the check of the host name can be turned off.
-//	T5  An error is one line, names the setting, and contains no secret.
+//	tlsconfig.T3  On a listener between nodes, a node that has reloaded and one that has not accept each other.
+//	tlsconfig.T4  A client always verifies the server's chain. Only the check of the host name can be turned off.
+//	tlsconfig.T5  An error is one line, names the setting, and contains no secret.
 package tlsconfig

@@ -110,7 +110,7 @@ func (e *Endpoint) checkUsable(st *stores) error {
 	}
 }
 
-// checkSuccessor enforces T2 and T3.
+// checkSuccessor enforces tlsconfig.T2 and tlsconfig.T3.
 func (e *Endpoint) checkSuccessor(old, next *stores) error {
 	if err := cmp.Or(next.checkDates(), e.policy.checkSameIdentity(old, next)); err != nil {
 		return err
@@ -130,7 +130,7 @@ func (e *Endpoint) Config(host string) *tls.Config {
 	st := e.current.Load()
 	c := e.policy.config(st)
 	c.ServerName = host
-	// VerifyConnection replaces Go's check, which can neither skip the host name alone nor accept a common name (T4).
+	// VerifyConnection replaces Go's check, which can neither skip the host name alone nor accept a common name (tlsconfig.T4).
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(cs tls.ConnectionState) error {
 		err := st.verifyChain(cs.PeerCertificates, x509.ExtKeyUsageServerAuth)

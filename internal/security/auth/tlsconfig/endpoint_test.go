@@ -104,7 +104,7 @@ func TestHandshakes(t *testing.T) {
 		"host in the common name":   {set{ca.keys("node.test")}, nil, "User:ANONYMOUS"},
 		"wrong common name":         {set{ca.keys("other.test")}, nil, "not for node.test"},
 		"host unchecked":            {set{ca.keys("other.test")}, set{noHostCheck}, "User:ANONYMOUS"},
-		"host unchecked, untrusted": {set{impostor.keys("node.test")}, set{noHostCheck}, "ssl.truststore.certificates rejects"}, // T4
+		"host unchecked, untrusted": {set{impostor.keys("node.test")}, set{noHostCheck}, "ssl.truststore.certificates rejects"}, // tlsconfig.T4
 	} {
 		server, err := New(settings(append(set{ca.trust, ca.keys("node", "node.test")}, c.server...)...), Accepts)
 		require.NoError(t, err, name)
@@ -114,7 +114,7 @@ func TestHandshakes(t *testing.T) {
 	}
 }
 
-func TestBadSettingsGetOneLine(t *testing.T) { // T5
+func TestBadSettingsGetOneLine(t *testing.T) { // tlsconfig.T5
 	ca := newAuthority(t, "ca")
 	const stores = "../keystore/testdata/"
 	for setting, want := range map[string]string{
@@ -152,11 +152,11 @@ func TestReload(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, changed)
 	for i, step := range []struct{ trust, keys, refusal string }{
-		{ca.trust, ca.keys("other", "a"), "Keystore DistinguishedName does not match"}, // T2
+		{ca.trust, ca.keys("other", "a"), "Keystore DistinguishedName does not match"}, // tlsconfig.T2
 		{ca.trust, ca.keys("node", "b"), `lacks ["a"]`},
 		{ca.trust, "keystore.location=missing", "no such file"},
 		{ca.trust, ca.keys("node", "a", "b"), ""},
-		{both, nextCA.keys("node", "a", "b"), "nodes could not connect"}, // T3
+		{both, nextCA.keys("node", "a", "b"), "nodes could not connect"}, // tlsconfig.T3
 		{both, ca.keys("node", "a", "b"), ""},
 		{nextCA.trust, nextCA.keys("node", "a", "b"), "nodes could not connect"},
 		{both, nextCA.keys("node", "a", "b"), ""},
@@ -167,7 +167,7 @@ func TestReload(t *testing.T) {
 		require.Same(t, before, e.ServerConfig())
 		changed, err := e.Reload(s)
 		require.Equal(t, step.refusal == "", changed, "step %d: %v", i, err)
-		require.Equal(t, changed, before != e.ServerConfig(), "T1")
+		require.Equal(t, changed, before != e.ServerConfig(), "tlsconfig.T1")
 		require.Equal(t, changed, checked == nil)
 		if !changed {
 			require.ErrorContains(t, err, step.refusal)

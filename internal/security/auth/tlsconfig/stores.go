@@ -59,7 +59,7 @@ func readSource(s Settings, store string, inlineKeys ...string) (source, error) 
 		return src, nil
 	case src.content != "":
 		return source{}, fmt.Errorf("both %s.location and %s are set: remove one, or give it an empty value", store, inlineKeys[0])
-	case strings.Contains(path, "-----BEGIN"): // the value must not be quoted in an error (T5)
+	case strings.Contains(path, "-----BEGIN"): // the value must not be quoted in an error (tlsconfig.T5)
 		return source{}, fmt.Errorf("%s.location holds PEM text instead of a path: move the text to %s", store, src.name)
 	}
 	content, err := readFile(path)

@@ -78,7 +78,7 @@ func (st *stores) checkAccepts(other *stores, clientAuth tls.ClientAuthType) err
 	return nil
 }
 
-// checkSameIdentity enforces T2. The errors begin with Kafka's words.
+// checkSameIdentity enforces tlsconfig.T2. The errors begin with Kafka's words.
 func (p *policy) checkSameIdentity(old, next *stores) error {
 	if len(old.keys) != len(next.keys) {
 		return fmt.Errorf("%s: existing store contains %d entries, new store contains %d entries; restart the node to change that",

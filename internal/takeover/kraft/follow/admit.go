@@ -15,7 +15,7 @@ import (
 // Kafka39 is the highest metadata.version of Apache Kafka 3.9, the oldest release beside which kbroker serves.
 const Kafka39 int16 = 21
 
-// admit decides whether this broker may join, and stores the first image (F2).
+// admit decides whether this broker may join, and stores the first image (follow.F2).
 func (f *Follower) admit() error {
 	if err := kraft.Refuse(append(kraft.Obstacles(f.state.Facts()), oldBrokers(f.state.Image())...)); err != nil {
 		return err

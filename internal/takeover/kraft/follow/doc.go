@@ -6,9 +6,9 @@
 //
 // Invariants (tests cite them):
 //
-//	F1  Only batches below the high watermark are applied. The others are fetched again, so nothing is ever taken back.
-//	F2  The first image holds everything that was committed when Run began. Nothing is stored or published before Admit accepts it.
-//	F3  ImageFile is a committed prefix of the log, also after a crash. It never ends inside a metadata transaction.
-//	F4  A log that does not continue the state, or has a record that is not understood, ends Run. Nothing is skipped.
-//	F5  Kafka's own metadata folder is only read.
+//	follow.F1  Only batches below the high watermark are applied. The others are fetched again, so nothing is ever taken back.
+//	follow.F2  The first image holds everything that was committed when Run began. Nothing is stored or published before Admit accepts it.
+//	follow.F3  ImageFile is a committed prefix of the log, also after a crash. It never ends inside a metadata transaction.
+//	follow.F4  A log that does not continue the state, or has a record that is not understood, ends Run. Nothing is skipped.
+//	follow.F5  Kafka's own metadata folder is only read.
 package follow

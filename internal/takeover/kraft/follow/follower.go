@@ -34,7 +34,7 @@ type Options struct {
 	Dir string
 	// Wait is the time for which the controller may hold a fetch, and the time for a round trip.
 	Wait time.Duration
-	// Admit decides on the first image (F2).
+	// Admit decides on the first image (follow.F2).
 	Admit  func(*metadata.Image) error
 	Logger *zap.Logger
 }
@@ -181,7 +181,7 @@ func (f *Follower) advance(ctx context.Context, p *kmsg.FetchResponseTopicPartit
 			return err
 		}
 		if err != nil || b.NextOffset() > p.HighWatermark {
-			break // the size limit may cut any batch but the first; F1
+			break // the size limit may cut any batch but the first; follow.F1
 		}
 		d, err := f.state.Apply(b)
 		if err != nil {

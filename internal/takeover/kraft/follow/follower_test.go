@@ -128,7 +128,7 @@ func tiered(topic string, value *string) kraft.Record {
 	return kraft.FromMetadata(&metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}, Key: "remote.storage.enable", Value: value})
 }
 
-// F1
+// follow.F1
 func TestUncommittedRecordsAndNoOpsMakeNoImage(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.start()
@@ -142,7 +142,7 @@ func TestUncommittedRecordsAndNoOpsMakeNoImage(t *testing.T) {
 	})
 }
 
-// F2
+// follow.F2
 func TestFirstImageWaitsForTheHighWatermark(t *testing.T) {
 	inRig(t, func(r *rig) {
 		for i := range 40 {
@@ -161,7 +161,7 @@ func TestFirstImageWaitsForTheHighWatermark(t *testing.T) {
 	})
 }
 
-// F3
+// follow.F3
 func TestOpenTransactionIsInvisibleAcrossARestart(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.Commit(topic("a"), &kraft.BeginTransaction{}, topic("b"))
@@ -194,7 +194,7 @@ func TestStartUsesTheDiskUnlessItIsDamaged(t *testing.T) {
 	})
 }
 
-// F3
+// follow.F3
 func TestImageFileSurvivesACrashAtEveryStep(t *testing.T) {
 	inRig(t, func(r *rig) {
 		disk, crashed := memfs.New(), []*memfs.FS(nil)
@@ -219,7 +219,7 @@ func TestImageFileSurvivesACrashAtEveryStep(t *testing.T) {
 	})
 }
 
-// F2, F4
+// follow.F2, follow.F4
 func TestRefusalsPublishAndStoreNothing(t *testing.T) {
 	for want, spoil := range map[string]func(r *rig){
 		"tiered storage": func(r *rig) { r.Commit(topic("a"), tiered("a", new("true"))) },

@@ -66,7 +66,7 @@ func (f *Follower) warnUnreadable(err error) {
 	}
 }
 
-// store replaces ImageFile (F3). A failure only makes the next start read more, so a full disk does not stop the broker.
+// store replaces ImageFile (follow.F3). A failure only makes the next start read more, so a full disk does not stop the broker.
 func (f *Follower) store() {
 	if f.storedAt = time.Now(); f.state.Applied() == f.stored {
 		return

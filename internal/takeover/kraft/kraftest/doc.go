@@ -8,6 +8,6 @@
 //
 // Invariants:
 //
-//	T1  A request that Kafka would log as an error, or that endangers its quorum, closes the connection and is listed by Violations.
-//	T2  No answer has one of kbroker's tags.
+//	kraftest.T1  A request that Kafka would log as an error, or that endangers its quorum, closes the connection and is listed by Violations.
+//	kraftest.T2  No answer has one of kbroker's tags.
 package kraftest

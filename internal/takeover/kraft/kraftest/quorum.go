@@ -160,7 +160,7 @@ func (q *Quorum) WriteDir(fsys vfs.FS, folder string) error {
 		vfs.WriteFileAtomic(fsys, filepath.Join(folder, "quorum-state"), state))
 }
 
-// Violations returns an error that lists the requests of T1, or nil.
+// Violations returns an error that lists the requests of kraftest.T1, or nil.
 func (q *Quorum) Violations() error {
 	q.mu.Lock()
 	defer q.mu.Unlock()

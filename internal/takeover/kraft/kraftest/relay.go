@@ -102,6 +102,6 @@ func (r *relay) forward(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 	if err != nil {
 		return nil, err
 	}
-	reflect.ValueOf(resp).Elem().FieldByName("UnknownTags").SetZero() // T2
+	reflect.ValueOf(resp).Elem().FieldByName("UnknownTags").SetZero() // kraftest.T2
 	return resp, r.copyEntries(ctx, 0)
 }

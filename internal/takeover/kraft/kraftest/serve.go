@@ -71,7 +71,7 @@ func (q *Quorum) serveRequest(ctx context.Context, voter int32, conn net.Conn) e
 	return err
 }
 
-// decode reads a request with its header. Every error is a violation (T1).
+// decode reads a request with its header. Every error is a violation (kraftest.T1).
 func decode(frame []byte) (req kmsg.Request, correlationID int32, err error) {
 	r := kbin.Reader{Src: frame}
 	key, version, correlationID, _ := kmsg.Key(r.Int16()), r.Int16(), r.Int32(), r.NullableString()

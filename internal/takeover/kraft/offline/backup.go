@@ -14,7 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 )
 
-// backUp archives the folder beside it and returns the archive's path (O2). It never replaces an earlier archive. The path is empty
+// backUp archives the folder beside it and returns the archive's path (offline.O2). It never replaces an earlier archive. The path is empty
 // if the folder holds no log.
 func (f folder) backUp() (path string, err error) {
 	owner, err := f.owner()

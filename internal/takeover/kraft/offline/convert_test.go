@@ -11,7 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 )
 
-func TestSecondRunRepeatsTheFingerprintOrRefusesOtherCopies(t *testing.T) { // O4
+func TestSecondRunRepeatsTheFingerprintOrRefusesOtherCopies(t *testing.T) { // offline.O4
 	disk := memfs.New()
 	one, two := kafkaNode(t, disk, 1, combined, 2), kafkaNode(t, disk, 2, combined, 2)
 	one.From, two.From = []string{"/one", "/two"}, []string{"/one", "/two"}

@@ -107,7 +107,7 @@ func expand(fsys vfs.FS, paths []string) (files []string, err error) {
 }
 
 // choose returns the newest of the copies. It demands the copy of every voter that is not explicitly left out, because two nodes
-// with different majorities could choose different logs (O4).
+// with different majorities could choose different logs (offline.O4).
 func choose(copies []*logCopy, without []int32) (*logCopy, error) {
 	byNode := map[int32]*logCopy{}
 	var newest *logCopy

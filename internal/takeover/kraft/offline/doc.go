@@ -12,10 +12,10 @@
 //
 // Invariants (tests cite them):
 //
-//	O1  After a crash at any step, one of the two opens the node with all its metadata. A second run completes the first.
-//	O2  A backup of the old metadata is durable before they change.
-//	O3  A refusal changes nothing.
-//	O4  Nodes that are given the same copies get the same first snapshot. It holds every committed record, because it comes from
+//	offline.O1  After a crash at any step, one of the two opens the node with all its metadata. A second run completes the first.
+//	offline.O2  A backup of the old metadata is durable before they change.
+//	offline.O3  A refusal changes nothing.
+//	offline.O4  Nodes that are given the same copies get the same first snapshot. It holds every committed record, because it comes from
 //	    the newest log of a majority of the voters.
-//	O5  The marks of a clean shutdown stay, so the replicas that were eligible to lead remain so.
+//	offline.O5  The marks of a clean shutdown stay, so the replicas that were eligible to lead remain so.
 package offline

@@ -195,7 +195,7 @@ func (f folder) dropStaged() error {
 	return f.remove(stagedFolder)
 }
 
-// Resume puts kbroker's metadata log in place after an interrupted Import, Install or Export (O1). A node calls it before it opens
+// Resume puts kbroker's metadata log in place after an interrupted Import, Install or Export (offline.O1). A node calls it before it opens
 // its directories. It locks the directory only if there is something to do.
 func Resume(fsys vfs.FS, metadataDir string) error {
 	f := folderIn(fsys, metadataDir)

@@ -38,7 +38,7 @@ type kafkaSnapshot struct {
 }
 
 // snapshotForKafka encodes an image without what Kafka would not understand, and with every broker stopped. If limits is not nil, it
-// caps every feature. Lost has the nodes that will not return. The result depends on nothing else (O4).
+// caps every feature. Lost has the nodes that will not return. The result depends on nothing else (offline.O4).
 func snapshotForKafka(img *metadata.Image, limits map[string]int16, lost []int32) (*kafkaSnapshot, error) {
 	f := kafkaFilter{levels: maps.Collect(img.Features()), lost: lost}
 	if limits != nil {

@@ -86,7 +86,7 @@ func opener(t *testing.T, o Options, disk *memfs.FS) Owner {
 	o.FS = disk.CrashClone(0, 100)
 	c := &o.Config.Node
 	for _, dir := range c.LogDirs {
-		require.True(t, exists(o.FS, dir, ".kafka_cleanshutdown")) // O5
+		require.True(t, exists(o.FS, dir, ".kafka_cleanshutdown")) // offline.O5
 	}
 	if state, _ := o.folder().state(); !strings.Contains(state, "kbroker") {
 		own, _ := o.folder().names(quorum.OwnsFile)
@@ -129,7 +129,7 @@ func crashEverywhere(t *testing.T, o Options, convert func(Options) (*Result, er
 	require.NotEqual(t, to, opener(t, o, clones[0]))
 	for _, clone := range clones {
 		if opener(t, o, clone) == to && result.Backup != "" {
-			require.True(t, exists(clone, result.Backup)) // O2
+			require.True(t, exists(clone, result.Backup)) // offline.O2
 		}
 		o.FS = clone
 		succeed(t, convert, o)
@@ -139,7 +139,7 @@ func crashEverywhere(t *testing.T, o Options, convert func(Options) (*Result, er
 	}
 }
 
-func TestCrashAtEveryFileOperation(t *testing.T) { // O1
+func TestCrashAtEveryFileOperation(t *testing.T) { // offline.O1
 	disk := memfs.New()
 	controller, broker := kafkaNode(t, disk, 1, combined, 1), kafkaNode(t, disk, 4, "broker", 1)
 	broker.From = []string{"/copy"}
@@ -168,7 +168,7 @@ func refuse(t *testing.T, convert func(Options) (*Result, error), o Options, tex
 	before := tree(o.FS, "/")
 	_, err := convert(o)
 	require.ErrorContains(t, err, text)
-	require.Equal(t, before, tree(o.FS, "/")) // O3
+	require.Equal(t, before, tree(o.FS, "/")) // offline.O3
 }
 
 func TestBackupHoldsTheOldFolderAndASecondRunChangesNothing(t *testing.T) {
@@ -192,7 +192,7 @@ func TestBackupHoldsTheOldFolderAndASecondRunChangesNothing(t *testing.T) {
 	require.True(t, exists(o.FS, "/1/a/takeover-backup-kafka-2.tar"))
 }
 
-func TestAllNodesGetTheNewestLog(t *testing.T) { // O4
+func TestAllNodesGetTheNewestLog(t *testing.T) { // offline.O4
 	disk := memfs.New()
 	put(t, disk, "/copies/.hidden", "")
 	nodes := []Options{kafkaNode(t, disk, 1, combined, 3), kafkaNode(t, disk, 2, combined, 3), kafkaNode(t, disk, 3, combined, 3)}

@@ -12,7 +12,7 @@ import (
 )
 
 // A second run converts nothing. It must not pass for a success with other arguments than the first had, or the controllers would
-// begin with different metadata (O4). It repeats the fingerprint, which a killed first run has never printed.
+// begin with different metadata (offline.O4). It repeats the fingerprint, which a killed first run has never printed.
 
 var errConvertedOtherwise = errors.New("this controller was converted with other copies or flags, or has run since: " +
 	"if no node has started, restore its takeover-backup file and run the command again")

@@ -28,7 +28,7 @@ type Result struct {
 	Owner Owner `json:"owner"`
 	// Source is nil for Unchanged.
 	Source *Source `json:"source,omitempty"`
-	// Fingerprint identifies the new metadata. It must be equal on all nodes of the cluster (O4).
+	// Fingerprint identifies the new metadata. It must be equal on all nodes of the cluster (offline.O4).
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// File is the copy that Save wrote. Backup is the archive of the old metadata log, if the node had one.
 	File   string `json:"file,omitempty"`

@@ -11,7 +11,7 @@
 //
 // Invariants (tests cite them):
 //
-//	S1  After a crash at any step, Kafka starts on at most one of the two copies, and that one is whole and current. A voter that came
+//	split.S1  After a crash at any step, Kafka starts on at most one of the two copies, and that one is whole and current. A voter that came
 //	    back with an older log could help to elect a leader that lacks committed records.
-//	S2  Nothing changes while a process uses one of the directories.
+//	split.S2  Nothing changes while a process uses one of the directories.
 package split

@@ -18,7 +18,7 @@ func Reunite(fsys vfs.FS, home string) error {
 		return nil
 	}
 	return whileLocked(fsys, []string{home, dir}, func() error {
-		if err := removeFiles(fsys, dir, PropertiesFile, metaFile); err != nil { // S1
+		if err := removeFiles(fsys, dir, PropertiesFile, metaFile); err != nil { // split.S1
 			return err
 		}
 		names, err := logFiles(fsys, dir)

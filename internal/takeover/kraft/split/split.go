@@ -88,7 +88,7 @@ func Do(fsys vfs.FS, node *config.Node, dir string, properties []byte) error {
 	})
 }
 
-// moveOut copies the metadata log and then marks the original (S1).
+// moveOut copies the metadata log and then marks the original (split.S1).
 func moveOut(fsys vfs.FS, home, dir string) error {
 	if err := errors.Join(checkKafkasLog(fsys, home), checkUnused(fsys, dir)); err != nil {
 		return err
@@ -121,7 +121,7 @@ func Undo(fsys vfs.FS, node *config.Node) error {
 			return fmt.Errorf("a crash has interrupted a change of the segments in %s, and Apache Kafka would lose records there: "+
 				"start kbroker on this node once more, and stop it with SIGTERM", log)
 		}
-		if err := removeFiles(fsys, dir, metaFile); err != nil { // S1
+		if err := removeFiles(fsys, dir, metaFile); err != nil { // split.S1
 			return err
 		}
 		if err := copyLog(fsys, dir, home); err != nil {

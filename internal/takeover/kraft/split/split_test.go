@@ -63,7 +63,7 @@ func startable(t *testing.T, fsys vfs.FS, want files) (dirs []string) {
 	return dirs
 }
 
-// S1
+// split.S1
 func TestSplitAndUndoSurviveACrashAtEveryStep(t *testing.T) {
 	disk := combinedNode(t)
 	crashIn := func(step func(vfs.FS) error, log files, result string) {
@@ -100,7 +100,7 @@ func TestSplitRefusals(t *testing.T) {
 	require.ErrorContains(t, Do(fsys, node, "/", nil), "is not empty")
 	require.ErrorContains(t, Do(fsys, &config.Node{Broker: true}, away, nil), "process.roles")
 	require.ErrorContains(t, Do(memfs.New(), node, away, nil), "has no meta.properties of node 1")
-	whileRunning := func(dir string, step func(vfs.FS) error) { // S2
+	whileRunning := func(dir string, step func(vfs.FS) error) { // split.S2
 		lock, err := fsys.Lock(dir + "/.lock")
 		require.NoError(t, err)
 		defer lock.Close()

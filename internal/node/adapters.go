@@ -35,8 +35,8 @@ func (l brokerLink) Forward(ctx context.Context, req kmsg.Request) (kmsg.Respons
 	return l.n.links.Router.Send(ctx, req)
 }
 
-// localController serves the requests on controller listeners. It refuses them unless this node is the active controller, so
-// that the sender looks for the right one.
+// localController serves the requests on controller listeners. It refuses them unless this node is the active
+// controller, so that the sender looks for the right one.
 type localController struct{ n *Node }
 
 // Forward implements api.Controller.
@@ -56,7 +56,8 @@ type member struct {
 }
 
 // Fetch implements api.Quorum.
-func (m member) Fetch(ctx context.Context, listener string, req *private.FetchMetadataRequest) (*private.FetchMetadataResponse, error) {
+func (m member) Fetch(ctx context.Context, listener string,
+	req *private.FetchMetadataRequest) (*private.FetchMetadataResponse, error) {
 	var resp *private.FetchMetadataResponse
 	err := m.n.links.CheckCluster(req.ClusterID)
 	if err == nil {

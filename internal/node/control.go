@@ -201,8 +201,8 @@ func (n *Node) runQuorum(ctx context.Context) error {
 	return err
 }
 
-// quorumLeader returns the leader that this node is in contact with, or model.NoLeader. An observer remembers the leader of its
-// last answer for ever, so a broker asks the directory, which forgets a leader that fails.
+// quorumLeader returns the leader that this node is in contact with, or model.NoLeader. An observer remembers the
+// leader of its last answer for ever, so a broker asks the directory, which forgets a leader that fails.
 func (n *Node) quorumLeader() (id, epoch int32) {
 	if n.quorum != nil {
 		return n.quorum.Leader()

@@ -1,7 +1,11 @@
-// Package node builds a whole kbroker from a configuration, a file system and a network, runs it, and stops it in order. The
-// binary and the tests use the same path. The package wires components together and leaves the decisions to them.
+// Package node builds a whole kbroker from a configuration, a file system and a network, runs it, and stops it in
+// order. The binary and the tests use the same path. The package wires components together and leaves the decisions to
+// them.
 //
 //	credentials -> directories -> quorum -> controller -> broker -> coordinators -> registration -> listeners
+//
+// Its parts are disks, links, health, monitoring, recovery and dataplane. It also starts controller/membership,
+// security/nodeauth, server/sockets, takeover/live and admin/autobalance. metadata/settings owns its configuration.
 //
 // Invariants:
 //

@@ -16,10 +16,10 @@ import (
 	"github.com/kbroker/kbroker/internal/node/recovery"
 )
 
-// Format founds a cluster in empty directories, with this node as the only voter of a dynamic quorum and with the given SCRAM
-// users. It returns the configured cluster id, or a new one. A node whose configuration names other controllers never founds a
-// cluster by itself, because a second cluster could arise beside the first. Only Config, FS and Logger of the options are
-// used.
+// Format founds a cluster in empty directories, with this node as the only voter of a dynamic quorum and with the given
+// SCRAM users. It returns the configured cluster id, or a new one. A node whose configuration names other controllers
+// never founds a cluster by itself, because a second cluster could arise beside the first. Only Config, FS and Logger
+// of the options are used.
 func Format(o Options, users ...scram.User) (clusterID string, err error) {
 	return foundCluster(o, quorum.Bootstrap{Standalone: true, Records: metadata.SCRAMRecords(users)})
 }
@@ -31,7 +31,8 @@ func foundCluster(o Options, b quorum.Bootstrap) (clusterID string, err error) {
 	case !c.Controller:
 		return "", errors.New("only a controller can begin a cluster: process.roles has none")
 	case len(c.Voters) > 0:
-		return "", errors.New("controller.quorum.voters names the members of the quorum: there is nothing to format, start them all")
+		return "", errors.New("controller.quorum.voters names the members of the quorum: there is nothing to format, " +
+			"start them all")
 	case len(c.ControllerEndpoints()) == 0:
 		return "", errors.New("the controller's listener has no port by which others could reach it: set listeners")
 	}

@@ -33,7 +33,8 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	}
 	id := n.image().ClusterID()
 	if own := n.disks.ClusterID(); own != "" && own != id {
-		return fmt.Errorf("this node belongs to cluster %s, the controllers to cluster %s: %s", own, id, membership.OtherClusterAdvice)
+		return fmt.Errorf("this node belongs to cluster %s, the controllers to cluster %s: %s", own, id,
+			membership.OtherClusterAdvice)
 	}
 	if n.disks.ClusterID() != id {
 		n.identifyMetadataDir()
@@ -45,13 +46,15 @@ func (n *Node) joinCluster(ctx context.Context) error {
 		n.startMembership()
 	}
 	if c := &n.o.Config.Node; c.Standalone && len(n.links.Voters()) > 1 {
-		n.log.Warn("the metadata quorum has several members, but the configuration names only this one: with an empty disk this node would "+
-			"begin a cluster of its own; name others in controller.quorum.bootstrap.servers", zap.Int("voters", len(n.links.Voters())))
+		n.log.Warn("the metadata quorum has several members, but the configuration names only this one: with an "+
+			"empty disk this node would begin a cluster of its own; name others in controller.quorum.bootstrap.servers",
+			zap.Int("voters", len(n.links.Voters())))
 	}
 	return nil
 }
 
-// withMetadataTimeout bounds the wait for the first metadata. The time for which empty voters wait for each other does not count.
+// withMetadataTimeout bounds the wait for the first metadata. The time for which empty voters wait for each other does
+// not count.
 func (n *Node) withMetadataTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	c := n.o.Config
 	// The voters are in the configuration, or may have been named when the directory was formatted.
@@ -85,8 +88,9 @@ func (n *Node) startMembership() bool {
 	return true
 }
 
-// awaitMetadata returns once this node has the metadata of a cluster. A controller's image holds those of its own log from the
-// beginning. Only a publication shows that they are current, and that a majority of the voters accepts this node.
+// awaitMetadata returns once this node has the metadata of a cluster. A controller's image holds those of its own log
+// from the beginning. Only a publication shows that they are current, and that a majority of the voters accepts this
+// node.
 func (n *Node) awaitMetadata(ctx context.Context) error {
 	why := func() string { return cmp.Or(membership.Obstacle(n.quorum), membership.NoMajority) }
 	defer n.health.Obstacle.Set(why)()

@@ -139,7 +139,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
-		o.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+		o.Registry.MustRegister(collectors.NewGoCollector(),
+			collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	}
 	o.Logger = leveledLogger(o)
 	own, err := live.Roles(o.FS, o.Config, o.Logger)
@@ -166,7 +167,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n.health.Started.Store(true)
 	n.sasl.CheckOwnUsers()
 	n.releaseStartupMemory()
-	n.log.Info("Transitioning from RECOVERY to RUNNING", zap.Int32("node", o.Config.Node.ID), zap.Duration("took", time.Since(begin)))
+	n.log.Info("Transitioning from RECOVERY to RUNNING", zap.Int32("node", o.Config.Node.ID),
+		zap.Duration("took", time.Since(begin)))
 	return n, nil
 }
 

@@ -45,8 +45,8 @@ func (n *Node) newAuthorizer(loaded <-chan struct{}) api.Authorizer {
 	if n.audit == nil {
 		n.audit = authorizer.NewAudit(n.log.Named("authorizer"), n.o.Registry)
 		n.audit.Trail = n.auditLog
-		n.o.Registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kbroker_acls", Help: "ACLs in the cluster's metadata."},
-			func() float64 { return float64(n.image().ACLCount()) }))
+		acls := prometheus.GaugeOpts{Name: "kbroker_acls", Help: "ACLs in the cluster's metadata."}
+		n.o.Registry.MustRegister(prometheus.NewGaugeFunc(acls, func() float64 { return float64(n.image().ACLCount()) }))
 	}
 	c := n.o.Config.Authorization
 	if c.Class == "" {

@@ -65,8 +65,8 @@ func (n *Node) stop(started bool) error {
 	return err
 }
 
-// controlledShutdown moves this broker's leaderships to others. If that fails the broker stops anyway, and its partitions fail
-// over as after a crash.
+// controlledShutdown moves this broker's leaderships to others. If that fails the broker stops anyway, and its
+// partitions fail over as after a crash.
 func (n *Node) controlledShutdown(ctx context.Context) {
 	if !n.o.Config.Node.ControlledShutdown || n.broker.Image().BrokerCount() < 2 {
 		return

@@ -103,8 +103,8 @@ func nextHeader(f vfs.File, have *[]byte, buf []byte, pos int64) (record.Header,
 	return record.ParseHeader(*have)
 }
 
-// ReadBatch reads one whole batch into buf, growing it when needed, and verifies it. After a record.ErrCorrupt the batch lies in a
-// hole, if the segment has an owner.
+// ReadBatch reads one whole batch into buf, growing it when needed, and verifies it. After a record.ErrCorrupt the
+// batch lies in a hole, if the segment has an owner.
 func (s *Segment) ReadBatch(at Found, buf []byte) (record.Batch, error) {
 	n := int(at.Header.Size())
 	if cap(buf) < n {

@@ -67,7 +67,8 @@ func (b *Balancer) balanceOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	opts := []kgo.Opt{kgo.SeedBrokers(address), kgo.Dialer(b.Peer.Dial), kgo.ClientID("kbroker-balancer"), kgo.DisableClientMetrics()}
+	opts := []kgo.Opt{kgo.SeedBrokers(address), kgo.Dialer(b.Peer.Dial), kgo.ClientID("kbroker-balancer"),
+		kgo.DisableClientMetrics()}
 	if b.Peer.Login != nil {
 		opts = append(opts, kgo.SASL(struct{ sasl.Mechanism }{b.Peer.Login})) // hides Close: the login belongs to the node
 	}
@@ -109,8 +110,10 @@ func (b *Balancer) startBalancing(ctx context.Context, a *admin.Client) ([]balan
 	}
 	cost := balancer.CostOf(p.Moves, cfg.Rate)
 	if cost.Seconds < 0 {
-		return nil, errors.New("producers write faster than balancer.throttled.rate allows; raise it, or lower balancer.max.moves")
+		return nil, errors.New("producers write faster than balancer.throttled.rate allows; raise it, or lower " +
+			"balancer.max.moves")
 	}
-	b.Logger.Info("the balancer moves partitions", zap.Int("partitions", len(p.Moves)), zap.Int64("bytes", cost.Bytes), zap.Int64("seconds", cost.Seconds))
+	b.Logger.Info("the balancer moves partitions", zap.Int("partitions", len(p.Moves)), zap.Int64("bytes", cost.Bytes),
+		zap.Int64("seconds", cost.Seconds))
 	return a.StartMoves(ctx, p.Moves, cfg.Rate)
 }

@@ -15,11 +15,12 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// OtherClusterAdvice ends the errors of a node whose directories do not belong to the cluster that it has found. That node may be
-// the only one with data, so the advice deletes nothing.
+// OtherClusterAdvice ends the errors of a node whose directories do not belong to the cluster that it has found. That
+// node may be the only one with data, so the advice deletes nothing.
 const OtherClusterAdvice = "check log.dirs and the addresses of the controllers (controller.quorum.voters or " +
-	"controller.quorum.bootstrap.servers). If they are right, the others have founded or recovered a cluster without this node. " +
-	"Keep its directories, which may hold the only copy of the data: docs/operate/recovery.md shows how 'kbroker recover' goes on from there"
+	"controller.quorum.bootstrap.servers). If they are right, the others have founded or recovered a cluster without " +
+	"this node. Keep its directories, which may hold the only copy of the data: docs/operate/recovery.md shows " +
+	"how 'kbroker recover' goes on from there"
 
 // NoMajority is the usual reason why a starting node has no metadata.
 const NoMajority = "no majority of the controllers could be reached (if it is lost for good, use 'kbroker recover')"
@@ -50,8 +51,8 @@ func Obstacle(q *quorum.Quorum) string {
 	case q.Waiting() != "":
 		return q.Waiting()
 	case q.Refetching():
-		return "the metadata log was damaged, and this controller is fetching it again, which needs a majority of the other voters; " +
-			"if there is none, use 'kbroker recover'"
+		return "the metadata log was damaged, and this controller is fetching it again, which needs a majority of " +
+			"the other voters; if there is none, use 'kbroker recover'"
 	}
 	return ""
 }
@@ -70,15 +71,15 @@ const HintAfter = 3 * time.Second
 // AskForCluster finds out which cluster this node is to join.
 func AskForCluster(ctx context.Context, findLeader func(context.Context) (string, error), log *zap.Logger) (string, error) {
 	hint := time.AfterFunc(HintAfter, func() {
-		log.Warn("none of controller.quorum.bootstrap.servers knows of a cluster yet; if this is to be the first node of a new one, stop it, " +
-			"run kbroker format --standalone with its configuration, and start it again")
+		log.Warn("none of controller.quorum.bootstrap.servers knows of a cluster yet; if this is to be the first " +
+			"node of a new one, stop it, run kbroker format --standalone with its configuration, and start it again")
 	})
 	defer hint.Stop()
 	for {
 		id, err := findLeader(ctx)
 		if err != nil {
-			return "", fmt.Errorf("none of controller.quorum.bootstrap.servers knows of a cluster; if this is to be the first node of a new one, "+
-				"run kbroker format --standalone with its configuration: %w", err)
+			return "", fmt.Errorf("none of controller.quorum.bootstrap.servers knows of a cluster; if this is to be "+
+				"the first node of a new one, run kbroker format --standalone with its configuration: %w", err)
 		}
 		if id != "" {
 			return id, nil

@@ -70,11 +70,13 @@ func (m *Member) Run(ctx context.Context) error {
 		_, tenure := m.o.Directory.Active()
 		wait, err := m.step(ctx)
 		if errors.Is(err, kerr.InvalidVoterKey) {
-			return fmt.Errorf("another disk of this node is a member of the metadata quorum, and this one was taken for it: move its directory "+
-				"__cluster_metadata-0 to a safe place and start with controller.quorum.bootstrap.servers in the place of controller.quorum.voters: %w", err)
+			return fmt.Errorf("another disk of this node is a member of the metadata quorum, and this one was taken "+
+				"for it: move its directory __cluster_metadata-0 to a safe place and start with "+
+				"controller.quorum.bootstrap.servers in the place of controller.quorum.voters: %w", err)
 		}
 		if errors.Is(err, kerr.VoterNotFound) && m.self.Member.Log() != 0 {
-			return fmt.Errorf("the metadata quorum takes no new members: finalize kraft.version 1 first (kbroker feature upgrade kraft.version=1): %w", err)
+			return fmt.Errorf("the metadata quorum takes no new members: finalize kraft.version 1 first (kbroker "+
+				"feature upgrade kraft.version=1): %w", err)
 		}
 		if err != nil && ctx.Err() == nil {
 			m.o.Logger.Debug("this controller's membership in the quorum has to wait", zap.Error(err))
@@ -149,8 +151,9 @@ func (m *Member) step(ctx context.Context) (time.Duration, error) {
 	return 0, nil
 }
 
-// afterRemoval returns the error of a request to remove a voter. This node's image lags, so it may repeat a removal that has
-// succeeded. The code of that response would otherwise be taken for a quorum that refuses new members, which ends the node.
+// afterRemoval returns the error of a request to remove a voter. This node's image lags, so it may repeat a removal
+// that has succeeded. The code of that response would otherwise be taken for a quorum that refuses new members, which
+// ends the node.
 func afterRemoval(err error) error {
 	if errors.Is(err, kerr.VoterNotFound) {
 		return nil
@@ -181,8 +184,8 @@ func (m *Member) ask(ctx context.Context, req kmsg.Request) error {
 	return controlnet.ErrorOf(resp)
 }
 
-// voteFile exists while a controller of a dynamic quorum is to become a voter even without controller.quorum.auto.join.enable,
-// because it replaces a damaged log or takes part in a recovery.
+// voteFile exists while a controller of a dynamic quorum is to become a voter even without
+// controller.quorum.auto.join.enable, because it replaces a damaged log or takes part in a recovery.
 const voteFile = "kbroker-pending-vote"
 
 func votePath(node *config.Node) string { return filepath.Join(node.MetadataLogDir, voteFile) }

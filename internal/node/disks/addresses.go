@@ -24,7 +24,8 @@ func (s *Set) SavedControllers() []string {
 			return strings.Fields(string(b))
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
-			s.log.Warn("the last known addresses of the controllers cannot be read", zap.String("dir", d.Path()), zap.Error(err))
+			s.log.Warn("the last known addresses of the controllers cannot be read", zap.String("dir", d.Path()),
+				zap.Error(err))
 		}
 	}
 	return nil

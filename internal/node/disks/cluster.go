@@ -14,8 +14,8 @@ import (
 // ClusterID returns the id of this node's cluster, or an empty string until it is known.
 func (s *Set) ClusterID() string { return *s.clusterID.Load() }
 
-// FindCluster takes the cluster id from the directories, or else from CLUSTER_ID. Without either, a standalone node generates
-// one, and any other node learns it from the controllers.
+// FindCluster takes the cluster id from the directories, or else from CLUSTER_ID. Without either, a standalone node
+// generates one, and any other node learns it from the controllers.
 func (s *Set) FindCluster() error {
 	if unmarked, err := s.lostMetaProperties(); err != nil || unmarked {
 		return err // the node reads it from that log
@@ -28,7 +28,8 @@ func (s *Set) FindCluster() error {
 		}
 	}
 	if wanted := s.cfg.Node.ClusterID; wanted != "" && wanted != id {
-		s.log.Warn("CLUSTER_ID is only for new directories; these ones belong to another cluster already", zap.String("CLUSTER_ID", wanted), zap.String("cluster", id))
+		s.log.Warn("CLUSTER_ID is only for new directories; these ones belong to another cluster already",
+			zap.String("CLUSTER_ID", wanted), zap.String("cluster", id))
 	}
 	if id == "" && s.cfg.Node.Standalone {
 		id = model.NewUUID().String()
@@ -39,8 +40,8 @@ func (s *Set) FindCluster() error {
 	return s.Claim(id)
 }
 
-// lostMetaProperties reports whether a standalone node has its metadata log but no meta.properties. The ids of the cluster and
-// the directory must then come from the log, which would reject new ones.
+// lostMetaProperties reports whether a standalone node has its metadata log but no meta.properties. The ids of the
+// cluster and the directory must then come from the log, which would reject new ones.
 func (s *Set) lostMetaProperties() (bool, error) {
 	if !s.cfg.Node.Standalone {
 		return false, nil // a broker that is no controller may have no directory for metadata at all
@@ -62,7 +63,8 @@ func (s *Set) Claim(clusterID string) error {
 			return err
 		}
 		if !known {
-			s.log.Info("a directory is new to this node; if its disk is only not mounted, stop the node, mount it and start again",
+			s.log.Info("a directory is new to this node; if its disk is only not mounted, stop the node, mount it "+
+				"and start again",
 				zap.String("dir", d.Path()))
 		}
 	}
@@ -115,9 +117,10 @@ func (s *Set) RefuseRecords() error {
 			return err
 		}
 		if folder != "" {
-			return fmt.Errorf("the cluster's metadata log is missing in %s, and without it nobody knows the topics whose records are here, such as %s: "+
-				"put it back (metadata.log.dir says where it is looked for), or rebuild it from the partitions with 'kbroker recover'; a new "+
-				"cluster needs other directories in log.dirs", s.MetadataLog(), folder)
+			return fmt.Errorf("the cluster's metadata log is missing in %s, and without it nobody knows the topics "+
+				"whose records are here, such as %s: put it back (metadata.log.dir says where it is looked for), or "+
+				"rebuild it from the partitions with 'kbroker recover'; a new cluster needs other directories in "+
+				"log.dirs", s.MetadataLog(), folder)
 		}
 	}
 	return nil

@@ -15,8 +15,9 @@ func (s *Set) StrayProblems(img *metadata.Image) (problems []model.Problem) {
 		strays := d.Strays()
 		if needed := leaderless(img, strays.Partitions); len(needed) > 0 {
 			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
-				"%s of broker %d has stray directories of partitions that have no leader (%d, such as %s); keep them, because they may "+
-					"hold the only copy of the records: 'Records in a stray directory' in docs/operate/recovery.md shows how to put them back",
+				"%s of broker %d has stray directories of partitions that have no leader (%d, such as %s); keep "+
+					"them, because they may hold the only copy of the records: 'Records in a stray directory' in "+
+					"docs/operate/recovery.md shows how to put them back",
 				d.Path(), s.cfg.Node.ID, len(needed), needed[0])})
 		} else if strays.Count > 0 {
 			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
@@ -45,12 +46,13 @@ func (s *Set) SavedValuesProblems() (problems []model.Problem) {
 		if files == 0 {
 			continue
 		}
-		message := fmt.Sprintf("broker %d has removed values that a leader did not have, and saved them in %s/%s (%d, %.1f MiB); "+
-			"they were deleted or aborted unless that leader was damaged; kbroker produce TOPIC --format json < FILE writes them "+
-			"again; remove the files once you have checked them",
+		message := fmt.Sprintf("broker %d has removed values that a leader did not have, and saved them in %s/%s "+
+			"(%d, %.1f MiB); they were deleted or aborted unless that leader was damaged; kbroker produce TOPIC "+
+			"--format json < FILE writes them again; remove the files once you have checked them",
 			s.cfg.Node.ID, problem.ShellPath(d.Path()), logdir.SavedValuesPattern, files, float64(size)/(1<<20))
 		if full {
-			message += "; they have reached their limit, so replicas stay out of sync until you move the files to another place"
+			message += "; they have reached their limit, so replicas stay out of sync until you move the files to " +
+				"another place"
 		}
 		problems = append(problems, model.Problem{Warning: !full, Check: "disks", Message: message})
 	}

@@ -124,7 +124,8 @@ func (w *Watcher) replaceDiskFault(fault model.Impairment) {
 	defer w.mu.Unlock()
 	inDir := func(i model.Impairment) bool { return i.Path == fault.Path }
 	if isFault(fault) {
-		w.set.log.Error("the disk of a directory does not take writes", zap.String("dir", fault.Path), zap.Stringer("cause", fault.Cause))
+		w.set.log.Error("the disk of a directory does not take writes", zap.String("dir", fault.Path),
+			zap.Stringer("cause", fault.Cause))
 	} else if at := slices.IndexFunc(w.mu.list, inDir); at >= 0 && isFault(w.mu.list[at]) {
 		w.set.log.Info("the disk of a directory works again", zap.String("dir", fault.Path))
 	}
@@ -193,7 +194,8 @@ func impairmentProblem(node int32, i model.Impairment, givesWay bool) model.Prob
 	}
 	switch {
 	case i.Recovering:
-		p.Message = fmt.Sprintf("broker %d is recovering: %s was %s; it takes its partitions back by itself", node, subject, state)
+		p.Message = fmt.Sprintf("broker %d is recovering: %s was %s; it takes its partitions back by itself", node,
+			subject, state)
 	case givesWay:
 		p.Message = fmt.Sprintf("broker %d gives way to other replicas: %s is %s; %s", node, subject, state, remedy)
 	default:

@@ -62,7 +62,8 @@ func describeOverridden(node int32, o config.Overridden) string {
 		change = "--set " + problem.ShellWord(setting(o.Given))
 	}
 	return fmt.Sprintf("%s in the configuration of node %d has no effect, because the cluster stores %s for %s; "+
-		"correct the configuration, or apply it with: kbroker config alter broker %s %s", setting(o.Given), node, stored, scope, resource, change)
+		"correct the configuration, or apply it with: kbroker config alter broker %s %s", setting(o.Given), node,
+		stored, scope, resource, change)
 }
 
 // ReportDroppedProtections reports settings that would protect a broker of Apache Kafka. In a takeover they stop the start.

@@ -117,8 +117,8 @@ func pendingUpgrade(img *metadata.Image) []model.Problem {
 			return nil
 		}
 	}
-	message := fmt.Sprintf("%s is %d, so some safeguards against crashes and failing disks are off; once every node is upgraded and "+
-		"you will not go back, run kbroker feature upgrade", metadata.FeatureKbrokerVersion, level)
+	message := fmt.Sprintf("%s is %d, so some safeguards against crashes and failing disks are off; once every node "+
+		"is upgraded and you will not go back, run kbroker feature upgrade", metadata.FeatureKbrokerVersion, level)
 	return []model.Problem{{Warning: true, Check: "config", Message: message}}
 }
 
@@ -145,8 +145,8 @@ func (h *Health) metadataWriteError() error {
 	}
 	switch err := h.o.Quorum().WriteError(); {
 	case vfs.IsNoSpace(err):
-		return fmt.Errorf("disk full: the metadata log cannot be written; delete files of other programs on the volume of %s, "+
-			"or enlarge it", h.o.Disks.MetadataDir().Path())
+		return fmt.Errorf("disk full: the metadata log cannot be written; delete files of other programs on the "+
+			"volume of %s, or enlarge it", h.o.Disks.MetadataDir().Path())
 	case err != nil:
 		return fmt.Errorf("the metadata log cannot be written at present: %w", err)
 	}

@@ -8,8 +8,9 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// Ready returns nil while the node has started, is in contact with the quorum's leader and has room on its disks. Otherwise it
-// returns the reason. The result is only a report: the node keeps serving whatever it can. It is safe for concurrent use.
+// Ready returns nil while the node has started, is in contact with the quorum's leader and has room on its disks.
+// Otherwise it returns the reason. The result is only a report: the node keeps serving whatever it can. It is safe for
+// concurrent use.
 func (h *Health) Ready() error {
 	if !h.Started.Load() {
 		if why := h.Obstacle.Reason(); why != "" {
@@ -21,14 +22,16 @@ func (h *Health) Ready() error {
 		return err
 	}
 	if leader, _ := h.o.Leader(); leader == model.NoLeader {
-		return errors.New("no quorum: this node is in contact with no active controller; a majority of the controllers must run and be reachable")
+		return errors.New("no quorum: this node is in contact with no active controller; a majority of the " +
+			"controllers must run and be reachable")
 	}
 	return h.o.Disks.FullError()
 }
 
-// InSync returns an error until this broker has rejoined the ISR of its partitions, so that a rolling restart can wait for that.
-// After its first success it always succeeds: load that shrinks ISRs everywhere must not make every node unready. Partitions
-// without a leader do not count, because they may be waiting for the next broker. It may be called once Ready has succeeded.
+// InSync returns an error until this broker has rejoined the ISR of its partitions, so that a rolling restart can wait
+// for that. After its first success it always succeeds: load that shrinks ISRs everywhere must not make every node
+// unready. Partitions without a leader do not count, because they may be waiting for the next broker. It may be called
+// once Ready has succeeded.
 func (h *Health) InSync() error {
 	if h.caughtUp.Load() {
 		return nil
@@ -36,7 +39,8 @@ func (h *Health) InSync() error {
 	id, behind := h.nodeID, 0
 	for t := range h.o.Image().AllTopics() {
 		for _, p := range t.Partitions {
-			if p.Leader != model.NoLeader && slices.Contains(p.Replicas, id) && !slices.Contains(p.ISR, id) && !slices.Contains(p.Adding, id) {
+			if p.Leader != model.NoLeader && slices.Contains(p.Replicas, id) && !slices.Contains(p.ISR, id) &&
+				!slices.Contains(p.Adding, id) {
 				behind++
 			}
 		}

@@ -17,8 +17,8 @@ func (h *Health) LogReplicas() quorum.Subscriber {
 	return (&replicaLog{h.nodeID, h.o.Logger, map[model.UUID]map[int32]bool{}}).apply
 }
 
-// replicaLog logs how leaderships and in-sync replicas change on one broker. A change of the metadata gives one line of each
-// kind, however many partitions it concerns.
+// replicaLog logs how leaderships and in-sync replicas change on one broker. A change of the metadata gives one line of
+// each kind, however many partitions it concerns.
 type replicaLog struct {
 	id  int32
 	log *zap.Logger

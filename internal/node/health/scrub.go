@@ -37,8 +37,8 @@ func (h *Health) ScrubLoop(ctx context.Context) {
 	}
 }
 
-// Scrub verifies this node's metadata log, if it has one. With controllers it also asks those that are no brokers, which the
-// command line cannot reach.
+// Scrub verifies this node's metadata log, if it has one. With controllers it also asks those that are no brokers,
+// which the command line cannot reach.
 func (h *Health) Scrub(ctx context.Context, controllers bool) (findings []private.ScrubFinding) {
 	switch checked, err := h.checkMetadataLog(ctx); {
 	case err != nil:
@@ -58,8 +58,8 @@ func (h *Health) Scrub(ctx context.Context, controllers bool) (findings []privat
 	return findings
 }
 
-// checkMetadataLog reads and verifies the stored metadata log, and replaces damaged files from memory. It does nothing on a node
-// that is no controller.
+// checkMetadataLog reads and verifies the stored metadata log, and replaces damaged files from memory. It does nothing
+// on a node that is no controller.
 func (h *Health) checkMetadataLog(ctx context.Context) (quorum.Checked, error) {
 	if h.o.Quorum() == nil {
 		return quorum.Checked{}, nil
@@ -71,7 +71,8 @@ func (h *Health) scrubController(ctx context.Context, m config.Voter) []private.
 	ctx, cancel := context.WithTimeout(ctx, controllerScrubTimeout)
 	defer cancel()
 	address := net.JoinHostPort(m.Host, strconv.Itoa(int(m.Port)))
-	resp, err := h.o.Pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery, &private.ScrubRequest{})
+	resp, err := h.o.Pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery,
+		&private.ScrubRequest{})
 	if err == nil {
 		answer := resp.(*private.ScrubResponse)
 		if err = kerr.ErrorForCode(answer.ErrorCode); err == nil {

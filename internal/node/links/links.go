@@ -146,7 +146,8 @@ func (l *Links) FetchImage(ctx context.Context, further []*metadata.Controller) 
 	d := controlnet.NewDirectory(&l.o.Config.Node, nil, func() []*metadata.Controller { return further })
 	source := l.MetadataSource(d, l.o.Config.Controller.RequestTimeout)
 	defer source.Close()
-	observer := quorum.NewObserver(quorum.ObserverOptions{NodeID: -1, Source: source, Wait: time.Second, Logger: l.o.Logger.Named("metadata")})
+	observer := quorum.NewObserver(quorum.ObserverOptions{NodeID: -1, Source: source, Wait: time.Second,
+		Logger: l.o.Logger.Named("metadata")})
 	following, cancel := context.WithCancel(ctx)
 	defer cancel()
 	observer.Subscribe(func(*metadata.Image, *metadata.Delta) { cancel() }) // the first call comes when it has caught up
@@ -157,7 +158,8 @@ func (l *Links) FetchImage(ctx context.Context, further []*metadata.Controller) 
 // CheckCluster refuses a node of another cluster.
 func (l *Links) CheckCluster(id string) error {
 	if own := l.o.ClusterID(); own != "" && id != "" && own != id {
-		return fmt.Errorf("controller %d belongs to cluster %s, not to cluster %s: %w", l.o.Config.Node.ID, own, id, kerr.InconsistentClusterID)
+		return fmt.Errorf("controller %d belongs to cluster %s, not to cluster %s: %w", l.o.Config.Node.ID, own, id,
+			kerr.InconsistentClusterID)
 	}
 	return nil
 }

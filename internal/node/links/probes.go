@@ -46,7 +46,8 @@ func (l *Links) WatchLeader(q *quorum.Quorum) *liveness.Monitor {
 		},
 		Targets: func() ([]liveness.Target, time.Duration) {
 			id, epoch := q.Leader()
-			if id == model.NoLeader || id == l.o.Config.Node.ID || !ServesProbes(q.Image()) || !l.o.Config.DetectsFailedController() {
+			if id == model.NoLeader || id == l.o.Config.Node.ID || !ServesProbes(q.Image()) ||
+				!l.o.Config.DetectsFailedController() {
 				return nil, 0
 			}
 			return []liveness.Target{{Node: id, Epoch: int64(epoch)}}, leaderProbeTimeout

@@ -13,7 +13,8 @@ var (
 		"Leaders of partitions that this controller has elected, by kind: clean (from the ISR or ELR), "+
 			"recovery (the most complete log after a crash of all in-sync replicas) or unclean.", "kind")
 	descEvictions = controllerFamily.add("kbroker_controller_evictions_total",
-		"Brokers that this controller treated as failed before their session ended, by evidence: refused (connections) or silent.", "evidence")
+		"Brokers that this controller treated as failed before their session ended, by evidence: refused "+
+			"(connections) or silent.", "evidence")
 	descEvictionReturns = controllerFamily.add("kbroker_controller_eviction_returns_total",
 		"Evicted brokers that came back without a restart. They were stalled or cut off.")
 )

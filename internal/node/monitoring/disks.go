@@ -15,8 +15,8 @@ var impairmentFamily family
 
 var (
 	descImpaired = impairmentFamily.add("kbroker_broker_impaired",
-		"1 for a broker that is alive but cannot work, by cause (disk_full, disk_read_only, disk_hanging or unreachable) and "+
-			"state (active or recovering). Every node reports all brokers.", "broker", "cause", "state")
+		"1 for a broker that is alive but cannot work, by cause (disk_full, disk_read_only, disk_hanging or "+
+			"unreachable) and state (active or recovering). Every node reports all brokers.", "broker", "cause", "state")
 	descImpairments = impairmentFamily.add("kbroker_controller_impairments_total",
 		"Times that this controller made a live broker give way to other replicas, by cause.", "cause")
 )
@@ -55,7 +55,8 @@ var strayFamily family
 
 var (
 	descStrays = strayFamily.add("kbroker_log_dir_stray_partitions",
-		"Partition directories that were set aside because the cluster does not know them. They stay until you remove them.", "dir")
+		"Partition directories that were set aside because the cluster does not know them. They stay until you "+
+			"remove them.", "dir")
 	descStrayBytes = strayFamily.add("kbroker_log_dir_stray_bytes",
 		"Size of the stray partition directories.", "dir")
 )

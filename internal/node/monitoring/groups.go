@@ -15,16 +15,19 @@ var (
 		"Committed offsets that this broker keeps; pending ones belong to open transactions.",
 		"kind")
 	descGroupEvents = groupFamily.add("kbroker_group_events_total",
-		"Offsets committed, expired or deleted, and rebalances of classic groups, by kind: commit, expiration, deletion or rebalance.", "kind")
+		"Offsets committed, expired or deleted, and rebalances of classic groups, by kind: commit, expiration, "+
+			"deletion or rebalance.", "kind")
 
 	descModernGroups = groupFamily.add("kbroker_modern_groups",
 		"Groups whose assignment this broker computes, by type and state.", "type", "state")
 	descModernMembers = groupFamily.add("kbroker_modern_group_members",
 		"Members of the groups whose assignment this broker computes.", "type")
 	descModernEvents = groupFamily.add("kbroker_modern_group_events_total",
-		"New assignment epochs (assignment) and members removed for missing a deadline (timeout), by type of group.", "type", "kind")
+		"New assignment epochs (assignment) and members removed for missing a deadline (timeout), by type of group.",
+		"type", "kind")
 	descGroupBytes = groupFamily.add("kbroker_group_state_bytes",
-		"Estimated memory of the groups and offsets that this broker coordinates (used), and group.coordinator.max.bytes (limit).",
+		"Estimated memory of the groups and offsets that this broker coordinates (used), and "+
+			"group.coordinator.max.bytes (limit).",
 		"kind")
 )
 
@@ -58,7 +61,8 @@ func (g Groups) Collect(ch chan<- prometheus.Metric) {
 	gauge(descGroupBytes, s.MaxBytes, "limit")
 	gauge(descOffsets, s.Offsets, "committed")
 	gauge(descOffsets, s.PendingOffsets, "pending")
-	for kind, n := range map[string]int64{"commit": s.Commits, "expiration": s.Expirations, "deletion": s.Deletions, "rebalance": s.Rebalances} {
+	for kind, n := range map[string]int64{"commit": s.Commits, "expiration": s.Expirations, "deletion": s.Deletions,
+		"rebalance": s.Rebalances} {
 		scrape(ch).counter(descGroupEvents, n, kind)
 	}
 }

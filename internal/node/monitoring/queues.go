@@ -11,7 +11,8 @@ var queueFamily family
 
 var (
 	descQueueDepth = queueFamily.add("kbroker_queue_depth",
-		"Work that waits in a bounded queue, by queue. A coordinator has a queue for each partition: the fullest one counts.",
+		"Work that waits in a bounded queue, by queue. A coordinator has a queue for each partition: the fullest one "+
+			"counts.",
 		"queue")
 	descQueueLimit = queueFamily.add("kbroker_queue_limit",
 		"Capacity of a bounded queue. Work beyond it waits at its source or is refused with a retriable error.",

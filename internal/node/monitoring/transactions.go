@@ -12,7 +12,8 @@ var (
 	descTransactions = transactionFamily.add("kbroker_transactional_ids",
 		"Transactional ids that this broker coordinates, by state of their newest transaction.", "state")
 	descTxnEvents = transactionFamily.add("kbroker_transactions_total",
-		"Transactions that ended since the start, by outcome: commit, abort or timeout. A timeout also counts as an abort.", "outcome")
+		"Transactions that ended since the start, by outcome: commit, abort or timeout. A timeout also counts as "+
+			"an abort.", "outcome")
 	descMarkers = transactionFamily.add("kbroker_transaction_markers_pending",
 		"Commit and abort markers that this coordinator still has to write to partitions.")
 )

@@ -21,18 +21,19 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// A copy of a node's directories has the node's ids, so the cluster cannot tell it from the node. The node checks for itself,
-// whenever its address is not the one in the metadata. It has moved if the controllers that its configuration names have a
-// quorum, nobody answers in its name at the old address, and the cluster has seen no later process than its directories have.
+// A copy of a node's directories has the node's ids, so the cluster cannot tell it from the node. The node checks for
+// itself, whenever its address is not the one in the metadata. It has moved if the controllers that its configuration
+// names have a quorum, nobody answers in its name at the old address, and the cluster has seen no later process than
+// its directories have.
 
-const copyAdvice = "To start a separate cluster from a backup, name only the restored controllers in the configuration and run " +
-	"'kbroker recover' on every restored node"
+const copyAdvice = "To start a separate cluster from a backup, name only the restored controllers in the " +
+	"configuration and run 'kbroker recover' on every restored node"
 
 // ErrCopy ends the start of a node whose directories are a copy of another node's.
 var ErrCopy = errors.New("these directories are a copy, which must not take the place of the original")
 
-// CheckMovedController keeps a member of a dynamic quorum that has a new address away from the addresses in its metadata log,
-// until it knows that it is no copy.
+// CheckMovedController keeps a member of a dynamic quorum that has a new address away from the addresses in its
+// metadata log, until it knows that it is no copy.
 func (s *Startup) CheckMovedController(ctx context.Context) error {
 	c, d := &s.Config.Node, s.disk()
 	address, id := ControllerAddress(c), d.ReadIdentity()
@@ -83,8 +84,9 @@ func (s *Startup) confirmMove(ctx context.Context, old string, remembered []*met
 	if a.Err == nil && a.Response.Node.Process == s.Process {
 		return nil // the old address is another name for the new one
 	}
-	why := fmt.Sprintf("the metadata log has this controller at %s and the configuration at %s, and the controllers in the configuration "+
-		"have no quorum. If only this node has moved, name the others there and start them; move one voter at a time. %s",
+	why := fmt.Sprintf("the metadata log has this controller at %s and the configuration at %s, and the controllers "+
+		"in the configuration have no quorum. If only this node has moved, name the others there and start them; "+
+		"move one voter at a time. %s",
 		old, ControllerAddress(&c.Node), copyAdvice)
 	defer s.Obstacle.Set(func() string { return why })()
 	hint := time.AfterFunc(membership.HintAfter, func() { s.Logger.Error("this node does not serve: " + why) })
@@ -102,8 +104,8 @@ func (s *Startup) confirmMove(ctx context.Context, old string, remembered []*met
 	return s.refuseCopy(ctx, img, s.formerControllerAddress(img))
 }
 
-// refuseCopy fails if the cluster has this node at another address, where the original of these directories runs. The verdict is stored,
-// or a copy that is restarted again and again would get in while the original restarts.
+// refuseCopy fails if the cluster has this node at another address, where the original of these directories runs. The
+// verdict is stored, or a copy that is restarted again and again would get in while the original restarts.
 func (s *Startup) refuseCopy(ctx context.Context, img *metadata.Image, oldController string) error {
 	c, d := &s.Config.Node, s.disk()
 	id := d.ReadIdentity()
@@ -125,15 +127,18 @@ func (s *Startup) refuseCopy(ctx context.Context, img *metadata.Image, oldContro
 	}
 	id.Copy, id.Moved = true, false
 	s.saveIdentity(id)
-	return fmt.Errorf("%w: %s. %s. If this node is to replace the other one, stop that for good and run 'kbroker recover --moved' here",
+	return fmt.Errorf("%w: %s. %s. If this node is to replace the other one, stop that for good and run 'kbroker "+
+		"recover --moved' here",
 		ErrCopy, why, copyAdvice)
 }
 
-// formerBrokerAddress returns the address at which this broker's directories are registered, if it is not the configured one.
+// formerBrokerAddress returns the address at which this broker's directories are registered, if it is not the
+// configured one.
 func (s *Startup) formerBrokerAddress(img *metadata.Image) string {
 	c := &s.Config.Node
 	b := img.Broker(c.ID)
-	if !c.Broker || b == nil || !slices.ContainsFunc(s.Disks.Logs, func(d *logdir.Dir) bool { return slices.Contains(b.LogDirs, d.ID()) }) {
+	if !c.Broker || b == nil || !slices.ContainsFunc(s.Disks.Logs,
+		func(d *logdir.Dir) bool { return slices.Contains(b.LogDirs, d.ID()) }) {
 		return ""
 	}
 	l, ok := b.Listener(c.InterBroker)
@@ -151,11 +156,12 @@ func (s *Startup) ownBrokerAddress() string {
 	return net.JoinHostPort(listeners[0].Host, strconv.Itoa(int(listeners[0].Port)))
 }
 
-// controllerAnswers reports whether a controller with this node's id and cluster runs at an address. Every version accepts an empty
-// batch of raft messages only then.
+// controllerAnswers reports whether a controller with this node's id and cluster runs at an address. Every version
+// accepts an empty batch of raft messages only then.
 func (s *Startup) controllerAnswers(ctx context.Context, address string) bool {
 	id := s.Config.Node.ID
-	resp := s.askOnce(ctx, s.Links.ToControllers(), address, &private.RaftMessagesRequest{ClusterID: s.Disks.ClusterID(), From: id, To: id})
+	resp := s.askOnce(ctx, s.Links.ToControllers(), address,
+		&private.RaftMessagesRequest{ClusterID: s.Disks.ClusterID(), From: id, To: id})
 	answer, ok := resp.(*private.RaftMessagesResponse)
 	return ok && answer.ErrorCode == 0
 }
@@ -187,7 +193,8 @@ func (s *Startup) CheckBroker(ctx context.Context, img *metadata.Image) error {
 	}
 	id := s.disk().ReadIdentity()
 	if id.History.Contradicts(img.HistoryID()) && s.Disks.HasRecords() {
-		return fmt.Errorf("the controllers have founded another cluster with the id of this broker's: %s", membership.OtherClusterAdvice)
+		return fmt.Errorf("the controllers have founded another cluster with the id of this broker's: %s",
+			membership.OtherClusterAdvice)
 	}
 	if err := s.refuseCopy(ctx, img, ""); err != nil {
 		return err
@@ -211,6 +218,7 @@ func (s *Startup) SavedControllers() []string {
 // saveIdentity only logs a failure, because a full disk must not keep a node from starting.
 func (s *Startup) saveIdentity(id Identity) {
 	if err := s.disk().WriteIdentity(id); err != nil {
-		s.Logger.Warn("this start cannot be recorded; at a new address the node may need 'kbroker recover --moved'", zap.Error(err))
+		s.Logger.Warn("this start cannot be recorded; at a new address the node may need 'kbroker recover --moved'",
+			zap.Error(err))
 	}
 }

@@ -56,8 +56,8 @@ type Startup struct {
 	Logger   *zap.Logger
 }
 
-// OwnFiles names the files beside the partitions in which a broker remembers its controllers. They are wrong after an offline
-// takeover in either direction.
+// OwnFiles names the files beside the partitions in which a broker remembers its controllers. They are wrong after an
+// offline takeover in either direction.
 func OwnFiles() []string { return []string{disks.ControllersFile, follow.ImageFile, IdentityFile} }
 
 func (s *Startup) disk() *Disk {
@@ -105,7 +105,8 @@ func (s *Startup) meet(ctx context.Context, d *Disk) error {
 		case err != nil:
 			return err
 		case step.Join != "":
-			s.Logger.Warn("this node joins the recovered cluster", zap.String("cluster", step.Join), zap.String("old cluster", contents.ClusterID))
+			s.Logger.Warn("this node joins the recovered cluster", zap.String("cluster", step.Join),
+				zap.String("old cluster", contents.ClusterID))
 			return d.Join(step.Join, contents.Image)
 		}
 		return s.foundRecovered(d, contents, step.Found)
@@ -148,7 +149,8 @@ func (s *Startup) negotiate(ctx context.Context, m *Meeting) (Step, error) {
 	}
 }
 
-func askRecovery(ctx context.Context, pool *peer.Pool, address string, req *private.RecoveryRequest, timeout time.Duration) Answer {
+func askRecovery(ctx context.Context, pool *peer.Pool, address string, req *private.RecoveryRequest,
+	timeout time.Duration) Answer {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	a := Answer{Address: address}
@@ -185,11 +187,15 @@ func (s *Startup) foundRecovered(d *Disk, old *Contents, reports []*private.Reco
 		nodes = append(nodes, r.From.NodeID)
 	}
 	s.Logger.Error("this controller founds the recovered cluster; later changes of the old cluster's metadata are lost",
-		zap.String("cluster", img.ClusterID()), zap.String("old cluster", old.ClusterID), zap.Int64("last entry", old.Image.Offset()),
+		zap.String("cluster", img.ClusterID()), zap.String("old cluster", old.ClusterID),
+		zap.Int64("last entry", old.Image.Offset()),
 		zap.Int32("epoch", old.Image.Epoch()), zap.Int32s("nodes", nodes))
-	s.logPartitions("partitions that the metadata lacked were made from their logs; check the configuration of their topics", outcome.Adopted)
-	s.logPartitions("no recovered broker has these partitions; they stay offline until one of their brokers returns", outcome.Lost)
-	s.logPartitions("these partitions have only replicas that were not in sync, and may lack their newest records", outcome.OutOfSync)
+	s.logPartitions("partitions that the metadata lacked were made from their logs; check the configuration of "+
+		"their topics", outcome.Adopted)
+	s.logPartitions("no recovered broker has these partitions; they stay offline until one of their brokers returns",
+		outcome.Lost)
+	s.logPartitions("these partitions have only replicas that were not in sync, and may lack their newest records",
+		outcome.OutOfSync)
 	return d.Found(img, self)
 }
 

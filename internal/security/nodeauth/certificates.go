@@ -101,8 +101,8 @@ func (c *Certificates) Adopt(source func() *config.Config) error {
 			continue
 		}
 		if err := c.apply(cfg, listener, c.byListener[listener].Replace); err != nil {
-			return fmt.Errorf("listener %s: the stores that the dynamic configs name do not open: %w; to go back to those of "+
-				"the file, start with --override dynamic.config.ignore=%s", listener, err, strings.Join(keys, ","))
+			return fmt.Errorf("listener %s: the stores that the dynamic configs name do not open: %w; to go back to "+
+				"those of the file, start with --override dynamic.config.ignore=%s", listener, err, strings.Join(keys, ","))
 		}
 	}
 	c.mu.config = source
@@ -136,7 +136,8 @@ func (c *Certificates) Reload() {
 		if err != nil {
 			warnings = append(warnings, "the previous certificates stay in use: "+err.Error())
 			stale = append(stale, model.Problem{Check: "config", Message: fmt.Sprintf(
-				"listener %s of node %d still uses its previous key store and trust store: %v", listener, cfg.Node.ID, err)})
+				"listener %s of node %d still uses its previous key store and trust store: %v", listener, cfg.Node.ID,
+				err)})
 		}
 		for _, w := range warnings {
 			if !slices.Contains(c.mu.logged[listener], w) {

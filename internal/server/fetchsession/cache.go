@@ -19,13 +19,13 @@ import (
 // evict it. Kafka uses the same value.
 const sessionGrace = 2 * time.Minute
 
-// sessionLife is how long an unused session is kept, also while the cache has room. A client that crashes never closes its session,
-// which takes memory and slows every append to its partitions. It is the default of max.poll.interval.ms.
+// sessionLife is how long an unused session is kept, also while the cache has room. A client that crashes never closes
+// its session, which takes memory and slows every append to its partitions. It is the default of max.poll.interval.ms.
 const sessionLife = 5 * time.Minute
 
-// Cache holds a fixed maximum of fetch sessions for all connections. When it is full, any session can evict one that was
-// idle for sessionGrace. A follower's session can evict any consumer's. A larger session can evict a smaller one that is older
-// than sessionGrace. Otherwise the client gets no session and must send full requests.
+// Cache holds a fixed maximum of fetch sessions for all connections. When it is full, any session can evict one that
+// was idle for sessionGrace. A follower's session can evict any consumer's. A larger session can evict a smaller one
+// that is older than sessionGrace. Otherwise the client gets no session and must send full requests.
 //
 // The cache's lock is never held together with a session's lock.
 type Cache struct {
@@ -179,8 +179,8 @@ func (s *session) refuse(epoch int32) error {
 	return kerr.FetchSessionTopicIDError
 }
 
-// Finish returns the session id for the response, and which results to include; nil means all. An error is a *kerr.Error for
-// the whole response.
+// Finish returns the session id for the response, and which results to include; nil means all. An error is a
+// *kerr.Error for the whole response.
 func (fc *Context) Finish(now time.Time, results []broker.FetchedPartition) (id int32, include []bool, err error) {
 	if fc.session != nil {
 		include, err = fc.session.finish(fc.epoch, &fc.readSet, results)
@@ -334,8 +334,8 @@ func (c *Cache) find(id int32) *session {
 	return nil
 }
 
-// touch marks a session as used. It may have been evicted since it was found; then this request is its last.
-// touch also expires other sessions, and reports whether there are any to close. fits is false if the session has grown too large.
+// touch marks a session as used. It may have been evicted since it was found; then this request is its last. touch also
+// expires other sessions, and reports whether there are any to close. fits is false if the session has grown too large.
 func (c *Cache) touch(s *session, now time.Time, partitions int, maxWait time.Duration) (dropped, fits bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -60,8 +60,8 @@ type session struct {
 		sync.Mutex
 		// epoch is what the next request must carry.
 		epoch int32
-		// Every partition is in one of two rings. Requests read those in ring, in order, and skip those in quiet. A partition that
-		// returned records moves to the end, so that a small byte budget reaches all partitions in turn.
+		// Every partition is in one of two rings. Requests read those in ring, in order, and skip those in quiet. A
+		// partition that returned records moves to the end, so that a small byte budget reaches all partitions in turn.
 		partitions  map[Key]*cachedPartition
 		ring, quiet cachedPartition // sentinels
 		quietCount  int
@@ -91,8 +91,8 @@ func (s *session) putLocked(p *broker.FetchPartition) *cachedPartition {
 		s.mu.watch.Add(&c.watched)
 		c.insert(&s.mu.ring)
 	} else if s.privileged {
-		// A follower discards a response when its leader epoch has changed. Send the high watermark again, or the follower would not
-		// learn it until it moves.
+		// A follower discards a response when its leader epoch has changed. Send the high watermark again, or the
+		// follower would not learn it until it moves.
 		c.highWatermark = model.NoOffset
 	}
 	s.wakeLocked(c)

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// maxLegacyClients and maxLegacyLabel bound the series of the metric and their labels in bytes, because clients choose their ids.
+	// maxLegacyClients and maxLegacyLabel bound the series of the metric and their labels in bytes, because clients
+	// choose their ids.
 	maxLegacyClients = 1000
 	maxLegacyLabel   = 200
 	// otherClients replaces user and client id beyond maxLegacyClients.

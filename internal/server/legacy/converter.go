@@ -36,7 +36,8 @@ func New(cfg func() *config.Config, log *zap.Logger) *Converter {
 // Charge runs a function and charges its time to the request quota of the client.
 type Charge func(work func())
 
-// convert runs a conversion once a slot is free, and charges its time to the request quota. It fails only if ctx ends first.
+// convert runs a conversion once a slot is free, and charges its time to the request quota. It fails only if ctx ends
+// first.
 func (l *Converter) convert(ctx context.Context, charge Charge, stats *conversionStats, run func() (records int)) error {
 	select {
 	case l.slots <- struct{}{}: // a free slot wins over an ended context, so that a stopping broker still answers

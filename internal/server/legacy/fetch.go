@@ -36,8 +36,8 @@ const (
 
 // legacyFetch serves one Fetch request of a version below 4.
 //
-// An old consumer advances only by the offsets of the messages that it gets. Markers and batches that compaction has emptied
-// yield none, so the request itself must read past them. It moves the offsets in req for that.
+// An old consumer advances only by the offsets of the messages that it gets. Markers and batches that compaction has
+// emptied yield none, so the request itself must read past them. It moves the offsets in req for that.
 type legacyFetch struct {
 	*Converter
 	logs    Logs
@@ -49,7 +49,8 @@ type legacyFetch struct {
 	// buffer holds the message sets, and spans the place of each result's set in it.
 	buffer *Buffer
 	spans  []struct{ from, to int }
-	// room and maxRecord bound the response and a single record in bytes. scarce is set if they were lowered for lack of memory.
+	// room and maxRecord bound the response and a single record in bytes. scarce is set if they were lowered for lack
+	// of memory.
 	room, maxRecord int
 	scarce          bool
 	// skipped is set if the last round moved an offset.
@@ -175,7 +176,8 @@ func (f *legacyFetch) convertPartition(ctx context.Context, c *sliceConverter, i
 }
 
 // addUntilMessage converts a result, and reads on for as long as it has yielded no message.
-func (f *legacyFetch) addUntilMessage(ctx context.Context, c *sliceConverter, p *broker.FetchPartition, res *broker.FetchedPartition) error {
+func (f *legacyFetch) addUntilMessage(ctx context.Context, c *sliceConverter, p *broker.FetchPartition,
+	res *broker.FetchedPartition) error {
 	for res.Read.Len() > 0 {
 		next, err := c.addSlice(res.Read.Records)
 		if err != nil || c.Records() > 0 || next <= p.Offset || ctx.Err() != nil {
@@ -185,12 +187,14 @@ func (f *legacyFetch) addUntilMessage(ctx context.Context, c *sliceConverter, p 
 		further := *p
 		further.MaxBytes = skipBytes
 		res.Read.Release()
-		*res = f.read(ctx, broker.FetchRequest{ReplicaID: f.req.ReplicaID, ReplicaEpoch: -1, MaxBytes: skipBytes, Partitions: []broker.FetchPartition{further}})[0]
+		*res = f.read(ctx, broker.FetchRequest{ReplicaID: f.req.ReplicaID, ReplicaEpoch: -1, MaxBytes: skipBytes,
+			Partitions: []broker.FetchPartition{further}})[0]
 	}
 	return nil
 }
 
-// conversionError logs why a partition cannot be converted and returns the consumer's error. A transient lack of memory is none.
+// conversionError logs why a partition cannot be converted and returns the consumer's error. A transient lack of memory
+// is none.
 func (f *legacyFetch) conversionError(p *broker.FetchPartition, err error) error {
 	code := kerr.KafkaStorageError
 	switch {
@@ -201,6 +205,7 @@ func (f *legacyFetch) conversionError(p *broker.FetchPartition, err error) error
 	case errors.Is(err, record.ErrCorrupt):
 		code = kerr.CorruptMessage
 	}
-	f.log.Warn("records cannot be converted for a legacy consumer", zap.String("topic", p.Topic.Name), zap.Int32("partition", p.Partition), zap.Error(err))
+	f.log.Warn("records cannot be converted for a legacy consumer", zap.String("topic", p.Topic.Name),
+		zap.Int32("partition", p.Partition), zap.Error(err))
 	return code
 }

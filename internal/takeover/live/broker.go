@@ -45,8 +45,8 @@ func (t *Takeover) KeepKafkaOut() error {
 	return offline.MarkInUse(t.o.FS, t.o.Config.Node.MetadataLogDir)
 }
 
-// LetKafkaIn removes the mark of KeepKafkaOut at a stop, unless a log is left in a state that only kbroker can recover. Logs that
-// were closed cleanly are not.
+// LetKafkaIn removes the mark of KeepKafkaOut at a stop, unless a log is left in a state that only kbroker can recover.
+// Logs that were closed cleanly are not.
 func (t *Takeover) LetKafkaIn(clean map[*logdir.Dir]bool) error {
 	c := &t.o.Config.Node
 	if !offline.IsMarkedInUse(t.o.FS, c.MetadataLogDir) {
@@ -69,8 +69,8 @@ func (t *Takeover) Admit(img *metadata.Image) error {
 	if err := check(); err != nil {
 		return err
 	}
-	// The registration tells whether Kafka has run here last. It does so until this process has registered, so a crash in between
-	// only repeats the step.
+	// The registration tells whether Kafka has run here last. It does so until this process has registered, so a crash
+	// in between only repeats the step.
 	if img.IsKafkaBroker(t.o.Config.Node.ID) {
 		if err := t.adoptKafkasLogs(); err != nil {
 			return err
@@ -80,11 +80,13 @@ func (t *Takeover) Admit(img *metadata.Image) error {
 	return nil
 }
 
-// adoptKafkasLogs refuses logs that kbroker cannot read. It then removes kbroker's notes on them, which Kafka has not kept up.
+// adoptKafkasLogs refuses logs that kbroker cannot read. It then removes kbroker's notes on them, which Kafka has not
+// kept up.
 func (t *Takeover) adoptKafkasLogs() error {
 	for _, d := range t.o.Dirs {
 		if err := d.Err(); err != nil { // A later start would no longer know that Kafka has run there.
-			return fmt.Errorf("the first start after Apache Kafka needs all of log.dirs; repair %s, or take it out for good: %w", d.Path(), err)
+			return fmt.Errorf("the first start after Apache Kafka needs all of log.dirs; repair %s, or take it out "+
+				"for good: %w", d.Path(), err)
 		}
 		if err := logdir.CheckFormats(t.o.FS, d.Path()); err != nil {
 			return err
@@ -100,20 +102,24 @@ func (t *Takeover) adoptKafkasLogs() error {
 
 func (t *Takeover) logJoining(img *metadata.Image) {
 	level := img.Feature(metadata.FeatureMetadataVersion)
-	t.o.Logger.Info("joining a cluster whose controllers are Apache Kafka's; they admit this broker once the session of its last process has expired",
+	t.o.Logger.Info("joining a cluster whose controllers are Apache Kafka's; they admit this broker once the session "+
+		"of its last process has expired",
 		zap.Int16(metadata.FeatureMetadataVersion, level), zap.Int64("offset", img.Offset()))
 	defaults := img.Config(metadata.ResourceBroker, "")
 	cfg, _ := settings.ResolveWith(t.o.Config, img, nil) // the broker logs what is left out
 	if keys := cfg.WithoutEffectUnderKRaft(); len(keys) > 0 {
-		t.o.Logger.Info("settings that have no effect here while the controllers are Apache Kafka's", zap.Strings("keys", keys))
+		t.o.Logger.Info("settings that have no effect here while the controllers are Apache Kafka's",
+			zap.Strings("keys", keys))
 	}
 	if key := "log.message.timestamp.after.max.ms"; level <= follow.Kafka39 && !cfg.IsGiven(key) && defaults[key] == "" {
-		t.o.Logger.Warn("unlike Kafka 3, kbroker and Kafka 4 refuse timestamps that are more than an hour ahead; raise the limit if producers send them",
+		t.o.Logger.Warn("unlike Kafka 3, kbroker and Kafka 4 refuse timestamps that are more than an hour ahead; "+
+			"raise the limit if producers send them",
 			zap.String("key", key))
 	}
 }
 
-// SupportedFeatures returns the features to register. Kafka's controllers then refuse every level that this broker could not read.
+// SupportedFeatures returns the features to register. Kafka's controllers then refuse every level that this broker
+// could not read.
 func (t *Takeover) SupportedFeatures() []metadata.FeatureRange {
 	ranges := metadata.SupportedRanges()
 	for i := range ranges {

@@ -22,8 +22,8 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// The process of a split node takes its controller over without a restart. It runs a second node, a dedicated controller, on the
-// directory that Apache Kafka has left. The next start makes one combined node of the two.
+// The process of a split node takes its controller over without a restart. It runs a second node, a dedicated
+// controller, on the directory that Apache Kafka has left. The next start makes one combined node of the two.
 
 const (
 	// hostPoll is how soon the end of Kafka's controller is noticed.
@@ -125,14 +125,16 @@ func (h *controllerHost) run(ctx context.Context) error {
 
 func (h *controllerHost) dir() string { return h.cfg.Node.MetadataLogDir }
 
-// wanted reports whether to take the controller's directory. Until then even its lock stays untouched, or a restart of Kafka could fail.
+// wanted reports whether to take the controller's directory. Until then even its lock stays untouched, or a restart of
+// Kafka could fail.
 func (h *controllerHost) wanted(ctx context.Context) bool {
 	img := h.t.o.Cluster.Image()
 	known := img.ClusterID() != ""
 	switch {
 	case h.unwanted():
 		return false
-	case known && !img.UnderKRaft(), handover.Approved(img) && handover.Obstacle(img) == "", handover.ClosedToKafka(h.t.o.FS, h.dir()):
+	case known && !img.UnderKRaft(), handover.Approved(img) && handover.Obstacle(img) == "",
+		handover.ClosedToKafka(h.t.o.FS, h.dir()):
 		return true
 	case time.Since(h.surveyed) < hostRetry:
 		return false

@@ -15,8 +15,8 @@ import (
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 )
 
-// handedOver reports whether this broker has left Apache Kafka's controllers for good. It then ignores them, even if they were
-// restored from a backup.
+// handedOver reports whether this broker has left Apache Kafka's controllers for good. It then ignores them, even if
+// they were restored from a backup.
 func (t *Takeover) handedOver() bool {
 	return t.o.Combined == nil && handover.ClosedToKafka(t.o.FS, t.o.Config.Node.MetadataLogDir)
 }
@@ -28,8 +28,8 @@ func (t *Takeover) NoticeHandover(img *metadata.Image, d *metadata.Delta) {
 	}
 }
 
-// LeaveKRaft takes in a broker that was down during the handover, whichever program it ran last. It refuses directories of Kafka
-// in a cluster that never was Kafka's, which may only have been given the same id.
+// LeaveKRaft takes in a broker that was down during the handover, whichever program it ran last. It refuses directories
+// of Kafka in a cluster that never was Kafka's, which may only have been given the same id.
 func (t *Takeover) LeaveKRaft() error {
 	img, dir := t.o.Cluster.Image(), t.o.Config.Node.MetadataLogDir
 	if t.kraft == nil || img.UnderKRaft() {
@@ -59,8 +59,8 @@ func (t *Takeover) LeaveKRaft() error {
 	return nil
 }
 
-// closeToKafka makes handedOver true before the broker acts on the first image of kbroker's quorum. A split node keeps its mark
-// until Roles has ended the split.
+// closeToKafka makes handedOver true before the broker acts on the first image of kbroker's quorum. A split node keeps
+// its mark until Roles has ended the split.
 func (t *Takeover) closeToKafka(img *metadata.Image) {
 	t.o.Logger.Info("this broker follows kbroker's controllers from now on", zap.Int64("offset", img.Offset()))
 	if t.o.Combined != nil {

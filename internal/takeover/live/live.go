@@ -92,7 +92,8 @@ func (t *Takeover) surveyVoters(ctx context.Context) (voters []private.HandoverC
 		voters = handover.Voters(c, logged)
 	} else {
 		for _, m := range t.o.Cluster.Voters() {
-			voters = append(voters, private.HandoverController{ID: m.ID, Address: net.JoinHostPort(m.Host, strconv.Itoa(int(m.Port)))})
+			voters = append(voters, private.HandoverController{ID: m.ID,
+				Address: net.JoinHostPort(m.Host, strconv.Itoa(int(m.Port)))})
 		}
 	}
 	handover.Survey(ctx, t.o.Surveys, t.o.Cluster.ClusterID(), voters)

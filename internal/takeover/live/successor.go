@@ -50,7 +50,8 @@ type Waiting struct {
 func (w *Waiting) Status(who identity.Caller, req *private.HandoverRequest) (*private.HandoverResponse, error) {
 	err := w.o.Cluster.CheckCluster(req.ClusterID)
 	if req.FromVoter && !w.admitsEarly(who) {
-		err = errors.Join(err, fmt.Errorf("controllers elect their first leader before ACLs count: add %s to super.users on all of them: %w",
+		err = errors.Join(err, fmt.Errorf("controllers elect their first leader before ACLs count: add %s to "+
+			"super.users on all of them: %w",
 			who.Principal, kerr.ClusterAuthorizationFailed))
 	}
 	return w.successor.Answer(req), err

@@ -1,6 +1,6 @@
-// Package repair replaces the replicas that an audit finds wrong with new copies of a correct one.
-// It is a client and uses only Kafka's own requests,
-// so it works under Apache Kafka's controllers and under kbroker's. For replicas 3, 1, 2, of which 3 is wrong and leads:
+// Package repair replaces the replicas that an audit finds wrong with new copies of a correct one. It is a client and
+// uses only Kafka's own requests, so it works under Apache Kafka's controllers and under kbroker's.
+// For replicas 3, 1, 2, of which 3 is wrong and leads:
 //
 //	1 2 3    a right replica leads
 //	1 2      broker 3 deletes its log

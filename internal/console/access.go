@@ -20,7 +20,7 @@ type Access struct {
 	Username, Password string
 	// Secured is set on a node with TLS, SASL or ACLs.
 	Secured bool
-	// Hosts are the names under which a browser may read the metrics and profiles of a listener without a password (H4).
+	// Hosts are the names under which a browser may read the metrics and profiles of a listener without a password (console.H4).
 	Hosts web.Hosts
 }
 
@@ -38,7 +38,7 @@ func isLoopback(addr net.Addr) bool {
 	return ok && tcp.IP.IsLoopback()
 }
 
-// refuseRebinding enforces H4. A password or the name in a certificate already stops a foreign page.
+// refuseRebinding enforces console.H4. A password or the name in a certificate already stops a foreign page.
 func (a Access) refuseRebinding(addr net.Addr, next http.Handler) http.Handler {
 	if a.Username != "" || !isLoopback(addr) {
 		return next

@@ -20,7 +20,7 @@ type boundTo struct {
 
 func (b boundTo) Addr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(b.ip)} }
 
-func TestAccess(t *testing.T) { // H1, H2
+func TestAccess(t *testing.T) { // console.H1, console.H2
 	secured, login := Access{Secured: true}, Access{Secured: true, Username: "u", Password: "p:ä"}
 	verified := &tls.ConnectionState{VerifiedChains: make([][]*x509.Certificate, 1)}
 	for name, c := range map[string]struct {
@@ -50,7 +50,7 @@ func TestAccess(t *testing.T) { // H1, H2
 	}
 }
 
-func TestOnlyBrowsersNeedAKnownName(t *testing.T) { // H4
+func TestOnlyBrowsersNeedAKnownName(t *testing.T) { // console.H4
 	browser := http.Header{"User-Agent": {"Mozilla/5.0"}, "Accept-Language": {"en"}}
 	for name, c := range map[string]struct {
 		ip, url, user string
@@ -80,7 +80,7 @@ func TestOnlyBrowsersNeedAKnownName(t *testing.T) { // H4
 	}
 }
 
-func TestCommandLineHidesSecrets(t *testing.T) { // H3
+func TestCommandLineHidesSecrets(t *testing.T) { // console.H3
 	got := withoutSecrets([]string{"--override=ssl.key.password=hush", "ssl.keystore.key=a\nhush", `x.sasl.jaas.config=M user_a="hush";`, "node.id=1"})
 	require.Equal(t, "--override=ssl.key.password=[hidden]\x00ssl.keystore.key=[hidden]\x00x.sasl.jaas.config=[hidden]\x00node.id=1", got)
 }

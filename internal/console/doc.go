@@ -8,12 +8,12 @@
 //
 // Invariants:
 //
-//	H1  If a login is configured, every path but the two health checks needs it.
-//	H2  A secured node without a login serves only the health checks, unless it listens on a loopback address. Metrics name
+//	console.H1  If a login is configured, every path but the two health checks needs it.
+//	console.H2  A secured node without a login serves only the health checks, unless it listens on a loopback address. Metrics name
 //	    topics, groups and users, which ACLs hide.
-//	H3  No answer contains a secret.
-//	H4  Where only a loopback address protects metrics and profiles, a browser gets them under the node's known names alone.
+//	console.H3  No answer contains a secret.
+//	console.H4  Where only a loopback address protects metrics and profiles, a browser gets them under the node's known names alone.
 //	    Otherwise any page that is open on this machine could read them by DNS rebinding.
 //
-// H1 and H2 do not cover a web console that demands a Kafka login. Its users must not need the password for the metrics.
+// console.H1 and console.H2 do not cover a web console that demands a Kafka login. Its users must not need the password for the metrics.
 package console

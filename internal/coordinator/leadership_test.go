@@ -20,12 +20,12 @@ func TestDeposedCoordinatorNeitherReadsNorRefuses(t *testing.T) {
 			return coordinator.Write(w.t.Context(), w.rt, 0, func(*dict, time.Time) (coordinator.Result, int, error) { return r, 7, refusal })
 		}
 		for _, refusal := range []error{nil, kerr.InvalidTxnState} {
-			for _, r := range []coordinator.Result{{}, {Soft: true}} {
+			for _, r := range []coordinator.Result{{}, {SkipCommitWait: true}} {
 				v, err := run(r, refusal)
 				require.Equal(w.t, kerr.NotCoordinator, coordinator.ErrorOf(err))
 				require.Zero(w.t, v)
 			}
-			_, err := run(coordinator.Result{Immediate: true}, refusal)
+			_, err := run(coordinator.Result{SkipLeaderCheck: true}, refusal)
 			require.Equal(w.t, refusal, err)
 		}
 		w.refused(0, kerr.NotCoordinator)

@@ -47,7 +47,7 @@ func TestReadWaitsForWhatItMayHaveSeen(t *testing.T) {
 		w.log.Manual(true)
 		w.elect(0, 1)
 		read := func(soft bool) *pending {
-			return w.submit(0, func(*dict, time.Time) coordinator.Result { return coordinator.Result{Soft: soft} })
+			return w.submit(0, func(*dict, time.Time) coordinator.Result { return coordinator.Result{SkipCommitWait: soft} })
 		}
 		read(false).ok()
 		a := w.put(0, rec("a", "1"))
@@ -269,7 +269,7 @@ func TestLossOfLeadershipAnswersEveryone(t *testing.T) {
 		var parked []error
 		w.submit(0, func(d *dict, _ time.Time) coordinator.Result {
 			d.waiting = append(d.waiting, func(err error) { parked = append(parked, err) })
-			return coordinator.Result{Soft: true}
+			return coordinator.Result{SkipCommitWait: true}
 		}).ok()
 		w.rt.Resigned(0, 2)
 		synctest.Wait()
@@ -512,7 +512,7 @@ func TestQueuesAreBounded(t *testing.T) {
 		require.Equal(t, 10, busy)
 		require.Equal(t, limit, w.rt.Stats().Uncommitted)
 		// Heartbeats need no commit, so the backlog must not cost members their sessions.
-		w.submit(0, func(*dict, time.Time) coordinator.Result { return coordinator.Result{Soft: true} }).ok()
+		w.submit(0, func(*dict, time.Time) coordinator.Result { return coordinator.Result{SkipCommitWait: true} }).ok()
 		w.submit(0, func(*dict, time.Time) coordinator.Result { return coordinator.Result{} }).failed(kerr.CoordinatorNotAvailable)
 		require.Len(t, w.put(0, rec("a", "2")).failed(kerr.CoordinatorNotAvailable).then, 1)
 		require.Equal(t, "a=1", w.state(0))

@@ -3,7 +3,7 @@
 //
 // Invariants:
 //
-//	B1  Following Page.Next to its end yields every matching record exactly once, in offset order within each partition.
-//	B2  A page names the offsets that it covers, and the partitions that could not be read.
-//	B3  The work for a page is bounded in bytes and in time. Every page makes progress unless a partition fails.
+//	browse.B1  Following Page.Next to its end yields every matching record exactly once, in offset order within each partition.
+//	browse.B2  A page names the offsets that it covers, and the partitions that could not be read.
+//	browse.B3  The work for a page is bounded in bytes and in time. Every page makes progress unless a partition fails.
 package browse

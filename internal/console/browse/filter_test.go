@@ -121,7 +121,7 @@ func (c *endsAfter) Err() error {
 	return nil
 }
 
-func TestASlowSearchEndsWithinARecord(t *testing.T) { // B2, B3
+func TestASlowSearchEndsWithinARecord(t *testing.T) { // browse.B2, browse.B3
 	large := "[" + strings.Repeat("0,", 1<<16) + "0]"
 	for _, search := range []Search{{Text: `[0,]{500}x`, Match: MatchRegex}, {Field: "a"}, {Field: "[99999]"}} {
 		s, limit := scanOf(t, search, large), &endsAfter{t.Context(), 100}
@@ -133,7 +133,7 @@ func TestASlowSearchEndsWithinARecord(t *testing.T) { // B2, B3
 	}
 }
 
-func TestASearchStopsWhenItsTimeIsUsedUp(t *testing.T) { // B3
+func TestASearchStopsWhenItsTimeIsUsedUp(t *testing.T) { // browse.B3
 	s := scanOf(t, Search{Text: "needle"}, "hay", "hay", "needle")
 	s.timeLeft = 0
 	s.run(t.Context())

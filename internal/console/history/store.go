@@ -12,9 +12,9 @@ const (
 	// Step is the resolution of the history.
 	Step  = 20 * time.Second
 	steps = int64(time.Hour / Step)
-	// maxSeries bounds the topics, and likewise the pairs of a group and a topic. Both together take about 30 MiB (T1).
+	// maxSeries bounds the topics, and likewise the pairs of a group and a topic. Both together take about 30 MiB (history.T1).
 	maxSeries = 10_000
-	// A sample stands for one step for each sizePerStep partitions and commits that it has, up to maxSpan steps (T4).
+	// A sample stands for one step for each sizePerStep partitions and commits that it has, up to maxSpan steps (history.T4).
 	sizePerStep = 20_000
 	maxSpan     = 15
 )
@@ -127,14 +127,14 @@ type Chart struct {
 	Untracked int `json:"untracked"`
 }
 
-// Line has a value for each step, or -1 for a gap. Partial lists the indexes of the values that are only lower bounds (T2).
+// Line has a value for each step, or -1 for a gap. Partial lists the indexes of the values that are only lower bounds (history.T2).
 type Line struct {
 	Values  []float64 `json:"values"`
 	Partial []int     `json:"partial"`
 }
 
 // Chart combines the series of topics, which are given by id, and of readers. The caller must have checked that its user may
-// describe all of them (T3).
+// describe all of them (history.T3).
 func (s *Store) Chart(now time.Time, topicIDs []string, readers []Reader) Chart {
 	s.mu.Lock()
 	defer s.mu.Unlock()

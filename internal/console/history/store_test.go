@@ -39,7 +39,7 @@ func tail(l Line, n int) string {
 	return fmt.Sprint(words)
 }
 
-func TestWhatWasNotMeasuredIsAGap(t *testing.T) { // T2
+func TestWhatWasNotMeasuredIsAGap(t *testing.T) { // history.T2
 	s := NewStore(began)
 	for step, ends := range [][]int64{
 		{0, 0}, {20, 20}, {20, 20},
@@ -69,7 +69,7 @@ func TestWhatWasNotMeasuredIsAGap(t *testing.T) { // T2
 	require.Equal(t, "[- - 1]", tail(s.Chart(at(1), []string{"t"}, nil).Produced, 3), "the clock was set back")
 }
 
-func TestSumsHaveOnlyWhatIsNamed(t *testing.T) { // T2, T3
+func TestSumsHaveOnlyWhatIsNamed(t *testing.T) { // history.T2, history.T3
 	group := func(name, topic string, committed, lag int64) *admin.Group {
 		return &admin.Group{Group: name, Partitions: []admin.GroupOffset{
 			{Topic: topic, Committed: committed, Lag: lag},
@@ -95,7 +95,7 @@ func TestSumsHaveOnlyWhatIsNamed(t *testing.T) { // T2, T3
 	require.Equal(t, 1, c.Untracked)
 }
 
-func TestSeriesAreBoundedAndIdleOnesGiveWay(t *testing.T) { // T1
+func TestSeriesAreBoundedAndIdleOnesGiveWay(t *testing.T) { // history.T1
 	ends := map[string][]int64{}
 	for i := range maxSeries {
 		ends[fmt.Sprint(i)] = []int64{0}
@@ -121,7 +121,7 @@ func TestSeriesAreBoundedAndIdleOnesGiveWay(t *testing.T) { // T1
 	require.Empty(t, s.topics.series)
 }
 
-func TestALargeClusterIsSampledLessOften(t *testing.T) { // T4
+func TestALargeClusterIsSampledLessOften(t *testing.T) { // history.T4
 	s, ends := NewStore(began), make([]int64, 2*sizePerStep)
 	require.True(t, at(3).Equal(s.Add(at(0), topics(map[string][]int64{"t": ends}))))
 	ends[0] = 120

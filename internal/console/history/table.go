@@ -17,7 +17,7 @@ const (
 	complete
 )
 
-// key stands for a name, which may have 32 KiB (T1).
+// key stands for a name, which may have 32 KiB (history.T1).
 type key [16]byte
 
 func keyOf(name string) key {

@@ -11,7 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 )
 
-func TestAVisitorHasThePermissionsOfTheirUser(t *testing.T) { // W1
+func TestAVisitorHasThePermissionsOfTheirUser(t *testing.T) { // web.W1
 	inWorld(t, append([]string{"http.auth.username=prometheus", "http.auth.password=other"}, secured...), func(w *world) {
 		root, carol := w.logIn("admin"), w.visitor()
 		root.ask(401, "metrics", "")

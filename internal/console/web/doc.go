@@ -7,13 +7,13 @@
 //
 // Invariants:
 //
-//	W1  No request is served with the node's credentials, and sessions share no answers. Only the recorder of the charts acts
+//	web.W1  No request is served with the node's credentials, and sessions share no answers. Only the recorder of the charts acts
 //	    as the node, and a user gets its figures only for what the brokers describe to that user.
-//	W2  Each route names the level that it needs, and the server enforces it.
-//	W3  The API answers neither other sites nor unknown host names, which DNS rebinding would bring.
-//	W4  Unless configured, the console opens nothing to the network without both a login and HTTPS, and never a
+//	web.W2  Each route names the level that it needs, and the server enforces it.
+//	web.W3  The API answers neither other sites nor unknown host names, which DNS rebinding would bring.
+//	web.W4  Unless configured, the console opens nothing to the network without both a login and HTTPS, and never a
 //	    way around client certificates or Kerberos.
-//	W5  Sessions, concurrent requests and their duration are bounded. An unused console only samples for its charts, and
+//	web.W5  Sessions, concurrent requests and their duration are bounded. An unused console only samples for its charts, and
 //	    one that is off does no work.
-//	W6  Pages load nothing from elsewhere and never parse text as HTML. The content security policy enforces both.
+//	web.W6  Pages load nothing from elsewhere and never parse text as HTML. The content security policy enforces both.
 package web

@@ -11,7 +11,7 @@ import (
 )
 
 // The store has the figures of all topics and groups. The handlers in this file name only those that the brokers have just
-// described to the session's user (W1).
+// described to the session's user (web.W1).
 
 func (c *call) clusterHistory(ctx context.Context) (object, error) {
 	topics, err := c.AllTopics(ctx)

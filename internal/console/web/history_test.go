@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/console/history"
 )
 
-func TestChartsShowOnlyWhatTheUserMayDescribe(t *testing.T) { // W1
+func TestChartsShowOnlyWhatTheUserMayDescribe(t *testing.T) { // web.W1
 	inWorld(t, secured, func(w *world) {
 		root := w.logIn("admin")
 		root.allow("DESCRIBE", "TOPIC", "open")
@@ -57,7 +57,7 @@ func TestChartsShowOnlyWhatTheUserMayDescribe(t *testing.T) { // W1
 	})
 }
 
-func TestOnlyAConsoleThatIsOnTakesSamples(t *testing.T) { // W5
+func TestOnlyAConsoleThatIsOnTakesSamples(t *testing.T) { // web.W5
 	for access, want := range map[string]bool{"off": false, "metadata": true} {
 		inWorld(t, []string{"http.console.access=" + access}, func(w *world) {
 			time.Sleep(2 * history.Step)

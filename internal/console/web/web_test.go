@@ -41,7 +41,7 @@ func statusFor(s *Server, pattern, header, value string) int {
 	return w.Code
 }
 
-func TestEveryRouteIsGuarded(t *testing.T) { // W2, W3
+func TestEveryRouteIsGuarded(t *testing.T) { // web.W2, web.W3
 	for _, r := range routes() {
 		needs, isPost := levelMetadata, strings.HasPrefix(r.pattern, "POST")
 		if strings.Contains(r.pattern, "audit") || strings.Contains(r.pattern, "records") {
@@ -77,7 +77,7 @@ func TestOnlyReadsAreRepeatedAfterANetworkError(t *testing.T) {
 	}
 }
 
-func TestPolicyOfANode(t *testing.T) { // W4
+func TestPolicyOfANode(t *testing.T) { // web.W4
 	const two = "listeners=PLAINTEXT://127.0.0.1:1,SASL_PLAINTEXT://127.0.0.1:2"
 	const mutual = "listeners=PLAINTEXT://127.0.0.1:1,SSL://127.0.0.1:2 ssl.client.auth=required"
 	for _, c := range []struct{ ip, settings, want string }{
@@ -105,7 +105,7 @@ func TestPolicyOfANode(t *testing.T) { // W4
 	}
 }
 
-func TestAutoOpensNoWayAroundCertificates(t *testing.T) { // W4
+func TestAutoOpensNoWayAroundCertificates(t *testing.T) { // web.W4
 	const node = "listeners=BROKERS://127.0.0.1:1,CLIENTS://127.0.0.1:2 inter.broker.listener.name=BROKERS http.ssl.enable=true " +
 		"listener.security.protocol.map=BROKERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,CLIENTS:"
 	const mutual, on = "SSL ssl.client.auth=required", "read access for the users of listener BROKERS"
@@ -139,7 +139,7 @@ func TestAutoOpensNoWayAroundCertificates(t *testing.T) { // W4
 	}
 }
 
-func TestSessionsAreBounded(t *testing.T) { // W5
+func TestSessionsAreBounded(t *testing.T) { // web.W5
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t, levelRead)
 		for i := range maxSessions {

@@ -8,10 +8,10 @@
 //
 // Invariants (tests cite them):
 //
-//	AU1  Record never waits for the disk, and the memory of waiting lines is bounded.
-//	AU2  A source cannot use up another's rate limit, nor more than half of the room that is left in the queue.
-//	AU3  No rate limit applies to a change that has or may have taken effect.
-//	AU4  Every event that is not written is counted in a metric, and later in a line that names its source.
-//	AU5  No line holds a secret, and no text from a client can break a line or forge a field.
-//	AU6  Enabled takes no lock and allocates nothing.
+//	auditlog.AU1  Record never waits for the disk, and the memory of waiting lines is bounded.
+//	auditlog.AU2  A source cannot use up another's rate limit, nor more than half of the room that is left in the queue.
+//	auditlog.AU3  No rate limit applies to a change that has or may have taken effect.
+//	auditlog.AU4  Every event that is not written is counted in a metric, and later in a line that names its source.
+//	auditlog.AU5  No line holds a secret, and no text from a client can break a line or forge a field.
+//	auditlog.AU6  Enabled takes no lock and allocates nothing.
 package auditlog

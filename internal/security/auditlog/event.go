@@ -79,7 +79,7 @@ type Event struct {
 	Error, Reason string
 }
 
-// limited reports whether the rate limit applies (AU3).
+// limited reports whether the rate limit applies (auditlog.AU3).
 func (e *Event) limited() bool {
 	return e.Kind != Change || e.Outcome != Success && e.Outcome != Unknown
 }

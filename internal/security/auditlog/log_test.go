@@ -77,7 +77,7 @@ func from(user string) identity.Caller {
 	return identity.Caller{Principal: identity.User(user), Host: "10.0.0.1"}
 }
 
-// AU2, AU3, AU4
+// auditlog.AU2, auditlog.AU3, auditlog.AU4
 func TestNoisyClientLosesOnlyItsOwnLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, d := open(t, false)
@@ -102,7 +102,7 @@ func TestNoisyClientLosesOnlyItsOwnLines(t *testing.T) {
 	})
 }
 
-// AU1, AU2, AU4
+// auditlog.AU1, auditlog.AU2, auditlog.AU4
 func TestHangingDiskBlocksNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, d := open(t, true)
@@ -167,7 +167,7 @@ func TestFilesAreBounded(t *testing.T) {
 	}
 }
 
-// AU5
+// auditlog.AU5
 func TestRequestsKeepTheirSecrets(t *testing.T) {
 	const secret = "c2VjcmV0"
 	l, d := open(t, false)

@@ -87,7 +87,7 @@ func (q *queue) allow(key sourceKey, now time.Time) bool {
 	return false
 }
 
-// push keeps a line unless its source would then hold more than is free (AU2).
+// push keeps a line unless its source would then hold more than is free (auditlog.AU2).
 func (q *queue) push(key sourceKey, line []byte, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -138,7 +138,7 @@ func (q *queue) advance(written int) {
 	}
 }
 
-// sweep queues a line for each source that has lost events (AU4), and forgets idle sources. It reports whether any are
+// sweep queues a line for each source that has lost events (auditlog.AU4), and forgets idle sources. It reports whether any are
 // left. The writer must not call it while it cannot write, or these lines would pile up.
 func (q *queue) sweep(now time.Time, node int32) (busy bool) {
 	q.mu.Lock()

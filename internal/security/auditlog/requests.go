@@ -11,7 +11,7 @@ import (
 )
 
 // describer reports each change that a request asks for. It names every field that it logs, so that no secret slips in
-// with a new version of a request (AU5).
+// with a new version of a request (auditlog.AU5).
 type describer func(c *changes, req kmsg.Request, resp kmsg.Response)
 
 func describe[Q kmsg.Request, R kmsg.Response](f func(*changes, Q, R)) describer {

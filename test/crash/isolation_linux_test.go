@@ -49,7 +49,8 @@ func TestLargestRequestsUnderAMemoryLimit(t *testing.T) {
 	}
 	selected, err := regexp.Compile(*isolation)
 	require.NoError(t, err)
-	p := newProcess(t, "auto.create.topics.enable=false")
+	// With one partition, the other client's group shares its coordinator with every group of the large requests.
+	p := newProcess(t, "auto.create.topics.enable=false", "offsets.topic.num.partitions=1")
 	p.prefix = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, limitedCgroup(t)}
 	p.env = []string{"GOGC=", "GOMEMLIMIT="}
 	t.Cleanup(p.kill) // before the cgroup is removed
@@ -119,6 +120,12 @@ func withMostBytes(a *api.API, topicID [16]byte) kmsg.Request {
 		return req
 	case *kmsg.SyncGroupRequest:
 		req.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberAssignment: make([]byte, payloadBytes)}}
+		return req
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		req.Topology.Subtopologies = make([]kmsg.StreamsGroupHeartbeatRequestTopologySubtopology, 1)
+		for i := range 39_000 { // a little below what a topology may have
+			req.Topology.Subtopologies[0].SourceTopics = append(req.Topology.Subtopologies[0].SourceTopics, fmt.Sprint("t", i))
+		}
 		return req
 	case *kmsg.SASLAuthenticateRequest:
 		req.SASLAuthBytes = make([]byte, payloadBytes)

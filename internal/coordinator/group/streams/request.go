@@ -31,6 +31,9 @@ func NewHeartbeat(caller identity.Caller, req *kmsg.StreamsGroupHeartbeatRequest
 		return nil, err
 	case joins && h.topology == nil:
 		return nil, coordinator.Refuse(kerr.InvalidRequest, "Topology must be non-null when (re-)joining.")
+	case joins && h.topology.entries() > maxTopologyEntries:
+		return nil, invalidTopology("The topology has more than %d subtopologies, topics, topic configs and copartition entries "+
+			"together. Split the application.", maxTopologyEntries)
 	case joins:
 		h.topology.sort()
 		return h, h.topology.validate()

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,6 +25,19 @@ func TestSubtopologyIDsAreBounded(t *testing.T) {
 			_, err := NewHeartbeat(identity.Caller{}, req)
 			require.ErrorIs(t, err, want, "request %d", i)
 		}
+	}
+}
+
+func TestTopologiesAreBounded(t *testing.T) {
+	for entries, want := range map[int]error{maxTopologyEntries: nil, maxTopologyEntries + 1: kerr.StreamsInvalidTopology} {
+		changelog := kmsg.TopicInfo{Topic: "changelog", Configs: make([]kmsg.TopicInfoConfig, 1000)}
+		s := subtopology{SourceTopics: slices.Repeat([]string{"t"}, entries-1002), StateChangelogTopics: []kmsg.TopicInfo{changelog}}
+		none := []kmsg.TaskIDs{}
+		_, err := NewHeartbeat(identity.Caller{}, &kmsg.StreamsGroupHeartbeatRequest{
+			Group: "g", MemberID: "m", ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+			Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []subtopology{s}},
+		})
+		require.ErrorIs(t, err, want)
 	}
 }
 

@@ -19,6 +19,28 @@ type (
 	copartitionGroup = kmsg.StreamsGroupHeartbeatRequestTopologySubtopologyCopartitionGroup
 )
 
+// maxTopologyEntries bounds the work and the memory for one topology, part of which falls on the coordinator's shard. A topology
+// must fit into one record batch, which one with real topic names exceeds long before.
+const maxTopologyEntries = 40_000
+
+// entries counts the elements of all lists in a topology.
+func (t *topology) entries() int {
+	n := len(t.Subtopologies)
+	for i := range t.Subtopologies {
+		s := &t.Subtopologies[i]
+		n += len(s.SourceTopics) + len(s.SourceTopicRegex) + len(s.RepartitionSinkTopics)
+		for _, topics := range [][]kmsg.TopicInfo{s.StateChangelogTopics, s.RepartitionSourceTopics} {
+			for _, topic := range topics {
+				n += 1 + len(topic.Configs)
+			}
+		}
+		for _, g := range s.CopartitionGroups {
+			n += 1 + len(g.SourceTopics) + len(g.SourceTopicRegex) + len(g.RepartitionSourceTopics)
+		}
+	}
+	return n
+}
+
 func (t *topology) sort() {
 	slices.SortStableFunc(t.Subtopologies, func(a, b subtopology) int { return strings.Compare(a.SubtopologyID, b.SubtopologyID) })
 }

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,4 +51,19 @@ func TestACLRequestLimits(t *testing.T) {
 	require.Equal(t, kerr.InvalidRequest.Code, results[0].ErrorCode)
 	require.Len(t, results[1].MatchingACLs, 1)
 	require.Equal(t, maxACLsPerRequest, w.v.img.ACLCount())
+}
+
+func TestFiltersThatMatchNothingCannotOccupyTheController(t *testing.T) {
+	w := newWorld(t, 1)
+	require.Zero(t, w.createACLs("t", maxACLsPerRequest))
+	nobody := kmsg.DeleteACLsRequestFilter{
+		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Principal: new("User:nobody"),
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	}
+	const served = maxACLsRead / maxACLsPerRequest
+	req := &kmsg.DeleteACLsRequest{Filters: slices.Repeat([]kmsg.DeleteACLsRequestFilter{nobody}, 2*served)}
+	results := ask[*kmsg.DeleteACLsResponse](w, req).Results
+	require.Zero(t, results[served-1].ErrorCode)
+	require.Equal(t, kerr.InvalidRequest.Code, results[served].ErrorCode)
+	require.Contains(t, *results[served].ErrorMessage, "another request")
 }

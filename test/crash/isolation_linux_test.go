@@ -50,7 +50,8 @@ func TestLargestRequestsUnderAMemoryLimit(t *testing.T) {
 	selected, err := regexp.Compile(*isolation)
 	require.NoError(t, err)
 	// With one partition, the other client's group shares its coordinator with every group of the large requests.
-	p := newProcess(t, "auto.create.topics.enable=false", "offsets.topic.num.partitions=1")
+	p := newProcess(t, "auto.create.topics.enable=false", "offsets.topic.num.partitions=1",
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
 	p.prefix = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, limitedCgroup(t)}
 	p.env = []string{"GOGC=", "GOMEMLIMIT="}
 	t.Cleanup(p.kill) // before the cgroup is removed

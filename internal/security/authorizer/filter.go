@@ -30,6 +30,11 @@ func (f *Filter) Validate() error {
 // Find iterates over the ACLs that the filter selects. A filter with an exact resource name reads only the ACLs of that
 // name, so that deleting many ACLs with one filter each does not take quadratic time.
 func (f *Filter) Find(img *metadata.Image) iter.Seq[*metadata.ACL] {
+	return f.FindCounting(img, new(int))
+}
+
+// FindCounting is Find, and adds to read the number of ACLs that it looks at.
+func (f *Filter) FindCounting(img *metadata.Image, read *int) iter.Seq[*metadata.ACL] {
 	exact := f.ResourceName != nil && f.ResourcePatternType != kmsg.ACLResourcePatternTypeMatch
 	var name, principal string
 	if exact {
@@ -40,6 +45,7 @@ func (f *Filter) Find(img *metadata.Image) iter.Seq[*metadata.ACL] {
 	}
 	return func(yield func(*metadata.ACL) bool) {
 		for a := range img.ACLsFrom(name, principal) {
+			*read++
 			if exact && (a.ResourceName != name || !matchesText(f.Principal, a.Principal)) {
 				return
 			}

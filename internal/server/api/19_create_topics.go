@@ -12,7 +12,7 @@ import (
 // CreateTopics (key 19) is forwarded to the controller. The response waits until this broker knows the new topics.
 func createTopicsAPI() API {
 	return API{
-		Key: 19, EntryBytes: 1280, At: AtAll, Weight: topicChangeWeight, Min: 0, Max: 7,
+		Key: 19, EntryBytes: controllerEntryBytes, At: AtAll, Weight: topicChangeWeight, Min: 0, Max: 7,
 		Since:      []string{"v1 validate only", "v4 -1 for the default number of partitions and replicas (KIP-464)", "v5 configs of the new topic (KIP-525)", "v7 topic ids (KIP-516)"},
 		Deviations: []string{"Versions 0 and 1 are served although Apache Kafka 4 has dropped them."},
 		serve:      answer((*Service).createTopicsRequest),

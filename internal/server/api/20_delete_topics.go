@@ -14,7 +14,7 @@ import (
 // DeleteTopics (key 20) is forwarded to the controller.
 func deleteTopicsAPI() API {
 	return API{
-		Key: 20, At: AtAll, Weight: topicChangeWeight, Min: 0, Max: 6,
+		Key: 20, EntryBytes: controllerEntryBytes, At: AtAll, Weight: topicChangeWeight, Min: 0, Max: 6,
 		Since:      []string{"v5 error messages (KIP-599)", "v6 topics by id (KIP-516)"},
 		Deviations: []string{"Version 0 is served although Apache Kafka 4 has dropped it."},
 		serve:      answer((*Service).deleteTopics),

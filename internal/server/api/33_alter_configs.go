@@ -9,7 +9,7 @@ import (
 // AlterConfigs (key 33) replaces all configs of a resource. It is forwarded to the controller.
 func alterConfigsAPI() API {
 	return API{
-		Key: 33, At: AtAll, Min: 0, Max: 2,
+		Key: 33, EntryBytes: controllerEntryBytes, At: AtAll, Min: 0, Max: 2,
 		serve: answer((*Service).alterConfigs),
 	}
 }

@@ -12,7 +12,7 @@ import (
 // CreatePartitions (key 37) is forwarded to the controller (KIP-195).
 func createPartitionsAPI() API {
 	return API{
-		Key: 37, At: AtAll, Weight: topicChangeWeight, Min: 0, Max: 3,
+		Key: 37, EntryBytes: controllerEntryBytes, At: AtAll, Weight: topicChangeWeight, Min: 0, Max: 3,
 		Deviations: []string{"Partitions cannot be added to [internal topics](../internals/internal-topics.md)."},
 		serve:      answer((*Service).createPartitions),
 	}

@@ -9,7 +9,7 @@ import (
 // IncrementalAlterConfigs (key 44) changes individual configs of a resource (KIP-339). It is forwarded to the controller.
 func incrementalAlterConfigsAPI() API {
 	return API{
-		Key: 44, At: AtAll, Min: 0, Max: 1,
+		Key: 44, EntryBytes: controllerEntryBytes, At: AtAll, Min: 0, Max: 1,
 		Deviations: []string{
 			"Any broker accepts setting another one's `cordoned.log.dirs` to `*`, or deleting it, so that a broker can be cordoned while it is down.",
 			"`cordoned.log.dirs` works at every `metadata.version`, so that a cluster can retire a disk and keep its way back to Apache Kafka.",

@@ -14,7 +14,7 @@ import (
 // AlterClientQuotas (key 49) sets and removes client quotas (KIP-546). The controller decides.
 func alterClientQuotasAPI() API {
 	return API{
-		Key: 49, At: AtAll, Min: 0, Max: 1,
+		Key: 49, EntryBytes: controllerEntryBytes, At: AtAll, Min: 0, Max: 1,
 		Deviations: []string{"An entity that is named twice is refused both times, and values must be finite."},
 		serve:      answer((*Service).alterClientQuotas),
 	}

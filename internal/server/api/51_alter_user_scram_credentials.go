@@ -12,7 +12,7 @@ import (
 // AlterUserScramCredentials (key 51) sets and deletes SCRAM credentials (KIP-554). The controller decides.
 func alterUserSCRAMCredentialsAPI() API {
 	return API{
-		Key: 51, At: AtAll, Min: 0, Max: 0, Deviations: []string{"A name and a salt have at most 1024 bytes each."},
+		Key: 51, EntryBytes: controllerEntryBytes, At: AtAll, Min: 0, Max: 0, Deviations: []string{"A name and a salt have at most 1024 bytes each."},
 		serve: answer((*Service).alterUserSCRAMCredentials),
 	}
 }

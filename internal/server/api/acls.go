@@ -11,7 +11,7 @@ import (
 // aclAPI returns the registration of one of the three ACL APIs, which share their versions.
 func aclAPI(key int16, serve serveFunc, deviations ...string) API {
 	return API{
-		Key: key, At: AtAll, Min: 0, Max: 3,
+		Key: key, EntryBytes: controllerEntryBytes, At: AtAll, Min: 0, Max: 3,
 		Since:      []string{"v1 prefixed patterns (KIP-290)", "v3 user resources (KIP-373)"},
 		Deviations: append([]string{"Version 0 is served although Apache Kafka 4 has dropped it."}, deviations...),
 		serve: func(s *Service, ctx context.Context, r *Request, reply func(Reply)) {

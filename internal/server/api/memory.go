@@ -59,6 +59,9 @@ func (s *Service) checkSize(r *Request, key int16, n int) error {
 const (
 	// defaultEntryBytes covers the handler's state for one element of an array, and that element's part of the response.
 	defaultEntryBytes = 384
+	// controllerEntryBytes does so for a topic, config, ACL, quota or user that the controller decides on. The resulting limit also
+	// keeps one request from occupying the controller for long. It lies far above the 10,000 records that Kafka allows a request.
+	controllerEntryBytes = 1280
 	// textCopies covers the error messages that quote a string, and the encoded response.
 	textCopies = 3
 	// bodyCopies covers the encoding of a request for the controller or for a coordinator's log.

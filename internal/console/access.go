@@ -66,7 +66,7 @@ func (a Access) protect(addr net.Addr, next http.Handler) http.Handler {
 		case a.Username != "" && !a.accepts(r):
 			w.Header().Set("WWW-Authenticate", `Basic realm="kbroker", charset="UTF-8"`)
 			answer(w, http.StatusUnauthorized, "log in with http.auth.username and http.auth.password")
-		case a.HealthOnly(addr) && (r.TLS == nil || len(r.TLS.VerifiedChains) == 0):
+		case a.HealthOnly(addr) && (r.TLS == nil || len(r.TLS.PeerCertificates) == 0):
 			answer(w, http.StatusForbidden, NoLoginAdvice)
 		default:
 			next.ServeHTTP(w, r)

@@ -22,7 +22,7 @@ func (b boundTo) Addr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(b.ip)} }
 
 func TestAccess(t *testing.T) { // console.H1, console.H2
 	secured, login := Access{Secured: true}, Access{Secured: true, Username: "u", Password: "p:ä"}
-	verified := &tls.ConnectionState{VerifiedChains: make([][]*x509.Certificate, 1)}
+	verified := &tls.ConnectionState{PeerCertificates: make([]*x509.Certificate, 1)}
 	for name, c := range map[string]struct {
 		access       Access
 		ip, password string

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -16,6 +17,11 @@ type TLS interface {
 	Principal(*tls.ConnectionState) (identity.Principal, error)
 }
 
+// revocationWatcher is a TLS that ends a connection once the peer's certificate is revoked.
+type revocationWatcher interface {
+	Watch(state *tls.ConnectionState, end func(error)) (stop func())
+}
+
 // internalErrorAlert is what Kafka answers to plaintext on a TLS port. Clients recognize it and suggest enabling TLS.
 const internalErrorAlert = "\x15\x03\x03\x00\x02\x02\x50"
 
@@ -24,10 +30,13 @@ func (c *conn) handshake() error {
 	if err := c.encrypted.Establish(c.alive); err != nil {
 		return c.failHandshake(err)
 	}
+	state := c.encrypted.ConnectionState()
+	if w, ok := c.listener.TLS.(revocationWatcher); ok {
+		context.AfterFunc(c.alive, w.Watch(&state, c.close))
+	}
 	if c.session != nil {
 		return nil
 	}
-	state := c.encrypted.ConnectionState()
 	principal, err := c.listener.TLS.Principal(&state)
 	if err != nil {
 		c.auditLogin(certificateMechanism, false, err)

@@ -19,6 +19,8 @@ const maxRecordBytes = 5 + 16<<10 + 2048
 type TLSConn struct {
 	*tls.Conn
 	socket *batchedSocket
+	// OnClose, if set before the connection is shared, is called by every Close.
+	OnClose func()
 }
 
 // NewTLS runs TLS over a connection. side is tls.Server or tls.Client. Establish must succeed before the connection is used.
@@ -68,6 +70,9 @@ func (c *TLSConn) tryRead(p []byte) (int, error) {
 
 // Close sends the closing alert if the peer takes it promptly, and closes the connection.
 func (c *TLSConn) Close() error {
+	if c.OnClose != nil {
+		c.OnClose()
+	}
 	c.socket.closing.Store(true)
 	_ = c.socket.Conn.SetWriteDeadline(time.Now().Add(closeTimeout)) // fails only if the connection is closed already
 	return c.Conn.Close()

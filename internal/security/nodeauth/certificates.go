@@ -79,14 +79,32 @@ func LoadCertificates(cfg *config.Config, log *zap.Logger) (*Certificates, error
 // Endpoint returns the TLS of a listener, or nil if it has none.
 func (c *Certificates) Endpoint(listener string) *tlsconfig.Endpoint { return c.byListener[listener] }
 
-// Problems names the listeners that use other stores than the configured ones.
+// Problems names the listeners that use other stores than the configured ones, or cannot check for revocation.
 func (c *Certificates) Problems() []model.Problem { return *c.stale.Load() }
 
 // Run rereads the stores regularly, until ctx ends.
 func (c *Certificates) Run(ctx context.Context) {
 	for alive := len(c.byListener) > 0; alive; alive = loop.Sleep(ctx, CertificateCheckInterval, nil) {
 		c.Reload()
+		for listener, e := range c.byListener {
+			if n := e.CloseRevoked(ctx); n > 0 {
+				c.log.Warn("connections with revoked certificates are closed", zap.String("listener", listener), zap.Int("connections", n))
+			}
+		}
 	}
+}
+
+// reloadRevocationLists returns what keeps a listener's revocation checks from being complete.
+func (c *Certificates) reloadRevocationLists(listener string) []string {
+	e := c.byListener[listener]
+	changed, err := e.ReloadRevocationLists()
+	if changed {
+		c.log.Info("revocation lists reloaded", zap.String("listener", listener))
+	}
+	if err != nil {
+		return append(e.RevocationWarnings(), "the previous revocation lists stay in use: "+err.Error())
+	}
+	return e.RevocationWarnings()
 }
 
 // Adopt switches a starting node from the stores of its file to those that its dynamic configs name, and follows source
@@ -138,6 +156,10 @@ func (c *Certificates) Reload() {
 			stale = append(stale, model.Problem{Check: "config", Message: fmt.Sprintf(
 				"listener %s of node %d still uses its previous key store and trust store: %v", listener, cfg.Node.ID,
 				err)})
+		}
+		for _, w := range c.reloadRevocationLists(listener) {
+			warnings = append(warnings, w)
+			stale = append(stale, model.Problem{Check: "config", Message: fmt.Sprintf("listener %s of node %d: %s", listener, cfg.Node.ID, w)})
 		}
 		for _, w := range warnings {
 			if !slices.Contains(c.mu.logged[listener], w) {

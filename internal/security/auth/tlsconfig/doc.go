@@ -12,4 +12,5 @@
 //	tlsconfig.T3  On a listener between nodes, a node that has reloaded and one that has not accept each other.
 //	tlsconfig.T4  A client always verifies the server's chain. Only the check of the host name can be turned off.
 //	tlsconfig.T5  An error is one line, names the setting, and contains no secret.
+//	tlsconfig.T6  Every handshake, a resumed one too, verifies the chain and then checks it for revocation.
 package tlsconfig

@@ -28,6 +28,8 @@ type Endpoint struct {
 	role    Role
 	policy  *policy
 	current atomic.Pointer[stores]
+	// revocations is nil unless revocation is checked.
+	revocations *revocations
 	// reloading orders reloads. Handshakes do not take it.
 	reloading sync.Mutex
 }
@@ -42,6 +44,9 @@ func New(s Settings, role Role) (*Endpoint, error) {
 		return nil, err
 	}
 	e := &Endpoint{role: role, policy: p}
+	if e.revocations, err = newRevocations(s); err != nil {
+		return nil, err
+	}
 	if _, err := e.Reload(s); err != nil {
 		return nil, err
 	}
@@ -92,6 +97,7 @@ func (e *Endpoint) load(s Settings, asSuccessor bool) (*stores, error) {
 	}
 	next.server = e.policy.config(next)
 	next.server.ClientAuth, next.server.ClientCAs = e.policy.clientAuth, next.roots
+	next.server.VerifyConnection = e.verifier(next, x509.ExtKeyUsageClientAuth, nil)
 	return next, nil
 }
 
@@ -132,17 +138,33 @@ func (e *Endpoint) Config(host string) *tls.Config {
 	c.ServerName = host
 	// VerifyConnection replaces Go's check, which can neither skip the host name alone nor accept a common name (tlsconfig.T4).
 	c.InsecureSkipVerify = true
-	c.VerifyConnection = func(cs tls.ConnectionState) error {
-		err := st.verifyChain(cs.PeerCertificates, x509.ExtKeyUsageServerAuth)
-		if err == nil && e.policy.verifyHost {
-			err = verifyHost(cs.PeerCertificates[0], host)
+	var checkHost func(*x509.Certificate) error
+	if e.policy.verifyHost {
+		checkHost = func(leaf *x509.Certificate) error { return verifyHost(leaf, host) }
+	}
+	c.VerifyConnection = e.verifier(st, x509.ExtKeyUsageServerAuth, checkHost)
+	return c
+}
+
+// verifier returns the check of a peer's certificates (tlsconfig.T6). checkLeaf may be nil. crypto/tls has refused a peer that must
+// show a certificate and has none.
+func (e *Endpoint) verifier(st *stores, usage x509.ExtKeyUsage, checkLeaf func(*x509.Certificate) error) func(tls.ConnectionState) error {
+	return func(cs tls.ConnectionState) error {
+		if len(cs.PeerCertificates) == 0 && usage == x509.ExtKeyUsageClientAuth {
+			return nil
+		}
+		chains, err := st.chains(cs.PeerCertificates, usage)
+		if err == nil && checkLeaf != nil {
+			err = checkLeaf(cs.PeerCertificates[0])
+		}
+		if err == nil {
+			err = e.checkRevocation(st, chains)
 		}
 		if err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: cs.PeerCertificates, Err: err}
 		}
 		return nil
 	}
-	return c
 }
 
 // Expiry returns when the first of the own certificates expires, or the zero time without a key store.

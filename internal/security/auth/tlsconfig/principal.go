@@ -69,7 +69,7 @@ func mapSubject(rules []mappingRule, subject string) (string, error) {
 // Principal returns the principal of an accepted connection. It is anonymous if the client has shown no certificate. It is
 // an error if no mapping rule applies.
 func (e *Endpoint) Principal(cs *tls.ConnectionState) (identity.Principal, error) {
-	if len(cs.VerifiedChains) == 0 {
+	if len(cs.PeerCertificates) == 0 { // any others have passed the verifier
 		return identity.Anonymous(), nil
 	}
 	name, err := mapSubject(e.policy.rules, subjectOf(cs.PeerCertificates[0]))

@@ -109,9 +109,9 @@ func (p *policy) parseVerification(s Settings) (err error) {
 	switch mode := s.text("ssl.client.auth"); mode {
 	case "", "none":
 	case "requested":
-		p.clientAuth = tls.VerifyClientCertIfGiven
+		p.clientAuth = tls.RequestClientCert // Endpoint.verifier does the verification
 	case "required":
-		p.clientAuth = tls.RequireAndVerifyClientCert
+		p.clientAuth = tls.RequireAnyClientCert
 	default:
 		return fmt.Errorf("ssl.client.auth is %q: use required, requested or none", mode)
 	}

@@ -87,9 +87,10 @@ func readFile(path string) ([]byte, error) {
 
 // stores is a decoded key store and trust store. It is immutable once it is published.
 type stores struct {
-	from  sources
-	keys  []tls.Certificate
-	roots *x509.CertPool // nil means the system's authorities
+	from    sources
+	keys    []tls.Certificate
+	roots   *x509.CertPool      // nil means the system's authorities
+	trusted []*x509.Certificate // the content of roots
 	// server is kept because it holds the keys of session tickets. A reload replaces them, so that no session outlives the
 	// trust store that admitted it.
 	server *tls.Config
@@ -108,7 +109,7 @@ func decodeStores(src *sources) (*stores, error) {
 		if err != nil {
 			return nil, src.trust.explain(err, "ssl.truststore.password")
 		}
-		st.roots = poolOf(certs)
+		st.roots, st.trusted = poolOf(certs), certs
 	}
 	return st, nil
 }

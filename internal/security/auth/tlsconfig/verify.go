@@ -12,12 +12,21 @@ import (
 
 // verifyChain checks that the trust store accepts a chain, leaf first, for one usage.
 func (st *stores) verifyChain(chain []*x509.Certificate, usage x509.ExtKeyUsage) error {
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: st.roots, Intermediates: poolOf(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
+	_, err := st.chains(chain, usage)
+	return err
+}
+
+// chains is verifyChain that returns the paths from the leaf to a trusted certificate.
+func (st *stores) chains(chain []*x509.Certificate, usage x509.ExtKeyUsage) ([][]*x509.Certificate, error) {
+	chains, err := chain[0].Verify(x509.VerifyOptions{Roots: st.roots, Intermediates: poolOf(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
+	if err != nil && len(st.trusted) > 0 && len(chain) <= maxPSSChain && slices.ContainsFunc(chain, hasUnknownSignature) {
+		chains, err = chainsWithPSS(chain, st.trusted, usage)
+	}
 	if err != nil {
 		trust := cmp.Or(st.from.trust.name, "the system's trust store (ssl.truststore.location is not set)")
-		return fmt.Errorf("%s rejects the certificate %q, issued by %q: %w", trust, subjectOf(chain[0]), chain[0].Issuer, err)
+		return nil, fmt.Errorf("%s rejects the certificate %q, issued by %q: %w", trust, subjectOf(chain[0]), chain[0].Issuer, err)
 	}
-	return nil
+	return chains, nil
 }
 
 // verifyHost checks that a certificate is for host. Like Java and unlike Go, it falls back to the common name if the

@@ -1,0 +1,176 @@
+package tlsconfig
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/security/auth/revocation"
+)
+
+// revocationTimeout bounds all fetches for one handshake. It is shorter than the time that a login may take.
+const revocationTimeout = 4 * time.Second
+
+// revocations is the part of an Endpoint that checks for revoked certificates.
+type revocations struct {
+	checker   *revocation.Checker
+	locations []string
+	// loaded is the digest of the files in use. Endpoint.reloading guards it.
+	loaded [sha256.Size]byte
+	// open holds each *openConnection.
+	open sync.Map
+}
+
+type openConnection struct {
+	chains [][]*x509.Certificate
+	close  func(error)
+}
+
+// newRevocations returns nil if the settings ask for no checks.
+func newRevocations(s Settings) (*revocations, error) {
+	on := func(key string) bool { return strings.EqualFold(s.text(key), "true") }
+	o := revocation.Options{
+		DistributionPoints: on("ssl.crl.distribution.points.enable"), OCSP: on("ssl.ocsp.enable"),
+		Responder: s.text("ssl.ocsp.responder.url"), LeafOnly: on("ssl.revocation.leaf.only"), Strict: on("ssl.revocation.strict"),
+	}
+	r := &revocations{checker: revocation.NewChecker(o)}
+	for path := range strings.SplitSeq(s.text("ssl.crl.location"), ",") {
+		if path = strings.TrimSpace(path); path != "" {
+			r.locations = append(r.locations, path)
+		}
+	}
+	if len(r.locations) == 0 && !o.DistributionPoints && !o.OCSP {
+		return nil, nil
+	}
+	_, err := r.reload()
+	return r, err
+}
+
+// listFiles returns a file, or the files of a directory. It skips hidden ones, which Kubernetes and editors put there.
+func listFiles(location string) (paths []string, err error) {
+	if info, err := os.Stat(location); err != nil || !info.IsDir() {
+		return []string{location}, err
+	}
+	entries, err := os.ReadDir(location)
+	for _, e := range entries {
+		if !e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
+			paths = append(paths, filepath.Join(location, e.Name()))
+		}
+	}
+	if err == nil && len(paths) == 0 {
+		err = errors.New("the directory has no files")
+	}
+	return paths, err
+}
+
+// reload replaces all lists, or none.
+func (r *revocations) reload() (changed bool, err error) {
+	contents, digest := map[string][]byte{}, sha256.New()
+	for _, location := range r.locations {
+		paths, err := listFiles(location)
+		for i := 0; err == nil && i < len(paths); i++ {
+			contents[paths[i]], err = readFile(paths[i])
+			digest.Write(contents[paths[i]])
+		}
+		if err != nil {
+			return false, fmt.Errorf("ssl.crl.location %s: %w: check the path and its permissions", location, err)
+		}
+	}
+	if bytes.Equal(digest.Sum(nil), r.loaded[:]) {
+		return false, nil
+	}
+	var all []*revocation.List
+	for path, content := range contents {
+		lists, err := revocation.ParseLists(content)
+		if err != nil {
+			return false, fmt.Errorf("ssl.crl.location %s: %w", path, err)
+		}
+		all = append(all, lists...)
+	}
+	r.checker.SetLists(all)
+	digest.Sum(r.loaded[:0])
+	return true, nil
+}
+
+// ReloadRevocationLists reads the files of ssl.crl.location again. After an error the previous lists stay in use. It is
+// separate from Reload, so that a broken key store cannot hold a revocation back.
+func (e *Endpoint) ReloadRevocationLists() (changed bool, err error) {
+	if e.revocations == nil {
+		return false, nil
+	}
+	e.reloading.Lock()
+	defer e.reloading.Unlock()
+	return e.revocations.reload()
+}
+
+func (e *Endpoint) checkRevocation(st *stores, chains [][]*x509.Certificate) error {
+	if e.revocations == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), revocationTimeout)
+	defer cancel()
+	err, leaf := e.revocations.checker.Check(ctx, chains), chains[0][0]
+	if !errors.Is(err, revocation.ErrRevoked) && e.nodesLackSource(st) &&
+		bytes.Equal(leaf.RawIssuer, st.keys[0].Leaf.RawIssuer) && !e.revocations.checker.HasSource(leaf) {
+		return nil
+	}
+	return err
+}
+
+// nodesLackSource reports whether nothing can tell the status of the certificate with which this node dials others. Its
+// like are then admitted even by a strict check, or the nodes would lock each other out for good.
+func (e *Endpoint) nodesLackSource(st *stores) bool {
+	return e.role&Dials != 0 && len(st.keys) > 0 && !e.revocations.checker.HasSource(st.keys[0].Leaf)
+}
+
+// RevocationWarnings returns what keeps the revocation checks from being complete. It answers from memory.
+func (e *Endpoint) RevocationWarnings() []string {
+	switch {
+	case e.revocations == nil:
+		return nil
+	case e.nodesLackSource(e.current.Load()):
+		return []string{"certificates like this node's own are not checked for revocation, because they name no " +
+			"distribution point or responder: set ssl.crl.location"}
+	default:
+		return e.revocations.checker.Warnings()
+	}
+}
+
+// Watch makes CloseRevoked call end if the peer of an established connection is revoked. The caller must call stop when
+// the connection ends.
+func (e *Endpoint) Watch(cs *tls.ConnectionState, end func(error)) (stop func()) {
+	if e.revocations == nil || len(cs.PeerCertificates) == 0 {
+		return func() {}
+	}
+	chains, _ := e.current.Load().chains(cs.PeerCertificates, x509.ExtKeyUsageAny) // the handshake has verified them
+	c := &openConnection{chains, end}
+	e.revocations.open.Store(c, nil)
+	return func() { e.revocations.open.Delete(c) }
+}
+
+// CloseRevoked ends the watched connections whose peer is known to be revoked. An unknown status ends none.
+func (e *Endpoint) CloseRevoked(ctx context.Context) (closed int) {
+	if e.revocations == nil {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
+	defer cancel()
+	for key := range e.revocations.open.Range {
+		c := key.(*openConnection)
+		if err := e.revocations.checker.Check(ctx, c.chains); errors.Is(err, revocation.ErrRevoked) {
+			e.revocations.open.Delete(c)
+			c.close(err)
+			closed++
+		}
+	}
+	return closed
+}

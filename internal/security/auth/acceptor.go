@@ -22,8 +22,10 @@ const enabledKey = "sasl.enabled.mechanisms"
 type Acceptor struct {
 	Config *config.Config
 	// SCRAM finds the credentials of users and delegation tokens.
-	SCRAM  scramserver.Lookup
-	Logger *zap.Logger
+	SCRAM scramserver.Lookup
+	// ClusterID may be nil. See scramserver.New.
+	ClusterID func() string
+	Logger    *zap.Logger
 
 	refreshers []func(context.Context)
 	// replays is shared by the listeners: a ticket that is valid at one is valid at the others.
@@ -86,5 +88,5 @@ func (*Acceptor) plainServer(_ settings, module loginModule) (func() sasl.Exchan
 
 func (a *Acceptor) scramServer(s settings, _ loginModule) (func() sasl.Exchange, error) {
 	m, _ := scram.ParseMechanism(s.mechanism)
-	return scramserver.New(m, a.SCRAM), nil
+	return scramserver.New(m, a.SCRAM, a.ClusterID), nil
 }

@@ -65,7 +65,10 @@ func (a *Acceptor) keySet(s settings, module loginModule) (*oauth.KeySet, error)
 	if err != nil {
 		return nil, err
 	}
-	keys := oauth.NewKeySet(endpoint)
+	keys, skipLog := oauth.NewKeySet(endpoint), logging.Limit(a.Logger, time.Hour, 10)
+	keys.Skipped = func(id string, reason error) {
+		skipLog.Warn("a key of the OAuth provider cannot be used, so its tokens are refused", zap.String("kid", id), zap.Error(reason))
+	}
 	if endpoint.IsFile() {
 		if err := keys.Fetch(context.Background()); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.name(keySetKey), err)

@@ -37,6 +37,7 @@ func NewSASL(cfg *config.Config, image func() *metadata.Image, log *zap.Logger) 
 	s.offered, s.logins = map[string][]sasl.Mechanism{}, map[string]auth.Login{}
 	users := &auth.Credentials{Image: image, TokenSecret: cfg.DelegationTokenSecret(), Provisional: s.ProvisionalUsers}
 	s.acceptor = &auth.Acceptor{Config: cfg, SCRAM: users.Lookup, Logger: log.Named("auth")}
+	s.acceptor.ClusterID = func() string { return image().ClusterID() }
 	for _, l := range cfg.Node.Listeners {
 		if !auth.UsesSASL(l.SecurityProtocol) {
 			continue

@@ -1,10 +1,13 @@
 package kerberos
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/jcmturner/gokrb5/v8/client"
@@ -21,14 +24,16 @@ type Login struct {
 	service string
 	open    func() (*client.Client, error)
 
-	// lock, of capacity 1, guards client. Unlike a mutex, it lets a waiting login give up.
+	// lock, of capacity 1, guards client and names. Unlike a mutex, it lets a waiting login give up.
 	lock   chan struct{}
 	client *client.Client
+	// names holds the host name to use for each IP address that has no principal of its own.
+	names map[string]string
 }
 
 // KeytabLogin returns a login at service/HOST that gets and renews its tickets with a keytab.
 func KeytabLogin(conf *Config, service string, k Keytab) *Login {
-	return &Login{service: service, lock: make(chan struct{}, 1), open: func() (*client.Client, error) {
+	return &Login{service: service, lock: make(chan struct{}, 1), names: map[string]string{}, open: func() (*client.Client, error) {
 		keys, err := k.load()
 		if err != nil {
 			return nil, err
@@ -52,6 +57,14 @@ func requestTGT(c *client.Client) (*credentials.CCache, error) {
 		return nil, err
 	}
 	req.PAData = nil
+	// Like Java, ask only for types that the keytab has a key of. The KDC may know more.
+	usable := slices.DeleteFunc(slices.Clone(req.ReqBody.EType), func(etype int32) bool {
+		_, _, err := c.Credentials.Keytab().GetEncryptionKey(name, realm, 0, etype)
+		return err != nil
+	})
+	if req.ReqBody.EType = usable; len(usable) == 0 {
+		return nil, errors.New("the keytab has no key of a type that default_tkt_enctypes or permitted_enctypes allows")
+	}
 	reply, err := c.ASExchange(realm, req, 0)
 	if err != nil {
 		return nil, err
@@ -71,7 +84,7 @@ func requestTGT(c *client.Client) (*credentials.CCache, error) {
 
 // CacheLogin returns a login at service/HOST that uses the ticket which kinit has left in a file.
 func CacheLogin(conf *Config, service, path string) *Login {
-	return &Login{service: service, lock: make(chan struct{}, 1), open: func() (*client.Client, error) {
+	return &Login{service: service, lock: make(chan struct{}, 1), names: map[string]string{}, open: func() (*client.Client, error) {
 		cache, err := credentials.LoadCCache(path)
 		if err != nil {
 			return nil, fmt.Errorf("ticket cache %s: %w: run kinit with a cache of type FILE", path, err)
@@ -109,18 +122,44 @@ func (l *Login) Authenticate(ctx context.Context, address string) (sasl.Session,
 	case <-ctx.Done():
 		return nil, nil, context.Cause(ctx)
 	}
-	service := l.service + "/" + strings.ToLower(host)
+	service := l.service + "/" + strings.ToLower(cmp.Or(l.names[host], host))
 	hadTickets := l.client != nil
 	session, token, err := l.begin(service)
 	if err != nil && hadTickets { // the ticket-granting ticket may have expired
 		l.reset()
 		session, token, err = l.begin(service)
 	}
+	if err != nil && l.client != nil {
+		for _, name := range namesOf(ctx, host) {
+			if session, token, err := l.begin(l.service + "/" + name); err == nil {
+				l.names[host] = name
+				return session, token, nil
+			}
+		}
+	}
 	if err != nil {
+		delete(l.names, host)
 		l.reset() // the next attempt reads the keytab or the cache again
 		return nil, nil, fmt.Errorf("no Kerberos ticket for %s: %w", service, err)
 	}
 	return session, token, nil
+}
+
+// namesOf returns the names of an IP address, which Java uses for the principal of a server that is addressed by one. As
+// there, a name counts only if it resolves to the address again.
+func namesOf(ctx context.Context, host string) (names []string) {
+	ip := net.ParseIP(host)
+	if ip == nil {
+		return nil
+	}
+	found, _ := net.DefaultResolver.LookupAddr(ctx, host) // without a name, the first error is the one to report
+	for _, name := range found {
+		name = strings.ToLower(strings.TrimSuffix(name, "."))
+		if addresses, _ := net.DefaultResolver.LookupIP(ctx, "ip", name); slices.ContainsFunc(addresses, ip.Equal) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func (l *Login) begin(service string) (session sasl.Session, token []byte, err error) {

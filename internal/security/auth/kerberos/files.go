@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
@@ -38,6 +39,7 @@ func LoadConfig(path string, readText func(path string) (string, error)) (c *Con
 		return nil, err
 	}
 	slices.Reverse(r.sections["[libdefaults]"]) // the first value of a key counts, and the library takes the last
+	r.sections["[libdefaults]"] = slices.Concat(javaEncryptionTypes(r.sections["[libdefaults]"]), r.sections["[libdefaults]"])
 	var lines []string
 	for _, name := range []string{"[libdefaults]", "[realms]", "[domain_realm]"} {
 		lines = append(append(lines, name), r.sections[name]...)
@@ -47,6 +49,22 @@ func LoadConfig(path string, readText func(path string) (string, error)) (c *Con
 		return c, nil
 	}
 	return c, err
+}
+
+// javaEncryptionTypes returns lines that give the library Java's defaults: the permitted types, or else the library's
+// own with the AES types of RFC 8009 added.
+func javaEncryptionTypes(libdefaults []string) []string {
+	types := "aes256-cts-hmac-sha1-96 aes128-cts-hmac-sha1-96 aes256-cts-hmac-sha384-192 aes128-cts-hmac-sha256-128 " +
+		"des3-cbc-sha1-kd arcfour-hmac-md5"
+	for _, line := range libdefaults {
+		key, value, _ := strings.Cut(line, "=")
+		permitted := strings.Fields(strings.ReplaceAll(value, ",", " "))
+		onlyNames := !slices.ContainsFunc(permitted, func(name string) bool { return etypeID.ETypesByName[name] == 0 })
+		if strings.TrimSpace(key) == "permitted_enctypes" && len(permitted) > 0 && onlyNames { // not MIT's DEFAULT or -name
+			types = strings.Join(permitted, " ")
+		}
+	}
+	return []string{"default_tkt_enctypes = " + types, "default_tgs_enctypes = " + types}
 }
 
 // configReader merges the sections of several files, because the library knows neither include nor includedir.

@@ -1,8 +1,8 @@
 // Package keystore decodes the key stores and trust stores that Kafka's users have: PEM, PKCS12 and JKS. It recognizes the
 // format by the content, as Java does for the last two. It does no I/O.
 //
-// Libraries decode PKCS12 and JKS. pbe.go and the end of pkcs12.go add what they lack: encrypted PEM keys, and PKCS12 trust
-// stores that hold a key or were not written by Java.
+// Libraries decode PKCS12 and JKS. pbe.go, bags.go and the end of pkcs12.go add what they lack: encrypted PEM keys, PKCS12
+// stores with rarer algorithms or no MAC, and trust stores that hold a key or were not written by Java.
 //
 // Invariants:
 //

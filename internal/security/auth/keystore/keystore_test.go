@@ -39,7 +39,7 @@ func chainOf(t *testing.T, data []byte) string {
 func TestDecodeKeysOfOpenSSLAndKeytool(t *testing.T) { // keystore.D3
 	for _, file := range []string{
 		"unordered.pem", "sec1.pem", "traditional-aes.pem", "pbes1.pem", "pbes2.pem", "pbes2-des3.pem",
-		"openssl.p12", "legacy.p12", "keytool.p12", "keytool.jks",
+		"openssl.p12", "legacy.p12", "keytool.p12", "keytool.jks", "nomac.p12", "sha384.p12", "des3.p12", "md5.pem",
 	} {
 		t.Run(file, func(t *testing.T) { require.Equal(t, "node middle root", chainOf(t, read(t, file))) })
 	}
@@ -64,6 +64,7 @@ func TestDecodeTrusted(t *testing.T) {
 		{"nokeys.p12", storeSecret, "middle root"},
 		{"unordered.pem", "unused", "root node middle"},
 		{"openssl.p12", storeSecret, "node"}, // keystore.D4
+		{"sha384.p12", storeSecret, "node"},
 		{"keytool.p12", storeSecret, "node root"},
 		{"keytool.jks", storeSecret, "node root"},
 	} {
@@ -83,6 +84,8 @@ func TestDecodeKeysErrors(t *testing.T) {
 		{"keytool.jks", wrong, keySecret, ErrStorePassword.Error()},
 		{"keytool.jks", "", "", ErrStorePassword.Error()},
 		{"keytool.jks", storeSecret, "", ErrKeyPassword.Error()},
+		{"sha384.p12", wrong, "", ErrStorePassword.Error()},
+		{"nomac.p12", wrong, "", ErrStorePassword.Error()},
 		{"keytool.p12", wrong, "", ErrStorePassword.Error()},
 		{"pbes1.pem", "", wrong, ErrKeyPassword.Error()},
 		{"pbes2.pem", "", "", ErrKeyPassword.Error()},

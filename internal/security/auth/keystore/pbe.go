@@ -5,6 +5,7 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/des"
+	"crypto/md5"
 	"crypto/pbkdf2"
 	"crypto/sha1"
 	"crypto/sha256"
@@ -26,6 +27,8 @@ const (
 	oidPBES2         = "1.2.840.113549.1.5.13"
 	oidPBKDF2        = "1.2.840.113549.1.5.12"
 	oidSHA1TripleDES = "1.2.840.113549.1.12.1.3"
+	// oidMD5DES was the default of OpenSSL 1.0, and Java still reads it.
+	oidMD5DES = "1.2.840.113549.1.5.3"
 
 	// maxIterations is Java's limit. It keeps a damaged count from occupying a processor for hours.
 	maxIterations = 5_000_000
@@ -80,6 +83,8 @@ func decrypt(scheme pkix.AlgorithmIdentifier, data []byte, password string) ([]b
 	case oidPBES2:
 	case oidSHA1TripleDES:
 		derive = tripleDESCipher
+	case oidMD5DES:
+		derive = md5DESCipher
 	default:
 		return nil, unsupported(scheme)
 	}
@@ -149,25 +154,42 @@ func tripleDESCipher(parameters []byte, password string) (block cipher.Block, iv
 	if err != nil {
 		return nil, nil, err
 	}
-	block, err = des.NewTripleDESCipher(d.pkcs12Bytes(password, forKey, tripleDESKey))
-	return block, d.pkcs12Bytes(password, forIV, des.BlockSize), err
+	block, err = des.NewTripleDESCipher(d.pkcs12Bytes(sha1.New, password, forKey, tripleDESKey))
+	return block, d.pkcs12Bytes(sha1.New, password, forIV, des.BlockSize), err
+}
+
+func md5DESCipher(parameters []byte, password string) (block cipher.Block, iv []byte, err error) {
+	d, err := parseDerivation(parameters)
+	if err != nil {
+		return nil, nil, err
+	}
+	sum := md5.Sum(append([]byte(password), d.Salt...))
+	for range d.Iterations - 1 {
+		sum = md5.Sum(sum[:])
+	}
+	block, err = des.NewCipher(sum[:des.BlockSize])
+	return block, sum[des.BlockSize:], err
 }
 
 // pkcs12Bytes derives n bytes as RFC 7292, appendix B.2, prescribes.
-func (d *derivation) pkcs12Bytes(password string, purpose byte, n int) []byte {
+func (d *derivation) pkcs12Bytes(newHash func() hash.Hash, password string, purpose byte, n int) []byte {
 	var secret, out []byte
 	for _, unit := range utf16.Encode([]rune(password + "\x00")) {
 		secret = binary.BigEndian.AppendUint16(secret, unit)
 	}
-	input := slices.Concat(fillBlocks([]byte{purpose}), fillBlocks(d.Salt), fillBlocks(secret))
+	h := newHash()
+	size := h.BlockSize()
+	input := slices.Concat(fillBlocks([]byte{purpose}, size), fillBlocks(d.Salt, size), fillBlocks(secret, size))
 	for len(out) < n {
-		sum := sha1.Sum(input)
-		for range d.Iterations - 1 {
-			sum = sha1.Sum(sum[:])
+		sum := slices.Clone(input)
+		for range d.Iterations {
+			h.Reset()
+			h.Write(sum)
+			sum = h.Sum(sum[:0])
 		}
-		out = append(out, sum[:]...)
-		addend := fillBlocks(sum[:])
-		for block := range slices.Chunk(input[sha1.BlockSize:], sha1.BlockSize) { // block += addend + 1, big-endian
+		out = append(out, sum...)
+		addend := fillBlocks(sum, size)
+		for block := range slices.Chunk(input[size:], size) { // block += addend + 1, big-endian
 			for i, carry := len(block)-1, 1; i >= 0; i-- {
 				carry += int(block[i]) + int(addend[i])
 				block[i], carry = byte(carry), carry>>8
@@ -177,9 +199,9 @@ func (d *derivation) pkcs12Bytes(password string, purpose byte, n int) []byte {
 	return out[:n]
 }
 
-// fillBlocks repeats b until it fills whole SHA-1 blocks.
-func fillBlocks(b []byte) []byte {
-	out := make([]byte, (len(b)+sha1.BlockSize-1)/sha1.BlockSize*sha1.BlockSize)
+// fillBlocks repeats b until it fills whole blocks.
+func fillBlocks(b []byte, size int) []byte {
+	out := make([]byte, (len(b)+size-1)/size*size)
 	for i := range out {
 		out[i] = b[i%len(b)]
 	}

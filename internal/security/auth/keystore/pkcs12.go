@@ -15,6 +15,9 @@ import (
 
 func pkcs12Keys(data []byte, password string) ([]tls.Certificate, error) {
 	key, first, others, err := pkcs12.DecodeChain(data, password)
+	if isBeyondLibrary(err) {
+		return keysOfBags(data, password)
+	}
 	if err != nil {
 		return nil, explainPKCS12(err)
 	}
@@ -54,8 +57,16 @@ func pkcs12Trusted(data []byte, password string) ([][]byte, error) {
 	// With these errors the library has verified the store's MAC and objects only to what the store holds.
 	verified := slices.ContainsFunc([]string{"not marked as trusted", "only certificate bags", "items in the authenticated safe", "x509: "},
 		func(text string) bool { return strings.Contains(err.Error(), text) })
-	if !verified {
-		return nil, explainPKCS12(err)
+	switch {
+	case verified:
+		err = nil
+	case isBeyondLibrary(err):
+		err = checkMAC(data, password)
+	default:
+		err = explainPKCS12(err)
+	}
+	if err != nil {
+		return nil, err
 	}
 	bags, err := readBags(data, password)
 	if err != nil {

@@ -2,6 +2,7 @@ package oauth
 
 import (
 	"context"
+	"crypto/rsa"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,6 +33,9 @@ type Schedule struct {
 
 // KeySet holds a provider's public keys (RFC 7517). It is safe for concurrent use.
 type KeySet struct {
+	// Skipped is told of each signing key that cannot be used. It may be nil, and must be set before the first fetch.
+	Skipped func(id string, reason error)
+
 	endpoint Endpoint
 	demand   chan struct{} // asks Run for a fetch; capacity 1
 
@@ -85,7 +89,7 @@ func (s *KeySet) Fetch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	keys, err := parseKeys(text)
+	keys, err := parseKeys(text, s.Skipped)
 	if err != nil {
 		return s.endpoint.wrap(err)
 	}
@@ -96,22 +100,55 @@ func (s *KeySet) Fetch(ctx context.Context) error {
 }
 
 // parseKeys returns the public signing keys of a set. It skips keys that it does not understand, as RFC 7517 asks.
-func parseKeys(text string) ([]jose.JSONWebKey, error) {
+func parseKeys(text string, skipped func(id string, reason error)) ([]jose.JSONWebKey, error) {
 	var set struct{ Keys []json.RawMessage }
 	if json.Unmarshal([]byte(text), &set) != nil || set.Keys == nil {
 		return nil, errors.New(`not a JSON web key set: want {"keys":[...]}, as at the provider's jwks_uri`)
 	}
 	var keys []jose.JSONWebKey
 	for _, raw := range set.Keys {
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(raw) != nil || key.Use == "enc" {
+		var members map[string]any
+		_ = json.Unmarshal(raw, &members) // parseKey refuses what is no object
+		if members["use"] == "enc" {
 			continue
 		}
-		if public := key.Public(); public.Valid() {
-			keys = append(keys, public)
+		key, err := parseKey(members)
+		if err == nil {
+			keys = append(keys, key)
+		} else if id, _ := members["kid"].(string); skipped != nil {
+			skipped(id, err)
 		}
 	}
 	return keys, nil
+}
+
+// minRSABits is the size that RFC 7518 demands, and that Kafka enforces.
+const minRSABits = 2048
+
+var toBase64URL = strings.NewReplacer("+", "-", "/", "_", "=", "")
+
+// parseKey is as lenient as Kafka's library: numbers may be in plain or padded base64, and certificates and their
+// thumbprints are ignored.
+func parseKey(members map[string]any) (key jose.JSONWebKey, err error) {
+	public := map[string]any{"kty": members["kty"], "kid": members["kid"], "alg": members["alg"], "crv": members["crv"]}
+	for _, name := range []string{"n", "e", "x", "y"} {
+		if number, ok := members[name].(string); ok {
+			public[name] = toBase64URL.Replace(number)
+		}
+	}
+	normalized, err := json.Marshal(public)
+	if err == nil {
+		err = key.UnmarshalJSON(normalized)
+	}
+	switch rsaKey, isRSA := key.Key.(*rsa.PublicKey); {
+	case err != nil:
+		return key, err
+	case !key.IsPublic() || !key.Valid():
+		return key, errors.New("it is no public key")
+	case isRSA && rsaKey.N.BitLen() < minRSABits:
+		return key, fmt.Errorf("it has %d bits, and RSA needs at least %d", rsaKey.N.BitLen(), minRSABits)
+	}
+	return key, nil
 }
 
 // find returns the keys with an id, or all keys for an empty id, and the signal of the next fetch.

@@ -90,7 +90,7 @@ func unsigned(t testing.TB, claims object) string {
 
 func TestSignedTokensAreJudgedAsKafkaJudgesThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		private, err := rsa.GenerateKey(rand.Reader, 1024)
+		private, err := rsa.GenerateKey(rand.Reader, minRSABits)
 		require.NoError(t, err)
 		key, byRSA := newKey(t, "ec"), jose.JSONWebKey{Key: private, KeyID: "rsa", Algorithm: "RS256"}
 		shared := jose.JSONWebKey{Key: make([]byte, 32), KeyID: "shared", Algorithm: "HS256"}
@@ -230,7 +230,7 @@ func FuzzParseKeys(f *testing.F) {
 	require.NoError(f, err)
 	f.Add(string(text))
 	f.Fuzz(func(t *testing.T, text string) {
-		keys, _ := parseKeys(text)
+		keys, _ := parseKeys(text, nil)
 		for _, key := range keys {
 			require.True(t, key.IsPublic())
 		}

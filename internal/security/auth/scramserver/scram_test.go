@@ -26,7 +26,7 @@ func serverOf(u scram.User) func() sasl.Exchange {
 			return scram.Credential{}, sasl.Identity{}, errUnknown
 		}
 		return u.Credential, sasl.Identity{User: name}, nil
-	})
+	}, nil)
 }
 
 func testUser(name string) scram.User {
@@ -121,4 +121,19 @@ func FuzzExchange(f *testing.F) {
 		}
 		require.Error(t, err, "a login without the password")
 	})
+}
+
+func TestDecoySaltIsTheSameOnAllNodes(t *testing.T) {
+	salt := func(cluster, user string) string {
+		unknown := func(scram.Mechanism, string, bool) (scram.Credential, sasl.Identity, error) {
+			return scram.Credential{}, sasl.Identity{}, errUnknown
+		}
+		node := New(scram.SHA256, unknown, func() string { return cluster })
+		answer, _, err := node().Step(t.Context(), []byte("n,,n="+user+",r=nonce"), time.Now())
+		require.NoError(t, err)
+		return strings.Split(string(answer), ",")[1]
+	}
+	require.Equal(t, salt("a", "nobody"), salt("a", "nobody"))
+	require.NotEqual(t, salt("a", "nobody"), salt("a", "other"))
+	require.NotEqual(t, salt("a", "nobody"), salt("b", "nobody"))
 }

@@ -26,11 +26,16 @@ var errMalformed = errors.New("the SCRAM message is malformed")
 // explains a miss for the log. A Lookup is safe for concurrent use.
 type Lookup func(m scram.Mechanism, name string, token bool) (scram.Credential, sasl.Identity, error)
 
-// New returns sasl.Mechanism.Begin for m.
-func New(m scram.Mechanism, lookup Lookup) func() sasl.Exchange {
-	decoyKey := scram.NewSalt()
+// New returns sasl.Mechanism.Begin for m. The salts of unknown users derive from the cluster's id, which is the same on all
+// nodes and after every restart, and which a peer learns only once it has logged in. clusterID may be nil or return "".
+func New(m scram.Mechanism, lookup Lookup, clusterID func() string) func() sasl.Exchange {
+	ownKey := scram.NewSalt()
 	return func() sasl.Exchange {
-		return &exchange{mechanism: m, lookup: lookup, decoyKey: decoyKey, nonce: rand.Text()}
+		e := &exchange{mechanism: m, lookup: lookup, decoyKey: ownKey, saltBytes: len(ownKey), nonce: rand.Text()}
+		if clusterID != nil && clusterID() != "" {
+			e.decoyKey = []byte(clusterID())
+		}
+		return e
 	}
 }
 
@@ -38,6 +43,7 @@ type exchange struct {
 	mechanism scram.Mechanism
 	lookup    Lookup
 	decoyKey  []byte
+	saltBytes int
 	// nonce is the server's part at first. The first step puts the client's part in front.
 	nonce string
 
@@ -107,7 +113,7 @@ func (e *exchange) challenge(message string) ([]byte, error) {
 // decoy returns a credential that no proof matches (scramserver.R1). Its salt looks like one of NewSalt and is the same on every attempt.
 func (e *exchange) decoy(name string) scram.Credential {
 	salt := base32.StdEncoding.AppendEncode(nil, e.mechanism.Sign(e.decoyKey, name))
-	return scram.Credential{Salt: salt[:min(len(salt), len(e.decoyKey))], Iterations: scram.MinIterations}
+	return scram.Credential{Salt: salt[:min(len(salt), e.saltBytes)], Iterations: scram.MinIterations}
 }
 
 // verify answers client-final-message.

@@ -22,6 +22,7 @@ pem traditional-aes.pem pkey -traditional -aes256 -passout pass:key-secret
 pem pbes1.pem pkcs8 -topk8 -v1 PBE-SHA1-3DES -passout pass:key-secret
 pem pbes2.pem pkcs8 -topk8 -passout pass:key-secret
 pem pbes2-des3.pem pkcs8 -topk8 -v2 des3 -v2prf hmacWithSHA1 -passout pass:key-secret
+pem md5.pem pkcs8 -topk8 -v1 PBE-MD5-DES -provider legacy -provider default -passout pass:key-secret
 pem scrypt.pem pkcs8 -topk8 -scrypt -passout pass:key-secret
 { openssl pkey -traditional -in rsa.key; cat rsa.crt; } >pkcs1.pem
 cat ed25519.key ed25519.crt >ed25519.pem
@@ -30,6 +31,9 @@ cat root.key node.crt >mismatch.pem
 p12() { openssl pkcs12 -export -passout pass:store-secret "$@"; }
 p12 -inkey node.key -in node.crt -certfile issuers -name node -out openssl.p12
 p12 -inkey node.key -in node.crt -certfile issuers -legacy -out legacy.p12
+p12 -inkey node.key -in node.crt -certfile issuers -nomac -out nomac.p12
+p12 -inkey node.key -in node.crt -certfile issuers -macalg sha384 -out sha384.p12
+p12 -inkey node.key -in node.crt -certfile issuers -keypbe des-ede3-cbc -certpbe des-ede3-cbc -out des3.p12
 p12 -nokeys -in issuers -out nokeys.p12
 
 copy() { keytool -importkeystore -srckeystore openssl.p12 -srcstorepass store-secret -srcalias node -deststorepass store-secret "$@" 2>/dev/null; }

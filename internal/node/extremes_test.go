@@ -65,6 +65,18 @@ var literal = map[string]bool{
 	"topic max.message.bytes=1":                   true,
 	"topic message.timestamp.before.max.ms=0":     true,
 	"topic message.timestamp.before.max.ms=1":     true,
+
+	"topic.policy.max.retention.bytes=0":             true,
+	"topic.policy.max.retention.bytes=1":             true,
+	"topic.policy.max.retention.bytes=32767":         true,
+	"topic.policy.max.retention.bytes=2147483647":    true,
+	"topic.policy.max.retention.ms=0":                true,
+	"topic.policy.max.retention.ms=1":                true,
+	"topic.policy.max.retention.ms=32767":            true,
+	"topic.policy.min.insync.replicas=32767":         true,
+	"topic.policy.min.insync.replicas=2147483647":    true,
+	"topic.policy.min.replication.factor=32767":      true,
+	"topic.policy.min.replication.factor=2147483647": true,
 }
 
 // Whatever a key's bounds allow, the broker starts, stops, and starts again; and unless the setting itself forbids it, clients do

@@ -14,6 +14,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/crypto"
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
 	"github.com/jcmturner/gokrb5/v8/messages"
@@ -123,4 +124,17 @@ func TestKeytabLoginAtAStrictKDC(t *testing.T) {
 	_, _, err = login.Authenticate(t.Context(), "other.invalid:9092")
 	require.NoError(t, err, "an expired ticket-granting ticket is replaced within the same attempt")
 	require.EqualValues(t, 2, kdc.logins.Load())
+}
+
+func TestEncryptionTypesAreJavas(t *testing.T) {
+	const sha384 = etypeID.AES256_CTS_HMAC_SHA384_192
+	types := func(line string) []int32 {
+		conf, err := LoadConfig("krb5.conf", func(string) (string, error) { return "[libdefaults]\n" + line, nil })
+		require.NoError(t, err)
+		return conf.LibDefaults.DefaultTktEnctypeIDs
+	}
+	require.Contains(t, types(""), sha384)
+	require.Contains(t, types("permitted_enctypes = DEFAULT -rc4"), sha384)
+	require.Equal(t, []int32{sha384}, types("permitted_enctypes = aes256-cts-hmac-sha384-192"))
+	require.NotContains(t, types("default_tkt_enctypes = aes256-cts-hmac-sha1-96"), sha384)
 }

@@ -135,6 +135,8 @@ func (e *Endpoint) nodesLackSource(st *stores) bool {
 // RevocationWarnings returns what keeps the revocation checks from being complete. It answers from memory.
 func (e *Endpoint) RevocationWarnings() []string {
 	switch {
+	case e.revocations == nil && e.policy.strictRevocation:
+		return []string{"ssl.revocation.strict has no effect, and revoked certificates are admitted: set ssl.crl.location"}
 	case e.revocations == nil:
 		return nil
 	case e.nodesLackSource(e.current.Load()):

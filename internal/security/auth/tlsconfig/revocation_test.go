@@ -129,6 +129,7 @@ func TestRevocationListsFromFiles(t *testing.T) {
 	require.Equal(t, 1, server.CloseRevoked(t.Context()))
 	require.ErrorIs(t, ended, revocation.ErrRevoked)
 
+	require.NotEmpty(t, node.endpoint(Accepts, strict).RevocationWarnings(), "nothing to check against")
 	_, err := New(settings("crl.location="+path+".missing"), Dials)
 	require.ErrorContains(t, err, "ssl.crl.location")
 }

@@ -30,6 +30,8 @@ type policy struct {
 	clientAuth   tls.ClientAuthType
 	verifyHost   bool
 	rules        []mappingRule
+	// strictRevocation is only for a warning. The checks themselves are those of revocations.
+	strictRevocation bool
 
 	allowDNChanges, allowSANChanges bool
 	warnings                        []string
@@ -37,8 +39,9 @@ type policy struct {
 
 func parsePolicy(s Settings) (*policy, error) {
 	p := &policy{
-		allowDNChanges:  strings.EqualFold(s.text("ssl.allow.dn.changes"), "true"),
-		allowSANChanges: strings.EqualFold(s.text("ssl.allow.san.changes"), "true"),
+		allowDNChanges:   strings.EqualFold(s.text("ssl.allow.dn.changes"), "true"),
+		allowSANChanges:  strings.EqualFold(s.text("ssl.allow.san.changes"), "true"),
+		strictRevocation: strings.EqualFold(s.text("ssl.revocation.strict"), "true"),
 	}
 	if err := CheckClass(engineKey, s.text(engineKey)); err != nil {
 		return nil, err

@@ -12,7 +12,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
-	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -414,7 +413,7 @@ func (f *fetcher) handleResponse(ctx context.Context, r *kmsg.FetchResponse) err
 		t := &r.Topics[i]
 		for j := range t.Partitions {
 			a := &t.Partitions[j]
-			p := f.parts[Key{model.UUID(t.TopicID), a.Partition}]
+			p := f.parts[Key{Topic: t.TopicID, Partition: a.Partition}]
 			if p == nil || p.index < 0 {
 				continue // released or paused
 			}

@@ -148,7 +148,7 @@ func (l *leader) assignments(which ...int32) (out []Assignment) {
 	for i, f := range l.logs {
 		p := int32(i)
 		if len(which) == 0 || which[0] == p {
-			out = append(out, Assignment{Key: Key{topicID, p}, Name: model.TopicPartition{Topic: "t", Partition: p}, Leader: 1, Replica: f})
+			out = append(out, Assignment{Key: Key{Topic: topicID, Partition: p}, Name: model.TopicPartition{Topic: "t", Partition: p}, Leader: 1, Replica: f})
 		}
 	}
 	return out
@@ -223,9 +223,9 @@ func TestAssignmentChangeInterruptsTheFetch(t *testing.T) {
 		l.next()
 		begin := time.Now()
 		time.Sleep(10 * time.Millisecond)
-		l.fetchers.Change([]Key{{topicID, 0}}, nil)
+		l.fetchers.Change([]Key{{Topic: topicID, Partition: 0}}, nil)
 		time.Sleep(10 * time.Millisecond)
-		l.fetchers.Change([]Key{{topicID, 1}}, nil)
+		l.fetchers.Change([]Key{{Topic: topicID, Partition: 1}}, nil)
 		req, named, forgotten := l.next()
 		require.Equal(t, interruptAge+3*interruptAgePerPartition, time.Since(begin))
 		require.Equal(t, []int32{2}, named)
@@ -296,7 +296,7 @@ func TestPartitionIsReleasedAndFollowedAgain(t *testing.T) {
 		l.next()
 		l.answer()
 		l.next()
-		l.fetchers.Change([]Key{{topicID, 0}, {topicID, 1}}, nil)
+		l.fetchers.Change([]Key{{Topic: topicID, Partition: 0}, {Topic: topicID, Partition: 1}}, nil)
 		l.fetchers.Change(nil, l.assignments(0))
 		l.answer()
 		_, named, forgotten := l.next()

@@ -61,7 +61,7 @@ func TestFloodedPartitionIsFetchedApart(t *testing.T) {
 		_, named, _ := l.next()
 		require.Equal(l, []int32{0}, named, "a repeated assignment stays in its lane")
 
-		l.fetchers.Change([]Key{{topicID, 0}}, nil)
+		l.fetchers.Change([]Key{{Topic: topicID, Partition: 0}}, nil)
 		time.Sleep(time.Second)
 		synctest.Wait()
 		select {

@@ -70,7 +70,10 @@ func TestFollowersCannotUseLegacyFetch(t *testing.T) {
 func TestConversionsAreChargedWithoutTheirWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &meter{Context: t.Context(), began: time.Now()}
-		time.Sleep(time.Second)
+		select { // as a conversion waits for a slot
+		case <-time.After(time.Second):
+		case <-m.Done():
+		}
 		m.charge(func() { time.Sleep(time.Second) })
 		require.Equal(t, time.Second, m.worked)
 	})

@@ -19,7 +19,7 @@ func (v *view) updateFeatures(req *kmsg.UpdateFeaturesRequest) decision {
 	var records []metadata.Record
 	for i := range req.FeatureUpdates {
 		u := &req.FeatureUpdates[i]
-		rs, err := v.updateFeature(u, upgradeType(req.Version, u))
+		rs, err := v.updateFeature(u, upgradeType(req.Version, u), v.metadataVersionAfter(req))
 		if err != nil {
 			resp.ErrorCode, resp.ErrorMessage = answerOf(refuse(kerr.InvalidUpdateVersion,
 				"The update failed for all features since the following feature had an error: %s", err))
@@ -49,7 +49,18 @@ func upgradeType(version int16, u *kmsg.UpdateFeaturesRequestFeatureUpdate) int8
 	return upgradeOnly
 }
 
-func (v *view) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, kind int8) ([]metadata.Record, error) {
+// metadataVersionAfter returns the metadata.version that the cluster has if the request succeeds, or 0 if it has none.
+func (v *view) metadataVersionAfter(req *kmsg.UpdateFeaturesRequest) int16 {
+	level := v.img.Feature(metadata.FeatureMetadataVersion)
+	for i := range req.FeatureUpdates {
+		if u := &req.FeatureUpdates[i]; u.Feature == metadata.FeatureMetadataVersion {
+			level = u.MaxVersionLevel
+		}
+	}
+	return level
+}
+
+func (v *view) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, kind int8, metadataVersion int16) ([]metadata.Record, error) {
 	name, level := u.Feature, u.MaxVersionLevel
 	invalid := func(format string, args ...any) error {
 		return refuse(kerr.InvalidUpdateVersion, "Invalid update version %d for feature %s. "+format, append([]any{level, name}, args...)...)
@@ -89,6 +100,8 @@ func (v *view) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, kind in
 		return nil, invalid("Can't downgrade to a newer version.")
 	case level == now:
 		return nil, nil
+	case name == metadata.FeatureELRVersion && level > 0 && metadataVersion > 0 && metadataVersion < metadata.VersionELR:
+		return nil, invalid("%s could not be set to %d because it depends on metadata.version level %d", name, level, metadata.VersionELR)
 	}
 	extra, err := v.featureSideEffects(name, level)
 	if err != nil {

@@ -255,6 +255,20 @@ func TestMetadataVersionGoesDownWhileNoRecordChanges(t *testing.T) {
 	require.EqualValues(t, 17, w.v.img.Feature(mv))
 }
 
+// Kafka's records of an older metadata.version have no place for the ELR.
+func TestELRFeatureWaitsForItsMetadataVersion(t *testing.T) {
+	w, elr, mv := newWorld(t, 1), metadata.FeatureELRVersion, metadata.FeatureMetadataVersion
+	w.apply(&metadata.FeatureRecord{Name: elr, Level: 0})
+	w.apply(&metadata.FeatureRecord{Name: mv, Level: 21})
+	for _, asked := range [][]update{{{elr, 1, upgradeOnly}}, {{elr, 1, upgradeOnly}, {mv, 22, upgradeOnly}}} {
+		got := w.update(2, asked...)
+		require.Equal(t, int16(95), got.ErrorCode)
+		require.Contains(t, *got.ErrorMessage, "could not be set to 1 because it depends on metadata.version level 23")
+	}
+	require.Zero(t, w.update(2, update{elr, 1, upgradeOnly}, update{mv, 23, upgradeOnly}).ErrorCode)
+	require.EqualValues(t, 1, w.v.img.Feature(elr))
+}
+
 func TestUpdateFeaturesOlderVersionsAnswerEachFeature(t *testing.T) {
 	w := newWorld(t, 1)
 	got := w.update(1, update{metadata.FeatureELRVersion, 0, 2})

@@ -199,7 +199,7 @@ func (w *world) state(topic string) state {
 	p := w.part(topic, 0)
 	s := state{p.Leader, empty(p.ISR), empty(p.ELR), empty(p.LastKnownELR), p.LeaderEpoch, p.Recovering}
 	if p.Leader != model.NoLeader {
-		s.last = nil // as DescribeTopicPartitions shows it
+		s.last = nil // it matters only while there is no leader
 	}
 	return s
 }

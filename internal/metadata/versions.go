@@ -7,6 +7,7 @@ const (
 	VersionSCRAM               int16 = 11 // 3.5-IV2
 	VersionDelegationTokens    int16 = 14 // 3.6-IV2
 	VersionBootstrapController int16 = 15 // 3.7-IV0
+	VersionELR                 int16 = 23 // 4.0-IV1
 )
 
 // MetadataVersionBelow reports whether the cluster has finalized a lower metadata.version than level.

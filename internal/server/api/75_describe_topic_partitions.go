@@ -152,8 +152,9 @@ func (p *topicPager) partition(index int32, mp *metadata.Partition) kmsg.Describ
 	rp.Partition, rp.LeaderID, rp.LeaderEpoch = index, leader, mp.LeaderEpoch
 	rp.Replicas, rp.ISR, rp.OfflineReplicas = nonNil(mp.Replicas), nonNil(mp.ISR), p.view.offline(mp)
 	rp.EligibleLeaderReplicas, rp.LastKnownELR = nonNil(mp.ELR), []int32{}
-	if mp.Leader < 0 { // Kafka has none while there is a leader
-		rp.LastKnownELR = nonNil(mp.LastKnownELR)
+	// In this field Kafka names only the last leader, and only while the ISR is empty.
+	if len(mp.ISR) == 0 && len(mp.LastKnownELR) > 0 {
+		rp.LastKnownELR = mp.LastKnownELR[:1]
 	}
 	return rp
 }

@@ -56,6 +56,9 @@ func (s *Service) createStreamsTopics(ctx context.Context, r *Request, topics []
 	resp := s.createTopicsRequest(ctx, creation, q)
 	s.auditCreation(r.Caller(), q, resp)
 	for _, t := range resp.Topics {
+		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			return fmt.Sprintf("; Unauthorized to CREATE on topics %s.", t.Topic)
+		}
 		if err := kerr.TypedErrorForCode(t.ErrorCode); err != nil && err != kerr.TopicAlreadyExists {
 			return fmt.Sprintf("; %s cannot be created: %s: %s", t.Topic, err.Message, *cmp.Or(t.ErrorMessage, &err.Description))
 		}

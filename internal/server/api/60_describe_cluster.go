@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -77,6 +78,16 @@ func (s *Service) listControllers(r *Request, resp *kmsg.DescribeClusterResponse
 		c := kmsg.NewDescribeClusterResponseBroker()
 		c.NodeID, c.Host, c.Port = m.ID, m.Host, m.Port
 		resp.Brokers = append(resp.Brokers, c)
+	}
+	// Controllers without a vote are listed too, or a client could not ask them for their configs and log levels. A node
+	// with a new disk is a member twice, and is listed once.
+	for _, m := range s.Cluster.Image().Controllers() {
+		c := kmsg.NewDescribeClusterResponseBroker()
+		l, ok := m.Listener(r.Peer.Listener)
+		c.NodeID, c.Host, c.Port = m.Member.Node(), l.Host, int32(l.Port)
+		if ok && !slices.ContainsFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == c.NodeID }) {
+			resp.Brokers = append(resp.Brokers, c)
+		}
 	}
 }
 

@@ -83,7 +83,7 @@ type Quorum interface {
 	Receive(req *private.RaftMessagesRequest) error
 	// Fetch returns metadata to an observer, and may wait for new entries. The response is never nil and names the leader.
 	Fetch(ctx context.Context, listener string, req *private.FetchMetadataRequest) (*private.FetchMetadataResponse, error)
-	// Controllers lists the members, by id, with their addresses on the named listener.
+	// Controllers lists the voters, by id, with their addresses on the named listener.
 	Controllers(listener string) []QuorumMember
 }
 

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -69,6 +71,20 @@ func (w *world) ask(t *testing.T, req kmsg.Request) kmsg.Response {
 	var got kmsg.Response
 	w.Serve(t.Context(), a, &Request{Peer: &Peer{Listener: "CONTROLLER", Host: "10.0.0.9", Principal: identity.Anonymous()}, Version: req.GetVersion(), Body: req}, func(r Reply) { got = r.Message })
 	return got
+}
+
+func TestControllersWithoutAVoteAreListed(t *testing.T) {
+	w := controllerWorld(t)
+	for _, id := range []int32{2, 3} {
+		w.apply(t, &metadata.ControllerRecord{Controller: metadata.Controller{
+			Member: model.NewMemberID(id, 7), Listeners: []metadata.Listener{{Name: "CONTROLLER", Host: "observer", Port: 9094}},
+		}})
+	}
+	var listed []string
+	for _, c := range w.ask(t, &kmsg.DescribeClusterRequest{Version: 1, EndpointType: endpointControllers}).(*kmsg.DescribeClusterResponse).Brokers {
+		listed = append(listed, fmt.Sprintf("%d@%s:%d", c.NodeID, c.Host, c.Port))
+	}
+	require.Equal(t, []string{"1@c1:9093", "2@c2:9093", "3@observer:9094"}, listed)
 }
 
 // api.A1 and api.A2 hold without the backends for data, groups and transactions.

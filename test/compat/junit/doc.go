@@ -2,14 +2,15 @@
 // from Maven as published jars. It needs Linux, Java and Maven.
 //
 //	make compat-kafka                       all suites
-//	make compat-kafka SHORT=1               the classes that CI runs
+//	make compat-kafka SHORT=1               the cases that CI runs
 //	make compat-kafka RUN=Authorizer        the classes whose name matches
 //	make compat-kafka RUN=Topic METHODS=test.*Delete.*
 //	make compat-kafka LOGS=dir              keeps the trace, the properties and the nodes' logs of each failed case
 //
 // suites.txt lists the classes. differences.txt lists the cases that fail by intention, each with its reason; any other
 // failure fails the command. A case is "not runnable" if it needs what only Kafka's own broker has, such as its Java objects or
-// a Java plug-in. Only methods that start a cluster are run.
+// a Java plug-in. The shim notices most of these, and notrunnable.txt lists the others. A case counts as passed only if a
+// kbroker process has run for it.
 //
 // The Java code in java/ is the shim between the tests and kbroker:
 //

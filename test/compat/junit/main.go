@@ -16,10 +16,10 @@ import (
 )
 
 type options struct {
-	match, methods, binary, logs string
-	short                        bool
-	lanes                        int
-	caseLimit                    time.Duration
+	match, methods, binary, logs, suites string
+	short                                bool
+	lanes                                int
+	caseLimit                            time.Duration
 }
 
 func main() {
@@ -29,7 +29,8 @@ func main() {
 	var o options
 	flag.StringVar(&o.match, "run", "", "regular expression: only the classes whose name, or whose suite's name, matches")
 	flag.StringVar(&o.methods, "methods", "", "regular expression: only the methods whose whole name matches")
-	flag.BoolVar(&o.short, "short", false, "only the classes that are marked short")
+	flag.StringVar(&o.suites, "suites", "", "file that takes the place of suites.txt")
+	flag.BoolVar(&o.short, "short", false, "only the cases that are marked short")
 	flag.StringVar(&o.binary, "kbroker", "", "binary to test (default: built from this tree)")
 	flag.StringVar(&o.logs, "logs", "", "directory in which the results and the files of failed cases are kept")
 	flag.IntVar(&o.lanes, "lanes", 2*runtime.NumCPU(), "classes that run at the same time")
@@ -51,7 +52,7 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	differences, err := parseDifferences(differencesText)
+	expected, err := readExpectations()
 	if err != nil {
 		return err
 	}
@@ -71,10 +72,10 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 		if err != nil {
 			return fmt.Errorf("suite %s: %w", s.name, err)
 		}
-		fmt.Fprintf(out, "%s, Apache Kafka %s: %s in %v\n", s.name, s.release, judge(results, differences), time.Since(begin).Round(time.Second))
+		fmt.Fprintf(out, "%s, Apache Kafka %s: %s in %v\n", s.name, s.release, judge(results, expected), time.Since(begin).Round(time.Second))
 		all = append(all, results...)
 	}
-	verdict := judge(all, differences)
+	verdict := judge(all, expected)
 	fmt.Fprint(out, verdict.details())
 	if len(verdict.failed) > 0 {
 		return fmt.Errorf("%d cases failed; -logs keeps their files", len(verdict.failed))
@@ -87,7 +88,13 @@ func selectedSuites(o options) ([]suite, error) {
 	if err != nil {
 		return nil, fmt.Errorf("-run: %w", err)
 	}
-	suites, err := parseSuites(suitesText)
+	text := []byte(suitesText)
+	if o.suites != "" {
+		if text, err = os.ReadFile(o.suites); err != nil {
+			return nil, err
+		}
+	}
+	suites, err := parseSuites(string(text))
 	if err != nil {
 		return nil, err
 	}

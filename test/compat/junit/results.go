@@ -11,12 +11,17 @@ import (
 //go:embed differences.txt
 var differencesText string
 
+//go:embed notrunnable.txt
+var notRunnableText string
+
 // These are the outcomes that the shim's Recorder writes.
 const (
 	passed      = "passed"
 	failed      = "failed"
 	skipped     = "skipped"
 	notRunnable = "not runnable"
+	// noCluster is a case that has passed without a kbroker process. It says nothing about kbroker and is not counted.
+	noCluster = "no cluster"
 )
 
 // result is the outcome of one case.
@@ -34,7 +39,7 @@ func parseResults(text string, s suite) ([]result, error) {
 	seen := map[string]bool{}
 	for line := range strings.Lines(text) {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
-		if len(f) != 6 || !slices.Contains([]string{passed, failed, skipped, notRunnable}, f[0]) {
+		if len(f) != 6 || !slices.Contains([]string{passed, failed, skipped, notRunnable, noCluster}, f[0]) {
 			return nil, fmt.Errorf("this is not a result: %q", line)
 		}
 		seen[f[1]] = true
@@ -50,8 +55,23 @@ func parseResults(text string, s suite) ([]result, error) {
 
 func withoutPackage(class string) string { return class[strings.LastIndex(class, ".")+1:] }
 
-// parseDifferences reads the format of differences.txt, and returns the reason for each method.
-func parseDifferences(text string) (map[string]string, error) {
+// expectations has the methods that are known to fail, each with its reason.
+type expectations struct {
+	differences, notRunnable map[string]string
+}
+
+func readExpectations() (e expectations, err error) {
+	if e.differences, err = parseReasons(differencesText); err != nil {
+		return e, fmt.Errorf("differences.txt, %w", err)
+	}
+	if e.notRunnable, err = parseReasons(notRunnableText); err != nil {
+		return e, fmt.Errorf("notrunnable.txt, %w", err)
+	}
+	return e, nil
+}
+
+// parseReasons reads the format of differences.txt and notrunnable.txt, and returns the reason for each method.
+func parseReasons(text string) (map[string]string, error) {
 	reasons, reason := map[string]string{}, ""
 	for i, line := range strings.Split(text, "\n") {
 		switch method := strings.TrimSpace(line); {
@@ -60,7 +80,7 @@ func parseDifferences(text string) (map[string]string, error) {
 		case line[0] != ' ':
 			reason = strings.TrimSpace(reason + " " + method)
 		case reason == "":
-			return nil, fmt.Errorf("differences.txt, line %d: %s has no reason above it", i+1, method)
+			return nil, fmt.Errorf("line %d: %s has no reason above it", i+1, method)
 		default:
 			reasons[method] = reason
 		}
@@ -78,23 +98,26 @@ type verdict struct {
 	stale []string
 }
 
-func judge(results []result, differences map[string]string) verdict {
+func judge(results []result, expected expectations) verdict {
 	v := verdict{intended: map[string]int{}, notRunnable: map[string]int{}}
 	hasFailed := map[string]bool{}
 	for _, r := range results {
 		method, _, _ := strings.Cut(r.name, "#")
-		reason, listed := differences[method]
-		if listed {
+		reason, need := expected.differences[method], expected.notRunnable[method]
+		if reason != "" || need != "" {
 			hasFailed[method] = hasFailed[method] || r.outcome == failed
 		}
 		switch {
 		case r.outcome == passed:
 			v.passed++
+		case r.outcome == noCluster:
 		case r.outcome == skipped:
 			v.skipped++
 		case r.outcome == notRunnable:
 			v.notRunnable[r.reason]++
-		case listed:
+		case need != "":
+			v.notRunnable[need]++
+		case reason != "":
 			v.intended[reason]++
 		default:
 			v.failed = append(v.failed, r)
@@ -127,7 +150,7 @@ func (v verdict) details() string {
 		fmt.Fprintf(&b, "%4d differ: %s\n", v.intended[reason], reason)
 	}
 	for _, method := range v.stale {
-		fmt.Fprintf(&b, "%s is in differences.txt but has not failed\n", method)
+		fmt.Fprintf(&b, "%s is listed as failing but has not failed\n", method)
 	}
 	for _, r := range v.failed {
 		fmt.Fprintf(&b, "FAILED %s: %.500s\n       %s\n", r.name, r.reason, r.dir)

@@ -19,8 +19,11 @@ var sourceDirs = map[string][]string{
 	"3.9": {"runner", "streams-3.9"},
 }
 
-// jvmFlags favor a fast start, because most cases are short.
-var jvmFlags = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g"}
+// jvmFlags favor a fast start, because most cases are short. The large initial sizes avoid full collections while classes load.
+var jvmFlags = []string{
+	"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms1g", "-Xmx2g", "-XX:MetaspaceSize=256m", "-XX:ReservedCodeCacheSize=128m",
+	"-XX:-UsePerfData",
+}
 
 // runner runs suites in JVMs.
 type runner struct {
@@ -46,7 +49,7 @@ func (r *runner) classPath(ctx context.Context, release string) (string, error) 
 	classes := filepath.Join(r.work, "shim-"+release)
 	path := classes + string(filepath.ListSeparator) + filepath.Join(jars, "*")
 	// The warnings that are turned off are about Kafka's jars.
-	compile := []string{"-J" + jvmFlags[0], "-proc:none", "-Xlint:all,-path,-classfile", "-Werror", "-d", classes, "-cp", path}
+	compile := []string{"-J" + jvmFlags[0], "-J" + jvmFlags[1], "-proc:none", "-Xlint:all,-path,-classfile", "-Werror", "-d", classes, "-cp", path}
 	for _, dir := range sourceDirs[release] {
 		sources, err := filepath.Glob(filepath.Join(root, "test", "compat", "junit", "java", dir, "*.java"))
 		if err != nil {
@@ -108,8 +111,8 @@ func (r *runner) run(ctx context.Context, s suite) ([]result, error) {
 
 func (r *runner) javaCommand(s suite, classPath, out, temp string) []string {
 	lanes := r.lanes
-	if s.serial {
-		lanes = 1
+	if s.maxLanes > 0 {
+		lanes = min(lanes, s.maxLanes)
 	}
 	command := slices.Concat([]string{"java"}, jvmFlags, []string{
 		"--add-opens=java.security.jgss/sun.security.krb5=ALL-UNNAMED", // for the tests' Kerberos server

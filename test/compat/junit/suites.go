@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -14,15 +15,16 @@ var suitesText string
 // suite is a list of test classes that share one JVM.
 type suite struct {
 	name, release string
-	// serial is set if the classes cannot run at the same time.
-	serial  bool
-	classes []class
+	// maxLanes limits the classes that run at the same time. It is 0 if -lanes alone decides.
+	maxLanes int
+	classes  []class
 }
 
 type class struct {
 	// selection is the name of the class, or that name, "#" and a regular expression for its methods.
 	selection string
-	short     bool
+	// short is the selection that CI runs, in the same form, or empty.
+	short string
 }
 
 func (c class) name() string {
@@ -31,8 +33,8 @@ func (c class) name() string {
 }
 
 var (
-	suiteLine = regexp.MustCompile(`^\[([a-z0-9-]+) (\d\.\d)( serial)?\]$`)
-	classLine = regexp.MustCompile(`^([\w.$]+(?:#\S+)?)( short)?$`)
+	suiteLine = regexp.MustCompile(`^\[([a-z0-9-]+) (\d\.\d)(?: lanes=([1-9]))?\]$`)
+	classLine = regexp.MustCompile(`^([\w.$]+(?:#\S+)?)( short(?:#\S+)?)?$`)
 )
 
 // parseSuites reads the format of suites.txt.
@@ -43,15 +45,22 @@ func parseSuites(text string) ([]suite, error) {
 			continue
 		}
 		if m := suiteLine.FindStringSubmatch(line); m != nil {
-			suites = append(suites, suite{name: m[1], release: m[2], serial: m[3] != ""})
+			lanes, _ := strconv.Atoi(m[3]) // a digit, or empty
+			suites = append(suites, suite{name: m[1], release: m[2], maxLanes: lanes})
 			continue
 		}
 		m := classLine.FindStringSubmatch(line)
 		if m == nil || len(suites) == 0 {
-			return nil, fmt.Errorf("suites.txt, line %d: want [SUITE RELEASE], and below it CLASS or CLASS short", i+1)
+			return nil, fmt.Errorf("suites.txt, line %d: want [SUITE RELEASE], and below it CLASS, CLASS short or CLASS short#REGEX", i+1)
 		}
 		s := &suites[len(suites)-1]
-		s.classes = append(s.classes, class{selection: m[1], short: m[2] != ""})
+		c := class{selection: m[1]}
+		if methods, marked := strings.CutPrefix(m[2], " short"); marked && methods == "" {
+			c.short = c.selection
+		} else if marked {
+			c.short = c.name() + methods
+		}
+		s.classes = append(s.classes, c)
 	}
 	return suites, nil
 }
@@ -61,8 +70,13 @@ func selectClasses(suites []suite, match *regexp.Regexp, onlyShort bool) []suite
 	var kept []suite
 	for _, s := range suites {
 		s.classes = slices.DeleteFunc(slices.Clone(s.classes), func(c class) bool {
-			return onlyShort && !c.short || !match.MatchString(c.name()) && !match.MatchString(s.name)
+			return onlyShort && c.short == "" || !match.MatchString(c.name()) && !match.MatchString(s.name)
 		})
+		if onlyShort {
+			for i, c := range s.classes {
+				s.classes[i].selection = c.short
+			}
+		}
 		if len(s.classes) > 0 {
 			kept = append(kept, s)
 		}

@@ -33,7 +33,7 @@ var testJars = map[string][]artifact{
 		kafkaJars("4.0.1", "", "kafka_2.13"),
 		kafkaJars("4.0.1", "test", "kafka_2.13", "kafka-clients", "kafka-server-common", "kafka-metadata", "kafka-storage", "kafka-server")),
 	"3.9": slices.Concat(
-		kafkaJars("3.9.1", "", "kafka_2.13", "kafka-streams", "kafka-streams-test-utils"),
+		kafkaJars("3.9.1", "", "kafka_2.13", "kafka-tools", "kafka-streams", "kafka-streams-test-utils"),
 		kafkaJars("3.9.1", "test", "kafka_2.13", "kafka-streams", "kafka-clients", "kafka-server-common")),
 }
 

@@ -5,17 +5,18 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.util.function.Supplier;
 
 /**
- * A plaintext port whose connections reach a node as one user. It takes the place of a test's KafkaPrincipalBuilder that
- * chooses the principal by the listener, since kbroker cannot load Java classes.
+ * A plaintext port whose connections reach a node as the user that a test's KafkaPrincipalBuilder names. It takes the place of
+ * that builder, since kbroker cannot load Java classes.
  */
 final class AuthenticatingProxy implements Closeable {
     private final ServerSocket server;
     private final int target;
-    private final String user;
+    private final Supplier<String> user;
 
-    AuthenticatingProxy(int port, int target, String user) throws IOException {
+    AuthenticatingProxy(int port, int target, Supplier<String> user) throws IOException {
         this.server = new ServerSocket(port, 50, InetAddress.getLoopbackAddress());
         this.target = target;
         this.user = user;
@@ -30,7 +31,7 @@ final class AuthenticatingProxy implements Closeable {
     }
 
     private void forward(Socket client) throws IOException {
-        try (client; Wire node = new Wire(target, user)) {
+        try (client; Wire node = new Wire(target, user.get())) {
             client.setTcpNoDelay(true);
             node.socket.setSoTimeout(0);
             untilClosed(() -> {

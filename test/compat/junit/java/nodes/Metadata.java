@@ -9,6 +9,8 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.ApiVersionsRequestData;
 import org.apache.kafka.common.message.ApiVersionsResponseData;
+import org.apache.kafka.common.message.DescribeClusterRequestData;
+import org.apache.kafka.common.message.DescribeClusterResponseData;
 import org.apache.kafka.common.message.DescribeConfigsRequestData;
 import org.apache.kafka.common.message.DescribeConfigsResponseData;
 import org.apache.kafka.common.message.MetadataRequestData;
@@ -52,25 +54,35 @@ public final class Metadata {
             short level = (short) Math.min(version.maxVersionLevel(), MetadataVersion.latestTesting().featureLevel());
             delta.replay(new FeatureLevelRecord().setName(version.name()).setFeatureLevel(level));
         }
-        addBrokers(delta, broker.cluster(), metadata);
+        addBrokers(delta, broker, metadata);
         addTopics(delta, metadata);
         broker.lastCache = Release.cache(broker, delta.apply(MetadataProvenance.EMPTY));
         return broker.lastCache;
     }
 
     /** A response has the address of only one listener, so the addresses come from the shim's own nodes. */
-    private static void addBrokers(MetadataDelta delta, List<Node> cluster, MetadataResponseData metadata) {
+    private static void addBrokers(MetadataDelta delta, Node broker, MetadataResponseData metadata) {
+        List<Node> cluster = broker.cluster();
         for (Node node : cluster) {
             boolean replaced = !node.brokerWanted && cluster.stream().anyMatch(other -> other.id == node.id && other.brokerWanted);
             if (!node.given.hasRole("broker") || node.ports.isEmpty() || replaced) {
                 continue;
             }
+            boolean fenced = metadata.brokers().find(node.id) == null;
+            if (fenced && broker.isRunningBroker() && !isRegistered(broker, node.id)) {
+                continue;
+            }
             RegisterBrokerRecord registration = new RegisterBrokerRecord().setBrokerId(node.id)
-                .setFenced(metadata.brokers().find(node.id) == null).setRack(node.given.values.get("broker.rack"));
+                .setFenced(fenced).setRack(node.given.values.get("broker.rack"));
             node.ports.forEach((listener, port) -> registration.endPoints().add(new RegisterBrokerRecord.BrokerEndpoint()
                 .setName(listener).setHost("localhost").setPort(port).setSecurityProtocol(SecurityProtocol.forName(node.given.protocol(listener)).id)));
             delta.replay(registration);
         }
+    }
+
+    private static boolean isRegistered(Node broker, int id) {
+        DescribeClusterResponseData response = broker.ask(new DescribeClusterRequestData().setIncludeFencedBrokers(true), 2);
+        return response.brokers().find(id) != null;
     }
 
     private static void addTopics(MetadataDelta delta, MetadataResponseData metadata) {

@@ -20,6 +20,8 @@ final class NodeSettings {
     private static final String SHIM_LISTENER = "SHIM";
     private static final String SHIM_USER = "shim";
     private static final String PRINCIPAL_BUILDER = "principal.builder.class";
+    /** The builder of ControllerMutationQuotaTest changes to these users while the nodes run. */
+    private static final List<String> LATER_USERS = List.of("ThrottledPrincipal", "UnboundedPrincipal");
     private static final String AUTHORIZER = "authorizer.class.name";
 
     final Map<String, String> values;
@@ -32,8 +34,8 @@ final class NodeSettings {
     private final List<String> listeners = new ArrayList<>();
     private final List<String> advertised = new ArrayList<>();
     private final Map<String, String> protocols = new TreeMap<>();
-    /** The name of the test's own KafkaPrincipalBuilder, or null. */
-    private final String principalBuilder;
+    /** The names of the test's own KafkaPrincipalBuilders, by their key. */
+    private final Map<String, String> principalBuilders = new TreeMap<>();
     private final boolean hasAuthorizer;
 
     /** Adds the proxies that it starts to the list. */
@@ -44,15 +46,19 @@ final class NodeSettings {
         if (given.get(PRINCIPAL_BUILDER).endsWith("ReturningAuthorized")) { // This builder and its authorizer allow everything.
             values.keySet().removeAll(List.of(PRINCIPAL_BUILDER, AUTHORIZER));
         }
-        boolean isDefault = values.getOrDefault(PRINCIPAL_BUILDER, "").matches("|.*\\.DefaultKafkaPrincipalBuilder");
-        principalBuilder = isDefault ? null : values.remove(PRINCIPAL_BUILDER);
+        values.forEach((key, value) -> {
+            if (key.endsWith(PRINCIPAL_BUILDER) && !value.matches("|.*\\.DefaultKafkaPrincipalBuilder")) {
+                principalBuilders.put(key, value);
+            }
+        });
+        values.keySet().removeAll(principalBuilders.keySet());
         hasAuthorizer = !values.getOrDefault(AUTHORIZER, "").isEmpty();
 
         setListeners(asBroker, proxies);
         setVoters();
         if (hasAuthorizer) {
             // The controller listener has no proxy in front of it, so the nodes are anonymous there.
-            values.merge("super.users", "User:" + SHIM_USER + (principalBuilder != null ? ";User:ANONYMOUS" : ""), (a, b) -> a + ";" + b);
+            values.merge("super.users", "User:" + SHIM_USER + (principalBuilders.isEmpty() ? "" : ";User:ANONYMOUS"), (a, b) -> a + ";" + b);
         }
         if (!asBroker) {
             values.put("process.roles", "controller");
@@ -102,14 +108,15 @@ final class NodeSettings {
             .findFirst().orElse(listener.replace("://:", "://localhost:"));
         advertised.add(portOf(address) == 0 ? withPort(address, port) : address);
 
+        String principalBuilder = principalBuilders.getOrDefault(prefixOf(name) + PRINCIPAL_BUILDER, principalBuilders.get(PRINCIPAL_BUILDER));
         if (principalBuilder != null && !protocol.equals("PLAINTEXT")) {
             throw Case.notRunnable("a Java class in " + PRINCIPAL_BUILDER + " on " + protocol);
         }
         if (principalBuilder != null && forClients) {
-            String user = userOf(name);
+            KafkaPrincipalBuilder builder = (KafkaPrincipalBuilder) Class.forName(principalBuilder).getConstructor().newInstance();
             int behindProxy = Processes.freePort();
-            proxies.add(new AuthenticatingProxy(port, behindProxy, user));
-            usePlain(name, user);
+            proxies.add(new AuthenticatingProxy(port, behindProxy, () -> userOf(builder, name)));
+            usePlain(name, userOf(builder, name));
             port = behindProxy;
         } else if (forClients && !hasAuthorizer && shimPort == 0 && protocol.equals("PLAINTEXT")) {
             shimPort = port;
@@ -128,8 +135,7 @@ final class NodeSettings {
     }
 
     /** Asks the test's principal builder whom it takes the clients of a listener for. */
-    private String userOf(String listener) throws ReflectiveOperationException {
-        KafkaPrincipalBuilder builder = (KafkaPrincipalBuilder) Class.forName(principalBuilder).getConstructor().newInstance();
+    private static String userOf(KafkaPrincipalBuilder builder, String listener) {
         KafkaPrincipal principal = builder.build(new PlaintextAuthenticationContext(InetAddress.getLoopbackAddress(), listener));
         if (!principal.getPrincipalType().equals(KafkaPrincipal.USER_TYPE)) {
             throw Case.notRunnable("a Java class in " + PRINCIPAL_BUILDER + " for principals of type " + principal.getPrincipalType());
@@ -143,20 +149,25 @@ final class NodeSettings {
         listeners.add(SHIM_LISTENER + "://localhost:" + shimPort);
         advertised.add(SHIM_LISTENER + "://localhost:" + shimPort);
         usePlain(SHIM_LISTENER, SHIM_USER);
-        if (principalBuilder != null) { // All other listeners are behind proxies.
+        if (!principalBuilders.isEmpty()) { // The other listeners are behind proxies.
             values.remove("security.inter.broker.protocol");
             values.put("inter.broker.listener.name", SHIM_LISTENER);
             values.put("sasl.mechanism.inter.broker.protocol", "PLAIN");
         }
     }
 
-    /** Makes a listener accept one user with PLAIN. */
+    /** Makes a listener accept a user, and the later ones, with PLAIN. */
     private void usePlain(String listener, String user) {
-        String prefix = "listener.name." + listener.toLowerCase(Locale.ROOT) + ".";
+        String prefix = prefixOf(listener);
         protocols.put(listener, "SASL_PLAINTEXT");
         values.put(prefix + "sasl.enabled.mechanisms", "PLAIN");
+        String others = LATER_USERS.stream().map(name -> " user_" + name + "=\"" + Wire.PASSWORD + "\"").collect(Collectors.joining());
         values.put(prefix + "plain.sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required "
-            + "username=\"%1$s\" password=\"%2$s\" user_%1$s=\"%2$s\";".formatted(user, Wire.PASSWORD));
+            + "username=\"%1$s\" password=\"%2$s\" user_%1$s=\"%2$s\"%3$s;".formatted(user, Wire.PASSWORD, others));
+    }
+
+    private static String prefixOf(String listener) {
+        return "listener.name." + listener.toLowerCase(Locale.ROOT) + ".";
     }
 
     /** The older test harness names a voter with port 0 and learns the real one from the controller's object. */

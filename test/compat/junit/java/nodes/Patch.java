@@ -76,22 +76,32 @@ public final class Patch {
         for (CtMethod run : methods("org.apache.kafka.metadata.storage.Formatter", "run")) {
             run.insertAfter("shim.Storage.formatted($0);");
         }
+        for (CtMethod open : methods("org.apache.kafka.server.ServerSocketFactory$KafkaServerSocketFactory", "openServerSocket")) {
+            open.insertBefore("if ($2.getPort() == 0) $2 = new java.net.InetSocketAddress($2.getAddress(), shim.Processes.freePort());");
+        }
     }
 
     /** These waits look into the servers' objects. */
     private void replaceWaits() throws CannotCompileException {
         replace(HARNESS, "waitForUserScramCredentialToAppearOnAllBrokers", "shim.Quorum.awaitConsistentMetadata($0.brokers());");
-        for (String cluster : List.of(TEST_KIT + "ClusterInstance", TEST_KIT + "api.ClusterInstance")) {
-            replace(cluster, "ensureConsistentMetadata", "shim.Quorum.awaitConsistentMetadata($0.brokers().values());");
-            replace(cluster, "waitTopicDeletion", "shim.Metadata.awaitDeletion($0.brokers().values(), $1);");
+        replace("kafka.server.ControllerMutationQuotaTest", "waitUserQuota", "shim.Quorum.awaitConsistentMetadata($0.brokers());");
+        String cluster = TEST_KIT + "ClusterInstance";
+        replace(cluster, "ensureConsistentMetadata", "shim.Quorum.awaitConsistentMetadata($0.brokers().values());");
+        replace(cluster, "waitTopicDeletion", "shim.Metadata.awaitDeletion($0.brokers().values(), $1);");
+        if (pool.getOrNull(cluster) != null) { // Kafka 4.0 has the test, but does not publish the test kit.
+            replace("kafka.api.GroupCoordinatorIntegrationTest", "rollAndCompactConsumerOffsets",
+                "shim.Compaction.compactOffsets($0.cluster.brokers().values());");
         }
         replace(TEST_UTILS, "ensureConsistentKRaftMetadata", "shim.Quorum.awaitConsistentMetadata($1);");
         replace(TEST_UTILS, "verifyTopicDeletion", "shim.Metadata.awaitDeletion($args[$args.length - 1], $1);");
     }
 
-    /** Two checks read the meters of the JVM in which they expect the broker. The rest of their tests applies. */
+    /** These checks read meters or private fields of the JVM in which they expect the broker. The rest of their tests applies. */
     private void removeChecksOfTheJvm() throws CannotCompileException {
         replace("kafka.api.EndToEndAuthorizationTest", "confirmReauthenticationMetrics", "");
+        for (String check : List.of("verifySocketServerMaxConnectionsUpdated", "verifySocketServerMaxConnectionCreationRateUpdated")) {
+            replace("org.apache.kafka.server.BootstrapControllersIntegrationTest", check, "");
+        }
         for (CtMethod count : methods("org.apache.kafka.server.UncleanLeaderElectionTest", "getLeaderElectionCount")) {
             count.setBody("{ return 0L; }");
             count.getDeclaringClass().instrument(new ExprEditor() {

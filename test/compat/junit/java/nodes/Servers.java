@@ -1,5 +1,6 @@
 package shim;
 
+import java.io.File;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
@@ -77,7 +78,7 @@ public final class Servers {
             case "authorizerPlugin" -> authorizer(server).map(Release::plugin);
             case "dataPlaneRequestProcessor" -> apis(server, node);
             case "groupCoordinator" -> Stubs.of(GroupCoordinator.class, (m, a) -> m.equals("groupMetadataTopicConfigs") ? offsetsTopicConfig() : null);
-            case "logManager" -> Stubs.ofResult(BrokerServer.class, method, (m, a) -> m.equals("getLog") ? Replicas.log(node, (TopicPartition) a[0]) : null);
+            case "logManager" -> logManager(node);
             case "replicaManager" -> replicaManager(server, node);
             case "lifecycleManager" -> Stubs.ofResult(BrokerServer.class, method,
                 (m, a) -> m.equals("initialUnfenceFuture") ? CompletableFuture.completedFuture(null) : null); // startup has waited for it
@@ -123,6 +124,14 @@ public final class Servers {
             case "isConsumerGroupProtocolEnabled" ->
                 node.given.values.getOrDefault("group.coordinator.rebalance.protocols", "consumer").contains("consumer")
                     && Metadata.features(node).find("group.version") != null;
+            default -> null;
+        });
+    }
+
+    private static Object logManager(Node node) throws NoSuchMethodException {
+        return Stubs.ofResult(BrokerServer.class, "logManager", (method, arguments) -> switch (method) {
+            case "getLog" -> Replicas.log(node, (TopicPartition) arguments[0]);
+            case "liveLogDirs" -> node.given.logDirs().stream().map(File::new).toList();
             default -> null;
         });
     }

@@ -10,10 +10,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import kafka.server.SharedServer;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
 import org.apache.kafka.metadata.properties.MetaProperties;
 import org.apache.kafka.metadata.storage.Formatter;
+import org.apache.kafka.raft.DynamicVoter;
 import org.apache.kafka.server.common.Feature;
 import org.apache.kafka.server.common.MetadataVersion;
 
@@ -37,7 +39,7 @@ public final class Storage {
             return;
         }
         boolean firstVoter = node.given.hasRole("controller")
-            && (node.given.values.containsKey("controller.quorum.voters") || formatter.initialVoters().isPresent());
+            && (node.given.values.containsKey("controller.quorum.voters") || isInitialVoter(node, formatter));
         for (String dir : formatter.directories()) {
             FORMATTED.remove(dir);
             Utils.delete(new File(dir, "__cluster_metadata-0"));
@@ -49,6 +51,13 @@ public final class Storage {
         if (firstVoter && node.run(formatArguments(formatter, node.clusterId, config)).waitFor() != 0) {
             throw node.failure("could not be formatted");
         }
+    }
+
+    /** A node whose id is listed with another directory is not that voter, but its successor with a new disk. */
+    private static boolean isInitialVoter(Node node, Formatter formatter) {
+        Uuid directory = node.shared.metaPropsEnsemble().logDirProps().get(node.given.metadataDir()).directoryId().orElseThrow();
+        DynamicVoter voter = formatter.initialVoters().map(initial -> initial.voters().get(node.id)).orElse(null);
+        return voter != null && voter.directoryId().equals(directory);
     }
 
     /** Asks for the formatter's features, users and voters. A version that is not released becomes the newest that is. */

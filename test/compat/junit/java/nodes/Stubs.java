@@ -1,5 +1,6 @@
 package shim;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -7,6 +8,7 @@ import javassist.util.proxy.Proxy;
 import javassist.util.proxy.ProxyFactory;
 import org.objenesis.ObjenesisStd;
 import scala.Option;
+import scala.jdk.javaapi.CollectionConverters;
 
 /** Makes objects of Kafka's classes whose methods the shim answers. */
 final class Stubs {
@@ -17,7 +19,7 @@ final class Stubs {
     }
 
     interface Answers {
-        /** Returns the result of a method, or null if the shim cannot tell it. An Optional also serves for Scala's Option. */
+        /** Returns the result of a method, or null if the shim cannot tell it. Optional and List also serve for Scala's types. */
         Object to(String method, Object[] arguments) throws Exception;
     }
 
@@ -30,6 +32,9 @@ final class Stubs {
             }
             if (answer instanceof Optional<?> optional && method.getReturnType() == Option.class) {
                 return Option.apply(optional.orElse(null));
+            }
+            if (answer instanceof List<?> list && method.getReturnType() == scala.collection.Seq.class) {
+                return CollectionConverters.asScala(list);
             }
             return answer;
         });

@@ -17,6 +17,8 @@ public final class Case {
     final Set<String> notes = new CopyOnWriteArraySet<>();
     /** The part of Kafka's broker that the case has asked for in vain, or null. */
     volatile String missing;
+    /** A kbroker process of its class has run during the case. */
+    volatile boolean hadProcess;
 
     Case(Path dir) {
         this.dir = dir;

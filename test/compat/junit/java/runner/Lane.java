@@ -2,6 +2,8 @@ package shim;
 
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 
 /**
@@ -15,6 +17,7 @@ public final class Lane {
     private static final Lane NONE = new Lane();
 
     volatile Case current;
+    private final List<Process> processes = new CopyOnWriteArrayList<>();
     private volatile PrintStream out;
     private volatile PrintStream err;
     private volatile Object exitProcedure;
@@ -36,6 +39,18 @@ public final class Lane {
     static Case currentCase() {
         Case current = own().current;
         return current != null ? current : new Case(Runner.outputDir().resolve("between-cases"));
+    }
+
+    /** Notes a process that the caller's class has started. */
+    static void started(Process process) {
+        own().processes.add(process);
+        currentCase().hadProcess = true;
+    }
+
+    /** Tells whether a process is still running, as in a cluster that all cases of the class share. */
+    boolean hasProcess() {
+        processes.removeIf(process -> !process.isAlive());
+        return !processes.isEmpty();
     }
 
     /** Replaces standard output and standard error by streams that write to those of the caller's lane. */

@@ -1,6 +1,7 @@
 package shim;
 
 import java.io.IOException;
+import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.concurrent.Callable;
@@ -10,13 +11,27 @@ import java.util.concurrent.Callable;
  * between fork and exec, and a port that it holds is not free.
  */
 public final class Processes {
+    /** The kernel's own choice begins above this range, and the tests' fixed ports are below it. */
+    private static final int FIRST_PORT = 10_000;
+    private static final int PORTS = 22_000;
+    private static int taken;
+
     private Processes() {
     }
 
-    /** Returns a port of the loopback address on which nothing listens. */
+    /**
+     * Returns a port of the loopback address on which nothing listens. A port that the kernel has chosen could be given to
+     * another socket before the process binds it.
+     */
     public static synchronized int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
+        for (int attempt = 1; ; attempt++) {
+            try (ServerSocket socket = new ServerSocket(FIRST_PORT + taken++ % PORTS, 1, InetAddress.getLoopbackAddress())) {
+                return socket.getLocalPort();
+            } catch (BindException inUse) {
+                if (attempt == PORTS) {
+                    throw inUse;
+                }
+            }
         }
     }
 
@@ -27,6 +42,8 @@ public final class Processes {
 
     /** Starts a process. */
     public static synchronized Process start(ProcessBuilder builder) throws IOException {
-        return builder.start();
+        Process process = builder.start();
+        Lane.started(process);
+        return process;
     }
 }

@@ -38,6 +38,7 @@ final class Recorder implements TestExecutionListener {
     public void executionStarted(TestIdentifier id) {
         if (id.isTest()) {
             lane.current = newCase();
+            lane.current.hadProcess = lane.hasProcess();
             RUNNING.add(lane.current);
         }
     }
@@ -75,7 +76,7 @@ final class Recorder implements TestExecutionListener {
 
     private static String outcomeOf(Case ended, TestExecutionResult result) {
         return switch (result.getStatus()) {
-            case SUCCESSFUL -> "passed";
+            case SUCCESSFUL -> ended.hadProcess ? "passed" : "no cluster";
             case ABORTED -> "skipped";
             case FAILED -> ended.missing != null ? "not runnable" : "failed";
         };

@@ -22,7 +22,8 @@ import org.junit.platform.launcher.core.LauncherFactory;
  */
 public final class Runner {
     /** These classes start a cluster without an annotation or a base class that says so. */
-    private static final String START_THEIR_OWN = ".*(KRaftCluster|ReconfigurableQuorumIntegration|\\.(streams|connect)\\.integration\\..*)Test";
+    private static final String START_THEIR_OWN =
+        ".*(KRaftCluster|ReconfigurableQuorumIntegration|\\.(streams|connect)\\.(integration|processor)\\..*)Test";
 
     private Runner() {
     }
@@ -32,7 +33,8 @@ public final class Runner {
         return System.getProperty("shim.kbroker");
     }
 
-    static Path outputDir() {
+    /** Returns the directory for results and logs. */
+    public static Path outputDir() {
         return Path.of(System.getProperty("shim.output"));
     }
 
@@ -84,7 +86,13 @@ public final class Runner {
         if (!(test.getSource().orElse(null) instanceof MethodSource method)) {
             return true;
         }
-        return method.getClassName().equals(className) && method.getMethodName().matches(methods) && needsCluster(method);
+        // Kafka's own build does not count the tests that it marks as flaky.
+        return method.getClassName().equals(className) && method.getMethodName().matches(methods) && needsCluster(method)
+            && !hasAnnotation(method, "Flaky");
+    }
+
+    private static boolean hasAnnotation(MethodSource method, String pattern) {
+        return Arrays.stream(method.getJavaMethod().getAnnotations()).anyMatch(a -> a.annotationType().getSimpleName().matches(pattern));
     }
 
     /** A method without a cluster tests only Kafka's code, so it must not count as passed. */
@@ -94,7 +102,6 @@ public final class Runner {
                 return true;
             }
         }
-        return method.getClassName().matches(START_THEIR_OWN)
-            || Arrays.stream(method.getJavaMethod().getAnnotations()).anyMatch(a -> a.annotationType().getSimpleName().startsWith("ClusterTe"));
+        return method.getClassName().matches(START_THEIR_OWN) || hasAnnotation(method, "ClusterTests?|ClusterTemplate");
     }
 }

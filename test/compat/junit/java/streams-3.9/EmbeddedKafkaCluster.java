@@ -30,18 +30,20 @@ import shim.Runner;
  */
 public class EmbeddedKafkaCluster {
     private static final long WAIT_MILLIS = 30_000;
-    private static final Map<String, String> DEFAULTS = Map.of(
-        "group.min.session.timeout.ms", "0",
-        "group.initial.rebalance.delay.ms", "0",
-        "message.max.bytes", "1000000",
-        "offsets.topic.replication.factor", "1",
-        "offsets.topic.num.partitions", "5",
-        "transaction.state.log.num.partitions", "5",
-        "log.cleaner.dedupe.buffer.size", "2097152",
+    private static final Map<String, String> DEFAULTS = Map.ofEntries(
+        Map.entry("group.min.session.timeout.ms", "0"),
+        Map.entry("group.initial.rebalance.delay.ms", "0"),
+        Map.entry("message.max.bytes", "1000000"),
+        Map.entry("offsets.topic.replication.factor", "1"),
+        Map.entry("offsets.topic.num.partitions", "5"),
+        Map.entry("transaction.state.log.num.partitions", "5"),
+        Map.entry("log.cleaner.dedupe.buffer.size", "2097152"),
         // The tests write records dated 1970 and count on a clock that stands still, so retention must not run.
-        "log.initial.task.delay.ms", "3600000",
-        "controller.listener.names", "CONTROLLER",
-        "http.listener", "");
+        Map.entry("log.initial.task.delay.ms", "3600000"),
+        // They also write records dated days ahead, which the default of Kafka 3.9 allows.
+        Map.entry("log.message.timestamp.after.max.ms", Long.toString(Long.MAX_VALUE)),
+        Map.entry("controller.listener.names", "CONTROLLER"),
+        Map.entry("http.listener", ""));
 
     public final MockTime time;
     private final int size;
@@ -51,6 +53,8 @@ public class EmbeddedKafkaCluster {
     private final List<String> addresses = new ArrayList<>();
     private Admin admin;
     private Path dir;
+    /** The cases of a class share the cluster, so its properties and logs are kept beside those of the cases. */
+    private Path logs;
 
     public EmbeddedKafkaCluster(int size) {
         this(size, new Properties());
@@ -81,6 +85,7 @@ public class EmbeddedKafkaCluster {
 
     public void start() throws Exception {
         dir = Files.createTempDirectory("cluster");
+        logs = Files.createTempDirectory(Runner.outputDir(), "cluster-");
         addresses.clear();
         String voter = "localhost:" + Processes.freePort();
         for (int id = 0; id < size; id++) {
@@ -103,12 +108,12 @@ public class EmbeddedKafkaCluster {
         if (!overrides.isEmpty()) {
             overrides.get(id).forEach((key, value) -> properties.put(key, value.toString()));
         }
-        Path file = dir.resolve(id + ".properties");
+        Path file = logs.resolve(id + ".properties");
         try (OutputStream out = Files.newOutputStream(file)) {
             properties.store(out, null);
         }
         ProcessBuilder builder = new ProcessBuilder(Runner.kbroker(), "--config", file.toString());
-        processes.add(Processes.start(builder.redirectErrorStream(true).redirectOutput(dir.resolve(id + ".log").toFile())));
+        processes.add(Processes.start(builder.redirectErrorStream(true).redirectOutput(logs.resolve(id + ".log").toFile())));
     }
 
     private Path dataDir(int id) {
@@ -119,9 +124,11 @@ public class EmbeddedKafkaCluster {
         if (admin != null) {
             admin.close(Duration.ZERO);
         }
-        for (int id = 0; id < processes.size(); id++) {
-            processes.get(id).destroyForcibly().waitFor();
-            Utils.delete(dataDir(id).toFile());
+        for (Process process : processes) {
+            process.destroyForcibly().waitFor();
+        }
+        if (!processes.isEmpty()) {
+            Utils.delete(dir.toFile());
         }
         processes.clear();
     }

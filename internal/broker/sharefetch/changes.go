@@ -1,6 +1,8 @@
 package sharefetch
 
 import (
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/kbroker/kbroker/internal/base/loop"
@@ -43,11 +45,11 @@ func (c *changes) forget(sl *slot) {
 	delete(c.slots, sl)
 }
 
-// take returns the changes since the last call.
-func (c *changes) take() (slots map[*slot]struct{}, all bool) {
+// take returns the changes since the last call. The slots are sorted, so that a simulation is repeatable.
+func (c *changes) take() (slots []*slot, all bool) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	slots, all = c.slots, c.all
+	changed, all := c.slots, c.all
 	c.slots, c.all = nil, false
-	return slots, all
+	c.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(changed), func(a, b *slot) int { return comparePartitions(a.id, b.id) }), all
 }

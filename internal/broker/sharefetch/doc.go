@@ -8,7 +8,7 @@
 //	        +-- a loop            rounds with the share coordinator, lock expiry             rounds.go, deadletter.go
 //
 // A round loads the state, stores its changes or, without changes, checks its epochs. One round serves all requests that
-// arrived before it began.
+// arrived before it began. All waits go through internal/base/loop, so the simulator runs this package (test/sim/shares.go).
 //
 // Invariants (tests cite them):
 //

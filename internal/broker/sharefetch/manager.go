@@ -81,19 +81,25 @@ type Manager struct {
 	partitions map[sharestate.Key]*sharePartition
 }
 
-// New returns a Manager without sessions.
-func New(cluster Cluster, persister sharestate.Persister, logger *zap.Logger) *Manager {
+// New returns a Manager without sessions. The scheduler is nil in production.
+func New(cluster Cluster, persister sharestate.Persister, logger *zap.Logger, scheduler loop.Scheduler) *Manager {
 	m := &Manager{cluster: cluster, persister: persister, logger: logging.Limit(logger, time.Minute, 3),
 		sessions: map[sessionKey]*session{}, partitions: map[sharestate.Key]*sharePartition{}}
+	m.loops.Scheduler = scheduler
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
 }
 
 // Run waits for the end of ctx and then stops all work. The contexts of all requests must end too.
 func (m *Manager) Run(ctx context.Context) error {
-	<-ctx.Done()
+	for ctx.Err() == nil {
+		m.loops.Sleep(ctx, loop.Forever, nil)
+	}
 	m.mu.Lock() // No request starts after this.
 	m.cancel()
+	for _, s := range m.sessions {
+		s.unbind()
+	}
 	m.mu.Unlock()
 	m.loops.Wait()
 	return nil

@@ -98,7 +98,7 @@ func (op *operation) run(ctx, fetchCtx context.Context) Response {
 		op.fetch(fetchCtx)
 	}
 	for _, p := range pending {
-		p.slot.result.AckErr = cmp.Or(p.slot.result.AckErr, p.shared.awaitRound(ctx, p.at))
+		p.slot.result.AckErr = cmp.Or(p.slot.result.AckErr, p.shared.awaitRound(ctx, p.at)) // mutant: early-share-answer
 	}
 	resp.Results = op.finish()
 	return resp
@@ -237,7 +237,7 @@ func (op *operation) await(ctx context.Context, deadline time.Time) {
 		if all {
 			return
 		}
-		for sl := range slots {
+		for _, sl := range slots {
 			if op.mayEndWait(sl) {
 				return
 			}
@@ -293,8 +293,10 @@ func (op *operation) finish() (results []Result) {
 		return true
 	})
 	s.order = append(s.order, served...)
-	slices.SortFunc(results, func(a, b Result) int {
-		return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
-	})
+	slices.SortFunc(results, func(a, b Result) int { return comparePartitions(a.PartitionID, b.PartitionID) })
 	return results
+}
+
+func comparePartitions(a, b model.PartitionID) int {
+	return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
 }

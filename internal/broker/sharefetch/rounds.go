@@ -32,7 +32,7 @@ func (p *sharePartition) run(ctx context.Context) {
 		w := p.window
 		if w != nil {
 			p.changeLocked(p.settings.rules, func() {
-				w.Expire(time.Now(), p.settings.rules)
+				w.Expire(time.Now(), p.settings.rules) // mutant: endless-lock
 				w.SkipDeleted(bounds.LogStart)
 			})
 		}
@@ -119,7 +119,7 @@ func (p *sharePartition) loadLocked(ctx context.Context) error {
 func (p *sharePartition) syncLocked(ctx context.Context) error {
 	if !p.window.IsDirty() {
 		state, err := p.callLocked(ctx, sharestate.Summarize, sharestate.State{})
-		if err == nil && (state.StateEpoch != p.stateEpoch || state.LeaderEpoch != p.log.LeaderEpoch() || state.StartOffset < 0) {
+		if err == nil && (state.StateEpoch != p.stateEpoch || state.LeaderEpoch != p.log.LeaderEpoch() || state.StartOffset < 0) { // mutant: deposed-share-leader
 			return kerr.FencedStateEpoch
 		}
 		return err

@@ -32,8 +32,7 @@ type session struct {
 
 	// Manager.mu guards these fields.
 	nextEpoch int32
-	opened    int                // how often the session was opened
-	unbind    func() bool        // detaches the session from its connection
+	binding   loop.Hint          // wakes the loop that watches the session's connection; nil if there is none
 	interrupt context.CancelFunc // ends the newest request's wait for records
 	idle      chan struct{}      // closed when the newest request is done
 
@@ -121,18 +120,26 @@ func (m *Manager) removeLocked(s *session) {
 
 // bindLocked closes a session when ctx ends, unless it has been opened again by then.
 func (m *Manager) bindLocked(ctx context.Context, s *session) {
-	if s.opened++; s.unbind != nil {
-		s.unbind()
-	}
-	opened := s.opened
-	s.unbind = context.AfterFunc(ctx, func() {
+	s.unbind()
+	binding := loop.NewHint()
+	s.binding = binding
+	m.loops.Go("share session", func() {
+		m.loops.Sleep(ctx, loop.Forever, binding)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.ctx.Err() == nil && m.sessions[s.key] == s && s.opened == opened {
+		if s.binding == binding {
 			m.removeLocked(s)
 			m.enqueueLocked(ctx, s, &Request{Epoch: CloseEpoch}, func(Response) {})
 		}
 	})
+}
+
+// unbind detaches the session from its connection. The caller holds Manager.mu.
+func (s *session) unbind() {
+	if s.binding != nil {
+		s.binding.Wake()
+		s.binding = nil
+	}
 }
 
 // enqueueLocked runs a request after the earlier ones of its session. It has a goroutine of its own, so that the server
@@ -147,7 +154,7 @@ func (m *Manager) enqueueLocked(ctx context.Context, s *session, req *Request, d
 	m.loops.Go("share request", func() {
 		defer cancel()
 		if previous != nil {
-			<-previous
+			_ = m.loops.Await(context.Background(), previous) // Even a request whose client has left must wait for its turn.
 		}
 		s.settings = m.refresh(s.settings, s.key.group)
 		resp := (&operation{m: m, s: s, req: req, arrival: m.clock.Add(1)}).run(ctx, fetchCtx)

@@ -29,7 +29,7 @@ func TestRefusedShareConsumerWaitsOnlyUntilASessionEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := config.Default()
 		cfg.ShareGroups.MaxSessions = 1
-		m := New(emptyCluster{cfg: cfg}, nil, zap.NewNop())
+		m := New(emptyCluster{cfg: cfg}, nil, zap.NewNop(), nil)
 		open := func(ctx context.Context, member string) (time.Duration, error) {
 			began, answer := time.Now(), make(chan Response, 1)
 			m.Serve(ctx, &Request{Group: "g", Member: member, Epoch: OpenEpoch, IsFetch: true, MaxWait: 5 * time.Second}, func(r Response) { answer <- r })

@@ -38,7 +38,7 @@ func (p *Plane) connectShares(o Options) (r *shareRouter, err error) {
 	})
 	r.Persister = &share.Client{NodeID: o.Broker.NodeID, Local: p.ShareStates, Send: o.Peers.Do,
 		CreateTopic: func(ctx context.Context, name string) error { return r.createTopic(ctx, name) }}
-	p.Shares = sharefetch.New(r, r.Persister, log)
+	p.Shares = sharefetch.New(r, r.Persister, log, o.Broker.Scheduler)
 	return r, err
 }
 

@@ -122,7 +122,7 @@ func (w *Window) checkOwner(owner Owner, run Ack) error {
 func (w *Window) fail(s *span, rules Rules, cause Event) {
 	w.counters[cause].Add(s.Len())
 	if s.rejected = cause == Rejected; !s.rejected {
-		if s.DeliveryCount < rules.DeliveryLimit {
+		if s.DeliveryCount < rules.DeliveryLimit { // mutant: single-delivery
 			s.finish(sharestate.Available)
 			return
 		}

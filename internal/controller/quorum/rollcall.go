@@ -49,6 +49,8 @@ const (
 	flagIncomplete = 1 << iota
 	// flagOfCluster marks a voter whose disk shows that a cluster has existed.
 	flagOfCluster
+	// flagRecovered marks the founder of a recovered cluster before its first election. No other voter has had its log.
+	flagRecovered
 )
 
 // rollCall is what a voter with a new log has learned about the others. It belongs to the loop.
@@ -66,6 +68,8 @@ type rollCall struct {
 	answers map[uint64]byte
 	// confirmed is set once a leader has answered.
 	confirmed bool
+	// recovered is set once a voter has answered with flagRecovered.
+	recovered bool
 	// term is the highest term of any voter, and newest the end of the newest log.
 	term   uint64
 	newest position
@@ -138,9 +142,19 @@ func (q *Quorum) answerRollCall(to, number uint64) {
 	if q.wasOfCluster() {
 		flags |= flagOfCluster
 	}
+	if q.beginsRecoveredCluster() {
+		flags |= flagRecovered
+	}
 	m, end := q.rollMessage(to, append(rollContext(rollAnswer, number), flags)), l.storage.end()
 	m.Index, m.LogTerm, m.Commit = &end.index, &end.term, new(l.node.BasicStatus().GetTerm())
 	q.send(m)
+}
+
+// beginsRecoveredCluster reports whether this log is still what Seed has written for a recovery, and no term has followed.
+func (q *Quorum) beginsRecoveredCluster() bool {
+	h, end := q.Image().History(), q.loop.storage.end()
+	isSeed := len(h.Ancestors) > 0 && end.index == uint64(max(0, h.SourceOffset)+1)
+	return isSeed && q.loop.node.BasicStatus().GetTerm() == end.term
 }
 
 func (q *Quorum) wasOfCluster() bool {
@@ -156,6 +170,7 @@ func (q *Quorum) handleRollCall(m *pb.Message) bool {
 	case isRollCall(m, rollAnswer):
 		if flags, ok := bytes.CutPrefix(m.GetContext(), answer); ok && len(flags) > 0 && r.waiting {
 			r.answers[m.GetFrom()] = flags[0]
+			r.recovered = r.recovered || flags[0]&flagRecovered != 0
 			r.learn(m.GetCommit(), position{m.GetIndex(), m.GetLogTerm()})
 		}
 	case r.waiting:
@@ -279,7 +294,7 @@ func (q *Quorum) endRollCall() error {
 			intact++
 		}
 	}
-	if voters := len(others) + 1; !r.confirmed && r.newest.term > foundingTerm && voters-intact > voters/2 {
+	if voters := len(others) + 1; !r.confirmed && !r.recovered && r.newest.term > foundingTerm && voters-intact > voters/2 {
 		q.log.Error("most voters have lost their metadata log or do not answer; the quorum goes on with the newest log that is left, "+
 			"which may lack the last changes", zap.Uint64("index", r.newest.index), zap.Uint64("epoch", r.newest.term))
 	}

@@ -174,7 +174,7 @@ func (s *Store) save(d *dir, k kind) error {
 	if err != nil {
 		s.rare.Error("checkpoint cannot be written", zap.String("dir", d.Path()), zap.String("file", string(fileNames[k])), zap.Error(err))
 		if !vfs.IsTransient(err) {
-			s.failDir(d, err)
+			s.failDir(d, err) // mutant: ignore-failed-directory
 		}
 	}
 	return err

@@ -64,7 +64,7 @@ func (s *Store) find(spec *Spec) (home, error) {
 		return h, err
 	}
 	// The log may be in an offline directory. A new log would hide its records and reuse their offsets.
-	if i := slices.IndexFunc(s.dirs, (*dir).offline); i >= 0 {
+	if i := slices.IndexFunc(s.dirs, (*dir).offline); i >= 0 { // mutant: offline-means-lost
 		d := s.dirs[i]
 		return home{dir: d}, fmt.Errorf("its folder is in no log directory that can be read, and %s cannot be: %w", d.Path(), d.Err())
 	}
@@ -113,7 +113,7 @@ func (s *Store) claimLiveLocked(spec *Spec) (own home, err error) {
 func (s *Store) claimCopyLocked(spec *Spec) (home, error) {
 	copies := s.unclaimed.copies[spec.Name]
 	for i, f := range copies {
-		if f.Damage != nil || f.TopicID != spec.TopicID || f.dir.savedIncarnation(spec.Name) < spec.Incarnation {
+		if f.Damage != nil || f.TopicID != spec.TopicID || f.dir.savedIncarnation(spec.Name) < spec.Incarnation { // mutant: forget-moved-copy
 			continue
 		}
 		s.unclaimed.copies[spec.Name] = slices.Delete(copies, i, i+1)

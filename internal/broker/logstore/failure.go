@@ -32,6 +32,10 @@ func (l *Log) HandleError(err error) {
 			zap.Stringer("partition", l.name), zap.String("dir", l.Dir().Path()), zap.Error(err))
 		at.dir.suspect.Store(true)
 		l.owner.LogFailed()
+		if errors.Is(err, segment.ErrSync) && !l.Reopenable() { // mutant: no-rewrite-before-restart
+			l.owesRewrite.Store(true)
+			l.RequestFlush()
+		}
 	}
 }
 
@@ -58,7 +62,7 @@ func (s *Store) ProbeDirs() {
 			continue
 		}
 		if err := d.Try(); err != nil && !vfs.IsTransient(err) {
-			s.failDir(d, err)
+			s.failDir(d, err) // mutant: ignore-failed-directory
 		}
 	}
 }

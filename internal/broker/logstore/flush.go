@@ -93,6 +93,9 @@ func (f *flusher) run(ctx context.Context, loops *loop.Group) {
 		for l := f.next(); l != nil; l = f.next() {
 			f.writeBack(ctx, l)
 			l.Flush()
+			if l.owesRewrite.Swap(false) {
+				l.rewriteAfterFailedSync(ctx)
+			}
 			f.done(l)
 		}
 	}

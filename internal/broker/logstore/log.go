@@ -49,6 +49,7 @@ type Log struct {
 	moves        atomic.Int32 // in progress, including canceled ones that have not ended yet
 	moveWaits    atomic.Bool  // its move copies nothing until the log is whole and not rewritten
 	upkeepQueued atomic.Bool
+	owesRewrite  atomic.Bool // a sync has failed, and the flusher has yet to call rewriteAfterFailedSync
 	// interruptedMove is the target of a move that ended because the log went offline.
 	interruptedMove atomic.Pointer[dir]
 }

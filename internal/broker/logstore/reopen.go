@@ -20,7 +20,8 @@ import (
 
 // mayPass reports whether the reason why a log is offline can end without a restart.
 func mayPass(err error) bool {
-	return vfs.IsTransient(err) || (vfs.IsReadError(err) || errors.Is(err, segment.ErrUnreadable)) && !errors.Is(err, segment.ErrSync)
+	failedRead := vfs.IsReadError(err) || errors.Is(err, segment.ErrUnreadable)
+	return vfs.IsTransient(err) || failedRead && !errors.Is(err, segment.ErrSync) // mutant: permanent-read-error
 }
 
 // Interrupted is woken when a log has become Reopenable.
@@ -76,8 +77,8 @@ func (l *Log) succeed(ctx context.Context, old *Log, spec *Spec, recoveries chan
 	if err != nil {
 		return h, nil, err
 	}
-	_ = failed.Close() // it waits for changes in progress, and repeats why the log is offline
-	if cause := failed.Err(); errors.Is(cause, segment.ErrSync) && !vfs.IsFileLimit(cause) {
+	_ = failed.Close()                                                                       // it waits for changes in progress, and repeats why the log is offline
+	if cause := failed.Err(); errors.Is(cause, segment.ErrSync) && !vfs.IsFileLimit(cause) { // mutant: no-rewrite-at-reopen
 		if err := rewriteUnsynced(h.dir.FS(), failed); err != nil {
 			return h, nil, err
 		}
@@ -133,14 +134,30 @@ func (l *Log) home() home {
 	return l.unopened.home
 }
 
+// rewriteAfterFailedSync is rewriteUnsynced for a log that stays offline until a restart. The next process cannot know of the
+// failure, and would take what it finds in the page cache for durable.
+func (l *Log) rewriteAfterFailedSync(ctx context.Context) {
+	for !l.BeginRewrite() { // the cleaner or a move has yet to notice the failure
+		if l.Deleted() || !l.s.o.Loops.Sleep(ctx, rewritePoll, nil) {
+			return
+		}
+	}
+	defer l.EndRewrite()
+	if l.Deleted() {
+		return
+	}
+	failed := l.Partition()
+	_ = failed.Close() // it waits for changes in progress, and repeats why the log is offline
+	if err := rewriteUnsynced(l.dir().FS(), failed); err != nil {
+		l.s.rare.Error("records may be in memory only after a failed sync; restart the machine or mount the disk again "+
+			"before you restart the broker", zap.Stringer("partition", l.name), zap.String("dir", l.Dir().Path()), zap.Error(err))
+	}
+}
+
 // rewriteUnsynced writes the segments again that a failed sync has covered. The system may consider their pages written,
 // so that recovery would read them from memory and the next sync would skip them.
 func rewriteUnsynced(fsys vfs.FS, p *partition.Partition) error {
-	segments := p.Segments()
-	for i, s := range segments {
-		if i+1 < len(segments) && segments[i+1].Base() < p.RecoveryPoint() {
-			continue
-		}
+	for _, s := range unsyncedSegments(p) {
 		f, err := fsys.Open(s.LogPath(), os.O_RDWR, 0)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -156,4 +173,13 @@ func rewriteUnsynced(fsys vfs.FS, p *partition.Partition) error {
 		}
 	}
 	return nil
+}
+
+// unsyncedSegments returns the segments from the recovery point on.
+func unsyncedSegments(p *partition.Partition) []*segment.Segment {
+	segments := p.Segments()
+	for len(segments) > 1 && segments[1].Base() < p.RecoveryPoint() {
+		segments = segments[1:]
+	}
+	return segments
 }

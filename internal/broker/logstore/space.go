@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/partition"
 )
 
 // Admit fails with KAFKA_STORAGE_ERROR if n bytes must not be written to the log now: its directory has to keep the
@@ -22,7 +24,7 @@ func (l *Log) Admit(u logdir.Use, n int) error {
 	if err != nil && model.IsInternalTopic(l.name.Topic) { // mutant: no-share-for-coordinators
 		err = d.Admit(u.Internal(), n)
 	}
-	if err == nil && d.checkpointsBehind.Load() && l.checkpointIsAhead() {
+	if err == nil && d.checkpointsBehind.Load() && l.checkpointIsAhead() { // mutant: append-below-checkpoint
 		err = errCheckpointAhead
 	}
 	if err != nil {
@@ -119,17 +121,24 @@ func (l *Log) cutFirstSegment() {
 		zap.Int64("bytes", freed), zap.Int64("log_start_offset", p.LogStartOffset()))
 }
 
+// manifestBytes is the block that Close may add to a log after BeginClose.
+const manifestBytes = 4 << 10
+
 // beginClose writes the indexes and snapshots of a clean stop. They may be larger than the reserve, and the next start
 // needs room for the metadata log. So once there is little left, the remaining logs are only synced, and recovered then.
 func (s *Store) beginClose(logs []*Log) {
-	ballasts := map[*dir]int64{}
+	// kept is what must stay free in each directory: half of the ballast, and the manifests of the logs so far.
+	kept := map[*dir]*atomic.Int64{}
 	for _, d := range s.dirs {
-		ballasts[d] = d.Ballast()
+		kept[d] = new(atomic.Int64)
+		kept[d].Store(d.Ballast() / 2)
 	}
 	begin := func(i int) {
 		d, p := logs[i].dir(), logs[i].Partition()
-		if d.Room(logdir.CompactInternal) <= 0 && d.Ballast() <= ballasts[d]/2 {
-			p.Fail(errors.Join(fmt.Errorf("the next start must recover the log: %w", logdir.ErrFull), p.Flush()))
+		if d.Full() && d.Room(logdir.CompactInternal) <= kept[d].Load()-d.Ballast() { // mutant: wasteful-stop
+			p.Fail(errors.Join(fmt.Errorf("the next start must recover the log: %w", logdir.ErrFull), syncRecords(d, p)))
+		} else {
+			kept[d].Add(manifestBytes)
 		}
 		p.BeginClose()
 	}
@@ -140,4 +149,17 @@ func (s *Store) beginClose(logs []*Log) {
 	for i := range logs {
 		begin(i)
 	}
+}
+
+// syncRecords makes the records of a log durable. Unlike Flush it writes no file, so it needs no space.
+func syncRecords(d *dir, p *partition.Partition) error {
+	if p.Err() != nil || p.RecoveryPoint() >= p.LogEndOffset() {
+		return nil
+	}
+	for _, s := range unsyncedSegments(p) {
+		if err := s.SyncFiles(); err != nil {
+			return err
+		}
+	}
+	return d.FS().SyncDir(p.Dir())
 }

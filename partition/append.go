@@ -256,7 +256,7 @@ func (p *Partition) ioFailed(err error) error {
 		return fmt.Errorf("%s: %w: %w", p.tp, kerr.CorruptMessage, err)
 	}
 	passing := vfs.IsTransient(err) || errors.Is(err, segment.ErrUnreadable)
-	if passing && !errors.Is(err, segment.ErrSync) && !errors.Is(err, seglog.ErrInterrupted) {
+	if passing && !errors.Is(err, seglog.ErrInterrupted) && !errors.Is(err, segment.ErrSync) { // mutant: retry-failed-sync
 		return fmt.Errorf("%s: %w: %w", p.tp, kerr.KafkaStorageError, err)
 	}
 	return p.fail(err)

@@ -53,7 +53,7 @@ func (p *Partition) suspectGaps(summary seglog.Summary) (suspects [][2]int64) {
 			suspects = append(suspects, [2]int64{s.Base() - 1, s.Base()})
 		}
 	}
-	if found >= summary.Listed {
+	if found >= summary.Listed { // mutant: uncounted-segments
 		return nil
 	}
 	return suspects

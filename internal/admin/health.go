@@ -217,7 +217,7 @@ func (h *Health) checkDisks(dirs []LogDir, err error) {
 		h.reportUnchecked("disks", err)
 	}
 	for _, d := range dirs {
-		if d.Cordoned {
+		if d.Cordoned { // mutant: hide-cordon
 			h.report(SeverityWarning, "disks", "%s of broker %d takes no new replicas; kbroker broker uncordon %d opens it", d.Path, d.Broker, d.Broker)
 		}
 		switch {

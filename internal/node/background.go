@@ -25,7 +25,7 @@ func (n *Node) startBackground() {
 		changed := n.watchConfigs()
 		n.spawn(func(ctx context.Context) { membership.WatchLoneVoter(ctx, changed, n.image, n.log) })
 	}
-	n.problems.Add(n.diskWatcher.Problems)
+	n.problems.Add(n.diskWatcher.Problems) // mutant: hide-impairment
 	n.o.Registry.MustRegister(monitoring.Impairments{All: n.diskWatcher.Impairments, Controller: n.controller})
 	n.metadata.Subscribe(n.disks.CheckSpaceWithOthers)
 	n.spawn(func(ctx context.Context) { n.diskWatcher.Run(ctx, reacting, n.resign) })
@@ -49,7 +49,7 @@ func (n *Node) startBrokerBackground() {
 		n.spawn(d.CountSavedValues)
 	}
 	n.o.Registry.MustRegister(monitoring.Strays(n.disks.Logs))
-	n.problems.Add(func() []model.Problem { return n.disks.StrayProblems(n.image()) })
+	n.problems.Add(func() []model.Problem { return n.disks.StrayProblems(n.image()) }) // mutant: hide-strays
 	n.problems.Add(n.disks.SavedValuesProblems)
 }
 

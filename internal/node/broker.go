@@ -36,7 +36,7 @@ func (n *Node) startBroker() error {
 	if err != nil {
 		return err
 	}
-	n.problems.Add(n.broker.DamageProblems)
+	n.problems.Add(n.broker.DamageProblems) // mutant: hide-damage
 	plane.Start()
 	n.monitorBroker()
 	n.run("share coordinator", n.shareStates.Run)
@@ -57,7 +57,7 @@ func (n *Node) monitorBroker() {
 			Stats: func() coordinator.Stats { return n.txns.Stats().Runtime }},
 		{Name: "share state", Topic: model.ShareGroupStateTopic, Keeps: "share partitions", Stats: n.shareStates.Stats},
 	}}
-	n.problems.Add(coordinators.Problems)
+	n.problems.Add(coordinators.Problems) // mutant: hide-failed-load
 	leaders := monitoring.Leaders{NodeID: id, Local: n.broker, Send: n.links.Do}
 	n.o.Registry.MustRegister(n.broker, n.shares, coordinators,
 		monitoring.Groups{Coordinator: n.groups}, monitoring.Transactions{Coordinator: n.txns},

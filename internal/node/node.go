@@ -68,6 +68,8 @@ type Options struct {
 	Version string
 	// Registry takes the metrics; nil makes a new one.
 	Registry *prometheus.Registry
+	// FileLimit is how many files and connections the node may have open. 0 means RLIMIT_NOFILE.
+	FileLimit int
 
 	// hostAuditLog is set for a controller that runs inside another node.
 	hostAuditLog *auditlog.Log
@@ -179,7 +181,7 @@ func newNode(o Options, combined *config.Config) *Node {
 	empty := metadata.Empty()
 	n.useImages(func() *metadata.Image { return empty })
 	n.settings = settings.New(o.Config, o.Config.Node.ID, n.image)
-	n.disks, n.files = disks.New(o.FS, o.Config, n.log), disks.NewFileCache()
+	n.disks, n.files = disks.New(o.FS, o.Config, n.log), disks.NewFileCache(o.FileLimit)
 	n.diskWatcher = disks.NewWatcher(n.disks, n.image)
 	// Connections leave some descriptors to the logs, which could not work without any.
 	free := sockets.FreeFiles(n.files.CloseSpare)
@@ -285,8 +287,8 @@ func (n *Node) prepareCluster() error {
 // openLossJournal makes the losses that this node sees known to health and to Prometheus.
 func (n *Node) openLossJournal() error {
 	n.losses = dataloss.Open(n.o.FS, n.o.Config.Node.MetadataLogDir, n.o.Config.Node.ID, n.log)
-	n.problems.Add(n.losses.Problems)
-	n.o.Registry.MustRegister(monitoring.Losses{Journal: n.losses})
+	n.problems.Add(n.losses.Problems)                               // mutant: hide-loss
+	n.o.Registry.MustRegister(monitoring.Losses{Journal: n.losses}) // mutant: uncounted-loss
 	n.spawn(n.losses.Run)
 	return nil
 }

@@ -99,7 +99,7 @@ func (r filledReader) ReadAt(b []byte, pos int64) (n int, err error) {
 
 // noteBad adds the block at a position. Beyond maxBadBlocks it returns the error of one more attempt to read it.
 func (r filledReader) noteBad(pos int64) error {
-	if len(*r.bad) >= maxBadBlocks {
+	if len(*r.bad) >= maxBadBlocks { // mutant: endless-bad-blocks
 		if _, err := r.f.ReadAt(make([]byte, 1), pos); err != nil {
 			return fmt.Errorf("more than %d blocks cannot be read: %w", maxBadBlocks, err)
 		}

@@ -174,7 +174,7 @@ func (w *world) verifyIdentical(tp model.TopicPartition, replicas []int32) {
 
 // segments returns the bytes of a replica as they lie on the disk, nil if there is none.
 func (n *node) segments(tp model.TopicPartition) (all []byte) {
-	dir := filepath.Join(logDir, tp.String())
+	dir := n.replicaDir(tp)
 	files, _ := n.data.ReadDir(dir)
 	for _, f := range files {
 		if strings.HasSuffix(strings.TrimSuffix(f.Name(), ".swap"), ".log") { // a segment keeps .swap until it is flushed

@@ -71,6 +71,9 @@ func (c *controlPlane) observe(l *life) {
 // subscribe shows images to fn, sometimes late.
 func (c *controlPlane) subscribe(l *life, fn func(*metadata.Delta)) {
 	c.quorum.Subscribe(func(_ *metadata.Image, delta *metadata.Delta) {
+		for l.outdated && l.ctx.Err() == nil {
+			l.Sleep(l.ctx, 10*grain, nil)
+		}
 		if l.Sleep(l.ctx, l.w.net.delay(l.node.id), nil) {
 			fn(delta)
 		}

@@ -23,23 +23,21 @@ import (
 
 // dataPlane is a node's broker, its coordinators and the handlers of their requests.
 type dataPlane struct {
-	dir     *logdir.Dir
+	dirs    []*logdir.Dir
 	broker  *broker.Broker
 	service *api.Service
 	peer    *api.Peer
+	// connections holds those of the share consumers, by member id.
+	connections map[string]shareConnection
 }
 
-func (d *dataPlane) start(l *life) (err error) {
+func (d *dataPlane) start(l *life) error {
 	n := l.node
-	if d.dir, err = logdir.Open(n.mountData(), logDir); err != nil {
-		return err
-	}
-	n.prepareDisk(d.dir)
-	if err := d.dir.Claim(clusterID, n.id); err != nil {
+	if err := d.openDirs(n); err != nil {
 		return err
 	}
 	plane, err := dataplane.New(dataplane.Options{Image: l.control.quorum.Image, Peers: toPeers{l}, Broker: broker.Options{
-		NodeID: n.id, Config: n.config(), Logger: l.logger(), Dirs: []*logdir.Dir{d.dir}, Files: segment.NewCache(1000),
+		NodeID: n.id, Config: n.config(), Logger: l.logger(), Dirs: d.dirs, Files: segment.NewCache(1000),
 		Controller: toController{l}, Peers: toPeers{l}, Scheduler: l, DataLost: l.w.dataLost,
 	}})
 	if err != nil {
@@ -49,12 +47,35 @@ func (d *dataPlane) start(l *life) (err error) {
 	d.service = api.NewService(api.AtBrokers, api.Backends{
 		NodeID: n.id, Data: d.broker, Cluster: view{l}, Controller: view{l}, Groups: plane.Groups, Transactions: plane.Transactions,
 		ProducerIDs: d.broker.Registration(), Authorizer: api.AllowAll{}, Logger: l.logger().Named("api"),
+		Shares: plane.Shares, ShareStates: plane.ShareStates,
 	}, rand.New(rand.NewPCG(l.w.rng.Uint64(), 0)))
 	plane.Start()
 	l.control.subscribe(l, d.broker.Apply)
 	l.run("group coordinator", plane.Groups.Run)
 	l.run("transaction coordinator", plane.Transactions.Run)
+	l.run("share coordinator", plane.ShareStates.Run)
+	l.run("share sessions", plane.Shares.Run)
 	l.run("registration", l.register)
+	return nil
+}
+
+// openDirs opens the log directories. If there are two, one may be unreadable.
+func (d *dataPlane) openDirs(n *node) error {
+	disk, paths := n.mountData(), n.w.logDirs()
+	for _, path := range paths {
+		dir, err := logdir.Open(disk, path)
+		switch {
+		case err == nil:
+			n.prepareDisk(dir)
+			err = dir.Claim(clusterID, n.id)
+		case len(paths) > 1:
+			dir, err = logdir.Unavailable(disk, path, err), nil
+		}
+		if err != nil {
+			return err
+		}
+		d.dirs = append(d.dirs, dir)
+	}
 	return nil
 }
 
@@ -85,7 +106,10 @@ func (d *dataPlane) close() error {
 		return nil
 	}
 	clean, err := d.broker.Close()
-	return errors.Join(err, d.dir.Close(clean[d.dir], d.broker.Epoch()))
+	for _, dir := range d.dirs {
+		err = errors.Join(err, dir.Close(clean[dir], d.broker.Epoch()))
+	}
+	return err
 }
 
 // serve runs a handler as a coroutine, because it may wait. Fetch and Produce park with a callback instead. They get no
@@ -95,7 +119,11 @@ func (d *dataPlane) serve(l *life, c *call, req kmsg.Request) {
 		c.reply(nil, errReset) // a node accepts no clients before it has metadata
 		return
 	}
-	switch req.(type) {
+	switch r := req.(type) {
+	case *kmsg.ShareFetchRequest:
+		d.handle(l.connectionOf(*r.MemberID), req, c.reply)
+	case *kmsg.ShareAcknowledgeRequest:
+		d.handle(l.connectionOf(*r.MemberID), req, c.reply)
 	case *kmsg.FetchRequest:
 		d.handle(context.Background(), req, c.reply)
 	case *kmsg.ProduceRequest:
@@ -125,24 +153,38 @@ func (d *dataPlane) handle(ctx context.Context, req kmsg.Request, reply func(kms
 // inline puts the records of an answer where a decoder would have put them.
 func inline(a *api.FetchAnswer) (kmsg.Response, error) {
 	defer a.Release()
-	records := a.Records()
-	for i := range a.Response.Topics {
-		t := &a.Response.Topics[i]
-		for j := range t.Partitions {
-			r := records[0]
-			records = records[1:]
-			if r == nil {
-				continue
+	places := recordPlaces(a.Message())
+	for i, r := range a.Records() {
+		if r == nil {
+			continue
+		}
+		b := make([]byte, r.Len())
+		f, pos := r.File()
+		if _, err := f.ReadAt(b, pos); err != nil {
+			return nil, err
+		}
+		*places[i] = b
+	}
+	return a.Message(), nil
+}
+
+// recordPlaces returns the field for the records of each partition in a response.
+func recordPlaces(resp kmsg.Response) (places []*[]byte) {
+	switch resp := resp.(type) {
+	case *kmsg.FetchResponse:
+		for _, t := range resp.Topics {
+			for i := range t.Partitions {
+				places = append(places, &t.Partitions[i].RecordBatches)
 			}
-			b := make([]byte, r.Len())
-			f, pos := r.File()
-			if _, err := f.ReadAt(b, pos); err != nil {
-				return nil, err
+		}
+	case *kmsg.ShareFetchResponse:
+		for _, t := range resp.Topics {
+			for i := range t.Partitions {
+				places = append(places, &t.Partitions[i].Records)
 			}
-			t.Partitions[j].RecordBatches = b
 		}
 	}
-	return a.Response, nil
+	return places
 }
 
 // view is what the handlers see of the cluster.

@@ -170,7 +170,7 @@ func (h hoarder) crowdReplicas() {
 	}
 	for _, n := range h.w.nodes {
 		hoards := func() bool { return len(n.segments(h.bulk)) > smallVolume/2 }
-		if n.life == nil || n.life.data.dir.Ballast() < ballastBytes || !hoards() {
+		if n.life == nil || n.life.data.dirs[0].Ballast() < ballastBytes || !hoards() {
 			continue
 		}
 		end := h.w.crowdData(n)

@@ -1,17 +1,19 @@
 // Package sim runs a whole cluster under random faults, in one thread of control and from one seed. The same seed gives the
-// same run, line by line, so a failure can be replayed as often as necessary.
+// same run, line by line, so a failure can be replayed as often as necessary. The only exception is the drills whose names begin
+// with "node-", which are described further down.
 //
 // The nodes are the shipping code with its own loops: raft, the controller, the broker, replication, the cleaner and its
-// exchange, both coordinators and the request handlers. Only their surroundings are simulated:
+// exchange, the three coordinators, share sessions and the request handlers. Only their surroundings are simulated:
 //
 //	clients    client.go                      straight-line programs with retries and stale metadata
 //	network    network.go                     connections stall; raft messages are lost, late or duplicated
 //	nodes      node.go, control.go, data.go   3 to 5 processes whose loops run as coroutines (coroutines.go)
-//	disks      internal/base/vfs/memfs             a power failure takes what was not synced
+//	disks      internal/base/vfs/memfs        a power failure takes what was not synced
 //	time       world.go                       a synctest bubble that jumps from event to event
 //
-// Sockets, authentication and internal/controller/controlnet are not part of it. A process crashes only while its loops wait; crashes
-// between two file operations are tested by the packages that own the files.
+// Sockets, authentication, dead letter topics and internal/controller/controlnet are not part of it, and the reports of failure
+// detection are made up. A process crashes only while its loops wait; crashes between two file operations are tested by the packages
+// that own the files.
 //
 // A run has two phases. In the first, processes are killed or frozen, power fails, disks are slow or replaced, and links are
 // cut (faults.go). Meanwhile an operator moves partitions and changes settings and voters (operator.go, members.go), and nodes
@@ -29,6 +31,7 @@
 //	offsets.go       A committed offset never goes back, and a deleted one never returns.
 //	groups.go        A generation has one assignment, and members of older generations cannot commit.
 //	consumers.go     Under the consumer protocol a partition has one owner, and former owners cannot commit.
+//	shares.go        Every record is delivered to a share group, and never again once its acknowledgement is confirmed.
 //	disks.go         Records leave a reserve free. DeleteRecords frees a disk that is full to the last block, and partitions
 //	                 that were created meanwhile get leaders.
 //	topics.go        Hundreds of topics that are created and deleted in any order are found by name and by id.
@@ -49,17 +52,22 @@
 //	drill_repairs.go    The sources of a repair are late, garbled, diverged or compacted less.
 //	drill_metadata.go   Metadata logs are damaged or lost. Empty voters do not supplant a cluster or mix with it.
 //	drill_copies.go     An old copy of a disk does not take the place of the original.
+//	drill_shares.go     A leader that does not know of its successor delivers nothing to a share group.
+//	drill_storage.go    Syncs, reads or checkpoints fail, or a compacted segment is lost together with the manifest.
+//	drill_directories.go  One of two log directories fails or is offline, or the power fails during a move between them.
+//
+// The drills of package wholenode (node-*) start whole nodes instead, with their own goroutines, connections and failure detection.
+// They have seeds and deliberate faults like the others. Their seed fixes the script but not the order of goroutines, so they do
+// not replay line by line:
+//
+//	drill_liveness.go  Nodes notice by themselves a hanging, read-only or full disk, a blocked port and a dead peer.
+//	drill_copies.go    Clones, unrecovered backups and other histories are refused, and nodes that have really moved are not.
+//	drill_recovery.go  kbroker recover keeps every record that is left, names what is lost, and leaves the original alone.
+//	drill_disks.go     A disk is mounted late, a node stops on a full disk, and file descriptors run out.
+//	drill_health.go    Health and the metrics show losses, damage, failed coordinators, strays, cordons and overridden settings.
 //
 // The checks are tested too: mutants_test.go switches on deliberate faults at the lines of shipping code that are marked
-// "mutant:", and each must be found. Safeguards that stand in for each other share one fault. These have none, because the
-// simulator does not run them or cannot provoke them:
-//
-//   - How a node notices a hanging disk or an unreachable peer (internal/controller/liveness). The simulator makes up the reports.
-//   - Most of internal/node: asking whether the original of a copied disk runs, moved controllers, a broker's refusal of another
-//     history, kbroker recover, the limit of open files, and what kbroker health and the metrics show.
-//   - What follows a failed sync, a disk that fails many reads or is mounted late, and all that needs a second log directory.
-//   - Noticing a lost compacted segment without the manifest. Compacted logs are too small here to have several segments.
-//   - On a full disk, refusing appends while a checkpoint is ahead of a truncated log, and saving space during a stop.
+// "mutant:", and each must be found. Safeguards that stand in for each other share one fault.
 //
 // These commands run it:
 //

@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/sim/wholenode"
 )
 
 // Random faults hardly ever reach the situations that some safeguards exist for. A drill leads the cluster there step by step.
@@ -22,7 +23,21 @@ const firstDrillSeed = 1_000_000
 
 func drills() []scenario {
 	return slices.Concat(electionDrills(), diskDrills(), detectionDrills(), followerDrills(), repairDrills(), metadataDrills(),
-		copyDrills())
+		copyDrills(), storageDrills(), directoryDrills(), shareDrills(), wholeNodeDrills())
+}
+
+func wholeNodeDrills() (all []scenario) {
+	for _, d := range wholenode.Drills() {
+		all = append(all, scenario{name: d.Name, wholeNodes: &d})
+	}
+	return all
+}
+
+// runWholeNodes runs a drill that has no use for a world, and returns one that holds only its outcome. It always has a trace,
+// because the run may not be repeatable.
+func runWholeNodes(s scenario, seed uint64) *world {
+	outcome := s.wholeNodes.Run(seed, logged)
+	return &world{scenario: s, violation: outcome.Violation, trace: &trace{lines: outcome.Trace}}
 }
 
 // With largeCluster nodes, the metadata quorum outlives any two replicas of a partition.
@@ -241,8 +256,8 @@ func (d *drill) awaitLeader(candidates ...*node) {
 }
 
 // diverge leaves a with records that nobody else has, and the others with fewer committed records at those offsets. Each of
-// these is a batch of its own. a is down afterwards, and cannot fetch when it returns.
-func (d *drill) diverge() {
+// these is a batch of its own. a is down afterwards, and cannot fetch when it returns, until resume is called.
+func (d *drill) diverge() (resume func()) {
 	resumeB, resumeC := d.stall(d.b, kmsg.Fetch), d.stall(d.c, kmsg.Fetch)
 	for i := range 12 {
 		req := d.stream.request(record.Options{}, 1, carelessKey, i, i+1)
@@ -250,9 +265,10 @@ func (d *drill) diverge() {
 		d.wait(5 * grain)
 	}
 	d.a.kill()
-	d.stall(d.a, kmsg.Fetch)
+	resume = d.stall(d.a, kmsg.Fetch)
 	resumeB()
 	resumeC()
 	d.awaitLeader(d.b, d.c)
 	d.writeBatches(3, 1)
+	return resume
 }

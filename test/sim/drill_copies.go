@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 
-	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/registration"
 	"github.com/kbroker/kbroker/internal/node/recovery"
 )
@@ -20,7 +19,7 @@ func (l *life) checkIdentity(ctx context.Context, info registration.Info) (admit
 			return false, nil
 		}
 	}
-	disk := &recovery.Disk{FS: l.node.data, Dirs: []*logdir.Dir{l.data.dir}}
+	disk := &recovery.Disk{FS: l.node.data, Dirs: l.data.dirs}
 	id, registered := disk.ReadIdentity(), l.control.quorum.Image().Broker(l.node.id)
 	if old, _ := registered.Listener(info.Listeners[0].Name); old.Host != l.node.address && disk.Superseded(id, registered) {
 		l.w.note(l.node, "finds that its disk is a copy")

@@ -31,6 +31,9 @@ func (n *node) mountData() vfs.FS {
 		return n.data
 	}
 	n.failing = faultfs.New(n.data, 0)
+	if n.defect != nil {
+		n.defect(n.failing)
+	}
 	return n.failing
 }
 

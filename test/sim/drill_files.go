@@ -31,7 +31,7 @@ type storedBatch struct {
 
 // files returns the paths of a replica's files that have one of the endings, in order.
 func (n *node) files(tp model.TopicPartition, endings ...string) (paths []string) {
-	dir := filepath.Join(logDir, tp.String())
+	dir := n.replicaDir(tp)
 	names, _ := vfs.ReadNames(n.data, dir) // a missing directory has no files
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		if slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(name, ending) }) {

@@ -39,7 +39,7 @@ func (w *world) impairDisk(n *node) func() {
 	report := func(faults ...model.Impairment) {
 		w.schedule(l, 0, func() { l.data.broker.Registration().ReportDiskFaults(faults) })
 	}
-	report(model.Impairment{Cause: cause, Path: logDir, Dir: pick(w, model.UUID{}, l.data.dir.ID())})
+	report(model.Impairment{Cause: cause, Path: logDir, Dir: pick(w, model.UUID{}, l.data.dirs[0].ID())})
 	var resume func()
 	if w.chance(500) {
 		resume = w.net.stall(connection{n.id, int16(kmsg.Fetch)})

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -74,6 +75,11 @@ var mutants = []mutant{
 	{"zombie-commit", conditionFalse, "groups", "a member of an old generation commits offsets"},
 	{"early-handover", conditionFalse, "consumers", "a partition is assigned before its owner has revoked it"},
 
+	{"early-share-answer", skipStatement, "shares", "an acknowledgement of a share consumer is answered before it is stored"},
+	{"deposed-share-leader", conditionFalse, "deposed-share-leader", "a deposed leader delivers the records of a share group"},
+	{"endless-lock", skipStatement, "shares", "a share consumer that has vanished keeps its records"},
+	{"single-delivery", conditionFalse, "shares", "a released record is not delivered again"},
+
 	{"no-reserve", conditionFalse, "disks", "records may take the reserve of a disk"},
 	{"no-ballast", conditionTrue, "disks", "the ballast is not given up when the disk is full"},
 	{"no-reclaim", conditionFalse, "disks", "deleted records stay on a full disk until the next check of retention"},
@@ -108,6 +114,17 @@ var mutants = []mutant{
 	{"impaired-shrinks-isr", conditionFalse, "hanging-leader", "an impaired leader removes its fit followers from the ISR"},
 	{"no-probation", zeroDuration, "flapping-disk", "a broker leads again as soon as its disk works"},
 	{"ignore-unreachable", conditionTrue, "unreachable-leader", "a broker that its peers cannot reach goes on leading"},
+
+	{"retry-failed-sync", lastOperandTrue, "failed-sync", "a failed sync is made up for by the next one"},
+	{"no-rewrite-at-reopen", conditionFalse, "failed-sync", "a log is opened again with what a failed sync has left in memory"},
+	{"no-rewrite-before-restart", conditionFalse, "failed-sync-and-restart", "a restart trusts what a failed sync has left in memory"},
+	{"endless-bad-blocks", conditionFalse, "failing-reads", "a disk that fails all reads counts as a few bad blocks"},
+	{"permanent-read-error", lastOperandFalse, "failing-reads", "a log stays offline after its disk reads again"},
+	{"append-below-checkpoint", conditionFalse, "stale-checkpoint", "a truncated log grows below its old recovery point"},
+	{"uncounted-segments", conditionTrue, "lost-compacted-segment", "without the manifest, a lost compacted segment counts as a gap"},
+	{"ignore-failed-directory", skipStatement, "failed-directory", "idle partitions keep their leader in a failed directory"},
+	{"offline-means-lost", conditionFalse, "offline-directory", "a replica in an unreadable directory is replaced"},
+	{"forget-moved-copy", conditionTrue, "interrupted-move", "a start deletes both the original and the copy of a move"},
 
 	{"trust-batch-content", conditionFalse, "cold-content", "checksums of stored batches are not verified"},
 	{"trust-batch-offset", conditionFalse, "cold-offset", "the header of a batch with a right checksum is believed"},
@@ -151,6 +168,41 @@ var mutants = []mutant{
 	{"splice-histories", conditionTrue, "second-cluster", "voters of two clusters with the same id take each other's entries"},
 	{"accept-copy", conditionFalse, "copied-disk", "an old copy of a disk takes the place of the original"},
 
+	{"overlook-hang", conditionFalse, "node-hanging-disk", "a node does not notice that its disk hangs"},
+	{"slow-means-hanging", conditionFalse, "node-slow-disk", "a slow disk is not probed, and counts as hanging"},
+	{"overlook-read-only", conditionFalse, "node-read-only-disk", "a node does not notice that its disk is read-only"},
+	{"overlook-full-disk", conditionFalse, "node-full-disk", "a node does not report its full disk"},
+	{"overlook-silence", zeroDuration, "node-blocked-port", "nobody reports a broker that does not answer"},
+	{"overlook-refusal", conditionFalse, "node-dead-broker", "a closed port counts as mere silence"},
+	{"wait-for-dead-controller", conditionFalse, "node-dead-controller", "voters wait for a timeout although their leader's port is closed"},
+
+	{"unasked-broker", conditionFalse, "node-cloned-broker", "a copy of a broker does not ask whether the original runs"},
+	{"forget-verdict", conditionFalse, "node-cloned-broker", "a copy forgets that it has found the original"},
+	{"unasked-controller", conditionFalse, "node-cloned-controller", "a copy of a controller does not ask whether the original runs"},
+	{"unchecked-move", conditionFalse, "node-unrecovered-backup", "a controller at a new address calls the addresses in its log"},
+	{"follow-other-history", conditionFalse, "node-other-history", "a broker follows another cluster with the id of its own"},
+
+	{"recover-old-metadata", conditionFalse, "node-recover-minority", "a recovery does not look for the newest metadata"},
+	{"recover-old-addresses", skipStatement, "node-recover-backup", "a recovered cluster calls the brokers of the original"},
+	{"recover-listed-logs", conditionFalse, "node-recover-lagging", "a recovery leaves out logs that are newer than its metadata"},
+	{"recover-old-epochs", skipStatement, "node-recover-lagging", "a recovered cluster reuses leader epochs"},
+	{"recover-silently", skipStatement, "node-recover-minority", "kbroker recover does not name the partitions that may be lost"},
+
+	{"write-over-mount", conditionTrue, "node-late-mount", "a broker writes to a disk that was mounted under it"},
+	{"wasteful-stop", conditionFalse, "node-stop-on-full-disk", "a stop takes the space that the next start needs"},
+	{"ignore-file-limit", thousandfold, "node-file-limit", "the cache of open files does not follow their limit"},
+	{"no-descriptor-for-clients", skipCondition, "node-file-limit", "idle files keep connections out"},
+	{"no-descriptor-for-logs", skipCondition, "node-file-limit", "a log cannot open a file while others are idle"},
+
+	{"hide-loss", skipStatement, "node-reported-loss", "health does not show a loss of records"},
+	{"uncounted-loss", skipStatement, "node-reported-loss", "no metric counts a loss of records"},
+	{"hide-impairment", skipStatement, "node-read-only-disk", "health does not say why a broker gives way"},
+	{"hide-damage", skipStatement, "node-health", "health does not show a damaged replica"},
+	{"hide-failed-load", skipStatement, "node-health", "health does not show a coordinator that cannot load"},
+	{"hide-strays", skipStatement, "node-health", "health does not show stray directories"},
+	{"hide-overridden", skipStatement, "node-health", "health does not show a setting that has no effect"},
+	{"hide-cordon", conditionFalse, "node-health", "health does not show a cordoned broker"},
+
 	{"undead-topic", skipStatement, "topics", "a deleted topic keeps its name"},
 }
 
@@ -160,6 +212,8 @@ const (
 	seedsFile = "testdata/mutant-seeds.json"
 	// searchLimit is how many seeds are tried for one mutant. The rarest ones take a few hundred.
 	searchLimit = 2500
+	// wholeNodeSearchLimit takes its place for the drills on whole nodes, which cost more and leave less to the seed.
+	wholeNodeSearchLimit = 40
 )
 
 var recordSeeds = flag.Bool("record", false, "write the seeds that find the deliberate faults to "+seedsFile)
@@ -199,8 +253,12 @@ func TestDeliberateFaultsAreFound(t *testing.T) {
 // search returns the first seed that fails with the mutant. The same seed must pass without it.
 func (m mutant) search(t *testing.T, binary string, from uint64) uint64 {
 	env := []string{oneScenario + "=" + m.scenario, keepGoing + "="}
-	out, err := simulator(binary, from, searchLimit, append(env, mutantSwitch+"="+m.name)...)
-	require.Error(t, err, "%d seeds do not notice that %s", searchLimit, m.fault)
+	limit := searchLimit
+	if slices.ContainsFunc(wholeNodeDrills(), func(s scenario) bool { return s.name == m.scenario }) {
+		limit = wholeNodeSearchLimit
+	}
+	out, err := simulator(binary, from, limit, append(env, mutantSwitch+"="+m.name)...)
+	require.Error(t, err, "%d seeds do not notice that %s", limit, m.fault)
 	found := regexp.MustCompile(`seed (\d+): .*`).FindStringSubmatch(out)
 	require.NotEmpty(t, found, out)
 	t.Log(found[0])

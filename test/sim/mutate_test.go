@@ -34,8 +34,12 @@ var (
 	conditionTrue    = mutation{condition, "((%s) || %s)"}
 	lastOperandFalse = mutation{lastOperand, conditionFalse.format}
 	lastOperandTrue  = mutation{lastOperand, conditionTrue.format}
+	// skipCondition is conditionFalse for a condition that has side effects.
+	skipCondition = mutation{condition, "(!%[2]s && (%[1]s))"}
 	// zeroDuration replaces the argument of a call.
 	zeroDuration = mutation{lastArgument, `(%s * map[bool]time.Duration{false: 1}[%s])`}
+	// thousandfold does so for a number.
+	thousandfold = mutation{lastArgument, `(%s * map[bool]int{false: 1, true: 1000}[%s])`}
 )
 
 func statement(n ast.Node) ast.Node {

@@ -41,6 +41,8 @@ type node struct {
 	address string
 	// failing is the view that the process has of its data disk in a drill, which can make operations fail.
 	failing *faultfs.FS
+	// defect, if set, is applied to that view at each start.
+	defect func(*faultfs.FS)
 }
 
 func newNode(w *world, id int32) *node {
@@ -81,6 +83,8 @@ type life struct {
 	dead, stopped, leaving bool
 	// refused is set once the process has found that its disk is a copy.
 	refused bool
+	// outdated keeps new metadata from the broker.
+	outdated bool
 	// deferred holds the events that have arrived while it is frozen.
 	deferred []func()
 }

@@ -47,6 +47,9 @@ func (w *world) newName() (name string) {
 
 // simulate runs one seed and returns the world at its end.
 func simulate(seed uint64, traced bool) *world {
+	if s := scenarioOf(seed); s.wholeNodes != nil {
+		return runWholeNodes(s, seed)
+	}
 	w := newWorld(seed, traced)
 	for _, n := range w.nodes {
 		n.start()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/test/sim/wholenode"
 )
 
 // scenario is a set of clients. The seed selects it.
@@ -22,17 +23,23 @@ type scenario struct {
 	lossy bool
 	// smallDisks scenarios run on volumes that their clients fill.
 	smallDisks bool
+	// twoDirs gives each node a second log directory.
+	twoDirs bool
 
 	// script is set for a drill (drill.go), which has no share, no workloads and no random faults.
 	script func(*drill)
-	// nodes is the size of a drill's cluster, and settings replace those of its nodes.
-	nodes    int
+	// wholeNodes is set instead for a drill on whole nodes (package wholenode).
+	wholeNodes *wholenode.Drill
+	// nodes is the size of a drill's cluster.
+	nodes int
+	// settings replace those that all nodes have.
 	settings []string
 }
 
 func scenarios() []scenario {
 	return []scenario{
-		{name: "replication", share: 9, workloads: []func(*world){startStreams}},
+		{name: "replication", share: 7, workloads: []func(*world){startStreams}},
+		{name: "shares", share: 2, workloads: []func(*world){startShares}, settings: shareSettings},
 		{name: "outages", share: 4, workloads: []func(*world){startOutages}, lossy: true},
 		{name: "consumers", share: 3, workloads: []func(*world){startConsumers}},
 		{name: "compaction", share: 9, workloads: []func(*world){startCompaction}},

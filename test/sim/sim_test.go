@@ -47,7 +47,7 @@ func number(name string) (uint64, bool) {
 
 // seeds yields count seeds of a scenario, or of all if it is "", beginning at from.
 func seeds(t *testing.T, name string, from, count uint64) iter.Seq[uint64] {
-	selected := func(s scenario) bool { return name == "" || s.name == name || name == allDrills && s.script != nil }
+	selected := func(s scenario) bool { return name == "" || s.name == name || name == allDrills && s.share == 0 }
 	if !slices.ContainsFunc(scenarios(), selected) {
 		require.True(t, slices.ContainsFunc(drills(), selected), "there is no scenario %q", name)
 		from = max(from, firstDrillSeed)
@@ -96,7 +96,10 @@ func TestSeeds(t *testing.T) {
 		if w := runSeed(t, seed, false); w.violation != "" {
 			t.Errorf("seed %d: %s", seed, w.violation)
 			if os.Getenv(keepGoing) == "" {
-				t.Fatalf("\n%s\nmake sim SEED=%d shows everything", runSeed(t, seed, true).trace.short(), seed)
+				if w.trace == nil {
+					w = runSeed(t, seed, true)
+				}
+				t.Fatalf("\n%s\nmake sim SEED=%d shows everything", w.trace.short(), seed)
 			}
 		}
 	}
@@ -106,9 +109,24 @@ func TestSeeds(t *testing.T) {
 // TestDrills runs one seed of each drill, which must pass and be repeatable. The test of the deliberate faults runs more.
 func TestDrills(t *testing.T) {
 	for seed := range seeds(t, allDrills, 0, uint64(len(drills()))) {
+		if scenarioOf(seed).wholeNodes != nil {
+			continue
+		}
 		first, second := runSeed(t, seed, true), runSeed(t, seed, true)
 		require.Empty(t, first.violation, "%s fails; make sim SEED=%d shows everything", first.scenario.name, seed)
 		require.Equal(t, first.trace.lines, second.trace.lines, "seed %d runs in two ways", seed)
+	}
+}
+
+// TestWholeNodeDrills runs one seed of each. The order of their goroutines is the runtime's, so two runs need not be alike.
+func TestWholeNodeDrills(t *testing.T) {
+	long.Test(t)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // timers of several threads can crash the race detector under synctest
+	for seed := range seeds(t, allDrills, 0, uint64(len(drills()))) {
+		if s := scenarioOf(seed); s.wholeNodes != nil {
+			w := runSeed(t, seed, true)
+			require.Empty(t, w.violation, "%s fails with seed %d:\n%s", s.name, seed, strings.Join(w.trace.lines, "\n"))
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package logdir
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 )
 
@@ -10,9 +11,17 @@ import (
 var ErrReplaced = errors.New("a disk was mounted there or the directory was replaced while the node was running; " +
 	"nothing is written to it until the node is restarted")
 
+// sameFile is os.SameFile for any file system. One that is not the operating system's may give its fs.FileInfo a method SameFile.
+func sameFile(a, b fs.FileInfo) bool {
+	if info, ok := a.(interface{ SameFile(fs.FileInfo) bool }); ok {
+		return info.SameFile(b)
+	}
+	return os.SameFile(a, b)
+}
+
 // rememberPlace notes which directory the path leads to, if the file system can tell.
 func (d *Dir) rememberPlace() {
-	if info, err := d.base.Stat(d.path); err == nil && os.SameFile(info, info) {
+	if info, err := d.base.Stat(d.path); err == nil && sameFile(info, info) {
 		d.place.Store(&info)
 	}
 }
@@ -25,7 +34,7 @@ func (d *Dir) checkPlace() error {
 		return nil
 	}
 	info, err := d.base.Stat(d.path)
-	if err != nil || os.SameFile(*place, info) {
+	if err != nil || sameFile(*place, info) { // mutant: write-over-mount
 		return nil //nolint:nilerr // the change itself reports what is wrong with the path
 	}
 	// Some network file systems renumber their files, so the id decides.

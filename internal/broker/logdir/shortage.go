@@ -33,7 +33,7 @@ func (d *Dir) retry(op func() error) error {
 				return err
 			}
 			steps *= 2
-		case vfs.IsFileLimit(err) && files < maxFileRetries && closeIdle != nil && (*closeIdle)():
+		case vfs.IsFileLimit(err) && files < maxFileRetries && closeIdle != nil && (*closeIdle)(): // mutant: no-descriptor-for-logs
 			files++
 		default:
 			return err

@@ -40,8 +40,8 @@ func (d *detector) check(seen []observation, now time.Time) (suspicions []privat
 	}
 	d.due = now.Add(interval)
 	for _, o := range seen {
-		left := d.timeout - min(now.Sub(o.answered), now.Sub(d.impaired))
-		if o.answered.IsZero() { // liveness.D1
+		left := d.timeout - min(now.Sub(o.answered), now.Sub(d.impaired)) // mutant: overlook-silence
+		if o.answered.IsZero() {                                          // liveness.D1
 			left, o.refused = 2*d.timeout-min(now.Sub(o.began), now.Sub(d.impaired)), false
 		}
 		switch {

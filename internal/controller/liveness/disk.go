@@ -66,8 +66,8 @@ func (d *diskDetector) sample(a vfs.Activity, probing bool) (probe bool) {
 	if a.Synced {
 		d.sinceSync = 0
 	}
-	d.doubtful = d.doubtful || a.Refused
-	stuck := min(d.waited, d.sinceSync) >= probeSamples
+	d.doubtful = d.doubtful || a.Refused                // mutant: overlook-read-only
+	stuck := min(d.waited, d.sinceSync) >= probeSamples // mutant: slow-means-hanging
 	retry := (d.doubtful || d.readOnly) && d.sinceProbe >= retrySamples
 	if probing || !stuck && !retry {
 		return false
@@ -78,11 +78,11 @@ func (d *diskDetector) sample(a vfs.Activity, probing bool) (probe bool) {
 
 func (d *diskDetector) state(full bool) model.ImpairmentCause {
 	switch {
-	case d.waited >= hangSamples && (d.sinceSync >= hangSamples || d.waited >= d.operationSamples):
+	case d.waited >= hangSamples && (d.sinceSync >= hangSamples || d.waited >= d.operationSamples): // mutant: overlook-hang
 		return model.DiskHanging
 	case d.readOnly:
 		return model.DiskReadOnly
-	case full:
+	case full: // mutant: overlook-full-disk
 		return model.DiskFull
 	case min(d.waited, d.sinceSync) >= stallSamples:
 		return model.DiskStalling

@@ -156,7 +156,7 @@ func (m *Monitor) observe(p *prober, err error, timeout time.Duration) {
 			m.news.Wake()
 		}
 		p.answered, p.refused = time.Now(), false
-	case errors.Is(err, syscall.ECONNREFUSED) && !p.refused:
+	case errors.Is(err, syscall.ECONNREFUSED) && !p.refused: // mutant: overlook-refusal
 		p.refused = true
 		m.news.Wake()
 	}

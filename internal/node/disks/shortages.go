@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -33,8 +34,10 @@ func fileLimit() int {
 }
 
 // NewFileCache returns the cache of a node's open segment files. It leaves half of the descriptors to connections and to
-// files in use.
-func NewFileCache() *segment.Cache { return segment.NewCache(min(fileLimit()/2, maxCachedFiles)) }
+// files in use. A limit of 0 stands for that of the process.
+func NewFileCache(limit int) *segment.Cache {
+	return segment.NewCache(min(cmp.Or(limit, fileLimit())/2, maxCachedFiles)) // mutant: ignore-file-limit
+}
 
 // PrepareShortages sets the node up for a lack of disk space or file descriptors. The directories must be open.
 func (s *Set) PrepareShortages(files *segment.Cache) {

@@ -20,7 +20,7 @@ func (h *Health) ReportOverridden() {
 	for _, message := range h.overriddenSettings() {
 		h.o.Logger.Warn(message)
 	}
-	h.o.Problems.Add(func() (problems []model.Problem) {
+	h.o.Problems.Add(func() (problems []model.Problem) { // mutant: hide-overridden
 		messages := h.overriddenSettings()
 		if more := len(messages) - maxOverriddenProblems; more > 1 {
 			messages = append(messages[:maxOverriddenProblems],

@@ -53,7 +53,7 @@ func (l *Links) WatchLeader(q *quorum.Quorum) *liveness.Monitor {
 			return []liveness.Target{{Node: id, Epoch: int64(epoch)}}, leaderProbeTimeout
 		},
 		Report: func(suspicions []private.Suspicion) {
-			if len(suspicions) > 0 && suspicions[0].Refused {
+			if len(suspicions) > 0 && suspicions[0].Refused { // mutant: wait-for-dead-controller
 				q.SuspectLeader(int32(suspicions[0].Epoch))
 			}
 		},

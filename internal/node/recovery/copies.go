@@ -45,7 +45,7 @@ func (s *Startup) CheckMovedController(ctx context.Context) error {
 	if err != nil || stored.Image.ClusterID() == "" {
 		return nil //nolint:nilerr // opening the log reports it
 	}
-	if old := s.formerControllerAddress(stored.Image); old != "" && len(stored.Image.Controllers()) > 1 {
+	if old := s.formerControllerAddress(stored.Image); old != "" && len(stored.Image.Controllers()) > 1 { // mutant: unchecked-move
 		var remembered []*metadata.Controller
 		if sameQuorum && len(id.Quorum) > 0 { // the quorum may have left the configured addresses, which nobody has changed
 			remembered = stored.Image.Controllers()
@@ -114,13 +114,13 @@ func (s *Startup) refuseCopy(ctx context.Context, img *metadata.Image, oldContro
 	switch {
 	case oldController == "" && oldBroker == "":
 		return nil
-	case id.Copy:
+	case id.Copy: // mutant: forget-verdict
 		why = "an earlier start has found the original"
 	case oldBroker != "" && d.Superseded(id, img.Broker(c.ID)):
 		why = fmt.Sprintf("broker %d has run at %s since they were copied", c.ID, oldBroker)
-	case oldController != "" && s.controllerAnswers(ctx, oldController):
+	case oldController != "" && s.controllerAnswers(ctx, oldController): // mutant: unasked-controller
 		why = fmt.Sprintf("controller %d is running at %s", c.ID, oldController)
-	case oldBroker != "" && s.brokerAnswers(ctx, img, oldBroker):
+	case oldBroker != "" && s.brokerAnswers(ctx, img, oldBroker): // mutant: unasked-broker
 		why = fmt.Sprintf("broker %d is running at %s", c.ID, oldBroker)
 	default:
 		return ctx.Err()
@@ -192,7 +192,7 @@ func (s *Startup) CheckBroker(ctx context.Context, img *metadata.Image) error {
 		return nil // Kafka's controllers decide by their own rules, and a copy of a single node has no cluster to enter
 	}
 	id := s.disk().ReadIdentity()
-	if id.History.Contradicts(img.HistoryID()) && s.Disks.HasRecords() {
+	if id.History.Contradicts(img.HistoryID()) && s.Disks.HasRecords() { // mutant: follow-other-history
 		return fmt.Errorf("the controllers have founded another cluster with the id of this broker's: %s",
 			membership.OtherClusterAdvice)
 	}

@@ -93,7 +93,7 @@ func Explain(node *config.Node, c *Contents) string {
 	}
 	line("    Topics that the metadata lack are made again from their partitions, with unlimited retention.")
 	for _, risk := range risks(node.ID, c) {
-		line("  - %s: %s", risk.text, Summarize(risk.partitions))
+		line("  - %s: %s", risk.text, Summarize(risk.partitions)) // mutant: recover-silently
 	}
 	line("  - Records that only lost brokers have.")
 	return b.String()

@@ -118,7 +118,7 @@ func (m *Meeting) hasReport(n private.RecoveryNode) bool {
 
 // newer reports whether a has newer metadata than b. As in raft, a later epoch beats a longer log.
 func newer(a, b private.RecoveryNode) bool {
-	return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Offset, b.Offset)) > 0
+	return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Offset, b.Offset)) > 0 // mutant: recover-old-metadata
 }
 
 // descends reports whether the metadata of a continue the cluster that b comes from.

@@ -85,7 +85,7 @@ func Seed(o SeedOptions) (*metadata.Image, Outcome, error) {
 
 // isNewer reports whether a log was created after the last change in the old image. An older log that the image lacks was deleted.
 func (s *seeder) isNewer(l heldLog) bool {
-	return l.Incarnation >= s.Old.NextIncarnation() || s.Old.ClusterID() == ""
+	return l.Incarnation >= s.Old.NextIncarnation() || s.Old.ClusterID() == "" // mutant: recover-listed-logs
 }
 
 func (s *seeder) index() {
@@ -117,7 +117,7 @@ func (s *seeder) carryOver(record metadata.Record) metadata.Record {
 	case *metadata.ClusterRecord, *metadata.HistoryRecord, *metadata.ControllerRecord, *metadata.BrokerAwayRecord:
 		return nil
 	case *metadata.RegisterBrokerRecord:
-		r.Listeners, r.Fenced, r.InControlledShutdown = nil, true, false
+		r.Listeners, r.Fenced, r.InControlledShutdown = nil, true, false // mutant: recover-old-addresses
 	case *metadata.TopicRecord:
 		if s.isReplaced(r.Name) {
 			return nil
@@ -189,7 +189,7 @@ func (s *seeder) place(p *metadata.Partition, logs []heldLog) (survivors []int32
 func awaitElection(p metadata.Partition, candidates []int32) metadata.Partition {
 	p.Leader, p.ISR, p.ELR, p.Recovering = model.NoLeader, nil, nil, false
 	p.LastKnownELR, p.FormerISR = candidates, nil
-	p.LeaderEpoch, p.PartitionEpoch = p.LeaderEpoch+epochGap, p.PartitionEpoch+epochGap
+	p.LeaderEpoch, p.PartitionEpoch = p.LeaderEpoch+epochGap, p.PartitionEpoch+epochGap // mutant: recover-old-epochs
 	return p
 }
 

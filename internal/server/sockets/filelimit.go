@@ -19,7 +19,7 @@ type FreeFiles func() bool
 
 func (free FreeFiles) retry(open func() (net.Conn, error)) (net.Conn, error) {
 	conn, err := open()
-	if vfs.IsFileLimit(err) && free() {
+	if vfs.IsFileLimit(err) && free() { // mutant: no-descriptor-for-clients
 		return open()
 	}
 	return conn, err

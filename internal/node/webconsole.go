@@ -20,6 +20,7 @@ const consoleDialTimeout = 2 * time.Second
 func (n *Node) newWebConsole(at net.Addr) *web.Server {
 	o := web.Options{
 		NodeID: n.o.Config.Node.ID, Version: n.o.Version, Logger: n.log.Named("console"), Serving: n.health.Started.Load,
+		AuditLog:      n.auditLog,
 		DependsOnHost: func(user string) bool { return web.DependsOnHost(n.o.Config, n.image(), user) },
 	}
 	o.Policy = web.NewPolicy(n.o.Config, at, func(listener string) (names []string) {

@@ -91,6 +91,13 @@ test('records are searched by pattern and by field', async () => {
   await shot('search');
 });
 
+test('committed offsets are readable', async () => {
+  await visit('topic?name=__consumer_offsets&field=topic&text=orders');
+  await see('OffsetCommit', 'td');
+  await see(markup, 'td[data-label=Key]');
+  await shot('offsets');
+});
+
 test('a downloaded page can be produced again', async () => {
   const records = [
     { key: 'k', value: 'ü'.repeat(5000), headers: [{ key: 'h', value: null }, { key: 'b', valueBase64: '/wA=' }] },

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"unicode/utf8"
 
+	"github.com/kbroker/kbroker/internal/base/recordschema"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -26,6 +27,8 @@ type Record struct {
 	Key       *Data    `json:"key"`
 	Value     *Data    `json:"value"`
 	Headers   []Header `json:"headers"`
+	// Decoded is set for the records of the coordinators.
+	Decoded *Decoded `json:"decoded,omitempty"`
 	// State tells why read_committed consumers do not see the record: "aborted", or "unstable" at or above the last stable
 	// offset.
 	State string `json:"state,omitempty"`
@@ -46,8 +49,8 @@ type Data struct {
 	Size   int    `json:"size"`
 }
 
-// copyRecord copies a record out of the decoder's buffer.
-func copyRecord(r *record.Record, whole bool) Record {
+// copyRecord copies a record out of the decoder's buffer. decoded may be nil.
+func copyRecord(r *record.Record, decoded *recordschema.Record, whole bool) Record {
 	out := Record{Offset: r.Offset, Timestamp: r.Timestamp, Headers: []Header{}}
 	keep := func(b []byte, limit int) *Data {
 		if whole || len(b) <= limit {
@@ -57,6 +60,9 @@ func copyRecord(r *record.Record, whole bool) Record {
 		return newData(b, limit)
 	}
 	out.Key, out.Value = keep(r.Key, previewBytes), keep(r.Value, previewBytes)
+	if decoded != nil {
+		out.Decoded = &Decoded{Type: decoded.Name, Key: keep(decoded.Key, previewBytes), Value: keep(decoded.Value, previewBytes)}
+	}
 	for h := range r.Headers() {
 		if !whole && len(out.Headers) == previewHeaders || len(out.Headers) == maxHeaders {
 			out.Truncated = true

@@ -157,7 +157,18 @@ func (s *scan) search(decoder *record.Decoder, batch audit.Entry, first, end int
 	return nil
 }
 
-func (s *scan) selects(r *record.Record) bool { return s.filter.selects(s.searching, r) }
+// selects also searches the decoded form of a record, which is what the user sees.
+func (s *scan) selects(r *record.Record) bool {
+	if s.filter.selects(s.searching, r) {
+		return true
+	}
+	decoded := decode(s.query.Topic, r)
+	if decoded == nil {
+		return false
+	}
+	s.budget -= len(decoded.Key) + len(decoded.Value)
+	return s.filter.selectsData(s.searching, decoded.Key) || s.filter.selectsData(s.searching, decoded.Value)
+}
 
 func stateOf(batch audit.Entry, unstable bool) string {
 	switch {
@@ -170,7 +181,7 @@ func stateOf(batch audit.Entry, unstable bool) string {
 }
 
 func (s *scan) keep(r *record.Record, state string) Record {
-	kept := copyRecord(r, s.query.From == FromRecord)
+	kept := copyRecord(r, decode(s.query.Topic, r), s.query.From == FromRecord)
 	kept.Partition, kept.State = s.partition, state
 	return kept
 }

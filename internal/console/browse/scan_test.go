@@ -99,7 +99,7 @@ func TestWholeRecordHasBoundedHeaders(t *testing.T) {
 	var truncated []bool
 	for r, err := range batch.Records(decoder) {
 		require.NoError(t, err)
-		whole := copyRecord(&r, true)
+		whole := copyRecord(&r, nil, true)
 		require.Len(t, whole.Headers, maxHeaders)
 		truncated = append(truncated, whole.Truncated)
 	}

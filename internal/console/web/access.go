@@ -45,7 +45,7 @@ func (c *call) decodeACLs() ([]admin.NewACL, error) {
 	if len(body.ACLs) == 0 || len(body.ACLs) > maxACLsPerChange {
 		return nil, fmt.Errorf("the request has %d ACLs: want 1 to %d", len(body.ACLs), maxACLsPerChange)
 	}
-	c.content = body.ACLs
+	c.details = object{"acls": body.ACLs}
 	parsed := make([]admin.NewACL, len(body.ACLs))
 	for i := range body.ACLs {
 		var err error
@@ -115,7 +115,7 @@ func (c *call) setPassword(ctx context.Context) (object, error) {
 	if len(credentials) == 0 {
 		return nil, errors.New("a new user needs a mechanism: SCRAM-SHA-256, SCRAM-SHA-512 or both")
 	}
-	c.content = credentials
+	c.details = object{"credentials": credentials}
 	set, err := c.SetPassword(ctx, credentials, body.Password)
 	return object{"set": set}, err
 }
@@ -156,13 +156,13 @@ func (c *call) quotas(ctx context.Context) (object, error) {
 
 func (c *call) alterQuotas(ctx context.Context) (object, error) {
 	var body struct {
-		Entity admin.QuotaEntity  `json:"entity"`
-		Set    map[string]float64 `json:"set,omitempty"`
-		Remove []string           `json:"remove,omitempty"`
+		Entity admin.QuotaEntity
+		Set    map[string]float64
+		Remove []string
 	}
 	if err := decode(c.request, &body); err != nil {
 		return nil, err
 	}
-	c.content = body
+	c.details = object{"entity": body.Entity, "set": body.Set, "remove": body.Remove}
 	return object{}, c.AlterQuotas(ctx, body.Entity, body.Set, body.Remove)
 }

@@ -43,8 +43,8 @@ func (c *call) brokerLoggers(ctx context.Context) (object, error) {
 
 // propertyChange sets a property, or removes it if the value is null.
 type propertyChange struct {
-	Key   string  `json:"key"`
-	Value *string `json:"value"`
+	Key   string
+	Value *string
 }
 
 func (p *propertyChange) operation() admin.ConfigChange {
@@ -60,7 +60,7 @@ func (c *call) alterBrokerSetting(ctx context.Context) (object, error) {
 	if err := decode(c.request, &body); err != nil {
 		return nil, err
 	}
-	c.content = object{"key": body.Key} // the value may be a password
+	c.details = object{"key": body.Key} // the value may be a password
 	if c.name == "default" {
 		return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeBroker, "", body.operation())
 	}
@@ -78,6 +78,6 @@ func (c *call) alterLogger(ctx context.Context) (object, error) {
 	if err := c.checkBrokerID(); err != nil {
 		return nil, err
 	}
-	c.content = body
+	c.details = object{"logger": body.Key, "level": body.Value}
 	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeBrokerLogger, c.name, body.operation())
 }

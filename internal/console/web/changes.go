@@ -50,20 +50,13 @@ func (c *call) addPartitions(ctx context.Context) (object, error) {
 	return object{}, cmp.Or(err, outcomes.Err())
 }
 
-// alterConfig removes the topic's own setting if the value is null.
 func (c *call) alterConfig(ctx context.Context) (object, error) {
-	var body struct {
-		Key   string
-		Value *string
-	}
+	var body propertyChange
 	if _, err := c.topicToChange(ctx, &body); err != nil {
 		return nil, err
 	}
-	change := admin.DeleteConfig(body.Key)
-	if body.Value != nil {
-		change = admin.SetConfig(body.Key, *body.Value)
-	}
-	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, c.name, change)
+	c.details = object{"key": body.Key, "value": body.Value}
+	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, c.name, body.operation())
 }
 
 // produce writes one record. Without a partition the key chooses it, as in Kafka's Java client.
@@ -94,6 +87,7 @@ func (c *call) produce(ctx context.Context) (object, error) {
 	producer.Produce(ctx, record, func(_ *kgo.Record, err error) { done <- err })
 	select {
 	case err := <-done:
+		c.details = object{"partition": record.Partition, "offset": record.Offset}
 		return object{"partition": record.Partition, "offset": record.Offset}, err
 	case <-ctx.Done():
 		return nil, failf(http.StatusGatewayTimeout, "the record was not acknowledged in time: check the topic before you send it again")
@@ -136,6 +130,7 @@ func (c *call) commitOffsets(ctx context.Context) (object, error) {
 	if err := decode(c.request, &body); err != nil {
 		return nil, err
 	}
+	c.details = object{"offsets": body.Offsets}
 	g, err := c.GroupState(ctx, c.name)
 	if err != nil {
 		return nil, err

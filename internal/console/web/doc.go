@@ -16,4 +16,5 @@
 //	web.W5  Sessions, concurrent requests and their duration are bounded. An unused console only samples for its charts, and
 //	    one that is off does no work.
 //	web.W6  Pages load nothing from elsewhere and never parse text as HTML. The content security policy enforces both.
+//	web.W7  No answer and no line of a log holds a password. Authentications, changes and reads of records reach the audit log.
 package web

@@ -28,6 +28,7 @@ const (
 	host           = "127.0.10.1"
 	brokerAddress  = host + ":9092"
 	consoleAddress = host + ":9644"
+	browserHost    = "127.0.10.9"
 	// Every password in these tests begins with secret.
 	secret = "hush-hush"
 )
@@ -119,7 +120,7 @@ type visitor struct {
 
 func (w *world) visitor() *visitor {
 	jar, _ := cookiejar.New(nil)
-	transport := &http.Transport{DialContext: w.net.Host("client").Dial, DisableKeepAlives: true}
+	transport := &http.Transport{DialContext: w.net.Host(browserHost).Dial, DisableKeepAlives: true}
 	return &visitor{w, http.Client{Jar: jar, Transport: transport}}
 }
 

@@ -21,6 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/security/auditlog"
 )
 
 const (
@@ -30,6 +32,7 @@ const (
 	failedLoginDelay = 500 * time.Millisecond
 	maxLoginBytes    = 32 << 10
 	anonymous        = "ANONYMOUS"
+	clientID         = "kbroker-console"
 )
 
 // loginMechanisms are those whose credentials a person can type.
@@ -62,7 +65,7 @@ func (s *Server) newClient(login sasl.Mechanism, more ...kgo.Opt) (*kgo.Client, 
 	if login != nil {
 		more = append(more, kgo.SASL(login))
 	}
-	return kgo.NewClient(append(more, kgo.SeedBrokers(s.o.Seed), kgo.Dialer(s.o.Dial), kgo.ClientID("kbroker-console"), kgo.DisableClientMetrics(),
+	return kgo.NewClient(append(more, kgo.SeedBrokers(s.o.Seed), kgo.Dialer(s.o.Dial), kgo.ClientID(clientID), kgo.DisableClientMetrics(),
 		kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestRetries(3), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))...)
 }
 
@@ -112,6 +115,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if err == nil && s.o.DependsOnHost(c.User) {
 		err = errHostACLs
 	}
+	s.o.AuditLog.Record(s.event(auditlog.Authentication, r, c.User, err))
 	if err != nil {
 		s.o.Logger.Info("console login refused", zap.String("remote", r.RemoteAddr), zap.Error(err))
 		return nil, err

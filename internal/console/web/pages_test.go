@@ -40,8 +40,15 @@ func TestRecordsAreSearchedAndDecoded(t *testing.T) {
 		require.Len(t, find("name=t&text=REFUND&ignoreCase=1"), 2)
 		require.Len(t, find("name=t&text=REFUND&ignoreCase=true&field=status"), 1)
 		require.Len(t, find("name=t&match=regex&text=status.*refund"), 1)
+		require.Nil(t, find("name=t")[0].Decoded)
 		require.Contains(t, v.ask(400, "api/records?name=t&match=regex&text="+url.QueryEscape("[a"), ""), "missing closing ]")
 		v.ask(400, "api/records?name=t&ignoreCase=maybe", "")
+
+		commits := find("name=__consumer_offsets&field=offset&match=equals&text=2")
+		require.Len(t, commits, 1)
+		require.Contains(t, commits[0].Decoded.Type, "OffsetCommit")
+		require.JSONEq(t, `{"group":"shipping","topic":"t","partition":0}`, commits[0].Decoded.Key.Text)
+		require.NotEmpty(t, commits[0].Key.Base64, "the bytes are there too")
 	})
 }
 

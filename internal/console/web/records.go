@@ -43,7 +43,19 @@ func (c *call) records(ctx context.Context) (object, error) {
 		return nil, invalid
 	}
 	page, err := browse.Read(ctx, c.Client, q)
+	if err == nil {
+		c.details = object{"offsets": offsetsShown(page)}
+	}
 	return object{"page": page}, err
+}
+
+// offsetsShown lists the records of a page by partition. The search text stays out of the audit log, like the records.
+func offsetsShown(page *browse.Page) map[int32][]int64 {
+	shown := map[int32][]int64{}
+	for _, r := range page.Records {
+		shown[r.Partition] = append(shown[r.Partition], r.Offset)
+	}
+	return shown
 }
 
 func parseNumber(name, text string) (int64, error) {

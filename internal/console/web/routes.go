@@ -8,9 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"go.uber.org/zap"
-
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/security/auditlog"
 )
 
 // route is a part of the API that needs a session.
@@ -21,6 +20,12 @@ type route struct {
 	cached bool
 	serve  func(*call, context.Context) (object, error)
 }
+
+// These routes read records.
+const (
+	recordsRoute    = "GET /api/records"
+	startAuditRoute = "POST /api/audit/start"
+)
 
 func routes() []route {
 	return []route{
@@ -41,9 +46,9 @@ func routes() []route {
 		{"GET /api/topic", levelMetadata, false, (*call).topic},
 		{"GET /api/group", levelMetadata, false, (*call).group},
 		{"GET /api/group/offsets-at", levelMetadata, false, (*call).offsetsAt},
-		{"GET /api/records", levelRead, false, (*call).records},
+		{recordsRoute, levelRead, false, (*call).records},
 		{"GET /api/audit", levelRead, false, (*call).auditStatus},
-		{"POST /api/audit/start", levelRead, false, (*call).startAudit},
+		{startAuditRoute, levelRead, false, (*call).startAudit},
 		{"POST /api/audit/stop", levelRead, false, (*call).stopAudit},
 		{"POST /api/topic/create", levelWrite, false, (*call).createTopic},
 		{"POST /api/topic/partitions", levelWrite, false, (*call).addPartitions},
@@ -70,8 +75,8 @@ type call struct {
 	request *http.Request
 	// name is the topic, group, user or broker. It is a query parameter, because a group's name may hold slashes and dots.
 	name string
-	// content is what the audit log tells about the request besides its name. It must hold no secret and no record.
-	content any
+	// details is what the audit log tells about the request besides its name. It must hold no secret and no record.
+	details auditlog.Details
 }
 
 // optional turns the failure of a part of an answer into a warning.
@@ -94,9 +99,8 @@ func (s *Server) inSession(rt route) handler {
 		body, err := c.run(r.Context(), rt)
 		if rt.level == levelWrite {
 			session.cache.clear()
-			s.o.Logger.Info("change requested in the console", zap.String("action", r.URL.Path), zap.String("name", c.name),
-				zap.String("user", session.user), zap.String("remote", r.RemoteAddr), zap.Error(err))
 		}
+		c.recordCall(rt, err)
 		return body, err
 	}
 }

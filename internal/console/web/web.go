@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/fair"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/console/history"
+	"github.com/kbroker/kbroker/internal/security/auditlog"
 )
 
 // Options configures a Server. Its functions are called concurrently.
@@ -29,6 +30,8 @@ type Options struct {
 	DependsOnHost func(user string) bool
 	// Recorder samples the cluster for the charts. It runs only if the console is on. Nil leaves the charts empty.
 	Recorder *history.Recorder
+	// AuditLog may be nil.
+	AuditLog *auditlog.Log
 	NodeID   int32
 	Version  string
 	Logger   *zap.Logger

@@ -102,7 +102,7 @@ function frame(stale) {
     brand(),
     tabs('Main', menu.filter((label) => label !== 'Audit' || mayRead()).map(entry)),
     h('div.row',
-      !mayWrite() && readOnlyButton('Read-only'),
+      !mayWrite() && h('span.optional', readOnlyButton('Read-only')),
       button([h(`span.dot.${tone}`), state], () => { paused = !paused; draw(); }, { title: paused ? 'Resume updates' : 'Pause updates' }),
       button(['Theme', h('span.detail', `: ${theme}`)], () => { setTheme(themes[(themes.indexOf(theme) + 1) % themes.length]); draw(); }),
       session.mechanisms.length > 0 && button(['Log out', h('span.detail', ` ${session.user}`)], logOut)),

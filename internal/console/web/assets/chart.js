@@ -3,17 +3,29 @@ import { h, render } from './dom.js';
 import { known, localTime, muted, plural, rate } from './format.js';
 
 const height = 100;
-const tickMs = 15 * 60_000;
+const minute = 60_000;
+const minWindowMs = 5 * minute;
 
 /** The step that the user points at, by the title of the chart. It outlives a refresh. */
 const pointed = new Map();
 
 /** Shows charts side by side. Each is [title, ...lines], and a line is [label, the name of its field in history]. */
 export function charts(history, ...definitions) {
+  const shown = history && withoutLeadingGap(history, definitions.flatMap(([, ...lines]) => lines.map(([, field]) => field)));
   return h('div',
-    h('div.columns', definitions.map(([title, ...lines]) => chart(title, lines, history))),
+    h('div.columns', definitions.map(([title, ...lines]) => chart(title, lines, shown))),
     history?.untracked > 0 && h('p.muted.footnote',
       `Not yet included: ${plural(history.untracked, 'new topic or group', 'new topics or groups')}.`));
+}
+
+/** A broker that has just started, or a new topic, has only minutes to show. They get the whole width. */
+function withoutLeadingGap(history, fields) {
+  const { length } = history[fields[0]].values;
+  const firsts = fields.map((field) => history[field].values.findIndex(known)).filter((i) => i >= 0);
+  const skip = Math.min(...firsts, length - 1 - minWindowMs / history.stepMs);
+  const cut = ({ values, partial }) => ({ values: values.slice(skip), partial: partial.map((i) => i - skip) });
+  const lines = Object.fromEntries(fields.map((field) => [field, cut(history[field])]));
+  return { ...history, ...lines, start: history.start + skip * history.stepMs };
 }
 
 function chart(title, definitions, history) {
@@ -26,7 +38,7 @@ function chart(title, definitions, history) {
   const last = drawn[0].values.length - 1;
   const top = ceiling(Math.max(...drawn.flatMap((line) => line.values)));
   const content = () => {
-    const at = pointed.get(title);
+    const at = pointed.get(title) <= last ? pointed.get(title) : undefined;
     return [
       h('figcaption', h('h2', title), readout(lines, at ?? last, at == null ? null : history.start + at * history.stepMs)),
       h('div.scale', { 'aria-hidden': 'true' }, [top, top / 2, 0].map((value) => h('span', rate(value)))),
@@ -104,6 +116,7 @@ function strokes({ values, partial }, last, top) {
 }
 
 function timeAxis(start, length) {
+  const tickMs = minute * [1, 2, 5, 10, 15].find((minutes) => 6 * minutes * minute > length);
   const ticks = [];
   for (let time = Math.ceil(start / tickMs) * tickMs; time <= start + length; time += tickMs) {
     ticks.push(h('text', { x: `${(100 * (time - start) / length).toFixed(1)}%`, y: 14 }, localTime(time).slice(11, 16)));

@@ -60,9 +60,9 @@ function searchForm(topic, params) {
     select('Start at', 'from', origins, from, submit),
     from === 'offset' && input('Offset', 'offset', { inputmode: 'numeric', value: params.at, placeholder: '0' }),
     from === 'time' && input('Local time', 'time', { type: 'datetime-local', step: 1, value: localTime(params.at ?? 0).slice(0, -4) }),
-    input('JSON field', 'field', { value: params.field, placeholder: 'such as customer.id', size: 16 }),
+    input('JSON field', 'field', { value: params.field, placeholder: 'customer.id', size: 16 }),
     select('Match', 'match', matches, params.match ?? ''),
-    input('Text', 'text', { type: 'search', value: params.text, placeholder: params.field ? 'any value' : 'in key, value or headers' }),
+    input('Text', 'text', { type: 'search', value: params.text, placeholder: params.field ? 'any value' : 'anywhere' }),
     checkbox('Ignore case', { name: 'ignoreCase', value: 1, checked: Boolean(params.ignoreCase) }),
     h('button', 'Search'),
     from === 'newest' && !params.cursor && toggle('Follow', 'follow'));

@@ -1,0 +1,75 @@
+package web
+
+import (
+	"net"
+	"net/http"
+	"strings"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/security/auditlog"
+)
+
+// The brokers record what the console asks of them, but with the console's address. The events in this file add the browser's.
+
+// event describes a request of a user. The name of the user is empty for an OAuth token.
+func (s *Server) event(kind auditlog.Kind, r *http.Request, user string, err error) auditlog.Event {
+	host, _, _ := net.SplitHostPort(r.RemoteAddr) // a peer without a usable address has an empty one
+	e := auditlog.Event{
+		Kind: kind, Action: actionOf(r.URL.Path), Outcome: outcomeOf(err),
+		Caller: identity.Caller{Host: host, Listener: config.HTTPListener, ClientID: clientID},
+	}
+	if user != "" {
+		e.Caller.Principal = identity.User(user)
+	}
+	if err != nil {
+		e.Reason = explain(err)
+	}
+	return e
+}
+
+// actionOf names a route in the style of Kafka's requests, such as ConsoleLogin or ConsoleTopicDelete.
+func actionOf(path string) string {
+	action := "Console"
+	for word := range strings.SplitSeq(strings.TrimPrefix(path, "/api/"), "/") {
+		action += strings.ToUpper(word[:1]) + word[1:]
+	}
+	return action
+}
+
+func outcomeOf(err error) auditlog.Outcome {
+	if err == nil {
+		return auditlog.Success
+	}
+	switch statusOf(err) {
+	case http.StatusForbidden:
+		return auditlog.Denied
+	case http.StatusBadGateway, http.StatusGatewayTimeout:
+		return auditlog.Unknown
+	}
+	return auditlog.Failure
+}
+
+// recordCall records a change, or a request that reads records. Other requests leave no line.
+func (c *call) recordCall(rt route, err error) {
+	kind := auditlog.Change
+	switch {
+	case rt.level == levelWrite:
+	case rt.pattern == recordsRoute || rt.pattern == startAuditRoute: // the result of an audit shows keys
+		kind = auditlog.Read
+	default:
+		return
+	}
+	e := c.server.event(kind, c.request, c.session.user, err)
+	e.ResourceType, e.Resource, e.Details = resourceTypeOf(c.request.URL.Path), c.name, c.details
+	c.server.o.AuditLog.Record(e)
+}
+
+// resourceTypeOf returns the audit log's word for what a route is about.
+func resourceTypeOf(path string) string {
+	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/api/"), "/")
+	if first == "records" || first == "audit" {
+		return "topic"
+	}
+	return strings.TrimSuffix(first, "s")
+}

@@ -49,10 +49,12 @@ function verdict(health) {
     health.findings.map((f) => h('p', badge(f.severity === 'error' ? 'bad' : 'warn', f.check), ' ', sentence(f.message))));
 }
 
-const maxListedPartitions = 8;
+const maxListedPartitions = 6;
 
 function partitionsColumn(label, kind, tone) {
-  const show = (n, row) => n > 0 && [badge(tone, plural(n, 'partition')), n <= maxListedPartitions && muted(` ${row[kind].join(', ')}`)];
+  const describe = (list) =>
+    (list.length > maxListedPartitions ? plural(list.length, 'partition') : `partition${list.length > 1 ? 's' : ''} ${list.join(', ')}`);
+  const show = (n, row) => n > 0 && badge(tone, describe(row[kind]));
   return text(label, (row) => row[kind]?.length ?? 0, show);
 }
 

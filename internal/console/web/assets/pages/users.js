@@ -14,13 +14,15 @@ const columns = [
   wide(text('User', 'name', (name) => [name, name === session.user && [' ', badge('good', 'you')]])),
   wide(text('Mechanisms', (u) => u.credentials.map((c) => c.mechanism).join(' '), (_, u) =>
     u.credentials.map((c) => [h('span.badge.plain', { title: `${count(c.iterations)} iterations` }, c.mechanism), ' ']))),
-  text('See', () => null, (_, { name }) =>
-    [link('acls', { 'ACLs.filter': `User:${name}` }, 'ACLs'), ' · ', link('quotas', { 'quotas.filter': name }, 'Quotas')]),
 ];
 
-const changes = actions(({ name }) => [
-  button('Change password', () => changePassword(name), { class: 'link' }),
-  deleteButton('user', name, 'The user cannot authenticate again. Open connections, ACLs and quotas stay.', 'link danger'),
+const rowActions = (editable) => actions(({ name }) => [
+  link('acls', { 'ACLs.filter': `User:${name}` }, 'ACLs'),
+  link('quotas', { 'quotas.filter': name }, 'Quotas'),
+  editable && [
+    button('Change password', () => changePassword(name), { class: 'link' }),
+    deleteButton('user', name, 'The user cannot authenticate again. Open connections, ACLs and quotas stay.', 'link danger'),
+  ],
 ]);
 
 export function view({ users: answer }) {
@@ -29,7 +31,7 @@ export function view({ users: answer }) {
   return [
     securityFrame(users && `${plural(users.length, 'SCRAM user')}. Users of PLAIN, OAuth, Kerberos and certificates are defined elsewhere.`,
       editable && button('Create user', () => createUser(users), { class: 'primary' })),
-    table('users', editable ? [...columns, changes] : columns, users, { sort: 'User', tools: [], empty: 'No SCRAM users.' }),
+    table('users', [...columns, rowActions(editable)], users, { sort: 'User', tools: [], empty: 'No SCRAM users.' }),
   ];
 }
 

@@ -47,6 +47,8 @@ type wait struct {
 	reason  waitReason
 	count   int
 	example []model.TopicPartition
+	// stranded is one of the partitions that have no replica on a running broker, so that no election can succeed. It may be nil.
+	stranded *model.TopicPartition
 }
 
 // waitReason is what keeps a replica from an election. Its text completes "broker N, ".
@@ -155,6 +157,9 @@ func (v *view) surveyWaits() (waits []wait) {
 			}
 			w := byBroker[id]
 			w.count++
+			if w.stranded == nil && !slices.ContainsFunc(u.state().Replicas, v.eligible) {
+				w.stranded = &model.TopicPartition{Topic: u.topic.Name, Partition: u.index}
+			}
 			if len(w.example) < waitExamples {
 				w.example = append(w.example, model.TopicPartition{Topic: u.topic.Name, Partition: u.index})
 			}
@@ -190,9 +195,14 @@ func (w wait) message() string {
 	if more := w.count - len(names); more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("the election of a leader for %s waits for broker %d, %s; or go on with the longest log on a running broker, "+
+	text := fmt.Sprintf("the election of a leader for %s waits for broker %d, %s; or go on with the longest log on a running broker, "+
 		"topic by topic, which may lose acknowledged records: kbroker leader elect --unclean %s",
 		list, w.broker, w.reason, strings.Join(slices.Compact(topics), " "))
+	if tp := w.stranded; tp != nil {
+		text += fmt.Sprintf("; a partition without a running replica loses all its records, and needs a new replica first: "+
+			"kbroker reassign start %s:%d=BROKER", tp.Topic, tp.Partition)
+	}
+	return text
 }
 
 // Problems returns the brokers that partitions without a leader wait for. Only the active controller knows them.

@@ -319,6 +319,7 @@ test('problems are listed by topic, and what is known stays known', async () => 
   const topics = await page.locator('section', { hasText: 'Affected topics' }).locator('td:first-child').allTextContents();
   assert.deepEqual(topics, ['solo', 'customers', 'orders', '__consumer_offsets internal']);
   await see(/^Size≥ [\d.]+ KiB/, '.tiles > div');
+  await see(/needs a new replica first: kbroker reassign start solo:\d=BROKER/);
   await visit('brokers');
   await see('Node 3follower, silent', 'tr');
 });

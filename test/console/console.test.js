@@ -94,7 +94,7 @@ test('records are searched by pattern and by field', async () => {
 test('committed offsets are readable', async () => {
   await visit('topic?name=__consumer_offsets&field=topic&text=orders');
   await see('OffsetCommit', 'td');
-  await see(markup, 'td[data-label=Key]');
+  await see(`${markup} · orders · 0`, 'td[data-label=Key]');
   await shot('offsets');
 });
 

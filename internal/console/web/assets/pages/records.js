@@ -31,7 +31,7 @@ export function recordsTab(page, topic, params, mayProduce) {
     text('Partition', 'partition'),
     text('Local time', 'timestamp', localTime),
     page?.records.some((r) => r.decoded) && text('Type', (r) => r.decoded?.type),
-    text('Key', (r) => r.decoded?.key ?? r.key, preview),
+    text('Key', (r) => (r.decoded?.key ? shortKey(r.decoded.key) : r.key), preview),
     wide(text('Value', (r) => r.decoded?.value ?? r.value, (value) => (value ? preview(value) : badge('plain', 'tombstone')))),
     number('Size', (r) => r.value?.size ?? 0, bytes),
   ].filter(Boolean);
@@ -83,6 +83,9 @@ function coverage({ records, covered }) {
 }
 
 const absent = (data) => muted(data ? 'empty' : 'null');
+
+/** Leaves out the names of a decoded key's fields, so that group, topic and partition fit a cell. */
+const shortKey = (key) => (key.size > maxCellLength ? key : { ...key, text: Object.values(JSON.parse(key.text)).join(' · ') });
 
 function preview(data) {
   if (!data?.size) return absent(data);

@@ -69,7 +69,7 @@ func open(t *testing.T, hanging bool) (*Log, *disk) {
 	}
 	l, err := Open(Options{Config: config.AuditLog{Level: "all", LinesPerSecond: 1}, Logger: zap.NewNop(), Output: d})
 	require.NoError(t, err)
-	t.Cleanup(func() { l.Close(context.Background()) })
+	t.Cleanup(func() { l.Close(context.WithoutCancel(t.Context())) })
 	return l, d
 }
 

@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -22,11 +21,13 @@ import (
 var notAudited = map[string]string{
 	"reads": "Fetch OffsetFetch OffsetForLeaderEpoch ApiVersions ReadShareGroupState ReadShareGroupStateSummary " +
 		"ConsumerGroupDescribe ShareGroupDescribe StreamsGroupDescribe GetTelemetrySubscriptions",
-	"records the topics that it creates":  "Metadata FindCoordinator StreamsGroupHeartbeat",
-	"the server records authentications":  "SASLHandshake SASLAuthenticate",
-	"the request inside is recorded":      "Envelope",
-	"is refused without a Java plug-in":   "StreamsGroupTopologyDescriptionUpdate",
-	"the work of producers and consumers": "Produce InitProducerID AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit OffsetCommit JoinGroup SyncGroup Heartbeat LeaveGroup ConsumerGroupHeartbeat ShareGroupHeartbeat ShareFetch ShareAcknowledge PushTelemetry",
+	"records the topics that it creates": "Metadata FindCoordinator StreamsGroupHeartbeat",
+	"the server records authentications": "SASLHandshake SASLAuthenticate",
+	"the request inside is recorded":     "Envelope",
+	"is refused without a Java plug-in":  "StreamsGroupTopologyDescriptionUpdate",
+	"the work of producers and consumers": "Produce InitProducerID AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit " +
+		"OffsetCommit JoinGroup SyncGroup Heartbeat LeaveGroup ConsumerGroupHeartbeat ShareGroupHeartbeat " +
+		"ShareFetch ShareAcknowledge PushTelemetry",
 	"the routine between nodes": "WriteTxnMarkers AlterPartition BrokerHeartbeat AllocateProducerIDs AssignReplicasToDirs UpdateRaftVoter " +
 		"InitializeShareGroupState WriteShareGroupState DeleteShareGroupState RaftMessages FetchMetadata Probe OffsetExchange Recovery Handover",
 	"only verifies files": "Scrub",
@@ -43,7 +44,7 @@ func (w *world) audit(t *testing.T, do func()) (lines []map[string]any) {
 	w.Audit, err = auditlog.Open(auditlog.Options{Logger: zap.NewNop(), Output: &out})
 	require.NoError(t, err)
 	do()
-	w.Audit.Close(context.Background())
+	w.Audit.Close(t.Context())
 	for text := range bytes.Lines(out.Bytes()) {
 		var line map[string]any
 		require.NoError(t, json.Unmarshal(text, &line))

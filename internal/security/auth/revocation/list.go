@@ -102,7 +102,7 @@ func (l *List) signedBy(issuer *x509.Certificate) bool {
 
 func (l *List) covers(c *x509.Certificate) bool {
 	namesPoint := func(url string) bool { return bytes.Contains(l.scope.Point.Bytes, []byte(url)) }
-	return !l.partial && !(l.scope.OnlyLeaves && c.IsCA) && !(l.scope.OnlyIssuers && !c.IsCA) &&
+	return !l.partial && (!l.scope.OnlyLeaves || !c.IsCA) && (!l.scope.OnlyIssuers || c.IsCA) &&
 		(len(l.scope.Point.Bytes) == 0 || slices.ContainsFunc(c.CRLDistributionPoints, namesPoint))
 }
 

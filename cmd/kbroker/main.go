@@ -24,6 +24,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/cli"
 	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 	"github.com/kbroker/kbroker/internal/node"
 )
@@ -75,8 +76,8 @@ func rootCommand(out, errOut io.Writer) *cobra.Command {
 		Short: "A Kafka-compatible broker in one binary",
 		Long: "Without a subcommand kbroker runs a broker. Without any configuration that is a working node on\n" +
 			"localhost:9092 with its data in ./kbroker-data.\n\n" +
-			"Settings come from --config, then KAFKA_... variables as the apache/kafka image takes them, then --override;\n" +
-			"the later win. Names, units and defaults are Kafka's; kbroker help settings lists them.",
+			"Properties come from --config, then from KAFKA_... variables as in the apache/kafka image, then from --override. A later\n" +
+			"source overrides an earlier one. Names, units and defaults are Kafka's; kbroker help settings lists them.",
 		Example: "  kbroker\n  kbroker --config server.properties\n  kbroker --override listeners=PLAINTEXT://:19092 --override log.dirs=/var/lib/kbroker",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return serve(cmd.Context(), o, out, errOut) },
 	}
@@ -87,7 +88,7 @@ func rootCommand(out, errOut io.Writer) *cobra.Command {
 
 func configFlags(c *cobra.Command, o *config.Options) {
 	c.Flags().StringVarP(&o.File, "config", "c", "", "a Kafka server.properties `file`")
-	c.Flags().StringArrayVar(&o.Overrides, "override", nil, "one setting as `key=value`; may be repeated")
+	c.Flags().StringArrayVar(&o.Overrides, "override", nil, "set a `property=value`, repeatable")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		// An unset shell variable must not start a new cluster with the defaults.
 		if c.Flags().Changed("config") && o.File == "" {
@@ -129,7 +130,7 @@ func formatCommand(out, errOut io.Writer) *cobra.Command {
 	var addSCRAM []string
 	c := &cobra.Command{
 		Use:   "format --standalone",
-		Short: "Begin a new cluster on the first of several controllers",
+		Short: "Format the storage of the first controller of a new cluster",
 		Long: "Mark the empty directories of one controller as those of a new cluster, of which it is the only voter. Do this once, on one\n" +
 			"node, when controller.quorum.bootstrap.servers names several controllers; the others join it. No other node has to be\n" +
 			"formatted, and none whose configuration names only itself.\n\n" +
@@ -142,13 +143,17 @@ func formatCommand(out, errOut io.Writer) *cobra.Command {
 			if !standalone && len(addSCRAM) == 0 {
 				return configError{errors.New("say --standalone: this node begins a new cluster")}
 			}
-			cfg, _, err := load(o)
+			cfg, report, err := load(o)
 			if err != nil {
 				return err
 			}
 			if cluster != "" {
 				cfg.Node.ClusterID = cluster
 			}
+			for _, warning := range report.Warnings {
+				_ = output.Say(errOut, "kbroker: %s", warning) // a lost warning does not fail the command
+			}
+			cfg.Logging.Level = "warn" // the steps of formatting would bury its result
 			log, err := logger(cfg, errOut)
 			if err != nil {
 				return configError{err}
@@ -161,7 +166,7 @@ func formatCommand(out, errOut io.Writer) *cobra.Command {
 		},
 	}
 	configFlags(c, &o)
-	c.Flags().BoolVarP(&standalone, "standalone", "s", false, "this node begins a new cluster")
+	c.Flags().BoolVarP(&standalone, "standalone", "s", false, "this node starts a new cluster as its only voter")
 	c.Flags().StringArrayVarP(&addSCRAM, "add-scram", "S", nil, "a first `user`, as SCRAM-SHA-512=[name=NAME,password=PASSWORD]; may be repeated")
 	c.Flags().StringVarP(&cluster, "cluster-id", "t", "", "the cluster's `id`; without it that of CLUSTER_ID in the environment, or a new one")
 	return c

@@ -69,9 +69,9 @@ func (v *conversion) command(out io.Writer, name, short string) *cobra.Command {
 	}
 	configFlags(c, &v.config)
 	c.Flags().StringVar(&v.save, "save", "", "only write a copy of this controller's metadata to a `file`")
-	c.Flags().StringArrayVar(&v.copies, "from", nil, "a `folder` with the files of --save, or one of them; may be repeated")
+	c.Flags().StringArrayVar(&v.copies, "from", nil, "a `directory` with the files of --save, or one of them; may be repeated")
 	c.Flags().Int32SliceVar(&v.without, "without", nil, "the `ids` of voters whose logs are lost; the same on every node")
-	c.Flags().BoolVar(&v.asJSON, "json", false, "write JSON")
+	c.Flags().BoolVar(&v.asJSON, "json", false, "print JSON")
 	return c
 }
 

@@ -41,7 +41,7 @@ func recoverCommand(in io.Reader, out io.Writer) *cobra.Command {
 		RunE:    func(c *cobra.Command, _ []string) error { return r.run(c.Context()) },
 	}
 	configFlags(c, &r.config)
-	c.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask")
+	c.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only say what may be lost")
 	c.Flags().BoolVar(&r.moved, "moved", false, "recover nothing, but let a node that was refused as a copy rejoin its cluster at a new address")
 	return c

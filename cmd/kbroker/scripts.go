@@ -36,12 +36,12 @@ func formatForScript(cfg *config.Config, b quorum.Bootstrap) error {
 }
 
 func scriptsCommand(out io.Writer) *cobra.Command {
-	link := &cobra.Command{Use: "link FOLDER", Short: "Create links with the names of Kafka's scripts", Example: "  kbroker kafka-scripts link /opt/kafka/bin"}
+	link := &cobra.Command{Use: "link DIRECTORY", Short: "Create symlinks with the names of Kafka's scripts", Example: "  kbroker kafka-scripts link /opt/kafka/bin"}
 	target := link.Flags().String("target", "", "the `path` that the links point to; without it, this program")
 	force := link.Flags().Bool("force", false, "replace files that have these names")
 	link.RunE = func(_ *cobra.Command, args []string) (err error) {
 		if len(args) != 1 || args[0] == "" {
-			return configError{errors.New("name one folder for the links, such as /opt/kafka/bin")}
+			return configError{errors.New("name one directory for the links, such as /opt/kafka/bin")}
 		}
 		if *target == "" {
 			if *target, err = os.Executable(); err != nil {
@@ -55,8 +55,8 @@ func scriptsCommand(out io.Writer) *cobra.Command {
 		return err
 	}
 	c := &cobra.Command{
-		Use: "kafka-scripts", Short: "Stand in for kafka-topics.sh and Kafka's other scripts",
-		Long: "kbroker acts as one of these scripts if a link gives it that name, or if the name is its first argument.\n" +
+		Use: "kafka-scripts", Short: "Replace kafka-topics.sh and Kafka's other scripts, without Java",
+		Long: "kbroker acts as one of these scripts if it is run through a symlink with that name, or if the name is its first argument.\n" +
 			"The name may end in .sh.\n\n  " + strings.Join(names.Scripts(), "\n  "),
 		Example: "  kbroker kafka-topics --bootstrap-server localhost:9092 --list",
 		Args:    cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },

@@ -73,7 +73,7 @@ func splitNode(out io.Writer, cfg *config.Config, o config.Options, dir string) 
 	if o.File != "" {
 		broker += " --config " + o.File
 	}
-	_, err = fmt.Fprintf(out, "node %d is split, and %s must be kept like a log directory; start both halves:\n  kafka-server-start.sh %s\n  %s\n",
+	_, err = fmt.Fprintf(out, "node %d is split, and %s must be kept like a log directory; start the controller with Apache Kafka's own script, and the broker:\n  kafka-server-start.sh %s\n  %s\n",
 		cfg.Node.ID, dir, filepath.Join(dir, split.PropertiesFile), broker)
 	return err
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/base/recordjson"
 )
 
@@ -52,11 +53,11 @@ func (r *Refusal) Error() string {
 	case r.Advice != "":
 		return r.Advice
 	case errors.Is(r.Err, kerr.UnknownTopicOrPartition):
-		return fmt.Sprintf("%s does not exist (%s)", r.What, code.Message)
+		return printable.Sprintf("%s does not exist (%s)", r.What, code.Message)
 	case r.Message != "" && isCode:
-		return fmt.Sprintf("%s: %s (%s)", r.What, r.Message, code.Message)
+		return printable.Sprintf("%s: %s (%s)", r.What, r.Message, code.Message)
 	}
-	return fmt.Sprintf("%s: %v", r.What, r.Err)
+	return printable.Sprintf("%s: %v", r.What, r.Err)
 }
 
 func (r *Refusal) Unwrap() error { return r.Err }

@@ -29,7 +29,7 @@ func (c *Client) RemoveBroker(ctx context.Context, id int32, force bool) error {
 	if !force {
 		switch hidden, err := c.countHiddenTopics(ctx, cluster.Partitions); {
 		case hidden > 0:
-			return fmt.Errorf("broker %d may have replicas of topics that you may not describe (%d); use a login that may, or --force", id, hidden)
+			return fmt.Errorf("broker %d may have replicas of topics that you may not describe (%d); authenticate as a user who may, or --force", id, hidden)
 		case err != nil:
 			c.warnf("only the replicas of topics that you may describe were counted: %v", err)
 		}
@@ -42,13 +42,13 @@ func (c *Client) RemoveBroker(ctx context.Context, id int32, force bool) error {
 	case q.Static():
 		c.warnf("node %d is still a voter of the metadata quorum, whose voters are fixed; run a controller with its id and address", id)
 	default:
-		c.warnf("node %d is still a voter of the metadata quorum; kbroker quorum remove %d takes its vote", id, id)
+		c.warnf("node %d is still a voter of the metadata quorum; kbroker quorum remove %d removes it", id, id)
 	}
 	return nil
 }
 
 // countHiddenTopics counts the topics on running brokers that the user may not describe. DescribeLogDirs lists them, because
-// it needs only a right on the cluster. With an error, the count is a lower bound.
+// it needs only a permission on the cluster. With an error, the count is a lower bound.
 func (c *Client) countHiddenTopics(ctx context.Context, seen []Placement) (hidden int, err error) {
 	listing, cancel := halfOfDeadline(ctx)
 	defer cancel()

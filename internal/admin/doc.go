@@ -1,5 +1,5 @@
 // Package admin answers an operator's questions about a cluster and carries out changes to it. The command line prints its
-// results, and the console sends them as JSON. It is a plain Kafka client, so it has the rights of its login and works with any
+// results, and the console sends them as JSON. It is a plain Kafka client, so it has the permissions of its user and works with any
 // Kafka-compatible cluster. Only Compaction uses a private request.
 //
 // Invariants:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 // GroupSummary is a group in a list.
@@ -91,6 +92,7 @@ func GroupError(name string, err error) error {
 	if err == nil {
 		return nil
 	}
+	name = printable.Escape(name)
 	if errors.Is(err, ErrNoGroup) {
 		return fmt.Errorf("group %s does not exist; kbroker group list shows what there is", name)
 	}

@@ -123,7 +123,7 @@ func (h *Health) report(severity, check, format string, a ...any) {
 
 func (h *Health) reportUnchecked(check string, err error) {
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		h.report(SeverityWarning, check, "not checked: that needs the right to describe the cluster")
+		h.report(SeverityWarning, check, "not checked: that needs the permission to describe the cluster")
 		return
 	}
 	h.report(SeverityError, check, "%v", err)

@@ -92,7 +92,7 @@ func notAsked(b Broker, err error) []Finding {
 	case err == nil || errors.Is(err, peer.ErrUnsupported):
 		return nil
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return []Finding{{SeverityWarning, "brokers", "not checked: that needs the right to describe the cluster"}}
+		return []Finding{{SeverityWarning, "brokers", "not checked: that needs the permission to describe the cluster"}}
 	}
 	return []Finding{{SeverityError, "brokers", fmt.Sprintf("broker %d did not list its problems: %v", b.ID, err)}}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 // Transaction is the state of a transactional id at its coordinator.
@@ -172,7 +173,7 @@ func (c *Client) AbortTransaction(ctx context.Context, tp model.TopicPartition, 
 	case err != nil:
 		return nil, err
 	case ids[0] != "":
-		return nil, fmt.Errorf("the transaction at offset %d of %s does not hang; kbroker transaction abort %s aborts it in all its partitions", startOffset, tp, ids[0])
+		return nil, fmt.Errorf("the transaction at offset %d of %s does not hang; kbroker transaction abort %s aborts it in all its partitions", startOffset, tp, printable.Escape(ids[0]))
 	}
 	if t, err = find(); err != nil { // the marker would otherwise hit the producer's next transaction
 		return nil, err

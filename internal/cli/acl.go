@@ -14,7 +14,7 @@ import (
 )
 
 func aclCommand(o command.Options) *cobra.Command {
-	return command.Group("acl", "Create, list and delete ACLs", aclCreate(o), aclList(o), aclDelete(o))
+	return command.Group("acl", "Create, list and delete ACLs, which give users their permissions", aclCreate(o), aclList(o), aclDelete(o))
 }
 
 func aclCreate(o command.Options) *cobra.Command {

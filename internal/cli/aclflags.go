@@ -37,10 +37,10 @@ func newACLFlags(c *cobra.Command, patternType string) *aclFlags {
 	f.StringArrayVar(&a.names[kmsg.ACLResourceTypeTransactionalId], "transactional-id", nil, "a transactional `id`, or *")
 	f.StringArrayVar(&a.names[kmsg.ACLResourceTypeDelegationToken], "delegation-token", nil, "the `id` of a delegation token, or *")
 	f.StringArrayVar(&a.names[kmsg.ACLResourceTypeUser], "user-principal", nil, "the `principal` whose delegation tokens are the resource")
-	f.BoolVar(&a.cluster, "cluster", false, "the cluster as the resource")
+	f.BoolVar(&a.cluster, "cluster", false, "the resource is the cluster itself")
 	f.StringSliceVar(&a.operations, "operation", nil, "`operations` such as read, write, describe-configs or all")
-	f.BoolVar(&a.producer, "producer", false, "write and describe on topics and transactional ids, and create on topics")
-	f.BoolVar(&a.consumer, "consumer", false, "read on topics and groups, and describe on topics")
+	f.BoolVar(&a.producer, "producer", false, "the permissions of a producer: write and describe on topics and transactional ids, and create on topics")
+	f.BoolVar(&a.consumer, "consumer", false, "the permissions of a consumer: read on topics and groups, and describe on topics")
 	f.StringVar(&a.patternType, "resource-pattern-type", patternType, "literal or prefixed; list and delete also take any, and match for every pattern that applies to a name")
 	return a
 }
@@ -48,7 +48,7 @@ func newACLFlags(c *cobra.Command, patternType string) *aclFlags {
 // newACLFilterFlags is newACLFlags for commands that select existing ACLs.
 func newACLFilterFlags(c *cobra.Command, patternType string) *aclFlags {
 	a := newACLFlags(c, patternType)
-	c.Flags().StringArrayVar(&a.either.principals, "principal", nil, "a `principal`, whether allowed or denied")
+	c.Flags().StringArrayVar(&a.either.principals, "principal", nil, "a `principal`, whether it is allowed or denied")
 	return a
 }
 

@@ -105,7 +105,7 @@ func showChanged(r *command.Remote, field, sentence string, partitions []string,
 	case len(partitions) == 0:
 		return output.Say(r.Out, "nothing to change")
 	}
-	return errors.Join(err, output.Say(r.Out, "%s %s", sentence, admin.Abridge(partitions)))
+	return errors.Join(err, output.Say(r.Out, "%s %s", sentence, admin.AbridgePartitions(partitions)))
 }
 
 // eachNode makes c a command that applies a change to each node id among its arguments, and stops at the first failure. field

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -21,17 +21,17 @@ import (
 func auditCommand(o command.Options) *cobra.Command {
 	var topics []string
 	c := &cobra.Command{
-		Use: "audit", Short: "Find out whether the replicas of compacted topics have come to differ",
-		Long: "Read every replica of compacted partitions and compare them: keys that are alive on one replica and deleted on\n" +
-			"another, transactions that ended differently, last stable offsets that are stuck. Works on every Kafka-compatible\n" +
-			"cluster and changes nothing. Replicas that were cleaned at different times do not count as different.\n" +
-			"The audit names the wrong replicas, and kbroker takeover mend has them copied anew.\n\n" +
-			"Exit code 0: the replicas agree. 1: they differ. 2: not all could be read, or the command line is wrong.",
+		Use: "audit", Short: "Check whether the replicas of compacted topics differ",
+		Long: "Read every replica of the compacted partitions and compare them with each other. The audit finds keys that exist on one\n" +
+			"replica and are deleted on another, transactions that ended differently, and last stable offsets that are stuck. It works\n" +
+			"on any Kafka-compatible cluster and changes nothing. Replicas that were only compacted at different times count as equal.\n" +
+			"The audit names the wrong replicas, and kbroker takeover repair replaces them.\n\n" +
+			"The exit code is 0 if the replicas agree, 1 if they differ, and 2 if not all could be read or the command line is wrong.",
 		Example: "  kbroker audit --bootstrap kafka-1:9092\n  kbroker audit --topic orders --topic __consumer_offsets --json",
 		Args:    command.Args(0, 0, "no argument; --topic names topics"),
 	}
 	r := o.Remote(c)
-	c.Flags().StringSliceVar(&topics, "topic", nil, "look only at this topic, repeatable; one that is not compacted is compared record by record (default all compacted topics)")
+	c.Flags().StringSliceVarP(&topics, "topic", "t", nil, "check only this `topic`, repeatable; a topic that is not compacted is compared record by record (default all compacted topics)")
 	throttle := command.ReadThrottleFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		err := runAudit(c.Context(), r, topics, *throttle)
@@ -73,8 +73,8 @@ func runAudit(ctx context.Context, r *command.Remote, topics []string, throttle 
 		}
 		news := total.add(p, rep)
 		if bar.Clear(); !r.JSON && news != "" {
-			if _, err := io.WriteString(r.Out, news); err != nil {
-				return fmt.Errorf("output: %w", err)
+			if err := output.Text(r.Out, news); err != nil {
+				return err
 			}
 		}
 	}
@@ -119,7 +119,7 @@ func findingSubject(topic string, f *audit.Finding) string {
 		return ""
 	}
 	if text := internalKey(topic, f.Key); text != "" {
-		return ", " + text
+		return ", " + printable.Escape(text)
 	}
 	return ", key " + strconv.Quote(string(f.Key))
 }

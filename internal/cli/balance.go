@@ -14,9 +14,9 @@ import (
 
 func balanceCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "balance [TOPIC...]", Short: "Even out replicas, sizes, write rates and leaders across brokers and racks",
-		Long: "Propose moves that spread each partition over the racks and give the brokers similar loads, and show what they cost.\n" +
-			"With --execute the command makes the moves within the throttle, waits for them and removes the throttle.\n" +
+		Use: "balance [TOPIC...]", Short: "Rebalance replicas, disk usage, write rates and leaders across brokers and racks",
+		Long: "Propose a reassignment that spreads each partition over the racks and gives the brokers similar loads, and show its cost.\n" +
+			"With --execute the command starts the reassignment with a throttle, waits for it and removes the throttle.\n" +
 			"If topics are named, only those move. Brokers that are down or cordoned are left as they are.",
 		Example: "  kbroker balance\n  kbroker balance --execute --throttle 100MiB\n" +
 			"  kbroker balance --json > plan.json && kbroker reassign start plan.json",
@@ -24,10 +24,10 @@ func balanceCommand(o command.Options) *cobra.Command {
 	m := newMover(o, c)
 	m.Complete(c, -1, command.TopicNames)
 	var g admin.Goal
-	c.Flags().IntVar(&g.TolerancePercent, "tolerance", defaultTolerancePercent, "difference between two brokers that is left alone, in `percent` of the mean")
+	c.Flags().IntVar(&g.TolerancePercent, "tolerance", defaultTolerancePercent, "accept this difference between two brokers, in `percent` of the mean")
 	c.Flags().IntVar(&g.MaxMoves, "max-moves", 0, "change at most this many partitions; 0 is no limit")
 	c.Flags().DurationVar(&g.Sample, "sample", 3*time.Second, "how long to measure write rates; 0 ignores them")
-	execute := c.Flags().Bool("execute", false, "make the moves")
+	execute := c.Flags().Bool("execute", false, "start the reassignment")
 	c.RunE = func(c *cobra.Command, topics []string) error {
 		if g.TolerancePercent < 0 || g.MaxMoves < 0 || g.Sample < 0 {
 			return command.Usagef("--tolerance, --max-moves and --sample cannot be negative")
@@ -53,13 +53,13 @@ func balanceCommand(o command.Options) *cobra.Command {
 
 func leaderCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "elect [" + partitionsForm + "...]", Short: "Give partitions their preferred leaders now",
+		Use: "elect [" + partitionsForm + "...]", Short: "Run a preferred or an unclean leader election",
 		Long:    "Make the first replica of each partition its leader, if it is in sync. Without arguments that applies to all partitions.",
 		Example: "  kbroker leader elect\n  kbroker leader elect orders:3 --unclean",
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
-	unclean := c.Flags().Bool("unclean", false, "give partitions without a leader to the running replica with the longest log; records that it lacks are lost")
+	unclean := c.Flags().Bool("unclean", false, "where there is no leader, elect the running replica with the longest log; the records that it lacks are lost")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		how := kadm.ElectPreferredReplica
 		if *unclean {

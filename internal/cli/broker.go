@@ -18,7 +18,7 @@ import (
 
 func brokerCommand(o command.Options) *cobra.Command {
 	return command.Group("broker", "List, drain and remove brokers", brokerList(o), brokerDrain(o), brokerRemove(o),
-		brokerCordon(o, true, "cordon", "Give brokers no new replicas"), brokerCordon(o, false, "uncordon", "Let cordoned or drained brokers take replicas again"))
+		brokerCordon(o, true, "cordon", "Stop placing new replicas on brokers"), brokerCordon(o, false, "uncordon", "Allow new replicas on cordoned or drained brokers again"))
 }
 
 func brokerIDs(ctx context.Context, adm *kadm.Client) ([]string, error) {
@@ -31,7 +31,7 @@ func brokerIDs(ctx context.Context, adm *kadm.Client) ([]string, error) {
 }
 
 func brokerList(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the brokers, also those that are down, and name the active controller", Args: command.Args(0, 0, "no argument")}
+	c := &cobra.Command{Use: "list", Short: "List the brokers, including those that are down, and name the active controller", Args: command.Args(0, 0, "no argument")}
 	r := o.Remote(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
@@ -82,11 +82,11 @@ func brokerCordon(o command.Options, closed bool, verb, short string) *cobra.Com
 
 func brokerRemove(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "remove ID...", Short: "Remove brokers that are drained and stopped",
-		Long:    "Remove brokers that will not come back. Compaction stops waiting for them, and they no longer hold back feature upgrades.",
+		Use: "remove ID...", Short: "Unregister brokers that are drained and stopped",
+		Long:    "Remove brokers that will not come back; this is the last step of decommissioning. Compaction and feature upgrades then stop\nwaiting for them.",
 		Example: "  kbroker broker drain 3     # then stop it\n  kbroker broker remove 3",
 	}
-	force := c.Flags().Bool("force", false, "also a broker that has replicas; its partitions lack one until it is drained")
+	force := c.Flags().Bool("force", false, "remove a broker even if it has replicas; its partitions are under-replicated until it is drained")
 	return eachNode(o.Remote(c), c, "removed", "removed broker %d", func(a *admin.Client, ctx context.Context, id int32) error {
 		return a.RemoveBroker(ctx, id, *force)
 	})
@@ -94,14 +94,14 @@ func brokerRemove(o command.Options) *cobra.Command {
 
 func brokerDrain(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "drain ID...", Short: "Move all replicas off brokers", Args: command.Args(1, -1, "broker ids"),
-		Long: "Cordon brokers, so that they get no new replicas, and move their replicas to the others. A broker that is down is\n" +
+		Use: "drain ID...", Short: "Reassign all replicas of brokers to other brokers", Args: command.Args(1, -1, "broker ids"),
+		Long: "Cordon brokers, so that they get no new replicas, and reassign their replicas to the others. A broker that is down is\n" +
 			"cordoned too, and drained from the remaining replicas. kbroker broker uncordon lets it take replicas again.",
 		Example: "  kbroker broker drain 3 --dry-run\n  kbroker broker drain 3 --throttle 100MiB",
 	}
 	m := newMover(o, c)
 	m.Complete(c, -1, brokerIDs)
-	dryRun := c.Flags().Bool("dry-run", false, "only show the moves")
+	dryRun := c.Flags().Bool("dry-run", false, "only show the reassignment")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		ids, err := parseIDs("broker id", texts...)
 		if err != nil {

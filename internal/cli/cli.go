@@ -44,6 +44,7 @@ func AddTo(root *cobra.Command, o command.Options) {
 	)
 	root.Version = o.Version.String() // for --version
 	root.Args = hintConfigFlag(command.OnlySubcommands(root.Commands()))
+	addAliases(root)
 	silenceUsage(root)
 }
 
@@ -68,5 +69,21 @@ func hintConfigFlag(next cobra.PositionalArgs) cobra.PositionalArgs {
 			return command.UsageOf(c, fmt.Errorf("a configuration file is named with --config: kbroker --config %s", args[0]))
 		}
 		return next(c, args)
+	}
+}
+
+// aliases are the names that other tools have for the same commands.
+var aliases = map[string][]string{
+	"list": {"ls"}, "delete": {"rm"}, "reassign": {"reassignment", "reassignments"}, "logdir": {"logdirs", "log-dirs"},
+	"acl": {"acls"}, "broker": {"brokers"}, "config": {"configs"}, "feature": {"features"}, "group": {"groups"},
+	"profile": {"profiles"}, "quota": {"quotas"}, "topic": {"topics"}, "transaction": {"transactions"}, "user": {"users"},
+}
+
+func addAliases(c *cobra.Command) {
+	for _, name := range append([]string{c.Name()}, c.Aliases...) {
+		c.Aliases = append(c.Aliases, aliases[name]...)
+	}
+	for _, sub := range c.Commands() {
+		addAliases(sub)
 	}
 }

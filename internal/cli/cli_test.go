@@ -126,7 +126,7 @@ func TestWrongUsage(t *testing.T) {
 		{"group reset g --topic t --to-offset -5", "--to-offset -5: want 0 or more"},
 		{"group reset g --topic t --shift-by 9223372036854775807", "is too far"},
 		{"group reset g --topic t --to-datetime yesterday", `--to-datetime "yesterday": want a time such as`},
-		{"config describe topic", "want topic NAME, broker ID, broker default, group NAME or client-metrics NAME"},
+		{"config describe topic", "want topic NAME, broker ID, broker default, group NAME, client-metrics NAME or broker-logger ID"},
 		{"config describe planet earth", `"planet" is no kind of resource`},
 		{"config alter broker x --set a=b", `"x" is no broker id`},
 		{"config alter topic x", "nothing to do"},

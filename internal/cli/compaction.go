@@ -15,12 +15,12 @@ import (
 )
 
 func compactionCommand(o command.Options) *cobra.Command {
-	return command.Group("compaction", "Show how far logs are compacted, and who holds back the removal of tombstones", compactionDescribe(o))
+	return command.Group("compaction", "Show the progress of log compaction, and which replicas delay the removal of tombstones", compactionDescribe(o))
 }
 
 func compactionDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "describe [TOPIC...]", Short: "Show every compacted partition: its limits, what they keep in the log, and which replicas they wait for",
+		Use: "describe [TOPIC...]", Short: "Show how far each partition is compacted, which tombstones and markers remain, and which replicas they wait for",
 		Args: command.Args(0, -1, "names of topics, or none for all"),
 	}
 	r := o.Remote(c)

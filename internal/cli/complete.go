@@ -8,7 +8,7 @@ import (
 )
 
 // resourceKinds are the first words of resourceForm.
-var resourceKinds = []string{"topic", "broker", "group", "client-metrics"}
+var resourceKinds = []string{"topic", "broker", "group", "client-metrics", "broker-logger"}
 
 // completeResource completes RESOURCE NAME.
 func completeResource(r *command.Remote, c *cobra.Command) {
@@ -22,6 +22,8 @@ func completeResource(r *command.Remote, c *cobra.Command) {
 			found = r.NamesFor(c, command.TopicNames)
 		case args[0] == "group":
 			found = r.NamesFor(c, command.GroupNames)
+		case args[0] == "broker-logger":
+			found = r.NamesFor(c, brokerIDs)
 		case args[0] == "broker":
 			found = []string{"default"}
 		}

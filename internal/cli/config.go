@@ -18,11 +18,11 @@ import (
 )
 
 func configCommand(o command.Options) *cobra.Command {
-	return command.Group("config", "Show and change configurations of topics, brokers and groups", configDescribe(o), configAlter(o))
+	return command.Group("config", "Show and change the properties of topics, brokers and groups, and log levels", configDescribe(o), configAlter(o))
 }
 
 // resourceForm is how the commands name a resource.
-const resourceForm = "topic NAME, broker ID, broker default, group NAME or client-metrics NAME"
+const resourceForm = "topic NAME, broker ID, broker default, group NAME, client-metrics NAME or broker-logger ID"
 
 func parseResource(a []string) (kmsg.ConfigResourceType, string, error) {
 	name := a[1]
@@ -33,6 +33,11 @@ func parseResource(a []string) (kmsg.ConfigResourceType, string, error) {
 		return kmsg.ConfigResourceTypeGroupConfig, name, nil
 	case "client-metrics":
 		return kmsg.ConfigResourceTypeClientMetrics, name, nil
+	case "broker-logger", "broker-loggers":
+		if _, err := strconv.ParseInt(name, 10, 32); err != nil {
+			return 0, "", command.Usagef("%q is no node id; each node has its own log levels", name)
+		}
+		return kmsg.ConfigResourceTypeBrokerLogger, name, nil
 	case "broker":
 		if name == "default" {
 			return kmsg.ConfigResourceTypeBroker, "", nil
@@ -48,14 +53,14 @@ func parseResource(a []string) (kmsg.ConfigResourceType, string, error) {
 func configDescribe(o command.Options) *cobra.Command {
 	var everything, docs bool
 	c := &cobra.Command{
-		Use: "describe RESOURCE NAME [KEY...]", Short: "Show a configuration",
-		Long: "Show the configuration of a " + resourceForm + ".\nWithout keys and --all only the keys that are set.",
+		Use: "describe RESOURCE NAME [PROPERTY...]", Short: "Show the properties of a topic, broker or group, or the log levels of a node",
+		Long: "RESOURCE NAME is " + resourceForm + ".\nUnless you name properties or give --all, only those that are set are shown.",
 		Args: command.Args(2, -1, resourceForm),
 	}
-	r := o.Remote(c)
+	r := o.RemoteOrController(c)
 	completeResource(r, c)
-	c.Flags().BoolVar(&everything, "all", false, "show defaults too")
-	c.Flags().BoolVar(&docs, "doc", false, "explain every key")
+	c.Flags().BoolVar(&everything, "all", false, "also show the properties that have their default value")
+	c.Flags().BoolVar(&docs, "doc", false, "show the description of each property")
 	c.RunE = func(c *cobra.Command, a []string) error {
 		typ, name, err := parseResource(a)
 		if err != nil {
@@ -129,16 +134,19 @@ func showConfigs(r *command.Remote, entries []admin.ConfigEntry) error {
 func configAlter(o command.Options) *cobra.Command {
 	var sets, resets, appends, subtracts []string
 	c := &cobra.Command{
-		Use: "alter RESOURCE NAME", Short: "Change a configuration", Args: command.Args(2, 2, resourceForm),
-		Example: "  kbroker config alter topic orders --set retention.ms=3600000 --append cleanup.policy=compact\n" +
-			"  kbroker config alter broker default --set log.retention.ms=86400000",
+		Use: "alter RESOURCE NAME", Short: "Change the properties of a topic, broker or group, or the log levels of a node",
+		Long: "RESOURCE NAME is " + resourceForm + ".\nTimes and sizes may have units, such as 7d, 90s or 1GiB. Log levels last until the node restarts.",
+		Args: command.Args(2, 2, resourceForm),
+		Example: "  kbroker config alter topic orders --set retention.ms=7d --append cleanup.policy=compact\n" +
+			"  kbroker config alter broker default --set log.segment.bytes=512MiB\n" +
+			"  kbroker config alter broker-logger 1 --set controller=debug",
 	}
-	r := o.Remote(c)
+	r := o.RemoteOrController(c)
 	completeResource(r, c)
-	c.Flags().StringArrayVar(&sets, "set", nil, "key=value to set, repeatable")
-	c.Flags().StringArrayVar(&resets, "delete", nil, "key to return to its default, repeatable")
-	c.Flags().StringArrayVar(&appends, "append", nil, "key=element to add to a list, repeatable")
-	c.Flags().StringArrayVar(&subtracts, "subtract", nil, "key=element to take from a list, repeatable")
+	c.Flags().StringArrayVar(&sets, "set", nil, "set a `property=value`, repeatable")
+	c.Flags().StringArrayVar(&resets, "delete", nil, "return a `property` to its default, repeatable")
+	c.Flags().StringArrayVar(&appends, "append", nil, "add to a list, as `property=element`, repeatable")
+	c.Flags().StringArrayVar(&subtracts, "subtract", nil, "remove from a list, as `property=element`, repeatable")
 	for flag, suffix := range map[string]string{"set": "=", "append": "=", "subtract": "=", "delete": ""} {
 		completeKeys(c, flag, suffix)
 	}
@@ -147,7 +155,7 @@ func configAlter(o command.Options) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		ops, err := configOps(sets, resets, appends, subtracts)
+		ops, err := configOps(typ, sets, resets, appends, subtracts)
 		if err != nil {
 			return err
 		}
@@ -182,7 +190,7 @@ func warnIneffective(ctx context.Context, r *command.Remote, cl *admin.Client, t
 	if len(keys) == 0 {
 		return
 	}
-	entries, _ := cl.Config(ctx, typ, name, keys...) // the change was made, and the user may lack the right to describe
+	entries, _ := cl.Config(ctx, typ, name, keys...) // the change was made, and the user may lack the permission to describe
 	for _, e := range entries {
 		unknown := typ == kmsg.ConfigResourceTypeBroker && e.Type == kmsg.ConfigTypeUnknown
 		if unknown || strings.HasSuffix(e.Doc, config.NoEffectNote) {
@@ -192,7 +200,7 @@ func warnIneffective(ctx context.Context, r *command.Remote, cl *admin.Client, t
 }
 
 // configOps turns the flags of a change into operations.
-func configOps(sets, resets, appends, subtracts []string) ([]admin.ConfigChange, error) {
+func configOps(typ kmsg.ConfigResourceType, sets, resets, appends, subtracts []string) ([]admin.ConfigChange, error) {
 	var ops []admin.ConfigChange
 	for _, f := range []struct {
 		flag  string
@@ -203,11 +211,14 @@ func configOps(sets, resets, appends, subtracts []string) ([]admin.ConfigChange,
 		{"append", appends, kmsg.IncrementalAlterConfigOpAppend},
 		{"subtract", subtracts, kmsg.IncrementalAlterConfigOpSubtract},
 	} {
-		pairs, err := command.ParsePairs(f.flag, f.pairs)
+		pairs, err := command.ParseProperties(typ, f.flag, f.pairs)
 		if err != nil {
 			return nil, err
 		}
 		for _, p := range pairs {
+			if typ == kmsg.ConfigResourceTypeBrokerLogger {
+				p[1] = strings.ToUpper(p[1])
+			}
 			ops = append(ops, admin.ConfigChange{Name: p[0], Op: f.op, Value: &p[1]})
 		}
 	}

@@ -29,7 +29,7 @@ type featureChange struct {
 
 func featureList(o command.Options) *cobra.Command {
 	c := &cobra.Command{Use: "list", Aliases: []string{"describe"}, Short: "List features and their levels", Args: command.Args(0, 0, "no argument")}
-	r := o.Remote(c)
+	r := o.RemoteOrController(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			features, err := a.Features(ctx, nil)
@@ -61,13 +61,13 @@ func featureUpgrade(o command.Options) *cobra.Command {
 
 func featureDowngrade(o command.Options) *cobra.Command {
 	return featureUpdate(o, admin.SafeDowngrade, &cobra.Command{
-		Use: "downgrade FEATURE=LEVEL...", Short: "Lower feature levels where that loses nothing", Args: command.Args(1, -1, "FEATURE=LEVEL"),
+		Use: "downgrade FEATURE=LEVEL...", Short: "Lower feature levels, if that loses no metadata", Args: command.Args(1, -1, "FEATURE=LEVEL"),
 		Example: "  kbroker feature downgrade transaction.version=0",
 	})
 }
 
 func featureUpdate(o command.Options, how admin.FeatureDirection, c *cobra.Command) *cobra.Command {
-	r := o.Remote(c)
+	r := o.RemoteOrController(c)
 	dryRun := c.Flags().Bool("dry-run", false, "only check that the change is possible")
 	c.RunE = func(c *cobra.Command, pairs []string) error {
 		wanted, err := parseLevels(pairs)

@@ -15,7 +15,7 @@ import (
 )
 
 func groupCommand(o command.Options) *cobra.Command {
-	return command.Group("group", "List, describe, reset and delete consumer groups", groupList(o), groupDescribe(o), groupReset(o), groupDelete(o),
+	return command.Group("group", "List, describe, reset and delete consumer, share and streams groups", groupList(o), groupDescribe(o), groupReset(o), groupDelete(o),
 		groupDeleteOffsets(o))
 }
 
@@ -23,8 +23,8 @@ func groupList(o command.Options) *cobra.Command {
 	var states, types []string
 	c := &cobra.Command{Use: "list", Short: "List groups", Args: command.Args(0, 0, "no argument")}
 	r := o.Remote(c)
-	c.Flags().StringSliceVar(&states, "state", nil, "only groups in these states, such as Stable or Empty")
-	c.Flags().StringSliceVar(&types, "type", nil, "only groups of these types, such as classic, consumer or streams")
+	c.Flags().StringSliceVar(&states, "state", nil, "list only groups in these `states`, such as Stable or Empty")
+	c.Flags().StringSliceVar(&types, "type", nil, "list only groups of these `types`: classic, consumer, share or streams")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			out, err := a.Groups(ctx, states, types)

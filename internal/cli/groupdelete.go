@@ -31,12 +31,12 @@ func groupDelete(o command.Options) *cobra.Command {
 
 func groupDeleteOffsets(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete-offsets GROUP", Short: "Delete what a group has committed for topics that it no longer reads", Args: command.Args(1, 1, "the name of a group"),
+		Use: "delete-offsets GROUP", Short: "Delete a group's committed offsets for topics that it does not consume any more", Args: command.Args(1, 1, "the name of a group"),
 		Example: "  kbroker group delete-offsets billing --topic old-orders",
 	}
 	r := o.Remote(c)
 	r.Complete(c, 1, command.GroupNames)
-	topics := c.Flags().StringArray("topic", nil, "`topic`, or topic:partition,..., repeatable")
+	topics := c.Flags().StringArrayP("topic", "t", nil, "`topic`, or topic:partition,..., repeatable")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		if len(*topics) == 0 {
 			return command.UsageOf(c, errors.New("want --topic"))

@@ -24,22 +24,22 @@ type resetFlags struct {
 func groupReset(o command.Options) *cobra.Command {
 	var f resetFlags
 	c := &cobra.Command{
-		Use: "reset GROUP", Short: "Move the committed offsets of a group", Args: command.Args(1, 1, "the name of a group"),
-		Long: "Move the committed offsets of a group that has no members. Without --execute it only shows what would change.",
+		Use: "reset GROUP", Short: "Reset the committed offsets of a group", Args: command.Args(1, 1, "the name of a group"),
+		Long: "Reset the committed offsets of a group that has no members. Without --execute the command only shows what would change.",
 		Example: "  kbroker group reset billing --topic orders --to-earliest\n" +
 			"  kbroker group reset billing --topic orders:0,1 --to-datetime 2026-01-31T12:00:00Z --execute",
 	}
 	r := o.Remote(c)
 	r.Complete(c, 1, command.GroupNames)
-	c.Flags().StringArrayVar(&f.topics, "topic", nil, "topic, or topic:partition,..., repeatable")
-	c.Flags().BoolVar(&f.allTopics, "all-topics", false, "everything that the group has committed")
+	c.Flags().StringArrayVarP(&f.topics, "topic", "t", nil, "reset this `topic`, or topic:partition,...; repeatable")
+	c.Flags().BoolVar(&f.allTopics, "all-topics", false, "reset all partitions for which the group has an offset")
 	c.Flags().BoolVar(&f.share, "share", false, "create a share group if the group does not exist")
 	c.Flags().BoolVar(&f.execute, "execute", false, "make the change")
-	c.Flags().Bool("to-earliest", false, "to the oldest record")
-	c.Flags().Bool("to-latest", false, "to the end")
-	c.Flags().Int64Var(&f.Offset, "to-offset", 0, "to this offset, or the nearest that exists")
-	c.Flags().Int64Var(&f.Shift, "shift-by", 0, "by this many records, negative is back")
-	c.Flags().StringVar(&f.datetime, "to-datetime", "", "to the first record at or after this time, RFC 3339 or 2006-01-02T15:04:05 in local time")
+	c.Flags().Bool("to-earliest", false, "reset to the oldest record")
+	c.Flags().Bool("to-latest", false, "reset to the end of each partition")
+	c.Flags().Int64Var(&f.Offset, "to-offset", 0, "reset to this `offset`, or to the nearest one that exists")
+	c.Flags().Int64Var(&f.Shift, "shift-by", 0, "move by this `number` of offsets; a negative number moves back")
+	c.Flags().StringVar(&f.datetime, "to-datetime", "", "reset to the first record at or after this `time`, RFC 3339 or 2006-01-02T15:04:05 in local time")
 	c.RunE = func(c *cobra.Command, a []string) error {
 		if err := f.check(c); err != nil {
 			return err

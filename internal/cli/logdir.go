@@ -17,11 +17,11 @@ import (
 )
 
 func logDirCommand(o command.Options) *cobra.Command {
-	return command.Group("logdir", "Show the disks of brokers, and move replicas between them", logDirList(o), logDirDescribe(o), logDirMove(o))
+	return command.Group("logdir", "Show the log directories of brokers, and move replicas between them", logDirList(o), logDirDescribe(o), logDirMove(o))
 }
 
 func logDirList(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the log directories with their size and free space", Args: command.Args(0, 0, "no argument")}
+	c := &cobra.Command{Use: "list", Short: "List the log directories with their size, free space and stray partitions", Args: command.Args(0, 0, "no argument")}
 	return logDirReport(o, c, func(dirs []admin.LogDir) error {
 		tab := output.NewTable(o.Out, "BROKER", "DIRECTORY", "STATE", "REPLICAS", "SIZE", "FREE", "VOLUME", "STRAYS")
 		for _, d := range dirs {
@@ -57,7 +57,7 @@ func logDirDescribe(o command.Options) *cobra.Command {
 // logDirReport makes c a command that shows the directories of --broker, with the replicas that its arguments select.
 func logDirReport(o command.Options, c *cobra.Command, show func([]admin.LogDir) error) *cobra.Command {
 	r := o.Remote(c)
-	brokers := c.Flags().StringArray("broker", nil, "only the brokers with these `ids`, separated by commas")
+	brokers := c.Flags().StringArray("broker", nil, "show only the brokers with these `ids`, separated by commas")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		ids, err := parseIDs("broker id", *brokers...)
 		if err != nil {

@@ -31,7 +31,7 @@ func newPlanner(o command.Options, c *cobra.Command) *mover {
 
 func newMover(o command.Options, c *cobra.Command) *mover {
 	m := newPlanner(o, c)
-	c.Flags().BoolVar(&m.detach, "detach", false, "return once the moves have begun; the throttle stays until kbroker reassign wait")
+	c.Flags().BoolVar(&m.detach, "detach", false, "return once the reassignment has started; the throttle stays until you run kbroker reassign wait")
 	return m
 }
 

@@ -18,9 +18,10 @@ import (
 )
 
 func profileCommand(o command.Options) *cobra.Command {
-	c := command.Group("profile", "Remember the addresses and credentials of clusters", profileSet(o), profileUse(o), profileList(o), profileDelete(o))
-	c.Long = "Remember the addresses and credentials of clusters. Commands use the profile of --profile, of KBROKER_PROFILE, or the\n" +
-		"current one. Without --profile, --bootstrap and KBROKER_BOOTSTRAP replace it. With it, --bootstrap replaces only the address.\n" +
+	c := command.Group("profile", "Save the addresses and credentials of clusters as named profiles", profileSet(o), profileUse(o), profileList(o), profileDelete(o))
+	c.Long = "Save the addresses and credentials of clusters. Commands use the profile that --profile or KBROKER_PROFILE names, or else\n" +
+		"the current one. --bootstrap and KBROKER_BOOTSTRAP replace the whole profile, so that its credentials do not go to another\n" +
+		"cluster. Together with --profile, --bootstrap replaces only the address.\n" +
 		"KBROKER_PROFILES names another file for the profiles, or is \"off\"."
 	return c
 }
@@ -40,12 +41,12 @@ func profileSet(o command.Options) *cobra.Command {
 		ValidArgsFunction: o.CompleteProfiles,
 	}
 	c.Flags().SetNormalizeFunc(command.NormalizeBootstrap)
-	c.Flags().StringVar(&given.Bootstrap, "bootstrap", "", "addresses HOST:PORT of brokers to begin with, separated by commas")
+	c.Flags().StringVarP(&given.Bootstrap, "bootstrap", "b", "", "the bootstrap `servers`, as HOST:PORT separated by commas")
 	c.Flags().StringVar(&given.CommandConfig, "command-config", "", "a Kafka client's properties `file`, read at every use")
-	c.Flags().StringVar(&given.User, "user", "", "log in as this user; the password is asked for, or read from standard input")
-	c.Flags().StringVar(&given.Mechanism, "mechanism", profile.DefaultMechanism, strings.Join(passwordMechanisms, ", "))
-	c.Flags().BoolVar(&given.TLS, "tls", false, "connect with TLS and trust the system's authorities")
-	c.Flags().StringVar(&given.CA, "tls-ca", "", "connect with TLS and trust the authorities in this PEM `file`")
+	c.Flags().StringVar(&given.User, "user", "", "authenticate as this `user`; the password is asked for, or read from standard input")
+	c.Flags().StringVar(&given.Mechanism, "mechanism", profile.DefaultMechanism, "the SASL `mechanism`: "+strings.Join(passwordMechanisms, ", "))
+	c.Flags().BoolVar(&given.TLS, "tls", false, "connect with TLS and trust the system's certificate authorities")
+	c.Flags().StringVar(&given.CA, "tls-ca", "", "connect with TLS and trust the certificate authorities in this PEM `file`")
 	command.OneOf(c, "mechanism", passwordMechanisms...)
 	c.RunE = func(c *cobra.Command, a []string) error {
 		given.Name = a[0]
@@ -167,7 +168,7 @@ type listedProfile struct {
 func profileList(o command.Options) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{Use: "list", Short: "Show the profiles, without their passwords", Args: command.Args(0, 0, "no argument")}
-	c.Flags().BoolVar(&asJSON, "json", false, "write JSON")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(*cobra.Command, []string) error {
 		s, err := o.Env.LoadProfiles()
 		if err != nil {

@@ -16,17 +16,17 @@ import (
 
 func quorumCommand(o command.Options) *cobra.Command {
 	add := &cobra.Command{
-		Use: "add ID...", Short: "Make running controllers voters",
-		Long: "Make controllers voters. Start each one first, with controller.quorum.bootstrap.servers: it then observes the quorum.",
+		Use: "add ID...", Short: "Add running controllers to the voters of the quorum",
+		Long: "Add controllers to the voters. First start each one with controller.quorum.bootstrap.servers, so that it joins as an observer.",
 	}
 	remove := &cobra.Command{
-		Use: "remove ID...", Short: "Take the vote of controllers away",
-		Long: "Take the vote of controllers away, whether they run or not. Stop one with controller.quorum.auto.join.enable first,\n" +
+		Use: "remove ID...", Short: "Remove controllers from the voters of the quorum",
+		Long: "Remove voters, whether they are running or not. If a controller has controller.quorum.auto.join.enable=true, stop it first,\n" +
 			"or it joins again.",
 	}
-	c := command.Group("quorum", "Show the controllers, and add or remove voters", quorumDescribe(o),
-		eachNode(o.Remote(add), add, "added", "controller %d is a voter now", (*admin.Client).AddVoter),
-		eachNode(o.Remote(remove), remove, "removed", "controller %d is no longer a voter", (*admin.Client).RemoveVoter))
+	c := command.Group("quorum", "Show the controller quorum, and add or remove voters", quorumDescribe(o),
+		eachNode(o.RemoteOrController(add), add, "added", "controller %d is a voter now", (*admin.Client).AddVoter),
+		eachNode(o.RemoteOrController(remove), remove, "removed", "controller %d is no longer a voter", (*admin.Client).RemoveVoter))
 	c.Aliases = []string{"controller"}
 	return c
 }
@@ -36,7 +36,7 @@ func quorumDescribe(o command.Options) *cobra.Command {
 		Use: "describe", Aliases: []string{"list", "status"}, Short: "Show the active controller, the voters and observers, and their lag",
 		Args: command.Args(0, 0, "no argument"),
 	}
-	r := o.Remote(c)
+	r := o.RemoteOrController(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			q, err := a.Quorum(ctx)

@@ -18,7 +18,7 @@ import (
 )
 
 func quotaCommand(o command.Options) *cobra.Command {
-	return command.Group("quota", "List, set and delete the quotas of users, clients and addresses", quotaList(o), quotaSet(o), quotaDelete(o))
+	return command.Group("quota", "List, set and delete the quotas of users, client ids and IP addresses", quotaList(o), quotaSet(o), quotaDelete(o))
 }
 
 // quotaEntityFlags adds the flags that select an entity and returns the function that reads them.
@@ -63,7 +63,7 @@ func parseQuotaKey(e admin.QuotaEntity, text string) (string, error) {
 
 func quotaList(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"describe"}, Short: "List all quotas, or those whose entity has the given parts", Args: command.Args(0, 0, "no arguments"),
+		Use: "list", Aliases: []string{"describe"}, Short: "List all quotas, or those of a user, client id or IP address", Args: command.Args(0, 0, "no arguments"),
 		Example: "  kbroker quota list\n  kbroker quota list --user alice --json",
 	}
 	r, entity := o.Remote(c), quotaEntityFlags(c, false)
@@ -94,15 +94,15 @@ func quotaList(o command.Options) *cobra.Command {
 
 func quotaSet(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "set KEY=LIMIT...", Short: "Set quotas of a user, a client id or an address", Args: command.Args(1, -1, "quotas such as producer_byte_rate=1048576"),
+		Use: "set KEY=LIMIT...", Short: "Set quotas of a user, a client id or an IP address", Args: command.Args(1, -1, "quotas such as producer_byte_rate=1048576"),
 		Long: `Set quotas of a user, a client id, both together, or an address. The other quotas of that entity stay.
 
   producer_byte_rate        bytes per second, on each broker
   consumer_byte_rate        bytes per second, on each broker
-  request_percentage        percent of one processor, on each broker
+  request_percentage        percent of one CPU core, on each broker
   controller_mutation_rate  partitions created or deleted per second
   connection_creation_rate  new connections per second, on each broker; only for addresses`,
-		Example: "  kbroker quota set --user alice producer_byte_rate=1048576\n  kbroker quota set --default-ip connection_creation_rate=50",
+		Example: "  kbroker quota set --user alice producer_byte_rate=1MiB\n  kbroker quota set --default-ip connection_creation_rate=50",
 	}
 	r, entity := o.Remote(c), quotaEntityFlags(c, true)
 	c.RunE = func(c *cobra.Command, pairs []string) error {
@@ -118,8 +118,11 @@ func quotaSet(o command.Options) *cobra.Command {
 				return err
 			}
 			limit, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+			if size, badSize := command.ParseSize(text); err != nil && badSize == nil && strings.HasSuffix(key, "byte_rate") {
+				limit, err = float64(size), nil
+			}
 			if err != nil || limit <= 0 || math.IsNaN(limit) || math.IsInf(limit, 0) {
-				return command.Usagef("%q: want %s=NUMBER, above 0 and without a unit; kbroker quota delete removes a quota", pair, key)
+				return command.Usagef("%q: want %s=NUMBER, above 0, and with a unit such as MiB only for bytes; kbroker quota delete removes a quota", pair, key)
 			}
 			limits[key] = limit
 		}
@@ -135,7 +138,7 @@ func quotaSet(o command.Options) *cobra.Command {
 
 func quotaDelete(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete [KEY...]", Short: "Delete the named quotas of an entity, or all of them",
+		Use: "delete [KEY...]", Short: "Delete some or all quotas of a user, client id or IP address",
 		Example: "  kbroker quota delete --user alice producer_byte_rate\n  kbroker quota delete --default-client-id",
 	}
 	r, entity := o.Remote(c), quotaEntityFlags(c, true)

@@ -33,7 +33,7 @@ func TestQuotaUsageErrors(t *testing.T) {
 	for line, want := range map[string]string{
 		"set producer_byte_rate=1":              "name an entity",
 		"delete":                                "name an entity",
-		"set --user a producer_byte_rate=1MB":   "without a unit",
+		"set --user a request_percentage=1MB":   "only for bytes",
 		"set --user a producer_byte_rate=0":     "quota delete removes",
 		"set --default-ip producer_byte_rate=1": "want connection_creation_rate",
 		"list --user a --default-user":          "exclude each other",

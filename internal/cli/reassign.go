@@ -16,13 +16,13 @@ import (
 )
 
 func reassignCommand(o command.Options) *cobra.Command {
-	return command.Group("reassign", "Move partitions between brokers, or change their number of replicas",
+	return command.Group("reassign", "Reassign partitions to other brokers, or change their replication factor",
 		reassignPlan(o), reassignStart(o), reassignStatus(o), reassignWait(o), reassignCancel(o))
 }
 
 func reassignPlan(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "plan TOPIC...", Short: "Plan the fewest moves that put topics on some brokers or change their replication factor",
+		Use: "plan TOPIC...", Short: "Plan the smallest reassignment that puts topics on certain brokers or changes their replication factor",
 		Args: command.Args(1, -1, "the names of the topics"),
 		Example: "  kbroker reassign plan orders --brokers 4,5,6\n" +
 			"  kbroker reassign plan orders --replication-factor 3 --json | kbroker reassign start -",
@@ -30,7 +30,7 @@ func reassignPlan(o command.Options) *cobra.Command {
 	m := newPlanner(o, c)
 	m.Complete(c, -1, command.TopicNames)
 	brokers := c.Flags().StringArray("brokers", nil, "`ids` of the only brokers that may have replicas, separated by commas")
-	factor := c.Flags().Int("replication-factor", 0, "new number of replicas")
+	factor := c.Flags().IntP("replication-factor", "r", 0, "the new `number` of replicas")
 	c.RunE = func(c *cobra.Command, topics []string) error {
 		ids, err := parseIDs("broker id", *brokers...)
 		switch {
@@ -56,14 +56,14 @@ func reassignPlan(o command.Options) *cobra.Command {
 
 func reassignStart(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "start FILE | TOPIC:PARTITION=BROKER,...", Short: "Move partitions within a throttle, and wait for them",
-		Long: "Move partitions, wait for them and remove the throttle. FILE is a plan in JSON, from kbroker or from\n" +
+		Use: "start FILE | TOPIC:PARTITION=BROKER,...", Short: "Start a throttled reassignment, and wait for it",
+		Long: "Reassign partitions, wait for them and remove the throttle. FILE is a plan in JSON, from kbroker or from\n" +
 			"kafka-reassign-partitions; - is standard input. The first broker of a list becomes the leader.",
 		Example: "  kbroker reassign start plan.json --throttle 100MiB\n  kbroker reassign start orders:0=2,3,4 orders:1=3,4,2",
 		Args:    command.Args(1, -1, "a plan file, or assignments such as orders:0=2,3,4"), ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 	}
 	m := newMover(o, c)
-	dryRun := c.Flags().Bool("dry-run", false, "only check and show the moves")
+	dryRun := c.Flags().Bool("dry-run", false, "only check and show the reassignment")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		wanted, err := readAssignments(texts, m.In)
 		if err != nil {
@@ -86,7 +86,7 @@ func reassignStart(o command.Options) *cobra.Command {
 }
 
 func reassignStatus(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "status", Aliases: []string{"list"}, Short: "Show the progress of the moves under way", Args: command.Args(0, 0, "no argument")}
+	c := &cobra.Command{Use: "status", Aliases: []string{"list"}, Short: "Show the progress of the ongoing reassignments", Args: command.Args(0, 0, "no argument")}
 	r := o.Remote(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
@@ -134,7 +134,7 @@ func namesOfMoves(moves []balancer.Move) []string {
 
 func reassignWait(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "wait", Short: "Wait for the moves under way, and remove the throttle of all that have ended", Args: command.Args(0, 0, "no argument"),
+		Use: "wait", Short: "Wait for the ongoing reassignments, and remove the throttle of those that have ended", Args: command.Args(0, 0, "no argument"),
 		Example: "  kbroker reassign wait\n  kbroker reassign wait --throttle 200MiB     # speeds them up",
 	}
 	r := o.Remote(c)
@@ -168,10 +168,10 @@ func reassignWait(o command.Options) *cobra.Command {
 }
 
 func reassignCancel(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "cancel [" + partitionsForm + "...]", Short: "Return moving partitions to their former replicas, and remove their throttle"}
+	c := &cobra.Command{Use: "cancel [" + partitionsForm + "...]", Short: "Cancel reassignments, which returns the partitions to their former replicas, and remove their throttle"}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
-	every := c.Flags().Bool("all", false, "cancel every move")
+	every := c.Flags().Bool("all", false, "cancel every reassignment")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		if *every == (len(texts) > 0) {
 			return command.UsageOf(c, errors.New("want either topics or --all"))

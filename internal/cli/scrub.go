@@ -16,23 +16,23 @@ import (
 
 func scrubCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "scrub [TOPIC...]", Short: "Verify the stored records now and repair damage from other replicas; exit code 1 if damage is left",
+		Use: "scrub [TOPIC...]", Short: "Verify the checksums of the stored records now, and repair corruption from other replicas",
 		Args: command.Args(0, -1, "names of topics, or none for all"),
 		Long: "Make the brokers read and verify their logs now, as they do slowly in the background, and repair what is damaged from other\n" +
 			"replicas. The exit code is 1 if damage is left or a broker could not be asked. The scrub ends soon after this command\n" +
-			"is interrupted; repairs go on. It needs ALTER on the cluster.",
+			"is interrupted; repairs go on. It needs the permission ALTER on the cluster.",
 		Example: "  kbroker scrub\n  kbroker scrub orders --broker 2\n  kbroker scrub orders --accept-loss     # let readers pass records that no replica has",
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
 	var options admin.ScrubOptions
-	brokers := c.Flags().StringArray("broker", nil, "only the brokers with these `ids`, separated by commas")
+	brokers := c.Flags().StringArray("broker", nil, "verify only the brokers with these `ids`, separated by commas")
 	c.Flags().DurationVar(&options.Wait, "wait", time.Minute, "how long to wait for repairs that cannot be done at once")
 	c.Flags().BoolVar(&options.AcceptLoss, "accept-loss", false,
 		"give up the damaged records of the named topics that no replica has; needs DELETE on the topics")
 	c.RunE = func(c *cobra.Command, topics []string) (err error) {
 		if options.AcceptLoss && len(topics) == 0 {
-			return command.Usagef("--accept-loss gives up records for good, so it needs the names of the topics")
+			return command.Usagef("--accept-loss gives up records permanently, so it needs the names of the topics")
 		}
 		if options.Brokers, err = parseIDs("broker id", *brokers...); err != nil {
 			return err

@@ -3,8 +3,9 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
-	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,11 +15,16 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
+	"github.com/kbroker/kbroker/internal/cli/records"
 )
 
 func topicCommand(o command.Options) *cobra.Command {
-	return command.Group("topic", "Create, list, describe, alter and delete topics",
-		topicCreate(o), topicList(o), topicDescribe(o), topicAlter(o), topicDelete(o), topicDeleteRecords(o))
+	produce, consume := records.ProduceCommand(o), records.ConsumeCommand(o)
+	produce.Hidden, consume.Hidden = true, true // the help has them at the top level
+	c := command.Group("topic", "Create, list, describe, alter and delete topics",
+		topicCreate(o), topicList(o), topicDescribe(o), topicAlter(o), topicDelete(o), topicDeleteRecords(o), produce, consume)
+	c.Long = c.Short + ".\nkbroker topic produce and kbroker topic consume are the same as kbroker produce and kbroker consume."
+	return c
 }
 
 func topicCreate(o command.Options) *cobra.Command {
@@ -30,15 +36,15 @@ func topicCreate(o command.Options) *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use: "create TOPIC...", Short: "Create topics", Args: command.Args(1, -1, "the names of the topics"),
-		Example: "  kbroker topic create orders --partitions 3 --config retention.ms=3600000",
+		Example: "  kbroker topic create orders --partitions 3 --config retention.ms=7d\n  kbroker topic create logs -p 12 -r 3 -c segment.bytes=256MiB",
 	}
 	r := o.Remote(c)
-	c.Flags().Int32Var(&partitions, "partitions", -1, "number of partitions; -1 is the cluster's default")
-	c.Flags().Int16Var(&replicas, "replication-factor", -1, "number of replicas; -1 is the cluster's default")
-	c.Flags().StringArrayVar(&configs, "config", nil, "configuration key=value, repeatable")
-	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "topics that exist already are no error")
+	c.Flags().Int32VarP(&partitions, "partitions", "p", -1, "number of partitions; -1 is the cluster's default")
+	c.Flags().Int16VarP(&replicas, "replication-factor", "r", -1, "number of replicas; -1 is the cluster's default")
+	c.Flags().StringArrayVarP(&configs, "config", "c", nil, "a `property=value` of the topics, repeatable; times and sizes may have units")
+	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed even if a topic exists already")
 	c.RunE = func(c *cobra.Command, names []string) error {
-		pairs, err := command.ParsePairs("config", configs)
+		pairs, err := command.ParseProperties(kmsg.ConfigResourceTypeTopic, "config", configs)
 		if err != nil {
 			return err
 		}
@@ -78,7 +84,7 @@ func topicList(o command.Options) *cobra.Command {
 	var internal bool
 	c := &cobra.Command{Use: "list", Short: "List topics", Args: command.Args(0, 0, "no argument")}
 	r := o.Remote(c)
-	c.Flags().BoolVar(&internal, "internal", false, "list topics that the cluster keeps for itself too")
+	c.Flags().BoolVar(&internal, "internal", false, "also list internal topics, such as __consumer_offsets")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			topics, err := a.Topics(ctx, internal)
@@ -105,29 +111,72 @@ func showTopics(r *command.Remote, out []admin.TopicSummary) error {
 	return tab.Flush()
 }
 
+// topicDeletion holds the flags of topic delete.
+type topicDeletion struct{ ifExists, internal, regex, execute bool }
+
 func topicDelete(o command.Options) *cobra.Command {
-	var ifExists, internal bool
+	var d topicDeletion
 	c := &cobra.Command{
 		Use: "delete TOPIC...", Short: "Delete topics and all their records", Args: command.Args(1, -1, "the names of the topics"),
+		Example: "  kbroker topic delete orders\n  kbroker topic delete --regex 'test-.*' --execute",
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
-	c.Flags().BoolVar(&ifExists, "if-exists", false, "topics that do not exist are no error")
-	c.Flags().BoolVar(&internal, "internal", false, "also topics that the cluster keeps for itself")
+	c.Flags().BoolVar(&d.ifExists, "if-exists", false, "succeed even if a topic does not exist")
+	c.Flags().BoolVar(&d.internal, "internal", false, "allow the deletion of internal topics")
+	c.Flags().BoolVar(&d.regex, "regex", false, "the arguments are regular expressions that match whole names; only lists the topics without --execute")
+	c.Flags().BoolVar(&d.execute, "execute", false, "delete the topics that --regex matches")
 	c.RunE = func(c *cobra.Command, names []string) error {
-		if i := slices.IndexFunc(names, model.IsInternalTopic); i >= 0 && !internal {
-			return command.Usagef("topic %s holds what the cluster knows of all groups or transactions; --internal deletes it all the same", names[i])
+		if d.regex {
+			return d.deleteMatching(c.Context(), r, names)
 		}
-		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
-			outcomes, err := a.DeleteTopics(ctx, names...)
-			if err != nil {
-				return err
+		for _, name := range names {
+			if model.IsInternalTopic(name) && !d.internal {
+				return command.Usagef("topic %s holds what the cluster knows of all groups or transactions; --internal deletes it all the same", name)
 			}
-			maps.DeleteFunc(outcomes, func(_ string, err error) bool { return ifExists && errors.Is(err, kerr.UnknownTopicOrPartition) })
-			return errors.Join(outcomes.Err(), showNames(r, "deleted", "topic", outcomes.Succeeded()))
-		})
+			if strings.ContainsAny(name, "*?[|") {
+				return command.Usagef("%q is not the name of a topic; --regex takes a pattern such as 'test-.*'", name)
+			}
+		}
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error { return d.delete(ctx, r, a, names) })
 	}
 	return c
+}
+
+func (d *topicDeletion) deleteMatching(ctx context.Context, r *command.Remote, patterns []string) error {
+	pattern, err := command.TopicPattern(patterns)
+	if err != nil {
+		return err
+	}
+	return r.Ask(ctx, func(ctx context.Context, a *admin.Client) error {
+		topics, err := a.Topics(ctx, d.internal)
+		names := []string{}
+		for _, t := range topics {
+			if pattern.MatchString(t.Topic) {
+				names = append(names, t.Topic)
+			}
+		}
+		switch {
+		case err != nil:
+			return err
+		case len(names) == 0 && !d.ifExists:
+			return fmt.Errorf("no topic's whole name matches %q; kbroker topic list shows what there is", patterns)
+		case d.execute || len(names) == 0:
+			return d.delete(ctx, r, a, names)
+		case r.JSON:
+			return output.WriteJSON(r.Out, map[string]any{"deleted": []string{}, "matching": names})
+		}
+		return errors.Join(showNames(r, "would delete", "topic", names), output.Say(r.Err, "nothing was changed; --execute deletes the topics"))
+	})
+}
+
+func (d *topicDeletion) delete(ctx context.Context, r *command.Remote, a *admin.Client, names []string) error {
+	outcomes, err := a.DeleteTopics(ctx, names...)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(outcomes, func(_ string, err error) bool { return d.ifExists && errors.Is(err, kerr.UnknownTopicOrPartition) })
+	return errors.Join(outcomes.Err(), showNames(r, "deleted", "topic", outcomes.Succeeded()))
 }
 
 func topicAlter(o command.Options) *cobra.Command {
@@ -136,16 +185,16 @@ func topicAlter(o command.Options) *cobra.Command {
 		sets, resets []string
 	)
 	c := &cobra.Command{
-		Use: "alter TOPIC...", Short: "Give topics more partitions or another configuration",
+		Use: "alter TOPIC...", Short: "Add partitions to topics, or change their properties",
 		Args: command.Args(1, -1, "the names of the topics"),
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
-	c.Flags().Int32Var(&partitions, "partitions", 0, "new number of partitions, more than now")
-	c.Flags().StringArrayVar(&sets, "config", nil, "configuration key=value to set, repeatable")
-	c.Flags().StringArrayVar(&resets, "delete-config", nil, "configuration key to return to its default, repeatable")
+	c.Flags().Int32VarP(&partitions, "partitions", "p", 0, "the new `number` of partitions, which can only grow")
+	c.Flags().StringArrayVarP(&sets, "config", "c", nil, "set a `property=value`, repeatable; times and sizes may have units")
+	c.Flags().StringArrayVar(&resets, "delete-config", nil, "return a `property` to its default, repeatable")
 	c.RunE = func(c *cobra.Command, names []string) error {
-		ops, err := configOps(sets, resets, nil, nil)
+		ops, err := configOps(kmsg.ConfigResourceTypeTopic, sets, resets, nil, nil)
 		if err != nil {
 			return err
 		}

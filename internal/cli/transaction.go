@@ -34,7 +34,7 @@ var transactionStates = []string{"Empty", "Ongoing", "PrepareCommit", "PrepareAb
 func transactionList(o command.Options) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List transactional ids", Args: command.Args(0, 0, "no argument")}
 	r := o.Remote(c)
-	states := c.Flags().StringSlice("state", nil, "only those in these `states`, such as Ongoing")
+	states := c.Flags().StringSlice("state", nil, "list only transactions in these `states`, such as Ongoing")
 	command.OneOf(c, "state", transactionStates...)
 	among := func(list []string, state string) bool {
 		return slices.ContainsFunc(list, func(s string) bool { return strings.EqualFold(s, state) })
@@ -93,11 +93,11 @@ func transactionHanging(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "hanging [TOPIC...]", Short: "Find transactions that no coordinator will end",
 		Long: "Find transactions that are open in a partition but unknown to their coordinator. They hold back compaction and\n" +
-			"consumers with read_committed. The user needs the right to describe all transactional ids.",
+			"consumers with read_committed. The user needs the permission to describe all transactional ids.",
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
-	age := c.Flags().Duration("older-than", 15*time.Minute, "only transactions whose last record is this old")
+	age := c.Flags().Duration("older-than", 15*time.Minute, "report only transactions whose last record is at least this old")
 	c.RunE = func(c *cobra.Command, topics []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			hanging, err := a.HangingTransactions(ctx, *age, topics...)

@@ -17,7 +17,7 @@ import (
 )
 
 func userCommand(o command.Options) *cobra.Command {
-	return command.Group("user", "Set, list and delete the passwords of SCRAM users", userSet(o), userList(o), userDelete(o))
+	return command.Group("user", "Set, list and delete the passwords of users for SCRAM authentication", userSet(o), userList(o), userDelete(o))
 }
 
 // mechanismFlag is the value of --mechanism.
@@ -40,7 +40,7 @@ func userSet(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "set USER", Aliases: []string{"create", "add"}, Short: "Create a user or change its password", Args: command.Args(1, 1, "the name of a user"),
 		Long: "Create a user or change its password. Without --password the command asks for it on a terminal, and otherwise reads\n" +
-			"one line from standard input. Open connections stay logged in.",
+			"one line from standard input. Open connections stay authenticated.",
 		Example: "  kbroker user set alice\n  kbroker user set alice --mechanism SCRAM-SHA-512 < password.txt",
 	}
 	r, mechanisms := o.Remote(c), addMechanismFlag(c)

@@ -18,6 +18,6 @@ func versionCommand(o command.Options) *cobra.Command {
 			return output.Say(o.Out, "kbroker %s", o.Version)
 		},
 	}
-	c.Flags().BoolVar(&asJSON, "json", false, "write JSON")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
 }

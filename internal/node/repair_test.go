@@ -85,7 +85,7 @@ func TestRepairUnderKRaftWithAWrongLeaderAndNoSpareBroker(t *testing.T) {
 		require.Contains(t, c.expect(1, "takeover mend --execute --save-dir "+filepath.Join(dir, "missing")), "so its log was kept")
 		require.Contains(t, c.expect(1, "audit --topic t"), `key "deleted"`)
 		out := c.expect(0, "takeover mend --execute --read-throttle 1MB --save-dir "+dir)
-		require.Contains(t, out, "t-0: mended")
+		require.Contains(t, out, "t-0: repaired")
 		require.Contains(t, out, fmt.Sprintf("the copy removes 1 value that only broker %d has", ids[0]))
 		c.requireRepaired(ids)
 

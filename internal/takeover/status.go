@@ -225,7 +225,7 @@ func (s *Survey) brokerSteps() []Step {
 }
 
 func approveStep() Step {
-	return Step{ActionApprove, noNode, "compare the replicas, then replace the controllers", []string{"kbroker takeover mend", "kbroker takeover controllers"}}
+	return Step{ActionApprove, noNode, "compare the replicas, then replace the controllers", []string{"kbroker takeover repair", "kbroker takeover controllers"}}
 }
 
 func (s *Survey) nextController(st *Status) {

@@ -109,7 +109,7 @@ func (t *table) spill() error {
 	if t.file == nil {
 		f, err := os.CreateTemp("", "kbroker-audit-")
 		if err != nil {
-			return fmt.Errorf("room for keys that memory does not hold: %w; TMPDIR names another folder", err)
+			return fmt.Errorf("room for keys that memory does not hold: %w; TMPDIR names another directory", err)
 		}
 		t.file = f
 		// The file has no name from now on, so that it goes with the process, however that ends.
@@ -126,11 +126,11 @@ func (t *table) spill() error {
 		binary.LittleEndian.PutUint64(b[16:], uint64(r.next))
 		binary.LittleEndian.PutUint64(b[24:], r.value)
 		if _, err := w.Write(b[:]); err != nil {
-			return fmt.Errorf("room for keys that memory does not hold: %w; TMPDIR names another folder", err)
+			return fmt.Errorf("room for keys that memory does not hold: %w; TMPDIR names another directory", err)
 		}
 	}
 	if err := w.Flush(); err != nil {
-		return fmt.Errorf("room for keys that memory does not hold: %w; TMPDIR names another folder", err)
+		return fmt.Errorf("room for keys that memory does not hold: %w; TMPDIR names another directory", err)
 	}
 	t.runs = append(t.runs, t.end()+int64(len(rows))*rowBytes)
 	clear(t.slots)

@@ -9,15 +9,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestLoginThatDoesNotFitTheListener(t *testing.T) {
 	seeds := []string{"h:1"}
 	require.EqualError(t, unreachable(seeds, fmt.Errorf("sasl: %w", kerr.IllegalSaslState)),
-		"the listener at h:1 wants no login (ILLEGAL_SASL_STATE): take sasl.mechanism out of --command-config, and SASL_ out of its security.protocol")
+		"the listener at h:1 does not use authentication (ILLEGAL_SASL_STATE): take sasl.mechanism out of --command-config, and SASL_ out of its security.protocol")
 	for _, code := range []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism} {
 		err := unreachable(seeds, code)
-		require.ErrorContains(t, err, "the listener at h:1 refuses the login")
+		require.ErrorContains(t, err, "the listener at h:1 refuses the authentication")
 		require.ErrorIs(t, err, code)
 	}
 }
@@ -69,4 +70,24 @@ func TestTimesOfAReset(t *testing.T) {
 		require.NoError(t, err, text)
 		require.Equal(t, 2026, at.Year())
 	}
+}
+
+func TestUnitsOfProperties(t *testing.T) {
+	for pair, want := range map[string]string{
+		"retention.ms=7d": "604800000", "retention.ms=1w1d12h": "734400000", "segment.ms=1.5 s": "1500", "retention.ms=-1": "-1",
+		"segment.bytes=1GiB": "1073741824", "retention.bytes=2MB": "2000000", "retention.ms=5": "5", "unknown.ms=7d": "7d",
+		"min.insync.replicas=2k": "2k", "leader.replication.throttled.replicas=0:1": "0:1",
+		"retention.ms=1GiB": "", "retention.ms=1us": "", "retention.ms=999999w": "", "segment.bytes=7d": "", "segment.bytes=9EiB": "",
+	} {
+		got, err := ParseProperties(kmsg.ConfigResourceTypeTopic, "set", []string{pair})
+		if want == "" {
+			require.Equal(t, ExitUsage, ExitCode(err), pair)
+			continue
+		}
+		require.NoError(t, err, pair)
+		require.Equal(t, want, got[0][1], pair)
+	}
+	hours, err := ExpandUnit(kmsg.ConfigResourceTypeBroker, "log.retention.hours", "2d")
+	require.NoError(t, err)
+	require.Equal(t, "48", hours)
 }

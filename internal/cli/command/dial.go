@@ -62,3 +62,19 @@ func rememberTimeouts(opts []kgo.Opt) ([]kgo.Opt, error) {
 		return conn, err
 	})), nil
 }
+
+// findController returns the bootstrap address that answers as a controller, or "". A controller does not serve Metadata.
+func findController(ctx context.Context, cl *kgo.Client, seeds []string) string {
+	if err := cl.UpdateSeedBrokers(seeds...); err != nil { // pingAny may have changed their order
+		return ""
+	}
+	i, _ := admin.ProbeSeeds(ctx, cl, func() kmsg.Request { return admin.APIVersionsRequest() })
+	if i < 0 {
+		return ""
+	}
+	versions, err := admin.APIVersionsRequest().RequestWith(ctx, cl.SeedBrokers()[i])
+	if err != nil || admin.Serves(versions, kmsg.Metadata) || !admin.Serves(versions, kmsg.DescribeQuorum) {
+		return ""
+	}
+	return seeds[i]
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 // Exit codes of the process.
@@ -84,9 +85,9 @@ func Report(w io.Writer, err error) int {
 	case err == nil, errors.As(err, &o) && o.Err == nil:
 	case errors.Is(err, context.Canceled):
 	case errors.As(err, &u) && u.help != "":
-		_, _ = fmt.Fprintf(w, "kbroker: %v (%s)\n", err, u.help)
+		_, _ = fmt.Fprintf(w, "kbroker: %s (%s)\n", printable.EscapeLines(err.Error()), u.help)
 	default:
-		_, _ = fmt.Fprintf(w, "kbroker: %v\n", err)
+		_, _ = fmt.Fprintf(w, "kbroker: %s\n", printable.EscapeLines(err.Error()))
 	}
 	return ExitCode(err)
 }
@@ -109,10 +110,10 @@ func unreachable(seeds []string, err error) error {
 	}
 	switch {
 	case errors.Is(err, kerr.IllegalSaslState):
-		return fmt.Errorf("the listener at %s wants no login (%w): take sasl.mechanism out of --command-config, and SASL_ out of its security.protocol",
+		return fmt.Errorf("the listener at %s does not use authentication (%w): take sasl.mechanism out of --command-config, and SASL_ out of its security.protocol",
 			where, admin.Code(kerr.IllegalSaslState))
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism):
-		return fmt.Errorf("the listener at %s refuses the login: %w; --command-config names user, password and sasl.mechanism", where, err)
+		return fmt.Errorf("the listener at %s refuses the authentication: %w; check the user, password and sasl.mechanism in --command-config", where, err)
 	}
 	return fmt.Errorf("what answers at %s does not speak Kafka's protocol as we do (%w); is that a Kafka listener without TLS? With TLS or SASL it needs --command-config",
 		where, err)

@@ -3,12 +3,16 @@ package command
 import (
 	"errors"
 	"math"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
@@ -56,8 +60,8 @@ const minThrottle = 1000
 
 // Set implements pflag.Value.
 func (b *ByteRate) Set(text string) error {
-	n, err := humanize.ParseBytes(strings.TrimSuffix(strings.TrimSpace(text), "/s"))
-	if err != nil || n > math.MaxInt64 || n > 0 && n < minThrottle {
+	n, err := ParseSize(text)
+	if err != nil || n > 0 && n < minThrottle {
 		return errors.New("want bytes per second from 1kB on, such as 50MiB, or 0 for no limit")
 	}
 	*b = ByteRate(n)
@@ -67,7 +71,7 @@ func (b *ByteRate) Set(text string) error {
 // ReadThrottleFlag adds the flag of every command that compares replicas.
 func ReadThrottleFlag(c *cobra.Command) *ByteRate {
 	limit := new(ByteRate)
-	c.Flags().Var(limit, "read-throttle", "bytes per second that the comparison of replicas reads in all, such as 50MiB; 0 is no limit")
+	c.Flags().Var(limit, "read-throttle", "the most bytes per second that the comparison of replicas reads, such as 50MiB; 0 is no limit")
 	return limit
 }
 
@@ -79,4 +83,76 @@ func ThrottleFlag(c *cobra.Command) *ByteRate {
 	limit := ByteRate(50 << 20)
 	c.Flags().Var(&limit, "throttle", ThrottleUsage)
 	return &limit
+}
+
+// TopicPattern matches whole names, as Kafka's consumer does.
+func TopicPattern(patterns []string) (*regexp.Regexp, error) {
+	for _, p := range patterns {
+		if _, err := regexp.Compile(p); err != nil {
+			return nil, Usagef("--regex %q: %v", p, err)
+		}
+	}
+	return regexp.Compile("^(?:(?:" + strings.Join(patterns, ")|(?:") + "))$")
+}
+
+var daysAndWeeks = regexp.MustCompile(`[\d.]+[dw]`)
+
+// ParseDuration is time.ParseDuration with the further units d and w, for days of 24 hours and weeks.
+func ParseDuration(text string) (time.Duration, error) {
+	return time.ParseDuration(daysAndWeeks.ReplaceAllStringFunc(text, func(part string) string {
+		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
+		if err != nil {
+			return part
+		}
+		if strings.HasSuffix(part, "w") {
+			n *= 7
+		}
+		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
+	}))
+}
+
+var numberWithUnit = regexp.MustCompile(`^\s*\d[\d.]*\s*[a-zA-Z]`)
+
+// ExpandUnit turns a time or a size with a unit into the plain number that a property wants, such as 7d into milliseconds
+// for retention.ms. It returns every other value as it is, for the broker to judge.
+func ExpandUnit(resource kmsg.ConfigResourceType, key, value string) (string, error) {
+	k := config.LookupKey(resource, key)
+	if k == nil || k.Type != kmsg.ConfigTypeInt && k.Type != kmsg.ConfigTypeLong || !numberWithUnit.MatchString(value) {
+		return value, nil
+	}
+	suffix := key[strings.LastIndexByte(key, '.')+1:]
+	units := map[string]time.Duration{"ms": time.Millisecond, "seconds": time.Second, "minutes": time.Minute, "hours": time.Hour}
+	if unit, isTime := units[suffix]; isTime {
+		d, err := ParseDuration(strings.ReplaceAll(value, " ", ""))
+		if err != nil || d%unit != 0 {
+			return "", Usagef("%s=%s: want a whole number of %s, or a time such as 90s, 12h or 7d", key, value, suffix)
+		}
+		return strconv.FormatInt(int64(d/unit), 10), nil
+	}
+	if !strings.Contains(key, "bytes") && suffix != "size" && !strings.HasSuffix(key, "throttled.rate") {
+		return value, nil
+	}
+	n, err := ParseSize(value)
+	if err != nil {
+		return "", Usagef("%s=%s: want a number of bytes, or a size such as 500MB or 1GiB", key, value)
+	}
+	return strconv.FormatInt(n, 10), nil
+}
+
+// ParseSize reads a number of bytes with an optional unit. A rate may end in /s.
+func ParseSize(text string) (int64, error) {
+	n, err := humanize.ParseBytes(strings.TrimSuffix(strings.TrimSpace(text), "/s"))
+	if err == nil && n > math.MaxInt64 {
+		err = strconv.ErrRange
+	}
+	return int64(n), err
+}
+
+// ParseProperties is ParsePairs with ExpandUnit.
+func ParseProperties(resource kmsg.ConfigResourceType, flag string, texts []string) ([][2]string, error) {
+	pairs, err := ParsePairs(flag, texts)
+	for i := 0; err == nil && i < len(pairs); i++ {
+		pairs[i][1], err = ExpandUnit(resource, pairs[i][0], pairs[i][1])
+	}
+	return pairs, err
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
@@ -39,14 +41,18 @@ type Remote struct {
 	config    string
 	profile   string
 
-	flags       *pflag.FlagSet
+	flags *pflag.FlagSet
+	// takesControllers allows the address of a controller. controller is the one that Connect has found.
+	takesControllers bool
+	controller       string
+
 	flagPrefix  string       // of the connection flags of a command's second cluster
 	destination *destination // resolved once, so that all clients of a command reach the same cluster
 }
 
-// NormalizeBootstrap accepts the name that Kafka's own tools use.
+// NormalizeBootstrap accepts the names that Kafka's own tools use.
 func NormalizeBootstrap(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-	if name == "bootstrap-server" {
+	if name == "bootstrap-server" || name == "bootstrap-controller" {
 		name = "bootstrap"
 	}
 	return pflag.NormalizedName(name)
@@ -58,10 +64,18 @@ func (o Options) Remote(c *cobra.Command) *Remote {
 	c.Flags().SetNormalizeFunc(NormalizeBootstrap)
 	c.Flags().StringVar(&r.profile, "profile", "", "`name` of the profile to use in place of the current one")
 	_ = c.RegisterFlagCompletionFunc("profile", o.CompleteProfiles) // the flag exists
-	c.Flags().StringVar(&r.bootstrap, "bootstrap", DefaultBootstrap, "addresses HOST:PORT of brokers to begin with, separated by commas; overrides KBROKER_BOOTSTRAP and the profile")
-	c.Flags().StringVar(&r.config, "command-config", "", "a Kafka client's properties `file`: how to log in, and whom to trust")
-	c.Flags().BoolVar(&r.JSON, "json", false, "write JSON")
+	c.Flags().StringVarP(&r.bootstrap, "bootstrap", "b", DefaultBootstrap, "the bootstrap `servers`, as HOST:PORT separated by commas; overrides KBROKER_BOOTSTRAP and the profile")
+	c.Flags().StringVar(&r.config, "command-config", "", "a Kafka client's properties `file` with the settings for authentication and TLS")
+	c.Flags().BoolVar(&r.JSON, "json", false, "print JSON")
 	c.Flags().DurationVar(&r.Timeout, "timeout", defaultTimeout, "how long requests may take")
+	return r
+}
+
+// RemoteOrController is Remote for a command that also works at a controller's listener, and so while all brokers are down.
+func (o Options) RemoteOrController(c *cobra.Command) *Remote {
+	r := o.Remote(c)
+	r.takesControllers = true
+	c.Flag("bootstrap").Usage += "; may name controllers"
 	return r
 }
 
@@ -107,14 +121,26 @@ func (r *Remote) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 	}
 	ping, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	if err := pingAny(ping, cl, seeds); err != nil {
-		cl.Close()
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		return nil, r.destination.unreachable(err)
+	if err = pingAny(ping, cl, seeds); err == nil {
+		return cl, nil
 	}
-	return cl, nil
+	controller := ""
+	if !errors.As(err, new(*kerr.Error)) { // a failed authentication must not be repeated
+		controller = findController(ping, cl, seeds)
+	}
+	if controller != "" && r.takesControllers {
+		r.controller = controller
+		return cl, nil
+	}
+	cl.Close()
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case controller != "":
+		return nil, fmt.Errorf("%s is the listener of a controller, which serves only kbroker quorum, config and feature; "+
+			"give --bootstrap the address of a broker", controller)
+	}
+	return nil, r.destination.unreachable(err)
 }
 
 // Warnf writes a line to the error stream.
@@ -139,7 +165,13 @@ func (r *Remote) Ask(ctx context.Context, fn func(context.Context, *admin.Client
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	return Explain(fn(ctx, r.AdminClient(cl)))
+	a := r.AdminClient(cl)
+	if r.controller != "" {
+		if err := a.UseControllers(ctx, r.controller); err != nil {
+			return Explain(err)
+		}
+	}
+	return Explain(fn(ctx, a))
 }
 
 // AskUntil repeats a question until its answer is good, or else until the first answer after the deadline.
@@ -163,7 +195,7 @@ func (r *Remote) AskUntil(ctx context.Context, deadline time.Time, question func
 // cluster once the flags are parsed, or r if they name none.
 func (r *Remote) TargetFlags(c *cobra.Command) func() (*Remote, error) {
 	to := &Remote{flags: c.Flags(), flagPrefix: "to-"}
-	c.Flags().StringVar(&to.bootstrap, "to-bootstrap", "", "addresses of the target's cluster, which does not get the source's credentials")
+	c.Flags().StringVar(&to.bootstrap, "to-bootstrap", "", "the bootstrap `servers` of the target cluster; the source's credentials are not sent there")
 	c.Flags().StringVar(&to.config, "to-command-config", "", "a Kafka client's properties `file` for the target's cluster")
 	c.Flags().StringVar(&to.profile, "to-profile", "", "`name` of the profile of the target's cluster")
 	_ = c.RegisterFlagCompletionFunc("to-profile", r.CompleteProfiles) // the flag exists

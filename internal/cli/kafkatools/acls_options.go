@@ -43,8 +43,8 @@ func (e aclEntry) String() string {
 	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)", e.principal, e.host, authorizer.OperationName(e.operation), e.permission)
 }
 
-func formatEntries(entries []aclEntry) string {
-	return "\t" + strings.Join(sortedSet(mapped(entries, aclEntry.String)), "\n\t")
+func formatEntries(entries []aclEntry) lines {
+	return "\t" + joinLines(sortedSet(mapped(entries, aclEntry.String)), "\n\t")
 }
 
 type aclSet map[aclResource][]aclEntry

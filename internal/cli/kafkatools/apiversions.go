@@ -54,7 +54,7 @@ func printAPIVersions(s *session, cluster *kmsg.DescribeClusterResponse) error {
 		if resp, err := admin.APIVersionsRequest().RequestWith(s.deadline(), target); err != nil {
 			s.printf("%s -> ERROR: %v", name, asException(err))
 		} else {
-			s.printf("%s -> (\n\t%s\n)", name, strings.Join(formatAPIs(resp.ApiKeys), ",\n\t"))
+			s.printf("%s -> (\n\t%s\n)", name, joinLines(formatAPIs(resp.ApiKeys), ",\n\t"))
 		}
 	}
 	return nil

@@ -50,13 +50,13 @@ type entity struct {
 func configsTool() tool {
 	options := []option{
 		bootstrapServer, bootstrapController, commandConfig,
-		{"describe", flag, "print the settings made on an entity"},
-		{"all", flag, "describe inherited settings and defaults too"},
-		{"alter", flag, "change settings"},
+		{"describe", flag, "print the properties that are set on an entity"},
+		{"all", flag, "describe inherited properties and defaults too"},
+		{"alter", flag, "change properties"},
 		{"force", flag, "ask no questions, which this tool never does"},
-		{"add-config", text, "settings to make, as in a=1,b=[x,y]"},
-		{"add-config-file", text, "a properties file with settings to make"},
-		{"delete-config", repeated, "keys to remove, separated by commas"},
+		{"add-config", text, "properties to set, as in a=1,b=[x,y]"},
+		{"add-config-file", text, "a properties file with the properties to set"},
+		{"delete-config", repeated, "properties to remove, separated by commas"},
 		{"entity-type", repeated, "one of " + entityTypeNames()},
 		{"entity-name", repeated, "the name or id for the --entity-type at the same position"},
 		{"entity-default", flag, "the default of a type, in place of --entity-name"},
@@ -68,7 +68,7 @@ func configsTool() tool {
 		}
 	}
 	return tool{
-		command: command{"kafka-configs", "Show and change settings, quotas and SCRAM passwords.", options, runConfigs},
+		command: command{"kafka-configs", "Show and change properties, log levels, quotas and SCRAM passwords.", options, runConfigs},
 		report:  reportConfigs, reportSyntax: func(s *session, e *exception) { s.errorf("%s", e.message) },
 	}
 }

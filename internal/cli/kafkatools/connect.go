@@ -22,9 +22,9 @@ import (
 
 // Options that most tools have.
 var (
-	bootstrapServer     = option{"bootstrap-server", text, "brokers to begin with, as HOST:PORT separated by commas"}
+	bootstrapServer     = option{"bootstrap-server", text, "the bootstrap servers, as HOST:PORT separated by commas"}
 	bootstrapController = option{"bootstrap-controller", text, "controllers to ask in place of brokers"}
-	commandConfig       = option{"command-config", text, "a client's properties file: login, trust and timeouts"}
+	commandConfig       = option{"command-config", text, "a client's properties file with the settings for authentication, TLS and timeouts"}
 )
 
 // alias returns the option with further spellings.

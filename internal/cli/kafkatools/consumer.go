@@ -170,7 +170,7 @@ func (c *consumer) printFetches(fetches kgo.Fetches) (err error) {
 			c.count++
 			var malformed error
 			if line, malformed = c.format(line[:0], r); malformed == nil {
-				c.write(line)
+				c.writeRecord(line)
 			} else if c.has("skip-message-on-error") {
 				c.logf("ERROR", "Error processing message, skipping this message: %v", malformed)
 			} else {

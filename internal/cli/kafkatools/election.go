@@ -12,7 +12,7 @@ import (
 )
 
 func electionTool() tool {
-	return tool{command: command{"kafka-leader-election", "Give partitions new leaders.", []option{
+	return tool{command: command{"kafka-leader-election", "Run a preferred or an unclean leader election.", []option{
 		bootstrapServer, commandConfig.alias("admin.config"),
 		{"election-type", text, "preferred, or unclean for partitions without a leader, which may lose records"},
 		{"all-topic-partitions", flag, "every partition that needs it"},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 // Java classes that several tools name.
@@ -56,7 +56,7 @@ func (e *exception) Error() string {
 func (e *exception) Unwrap() error { return e.code }
 
 func throw(class, format string, a ...any) *exception {
-	return &exception{class: class, message: fmt.Sprintf(format, a...)}
+	return &exception{class: class, message: printable.Sprintf(format, a...)}
 }
 
 func tersef(format string, a ...any) error { return throw("", format, a...) }
@@ -84,18 +84,18 @@ func (e *exception) awaited() *exception {
 }
 
 // trace is Java's stack trace without the frames.
-func (e *exception) trace() string {
+func (e *exception) trace() lines {
 	if e.cause == nil {
-		return e.Error()
+		return lines(e.Error())
 	}
-	return e.Error() + "\nCaused by: " + e.cause.trace()
+	return lines(e.Error()) + "\nCaused by: " + e.cause.trace()
 }
 
-func (e *exception) messageAndTrace() string {
+func (e *exception) messageAndTrace() lines {
 	if e.class == "" {
-		return e.message
+		return lines(e.message)
 	}
-	return e.message + "\n" + e.trace() + "\n"
+	return lines(e.message) + "\n" + e.trace() + "\n"
 }
 
 // refusal returns the exception for the error fields of a response, or nil.
@@ -109,7 +109,7 @@ func explained(err error, message string) error {
 		return nil
 	}
 	e := *asException(err)
-	e.message = cmp.Or(message, e.message)
+	e.message = cmp.Or(printable.Escape(message), e.message)
 	return &e
 }
 
@@ -124,7 +124,7 @@ func asException(err error) *exception {
 		return asException(shards.Errs[0].Err)
 	}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
-		// kgo joins the broker's own message to the error of a failed login.
+		// kgo joins the broker's own message to the error of a failed authentication.
 		detail := strings.Trim(strings.Replace(err.Error(), code.Error(), "", 1), ": ")
 		return &exception{class: classOf(code), message: cmp.Or(detail, code.Description), origin: fromCluster, code: code}
 	}
@@ -134,7 +134,7 @@ func asException(err error) *exception {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout) {
 		return throw(timeoutException, "Timed out waiting for an answer: %v", err).from(fromCluster)
 	}
-	return throw(kafkaException, "%v", err)
+	return throw(kafkaException, "%s", lines(err.Error()))
 }
 
 func classOf(code *kerr.Error) string {

@@ -18,7 +18,7 @@ func getOffsetsTool() tool {
 			{"partitions", text, "partition numbers separated by commas"},
 			{"topic-partitions", text, "patterns with partitions, as in a:0,b.*:2-5; a range excludes its end"},
 			{"time", text, "Unix milliseconds, or one of " + strings.Join(offsetNames, ", ")},
-			{"exclude-internal-topics", flag, "leave out the cluster's own topics"},
+			{"exclude-internal-topics", flag, "leave out internal topics"},
 		}, runGetOffsets},
 		reportSyntax: func(s *session, e *exception) { s.errorf("Error occurred: %s", e.message) },
 		report: func(s *session, e *exception) int {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 func groupsTool() tool {
@@ -192,7 +193,7 @@ func deleteGroups(s *session, groups []string) error {
 		s.printf("Deletion of requested consumer groups (%s) was successful.", strings.Join(deleted, ", "))
 		return nil
 	}
-	s.printf("\nError: Deletion of some consumer groups failed:\n%s", strings.Join(failures, "\n"))
+	s.printf("\nError: Deletion of some consumer groups failed:\n%s", joinLines(failures, "\n"))
 	if len(deleted) > 0 {
 		s.printf("\nThese consumer groups were deleted successfully: %s", strings.Join(deleted, ", "))
 	}
@@ -231,7 +232,7 @@ func deleteOffsets(s *session, group string) error {
 		return err
 	}
 	results, refused := s.admin.Kadm.DeleteOffsets(s.deadline(), group, admin.SetOf(partitions))
-	summary := "Request succeeded for deleting offsets from group " + group + "."
+	summary := printable.Sprintf("Request succeeded for deleting offsets from group %s.", group)
 	var rows [][]any
 	for _, tp := range partitions {
 		status := "Successful"
@@ -244,7 +245,7 @@ func deleteOffsets(s *session, group string) error {
 	if refused != nil {
 		summary = "\nError: " + asException(refused).message
 	}
-	s.printf("%s\n", summary)
+	s.printf("%s\n", lines(summary))
 	s.table([]column{{"TOPIC", 15, false}, {"PARTITION", 10, false}, {"STATUS", 15, false}}, rows)
 	return nil
 }

@@ -84,7 +84,7 @@ func printReset(s *session, rows [][]any) error {
 	err := csv.NewWriter(&b).WriteAll(mapped(rows, func(row []any) []string {
 		return mapped(row[firstColumn:], func(cell any) string { return fmt.Sprint(cell) })
 	}))
-	s.printf("%s", b.String())
+	s.printf("%s", lines(b.String()))
 	return err
 }
 

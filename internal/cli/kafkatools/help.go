@@ -22,7 +22,7 @@ func (s *session) synopsis() string {
 }
 
 // usage returns the synopsis and, indented below it, the purpose, the subcommands and the options.
-func (s *session) usage() string {
+func (s *session) usage() lines {
 	var rows [][2]string
 	if s.subcommand == nil {
 		rows = mapped(s.tool.subcommands, func(c command) [2]string { return [2]string{c.name, c.about} })
@@ -33,15 +33,15 @@ func (s *session) usage() string {
 			rows = append(rows, [2]string{o.dashed(", ") + placeholders[o.kind], o.help})
 		}
 	}
-	lines := []string{s.synopsis(), "  " + cmp.Or(s.subcommand, &s.tool.command).about}
+	text := []string{s.synopsis(), "  " + cmp.Or(s.subcommand, &s.tool.command).about}
 	const width = 38
 	for _, row := range rows {
 		if len(row[0]) > width {
-			lines, row[0] = append(lines, "    "+row[0]), ""
+			text, row[0] = append(text, "    "+row[0]), ""
 		}
-		lines = append(lines, fmt.Sprintf("    %-*s  %s", width, row[0], row[1]))
+		text = append(text, fmt.Sprintf("    %-*s  %s", width, row[0], row[1]))
 	}
-	return strings.Join(lines, "\n")
+	return joinLines(text, "\n")
 }
 
 // help prints the usage to the stream that Kafka's tool uses, and returns that tool's exit code.

@@ -20,7 +20,7 @@ func Link(dir, target string, replace bool) error {
 			continue
 		}
 		if _, err := os.Lstat(path); err == nil && !replace {
-			return fmt.Errorf("%s exists and is no link to %s: choose another folder, or replace it with --force", path, target)
+			return fmt.Errorf("%s exists and is no link to %s: choose another directory, or replace it with --force", path, target)
 		}
 		missing = append(missing, path)
 	}

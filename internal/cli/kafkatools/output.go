@@ -2,14 +2,18 @@ package kafkatools
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
+
+// lines is text whose line feeds and tabs are meant as such.
+type lines = printable.Lines
 
 // write buffers bytes for standard output. The buffer keeps a failure for flush to return.
 func (s *session) write(b []byte) {
@@ -24,9 +28,9 @@ func (s *session) flush() error {
 	return s.out.Flush()
 }
 
-// printf writes a line to standard output.
+// printf writes a line to standard output. Like errorf and throw, it escapes its arguments unless they are lines.
 func (s *session) printf(format string, a ...any) {
-	s.write(append(fmt.Appendf(nil, format, a...), '\n'))
+	s.write([]byte(printable.Sprintf(format, a...) + "\n"))
 }
 
 // errorf writes a line to standard error, after all earlier output.
@@ -34,12 +38,12 @@ func (s *session) errorf(format string, a ...any) {
 	s.outputMu.Lock()
 	defer s.outputMu.Unlock()
 	_ = s.out.Flush() // Run reports a failure
-	_, _ = io.WriteString(s.env.Err, fmt.Sprintf(format, a...)+"\n")
+	_, _ = io.WriteString(s.env.Err, printable.Sprintf(format, a...)+"\n")
 }
 
 // logf writes a line in the form of the Java tools' log.
 func (s *session) logf(level, format string, a ...any) {
-	s.errorf("[%s] %s %s", time.Now().Format("2006-01-02 15:04:05,000"), level, fmt.Sprintf(format, a...))
+	s.errorf("[%s] %s %s", time.Now().Format("2006-01-02 15:04:05,000"), level, lines(printable.Sprintf(format, a...)))
 }
 
 // column is a column of a table with its least width. A hidden column's cells are dropped.
@@ -63,17 +67,17 @@ func (s *session) tabTable(titles string, rows [][]any) {
 func (s *session) printRows(separator string, columns []column, rows [][]any) {
 	for _, row := range rows {
 		for i, cell := range row[:len(row)-1] {
-			columns[i].width = max(columns[i].width, utf8.RuneCountInString(fmt.Sprint(cell)))
+			columns[i].width = max(columns[i].width, utf8.RuneCountInString(printable.Sprintf("%v", cell)))
 		}
 	}
 	for _, row := range slices.Insert(rows, 0, mapped(columns, func(c column) any { return c.title })) {
 		var cells []string
 		for i, c := range columns {
 			if !c.hidden {
-				cells = append(cells, fmt.Sprintf("%-*v", c.width, row[i]))
+				cells = append(cells, printable.Sprintf("%-*v", c.width, row[i]))
 			}
 		}
-		s.printf("%s", strings.Join(cells, separator))
+		s.printf("%s", lines(strings.Join(cells, separator)))
 	}
 }
 
@@ -104,4 +108,17 @@ func compactJSON(v any) string {
 	encoder.SetEscapeHTML(false)
 	_ = encoder.Encode(v)
 	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// joinLines escapes texts, and puts a separator such as a line feed between them.
+func joinLines(texts []string, separator string) lines {
+	return lines(strings.Join(mapped(texts, printable.Escape), separator))
+}
+
+// writeRecord is write for the content of records, which is escaped only on a terminal.
+func (s *session) writeRecord(b []byte) {
+	if s.terminal {
+		b = []byte(printable.EscapeLines(string(b)))
+	}
+	s.write(b)
 }

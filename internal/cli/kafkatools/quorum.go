@@ -20,15 +20,15 @@ var dryRun = option{"dry-run", flag, "print what would be done, and change nothi
 func quorumTool() tool {
 	return tool{
 		helpSucceeds: true,
-		command:      command{name: "kafka-metadata-quorum", about: "Show and change the controllers that vote.", options: []option{bootstrapServer, bootstrapController, commandConfig}},
+		command:      command{name: "kafka-metadata-quorum", about: "Show and change the voters of the controller quorum.", options: []option{bootstrapServer, bootstrapController, commandConfig}},
 		subcommands: []command{
 			{"describe", "Print the state of the quorum.", []option{
 				{"status", flag, "a summary"},
 				{"replication", flag, "a row for each node"},
 				{"human-readable", flag, "with --replication, ages in place of timestamps"},
 			}, describeQuorum},
-			{"add-controller", "Give a vote to the controller whose configuration is the file of --command-config.", []option{dryRun}, addController},
-			{"remove-controller", "Take a controller's vote away.", []option{
+			{"add-controller", "Add the controller whose configuration is the file of --command-config to the voters.", []option{dryRun}, addController},
+			{"remove-controller", "Remove a controller from the voters.", []option{
 				{"controller-id|i", integer, "its node id"},
 				{"controller-directory-id|d", text, "its directory id, as describe prints it"},
 				{"unregister", flag, "remove its registration too"},

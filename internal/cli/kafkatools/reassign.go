@@ -14,12 +14,12 @@ import (
 
 func reassignTool() tool {
 	return tool{
-		command: command{"kafka-reassign-partitions", "Move replicas between brokers and between log directories.", []option{
+		command: command{"kafka-reassign-partitions", "Reassign replicas to other brokers or log directories.", []option{
 			bootstrapServer, bootstrapController, commandConfig,
 			{"generate", flag, "propose a plan, and change nothing"},
-			{"execute", flag, "start the moves of a plan"},
-			{"verify", flag, "print the state of a plan, and remove the throttles once all moves are done"},
-			{"cancel", flag, "stop the moves of a plan"},
+			{"execute", flag, "start the reassignment of a plan"},
+			{"verify", flag, "print the state of a plan, and remove the throttles once all reassignments are done"},
+			{"cancel", flag, "cancel the reassignment of a plan"},
 			{"list", flag, "print the partitions that are moving"},
 			{"topics-to-move-json-file", text, `for --generate, a file such as {"topics":[{"topic":"a"}]}`},
 			{"broker-list", text, "for --generate, the ids of the brokers to use"},
@@ -27,7 +27,7 @@ func reassignTool() tool {
 			{"reassignment-json-file", text, "a plan as --generate prints it"},
 			{"throttle", long, "bytes per second for moves between brokers"},
 			{"replica-alter-log-dirs-throttle", long, "bytes per second for moves between directories"},
-			{"additional", flag, "execute although other moves are under way"},
+			{"additional", flag, "execute although other reassignments are under way"},
 			{"disallow-replication-factor-change", flag, "refuse a plan that changes the number of replicas"},
 			{"preserve-throttles", flag, "leave the throttles as they are"},
 			{"timeout", integer, "milliseconds to wait for moves between directories to start (default 10000)"},
@@ -169,7 +169,7 @@ func alterAssignments(s *session, targets map[topicPartition][]int32, heading st
 	if len(refused) == 0 {
 		return err
 	}
-	return tersef("%s\n%s", heading, strings.Join(mapped(sortedPartitions(refused), func(tp topicPartition) string {
+	return tersef("%s\n%s", heading, joinLines(mapped(sortedPartitions(refused), func(tp topicPartition) string {
 		return fmt.Sprintf("%s: %s", tp, asException(refused[tp]).message)
 	}), "\n"))
 }
@@ -191,7 +191,7 @@ func verifyPlan(s *session, p plan) error {
 				e.key(), joined(l.replicas[e.key()], ","), joined(e.Replicas, ","))
 		}
 	}
-	s.printf("%s", strings.Join(mapped(p.dirMoves(), l.describeDirMove), "\n"))
+	s.printf("%s", joinLines(mapped(p.dirMoves(), l.describeDirMove), "\n"))
 	if len(l.moving)+len(l.futureDirs) > 0 { // the brokers' rates also serve the moves of other plans
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools/names"
+	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
 )
@@ -91,11 +92,12 @@ type session struct {
 	// outputMu guards out and env.Err, because the client's callbacks report errors.
 	outputMu sync.Mutex
 	out      *bufio.Writer
+	terminal bool // of standard output
 }
 
 // Run runs a script that Find returned and gives its exit code. Signals should cancel ctx.
 func Run(ctx context.Context, script string, args []string, env Env) int {
-	s := &session{ctx: ctx, env: env, out: bufio.NewWriterSize(env.Out, 64<<10)}
+	s := &session{ctx: ctx, env: env, out: bufio.NewWriterSize(env.Out, 64<<10), terminal: output.IsTerminal(env.Out)}
 	all := tools()
 	i := slices.IndexFunc(all, func(t tool) bool { return t.name == script })
 	if i < 0 {
@@ -175,7 +177,7 @@ func (s *session) reportSyntax(e *exception) {
 	}
 }
 
-func reportUsage(s *session, e *exception) { s.errorf("%s\n%s", e.message, s.usage()) }
+func reportUsage(s *session, e *exception) { s.errorf("%s\n%s", lines(e.message), s.usage()) }
 
 // reportTrace prints a failure as most of Kafka's tools do: the message, and then the chain of exceptions.
 func reportTrace(s *session, e *exception) int {

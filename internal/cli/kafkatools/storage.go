@@ -27,8 +27,8 @@ func storageTool() tool {
 				file,
 				{"add-scram|S", repeated, "a first user, as SCRAM-SHA-512=[name=NAME,password=PASSWORD]"},
 				{"ignore-formatted|g", flag, "skip directories that are formatted already"},
-				{"standalone|s", flag, "this controller founds the cluster as its only voter"},
-				{"no-initial-controllers|N", flag, "this node joins a cluster that another one founds"},
+				{"standalone|s", flag, "this controller starts the cluster as its only voter"},
+				{"no-initial-controllers|N", flag, "this node joins a cluster that another one starts"},
 				{"initial-controllers|I", text, "the first voters, the same on all of them: ID@HOST:PORT:DIRECTORY,..."},
 				releaseVersion, featureLevel,
 			}, formatStorage},
@@ -44,7 +44,7 @@ func (s *session) loadNodeConfig(path string) (*config.Config, error) {
 	}
 	cfg, _, err := config.Load(config.Options{File: path, Env: s.env.Environ})
 	if err != nil {
-		return nil, throw(configException, "%v", err)
+		return nil, throw(configException, "%s", lines(err.Error()))
 	}
 	return cfg, nil
 }
@@ -86,13 +86,13 @@ func storageInfo(s *session) error {
 	if len(dirs) == 1 {
 		s.printf("Found log directory:\n  %s\n", dirs[0])
 	} else if len(dirs) > 1 {
-		s.printf("Found log directories:\n  %s\n", strings.Join(dirs, "\n  "))
+		s.printf("Found log directories:\n  %s\n", joinLines(dirs, "\n  "))
 	}
 	if first != nil {
 		s.printf("Found metadata: {cluster.id=%s, directory.id=%s, node.id=%d, version=%d}\n", first.ClusterID, first.DirectoryID, first.NodeID, first.Version)
 	}
 	if len(problems) > 0 {
-		s.printf("Found problem%s:\n  %s\n", plural(len(problems)), strings.Join(problems, "\n  "))
+		s.printf("Found problem%s:\n  %s\n", plural(len(problems)), joinLines(problems, "\n  "))
 		return errReported
 	}
 	return nil

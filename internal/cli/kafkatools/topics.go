@@ -16,7 +16,7 @@ func topicsTool() tool {
 		bootstrapServer, commandConfig,
 		{"list", flag, "print the names of topics"},
 		{"describe", flag, "print topics with their partitions"},
-		{"create", flag, "make a topic"},
+		{"create", flag, "create a topic"},
 		{"alter", flag, "add partitions to topics"},
 		{"delete", flag, "remove topics with their records"},
 		{"topic", text, "a name with --create, otherwise a regular expression"},
@@ -24,11 +24,11 @@ func topicsTool() tool {
 		{"partitions", integer, "how many partitions the topic has afterwards"},
 		{"replication-factor", integer, "how many replicas each partition gets"},
 		{"replica-assignment", text, "the brokers of each partition, as in 1:2,2:3"},
-		{"config", repeated, "a setting of the new topic, as KEY=VALUE"},
+		{"config", repeated, "a property of the new topic, as KEY=VALUE"},
 		{"if-exists", flag, "succeed if no topic matches"},
 		{"if-not-exists", flag, "succeed if the topic is there already"},
-		{"exclude-internal", flag, "leave out the cluster's own topics"},
-		{"topics-with-overrides", flag, "describe only topics whose settings differ from the defaults"},
+		{"exclude-internal", flag, "leave out internal topics"},
+		{"topics-with-overrides", flag, "describe only topics whose properties differ from the defaults"},
 		{"unavailable-partitions", flag, "describe only partitions without a leader"},
 		{"under-replicated-partitions", flag, "describe only partitions with a replica out of sync"},
 		{"under-min-isr-partitions", flag, "describe only partitions below min.insync.replicas"},
@@ -97,7 +97,7 @@ func runTopics(s *session) error {
 	case err != nil:
 		return err
 	case s.has("list"):
-		s.printf("%s", strings.Join(topics, "\n"))
+		s.printf("%s", joinLines(topics, "\n"))
 		return nil
 	case len(topics) == 0:
 		return nil

@@ -102,7 +102,7 @@ func printTopic(s *session, name string, t describedTopic, configs []admin.Confi
 			moves = fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s", joined(move.Adding, ","), joined(move.Removing, ","))
 		}
 		s.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s%s\tElr: %s\tLastKnownElr: %s", name, p.Partition,
-			numberOr(int64(p.LeaderID), "none"), joined(p.Replicas, ","), joined(p.ISR, ","), moves, joined(p.EligibleLeaderReplicas, ","), joined(p.LastKnownELR, ","))
+			numberOr(int64(p.LeaderID), "none"), joined(p.Replicas, ","), joined(p.ISR, ","), lines(moves), joined(p.EligibleLeaderReplicas, ","), joined(p.LastKnownELR, ","))
 	}
 }
 

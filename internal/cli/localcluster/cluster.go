@@ -18,7 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
-// Files in the folder of a node.
+// Files in the directory of a node.
 const (
 	propertiesFile = "server.properties"
 	outputFile     = "output.log"
@@ -26,7 +26,7 @@ const (
 	dataDir        = "data"
 )
 
-// localCluster is a folder with one folder per node, named by its id.
+// localCluster is a directory with one directory per node, named by its id.
 type localCluster struct{ dir string }
 
 // localNode is one of them.
@@ -148,7 +148,7 @@ func choosePorts(size, first int) ([]int, error) {
 
 func (n *localNode) file(name string) string { return filepath.Join(n.dir, name) }
 
-// config is what the node's process is started with, and known by, from whichever folder the command is given.
+// config is what the node's process is started with, and known by, from whichever directory the command is given.
 func (n *localNode) config() (string, error) { return filepath.Abs(n.file(propertiesFile)) }
 
 // start runs the node in a process that outlives this one. A node that runs is left alone.

@@ -31,7 +31,7 @@ func TestClusterInitWritesFoldersThatCanBeMoved(t *testing.T) {
 	require.NoError(t, run("a.test", "b.test:7000", "::1"))
 	require.Contains(t, out.String(), "--bootstrap a.test:9092 --command-config kbroker-nodes/admin.properties")
 	require.ErrorContains(t, run("a.test"), "is not empty")
-	for _, secret := range []string{adminFile, authorityKeyFile, "node-1/" + keyStoreFile} {
+	for _, secret := range []string{adminFile, authorityKeyFile, "node-1/" + keyStoreFile, "node-1/" + propertiesFile} {
 		info, err := os.Stat("kbroker-nodes/" + secret)
 		require.NoError(t, err)
 		require.Zero(t, info.Mode()&0o077, secret)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -29,7 +30,7 @@ const (
 
 // Command runs several nodes on this machine, to develop against and to try what happens when one is missing.
 func Command(o command.Options) *cobra.Command {
-	return command.Group("cluster", "Run a cluster on this machine, or write the files of one for several machines",
+	return command.Group("cluster", "Run a test cluster on this machine, or generate the configuration of one for several machines",
 		clusterStart(o), clusterStop(o), clusterStatus(o), clusterInit(o))
 }
 
@@ -42,16 +43,16 @@ func clusterStart(o command.Options) *cobra.Command {
 		secure bool
 	)
 	c := &cobra.Command{
-		Use: "start [NODE...]", Short: "Start the cluster, or the given nodes of it, and return once it serves",
-		Long: "Start a cluster of combined nodes, each a process of its own with its files in DIR/N: server.properties, data,\n" +
-			"output.log. The first start writes the files; a later one uses them as they are, so they can be edited.",
+		Use: "start [NODE...]", Short: "Start the cluster, or the given nodes of it, and wait until it accepts clients",
+		Long: "Start a cluster of combined nodes. Each is a process of its own, with server.properties, data and output.log in DIR/N.\n" +
+			"The first start writes these files. Later starts use them as they are, so you can edit them.",
 		Example: "  kbroker cluster start\n  kbroker cluster stop 2     # one node is missing\n  kbroker cluster start 2",
 	}
-	c.Flags().StringVar(&dir, "dir", clusterDir, "`folder` of the cluster")
-	c.Flags().IntVar(&nodes, "nodes", clusterNodes, "number of nodes; a cluster that has fewer gets more brokers")
+	c.Flags().StringVar(&dir, "dir", clusterDir, "`directory` of the cluster")
+	c.Flags().IntVarP(&nodes, "nodes", "n", clusterNodes, "number of nodes; a cluster that has fewer gets more brokers")
 	c.Flags().IntVar(&port, "port", clusterPort, "first port of a new cluster: clients use it and the following ones, controllers those from 100 above, consoles from 300 above; 0 takes free ones")
-	c.Flags().StringArrayVar(&set, "set", nil, "a broker setting `key=value` for all nodes of a new cluster, repeatable")
-	c.Flags().BoolVar(&secure, "secure", false, "give a new cluster TLS, SCRAM and ACLs; DIR/admin.properties logs in as its super user")
+	c.Flags().StringArrayVar(&set, "set", nil, "a broker `property=value` for all nodes of a new cluster, repeatable")
+	c.Flags().BoolVar(&secure, "secure", false, "give a new cluster TLS, SCRAM and ACLs; DIR/admin.properties authenticates as its super user")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		l := localCluster{dir: dir}
 		given := func(flag string, value int) int {
@@ -60,13 +61,13 @@ func clusterStart(o command.Options) *cobra.Command {
 			}
 			return 0
 		}
-		pairs, err := command.ParsePairs("set", set)
+		pairs, err := command.ParseProperties(kmsg.ConfigResourceTypeBroker, "set", set)
 		switch {
 		case err != nil:
 		case !l.exists():
 			err = l.create(nodes, port, secure, pairs)
 		case secure && l.adminConfig() == "":
-			err = command.Usagef("the cluster in %s is not secured, and --secure applies only to a new one: choose another folder with --dir", dir)
+			err = command.Usagef("the cluster in %s is not secured, and --secure applies only to a new one: choose another directory with --dir", dir)
 		default:
 			err = l.adapt(given("nodes", nodes), given("port", port), pairs)
 		}
@@ -125,7 +126,7 @@ func awaitCluster(ctx context.Context, o command.Options, l localCluster, starte
 		console = "\nconsole   http://" + running[0].console
 	}
 	return output.Say(o.Out, "%s in %s\nbootstrap %s%s\ntry       kbroker topic create hello --replication-factor %d --bootstrap %s\nend       kbroker cluster stop%s",
-		output.Plural(len(running), "node"), l.dir, strings.Join(addrs, ","), console, min(3, len(running)), addrs[0]+login, l.flag())
+		output.Plural(len(running), "node"), l.dir, strings.Join(addrs, ","), printable.Lines(console), min(3, len(running)), addrs[0]+login, l.flag())
 }
 
 func awaitNode(ctx context.Context, o command.Options, n *localNode, brokers int) error {
@@ -159,10 +160,10 @@ func clusterStop(o command.Options) *cobra.Command {
 		Use: "stop [NODE...]", Short: "Stop the cluster, or the given nodes of it; their files stay",
 		Example: "  kbroker cluster stop\n  kbroker cluster stop 2 --kill     # as a crash does",
 	}
-	c.Flags().StringVar(&dir, "dir", clusterDir, "`folder` of the cluster")
-	c.Flags().BoolVar(&kill, "kill", false, "end the processes at once")
+	c.Flags().StringVar(&dir, "dir", clusterDir, "`directory` of the cluster")
+	c.Flags().BoolVar(&kill, "kill", false, "kill the processes without a clean shutdown")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		defer forgetCluster(o, localCluster{dir: dir}) // also if the folder is gone
+		defer forgetCluster(o, localCluster{dir: dir}) // also if the directory is gone
 		chosen, err := localCluster{dir: dir}.choose(args)
 		if err != nil {
 			return err
@@ -195,9 +196,9 @@ type nodeStatus struct {
 func clusterStatus(o command.Options) *cobra.Command {
 	var dir string
 	var asJSON bool
-	c := &cobra.Command{Use: "status", Short: "Show which nodes run", Args: command.Args(0, 0, "no argument")}
-	c.Flags().StringVar(&dir, "dir", clusterDir, "`folder` of the cluster")
-	c.Flags().BoolVar(&asJSON, "json", false, "write JSON")
+	c := &cobra.Command{Use: "status", Short: "Show which nodes are running", Args: command.Args(0, 0, "no argument")}
+	c.Flags().StringVar(&dir, "dir", clusterDir, "`directory` of the cluster")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(*cobra.Command, []string) error {
 		nodes, err := localCluster{dir: dir}.nodes()
 		if err != nil {

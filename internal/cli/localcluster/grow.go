@@ -27,14 +27,14 @@ func (l localCluster) adapt(size, port int, settings [][2]string) error {
 	}
 	for _, s := range settings {
 		if _, ok := properties[s[0]]; !ok || !slices.Contains(settings, [2]string{s[0], properties[s[0]]}) {
-			return command.Usagef("--set %s applies only to a new cluster: edit %s, or choose another folder with --dir", s[0], filepath.Join(l.dir, "*", propertiesFile))
+			return command.Usagef("--set %s applies only to a new cluster: edit %s, or choose another directory with --dir", s[0], filepath.Join(l.dir, "*", propertiesFile))
 		}
 	}
 	switch {
 	case port != 0 && !strings.HasSuffix(first.address, fmt.Sprint(":", port)):
-		return command.Usagef("the cluster in %s begins at %s, and --port applies only to a new one: choose another folder with --dir", l.dir, first.address)
+		return command.Usagef("the cluster in %s begins at %s, and --port applies only to a new one: choose another directory with --dir", l.dir, first.address)
 	case size != 0 && (size < len(nodes) || size > maxClusterNodes):
-		return command.Usagef("--nodes %d: the cluster in %s has %s and can only grow, up to %d; choose another folder with --dir",
+		return command.Usagef("--nodes %d: the cluster in %s has %s and can only grow, up to %d; choose another directory with --dir",
 			size, l.dir, output.Plural(len(nodes), "node"), maxClusterNodes)
 	}
 	for i := range size - len(nodes) {
@@ -81,7 +81,7 @@ func (l localCluster) addBroker(sibling *localNode, id int) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, propertiesFile), append([]byte(strings.Join(shared, "\n")+"\n"), formatProperties(own)...), 0o644)
+	return os.WriteFile(filepath.Join(dir, propertiesFile), append([]byte(strings.Join(shared, "\n")+"\n"), formatProperties(own)...), propertiesMode)
 }
 
 // freePort returns the preferred port, or another one if that is in use.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
@@ -26,17 +27,17 @@ func clusterInit(o command.Options) *cobra.Command {
 	plan := clusterPlan{secure: true}
 	var set []string
 	c := &cobra.Command{
-		Use: "init HOST[:PORT]...", Short: "Write the files of a cluster with TLS, SCRAM and ACLs, a folder for each machine",
-		Long: "Write the files of a secured cluster: a certificate authority, the login of the super user admin, and a folder for\n" +
-			"each node. Copy each folder to its machine and start kbroker inside it. Clients use PORT (default 9092), and nodes\n" +
+		Use: "init HOST[:PORT]...", Short: "Generate the configuration of a cluster with TLS, SCRAM and ACLs, in one directory for each machine",
+		Long: "Write the files of a secured cluster: a certificate authority, the credentials of the super user admin, and a directory for\n" +
+			"each node. Copy each directory to its machine and start kbroker inside it. Clients use PORT (default 9092), and nodes\n" +
 			"the next two ports. The command contacts no host.",
 		Example: "  kbroker cluster init kafka1.example.com kafka2.example.com kafka3.example.com",
 		Args:    command.Args(1, maxClusterNodes, "the host of each node"),
 	}
-	c.Flags().StringVar(&plan.dir, "dir", "kbroker-nodes", "new or empty `folder` to write to")
-	c.Flags().StringArrayVar(&set, "set", nil, "a broker setting `key=value` for all nodes, repeatable")
+	c.Flags().StringVar(&plan.dir, "dir", "kbroker-nodes", "new or empty `directory` to write to")
+	c.Flags().StringArrayVar(&set, "set", nil, "a broker `property=value` for all nodes, repeatable")
 	c.RunE = func(_ *cobra.Command, hosts []string) (err error) {
-		if plan.settings, err = command.ParsePairs("set", set); err != nil {
+		if plan.settings, err = command.ParseProperties(kmsg.ConfigResourceTypeBroker, "set", set); err != nil {
 			return err
 		}
 		for _, host := range hosts {
@@ -44,13 +45,13 @@ func clusterInit(o command.Options) *cobra.Command {
 				return err
 			}
 		}
-		if entries, _ := os.ReadDir(plan.dir); len(entries) > 0 { // write reports any other problem with the folder
-			return command.Usagef("%s is not empty, and its keys may be in use: choose another folder with --dir", plan.dir)
+		if entries, _ := os.ReadDir(plan.dir); len(entries) > 0 { // write reports any other problem with the directory
+			return command.Usagef("%s is not empty, and its keys may be in use: choose another directory with --dir", plan.dir)
 		}
 		if err := plan.write(); err != nil {
 			return err
 		}
-		return output.Say(o.Out, "%s", plan.nextSteps())
+		return output.Text(o.Out, plan.nextSteps())
 	}
 	return c
 }
@@ -94,6 +95,6 @@ func (p *clusterPlan) nextSteps() string {
 	fmt.Fprintf(&b, "start     kbroker --config %s, inside each copy\n", propertiesFile)
 	admin := filepath.Join(p.dir, adminFile)
 	fmt.Fprintf(&b, "try       kbroker topic create hello --bootstrap %s --command-config %s\n", hostPort(p.nodes[0].host, p.nodes[0].clientPort), admin)
-	fmt.Fprintf(&b, "protect   %s, %s and the nodes' folders: each gives full access", admin, filepath.Join(p.dir, authorityKeyFile))
+	fmt.Fprintf(&b, "protect   %s, %s and the nodes' directories: each gives full access", admin, filepath.Join(p.dir, authorityKeyFile))
 	return b.String()
 }

@@ -24,7 +24,7 @@ type clusterPlan struct {
 // plannedNode is one node of a clusterPlan.
 type plannedNode struct {
 	id int
-	// dir is where its files are written. home is the same folder as its server.properties names it.
+	// dir is where its files are written. home is the same directory as its server.properties names it.
 	dir, home string
 	host      string
 	// bind is the host to listen on. Empty means all addresses.
@@ -35,9 +35,12 @@ type plannedNode struct {
 	httpPort int
 }
 
+// propertiesMode keeps server.properties from other users, because --set may put a password into it.
+const propertiesMode = 0o600
+
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
-// write creates the folders of all nodes.
+// write creates the directories of all nodes.
 func (p *clusterPlan) write() error {
 	if p.secure {
 		if err := p.writeSecrets(); err != nil {
@@ -54,7 +57,7 @@ func (p *clusterPlan) write() error {
 		if err := os.WriteFile(filepath.Join(n.dir, dataDir, "meta.properties"), meta, 0o644); err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(n.dir, propertiesFile), formatProperties(p.properties(n)), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(n.dir, propertiesFile), formatProperties(p.properties(n)), propertiesMode); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/cli/profile"
 )
 
-// canonicalDir identifies the cluster from any working directory, also after its folder was deleted.
+// canonicalDir identifies the cluster from any working directory, also after its directory was deleted.
 func (l localCluster) canonicalDir() string {
 	dir, err := filepath.Abs(l.dir)
 	if err != nil {

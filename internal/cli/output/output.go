@@ -1,6 +1,7 @@
 package output
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -10,20 +11,34 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
+	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
 	"golang.org/x/term"
 
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/base/recordjson"
 )
 
-// WriteJSON writes one indented value.
+// WriteJSON writes one indented value. It also escapes the control characters that JSON allows in strings.
 func WriteJSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
+	var encoded bytes.Buffer
+	enc := json.NewEncoder(&encoded)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	if err := enc.Encode(v); err != nil {
+	err := enc.Encode(v)
+	text := make([]byte, 0, encoded.Len())
+	for _, r := range encoded.String() {
+		if r != '\n' && printable.IsControl(r) {
+			text = fmt.Appendf(text, `\u%04x`, r)
+		} else {
+			text = utf8.AppendRune(text, r)
+		}
+	}
+	if err == nil {
+		_, err = w.Write(text)
+	}
+	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
 	return nil
@@ -58,28 +73,11 @@ func (t *Table) Row(cells ...any) {
 
 func (t *Table) line(cells []string) {
 	for i, cell := range cells {
-		cells[i] = Escape(cell)
+		cells[i] = printable.Escape(cell)
 	}
 	if t.err == nil {
 		_, t.err = fmt.Fprintln(t.w, strings.Join(cells, "\t"))
 	}
-}
-
-// Escape writes control characters as Go escapes. Clients choose the names of groups and transactions, and could
-// otherwise forge rows or send commands to the operator's terminal.
-func Escape(s string) string {
-	if !strings.ContainsFunc(s, unicode.IsControl) {
-		return s
-	}
-	var b strings.Builder
-	for _, r := range s {
-		if unicode.IsControl(r) {
-			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-		} else {
-			b.WriteRune(r)
-		}
-	}
-	return b.String()
 }
 
 // Flush writes the table.
@@ -102,9 +100,9 @@ func JoinInts(list []int32) string {
 	return strings.Join(texts, ",")
 }
 
-// Say writes a line of text.
+// Say writes a line of text. It escapes its arguments as printable.Sprintf does.
 func Say(w io.Writer, format string, a ...any) error {
-	if _, err := fmt.Fprintf(w, format+"\n", a...); err != nil {
+	if _, err := fmt.Fprintln(w, printable.Sprintf(format, a...)); err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
 	return nil
@@ -141,4 +139,9 @@ func Size(n int64) string {
 func IsTerminal(stream any) bool {
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// Text writes lines that the caller has put together from escaped parts.
+func Text(w io.Writer, lines string) error {
+	return Say(w, "%s", printable.Lines(strings.TrimSuffix(lines, "\n")))
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
-// Load reads the file. A missing file is an empty set, and so is one in a folder that the user cannot enter: service
-// accounts often run with the home folder of another user.
+// Load reads the file. A missing file is an empty set, and so is one in a directory that the user cannot enter: service
+// accounts often run with the home directory of another user.
 func Load(path string) (*Set, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
 		return &Set{}, nil

@@ -18,7 +18,7 @@ type Profile struct {
 	Mechanism     string `yaml:"mechanism,omitempty" json:"mechanism,omitempty"`
 	TLS           bool   `yaml:"tls,omitempty" json:"tls,omitempty"`
 	CA            string `yaml:"tls-ca,omitempty" json:"tlsCA,omitempty"` // a PEM file; implies TLS
-	// ClusterDir is the folder of the local cluster that this profile was made for.
+	// ClusterDir is the directory of the local cluster that this profile was made for.
 	ClusterDir string `yaml:"cluster-dir,omitempty" json:"clusterDir,omitempty"`
 	// Previous is the profile that becomes current again when this one is deleted.
 	Previous string `yaml:"previous,omitempty" json:"-"`

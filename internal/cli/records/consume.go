@@ -2,8 +2,10 @@ package records
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -25,7 +28,7 @@ type consumeFlags struct {
 }
 
 // layoutHelp describes the layouts of kgo.RecordFormatter and kgo.RecordReader.
-const layoutHelp = `A layout has %t topic, %p partition, %o offset, %d time in milliseconds, %k key, %v value, %K and %V their lengths,
+const layoutHelp = `A format string has %t topic, %p partition, %o offset, %d time in milliseconds, %k key, %v value, %K and %V their lengths,
 %H the number of headers, %h{%k=%v } each header, %% and the escapes \t \n \r \\ \xNN. Braces choose an encoding:
 %v{base64}, %k{hex}, %V{big32}, %d{go[2006-01-02T15:04:05Z07:00]}.`
 
@@ -33,22 +36,23 @@ const layoutHelp = `A layout has %t topic, %p partition, %o offset, %d time in m
 func ConsumeCommand(o command.Options) *cobra.Command {
 	f := consumeFlags{rangeFlags: rangeFlags{isolation: "read_uncommitted"}}
 	c := &cobra.Command{
-		Use: "consume TOPIC...", Short: "Print records as they come", Args: command.Args(1, -1, "the names of topics"),
-		Long: "Print records as they come. With --until it begins at the oldest record and does not wait for new ones.\n" +
-			"With --until, --idle, --count or --timeout it fails when a partition cannot be read for the time of --timeout.\n\n" + layoutHelp,
+		Use: "consume TOPIC...", Short: "Print the records of topics as they arrive", Args: command.Args(1, -1, "the names of topics"),
+		Long: "Print records as they arrive. With --until the command begins at the oldest record and does not wait for new ones.\n" +
+			"With --until, --idle, --count or --timeout it fails when a partition cannot be read for the time of --timeout.\n" +
+			"On a terminal, control characters in records are escaped. Pipes and files get the bytes as they are.\n\n" + layoutHelp,
 		Example: "  kbroker consume orders --from-beginning --count 10\n  kbroker consume orders --group billing --format json\n" +
 			"  kbroker consume orders --until end --json > orders.json\n  kbroker consume --regex 'orders-.*' --offset -15m --format '%t %k %v\\n'",
 	}
 	r := newTransfer(o, c)
 	r.Complete(c, -1, command.TopicNames)
 	f.register(c)
-	c.Flags().StringVar(&f.group, "group", "", "consumer group; goes on where the group is and commits what was printed")
-	c.Flags().BoolVar(&f.fromBeginning, "from-beginning", false, "begin with the oldest record; a group only where it has committed nothing")
+	c.Flags().StringVarP(&f.group, "group", "g", "", "join this consumer `group`, continue at its offsets and commit what was printed")
+	c.Flags().BoolVar(&f.fromBeginning, "from-beginning", false, "begin with the oldest record; a group does so only where it has no offset")
 	c.Flags().BoolVar(&f.regex, "regex", false, "the arguments are regular expressions that match whole names, also of topics created later")
-	c.Flags().IntVar(&f.count, "count", 0, "end after this many records")
-	c.Flags().DurationVar(&f.idle, "idle", 0, "end when everything was read and no record has come for this long")
-	c.Flags().StringVar(&f.format, "format", "value", "value, text (with position, time, key and headers), json, or a layout")
-	c.Flags().StringVar(&f.null, "null", "", "print this text for a null key or value, with --format value or a layout")
+	c.Flags().IntVarP(&f.count, "count", "n", 0, "stop after this many records")
+	c.Flags().DurationVar(&f.idle, "idle", 0, "stop when everything has been read and no record has arrived for this long")
+	c.Flags().StringVarP(&f.format, "format", "f", "value", "value, text (with position, time, key and headers), json, or a format string")
+	c.Flags().StringVar(&f.null, "null", "", "print this text for a null key or value, with --format value or a format string")
 	command.OneOf(c, "format", "value", "text", "json")
 	c.RunE = func(c *cobra.Command, topics []string) error {
 		if r.JSON {
@@ -79,7 +83,7 @@ func (f *consumeFlags) spec(topics []string) (*readSpec, error) {
 	}
 	s.group, s.count, s.idle = f.group, f.count, f.idle
 	if f.regex {
-		s.pattern, err = topicPattern(topics)
+		s.pattern, err = command.TopicPattern(topics)
 	}
 	return s, err
 }
@@ -114,6 +118,10 @@ func (f *consumeFlags) printer(out *bufio.Writer) (func(*kgo.Record) error, erro
 
 func (r *transfer) consume(ctx context.Context, f *consumeFlags, topics []string) error {
 	out := bufio.NewWriterSize(r.Out, 64<<10)
+	var shown bytes.Buffer                                               // holds whole records, so that no character is escaped in halves
+	if output.IsTerminal(r.Out) && !strings.Contains(f.format, `\x1b`) { // a format string with colors asks for raw output
+		out.Reset(&shown)
+	}
 	printRecord, err := f.printer(out)
 	if err != nil {
 		return err
@@ -134,7 +142,12 @@ func (r *transfer) consume(ctx context.Context, f *consumeFlags, topics []string
 				return err
 			}
 		}
-		if err := out.Flush(); err != nil {
+		err := out.Flush()
+		if shown.Len() > 0 {
+			_, err = io.WriteString(r.Out, printable.EscapeLines(shown.String()))
+			shown.Reset()
+		}
+		if err != nil {
 			return fmt.Errorf("output: %w", err)
 		}
 		return nil

@@ -88,8 +88,7 @@ func (s *readState) unread(ignored error) error {
 	}
 	var lines []string
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
-		slices.Sort(byReason[reason])
-		lines = append(lines, fmt.Sprintf("cannot read %s: %s", admin.Abridge(byReason[reason]), reason))
+		lines = append(lines, fmt.Sprintf("cannot read %s: %s", admin.AbridgePartitions(byReason[reason]), reason))
 	}
 	if len(lines) == 0 {
 		return nil

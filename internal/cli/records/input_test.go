@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,7 +20,7 @@ import (
 
 // parseInput returns the records of an input as key=value, separated by blanks.
 func parseInput(t *testing.T, f produceFlags, in string) (string, error) {
-	source, err := f.source(iotest.OneByteReader(strings.NewReader(in)))
+	source, err := f.source(iotest.OneByteReader(strings.NewReader(in)), t.Logf)
 	require.NoError(t, err)
 	var got []string
 	err = source.each(t.Context(), func(rec *kgo.Record) error { return checkTimestamp(rec.Timestamp) }, func(rec *kgo.Record) {
@@ -59,6 +60,7 @@ func TestInputForms(t *testing.T) {
 		in, want string
 	}{
 		{produceFlags{format: "value"}, "", ""},
+		{produceFlags{format: "json"}, `[] [{"Value":"a"},` + "\n" + `{"value":null}] {"value":"b"}`, `null="a" null=null null="b"`},
 		{produceFlags{format: "value"}, "\n\xe4", `null="" null="\xe4"`},
 		{produceFlags{format: "value", delimiter: `\0`, separator: `\xfe`}, "\xff\xfea\r\n\x00\xfeb", `"\xff"="a\r\n" ""="b"`},
 		{produceFlags{format: "value", separator: `\`}, `a\b`, `"a"="b"`},
@@ -77,10 +79,15 @@ func TestInputErrorsNameTheLine(t *testing.T) {
 	const good = `{"value":"a"}` + "\n"
 	for _, tc := range []struct{ format, in, want string }{
 		{"json", good + `{"key":"k"}` + "\n" + good, `line 2: the record has no "value"`},
-		{"json", good + `{"payload":"a"}`, `line 2: json: unknown field "payload"`},
+		{"json", good + `{"valeu":"a"}`, `line 2: the record has no "value"`},
+		{"json", "[\n" + good + ",\n7]", "line 4: unexpected number"},
+		{"json", "[" + good, "line 1: unexpected EOF"},
+		{"json", "[" + good + good + "]", "line 2: expected comma"},
+		{"json", `{"value":"a","headers":["h"]}`, "line 1: headers: want"},
+		{"json", `{"value":"a","keyBase64":"?"}`, "line 1: keyBase64 is not"},
 		{"json", good + `{"value":`, "line 2: unexpected EOF"},
 		{"json", good + "\n{\"value\":\"\xe4\"}", "line 3: the text is not UTF-8"},
-		{"json", `[]`, "line 1: unexpected array"},
+		{"json", `[[]]`, "line 1: unexpected array"},
 		{"json", `{"value":"a","valueBase64":"YQ=="}`, "line 1: want value or valueBase64"},
 		{"json", `{"value":"a","timestamp":"soon"}`, `line 1: timestamp "soon"`},
 		{"json", `{"value":"a","timestamp":1798142000000000}`, "line 1: the timestamp lies in the year"},
@@ -108,4 +115,22 @@ func TestInputThatFails(t *testing.T) {
 	t.Cleanup(func() { _ = feed.Close() })
 	go func() { _, _ = feed.Write([]byte("a\n")) }()
 	require.ErrorIs(t, eachLine(ctx, in, func(*kgo.Record) { cancel() }), context.Canceled, "an ended command does not wait for input")
+}
+
+func TestOutputOfKcatIsInput(t *testing.T) {
+	for _, headers := range []string{`["h","1","h",null]`, `{"h":"1","h":null}`, `[{"key":"h","value":"1"},{"key":"h"}]`} {
+		line := `{"topic":"t","partition":2,"offset":5,"tstype":"create","ts":1700000000000,"broker":1,"headers":` + headers +
+			`,"key":"k","payload":"v","extra":1}` + "\n"
+		var ignored []string
+		source := jsonSource(strings.NewReader(line+line), func(field string) { ignored = append(ignored, field) })
+		for range 2 {
+			var rec kgo.Record
+			require.NoError(t, source.read(&rec))
+			require.Equal(t, kgo.Record{
+				Partition: 2, Timestamp: time.UnixMilli(1700000000000), Key: []byte("k"), Value: []byte("v"),
+				Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("1")}, {Key: "h"}},
+			}, rec)
+		}
+		require.Equal(t, []string{"extra"}, ignored)
+	}
 }

@@ -16,89 +16,197 @@ import (
 	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
-// jsonInput is a recordjson.Record as produce reads it. Raw fields tell null from absent, and admit any JSON as a key or value.
-type jsonInput struct {
-	Topic     string          `json:"topic"`  // ignored
-	Offset    int64           `json:"offset"` // ignored
-	Partition int32           `json:"partition"`
-	Timestamp json.RawMessage `json:"timestamp"`
-	Key       json.RawMessage `json:"key"`
-	KeyBase64 []byte          `json:"keyBase64"`
-	Value     json.RawMessage `json:"value"`
-	ValBase64 []byte          `json:"valueBase64"`
-	Headers   []struct {
-		Key       string          `json:"key"`
-		Value     json.RawMessage `json:"value"`
-		ValBase64 []byte          `json:"valueBase64"`
-	} `json:"headers"`
-}
-
 const jsonInputForm = `want objects such as {"key":"k","value":"v","headers":[{"key":"h","value":"1"}]}`
 
-// jsonSource reads a sequence of objects, which may span lines.
-func jsonSource(in io.Reader) recordSource {
+// jsonSource reads a sequence of objects or of arrays of them, which may span lines. warn is told of unknown fields.
+func jsonSource(in io.Reader, warn func(field string)) recordSource {
 	lines := &lineReader{in: in, json: true}
 	capped := &cappedReader{in: &jsonFeed{lines: lines}}
-	decoder := json.NewDecoder(capped)
-	decoder.DisallowUnknownFields()
+	objects := jsonObjects{decoder: json.NewDecoder(capped)}
+	warned := map[string]bool{}
 	return recordSource{locate: lines.locate, read: func(rec *kgo.Record) error {
 		capped.used = 0
-		j := jsonInput{Partition: anyPartition}
-		err := decoder.Decode(&j)
+		fields, err := objects.next()
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-			err = errors.New(strings.TrimPrefix(wrong.Field+": unexpected "+wrong.Value, ": "))
+			err = errors.New("unexpected " + wrong.Value)
 		}
 		switch {
-		case err == nil:
-			return j.fill(rec)
 		case errors.Is(err, io.EOF):
 			return err
+		case err != nil:
+			return fmt.Errorf("%w; %s", err, jsonInputForm)
 		}
-		return fmt.Errorf("%w; %s", err, jsonInputForm)
+		if err := fields.fill(rec); err != nil {
+			return err
+		}
+		for name := range fields {
+			if !warned[name] && len(warned) < maxWarnedFields {
+				warned[name] = true
+				warn(name)
+			}
+		}
+		return nil
 	}}
+}
+
+// maxWarnedFields bounds the warnings about unknown fields.
+const maxWarnedFields = 10
+
+// jsonObjects reads objects one at a time, also from an array, so that its length does not matter.
+type jsonObjects struct {
+	decoder *json.Decoder
+	inArray bool
+}
+
+func (o *jsonObjects) next() (fields jsonFields, err error) {
+	for o.atBracket() {
+		if _, err = o.decoder.Token(); err != nil {
+			break
+		}
+		o.inArray = !o.inArray
+	}
+	if err == nil {
+		err = o.decoder.Decode(&fields)
+	}
+	if o.inArray && errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	return fields.lowerCase(), err
+}
+
+// atBracket reports whether an array begins next, or the present one has no further element.
+func (o *jsonObjects) atBracket() bool {
+	more := o.decoder.More()
+	if o.inArray || !more {
+		return o.inArray && !more
+	}
+	var next [1]byte
+	_, _ = o.decoder.Buffered().Read(next[:]) // More has skipped the blanks, and has seen this byte
+	return next[0] == '['
+}
+
+// jsonFields holds the fields of an object that have not been taken yet. Raw values tell null from absent, and admit any JSON
+// as a key or value.
+type jsonFields map[string]json.RawMessage
+
+func (f jsonFields) lowerCase() jsonFields {
+	lower := make(jsonFields, len(f))
+	for name, value := range f {
+		lower[strings.ToLower(name)] = value
+	}
+	return lower
+}
+
+func (f jsonFields) take(name string) json.RawMessage {
+	value := f[name]
+	delete(f, name)
+	return value
+}
+
+// takeBytes takes a field and its twin in Base64.
+func (f jsonFields) takeBytes(name string) ([]byte, error) {
+	var binary []byte
+	if raw := f.take(name + "base64"); raw != nil && json.Unmarshal(raw, &binary) != nil {
+		return nil, fmt.Errorf("%sBase64 is not a string in Base64", name)
+	}
+	return jsonBytes(name, f.take(name), binary)
+}
+
+// fill takes the fields of a recordjson.Record or of kcat -J, and leaves the unknown ones.
+func (f jsonFields) fill(rec *kgo.Record) (err error) {
+	if f["value"] == nil && f["payload"] != nil { // kcat's name
+		f["value"] = f.take("payload")
+	}
+	if f["timestamp"] == nil && string(f["ts"]) != "-1" {
+		f["timestamp"] = f.take("ts")
+	}
+	for _, ignored := range []string{"topic", "offset", "tstype", "ts", "broker"} {
+		delete(f, ignored)
+	}
+	if f["value"] == nil && (f["valuebase64"] == nil || string(f["valuebase64"]) == "null") { // a forgotten value must not delete the key
+		return errors.New(`the record has no "value"; a tombstone has "value":null`)
+	}
+	if raw := f.take("partition"); raw != nil && json.Unmarshal(raw, &rec.Partition) != nil {
+		return fmt.Errorf("partition %.40s: want a number", raw)
+	}
+	if rec.Key, err = f.takeBytes("key"); err != nil {
+		return err
+	}
+	if rec.Value, err = f.takeBytes("value"); err != nil {
+		return err
+	}
+	if rec.Headers, err = jsonHeaders(f.take("headers")); err != nil {
+		return err
+	}
+	rec.Timestamp, err = jsonTime(f.take("timestamp"))
+	return err
+}
+
+// jsonHeaders reads [{"key":"h","value":"1"}], and the forms of kcat: ["h","1"] and {"h":"1"}.
+func jsonHeaders(raw json.RawMessage) (headers []kgo.RecordHeader, err error) {
+	if raw == nil || string(raw) == "null" {
+		return nil, nil
+	}
+	malformed := errors.New(`headers: want [{"key":"h","value":"1"}], ["h","1"] or {"h":"1"}`)
+	items := json.NewDecoder(bytes.NewReader(raw))
+	if open, _ := items.Token(); open != json.Delim('[') && open != json.Delim('{') {
+		return nil, malformed
+	}
+	for items.More() {
+		var h kgo.RecordHeader
+		fields, ok := nextHeader(items, raw[0] == '{')
+		if !ok || json.Unmarshal(fields["key"], &h.Key) != nil {
+			return nil, malformed
+		}
+		if h.Value, err = fields.takeBytes("value"); err != nil {
+			return nil, fmt.Errorf("header %q: %w", h.Key, err)
+		}
+		headers = append(headers, h)
+	}
+	return headers, nil
+}
+
+// nextHeader reads a header as an object, or as a name that is followed by a value.
+func nextHeader(items *json.Decoder, inObject bool) (fields jsonFields, ok bool) {
+	var name, value json.RawMessage
+	if inObject {
+		token, _ := items.Token() // the decoder of the record has checked the syntax
+		name, _ = json.Marshal(token)
+	} else if items.Decode(&name) != nil {
+		return nil, false
+	}
+	if name[0] == '{' {
+		ok = json.Unmarshal(name, &fields) == nil
+		return fields.lowerCase(), ok
+	}
+	ok = items.Decode(&value) == nil
+	return jsonFields{"key": name, "value": value}, ok
 }
 
 // jsonFeed gives the decoder at most one line per read, so the current line is the one that an error is about.
 type jsonFeed struct {
 	lines *lineReader
 	rest  bytes.Buffer
+	err   error // stays, because the decoder drops an error that it meets while it looks ahead
 }
 
 func (f *jsonFeed) Read(p []byte) (int, error) {
+	if f.err != nil {
+		return 0, f.err
+	}
 	if f.rest.Len() == 0 {
-		line, err := f.lines.next()
-		if err != nil {
-			return 0, err
-		}
+		var line []byte
+		line, f.err = f.lines.next()
 		if !utf8.Valid(line) { // the decoder would replace the bytes silently
-			return 0, errors.New("the text is not UTF-8 (other bytes belong in keyBase64 and valueBase64)")
+			f.err = errors.New("the text is not UTF-8 (other bytes belong in keyBase64 and valueBase64)")
+		}
+		if f.err != nil {
+			return 0, f.err
 		}
 		f.rest.Write(line)
 		f.rest.WriteByte('\n')
 	}
 	return f.rest.Read(p)
-}
-
-func (j *jsonInput) fill(rec *kgo.Record) (err error) {
-	if j.Value == nil && j.ValBase64 == nil { // a forgotten value must not delete the key
-		return errors.New(`the record has no "value"; a tombstone has "value":null`)
-	}
-	rec.Partition = j.Partition
-	if rec.Key, err = jsonBytes("key", j.Key, j.KeyBase64); err != nil {
-		return err
-	}
-	if rec.Value, err = jsonBytes("value", j.Value, j.ValBase64); err != nil {
-		return err
-	}
-	for _, h := range j.Headers {
-		value, err := jsonBytes("value", h.Value, h.ValBase64)
-		if err != nil {
-			return fmt.Errorf("header %q: %w", h.Key, err)
-		}
-		rec.Headers = append(rec.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
-	}
-	rec.Timestamp, err = jsonTime(j.Timestamp)
-	return err
 }
 
 func jsonBytes(field string, raw json.RawMessage, binary []byte) ([]byte, error) {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
 // connectionNotes prints one line when a broker becomes unreachable and one when it is back, because the client retries
@@ -44,9 +46,9 @@ func (n *connectionNotes) OnBrokerConnect(b kgo.BrokerMetadata, _ time.Duration,
 	case !n.mu.on || (err != nil) == n.mu.down[addr]:
 	case err != nil:
 		n.mu.down[addr] = true
-		_, _ = fmt.Fprintf(n.w, "kbroker: %s does not answer (%v); trying again\n", addr, err)
+		_ = output.Say(n.w, "kbroker: %s does not answer (%v); trying again", addr, err)
 	default:
 		delete(n.mu.down, addr)
-		_, _ = fmt.Fprintf(n.w, "kbroker: %s answers again\n", addr)
+		_ = output.Say(n.w, "kbroker: %s answers again", addr)
 	}
 }

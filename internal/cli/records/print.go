@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/base/recordjson"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -46,7 +47,7 @@ func appendRecordText(b []byte, rec *kgo.Record) []byte {
 	b = appendQuoted(b, rec.Value)
 	for _, h := range rec.Headers {
 		b = append(b, ' ')
-		b = append(b, h.Key...)
+		b = append(b, printable.Escape(h.Key)...)
 		b = append(b, '=')
 		b = appendQuoted(b, h.Value)
 	}

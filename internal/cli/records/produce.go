@@ -28,22 +28,22 @@ func ProduceCommand(o command.Options) *cobra.Command {
 	var f produceFlags
 	c := &cobra.Command{
 		Use: "produce TOPIC", Short: "Write every line of standard input as a record", Args: command.Args(1, 1, "the name of a topic"),
-		Long: "Write every line of standard input as a record. --format json reads what consume --json prints, and keeps keys, nulls,\n" +
-			"headers, times and partitions. Topics and offsets in the input are ignored.\n\n" + layoutHelp,
+		Long: "Write every line of standard input as a record. --format json reads objects or arrays of them, as consume --json and\n" +
+			"kcat -J print them. It keeps keys, nulls, headers, timestamps and partitions, and ignores topics and offsets.\n\n" + layoutHelp,
 		Example: "  echo 'hello' | kbroker produce greetings\n  kbroker produce users --key-separator '\\t' < users.tsv\n" +
 			"  kbroker produce orders --format json --transactional-id restore < orders.json\n  kbroker produce images --key logo --file logo.png",
 	}
 	r := newTransfer(o, c)
 	r.Complete(c, 1, command.TopicNames)
 	f.register(c)
-	c.Flags().StringVar(&f.format, "format", "value", "form of the input: value, json, or a layout")
+	c.Flags().StringVarP(&f.format, "format", "f", "value", "the format of the input: value, json, or a format string")
 	c.Flags().StringVar(&f.separator, "key-separator", "", `text between key and value, with the escapes \t \n \r \0 \\ \xNN`)
 	c.Flags().StringVar(&f.delimiter, "delimiter", "", "text between records in place of line ends, with escapes; all other bytes are kept")
 	c.Flags().StringArrayVar(&f.files, "file", nil, "write this whole `file` as one record, repeatable; - is standard input")
-	c.Flags().StringVar(&f.key, "key", "", "key of every record that has none")
+	c.Flags().StringVarP(&f.key, "key", "k", "", "key of every record that has none")
 	c.Flags().StringVar(&f.null, "null", "", "a key or value that equals this text is null, which deletes a key of a compacted topic")
-	c.Flags().StringArrayVar(&f.headers, "header", nil, "header `key=value` of every record, repeatable")
-	c.Flags().Int32Var(&f.partition, "partition", anyPartition, "`number` of the partition to write to, whatever the input names; -1 chooses by key")
+	c.Flags().StringArrayVarP(&f.headers, "header", "H", nil, "header `key=value` of every record, repeatable")
+	c.Flags().Int32VarP(&f.partition, "partition", "p", anyPartition, "`number` of the partition to write to, whatever the input names; -1 chooses by key")
 	c.Flags().BoolVar(&f.roundRobin, "round-robin", false, "write to the partitions in turn, whatever the key")
 	command.OneOf(c, "format", "value", "json")
 	c.RunE = func(c *cobra.Command, a []string) error {
@@ -54,7 +54,7 @@ func ProduceCommand(o command.Options) *cobra.Command {
 }
 
 // source checks the flags about the input and returns its parser.
-func (f *produceFlags) source(in io.Reader) (recordSource, error) {
+func (f *produceFlags) source(in io.Reader, warnf func(string, ...any)) (recordSource, error) {
 	splits := f.separator != "" || f.delimiter != ""
 	switch {
 	case f.partition < anyPartition:
@@ -70,7 +70,7 @@ func (f *produceFlags) source(in io.Reader) (recordSource, error) {
 	case splits:
 		return recordSource{}, command.Usagef("--key-separator and --delimiter apply only to --format value")
 	case f.format == "json":
-		return jsonSource(in), nil
+		return jsonSource(in, func(field string) { warnf("the JSON field %q is ignored", field) }), nil
 	case strings.Contains(f.format, "%"):
 		return layoutSource(in, f.format)
 	}
@@ -116,7 +116,7 @@ func (r *transfer) produce(ctx context.Context, f *produceFlags, topic string) e
 	defer r.beginTransfer(ctx, !typed && output.IsTerminal(r.Err))()
 	size, _ := regularSize(r.In)
 	r.meter.setExtent(0, size)
-	source, err := f.source(meteredReader{r.In, r.meter})
+	source, err := f.source(meteredReader{r.In, r.meter}, r.Warnf)
 	if err != nil {
 		return err
 	}

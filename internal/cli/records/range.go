@@ -47,7 +47,7 @@ func parseBound(flag, text string, now time.Time) (logBound, error) {
 		return logBound{boundTime, n}, nil
 	}
 	at, err := command.ParseTime(strings.Replace(text, " ", "T", 1))
-	if ago, invalid := time.ParseDuration(text); invalid == nil && relative {
+	if ago, invalid := command.ParseDuration(text); invalid == nil && relative {
 		at, err = now.Add(ago), nil
 	}
 	if err != nil {
@@ -64,10 +64,10 @@ type rangeFlags struct {
 
 // register adds the flags, with the present values as their defaults.
 func (f *rangeFlags) register(c *cobra.Command) {
-	c.Flags().StringVar(&f.offset, "offset", f.offset,
+	c.Flags().StringVarP(&f.offset, "offset", "o", f.offset,
 		"where to begin: earliest, latest, a number, -N for N before the end, or a time (2026-01-31T12:00:00Z, -15m, @MILLISECONDS)")
-	c.Flags().StringVar(&f.until, "until", f.until, "stop at the present end, or before an offset or a time: end, or a form of --offset")
-	c.Flags().Int32SliceVar(&f.partitions, "partition", nil, "read only the partitions with these `numbers`, separated by commas")
+	c.Flags().StringVar(&f.until, "until", f.until, "where to stop: end for the current end, or an offset or a time as for --offset")
+	c.Flags().Int32SliceVarP(&f.partitions, "partition", "p", nil, "read only the partitions with these `numbers`, separated by commas")
 	c.Flags().Lookup("partition").DefValue = "" // the help would show "[]"
 	c.Flags().StringVar(&f.isolation, "isolation", f.isolation, "read_committed leaves out open and aborted transactions, read_uncommitted does not")
 	command.OneOf(c, "isolation", "read_uncommitted", "read_committed")
@@ -112,14 +112,4 @@ func (f *rangeFlags) spec(topics []string) (s *readSpec, err error) {
 		s.from.kind = boundLatest
 	}
 	return s, nil
-}
-
-// topicPattern matches whole names, as Kafka's consumer does.
-func topicPattern(patterns []string) (*regexp.Regexp, error) {
-	for _, p := range patterns {
-		if _, err := regexp.Compile(p); err != nil {
-			return nil, command.Usagef("--regex %q: %v", p, err)
-		}
-	}
-	return regexp.Compile("^(?:(?:" + strings.Join(patterns, ")|(?:") + "))$")
 }

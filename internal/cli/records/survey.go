@@ -15,6 +15,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 const (
@@ -53,7 +54,7 @@ func (t *topicReader) monitor(ctx context.Context) (verdict error) {
 			ended = time.Now()
 			t.update(func(s *readState) { unread = s.unread(errRecordsAhead) })
 			if unread != nil && !warned {
-				t.r.Warnf("%v; trying again", unread)
+				t.r.Warnf("%s; trying again", printable.Lines(unread.Error()))
 			}
 			warned = unread != nil
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/takeover"
@@ -20,10 +21,10 @@ import (
 
 func checkCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "check", Short: "Find what stands in the way of a takeover, and plan its steps", Args: command.Args(0, 0, "no argument; --config names a file"),
+		Use: "check", Short: "Check whether a Kafka cluster can be taken over, and list the steps", Args: command.Args(0, 0, "no argument; --config names a file"),
 		Long: "Check the versions, features, settings and health of a running Apache Kafka cluster, and compare the replicas of its\n" +
-			"compacted topics. Nothing is changed. On a node, --config also checks its file, key stores, logins and directories.\n\n" +
-			"The exit code is 0 if nothing stands in the way, also with warnings, and 1 if something does or the cluster does not answer.",
+			"compacted topics. Nothing is changed. On a node, --config also checks its file, key stores, credentials and directories.\n\n" +
+			"The exit code is 0 if nothing stands in the way, even with warnings, and 1 if something does or the cluster does not answer.",
 		Example: "  kbroker takeover check --bootstrap kafka-1:9092\n  kbroker takeover check --config /etc/kafka/server.properties --skip-audit",
 	}
 	r := o.Remote(c)
@@ -69,7 +70,7 @@ func auditBeforeMove(ctx context.Context, r *command.Remote, a *admin.Client, re
 	switch err := requireAgreement(ctx, r, a.Kgo, throttle); {
 	case errors.Is(err, repair.ErrNotRepaired):
 		reason := strings.TrimSuffix(err.Error(), ": "+repair.ErrNotRepaired.Error())
-		report.Refuse("audit", reason, "run kbroker takeover mend, and repair them before you replace a broker")
+		report.Refuse("audit", reason, "run kbroker takeover repair before you replace a broker")
 	case err != nil:
 		report.Refuse("audit", "the replicas could not be compared: "+err.Error(), "fix that; --skip-audit goes on without the comparison")
 	}
@@ -81,7 +82,7 @@ func reportText(r *takeover.Report) string {
 	writeNodes(&b, r.Brokers, r.Controllers)
 	list := func(label string, findings []kraft.Obstacle) {
 		for _, o := range findings {
-			fmt.Fprintf(&b, "%s: %s: %s\n  remedy: %s\n", label, o.Subject, o.Reason, o.Remedy)
+			b.WriteString(printable.Sprintf("%s: %s: %s\n  remedy: %s\n", label, o.Subject, o.Reason, o.Remedy))
 		}
 	}
 	list("obstacle", r.Obstacles)

@@ -125,7 +125,7 @@ func followHandover(ctx context.Context, r *command.Remote, h *admin.Handover, o
 	for shown := ""; ; {
 		if text := handoverText(h); text != shown && !r.JSON {
 			shown = text
-			if err := output.Say(r.Out, "%s", text); err != nil {
+			if err := output.Text(r.Out, text); err != nil {
 				return err
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -33,19 +32,19 @@ type repairFlags struct {
 
 func repairCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "mend", Aliases: []string{"repair"}, Short: "Have the replicas that Apache Kafka's compaction has damaged copied anew",
+		Use: "mend", Aliases: []string{"repair"}, Short: "Repair the replicas that Apache Kafka's compaction has damaged; also available as kbroker takeover repair",
 		Long: "Audit the compacted topics, and show which replicas are wrong and where they would be copied from. With --execute a\n" +
-			"right replica leads, and each wrong one is removed, added again and audited. This works on Apache Kafka, on kbroker\n" +
-			"and during a takeover. After an interruption, run it again from any machine.\n\n" +
+			"correct replica becomes the leader, and each wrong one is removed, added again and audited. This works on Apache Kafka,\n" +
+			"on kbroker and during a takeover. After an interruption, run it again from any machine.\n\n" +
 			"Before a log is deleted, the values that only it has are saved in a file that kbroker produce --format json reads.\n\n" +
-			"Exit code 0: all replicas agree. 1: something is left to mend.",
-		Example: "  kbroker takeover mend\n  kbroker takeover mend --execute --from orders-3=2",
+			"The exit code is 0 if all replicas agree, and 1 if something is left to repair.",
+		Example: "  kbroker takeover repair\n  kbroker takeover repair --execute --from orders-3=2",
 		Args:    command.Args(0, 0, "no argument; --topic names topics"),
 	}
 	m := &repairFlags{Remote: o.Remote(c), throttle: command.ThrottleFlag(c)}
-	c.Flags().StringSliceVar(&m.topics, "topic", nil, "look only at this topic, repeatable (default all compacted topics)")
+	c.Flags().StringSliceVar(&m.topics, "topic", nil, "repair only this `topic`, repeatable (default all compacted topics)")
 	c.Flags().StringSliceVar(&m.sources, "from", nil, "`TOPIC-PARTITION=BROKER`: if the replicas differ, keep this one and copy all others from it; repeatable")
-	c.Flags().BoolVar(&m.acceptLikely, "accept-likely", false, "where two histories fit the logs, act on the likelier one")
+	c.Flags().BoolVar(&m.acceptLikely, "accept-likely", false, "also repair where it is only likely, not certain, which replica is wrong")
 	c.Flags().BoolVar(&m.perform, "execute", false, "make the repairs")
 	c.Flags().StringVar(&m.saveDir, "save-dir", ".", "`directory` for the values that a repair removes")
 	m.readThrottle = command.ReadThrottleFlag(c)
@@ -100,10 +99,10 @@ func (m *repairFlags) run(ctx context.Context) error {
 	}
 	for ; m.perform && len(plan.Repairs) > 0; plan.Repairs = plan.Repairs[1:] {
 		if err := mender.Execute(ctx, plan.Repairs[0]); err != nil {
-			note("a partition may lack a replica until kbroker takeover mend --execute has run again")
+			note("a partition may lack a replica until kbroker takeover repair --execute has run again")
 			return command.Explain(err)
 		}
-		note(plan.Repairs[0].Key().String() + ": mended")
+		note(plan.Repairs[0].Key().String() + ": repaired")
 	}
 	if len(plan.Repairs) > 0 {
 		note("nothing was changed; --execute makes the repairs")
@@ -192,8 +191,7 @@ func (m *repairFlags) show(plan *repair.Plan) error {
 		fmt.Fprintln(&b, "all replicas agree")
 	}
 	fmt.Fprintln(&b, "what cannot be known: damage that all replicas share, and what clients have read from a wrong replica")
-	_, err := io.WriteString(m.Out, b.String())
-	return err
+	return output.Text(m.Out, b.String())
 }
 
 func repairHeadline(r *repair.Repair) string {

@@ -51,7 +51,7 @@ func showVerdict(r *command.Remote, result any, text string, good bool) (err err
 	if r.JSON {
 		err = output.WriteJSON(r.Out, result)
 	} else {
-		err = output.Say(r.Out, "%s", strings.TrimSpace(text))
+		err = output.Text(r.Out, strings.TrimSpace(text))
 	}
 	if err != nil || good {
 		return err

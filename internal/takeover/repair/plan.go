@@ -63,7 +63,7 @@ func (u *Undecided) Key() model.TopicPartition {
 }
 
 // ErrNotRepaired is wrapped by the result of Plan.Err.
-var ErrNotRepaired = errors.New("kbroker takeover mend shows what to do")
+var ErrNotRepaired = errors.New("kbroker takeover repair shows what to do")
 
 // Err returns nil if all replicas were compared and agree, and no repair is unfinished. Only then does a cluster count as moved.
 func (p *Plan) Err() error {

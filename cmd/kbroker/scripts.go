@@ -17,18 +17,22 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools/names"
+	"github.com/kbroker/kbroker/internal/cli/process"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/node"
 )
 
 // runProgram runs one of Kafka's scripts if argv names one, and otherwise kbroker's own commands.
 func runProgram(ctx context.Context, argv []string, in io.Reader, out, errOut io.Writer) int {
-	script, args, ok := kafkatools.Find(argv)
+	script, args, ok := names.Find(argv)
 	if !ok {
 		return run(ctx, argv[1:], in, out, errOut)
 	}
 	signal.Ignore(syscall.SIGPIPE) // a consumer whose reader has gone must still leave its group
-	return kafkatools.Run(ctx, script, args, kafkatools.Env{In: in, Out: out, Err: errOut, Environ: os.Environ(), FS: vfs.OS{}, Format: formatForScript})
+	return kafkatools.Run(ctx, script, args, kafkatools.Env{
+		In: in, Out: out, Err: errOut, Environ: os.Environ(), FS: vfs.OS{}, Format: formatForScript, Servers: process.Servers,
+		Serve: func(o config.Options) error { return serve(ctx, o, out, errOut) },
+	})
 }
 
 func formatForScript(cfg *config.Config, b quorum.Bootstrap) error {

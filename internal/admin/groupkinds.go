@@ -84,7 +84,7 @@ func classicGroup(g *kadm.DescribedGroup) *Group {
 
 func consumerGroup(g *kadm.DescribedConsumerGroup) *Group {
 	d := &Group{Group: g.Group, Type: "consumer", State: g.State, Assignor: g.AssignorName, Epoch: g.Epoch,
-		Coordinator: g.Coordinator.NodeID, Members: []GroupMember{}}
+		AssignmentEpoch: g.AssignmentEpoch, Coordinator: g.Coordinator.NodeID, Members: []GroupMember{}}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, GroupMember{
 			Member: m.MemberID, Instance: orEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost, Epoch: m.MemberEpoch,

@@ -47,15 +47,17 @@ func (c *Client) Groups(ctx context.Context, states, types []string) ([]GroupSum
 
 // Group is a group with its members and its lag.
 type Group struct {
-	Group       string        `json:"group"`
-	State       string        `json:"state"`
-	Assignor    string        `json:"assignor,omitempty"`
-	Type        string        `json:"type"`
-	Epoch       int32         `json:"epoch,omitempty"` // not in classic groups
-	Coordinator int32         `json:"coordinator"`
-	Lag         int64         `json:"lag"` // over all partitions with a commit
-	Members     []GroupMember `json:"members"`
-	Partitions  []GroupOffset `json:"partitions"`
+	Group    string `json:"group"`
+	State    string `json:"state"`
+	Assignor string `json:"assignor,omitempty"`
+	Type     string `json:"type"`
+	Epoch    int32  `json:"epoch,omitempty"` // not in classic groups
+	// AssignmentEpoch is the epoch of the target assignment of a consumer or share group.
+	AssignmentEpoch int32         `json:"-"`
+	Coordinator     int32         `json:"coordinator"`
+	Lag             int64         `json:"lag"` // over all partitions with a commit
+	Members         []GroupMember `json:"members"`
+	Partitions      []GroupOffset `json:"partitions"`
 }
 
 // GroupMember is a member of a group and its partitions by topic.

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // ShareGroup is the Type of a share group. Its Committed offsets are the start offsets: all records below them are finished.
@@ -16,7 +17,8 @@ func (c *Client) shareGroups(ctx context.Context, names []string) (groups []*Gro
 		if g.Err != nil || g.GroupState == "Dead" {
 			continue
 		}
-		d := &Group{Group: g.GroupID, Type: ShareGroup, State: g.GroupState, Assignor: g.Assignor, Epoch: g.GroupEpoch, Coordinator: g.Coordinator.NodeID, Members: []GroupMember{}}
+		d := &Group{Group: g.GroupID, Type: ShareGroup, State: g.GroupState, Assignor: g.Assignor, Epoch: g.GroupEpoch,
+			AssignmentEpoch: g.AssignmentEpoch, Coordinator: g.Coordinator.NodeID, Members: []GroupMember{}}
 		for _, m := range g.Members {
 			d.Members = append(d.Members, GroupMember{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Epoch: m.MemberEpoch, Protocol: d.Type, Assigned: partitionLists(m.Assignment)})
 		}
@@ -25,8 +27,8 @@ func (c *Client) shareGroups(ctx context.Context, names []string) (groups []*Gro
 	return groups
 }
 
-// shareOffsets returns the offsets of a share group, also in the form of committed offsets.
-func (c *Client) shareOffsets(ctx context.Context, name string) (kadm.ShareOffsets, kadm.OffsetResponses, error) {
+// ShareOffsets returns the offsets of a share group, also in the form of committed offsets.
+func (c *Client) ShareOffsets(ctx context.Context, name string) (kadm.ShareOffsets, kadm.OffsetResponses, error) {
 	described, err := retryCoordinatorLookup(ctx, c.Kadm.DescribeShareGroupOffsets, name)
 	offsets, starts := described[name].Offsets, kadm.OffsetResponses{}
 	offsets.Each(func(o kadm.ShareOffset) {
@@ -36,7 +38,7 @@ func (c *Client) shareOffsets(ctx context.Context, name string) (kadm.ShareOffse
 }
 
 func (c *Client) listSharePartitions(ctx context.Context, g *Group) error {
-	offsets, starts, err := c.shareOffsets(ctx, g.Group)
+	offsets, starts, err := c.ShareOffsets(ctx, g.Group)
 	g.listPartitions(starts)
 	for i, p := range g.Partitions {
 		if o, ok := offsets.Lookup(p.Topic, p.Partition); ok && o.Err == nil {
@@ -51,6 +53,23 @@ func (c *Client) GroupOffsets(ctx context.Context, name, groupType string) (kadm
 	if groupType != ShareGroup {
 		return FetchCommitted(ctx, c.Kadm, name)
 	}
-	_, starts, err := c.shareOffsets(ctx, name)
+	_, starts, err := c.ShareOffsets(ctx, name)
 	return starts, err
+}
+
+// DeleteShareOffsets makes a share group without members forget its progress in some topics.
+func (c *Client) DeleteShareOffsets(ctx context.Context, group string, topics ...string) (Outcomes, error) {
+	req := &kmsg.DeleteShareGroupOffsetsRequest{GroupID: group}
+	for _, topic := range topics {
+		req.Topics = append(req.Topics, kmsg.DeleteShareGroupOffsetsRequestTopic{Topic: topic})
+	}
+	resp, err := req.RequestWith(ctx, c.Kgo)
+	if err != nil {
+		return nil, err
+	}
+	outcomes := Outcomes{}
+	for _, t := range resp.Topics {
+		outcomes[t.Topic] = refusedCode("topic "+t.Topic, t.ErrorCode, t.ErrorMessage)
+	}
+	return outcomes, refusedCode("group "+group, resp.ErrorCode, resp.ErrorMessage)
 }

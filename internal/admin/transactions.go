@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -220,4 +221,30 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	case <-time.After(d):
 		return nil
 	}
+}
+
+// BeginTransaction begins a transaction of a producing client. It waits for the coordinator, whose topic a new cluster creates
+// at the first request.
+func BeginTransaction(ctx context.Context, cl *kgo.Client) error {
+	for {
+		_, _, err := cl.ProducerID(ctx)
+		if err == nil {
+			return cl.BeginTransaction()
+		}
+		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable || Sleep(ctx, 100*time.Millisecond) != nil {
+			return err
+		}
+	}
+}
+
+// CommitTransaction ends a transaction whose records are all acknowledged.
+//
+// The client sends a topic's first records before it lists the topic's partitions. EndTransaction would find no partition in
+// that moment, abort instead, and report success. AbortBufferedRecords waits for the list, and has nothing left to abort.
+// franz-go 1.22.4 waits by itself.
+func CommitTransaction(ctx context.Context, cl *kgo.Client) error {
+	if err := cl.AbortBufferedRecords(ctx); err != nil {
+		return err
+	}
+	return cl.EndTransaction(ctx, kgo.TryCommit)
 }

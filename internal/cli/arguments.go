@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -60,7 +59,7 @@ func parseSelection(texts []string) (partitionSelection, error) {
 
 // resolve checks that the partitions exist. An empty selection means those of all topics.
 func (s partitionSelection) resolve(ctx context.Context, a *admin.Client) (kadm.TopicsSet, error) {
-	topics, err := admin.MustExist(ctx, a.Kadm, slices.Sorted(maps.Keys(s))...)
+	topics, err := admin.MustExist(ctx, a.Kadm, lists.SortedKeys(s)...)
 	if err != nil {
 		return nil, err
 	}

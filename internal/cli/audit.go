@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
@@ -104,7 +104,7 @@ func (t *auditReport) add(p *audit.Partition, rep *audit.Report) string {
 	if len(rep.Notes) > 0 {
 		fmt.Fprintln(&b, "  this needs no repair: either replicas were copied late, or one hides committed values that are superseded")
 	}
-	for _, broker := range slices.Sorted(maps.Keys(rep.Unread)) {
+	for _, broker := range lists.SortedKeys(rep.Unread) {
 		fmt.Fprintf(&b, "%s: broker %d not read: %v\n", p, broker, rep.Unread[broker])
 	}
 	return b.String()

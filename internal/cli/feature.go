@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -110,7 +109,7 @@ func parseLevels(pairs []string) (map[string]int16, error) {
 // featureChanges lists the wanted levels by name. If none is wanted, it lists those of a new cluster that are not reached yet.
 func featureChanges(features map[string]admin.Feature, wanted map[string]int16) []featureChange {
 	changes := []featureChange{}
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+	for _, name := range lists.SortedKeys(wanted) {
 		changes = append(changes, featureChange{name, features[name].Level, wanted[name]})
 	}
 	for _, f := range metadata.SupportedFeatures() {

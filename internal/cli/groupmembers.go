@@ -2,11 +2,10 @@ package cli
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -28,7 +27,7 @@ func showMembers(r *command.Remote, d *admin.Group) error {
 // formatAssignment returns a text such as "orders:0,1 refunds:2".
 func formatAssignment(assignment map[string][]int32) string {
 	var topics []string
-	for _, t := range slices.Sorted(maps.Keys(assignment)) {
+	for _, t := range lists.SortedKeys(assignment) {
 		topics = append(topics, t+":"+strings.ReplaceAll(strings.Trim(fmt.Sprint(assignment[t]), "[]"), " ", ","))
 	}
 	return strings.Join(topics, " ")

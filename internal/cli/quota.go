@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/security/quota"
@@ -82,7 +83,7 @@ func quotaList(o command.Options) *cobra.Command {
 			}
 			t := output.NewTable(r.Out, "ENTITY", "QUOTA", "LIMIT")
 			for _, q := range list {
-				for _, key := range slices.Sorted(maps.Keys(q.Quotas)) {
+				for _, key := range lists.SortedKeys(q.Quotas) {
 					t.Row(q.Entity.String(), key, strconv.FormatFloat(q.Quotas[key], 'f', -1, 64))
 				}
 			}
@@ -163,7 +164,7 @@ func quotaDelete(o command.Options) *cobra.Command {
 			if len(limits) == 0 {
 				return fmt.Errorf("%s has no such quota; kbroker quota list shows those that exist", e)
 			}
-			if err := a.AlterQuotas(ctx, e, nil, slices.Sorted(maps.Keys(limits))); err != nil {
+			if err := a.AlterQuotas(ctx, e, nil, lists.SortedKeys(limits)); err != nil {
 				return err
 			}
 			return showQuotaChange(r, "deleted", e, limits)
@@ -176,5 +177,5 @@ func showQuotaChange(r *command.Remote, verb string, e admin.QuotaEntity, limits
 	if r.JSON {
 		return output.WriteJSON(r.Out, map[string]any{"entity": e, verb: limits})
 	}
-	return output.Say(r.Out, "%s %s of %s", verb, strings.Join(slices.Sorted(maps.Keys(limits)), ", "), e)
+	return output.Say(r.Out, "%s %s of %s", verb, strings.Join(lists.SortedKeys(limits), ", "), e)
 }

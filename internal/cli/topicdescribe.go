@@ -3,12 +3,11 @@ package cli
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -53,7 +52,7 @@ func showTopicDetails(r *command.Remote, topics []admin.Topic) error {
 			output.Plural(replicas, "replica")); err != nil {
 			return err
 		}
-		for _, key := range slices.Sorted(maps.Keys(t.Configs)) {
+		for _, key := range lists.SortedKeys(t.Configs) {
 			if err := output.Say(r.Out, "  %s=%s", key, t.Configs[key]); err != nil {
 				return err
 			}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
@@ -130,5 +130,5 @@ func showCredentials(r *command.Remote, verb string, done []admin.Credential) er
 
 func userNames(ctx context.Context, adm *kadm.Client) ([]string, error) {
 	users, err := adm.DescribeUserSCRAMs(ctx)
-	return slices.Sorted(maps.Keys(users)), err
+	return lists.SortedKeys(users), err
 }

@@ -166,7 +166,7 @@ func (f internalFormatter) format(dst []byte, r *kgo.Record) ([]byte, error) {
 	if len(r.Key) < 2 || !slices.Contains(f.types, int16(binary.BigEndian.Uint16(r.Key))) {
 		return dst, nil
 	}
-	decoded, err := recordschema.Decode(f.topic, r.Key, r.Value)
+	decoded, err := decodeInternal(f.topic, r.Key, r.Value)
 	if err != nil {
 		return dst, throw(runtimeException, "Could not read record at offset %d due to: %v", r.Offset, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
@@ -20,7 +21,7 @@ func groupsTool() tool {
 		{"list", flag, "print the names of groups"},
 		{"describe", flag, "print offsets and lag, members or state"},
 		{"delete", flag, "remove groups that have no members"},
-		{"reset-offsets", flag, "move the offsets of groups that have no members"},
+		{"reset-offsets", flag, "reset the offsets of groups that have no members"},
 		{"delete-offsets", flag, "remove a group's offsets of some topics"},
 		{"validate-regex", text, "check a pattern for subscriptions (RE2)"},
 		{"group", repeated, "a group"},
@@ -55,7 +56,8 @@ func reportGroups(s *session, e *exception) int {
 		return 1
 	}
 	e = e.awaited()
-	s.printf("\nError: Executing consumer group command failed due to %s", e.message)
+	kind := strings.TrimSuffix(strings.TrimPrefix(s.tool.name, "kafka-"), "-groups")
+	s.printf("\nError: Executing %s group command failed due to %s", kind, e.message)
 	s.errorf("%s", e.trace())
 	return 0
 }
@@ -118,7 +120,8 @@ func runGroups(s *session) error {
 	case s.has("describe"):
 		return describeGroups(s, groups)
 	case s.has("delete"):
-		return deleteGroups(s, groups)
+		deleteGroups(s, groups, consumerGroup, nil)
+		return nil
 	case s.has("delete-offsets"):
 		return deleteOffsets(s, groups[0])
 	}
@@ -178,26 +181,26 @@ func listGroups(s *session) error {
 	return nil
 }
 
-func deleteGroups(s *session, groups []string) error {
-	results, err := s.admin.Kadm.DeleteGroups(s.deadline(), groups...)
+// deleteGroups reports the groups that the caller has refused as failures, and does not delete them.
+func deleteGroups(s *session, groups []string, groupType string, refused admin.Outcomes) {
+	results, err := s.admin.Kadm.DeleteGroups(s.deadline(), lists.Without(groups, lists.SortedKeys(refused))...)
 	var deleted, failures []string
 	for _, name := range groups {
 		if result, ok := results[name]; ok && result.Err == nil {
 			deleted = append(deleted, "'"+name+"'")
 		} else {
-			reason := explained(cmp.Or[error](result.Err, err, kerr.UnknownServerError), result.ErrMessage)
+			reason := explained(cmp.Or[error](refused[name], result.Err, err, kerr.UnknownServerError), result.ErrMessage)
 			failures = append(failures, fmt.Sprintf("* Group '%s' could not be deleted due to: %v", name, reason))
 		}
 	}
 	if len(failures) == 0 {
-		s.printf("Deletion of requested consumer groups (%s) was successful.", strings.Join(deleted, ", "))
-		return nil
+		s.printf("Deletion of requested %s groups (%s) was successful.", groupType, strings.Join(deleted, ", "))
+		return
 	}
-	s.printf("\nError: Deletion of some consumer groups failed:\n%s", joinLines(failures, "\n"))
+	s.printf("\nError: Deletion of some %s groups failed:\n%s", groupType, joinLines(failures, "\n"))
 	if len(deleted) > 0 {
-		s.printf("\nThese consumer groups were deleted successfully: %s", strings.Join(deleted, ", "))
+		s.printf("\nThese %s groups were deleted successfully: %s", groupType, strings.Join(deleted, ", "))
 	}
-	return nil
 }
 
 // namedPartitions resolves the values of --topic. All topics and partitions must exist.

@@ -45,7 +45,7 @@ func describeGroups(s *session, groups []string) error {
 		}
 		switch {
 		case s.has("members"):
-			err = printMembers(s, g)
+			printMembers(s, g)
 		case s.has("state"):
 			err = printGroupState(s, g)
 		default:
@@ -113,25 +113,13 @@ func known(ok bool, cell any) any {
 	return cell
 }
 
-// targetEpoch returns the cell for the epoch of a group's target assignment, which only --verbose shows.
-func targetEpoch(s *session, g *admin.Group) (any, error) {
-	if g.Type != "consumer" || !s.has("verbose") {
-		return "-", nil
-	}
-	described, err := s.admin.Kadm.DescribeConsumerGroups(s.deadline(), g.Group)
-	return described[g.Group].AssignmentEpoch, cmp.Or(err, described[g.Group].Err)
-}
-
 func formatAssignment(byTopic map[string][]int32) string {
 	topics := mapped(lists.SortedKeys(byTopic), func(topic string) string { return topic + ":" + joined(sortedSet(byTopic[topic]), ",") })
 	return cmp.Or(strings.Join(topics, ";"), "-")
 }
 
-func printMembers(s *session, g *admin.Group) error {
-	target, err := targetEpoch(s, g)
-	if err != nil {
-		return err
-	}
+func printMembers(s *session, g *admin.Group) {
+	target := known(g.Type == consumerGroup, g.AssignmentEpoch)
 	brief, countWidth := true, 16
 	if s.has("verbose") {
 		brief, countWidth = false, 15
@@ -149,20 +137,23 @@ func printMembers(s *session, g *admin.Group) error {
 			formatAssignment(m.Assigned), target, formatAssignment(m.Target), m.Protocol == "consumer",
 		}
 	}))
-	return nil
 }
 
 func printGroupState(s *session, g *admin.Group) error {
-	target, err := targetEpoch(s, g)
-	found := s.admin.Kadm.FindGroupCoordinators(s.deadline(), g.Group)[g.Group]
-	if err := cmp.Or(err, found.Err); err != nil {
+	coordinator, err := coordinatorCell(s, g)
+	if err != nil {
 		return err
 	}
-	coordinator, brief := fmt.Sprintf("%s:%d  (%d)", found.Host, found.Port, found.NodeID), !s.has("verbose")
+	target, brief := known(g.Type == consumerGroup, g.AssignmentEpoch), !s.has("verbose")
 	s.printf("")
 	s.table([]column{
 		{"GROUP", 15, false}, {"COORDINATOR (ID)", 25, false}, {"ASSIGNMENT-STRATEGY", 20, false}, {"STATE", 20, false},
 		{"GROUP-EPOCH", 15, brief}, {"TARGET-ASSIGNMENT-EPOCH", 25, brief}, {"#MEMBERS", 0, false},
 	}, [][]any{{g.Group, coordinator, cmp.Or(g.Assignor, "-"), g.State, known(g.Type == "consumer", g.Epoch), target, len(g.Members)}})
 	return nil
+}
+
+func coordinatorCell(s *session, g *admin.Group) (string, error) {
+	found := s.admin.Kadm.FindGroupCoordinators(s.deadline(), g.Group)[g.Group]
+	return fmt.Sprintf("%s:%d  (%d)", found.Host, found.Port, found.NodeID), found.Err
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +18,9 @@ import (
 
 func checkResetOptions(s *session) error {
 	scenarios := []string{"from-file", "to-datetime", "by-duration", "to-latest", "to-current", "to-earliest", "to-offset", "shift-by"}
+	scenarios = filter(scenarios, func(name string) bool {
+		return slices.ContainsFunc(s.tool.options, func(o option) bool { return o.names == name })
+	})
 	given := s.among(scenarios...)
 	switch {
 	case s.has("dry-run") && s.has("execute"):

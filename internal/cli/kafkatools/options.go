@@ -15,6 +15,7 @@ const (
 	flag valueKind = iota
 	text
 	repeated
+	several  // one or more words
 	optional // a text that may be left out
 	integer  // 32 bits
 	long     // 64 bits
@@ -42,7 +43,7 @@ type arguments struct {
 	given []argument
 }
 
-func (t *tool) argparse() bool { return len(t.subcommands) > 0 }
+func (t *tool) argparse() bool { return len(t.subcommands) > 0 || t.parser == argparse4j }
 
 // knownOptions returns the options that are valid at the parser's position.
 func (s *session) knownOptions() []option {
@@ -54,6 +55,9 @@ func (s *session) knownOptions() []option {
 }
 
 func (s *session) parse() (err error) {
+	if s.tool.parser == ownParser {
+		return nil
+	}
 	for rest := s.words; len(rest) > 0 && rest[0] != "--" && err == nil; {
 		word := rest[0]
 		rest = rest[1:]
@@ -61,13 +65,16 @@ func (s *session) parse() (err error) {
 		case len(word) > 1 && word[0] == '-':
 			rest, err = s.parseOption(word, rest)
 		case !s.tool.argparse(): // joptsimple skips surplus words
-		case s.subcommand == nil:
+		case len(s.given) > 0 && s.given[len(s.given)-1].kind == several:
+			last := s.given[len(s.given)-1]
+			s.given = append(s.given, argument{last.option, last.name, word})
+		case s.subcommand == nil && len(s.tool.subcommands) > 0:
 			err = s.parseSubcommand(word)
 		default:
 			err = usagef("unrecognized arguments: '%s'", word)
 		}
 	}
-	if err == nil && s.tool.argparse() && s.subcommand == nil && !s.has("version") {
+	if err == nil && len(s.tool.subcommands) > 0 && s.subcommand == nil && !s.has("version") {
 		return usagef("too few arguments")
 	}
 	return err

@@ -122,3 +122,11 @@ func (s *session) writeRecord(b []byte) {
 	}
 	s.write(b)
 }
+
+// outputWorks reports whether all writes to standard output have succeeded so far. It does not flush.
+func (s *session) outputWorks() bool {
+	s.outputMu.Lock()
+	defer s.outputMu.Unlock()
+	_, err := s.out.Write(nil)
+	return err == nil
+}

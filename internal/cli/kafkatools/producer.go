@@ -96,22 +96,14 @@ func newProducer(s *session) (*producer, error) {
 	if err := s.configure("console-producer", overrides); err != nil {
 		return nil, err
 	}
-	p := &producer{session: s, topic: s.value("topic"), batchBytes: 16 << 10, maxBytes: 1 << 20, maxBlock: 60000}
-	linger, retries, delivery, memory := 5, 3, 120000, 32<<20
-	badNumber := s.properties.takeNumbers(map[string]*int{
-		"batch.size": &p.batchBytes, "max.request.size": &p.maxBytes, "max.block.ms": &p.maxBlock,
-		"linger.ms": &linger, "retries": &retries, "delivery.timeout.ms": &delivery, "buffer.memory": &memory,
-	})
-	opts, err := producerChoices(s.properties)
-	if err := cmp.Or(badNumber, err); err != nil {
+	if id := s.properties.take("transactional.id", ""); id != "" {
+		return nil, invalidSetting("transactional.id", id, "the console producer makes no transactions")
+	}
+	p := &producer{session: s, topic: s.value("topic")}
+	opts, err := p.options(3, kgo.AllowIdempotentProduceCancellation())
+	if err != nil {
 		return nil, err
 	}
-	const smallestBatch = 512 // kgo's lower bound
-	p.maxBytes = min(max(p.maxBytes, smallestBatch), maxLineBytes)
-	p.batchBytes = min(max(p.batchBytes, smallestBatch), p.maxBytes)
-	opts = append(opts, kgo.DefaultProduceTopic(p.topic), kgo.ProducerLinger(min(millis(linger), time.Minute)), kgo.RecordRetries(retries),
-		kgo.RecordDeliveryTimeout(max(millis(delivery), time.Second)), kgo.MaxBufferedBytes(memory),
-		kgo.BrokerMaxWriteBytes(int32(p.maxBytes)+1<<20))
 	if p.batching, err = s.newClient(s.seeds, append(opts, kgo.ProducerBatchMaxBytes(int32(p.batchBytes)))...); err != nil {
 		return nil, err
 	}
@@ -119,8 +111,25 @@ func newProducer(s *session) (*producer, error) {
 	return p, cmp.Or(err, s.checkLeftovers(s.properties))
 }
 
+// options takes the properties of a producer. retries is the tool's default, and idempotent applies unless idempotence is off.
+func (p *producer) options(retries int, idempotent ...kgo.Opt) ([]kgo.Opt, error) {
+	p.batchBytes, p.maxBytes, p.maxBlock = 16<<10, 1<<20, 60000
+	linger, delivery, memory := 5, 120000, 32<<20
+	badNumber := p.properties.takeNumbers(map[string]*int{
+		"batch.size": &p.batchBytes, "max.request.size": &p.maxBytes, "max.block.ms": &p.maxBlock,
+		"linger.ms": &linger, "retries": &retries, "delivery.timeout.ms": &delivery, "buffer.memory": &memory,
+	})
+	opts, err := producerChoices(p.properties, idempotent)
+	const smallestBatch = 512 // kgo's lower bound
+	p.maxBytes = min(max(p.maxBytes, smallestBatch), maxLineBytes)
+	p.batchBytes = min(max(p.batchBytes, smallestBatch), p.maxBytes)
+	return append(opts, kgo.DefaultProduceTopic(p.topic), kgo.ProducerLinger(min(millis(linger), time.Minute)),
+		kgo.RecordRetries(retries), kgo.RecordDeliveryTimeout(max(millis(delivery), time.Second)), kgo.MaxBufferedBytes(memory),
+		kgo.BrokerMaxWriteBytes(int32(p.maxBytes)+1<<20)), cmp.Or(badNumber, err)
+}
+
 // producerChoices takes the properties whose values are words.
-func producerChoices(p settings) ([]kgo.Opt, error) {
+func producerChoices(p settings, idempotent []kgo.Opt) ([]kgo.Opt, error) {
 	acks, badAcks := takeChoice(p, "acks", "all", map[string]kgo.Acks{"all": kgo.AllISRAcks(), "-1": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()})
 	codec, badCodec := takeChoice(p, "compression.type", "none", map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
@@ -133,14 +142,14 @@ func producerChoices(p settings) ([]kgo.Opt, error) {
 	default:
 		return nil, invalidSetting("partitioner.class", class, noJavaClasses)
 	}
-	if id := p.take("transactional.id", ""); id != "" {
-		return nil, invalidSetting("transactional.id", id, "the console producer makes no transactions")
-	}
-	idempotence := kgo.DisableIdempotentWrite()
+	opts := []kgo.Opt{kgo.RequiredAcks(acks), kgo.ProducerBatchCompression(codec), kgo.RecordPartitioner(partitioner)}
 	if p.takeBool("enable.idempotence", acks == kgo.AllISRAcks()) {
-		idempotence = kgo.AllowIdempotentProduceCancellation()
+		return append(opts, idempotent...), cmp.Or(badAcks, badCodec)
 	}
-	return []kgo.Opt{kgo.RequiredAcks(acks), kgo.ProducerBatchCompression(codec), kgo.RecordPartitioner(partitioner), idempotence}, cmp.Or(badAcks, badCodec)
+	inFlight := 1 // more could reorder records
+	badNumber := p.takeNumbers(map[string]*int{"max.in.flight.requests.per.connection": &inFlight})
+	opts = append(opts, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(max(1, inFlight)))
+	return opts, cmp.Or(badAcks, badCodec, badNumber)
 }
 
 func (p *producer) sendLines(ctx context.Context, reader *lineReader) error {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools/names"
 	"github.com/kbroker/kbroker/internal/cli/output"
+	"github.com/kbroker/kbroker/internal/cli/process"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
 )
@@ -35,6 +35,10 @@ type Env struct {
 	FS vfs.FS
 	// Format prepares a controller's empty directories.
 	Format func(*config.Config, quorum.Bootstrap) error
+	// Serve runs a node until it fails or a signal arrives.
+	Serve func(config.Options) error
+	// Servers lists the nodes that run on this machine.
+	Servers func() ([]process.Server, error)
 }
 
 // command is a script or one of its subcommands.
@@ -44,10 +48,22 @@ type command struct {
 	run         func(*session) error
 }
 
-// tool is a script. One with subcommands parses like argparse4j, any other like joptsimple.
+// parser is the way in which a script reads its command line.
+type parser int
+
+const (
+	joptsimple parser = iota
+	argparse4j
+	ownParser // the tool reads session.words itself
+)
+
+// tool is a script. One with subcommands parses like argparse4j, and by default any other like joptsimple.
 type tool struct {
 	command
 	subcommands []command
+	parser      parser
+	// runsBare runs the tool, and not its help, if there are no arguments.
+	runsBare bool
 	// helpSucceeds gives --help exit code 0 rather than 1.
 	helpSucceeds bool
 	// reportSyntax prints an error of the parser. Nil means the parser's usual form.
@@ -58,24 +74,11 @@ type tool struct {
 
 func tools() []tool {
 	return []tool{
-		aclsTool(), apiVersionsTool(), clusterTool(), configsTool(), consumerTool(), producerTool(), groupsTool(), deleteRecordsTool(),
-		featuresTool(), getOffsetsTool(), electionTool(), logDirsTool(), quorumTool(), reassignTool(), storageTool(), topicsTool(),
-		transactionsTool(),
+		aclsTool(), apiVersionsTool(), clusterTool(), configsTool(), consumerTool(), producerTool(), groupsTool(), consumerPerfTool(),
+		deleteRecordsTool(), dumpLogTool(), featuresTool(), getOffsetsTool(), allGroupsTool(), electionTool(), logDirsTool(),
+		quorumTool(), producerPerfTool(), reassignTool(), serverStartTool(), serverStopTool(), shareGroupsTool(), storageTool(),
+		topicsTool(), transactionsTool(),
 	}
-}
-
-// Find returns the script that a process's arguments ask for, by the program's name or by the first argument, and the
-// arguments of that script.
-func Find(argv []string) (script string, args []string, ok bool) {
-	for i, word := range argv[:min(2, len(argv))] {
-		if i == 0 {
-			word = strings.TrimSuffix(filepath.Base(word), ".exe")
-		}
-		if word = strings.TrimSuffix(word, ".sh"); slices.Contains(names.Scripts(), word) {
-			return word, argv[i+1:], true
-		}
-	}
-	return "", nil, false
 }
 
 // session is one run of a script.
@@ -95,13 +98,13 @@ type session struct {
 	terminal bool // of standard output
 }
 
-// Run runs a script that Find returned and gives its exit code. Signals should cancel ctx.
+// Run runs a script that names.Find returned and gives its exit code. Signals should cancel ctx.
 func Run(ctx context.Context, script string, args []string, env Env) int {
 	s := &session{ctx: ctx, env: env, out: bufio.NewWriterSize(env.Out, 64<<10), terminal: output.IsTerminal(env.Out)}
 	all := tools()
 	i := slices.IndexFunc(all, func(t tool) bool { return t.name == script })
 	if i < 0 {
-		s.errorf("%s is not one of %s", script, strings.Join(names.Scripts(), ", "))
+		s.errorf("kbroker does not replace %s. %s.", script, names.Alternative(script))
 		return 1
 	}
 	s.tool, s.words = all[i], args
@@ -134,7 +137,7 @@ var errReported = errors.New("reported")
 func (s *session) execute() int {
 	err := s.parse()
 	switch {
-	case s.has("help"), len(s.words) == 0 && !s.tool.argparse():
+	case s.has("help"), len(s.words) == 0 && !s.tool.argparse() && !s.tool.runsBare:
 		return s.help()
 	case err != nil:
 		s.reportSyntax(asException(err))

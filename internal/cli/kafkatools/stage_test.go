@@ -26,6 +26,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/memnet"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/cli/kafkatools/names"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/node"
 )
@@ -95,7 +96,7 @@ func (s *stage) run(ctx context.Context, line string) (code int, out, errOut str
 	if len(words) > 3 && words[2] == "|" {
 		words, input = words[3:], unescape.Replace(words[1])
 	}
-	script, args, _ := Find(words)
+	script, args, _ := names.Find(words)
 	var stdout, stderr strings.Builder
 	var w io.Writer = &stdout
 	if full {

@@ -22,11 +22,11 @@ func TestEveryScriptNameHasATool(t *testing.T) {
 
 func TestFindByProgramNameOrFirstArgument(t *testing.T) {
 	for _, line := range []string{"/opt/kafka/bin/kafka-topics.sh", "kafka-topics", "kafka-topics.exe", "./kbroker kafka-topics", "kbroker kafka-topics.sh"} {
-		script, args, ok := Find(strings.Fields(line + " --list"))
+		script, args, ok := names.Find(strings.Fields(line + " --list"))
 		require.Equal(t, []any{"kafka-topics", []string{"--list"}, true}, []any{script, args, ok}, line)
 	}
 	for _, line := range []string{"", "kbroker", "kbroker consume kafka-topics", "kbroker --config=/etc/kafka-cluster", "/kafka-topics/kbroker"} {
-		_, _, ok := Find(strings.Fields(line))
+		_, _, ok := names.Find(strings.Fields(line))
 		require.False(t, ok, line)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/cli/process"
 )
 
 // Files in the directory of a node.
@@ -156,33 +157,21 @@ func (n *localNode) start() error {
 	if n.running() {
 		return nil
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	properties, err := n.config()
 	if err != nil {
 		return err
 	}
-	out, err := os.OpenFile(n.file(outputFile), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	env := slices.DeleteFunc(os.Environ(), func(e string) bool { // properties in the environment would be those of all nodes
+		return strings.HasPrefix(e, "KAFKA_") || strings.HasPrefix(e, "CLUSTER_ID=")
+	})
+	p, err := process.Start([]string{"--config", properties}, env, n.file(outputFile))
 	if err != nil {
-		return err
-	}
-	defer func() { _ = out.Close() }() // the process has its own
-	cmd := exec.Command(self, "--config", properties)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, detached()
-	for _, e := range os.Environ() { // settings of the environment would be those of all nodes
-		if !strings.HasPrefix(e, "KAFKA_") && !strings.HasPrefix(e, "CLUSTER_ID=") {
-			cmd.Env = append(cmd.Env, e)
-		}
-	}
-	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start node %d: %w", n.id, err)
 	}
-	if err := os.WriteFile(n.file(pidFile), []byte(strconv.Itoa(cmd.Process.Pid)+"\n"), 0o644); err != nil {
-		return errors.Join(err, cmd.Process.Kill())
+	if err := os.WriteFile(n.file(pidFile), []byte(strconv.Itoa(p.Pid)+"\n"), 0o644); err != nil {
+		return errors.Join(err, p.Kill())
 	}
-	return cmd.Process.Release()
+	return p.Release()
 }
 
 // pid returns the process that the node was last started in, 0 for none.
@@ -221,7 +210,7 @@ func (n *localNode) signal(kill bool) error {
 	if kill {
 		err = p.Kill()
 	} else {
-		err = p.Signal(terminate)
+		err = p.Signal(process.Terminate)
 	}
 	if err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("stop node %d: %w", n.id, err)

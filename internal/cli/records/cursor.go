@@ -3,12 +3,11 @@ package records
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -87,7 +86,7 @@ func (s *readState) unread(ignored error) error {
 		}
 	}
 	var lines []string
-	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+	for _, reason := range lists.SortedKeys(byReason) {
 		lines = append(lines, fmt.Sprintf("cannot read %s: %s", admin.AbridgePartitions(byReason[reason]), reason))
 	}
 	if len(lines) == 0 {

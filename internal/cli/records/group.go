@@ -3,14 +3,13 @@ package records
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -78,7 +77,7 @@ func (t *topicReader) onOffsetsFetched(ctx context.Context, offsets startOffsets
 			at := offset.EpochOffset().Offset
 			if at == admin.LatestTimestamp {
 				if !listed {
-					ends, _ = list(ctx, slices.Sorted(maps.Keys(offsets))...) // the survey reports leaders that do not answer
+					ends, _ = list(ctx, lists.SortedKeys(offsets)...) // the survey reports leaders that do not answer
 					listed = true
 				}
 				at = admin.OffsetOf(ends, topic, p)

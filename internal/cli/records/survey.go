@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/printable"
 )
@@ -102,7 +103,7 @@ func (t *topicReader) followTopics(topics kadm.TopicDetails) {
 			}
 		}
 	})
-	t.consumer.PurgeTopicsFromClient(slices.Sorted(maps.Keys(deleted))...)
+	t.consumer.PurgeTopicsFromClient(lists.SortedKeys(deleted)...)
 }
 
 // survey resolves the offsets that cursors lack. With probe it also finds out whether records lie ahead of them.

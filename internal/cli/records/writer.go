@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
@@ -162,14 +161,16 @@ func (w *topicWriter) watch(ctx context.Context) {
 
 // transact is run within one transaction, which it aborts on any failure.
 func (w *topicWriter) transact(ctx context.Context, feed func(context.Context, *topicWriter) error) error {
-	if err := w.beginTransaction(ctx); err != nil {
+	beginning, cancel := context.WithTimeout(ctx, w.r.Timeout)
+	defer cancel()
+	if err := admin.BeginTransaction(beginning, w.cl); err != nil {
 		return command.Explain(fmt.Errorf("begin the transaction: %w", err))
 	}
 	err := w.run(ctx, feed)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.r.Timeout)
+	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), w.r.Timeout)
 	defer cancel()
 	if err == nil {
-		if err := w.commit(ctx); err != nil {
+		if err := admin.CommitTransaction(ctx, w.cl); err != nil {
 			return fmt.Errorf("the commit was not confirmed: %w", w.r.produceError(w.topic, err))
 		}
 		return nil
@@ -178,31 +179,4 @@ func (w *topicWriter) transact(ctx context.Context, feed func(context.Context, *
 		return fmt.Errorf("%w; nothing is committed, and the cluster aborts the transaction after --transaction-timeout", err)
 	}
 	return fmt.Errorf("%w; the transaction was aborted", err)
-}
-
-// commit ends a transaction whose records are all acknowledged.
-//
-// The client sends a topic's first records before it lists the topic's partitions. EndTransaction would find no partition in
-// that moment, abort instead, and report success. AbortBufferedRecords waits for the list, and has nothing left to abort.
-// franz-go 1.22.4 waits by itself.
-func (w *topicWriter) commit(ctx context.Context) error {
-	if err := w.cl.AbortBufferedRecords(ctx); err != nil {
-		return err
-	}
-	return w.cl.EndTransaction(ctx, kgo.TryCommit)
-}
-
-// beginTransaction waits for the coordinator, whose topic a new cluster creates at the first request.
-func (w *topicWriter) beginTransaction(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, w.r.Timeout)
-	defer cancel()
-	for {
-		_, _, err := w.cl.ProducerID(ctx)
-		if err == nil {
-			return w.cl.BeginTransaction()
-		}
-		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable || admin.Sleep(ctx, watchdogPeriod) != nil {
-			return err
-		}
-	}
 }

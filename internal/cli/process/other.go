@@ -1,13 +1,13 @@
 //go:build !unix
 
-package localcluster
+package process
 
 import (
 	"os"
 	"syscall"
 )
 
-// terminate is the only signal that all systems have.
-var terminate = os.Kill
+// Terminate is the only signal that all systems have.
+var Terminate = os.Kill
 
 func detached() *syscall.SysProcAttr { return nil }

@@ -71,7 +71,8 @@ func (c *Client) Placements(ctx context.Context) ([]Placement, error) {
 	var out []Placement
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			out = append(out, Placement{model.TopicPartition{Topic: orEmpty(t.Topic), Partition: p.Partition}, p.Leader, p.Replicas, p.ISR})
+			out = append(out, Placement{model.TopicPartition{Topic: orEmpty(t.Topic), Partition: p.Partition}, p.Leader,
+				p.Replicas, p.ISR})
 		}
 	}
 	slices.SortFunc(out, func(a, b Placement) int { return a.Compare(b.TopicPartition) })
@@ -85,7 +86,9 @@ const confirmTimeout = time.Second
 // disk hangs says that of the partitions that it has handed over, and does not list itself.
 func (c *Client) confirmLeaderless(ctx context.Context, resp *kmsg.MetadataResponse) *kmsg.MetadataResponse {
 	doubtful := slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
-		return slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 && len(p.ISR) > 1 })
+		return slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+			return p.Leader < 0 && len(p.ISR) > 1
+		})
 	})
 	if !doubtful || len(resp.Brokers) == 0 {
 		return resp
@@ -139,14 +142,16 @@ func (c *Client) probeBrokers(ctx context.Context, listed []kmsg.DescribeCluster
 	brokers := map[int32]*Broker{}
 	var wg sync.WaitGroup
 	for _, l := range listed {
-		b := &Broker{ID: l.NodeID, Address: brokerAddress(kadm.BrokerDetail{Host: l.Host, Port: l.Port}), Rack: orEmpty(l.Rack), State: BrokerUp}
+		b := &Broker{ID: l.NodeID, Address: brokerAddress(kadm.BrokerDetail{Host: l.Host, Port: l.Port}),
+			Rack: orEmpty(l.Rack), State: BrokerUp}
 		brokers[b.ID], b.Cordoned = b, private.Cordoned(&l)
 		if l.IsFenced {
 			b.State = BrokerFenced
 			continue
 		}
 		wg.Go(func() {
-			if _, err := c.Kgo.Broker(int(b.ID)).RetriableRequest(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}); err != nil {
+			if _, err := c.Kgo.Broker(int(b.ID)).RetriableRequest(ctx,
+				&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}); err != nil {
 				b.State = BrokerUnreachable
 			}
 		})

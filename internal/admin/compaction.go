@@ -133,8 +133,10 @@ func (c *Client) askLeaders(ctx context.Context, pool *peer.Pool, brokers kadm.B
 
 func compactionOf(p *private.CompactionState, nameOf map[[16]byte]string, leader int32) Compaction {
 	d := Compaction{
-		Topic: nameOf[p.TopicID], Partition: p.Partition, Leader: leader, TombstonesBelow: p.TombstonesBelow, MarkersBelow: p.MarkersBelow,
-		Tombstones: p.Tombstones, Markers: p.Markers, HeldBytes: p.HeldBytes, CleanableUpTo: p.CleanableUpTo, Reason: p.Reason, Error: p.Error,
+		Topic: nameOf[p.TopicID], Partition: p.Partition, Leader: leader, TombstonesBelow: p.TombstonesBelow,
+		MarkersBelow: p.MarkersBelow,
+		Tombstones:   p.Tombstones, Markers: p.Markers, HeldBytes: p.HeldBytes, CleanableUpTo: p.CleanableUpTo,
+		Reason: p.Reason, Error: p.Error,
 		WaitsFor: p.WaitsFor(),
 	}
 	d.LastPass, d.HeldSince, d.NextPass, d.NextReason = timeOf(p.LastPass), timeOf(p.HeldSince), timeOf(p.NextPass), p.NextReason
@@ -146,7 +148,8 @@ func compactionOf(p *private.CompactionState, nameOf map[[16]byte]string, leader
 
 // peerOptions connects and logs in as a client does. Private requests need it, because kgo sends only Kafka's.
 func peerOptions(cl *kgo.Client) peer.Options {
-	o := peer.Options{Dial: cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error)), ClientID: cl.OptValue(kgo.ClientID).(string)}
+	o := peer.Options{Dial: cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error)),
+		ClientID: cl.OptValue(kgo.ClientID).(string)}
 	if logins := cl.OptValue(kgo.SASL).([]sasl.Mechanism); len(logins) > 0 {
 		o.Login = logins[0]
 	}

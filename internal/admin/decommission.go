@@ -22,14 +22,16 @@ func (c *Client) RemoveBroker(ctx context.Context, id int32, force bool) error {
 	case b.State == BrokerUnregistered:
 		return fmt.Errorf("broker %d is removed already; kbroker broker drain %d replaces the replicas that it had", id, id)
 	case b.Replicas > 0 && !force:
-		return fmt.Errorf("broker %d still has replicas (%d); kbroker broker drain %d moves them, also while it is down", id, b.Replicas, id)
+		return fmt.Errorf("broker %d still has replicas (%d); kbroker broker drain %d moves them, also while it is down", id,
+			b.Replicas, id)
 	case b.State != BrokerFenced:
 		return fmt.Errorf("broker %d is running and would register again; stop it, and wait until kbroker broker list shows it as fenced", id)
 	}
 	if !force {
 		switch hidden, err := c.countHiddenTopics(ctx, cluster.Partitions); {
 		case hidden > 0:
-			return fmt.Errorf("broker %d may have replicas of topics that you may not describe (%d); authenticate as a user who may, or --force", id, hidden)
+			return fmt.Errorf("broker %d may have replicas of topics that you may not describe (%d); "+
+				"authenticate as a user who may, or --force", id, hidden)
 		case err != nil:
 			c.warnf("only the replicas of topics that you may describe were counted: %v", err)
 		}

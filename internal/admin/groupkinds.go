@@ -68,7 +68,8 @@ func (c *Client) consumerGroups(ctx context.Context, names []string) (groups []*
 }
 
 func classicGroup(g *kadm.DescribedGroup) *Group {
-	d := &Group{Group: g.Group, Type: "classic", State: g.State, Assignor: g.Protocol, Coordinator: g.Coordinator.NodeID, Members: []GroupMember{}}
+	d := &Group{Group: g.Group, Type: "classic", State: g.State, Assignor: g.Protocol, Coordinator: g.Coordinator.NodeID,
+		Members: []GroupMember{}}
 	for _, m := range g.Members {
 		gm := GroupMember{Member: m.MemberID, Instance: orEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost, Protocol: d.Type}
 		gm.Assigned = map[string][]int32{}
@@ -88,7 +89,8 @@ func consumerGroup(g *kadm.DescribedConsumerGroup) *Group {
 	for _, m := range g.Members {
 		d.Members = append(d.Members, GroupMember{
 			Member: m.MemberID, Instance: orEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost, Epoch: m.MemberEpoch,
-			Protocol: map[int8]string{0: "classic", 1: "consumer"}[m.MemberType], Assigned: partitionLists(m.Assignment), Target: partitionLists(m.TargetAssignment),
+			Protocol: map[int8]string{0: "classic", 1: "consumer"}[m.MemberType], Assigned: partitionLists(m.Assignment),
+			Target: partitionLists(m.TargetAssignment),
 		})
 	}
 	return d

@@ -38,7 +38,8 @@ func (c *Client) Groups(ctx context.Context, states, types []string) ([]GroupSum
 	}
 	out := []GroupSummary{}
 	for _, g := range groups.Sorted() {
-		if len(types) == 0 || slices.ContainsFunc(types, func(t string) bool { return strings.EqualFold(t, cmp.Or(g.GroupType, "classic")) }) {
+		if len(types) == 0 || slices.ContainsFunc(types,
+			func(t string) bool { return strings.EqualFold(t, cmp.Or(g.GroupType, "classic")) }) {
 			out = append(out, GroupSummary{g.Group, g.State, g.GroupType, g.ProtocolType, g.Coordinator})
 		}
 	}
@@ -214,7 +215,8 @@ func deleteError(g kadm.DeleteGroupResponse) error {
 	case errors.Is(g.Err, kerr.GroupIDNotFound):
 		return GroupError(g.Group, ErrNoGroup)
 	case errors.Is(g.Err, kerr.NonEmptyGroup):
-		return fmt.Errorf("group %s has members (%w); stop them first, kbroker group describe %s shows them", g.Group, Code(kerr.NonEmptyGroup), g.Group)
+		return fmt.Errorf("group %s has members (%w); stop them first, kbroker group describe %s shows them", g.Group,
+			Code(kerr.NonEmptyGroup), g.Group)
 	}
 	return Refused("group "+g.Group, g.Err, g.ErrMessage)
 }

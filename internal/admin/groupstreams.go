@@ -36,18 +36,23 @@ func (c *Client) streamsGroups(ctx context.Context, names []string) (groups []*G
 // streamsGroup shows tasks as the partitions that they read.
 func (c *Client) streamsGroup(ctx context.Context, coordinator int32, g *kmsg.StreamsGroupDescribeResponseGroup) *Group {
 	partitions := taskPartitions(ctx, c.Kadm, cmp.Or(g.Topology, &kmsg.StreamsGroupDescribeResponseGroupTopology{}))
-	d := &Group{Group: g.Group, Type: "streams", State: g.State, Assignor: orEmpty(g.AssignorName), Epoch: g.Epoch, Coordinator: coordinator, Members: []GroupMember{}}
+	d := &Group{Group: g.Group, Type: "streams", State: g.State, Assignor: orEmpty(g.AssignorName), Epoch: g.Epoch,
+		Coordinator: coordinator, Members: []GroupMember{}}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, GroupMember{
-			Member: m.MemberID, Instance: orEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost, Epoch: m.MemberEpoch, Protocol: d.Type,
-			Assigned: partitions(m.Assignment.ActiveTasks), Target: partitions(m.TargetAssignment.ActiveTasks), Standby: partitions(m.Assignment.StandbyTasks),
+			Member: m.MemberID, Instance: orEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost, Epoch: m.MemberEpoch,
+			Protocol: d.Type,
+			Assigned: partitions(m.Assignment.ActiveTasks), Target: partitions(m.TargetAssignment.ActiveTasks),
+			Standby: partitions(m.Assignment.StandbyTasks),
 		})
 	}
 	return d
 }
 
 // taskPartitions returns a function that finds the input partitions of tasks. An input may have fewer partitions than tasks.
-func taskPartitions(ctx context.Context, adm *kadm.Client, topology *kmsg.StreamsGroupDescribeResponseGroupTopology) func([]kmsg.TaskIDs) map[string][]int32 {
+func taskPartitions(
+	ctx context.Context, adm *kadm.Client, topology *kmsg.StreamsGroupDescribeResponseGroupTopology,
+) func([]kmsg.TaskIDs) map[string][]int32 {
 	inputs := map[string][]string{}
 	for _, s := range topology.Subtopologies {
 		inputs[s.SubtopologyID] = s.SourceTopics

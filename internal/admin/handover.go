@@ -124,7 +124,9 @@ func handoverOf(views map[int32]*private.DescribeHandoverResponse) *Handover {
 
 // In returns the controllers that are in one of the states.
 func (h *Handover) In(states ...string) []HandoverController {
-	return slices.DeleteFunc(slices.Clone(h.Controllers), func(c HandoverController) bool { return !slices.Contains(states, c.State) })
+	return slices.DeleteFunc(slices.Clone(h.Controllers), func(c HandoverController) bool {
+		return !slices.Contains(states, c.State)
+	})
 }
 
 // Next returns what the operator does now.
@@ -146,7 +148,8 @@ func (h *Handover) Next() string {
 	case len(kafka) == 0:
 		return "wait for all nodes to follow kbroker's controllers"
 	case kafka[0].Automatic:
-		return fmt.Sprintf("stop Apache Kafka's controller %d (%s); the kbroker of that node takes its place", kafka[0].ID, kafka[0].Address)
+		return fmt.Sprintf("stop Apache Kafka's controller %d (%s); the kbroker of that node takes its place", kafka[0].ID,
+			kafka[0].Address)
 	}
 	return fmt.Sprintf("stop Apache Kafka's controller %d (%s) and at once start kbroker with that node's original configuration", kafka[0].ID, kafka[0].Address)
 }

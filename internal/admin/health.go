@@ -154,9 +154,11 @@ func (q *Quorum) Risk() string {
 	}
 	switch {
 	case len(q.Voters) == 1 && len(standbys) > 0:
-		return fmt.Sprintf("controller %d is the only voter, so no other can take over; run kbroker quorum add %s", q.Leader, strings.Join(standbys, " "))
+		return fmt.Sprintf("controller %d is the only voter, so no other can take over; run kbroker quorum add %s", q.Leader,
+			strings.Join(standbys, " "))
 	case len(q.Voters) == 2 && q.Static():
-		return "a quorum of two voters stops when either does; run kbroker feature upgrade kraft.version=1, and add a third with kbroker quorum add"
+		return "a quorum of two voters stops when either does; " +
+			"run kbroker feature upgrade kraft.version=1, and add a third with kbroker quorum add"
 	case len(q.Voters) == 2:
 		return "a quorum of two voters stops when either does; add a third with kbroker quorum add"
 	}
@@ -167,14 +169,17 @@ func (h *Health) checkBrokers() {
 	for _, b := range h.Brokers {
 		switch b.State {
 		case BrokerUnreachable:
-			h.report(SeverityError, "brokers", "broker %d does not answer at %s; it is down, or its advertised.listeners is wrong", b.ID, b.Address)
+			h.report(SeverityError, "brokers",
+				"broker %d does not answer at %s; it is down, or its advertised.listeners is wrong", b.ID, b.Address)
 		case BrokerFenced:
 			h.report(SeverityError, "brokers", "broker %d is down; start it%s", b.ID, h.removalAdvice(b))
 		case BrokerUnregistered:
-			h.report(SeverityError, "brokers", "broker %d was removed but still has replicas; run kbroker broker %s", b.ID, h.drainAdvice(b.ID))
+			h.report(SeverityError, "brokers", "broker %d was removed but still has replicas; run kbroker broker %s", b.ID,
+				h.drainAdvice(b.ID))
 		}
 		if b.Cordoned && b.State != BrokerUp { // checkDisks names the directories of the others
-			h.report(SeverityWarning, "brokers", "broker %d is cordoned and takes no new replicas; kbroker broker uncordon %d opens it", b.ID, b.ID)
+			h.report(SeverityWarning, "brokers",
+				"broker %d is cordoned and takes no new replicas; kbroker broker uncordon %d opens it", b.ID, b.ID)
 		}
 	}
 }
@@ -218,7 +223,8 @@ func (h *Health) checkDisks(dirs []LogDir, err error) {
 	}
 	for _, d := range dirs {
 		if d.Cordoned { // mutant: hide-cordon
-			h.report(SeverityWarning, "disks", "%s of broker %d takes no new replicas; kbroker broker uncordon %d opens it", d.Path, d.Broker, d.Broker)
+			h.report(SeverityWarning, "disks", "%s of broker %d takes no new replicas; kbroker broker uncordon %d opens it",
+				d.Path, d.Broker, d.Broker)
 		}
 		switch {
 		case d.Error != "":
@@ -228,7 +234,8 @@ func (h *Health) checkDisks(dirs []LogDir, err error) {
 			h.report(SeverityError, "disks", "%s of broker %d is full and takes no records; lower retention.ms or retention.bytes, "+
 				"delete records or topics, or move partitions", d.Path, d.Broker)
 		case d.UsableBytes < d.TotalBytes/100*lowDiskPercent:
-			h.report(SeverityWarning, "disks", "%s of broker %d has %.0f%% free", d.Path, d.Broker, 100*float64(d.UsableBytes)/float64(d.TotalBytes))
+			h.report(SeverityWarning, "disks", "%s of broker %d has %.0f%% free", d.Path, d.Broker,
+				100*float64(d.UsableBytes)/float64(d.TotalBytes))
 		}
 	}
 }

@@ -53,7 +53,8 @@ func (c *Client) PartitionLogDirs(ctx context.Context, partitions kadm.TopicsSet
 	}
 	dirs := []LogDir{}
 	for _, d := range described.Sorted() {
-		dir := LogDir{Broker: d.Broker, Path: d.Dir, TotalBytes: d.TotalBytes, UsableBytes: d.UsableBytes, Cordoned: d.IsCordoned, Replicas: []ReplicaLog{}}
+		dir := LogDir{Broker: d.Broker, Path: d.Dir, TotalBytes: d.TotalBytes, UsableBytes: d.UsableBytes,
+			Cordoned: d.IsCordoned, Replicas: []ReplicaLog{}}
 		if d.Err != nil {
 			dir.Error = d.Err.Error()
 		}

@@ -18,7 +18,8 @@ import (
 
 // Move returns the reassignment as a move from the replicas that a cancel would restore.
 func (r *Reassignment) Move() balancer.Move {
-	return balancer.Move{Topic: r.Topic, Partition: r.Partition, From: slices.Concat(lists.Without(r.Target, r.Adding), r.Removing), To: r.Target}
+	return balancer.Move{Topic: r.Topic, Partition: r.Partition,
+		From: slices.Concat(lists.Without(r.Target, r.Adding), r.Removing), To: r.Target}
 }
 
 // StartMoves throttles moves to a rate (see Throttle) and hands them to the controller. They go on without this client, but the
@@ -97,7 +98,9 @@ const (
 
 // AwaitMoves waits until the moves have ended, lifts their throttle and elects their preferred leaders. It fails if one was
 // cancelled or replaced. timeout bounds each poll, after which progress is called with the moves that are left.
-func (c *Client) AwaitMoves(ctx context.Context, moves []balancer.Move, timeout time.Duration, progress func([]Reassignment)) error {
+func (c *Client) AwaitMoves(
+	ctx context.Context, moves []balancer.Move, timeout time.Duration, progress func([]Reassignment),
+) error {
 	if len(moves) == 0 {
 		return nil
 	}

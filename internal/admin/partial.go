@@ -27,11 +27,14 @@ const lookupRetries = 3
 
 // retryCoordinatorLookup repeats a group request that failed because its coordinator was looked up at a broker that is
 // down. The client does not retry that lookup, but it asks the next broker on each call.
-func retryCoordinatorLookup[T any](ctx context.Context, request func(context.Context, ...string) (T, error), groups ...string) (T, error) {
+func retryCoordinatorLookup[T any](
+	ctx context.Context, request func(context.Context, ...string) (T, error), groups ...string,
+) (T, error) {
 	for attempt := 0; ; attempt++ {
 		result, err := request(ctx, groups...)
 		shards, ok := errors.AsType[*kadm.ShardErrors](err)
-		if !ok || !shards.AllFailed || shards.Errs[0].Broker.Host != "" || !errors.As(shards.Errs[0].Err, new(*net.OpError)) || attempt == lookupRetries {
+		if !ok || !shards.AllFailed || shards.Errs[0].Broker.Host != "" ||
+			!errors.As(shards.Errs[0].Err, new(*net.OpError)) || attempt == lookupRetries {
 			return result, err
 		}
 	}

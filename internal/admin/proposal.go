@@ -152,7 +152,8 @@ func (s *survey) propose(g *Goal) *Proposal {
 	}
 	out.Moves = s.joinMoving(moves, g.Drain)
 	out.addObstacle("no running broker is left that has room and lacks a replica of %s; add one, or lower the replication factor", homeless)
-	out.addObstacle("there is no leader to copy from for %s; start a broker that has the records, or give them up for each partition like this: "+
+	out.addObstacle("there is no leader to copy from for %s; "+
+		"start a broker that has the records, or give them up for each partition like this: "+
 		s.giveUpAdvice(example, open), leaderless)
 	out.addObstacle("there are logs of %s, whose assignment this user cannot see; drain again with the permission to describe all topics", s.hiddenReplicas(g.Drain))
 	before, after := in.Usage(), in.After(moves).Usage()

@@ -179,7 +179,9 @@ func (q *Quorum) Voter(id int32) *QuorumMember {
 
 // Standbys returns the running controllers that do not vote.
 func (q *Quorum) Standbys() []QuorumMember {
-	return slices.DeleteFunc(slices.Clone(q.Observers), func(m QuorumMember) bool { return m.Directory == "" || m.kafkaBroker || !m.Responsive() })
+	return slices.DeleteFunc(slices.Clone(q.Observers), func(m QuorumMember) bool {
+		return m.Directory == "" || m.kafkaBroker || !m.Responsive()
+	})
 }
 
 // AddVoter gives a vote to a running controller that observes the quorum. The request names no endpoints, because a kbroker
@@ -204,7 +206,9 @@ func (c *Client) AddVoter(ctx context.Context, id int32) error {
 }
 
 // AddVoterAt is AddVoter for a caller that knows the controller's directory and endpoints.
-func (c *Client) AddVoterAt(ctx context.Context, id int32, directory model.UUID, endpoints []kmsg.AddRaftVoterRequestListener) error {
+func (c *Client) AddVoterAt(
+	ctx context.Context, id int32, directory model.UUID, endpoints []kmsg.AddRaftVoterRequestListener,
+) error {
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.VoterID, req.VoterDirectoryID, req.Listeners = id, directory, endpoints
 	resp, err := req.RequestWith(ctx, c.Target())

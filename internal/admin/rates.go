@@ -63,7 +63,8 @@ func (c *Client) logExtents(ctx context.Context) (map[model.TopicPartition]logEx
 	}
 	starts, ends, err := OffsetRanges(ctx, c.Kadm, lists.SortedKeys(topics))
 	for tp := range sizes {
-		if e := (logExtent{sizes.Largest(tp), OffsetOf(starts, tp.Topic, tp.Partition), OffsetOf(ends, tp.Topic, tp.Partition)}); e.start >= 0 && e.end >= 0 {
+		if e := (logExtent{sizes.Largest(tp), OffsetOf(starts, tp.Topic, tp.Partition),
+			OffsetOf(ends, tp.Topic, tp.Partition)}); e.start >= 0 && e.end >= 0 {
 			extents[tp] = e
 		}
 	}

@@ -63,7 +63,8 @@ func (c *Client) Truncate(ctx context.Context, plan []Truncation) ([]Truncation,
 		case !ok:
 			failed.add(t.Topic, t.Partition, cmp.Or(err, errNoLeader))
 		case errors.Is(r.Err, kerr.PolicyViolation):
-			failed.add(t.Topic, t.Partition, fmt.Errorf("the topic's cleanup.policy does not include delete (%w)", Code(kerr.PolicyViolation)))
+			failed.add(t.Topic, t.Partition,
+				fmt.Errorf("the topic's cleanup.policy does not include delete (%w)", Code(kerr.PolicyViolation)))
 		case r.Err != nil:
 			failed.add(t.Topic, t.Partition, r.Err)
 		default:

@@ -235,8 +235,9 @@ func (s *scrub) report(brokers []Broker, errs []error) *ScrubReport {
 		}
 		r.Brokers = append(r.Brokers, work)
 		for _, f := range state.Findings {
-			found := ScrubFinding{Broker: b.ID, Topic: f.Topic, Partition: f.Partition, FirstOffset: f.From, LastOffset: max(f.From, f.To-1),
-				State: f.State, File: f.File, Cause: f.Cause, Obstacle: f.Obstacle}
+			found := ScrubFinding{Broker: b.ID, Topic: f.Topic, Partition: f.Partition, FirstOffset: f.From,
+				LastOffset: max(f.From, f.To-1),
+				State:      f.State, File: f.File, Cause: f.Cause, Obstacle: f.Obstacle}
 			r.Findings, r.Intact = append(r.Findings, found), r.Intact && !found.Left()
 		}
 	}

@@ -20,7 +20,8 @@ func (c *Client) shareGroups(ctx context.Context, names []string) (groups []*Gro
 		d := &Group{Group: g.GroupID, Type: ShareGroup, State: g.GroupState, Assignor: g.Assignor, Epoch: g.GroupEpoch,
 			AssignmentEpoch: g.AssignmentEpoch, Coordinator: g.Coordinator.NodeID, Members: []GroupMember{}}
 		for _, m := range g.Members {
-			d.Members = append(d.Members, GroupMember{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Epoch: m.MemberEpoch, Protocol: d.Type, Assigned: partitionLists(m.Assignment)})
+			d.Members = append(d.Members, GroupMember{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost,
+				Epoch: m.MemberEpoch, Protocol: d.Type, Assigned: partitionLists(m.Assignment)})
 		}
 		groups = append(groups, d)
 	}

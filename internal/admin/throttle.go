@@ -63,7 +63,8 @@ func replicasOf(moves []balancer.Move) throttledReplicas {
 		if len(m.Added()) == 0 {
 			continue
 		}
-		for l, brokers := range map[throttleList][]int32{{m.Topic, leaderReplicasKey}: m.From, {m.Topic, followerReplicasKey}: m.Added()} {
+		for l, brokers := range map[throttleList][]int32{{m.Topic, leaderReplicasKey}: m.From,
+			{m.Topic, followerReplicasKey}: m.Added()} {
 			for _, id := range brokers {
 				lists[l] = append(lists[l], fmt.Sprintf("%d:%d", m.Partition, id))
 			}
@@ -100,7 +101,8 @@ func (c *Client) readThrottledReplicas(ctx context.Context, cluster *Cluster) (t
 	for _, p := range cluster.Partitions {
 		if p.Partition == 0 {
 			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: p.Topic, ConfigNames: []string{leaderReplicasKey, followerReplicasKey},
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: p.Topic,
+				ConfigNames: []string{leaderReplicasKey, followerReplicasKey},
 			})
 		}
 	}
@@ -128,11 +130,13 @@ func (c *Client) readThrottledReplicas(ctx context.Context, cluster *Cluster) (t
 func (c *Client) writeThrottledReplicas(ctx context.Context, lists throttledReplicas) error {
 	ops := map[string][]ConfigChange{}
 	for l, entries := range lists {
-		ops[l.topic] = append(ops[l.topic], setOrDelete(l.key, strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ",")))
+		ops[l.topic] = append(ops[l.topic],
+			setOrDelete(l.key, strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ",")))
 	}
 	var resources []configResource
 	for _, topic := range slices.Sorted(maps.Keys(ops)) {
-		resources = append(resources, configResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: ops[topic]})
+		resources = append(resources,
+			configResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: ops[topic]})
 	}
 	return alterConfigs(ctx, c.Kgo, resources...)
 }
@@ -230,7 +234,8 @@ func (c *Client) Throttle(ctx context.Context, moves []balancer.Move, rate int64
 		return err
 	}
 	if permanent != "" {
-		c.warnf("topic %s throttles all its replicas, so the brokers keep their %s and %s; those rates apply to the moves", permanent, leaderRateKey, followerRateKey)
+		c.warnf("topic %s throttles all its replicas, so the brokers keep their %s and %s; those rates apply to the moves",
+			permanent, leaderRateKey, followerRateKey)
 		return nil
 	}
 	return c.writeThrottleRate(ctx, cluster, strconv.FormatInt(rate, 10))

@@ -36,7 +36,8 @@ func (c *Client) Topics(ctx context.Context, internal bool) ([]TopicSummary, err
 // SummaryOf converts a topic's metadata.
 func SummaryOf(t *kadm.TopicDetail) TopicSummary {
 	return TopicSummary{
-		Topic: t.Topic, ID: model.UUID(t.ID).String(), Internal: t.IsInternal, Partitions: len(t.Partitions), Replicas: t.Partitions.NumReplicas(),
+		Topic: t.Topic, ID: model.UUID(t.ID).String(), Internal: t.IsInternal, Partitions: len(t.Partitions),
+		Replicas: t.Partitions.NumReplicas(),
 	}
 }
 
@@ -105,7 +106,8 @@ func (c *Client) DescribeTopics(ctx context.Context, names ...string) ([]Topic, 
 	c.warnMissing("offsets", failedOffsets(ends))
 	out := make([]Topic, 0, len(topics))
 	for _, t := range topics {
-		d := Topic{Topic: t.Topic, ID: model.UUID(t.ID).String(), Internal: t.IsInternal, Configs: configs[t.Topic], Partitions: []Partition{}}
+		d := Topic{Topic: t.Topic, ID: model.UUID(t.ID).String(), Internal: t.IsInternal, Configs: configs[t.Topic],
+			Partitions: []Partition{}}
 		for _, p := range t.Partitions.Sorted() {
 			d.Partitions = append(d.Partitions, PartitionOf(p, starts, ends))
 		}

@@ -50,7 +50,8 @@ func (c *Client) Transactions(ctx context.Context, ids ...string) ([]Transaction
 		switch {
 		case t.Err == nil:
 			out = append(out, Transaction{
-				t.TxnID, t.State, t.Coordinator, t.ProducerID, t.ProducerEpoch, t.TimeoutMillis, timeOf(t.StartTimestamp), partitionLists(t.Topics),
+				t.TxnID, t.State, t.Coordinator, t.ProducerID, t.ProducerEpoch, t.TimeoutMillis, timeOf(t.StartTimestamp),
+				partitionLists(t.Topics),
 			})
 		case !errors.Is(t.Err, kerr.TransactionalIDNotFound):
 			errs = append(errs, Refused("transactional id "+t.TxnID, t.Err, ""))
@@ -174,7 +175,8 @@ func (c *Client) AbortTransaction(ctx context.Context, tp model.TopicPartition, 
 	case err != nil:
 		return nil, err
 	case ids[0] != "":
-		return nil, fmt.Errorf("the transaction at offset %d of %s does not hang; kbroker transaction abort %s aborts it in all its partitions", startOffset, tp, printable.Escape(ids[0]))
+		return nil, fmt.Errorf("the transaction at offset %d of %s does not hang; "+
+			"kbroker transaction abort %s aborts it in all its partitions", startOffset, tp, printable.Escape(ids[0]))
 	}
 	if t, err = find(); err != nil { // the marker would otherwise hit the producer's next transaction
 		return nil, err

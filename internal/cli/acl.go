@@ -14,7 +14,8 @@ import (
 )
 
 func aclCommand(o command.Options) *cobra.Command {
-	return command.Group("acl", "Create, list and delete ACLs, which give users their permissions", aclCreate(o), aclList(o), aclDelete(o))
+	return command.Group("acl", "Create, list and delete ACLs, which give users their permissions", aclCreate(o),
+		aclList(o), aclDelete(o))
 }
 
 func aclCreate(o command.Options) *cobra.Command {
@@ -58,8 +59,9 @@ func aclList(o command.Options) *cobra.Command {
 
 func aclDelete(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete", Aliases: []string{"remove"}, Short: "Delete the ACLs that match the flags; a flag that is left out matches everything",
-		Args: command.Args(0, 0, "only flags"), Example: "  kbroker acl delete --principal User:billing --dry-run",
+		Use: "delete", Aliases: []string{"remove"},
+		Short: "Delete the ACLs that match the flags; a flag that is left out matches everything",
+		Args:  command.Args(0, 0, "only flags"), Example: "  kbroker acl delete --principal User:billing --dry-run",
 	}
 	r, flags := o.Remote(c), newACLFilterFlags(c, "any")
 	dryRun := c.Flags().Bool("dry-run", false, "only list the ACLs that would be deleted")
@@ -80,7 +82,8 @@ func aclDelete(o command.Options) *cobra.Command {
 
 // runACLs sends a request and prints the ACLs that it returns, also when others failed. verb is empty for a plain list.
 func runACLs[T any](
-	ctx context.Context, r *command.Remote, verb string, send func(*admin.Client, context.Context, []T) ([]admin.ACL, error), items []T,
+	ctx context.Context, r *command.Remote, verb string,
+	send func(*admin.Client, context.Context, []T) ([]admin.ACL, error), items []T,
 ) error {
 	return r.Ask(ctx, func(ctx context.Context, a *admin.Client) error {
 		acls, err := send(a, ctx, items)

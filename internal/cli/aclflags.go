@@ -28,7 +28,8 @@ type aclClients struct{ principals, hosts []string }
 // newACLFlags adds the flags to a command. Principals and names may contain commas, so several of them need several flags.
 func newACLFlags(c *cobra.Command, patternType string) *aclFlags {
 	a, f := &aclFlags{}, c.Flags()
-	f.StringArrayVar(&a.allow.principals, "allow-principal", nil, "a `principal` that is allowed, such as User:alice; User:* is everyone")
+	f.StringArrayVar(&a.allow.principals, "allow-principal", nil,
+		"a `principal` that is allowed, such as User:alice; User:* is everyone")
 	f.StringArrayVar(&a.deny.principals, "deny-principal", nil, "a `principal` that is denied")
 	f.StringSliceVar(&a.allow.hosts, "allow-host", nil, "an IP `address` or CIDR range for --allow-principal (default all)")
 	f.StringSliceVar(&a.deny.hosts, "deny-host", nil, "an IP `address` or CIDR range for --deny-principal (default all)")
@@ -36,12 +37,15 @@ func newACLFlags(c *cobra.Command, patternType string) *aclFlags {
 	f.StringArrayVar(&a.names[kmsg.ACLResourceTypeGroup], "group", nil, "the `name` of a group, or *")
 	f.StringArrayVar(&a.names[kmsg.ACLResourceTypeTransactionalId], "transactional-id", nil, "a transactional `id`, or *")
 	f.StringArrayVar(&a.names[kmsg.ACLResourceTypeDelegationToken], "delegation-token", nil, "the `id` of a delegation token, or *")
-	f.StringArrayVar(&a.names[kmsg.ACLResourceTypeUser], "user-principal", nil, "the `principal` whose delegation tokens are the resource")
+	f.StringArrayVar(&a.names[kmsg.ACLResourceTypeUser], "user-principal", nil,
+		"the `principal` whose delegation tokens are the resource")
 	f.BoolVar(&a.cluster, "cluster", false, "the resource is the cluster itself")
 	f.StringSliceVar(&a.operations, "operation", nil, "`operations` such as read, write, describe-configs or all")
-	f.BoolVar(&a.producer, "producer", false, "the permissions of a producer: write and describe on topics and transactional ids, and create on topics")
+	f.BoolVar(&a.producer, "producer", false,
+		"the permissions of a producer: write and describe on topics and transactional ids, and create on topics")
 	f.BoolVar(&a.consumer, "consumer", false, "the permissions of a consumer: read on topics and groups, and describe on topics")
-	f.StringVar(&a.patternType, "resource-pattern-type", patternType, "literal or prefixed; list and delete also take any, and match for every pattern that applies to a name")
+	f.StringVar(&a.patternType, "resource-pattern-type", patternType,
+		"literal or prefixed; list and delete also take any, and match for every pattern that applies to a name")
 	return a
 }
 
@@ -86,11 +90,13 @@ func (a *aclFlags) resources() ([]admin.ACLFilter, error) {
 	var resources []admin.ACLFilter
 	for t, names := range a.names {
 		for _, name := range names {
-			resources = append(resources, admin.ACLFilter{ResourceType: kmsg.ACLResourceType(t), ResourceName: &name, ResourcePatternType: pattern})
+			resources = append(resources,
+				admin.ACLFilter{ResourceType: kmsg.ACLResourceType(t), ResourceName: &name, ResourcePatternType: pattern})
 		}
 	}
 	if a.cluster {
-		resources = append(resources, admin.ACLFilter{ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: new(authorizer.ClusterName), ResourcePatternType: pattern})
+		resources = append(resources, admin.ACLFilter{ResourceType: kmsg.ACLResourceTypeCluster,
+			ResourceName: new(authorizer.ClusterName), ResourcePatternType: pattern})
 	}
 	if len(resources) == 0 {
 		return []admin.ACLFilter{{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: pattern}}, nil
@@ -100,7 +106,8 @@ func (a *aclFlags) resources() ([]admin.ACLFilter, error) {
 
 func (a *aclFlags) clients() ([]admin.ACLFilter, error) {
 	var clients []admin.ACLFilter
-	for permission, c := range [...]aclClients{kmsg.ACLPermissionTypeAny: a.either, kmsg.ACLPermissionTypeDeny: a.deny, kmsg.ACLPermissionTypeAllow: a.allow} {
+	for permission, c := range [...]aclClients{kmsg.ACLPermissionTypeAny: a.either, kmsg.ACLPermissionTypeDeny: a.deny,
+		kmsg.ACLPermissionTypeAllow: a.allow} {
 		if len(c.hosts) > 0 && len(c.principals) == 0 {
 			return nil, command.Usagef("--allow-host needs --allow-principal, and --deny-host needs --deny-principal")
 		}
@@ -174,11 +181,13 @@ func creationOf(f admin.ACLFilter) (c admin.NewACL, err error) {
 	}
 	c = admin.NewACL{
 		ResourceType: f.ResourceType, ResourceName: *f.ResourceName, ResourcePatternType: f.ResourcePatternType,
-		Principal: *f.Principal, Host: *cmp.Or(f.Host, new(metadata.ACLWildcard)), Operation: f.Operation, PermissionType: f.PermissionType,
+		Principal: *f.Principal, Host: *cmp.Or(f.Host, new(metadata.ACLWildcard)), Operation: f.Operation,
+		PermissionType: f.PermissionType,
 	}
 	switch err := admin.CheckNewACL(c); {
 	case errors.Is(err, admin.ErrTopicWildcard):
-		return c, command.Usagef("--topic %q matches no topic: use a literal * for all, or a prefix without * and --resource-pattern-type prefixed", c.ResourceName)
+		return c, command.Usagef("--topic %q matches no topic: use a literal * for all, or a prefix without * and "+
+			"--resource-pattern-type prefixed", c.ResourceName)
 	case err != nil:
 		return c, command.Usagef("%v", err)
 	}

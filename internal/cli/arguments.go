@@ -80,7 +80,9 @@ func (s partitionSelection) resolve(ctx context.Context, a *admin.Client) (kadm.
 }
 
 // askAbout is ask for a command that takes partitions in partitionsForm.
-func askAbout(ctx context.Context, r *command.Remote, texts []string, fn func(context.Context, *admin.Client, kadm.TopicsSet) error) error {
+func askAbout(
+	ctx context.Context, r *command.Remote, texts []string, fn func(context.Context, *admin.Client, kadm.TopicsSet) error,
+) error {
 	selection, err := parseSelection(texts)
 	if err != nil {
 		return err
@@ -109,7 +111,9 @@ func showChanged(r *command.Remote, field, sentence string, partitions []string,
 
 // eachNode makes c a command that applies a change to each node id among its arguments, and stops at the first failure. field
 // names the changed nodes in JSON, and sentence is the format of a line about one.
-func eachNode(r *command.Remote, c *cobra.Command, field, sentence string, change func(*admin.Client, context.Context, int32) error) *cobra.Command {
+func eachNode(
+	r *command.Remote, c *cobra.Command, field, sentence string, change func(*admin.Client, context.Context, int32) error,
+) *cobra.Command {
 	c.Args = command.Args(1, -1, "node ids")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		ids, err := parseIDs("node id", texts...)

@@ -31,7 +31,8 @@ func auditCommand(o command.Options) *cobra.Command {
 		Args:    command.Args(0, 0, "no argument; --topic names topics"),
 	}
 	r := o.Remote(c)
-	c.Flags().StringSliceVarP(&topics, "topic", "t", nil, "check only this `topic`, repeatable; a topic that is not compacted is compared record by record (default all compacted topics)")
+	c.Flags().StringSliceVarP(&topics, "topic", "t", nil, "check only this `topic`, repeatable; "+
+		"a topic that is not compacted is compared record by record (default all compacted topics)")
 	throttle := command.ReadThrottleFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		err := runAudit(c.Context(), r, topics, *throttle)
@@ -154,7 +155,8 @@ func (t *auditReport) finish(r *command.Remote, bar *command.Progress) error {
 		if err := output.WriteJSON(r.Out, t); err != nil {
 			return err
 		}
-	} else if err := output.Say(r.Out, "%s of %s compared: %s", output.Plural(int(t.Records), "record"), output.Plural(t.Partitions, "partition"), t.verdict()); err != nil {
+	} else if err := output.Say(r.Out, "%s of %s compared: %s", output.Plural(int(t.Records),
+		"record"), output.Plural(t.Partitions, "partition"), t.verdict()); err != nil {
 		return err
 	}
 	switch {

@@ -24,7 +24,8 @@ func balanceCommand(o command.Options) *cobra.Command {
 	m := newMover(o, c)
 	m.Complete(c, -1, command.TopicNames)
 	var g admin.Goal
-	c.Flags().IntVar(&g.TolerancePercent, "tolerance", defaultTolerancePercent, "accept this difference between two brokers, in `percent` of the mean")
+	c.Flags().IntVar(&g.TolerancePercent, "tolerance", defaultTolerancePercent,
+		"accept this difference between two brokers, in `percent` of the mean")
 	c.Flags().IntVar(&g.MaxMoves, "max-moves", 0, "change at most this many partitions; 0 is no limit")
 	c.Flags().DurationVar(&g.Sample, "sample", 3*time.Second, "how long to measure write rates; 0 ignores them")
 	execute := c.Flags().Bool("execute", false, "start the reassignment")
@@ -59,7 +60,8 @@ func leaderCommand(o command.Options) *cobra.Command {
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
-	unclean := c.Flags().Bool("unclean", false, "where there is no leader, elect the running replica with the longest log; the records that it lacks are lost")
+	unclean := c.Flags().Bool("unclean", false,
+		"where there is no leader, elect the running replica with the longest log; the records that it lacks are lost")
 	c.RunE = func(c *cobra.Command, texts []string) error {
 		how := kadm.ElectPreferredReplica
 		if *unclean {

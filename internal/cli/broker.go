@@ -18,7 +18,8 @@ import (
 
 func brokerCommand(o command.Options) *cobra.Command {
 	return command.Group("broker", "List, drain and remove brokers", brokerList(o), brokerDrain(o), brokerRemove(o),
-		brokerCordon(o, true, "cordon", "Stop placing new replicas on brokers"), brokerCordon(o, false, "uncordon", "Allow new replicas on cordoned or drained brokers again"))
+		brokerCordon(o, true, "cordon", "Stop placing new replicas on brokers"),
+		brokerCordon(o, false, "uncordon", "Allow new replicas on cordoned or drained brokers again"))
 }
 
 func brokerIDs(ctx context.Context, adm *kadm.Client) ([]string, error) {
@@ -31,7 +32,10 @@ func brokerIDs(ctx context.Context, adm *kadm.Client) ([]string, error) {
 }
 
 func brokerList(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the brokers, including those that are down, and name the active controller", Args: command.Args(0, 0, "no argument")}
+	c := &cobra.Command{
+		Use: "list", Short: "List the brokers, including those that are down, and name the active controller",
+		Args: command.Args(0, 0, "no argument"),
+	}
 	r := o.Remote(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
@@ -47,7 +51,8 @@ func brokerList(o command.Options) *cobra.Command {
 				r.Warnf("the controller is unknown: %v", err)
 			}
 			if r.JSON {
-				return output.WriteJSON(r.Out, map[string]any{"clusterId": cluster.ID, "controller": controller, "brokers": cluster.Brokers})
+				return output.WriteJSON(r.Out,
+					map[string]any{"clusterId": cluster.ID, "controller": controller, "brokers": cluster.Brokers})
 			}
 			if err := output.Say(r.Out, "cluster %s, %s", cluster.ID, controllerPhrase(controller)); err != nil {
 				return err
@@ -77,16 +82,20 @@ func brokerCordon(o command.Options, closed bool, verb, short string) *cobra.Com
 	c := &cobra.Command{Use: verb + " ID...", Short: short}
 	r := o.Remote(c)
 	r.Complete(c, -1, brokerIDs)
-	return eachNode(r, c, verb+"ed", verb+"ed broker %d", func(a *admin.Client, ctx context.Context, id int32) error { return a.Cordon(ctx, id, closed) })
+	return eachNode(r, c, verb+"ed", verb+"ed broker %d", func(a *admin.Client, ctx context.Context, id int32) error {
+		return a.Cordon(ctx, id, closed)
+	})
 }
 
 func brokerRemove(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove ID...", Short: "Unregister brokers that are drained and stopped",
-		Long:    "Remove brokers that will not come back; this is the last step of decommissioning. Compaction and feature upgrades then stop\nwaiting for them.",
+		Long: "Remove brokers that will not come back; this is the last step of decommissioning. Compaction and feature upgrades then stop\n" +
+			"waiting for them.",
 		Example: "  kbroker broker drain 3     # then stop it\n  kbroker broker remove 3",
 	}
-	force := c.Flags().Bool("force", false, "remove a broker even if it has replicas; its partitions are under-replicated until it is drained")
+	force := c.Flags().Bool("force", false,
+		"remove a broker even if it has replicas; its partitions are under-replicated until it is drained")
 	return eachNode(o.Remote(c), c, "removed", "removed broker %d", func(a *admin.Client, ctx context.Context, id int32) error {
 		return a.RemoveBroker(ctx, id, *force)
 	})

@@ -15,12 +15,14 @@ import (
 )
 
 func compactionCommand(o command.Options) *cobra.Command {
-	return command.Group("compaction", "Show the progress of log compaction, and which replicas delay the removal of tombstones", compactionDescribe(o))
+	return command.Group("compaction",
+		"Show the progress of log compaction, and which replicas delay the removal of tombstones", compactionDescribe(o))
 }
 
 func compactionDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "describe [TOPIC...]", Short: "Show how far each partition is compacted, which tombstones and markers remain, and which replicas they wait for",
+		Use: "describe [TOPIC...]", Short: "Show how far each partition is compacted, which tombstones and markers " +
+			"remain, and which replicas they wait for",
 		Args: command.Args(0, -1, "names of topics, or none for all"),
 	}
 	r := o.Remote(c)
@@ -38,12 +40,14 @@ func compactionDescribe(o command.Options) *cobra.Command {
 				out = slices.DeleteFunc(out, isQuietInternal)
 			}
 			if len(out) < total {
-				r.Warnf("not shown: %s of internal topics that hold nothing back; name the topic to see them", output.Plural(total-len(out), "partition"))
+				r.Warnf("not shown: %s of internal topics that hold nothing back; name the topic to see them",
+					output.Plural(total-len(out), "partition"))
 			}
 			if len(out) == 0 {
 				return output.Say(r.Err, "no compacted partitions")
 			}
-			tab := output.NewTable(r.Out, "PARTITION", "LEADER", "CLEAN UP TO", "CLEANABLE UP TO", "BECAUSE OF", "TOMBSTONES", "MARKERS", "REMOVABLE BELOW", "WAITS FOR", "SINCE", "LAST PASS", "NEXT PASS")
+			tab := output.NewTable(r.Out, "PARTITION", "LEADER", "CLEAN UP TO", "CLEANABLE UP TO", "BECAUSE OF", "TOMBSTONES",
+				"MARKERS", "REMOVABLE BELOW", "WAITS FOR", "SINCE", "LAST PASS", "NEXT PASS")
 			for _, p := range out {
 				last := p.LastPass.String()
 				if p.Error != "" {
@@ -53,7 +57,8 @@ func compactionDescribe(o command.Options) *cobra.Command {
 				if !p.NextPass.IsZero() {
 					next = p.NextPass.String() + ", " + next
 				}
-				tab.Row(fmt.Sprintf("%s-%d", p.Topic, p.Partition), p.Leader, p.Replicas[0].CleanUpTo, p.CleanableUpTo, p.Reason, formatCount(p.Tombstones),
+				tab.Row(fmt.Sprintf("%s-%d", p.Topic, p.Partition), p.Leader, p.Replicas[0].CleanUpTo, p.CleanableUpTo, p.Reason,
+					formatCount(p.Tombstones),
 					formatCount(p.Markers), min(p.TombstonesBelow, p.MarkersBelow), p.WaitsFor, p.HeldSince, last, next)
 			}
 			return tab.Flush()

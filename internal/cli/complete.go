@@ -34,19 +34,20 @@ func completeResource(r *command.Remote, c *cobra.Command) {
 // completeKeys lets the shell complete a flag with the keys that can change at run time, each followed by suffix. The first
 // argument is the kind of resource.
 func completeKeys(c *cobra.Command, flag, suffix string) {
-	err := c.RegisterFlagCompletionFunc(flag, func(_ *cobra.Command, args []string, _ string) (found []string, _ cobra.ShellCompDirective) {
-		if len(args) == 0 {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
-		if resource, _, err := parseResource([]string{args[0], "default"}); err == nil {
-			for _, k := range config.Keys(resource) {
-				if k.Acts && k.Dynamic != config.ReadOnly {
-					found = append(found, k.Name+suffix)
+	err := c.RegisterFlagCompletionFunc(flag,
+		func(_ *cobra.Command, args []string, _ string) (found []string, _ cobra.ShellCompDirective) {
+			if len(args) == 0 {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			if resource, _, err := parseResource([]string{args[0], "default"}); err == nil {
+				for _, k := range config.Keys(resource) {
+					if k.Acts && k.Dynamic != config.ReadOnly {
+						found = append(found, k.Name+suffix)
+					}
 				}
 			}
-		}
-		return found, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
-	})
+			return found, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+		})
 	if err != nil {
 		panic(err) // as in oneOf
 	}

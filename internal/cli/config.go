@@ -18,7 +18,8 @@ import (
 )
 
 func configCommand(o command.Options) *cobra.Command {
-	return command.Group("config", "Show and change the properties of topics, brokers and groups, and log levels", configDescribe(o), configAlter(o))
+	return command.Group("config", "Show and change the properties of topics, brokers and groups, and log levels",
+		configDescribe(o), configAlter(o))
 }
 
 // resourceForm is how the commands name a resource.
@@ -53,9 +54,10 @@ func parseResource(a []string) (kmsg.ConfigResourceType, string, error) {
 func configDescribe(o command.Options) *cobra.Command {
 	var everything, docs bool
 	c := &cobra.Command{
-		Use: "describe RESOURCE NAME [PROPERTY...]", Short: "Show the properties of a topic, broker or group, or the log levels of a node",
-		Long: "RESOURCE NAME is " + resourceForm + ".\nUnless you name properties or give --all, only those that are set are shown.",
-		Args: command.Args(2, -1, resourceForm),
+		Use:   "describe RESOURCE NAME [PROPERTY...]",
+		Short: "Show the properties of a topic, broker or group, or the log levels of a node",
+		Long:  "RESOURCE NAME is " + resourceForm + ".\nUnless you name properties or give --all, only those that are set are shown.",
+		Args:  command.Args(2, -1, resourceForm),
 	}
 	r := o.RemoteOrController(c)
 	completeResource(r, c)
@@ -135,7 +137,8 @@ func configAlter(o command.Options) *cobra.Command {
 	var sets, resets, appends, subtracts []string
 	c := &cobra.Command{
 		Use: "alter RESOURCE NAME", Short: "Change the properties of a topic, broker or group, or the log levels of a node",
-		Long: "RESOURCE NAME is " + resourceForm + ".\nTimes and sizes may have units, such as 7d, 90s or 1GiB. Log levels last until the node restarts.",
+		Long: "RESOURCE NAME is " + resourceForm +
+			".\nTimes and sizes may have units, such as 7d, 90s or 1GiB. Log levels last until the node restarts.",
 		Args: command.Args(2, 2, resourceForm),
 		Example: "  kbroker config alter topic orders --set retention.ms=7d --append cleanup.policy=compact\n" +
 			"  kbroker config alter broker default --set log.segment.bytes=512MiB\n" +

@@ -16,7 +16,8 @@ import (
 
 func topicDeleteRecords(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete-records " + partitionsForm + "...", Short: "Delete the oldest records of partitions", Args: command.Args(1, -1, "topics or partitions"),
+		Use: "delete-records " + partitionsForm + "...", Short: "Delete the oldest records of partitions",
+		Args: command.Args(1, -1, "topics or partitions"),
 		Long: "Permanently delete the records before an offset or a time. Without --execute the command only shows what it would delete.",
 		Example: "  kbroker topic delete-records orders:0 --before-offset 5000\n" +
 			"  kbroker topic delete-records orders --before-datetime 2026-01-31 --execute",
@@ -24,12 +25,15 @@ func topicDeleteRecords(o command.Options) *cobra.Command {
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
 	offset := c.Flags().Int64("before-offset", 0, "keep the records from this `offset` on")
-	datetime := c.Flags().String("before-datetime", "", "keep the records from the first one at or after this `time`, RFC 3339 or 2006-01-02T15:04:05 in local time")
+	datetime := c.Flags().String("before-datetime", "",
+		"keep the records from the first one at or after this `time`, RFC 3339 or 2006-01-02T15:04:05 in local time")
 	every := c.Flags().Bool("all", false, "delete all records")
 	execute := c.Flags().Bool("execute", false, "delete the records")
 	c.RunE = func(c *cobra.Command, texts []string) (err error) {
 		var before time.Time
-		chosen := slices.DeleteFunc([]bool{c.Flags().Changed("before-offset"), *datetime != "", *every}, func(set bool) bool { return !set })
+		chosen := slices.DeleteFunc([]bool{c.Flags().Changed("before-offset"), *datetime != "", *every}, func(set bool) bool {
+			return !set
+		})
 		switch {
 		case len(chosen) != 1:
 			return command.UsageOf(c, errors.New("want one of --before-offset, --before-datetime, --all"))

@@ -17,7 +17,8 @@ import (
 )
 
 func featureCommand(o command.Options) *cobra.Command {
-	return command.Group("feature", "List and change the feature levels of the cluster", featureList(o), featureUpgrade(o), featureDowngrade(o))
+	return command.Group("feature", "List and change the feature levels of the cluster", featureList(o), featureUpgrade(o),
+		featureDowngrade(o))
 }
 
 type featureChange struct {
@@ -27,7 +28,9 @@ type featureChange struct {
 }
 
 func featureList(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "list", Aliases: []string{"describe"}, Short: "List features and their levels", Args: command.Args(0, 0, "no argument")}
+	c := &cobra.Command{
+		Use: "list", Aliases: []string{"describe"}, Short: "List features and their levels", Args: command.Args(0, 0, "no argument"),
+	}
 	r := o.RemoteOrController(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
@@ -60,7 +63,8 @@ func featureUpgrade(o command.Options) *cobra.Command {
 
 func featureDowngrade(o command.Options) *cobra.Command {
 	return featureUpdate(o, admin.SafeDowngrade, &cobra.Command{
-		Use: "downgrade FEATURE=LEVEL...", Short: "Lower feature levels, if that loses no metadata", Args: command.Args(1, -1, "FEATURE=LEVEL"),
+		Use: "downgrade FEATURE=LEVEL...", Short: "Lower feature levels, if that loses no metadata",
+		Args:    command.Args(1, -1, "FEATURE=LEVEL"),
 		Example: "  kbroker feature downgrade transaction.version=0",
 	})
 }

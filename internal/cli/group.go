@@ -15,7 +15,8 @@ import (
 )
 
 func groupCommand(o command.Options) *cobra.Command {
-	return command.Group("group", "List, describe, reset and delete consumer, share and streams groups", groupList(o), groupDescribe(o), groupReset(o), groupDelete(o),
+	return command.Group("group", "List, describe, reset and delete consumer, share and streams groups", groupList(o),
+		groupDescribe(o), groupReset(o), groupDelete(o),
 		groupDeleteOffsets(o))
 }
 

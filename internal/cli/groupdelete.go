@@ -13,7 +13,8 @@ import (
 
 func groupDelete(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete GROUP...", Short: "Delete groups that have no members, with their committed offsets", Args: command.Args(1, -1, "the names of groups"),
+		Use: "delete GROUP...", Short: "Delete groups that have no members, with their committed offsets",
+		Args: command.Args(1, -1, "the names of groups"),
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.GroupNames)
@@ -31,7 +32,8 @@ func groupDelete(o command.Options) *cobra.Command {
 
 func groupDeleteOffsets(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete-offsets GROUP", Short: "Delete a group's committed offsets for topics that it does not consume any more", Args: command.Args(1, 1, "the name of a group"),
+		Use: "delete-offsets GROUP", Short: "Delete a group's committed offsets for topics that it does not consume any more",
+		Args:    command.Args(1, 1, "the name of a group"),
 		Example: "  kbroker group delete-offsets billing --topic old-orders",
 	}
 	r := o.Remote(c)

@@ -19,7 +19,8 @@ func showMembers(r *command.Remote, d *admin.Group) error {
 		if m.Epoch != 0 {
 			epoch = fmt.Sprint(m.Epoch)
 		}
-		tab.Row(m.Member, m.Instance, m.Client+"@"+m.Host, m.Protocol, epoch, formatAssignment(m.Assigned), formatAssignment(m.Target), formatAssignment(m.Standby))
+		tab.Row(m.Member, m.Instance, m.Client+"@"+m.Host, m.Protocol, epoch, formatAssignment(m.Assigned),
+			formatAssignment(m.Target), formatAssignment(m.Standby))
 	}
 	return tab.Flush()
 }

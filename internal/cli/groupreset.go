@@ -39,7 +39,8 @@ func groupReset(o command.Options) *cobra.Command {
 	c.Flags().Bool("to-latest", false, "reset to the end of each partition")
 	c.Flags().Int64Var(&f.Offset, "to-offset", 0, "reset to this `offset`, or to the nearest one that exists")
 	c.Flags().Int64Var(&f.Shift, "shift-by", 0, "move by this `number` of offsets; a negative number moves back")
-	c.Flags().StringVar(&f.datetime, "to-datetime", "", "reset to the first record at or after this `time`, RFC 3339 or 2006-01-02T15:04:05 in local time")
+	c.Flags().StringVar(&f.datetime, "to-datetime", "",
+		"reset to the first record at or after this `time`, RFC 3339 or 2006-01-02T15:04:05 in local time")
 	c.RunE = func(c *cobra.Command, a []string) error {
 		if err := f.check(c); err != nil {
 			return err

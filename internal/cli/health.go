@@ -15,7 +15,8 @@ import (
 
 func healthCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "health", Short: "Check the brokers, controllers, partitions and disks of a cluster", Args: command.Args(0, 0, "no argument"),
+		Use: "health", Short: "Check the brokers, controllers, partitions and disks of a cluster",
+		Args: command.Args(0, 0, "no argument"),
 		Long: "Check the whole cluster. The exit code is 0 if it is healthy, even with warnings, and 1 if it is not or does not answer.\n" +
 			"Probes of a single node should use its /readyz instead.",
 		Example: "  kbroker health\n  kbroker health --wait 10m     # between the steps of a rolling restart",

@@ -17,11 +17,15 @@ import (
 )
 
 func logDirCommand(o command.Options) *cobra.Command {
-	return command.Group("logdir", "Show the log directories of brokers, and move replicas between them", logDirList(o), logDirDescribe(o), logDirMove(o))
+	return command.Group("logdir", "Show the log directories of brokers, and move replicas between them", logDirList(o),
+		logDirDescribe(o), logDirMove(o))
 }
 
 func logDirList(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the log directories with their size, free space and stray partitions", Args: command.Args(0, 0, "no argument")}
+	c := &cobra.Command{
+		Use: "list", Short: "List the log directories with their size, free space and stray partitions",
+		Args: command.Args(0, 0, "no argument"),
+	}
 	return logDirReport(o, c, func(dirs []admin.LogDir) error {
 		tab := output.NewTable(o.Out, "BROKER", "DIRECTORY", "STATE", "REPLICAS", "SIZE", "FREE", "VOLUME", "STRAYS")
 		for _, d := range dirs {
@@ -35,7 +39,8 @@ func logDirList(o command.Options) *cobra.Command {
 			if d.Strays > 0 {
 				strays = fmt.Sprintf("%d (%s)", d.Strays, output.Size(d.StrayBytes))
 			}
-			tab.Row(d.Broker, d.Path, state, len(d.Replicas), output.Size(d.Bytes), output.Size(d.UsableBytes), output.Size(d.TotalBytes), strays)
+			tab.Row(d.Broker, d.Path, state, len(d.Replicas), output.Size(d.Bytes), output.Size(d.UsableBytes),
+				output.Size(d.TotalBytes), strays)
 		}
 		return tab.Flush()
 	})
@@ -70,7 +75,9 @@ func logDirReport(o command.Options, c *cobra.Command, show func([]admin.LogDir)
 			}
 			a.CountStrays(ctx, dirs)
 			for i, d := range dirs {
-				dirs[i].Replicas = slices.DeleteFunc(d.Replicas, func(l admin.ReplicaLog) bool { return len(texts) > 0 && !in.Lookup(l.Topic, l.Partition) })
+				dirs[i].Replicas = slices.DeleteFunc(d.Replicas, func(l admin.ReplicaLog) bool {
+					return len(texts) > 0 && !in.Lookup(l.Topic, l.Partition)
+				})
 			}
 			if r.JSON {
 				return output.WriteJSON(r.Out, dirs)
@@ -83,7 +90,8 @@ func logDirReport(o command.Options, c *cobra.Command, show func([]admin.LogDir)
 
 func logDirMove(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "move " + partitionsForm + "...", Short: "Move replicas to another directory of their broker", Args: command.Args(1, -1, "topics or partitions"),
+		Use: "move " + partitionsForm + "...", Short: "Move replicas to another directory of their broker",
+		Args: command.Args(1, -1, "topics or partitions"),
 		Long: "Start to move replicas to another directory of their broker. kbroker logdir describe shows the progress, and\n" +
 			"replica.alter.log.dirs.io.max.bytes.per.second limits the speed.",
 		Example: "  kbroker logdir move orders:0,1 --broker 2 --to /disk2/kbroker",

@@ -31,7 +31,8 @@ func newPlanner(o command.Options, c *cobra.Command) *mover {
 
 func newMover(o command.Options, c *cobra.Command) *mover {
 	m := newPlanner(o, c)
-	c.Flags().BoolVar(&m.detach, "detach", false, "return once the reassignment has started; the throttle stays until you run kbroker reassign wait")
+	c.Flags().BoolVar(&m.detach, "detach", false,
+		"return once the reassignment has started; the throttle stays until you run kbroker reassign wait")
 	return m
 }
 
@@ -89,7 +90,8 @@ func (m *mover) showPlan(p *admin.Proposal, executed bool) error {
 	if len(p.Brokers) > 0 {
 		tab := output.NewTable(m.Out, "BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "SIZE", "WRITES/S")
 		for _, b := range p.Brokers {
-			tab.Row(b.ID, b.Rack, b.State, formatChange(b.Before.Replicas, b.After.Replicas), formatChange(b.Before.Leaders, b.After.Leaders),
+			tab.Row(b.ID, b.Rack, b.State, formatChange(b.Before.Replicas, b.After.Replicas),
+				formatChange(b.Before.Leaders, b.After.Leaders),
 				formatChange(output.Size(b.Before.Bytes), output.Size(b.After.Bytes)), formatWrites(b.Before.Rate, b.After.Rate))
 		}
 		errs = append(errs, tab.Flush(), output.Say(m.Out, ""))
@@ -117,7 +119,8 @@ func (m *mover) formatCost(moves int, c balancer.Cost) string {
 	if c.CompareBytes > 0 {
 		work += fmt.Sprintf(" and %s to compare", output.Size(c.CompareBytes))
 	}
-	text := fmt.Sprintf("%s: %s with %s, %s", output.Plural(moves, "move"), output.Plural(c.Replicas, "replica"), work, output.Plural(c.LeaderChanges, "leader change"))
+	text := fmt.Sprintf("%s: %s with %s, %s", output.Plural(moves, "move"), output.Plural(c.Replicas, "replica"), work,
+		output.Plural(c.LeaderChanges, "leader change"))
 	switch {
 	case moves == 0:
 		return "no moves"
@@ -150,7 +153,8 @@ func (m *mover) execute(ctx context.Context, p *admin.Proposal) error {
 	case len(started) == 0:
 	case len(p.Leaderless) > 0:
 		for _, tp := range p.Leaderless {
-			m.Warnf("%s has no leader, so its move waits for a broker that has the records; kbroker leader elect %s:%d --unclean gives them up",
+			m.Warnf("%s has no leader, so its move waits for a broker that has the records; "+
+				"kbroker leader elect %s:%d --unclean gives them up",
 				tp, tp.Topic, tp.Partition)
 		}
 		m.Warnf(movesGoOn)
@@ -162,7 +166,8 @@ func (m *mover) execute(ctx context.Context, p *admin.Proposal) error {
 	return errors.Join(errs...)
 }
 
-const movesGoOn = "the moves go on; kbroker reassign wait follows them and removes the throttle, kbroker reassign cancel --all ends them"
+const movesGoOn = "the moves go on; kbroker reassign wait follows them and removes the throttle, kbroker reassign " +
+	"cancel --all ends them"
 
 // awaitMoves reports progress until the moves have ended. --timeout bounds each request, not the wait.
 func awaitMoves(ctx context.Context, r *command.Remote, moves []balancer.Move) error {
@@ -179,7 +184,8 @@ func awaitMoves(ctx context.Context, r *command.Remote, moves []balancer.Move) e
 			missing += m.Bytes - m.CopiedBytes
 			uncompared += m.CompareBytes - m.ComparedBytes
 		}
-		line := fmt.Sprintf("%d of %s done, %s left to copy", len(moves)-len(left), output.Plural(len(moves), "move"), output.Size(missing))
+		line := fmt.Sprintf("%d of %s done, %s left to copy", len(moves)-len(left), output.Plural(len(moves), "move"),
+			output.Size(missing))
 		if uncompared > 0 {
 			line += fmt.Sprintf(" and %s to compare", output.Size(uncompared))
 		}

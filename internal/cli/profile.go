@@ -18,7 +18,8 @@ import (
 )
 
 func profileCommand(o command.Options) *cobra.Command {
-	c := command.Group("profile", "Save the addresses and credentials of clusters as named profiles", profileSet(o), profileUse(o), profileList(o), profileDelete(o))
+	c := command.Group("profile", "Save the addresses and credentials of clusters as named profiles", profileSet(o),
+		profileUse(o), profileList(o), profileDelete(o))
 	c.Long = "Save the addresses and credentials of clusters. Commands use the profile that --profile or KBROKER_PROFILE names, or else\n" +
 		"the current one. --bootstrap and KBROKER_BOOTSTRAP replace the whole profile, so that its credentials do not go to another\n" +
 		"cluster. Together with --profile, --bootstrap replaces only the address.\n" +
@@ -34,7 +35,8 @@ var (
 func profileSet(o command.Options) *cobra.Command {
 	var given profile.Profile
 	c := &cobra.Command{
-		Use: "set NAME", Short: "Create a profile, or change the given settings of one", Args: command.Args(1, 1, "the name of a profile"),
+		Use: "set NAME", Short: "Create a profile, or change the given settings of one",
+		Args: command.Args(1, 1, "the name of a profile"),
 		Long: "Create a profile, or change the given settings of one. An empty value removes a setting. The first profile becomes current.",
 		Example: "  kbroker profile set staging --bootstrap kafka-1:9092,kafka-2:9092\n" +
 			"  kbroker profile set prod --bootstrap kafka:9093 --user alice --tls-ca ca.pem",
@@ -43,8 +45,10 @@ func profileSet(o command.Options) *cobra.Command {
 	c.Flags().SetNormalizeFunc(command.NormalizeBootstrap)
 	c.Flags().StringVarP(&given.Bootstrap, "bootstrap", "b", "", "the bootstrap `servers`, as HOST:PORT separated by commas")
 	c.Flags().StringVar(&given.CommandConfig, "command-config", "", "a Kafka client's properties `file`, read at every use")
-	c.Flags().StringVar(&given.User, "user", "", "authenticate as this `user`; the password is asked for, or read from standard input")
-	c.Flags().StringVar(&given.Mechanism, "mechanism", profile.DefaultMechanism, "the SASL `mechanism`: "+strings.Join(passwordMechanisms, ", "))
+	c.Flags().StringVar(&given.User, "user", "",
+		"authenticate as this `user`; the password is asked for, or read from standard input")
+	c.Flags().StringVar(&given.Mechanism, "mechanism", profile.DefaultMechanism,
+		"the SASL `mechanism`: "+strings.Join(passwordMechanisms, ", "))
 	c.Flags().BoolVar(&given.TLS, "tls", false, "connect with TLS and trust the system's certificate authorities")
 	c.Flags().StringVar(&given.CA, "tls-ca", "", "connect with TLS and trust the certificate authorities in this PEM `file`")
 	command.OneOf(c, "mechanism", passwordMechanisms...)
@@ -59,7 +63,9 @@ func profileSet(o command.Options) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return o.ChangeProfiles("saved profile "+given.Name+"; ", func(s *profile.Set) error { return mergeProfile(s, given, c.Flags()) })
+		return o.ChangeProfiles("saved profile "+given.Name+"; ", func(s *profile.Set) error {
+			return mergeProfile(s, given, c.Flags())
+		})
 	}
 	return c
 }
@@ -70,7 +76,8 @@ func normalizeProfile(p *profile.Profile) (err error) {
 		return command.Usagef("%q cannot name a profile: want letters, digits, '.', '_' and '-'", p.Name)
 	}
 	if !slices.Contains(passwordMechanisms, strings.ToUpper(cmp.Or(p.Mechanism, profile.DefaultMechanism))) {
-		return command.Usagef("--mechanism %q: want one of %s; the others need --command-config", p.Mechanism, strings.Join(passwordMechanisms, ", "))
+		return command.Usagef("--mechanism %q: want one of %s; the others need --command-config", p.Mechanism,
+			strings.Join(passwordMechanisms, ", "))
 	}
 	seeds := command.SplitSeeds(p.Bootstrap)
 	for i, seed := range seeds {
@@ -123,7 +130,8 @@ func mergeProfile(s *profile.Set, given profile.Profile, flags *pflag.FlagSet) e
 func profileUse(o command.Options) *cobra.Command {
 	var none bool
 	c := &cobra.Command{
-		Use: "use NAME", Short: "Make a profile the current one", Args: command.Args(0, 1, "the name of a profile"), ValidArgsFunction: o.CompleteProfiles,
+		Use: "use NAME", Short: "Make a profile the current one", Args: command.Args(0, 1, "the name of a profile"),
+		ValidArgsFunction: o.CompleteProfiles,
 	}
 	c.Flags().BoolVar(&none, "none", false, "use no profile: commands go to "+command.DefaultBootstrap)
 	c.RunE = func(_ *cobra.Command, a []string) error {
@@ -147,7 +155,8 @@ func profileUse(o command.Options) *cobra.Command {
 
 func profileDelete(o command.Options) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete NAME", Short: "Delete a profile", Args: command.Args(1, 1, "the name of a profile"), ValidArgsFunction: o.CompleteProfiles,
+		Use: "delete NAME", Short: "Delete a profile", Args: command.Args(1, 1, "the name of a profile"),
+		ValidArgsFunction: o.CompleteProfiles,
 		RunE: func(_ *cobra.Command, a []string) error {
 			return o.ChangeProfiles("deleted profile "+a[0]+"; ", func(s *profile.Set) error {
 				if s.Find(a[0]) == nil {

@@ -17,7 +17,8 @@ import (
 func quorumCommand(o command.Options) *cobra.Command {
 	add := &cobra.Command{
 		Use: "add ID...", Short: "Add running controllers to the voters of the quorum",
-		Long: "Add controllers to the voters. First start each one with controller.quorum.bootstrap.servers, so that it joins as an observer.",
+		Long: "Add controllers to the voters. " +
+			"First start each one with controller.quorum.bootstrap.servers, so that it joins as an observer.",
 	}
 	remove := &cobra.Command{
 		Use: "remove ID...", Short: "Remove controllers from the voters of the quorum",
@@ -33,8 +34,9 @@ func quorumCommand(o command.Options) *cobra.Command {
 
 func quorumDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "describe", Aliases: []string{"list", "status"}, Short: "Show the active controller, the voters and observers, and their lag",
-		Args: command.Args(0, 0, "no argument"),
+		Use: "describe", Aliases: []string{"list", "status"},
+		Short: "Show the active controller, the voters and observers, and their lag",
+		Args:  command.Args(0, 0, "no argument"),
 	}
 	r := o.RemoteOrController(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -49,7 +51,8 @@ func quorumDescribe(o command.Options) *cobra.Command {
 			if r.JSON {
 				return output.WriteJSON(r.Out, q)
 			}
-			if err := output.Say(r.Out, "controller %d, epoch %d, %s, high watermark %d", q.Leader, q.Epoch, output.Plural(len(q.Voters), "voter"), q.HighWatermark); err != nil {
+			if err := output.Say(r.Out, "controller %d, epoch %d, %s, high watermark %d", q.Leader, q.Epoch,
+				output.Plural(len(q.Voters), "voter"), q.HighWatermark); err != nil {
 				return err
 			}
 			tab := output.NewTable(r.Out, "NODE", "ROLE", "END", "LAG", "LAST-HEARD", "DIRECTORY", "ENDPOINTS")

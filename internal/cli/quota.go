@@ -19,7 +19,8 @@ import (
 )
 
 func quotaCommand(o command.Options) *cobra.Command {
-	return command.Group("quota", "List, set and delete the quotas of users, client ids and IP addresses", quotaList(o), quotaSet(o), quotaDelete(o))
+	return command.Group("quota", "List, set and delete the quotas of users, client ids and IP addresses", quotaList(o),
+		quotaSet(o), quotaDelete(o))
 }
 
 // quotaEntityFlags adds the flags that select an entity and returns the function that reads them.
@@ -47,7 +48,8 @@ func quotaEntityFlags(c *cobra.Command, required bool) func() (admin.QuotaEntity
 			return nil, command.Usagef("the quota of an address cannot also name a user or a client id")
 		}
 		if required && len(e) == 0 {
-			return nil, command.Usagef("name an entity with --user, --client-id or --ip, or with --default-user, --default-client-id or --default-ip")
+			return nil, command.Usagef("name an entity with --user, --client-id or --ip, or with --default-user, " +
+				"--default-client-id or --default-ip")
 		}
 		return e, nil
 	}
@@ -64,7 +66,8 @@ func parseQuotaKey(e admin.QuotaEntity, text string) (string, error) {
 
 func quotaList(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"describe"}, Short: "List all quotas, or those of a user, client id or IP address", Args: command.Args(0, 0, "no arguments"),
+		Use: "list", Aliases: []string{"describe"}, Short: "List all quotas, or those of a user, client id or IP address",
+		Args:    command.Args(0, 0, "no arguments"),
 		Example: "  kbroker quota list\n  kbroker quota list --user alice --json",
 	}
 	r, entity := o.Remote(c), quotaEntityFlags(c, false)
@@ -95,7 +98,8 @@ func quotaList(o command.Options) *cobra.Command {
 
 func quotaSet(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "set KEY=LIMIT...", Short: "Set quotas of a user, a client id or an IP address", Args: command.Args(1, -1, "quotas such as producer_byte_rate=1048576"),
+		Use: "set KEY=LIMIT...", Short: "Set quotas of a user, a client id or an IP address",
+		Args: command.Args(1, -1, "quotas such as producer_byte_rate=1048576"),
 		Long: `Set quotas of a user, a client id, both together, or an address. The other quotas of that entity stay.
 
   producer_byte_rate        bytes per second, on each broker
@@ -103,7 +107,8 @@ func quotaSet(o command.Options) *cobra.Command {
   request_percentage        percent of one CPU core, on each broker
   controller_mutation_rate  partitions created or deleted per second
   connection_creation_rate  new connections per second, on each broker; only for addresses`,
-		Example: "  kbroker quota set --user alice producer_byte_rate=1MiB\n  kbroker quota set --default-ip connection_creation_rate=50",
+		Example: "  kbroker quota set --user alice producer_byte_rate=1MiB\n" +
+			"  kbroker quota set --default-ip connection_creation_rate=50",
 	}
 	r, entity := o.Remote(c), quotaEntityFlags(c, true)
 	c.RunE = func(c *cobra.Command, pairs []string) error {
@@ -123,7 +128,8 @@ func quotaSet(o command.Options) *cobra.Command {
 				limit, err = float64(size), nil
 			}
 			if err != nil || limit <= 0 || math.IsNaN(limit) || math.IsInf(limit, 0) {
-				return command.Usagef("%q: want %s=NUMBER, above 0, and with a unit such as MiB only for bytes; kbroker quota delete removes a quota", pair, key)
+				return command.Usagef("%q: want %s=NUMBER, above 0, and with a unit such as MiB only for bytes; "+
+					"kbroker quota delete removes a quota", pair, key)
 			}
 			limits[key] = limit
 		}

@@ -22,7 +22,8 @@ func reassignCommand(o command.Options) *cobra.Command {
 
 func reassignPlan(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "plan TOPIC...", Short: "Plan the smallest reassignment that puts topics on certain brokers or changes their replication factor",
+		Use: "plan TOPIC...", Short: "Plan the smallest reassignment that puts topics on certain brokers or changes their " +
+			"replication factor",
 		Args: command.Args(1, -1, "the names of the topics"),
 		Example: "  kbroker reassign plan orders --brokers 4,5,6\n" +
 			"  kbroker reassign plan orders --replication-factor 3 --json | kbroker reassign start -",
@@ -37,9 +38,11 @@ func reassignPlan(o command.Options) *cobra.Command {
 		case err != nil:
 			return err
 		case *factor < 0, *factor == 0 && len(ids) == 0:
-			return command.UsageOf(c, errors.New("want --brokers, or a --replication-factor of 1 or more; kbroker balance evens out the load"))
+			return command.UsageOf(c,
+				errors.New("want --brokers, or a --replication-factor of 1 or more; kbroker balance evens out the load"))
 		}
-		p, err := m.propose(c.Context(), admin.Goal{Topics: topics, Brokers: ids, Options: balancer.Options{ReplicationFactor: *factor, OnlyRequired: true}})
+		p, err := m.propose(c.Context(),
+			admin.Goal{Topics: topics, Brokers: ids, Options: balancer.Options{ReplicationFactor: *factor, OnlyRequired: true}})
 		switch {
 		case err != nil:
 			return err
@@ -59,8 +62,9 @@ func reassignStart(o command.Options) *cobra.Command {
 		Use: "start FILE | TOPIC:PARTITION=BROKER,...", Short: "Start a throttled reassignment, and wait for it",
 		Long: "Reassign partitions, wait for them and remove the throttle. FILE is a plan in JSON, from kbroker or from\n" +
 			"kafka-reassign-partitions; - is standard input. The first broker of a list becomes the leader.",
-		Example: "  kbroker reassign start plan.json --throttle 100MiB\n  kbroker reassign start orders:0=2,3,4 orders:1=3,4,2",
-		Args:    command.Args(1, -1, "a plan file, or assignments such as orders:0=2,3,4"), ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
+		Example:           "  kbroker reassign start plan.json --throttle 100MiB\n  kbroker reassign start orders:0=2,3,4 orders:1=3,4,2",
+		Args:              command.Args(1, -1, "a plan file, or assignments such as orders:0=2,3,4"),
+		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 	}
 	m := newMover(o, c)
 	dryRun := c.Flags().Bool("dry-run", false, "only check and show the reassignment")
@@ -86,7 +90,10 @@ func reassignStart(o command.Options) *cobra.Command {
 }
 
 func reassignStatus(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "status", Aliases: []string{"list"}, Short: "Show the progress of the ongoing reassignments", Args: command.Args(0, 0, "no argument")}
+	c := &cobra.Command{
+		Use: "status", Aliases: []string{"list"}, Short: "Show the progress of the ongoing reassignments",
+		Args: command.Args(0, 0, "no argument"),
+	}
 	r := o.Remote(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
@@ -134,7 +141,8 @@ func namesOfMoves(moves []balancer.Move) []string {
 
 func reassignWait(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "wait", Short: "Wait for the ongoing reassignments, and remove the throttle of those that have ended", Args: command.Args(0, 0, "no argument"),
+		Use: "wait", Short: "Wait for the ongoing reassignments, and remove the throttle of those that have ended",
+		Args:    command.Args(0, 0, "no argument"),
 		Example: "  kbroker reassign wait\n  kbroker reassign wait --throttle 200MiB     # speeds them up",
 	}
 	r := o.Remote(c)
@@ -168,7 +176,10 @@ func reassignWait(o command.Options) *cobra.Command {
 }
 
 func reassignCancel(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "cancel [" + partitionsForm + "...]", Short: "Cancel reassignments, which returns the partitions to their former replicas, and remove their throttle"}
+	c := &cobra.Command{
+		Use:   "cancel [" + partitionsForm + "...]",
+		Short: "Cancel reassignments, which returns the partitions to their former replicas, and remove their throttle",
+	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)
 	every := c.Flags().Bool("all", false, "cancel every reassignment")

@@ -21,7 +21,8 @@ func scrubCommand(o command.Options) *cobra.Command {
 		Long: "Make the brokers read and verify their logs now, as they do slowly in the background, and repair what is damaged from other\n" +
 			"replicas. The exit code is 1 if damage is left or a broker could not be asked. The scrub ends soon after this command\n" +
 			"is interrupted; repairs go on. It needs the permission ALTER on the cluster.",
-		Example: "  kbroker scrub\n  kbroker scrub orders --broker 2\n  kbroker scrub orders --accept-loss     # let readers pass records that no replica has",
+		Example: "  kbroker scrub\n" +
+			"  kbroker scrub orders --broker 2\n  kbroker scrub orders --accept-loss     # let readers pass records that no replica has",
 	}
 	r := o.Remote(c)
 	r.Complete(c, -1, command.TopicNames)

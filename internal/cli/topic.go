@@ -36,12 +36,14 @@ func topicCreate(o command.Options) *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use: "create TOPIC...", Short: "Create topics", Args: command.Args(1, -1, "the names of the topics"),
-		Example: "  kbroker topic create orders --partitions 3 --config retention.ms=7d\n  kbroker topic create logs -p 12 -r 3 -c segment.bytes=256MiB",
+		Example: "  kbroker topic create orders --partitions 3 --config retention.ms=7d\n" +
+			"  kbroker topic create logs -p 12 -r 3 -c segment.bytes=256MiB",
 	}
 	r := o.Remote(c)
 	c.Flags().Int32VarP(&partitions, "partitions", "p", -1, "number of partitions; -1 is the cluster's default")
 	c.Flags().Int16VarP(&replicas, "replication-factor", "r", -1, "number of replicas; -1 is the cluster's default")
-	c.Flags().StringArrayVarP(&configs, "config", "c", nil, "a `property=value` of the topics, repeatable; times and sizes may have units")
+	c.Flags().StringArrayVarP(&configs, "config", "c", nil,
+		"a `property=value` of the topics, repeatable; times and sizes may have units")
 	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed even if a topic exists already")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		pairs, err := command.ParseProperties(kmsg.ConfigResourceTypeTopic, "config", configs)
@@ -124,7 +126,8 @@ func topicDelete(o command.Options) *cobra.Command {
 	r.Complete(c, -1, command.TopicNames)
 	c.Flags().BoolVar(&d.ifExists, "if-exists", false, "succeed even if a topic does not exist")
 	c.Flags().BoolVar(&d.internal, "internal", false, "allow the deletion of internal topics")
-	c.Flags().BoolVar(&d.regex, "regex", false, "the arguments are regular expressions that match whole names; only lists the topics without --execute")
+	c.Flags().BoolVar(&d.regex, "regex", false,
+		"the arguments are regular expressions that match whole names; only lists the topics without --execute")
 	c.Flags().BoolVar(&d.execute, "execute", false, "delete the topics that --regex matches")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		if d.regex {
@@ -166,7 +169,8 @@ func (d *topicDeletion) deleteMatching(ctx context.Context, r *command.Remote, p
 		case r.JSON:
 			return output.WriteJSON(r.Out, map[string]any{"deleted": []string{}, "matching": names})
 		}
-		return errors.Join(showNames(r, "would delete", "topic", names), output.Say(r.Err, "nothing was changed; --execute deletes the topics"))
+		return errors.Join(showNames(r, "would delete", "topic", names),
+			output.Say(r.Err, "nothing was changed; --execute deletes the topics"))
 	})
 }
 

@@ -29,7 +29,8 @@ func transactionalIDs(ctx context.Context, adm *kadm.Client) ([]string, error) {
 	return listed.TransactionalIDs(), err
 }
 
-var transactionStates = []string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "PrepareEpochFence"}
+var transactionStates = []string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort",
+	"PrepareEpochFence"}
 
 func transactionList(o command.Options) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List transactional ids", Args: command.Args(0, 0, "no argument")}
@@ -55,7 +56,10 @@ func transactionList(o command.Options) *cobra.Command {
 }
 
 func transactionDescribe(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "describe ID...", Short: "Show the producer, timeout and partitions of transactions", Args: command.Args(1, -1, "transactional ids")}
+	c := &cobra.Command{
+		Use: "describe ID...", Short: "Show the producer, timeout and partitions of transactions",
+		Args: command.Args(1, -1, "transactional ids"),
+	}
 	r := o.Remote(c)
 	r.Complete(c, -1, transactionalIDs)
 	c.RunE = func(c *cobra.Command, ids []string) error {
@@ -84,7 +88,8 @@ func showTransactions(r *command.Remote, found []admin.Transaction, details bool
 	tab := output.NewTable(r.Out, head...)
 	for _, t := range found {
 		timeout := time.Duration(t.TimeoutMillis) * time.Millisecond
-		tab.Row([]any{t.ID, t.State, t.Coordinator, t.ProducerID, t.Started, t.ProducerEpoch, timeout, formatAssignment(t.Partitions)}[:len(head)]...)
+		tab.Row([]any{t.ID, t.State, t.Coordinator, t.ProducerID, t.Started, t.ProducerEpoch, timeout,
+			formatAssignment(t.Partitions)}[:len(head)]...)
 	}
 	return errors.Join(err, tab.Flush())
 }
@@ -115,7 +120,8 @@ func transactionHanging(o command.Options) *cobra.Command {
 			}
 			t := hanging[0]
 			return errors.Join(tab.Flush(),
-				output.Say(r.Err, "abort one with: kbroker transaction abort --topic %s --partition %d --start-offset %d", t.Topic, t.Partition, t.StartOffset))
+				output.Say(r.Err, "abort one with: kbroker transaction abort --topic %s --partition %d --start-offset %d",
+					t.Topic, t.Partition, t.StartOffset))
 		})
 	}
 	return c

@@ -17,7 +17,8 @@ import (
 )
 
 func userCommand(o command.Options) *cobra.Command {
-	return command.Group("user", "Set, list and delete the passwords of users for SCRAM authentication", userSet(o), userList(o), userDelete(o))
+	return command.Group("user", "Set, list and delete the passwords of users for SCRAM authentication", userSet(o),
+		userList(o), userDelete(o))
 }
 
 // mechanismFlag is the value of --mechanism.
@@ -38,7 +39,8 @@ func addMechanismFlag(c *cobra.Command) *mechanismFlag {
 
 func userSet(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "set USER", Aliases: []string{"create", "add"}, Short: "Create a user or change its password", Args: command.Args(1, 1, "the name of a user"),
+		Use: "set USER", Aliases: []string{"create", "add"}, Short: "Create a user or change its password",
+		Args: command.Args(1, 1, "the name of a user"),
 		Long: "Create a user or change its password. Without --password the command asks for it on a terminal, and otherwise reads\n" +
 			"one line from standard input. Open connections stay authenticated.",
 		Example: "  kbroker user set alice\n  kbroker user set alice --mechanism SCRAM-SHA-512 < password.txt",
@@ -95,7 +97,10 @@ func userList(o command.Options) *cobra.Command {
 }
 
 func userDelete(o command.Options) *cobra.Command {
-	c := &cobra.Command{Use: "delete USER...", Short: "Delete the passwords of users; their ACLs and tokens stay", Args: command.Args(1, -1, "the names of users")}
+	c := &cobra.Command{
+		Use: "delete USER...", Short: "Delete the passwords of users; their ACLs and tokens stay",
+		Args: command.Args(1, -1, "the names of users"),
+	}
 	r, mechanisms := o.Remote(c), addMechanismFlag(c)
 	r.Complete(c, -1, userNames)
 	c.RunE = func(c *cobra.Command, names []string) error {

@@ -38,7 +38,8 @@ type Options struct {
 
 // Group makes a command that only has subcommands: without one it shows its help, with a wrong one it names them.
 func Group(use, short string, subs ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, Args: OnlySubcommands(subs),
+	c := &cobra.Command{Use: use, Short: short, FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
+		Args: OnlySubcommands(subs),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
 	c.AddCommand(subs...)
 	return c

@@ -37,7 +37,8 @@ func (r *Remote) Complete(c *cobra.Command, most int, names Lister) {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		found := r.NamesFor(c, names)
-		return slices.DeleteFunc(found, func(name string) bool { return slices.Contains(args, name) }), cobra.ShellCompDirectiveNoFileComp
+		return slices.DeleteFunc(found,
+			func(name string) bool { return slices.Contains(args, name) }), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 

@@ -24,7 +24,8 @@ type Environment struct {
 
 // ProcessEnvironment reads KBROKER_BOOTSTRAP, KBROKER_PROFILE and KBROKER_PROFILES. The last names the file, or is "off".
 func ProcessEnvironment() Environment {
-	e := Environment{Bootstrap: os.Getenv("KBROKER_BOOTSTRAP"), Profile: os.Getenv("KBROKER_PROFILE"), ProfileFile: os.Getenv("KBROKER_PROFILES")}
+	e := Environment{Bootstrap: os.Getenv("KBROKER_BOOTSTRAP"), Profile: os.Getenv("KBROKER_PROFILE"),
+		ProfileFile: os.Getenv("KBROKER_PROFILES")}
 	switch e.ProfileFile {
 	case "off":
 		e.Profile, e.ProfileFile = "", ""

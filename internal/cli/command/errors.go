@@ -110,12 +110,15 @@ func unreachable(seeds []string, err error) error {
 	}
 	switch {
 	case errors.Is(err, kerr.IllegalSaslState):
-		return fmt.Errorf("the listener at %s does not use authentication (%w): take sasl.mechanism out of --command-config, and SASL_ out of its security.protocol",
+		return fmt.Errorf("the listener at %s does not use authentication (%w): "+
+			"take sasl.mechanism out of --command-config, and SASL_ out of its security.protocol",
 			where, admin.Code(kerr.IllegalSaslState))
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism):
-		return fmt.Errorf("the listener at %s refuses the authentication: %w; check the user, password and sasl.mechanism in --command-config", where, err)
+		return fmt.Errorf("the listener at %s refuses the authentication: %w; "+
+			"check the user, password and sasl.mechanism in --command-config", where, err)
 	}
-	return fmt.Errorf("what answers at %s does not speak Kafka's protocol as we do (%w); is that a Kafka listener without TLS? With TLS or SASL it needs --command-config",
+	return fmt.Errorf("what answers at %s does not speak Kafka's protocol as we do (%w); "+
+		"is that a Kafka listener without TLS? With TLS or SASL it needs --command-config",
 		where, err)
 }
 
@@ -132,10 +135,12 @@ func Explain(err error) error {
 	case errors.As(err, &shards) && len(shards.Errs) > 0:
 		return Explain(shards.Errs[0].Err)
 	case errors.As(err, &dns):
-		return fmt.Errorf("the cluster tells clients to connect to %s, which this machine cannot resolve (%s); check advertised.listeners of that broker",
+		return fmt.Errorf("the cluster tells clients to connect to %s, which this machine cannot resolve (%s); "+
+			"check advertised.listeners of that broker",
 			dns.Name, dns.Err)
 	case errors.As(err, &op) && op.Op == "dial" && op.Addr != nil:
-		return fmt.Errorf("the cluster tells clients to connect to %v, where nothing answers (%w); if that broker is running, check advertised.listeners there",
+		return fmt.Errorf("the cluster tells clients to connect to %v, where nothing answers (%w); "+
+			"if that broker is running, check advertised.listeners there",
 			op.Addr, op.Err)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("no answer in time: %w; --timeout gives more", err)

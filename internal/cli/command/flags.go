@@ -71,7 +71,8 @@ func (b *ByteRate) Set(text string) error {
 // ReadThrottleFlag adds the flag of every command that compares replicas.
 func ReadThrottleFlag(c *cobra.Command) *ByteRate {
 	limit := new(ByteRate)
-	c.Flags().Var(limit, "read-throttle", "the most bytes per second that the comparison of replicas reads, such as 50MiB; 0 is no limit")
+	c.Flags().Var(limit, "read-throttle",
+		"the most bytes per second that the comparison of replicas reads, such as 50MiB; 0 is no limit")
 	return limit
 }
 

@@ -64,8 +64,10 @@ func (o Options) Remote(c *cobra.Command) *Remote {
 	c.Flags().SetNormalizeFunc(NormalizeBootstrap)
 	c.Flags().StringVar(&r.profile, "profile", "", "`name` of the profile to use in place of the current one")
 	_ = c.RegisterFlagCompletionFunc("profile", o.CompleteProfiles) // the flag exists
-	c.Flags().StringVarP(&r.bootstrap, "bootstrap", "b", DefaultBootstrap, "the bootstrap `servers`, as HOST:PORT separated by commas; overrides KBROKER_BOOTSTRAP and the profile")
-	c.Flags().StringVar(&r.config, "command-config", "", "a Kafka client's properties `file` with the settings for authentication and TLS")
+	c.Flags().StringVarP(&r.bootstrap, "bootstrap", "b", DefaultBootstrap,
+		"the bootstrap `servers`, as HOST:PORT separated by commas; overrides KBROKER_BOOTSTRAP and the profile")
+	c.Flags().StringVar(&r.config, "command-config", "",
+		"a Kafka client's properties `file` with the settings for authentication and TLS")
 	c.Flags().BoolVar(&r.JSON, "json", false, "print JSON")
 	c.Flags().DurationVar(&r.Timeout, "timeout", defaultTimeout, "how long requests may take")
 	return r
@@ -175,7 +177,9 @@ func (r *Remote) Ask(ctx context.Context, fn func(context.Context, *admin.Client
 }
 
 // AskUntil repeats a question until its answer is good, or else until the first answer after the deadline.
-func (r *Remote) AskUntil(ctx context.Context, deadline time.Time, question func(context.Context, *admin.Client) (good bool, err error)) error {
+func (r *Remote) AskUntil(
+	ctx context.Context, deadline time.Time, question func(context.Context, *admin.Client) (good bool, err error),
+) error {
 	for {
 		good := false
 		err := r.Ask(ctx, func(ctx context.Context, a *admin.Client) (err error) {
@@ -195,7 +199,8 @@ func (r *Remote) AskUntil(ctx context.Context, deadline time.Time, question func
 // cluster once the flags are parsed, or r if they name none.
 func (r *Remote) TargetFlags(c *cobra.Command) func() (*Remote, error) {
 	to := &Remote{flags: c.Flags(), flagPrefix: "to-"}
-	c.Flags().StringVar(&to.bootstrap, "to-bootstrap", "", "the bootstrap `servers` of the target cluster; the source's credentials are not sent there")
+	c.Flags().StringVar(&to.bootstrap, "to-bootstrap", "",
+		"the bootstrap `servers` of the target cluster; the source's credentials are not sent there")
 	c.Flags().StringVar(&to.config, "to-command-config", "", "a Kafka client's properties `file` for the target's cluster")
 	c.Flags().StringVar(&to.profile, "to-profile", "", "`name` of the profile of the target's cluster")
 	_ = c.RegisterFlagCompletionFunc("to-profile", r.CompleteProfiles) // the flag exists

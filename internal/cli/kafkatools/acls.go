@@ -14,31 +14,32 @@ import (
 
 func aclsTool() tool {
 	const useBootstrap = "ACLs are kept by the cluster; use --bootstrap-server"
-	return tool{report: reportACLs, reportSyntax: reportUsage, command: command{"kafka-acls", "Grant, deny and show permissions.", []option{
-		bootstrapServer, bootstrapController, commandConfig,
-		{"list", flag, "print ACLs"},
-		{"add", flag, "create ACLs"},
-		{"remove", flag, "delete ACLs; without a principal, all of the resource"},
-		{"force", flag, "remove without asking"},
-		{"topic", repeated, "a topic, or * for all"},
-		{"group", repeated, "a group, or * for all"},
-		{"cluster", flag, "the cluster itself"},
-		{"transactional-id", repeated, "a transactional id, or * for all"},
-		{"delegation-token", repeated, "a token's id, or * for all"},
-		{"user-principal", repeated, "a user as the owner of tokens"},
-		{"resource-pattern-type", text, "literal (default) or prefixed; to list and remove also any or match"},
-		{"allow-principal", repeated, "a principal that gets the permission, as User:NAME"},
-		{"deny-principal", repeated, "a principal that is denied the permission"},
-		{"allow-host", repeated, "an address of the allowed principals (default *)"},
-		{"deny-host", repeated, "an address of the denied principals (default *)"},
-		{"operation", repeated, "Read, Write, Describe and so on (default All)"},
-		{"principal", repeated, "list only the ACLs of this principal"},
-		{"producer", flag, "the permissions that a producer needs"},
-		{"idempotent", flag, "with --producer, also IdempotentWrite on the cluster"},
-		{"consumer", flag, "the permissions that a consumer needs"},
-		{"authorizer", refused, useBootstrap},
-		{"authorizer-properties", refused, useBootstrap},
-	}, runACLs}}
+	return tool{report: reportACLs, reportSyntax: reportUsage,
+		command: command{"kafka-acls", "Grant, deny and show permissions.", []option{
+			bootstrapServer, bootstrapController, commandConfig,
+			{"list", flag, "print ACLs"},
+			{"add", flag, "create ACLs"},
+			{"remove", flag, "delete ACLs; without a principal, all of the resource"},
+			{"force", flag, "remove without asking"},
+			{"topic", repeated, "a topic, or * for all"},
+			{"group", repeated, "a group, or * for all"},
+			{"cluster", flag, "the cluster itself"},
+			{"transactional-id", repeated, "a transactional id, or * for all"},
+			{"delegation-token", repeated, "a token's id, or * for all"},
+			{"user-principal", repeated, "a user as the owner of tokens"},
+			{"resource-pattern-type", text, "literal (default) or prefixed; to list and remove also any or match"},
+			{"allow-principal", repeated, "a principal that gets the permission, as User:NAME"},
+			{"deny-principal", repeated, "a principal that is denied the permission"},
+			{"allow-host", repeated, "an address of the allowed principals (default *)"},
+			{"deny-host", repeated, "an address of the denied principals (default *)"},
+			{"operation", repeated, "Read, Write, Describe and so on (default All)"},
+			{"principal", repeated, "list only the ACLs of this principal"},
+			{"producer", flag, "the permissions that a producer needs"},
+			{"idempotent", flag, "with --producer, also IdempotentWrite on the cluster"},
+			{"consumer", flag, "the permissions that a consumer needs"},
+			{"authorizer", refused, useBootstrap},
+			{"authorizer-properties", refused, useBootstrap},
+		}, runACLs}}
 }
 
 func reportACLs(s *session, e *exception) int {

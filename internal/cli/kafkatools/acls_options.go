@@ -40,7 +40,8 @@ func parseOperation(name string) kmsg.ACLOperation {
 }
 
 func (e aclEntry) String() string {
-	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)", e.principal, e.host, authorizer.OperationName(e.operation), e.permission)
+	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)", e.principal, e.host,
+		authorizer.OperationName(e.operation), e.permission)
 }
 
 func formatEntries(entries []aclEntry) lines {
@@ -63,9 +64,11 @@ type aclResourceType struct {
 }
 
 var aclResourceTypes = []aclResourceType{
-	{"topic", kmsg.ACLResourceTypeTopic, "ALL READ DESCRIBE_CONFIGS WRITE DESCRIBE ALTER ALTER_CONFIGS CREATE DELETE", "WRITE DESCRIBE CREATE", "READ DESCRIBE"},
+	{"topic", kmsg.ACLResourceTypeTopic, "ALL READ DESCRIBE_CONFIGS WRITE DESCRIBE ALTER ALTER_CONFIGS CREATE DELETE",
+		"WRITE DESCRIBE CREATE", "READ DESCRIBE"},
 	{"group", kmsg.ACLResourceTypeGroup, "ALL READ DESCRIBE_CONFIGS DESCRIBE ALTER_CONFIGS DELETE", "", "READ"},
-	{"cluster", kmsg.ACLResourceTypeCluster, "ALL DESCRIBE_CONFIGS DESCRIBE ALTER ALTER_CONFIGS CREATE CLUSTER_ACTION IDEMPOTENT_WRITE", "IDEMPOTENT_WRITE", ""},
+	{"cluster", kmsg.ACLResourceTypeCluster,
+		"ALL DESCRIBE_CONFIGS DESCRIBE ALTER ALTER_CONFIGS CREATE CLUSTER_ACTION IDEMPOTENT_WRITE", "IDEMPOTENT_WRITE", ""},
 	{"transactional-id", kmsg.ACLResourceTypeTransactionalId, "ALL WRITE DESCRIBE TWO_PHASE_COMMIT", "WRITE DESCRIBE", ""},
 	{"delegation-token", kmsg.ACLResourceTypeDelegationToken, "ALL DESCRIBE", "", ""},
 	{"user-principal", kmsg.ACLResourceTypeUser, "ALL CREATE_TOKENS DESCRIBE_TOKENS", "", ""},
@@ -89,8 +92,10 @@ func checkACLOptions(s *session) error {
 	switch narrowing := s.among("operation", "allow-host", "deny-host", "producer", "consumer"); {
 	case s.has("producer") && !s.has("topic"):
 		return usagef("With --producer you must specify a --topic")
-	case s.has("consumer") && (!s.has("topic") || !s.has("group") || !s.has("producer") && len(s.among("cluster", "transactional-id")) > 0):
-		return usagef("With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.")
+	case s.has("consumer") && (!s.has("topic") || !s.has("group") || !s.has("producer") &&
+		len(s.among("cluster", "transactional-id")) > 0):
+		return usagef("With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id " +
+			"option should be specified.")
 	case s.has("add") && anonymous:
 		return usagef("You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.")
 	case s.has("remove") && anonymous && len(narrowing) > 0:
@@ -136,7 +141,8 @@ func parseACLs(s *session) (aclSet, error) {
 		}
 	}
 	if len(set) == 0 && !s.has("list") {
-		return nil, usagef("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
+		return nil, usagef("You must provide at least one resource: " +
+			"--topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
 	}
 	return set, nil
 }

@@ -76,7 +76,8 @@ func formatAPIs(served []kmsg.ApiVersionsResponseApiKey) []string {
 			versions[api.ApiKey] += fmt.Sprintf(" [usable: %d]", min(api.MaxVersion, req.MaxVersion()))
 		}
 	}
-	javaName := strings.NewReplacer("SASL", "Sasl", "ACL", "Acl", "SCRAM", "Scram", "ID", "Id", "PartitionAssignments", "PartitionReassignments", "Unknown", "UNKNOWN")
+	javaName := strings.NewReplacer("SASL", "Sasl", "ACL", "Acl", "SCRAM", "Scram", "ID", "Id", "PartitionAssignments",
+		"PartitionReassignments", "Unknown", "UNKNOWN")
 	return mapped(lists.SortedKeys(versions), func(key int16) string {
 		return fmt.Sprintf("%s(%d): %s", javaName.Replace(kmsg.NameForKey(key)), key, versions[key])
 	})

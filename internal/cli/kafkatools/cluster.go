@@ -18,7 +18,8 @@ func clusterTool() tool {
 			{"cluster-id", "Print the cluster's id.", nil, withCluster(printClusterID)},
 			{"unregister", "Remove a broker's registration.", id, unregister},
 			{"unregister-controller", "Remove a controller's registration.", id, unregister},
-			{"list-endpoints", "Print the nodes' addresses.", []option{{"include-fenced-brokers", flag, "also list brokers that are down"}}, withCluster(printEndpoints)},
+			{"list-endpoints", "Print the nodes' addresses.",
+				[]option{{"include-fenced-brokers", flag, "also list brokers that are down"}}, withCluster(printEndpoints)},
 			{"api-versions", "Print the request versions that each node serves.", nil, withCluster(printAPIVersions)},
 		},
 	}

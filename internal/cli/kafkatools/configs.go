@@ -31,13 +31,16 @@ type entityType struct {
 func (t entityType) singular() string { return strings.TrimSuffix(t.name, "s") }
 
 var entityTypes = []entityType{
-	{name: "broker-loggers", option: "broker-logger", resource: kmsg.ConfigResourceTypeBrokerLogger, source: kmsg.ConfigSourceDynamicBrokerLoggerConfig},
+	{name: "broker-loggers", option: "broker-logger", resource: kmsg.ConfigResourceTypeBrokerLogger,
+		source: kmsg.ConfigSourceDynamicBrokerLoggerConfig},
 	{name: "topics", option: "topic", resource: kmsg.ConfigResourceTypeTopic, source: kmsg.ConfigSourceDynamicTopicConfig},
 	{name: "clients", option: "client", hasDefault: true, quota: "client-id"},
 	{name: "users", option: "user", hasDefault: true, quota: "user"},
-	{name: "brokers", option: "broker", hasDefault: true, resource: kmsg.ConfigResourceTypeBroker, source: kmsg.ConfigSourceDynamicBrokerConfig},
+	{name: "brokers", option: "broker", hasDefault: true, resource: kmsg.ConfigResourceTypeBroker,
+		source: kmsg.ConfigSourceDynamicBrokerConfig},
 	{name: "ips", option: "ip", hasDefault: true, quota: "ip"},
-	{name: "client-metrics", option: "client-metrics", resource: kmsg.ConfigResourceTypeClientMetrics, source: kmsg.ConfigSourceClientMetricsConfig},
+	{name: "client-metrics", option: "client-metrics", resource: kmsg.ConfigResourceTypeClientMetrics,
+		source: kmsg.ConfigSourceClientMetricsConfig},
 	{name: "groups", option: "group", resource: kmsg.ConfigResourceTypeGroupConfig, source: kmsg.ConfigSourceGroupConfig},
 }
 
@@ -88,7 +91,8 @@ func reportConfigs(s *session, e *exception) int {
 }
 
 func runConfigs(s *session) error {
-	if err := cmp.Or(s.oneAction("describe", "alter"), s.exclude("describe", "add-config", "add-config-file", "delete-config")); err != nil {
+	if err := cmp.Or(s.oneAction("describe", "alter"),
+		s.exclude("describe", "add-config", "add-config-file", "delete-config")); err != nil {
 		return err
 	}
 	entities, err := parseEntities(s)
@@ -127,7 +131,8 @@ func parseEntities(s *session) (entities []entity, err error) {
 	for n, name := range s.values("entity-type") {
 		i := slices.IndexFunc(entityTypes, func(t entityType) bool { return t.name == name })
 		if i < 0 {
-			return nil, tersef("Invalid entity type %s, the entity type must be one of %s with a --bootstrap-server or --bootstrap-controller argument",
+			return nil, tersef("Invalid entity type %s, the entity type must be one of %s with a --bootstrap-server or "+
+				"--bootstrap-controller argument",
 				name, entityTypeNames())
 		}
 		entities = append(entities, entity{entityType: entityTypes[i]})
@@ -257,7 +262,8 @@ func listResources(s *session, e entity) (names []string, err error) {
 		}
 		names = groups.Groups()
 	}
-	resp, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(e.resource)}}).RequestWith(s.deadline(), s.admin.Target())
+	resp, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(e.resource)}}).RequestWith(s.deadline(),
+		s.admin.Target())
 	if err != nil {
 		return nil, err
 	}
@@ -299,7 +305,8 @@ func describeResources(s *session, e entity) error {
 		slices.SortFunc(entries[name], func(a, b admin.ConfigEntry) int { return strings.Compare(a.Name, b.Name) })
 		for _, c := range entries[name] {
 			if s.has("all") || name == "" || c.Source == e.source {
-				s.printf("  %s=%s sensitive=%t synonyms={%s}", c.Name, valueOr(c.Value, "null"), c.Sensitive, strings.Join(mapped(c.Synonyms, formatSynonym), ", "))
+				s.printf("  %s=%s sensitive=%t synonyms={%s}", c.Name, valueOr(c.Value, "null"), c.Sensitive,
+					strings.Join(mapped(c.Synonyms, formatSynonym), ", "))
 			}
 		}
 	}

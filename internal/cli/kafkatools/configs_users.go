@@ -75,7 +75,9 @@ func formatQuota(q admin.EntityQuotas) string {
 			parts = append(parts, "the default "+label)
 		}
 	}
-	values := mapped(lists.SortedKeys(q.Quotas), func(key string) string { return key + "=" + recordschema.JavaFloat(q.Quotas[key], 64) })
+	values := mapped(lists.SortedKeys(q.Quotas), func(key string) string {
+		return key + "=" + recordschema.JavaFloat(q.Quotas[key], 64)
+	})
 	return fmt.Sprintf("Quota configs for %s are %s", strings.Join(parts, ", "), strings.Join(values, ", "))
 }
 

@@ -24,7 +24,8 @@ import (
 var (
 	bootstrapServer     = option{"bootstrap-server", text, "the bootstrap servers, as HOST:PORT separated by commas"}
 	bootstrapController = option{"bootstrap-controller", text, "controllers to ask in place of brokers"}
-	commandConfig       = option{"command-config", text, "a client's properties file with the settings for authentication, TLS and timeouts"}
+	commandConfig       = option{"command-config", text,
+		"a client's properties file with the settings for authentication, TLS and timeouts"}
 )
 
 // alias returns the option with further spellings.
@@ -114,8 +115,9 @@ func unresolvable() error {
 func (s *session) applyCommonProperties(clientID string) error {
 	total, request, backoff, maxBackoff, maxAge, send, receive := 60000, 30000, 100, 1000, 300000, -1, -1
 	if err := s.properties.takeNumbers(map[string]*int{
-		"default.api.timeout.ms": &total, "request.timeout.ms": &request, "retry.backoff.ms": &backoff, "retry.backoff.max.ms": &maxBackoff,
-		"metadata.max.age.ms": &maxAge, "send.buffer.bytes": &send, "receive.buffer.bytes": &receive,
+		"default.api.timeout.ms": &total, "request.timeout.ms": &request, "retry.backoff.ms": &backoff,
+		"retry.backoff.max.ms": &maxBackoff,
+		"metadata.max.age.ms":  &maxAge, "send.buffer.bytes": &send, "receive.buffer.bytes": &receive,
 	}); err != nil {
 		return err
 	}
@@ -127,7 +129,8 @@ func (s *session) applyCommonProperties(clientID string) error {
 	security, err := clientconfig.Options(s.properties, dial)
 	// The bounds are the ranges that kgo accepts.
 	s.clientOptions = append([]kgo.Opt{
-		kgo.Dialer(dial), kgo.ClientID(s.properties.take("client.id", clientID)), kgo.DisableClientMetrics(), kgo.RetryTimeout(s.timeout),
+		kgo.Dialer(dial), kgo.ClientID(s.properties.take("client.id", clientID)), kgo.DisableClientMetrics(),
+		kgo.RetryTimeout(s.timeout),
 		kgo.RequestTimeoutOverhead(min(max(millis(request), time.Second), 15*time.Minute)),
 		kgo.ProduceRequestTimeout(max(millis(request), pollInterval)),
 		kgo.MetadataMinAge(pollInterval), kgo.MetadataMaxAge(min(max(millis(maxAge), pollInterval), time.Hour)),

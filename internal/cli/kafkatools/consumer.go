@@ -18,27 +18,28 @@ import (
 )
 
 func consumerTool() tool {
-	return tool{report: reportConsumer, reportSyntax: reportUsage, command: command{"kafka-console-consumer", "Print the records of topics.", []option{
-		bootstrapServer, commandConfig.alias("consumer.config"), commandProperty.alias("consumer-property"),
-		{"topic", text, "the topic to read"},
-		{"include|whitelist", text, "a regular expression (RE2) for the topics to read"},
-		{"group", text, "join this group and commit offsets"},
-		{"from-beginning", flag, "start at the oldest record where no offset is committed"},
-		{"partition", integer, "read only this partition"},
-		{"offset", text, "with --partition: a number, earliest or latest (default)"},
-		{"max-messages", integer, "stop after this many records"},
-		{"timeout-ms", long, "stop when no record has come for this long"},
-		{"isolation-level", text, "read_uncommitted (default) or read_committed"},
-		{"formatter", text, "one of Kafka's formatters: Default, NoOp, Offsets, GroupMetadata, ConsumerGroup, ShareGroup, StreamsGroup, " +
-			"ShareGroupState or TransactionLog, followed by MessageFormatter"},
-		{"formatter-property|property", repeated, "KEY=VALUE for print.{timestamp,partition,offset,epoch,headers,key,value}, " +
-			"{key,line,headers}.separator, null.literal, {key,value,headers}.deserializer"},
-		{"formatter-config", text, "a file of such properties"},
-		{"key-deserializer", text, "one of Kafka's deserializers for strings, bytes and numbers"},
-		{"value-deserializer", text, "the same for values"},
-		{"skip-message-on-error", flag, "go on after a record that cannot be formatted"},
-		{"enable-systest-events", flag, "print shutdown_complete at the end"},
-	}, runConsumer}}
+	return tool{report: reportConsumer, reportSyntax: reportUsage,
+		command: command{"kafka-console-consumer", "Print the records of topics.", []option{
+			bootstrapServer, commandConfig.alias("consumer.config"), commandProperty.alias("consumer-property"),
+			{"topic", text, "the topic to read"},
+			{"include|whitelist", text, "a regular expression (RE2) for the topics to read"},
+			{"group", text, "join this group and commit offsets"},
+			{"from-beginning", flag, "start at the oldest record where no offset is committed"},
+			{"partition", integer, "read only this partition"},
+			{"offset", text, "with --partition: a number, earliest or latest (default)"},
+			{"max-messages", integer, "stop after this many records"},
+			{"timeout-ms", long, "stop when no record has come for this long"},
+			{"isolation-level", text, "read_uncommitted (default) or read_committed"},
+			{"formatter", text, "one of Kafka's formatters: Default, NoOp, Offsets, GroupMetadata, ConsumerGroup, ShareGroup, StreamsGroup, " +
+				"ShareGroupState or TransactionLog, followed by MessageFormatter"},
+			{"formatter-property|property", repeated, "KEY=VALUE for print.{timestamp,partition,offset,epoch,headers,key,value}, " +
+				"{key,line,headers}.separator, null.literal, {key,value,headers}.deserializer"},
+			{"formatter-config", text, "a file of such properties"},
+			{"key-deserializer", text, "one of Kafka's deserializers for strings, bytes and numbers"},
+			{"value-deserializer", text, "the same for values"},
+			{"skip-message-on-error", flag, "go on after a record that cannot be formatted"},
+			{"enable-systest-events", flag, "print shutdown_complete at the end"},
+		}, runConsumer}}
 }
 
 func reportConsumer(s *session, e *exception) int {
@@ -193,7 +194,8 @@ func (c *consumer) options() ([]kgo.Opt, error) {
 		p["isolation.level"] = c.value("isolation-level")
 	}
 	var badLevel error
-	c.committedOnly, badLevel = takeChoice(p, "isolation.level", "read_uncommitted", map[string]bool{"read_uncommitted": false, "read_committed": true})
+	c.committedOnly, badLevel = takeChoice(p, "isolation.level", "read_uncommitted",
+		map[string]bool{"read_uncommitted": false, "read_committed": true})
 	wait, least, most, perPartition := 500, 1, 50<<20, 1<<20
 	badNumber := p.takeNumbers(map[string]*int{
 		"fetch.max.wait.ms": &wait, "fetch.min.bytes": &least, "fetch.max.bytes": &most, "max.partition.fetch.bytes": &perPartition,

@@ -35,10 +35,12 @@ func (c *consumer) groupOptions() ([]kgo.Opt, error) {
 	}
 	session, heartbeat, rebalance, interval := 45000, 3000, 300000, 5000
 	badNumber := p.takeNumbers(map[string]*int{
-		"session.timeout.ms": &session, "heartbeat.interval.ms": &heartbeat, "max.poll.interval.ms": &rebalance, "auto.commit.interval.ms": &interval,
+		"session.timeout.ms": &session, "heartbeat.interval.ms": &heartbeat, "max.poll.interval.ms": &rebalance,
+		"auto.commit.interval.ms": &interval,
 	})
 	if commits {
-		c.progress = &progress{session: c.session, interval: max(millis(interval), pollInterval), positions: map[topicPartition]kgo.EpochOffset{}}
+		c.progress = &progress{session: c.session, interval: max(millis(interval), pollInterval),
+			positions: map[topicPartition]kgo.EpochOffset{}}
 	}
 	opts, err := assignorOptions(p)
 	if id := p.take("group.instance.id", ""); id != "" {
@@ -78,7 +80,9 @@ func assignorOptions(p settings) ([]kgo.Opt, error) {
 
 // resolveStarts finds the first offset of each assigned partition that has no commit. That offset is committed even if no
 // record comes, because the group's next run would otherwise skip what is written in between.
-func (c *consumer) resolveStarts(_ context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+func (c *consumer) resolveStarts(
+	_ context.Context, assigned map[string]map[int32]kgo.Offset,
+) (map[string]map[int32]kgo.Offset, error) {
 	var fresh []topicPartition
 	for topic, partitions := range assigned {
 		for n, offset := range partitions {

@@ -42,7 +42,8 @@ func runDeleteRecords(s *session) error {
 		if result, ok := results.Lookup(p.Topic, *p.Partition); ok && result.Err == nil {
 			s.printf("partition: %s\tlow_watermark: %d", p.key(), result.LowWatermark)
 		} else {
-			s.printf("partition: %s\terror: %v", p.key(), asException(cmp.Or[error](result.Err, unanswered, kerr.UnknownTopicOrPartition)))
+			s.printf("partition: %s\terror: %v", p.key(),
+				asException(cmp.Or[error](result.Err, unanswered, kerr.UnknownTopicOrPartition)))
 		}
 	}
 	return nil

@@ -20,23 +20,24 @@ import (
 )
 
 func dumpLogTool() tool {
-	return tool{report: reportUncaught, reportSyntax: reportUsage, command: command{"kafka-dump-log", "Print the content of log segments, indexes and snapshots.", []option{
-		{"files", text, "the files, separated by commas; required"},
-		{"print-data-log", flag, "print keys and values; every decoder implies it"},
-		{"deep-iteration", flag, "print a line for each record, not only for each batch"},
-		{"skip-record-metadata", flag, "print records without their offsets, timestamps and sizes"},
-		{"max-bytes", integer, "read only this many bytes of each segment"},
-		{"max-message-size", integer, "accepted for compatibility; batches of any size are read"},
-		{"verify-index-only", flag, "compare indexes with their segments, and print only the differences"},
-		{"index-sanity-check", flag, "only check that indexes have a valid length and order"},
-		{"key-decoder-class", optional, "Kafka's StringDecoder (default), IntegerDecoder or LongDecoder"},
-		{"value-decoder-class", optional, "the same for values"},
-		{"offsets-decoder", flag, "decode the records of __consumer_offsets"},
-		{"transaction-log-decoder", flag, "decode the records of __transaction_state"},
-		{"share-group-state-decoder", flag, "decode the records of __share_group_state"},
-		{"cluster-metadata-decoder", flag, "decode the metadata log and snapshots of Apache Kafka or of kbroker"},
-		{"remote-log-metadata-decoder", refused, "kbroker has no tiered storage; use Apache Kafka's own script"},
-	}, dumpFiles}}
+	return tool{report: reportUncaught, reportSyntax: reportUsage,
+		command: command{"kafka-dump-log", "Print the content of log segments, indexes and snapshots.", []option{
+			{"files", text, "the files, separated by commas; required"},
+			{"print-data-log", flag, "print keys and values; every decoder implies it"},
+			{"deep-iteration", flag, "print a line for each record, not only for each batch"},
+			{"skip-record-metadata", flag, "print records without their offsets, timestamps and sizes"},
+			{"max-bytes", integer, "read only this many bytes of each segment"},
+			{"max-message-size", integer, "accepted for compatibility; batches of any size are read"},
+			{"verify-index-only", flag, "compare indexes with their segments, and print only the differences"},
+			{"index-sanity-check", flag, "only check that indexes have a valid length and order"},
+			{"key-decoder-class", optional, "Kafka's StringDecoder (default), IntegerDecoder or LongDecoder"},
+			{"value-decoder-class", optional, "the same for values"},
+			{"offsets-decoder", flag, "decode the records of __consumer_offsets"},
+			{"transaction-log-decoder", flag, "decode the records of __transaction_state"},
+			{"share-group-state-decoder", flag, "decode the records of __share_group_state"},
+			{"cluster-metadata-decoder", flag, "decode the metadata log and snapshots of Apache Kafka or of kbroker"},
+			{"remote-log-metadata-decoder", refused, "kbroker has no tiered storage; use Apache Kafka's own script"},
+		}, dumpFiles}}
 }
 
 // dumper prints files. It only reads them, so their node may be running.

@@ -165,7 +165,8 @@ func appendRecordMetadata(line []byte, b record.Batch, r *record.Record) []byte 
 	}
 	kind := int16(binary.BigEndian.Uint16(r.Key[2:]))
 	if (kind == 0 || kind == 1) && len(r.Value) >= 6 {
-		return fmt.Appendf(line, " endTxnMarker: %s coordinatorEpoch: %d", []string{"ABORT", "COMMIT"}[kind], int32(binary.BigEndian.Uint32(r.Value[2:])))
+		return fmt.Appendf(line, " endTxnMarker: %s coordinatorEpoch: %d", []string{"ABORT", "COMMIT"}[kind],
+			int32(binary.BigEndian.Uint32(r.Value[2:])))
 	}
 	control, err := recordschema.DecodeControl(kind, r.Value)
 	if err != nil {
@@ -205,7 +206,8 @@ func (d *dumper) dumpIndex(path string, base int64) error {
 	}
 	byTime := filepath.Ext(path) == ".timeindex"
 	entries, whole := parseIndex(content, base, byTime)
-	switch ordered := slices.IsSortedFunc(entries, func(a, b indexEntry) int { return min(cmp.Compare(a.offset, b.offset), cmp.Compare(a.value, b.value)) }); {
+	switch ordered := slices.IsSortedFunc(entries,
+		func(a, b indexEntry) int { return min(cmp.Compare(a.offset, b.offset), cmp.Compare(a.value, b.value)) }); {
 	case d.has("index-sanity-check") && (!whole || !ordered || len(entries) > 0 && entries[0].offset < base):
 		return throw("org.apache.kafka.storage.internals.log.CorruptIndexException",
 			"Corrupt index found, index file (%s) has a wrong length or entries that are out of order", absolute(path))
@@ -257,12 +259,14 @@ func (d *dumper) dumpTimeEntries(path string, f *segmentFile, entries []indexEnt
 		case err != nil:
 			return err
 		case h == nil || h.LastOffset() != e.offset:
-			d.problem("The following indexed offsets are not found in :"+path, "Indexed offset: %d, found log offset: %d", e.offset, lastOffsetOf(h))
+			d.problem("The following indexed offsets are not found in :"+path, "Indexed offset: %d, found log offset: %d",
+				e.offset, lastOffsetOf(h))
 		case h.MaxTimestamp != e.value:
 			d.problem("Found timestamp mismatch in :"+path, "  Index timestamp: %d, log timestamp: %d", e.value, h.MaxTimestamp)
 		}
 		if previous >= e.value {
-			d.problem("Found out of order timestamp in :"+path, "  Index timestamp: %d, Previously indexed timestamp: %d", e.value, previous)
+			d.problem("Found out of order timestamp in :"+path, "  Index timestamp: %d, Previously indexed timestamp: %d",
+				e.value, previous)
 		}
 		previous = e.value
 		if !d.has("verify-index-only") {

@@ -29,7 +29,8 @@ func electionPartitions(s *session) ([]topicPartition, error) {
 	case len(missing) > 0:
 		return nil, throw(commandFailed, "Missing required option(s): %s", strings.Join(missing, ", "))
 	case len(s.among("topic", "all-topic-partitions", "path-to-json-file")) != 1:
-		return nil, throw(commandFailed, "One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file")
+		return nil, throw(commandFailed,
+			"One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file")
 	case s.has("topic") != s.has("partition"):
 		return nil, throw(commandFailed, "Options topic and partition must be used together")
 	case s.has("topic"):
@@ -53,9 +54,11 @@ func runElection(s *session) error {
 		return err
 	}
 	kind := s.value("election-type")
-	how, ok := map[string]kadm.ElectLeadersHow{"PREFERRED": kadm.ElectPreferredReplica, "UNCLEAN": kadm.ElectLiveReplica}[strings.ToUpper(kind)]
+	how, ok := map[string]kadm.ElectLeadersHow{"PREFERRED": kadm.ElectPreferredReplica,
+		"UNCLEAN": kadm.ElectLiveReplica}[strings.ToUpper(kind)]
 	if !ok {
-		return cannotParse("election-type", kind).causedBy(throw("joptsimple.ValueConversionException", "Value [%s] is not one of [[PREFERRED,UNCLEAN]]", kind))
+		return cannotParse("election-type",
+			kind).causedBy(throw("joptsimple.ValueConversionException", "Value [%s] is not one of [[PREFERRED,UNCLEAN]]", kind))
 	}
 	if err := s.connect("electLeaders"); err != nil {
 		return electionFailed(s, err)

@@ -16,9 +16,11 @@ func featuresTool() tool {
 	unsafe := option{"unsafe", flag, "ask for it even if metadata would be lost"}
 	return tool{
 		helpSucceeds: true,
-		command:      command{name: "kafka-features", about: "Show and change the cluster's feature levels.", options: []option{bootstrapServer, bootstrapController, commandConfig}},
+		command: command{name: "kafka-features", about: "Show and change the cluster's feature levels.",
+			options: []option{bootstrapServer, bootstrapController, commandConfig}},
 		subcommands: append([]command{
-			{"describe", "Print the supported and the finalized levels.", []option{{"node-id", integer, "the node to ask"}}, describeFeatures},
+			{"describe", "Print the supported and the finalized levels.", []option{{"node-id", integer, "the node to ask"}},
+				describeFeatures},
 			{"upgrade", "Raise levels.", []option{metadataOption, releaseVersion, featureLevel, dryRun}, updateFeatures},
 			{"downgrade", "Lower levels.", []option{metadataOption, releaseVersion, featureLevel, unsafe, dryRun}, updateFeatures},
 			{"disable", "Lower levels to 0.", []option{{"feature", repeated, "a feature's name"}, unsafe, dryRun}, updateFeatures},

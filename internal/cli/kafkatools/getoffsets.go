@@ -41,7 +41,8 @@ func parseOffsetTime(value string) (int64, error) {
 	}
 	timestamp, err := strconv.ParseInt(value, 10, 64)
 	if err != nil {
-		return 0, tersef("Malformed time argument %s. Please use %s, or a specified long format timestamp", value, strings.Join(choices, " / "))
+		return 0, tersef("Malformed time argument %s. Please use %s, or a specified long format timestamp", value,
+			strings.Join(choices, " / "))
 	}
 	return timestamp, nil
 }
@@ -57,7 +58,8 @@ func parsePartitionRules(s *session) (rules []partitionRule, err error) {
 		topics := s.valueOr("topic", ".*")
 		numbers, err := parseIDs(s.value("partitions"), ",")
 		if err != nil {
-			return nil, tersef("--partitions expects a comma separated list of numeric partition ids, but received: %s", s.value("partitions"))
+			return nil, tersef("--partitions expects a comma separated list of numeric partition ids, but received: %s",
+				s.value("partitions"))
 		}
 		if len(numbers) == 0 {
 			return []partitionRule{{topics, 0, math.MaxInt32}}, nil

@@ -16,36 +16,37 @@ import (
 )
 
 func groupsTool() tool {
-	return tool{report: reportGroups, reportSyntax: reportUsage, command: command{"kafka-consumer-groups", "Show consumer groups and move their offsets.", []option{
-		bootstrapServer, commandConfig,
-		{"list", flag, "print the names of groups"},
-		{"describe", flag, "print offsets and lag, members or state"},
-		{"delete", flag, "remove groups that have no members"},
-		{"reset-offsets", flag, "reset the offsets of groups that have no members"},
-		{"delete-offsets", flag, "remove a group's offsets of some topics"},
-		{"validate-regex", text, "check a pattern for subscriptions (RE2)"},
-		{"group", repeated, "a group"},
-		{"all-groups", flag, "every consumer group"},
-		{"topic", repeated, "a topic, or some of its partitions as in orders:0,1"},
-		{"all-topics", flag, "every topic for which the group has offsets"},
-		{"offsets", flag, "describe offsets and lag (default)"},
-		{"members", flag, "describe the members"},
-		{"state", optional, "show the state; with --list, a value selects states"},
-		{"type", optional, "list the type; a value selects classic or consumer"},
-		{"verbose", flag, "describe epochs and assignments too"},
-		{"to-earliest", flag, "reset to the start"},
-		{"to-latest", flag, "reset to the end"},
-		{"to-current", flag, "reset to the committed offset"},
-		{"to-offset", long, "reset to this offset"},
-		{"shift-by", long, "reset by this many offsets, backwards if negative"},
-		{"to-datetime", text, "reset to a time such as 2026-01-31T08:00:00.000, in UTC unless it has a zone"},
-		{"by-duration", text, "reset to a time this long ago, such as PT1H30M"},
-		{"from-file", text, "reset to the offsets in a file made by --export"},
-		{"dry-run", flag, "only print the new offsets (default)"},
-		{"execute", flag, "commit the new offsets"},
-		{"export", flag, "print the new offsets as CSV"},
-		{"timeout", integer, "milliseconds that a request may take (default 30000)"},
-	}, runGroups}}
+	return tool{report: reportGroups, reportSyntax: reportUsage,
+		command: command{"kafka-consumer-groups", "Show consumer groups and move their offsets.", []option{
+			bootstrapServer, commandConfig,
+			{"list", flag, "print the names of groups"},
+			{"describe", flag, "print offsets and lag, members or state"},
+			{"delete", flag, "remove groups that have no members"},
+			{"reset-offsets", flag, "reset the offsets of groups that have no members"},
+			{"delete-offsets", flag, "remove a group's offsets of some topics"},
+			{"validate-regex", text, "check a pattern for subscriptions (RE2)"},
+			{"group", repeated, "a group"},
+			{"all-groups", flag, "every consumer group"},
+			{"topic", repeated, "a topic, or some of its partitions as in orders:0,1"},
+			{"all-topics", flag, "every topic for which the group has offsets"},
+			{"offsets", flag, "describe offsets and lag (default)"},
+			{"members", flag, "describe the members"},
+			{"state", optional, "show the state; with --list, a value selects states"},
+			{"type", optional, "list the type; a value selects classic or consumer"},
+			{"verbose", flag, "describe epochs and assignments too"},
+			{"to-earliest", flag, "reset to the start"},
+			{"to-latest", flag, "reset to the end"},
+			{"to-current", flag, "reset to the committed offset"},
+			{"to-offset", long, "reset to this offset"},
+			{"shift-by", long, "reset by this many offsets, backwards if negative"},
+			{"to-datetime", text, "reset to a time such as 2026-01-31T08:00:00.000, in UTC unless it has a zone"},
+			{"by-duration", text, "reset to a time this long ago, such as PT1H30M"},
+			{"from-file", text, "reset to the offsets in a file made by --export"},
+			{"dry-run", flag, "only print the new offsets (default)"},
+			{"execute", flag, "commit the new offsets"},
+			{"export", flag, "print the new offsets as CSV"},
+			{"timeout", integer, "milliseconds that a request may take (default 30000)"},
+		}, runGroups}}
 }
 
 // reportGroups gives exit code 0 for all but a wrong argument, as Kafka's tool does. Scripts that run under "set -e" delete and
@@ -86,7 +87,8 @@ func checkGroupsOptions(s *session) error {
 	case action == "reset-offsets":
 		return checkResetOptions(s)
 	}
-	return cmp.Or(s.exclude("topic", "delete", "list", "describe"), s.exclude("group", "list"), s.exclude("dry-run", "delete", "delete-offsets"))
+	return cmp.Or(s.exclude("topic", "delete", "list", "describe"), s.exclude("group", "list"),
+		s.exclude("dry-run", "delete", "delete-offsets"))
 }
 
 func runGroups(s *session) error {
@@ -142,7 +144,8 @@ func parseChoices(list, what string, valid ...string) ([]string, error) {
 	for n, item := range items {
 		i := slices.IndexFunc(valid, func(v string) bool { return strings.EqualFold(v, item) })
 		if i < 0 {
-			return nil, usagef("Invalid %s list '%s'. Valid %ss are: %s", what, list, strings.TrimSuffix(what, "s"), strings.Join(valid, ", "))
+			return nil, usagef("Invalid %s list '%s'. Valid %ss are: %s", what, list, strings.TrimSuffix(what, "s"),
+				strings.Join(valid, ", "))
 		}
 		items[n] = valid[i]
 	}
@@ -150,7 +153,8 @@ func parseChoices(list, what string, valid ...string) ([]string, error) {
 }
 
 func listGroups(s *session) error {
-	states, badState := parseChoices(s.value("state"), "state", "Assigning", "PreparingRebalance", "Dead", "Reconciling", "Empty", "CompletingRebalance", "Stable")
+	states, badState := parseChoices(s.value("state"), "state", "Assigning", "PreparingRebalance", "Dead", "Reconciling",
+		"Empty", "CompletingRebalance", "Stable")
 	types, badType := parseChoices(s.value("type"), "types", "Classic", "Consumer")
 	if err := cmp.Or(badState, badType); err != nil {
 		return err

@@ -99,7 +99,8 @@ func printGroupOffsets(s *session, g *admin.Group) error {
 	})
 	s.printf("")
 	s.table([]column{
-		{"GROUP", 15, false}, {"TOPIC", 15, false}, {"PARTITION", 10, false}, {"LEADER-EPOCH", 15, !s.has("verbose")}, {"CURRENT-OFFSET", 15, false},
+		{"GROUP", 15, false}, {"TOPIC", 15, false}, {"PARTITION", 10, false}, {"LEADER-EPOCH", 15, !s.has("verbose")},
+		{"CURRENT-OFFSET", 15, false},
 		{"LOG-END-OFFSET", 15, false}, {"LAG", 15, false}, {"CONSUMER-ID", 15, false}, {"HOST", 15, false}, {"CLIENT-ID", 0, false},
 	}, rows)
 	return nil
@@ -114,7 +115,9 @@ func known(ok bool, cell any) any {
 }
 
 func formatAssignment(byTopic map[string][]int32) string {
-	topics := mapped(lists.SortedKeys(byTopic), func(topic string) string { return topic + ":" + joined(sortedSet(byTopic[topic]), ",") })
+	topics := mapped(lists.SortedKeys(byTopic), func(topic string) string {
+		return topic + ":" + joined(sortedSet(byTopic[topic]), ",")
+	})
 	return cmp.Or(strings.Join(topics, ";"), "-")
 }
 
@@ -128,8 +131,10 @@ func printMembers(s *session, g *admin.Group) {
 	migrating := slices.ContainsFunc(g.Members, func(m admin.GroupMember) bool { return m.Protocol != g.Members[0].Protocol })
 	s.printf("")
 	s.table([]column{
-		{"GROUP", 15, false}, {"CONSUMER-ID", 15, false}, {"GROUP-INSTANCE-ID", 17, !static}, {"HOST", 15, false}, {"CLIENT-ID", 15, false},
-		{"#PARTITIONS", countWidth, false}, {"CURRENT-EPOCH", 15, brief}, {"CURRENT-ASSIGNMENT", 20, brief}, {"TARGET-EPOCH", 15, brief},
+		{"GROUP", 15, false}, {"CONSUMER-ID", 15, false}, {"GROUP-INSTANCE-ID", 17, !static}, {"HOST", 15, false},
+		{"CLIENT-ID", 15, false},
+		{"#PARTITIONS", countWidth, false}, {"CURRENT-EPOCH", 15, brief}, {"CURRENT-ASSIGNMENT", 20, brief},
+		{"TARGET-EPOCH", 15, brief},
 		{"TARGET-ASSIGNMENT", 20, brief}, {"UPGRADED", 0, brief || !migrating},
 	}, mapped(g.Members, func(m admin.GroupMember) []any {
 		return []any{
@@ -149,7 +154,8 @@ func printGroupState(s *session, g *admin.Group) error {
 	s.table([]column{
 		{"GROUP", 15, false}, {"COORDINATOR (ID)", 25, false}, {"ASSIGNMENT-STRATEGY", 20, false}, {"STATE", 20, false},
 		{"GROUP-EPOCH", 15, brief}, {"TARGET-ASSIGNMENT-EPOCH", 25, brief}, {"#MEMBERS", 0, false},
-	}, [][]any{{g.Group, coordinator, cmp.Or(g.Assignor, "-"), g.State, known(g.Type == "consumer", g.Epoch), target, len(g.Members)}})
+	}, [][]any{{g.Group, coordinator, cmp.Or(g.Assignor, "-"), g.State, known(g.Type == "consumer", g.Epoch), target,
+		len(g.Members)}})
 	return nil
 }
 

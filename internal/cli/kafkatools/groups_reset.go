@@ -17,7 +17,8 @@ import (
 )
 
 func checkResetOptions(s *session) error {
-	scenarios := []string{"from-file", "to-datetime", "by-duration", "to-latest", "to-current", "to-earliest", "to-offset", "shift-by"}
+	scenarios := []string{"from-file", "to-datetime", "by-duration", "to-latest", "to-current", "to-earliest", "to-offset",
+		"shift-by"}
 	scenarios = filter(scenarios, func(name string) bool {
 		return slices.ContainsFunc(s.tool.options, func(o option) bool { return o.names == name })
 	})
@@ -153,7 +154,8 @@ func resetRule(s *session, file map[topicPartition]int64) (admin.Reset, error) {
 			return r, nil
 		}
 	}
-	return r, throw("java.text.ParseException", "Unparseable date: %q is not of the form 2026-01-31T08:00:00.000", s.value("to-datetime"))
+	return r, throw("java.text.ParseException", "Unparseable date: %q is not of the form 2026-01-31T08:00:00.000",
+		s.value("to-datetime"))
 }
 
 func planReset(s *session, group, groupType string, file map[topicPartition]int64) ([]admin.OffsetMove, error) {

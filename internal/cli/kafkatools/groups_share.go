@@ -54,7 +54,8 @@ func checkShareGroupsOptions(s *session) error {
 	case s.has("reset-offsets"):
 		return checkResetOptions(s)
 	}
-	return cmp.Or(s.exclude("topic", "delete", "list", "describe"), s.exclude("group", "list"), s.exclude("dry-run", "delete", "delete-offsets"))
+	return cmp.Or(s.exclude("topic", "delete", "list", "describe"), s.exclude("group", "list"),
+		s.exclude("dry-run", "delete", "delete-offsets"))
 }
 
 func runShareGroups(s *session) error {
@@ -92,7 +93,9 @@ func runShareGroups(s *session) error {
 
 func printShareGroups(s *session, groups []admin.GroupSummary) {
 	if s.has("state") {
-		s.table([]column{{"GROUP", 15, false}, {"STATE", 0, false}}, mapped(groups, func(g admin.GroupSummary) []any { return []any{g.Group, g.State} }))
+		s.table([]column{{"GROUP", 15, false}, {"STATE", 0, false}}, mapped(groups, func(g admin.GroupSummary) []any {
+			return []any{g.Group, g.State}
+		}))
 		return
 	}
 	for _, g := range groups {
@@ -133,7 +136,8 @@ func printShareOffsets(s *session, g *admin.Group) error {
 			if o.Err != nil {
 				return o.Err
 			}
-			rows = append(rows, []any{g.Group, topic, p, known(o.LeaderEpoch >= 0, o.LeaderEpoch), numberOr(o.StartOffset, "-"), numberOr(o.Lag, "-")})
+			rows = append(rows, []any{g.Group, topic, p, known(o.LeaderEpoch >= 0, o.LeaderEpoch), numberOr(o.StartOffset, "-"),
+				numberOr(o.Lag, "-")})
 		}
 	}
 	if len(rows) == 0 {

@@ -27,7 +27,8 @@ func (s *session) usage() lines {
 	if s.subcommand == nil {
 		rows = mapped(s.tool.subcommands, func(c command) [2]string { return [2]string{c.name, c.about} })
 	}
-	placeholders := map[valueKind]string{text: " VALUE", repeated: " VALUE (repeatable)", several: " VALUE...", optional: " [VALUE]", integer: " N", long: " N"}
+	placeholders := map[valueKind]string{text: " VALUE", repeated: " VALUE (repeatable)", several: " VALUE...",
+		optional: " [VALUE]", integer: " N", long: " N"}
 	for _, o := range s.knownOptions() {
 		if o.kind != refused {
 			rows = append(rows, [2]string{o.dashed(", ") + placeholders[o.kind], o.help})

@@ -116,7 +116,8 @@ func millis(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 func millisAgo(duration string) (int64, error) {
 	parts := regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d*)?)S)?)?$`).FindStringSubmatch(duration)
 	if parts == nil || strings.Join(parts[1:], "") == "" {
-		return 0, throw("java.time.format.DateTimeParseException", "Text cannot be parsed to a Duration: %s is not of the form PnDTnHnMnS", duration)
+		return 0, throw("java.time.format.DateTimeParseException",
+			"Text cannot be parsed to a Duration: %s is not of the form PnDTnHnMnS", duration)
 	}
 	at := float64(time.Now().UnixMilli())
 	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second} {

@@ -35,7 +35,8 @@ func runLogDirs(s *session) error {
 	}
 	brokers = sortedSet(brokers)
 	if missing := lists.Without(brokers, live); len(missing) > 0 {
-		return tersef("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", joined(missing, ","), joined(live, ","))
+		return tersef("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s",
+			joined(missing, ","), joined(live, ","))
 	}
 	s.printf("Querying brokers for log directories information")
 	topics := splitList(s.value("topic-list"), ",")
@@ -65,5 +66,6 @@ func formatLogDir(d kadm.DescribedLogDir, topics []string) string {
 	if d.Err != nil {
 		failure = &asException(d.Err).class
 	}
-	return fmt.Sprintf(`{"partitions":[%s],"error":%s,"logDir":%s}`, strings.Join(partitions, ","), compactJSON(failure), compactJSON(d.Dir))
+	return fmt.Sprintf(`{"partitions":[%s],"error":%s,"logDir":%s}`, strings.Join(partitions, ","), compactJSON(failure),
+		compactJSON(d.Dir))
 }

@@ -51,7 +51,8 @@ func (s *session) knownOptions() []option {
 	if s.subcommand != nil {
 		known = append(known, s.subcommand.options...)
 	}
-	return append(known, option{"help|h", flag, "print this text"}, option{"version|v", flag, "print the Kafka release that this tool follows"})
+	return append(known, option{"help|h", flag, "print this text"},
+		option{"version|v", flag, "print the Kafka release that this tool follows"})
 }
 
 func (s *session) parse() (err error) {
@@ -130,7 +131,8 @@ func (s *session) parseOption(word string, rest []string) ([]string, error) {
 	case o.kind == flag && attached && value != "true": // joptsimple would take --execute=false for --execute
 		return nil, tersef("Option %s takes no argument", name)
 	case o.kind == flag, attached, o.kind == optional && (len(rest) == 0 || strings.HasPrefix(rest[0], "-")):
-	case s.tool.argparse() && (len(rest) == 0 || strings.HasPrefix(rest[0], "--") || known[strings.TrimPrefix(rest[0], "-")].names != "" && rest[0][0] == '-'):
+	case s.tool.argparse() && (len(rest) == 0 || strings.HasPrefix(rest[0], "--") ||
+		known[strings.TrimPrefix(rest[0], "-")].names != "" && rest[0][0] == '-'):
 		return nil, usagef("argument %s: expected one argument", o.dashed("/"))
 	case len(rest) == 0:
 		return nil, throw("joptsimple.OptionMissingRequiredArgumentException", "Option %s requires an argument", name)
@@ -145,7 +147,8 @@ func (s *session) parseOption(word string, rest []string) ([]string, error) {
 func (s *session) checkValues() error {
 	for _, a := range s.given {
 		if a.kind != flag && a.kind != repeated && !s.tool.argparse() && len(s.values(a.name)) > 1 {
-			return throw("joptsimple.MultipleArgumentsForOptionException", "Found multiple arguments for option %s, but you asked for only one", a.name)
+			return throw("joptsimple.MultipleArgumentsForOptionException",
+				"Found multiple arguments for option %s, but you asked for only one", a.name)
 		}
 		n, err := strconv.ParseInt(a.value, 10, 64)
 		if a.kind == long && err != nil || a.kind == integer && (err != nil || n != int64(int32(n))) {

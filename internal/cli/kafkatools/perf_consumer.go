@@ -14,22 +14,23 @@ import (
 )
 
 func consumerPerfTool() tool {
-	return tool{report: reportUncaught, reportSyntax: reportUsage, command: command{"kafka-consumer-perf-test", "Measure the throughput of a consumer.", []option{
-		bootstrapServer.alias("broker-list"), commandConfig.alias("consumer.config"), commandProperty,
-		{"topic", text, "the topic to read"},
-		{"include", text, "a regular expression (RE2) for the topics to read"},
-		{"num-records|messages", long, "how many records to read; required"},
-		{"group", text, "the consumer group (default a new one)"},
-		{"from-latest", flag, "start at the end where no offset is committed"},
-		{"fetch-size", integer, "the most bytes of one partition in a fetch (default 1048576)"},
-		{"socket-buffer-size", integer, "the bytes of the socket's receive buffer (default the system's)"},
-		{"timeout", long, "stop when no record has come for this many milliseconds (default 10000)"},
-		{"show-detailed-stats", flag, "print a line for each interval instead of one at the end"},
-		{"reporting-interval", long, "the milliseconds of that interval (default 5000)"},
-		{"date-format", text, "the pattern for times, as in Java's SimpleDateFormat (default " + defaultDateFormat + ")"},
-		{"hide-header", flag, "print no names of columns"},
-		{"print-metrics", flag, "print the consumer's totals and rates at the end"},
-	}, runConsumerPerf}}
+	return tool{report: reportUncaught, reportSyntax: reportUsage,
+		command: command{"kafka-consumer-perf-test", "Measure the throughput of a consumer.", []option{
+			bootstrapServer.alias("broker-list"), commandConfig.alias("consumer.config"), commandProperty,
+			{"topic", text, "the topic to read"},
+			{"include", text, "a regular expression (RE2) for the topics to read"},
+			{"num-records|messages", long, "how many records to read; required"},
+			{"group", text, "the consumer group (default a new one)"},
+			{"from-latest", flag, "start at the end where no offset is committed"},
+			{"fetch-size", integer, "the most bytes of one partition in a fetch (default 1048576)"},
+			{"socket-buffer-size", integer, "the bytes of the socket's receive buffer (default the system's)"},
+			{"timeout", long, "stop when no record has come for this many milliseconds (default 10000)"},
+			{"show-detailed-stats", flag, "print a line for each interval instead of one at the end"},
+			{"reporting-interval", long, "the milliseconds of that interval (default 5000)"},
+			{"date-format", text, "the pattern for times, as in Java's SimpleDateFormat (default " + defaultDateFormat + ")"},
+			{"hide-header", flag, "print no names of columns"},
+			{"print-metrics", flag, "print the consumer's totals and rates at the end"},
+		}, runConsumerPerf}}
 }
 
 const defaultDateFormat = "yyyy-MM-dd HH:mm:ss:SSS"
@@ -62,13 +63,15 @@ func runConsumerPerf(s *session) error {
 	case s.longOr("reporting-interval", 1) <= 0:
 		return illegalf("Reporting interval must be greater than 0.")
 	}
-	s.warnOfDeprecated("Warning: %s is deprecated. Use %s instead.", "--messages", "--num-records", "--consumer.config", "--command-config")
+	s.warnOfDeprecated("Warning: %s is deprecated. Use %s instead.", "--messages", "--num-records", "--consumer.config",
+		"--command-config")
 	c := &consumerPerf{consumer: consumer{session: s, idle: millis(int(s.longOr("timeout", 10000))), limit: s.long("num-records")}}
 	opts, err := c.prepare()
 	if err != nil {
 		return err
 	}
-	const columns = "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec"
+	const columns = "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, " +
+		"fetch.MB.sec, fetch.nMsg.sec"
 	switch {
 	case s.has("hide-header"):
 	case s.has("show-detailed-stats"):
@@ -163,8 +166,10 @@ func (c *consumerPerf) printRow(times string, since readTotals) {
 	records, size := float64(c.total.records-since.records), megabytes(c.total.bytes-since.bytes)
 	elapsed, joining := c.total.at.Sub(since.at), c.total.joining-since.joining
 	fetching := max(0, elapsed-joining)
-	c.printf("%s, %.4f, %.4f, %d, %.4f, %d, %d, %.4f, %.4f", times, megabytes(c.total.bytes), perSecond(size, elapsed), c.total.records,
-		perSecond(records, elapsed), joining.Milliseconds(), fetching.Milliseconds(), perSecond(size, fetching), perSecond(records, fetching))
+	c.printf("%s, %.4f, %.4f, %d, %.4f, %d, %d, %.4f, %.4f", times, megabytes(c.total.bytes), perSecond(size, elapsed),
+		c.total.records,
+		perSecond(records, elapsed), joining.Milliseconds(), fetching.Milliseconds(), perSecond(size,
+			fetching), perSecond(records, fetching))
 	_ = c.flush() // Run reports a failure
 }
 

@@ -18,25 +18,26 @@ import (
 )
 
 func producerPerfTool() tool {
-	return tool{parser: argparse4j, report: reportUncaught, command: command{"kafka-producer-perf-test", "Measure the throughput and latency of a producer.", []option{
-		bootstrapServer, commandConfig.alias("producer.config"),
-		{"command-property|producer-props", several, "properties of the producer as KEY=VALUE; they override the file"},
-		{"topic", text, "where the records go; required"},
-		{"num-records", long, "how many records to send; required"},
-		{"throughput", text, "the most records per second, or -1 for no limit; required"},
-		{"record-size", integer, "send random values of this many bytes"},
-		{"payload-file", text, "send values that are chosen at random from this UTF-8 file"},
-		{"payload-delimiter", text, "a regular expression for the text between the values of that file (default a line feed)"},
-		{"payload-monotonic", flag, "send the numbers from 0 upwards as values"},
-		{"key-distribution", text, "none (default), range for keys in turn, or random"},
-		{"record-key-range", integer, "how many different keys there are"},
-		{"random-seed", long, "the seed for values and keys (default 0)"},
-		{"transactional-id", text, "send in transactions with this id"},
-		{"transaction-duration-ms", long, "send in transactions, and commit each after this time (default 3000)"},
-		{"warmup-records", long, "also print the results without this many first records"},
-		{"reporting-interval", long, "milliseconds between two lines of progress (default 5000)"},
-		{"print-metrics", flag, "print the producer's totals and rates at the end"},
-	}, runProducerPerf}}
+	return tool{parser: argparse4j, report: reportUncaught,
+		command: command{"kafka-producer-perf-test", "Measure the throughput and latency of a producer.", []option{
+			bootstrapServer, commandConfig.alias("producer.config"),
+			{"command-property|producer-props", several, "properties of the producer as KEY=VALUE; they override the file"},
+			{"topic", text, "where the records go; required"},
+			{"num-records", long, "how many records to send; required"},
+			{"throughput", text, "the most records per second, or -1 for no limit; required"},
+			{"record-size", integer, "send random values of this many bytes"},
+			{"payload-file", text, "send values that are chosen at random from this UTF-8 file"},
+			{"payload-delimiter", text, "a regular expression for the text between the values of that file (default a line feed)"},
+			{"payload-monotonic", flag, "send the numbers from 0 upwards as values"},
+			{"key-distribution", text, "none (default), range for keys in turn, or random"},
+			{"record-key-range", integer, "how many different keys there are"},
+			{"random-seed", long, "the seed for values and keys (default 0)"},
+			{"transactional-id", text, "send in transactions with this id"},
+			{"transaction-duration-ms", long, "send in transactions, and commit each after this time (default 3000)"},
+			{"warmup-records", long, "also print the results without this many first records"},
+			{"reporting-interval", long, "milliseconds between two lines of progress (default 5000)"},
+			{"print-metrics", flag, "print the producer's totals and rates at the end"},
+		}, runProducerPerf}}
 }
 
 func checkProducerPerfOptions(s *session) error {
@@ -63,7 +64,8 @@ func checkProducerPerfOptions(s *session) error {
 	case keys == "none" && s.has("record-key-range"):
 		return usagef("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
 	case len(s.among("bootstrap-server", "command-property", "command-config")) == 0:
-		return usagef("At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.")
+		return usagef("At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or " +
+			"--command-config must be specified.")
 	}
 	return nil
 }
@@ -139,7 +141,8 @@ func (p *producerPerf) open() error {
 	if id != "" || p.has("transaction-duration-ms") {
 		p.transaction = millis(int(p.longOr("transaction-duration-ms", 3000)))
 		err = p.properties.takeNumbers(map[string]*int{"transaction.timeout.ms": &timeout})
-		opts = append(opts, kgo.TransactionalID(cmp.Or(id, "performance-producer-"+model.NewUUID().String())), kgo.TransactionTimeout(millis(timeout)))
+		opts = append(opts, kgo.TransactionalID(cmp.Or(id, "performance-producer-"+model.NewUUID().String())),
+			kgo.TransactionTimeout(millis(timeout)))
 	}
 	if err := cmp.Or(err, p.checkLeftovers(p.properties)); err != nil {
 		return err

@@ -30,8 +30,9 @@ func producerTool() tool {
 	options := []option{
 		bootstrapServer.alias("broker-list"), commandConfig.alias("producer.config"), commandProperty.alias("producer-property"),
 		{"topic", text, "where the records go"},
-		{"reader-property|property", repeated, "KEY=VALUE for parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, " +
-			"headers.key.separator, null.marker, ignore.error"},
+		{"reader-property|property", repeated,
+			"KEY=VALUE for parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, " +
+				"headers.key.separator, null.marker, ignore.error"},
 		{"reader-config", text, "a file of such properties"},
 		{"line-reader", text, "only Kafka's LineMessageReader"},
 		{"sync", flag, "wait for each record, and stop with exit code 1 if one fails"},
@@ -130,9 +131,11 @@ func (p *producer) options(retries int, idempotent ...kgo.Opt) ([]kgo.Opt, error
 
 // producerChoices takes the properties whose values are words.
 func producerChoices(p settings, idempotent []kgo.Opt) ([]kgo.Opt, error) {
-	acks, badAcks := takeChoice(p, "acks", "all", map[string]kgo.Acks{"all": kgo.AllISRAcks(), "-1": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()})
+	acks, badAcks := takeChoice(p, "acks", "all",
+		map[string]kgo.Acks{"all": kgo.AllISRAcks(), "-1": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()})
 	codec, badCodec := takeChoice(p, "compression.type", "none", map[string]kgo.CompressionCodec{
-		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	})
 	partitioner := kgo.UniformBytesPartitioner(16<<10, true, !p.takeBool("partitioner.ignore.keys", false), nil)
 	switch class := kafkaClass(p.take("partitioner.class", "")); class {
@@ -200,7 +203,8 @@ func (p *producer) report(r *kgo.Record, err error) {
 			}
 			return fmt.Sprint(len(b), " bytes")
 		}
-		p.logf("ERROR", "Error when sending message to topic %s with key: %s, value: %s with error: %v", p.topic, size(r.Key), size(r.Value), topicFailure(err, p.topic))
+		p.logf("ERROR", "Error when sending message to topic %s with key: %s, value: %s with error: %v", p.topic, size(r.Key),
+			size(r.Value), topicFailure(err, p.topic))
 	}
 }
 

@@ -30,7 +30,8 @@ func newLineReader(s *session) (*lineReader, error) {
 		return nil, err
 	}
 	r := &lineReader{
-		parseKey: p.takeBool("parse.key", false), parseHeaders: p.takeBool("parse.headers", false), ignoreError: p.takeBool("ignore.error", false),
+		parseKey: p.takeBool("parse.key", false), parseHeaders: p.takeBool("parse.headers", false),
+		ignoreError:  p.takeBool("ignore.error", false),
 		keySeparator: []byte(p.take("key.separator", "\t")), headersDelimiter: []byte(p.take("headers.delimiter", "\t")),
 		headerKeySeparator: []byte(p.take("headers.key.separator", ":")),
 	}
@@ -98,7 +99,8 @@ func (r *lineReader) splitHeaders(field []byte) (headers []kgo.RecordHeader, err
 		if !ok {
 			err = cmp.Or(err, r.malformed("No header key separator found in pair '%s' on line number %d", pair, r.lineNumber))
 		} else if r.nullable(key) == nil {
-			return nil, throw(kafkaException, "Header keys should not be equal to the null marker '%s' as they can't be null", r.nullMarker)
+			return nil, throw(kafkaException, "Header keys should not be equal to the null marker '%s' as they can't be null",
+				r.nullMarker)
 		}
 		headers = append(headers, kgo.RecordHeader{Key: string(key), Value: r.nullable(value)})
 	}

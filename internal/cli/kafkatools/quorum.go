@@ -20,14 +20,16 @@ var dryRun = option{"dry-run", flag, "print what would be done, and change nothi
 func quorumTool() tool {
 	return tool{
 		helpSucceeds: true,
-		command:      command{name: "kafka-metadata-quorum", about: "Show and change the voters of the controller quorum.", options: []option{bootstrapServer, bootstrapController, commandConfig}},
+		command: command{name: "kafka-metadata-quorum", about: "Show and change the voters of the controller quorum.",
+			options: []option{bootstrapServer, bootstrapController, commandConfig}},
 		subcommands: []command{
 			{"describe", "Print the state of the quorum.", []option{
 				{"status", flag, "a summary"},
 				{"replication", flag, "a row for each node"},
 				{"human-readable", flag, "with --replication, ages in place of timestamps"},
 			}, describeQuorum},
-			{"add-controller", "Add the controller whose configuration is the file of --command-config to the voters.", []option{dryRun}, addController},
+			{"add-controller", "Add the controller whose configuration is the file of --command-config to the voters.",
+				[]option{dryRun}, addController},
 			{"remove-controller", "Remove a controller from the voters.", []option{
 				{"controller-id|i", integer, "its node id"},
 				{"controller-directory-id|d", text, "its directory id, as describe prints it"},

@@ -136,7 +136,8 @@ func executePlan(s *session, p plan) error {
 		return err
 	}
 	if len(l.moving) > 0 && !s.has("additional") {
-		return tersef("Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new " +
+		return tersef("Cannot execute because there is an existing partition assignment. " +
+			" Use --additional to override this and create a new " +
 			"partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by " +
 			"resubmitting the current reassignment.")
 	}
@@ -219,7 +220,8 @@ func cancelPlan(s *session, p plan) error {
 	}
 	var back []dirMove
 	for _, m := range p.dirMoves() {
-		if _, reverted := active[m.tp]; l.futureDirs[m.replica] != "" && (!reverted || !slices.Contains(l.moving[m.tp].Adding, m.broker)) {
+		if _, reverted := active[m.tp]; l.futureDirs[m.replica] != "" &&
+			(!reverted || !slices.Contains(l.moving[m.tp].Adding, m.broker)) {
 			back = append(back, dirMove{m.replica, l.dirs[m.replica]})
 		}
 	}

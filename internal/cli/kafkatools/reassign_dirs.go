@@ -73,7 +73,8 @@ func startDirMoves(s *session, moves []dirMove) error {
 	giveUp := time.Now().Add(millis(int(s.longOr("timeout", 10000))))
 	for len(moves) > 0 {
 		m := moves[0]
-		results, err := s.admin.Kadm.AlterBrokerReplicaLogDirs(s.deadline(), m.broker, kadm.AlterReplicaLogDirsReq{m.dir: admin.SetOf([]topicPartition{m.tp})})
+		results, err := s.admin.Kadm.AlterBrokerReplicaLogDirs(s.deadline(), m.broker,
+			kadm.AlterReplicaLogDirsReq{m.dir: admin.SetOf([]topicPartition{m.tp})})
 		switch err = cmp.Or(err, results[m.tp.Topic][m.tp.Partition].Err); {
 		case err == nil:
 			s.printf("Successfully started moving log directory to %s for replica %s with broker %d ", m.dir, m.tp, m.broker)

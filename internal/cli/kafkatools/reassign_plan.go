@@ -73,7 +73,8 @@ func generatePlan(s *session, _ plan) error {
 	for _, tp := range partitions {
 		factor := len(lists.Without(l.replicas[tp], l.moving[tp].Adding))
 		if factor > len(racks) {
-			return throw(classOf(kerr.InvalidReplicationFactor), "Replication factor: %d larger than available brokers: %d.", factor, len(racks))
+			return throw(classOf(kerr.InvalidReplicationFactor), "Replication factor: %d larger than available brokers: %d.",
+				factor, len(racks))
 		}
 		proposed[tp] = next(factor)
 	}

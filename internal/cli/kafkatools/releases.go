@@ -12,8 +12,10 @@ import (
 
 // metadataVersions names the levels of metadata.version, beginning with firstMetadataLevel.
 var metadataVersions = []string{
-	"3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4",
-	"3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0", "4.4-IV0", "4.4-IV1", "4.4-IV2",
+	"3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2",
+	"3.7-IV3", "3.7-IV4",
+	"3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0",
+	"4.4-IV0", "4.4-IV1", "4.4-IV2",
 }
 
 const firstMetadataLevel = 7
@@ -64,7 +66,8 @@ func parseRelease(release string) (int16, error) {
 			return int16(firstMetadataLevel + i), nil
 		}
 	}
-	return 0, tersef("Unknown metadata.version '%s'. Supported metadata.version are: %s", release, strings.Join(metadataVersions, ", "))
+	return 0, tersef("Unknown metadata.version '%s'. Supported metadata.version are: %s", release,
+		strings.Join(metadataVersions, ", "))
 }
 
 func parseFeature(pair string) (name string, level int16, err error) {
@@ -87,7 +90,8 @@ var (
 // releaseCommands are the subcommands that kafka-features and kafka-storage share.
 func releaseCommands() []command {
 	return []command{
-		{"version-mapping", "Print the feature levels of a Kafka release, by default the latest.", []option{releaseVersion}, printVersionMapping},
+		{"version-mapping", "Print the feature levels of a Kafka release, by default the latest.", []option{releaseVersion},
+			printVersionMapping},
 		{"feature-dependencies", "Print what a feature level of Kafka requires.", []option{featureLevel}, printDependencies},
 	}
 }
@@ -120,7 +124,8 @@ func printDependencies(s *session) error {
 			return tersef("Unknown %s %d", name, level)
 		case level > 0 && kafkaFeatures[i].requires > 0:
 			needed := kafkaFeatures[i].requires
-			s.printf("%s=%d requires:\n    metadata.version=%d (%s)", name, level, needed, levelName(metadata.FeatureMetadataVersion, needed))
+			s.printf("%s=%d requires:\n    metadata.version=%d (%s)", name, level, needed,
+				levelName(metadata.FeatureMetadataVersion, needed))
 		default:
 			s.printf("%s=%d has no dependencies.", name, level)
 		}

@@ -73,10 +73,11 @@ func (s *session) getenv(name string) string {
 }
 
 func serverStopTool() tool {
-	return tool{runsBare: true, command: command{"kafka-server-stop", "Stop the kbroker nodes on this machine. SIGNAL may name another signal than TERM.", []option{
-		{"node-id", integer, "stop only the node with this id"},
-		{"process-role", text, "stop only nodes with exactly these process.roles, such as broker or broker,controller"},
-	}, stopServers}}
+	return tool{runsBare: true, command: command{"kafka-server-stop",
+		"Stop the kbroker nodes on this machine. SIGNAL may name another signal than TERM.", []option{
+			{"node-id", integer, "stop only the node with this id"},
+			{"process-role", text, "stop only nodes with exactly these process.roles, such as broker or broker,controller"},
+		}, stopServers}}
 }
 
 func stopServers(s *session) error {

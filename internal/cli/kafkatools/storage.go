@@ -89,7 +89,8 @@ func storageInfo(s *session) error {
 		s.printf("Found log directories:\n  %s\n", joinLines(dirs, "\n  "))
 	}
 	if first != nil {
-		s.printf("Found metadata: {cluster.id=%s, directory.id=%s, node.id=%d, version=%d}\n", first.ClusterID, first.DirectoryID, first.NodeID, first.Version)
+		s.printf("Found metadata: {cluster.id=%s, directory.id=%s, node.id=%d, version=%d}\n", first.ClusterID,
+			first.DirectoryID, first.NodeID, first.Version)
 	}
 	if len(problems) > 0 {
 		s.printf("Found problem%s:\n  %s\n", plural(len(problems)), joinLines(problems, "\n  "))
@@ -106,7 +107,8 @@ func checkFormatOptions(s *session, n *config.Node) error {
 		return usagef("argument --%s: not allowed with argument --%s", modes[1], modes[0])
 	case len(n.Voters) > 0 && foundsCluster(s):
 		return tersef("You cannot specify controller.quorum.voters and format the node with --initial-controllers or --standalone. " +
-			"If you want to use dynamic quorum, please remove controller.quorum.voters and specify controller.quorum.bootstrap.servers instead.")
+			"If you want to use dynamic quorum, please remove controller.quorum.voters and specify " +
+			"controller.quorum.bootstrap.servers instead.")
 	case n.Controller && len(n.Voters) == 0 && len(modes) == 0:
 		return tersef("Because controller.quorum.voters is not set on this controller, you must specify one of the following: " +
 			"--standalone, --initial-controllers, or --no-initial-controllers.")
@@ -176,7 +178,8 @@ func formatStorage(s *session) error {
 		} else if founds {
 			role = "dynamic metadata voter"
 		}
-		s.printf("Formatting %s directory %s with metadata.version %s.", role, dir, levelName(release.Name, cmp.Or(levels[release.Name], release.Initial)))
+		s.printf("Formatting %s directory %s with metadata.version %s.", role, dir,
+			levelName(release.Name, cmp.Or(levels[release.Name], release.Initial)))
 	}
 	return nil
 }

@@ -22,7 +22,8 @@ func formatController(s *session, cfg *config.Config, levels map[string]int16) (
 		b.Records = append(b.Records, &metadata.FeatureRecord{Name: name, Level: levels[name]})
 	}
 	if release, chosen := levels[metadata.FeatureMetadataVersion]; chosen && release < metadata.VersionSCRAM && s.has("add-scram") {
-		return false, tersef("--add-scram needs metadata.version %s or later.", levelName(metadata.FeatureMetadataVersion, metadata.VersionSCRAM))
+		return false, tersef("--add-scram needs metadata.version %s or later.",
+			levelName(metadata.FeatureMetadataVersion, metadata.VersionSCRAM))
 	}
 	for i, value := range s.values("add-scram") {
 		user, err := scram.ParseUser(value)
@@ -107,7 +108,8 @@ func initialLevels(s *session, n *config.Node) (levels map[string]int16, err err
 			if level, set := levels[f.name]; !set {
 				levels[f.name] = f.levelAt(release)
 			} else if level > 0 && release < f.requires {
-				return nil, tersef("%s=%d requires metadata.version %s.", f.name, level, levelName(metadata.FeatureMetadataVersion, f.requires))
+				return nil, tersef("%s=%d requires metadata.version %s.", f.name, level,
+					levelName(metadata.FeatureMetadataVersion, f.requires))
 			}
 		}
 	}

@@ -75,7 +75,9 @@ func describePartitions(s *session, names []string) (map[string]describedTopic, 
 	}
 }
 
-func printTopic(s *session, name string, t describedTopic, configs []admin.ConfigEntry, moving map[topicPartition]admin.Reassignment) {
+func printTopic(
+	s *session, name string, t describedTopic, configs []admin.ConfigEntry, moving map[topicPartition]admin.Reassignment,
+) {
 	filters, overrides, minISR := s.among(partitionFilters()...), formatOverrides(configs), 1
 	for _, c := range configs {
 		if n, err := strconv.Atoi(valueOr(c.Value, "")); err == nil && c.Name == "min.insync.replicas" {
@@ -102,7 +104,8 @@ func printTopic(s *session, name string, t describedTopic, configs []admin.Confi
 			moves = fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s", joined(move.Adding, ","), joined(move.Removing, ","))
 		}
 		s.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s%s\tElr: %s\tLastKnownElr: %s", name, p.Partition,
-			numberOr(int64(p.LeaderID), "none"), joined(p.Replicas, ","), joined(p.ISR, ","), lines(moves), joined(p.EligibleLeaderReplicas, ","), joined(p.LastKnownELR, ","))
+			numberOr(int64(p.LeaderID), "none"), joined(p.Replicas, ","), joined(p.ISR,
+				","), lines(moves), joined(p.EligibleLeaderReplicas, ","), joined(p.LastKnownELR, ","))
 	}
 }
 

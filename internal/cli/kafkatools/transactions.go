@@ -20,7 +20,8 @@ func transactionsTool() tool {
 	topic, partition := option{"topic", text, "the topic"}, option{"partition", integer, "the partition's number"}
 	id := option{"transactional-id|transactionalId", text, "the transactional id"}
 	return tool{
-		command: command{name: "kafka-transactions", about: "Show transactions and end those that hang.", options: []option{bootstrapServer, commandConfig}},
+		command: command{name: "kafka-transactions", about: "Show transactions and end those that hang.",
+			options: []option{bootstrapServer, commandConfig}},
 		subcommands: []command{
 			{"list", "Print the transactional ids.", []option{
 				{"duration-filter", long, "only transactions that began more than this many milliseconds ago"},
@@ -28,7 +29,8 @@ func transactionsTool() tool {
 			}, attempt("list transactions", listTransactions)},
 			{"describe", "Print the state of a transactional id.", []option{id},
 				attempt("describe transaction state of transactional-id `%s`", describeTransaction, "transactional-id")},
-			{"describe-producers", "Print the producers that a partition knows.", []option{topic, partition, {"broker-id", integer, "the replica to ask (default the leader)"}},
+			{"describe-producers", "Print the producers that a partition knows.",
+				[]option{topic, partition, {"broker-id", integer, "the replica to ask (default the leader)"}},
 				attempt("describe producers for partition %s-%s", describeProducers, "topic", "partition")},
 			{"abort", "End a hanging transaction in one partition.", []option{
 				topic, partition, {"start-offset", long, "the transaction's first offset"},
@@ -82,7 +84,8 @@ func listTransactions(s *session) error {
 			rows[t.TransactionalID] = []any{t.TransactionalID, shard.Meta.NodeID, t.ProducerID, t.TransactionState}
 		}
 	}
-	s.tabTable("TransactionalId Coordinator ProducerId TransactionState", mapped(lists.SortedKeys(rows), func(id string) []any { return rows[id] }))
+	s.tabTable("TransactionalId Coordinator ProducerId TransactionState",
+		mapped(lists.SortedKeys(rows), func(id string) []any { return rows[id] }))
 	return nil
 }
 
@@ -93,7 +96,8 @@ func namedTransaction(s *session) (*admin.Transaction, error) {
 	case len(found) > 0:
 		return &found[0], nil
 	case err == nil, errors.Is(err, kerr.TransactionalIDNotFound):
-		err = explained(kerr.TransactionalIDNotFound, "DescribeTransactions request for transactionalId `"+id+"` failed because the ID could not be found")
+		err = explained(kerr.TransactionalIDNotFound,
+			"DescribeTransactions request for transactionalId `"+id+"` failed because the ID could not be found")
 	}
 	return nil, err
 }
@@ -107,7 +111,8 @@ func describeTransaction(s *session) error {
 	if !t.Started.IsZero() {
 		duration = fmt.Sprint(time.Since(t.Started.Time).Milliseconds())
 	}
-	s.tabTable("CoordinatorId TransactionalId ProducerId ProducerEpoch TransactionState TransactionTimeoutMs CurrentTransactionStartTimeMs "+
+	s.tabTable("CoordinatorId TransactionalId ProducerId ProducerEpoch TransactionState TransactionTimeoutMs "+
+		"CurrentTransactionStartTimeMs "+
 		"TransactionDurationMs TopicPartitions", [][]any{{
 		t.Coordinator, t.ID, t.ProducerID, t.ProducerEpoch, t.State, t.TimeoutMillis, numberOr(t.Started.Millis(), "None"),
 		duration, joined(flatten(t.Partitions), ","),
@@ -124,7 +129,8 @@ func terminateTransaction(s *session) error {
 }
 
 func describeProducers(s *session) error {
-	req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: s.value("topic"), Partitions: []int32{s.integer("partition")}}}}
+	req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: s.value("topic"),
+		Partitions: []int32{s.integer("partition")}}}}
 	to := s.admin.Target()
 	if s.has("broker-id") {
 		to = s.admin.Kgo.Broker(int(s.integer("broker-id")))
@@ -140,7 +146,8 @@ func describeProducers(s *session) error {
 				return err
 			}
 			for _, p := range partition.ActiveProducers {
-				rows = append(rows, []any{p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, p.LastSequence, p.LastTimestamp, numberOr(p.CurrentTxnStartOffset, "None")})
+				rows = append(rows, []any{p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, p.LastSequence, p.LastTimestamp,
+					numberOr(p.CurrentTxnStartOffset, "None")})
 			}
 		}
 	}
@@ -186,9 +193,11 @@ func findHanging(s *session) error {
 		return (!s.has("partition") || t.Partition == s.integer("partition")) &&
 			(!s.has("broker-id") || slices.Contains(replicas[partitionOf(t.Topic, t.Partition)], s.integer("broker-id")))
 	})
-	s.tabTable("Topic Partition ProducerId ProducerEpoch CoordinatorEpoch StartOffset LastTimestamp Duration(min)", mapped(hanging, func(t admin.OpenTransaction) []any {
-		last := t.LastWrite.Millis()
-		return []any{t.Topic, t.Partition, t.ProducerID, t.ProducerEpoch, t.CoordinatorEpoch, t.StartOffset, last, int64(time.Since(time.UnixMilli(last)).Minutes())}
-	}))
+	s.tabTable("Topic Partition ProducerId ProducerEpoch CoordinatorEpoch StartOffset LastTimestamp Duration(min)",
+		mapped(hanging, func(t admin.OpenTransaction) []any {
+			last := t.LastWrite.Millis()
+			return []any{t.Topic, t.Partition, t.ProducerID, t.ProducerEpoch, t.CoordinatorEpoch, t.StartOffset, last,
+				int64(time.Since(time.UnixMilli(last)).Minutes())}
+		}))
 	return nil
 }

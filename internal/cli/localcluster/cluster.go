@@ -88,7 +88,8 @@ func (l localCluster) choose(ids []string) ([]*localNode, error) {
 	for _, id := range ids {
 		i := slices.IndexFunc(nodes, func(n *localNode) bool { return strconv.Itoa(n.id) == id })
 		if i < 0 {
-			return nil, command.Usagef("there is no node %s; kbroker cluster status%s shows them, and kbroker cluster start --nodes N%[2]s adds more", id, l.flag())
+			return nil, command.Usagef("there is no node %s; kbroker cluster status%s shows them, and kbroker cluster start "+
+				"--nodes N%[2]s adds more", id, l.flag())
 		}
 		chosen = append(chosen, nodes[i])
 	}

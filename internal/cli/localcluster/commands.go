@@ -50,9 +50,11 @@ func clusterStart(o command.Options) *cobra.Command {
 	}
 	c.Flags().StringVar(&dir, "dir", clusterDir, "`directory` of the cluster")
 	c.Flags().IntVarP(&nodes, "nodes", "n", clusterNodes, "number of nodes; a cluster that has fewer gets more brokers")
-	c.Flags().IntVar(&port, "port", clusterPort, "first port of a new cluster: clients use it and the following ones, controllers those from 100 above, consoles from 300 above; 0 takes free ones")
+	c.Flags().IntVar(&port, "port", clusterPort, "first port of a new cluster: clients use it and the following ones, "+
+		"controllers those from 100 above, consoles from 300 above; 0 takes free ones")
 	c.Flags().StringArrayVar(&set, "set", nil, "a broker `property=value` for all nodes of a new cluster, repeatable")
-	c.Flags().BoolVar(&secure, "secure", false, "give a new cluster TLS, SCRAM and ACLs; DIR/admin.properties authenticates as its super user")
+	c.Flags().BoolVar(&secure, "secure", false,
+		"give a new cluster TLS, SCRAM and ACLs; DIR/admin.properties authenticates as its super user")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		l := localCluster{dir: dir}
 		given := func(flag string, value int) int {
@@ -67,7 +69,8 @@ func clusterStart(o command.Options) *cobra.Command {
 		case !l.exists():
 			err = l.create(nodes, port, secure, pairs)
 		case secure && l.adminConfig() == "":
-			err = command.Usagef("the cluster in %s is not secured, and --secure applies only to a new one: choose another directory with --dir", dir)
+			err = command.Usagef("the cluster in %s is not secured, and --secure applies only to a new one: "+
+				"choose another directory with --dir", dir)
 		default:
 			err = l.adapt(given("nodes", nodes), given("port", port), pairs)
 		}
@@ -125,8 +128,10 @@ func awaitCluster(ctx context.Context, o command.Options, l localCluster, starte
 	if running[0].console != "" {
 		console = "\nconsole   http://" + running[0].console
 	}
-	return output.Say(o.Out, "%s in %s\nbootstrap %s%s\ntry       kbroker topic create hello --replication-factor %d --bootstrap %s\nend       kbroker cluster stop%s",
-		output.Plural(len(running), "node"), l.dir, strings.Join(addrs, ","), printable.Lines(console), min(3, len(running)), addrs[0]+login, l.flag())
+	return output.Say(o.Out, "%s in %s\nbootstrap %s%s\n"+
+		"try       kbroker topic create hello --replication-factor %d --bootstrap %s\nend       kbroker cluster stop%s",
+		output.Plural(len(running), "node"), l.dir, strings.Join(addrs, ","), printable.Lines(console), min(3,
+			len(running)), addrs[0]+login, l.flag())
 }
 
 func awaitNode(ctx context.Context, o command.Options, n *localNode, brokers int) error {
@@ -147,7 +152,8 @@ func awaitNode(ctx context.Context, o command.Options, n *localNode, brokers int
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("node %d does not serve with %s: %w; see %s", n.id, output.Plural(brokers, "broker"), errors.Join(ctx.Err(), err), n.file(outputFile))
+			return fmt.Errorf("node %d does not serve with %s: %w; see %s", n.id, output.Plural(brokers, "broker"),
+				errors.Join(ctx.Err(), err), n.file(outputFile))
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

@@ -27,7 +27,8 @@ func (l localCluster) adapt(size, port int, settings [][2]string) error {
 	}
 	for _, s := range settings {
 		if _, ok := properties[s[0]]; !ok || !slices.Contains(settings, [2]string{s[0], properties[s[0]]}) {
-			return command.Usagef("--set %s applies only to a new cluster: edit %s, or choose another directory with --dir", s[0], filepath.Join(l.dir, "*", propertiesFile))
+			return command.Usagef("--set %s applies only to a new cluster: edit %s, or choose another directory with --dir",
+				s[0], filepath.Join(l.dir, "*", propertiesFile))
 		}
 	}
 	switch {
@@ -81,7 +82,8 @@ func (l localCluster) addBroker(sibling *localNode, id int) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, propertiesFile), append([]byte(strings.Join(shared, "\n")+"\n"), formatProperties(own)...), propertiesMode)
+	return os.WriteFile(filepath.Join(dir, propertiesFile),
+		append([]byte(strings.Join(shared, "\n")+"\n"), formatProperties(own)...), propertiesMode)
 }
 
 // freePort returns the preferred port, or another one if that is in use.

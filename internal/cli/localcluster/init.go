@@ -27,7 +27,8 @@ func clusterInit(o command.Options) *cobra.Command {
 	plan := clusterPlan{secure: true}
 	var set []string
 	c := &cobra.Command{
-		Use: "init HOST[:PORT]...", Short: "Generate the configuration of a cluster with TLS, SCRAM and ACLs, in one directory for each machine",
+		Use:   "init HOST[:PORT]...",
+		Short: "Generate the configuration of a cluster with TLS, SCRAM and ACLs, in one directory for each machine",
 		Long: "Write the files of a secured cluster: a certificate authority, the credentials of the super user admin, and a directory for\n" +
 			"each node. Copy each directory to its machine and start kbroker inside it. Clients use PORT (default 9092), and nodes\n" +
 			"the next two ports. The command contacts no host.",
@@ -79,7 +80,8 @@ func (p *clusterPlan) addHost(address string) error {
 		}
 	}
 	id := len(p.nodes) + 1
-	n := plannedNode{id: id, dir: filepath.Join(p.dir, fmt.Sprint("node-", id)), host: host, clientPort: port, controllerPort: port + 1, internalPort: port + 2}
+	n := plannedNode{id: id, dir: filepath.Join(p.dir, fmt.Sprint("node-", id)), host: host, clientPort: port,
+		controllerPort: port + 1, internalPort: port + 2}
 	if host == "localhost" || ip.IsLoopback() {
 		n.bind = host
 	}
@@ -94,7 +96,9 @@ func (p *clusterPlan) nextSteps() string {
 	}
 	fmt.Fprintf(&b, "start     kbroker --config %s, inside each copy\n", propertiesFile)
 	admin := filepath.Join(p.dir, adminFile)
-	fmt.Fprintf(&b, "try       kbroker topic create hello --bootstrap %s --command-config %s\n", hostPort(p.nodes[0].host, p.nodes[0].clientPort), admin)
-	fmt.Fprintf(&b, "protect   %s, %s and the nodes' directories: each gives full access", admin, filepath.Join(p.dir, authorityKeyFile))
+	fmt.Fprintf(&b, "try       kbroker topic create hello --bootstrap %s --command-config %s\n",
+		hostPort(p.nodes[0].host, p.nodes[0].clientPort), admin)
+	fmt.Fprintf(&b, "protect   %s, %s and the nodes' directories: each gives full access", admin,
+		filepath.Join(p.dir, authorityKeyFile))
 	return b.String()
 }

@@ -69,7 +69,8 @@ func (p *clusterPlan) properties(n *plannedNode) [][2]string {
 	for _, v := range p.nodes {
 		voters = append(voters, fmt.Sprintf("%d@%s", v.id, hostPort(v.host, v.controllerPort)))
 	}
-	listeners := [][2]string{{"listeners", "PLAINTEXT://" + hostPort(n.bind, n.clientPort) + ",CONTROLLER://" + hostPort(n.bind, n.controllerPort)}}
+	listeners := [][2]string{{"listeners", "PLAINTEXT://" + hostPort(n.bind, n.clientPort) + ",CONTROLLER://" +
+		hostPort(n.bind, n.controllerPort)}}
 	if p.secure {
 		listeners = n.securedProperties()
 	}
@@ -79,7 +80,8 @@ func (p *clusterPlan) properties(n *plannedNode) [][2]string {
 	copies := min(len(p.nodes), 3)
 	replicas, inSync := strconv.Itoa(copies), strconv.Itoa(max(1, copies-1))
 	return slices.Concat([][2]string{
-		{"process.roles", "broker,controller"}, {"node.id", strconv.Itoa(n.id)}, {"controller.quorum.voters", strings.Join(voters, ",")},
+		{"process.roles", "broker,controller"}, {"node.id", strconv.Itoa(n.id)},
+		{"controller.quorum.voters", strings.Join(voters, ",")},
 		{"controller.listener.names", "CONTROLLER"}, {"log.dirs", filepath.Join(n.home, dataDir)},
 		{"default.replication.factor", replicas}, {"min.insync.replicas", inSync}, {"offsets.topic.replication.factor", replicas},
 		{"transaction.state.log.replication.factor", replicas}, {"transaction.state.log.min.isr", inSync},

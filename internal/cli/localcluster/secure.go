@@ -72,10 +72,12 @@ func (p *clusterPlan) writeSecrets() error {
 		if err != nil {
 			return err
 		}
-		if err := writePrivateFiles(n.dir, map[string][]byte{authorityFile: ca.CertificatePEM, keyStoreFile: key.KeyStorePEM()}); err != nil {
+		if err := writePrivateFiles(n.dir,
+			map[string][]byte{authorityFile: ca.CertificatePEM, keyStoreFile: key.KeyStorePEM()}); err != nil {
 			return err
 		}
-		if err := quorum.WriteBootstrap(vfs.OS{}, filepath.Join(n.dir, dataDir, model.ClusterMetadataTopic+"-0"), metadata.SCRAMRecords([]scram.User{admin})); err != nil {
+		if err := quorum.WriteBootstrap(vfs.OS{}, filepath.Join(n.dir, dataDir, model.ClusterMetadataTopic+"-0"),
+			metadata.SCRAMRecords([]scram.User{admin})); err != nil {
 			return err
 		}
 	}

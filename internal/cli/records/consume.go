@@ -41,17 +41,22 @@ func ConsumeCommand(o command.Options) *cobra.Command {
 			"With --until, --idle, --count or --timeout it fails when a partition cannot be read for the time of --timeout.\n" +
 			"On a terminal, control characters in records are escaped. Pipes and files get the bytes as they are.\n\n" + layoutHelp,
 		Example: "  kbroker consume orders --from-beginning --count 10\n  kbroker consume orders --group billing --format json\n" +
-			"  kbroker consume orders --until end --json > orders.json\n  kbroker consume --regex 'orders-.*' --offset -15m --format '%t %k %v\\n'",
+			"  kbroker consume orders --until end --json > orders.json\n" +
+			"  kbroker consume --regex 'orders-.*' --offset -15m --format '%t %k %v\\n'",
 	}
 	r := newTransfer(o, c)
 	r.Complete(c, -1, command.TopicNames)
 	f.register(c)
-	c.Flags().StringVarP(&f.group, "group", "g", "", "join this consumer `group`, continue at its offsets and commit what was printed")
-	c.Flags().BoolVar(&f.fromBeginning, "from-beginning", false, "begin with the oldest record; a group does so only where it has no offset")
-	c.Flags().BoolVar(&f.regex, "regex", false, "the arguments are regular expressions that match whole names, also of topics created later")
+	c.Flags().StringVarP(&f.group, "group", "g", "",
+		"join this consumer `group`, continue at its offsets and commit what was printed")
+	c.Flags().BoolVar(&f.fromBeginning, "from-beginning", false,
+		"begin with the oldest record; a group does so only where it has no offset")
+	c.Flags().BoolVar(&f.regex, "regex", false,
+		"the arguments are regular expressions that match whole names, also of topics created later")
 	c.Flags().IntVarP(&f.count, "count", "n", 0, "stop after this many records")
 	c.Flags().DurationVar(&f.idle, "idle", 0, "stop when everything has been read and no record has arrived for this long")
-	c.Flags().StringVarP(&f.format, "format", "f", "value", "value, text (with position, time, key and headers), json, or a format string")
+	c.Flags().StringVarP(&f.format, "format", "f", "value",
+		"value, text (with position, time, key and headers), json, or a format string")
 	c.Flags().StringVar(&f.null, "null", "", "print this text for a null key or value, with --format value or a format string")
 	command.OneOf(c, "format", "value", "text", "json")
 	c.RunE = func(c *cobra.Command, topics []string) error {
@@ -73,7 +78,8 @@ func (f *consumeFlags) spec(topics []string) (*readSpec, error) {
 	case f.idle < 0:
 		return nil, command.Usagef("--idle %v: want a time such as 2s", f.idle)
 	case f.group != "" && (f.offset != "" || len(f.partitions) > 0):
-		return nil, command.Usagef("--group goes on where the group is, so it takes no --offset and no --partition; kbroker group reset moves a group")
+		return nil, command.Usagef("--group goes on where the group is, so it takes no --offset and no --partition; " +
+			"kbroker group reset moves a group")
 	case f.group != "" && s.bounded() && s.until != logBound{kind: boundLatest}:
 		return nil, command.Usagef("--group takes only --until end")
 	case f.fromBeginning && f.offset != "":

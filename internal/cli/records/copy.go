@@ -36,7 +36,8 @@ type topicCopy struct {
 // CopyCommand returns kbroker copy.
 func CopyCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "copy SOURCE TARGET", Short: "Copy the records of a topic, within a cluster or to another one", Args: command.Args(2, 2, "the names of two topics"),
+		Use: "copy SOURCE TARGET", Short: "Copy the records of a topic, within a cluster or to another one",
+		Args: command.Args(2, 2, "the names of two topics"),
 		Long: "Copy the committed records of a topic up to its current end, with their keys, nulls, headers, timestamps, partitions and order.\n" +
 			"The records get new offsets. A missing target is created with the source's number of partitions and its properties.",
 		Example: "  kbroker copy orders orders-backup\n  kbroker copy orders orders --profile prod --to-profile staging --offset -1h",

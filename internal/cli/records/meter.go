@@ -85,7 +85,8 @@ func (m *recordMeter) setExtent(done, total int64) {
 }
 
 func (m *recordMeter) draw(elapsed time.Duration) {
-	line := fmt.Sprintf("%s, %.1f MiB/s", output.Plural(int(m.records.Load()), "record"), float64(m.bytes.Load())/(1<<20)/elapsed.Seconds())
+	line := fmt.Sprintf("%s, %.1f MiB/s", output.Plural(int(m.records.Load()), "record"),
+		float64(m.bytes.Load())/(1<<20)/elapsed.Seconds())
 	if total := m.total.Load(); total > 0 {
 		line = command.Bar(m.done.Load(), total) + " " + line
 	}

@@ -49,7 +49,9 @@ func (qs partitionQueries) byTopic() map[string][]model.TopicPartition {
 }
 
 // listOffsets asks for one timestamp. A partition is either in the result or has failed.
-func (qs partitionQueries) listOffsets(ctx context.Context, leader *kgo.Broker, committed bool, timestamp int64) map[model.TopicPartition]int64 {
+func (qs partitionQueries) listOffsets(
+	ctx context.Context, leader *kgo.Broker, committed bool, timestamp int64,
+) map[model.TopicPartition]int64 {
 	req := admin.ListOffsetsRequest(slices.Concat(slices.Collect(maps.Values(qs.byTopic()))...), timestamp, committed)
 	if len(req.Topics) == 0 {
 		return nil
@@ -148,7 +150,8 @@ func (t *topicReader) probe(ctx context.Context, leader *kgo.Broker, queries par
 			if q == nil {
 				continue
 			}
-			fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: q.next, IsolationLevel: level}, &topic.Partitions[i], decompressor, nil)
+			fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: q.next, IsolationLevel: level},
+				&topic.Partitions[i], decompressor, nil)
 			switch {
 			case fetched.Err != nil:
 				q.err = fetched.Err

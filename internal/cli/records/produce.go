@@ -31,19 +31,22 @@ func ProduceCommand(o command.Options) *cobra.Command {
 		Long: "Write every line of standard input as a record. --format json reads objects or arrays of them, as consume --json and\n" +
 			"kcat -J print them. It keeps keys, nulls, headers, timestamps and partitions, and ignores topics and offsets.\n\n" + layoutHelp,
 		Example: "  echo 'hello' | kbroker produce greetings\n  kbroker produce users --key-separator '\\t' < users.tsv\n" +
-			"  kbroker produce orders --format json --transactional-id restore < orders.json\n  kbroker produce images --key logo --file logo.png",
+			"  kbroker produce orders --format json --transactional-id restore < orders.json\n" +
+			"  kbroker produce images --key logo --file logo.png",
 	}
 	r := newTransfer(o, c)
 	r.Complete(c, 1, command.TopicNames)
 	f.register(c)
 	c.Flags().StringVarP(&f.format, "format", "f", "value", "the format of the input: value, json, or a format string")
 	c.Flags().StringVar(&f.separator, "key-separator", "", `text between key and value, with the escapes \t \n \r \0 \\ \xNN`)
-	c.Flags().StringVar(&f.delimiter, "delimiter", "", "text between records in place of line ends, with escapes; all other bytes are kept")
+	c.Flags().StringVar(&f.delimiter, "delimiter", "",
+		"text between records in place of line ends, with escapes; all other bytes are kept")
 	c.Flags().StringArrayVar(&f.files, "file", nil, "write this whole `file` as one record, repeatable; - is standard input")
 	c.Flags().StringVarP(&f.key, "key", "k", "", "key of every record that has none")
 	c.Flags().StringVar(&f.null, "null", "", "a key or value that equals this text is null, which deletes a key of a compacted topic")
 	c.Flags().StringArrayVarP(&f.headers, "header", "H", nil, "header `key=value` of every record, repeatable")
-	c.Flags().Int32VarP(&f.partition, "partition", "p", anyPartition, "`number` of the partition to write to, whatever the input names; -1 chooses by key")
+	c.Flags().Int32VarP(&f.partition, "partition", "p", anyPartition,
+		"`number` of the partition to write to, whatever the input names; -1 chooses by key")
 	c.Flags().BoolVar(&f.roundRobin, "round-robin", false, "write to the partitions in turn, whatever the key")
 	command.OneOf(c, "format", "value", "json")
 	c.RunE = func(c *cobra.Command, a []string) error {
@@ -62,7 +65,8 @@ func (f *produceFlags) source(in io.Reader, warnf func(string, ...any)) (recordS
 	case f.roundRobin && f.partitionGiven:
 		return recordSource{}, command.Usagef("--round-robin and --partition contradict each other")
 	case len(f.files) > 0 && (splits || f.format != "value"):
-		return recordSource{}, command.Usagef("--file writes a whole file as one value; to split it into records, give it as standard input: < FILE")
+		return recordSource{}, command.Usagef("--file writes a whole file as one value; " +
+			"to split it into records, give it as standard input: < FILE")
 	case len(f.files) > 0:
 		return fileSource(f.files, in)
 	case f.format == "value":

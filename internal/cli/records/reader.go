@@ -49,7 +49,8 @@ func (r *transfer) readRecords(ctx context.Context, spec *readSpec, deliver func
 		return command.Explain(err)
 	}
 	now := time.Now()
-	t.mu.readState = readState{cursors: map[model.TopicPartition]*readCursor{}, joined: t.group == "", lastRecord: now, lastProgress: now}
+	t.mu.readState = readState{cursors: map[model.TopicPartition]*readCursor{}, joined: t.group == "", lastRecord: now,
+		lastProgress: now}
 	t.addCursors(topics, t.from)
 	notes := &connectionNotes{w: r.Err}
 	if t.consumer, err = r.Connect(ctx, append(t.consumerOptions(), kgo.WithHooks(notes))...); err != nil {
@@ -111,7 +112,8 @@ func (t *topicReader) isolationLevel() (kgo.IsolationLevel, int8) {
 
 func (t *topicReader) consumerOptions() []kgo.Opt {
 	level, _ := t.isolationLevel()
-	opts := []kgo.Opt{kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(), kgo.MetadataMinAge(metadataMinAge), kgo.FetchMaxWait(fetchMaxWait)}
+	opts := []kgo.Opt{kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(), kgo.MetadataMinAge(metadataMinAge),
+		kgo.FetchMaxWait(fetchMaxWait)}
 	if t.group != "" {
 		return append(opts, t.groupOptions()...)
 	}

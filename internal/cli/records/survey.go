@@ -131,7 +131,8 @@ func (t *topicReader) survey(ctx context.Context, probe bool) {
 				if byLeader[p.Leader] == nil {
 					byLeader[p.Leader] = partitionQueries{}
 				}
-				byLeader[p.Leader][tp] = &partitionQuery{cursor: c, topicID: topic.ID, from: c.from, seen: c.next, next: c.next, stop: c.stop}
+				byLeader[p.Leader][tp] = &partitionQuery{cursor: c, topicID: topic.ID, from: c.from, seen: c.next, next: c.next,
+					stop: c.stop}
 			}
 		}
 	})

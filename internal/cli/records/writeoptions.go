@@ -23,7 +23,8 @@ type writeFlags struct {
 func (f *writeFlags) register(c *cobra.Command) {
 	c.Flags().StringVar(&f.acks, "acks", "all", "how many replicas must have a record before it is acknowledged: all, 1 or 0")
 	c.Flags().StringVarP(&f.compression, "compression", "z", "none", "the compression `codec`: none, gzip, snappy, lz4 or zstd")
-	c.Flags().StringVar(&f.transactionalID, "transactional-id", "", "write all records in one transaction with this `id`; an error or Ctrl-C aborts it")
+	c.Flags().StringVar(&f.transactionalID, "transactional-id", "",
+		"write all records in one transaction with this `id`; an error or Ctrl-C aborts it")
 	c.Flags().DurationVar(&f.transactionTimeout, "transaction-timeout", time.Minute, "how long the transaction may take")
 	command.OneOf(c, "acks", "all", "1", "0")
 	command.OneOf(c, "compression", "none", "gzip", "snappy", "lz4", "zstd")

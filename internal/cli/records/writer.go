@@ -41,7 +41,9 @@ type topicWriter struct {
 
 // writeRecords runs feed, waits for the records that it has sent and prints their number. The context of feed ends with
 // the first record that fails.
-func (r *transfer) writeRecords(ctx context.Context, f *writeFlags, topic string, feed func(context.Context, *topicWriter) error) error {
+func (r *transfer) writeRecords(
+	ctx context.Context, f *writeFlags, topic string, feed func(context.Context, *topicWriter) error,
+) error {
 	w := &topicWriter{r: r, topic: topic}
 	if err := w.open(ctx, f); err != nil {
 		return err
@@ -58,7 +60,8 @@ func (r *transfer) writeRecords(ctx context.Context, f *writeFlags, topic string
 	switch {
 	case r.JSON:
 		_, _ = r.meter.Write(nil) // erases the progress line
-		return errors.Join(output.WriteJSON(r.Out, map[string]any{"topic": topic, "records": count, "bytes": r.meter.bytes.Load()}), err)
+		return errors.Join(output.WriteJSON(r.Out,
+			map[string]any{"topic": topic, "records": count, "bytes": r.meter.bytes.Load()}), err)
 	case err != nil && count == 0:
 		return err
 	}
@@ -73,7 +76,8 @@ func (w *topicWriter) open(ctx context.Context, f *writeFlags) error {
 	notes := &connectionNotes{w: w.r.Err}
 	var batch atomic.Int32
 	batch.Store(defaultBatch)
-	w.cl, err = w.r.Connect(ctx, append(opts, kgo.AllowAutoTopicCreation(), kgo.WithHooks(notes, &w.backlog), kgo.WithLogger(&w.refusals),
+	w.cl, err = w.r.Connect(ctx, append(opts, kgo.AllowAutoTopicCreation(), kgo.WithHooks(notes, &w.backlog),
+		kgo.WithLogger(&w.refusals),
 		kgo.MaxBufferedBytes(maxBufferedBytes), kgo.ProducerBatchMaxBytesFn(func(string) int32 { return batch.Load() }))...)
 	if err != nil {
 		return err

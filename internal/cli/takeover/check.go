@@ -21,11 +21,13 @@ import (
 
 func checkCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "check", Short: "Check whether a Kafka cluster can be taken over, and list the steps", Args: command.Args(0, 0, "no argument; --config names a file"),
+		Use: "check", Short: "Check whether a Kafka cluster can be taken over, and list the steps",
+		Args: command.Args(0, 0, "no argument; --config names a file"),
 		Long: "Check the versions, features, settings and health of a running Apache Kafka cluster, and compare the replicas of its\n" +
 			"compacted topics. Nothing is changed. On a node, --config also checks its file, key stores, credentials and directories.\n\n" +
 			"The exit code is 0 if nothing stands in the way, even with warnings, and 1 if something does or the cluster does not answer.",
-		Example: "  kbroker takeover check --bootstrap kafka-1:9092\n  kbroker takeover check --config /etc/kafka/server.properties --skip-audit",
+		Example: "  kbroker takeover check --bootstrap kafka-1:9092\n" +
+			"  kbroker takeover check --config /etc/kafka/server.properties --skip-audit",
 	}
 	r := o.Remote(c)
 	file := c.Flags().StringP("config", "c", "", "the server.properties `file` of this node")
@@ -72,7 +74,8 @@ func auditBeforeMove(ctx context.Context, r *command.Remote, a *admin.Client, re
 		reason := strings.TrimSuffix(err.Error(), ": "+repair.ErrNotRepaired.Error())
 		report.Refuse("audit", reason, "run kbroker takeover repair before you replace a broker")
 	case err != nil:
-		report.Refuse("audit", "the replicas could not be compared: "+err.Error(), "fix that; --skip-audit goes on without the comparison")
+		report.Refuse("audit", "the replicas could not be compared: "+err.Error(),
+			"fix that; --skip-audit goes on without the comparison")
 	}
 }
 

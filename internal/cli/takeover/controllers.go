@@ -25,7 +25,8 @@ type handoverFlags struct {
 
 func controllersCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "controllers", Short: "Move the metadata from Apache Kafka's controllers to kbroker's", Args: command.Args(0, 0, "no argument"),
+		Use: "controllers", Short: "Move the metadata from Apache Kafka's controllers to kbroker's",
+		Args: command.Args(0, 0, "no argument"),
 		Long: "Approve the last step of a takeover, and follow it. The command names each controller of Apache Kafka to stop. On a split\n" +
 			"node the running kbroker takes its place; on a dedicated controller, start kbroker with the same configuration. The\n" +
 			"metadata move once a majority is replaced, and brokers keep serving. The command may be interrupted and run again.",
@@ -111,13 +112,15 @@ func cancelHandover(ctx context.Context, r *command.Remote, h *admin.Handover) e
 		return errHandedOver
 	}
 	for _, c := range sealed {
-		r.Warnf("controller %d is closed to Apache Kafka: once kbroker has left its directory, delete __cluster_metadata-0/quorum-state there", c.ID)
+		r.Warnf("controller %d is closed to Apache Kafka: "+
+			"once kbroker has left its directory, delete __cluster_metadata-0/quorum-state there", c.ID)
 	}
 	if r.JSON {
 		h.Phase = admin.PhaseKafka
 		return output.WriteJSON(r.Out, h)
 	}
-	return output.Say(r.Out, "the approval is withdrawn; stop kbroker on dedicated controllers, and start Apache Kafka's controllers again")
+	return output.Say(r.Out, "the approval is withdrawn; stop kbroker on dedicated controllers, and start Apache "+
+		"Kafka's controllers again")
 }
 
 // followHandover prints every change until the handover is done. With --json it prints only the last state.

@@ -32,7 +32,8 @@ type repairFlags struct {
 
 func repairCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "mend", Aliases: []string{"repair"}, Short: "Repair the replicas that Apache Kafka's compaction has damaged; also available as kbroker takeover repair",
+		Use: "mend", Aliases: []string{"repair"},
+		Short: "Repair the replicas that Apache Kafka's compaction has damaged; also available as kbroker takeover repair",
 		Long: "Audit the compacted topics, and show which replicas are wrong and where they would be copied from. With --execute a\n" +
 			"correct replica becomes the leader, and each wrong one is removed, added again and audited. This works on Apache Kafka,\n" +
 			"on kbroker and during a takeover. After an interruption, run it again from any machine.\n\n" +
@@ -43,8 +44,10 @@ func repairCommand(o command.Options) *cobra.Command {
 	}
 	m := &repairFlags{Remote: o.Remote(c), throttle: command.ThrottleFlag(c)}
 	c.Flags().StringSliceVar(&m.topics, "topic", nil, "repair only this `topic`, repeatable (default all compacted topics)")
-	c.Flags().StringSliceVar(&m.sources, "from", nil, "`TOPIC-PARTITION=BROKER`: if the replicas differ, keep this one and copy all others from it; repeatable")
-	c.Flags().BoolVar(&m.acceptLikely, "accept-likely", false, "also repair where it is only likely, not certain, which replica is wrong")
+	c.Flags().StringSliceVar(&m.sources, "from", nil,
+		"`TOPIC-PARTITION=BROKER`: if the replicas differ, keep this one and copy all others from it; repeatable")
+	c.Flags().BoolVar(&m.acceptLikely, "accept-likely", false,
+		"also repair where it is only likely, not certain, which replica is wrong")
 	c.Flags().BoolVar(&m.perform, "execute", false, "make the repairs")
 	c.Flags().StringVar(&m.saveDir, "save-dir", ".", "`directory` for the values that a repair removes")
 	m.readThrottle = command.ReadThrottleFlag(c)

@@ -17,10 +17,12 @@ import (
 
 func statusCommand(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "status", Short: "Show which nodes run kbroker, and whether the next one may be stopped", Args: command.Args(0, 0, "no argument"),
+		Use: "status", Short: "Show which nodes run kbroker, and whether the next one may be stopped",
+		Args: command.Args(0, 0, "no argument"),
 		Long: "Show what each node runs, which replicas are behind, and the next step. The exit code is 0 if that step may be taken\n" +
 			"now or the move is done, and 1 if you have to wait or the cluster does not answer.",
-		Example: "  kbroker takeover status --bootstrap kafka-1:9092,kafka-2:9092\n  kbroker takeover status --wait 10m     # after each node",
+		Example: "  kbroker takeover status --bootstrap kafka-1:9092,kafka-2:9092\n" +
+			"  kbroker takeover status --wait 10m     # after each node",
 	}
 	r := o.Remote(c)
 	wait := c.Flags().Duration("wait", 0, "how long to wait until the next step may be taken")

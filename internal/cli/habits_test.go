@@ -1,11 +1,15 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/balancer"
 	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
@@ -45,4 +49,15 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 		require.Contains(t, r.out+r.err, `[2J\nforged\u009b`, args)
 		require.NotContains(t, r.out+r.err, "\x1b", args)
 	}
+}
+
+func TestPlanShowsInternalTopicsLast(t *testing.T) {
+	var plan admin.Proposal
+	for p := range int32(maxListedMoves) {
+		plan.Moves = append(plan.Moves, balancer.Move{Topic: "__consumer_offsets", Partition: p})
+	}
+	plan.Moves = append(plan.Moves, balancer.Move{Topic: "orders"})
+	var out strings.Builder
+	require.NoError(t, newPlanner(command.Options{Out: &out}, &cobra.Command{}).showProposal(&plan))
+	require.Regexp(t, `^PARTITION.*\norders-0 `, out.String())
 }

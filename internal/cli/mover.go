@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,7 +80,10 @@ func (m *mover) showPlan(p *admin.Proposal, executed bool) error {
 	var errs []error
 	if len(p.Moves) > 0 {
 		tab := output.NewTable(m.Out, "PARTITION", "FROM", "TO", "COPIES", "REASON")
-		for _, move := range p.Moves[:min(len(p.Moves), maxListedMoves)] {
+		moves := slices.SortedStableFunc(slices.Values(p.Moves), func(a, b balancer.Move) int {
+			return admin.CompareTopics(a.Topic, b.Topic)
+		})
+		for _, move := range moves[:min(len(moves), maxListedMoves)] {
 			tab.Row(move.Key(), move.From, move.To, output.Size(move.Bytes*int64(len(move.Added()))), move.Reason)
 		}
 		if more := len(p.Moves) - maxListedMoves; more > 0 {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -106,6 +107,7 @@ func reassignStatus(o command.Options) *cobra.Command {
 			case len(moving) == 0:
 				return output.Say(r.Err, "no partition is moving")
 			}
+			slices.SortStableFunc(moving, func(a, b admin.Reassignment) int { return admin.CompareTopics(a.Topic, b.Topic) })
 			tab := output.NewTable(r.Out, "PARTITION", "TARGET", "ADDING", "REMOVING", "COPIED", "OF", "PROGRESS")
 			for _, m := range moving {
 				progress := fmt.Sprint(100*(m.CopiedBytes+m.ComparedBytes)/max(1, m.Bytes+m.CompareBytes), "%")

@@ -32,7 +32,7 @@ func TestShellsCompleteWhatTheClusterHas(t *testing.T) {
 		"consume orders ?":          "users",
 		"group reset ?":             "billing",
 		"group delete ?":            "billing",
-		"config alter ?":            "topic broker group client-metrics",
+		"config alter ?":            "topic broker group client-metrics broker-logger",
 		"config describe topic ?":   "orders users",
 		"config describe group ?":   "billing",
 		"config alter broker ?":     "default",

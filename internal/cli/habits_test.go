@@ -54,9 +54,9 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 func TestPlanShowsInternalTopicsLast(t *testing.T) {
 	var plan admin.Proposal
 	for p := range int32(maxListedMoves) {
-		plan.Moves = append(plan.Moves, balancer.Move{Topic: "__consumer_offsets", Partition: p})
+		plan.Moves = append(plan.Moves, balancer.Move{Topic: "__consumer_offsets", Partition: p, From: []int32{1}, To: []int32{2}})
 	}
-	plan.Moves = append(plan.Moves, balancer.Move{Topic: "orders"})
+	plan.Moves = append(plan.Moves, balancer.Move{Topic: "orders", From: []int32{1}, To: []int32{2}})
 	var out strings.Builder
 	require.NoError(t, newPlanner(command.Options{Out: &out}, &cobra.Command{}).showProposal(&plan))
 	require.Regexp(t, `^PARTITION.*\norders-0 `, out.String())

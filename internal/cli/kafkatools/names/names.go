@@ -50,7 +50,7 @@ var alternatives = map[string]string{
 
 // Alternative returns a sentence, without its full stop, about what to use for a script that is not among Scripts.
 func Alternative(script string) string {
-	return cmp.Or(alternatives[script], "kbroker kafka-scripts --help lists the scripts that it replaces")
+	return cmp.Or(alternatives[script], "For the scripts that it replaces, see kbroker kafka-scripts")
 }
 
 // Find returns the script that a process's arguments ask for, by the program's name or by the first argument, and the

@@ -12,7 +12,7 @@ import (
 // These constants bound the memory of all requests of a server together (server.S11). Requests below the thresholds never wait, so
 // heartbeats and most producers and consumers go on whatever others send.
 const (
-	// largeFrame is the size above which a frame counts. With queued.max.request.bytes it is tinyFrame.
+	// largeFrame is the size above which a frame counts. With queued.max.request.bytes, those above tinyFrame count too.
 	largeFrame = 2 << 20
 	tinyFrame  = smallestBuffer
 	// largeProduceBytes and largeOtherBytes bound the frames that count.
@@ -31,25 +31,25 @@ const (
 
 // budgets are the memory of one class of peers. Clients and nodes have their own, so that neither waits for the other (server.S13).
 type budgets struct {
-	// produceFrames and otherFrames bound the frames above countedFrom.
-	produceFrames, otherFrames *budget
-	countedFrom                int
+	// produceFrames and otherFrames bound the frames above largeFrame. ordinaryFrames bounds the smaller ones, or is nil.
+	produceFrames, otherFrames, ordinaryFrames *budget
 	// medium and large bound what requests take beside their frames.
 	medium, large *budget
 	// waiting takes over from the others while a request waits. Nothing ever waits for it.
 	waiting *budget
 }
 
-// newBudgets returns the built-in budgets, or puts all frames into one of queuedBytes if that is positive.
+// newBudgets returns the built-in budgets, or divides queuedBytes if that is positive. Ordinary frames then have a part of their own,
+// because a single large one could take all of it for as long as it is on its way.
 func newBudgets(queuedBytes int64) *budgets {
 	processLimit := debug.SetMemoryLimit(-1) // a negative value only reads the limit
 	b := &budgets{
 		produceFrames: newBudget(min(largeProduceBytes, processLimit/4)), otherFrames: newBudget(min(largeOtherBytes, processLimit/8)),
-		countedFrom: largeFrame, medium: newBudget(mediumWorkBytes), large: newBudget(1), waiting: newBudget(waitingBytes),
+		medium: newBudget(mediumWorkBytes), large: newBudget(1), waiting: newBudget(waitingBytes),
 	}
 	if queuedBytes > 0 {
-		b.otherFrames = newBudget(queuedBytes)
-		b.produceFrames, b.countedFrom = b.otherFrames, tinyFrame
+		b.otherFrames = newBudget(queuedBytes / 4)
+		b.produceFrames, b.ordinaryFrames = b.otherFrames, newBudget(queuedBytes-queuedBytes/4)
 	}
 	return b
 }
@@ -57,8 +57,10 @@ func newBudgets(queuedBytes int64) *budgets {
 // forFrame returns the budget that a frame counts against, or nil.
 func (b *budgets) forFrame(h frameHead) *budget {
 	switch {
-	case h.size <= b.countedFrom:
+	case h.size <= tinyFrame:
 		return nil
+	case h.size <= largeFrame:
+		return b.ordinaryFrames
 	case h.key == int16(kmsg.Produce):
 		return b.produceFrames
 	default:

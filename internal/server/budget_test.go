@@ -44,7 +44,7 @@ func TestLargeRequestsAreBoundedByDefault(t *testing.T) { // server.S11
 			}
 			require.Zero(t, delay(produceRequest(make([]byte, largeFrame/2))))
 			require.Zero(t, delay(c.passes))
-			require.Equal(t, stallTimeout, delay(c.waits), "a stalled peer gives way")
+			require.Equal(t, readTimeout, delay(c.waits), "a stalled peer gives way")
 			require.NoError(t, f.Shutdown(t.Context()))
 		})
 	}
@@ -60,6 +60,35 @@ func TestSlowLargeRequestIsServedIfNoOtherWaits(t *testing.T) {
 		}
 		readAnswer(t, client)
 	})
+}
+
+func TestSenderThatStallsOrTricklesDelaysNoOrdinaryRequest(t *testing.T) { // server.S11
+	const queued = 100 << 20
+	for name, c := range map[string]struct {
+		senders, announced int
+		delay              time.Duration
+	}{"one large": {1, queued - 100, 0}, "many ordinary": {queued * 3 / 4 / (1 << 20), 1 << 20, readTimeout}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := start(t, func(c *config.Config) { c.Sockets.QueuedRequestBytes = queued })
+				var senders sync.WaitGroup
+				defer senders.Wait()
+				for range c.senders {
+					sender := f.pipes.dial(t, "10.0.0.1")
+					defer sender.Close()
+					_, err := sender.Write(binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(nil, uint32(c.announced)), 0))
+					require.NoError(t, err)
+					senders.Go(func() {
+						for err == nil {
+							time.Sleep(readTimeout / 3)
+							_, err = sender.Write([]byte{0})
+						}
+					})
+				}
+				require.Equal(t, c.delay, roundTrip(t, f.pipes.dial(t, "10.0.0.2"), encode(1, produceRequest(make([]byte, 16<<10)))))
+			})
+		})
+	}
 }
 
 // padded adds an unknown tagged field of n bytes to a request, in the newest version that is served.
@@ -153,7 +182,7 @@ func TestNodesDoNotQueueBehindClients(t *testing.T) { // server.S13
 		_, err := f.pipes.dial(t, "10.0.0.1").Write(encode(1, large)[:100])
 		require.NoError(t, err)
 		require.Zero(t, asNode(f.pipes))
-		require.Equal(t, stallTimeout, asNode(clientsOnly), "the claim counts only on a listener for nodes")
+		require.Equal(t, readTimeout, asNode(clientsOnly), "the claim counts only on a listener for nodes")
 	})
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"io"
@@ -133,7 +134,7 @@ func start(t testing.TB, change func(*config.Config), more ...Listener) *fixture
 		require.Zero(t, n, "requests left in flight")
 		require.Zero(t, bytes)
 		for _, all := range []*budgets{f.clients, f.nodes} {
-			for _, b := range []*budget{all.produceFrames, all.otherFrames, all.medium, all.large, all.waiting} {
+			for _, b := range []*budget{all.produceFrames, all.otherFrames, all.medium, all.large, all.waiting, cmp.Or(all.ordinaryFrames, all.large)} {
 				require.True(t, b.sem.TryAcquire(b.size), "all memory is returned")
 				b.sem.Release(b.size)
 			}

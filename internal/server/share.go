@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -14,6 +15,8 @@ const (
 	// stallTimeout is how long its frame may take to arrive, and its response may wait for earlier ones. It is the default
 	// request timeout of Java clients.
 	stallTimeout = 30 * time.Second
+	// readTimeout is how long its frame may take to arrive before it counts as waiting, and how long its client may then be silent.
+	readTimeout = 400 * time.Millisecond
 	// sendTimeout is how long its client may take to read the next progressBytes of the response.
 	sendTimeout = time.Second
 	// waitTimeout is how long it may wait for a commit, a coordinator or the controller. A long poll may not wait at all.
@@ -24,6 +27,7 @@ const (
 
 var (
 	errStalled = fmt.Errorf("a large request was incomplete or held up for %v while others waited for its memory", stallTimeout)
+	errSilent  = errors.New("the client stopped in the middle of a request while others waited for its memory (queued.max.request.bytes)")
 	errUnread  = fmt.Errorf("a large response was not read for %v while others waited for its memory", sendTimeout)
 	errWaited  = fmt.Errorf("a large Produce request waited for %v while others waited for its memory", waitTimeout)
 )
@@ -223,6 +227,9 @@ func (s *share) overdueLocked() (end func()) {
 	s.watchLocked()
 	switch age := time.Since(s.mu.since); {
 	case !s.mu.frame.isWanted() && !s.mu.work.isWanted():
+	case p == phaseReading && age >= readTimeout && s.parkLocked():
+	case p == phaseReading && age >= readTimeout && s.c.silence() >= readTimeout:
+		return func() { s.c.close(errSilent) }
 	case (p == phaseReading || p == phaseAnswered) && age >= stallTimeout:
 		return func() { s.c.close(errStalled) }
 	case p == phaseSending && age >= sendTimeout && s.c.silence() >= sendTimeout:

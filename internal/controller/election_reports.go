@@ -55,11 +55,12 @@ type wait struct {
 type waitReason string
 
 const (
-	brokerIsDown  waitReason = "which may hold records that the other replicas lack: start it"
-	logIsMissing  waitReason = "whose log is in none of its directories: stop it, mount its disk or correct log.dirs, and start it"
-	logIsOffline  waitReason = "whose log or log directory has failed: repair it and restart the broker"
-	brokerIsOlder waitReason = "whose version cannot tell where its logs end: upgrade it"
-	brokerIsSlow  waitReason = "which has not yet told where its logs end: check its log and its disks"
+	brokerIsDown     waitReason = "which may hold records that the other replicas lack: start it"
+	brokerIsStarting waitReason = "which is starting: wait for it"
+	logIsMissing     waitReason = "whose log is in none of its directories: stop it, mount its disk or correct log.dirs, and start it"
+	logIsOffline     waitReason = "whose log or log directory has failed: repair it and restart the broker"
+	brokerIsOlder    waitReason = "whose version cannot tell where its logs end: upgrade it"
+	brokerIsSlow     waitReason = "which has not yet told where its logs end: check its log and its disks"
 )
 
 // noteElection remembers an election by logs until its record is submitted.
@@ -127,11 +128,12 @@ func surveyDue(v *view, last time.Time) time.Time {
 func (c *Controller) publishWaits(context.Context) (more bool, err error) {
 	e := &c.loop.sessions.elections
 	waits := c.taskView().surveyWaits()
-	e.surveyDue = false
+	// No record tells that a starting broker has died.
+	e.surveyDue = slices.ContainsFunc(waits, func(w wait) bool { return w.reason == brokerIsStarting })
 	before := e.waits.Swap(&waits)
 	for _, w := range waits {
 		same := func(old wait) bool { return old.broker == w.broker && old.reason == w.reason && old.count >= w.count }
-		if before == nil || !slices.ContainsFunc(*before, same) {
+		if w.reason != brokerIsStarting && (before == nil || !slices.ContainsFunc(*before, same)) {
 			c.log.Warn(w.message(), zap.Int32("broker", w.broker), zap.Int("partitions", w.count))
 		}
 	}
@@ -173,7 +175,9 @@ func (v *view) surveyWaits() (waits []wait) {
 
 // whyAwaited returns false for a replica whose report is on its way.
 func (c *partitionChange) whyAwaited(r int32) (reason waitReason, ok bool) {
-	switch {
+	switch b := c.v.img.Broker(r); {
+	case b != nil && b.Fenced && c.v.sessions.valid(r, b.Epoch, c.v.now):
+		return brokerIsStarting, true
 	case !c.v.eligible(r):
 		return brokerIsDown, true
 	case c.isMissing(r):

@@ -180,6 +180,16 @@ func TestAnElectionSaysWhatItWaitsForAndBothRemediesWork(t *testing.T) {
 	}
 }
 
+func TestAStartingBrokerIsNotReportedAsDown(t *testing.T) {
+	w := newCrashed(t, "1")
+	w.comeBack(1, 2)
+	w.silence(3)
+	require.Zero(t, ask[*kmsg.BrokerRegistrationResponse](w.world, registration(3, 99)).ErrorCode)
+	require.Equal(t, brokerIsStarting, w.awaited()[3])
+	w.v.now = w.v.now.Add(time.Minute)
+	require.Equal(t, brokerIsDown, w.awaited()[3])
+}
+
 func TestAnUncleanElectionDoesNotWaitForeverForALiveBroker(t *testing.T) {
 	w := newCrashed(t, "1")
 	w.set("t", uncleanKey, "true")

@@ -176,6 +176,14 @@ groups:
           summary: "{{ $labels.instance }} keeps answering {{ $labels.error }}."
           description: Read the node's log.
 
+      - alert: KbrokerGroupCoordinatorAlmostFull
+        expr: kbroker_group_state_bytes{kind="used"} / ignoring (kind) kbroker_group_state_bytes{kind="limit"} > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The group coordinator on {{ $labels.instance }} will soon refuse new groups."
+          description: Delete unused groups, or raise group.coordinator.max.bytes.
+
       - alert: KbrokerHangingTransaction
         expr: kbroker_partitions_with_late_transactions > 0
         for: 5m

@@ -58,6 +58,7 @@ func (n *Node) monitorBroker() {
 		{Name: "share state", Topic: model.ShareGroupStateTopic, Keeps: "share partitions", Stats: n.shareStates.Stats},
 	}}
 	n.problems.Add(coordinators.Problems) // mutant: hide-failed-load
+	n.problems.Add(n.groups.Problems)
 	leaders := monitoring.Leaders{NodeID: id, Local: n.broker, Send: n.links.Do}
 	n.o.Registry.MustRegister(n.broker, n.shares, coordinators,
 		monitoring.Groups{Coordinator: n.groups}, monitoring.Transactions{Coordinator: n.txns},

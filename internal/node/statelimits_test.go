@@ -63,6 +63,7 @@ func TestGroupStateIsLimited(t *testing.T) {
 				require.Contains(t, []int16{kerr.GroupMaxSizeReached.Code, kerr.InvalidCommitOffsetSize.Code}, code)
 				require.InDelta(t, limit*5/4, w.node.groups.Stats().Bytes, limit/4)
 				w.requireWarning("group.coordinator.max.bytes")
+				require.Contains(t, fmt.Sprint(w.node.problems.Problems()), "group.coordinator.max.bytes")
 				require.Zero(t, w.commitCode("t", 0), "an existing group goes on")
 
 				time.Sleep(2 * time.Minute) // the members time out
@@ -70,6 +71,7 @@ func TestGroupStateIsLimited(t *testing.T) {
 					w.ask(&kmsg.DeleteGroupsRequest{Groups: []string{fmt.Sprint("g", i)}})
 				}
 				require.Equal(t, before, w.node.groups.Stats().Bytes)
+				require.Empty(t, w.node.problems.Problems())
 				require.Zero(t, create(w, 0))
 
 				w.settings = append(w.settings, "group.coordinator.max.bytes=1")
@@ -79,6 +81,20 @@ func TestGroupStateIsLimited(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFullGroupIsLoggedWithItsProperty(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startWithState(t, 1, "group.consumer.max.size=1")
+		defer w.stop()
+		_, code := untilRefused(t, func(i int) int16 {
+			join := requestgen.Plausible(int16(kmsg.ConsumerGroupHeartbeat), 1).(*kmsg.ConsumerGroupHeartbeatRequest)
+			join.MemberID = fmt.Sprint(i)
+			return w.ask(join).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
+		})
+		require.Equal(t, kerr.GroupMaxSizeReached.Code, code)
+		w.requireWarning("group.consumer.max.size")
+	})
 }
 
 func TestTransactionalIDsAreLimited(t *testing.T) {

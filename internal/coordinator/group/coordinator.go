@@ -128,7 +128,7 @@ func New(o Options) (*Coordinator, error) {
 func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *shard {
 	return newShard(&kind.Env{
 		Timers: timers, Logger: c.opts.Logger, Config: c.opts.Config, Image: c.opts.Image, NewMemberID: c.opts.NewMemberID,
-		Room: c.checkRoom, Clock: time.Now,
+		Room: c.checkRoom, Full: c.logFullGroup, Clock: time.Now,
 		HighWatermark: func() int64 { return c.rt.HighWatermark(partition) },
 		MaxBatchBytes: func() int {
 			return c.opts.Log.MaxBatchBytes(model.TopicPartition{Topic: model.GroupMetadataTopic, Partition: partition})

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
@@ -24,6 +26,20 @@ func (c *Coordinator) checkRoom(group string, exists bool) error {
 	c.limitedLog.Warn("the group coordinator is full and refuses new state: delete unused groups, or raise group.coordinator.max.bytes",
 		zap.String("group", group), zap.Int64("bytes", used), zap.Int64("limit", limit))
 	return coordinator.Refuse(kerr.GroupMaxSizeReached, "The groups and offsets of this broker have reached group.coordinator.max.bytes (%d).", limit)
+}
+
+// Problems reports a coordinator that refuses new groups. It is safe for concurrent use.
+func (c *Coordinator) Problems() []model.Problem {
+	if c.stats.bytes() < c.maxBytes {
+		return nil
+	}
+	return []model.Problem{{Check: "coordinators", Message: fmt.Sprintf("a group coordinator has reached group.coordinator.max.bytes (%d) "+
+		"and refuses new groups: delete unused ones with kbroker group delete, or raise the property and restart the brokers", c.maxBytes)}}
+}
+
+// logFullGroup implements kind.Env.Full.
+func (c *Coordinator) logFullGroup(group, property string) {
+	c.limitedLog.Warn("a group is full and refuses a new member: run fewer members, or raise "+property, zap.String("group", group))
 }
 
 // checkRoomFor returns an error unless a group exists or may be created.

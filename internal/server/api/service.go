@@ -48,7 +48,8 @@ func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
 	s.ClientMetrics = clientmetrics.NewReceiver(b.Cluster.Config().Telemetry, s.limitedLog)
 	s.sessions.MaxPartitions = b.Cluster.Config().Sockets.MaxSessionPartitions()
 	s.sessions.Refused = func() {
-		s.limitedLog.Warn("a consumer gets no fetch session and sends full requests (max.incremental.fetch.session.cache.partitions)")
+		s.limitedLog.Warn("a client gets no fetch session and sends full requests: raise max.incremental.fetch.session.cache.slots " +
+			"or max.incremental.fetch.session.cache.partitions")
 	}
 	return s
 }

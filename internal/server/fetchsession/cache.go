@@ -32,7 +32,7 @@ type Cache struct {
 	// Slots bounds the number of sessions.
 	Slots int
 	// MaxPartitions bounds the partitions of all sessions. Followers count, but are never refused. Refused is told of a
-	// consumer that is. Both may be set before the first request.
+	// client that gets no session because of either bound. Both may be set before the first request.
 	MaxPartitions int64
 	Refused       func()
 
@@ -208,6 +208,7 @@ func (c *Cache) create(now time.Time, fc *Context, results []broker.FetchedParti
 		return noSession
 	}
 	if len(c.mu.byID) >= c.Slots && !c.evictLocked(now, fc.privileged, len(fc.Parts)) {
+		c.Refused()
 		return noSession
 	}
 	id := c.newIDLocked()

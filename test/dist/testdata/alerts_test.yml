@@ -223,6 +223,18 @@ tests:
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
 
+  - name: KbrokerGroupCoordinatorAlmostFull
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_group_state_bytes{job="bad",kind="used"}', values: 95x90}
+      - {series: 'kbroker_group_state_bytes{job="bad",kind="limit"}', values: 100x90}
+      - {series: 'kbroker_group_state_bytes{job="good",kind="used"}', values: 50x90}
+      - {series: 'kbroker_group_state_bytes{job="good",kind="limit"}', values: 100x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerGroupCoordinatorAlmostFull", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
   - name: KbrokerHangingTransaction
     interval: 1m
     input_series:

@@ -115,6 +115,7 @@ func (s *Groups) hasRoom(g *group, memberID string) bool {
 }
 
 func (s *Groups) rejectOverLimit(j *join, g *group) coordinator.Result {
+	s.env.ReportFull(j.req.Group, "group.max.size")
 	s.dropPending(g, j.req.MemberID)
 	if m := g.byID[j.req.MemberID]; m != nil {
 		s.removeMember(g, m)

@@ -28,6 +28,8 @@ type Env struct {
 	MaxBatchBytes func() int
 	// Room returns an error if the coordinator is too full for a new group, or for more state in one that exists. Use CheckRoom.
 	Room func(group string, exists bool) error
+	// Full is told that a group has refused a member because of a property. Use ReportFull.
+	Full func(group, property string)
 	// Clock returns the present time, for an operation that takes long. Without it, operations take no time.
 	Clock func() time.Time
 	// WriteTime is the time of the operation whose records are being replayed, so that Replay can start timers. An operation
@@ -49,6 +51,13 @@ func (e *Env) CheckRoom(group string, exists bool) error {
 		return nil
 	}
 	return e.Room(group, exists)
+}
+
+// ReportFull calls Full, if there is one.
+func (e *Env) ReportFull(group, property string) {
+	if e.Full != nil {
+		e.Full(group, property)
+	}
 }
 
 // Millis converts a timeout of the protocol. Negative values count as zero.

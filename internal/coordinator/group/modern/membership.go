@@ -63,6 +63,7 @@ func (g *Group[U, D]) CheckSize(h *Heartbeat, limit int32) error {
 	if len(g.Members) < int(limit) || g.Members[h.MemberID] != nil || g.static[Or(h.InstanceID, "")] != nil {
 		return nil
 	}
+	g.Env.ReportFull(g.ID, "group."+g.schema.Name+".max.size")
 	return coordinator.Refuse(kerr.GroupMaxSizeReached, "The %s group has reached its maximum capacity of %d members.", g.schema.Name, limit)
 }
 

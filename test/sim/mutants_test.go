@@ -186,6 +186,7 @@ var mutants = []mutant{
 	{"recover-old-addresses", skipStatement, "node-recover-backup", "a recovered cluster calls the brokers of the original"},
 	{"recover-listed-logs", conditionFalse, "node-recover-lagging", "a recovery leaves out logs that are newer than its metadata"},
 	{"recover-old-epochs", skipStatement, "node-recover-lagging", "a recovered cluster reuses leader epochs"},
+	{"false-alarm", conditionFalse, "node-recover-backup", "a recovered static quorum reports lost metadata logs"},
 	{"recover-silently", skipStatement, "node-recover-minority", "kbroker recover does not name the partitions that may be lost"},
 
 	{"write-over-mount", conditionTrue, "node-late-mount", "a broker writes to a disk that was mounted under it"},

@@ -170,7 +170,7 @@ func (q *Quorum) handleRollCall(m *pb.Message) bool {
 	case isRollCall(m, rollAnswer):
 		if flags, ok := bytes.CutPrefix(m.GetContext(), answer); ok && len(flags) > 0 && r.waiting {
 			r.answers[m.GetFrom()] = flags[0]
-			r.recovered = r.recovered || flags[0]&flagRecovered != 0
+			r.recovered = r.recovered || flags[0]&flagRecovered != 0 // mutant: false-alarm
 			r.learn(m.GetCommit(), position{m.GetIndex(), m.GetLogTerm()})
 		}
 	case r.waiting:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 )
@@ -142,5 +143,9 @@ func (c *Client) ResetOffsets(ctx context.Context, g *Group, moves []OffsetMove)
 		done, err := c.Kadm.AlterShareGroupOffsets(ctx, g.Group, offsets)
 		return GroupError(g.Group, cmp.Or(err, done.Error()))
 	}
-	return GroupError(g.Group, c.Kadm.CommitAllOffsets(ctx, g.Group, offsets))
+	err := c.Kadm.CommitAllOffsets(ctx, g.Group, offsets)
+	if errors.Is(err, kerr.InvalidCommitOffsetSize) {
+		err = fmt.Errorf("%w The coordinator may be full (group.coordinator.max.bytes); see kbroker health", err)
+	}
+	return GroupError(g.Group, err)
 }

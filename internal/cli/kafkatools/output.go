@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/kbroker/kbroker/internal/base/printable"
+	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
 // lines is text whose line feeds and tabs are meant as such.
@@ -67,7 +68,9 @@ func (s *session) tabTable(titles string, rows [][]any) {
 func (s *session) printRows(separator string, columns []column, rows [][]any) {
 	for _, row := range rows {
 		for i, cell := range row[:len(row)-1] {
-			columns[i].width = max(columns[i].width, utf8.RuneCountInString(printable.Sprintf("%v", cell)))
+			if width := utf8.RuneCountInString(printable.Sprintf("%v", cell)); width <= output.MaxColumnWidth {
+				columns[i].width = max(columns[i].width, width)
+			}
 		}
 	}
 	for _, row := range slices.Insert(rows, 0, mapped(columns, func(c column) any { return c.title })) {

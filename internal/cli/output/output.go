@@ -9,7 +9,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 	"unicode/utf8"
 
@@ -44,15 +43,19 @@ func WriteJSON(w io.Writer, v any) error {
 	return nil
 }
 
+// MaxColumnWidth is the width beyond which a cell does not widen its column, so that one huge name does not pad every row.
+const MaxColumnWidth = 300
+
 // Table writes rows in aligned columns under a head.
 type Table struct {
-	w   *tabwriter.Writer
-	err error
+	w      io.Writer
+	rows   [][]string
+	widths []int
 }
 
 // NewTable begins a table. It may have no head.
 func NewTable(w io.Writer, head ...string) *Table {
-	t := &Table{w: tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
+	t := &Table{w: w}
 	if len(head) > 0 {
 		t.line(head)
 	}
@@ -74,19 +77,31 @@ func (t *Table) Row(cells ...any) {
 func (t *Table) line(cells []string) {
 	for i, cell := range cells {
 		cells[i] = printable.Escape(cell)
+		if i == len(t.widths) {
+			t.widths = append(t.widths, 0)
+		}
+		if width := utf8.RuneCountInString(cells[i]); width <= MaxColumnWidth && i < len(cells)-1 {
+			t.widths[i] = max(t.widths[i], width)
+		}
 	}
-	if t.err == nil {
-		_, t.err = fmt.Fprintln(t.w, strings.Join(cells, "\t"))
-	}
+	t.rows = append(t.rows, cells)
 }
 
 // Flush writes the table.
 func (t *Table) Flush() error {
-	if t.err == nil {
-		t.err = t.w.Flush()
+	var text []byte
+	for _, row := range t.rows {
+		for i, cell := range row {
+			if i < len(row)-1 {
+				text = fmt.Appendf(text, "%-*s  ", t.widths[i], cell)
+			} else {
+				text = fmt.Appendln(text, cell)
+			}
+		}
 	}
-	if t.err != nil {
-		return fmt.Errorf("output: %w", t.err)
+	t.rows, t.widths = nil, nil
+	if _, err := t.w.Write(text); err != nil {
+		return fmt.Errorf("output: %w", err)
 	}
 	return nil
 }

@@ -26,8 +26,7 @@ import org.apache.kafka.common.utils.Utils;
 /** One kbroker process in the place of one SharedServer: a broker, a controller, or both. */
 public final class Node {
     private static final Map<SharedServer, Node> ALL = new ConcurrentHashMap<>();
-    /** A new cluster waits a minute for a first voter that does not come. */
-    private static final int START_SECONDS = 120;
+    private static final int START_SECONDS = 60;
     private static final int STOP_SECONDS = 40;
     /** Finds the key in kbroker's refusal of a Java plug-in. */
     private static final Pattern REFUSED_PLUGIN = Pattern.compile("(?:ConfigException: |kbroker: .*?)(\\S*class\\S*)=");

@@ -5,6 +5,8 @@ import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -14,6 +16,7 @@ import org.junit.platform.engine.UniqueId;
 import org.junit.platform.engine.support.descriptor.MethodSource;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
+import org.junit.platform.launcher.TestPlan;
 
 /** Follows the cases of one class, and appends a line for each to results.tsv: outcome, class, case, milliseconds, directory, reason. */
 final class Recorder implements TestExecutionListener {
@@ -24,6 +27,7 @@ final class Recorder implements TestExecutionListener {
 
     private final String className;
     private final Lane lane;
+    private final List<Runnable> classCleanups = new ArrayList<>();
 
     Recorder(String className, Lane lane) {
         this.className = className;
@@ -52,8 +56,17 @@ final class Recorder implements TestExecutionListener {
         Case ended = id.isTest() ? lane.current : newCase();
         RUNNING.remove(ended);
         Thread.interrupted(); // The time limit of this case must not end the next one.
-        ended.cleanups.forEach(Runnable::run);
+        if (className.contains(".connect.")) { // Connect's tests keep a cluster that one case has started for the next ones.
+            classCleanups.addAll(ended.cleanups);
+        } else {
+            ended.cleanups.forEach(Runnable::run);
+        }
         record(ended, nameOf(id), outcomeOf(ended, result), id.getDisplayName(), thrown);
+    }
+
+    @Override
+    public void testPlanExecutionFinished(TestPlan plan) {
+        classCleanups.forEach(Runnable::run);
     }
 
     /** Records that the class could not be loaded or started. */

@@ -110,6 +110,17 @@ public final class Node {
         brokerWanted = false;
         brokerWasStopped = true;
         adjustProcess();
+        if (controllerWanted && !ended) {
+            awaitUnlisted();
+        }
+    }
+
+    /** Kafka's controller would have kept running and told the other brokers of the stop. They get the time to hear of it. */
+    private void awaitUnlisted() throws InterruptedException {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(STOP_SECONDS);
+        while (brokers().stream().anyMatch(other -> Metadata.of(other).brokers().find(id) != null) && System.nanoTime() < deadline) {
+            Thread.sleep(40);
+        }
     }
 
     void stopController() throws Exception {

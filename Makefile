@@ -6,7 +6,7 @@ RACE     := $(shell command -v gcc >/dev/null 2>&1 || command -v cc >/dev/null 2
 AT_ONCE  := $(shell expr $$(getconf _NPROCESSORS_ONLN || echo 1) + 1)
 PKGS     ?= ./test/crash ./...
 # The packages that have tests which skip themselves under the race detector.
-SEARCHES  = $(sort $(dir $(shell grep -rl --include='*_test.go' 'long\.Search(' .)))
+SEARCHES  = $(sort $(dir $(shell grep -rl --include='*_test.go' 'long\.Search' .)))
 LINT_VERSION := 2.12.2
 LINTER   ?= $(if $(filter $(LINT_VERSION),$(shell golangci-lint version --short 2>/dev/null)),golangci-lint,$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION))
 T        ?= 30s

@@ -194,7 +194,7 @@ func TestMistakesAreExplained(t *testing.T) {
 		want []string
 	}{
 		{"wrong flag", []string{"--colour"}, 2, []string{"unknown flag: --colour"}},
-		{"wrong command", []string{"topics"}, 2, []string{`unknown command "topics"`}},
+		{"wrong command", []string{"tropic"}, 2, []string{`unknown command "tropic"`}},
 		{"all problems at once", []string{"--config", file}, 2, []string{"num.partitions=many", "listeners=oops", "allowed"}},
 		{"missing file", []string{"--config", "/does/not/exist"}, 2, []string{"/does/not/exist"}},
 		{"directory in use", []string{"--override", "log.dirs=" + p.dir, "--override", "listeners=PLAINTEXT://127.0.0.1:0"}, 1, []string{"in use by another process", p.dir}},

@@ -12,7 +12,7 @@ import (
 
 // The brokers record what the console asks of them, but with the console's address. The events in this file add the browser's.
 
-// event describes a request of a user. The name of the user is empty for an OAuth token.
+// event describes a request of a user. The name of the user is empty for an OAuth token and a failed login.
 func (s *Server) event(kind auditlog.Kind, r *http.Request, user string, err error) auditlog.Event {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr) // a peer without a usable address has an empty one
 	e := auditlog.Event{

@@ -42,6 +42,7 @@ func TestTheAuditLogNamesUserAndBrowser(t *testing.T) { // web.W7
 			w.create("t")
 			w.produce("t", "a", "b")
 			w.visitor().ask(401, "api/login", `{"user":"carol","password":"hush-hush-wrong"}`)
+			w.visitor().ask(401, "api/login", `{"user":"hush-hush-typed","password":"carol"}`)
 			root, carol := w.logIn("admin"), w.logIn("carol")
 			root.ask(200, "api/topics", "")
 			root.ask(200, "api/user/password?name=dave", `{"password":"hush-hush-dave","mechanisms":["SCRAM-SHA-256"]}`)
@@ -50,7 +51,8 @@ func TestTheAuditLogNamesUserAndBrowser(t *testing.T) { // web.W7
 			carol.ask(403, "api/topic/delete?name=t", `{"confirm":"t"}`)
 			root.ask(200, "api/records?name=t&text=b", "")
 			want := []string{
-				"User:carol ConsoleLogin failure :",
+				"ConsoleLogin failure :",
+				"ConsoleLogin failure :",
 				"User:admin ConsoleLogin success :",
 				"User:carol ConsoleLogin success :",
 				`User:admin ConsoleUserPassword success user:dave ` +

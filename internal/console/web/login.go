@@ -112,10 +112,13 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 		return nil, err
 	}
 	login, err := s.acceptedMechanism(r.Context(), r.RemoteAddr, c)
-	if err == nil && s.o.DependsOnHost(c.User) {
+	user := c.User
+	if err != nil {
+		user = "" // it may be a password in the wrong field; the broker's own line names a user that exists
+	} else if s.o.DependsOnHost(c.User) {
 		err = errHostACLs
 	}
-	s.o.AuditLog.Record(s.event(auditlog.Authentication, r, c.User, err))
+	s.o.AuditLog.Record(s.event(auditlog.Authentication, r, user, err))
 	if err != nil {
 		s.o.Logger.Info("console login refused", zap.String("remote", r.RemoteAddr), zap.Error(err))
 		return nil, err

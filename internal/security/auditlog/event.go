@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 // Kind is what an event is about. The kinds are also the levels of the log: each includes those before it.
@@ -146,7 +149,25 @@ func marshal(v any) []byte {
 	if err := encoder.Encode(v); err != nil {
 		return marshal(Details{"unencodable": err.Error()})
 	}
-	return b.Bytes()
+	return escapeControls(b.Bytes())
+}
+
+// escapeControls escapes what JSON allows in a string but a terminal acts on, such as DEL and changes of the writing
+// direction (auditlog.AU5). The encoder has escaped every line break but the last.
+func escapeControls(encoded []byte) []byte {
+	isRaw := func(r rune) bool { return r != '\n' && printable.IsControl(r) }
+	if !bytes.ContainsFunc(encoded, isRaw) {
+		return encoded
+	}
+	var escaped []byte
+	for _, r := range string(encoded) {
+		if isRaw(r) {
+			escaped = fmt.Appendf(escaped, `\u%04x`, r)
+		} else {
+			escaped = utf8.AppendRune(escaped, r)
+		}
+	}
+	return escaped
 }
 
 func principalText(p identity.Principal) string {

@@ -4,15 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
-	"gopkg.in/natefinch/lumberjack.v2"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/logging"
@@ -72,15 +69,6 @@ func Open(o Options) (*Log, error) {
 	ctx, l.stop = context.WithCancel(context.Background())
 	go l.run(ctx)
 	return l, nil
-}
-
-func openFile(c config.AuditLog) (io.WriteCloser, error) {
-	if info, err := os.Lstat(c.File); err == nil && !info.Mode().IsRegular() { // rotation would rename it
-		return nil, errors.New("not a regular file: name one, or leave the property empty to write to the node's log")
-	}
-	file := &lumberjack.Logger{Filename: c.File, MaxSize: int(c.FileBytes >> 20), MaxBackups: int(c.FileCount - 1)}
-	_, err := file.Write(nil) // opens it
-	return file, err
 }
 
 // Enabled reports whether events of a kind are recorded. Ask before building an event on a busy path.

@@ -208,3 +208,40 @@ func TestRefusedRepetitionHidesNoChange(t *testing.T) {
 	lines := d.lines(t)
 	require.Equal(t, []Outcome{Success, Failure}, []Outcome{lines[0].Outcome, lines[1].Outcome})
 }
+
+func TestDeletedOrRenamedFileIsReopened(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "audit.log")
+	file, err := openFile(config.AuditLog{File: path, FileBytes: 2 << 20, FileCount: 2})
+	require.NoError(t, err)
+	defer file.Close()
+	for name, disturb := range map[string]func(){
+		"deleted": func() { require.NoError(t, os.Remove(path)) },
+		"renamed": func() { require.NoError(t, os.Rename(path, path+".1")) },
+		"replaced": func() {
+			require.NoError(t, os.Rename(path, path+".2"))
+			require.NoError(t, os.WriteFile(path, nil, 0o600))
+		},
+		"truncated": func() { require.NoError(t, os.Truncate(path, 0)) },
+	} {
+		_, err = file.Write([]byte("before\n"))
+		require.NoError(t, err)
+		disturb()
+		for range 2 {
+			_, err = file.Write([]byte("after\n"))
+			require.NoError(t, err)
+		}
+		content, err := os.ReadFile(path)
+		require.NoError(t, err, name)
+		require.Equal(t, "after\nafter\n", string(content), name)
+	}
+}
+
+// auditlog.AU5
+func TestLinesHoldNoControlCharacters(t *testing.T) {
+	const text = "é\\\u202e\u009b\x7f"
+	l, d := open(t, false)
+	l.Record(Event{Kind: Change, Resource: text, Details: Details{"principal": text}, Outcome: Success})
+	l.Close(t.Context())
+	require.Equal(t, text, d.lines(t)[0].Resource)
+	require.Equal(t, 2, strings.Count(string(d.content), `"é\\\u202e\u009b\u007f"`))
+}

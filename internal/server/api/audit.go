@@ -2,11 +2,13 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
 )
 
@@ -28,6 +30,9 @@ func audited(serve serveFunc) serveFunc {
 func (s *Service) auditCreation(who Caller, q *kmsg.CreateTopicsRequest, resp kmsg.Response) {
 	if !s.Audit.Enabled(auditlog.Change) {
 		return
+	}
+	if who.Principal == (identity.Principal{}) { // the broker acts in its own name
+		who.Principal = identity.Principal{Type: "Broker", Name: fmt.Sprint(s.Cluster.Config().Node.ID)}
 	}
 	asked := *q
 	if created, ok := resp.(*kmsg.CreateTopicsResponse); ok {

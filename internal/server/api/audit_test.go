@@ -105,6 +105,9 @@ func TestAutomaticCreationIsAudited(t *testing.T) {
 	lines := w.audit(t, func() { w.createTopics(t.Context(), Caller{Principal: identity.User("alice")}, []string{"new", "old"}) })
 	require.Len(t, lines, 1)
 	require.Subset(t, lines[0], map[string]any{"action": "CreateTopics", "resource": "new", "outcome": "success"})
+
+	lines = w.audit(t, func() { w.createTopics(t.Context(), Caller{Broker: -1}, []string{"new"}) })
+	require.Regexp(t, `^Broker:\d+$`, lines[0]["principal"])
 }
 
 type denyAll struct{ denyList }

@@ -172,7 +172,8 @@ func (h *Health) checkBrokers() {
 			h.report(SeverityError, "brokers",
 				"broker %d does not answer at %s; it is down, or its advertised.listeners is wrong", b.ID, b.Address)
 		case BrokerFenced:
-			h.report(SeverityError, "brokers", "broker %d is down; start it%s", b.ID, h.removalAdvice(b))
+			h.report(SeverityError, "brokers", "broker %d is down; start it (if it runs, its log says why it cannot join)%s",
+				b.ID, h.removalAdvice(b))
 		case BrokerUnregistered:
 			h.report(SeverityError, "brokers", "broker %d was removed but still has replicas; run kbroker broker %s", b.ID,
 				h.drainAdvice(b.ID))

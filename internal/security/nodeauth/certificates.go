@@ -29,6 +29,8 @@ type Certificates struct {
 	log        *zap.Logger
 	// stale has a problem for each listener that uses other stores than the configured ones.
 	stale atomic.Pointer[[]model.Problem]
+	// revoked has a problem for each own certificate that is revoked. Only Run changes it.
+	revoked atomic.Pointer[[]model.Problem]
 
 	mu struct {
 		sync.Mutex
@@ -66,6 +68,7 @@ func LoadCertificates(cfg *config.Config, log *zap.Logger) (*Certificates, error
 	c.mu.logged = map[string][]string{}
 	c.mu.config = func() *config.Config { return c.static }
 	c.stale.Store(new([]model.Problem))
+	c.revoked.Store(new([]model.Problem))
 	for listener, role := range tlsRoles(cfg) {
 		e, err := tlsconfig.New(cfg.TLSSettings(listener), role)
 		if err != nil {
@@ -79,8 +82,11 @@ func LoadCertificates(cfg *config.Config, log *zap.Logger) (*Certificates, error
 // Endpoint returns the TLS of a listener, or nil if it has none.
 func (c *Certificates) Endpoint(listener string) *tlsconfig.Endpoint { return c.byListener[listener] }
 
-// Problems names the listeners that use other stores than the configured ones, or cannot check for revocation.
-func (c *Certificates) Problems() []model.Problem { return *c.stale.Load() }
+// Problems names the listeners that use other stores than the configured ones, cannot check for revocation, or have
+// a revoked certificate.
+func (c *Certificates) Problems() []model.Problem {
+	return slices.Concat(*c.revoked.Load(), *c.stale.Load())
+}
 
 // Run rereads the stores regularly, until ctx ends.
 func (c *Certificates) Run(ctx context.Context) {
@@ -91,7 +97,43 @@ func (c *Certificates) Run(ctx context.Context) {
 				c.log.Warn("connections with revoked certificates are closed", zap.String("listener", listener), zap.Int("connections", n))
 			}
 		}
+		c.checkOwnRevocation(ctx)
 	}
+}
+
+// checkOwnRevocation reports the node's own revoked certificates. Otherwise only the logs of its peers would tell why they
+// refuse it.
+func (c *Certificates) checkOwnRevocation(ctx context.Context) {
+	found := listenersByText{}
+	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
+		if err := c.byListener[listener].CheckOwnRevocation(ctx); err != nil {
+			found.add(listener, "peers refuse the node's own key store: "+err.Error()+"; replace the key store")
+		}
+	}
+	problems := found.problems(c.static.Node.ID)
+	for _, p := range problems {
+		if !slices.Contains(*c.revoked.Load(), p) {
+			c.log.Error(p.Message)
+		}
+	}
+	c.revoked.Store(&problems)
+}
+
+// listenersByText sums up what is wrong, because listeners usually share their files.
+type listenersByText map[string][]string
+
+func (l listenersByText) add(listener, text string) { l[text] = append(l[text], listener) }
+
+func (l listenersByText) problems(node int32) (problems []model.Problem) {
+	for _, text := range slices.Sorted(maps.Keys(l)) {
+		noun := "listener"
+		if len(l[text]) > 1 {
+			noun = "listeners"
+		}
+		message := fmt.Sprintf("%s %s of node %d: %s", noun, strings.Join(l[text], ", "), node, text)
+		problems = append(problems, model.Problem{Check: "config", Message: message})
+	}
+	return problems
 }
 
 // reloadRevocationLists returns what keeps a listener's revocation checks from being complete.
@@ -147,6 +189,7 @@ func (c *Certificates) Reload() {
 	defer c.mu.Unlock()
 	cfg := c.mu.config()
 	var stale []model.Problem
+	incomplete := listenersByText{}
 	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
 		e := c.byListener[listener]
 		err := c.apply(cfg, listener, e.Reload)
@@ -159,7 +202,7 @@ func (c *Certificates) Reload() {
 		}
 		for _, w := range c.reloadRevocationLists(listener) {
 			warnings = append(warnings, w)
-			stale = append(stale, model.Problem{Check: "config", Message: fmt.Sprintf("listener %s of node %d: %s", listener, cfg.Node.ID, w)})
+			incomplete.add(listener, w)
 		}
 		for _, w := range warnings {
 			if !slices.Contains(c.mu.logged[listener], w) {
@@ -168,6 +211,7 @@ func (c *Certificates) Reload() {
 		}
 		c.mu.logged[listener] = warnings
 	}
+	stale = append(stale, incomplete.problems(cfg.Node.ID)...)
 	c.stale.Store(&stale)
 }
 

@@ -43,6 +43,7 @@ type Checker struct {
 	client          http.Client
 	fetches         *semaphore.Weighted
 	lastUnknown     atomic.Pointer[unknown]
+	issuers         issuers
 }
 
 type unknown struct {
@@ -98,8 +99,19 @@ func (k *Checker) Check(ctx context.Context, chains [][]*x509.Certificate) error
 	return nil
 }
 
+// CheckRevoked is Check for the node's own certificate. It fails only for a revoked one, and reports no unknown status.
+func (k *Checker) CheckRevoked(ctx context.Context, chains [][]*x509.Certificate) error {
+	for _, chain := range chains {
+		if err := k.checkChain(ctx, chain); errors.Is(err, ErrRevoked) {
+			return err
+		}
+	}
+	return nil
+}
+
 // checkChain begins at the top, so that the addresses below a revoked authority are never contacted.
 func (k *Checker) checkChain(ctx context.Context, chain []*x509.Certificate) (doubt error) {
+	k.issuers.add(chain[1:])
 	for i := len(chain) - 2; i >= 0; i-- {
 		if i > 0 && k.o.LeafOnly {
 			continue

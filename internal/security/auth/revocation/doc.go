@@ -7,4 +7,5 @@
 //	revocation.V2  A revocation counts for as long as it is known, even after its list has expired or a fetch has failed.
 //	revocation.V3  Only addresses in chains that the trust store accepts are contacted. Fetches are bounded in time, size and number.
 //	revocation.V4  A certificate of unknown status is refused only if the checker is strict, and it is reported either way.
+//	revocation.V5  A list that verifies is not replaced by one that does not.
 package revocation

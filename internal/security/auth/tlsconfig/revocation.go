@@ -8,8 +8,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -51,7 +53,7 @@ func newRevocations(s Settings) (*revocations, error) {
 	if len(r.locations) == 0 && !o.DistributionPoints && !o.OCSP {
 		return nil, nil
 	}
-	_, err := r.reload()
+	_, err := r.reload(nil)
 	return r, err
 }
 
@@ -72,8 +74,8 @@ func listFiles(location string) (paths []string, err error) {
 	return paths, err
 }
 
-// reload replaces all lists, or none.
-func (r *revocations) reload() (changed bool, err error) {
+// reload replaces all lists, or none. trusted is the content of the trust store.
+func (r *revocations) reload(trusted []*x509.Certificate) (changed bool, err error) {
 	contents, digest := map[string][]byte{}, sha256.New()
 	for _, location := range r.locations {
 		paths, err := listFiles(location)
@@ -89,12 +91,15 @@ func (r *revocations) reload() (changed bool, err error) {
 		return false, nil
 	}
 	var all []*revocation.List
-	for path, content := range contents {
-		lists, err := revocation.ParseLists(content)
+	for _, path := range slices.Sorted(maps.Keys(contents)) { // the same files must give the same error
+		lists, err := revocation.ParseLists(contents[path])
 		if err != nil {
 			return false, fmt.Errorf("ssl.crl.location %s: %w", path, err)
 		}
 		all = append(all, lists...)
+	}
+	if err := r.checker.CheckSuccessors(all, trusted); err != nil {
+		return false, fmt.Errorf("ssl.crl.location %s: %w", strings.Join(r.locations, ","), err)
 	}
 	r.checker.SetLists(all)
 	digest.Sum(r.loaded[:0])
@@ -109,7 +114,7 @@ func (e *Endpoint) ReloadRevocationLists() (changed bool, err error) {
 	}
 	e.reloading.Lock()
 	defer e.reloading.Unlock()
-	return e.revocations.reload()
+	return e.revocations.reload(e.current.Load().trusted)
 }
 
 func (e *Endpoint) checkRevocation(st *stores, chains [][]*x509.Certificate) error {
@@ -145,6 +150,25 @@ func (e *Endpoint) RevocationWarnings() []string {
 	default:
 		return e.revocations.checker.Warnings()
 	}
+}
+
+// CheckOwnRevocation returns an error if one of the own certificates is known to be revoked. It judges only those that the
+// trust store accepts (revocation.V3).
+func (e *Endpoint) CheckOwnRevocation(ctx context.Context) error {
+	if e.revocations == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
+	defer cancel()
+	st := e.current.Load()
+	var own [][]*x509.Certificate
+	for _, k := range st.keys {
+		if chain, err := x509.ParseCertificates(slices.Concat(k.Certificate...)); err == nil {
+			verified, _ := st.chains(chain, x509.ExtKeyUsageAny)
+			own = append(own, verified...)
+		}
+	}
+	return e.revocations.checker.CheckRevoked(ctx, own)
 }
 
 // Watch makes CloseRevoked call end if the peer of an established connection is revoked. The caller must call stop when

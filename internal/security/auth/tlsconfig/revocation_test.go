@@ -134,6 +134,35 @@ func TestRevocationListsFromFiles(t *testing.T) {
 	require.ErrorContains(t, err, "ssl.crl.location")
 }
 
+// revocation.V5
+func TestWronglySignedListUndoesNoRevocation(t *testing.T) {
+	root := holder{t: t}.issue("root", true)
+	middle := root.issue("middle", true)
+	path := filepath.Join(t.TempDir(), "lists.pem")
+	write := func(lists string) { require.NoError(t, os.WriteFile(path, []byte(lists), 0o600)) }
+	for _, c := range []struct {
+		issuer   holder
+		impostor string
+	}{{root, "root"}, {root, "other"}, {middle, "middle"}} {
+		alice, forged := c.issuer.issue("alice", false), holder{t: t}.issue(c.impostor, true).list(time.Hour)
+		write(c.issuer.list(time.Hour, alice))
+		server := root.issue("node", false).endpoint(Accepts, "crl.location="+path)
+		if c.impostor == "middle" { // only a peer shows an intermediate authority
+			require.Contains(t, connect(t, server, alice.client()), revoked)
+		}
+		write(forged)
+		changed, err := server.ReloadRevocationLists()
+		require.ErrorContains(t, err, "no trusted authority has signed", c.impostor)
+		require.False(t, changed)
+		require.Contains(t, connect(t, server, alice.client()), revoked)
+
+		write(forged + c.issuer.list(time.Hour))
+		_, err = server.ReloadRevocationLists()
+		require.NoError(t, err)
+		require.Contains(t, connect(t, server, alice.client()), admitted, "the issuer may take a revocation back")
+	}
+}
+
 func TestDistributionPointsAndOCSP(t *testing.T) {
 	var requests atomic.Int32
 	var respond atomic.Pointer[[]byte]

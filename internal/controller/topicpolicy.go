@@ -2,7 +2,10 @@ package controller
 
 import (
 	"cmp"
+	"maps"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -39,7 +42,7 @@ func (v *view) checkNewTopicPolicy(topic string, configs map[string]string, assi
 		return nil
 	}
 	if !p.AllowsName(topic) {
-		return violation("topic.policy.name.pattern", p.NamePattern, topic, "a name")
+		return refuse(kerr.PolicyViolation, "The name of topic '%s' does not match topic.policy.name.pattern=%s", topic, p.NamePattern)
 	}
 	settings, err := v.cfg.Topic(configs)
 	if err != nil {
@@ -71,6 +74,9 @@ func (v *view) checkReplicasPolicy(topic string, now, next int) error {
 // checkConfigPolicy judges the overrides that a resource is to have. Those of brokers matter as the defaults of topics.
 func (v *view) checkConfigPolicy(res metadata.ConfigResource, current, next map[string]string) error {
 	if res.Type == metadata.ResourceBroker {
+		if err := checkPolicyScope(res.Name, current, next); err != nil {
+			return err
+		}
 		return checkSettingsPolicy(v.policyFor(""), "", v.topicDefaultsWith(res.Name, current), v.topicDefaultsWith(res.Name, next))
 	}
 	p := v.policyFor(res.Name)
@@ -83,6 +89,17 @@ func (v *view) checkConfigPolicy(res metadata.ConfigResource, current, next map[
 		return err
 	}
 	return checkSettingsPolicy(p, res.Name, before, after)
+}
+
+// checkPolicyScope refuses a rule for one node, which would hold only while that node is the active controller.
+func checkPolicyScope(broker string, current, next map[string]string) error {
+	for _, key := range slices.Sorted(maps.Keys(next)) {
+		if was, had := current[key]; broker != "" && strings.HasPrefix(key, "topic.policy.") && (!had || was != next[key]) {
+			return refuse(kerr.InvalidRequest, "%s cannot be set for one broker, because the policy must not depend on which "+
+				"controller is active. Set it as a default of all brokers.", key)
+		}
+	}
+	return nil
 }
 
 // topicDefaultsWith returns the defaults of topics if a broker, or all brokers, had these dynamic configs.

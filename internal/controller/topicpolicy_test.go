@@ -136,3 +136,18 @@ func TestPolicyForChanges(t *testing.T) {
 	w.expect("min.replication.factor", move("old", 2))
 	w.expect("min.replication.factor", move("app.a", 1, 2))
 }
+
+func TestPolicyCannotBeSetForOneBroker(t *testing.T) {
+	w := newPoliced(t)
+	for _, broker := range []string{"1", "2"} {
+		got := w.alter(config.ResourceBroker, broker, "topic.policy.max.partitions=50")
+		require.Equal(t, kerr.InvalidRequest.Code, got.code)
+		require.Contains(t, *got.message, "topic.policy.max.partitions cannot be set for one broker")
+		w.expect("", w.alter(config.ResourceBroker, broker, "topic.policy.max.partitions"))
+	}
+}
+
+func TestPolicyExplainsARefusedName(t *testing.T) {
+	got := newPoliced(t).try(topicRequest("bad", 1, 3), false)
+	require.Equal(t, `The name of topic 'bad' does not match topic.policy.name.pattern=app\..+|exact`, *got.message)
+}

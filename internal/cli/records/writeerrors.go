@@ -19,8 +19,8 @@ func (r *transfer) produceError(topic string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return fmt.Errorf("topic %s does not exist and the cluster makes none by itself (%w); kbroker topic create %s", topic,
-			admin.Code(kerr.UnknownTopicOrPartition), topic)
+		return fmt.Errorf("topic %s does not exist and was not created automatically (%w); kbroker topic create %s "+
+			"creates it, or says why the cluster refuses it", topic, admin.Code(kerr.UnknownTopicOrPartition), topic)
 	case errors.Is(err, kerr.InvalidRecord):
 		return fmt.Errorf("topic %s refuses a record (%w); one that is compacted takes only records with a key: --key-separator", topic,
 			admin.Code(kerr.InvalidRecord))

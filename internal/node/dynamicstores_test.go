@@ -157,3 +157,26 @@ func TestDroppedProtectionIsReported(t *testing.T) {
 		require.Contains(t, fmt.Sprint(w.node.problems.Problems()), "protections of Apache Kafka: create.topic.policy")
 	})
 }
+
+func TestUnusedTLSSettingsAreReported(t *testing.T) {
+	const required = "ssl.client.auth=required"
+	for name, c := range map[string]struct {
+		settings []string
+		want     string
+	}{
+		"plaintext":       {[]string{required}, "false config node 1 does not apply ssl.keystore.location and " + required},
+		"key store alone": {nil, "true config node 1 does not apply ssl.keystore.location, because"},
+		"HTTP":            {[]string{"http.listener=" + hostOf(1) + ":9644", "http.ssl.enable=true"}, "[]"},
+		"named listener": {[]string{
+			required, "listeners=PLAINTEXT://" + address + ",A://" + hostOf(1) + ":9094",
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,A:SSL",
+		}, "[]"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, newTestPKI(t).settings(c.settings...)...)
+			w.start()
+			defer w.stop()
+			require.Contains(t, fmt.Sprint(w.node.problems.Problems()), c.want, name)
+		})
+	}
+}

@@ -1,7 +1,9 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,6 +70,7 @@ func describeOverridden(node int32, o config.Overridden) string {
 
 // ReportDroppedProtections reports settings that would protect a broker of Apache Kafka. In a takeover they stop the start.
 func (h *Health) ReportDroppedProtections() {
+	h.reportUnusedTLS()
 	dropped := h.o.Config().DroppedProtections()
 	if len(dropped) == 0 {
 		return
@@ -76,4 +79,41 @@ func (h *Health) ReportDroppedProtections() {
 		"depends on them", h.nodeID, strings.Join(dropped, ", "))
 	h.o.Logger.Error(message)
 	h.o.Problems.Add(func() []model.Problem { return []model.Problem{{Check: "config", Message: message}} })
+}
+
+// reportUnusedTLS reports a node that was given settings for TLS and serves only plaintext.
+func (h *Health) reportUnusedTLS() {
+	c := h.o.Config()
+	unused := unusedTLSSettings(c)
+	if len(unused) == 0 {
+		return
+	}
+	// Dedicated controllers often share the brokers' settings, and a key store alone may be there for a later restart.
+	p := model.Problem{Warning: !c.Node.Broker || !slices.Contains(unused, "ssl.client.auth=required"), Check: "config"}
+	p.Message = fmt.Sprintf("node %d does not apply %s, because all its Kafka listeners are plaintext; "+
+		"give a listener the protocol SSL or SASL_SSL, or remove the settings", h.nodeID, strings.Join(unused, " and "))
+	if p.Warning {
+		h.o.Logger.Warn(p.Message)
+	} else {
+		h.o.Logger.Error(p.Message)
+	}
+	h.o.Problems.Add(func() []model.Problem { return []model.Problem{p} })
+}
+
+// unusedTLSSettings names the key store and the client authentication for all listeners, if no connection can use them.
+func unusedTLSSettings(c *config.Config) (unused []string) {
+	if slices.ContainsFunc(c.Node.Listeners, func(l config.Listener) bool { return config.UsesTLS(l.SecurityProtocol) }) ||
+		config.UsesTLS(c.Node.Protocol(c.Node.ControllerListeners[0])) {
+		return nil
+	}
+	value := func(key string) string { return strings.TrimSpace(*cmp.Or(c.Value(key), new(""))) }
+	for _, key := range []string{"ssl.keystore.location", "ssl.keystore.key"} {
+		if value(key) != "" && !c.HTTP.TLS {
+			unused = append(unused, key)
+		}
+	}
+	if mode := value("ssl.client.auth"); mode == "required" || mode == "requested" {
+		unused = append(unused, "ssl.client.auth="+mode)
+	}
+	return unused
 }

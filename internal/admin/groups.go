@@ -97,9 +97,9 @@ func GroupError(name string, err error) error {
 	}
 	name = printable.Escape(name)
 	if errors.Is(err, ErrNoGroup) {
-		return fmt.Errorf("group %s does not exist; kbroker group list shows what there is", name)
+		return fmt.Errorf("group %s does not exist; kbroker group list shows what there is", printable.Escape(name))
 	}
-	return fmt.Errorf("group %s: %w", name, err)
+	return fmt.Errorf("group %s: %w", printable.Escape(name), err)
 }
 
 // FetchCommitted returns what a group has committed, nothing for a group that does not exist.
@@ -195,7 +195,7 @@ func (c *Client) DeleteGroups(ctx context.Context, names ...string) ([]string, e
 	var errs []error
 	for _, shard := range failed {
 		if req, ok := shard.Req.(*kmsg.DeleteGroupsRequest); ok {
-			shard.Err = fmt.Errorf("group %s: %w", strings.Join(req.Groups, ", "), noAnswer(shard.Broker, shard.Err))
+			shard.Err = fmt.Errorf("group %s: %w", printable.Escape(strings.Join(req.Groups, ", ")), noAnswer(shard.Broker, shard.Err))
 		}
 		errs = append(errs, shard.Err)
 	}
@@ -215,8 +215,8 @@ func deleteError(g kadm.DeleteGroupResponse) error {
 	case errors.Is(g.Err, kerr.GroupIDNotFound):
 		return GroupError(g.Group, ErrNoGroup)
 	case errors.Is(g.Err, kerr.NonEmptyGroup):
-		return fmt.Errorf("group %s has members (%w); stop them first, kbroker group describe %s shows them", g.Group,
-			Code(kerr.NonEmptyGroup), g.Group)
+		return fmt.Errorf("group %s has members (%w); stop them first, kbroker group describe %s shows them",
+			printable.Escape(g.Group), Code(kerr.NonEmptyGroup), printable.Escape(g.Group))
 	}
 	return Refused("group "+g.Group, g.Err, g.ErrMessage)
 }

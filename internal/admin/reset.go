@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 // ResetKind is where a reset moves the offsets of a group.
@@ -127,7 +128,7 @@ func (r *Reset) offset(m OffsetMove, start, end, atTime int64) int64 {
 // type of a group that is to be created.
 func (c *Client) ResetOffsets(ctx context.Context, g *Group, moves []OffsetMove) error {
 	if len(g.Members) > 0 {
-		return fmt.Errorf("group %s has members (%d, %s): %w", g.Group, len(g.Members), g.State, ErrGroupActive)
+		return fmt.Errorf("group %s has members (%d, %s): %w", printable.Escape(g.Group), len(g.Members), g.State, ErrGroupActive)
 	}
 	offsets := kadm.Offsets{}
 	for _, m := range moves {

@@ -57,7 +57,7 @@ func (c *Client) Transactions(ctx context.Context, ids ...string) ([]Transaction
 			errs = append(errs, Refused("transactional id "+t.TxnID, t.Err, ""))
 		case named:
 			errs = append(errs, fmt.Errorf("transactional id %s does not exist (%w); kbroker transaction list shows what there is",
-				t.TxnID, Code(kerr.TransactionalIDNotFound)))
+				printable.Escape(t.TxnID), Code(kerr.TransactionalIDNotFound)))
 		}
 	}
 	return out, errors.Join(errs...)

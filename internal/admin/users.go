@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
@@ -36,7 +37,7 @@ func (c *Client) Credentials(ctx context.Context, names ...string) ([]Credential
 	credentials := []Credential{}
 	for _, u := range resp.Results {
 		if u.ErrorCode == kerr.ResourceNotFound.Code {
-			advice := fmt.Sprintf("user %s does not exist; kbroker user list shows what there is", u.User)
+			advice := fmt.Sprintf("user %s does not exist; kbroker user list shows what there is", printable.Escape(u.User))
 			return nil, &Refusal{Err: kerr.ResourceNotFound, Advice: advice}
 		}
 		if err := refusedCode("user "+u.User, u.ErrorCode, u.ErrorMessage); err != nil {

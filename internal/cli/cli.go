@@ -45,6 +45,7 @@ func AddTo(root *cobra.Command, o command.Options) {
 	root.Version = o.Version.String() // for --version
 	root.Args = hintConfigFlag(command.OnlySubcommands(root.Commands()))
 	addAliases(root)
+	command.AcceptDays(root)
 	silenceUsage(root)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -109,7 +110,7 @@ func resetGroup(ctx context.Context, r *command.Remote, a *admin.Client, name st
 	case !f.allTopics:
 		in, err = f.partitions.resolve(ctx, a)
 	case len(in) == 0:
-		err = fmt.Errorf("group %s has committed nothing", name)
+		err = fmt.Errorf("group %s has committed nothing", printable.Escape(name))
 	}
 	if err != nil {
 		return err

@@ -48,7 +48,12 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 		r := s.run(append([]string{"group"}, args...)...)
 		require.Contains(t, r.out+r.err, `[2J\nforged\u009b`, args)
 		require.NotContains(t, r.out+r.err, "\x1b", args)
+		require.NotContains(t, r.out+r.err, "\nforged", args)
 	}
+}
+
+func TestTimesInFlagsMayBeDays(t *testing.T) {
+	shellFor(t, fake(t)).ok("topic", "list", "--timeout", "1d")
 }
 
 func TestPlanShowsInternalTopicsLast(t *testing.T) {

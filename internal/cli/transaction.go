@@ -13,6 +13,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -169,7 +170,8 @@ func abortOngoing(ctx context.Context, r *command.Remote, a *admin.Client, id st
 		return err
 	}
 	if len(found) == 0 || found[0].State != "Ongoing" {
-		return fmt.Errorf("transactional id %s has no ongoing transaction; kbroker transaction describe %s shows its state", id, id)
+		return fmt.Errorf("transactional id %s has no ongoing transaction; kbroker transaction describe %s shows its state",
+			printable.Escape(id), printable.Escape(id))
 	}
 	if err := a.FenceProducer(ctx, &found[0]); err != nil {
 		return err

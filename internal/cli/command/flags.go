@@ -10,6 +10,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
@@ -110,6 +111,31 @@ func ParseDuration(text string) (time.Duration, error) {
 		}
 		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
 	}))
+}
+
+// AcceptDays lets every duration flag of a command and its subcommands take the units of ParseDuration.
+func AcceptDays(c *cobra.Command) {
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Value.Type() == "duration" {
+			f.Value = durationWithDays{f.Value}
+			if f.DefValue == "0s" {
+				f.DefValue = "0" // pflag would otherwise print it, because it does not know the type
+			}
+		}
+	})
+	for _, sub := range c.Commands() {
+		AcceptDays(sub)
+	}
+}
+
+type durationWithDays struct{ pflag.Value }
+
+func (v durationWithDays) Set(text string) error {
+	d, err := ParseDuration(text)
+	if err != nil {
+		return err
+	}
+	return v.Value.Set(d.String())
 }
 
 var numberWithUnit = regexp.MustCompile(`^\s*\d[\d.]*\s*[a-zA-Z]`)

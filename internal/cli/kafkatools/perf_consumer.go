@@ -28,6 +28,8 @@ func consumerPerfTool() tool {
 			{"show-detailed-stats", flag, "print a line for each interval instead of one at the end"},
 			{"reporting-interval", long, "the milliseconds of that interval (default 5000)"},
 			{"date-format", text, "the pattern for times, as in Java's SimpleDateFormat (default " + defaultDateFormat + ")"},
+			{"threads", integer, "has no effect, as in Kafka 3"},
+			{"num-fetch-threads", integer, "has no effect, as in Kafka 3"},
 			{"hide-header", flag, "print no names of columns"},
 			{"print-metrics", flag, "print the consumer's totals and rates at the end"},
 		}, runConsumerPerf}}

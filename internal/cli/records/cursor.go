@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 const unresolved = -1
@@ -55,7 +56,7 @@ func (s *readState) verdict(spec *readSpec, surveyed, now time.Time) error {
 	expired := func(since time.Time) bool { return spec.patience > 0 && now.Sub(since) >= spec.patience }
 	switch {
 	case !s.joined && expired(s.lastProgress):
-		return fmt.Errorf("group %s has not let us in within %v; --timeout gives more", spec.group, spec.patience)
+		return fmt.Errorf("group %s has not let us in within %v; --timeout gives more", printable.Escape(spec.group), spec.patience)
 	case !s.joined || s.delivering:
 		return nil
 	}
@@ -99,7 +100,7 @@ func (s *readState) unread(ignored error) error {
 func (s *readState) interrupted(spec *readSpec) error {
 	switch {
 	case !s.joined:
-		return fmt.Errorf("interrupted before group %s was joined", spec.group)
+		return fmt.Errorf("interrupted before group %s was joined", printable.Escape(spec.group))
 	case spec.bounded():
 		return errors.Join(errors.New("interrupted before the end of the records"), s.unread(errRecordsAhead))
 	}

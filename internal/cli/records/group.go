@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/printable"
 )
 
 // groupOptions makes the cursors follow the group's assignment.
@@ -101,7 +102,7 @@ func (t *topicReader) commit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.r.Timeout)
 	defer cancel()
 	if err := t.consumer.CommitMarkedOffsets(ctx); err != nil {
-		return fmt.Errorf("commit of group %s: %w", t.group, err)
+		return fmt.Errorf("commit of group %s: %w", printable.Escape(t.group), err)
 	}
 	return nil
 }

@@ -198,7 +198,8 @@ func (f *jsonFeed) Read(p []byte) (int, error) {
 		var line []byte
 		line, f.err = f.lines.next()
 		if !utf8.Valid(line) { // the decoder would replace the bytes silently
-			f.err = errors.New("the text is not UTF-8 (other bytes belong in keyBase64 and valueBase64)")
+			f.err = errors.New("the text is not UTF-8 (other bytes belong in keyBase64 and valueBase64; " +
+				"to move binary records between topics, use kbroker copy)")
 		}
 		if f.err != nil {
 			return 0, f.err

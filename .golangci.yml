@@ -2,7 +2,7 @@
 # The tests in test/arch check the layout: floors, the length of functions and files, and package docs.
 version: "2"
 run:
-  timeout: 10m
+  timeout: 30m
   build-tags: [upgrade]
 linters:
   default: none
@@ -73,5 +73,8 @@ linters:
         linters: [errcheck, unparam, forbidigo]
       - path: ^test/
         linters: [errcheck, unparam]
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
 formatters:
   enable: [gofmt]

@@ -18,6 +18,6 @@ func TestEscape(t *testing.T) {
 }
 
 func TestSprintfKeepsOnlyItsOwnLines(t *testing.T) {
-	got := Sprintf("%s\n%v %v %03d %s", "a\nb", errors.New("c\n"), []string{"d\t"}, 7, Lines("e\nf\x1b"))
-	require.Equal(t, "a\\nb\nc\\n [d\\t] 007 e\nf\\x1b", got)
+	got := Sprintf("%s\n%v %v %03d %s", "a\nb", errors.New("c\nc"), []string{"d\t"}, 7, Lines("e\nf\x1b"))
+	require.Equal(t, "a\\nb\nc\\nc [d\\t] 007 e\nf\\x1b", got)
 }

@@ -74,7 +74,7 @@ func (d *ownedDir) handOver() error {
 	if err != nil {
 		return err
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }()
 	if _, err := root.Lstat(d.rest); errors.Is(err, fs.ErrNotExist) {
 		return nil // the command has failed before it wrote anything
 	}

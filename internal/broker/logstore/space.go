@@ -153,7 +153,7 @@ func (s *Store) beginClose(logs []*Log) {
 
 // syncRecords makes the records of a log durable. Unlike Flush it writes no file, so it needs no space.
 func syncRecords(d *dir, p *partition.Partition) error {
-	if p.Err() != nil || p.RecoveryPoint() >= p.LogEndOffset() {
+	if offline := p.Err() != nil; offline || p.RecoveryPoint() >= p.LogEndOffset() {
 		return nil
 	}
 	for _, s := range unsyncedSegments(p) {

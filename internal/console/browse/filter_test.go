@@ -125,7 +125,7 @@ func TestASlowSearchEndsWithinARecord(t *testing.T) { // browse.B2, browse.B3
 	large := "[" + strings.Repeat("0,", 1<<16) + "0]"
 	for _, search := range []Search{{Text: `[0,]{500}x`, Match: MatchRegex}, {Field: "a"}, {Field: "[99999]"}} {
 		s, limit := scanOf(t, search, large), &endsAfter{t.Context(), 100}
-		s.searching = limit
+		s.searching = limit //nolint:fatcontext // each round has a scan of its own
 		s.run(t.Context())
 		require.ErrorIs(t, s.err, errSlowSearch, "%+v", search)
 		require.Greater(t, limit.left, -10, "the search went on")

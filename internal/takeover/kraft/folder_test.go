@@ -24,7 +24,7 @@ func topicLog(from, end int64) (log []byte) {
 func TestReadDir(t *testing.T) {
 	s := NewState("cluster")
 	apply(t, s, decodeAll(t, topicLog(0, 2))...)
-	snapshot, name := Snapshot(s.Image(), SnapshotOptions{}), SnapshotName(Position{2, 1})
+	snapshot, name := Snapshot(s.Image(), SnapshotOptions{}), SnapshotName(Position{EndOffset: 2, Epoch: 1})
 	noFooter := snapshot[:len(snapshot)-len(EncodeBatch(0, 0, 0, &SnapshotFooter{}))]
 	log, first, third := topicLog(0, 4), SegmentName(0), SegmentName(2)
 	flipped := func(at int) []byte { return slices.Concat(log[:at], []byte{^log[at]}, log[at+1:]) }
@@ -38,7 +38,7 @@ func TestReadDir(t *testing.T) {
 		"snapshot inside the log":  {files: files{name: snapshot, first: log, name + ".part": nil}, topics: 4},
 		"damage in an old segment": {files: files{name: snapshot, first: {1}, third: topicLog(2, 4)}, topics: 4},
 		"bootstrap snapshot":       {files: files{SnapshotName(Position{}): snapshot, first: topicLog(0, 1)}, topics: 1},
-		"diverged log":             {files: files{SnapshotName(Position{2, 2}): snapshot, first: log}, topics: 2},
+		"diverged log":             {files: files{SnapshotName(Position{EndOffset: 2, Epoch: 2}): snapshot, first: log}, topics: 2},
 		"torn record":              {files: files{first: log[:len(log)-3]}, topics: 3},
 		"torn header":              {files: files{first: log[:len(log)/2+9]}, topics: 2},
 		"zeros at the end":         {files: files{first: slices.Concat(log, make([]byte, 512))}, topics: 4},

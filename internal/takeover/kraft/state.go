@@ -94,7 +94,7 @@ func (s *State) Apply(b record.Batch) (*metadata.Delta, error) {
 		if err := t.step(located{r, s.read.EndOffset}); err != nil {
 			return nil, err
 		}
-		s.read = Position{s.read.EndOffset + 1, b.LeaderEpoch()}
+		s.read = Position{EndOffset: s.read.EndOffset + 1, Epoch: b.LeaderEpoch()}
 		if !s.inTransaction {
 			s.settled = s.read
 		}

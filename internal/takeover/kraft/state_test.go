@@ -37,7 +37,7 @@ func TestTransactionIsVisibleOnlyAtItsEnd(t *testing.T) { // kraft.K3
 		_, err := s.Apply(first)
 		require.NoError(t, err)
 		require.Nil(t, apply(t, s, newPartition(0, 1)))
-		require.Equal(t, []any{1, Position{1, 1}, Position{4, 1}}, []any{s.Image().TopicCount(), s.Applied(), s.Position()})
+		require.Equal(t, []any{1, Position{EndOffset: 1, Epoch: 1}, Position{EndOffset: 4, Epoch: 1}}, []any{s.Image().TopicCount(), s.Applied(), s.Position()})
 	}
 	require.Len(t, apply(t, s, &EndTransaction{}).Topics, 1)
 	require.EqualValues(t, 4, s.Image().Offset())
@@ -165,7 +165,7 @@ func BenchmarkFirstImage(b *testing.B) {
 			var s *State
 			b.ReportAllocs()
 			for b.Loop() {
-				s, _ = ReadSnapshot("cluster", Position{1, 1}, snapshot)
+				s, _ = ReadSnapshot("cluster", Position{EndOffset: 1, Epoch: 1}, snapshot)
 			}
 			b.ReportMetric((liveHeap()-before)/1e6, "MB-kept")
 			b.ReportMetric(float64(len(snapshot))/1e6, "MB-file")

@@ -98,7 +98,7 @@ type targetEpoch struct {
 
 func (t *targetEpoch) layout(c *flex.Codec) {
 	c.Int32(&t.epoch)
-	c.End(flex.Tag{t.atMs != 0, func(c *flex.Codec) { c.Int64(&t.atMs) }})
+	c.End(flex.Tag{Present: t.atMs != 0, Layout: func(c *flex.Codec) { c.Int64(&t.atMs) }})
 }
 
 // noGrantEpoch marks a grant that was stored without an epoch, as Kafka did before 4.3. The member's epoch applies.
@@ -129,7 +129,7 @@ func CodeRuns[U Unit[U], K comparable](c *flex.Codec, a *Assignment[U], epochs b
 	flex.Array(c, &runs, func(c *flex.Codec, r *Run[K]) {
 		key(c, &r.Key)
 		flex.Array(c, &r.Partitions, (*flex.Codec).Int32)
-		c.End(flex.Tag{epochs, func(c *flex.Codec) { flex.Array(c, &r.Epochs, (*flex.Codec).Int32) }})
+		c.End(flex.Tag{Present: epochs, Layout: func(c *flex.Codec) { flex.Array(c, &r.Epochs, (*flex.Codec).Int32) }})
 	})
 	if !c.Reading() {
 		return

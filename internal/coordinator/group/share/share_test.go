@@ -100,7 +100,7 @@ func (h *history) heartbeat(id string, epoch int32, topics ...string) {
 	if h.epochs[id] = 0; h.run(h.groups.Heartbeat(h.now, req, &resp)) && epoch >= 0 {
 		h.epochs[id] = resp.MemberEpoch
 		for _, u := range h.groups.Table["g"].Members[id].Assigned.Units() {
-			require.NotZero(h, h.states[model.PartitionID(u)], "group/share.H13")
+			require.NotZero(h, h.states[u], "group/share.H13")
 		}
 	}
 }

@@ -28,8 +28,8 @@ type scope struct {
 }
 
 // List is a certificate revocation list. It is safe for concurrent use.
-//
-//nolint:staticcheck // x509.ParseRevocationList refuses version 1, which `openssl ca -gencrl` writes unless lists are numbered
+// It uses a deprecated parser, because x509.ParseRevocationList refuses version 1, which `openssl ca -gencrl` writes unless lists
+// are numbered.
 type List struct {
 	raw     *pkix.CertificateList
 	issuer  string

@@ -30,7 +30,8 @@ func serverOf(u scram.User) func() sasl.Exchange {
 }
 
 func testUser(name string) scram.User {
-	return scram.User{name, scram.SHA512, scram.SHA512.FromSaltedPassword(salted, scram.NewSalt(), scram.MinIterations)}
+	credential := scram.SHA512.FromSaltedPassword(salted, scram.NewSalt(), scram.MinIterations)
+	return scram.User{Name: name, Mechanism: scram.SHA512, Credential: credential}
 }
 
 func step(t *testing.T, e sasl.Exchange, message string) (string, *sasl.Identity, error) {

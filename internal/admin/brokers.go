@@ -168,3 +168,12 @@ func (c *Client) UnregisterBroker(ctx context.Context, id int32) error {
 	}
 	return refusedCode(fmt.Sprint("broker ", id), resp.ErrorCode, resp.ErrorMessage)
 }
+
+// UnregisterController removes a controller's registration.
+func (c *Client) UnregisterController(ctx context.Context, id int32) error {
+	resp, err := (&kmsg.UnregisterControllerRequest{ControllerID: id}).RequestWith(ctx, c.Target())
+	if err != nil {
+		return err
+	}
+	return refusedCode(fmt.Sprint("controller ", id), resp.ErrorCode, resp.ErrorMessage)
+}

@@ -41,6 +41,16 @@ type ConfigQuery struct {
 	Docs bool
 }
 
+func (q ConfigQuery) request(names []string) *kmsg.DescribeConfigsRequest {
+	req := &kmsg.DescribeConfigsRequest{IncludeDocumentation: q.Docs}
+	for _, name := range names {
+		resource := kmsg.DescribeConfigsRequestResource{ResourceType: q.Type, ResourceName: name}
+		resource.ConfigNames = append(resource.ConfigNames, q.Keys...) // an empty list must be null
+		req.Resources = append(req.Resources, resource)
+	}
+	return req
+}
+
 // Config returns the named properties of one resource, or all of them, sorted by name and with their descriptions.
 func (c *Client) Config(
 	ctx context.Context, kind kmsg.ConfigResourceType, name string, keys ...string,
@@ -62,12 +72,8 @@ func (c *Client) Configs(ctx context.Context, q ConfigQuery) (map[string][]Confi
 	}
 	found := map[string][]ConfigEntry{}
 	for names := range slices.Chunk(q.Names, perRequest) {
-		req := &kmsg.DescribeConfigsRequest{IncludeSynonyms: true, IncludeDocumentation: q.Docs}
-		for _, name := range names {
-			resource := kmsg.DescribeConfigsRequestResource{ResourceType: q.Type, ResourceName: name}
-			resource.ConfigNames = append(resource.ConfigNames, q.Keys...) // an empty list must be null
-			req.Resources = append(req.Resources, resource)
-		}
+		req := q.request(names)
+		req.IncludeSynonyms = true
 		owner, err := c.configOwner(q.Type, names[0])
 		if err != nil {
 			return nil, err
@@ -87,6 +93,31 @@ func (c *Client) Configs(ctx context.Context, q ConfigQuery) (map[string][]Confi
 		}
 	}
 	return found, nil
+}
+
+// SeedConfigs asks the first bootstrap address, without synonyms. Unlike Configs, it leaves refusals to the caller.
+func (c *Client) SeedConfigs(ctx context.Context, q ConfigQuery) (*kmsg.DescribeConfigsResponse, error) {
+	return q.request(q.Names).RequestWith(ctx, c.Kgo.SeedBrokers()[0])
+}
+
+// ConfigResources returns the sorted names of a type's resources. For groups, it includes those without settings.
+func (c *Client) ConfigResources(ctx context.Context, kind kmsg.ConfigResourceType) (names []string, err error) {
+	if kind == kmsg.ConfigResourceTypeGroupConfig {
+		groups, err := c.Kadm.ListGroups(ctx)
+		if err != nil {
+			return nil, err
+		}
+		names = groups.Groups()
+	}
+	resp, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kind)}}).RequestWith(ctx, c.Target())
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range resp.ConfigResources {
+		names = append(names, r.Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), refusedCode("config resources", resp.ErrorCode, nil)
 }
 
 func configEntries(configs []kmsg.DescribeConfigsResponseResourceConfig) []ConfigEntry {

@@ -39,6 +39,16 @@ func APIVersionsRequest() *kmsg.ApiVersionsRequest {
 	return req
 }
 
+// APIVersions asks one node, or any if node is nil. The caller judges the error code of the answer.
+func (c *Client) APIVersions(ctx context.Context, node kmsg.Requestor) (*kmsg.ApiVersionsResponse, error) {
+	return APIVersionsRequest().RequestWith(ctx, cmp.Or(node, c.Target()))
+}
+
+// SeedMetadata returns the brokers and the controller as the first bootstrap address knows them, never from a cache.
+func (c *Client) SeedMetadata(ctx context.Context) (*kmsg.MetadataResponse, error) {
+	return (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.Kgo.SeedBrokers()[0])
+}
+
 // Serves reports whether a node's answer to ApiVersions lists a request.
 func Serves(versions *kmsg.ApiVersionsResponse, key kmsg.Key) bool {
 	return slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {

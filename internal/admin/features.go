@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -27,7 +26,7 @@ type Features struct {
 
 // Features asks one node, or any if node is nil.
 func (c *Client) Features(ctx context.Context, node kmsg.Requestor) (Features, error) {
-	resp, err := APIVersionsRequest().RequestWith(ctx, cmp.Or(node, c.Target()))
+	resp, err := c.APIVersions(ctx, node)
 	if err != nil {
 		return Features{}, err
 	}

@@ -187,7 +187,7 @@ func (g *Group) computeLag(starts, ends kadm.ListedOffsets) {
 // DeleteGroups returns the groups that it deleted, and an error that names the others. The list is nil if the request failed
 // as a whole.
 func (c *Client) DeleteGroups(ctx context.Context, names ...string) ([]string, error) {
-	deleted, err := retryCoordinatorLookup(ctx, c.Kadm.DeleteGroups, names...)
+	deleted, err := retryCoordinatorLookup(ctx, c.TryDeleteGroups, names...)
 	failed, err := failedShards(err)
 	if err != nil {
 		return nil, err
@@ -208,6 +208,16 @@ func (c *Client) DeleteGroups(ctx context.Context, names ...string) ([]string, e
 		gone = append(gone, g.Group)
 	}
 	return gone, errors.Join(errs...)
+}
+
+// TryDeleteGroups is one attempt of DeleteGroups, with the coordinators' own answers. The error explains missing ones.
+func (c *Client) TryDeleteGroups(ctx context.Context, names ...string) (kadm.DeleteGroupResponses, error) {
+	return c.Kadm.DeleteGroups(ctx, names...)
+}
+
+// GroupCoordinators finds the broker that coordinates each group.
+func (c *Client) GroupCoordinators(ctx context.Context, names ...string) kadm.FindCoordinatorResponses {
+	return c.Kadm.FindGroupCoordinators(ctx, names...)
 }
 
 func deleteError(g kadm.DeleteGroupResponse) error {

@@ -14,7 +14,7 @@ import (
 // reports failures.
 func (c *Client) streamsGroups(ctx context.Context, names []string) (groups []*Group) {
 	byCoordinator := map[int32][]string{}
-	for _, found := range c.Kadm.FindGroupCoordinators(ctx, names...) {
+	for _, found := range c.GroupCoordinators(ctx, names...) {
 		if found.Err == nil {
 			byCoordinator[found.NodeID] = append(byCoordinator[found.NodeID], found.Name)
 		}

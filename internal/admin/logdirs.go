@@ -67,6 +67,11 @@ func (c *Client) PartitionLogDirs(ctx context.Context, partitions kadm.TopicsSet
 	return dirs, nil
 }
 
+// BrokerLogDirs returns the directories of one broker. Unlike LogDirs, it fails if that broker does not answer.
+func (c *Client) BrokerLogDirs(ctx context.Context, broker int32) (kadm.DescribedLogDirs, error) {
+	return c.Kadm.DescribeBrokerLogDirs(ctx, broker, nil)
+}
+
 // CountStrays fills in the strays of directories, which the Kafka client's own call drops. Apache Kafka reports none.
 func (c *Client) CountStrays(ctx context.Context, dirs []LogDir) {
 	var brokers []int32
@@ -156,7 +161,7 @@ func (c *Client) MoveToLogDir(ctx context.Context, broker int32, path string, in
 	if len(hosted) == 0 {
 		return nil, fmt.Errorf("broker %d has no replica of these partitions", broker)
 	}
-	results, err := c.Kadm.AlterBrokerReplicaLogDirs(ctx, broker, kadm.AlterReplicaLogDirsReq{path: hosted})
+	results, err := c.AlterLogDir(ctx, broker, path, hosted)
 	moving, failed := []string{}, gaps{}
 	for _, r := range results.Sorted() {
 		if failed.add(r.Topic, r.Partition, r.Err); r.Err == nil {
@@ -164,6 +169,13 @@ func (c *Client) MoveToLogDir(ctx context.Context, broker int32, path string, in
 		}
 	}
 	return moving, cmp.Or(err, failed.asError())
+}
+
+// AlterLogDir is MoveToLogDir without its checks, and with the broker's own answer for each replica.
+func (c *Client) AlterLogDir(
+	ctx context.Context, broker int32, path string, in kadm.TopicsSet,
+) (kadm.AlterReplicaLogDirsResponses, error) {
+	return c.Kadm.AlterBrokerReplicaLogDirs(ctx, broker, kadm.AlterReplicaLogDirsReq{path: in})
 }
 
 // LogDirsOf is LogDirs for some brokers, or for all if none is named. It also warns about fenced brokers, which are not asked.

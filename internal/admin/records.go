@@ -50,13 +50,18 @@ func (c *Client) PlanTruncation(ctx context.Context, in kadm.TopicsSet, offset i
 	return plan, failed.asError()
 }
 
+// DeleteRecords deletes the records before offsets and returns the leaders' answers. The error explains missing ones.
+func (c *Client) DeleteRecords(ctx context.Context, before kadm.Offsets) (kadm.DeleteRecordsResponses, error) {
+	return c.Kadm.DeleteRecords(ctx, before)
+}
+
 // Truncate deletes records for good. It returns what it deleted, and an error that names the other partitions.
 func (c *Client) Truncate(ctx context.Context, plan []Truncation) ([]Truncation, error) {
 	var offsets kadm.Offsets
 	for _, t := range plan {
 		offsets.AddOffset(t.Topic, t.Partition, t.To, -1)
 	}
-	results, err := c.Kadm.DeleteRecords(ctx, offsets)
+	results, err := c.DeleteRecords(ctx, offsets)
 	done, failed := []Truncation{}, gaps{}
 	for _, t := range plan {
 		switch r, ok := results.Lookup(t.Topic, t.Partition); {
@@ -80,7 +85,7 @@ func (c *Client) DeleteOffsets(ctx context.Context, group string, in kadm.Topics
 	if _, err := c.GroupState(ctx, group); err != nil {
 		return nil, GroupError(group, err)
 	}
-	results, err := c.Kadm.DeleteOffsets(ctx, group, in)
+	results, err := c.DeleteCommitted(ctx, group, in)
 	if err != nil {
 		return nil, GroupError(group, err)
 	}
@@ -93,4 +98,9 @@ func (c *Client) DeleteOffsets(ctx context.Context, group string, in kadm.Topics
 		}
 	}
 	return deleted, failed.asError()
+}
+
+// DeleteCommitted is DeleteOffsets without the check that the group exists, and with the coordinator's own errors.
+func (c *Client) DeleteCommitted(ctx context.Context, group string, in kadm.TopicsSet) (kadm.DeleteOffsetsResponses, error) {
+	return c.Kadm.DeleteOffsets(ctx, group, in)
 }

@@ -28,7 +28,7 @@ func (c *Client) Software(ctx context.Context, brokers ...int32) map[int32]Softw
 	var wg sync.WaitGroup
 	for i, id := range brokers {
 		wg.Go(func() {
-			if resp, err := APIVersionsRequest().RequestWith(ctx, c.Kgo.Broker(int(id))); err == nil && resp.ErrorCode == 0 {
+			if resp, err := c.APIVersions(ctx, c.Kgo.Broker(int(id))); err == nil && resp.ErrorCode == 0 {
 				answers[i] = resp
 			}
 		})

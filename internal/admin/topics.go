@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,15 +24,23 @@ type TopicSummary struct {
 
 // Topics lists the topics. It omits the cluster's own unless internal is set.
 func (c *Client) Topics(ctx context.Context, internal bool) ([]TopicSummary, error) {
-	topics, err := c.Kadm.ListTopicsWithInternal(ctx)
+	topics, err := c.TopicDetails(ctx, internal)
 	if err != nil {
 		return nil, err
 	}
 	out := []TopicSummary{}
-	for _, t := range visible(topics.Sorted(), internal) {
+	for _, t := range topics.Sorted() {
 		out = append(out, SummaryOf(&t))
 	}
 	return out, nil
+}
+
+// TopicDetails returns the metadata of the named topics, or of all: then with the cluster's own only if internal is set.
+func (c *Client) TopicDetails(ctx context.Context, internal bool, names ...string) (kadm.TopicDetails, error) {
+	if internal {
+		return c.Kadm.ListTopicsWithInternal(ctx, names...)
+	}
+	return c.Kadm.ListTopics(ctx, names...)
 }
 
 // SummaryOf converts a topic's metadata.
@@ -155,4 +165,41 @@ func OffsetOf(listed kadm.ListedOffsets, topic string, partition int32) int64 {
 		return o.Offset
 	}
 	return -1
+}
+
+// DescribedTopic is a topic as DescribeTopicPartitions gives it, the only request that has the eligible leader replicas.
+type DescribedTopic = kmsg.DescribeTopicPartitionsResponseTopic
+
+// DescribePartitions collects all pages of DescribeTopicPartitions. A pageSize of 0 is the protocol's default. The time
+// that the pages take grows with the cluster, so each has its own timeout.
+func (c *Client) DescribePartitions(
+	ctx context.Context, names []string, pageSize int32, pageTimeout time.Duration,
+) (map[string]DescribedTopic, error) {
+	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	req.ResponsePartitionLimit = cmp.Or(pageSize, req.ResponsePartitionLimit)
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
+	}
+	topics := map[string]DescribedTopic{}
+	for {
+		page, cancel := context.WithTimeout(ctx, pageTimeout)
+		resp, err := req.RequestWith(page, c.Target())
+		cancel()
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range resp.Topics {
+			name := orEmpty(t.Topic)
+			if err := refusedCode("topic "+name, t.ErrorCode, nil); err != nil {
+				return nil, err
+			}
+			t.Partitions = append(topics[name].Partitions, t.Partitions...)
+			topics[name] = t
+		}
+		next := resp.NextCursor
+		if next == nil {
+			return topics, nil
+		}
+		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
+	}
 }

@@ -63,6 +63,51 @@ func (c *Client) Transactions(ctx context.Context, ids ...string) ([]Transaction
 	return out, errors.Join(errs...)
 }
 
+// ListTransactions returns the state, coordinator and producer id of each transactional id. It fails if one coordinator
+// does. A negative minMillis selects transactions of any duration, and a nil pattern all ids.
+func (c *Client) ListTransactions(ctx context.Context, minMillis int64, pattern *string) (map[string]Transaction, error) {
+	req := kmsg.NewPtrListTransactionsRequest()
+	req.DurationFilterMillis, req.TransactionalIDPattern = minMillis, pattern
+	found := map[string]Transaction{}
+	for _, shard := range c.Kgo.RequestSharded(ctx, req) {
+		if shard.Err != nil {
+			return nil, shard.Err
+		}
+		resp := shard.Resp.(*kmsg.ListTransactionsResponse)
+		if err := refusedCode("transactions", resp.ErrorCode, nil); err != nil {
+			return nil, err
+		}
+		for _, t := range resp.TransactionStates {
+			found[t.TransactionalID] = Transaction{
+				ID: t.TransactionalID, State: t.TransactionState, Coordinator: shard.Meta.NodeID, ProducerID: t.ProducerID,
+			}
+		}
+	}
+	return found, nil
+}
+
+// Producer is the state that a partition keeps of one producer.
+type Producer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
+
+// Producers returns the producers that one replica of a partition knows, or the leader if replica is nil.
+func (c *Client) Producers(ctx context.Context, tp model.TopicPartition, replica kmsg.Requestor) ([]Producer, error) {
+	topics := []kmsg.DescribeProducersRequestTopic{{Topic: tp.Topic, Partitions: []int32{tp.Partition}}}
+	resp, err := (&kmsg.DescribeProducersRequest{Topics: topics}).RequestWith(ctx, cmp.Or(replica, c.Target()))
+	if err != nil {
+		return nil, err
+	}
+	var producers []Producer
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if err := refusedCode("partition "+tp.String(), p.ErrorCode, p.ErrorMessage); err != nil {
+				return nil, err
+			}
+			producers = append(producers, p.ActiveProducers...)
+		}
+	}
+	return producers, nil
+}
+
 // OpenTransaction is a transaction as one partition sees it. Readers of committed records wait at its start offset.
 type OpenTransaction struct {
 	Topic            string `json:"topic"`

@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
@@ -51,7 +50,7 @@ func printAPIVersions(s *session, cluster *kmsg.DescribeClusterResponse) error {
 			return err
 		}
 		name := formatNode(fmt.Sprintf("%s:%d", n.Host, n.Port), n)
-		if resp, err := admin.APIVersionsRequest().RequestWith(s.deadline(), target); err != nil {
+		if resp, err := s.admin.APIVersions(s.deadline(), target); err != nil {
 			s.printf("%s -> ERROR: %v", name, asException(err))
 		} else {
 			s.printf("%s -> (\n\t%s\n)", name, joinLines(formatAPIs(resp.ApiKeys), ",\n\t"))

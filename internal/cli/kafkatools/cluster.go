@@ -85,7 +85,7 @@ func unregister(s *session) error {
 func unregisterBroker(s *session, id int32) error { return s.admin.UnregisterBroker(s.change(), id) }
 
 func checkUnregisterController(s *session) error {
-	resp, err := admin.APIVersionsRequest().RequestWith(s.deadline(), s.admin.Target())
+	resp, err := s.admin.APIVersions(s.deadline(), nil)
 	if err == nil && !admin.Serves(resp, kmsg.UnregisterController) {
 		return tersef("The target cluster does not support the controller unregistration API.")
 	}
@@ -96,9 +96,5 @@ func unregisterController(s *session, id int32) error {
 	if err := checkUnregisterController(s); err != nil {
 		return err
 	}
-	resp, err := (&kmsg.UnregisterControllerRequest{ControllerID: id}).RequestWith(s.change(), s.admin.Target())
-	if err != nil {
-		return err
-	}
-	return refusal(resp.ErrorCode, resp.ErrorMessage)
+	return s.admin.UnregisterController(s.change(), id)
 }

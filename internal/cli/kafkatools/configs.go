@@ -2,6 +2,7 @@ package kafkatools
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -253,27 +254,14 @@ func listResources(s *session, e entity) (names []string, err error) {
 	case s.has("bootstrap-controller"):
 		return []string{*e.id}, nil
 	case e.name == "topics":
-		topics, err := s.listTopics(true)
+		topics, err := s.admin.TopicDetails(s.deadline(), true)
 		return topics.Names(), err
-	case e.name == "groups":
-		groups, err := s.admin.Kadm.ListGroups(s.deadline())
-		if err != nil {
-			return nil, err
-		}
-		names = groups.Groups()
 	}
-	resp, err := (&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(e.resource)}}).RequestWith(s.deadline(),
-		s.admin.Target())
-	if err != nil {
-		return nil, err
+	names, err = s.admin.ConfigResources(s.deadline(), e.resource)
+	if errors.As(err, new(*admin.Refusal)) && errors.Is(err, kerr.ClusterAuthorizationFailed) && e.id != nil {
+		return []string{*e.id}, nil // a permission on the one resource is enough
 	}
-	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code && e.id != nil { // a permission on the one resource is enough
-		return []string{*e.id}, nil
-	}
-	for _, r := range resp.ConfigResources {
-		names = append(names, r.Name)
-	}
-	return sortedSet(names), refusal(resp.ErrorCode, nil)
+	return names, err
 }
 
 func describeResources(s *session, e entity) error {

@@ -36,7 +36,7 @@ func runDeleteRecords(s *session) error {
 		return err
 	}
 	s.printf("Executing records delete operation")
-	results, unanswered := s.admin.Kadm.DeleteRecords(s.deadline(), offsets)
+	results, unanswered := s.admin.DeleteRecords(s.deadline(), offsets)
 	s.printf("Records delete operation completed:")
 	for _, p := range file.Partitions {
 		if result, ok := results.Lookup(p.Topic, *p.Partition); ok && result.Err == nil {

@@ -98,11 +98,6 @@ func (e *exception) messageAndTrace() lines {
 	return lines(e.message) + "\n" + e.trace() + "\n"
 }
 
-// refusal returns the exception for the error fields of a response, or nil.
-func refusal(code int16, message *string) error {
-	return explained(kerr.ErrorForCode(code), valueOr(message, ""))
-}
-
 // explained returns the exception for err with the broker's message, if there is one. It returns nil if err is nil.
 func explained(err error, message string) error {
 	if err == nil {

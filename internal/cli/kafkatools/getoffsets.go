@@ -94,7 +94,7 @@ func runGetOffsets(s *session) error {
 	if err := s.connect("listTopics"); err != nil {
 		return err
 	}
-	all, err := s.listTopics(!s.has("exclude-internal-topics"))
+	all, err := s.admin.TopicDetails(s.deadline(), !s.has("exclude-internal-topics"))
 	if err != nil {
 		return err
 	}

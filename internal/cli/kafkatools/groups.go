@@ -187,7 +187,7 @@ func listGroups(s *session) error {
 
 // deleteGroups reports the groups that the caller has refused as failures, and does not delete them.
 func deleteGroups(s *session, groups []string, groupType string, refused admin.Outcomes) {
-	results, err := s.admin.Kadm.DeleteGroups(s.deadline(), lists.Without(groups, lists.SortedKeys(refused))...)
+	results, err := s.admin.TryDeleteGroups(s.deadline(), lists.Without(groups, lists.SortedKeys(refused))...)
 	var deleted, failures []string
 	for _, name := range groups {
 		if result, ok := results[name]; ok && result.Err == nil {
@@ -238,7 +238,7 @@ func deleteOffsets(s *session, group string) error {
 	if err != nil {
 		return err
 	}
-	results, refused := s.admin.Kadm.DeleteOffsets(s.deadline(), group, admin.SetOf(partitions))
+	results, refused := s.admin.DeleteCommitted(s.deadline(), group, admin.SetOf(partitions))
 	summary := printable.Sprintf("Request succeeded for deleting offsets from group %s.", group)
 	var rows [][]any
 	for _, tp := range partitions {

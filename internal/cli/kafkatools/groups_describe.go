@@ -160,6 +160,6 @@ func printGroupState(s *session, g *admin.Group) error {
 }
 
 func coordinatorCell(s *session, g *admin.Group) (string, error) {
-	found := s.admin.Kadm.FindGroupCoordinators(s.deadline(), g.Group)[g.Group]
+	found := s.admin.GroupCoordinators(s.deadline(), g.Group)[g.Group]
 	return fmt.Sprintf("%s:%d  (%d)", found.Host, found.Port, found.NodeID), found.Err
 }

@@ -42,7 +42,7 @@ func runLogDirs(s *session) error {
 	topics := splitList(s.value("topic-list"), ",")
 	var documents []string
 	for _, id := range brokers {
-		dirs, err := s.admin.Kadm.DescribeBrokerLogDirs(s.deadline(), id, nil)
+		dirs, err := s.admin.BrokerLogDirs(s.deadline(), id)
 		if err != nil {
 			return err
 		}

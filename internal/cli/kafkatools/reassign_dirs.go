@@ -40,7 +40,7 @@ func (p plan) dirMoves() (moves []dirMove) {
 func (l *layout) fetchDirs(s *session) {
 	l.dirs, l.futureDirs = map[replica]string{}, map[replica]string{}
 	for _, id := range l.live {
-		dirs, err := s.admin.Kadm.DescribeBrokerLogDirs(s.deadline(), id, nil)
+		dirs, err := s.admin.BrokerLogDirs(s.deadline(), id)
 		if err != nil {
 			s.logf("WARN", "The log directories of broker %d are unknown: %v", id, err)
 		}
@@ -73,8 +73,7 @@ func startDirMoves(s *session, moves []dirMove) error {
 	giveUp := time.Now().Add(millis(int(s.longOr("timeout", 10000))))
 	for len(moves) > 0 {
 		m := moves[0]
-		results, err := s.admin.Kadm.AlterBrokerReplicaLogDirs(s.deadline(), m.broker,
-			kadm.AlterReplicaLogDirsReq{m.dir: admin.SetOf([]topicPartition{m.tp})})
+		results, err := s.admin.AlterLogDir(s.deadline(), m.broker, m.dir, admin.SetOf([]topicPartition{m.tp}))
 		switch err = cmp.Or(err, results[m.tp.Topic][m.tp.Partition].Err); {
 		case err == nil:
 			s.printf("Successfully started moving log directory to %s for replica %s with broker %d ", m.dir, m.tp, m.broker)

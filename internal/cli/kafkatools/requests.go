@@ -28,21 +28,13 @@ func nodeIDs(cluster *kmsg.DescribeClusterResponse) []int32 {
 	return mapped(cluster.Brokers, func(n clusterNode) int32 { return n.NodeID })
 }
 
-// listTopics returns the topics that the user may see.
-func (s *session) listTopics(internal bool) (kadm.TopicDetails, error) {
-	if internal {
-		return s.admin.Kadm.ListTopicsWithInternal(s.deadline())
-	}
-	return s.admin.Kadm.ListTopics(s.deadline())
-}
-
 // replicasOf returns the replicas of all partitions of the topics. It fails if one of them does not exist.
 func (s *session) replicasOf(topics ...string) (map[topicPartition][]int32, error) {
 	replicas := map[topicPartition][]int32{}
 	if len(topics) == 0 {
 		return replicas, nil
 	}
-	found, err := s.admin.Kadm.ListTopicsWithInternal(s.deadline(), topics...)
+	found, err := s.admin.TopicDetails(s.deadline(), true, topics...)
 	found.EachPartition(func(p kadm.PartitionDetail) { replicas[partitionOf(p.Topic, p.Partition)] = p.Replicas })
 	return replicas, cmp.Or(err, found.Error())
 }

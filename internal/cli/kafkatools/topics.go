@@ -88,7 +88,7 @@ func runTopics(s *session) error {
 	if err := s.connect("listTopics"); err != nil {
 		return err
 	}
-	all, err := s.listTopics(!s.has("exclude-internal"))
+	all, err := s.admin.TopicDetails(s.deadline(), !s.has("exclude-internal"))
 	if err != nil {
 		return err
 	}

@@ -17,14 +17,16 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-type describedTopic = kmsg.DescribeTopicPartitionsResponseTopic
-
 func partitionFilters() []string {
 	return []string{"unavailable-partitions", "under-replicated-partitions", "under-min-isr-partitions", "at-min-isr-partitions"}
 }
 
 func describeTopics(s *session, names []string) error {
-	topics, err := describePartitions(s, names)
+	var pageSize int32
+	if s.has("partition-size-limit-per-response") {
+		pageSize = max(1, s.integer("partition-size-limit-per-response"))
+	}
+	topics, err := s.admin.DescribePartitions(s.ctx, names, pageSize, s.timeout)
 	if err != nil {
 		return err
 	}
@@ -45,38 +47,9 @@ func describeTopics(s *session, names []string) error {
 	return nil
 }
 
-// describePartitions collects all pages of DescribeTopicPartitions, the only request that has the eligible leader replicas.
-func describePartitions(s *session, names []string) (map[string]describedTopic, error) {
-	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
-	if s.has("partition-size-limit-per-response") {
-		req.ResponsePartitionLimit = max(1, s.integer("partition-size-limit-per-response"))
-	}
-	for _, name := range names {
-		req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
-	}
-	topics := map[string]describedTopic{}
-	for {
-		resp, err := req.RequestWith(s.deadline(), s.admin.Target())
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range resp.Topics {
-			if err := refusal(t.ErrorCode, nil); err != nil {
-				return nil, err
-			}
-			name := valueOr(t.Topic, "")
-			t.Partitions = append(topics[name].Partitions, t.Partitions...)
-			topics[name] = t
-		}
-		if resp.NextCursor == nil {
-			return topics, nil
-		}
-		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: resp.NextCursor.Topic, Partition: resp.NextCursor.Partition}
-	}
-}
-
 func printTopic(
-	s *session, name string, t describedTopic, configs []admin.ConfigEntry, moving map[topicPartition]admin.Reassignment,
+	s *session, name string, t admin.DescribedTopic, configs []admin.ConfigEntry,
+	moving map[topicPartition]admin.Reassignment,
 ) {
 	filters, overrides, minISR := s.among(partitionFilters()...), formatOverrides(configs), 1
 	for _, c := range configs {

@@ -66,26 +66,16 @@ func attempt(what string, run func(*session) error, required ...string) func(*se
 }
 
 func listTransactions(s *session) error {
-	req := kmsg.NewPtrListTransactionsRequest()
-	req.DurationFilterMillis = s.long("duration-filter")
+	var pattern *string
 	if s.has("transactional-id-pattern") {
-		req.TransactionalIDPattern = new(s.value("transactional-id-pattern"))
+		pattern = new(s.value("transactional-id-pattern"))
 	}
-	rows := map[string][]any{}
-	for _, shard := range s.admin.Kgo.RequestSharded(s.deadline(), req) {
-		if shard.Err != nil {
-			return shard.Err
-		}
-		resp := shard.Resp.(*kmsg.ListTransactionsResponse)
-		if err := refusal(resp.ErrorCode, nil); err != nil {
-			return err
-		}
-		for _, t := range resp.TransactionStates {
-			rows[t.TransactionalID] = []any{t.TransactionalID, shard.Meta.NodeID, t.ProducerID, t.TransactionState}
-		}
+	found, err := s.admin.ListTransactions(s.deadline(), s.long("duration-filter"), pattern)
+	if err != nil {
+		return err
 	}
-	s.tabTable("TransactionalId Coordinator ProducerId TransactionState",
-		mapped(lists.SortedKeys(rows), func(id string) []any { return rows[id] }))
+	s.tabTable("TransactionalId Coordinator ProducerId TransactionState", mapped(lists.SortedKeys(found),
+		func(id string) []any { return []any{id, found[id].Coordinator, found[id].ProducerID, found[id].State} }))
 	return nil
 }
 
@@ -129,28 +119,18 @@ func terminateTransaction(s *session) error {
 }
 
 func describeProducers(s *session) error {
-	req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: s.value("topic"),
-		Partitions: []int32{s.integer("partition")}}}}
-	to := s.admin.Target()
+	var replica kmsg.Requestor
 	if s.has("broker-id") {
-		to = s.admin.Kgo.Broker(int(s.integer("broker-id")))
+		replica = s.admin.Kgo.Broker(int(s.integer("broker-id")))
 	}
-	resp, err := req.RequestWith(s.deadline(), to)
+	producers, err := s.admin.Producers(s.deadline(), partitionOf(s.value("topic"), s.integer("partition")), replica)
 	if err != nil {
 		return err
 	}
-	var rows [][]any
-	for _, t := range resp.Topics {
-		for _, partition := range t.Partitions {
-			if err := refusal(partition.ErrorCode, partition.ErrorMessage); err != nil {
-				return err
-			}
-			for _, p := range partition.ActiveProducers {
-				rows = append(rows, []any{p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, p.LastSequence, p.LastTimestamp,
-					numberOr(p.CurrentTxnStartOffset, "None")})
-			}
-		}
-	}
+	rows := mapped(producers, func(p admin.Producer) []any {
+		return []any{p.ProducerID, p.ProducerEpoch, p.CoordinatorEpoch, p.LastSequence, p.LastTimestamp,
+			numberOr(p.CurrentTxnStartOffset, "None")}
+	})
 	s.tabTable("ProducerId ProducerEpoch LatestCoordinatorEpoch LastSequence LastTimestamp CurrentTransactionStartOffset", rows)
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
@@ -141,10 +142,8 @@ func awaitNode(ctx context.Context, o command.Options, n *localNode, brokers int
 	}
 	defer cl.Close()
 	for {
-		req := kmsg.NewPtrMetadataRequest()
-		req.Version, req.Topics = 9, []kmsg.MetadataRequestTopic{}
-		resp, err := cl.SeedBrokers()[0].Request(ctx, req) // of this very node, and no older answer
-		if m, ok := resp.(*kmsg.MetadataResponse); err == nil && ok && len(m.Brokers) >= brokers && m.ControllerID >= 0 {
+		m, err := admin.New(cl).SeedMetadata(ctx)
+		if err == nil && len(m.Brokers) >= brokers && m.ControllerID >= 0 {
 			return nil
 		}
 		if !n.running() {

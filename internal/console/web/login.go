@@ -15,13 +15,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
 )
 
@@ -76,7 +76,7 @@ func (s *Server) verify(ctx context.Context, login sasl.Mechanism) error {
 		return err
 	}
 	defer client.Close()
-	_, err = client.SeedBrokers()[0].Request(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
+	_, err = admin.New(client).SeedMetadata(ctx)
 	switch {
 	case err == nil:
 		return nil

@@ -97,13 +97,10 @@ func (c *call) topics(ctx context.Context) (object, error) {
 	return object{"topics": rows}, nil
 }
 
-// cleanupPolicies asks for just that key, which kadm cannot. It omits the topics whose settings the user may not see.
+// cleanupPolicies omits the topics whose settings the user may not see.
 func (c *call) cleanupPolicies(ctx context.Context, topics []string) map[string]string {
-	req, keys := kmsg.NewPtrDescribeConfigsRequest(), []string{"cleanup.policy"}
-	for _, t := range topics {
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t, ConfigNames: keys})
-	}
-	resp, err := req.RequestWith(ctx, c.Kgo.SeedBrokers()[0])
+	query := admin.ConfigQuery{Type: kmsg.ConfigResourceTypeTopic, Names: topics, Keys: []string{"cleanup.policy"}}
+	resp, err := c.SeedConfigs(ctx, query)
 	if c.optional("cleanup policies", err); err != nil {
 		return nil
 	}
@@ -149,10 +146,8 @@ func (c *call) topic(ctx context.Context) (object, error) {
 }
 
 func (c *call) settings(ctx context.Context) (settings []object, err error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.IncludeDocumentation = true
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: c.name}}
-	resp, err := req.RequestWith(ctx, c.Kgo.SeedBrokers()[0])
+	query := admin.ConfigQuery{Type: kmsg.ConfigResourceTypeTopic, Names: []string{c.name}, Docs: true}
+	resp, err := c.SeedConfigs(ctx, query)
 	if err != nil {
 		return nil, err
 	}

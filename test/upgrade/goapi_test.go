@@ -71,7 +71,13 @@ func withoutKnownChanges(t *testing.T, changes []string) []string {
 }
 
 var (
-	changedType     = regexp.MustCompile(`: changed from (.*) to (.*)\n?$`)
+	changedType = regexp.MustCompile(`: changed from (.*) to (.*)\n?$`)
+	// aliases maps types that have moved to another package to the aliases that they left behind, which apidiff does not follow.
+	// testdata/program uses their fields.
+	aliases = strings.NewReplacer(
+		module+"/cleaner/coord.Limits", "Limits", module+"/cleaner/coord.Progress", "Progress",
+		module+"/internal/base/model.PartitionID", "Key", module+"/internal/base/model.Marker", "Marker",
+	)
 	internalPackage = regexp.MustCompile(regexp.QuoteMeta(module) + `/internal/[\w/]+\.`)
 )
 
@@ -81,8 +87,10 @@ func isNoBreak(line string) bool {
 		return !strings.HasPrefix(line, "- ./test/kbrokertest") // the other packages are this project's own test harness
 	}
 	// No other module can import a package under internal/, so a type may move between those.
-	if m := changedType.FindStringSubmatch(internalPackage.ReplaceAllString(line, "internal.")); m != nil && m[1] == m[2] {
-		return true
+	for _, normalized := range []string{internalPackage.ReplaceAllString(line, "internal."), aliases.Replace(line)} {
+		if m := changedType.FindStringSubmatch(normalized); m != nil && m[1] == m[2] {
+			return true
+		}
 	}
 	return strings.HasPrefix(line, "- ./protocol/private.KeysEnd: value changed") // it rises with each new message by definition
 }

@@ -6,15 +6,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/replication"
 )
 
 func main() {
 	coordinate()
 	rewrite()
+	movedTypes()
 	envelope := kmsg.NewPtrEnvelopeRequest()
 	envelope.RequestPrincipal, envelope.ClientHostAddress = []byte("\x00\x00\x05User\x06alice\x00\x00"), []byte{10, 0, 0, 1}
 	fmt.Println(private.OriginOf(envelope))
@@ -44,6 +49,18 @@ func coordinate() {
 		leader.Heard(2, report)
 		fmt.Println(leader.Ask(2))
 	}
+}
+
+func movedTypes() {
+	limits, progress := cleaner.Limits{TombstonesBelow: 1, MarkersBelow: 2}, cleaner.Progress{CleanUpTo: 3, TxnFreeUpTo: 4}
+	_, due := new(cleaner.Held).Next(limits)
+	fmt.Println(limits, cleaner.Result{Progress: progress}.CleanUpTo, due)
+	key := replication.Key{Topic: [16]byte{1}, Partition: 5}
+	fmt.Println([16]byte(key.Topic), map[replication.Key]int32{key: replication.Assignment{Key: key}.Key.Partition}[key])
+	fmt.Println(partition.Marker{ProducerID: 6, ProducerEpoch: 7, Commit: true, CoordinatorEpoch: 8, TransactionVersion: 2})
+	var m producer.Marker
+	m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.Commit, m.TransactionVersion, m.Offset = 6, 7, 8, true, 2, 9
+	fmt.Println(m.ProducerID, m.Commit)
 }
 
 func rewrite() {

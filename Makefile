@@ -2,9 +2,9 @@
 GO       ?= go
 # The race detector needs a C compiler. Without one the tests print a notice and run without the detector.
 RACE     := $(shell command -v gcc >/dev/null 2>&1 || command -v cc >/dev/null 2>&1 && echo -race)
-# Some packages mostly wait, so one extra package at a time keeps the CPUs busy. The package that waits most starts first.
+# Some packages mostly wait, so one extra package at a time keeps the CPUs busy. The slowest packages start first.
 AT_ONCE  := $(shell expr $$(getconf _NPROCESSORS_ONLN || echo 1) + 1)
-PKGS     ?= ./test/crash ./...
+PKGS     ?= ./internal/node ./test/crash ./...
 # The packages that have tests which skip themselves under the race detector.
 SEARCHES  = $(sort $(dir $(shell grep -rl --include='*_test.go' 'long\.Search' .)))
 LINT_VERSION := 2.12.2

@@ -20,7 +20,7 @@ import (
 // No request allocates out of proportion to socket.response.max.bytes (api.A8). The count includes garbage, and the copies that the
 // network in memory makes.
 func TestMostExpensiveRequestOfEveryAPI(t *testing.T) {
-	long.Test(t)
+	long.Search(t) // the race detector makes sync.Pool drop values, which inflates the count
 	const limit, factor = 4 << 20, 12
 	synctest.Test(t, func(t *testing.T) {
 		w := startWithState(t, 300, fmt.Sprint("socket.response.max.bytes=", limit), "auto.create.topics.enable=false")

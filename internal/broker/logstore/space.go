@@ -153,8 +153,8 @@ func (s *Store) beginClose(logs []*Log) {
 
 // syncRecords makes the records of a log durable. Unlike Flush it writes no file, so it needs no space.
 func syncRecords(d *dir, p *partition.Partition) error {
-	if offline := p.Err() != nil; offline || p.RecoveryPoint() >= p.LogEndOffset() {
-		return nil
+	if p.Err() != nil || p.RecoveryPoint() >= p.LogEndOffset() {
+		return nil //nolint:nilerr // an offline log has reported its error already, and is recovered at the next start
 	}
 	for _, s := range unsyncedSegments(p) {
 		if err := s.SyncFiles(); err != nil {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -60,7 +61,14 @@ func TestDebFormsTheClusterOfTheManual(t *testing.T) {
 	require.True(t, starts)
 	s.shell(before)
 	s.start()
-	require.Contains(t, s.shell(after), "3 of 3 brokers up")
+	// Two nodes are a healthy cluster until the third has registered, so the page says to ask again.
+	const complete = "3 of 3 brokers up"
+	health := s.shell(after)
+	for deadline := time.Now().Add(2 * time.Minute); !strings.Contains(health, complete) && time.Now().Before(deadline); {
+		time.Sleep(200 * time.Millisecond)
+		health = s.shell(after)
+	}
+	require.Contains(t, health, complete)
 	roundTrip(t, s.roots[0]+"/usr/bin/kbroker", s.roots[0]+"/usr/lib/kbroker/bin", s.addresses.Replace("kafka2:9092"))
 
 	packaged := read(t, repository+"/internal/release/dist/linux/server.properties")

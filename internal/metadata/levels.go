@@ -20,8 +20,10 @@ const (
 	LevelTieredStorage int16 = 3
 	// LevelSchemaRegistry adds the records and messages of the schema registry.
 	LevelSchemaRegistry int16 = 3
+	// LevelLogIntegrity adds the records, messages and files that keep one replica with a wrong disk or clock from harming the others.
+	LevelLogIntegrity int16 = 4
 	// LatestLevel is the highest level that this binary supports.
-	LatestLevel int16 = 3
+	LatestLevel int16 = 4
 )
 
 // RequireLevel returns nil when the cluster has finalized at least that level of FeatureKbrokerVersion. Otherwise the error

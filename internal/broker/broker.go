@@ -58,6 +58,8 @@ type Options struct {
 	TierStore tier.Store
 	// CacheFS has remote.log.cache.dir. It may be nil if that is not set.
 	CacheFS vfs.FS
+	// ClockTrusted implements Broker.ClockTrusted. Nil trusts the clock.
+	ClockTrusted func(now time.Time) bool
 	// Scheduler runs the loops; nil in production.
 	Scheduler loop.Scheduler
 }
@@ -200,3 +202,9 @@ func (b *Broker) Registration() *registration.Client { return b.registration }
 
 // Epoch returns the broker epoch of the current registration, or -1 before the first one.
 func (b *Broker) Epoch() int64 { return b.registration.Epoch() }
+
+// ClockTrusted reports whether data may be deleted because of its age at now, which must be an unchanged result of time.Now.
+// It takes no lock. A caller that is refused asks again at its next check, and need not report it.
+func (b *Broker) ClockTrusted(now time.Time) bool {
+	return b.o.ClockTrusted == nil || b.o.ClockTrusted(now)
+}

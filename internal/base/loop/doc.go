@@ -1,6 +1,6 @@
 // Package loop runs the loops of components. A loop waits for a time or a hint, does its work, and waits again. In production
 // a loop is a goroutine and a wait is a timer. The simulator (test/sim) supplies a Scheduler that runs the same loops one at a
-// time, so that the same seed gives the same run.
+// time, so that the same seed gives the same run. Work that many logs or partitions need now and then goes through a WorkQueue.
 //
 // Invariants of code that is to be simulated:
 //

@@ -1,0 +1,132 @@
+package loop
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// runsOf returns the runs of one hour as "key@time". Each takes a second, and then calls after with its number.
+func runsOf(t *testing.T, o WorkOptions[string], before func(*WorkQueue[string]), after func(*WorkQueue[string], int)) (runs []string) {
+	synctest.Test(t, func(t *testing.T) {
+		var g Group
+		var q *WorkQueue[string]
+		o.Run = func(_ context.Context, key string) {
+			runs = append(runs, fmt.Sprint(key, "@", time.Since(q.began)))
+			if time.Sleep(time.Second); after != nil {
+				after(q, len(runs))
+			}
+		}
+		q = NewWorkQueue(&g, o)
+		before(q)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		q.Start(ctx)
+		g.Wait()
+	})
+	return runs
+}
+
+func TestWorkRunsByRankAndDeadline(t *testing.T) {
+	runs := runsOf(t, WorkOptions[string]{}, func(q *WorkQueue[string]) {
+		q.AddRanked("last", 9)
+		q.AddRanked("first", 5)
+		q.AddAt("second", time.Now().Add(time.Minute))
+		q.Add("second")
+		q.Add("third")
+		q.AddAt("third", time.Now().Add(time.Minute))
+		q.AddRanked("first", -1)
+		q.AddRanked("first", 20)
+		for _, seconds := range []time.Duration{30, 20, 40} {
+			q.AddAt("timed", time.Now().Add(seconds*time.Second))
+		}
+		q.AddAt("never", time.Now().AddDate(5000, 0, 0))
+		q.Add("removed")
+		q.Remove("removed")
+	}, nil)
+	require.Equal(t, []string{"first@0s", "second@1s", "third@2s", "last@3s", "timed@20s"}, runs)
+}
+
+func TestARequestDuringARunGoesBehindTheOthers(t *testing.T) {
+	runs := runsOf(t, WorkOptions[string]{}, func(q *WorkQueue[string]) { q.Add("a") }, func(q *WorkQueue[string], n int) {
+		if n == 1 {
+			assert.False(t, q.Pending("a"))
+			q.Add("a")
+			q.Add("b")
+			assert.True(t, q.Pending("a"))
+		}
+	})
+	require.Equal(t, []string{"a@0s", "b@1s", "a@2s"}, runs)
+}
+
+func TestRetriesBackOffUntilARunSucceeds(t *testing.T) {
+	o := WorkOptions[string]{FirstRetry: time.Second, LongestRetry: 3 * time.Second}
+	runs := runsOf(t, o, func(q *WorkQueue[string]) { q.Add("a") }, func(q *WorkQueue[string], n int) {
+		if n == 4 {
+			q.Add("a")
+		} else if n < 6 {
+			q.Retry("a")
+		}
+	})
+	require.Equal(t, []string{"a@0s", "a@2s", "a@5s", "a@9s", "a@10s", "a@12s"}, runs)
+}
+
+func TestOnlyADrainingQueueWorksAfterItsEnd(t *testing.T) {
+	add := func(q *WorkQueue[string]) {
+		q.AddAt("a", time.Now())
+		q.AddAt("b", time.Now().Add(time.Minute))
+	}
+	o := WorkOptions[string]{Grain: time.Hour - time.Second/2}
+	require.Equal(t, []string{"a@59m59.5s"}, runsOf(t, o, add, nil))
+	o.Drain = true
+	require.Equal(t, []string{"a@59m59.5s", "b@1h0m0.5s"}, runsOf(t, o, add, nil))
+}
+
+func TestNoRequestIsLostAndNoKeyRunsTwiceAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g Group
+		var mu sync.Mutex
+		running, owed, most := map[int]bool{}, map[int]bool{}, 0
+		q := NewWorkQueue(&g, WorkOptions[int]{Workers: func() int { return 3 }, Run: func(_ context.Context, key int) {
+			mu.Lock()
+			assert.False(t, running[key])
+			running[key] = true
+			most = max(most, len(running))
+			delete(owed, key)
+			mu.Unlock()
+			time.Sleep(time.Duration(key+1) * time.Millisecond)
+			mu.Lock()
+			delete(running, key)
+			mu.Unlock()
+		}})
+		q.Start(t.Context())
+		t.Cleanup(g.Wait)
+		rng := rand.New(rand.NewPCG(1, 2))
+		for range 100 {
+			for range 30 {
+				key := rng.IntN(8)
+				mu.Lock()
+				owed[key] = true
+				mu.Unlock()
+				if rng.IntN(2) == 0 {
+					q.AddRanked(key, rng.Int64N(5))
+				} else {
+					q.AddAt(key, time.Now().Add(time.Duration(rng.IntN(9))*time.Millisecond))
+				}
+				time.Sleep(time.Duration(rng.IntN(2)) * time.Millisecond)
+			}
+			time.Sleep(time.Second)
+			synctest.Wait()
+			require.Empty(t, owed)
+			require.Empty(t, q.mu.items)
+		}
+		require.Equal(t, 3, most)
+	})
+}

@@ -99,7 +99,7 @@ func (p *Partition) recheckSuspectsLocked() {
 
 func (p *Partition) scheduleRepair() {
 	if _, due := p.dueSuspect(); due {
-		p.m.submit(&p.m.mu.transfers, p)
+		p.m.transfers.Add(p)
 	}
 }
 

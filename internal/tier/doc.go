@@ -23,6 +23,6 @@
 //	tier.I5  A replica that finds a manifest which is older than one it has seen, belongs to another cluster or contradicts its
 //	    log changes neither the tier nor its disk.
 //
-// Lock order: a partition's turn, the locks of the Replica, Partition.mu, Manager.mu. Only the turn is held during
+// Lock order: a partition's turn, the locks of the Replica, Partition.mu, the queues. Only the turn is held during
 // requests to the store.
 package tier

@@ -64,7 +64,9 @@ func (p *Partition) pollLeader() error {
 		p.refresh.Store(true)
 	}
 	uploaded := max(l.End, log.LocalStart())
-	if awaited > uploaded && p.poll.due(awaited, l.Generation, time.Now(), p.m.o.Config().TaskInterval) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if awaited > uploaded && p.mu.poll.due(awaited, l.Generation, time.Now(), p.m.o.Config().TaskInterval) {
 		p.refresh.Store(true)
 	}
 	return err

@@ -28,7 +28,7 @@ func (p *Partition) deleteDoomed(t *term) error {
 	for _, d := range m.Doomed {
 		at := time.UnixMilli(d.Since).Add(grace)
 		if at.After(now) || len(due) == objectstore.MaxPage {
-			p.m.wakeAt(p, at)
+			p.m.rounds.AddAt(p, at)
 			break
 		}
 		if !t.deleted[d.ID] {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -47,57 +48,45 @@ type Options struct {
 type Manager struct {
 	o Options
 	// rareLog is for failures, because an outage of the store affects every partition.
-	rareLog *zap.Logger
-	loops   loop.Group
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
-	// retryHint wakes the clock when a partition asks for an early round.
-	retryHint loop.Hint
-	pace      throttle.Pace
+	rareLog                          *zap.Logger
+	loops                            loop.Group
+	ctx                              context.Context // ends with Close
+	cancel                           context.CancelFunc
+	rounds, transfers, verifications *loop.WorkQueue[*Partition]
+	began                            time.Time
+	pace                             throttle.Pace
+	// hasClosed is set while mu.partitions may have closed ones.
+	hasClosed atomic.Bool
 	stats     stats
 
 	mu struct {
 		sync.Mutex
 		started bool
-		// partitions is in the order of Open, so that a simulated run is repeatable. It may have closed ones.
+		// partitions is in the order of Open, so that a simulated run is repeatable.
 		partitions []*Partition
-		// retries are the partitions that have a retryAt.
-		retries                          []*Partition
-		rounds, transfers, verifications pool
 	}
 }
-
-// pool runs one kind of task, at most once at a time for each partition. Its workers end when it has no work.
-type pool struct {
-	name    string
-	limit   func() int
-	task    func(*Partition) *task
-	run     func(*Partition)
-	queue   []*Partition
-	workers int
-}
-
-// task is the state of one partition in one pool. Manager.mu guards it.
-type task struct{ wanted, running bool }
 
 // New returns a Manager without partitions.
 func New(o Options) *Manager {
-	m := &Manager{o: o, rareLog: logging.Limit(o.Logger, time.Minute, 3), retryHint: loop.NewHint()}
+	m := &Manager{o: o, rareLog: logging.Limit(o.Logger, time.Minute, 3), began: time.Now()}
 	m.loops.Scheduler = o.Scheduler
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.mu.rounds = pool{
-		name: "tier upkeep", limit: func() int { return roundWorkers },
-		task: func(p *Partition) *task { return &p.roundTask }, run: (*Partition).round,
-	}
-	m.mu.transfers = pool{
-		name: "tier uploads", limit: func() int { return int(o.Config().Uploads) },
-		task: func(p *Partition) *task { return &p.transferTask }, run: (*Partition).transfer,
-	}
-	m.mu.verifications = pool{
-		name: "tier verification", limit: m.mu.transfers.limit,
-		task: func(p *Partition) *task { return &p.verifyTask }, run: (*Partition).verifyOne,
-	}
+	uploads := func() int { return int(o.Config().Uploads) }
+	m.rounds = m.newQueue("tier upkeep", func() int { return roundWorkers }, (*Partition).round)
+	m.transfers = m.newQueue("tier uploads", uploads, (*Partition).transfer)
+	m.verifications = m.newQueue("tier verification", uploads, (*Partition).verifyOne)
 	return m
+}
+
+func (m *Manager) newQueue(name string, workers func() int, run func(*Partition)) *loop.WorkQueue[*Partition] {
+	return loop.NewWorkQueue(&m.loops, loop.WorkOptions[*Partition]{Name: name, Workers: workers, Run: func(_ context.Context, p *Partition) {
+		if !p.closed.Load() {
+			run(p)
+		} else if m.hasClosed.Swap(false) {
+			m.open() // it forgets them
+		}
+	}})
 }
 
 // Open adds a replica, as a follower. id has the topic's tier ID. name is for people.
@@ -106,10 +95,13 @@ func (m *Manager) Open(id model.PartitionID, name model.TopicPartition, r Replic
 	p.mu.verification.ledUpTo = r.Log().LogEndOffset()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.scheduleRound(p)
 	m.mu.partitions = append(m.mu.partitions, p)
 	if !m.mu.started && m.ctx.Err() == nil {
 		m.mu.started = true
-		m.loops.Go("tier clock", m.clock)
+		m.rounds.Start(m.ctx)
+		m.transfers.Start(m.ctx)
+		m.verifications.Start(m.ctx)
 	}
 	return p
 }
@@ -130,110 +122,8 @@ func (m *Manager) open() []*Partition {
 	return slices.Clone(m.mu.partitions)
 }
 
-// clock gives every partition a round in each task interval, and earlier ones to those that have asked.
-func (m *Manager) clock() {
-	next := time.Now().Add(m.o.Config().TaskInterval)
-	for wake := next; m.loops.Sleep(m.ctx, time.Until(wake), m.retryHint); {
-		now := time.Now()
-		if !next.After(now) {
-			next = now.Add(m.o.Config().TaskInterval)
-			for _, p := range m.open() {
-				p.Wake()
-			}
-		}
-		wake = m.wakeRetries(now, next)
-		if !m.loops.Sleep(m.ctx, min(minRetry/2, time.Until(wake)), nil) { // gathers the hints of many partitions
-			return
-		}
-	}
-}
-
-// wakeRetries starts the early rounds that are due, and returns the time of the next one, or else latest.
-func (m *Manager) wakeRetries(now, latest time.Time) time.Time {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.mu.retries = slices.DeleteFunc(m.mu.retries, func(p *Partition) bool {
-		if p.retryAt.After(now) {
-			latest = earlier(latest, p.retryAt)
-			return false
-		}
-		p.retryAt = time.Time{}
-		m.submitLocked(&m.mu.rounds, p)
-		return true
-	})
-	return latest
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
-}
-
-// wakeAt gives a partition a round at a time, unless the regular one comes first.
-func (m *Manager) wakeAt(p *Partition, at time.Time) {
-	if time.Until(at) >= m.o.Config().TaskInterval {
-		return
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if p.retryAt.IsZero() {
-		m.mu.retries = append(m.mu.retries, p)
-	} else if !at.Before(p.retryAt) {
-		return
-	}
-	p.retryAt = at
-	m.retryHint.Wake()
-}
-
-func (m *Manager) submit(to *pool, p *Partition) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.submitLocked(to, p)
-}
-
-func (m *Manager) submitLocked(to *pool, p *Partition) {
-	t := to.task(p)
-	if t.wanted || p.closed.Load() || m.ctx.Err() != nil {
-		return
-	}
-	t.wanted = true
-	if t.running { // its worker queues it again
-		return
-	}
-	to.queue = append(to.queue, p)
-	if to.workers < to.limit() {
-		to.workers++
-		m.loops.Go(to.name, func() { m.work(to) })
-	}
-}
-
-func (m *Manager) work(from *pool) {
-	for p := m.next(from, nil); p != nil; p = m.next(from, p) {
-		if !p.closed.Load() {
-			from.run(p)
-		}
-	}
-}
-
-// next ends a worker's task, if it had one, and returns its next partition. The worker must end if there is none.
-func (m *Manager) next(from *pool, done *Partition) *Partition {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if done != nil {
-		from.task(done).running = false
-		if from.task(done).wanted {
-			from.queue = append(from.queue, done)
-		}
-	}
-	if len(from.queue) == 0 || from.workers > from.limit() || m.ctx.Err() != nil {
-		from.workers--
-		return nil
-	}
-	p := from.queue[0]
-	from.queue[0] = nil
-	from.queue = from.queue[1:]
-	*from.task(p) = task{running: true}
-	return p
+// scheduleRound gives a partition a round at the end of the present task interval, together with all others.
+func (m *Manager) scheduleRound(p *Partition) {
+	now, interval := time.Now(), m.o.Config().TaskInterval
+	m.rounds.AddAt(p, now.Add(interval-now.Sub(m.began)%interval))
 }

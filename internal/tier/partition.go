@@ -61,13 +61,6 @@ type Partition struct {
 	// flushedBase is the base offset of the active segment at the last Flushed.
 	flushedBase atomic.Int64
 
-	// Manager.mu guards these fields.
-	roundTask, transferTask, verifyTask task
-	retryAt                             time.Time
-
-	// poll belongs to the rounds.
-	poll poll
-
 	mu struct {
 		sync.Mutex
 		// turn is closed when the present holder gives it up, and nil while nobody has it.
@@ -78,6 +71,7 @@ type Partition struct {
 		upkeep, upload failure
 		suspects       []suspect
 		verification   verification
+		poll           poll
 		// dropThrough is the end of damage on the disk that no other replica has repaired.
 		dropThrough int64
 	}
@@ -118,7 +112,7 @@ func (p *Partition) Store() (objectstore.Store, error) {
 }
 
 // Wake gives the partition a round soon. Call it when its settings or its segments have changed.
-func (p *Partition) Wake() { p.m.submit(&p.m.mu.rounds, p) }
+func (p *Partition) Wake() { p.m.rounds.Add(p) }
 
 // Flushed reports a sync of the log. It costs little unless a segment was sealed.
 func (p *Partition) Flushed() {
@@ -136,11 +130,13 @@ func (p *Partition) Refresh() {
 // Close ends the partition's work. A request that is under way may still end afterwards.
 func (p *Partition) Close() {
 	p.closed.Store(true)
+	p.m.hasClosed.Store(true)
 	p.setTerm(nil)
 }
 
 // round looks for work, and does all but the transfers.
 func (p *Partition) round() {
+	p.m.scheduleRound(p)
 	var err error
 	t, ctx, longest := p.term.Load(), p.m.ctx, p.m.o.Config().TaskInterval
 	switch {
@@ -175,7 +171,7 @@ func (p *Partition) noteResult(f *failure, err error, longest time.Duration) {
 		p.m.rareLog.Warn("the tier of a partition cannot be kept up to date; trying again",
 			zap.Stringer("partition", p.name), zap.Error(err))
 	}
-	p.m.wakeAt(p, state.retryAt)
+	p.m.rounds.AddAt(p, state.retryAt)
 }
 
 // takeTurn waits until nobody else reads or writes the manifest. It is no mutex, because its holder waits for the store

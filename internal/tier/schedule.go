@@ -118,7 +118,7 @@ func (p *Partition) scheduleUpload(t *term, l *loaded) error {
 			p.replica.RequestFlush()
 		}
 		s.pause = loop.Backoff(s.pause, minRetry, max(minRetry, p.m.o.Config().TaskInterval))
-		p.m.wakeAt(p, now.Add(s.pause))
+		p.m.rounds.AddAt(p, now.Add(s.pause))
 		return rollErr
 	}
 	s.pause = 0
@@ -136,10 +136,10 @@ func (p *Partition) scheduleTransfer(now time.Time) {
 	retryAt := p.mu.upload.retryAt
 	p.mu.Unlock()
 	if retryAt.After(now) {
-		p.m.wakeAt(p, retryAt)
+		p.m.rounds.AddAt(p, retryAt)
 		return
 	}
-	p.m.submit(&p.m.mu.transfers, p)
+	p.m.transfers.Add(p)
 }
 
 // rollIfDue has everything uploaded that local retention, the upload interval or a new replica asks for, and
@@ -200,7 +200,7 @@ func (p *Partition) intervalIsOver(s *schedule, from int64, now time.Time) bool 
 	}
 	deadline := s.since.Add(max(cfg.UploadInterval, minRetry))
 	if deadline.After(now) {
-		p.m.wakeAt(p, deadline)
+		p.m.rounds.AddAt(p, deadline)
 		return false
 	}
 	return true

@@ -32,7 +32,7 @@ func (p *Partition) verifiedBelow(below int64) (int64, error) {
 	if v.doneTo >= v.wantedBelow {
 		return below, nil
 	}
-	p.m.submit(&p.m.mu.verifications, p)
+	p.m.verifications.Add(p)
 	return v.doneTo, v.err
 }
 

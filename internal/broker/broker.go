@@ -124,7 +124,7 @@ func New(o Options) (*Broker, error) {
 		b.o.Settings = settings.New(o.Config, o.NodeID, b.newest.Load)
 	}
 	b.background = b.newBackground()
-	b.damage.init(len(o.Dirs))
+	b.damage.init(b)
 	b.stats.syncTimes = newSyncTimes()
 	var err error
 	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log.Named("storage"), Loops: &b.loops, DirFailed: b.dirFailed,
@@ -164,7 +164,8 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 	if b.cold != nil {
 		b.loops.Go("reads of the tier", func() { b.cold.Run(b.ctx) })
 	}
-	b.loops.Go("repairs", func() { b.repairLoop(b.ctx) })
+	b.damage.repairs.Start(b.ctx)
+	b.damage.suspects.Start(b.ctx)
 	for i, d := range b.o.Dirs {
 		b.loops.Go("scrubs in "+d.Path(), func() { b.scrubLoop(b.ctx, i) })
 	}
@@ -186,6 +187,7 @@ func (b *Broker) stop() {
 	b.tiers.Close()
 	b.leaderCheck.Close()
 	b.loops.Wait()
+	b.damage.endRound()
 	for r := range b.replicas {
 		r.retire()
 	}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -97,19 +98,13 @@ const (
 	stuckAfter      = time.Second
 	forgetReadAfter = 5 * time.Second
 	// suspectGap is the shortest time between two such checks on a broker. Several groups often read the same offset.
-	suspectGap  = 100 * time.Millisecond
-	maxSuspects = 16
+	suspectGap = 100 * time.Millisecond
 )
 
 // readWatch follows the lowest offset that consumers have recently got records from. Races only delay a check.
 type readWatch struct {
 	// since is the time of the first read at offset, counted from the start of the broker.
 	offset, since atomic.Int64
-}
-
-type suspectedRead struct {
-	r      *replica
-	offset int64
 }
 
 // noteRead takes note that a consumer gets the records from an offset on.
@@ -119,7 +114,7 @@ func (r *replica) noteRead(offset int64) {
 	age := now - time.Duration(since)
 	switch {
 	case offset == watched && since != 0 && age >= stuckAfter: // mutant: stuck-consumer
-		if r.b.damage.suspect(suspectedRead{r, offset}, now) {
+		if r.b.damage.suspect(r, now) {
 			w.since.Store(int64(now))
 		}
 	case offset < watched || since == 0 || age >= forgetReadAfter:
@@ -129,23 +124,16 @@ func (r *replica) noteRead(offset int64) {
 }
 
 // suspect queues a check, or returns false. A consumer that is stuck will ask again.
-func (s *damageState) suspect(read suspectedRead, now time.Duration) bool {
+func (s *damageState) suspect(r *replica, now time.Duration) bool {
 	last := s.suspectedAt.Load()
 	if now-time.Duration(last) < suspectGap || !s.suspectedAt.CompareAndSwap(last, int64(now)) {
 		return false
 	}
-	select {
-	case s.suspects <- read:
-		s.repairs.Wake()
-		return true
-	default:
-		return false
-	}
+	s.suspects.Add(r)
+	return true
 }
 
-func (b *Broker) checkSuspects() {
-	for range len(b.damage.suspects) {
-		s := <-b.damage.suspects
-		_ = s.r.check(s.offset, s.offset+1) // the log reports damage by itself
-	}
+func checkSuspect(_ context.Context, r *replica) {
+	offset := r.reads.offset.Load()
+	_ = r.check(offset, offset+1) // the log reports damage by itself
 }

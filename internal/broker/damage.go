@@ -3,6 +3,7 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -28,12 +29,14 @@ import (
 
 // damageState is what the broker knows about damage and scrubs.
 type damageState struct {
-	// repairs wakes the repair loop.
-	repairs loop.Hint
+	// repairs holds the replicas with holes. The key nil ends a round of them.
+	repairs *loop.WorkQueue[*replica]
+	// reader serves one round, and is nil between two. It belongs to the worker of repairs.
+	reader *replication.RangeReader
 	// scrubbers wake the scrub loops, one for each of Options.Dirs.
 	scrubbers []loop.Hint
-	// suspects holds the places at which consumers are stuck, until the repair loop has checked them.
-	suspects chan suspectedRead
+	// suspects holds the replicas in which consumers are stuck, until they are checked.
+	suspects *loop.WorkQueue[*replica]
 	// suspectedAt is the time of the last of them, counted from the start of the broker.
 	suspectedAt atomic.Int64
 
@@ -55,8 +58,6 @@ type damagedReplica struct {
 	holes []hole
 	// requested counts the reasons to try a repair at once, and served is its value when the last finished attempt began.
 	requested, served int
-	retryAt           time.Time
-	backoff           time.Duration
 	resignedAt        time.Time
 	// foundAt is when the newest hole was found.
 	foundAt time.Time
@@ -73,10 +74,13 @@ func (h *hole) lost() bool { return errors.Is(h.obstacle, replication.ErrNoCopy)
 
 func overlap(a, b partition.Damage) bool { return a.From < b.To && b.From < a.To }
 
-func (s *damageState) init(dirs int) {
-	s.repairs, s.suspects = loop.NewHint(), make(chan suspectedRead, maxSuspects)
+func (s *damageState) init(b *Broker) {
+	s.repairs = loop.NewWorkQueue(&b.loops, loop.WorkOptions[*replica]{
+		Name: "repairs", Run: b.repairReplica, FirstRetry: minRepairBackoff, LongestRetry: maxRepairBackoff,
+	})
+	s.suspects = loop.NewWorkQueue(&b.loops, loop.WorkOptions[*replica]{Name: "checks of repeated reads", Run: checkSuspect})
 	s.mu.replicas = map[*replica]*damagedReplica{}
-	for range dirs {
+	for range b.o.Dirs {
 		s.scrubbers = append(s.scrubbers, loop.NewHint())
 	}
 }
@@ -122,10 +126,15 @@ func (s *damageState) announceLocked(d *damagedReplica, found partition.Damage) 
 	s.requestRepairLocked(d)
 }
 
+// requestRepairLocked puts the replica before all retries, and before replicas with more damage.
 func (s *damageState) requestRepairLocked(d *damagedReplica) {
 	d.requested++
-	d.retryAt, d.backoff = time.Time{}, 0
-	s.repairs.Wake()
+	rank := int64(math.MinInt64)
+	for _, h := range d.r.log().Damage() {
+		rank += h.To - h.From
+	}
+	s.repairs.Remove(d.r) // the pauses start over
+	s.repairs.AddRanked(d.r, rank)
 }
 
 func damageFields(r *replica, d partition.Damage) []zap.Field {

@@ -51,7 +51,7 @@ func (h *history) play(t *testing.T, view func(*logstore.Log) compaction.Log) (e
 		}
 		stored := n.replica("t").stored
 		eager := n.b.compactor.NewReplica(view(stored), 0)
-		for stored.Busy() {
+		for stored.Moving() {
 			eager.Update(n.c.partition("t"))
 			time.Sleep(10 * time.Second)
 		}
@@ -78,15 +78,15 @@ func TestResumedMoveOfACompactedLogStartsOver(t *testing.T) {
 		to := n.elsewhere("t")
 		require.NoError(t, n.move("t", to))
 		time.Sleep(time.Second)
-		require.True(t, n.replica("t").stored.Busy())
+		require.True(t, n.replica("t").stored.Moving())
 		n.failDisk(to)
 		n.keyed("t", 0, "k", nil)
 		n.keyed("t", 0, "l", []byte("2"))
 		time.Sleep(time.Hour)
-		require.False(t, n.replica("t").stored.Busy())
+		require.False(t, n.replica("t").stored.Moving())
 		n.crash(1, 100)
 		n.start()
-		require.True(t, n.replica("t").stored.Busy(), "the move goes on")
+		require.True(t, n.replica("t").stored.Moving(), "the move goes on")
 		n.awaitMove("t", to)
 		require.Equal(t, map[string]string{"l": "2"}, n.committed("t"))
 		time.Sleep(2 * time.Minute)

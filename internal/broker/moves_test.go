@@ -34,7 +34,7 @@ func (n *clusterNode) elsewhere(topic string) string {
 // awaitMove waits until a replica is where it shall be.
 func (n *clusterNode) awaitMove(topic, dir string) {
 	n.c.t.Helper()
-	require.Eventually(n.c.t, func() bool { return n.replica(topic).stored.Dir().Path() == dir && !n.replica(topic).stored.Busy() }, 10*time.Minute, time.Second)
+	require.Eventually(n.c.t, func() bool { return n.replica(topic).stored.Dir().Path() == dir && !n.replica(topic).stored.Moving() }, 10*time.Minute, time.Second)
 }
 
 // A leader moves under appends and replication without a failed request.
@@ -152,7 +152,7 @@ func TestLastRequestOfAMoveWins(t *testing.T) {
 					}
 					r := n.replica("t")
 					require.Equal(t, later[len(later)-1], r.stored.Dir().Path(), "asked at operation %d", at)
-					require.False(t, r.stored.Busy())
+					require.False(t, r.stored.Moving())
 					require.EqualValues(t, 5, r.log().LogEndOffset())
 					require.Equal(t, r.stored.Dir().ID(), n.c.partition("t").Directory(1), "the controller knows")
 					require.Equal(t, []string{"t-0"}, n.folders("t-0"), "nothing is left behind")
@@ -236,7 +236,7 @@ func TestTargetOfAMoveFails(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Equal(t, "data", n.replica(topic).stored.Dir().Path())
 		n.must(topic, "b")
-		require.False(t, n.replica(topic).stored.Busy())
+		require.False(t, n.replica(topic).stored.Moving())
 		n.crash(1, 100)
 	})
 }
@@ -254,7 +254,7 @@ func TestCrashWhileAReplicaMoves(t *testing.T) {
 				n := c.nodes[1]
 				n.start()
 				time.Sleep(time.Minute)
-				require.False(t, n.replica("t").stored.Busy(), "an unfinished move goes on")
+				require.False(t, n.replica("t").stored.Moving(), "an unfinished move goes on")
 				n.must("t", "after")
 				require.EqualValues(t, 6, n.replica("t").log().LogEndOffset())
 				require.Equal(t, int64(1), c.partition("t").Incarnation(1))

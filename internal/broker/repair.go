@@ -10,15 +10,15 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/replication"
 )
 
-// One loop repairs all holes of the broker, one at a time. So repairs take one connection to each broker and the memory of one response.
+// One worker repairs all holes of the broker, one at a time. So repairs take one connection to each broker and the memory of one response.
 
 // The pause after a failed repair doubles within these bounds. Lost records are asked for less often: only a change of the assignment
 // or a restored file can bring them back.
@@ -30,65 +30,38 @@ const (
 	resignInterval = time.Minute
 )
 
-func (b *Broker) repairLoop(ctx context.Context) {
-	s := &b.damage
-	for wait := loop.Forever; b.loops.Sleep(ctx, wait, s.repairs); {
-		b.checkSuspects()
-		due, next := s.dueRepairs(time.Now())
-		wait = next
-		if len(due) == 0 {
-			continue
-		}
-		reader := replication.NewRangeReader(b.o.Peers, b.Config().Replication.SocketTimeout)
-		for _, d := range due {
-			if ctx.Err() == nil {
-				b.repairReplica(ctx, d, reader)
-			}
-		}
-		reader.Close()
-		wait = 0
-	}
-}
-
-// dueRepairs returns the replicas to repair now, those with the least damage first, and the time until the next of the others.
-func (s *damageState) dueRepairs(now time.Time) (due []*damagedReplica, next time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	next, size := loop.Forever, map[*damagedReplica]int64{}
-	for _, d := range s.damagedLocked() {
-		if d.retryAt.After(now) {
-			next = min(next, d.retryAt.Sub(now))
-			continue
-		}
-		due = append(due, d)
-		for _, h := range d.holes {
-			size[d] += h.To - h.From
-		}
-	}
-	slices.SortStableFunc(due, func(a, b *damagedReplica) int { return cmp.Compare(size[a], size[b]) })
-	return due, next
-}
-
 // repairReplica tries each hole of a replica once.
-func (b *Broker) repairReplica(ctx context.Context, d *damagedReplica, reader *replication.RangeReader) {
-	s, r := &b.damage, d.r
-	reserved := r.hasRole() && r.stored.BeginRepair()
-	s.mu.Lock()
-	holes, request, acceptLoss := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r)
-	if reserved {
-		s.mu.repairing = d
-	} else {
-		d.retryAt = time.Now().Add(minRepairBackoff)
+func (b *Broker) repairReplica(ctx context.Context, r *replica) {
+	s := &b.damage
+	switch {
+	case r == nil:
+		s.endRound()
+		return
+	case !r.hasRole() && !r.stored.Deleted():
+		s.repairs.AddAt(r, time.Now().Add(minRepairBackoff))
+		return
+	case s.reader == nil:
+		s.reader = replication.NewRangeReader(b.o.Peers, b.Config().Replication.SocketTimeout)
+		s.repairs.Add(nil)
 	}
-	s.mu.Unlock()
-	if !reserved {
+	s.mu.Lock()
+	d := s.mu.replicas[r]
+	if s.mu.repairing = d; d == nil {
+		s.mu.Unlock()
 		return
 	}
+	s.refreshLocked(d)
+	holes, request, acceptLoss := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r)
+	s.mu.Unlock()
 	resign := false
 	for _, h := range holes {
-		job := &repair{r: r, hole: h.Damage, reader: reader, acceptLoss: acceptLoss}
+		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss}
 		err := job.run(ctx)
 		if ctx.Err() != nil {
+			break
+		}
+		if errors.Is(err, logstore.ErrBusy) && h.obstacle == nil { // a scrub must wait for a real attempt
+			request = d.served
 			break
 		}
 		if err != nil && r.inTier(h.Damage) {
@@ -97,10 +70,17 @@ func (b *Broker) repairReplica(ctx context.Context, d *damagedReplica, reader *r
 		s.finish(d, job, err)
 		resign = resign || job.needsOtherLeader(err)
 	}
-	r.stored.EndRewrite()
 	r.compaction.Check()
 	if s.scheduleRetry(d, request, resign) {
 		r.resign("it cannot repair damaged records", func(p *metadata.Partition) bool { return len(p.ISR) > 1 })
+	}
+}
+
+// endRound closes the connections, and lets the next round ask the brokers again that did not answer.
+func (s *damageState) endRound() {
+	if s.reader != nil {
+		s.reader.Close()
+		s.reader = nil
 	}
 }
 
@@ -150,14 +130,12 @@ func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
 func (s *damageState) scheduleRetry(d *damagedReplica, request int, resign bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, repeated := time.Now(), d.backoff > 0
+	now, repeated := time.Now(), d.served == request
 	d.served, s.mu.repairing = request, nil
-	if d.requested == request {
-		d.backoff = loop.Backoff(d.backoff, minRepairBackoff, maxRepairBackoff)
-		d.retryAt = now.Add(d.backoff)
-		if !resign && !slices.ContainsFunc(d.holes, func(h hole) bool { return !h.lost() }) {
-			d.retryAt = now.Add(d.lostBackoff(now))
-		}
+	if resign || slices.ContainsFunc(d.holes, func(h hole) bool { return !h.lost() }) {
+		s.repairs.Retry(d.r)
+	} else if len(d.holes) > 0 {
+		s.repairs.AddAt(d.r, now.Add(d.lostBackoff(now)))
 	}
 	if !resign || !repeated || now.Sub(d.resignedAt) < resignInterval {
 		return false
@@ -172,7 +150,7 @@ func (d *damagedReplica) lostBackoff(now time.Time) time.Duration {
 	if !slices.ContainsFunc(d.holes, func(h hole) bool { return h.Unreadable }) {
 		return lostRepairBackoff
 	}
-	return min(max(now.Sub(d.foundAt), d.backoff), lostRepairBackoff)
+	return min(max(now.Sub(d.foundAt), minRepairBackoff), lostRepairBackoff)
 }
 
 // repair is one attempt to repair one hole.
@@ -201,7 +179,7 @@ func (j *repair) run(ctx context.Context) error {
 	j.want = r.rangeFor(j.hole)
 	j.firstHeld = j.hole.From
 	readable := j.hole.Unreadable && r.log().ReadableAgain(j.hole)
-	// The search comes first, so that nothing is rewritten while no source has anything.
+	// The search comes first, so that nothing is rewritten or canceled while no source has anything.
 	for !readable && j.firstHeld < j.hole.To {
 		piece, err := j.read(ctx, j.firstHeld)
 		if err == nil {
@@ -212,6 +190,12 @@ func (j *repair) run(ctx context.Context) error {
 	if j.firstHeld == j.hole.To && !j.mayGiveUp() {
 		return j.missing
 	}
+	return r.stored.Try(ctx, logstore.Repair, func() { r.b.damage.repairs.Add(r) }, j.store)
+}
+
+// store closes the hole as far as it can.
+func (j *repair) store(ctx context.Context) error {
+	r := j.r
 	r.compaction.Repairing(j.hole.From) // mutant: stale-progress
 	err := r.stored.SyncCompactedOffset()
 	if err == nil && j.firstHeld < j.hole.To {

@@ -265,7 +265,7 @@ func (b *Broker) scrubReplica(ctx context.Context, sc *scrub, r *replica, stream
 		if !b.loops.Sleep(ctx, pause, nil) {
 			return
 		}
-		res, err = job.Step(scrubStepBytes)
+		res, err = job.Step(ctx, scrubStepBytes)
 		rebuilt += res.Rebuilt
 		if !s.addScrubbed(sc, res.Bytes) {
 			return

@@ -3,8 +3,8 @@ package logstore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -66,7 +66,7 @@ func (s *Store) Replace(logs []*Log) {
 
 // setAside closes the log and durably makes its folder a stray. If that fails, it happens when a new folder needs the name.
 func (l *Log) setAside() {
-	l.deleted.Store(true)
+	l.giveUp()
 	live := l.home().path
 	if p := l.Partition(); p != nil {
 		p.Abandon()
@@ -86,12 +86,14 @@ func (s *Store) forget(logs []*Log) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.logs = slices.DeleteFunc(s.mu.logs, func(l *Log) bool { return l.deleted.Load() })
+	s.mu.logs = slices.DeleteFunc(s.mu.logs, (*Log).Deleted)
 }
 
 // renameForDeletion closes the log and renames its folder, without a sync. It reports whether there is a folder to remove.
 func (l *Log) renameForDeletion() (f pendingDelete, ok bool) {
-	l.deleted.Store(true)
+	if l.giveUp() {
+		f.busy = l
+	}
 	f.due = time.Now()
 	live := l.home().path
 	if p := l.Partition(); p != nil {
@@ -128,57 +130,25 @@ type pendingDelete struct {
 	path string
 	due  time.Time
 	open *partition.Partition // still open for readers, or nil
+	busy *Log                 // its canceled jobs may not have ended yet, or nil
 	// unsynced is set if the rename may not be durable yet.
 	unsynced bool
 }
 
 // trash holds the pending deletes of one directory.
 type trash struct {
-	hint loop.Hint
-	mu   struct {
-		sync.Mutex
-		list []pendingDelete
+	*loop.WorkQueue[*pendingDelete]
+}
+
+func (t trash) add(list ...pendingDelete) {
+	for _, f := range list {
+		t.AddAt(&f, f.due)
 	}
-}
-
-func (t *trash) add(list ...pendingDelete) {
-	t.mu.Lock()
-	t.mu.list = append(t.mu.list, list...)
-	t.mu.Unlock()
-	t.hint.Wake()
-}
-
-// popDue returns the folders that may be removed now, and the time until the next one.
-func (t *trash) popDue(now time.Time) (due []pendingDelete, wait time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	wait = loop.Forever
-	var later []pendingDelete
-	for _, f := range t.mu.list {
-		if f.due.After(now) {
-			later, wait = append(later, f), min(wait, f.due.Sub(now))
-		} else {
-			due = append(due, f)
-		}
-	}
-	t.mu.list = later
-	return due, wait
-}
-
-// popAll returns all folders, due or not.
-func (t *trash) popAll() (list []pendingDelete) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	list, t.mu.list = t.mu.list, nil
-	return list
 }
 
 // closeLogs closes the logs that are still open. The next start removes their folders. Apache Kafka would load them first.
-func (t *trash) closeLogs(fsys vfs.FS) {
-	t.mu.Lock()
-	list := t.mu.list
-	t.mu.Unlock()
-	for _, f := range list {
+func (t trash) closeLogs(fsys vfs.FS) {
+	for _, f := range t.TakeAll() {
 		if f.open != nil {
 			f.open.Abandon()
 		}
@@ -186,37 +156,25 @@ func (t *trash) closeLogs(fsys vfs.FS) {
 	}
 }
 
-// removalLoop removes folders as they become due. A stop does not wait for the remaining ones.
-func (s *Store) removalLoop(ctx context.Context, d *dir) {
-	for wait := loop.Forever; s.o.Loops.Sleep(ctx, wait, d.trash.hint) && s.o.Loops.Sleep(ctx, upkeepInterval, nil); {
-		var due []pendingDelete
-		due, wait = d.trash.popDue(time.Now())
-		s.emptyTrash(ctx, d, due)
+// removeFolder puts the folder back into the trash if it fails for a reason that passes. A stop does not wait for it.
+func (s *Store) removeFolder(ctx context.Context, d *dir, f *pendingDelete) {
+	if f.open != nil {
+		f.open.Abandon()
 	}
-}
-
-// emptyTrash removes folders. Those that fail for a reason that passes go back into the trash.
-func (s *Store) emptyTrash(ctx context.Context, d *dir, list []pendingDelete) {
-	var syncErr error
-	if slices.ContainsFunc(list, func(f pendingDelete) bool { return f.unsynced }) {
-		syncErr = d.FS().SyncDir(d.Path())
+	err := ctx.Err()
+	if f.busy != nil {
+		err = f.busy.Do(ctx, Deletion, func(context.Context) error { return nil })
 	}
-	for _, f := range list {
-		if f.open != nil {
-			f.open.Abandon()
-		}
-		if ctx.Err() != nil {
-			continue
-		}
-		err := syncErr
-		if err == nil || !f.unsynced {
-			err = d.Remove(f.path)
-		}
-		if err != nil {
-			s.rare.Error("deleted partition's folder cannot be removed", zap.String("folder", f.path), zap.Error(err))
-		}
-		if vfs.IsTransient(err) {
-			d.trash.add(pendingDelete{path: f.path, due: time.Now(), unsynced: f.unsynced})
-		}
+	if err == nil && f.unsynced {
+		err = d.FS().SyncDir(d.Path())
+	}
+	if err == nil {
+		err = d.Remove(f.path)
+	}
+	if err != nil && ctx.Err() == nil {
+		s.rare.Error("deleted partition's folder cannot be removed", zap.String("folder", f.path), zap.Error(err))
+	}
+	if vfs.IsTransient(err) || errors.Is(err, context.Canceled) {
+		d.trash.AddAt(f, time.Now())
 	}
 }

@@ -23,17 +23,17 @@ import (
 // HandleError must be given every error that the Partition returns. It logs storage errors, and tells the owner once if the log has gone
 // offline. It does not block and may be called with locks held.
 func (l *Log) HandleError(err error) {
-	switch at := l.at.Load(); {
+	switch {
 	case !errors.Is(err, kerr.KafkaStorageError) || errors.Is(err, partition.ErrDeleted):
-	case at.partition.Err() == nil:
+	case l.Partition().Err() == nil:
 		l.s.rare.Error(refusal(err), zap.String("dir", l.Dir().Path()), zap.Error(err))
-	case !at.failed.Swap(true):
+	case l.noteFailure():
 		l.offlineLogger().Error("partition is offline on this broker; the others go on",
 			zap.Stringer("partition", l.name), zap.String("dir", l.Dir().Path()), zap.Error(err))
-		at.dir.suspect.Store(true)
+		l.dir().suspect.Store(true)
 		l.owner.LogFailed()
 		if errors.Is(err, segment.ErrSync) && !l.Reopenable() { // mutant: no-rewrite-before-restart
-			l.owesRewrite.Store(true)
+			l.advance(unsynced, nil)
 			l.RequestFlush()
 		}
 	}
@@ -75,9 +75,8 @@ func (s *Store) failDir(d *dir, cause error) {
 	s.o.Logger.Error("log directory failed; its partitions are offline on this broker, those in others are served",
 		zap.String("dir", d.Path()), zap.Error(cause))
 	for _, l := range s.openLogsIn(d) {
-		at := l.at.Load()
-		at.failed.Store(true)
-		at.partition.Fail(fmt.Errorf("log directory %s failed: %w", d.Path(), cause))
+		l.Partition().Fail(fmt.Errorf("log directory %s failed: %w", d.Path(), cause))
+		l.noteFailure()
 	}
 	s.o.DirFailed(d.Dir)
 }

@@ -1,7 +1,9 @@
 package logstore
 
 import (
+	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/kbroker/kbroker/config"
@@ -17,7 +19,7 @@ type Owner interface {
 	// LogFailed reports, once, that the log went offline on its own. It runs inside Log.HandleError, under the locks of that caller, and
 	// must not block.
 	LogFailed()
-	// SegmentsChanged reports that retention removed segments, or that a move has ended and the log may be rewritten again.
+	// SegmentsChanged reports that retention removed segments, or that a move has ended.
 	SegmentsChanged()
 	// SwapLog calls swap while nothing else changes the log, and returns its error. After a successful swap the Log has a new Partition
 	// and Dir. An owner that has given up the log returns ErrMoveCanceled instead.
@@ -32,9 +34,10 @@ type Log struct {
 	name        model.TopicPartition
 	topicID     model.UUID
 	incarnation int64
-	at          atomic.Pointer[location]
-	// unopened is set if the log could not be opened.
-	unopened *openFailure
+	state       atomic.Pointer[state]
+	jobs        jobs
+	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (logstore.L2).
+	staleCheckpoint bool
 
 	trustedFrom, unverifiedFrom optionalOffset
 	// unverifiedChanges counts the changes of unverifiedFrom, and unverifiedSaved those that are durable.
@@ -42,34 +45,10 @@ type Log struct {
 	// comparison is nil unless a verification has reported its progress.
 	comparison atomic.Pointer[Comparison]
 
-	compacted    atomic.Int64
-	savedStart   atomic.Int64 // the log start that the last checkpoint made durable
-	deleted      atomic.Bool
-	rewriting    atomic.Bool
-	moves        atomic.Int32 // in progress, including canceled ones that have not ended yet
-	moveWaits    atomic.Bool  // its move copies nothing until the log is whole and not rewritten
-	upkeepQueued atomic.Bool
-	owesRewrite  atomic.Bool // a sync has failed, and the flusher has yet to call rewriteAfterFailedSync
+	compacted  atomic.Int64
+	savedStart atomic.Int64 // the log start that the last checkpoint made durable
 	// interruptedMove is the target of a move that ended because the log went offline.
 	interruptedMove atomic.Pointer[dir]
-}
-
-// location is where a log is now. The partition is nil if the log could not be opened.
-type location struct {
-	dir       *dir
-	partition *partition.Partition
-	// failed is set once the partition has gone offline and that was reported. It must not outlive a move: the original can fail when
-	// its folder is renamed, and a later failure of the copy would then go unreported.
-	failed atomic.Bool
-	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (logstore.L2).
-	staleCheckpoint bool
-	// moved is set if an offline log's folder is no longer where it was opened or looked for.
-	moved *home
-}
-
-type openFailure struct {
-	err error
-	home
 }
 
 // Name returns the topic and partition.
@@ -83,37 +62,42 @@ func (l *Log) Incarnation() int64 { return l.incarnation }
 
 // Partition returns the open log, or nil if it could not be opened. The result changes only inside Owner.SwapLog. A former result stays
 // readable for file.delete.delay.ms.
-func (l *Log) Partition() *partition.Partition { return l.at.Load().partition }
+func (l *Log) Partition() *partition.Partition { return l.state.Load().partition }
 
 // Dir returns the directory of the log. A log that could not be opened has one too.
 func (l *Log) Dir() *logdir.Dir { return l.dir().Dir }
 
-func (l *Log) dir() *dir { return l.at.Load().dir }
+func (l *Log) dir() *dir { return l.state.Load().dir }
+
+func (l *Log) home() home { return l.state.Load().home }
 
 // Err returns a KAFKA_STORAGE_ERROR if the log could not be opened or is known to have failed since.
-func (l *Log) Err() error {
-	switch at := l.at.Load(); {
-	case l.unopened != nil:
-		return l.unopened.err
-	case at.failed.Load():
-		return at.partition.Err()
-	}
-	return nil
-}
+func (l *Log) Err() error { return l.state.Load().err }
 
 // Deleted reports whether the broker has given the log up.
-func (l *Log) Deleted() bool { return l.deleted.Load() }
+func (l *Log) Deleted() bool { return l.state.Load().phase == gone }
 
 // Lost reports whether the log once existed and is now in no directory. Only a new incarnation can replace it.
-func (l *Log) Lost() bool { return l.unopened != nil && errors.Is(l.unopened.err, errLost) }
+func (l *Log) Lost() bool { return errors.Is(l.Err(), errLost) }
 
 // created reports whether the log has a folder or once had one. From then on a missing folder means a lost log.
-func (l *Log) created() bool { return l.unopened == nil || l.home().path != "" || l.Lost() }
+func (l *Log) created() bool { return l.home().path != "" || l.Lost() }
 
 // SetConfig applies new topic settings. The caller must exclude Owner.SwapLog, or the new Partition could miss them.
 func (l *Log) SetConfig(c *config.Topic) {
-	l.Partition().SetConfig(c)
+	p := l.Partition()
+	if compactsAlike(p.Config(), c) {
+		p.SetConfig(c)
+	} else {
+		_ = l.Do(context.Background(), Reconfigure, func(context.Context) error { p.SetConfig(c); return nil }) // fails only if deleted
+	}
 	l.needsUpkeep() // flush.ms may have changed
+}
+
+// compactsAlike reports whether compaction may remove the same records under both settings.
+func compactsAlike(a, b *config.Topic) bool {
+	return a.CleanupCompact == b.CleanupCompact && a.MinCompactionLag == b.MinCompactionLag && a.DeleteRetention == b.DeleteRetention &&
+		slices.Equal(a.HeldGroups, b.HeldGroups) && a.HoldTimeout == b.HoldTimeout && a.Tier.Enabled == b.Tier.Enabled
 }
 
 // CompactedOffset returns the offset below which the log is compacted.
@@ -132,7 +116,7 @@ func (l *Log) HighWatermarkChanged() { l.s.markDirty(highWatermarks) }
 // BoundsChanged schedules a checkpoint of the log start and the recovery point.
 func (l *Log) BoundsChanged() { l.s.markDirty(logStarts, recoveryPoints) }
 
-// Roll seals the active segment and syncs it, and returns the base offset of the next one. The caller must hold BeginRewrite.
+// Roll seals the active segment and syncs it, and returns the base offset of the next one. It must be part of a job.
 func (l *Log) Roll() (base int64, err error) {
 	if base, err = l.Partition().Roll(); err != nil {
 		l.HandleError(err)

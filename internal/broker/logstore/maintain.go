@@ -3,7 +3,6 @@ package logstore
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -58,27 +57,26 @@ func (s *Store) retentionLoop(ctx context.Context, d *dir) {
 }
 
 func (s *Store) applyRetention(ctx context.Context, d *dir) {
-	now := time.Now()
 	for _, l := range s.openLogsIn(d) {
 		if ctx.Err() != nil {
 			return
 		}
-		l.retain(now)
+		l.retain(ctx)
 	}
 	s.checkpointDir(d, logStarts, recoveryPoints)
 }
 
-func (l *Log) retain(now time.Time) {
-	p := l.Partition()
-	freed, err := p.Retain(now)
-	if err != nil {
-		l.HandleError(err)
-	}
+func (l *Log) retain(ctx context.Context) {
+	var freed int64
+	l.HandleError(l.Do(ctx, Retention, func(context.Context) (err error) {
+		freed, err = l.Partition().Retain(time.Now())
+		return err
+	}))
 	if freed > 0 {
 		l.BoundsChanged()
 		l.owner.SegmentsChanged()
 		l.s.o.Logger.Info("segments deleted by retention", zap.String("partition", l.name.String()), zap.Int64("bytes", freed),
-			zap.Int64("log_start_offset", p.LogStartOffset()))
+			zap.Int64("log_start_offset", l.Partition().LogStartOffset()))
 	}
 }
 
@@ -92,46 +90,22 @@ func (s *Store) expireProducers(d *dir) {
 // upkeepInterval is the precision of flush.ms and file.delete.delay.ms.
 const upkeepInterval = time.Second
 
-// upkeepQueue holds the logs of a directory that have timed work, so that the others cost nothing.
-type upkeepQueue struct {
-	hint loop.Hint
-	mu   struct {
-		sync.Mutex
-		logs []*Log
-	}
-}
-
 func (l *Log) needsUpkeep() {
-	if l.upkeepQueued.Swap(true) {
-		return
+	if d := l.dir(); d != nil { // otherwise the log is being opened, and Activate follows
+		d.upkeep.AddAt(l, time.Now())
 	}
-	q := &l.dir().upkeep
-	q.mu.Lock()
-	q.mu.logs = append(q.mu.logs, l)
-	q.mu.Unlock()
-	q.hint.Wake()
 }
 
-func (q *upkeepQueue) drain() (logs []*Log) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	logs, q.mu.logs = q.mu.logs, nil
-	return logs
-}
-
-// upkeepLoop removes the files of dropped segments and enforces flush.ms.
-func (s *Store) upkeepLoop(ctx context.Context, d *dir) {
-	for s.o.Loops.Sleep(ctx, loop.Forever, d.upkeep.hint) && s.o.Loops.Sleep(ctx, upkeepInterval, nil) {
-		now := time.Now()
-		for _, l := range d.upkeep.drain() {
-			l.upkeepQueued.Store(false)
-			flushDue, more := l.Partition().Upkeep(now)
-			if flushDue {
-				l.RequestFlush()
-			}
-			if more {
-				l.needsUpkeep()
-			}
+// upkeep removes the files of dropped segments and enforces flush.ms.
+func upkeep(ctx context.Context, l *Log) {
+	_ = l.Try(ctx, Upkeep, l.needsUpkeep, func(context.Context) error {
+		flushDue, more := l.Partition().Upkeep(time.Now())
+		if flushDue {
+			l.RequestFlush()
 		}
-	}
+		if more {
+			l.needsUpkeep()
+		}
+		return nil
+	})
 }

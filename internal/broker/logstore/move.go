@@ -31,28 +31,29 @@ import (
 // ErrMoveCanceled ends a move whose copy is no longer wanted.
 var ErrMoveCanceled = errors.New("the move is over")
 
-// dirMove is one move in progress. Only moveLoop uses the fields that change and are not atomic.
+// dirMove is one move in progress. Only the one worker of the moves uses the fields that change and are not atomic.
 type dirMove struct {
-	log      *Log
-	to       *dir
-	canceled atomic.Bool
+	log *Log
+	to  *dir
+	job *job
 	// future is the copy, nil while it is not open. path is its folder, empty while there is none.
 	future atomic.Pointer[partition.Partition]
 	path   string
 	// generation is that of the original when the copy last matched it.
 	generation uint64
 	unsynced   int // bytes
-	// promised is the move's part of dir.incoming. retryAt and shortage are set while it waits for space or file descriptors.
+	// promised is the move's part of dir.incoming. shortage is set while it waits for space or file descriptors.
 	promised int64
-	retryAt  time.Time
 	shortage atomic.Pointer[error]
 }
 
+func (m *dirMove) canceled() bool { return m.job.ctx.Err() != nil }
+
 // dirMoves holds the moves in progress.
 type dirMoves struct {
-	hint loop.Hint
-	pace throttle.Pace
-	mu   struct {
+	queue *loop.WorkQueue[*dirMove]
+	pace  throttle.Pace
+	mu    struct {
 		sync.Mutex
 		list []*dirMove
 	}
@@ -69,53 +70,58 @@ func (ms *dirMoves) all() []*dirMove {
 func (ms *dirMoves) request(m *dirMove) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	for _, other := range ms.mu.list {
-		if other.log != m.log || other.canceled.Load() {
-			continue
-		}
-		if other.to == m.to {
-			return
-		}
-		other.canceled.Store(true)
+	same := func(other *dirMove) bool { return other.log == m.log && other.to == m.to && !other.canceled() }
+	if slices.ContainsFunc(ms.mu.list, same) || !m.log.Moving() && m.log.dir() == m.to {
+		return
 	}
-	if m.log.moves.Load() > 0 || m.log.dir() != m.to {
-		m.log.moves.Add(1)
-		ms.mu.list = append(ms.mu.list, m)
+	ms.mu.list = append(ms.mu.list, m)
+	m.job = m.log.enter(context.Background(), Move, func() { ms.queue.Add(m) }, nil)
+	ms.queue.Add(m)
+}
+
+// has reports whether the request of a move is complete, and the move has not ended.
+func (ms *dirMoves) has(m *dirMove) bool {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return m.job != nil
+}
+
+// close leaves the copies to the next start, which scans them.
+func (ms *dirMoves) close() {
+	for _, m := range ms.all() {
+		if p := m.future.Load(); p != nil {
+			_ = p.Close()
+		}
+		ms.remove(m)
 	}
-	ms.hint.Wake()
 }
 
 func (ms *dirMoves) remove(m *dirMove) {
 	ms.mu.Lock()
-	defer ms.mu.Unlock()
+	j := m.job
 	ms.mu.list = slices.DeleteFunc(ms.mu.list, func(other *dirMove) bool { return other == m })
-	m.log.moves.Add(-1)
+	m.job = nil
+	ms.mu.Unlock()
+	j.end()
 }
 
 // Move starts to move an open log and returns at once. The log ends up in the directory of the last call, so a move to the log's own
 // directory cancels the move in progress.
 func (l *Log) Move(to Target) { l.s.moves.request(&dirMove{log: l, to: to.dir}) }
 
-// BeginRewrite reserves the log for a change of its segments, until EndRewrite. It fails while the log is Busy: a copy could hold a value
-// and miss the tombstone that compaction removes behind it (logstore.L4). A move that is requested later waits.
-func (l *Log) BeginRewrite() bool {
-	l.s.moves.mu.Lock()
-	defer l.s.moves.mu.Unlock()
-	return l.moves.Load() == 0 && !l.rewriting.Swap(true)
+// Moving reports whether a move of the log has yet to end.
+func (l *Log) Moving() bool {
+	l.jobs.Lock()
+	defer l.jobs.Unlock()
+	return l.jobs.firstLocked(Move) != nil
 }
-
-// EndRewrite ends a successful BeginRewrite.
-func (l *Log) EndRewrite() { l.rewriting.Store(false) }
-
-// Busy reports whether the log is being moved or rewritten.
-func (l *Log) Busy() bool { return l.moves.Load() > 0 || l.rewriting.Load() }
 
 // resumeMoves continues the moves of the previous process. The copy of a compacted log starts over. The original may have been compacted
 // while the target was offline, and a value copied earlier would then lack its tombstone.
 func (s *Store) resumeMoves(logs []*Log) {
 	for _, f := range s.unclaimed.drain(&s.unclaimed.copies) {
 		i := slices.IndexFunc(logs, func(l *Log) bool { return l.topicID == f.TopicID && l.name.Partition == f.Partition })
-		if i < 0 || f.Damage != nil || logs[i].Partition() == nil || logs[i].dir() == f.dir || logs[i].moves.Load() > 0 {
+		if i < 0 || f.Damage != nil || logs[i].Partition() == nil || logs[i].dir() == f.dir || logs[i].Moving() {
 			f.dir.discardCopy(f.TopicPartition, f.Path)
 			continue
 		}
@@ -128,69 +134,52 @@ func (s *Store) resumeMoves(logs []*Log) {
 	}
 }
 
-// rewritePoll is how often a waiting move checks whether the rewrite of its log has ended.
-const rewritePoll = time.Second
-
-// moveLoop copies one chunk of each moving log in turn, within replica.alter.log.dirs.io.max.bytes.per.second.
-func (s *Store) moveLoop(ctx context.Context) {
-	for wait := loop.Forever; s.o.Loops.Sleep(ctx, wait, s.moves.hint); {
-		wait = loop.Forever
-		throttled := s.moves.pace.Delay(s.o.Config().Replication.AlterDirRate, time.Now())
-		for _, m := range s.moves.all() {
-			if ctx.Err() != nil {
-				break
-			}
-			wait = min(wait, s.stepMove(ctx, m, throttled))
-		}
-	}
-	for _, m := range s.moves.all() {
-		if p := m.future.Load(); p != nil {
-			_ = p.Close() // the next start scans it
+// stepMove does the next step of a move, within replica.alter.log.dirs.io.max.bytes.per.second. The moves take turns.
+func (s *Store) stepMove(ctx context.Context, m *dirMove) {
+	l, queue := m.log, s.moves.queue
+	switch delay := s.moves.pace.Delay(s.o.Config().Replication.AlterDirRate, time.Now()); {
+	case !s.moves.has(m):
+	case m.canceled():
+		s.endMove(m, ErrMoveCanceled)
+	case !m.job.mayRun(): // it is woken
+	case l.dir() == m.to: // earlier moves of the log have ended, so its directory is final
+		s.endMove(m, ErrMoveCanceled)
+	case l.Partition().Err() != nil:
+		s.endMove(m, l.Partition().Err())
+	case len(l.Partition().Damage()) > 0:
+		queue.Retry(m)
+	case delay > 0:
+		queue.AddAt(m, time.Now().Add(delay))
+	default:
+		switch done, err := s.copyOrSwap(ctx, m); {
+		case err == nil && !done:
+			queue.Add(m)
+		case errors.Is(err, context.Canceled): // the broker stops
+		case m.metDamage(err):
+			queue.Retry(m)
+		case vfs.IsTransient(err) && l.Partition().Err() == nil:
+			s.postpone(m, err)
+		default:
+			s.endMove(m, err)
 		}
 	}
 }
 
-// stepMove copies the next chunk, or swaps the logs after the last one. It returns the time until the next step.
-func (s *Store) stepMove(ctx context.Context, m *dirMove, throttled time.Duration) time.Duration {
-	if m.canceled.Load() || m.log.deleted.Load() || m.log.dir() == m.to { // earlier moves of the log have ended, so its directory is final
-		s.endMove(m, ErrMoveCanceled)
-		return loop.Forever
+// copyOrSwap copies the next chunk, or swaps the logs after the last one.
+func (s *Store) copyOrSwap(ctx context.Context, m *dirMove) (done bool, err error) {
+	if err := m.admit(); err != nil {
+		return false, err
 	}
-	if m.mustWait() {
-		return rewritePoll
+	if err := m.openFuture(ctx); err != nil {
+		return false, err
 	}
-	if delay := max(throttled, time.Until(m.retryAt)); delay > 0 {
-		return delay
-	}
-	n, err := 0, m.log.Partition().Err()
-	if err == nil {
-		err = m.admit()
-	}
-	if err == nil {
-		err = m.openFuture(ctx)
-	}
-	if err == nil {
-		m.shortage.Store(nil)
-		n, err = m.copyChunk(m.log.Partition())
-	}
-	if m.metDamage(err) {
-		return rewritePoll
-	}
-	if err == nil && n > 0 {
+	m.shortage.Store(nil)
+	n, err := m.copyChunk(m.log.Partition())
+	if err != nil || n > 0 {
 		s.moves.pace.Record(n, s.o.Config().Replication.AlterDirRate, time.Now())
-		return 0
+		return false, err
 	}
-	if err == nil {
-		err = s.completeMove(ctx, m)
-	}
-	if vfs.IsTransient(err) && m.log.Partition().Err() == nil {
-		return s.postpone(m, err)
-	}
-	if vfs.IsTransient(err) {
-		m.log.interruptedMove.Store(m.to)
-	}
-	s.endMove(m, err)
-	return loop.Forever
+	return true, s.completeMove(ctx, m)
 }
 
 // openFuture creates or opens the copy, unless it is open.
@@ -212,7 +201,10 @@ func (m *dirMove) openFuture(ctx context.Context) (err error) {
 
 // endMove forgets a move and deletes its copy, unless that has become the log.
 func (s *Store) endMove(m *dirMove, err error) {
-	if err != nil && !errors.Is(err, ErrMoveCanceled) {
+	if vfs.IsTransient(m.log.Partition().Err()) {
+		m.log.interruptedMove.Store(m.to)
+	}
+	if err != nil && !errors.Is(err, ErrMoveCanceled) && !m.canceled() {
 		s.o.Logger.Error("replica cannot be moved to another log directory and stays where it is", zap.Stringer("partition", m.log.name),
 			zap.String("to", m.to.Path()), zap.Error(err))
 	}

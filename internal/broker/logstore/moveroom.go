@@ -14,7 +14,11 @@ import (
 const moveRetry = 5 * time.Second
 
 // ConfigChanged makes the moves adopt a new replica.alter.log.dirs.io.max.bytes.per.second at once.
-func (s *Store) ConfigChanged() { s.moves.hint.Wake() }
+func (s *Store) ConfigChanged() {
+	for _, m := range s.moves.all() {
+		s.moves.queue.Add(m)
+	}
+}
 
 // admit fails if the next step could make the target full. A copy begins only if the whole log fits beside the other
 // copies that have begun. Otherwise they would take turns in using up the space and starting over.
@@ -38,10 +42,10 @@ func (m *dirMove) promise(size int64) {
 
 // postpone lets a move rest after an error that passes. A copy that lacks space is deleted, because the logs of its
 // directory need the space more.
-func (s *Store) postpone(m *dirMove, err error) time.Duration {
+func (s *Store) postpone(m *dirMove, err error) {
 	s.rare.Warn("a move to another log directory has to wait", zap.Stringer("partition", m.log.name), zap.Error(err))
 	m.shortage.Store(&err)
-	m.retryAt = time.Now().Add(moveRetry)
+	s.moves.queue.AddAt(m, time.Now().Add(moveRetry))
 	if p := m.future.Swap(nil); p != nil {
 		p.Abandon()
 	}
@@ -52,5 +56,4 @@ func (s *Store) postpone(m *dirMove, err error) time.Duration {
 	if m.path == "" {
 		m.promise(0)
 	}
-	return moveRetry
 }

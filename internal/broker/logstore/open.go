@@ -3,11 +3,9 @@ package logstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
@@ -39,14 +37,12 @@ func (s *Store) Open(ctx context.Context, specs []Spec) []*Log {
 		spec := &specs[i]
 		l := s.newLog(spec)
 		h, err := s.claim(spec)
-		at := &location{dir: h.dir}
+		var p *partition.Partition
 		if err == nil {
-			at.staleCheckpoint = (h.isNew || h.repaired) && h.dir.hasOffsetsOf(l.name)
-			at.partition, err = l.open(ctx, spec, h, recoveries)
+			l.staleCheckpoint = (h.isNew || h.repaired) && h.dir.hasOffsetsOf(l.name)
+			p, err = l.open(ctx, spec, h, recoveries)
 		}
-		l.at.Store(at)
-		if err != nil {
-			l.setUnopened(h, err)
+		if l.opened(h, p, err); err != nil {
 			if !errors.Is(err, errLost) || lost.Add(1) <= maxLostLines {
 				l.offlineLogger().Error("partition is offline on this broker; the others are served", zap.String("partition", l.name.String()), zap.Error(err))
 			}
@@ -60,11 +56,9 @@ func (s *Store) Open(ctx context.Context, specs []Spec) []*Log {
 }
 
 func (s *Store) newLog(spec *Spec) *Log {
-	return &Log{s: s, owner: spec.Owner, name: spec.Name, topicID: spec.TopicID, incarnation: spec.Incarnation}
-}
-
-func (l *Log) setUnopened(h home, cause error) {
-	l.unopened = &openFailure{fmt.Errorf("%s is offline: %w: %w", l.name, kerr.KafkaStorageError, cause), h}
+	l := &Log{s: s, owner: spec.Owner, name: spec.Name, topicID: spec.TopicID, incarnation: spec.Incarnation}
+	l.state.Store(&state{phase: opening})
+	return l
 }
 
 // newRecoveries returns the semaphore for Log.open.
@@ -116,7 +110,7 @@ func (s *Store) Activate(logs []*Log) {
 	}
 	s.mu.Lock()
 	// A reopened log replaces the old one in a single step, so that no checkpoint leaves it out.
-	s.mu.logs = append(slices.DeleteFunc(s.mu.logs, func(l *Log) bool { return l.deleted.Load() }), logs...)
+	s.mu.logs = append(slices.DeleteFunc(s.mu.logs, (*Log).Deleted), logs...)
 	s.mu.Unlock()
 	if first {
 		s.quarantineStrays()
@@ -124,7 +118,7 @@ func (s *Store) Activate(logs []*Log) {
 		s.loaded.Store(true)
 		close(s.whenLoaded)
 	}
-	if slices.ContainsFunc(logs, func(l *Log) bool { return l.at.Load().staleCheckpoint }) {
+	if slices.ContainsFunc(logs, func(l *Log) bool { return l.staleCheckpoint }) {
 		s.rewriteCheckpoints()
 	}
 	s.addIncarnations(logs)

@@ -32,7 +32,7 @@ func (l *Log) Reopenable() bool {
 	if !mayPass(l.Err()) || l.dir().offline() {
 		return false
 	}
-	return l.unopened == nil || l.unopened.path != "" || l.unopened.uncreated
+	return l.home().path != "" || l.home().uncreated
 }
 
 // Reopen tries to open Reopenable logs again, and returns their successors in the same order. The result is nil for a log
@@ -41,21 +41,22 @@ func (l *Log) Reopenable() bool {
 func (s *Store) Reopen(ctx context.Context, old []*Log, specs []Spec) []*Log {
 	logs, recoveries := make([]*Log, len(old)), s.newRecoveries()
 	s.inParallel(len(old), func(i int) {
-		if !old[i].BeginRewrite() { // the cleaner or a move has yet to notice the failure
+		j := old[i].enter(ctx, Reopen, nil, nil)
+		defer j.end()
+		if !j.mayRun() { // the caller holds up all elections, so the canceled jobs have until its next attempt
 			return
 		}
 		l := s.newLog(&specs[i])
 		h, p, err := l.succeed(ctx, old[i], &specs[i], recoveries)
 		if mayPass(err) || ctx.Err() != nil && err != nil {
 			s.rare.Warn("partition is still offline on this broker; it is tried again", zap.Stringer("partition", l.name), zap.Error(err))
-			old[i].EndRewrite()
 			return
 		}
-		old[i].deleted.Store(true)
-		l.at.Store(&location{dir: h.dir, partition: p, staleCheckpoint: true})
+		old[i].giveUp()
+		l.staleCheckpoint = true
+		l.opened(h, p, err)
 		l.interruptedMove.Store(old[i].interruptedMove.Load())
 		if logs[i] = l; err != nil {
-			l.setUnopened(h, err)
 			s.o.Logger.Error("partition stays offline on this broker", zap.Stringer("partition", l.name), zap.Error(err))
 		}
 	})
@@ -116,39 +117,19 @@ func (l *Log) findAgain(spec *Spec) (h home, err error) {
 	return h, nil
 }
 
-// relocate records that the folder of an offline log is elsewhere than it was.
-func (l *Log) relocate(h home) {
-	at := &location{dir: h.dir, partition: l.Partition(), moved: &h}
-	at.failed.Store(l.at.Load().failed.Load())
-	l.at.Store(at)
-}
-
-// home returns the folder of the log. Its path is empty if none is known to belong to the replica.
-func (l *Log) home() home {
-	switch at := l.at.Load(); {
-	case at.moved != nil:
-		return *at.moved
-	case at.partition != nil:
-		return home{dir: at.dir, path: at.partition.Dir()}
-	}
-	return l.unopened.home
-}
-
 // rewriteAfterFailedSync is rewriteUnsynced for a log that stays offline until a restart. The next process cannot know of the
-// failure, and would take what it finds in the page cache for durable.
+// failure, and would take what it finds in the page cache for durable. If ctx ends first, Store.Close does it.
 func (l *Log) rewriteAfterFailedSync(ctx context.Context) {
-	for !l.BeginRewrite() { // the cleaner or a move has yet to notice the failure
-		if l.Deleted() || !l.s.o.Loops.Sleep(ctx, rewritePoll, nil) {
-			return
-		}
-	}
-	defer l.EndRewrite()
-	if l.Deleted() {
+	if l.state.Load().phase != unsynced {
 		return
 	}
-	failed := l.Partition()
-	_ = failed.Close() // it waits for changes in progress, and repeats why the log is offline
-	if err := rewriteUnsynced(l.dir().FS(), failed); err != nil {
+	err := l.Do(ctx, Reopen, func(context.Context) error {
+		failed := l.Partition()
+		_ = failed.Close() // it repeats why the log is offline
+		l.advance(offline, nil)
+		return rewriteUnsynced(l.dir().FS(), failed)
+	})
+	if err != nil && ctx.Err() == nil && !l.Deleted() {
 		l.s.rare.Error("records may be in memory only after a failed sync; restart the machine or mount the disk again "+
 			"before you restart the broker", zap.Stringer("partition", l.name), zap.String("dir", l.Dir().Path()), zap.Error(err))
 	}

@@ -93,7 +93,7 @@ func (s *Store) commitRepair() {
 // Release closes logs whose owners have stopped using them, and leaves their folders to the next Repair.
 func (s *Store) Release(logs []*Log) {
 	for _, l := range logs {
-		l.deleted.Store(true)
+		l.giveUp()
 		if p := l.Partition(); p != nil {
 			p.Abandon()
 			l.dir().folders.Add(-1)

@@ -21,7 +21,7 @@ func (l *Log) verificationPath() string {
 	return filepath.Join(l.Partition().Dir(), seglog.VerificationFile)
 }
 
-// StoreVerification durably replaces the state of the log's verification. Nil removes it. The caller must hold BeginRewrite.
+// StoreVerification durably replaces the state of the log's verification. Nil removes it. It must be part of a Verification.
 func (l *Log) StoreVerification(state []byte) error {
 	if l.Deleted() { // its directory may already be that of another log
 		return nil

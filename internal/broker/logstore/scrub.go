@@ -50,11 +50,14 @@ func (l *Log) BeginScrub(from int64) *LogScrub {
 }
 
 // Step verifies about maxBytes. Damage is reported to Options.Damaged. After an error the scrub of this log is over.
-func (s *LogScrub) Step(maxBytes int64) (partition.ScrubResult, error) {
+func (s *LogScrub) Step(ctx context.Context, maxBytes int64) (res partition.ScrubResult, err error) {
 	l := s.Log
-	res, err := l.Partition().Scrub(&s.cursor, maxBytes)
-	if l.deleted.Load() {
-		return partition.ScrubResult{Done: true}, nil
+	err = l.Do(ctx, Scrub, func(context.Context) (err error) {
+		res, err = l.Partition().Scrub(&s.cursor, maxBytes)
+		return err
+	})
+	if l.Deleted() || ctx.Err() != nil {
+		return partition.ScrubResult{Done: l.Deleted()}, nil
 	}
 	l.HandleError(err)
 	l.s.scrubbed.Add(res.Bytes)
@@ -101,7 +104,7 @@ func (s *Store) scrubLoop(ctx context.Context, d *dir) {
 	sc := &scrubber{s: s, d: d}
 	sc.load(time.Now())
 	for wait := time.Duration(0); loops.Sleep(ctx, wait, nil) && !d.offline(); {
-		wait = sc.step(time.Now())
+		wait = sc.step(ctx, time.Now())
 	}
 	sc.save(time.Now())
 }
@@ -156,7 +159,7 @@ func (sc *scrubber) fillQueue() {
 }
 
 // step does what is due and returns the time until the next step.
-func (sc *scrubber) step(now time.Time) time.Duration {
+func (sc *scrubber) step(ctx context.Context, now time.Time) time.Duration {
 	if now.Sub(sc.savedAt) >= scrubPoll {
 		sc.save(now)
 	}
@@ -170,13 +173,13 @@ func (sc *scrubber) step(now time.Time) time.Duration {
 		sc.at, sc.nextPass, sc.savedAt = scrubPosition{began: now.UnixMilli()}, now.Add(scrubPeriod), now
 		sc.fillQueue()
 	case sc.pace.Delay(rate, now) == 0:
-		sc.pace.Record(int(max(sc.read(), minScrubStepBytes)), rate, now)
+		sc.pace.Record(int(max(sc.read(ctx), minScrubStepBytes)), rate, now)
 	}
 	return min(sc.pace.Delay(rate, time.Now()), scrubPoll)
 }
 
 // read verifies the next piece of the pass and returns its size.
-func (sc *scrubber) read() int64 {
+func (sc *scrubber) read(ctx context.Context) int64 {
 	if sc.current == nil {
 		l := sc.queue[0]
 		sc.queue[0], sc.queue = nil, sc.queue[1:]
@@ -185,7 +188,7 @@ func (sc *scrubber) read() int64 {
 		}
 		sc.current = l.BeginScrub(sc.at.offset)
 	}
-	res, err := sc.current.Step(scrubStepBytes)
+	res, err := sc.current.Step(ctx, scrubStepBytes)
 	if err != nil && sc.current.Log.Err() == nil {
 		sc.s.o.Logger.Warn("a log cannot be scrubbed; the next pass tries again", zap.Stringer("partition", sc.at.log), zap.Error(err))
 	}

@@ -81,34 +81,42 @@ func (s *Store) spaceLoop(ctx context.Context, d *dir) {
 // reclaim applies retention and removes deleted files without the usual delays. It removes them log by log, because the
 // next log may need that space for its roll.
 func (s *Store) reclaim(ctx context.Context, d *dir) {
-	s.emptyTrash(ctx, d, d.trash.popAll())
+	for _, f := range d.trash.TakeAll() {
+		s.removeFolder(ctx, d, f)
+	}
 	logs := s.openLogsIn(d)
 	for _, l := range logs {
-		l.Partition().RemoveDropped()
+		l.removeDropped(ctx)
 	}
 	for _, l := range logs {
 		if ctx.Err() != nil {
 			return
 		}
 		if l.Err() == nil {
-			l.retain(time.Now())
-			l.Partition().RemoveDropped()
-			l.cutFirstSegment() // mutant: no-cut
+			l.retain(ctx)
+			l.removeDropped(ctx)
+			l.cutFirstSegment(ctx) // mutant: no-cut
 		}
 	}
 	s.checkpointDir(d, logStarts, recoveryPoints)
 }
 
-func (l *Log) cutFirstSegment() {
-	if !l.BeginRewrite() {
+func (l *Log) removeDropped(ctx context.Context) {
+	_ = l.Do(ctx, Upkeep, func(context.Context) error { l.Partition().RemoveDropped(); return nil })
+}
+
+// cutFirstSegment leaves a busy log to the next round.
+func (l *Log) cutFirstSegment(ctx context.Context) {
+	var freed int64
+	err := l.Try(ctx, Reclaim, func() {}, func(context.Context) (err error) {
+		freed, err = l.Partition().CutFirstSegment(time.Now(), max(0, l.dir().Room(logdir.Compact))+l.dir().Ballast()/4*3)
+		return err
+	})
+	if freed == 0 && (err == nil || errors.Is(err, ErrBusy) || errors.Is(err, ErrCanceled) || ctx.Err() != nil) {
 		return
 	}
-	d, p := l.dir(), l.Partition()
-	freed, err := p.CutFirstSegment(time.Now(), max(0, d.Room(logdir.Compact))+d.Ballast()/4*3)
-	if l.EndRewrite(); freed == 0 && err == nil {
-		return
-	}
-	p.RemoveDropped()
+	p := l.Partition()
+	l.removeDropped(ctx)
 	l.RequestFlush()
 	l.BoundsChanged()
 	l.owner.SegmentsChanged()

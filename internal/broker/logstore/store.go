@@ -76,9 +76,9 @@ type dir struct {
 	folders atomic.Int64 // live partition folders
 	suspect atomic.Bool  // a log has failed here since the last probe
 	flusher *flusher
-	upkeep  upkeepQueue
+	upkeep  *loop.WorkQueue[*Log]
 	trash   trash
-	// incoming is the size of the logs that are being copied here. Only moveLoop uses it.
+	// incoming is the size of the logs that are being copied here. Only the worker of the moves uses it.
 	incoming int64
 	// checkpointsBehind is set while the last write of some checkpoint has failed.
 	checkpointsBehind atomic.Bool
@@ -98,16 +98,22 @@ const rareLines = 3
 func New(o Options) (*Store, error) {
 	s := &Store{o: o, whenLoaded: make(chan struct{}), interrupted: loop.NewHint()}
 	s.rare = logging.Limit(o.Logger, time.Minute, rareLines)
-	s.moves.hint = loop.NewHint()
+	s.moves.queue = loop.NewWorkQueue(o.Loops, loop.WorkOptions[*dirMove]{
+		Name: "moves between log directories", Run: s.stepMove, FirstRetry: time.Second, LongestRetry: moveRetry,
+	})
 	s.mu.preferred = map[model.TopicPartition]*dir{}
 	s.unclaimed.live, s.unclaimed.copies = folders{}, folders{}
 	var errs []error
 	for _, ld := range o.Dirs {
-		d := &dir{Dir: ld, flusher: newFlusher()}
+		d := &dir{Dir: ld, flusher: newFlusher("flusher of "+ld.Path(), o.Loops)}
 		if o.SyncTimes != nil {
 			d.flusher.times = o.SyncTimes.WithLabelValues(ld.Path())
 		}
-		d.upkeep.hint, d.trash.hint = loop.NewHint(), loop.NewHint()
+		d.upkeep = loop.NewWorkQueue(o.Loops, loop.WorkOptions[*Log]{Name: "log upkeep in " + d.Path(), Run: upkeep, Grain: upkeepInterval})
+		d.trash.WorkQueue = loop.NewWorkQueue(o.Loops, loop.WorkOptions[*pendingDelete]{
+			Name: "folder removal in " + d.Path(), Grain: upkeepInterval,
+			Run: func(ctx context.Context, f *pendingDelete) { s.removeFolder(ctx, d, f) },
+		})
 		s.dirs = append(s.dirs, d)
 		if d.offline() { // logged when it was opened
 			errs = append(errs, d.Err())
@@ -131,7 +137,7 @@ func New(o Options) (*Store, error) {
 // Start runs the background work until ctx ends.
 func (s *Store) Start(ctx context.Context) {
 	loops := s.o.Loops
-	loops.Go("moves between log directories", func() { s.moveLoop(ctx) })
+	s.moves.queue.Start(ctx)
 	loops.Go("file cache", func() {
 		for loops.Sleep(ctx, loop.Forever, s.o.Files.Overfull()) {
 			s.o.Files.Trim()
@@ -141,12 +147,10 @@ func (s *Store) Start(ctx context.Context) {
 		loops.Go("checkpoints of "+d.Path(), func() { s.checkpointLoop(ctx, d) })
 		loops.Go("retention in "+d.Path(), func() { s.retentionLoop(ctx, d) })
 		loops.Go("space in "+d.Path(), func() { s.spaceLoop(ctx, d) })
-		loops.Go("log upkeep in "+d.Path(), func() { s.upkeepLoop(ctx, d) })
-		loops.Go("folder removal in "+d.Path(), func() { s.removalLoop(ctx, d) })
 		loops.Go("scrubber of "+d.Path(), func() { s.scrubLoop(ctx, d) })
-		for range loops.Parallelism(flushersPerDir) {
-			loops.Go("flusher of "+d.Path(), func() { d.flusher.run(ctx, loops) })
-		}
+		d.upkeep.Start(ctx)
+		d.trash.Start(ctx)
+		d.flusher.Start(ctx)
 	}
 }
 
@@ -184,6 +188,7 @@ func (s *Store) inParallel(n int, fn func(i int)) {
 // have ended, and the owners must have stopped appending.
 func (s *Store) Close() (clean map[*logdir.Dir]bool, err error) {
 	clean = map[*logdir.Dir]bool{}
+	s.moves.close()
 	for _, d := range s.dirs {
 		d.trash.closeLogs(d.FS())
 		// A store that opened no log leaves the directory as it found it, recovered or not.
@@ -192,6 +197,7 @@ func (s *Store) Close() (clean map[*logdir.Dir]bool, err error) {
 	var open []*Log
 	for _, l := range s.logs() {
 		if l.Partition() != nil {
+			l.rewriteAfterFailedSync(context.Background())
 			open = append(open, l)
 		} else if !l.Lost() { // the next start must scan it, or it would overlook the damage
 			clean[l.Dir()] = false

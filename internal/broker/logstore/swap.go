@@ -19,7 +19,8 @@ func (s *Store) completeMove(ctx context.Context, m *dirMove) error {
 	if err := m.future.Load().Flush(); err != nil {
 		return err
 	}
-	if err := l.owner.SwapLog(func() error { return m.swap(ctx) }); err != nil {
+	err := l.Do(ctx, Swap, func(context.Context) error { return l.owner.SwapLog(func() error { return m.swap(ctx) }) })
+	if err != nil {
 		l.HandleError(l.Partition().Err())
 		return err
 	}
@@ -32,7 +33,7 @@ func (s *Store) completeMove(ctx context.Context, m *dirMove) error {
 
 // swap runs while nothing else changes the log.
 func (m *dirMove) swap(ctx context.Context) error {
-	if m.canceled.Load() { // during the sync of the copy, which can take seconds
+	if m.canceled() { // during the sync of the copy, which can take seconds
 		return ErrMoveCanceled
 	}
 	l, old := m.log, m.log.Partition()
@@ -58,7 +59,7 @@ func (m *dirMove) swap(ctx context.Context) error {
 		l.relocate(home{dir: m.to, path: path})
 		return err
 	}
-	l.at.Store(&location{dir: m.to, partition: p})
+	l.opened(home{dir: m.to}, p, nil)
 	l.needsUpkeep()
 	return nil
 }

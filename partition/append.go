@@ -206,7 +206,11 @@ func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *
 	}
 	res.Rolled = res.Rolled || rolled
 	p.mu.dirty = true
-	p.beginManifestLocked()
+	// An unused partition needs no manifest. If another change is running, the next append writes it.
+	if !p.manifest.tried.Load() && p.changing.TryLock() {
+		p.manifest.overwrite(p.describeLocked(p.RecoveryPoint()))
+		p.changing.Unlock()
+	}
 	if cfg.FlushInterval != math.MaxInt64 {
 		p.needsUpkeepLocked()
 	}
@@ -268,7 +272,7 @@ func (p *Partition) publishEndLocked(end int64, committed bool) {
 	p.publishLocked(func(b *bounds) {
 		b.LogEnd, b.activeBase, b.endPos = end, active.Base(), active.Size()
 		if committed {
-			p.commitLocked(b, end)
+			p.setWatermarkLocked(b, end)
 		}
 	})
 }

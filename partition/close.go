@@ -51,7 +51,7 @@ func (p *Partition) writeLastLocked() error {
 	if err := p.log.Active().Seal(); err != nil {
 		return err
 	}
-	if err := p.snapshotLocked(); err != nil {
+	if err := p.snapshots.take(p.log, p.LogEndOffset(), &p.mu.producers); err != nil {
 		return err
 	}
 	if !p.mu.epochsUnsaved {
@@ -80,9 +80,9 @@ func (p *Partition) Close() error {
 			return fmt.Errorf("close %s: %w", p.tp, err)
 		}
 	}
-	unlisted := !p.mu.manifest.tried && p.log.Size() > 0
-	if p.mu.dirty && p.mu.manifest.tried || unlisted || p.checks.manifestDue.Load() {
-		p.overwriteManifestLocked()
+	unlisted := !p.manifest.tried.Load() && p.log.Size() > 0
+	if p.mu.dirty && p.manifest.tried.Load() || unlisted || p.checks.manifestDue.Load() {
+		p.manifest.overwrite(p.describeLocked(p.RecoveryPoint()))
 	}
 	return nil
 }

@@ -76,4 +76,9 @@ type RepairOptions struct {
 	// AcceptGaps accepts that the source lacks offsets although this log had them all and its topic is not compacted. That is right
 	// only if the topic was compacted once, so it is the last resort when every replica shows the gap.
 	AcceptGaps bool
+	// Room, if set, returns an error unless so many more bytes may be written. A large hole is then repaired segment by segment, and
+	// what is done stays when the room runs out.
+	Room func(bytes int64) error
+	// Pace, if set, may delay or refuse each write of n bytes.
+	Pace func(ctx context.Context, n int) error
 }

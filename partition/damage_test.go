@@ -339,7 +339,7 @@ func (b *bench) twinOfStopped() *bench {
 func TestDerivedFilesNeverDecide(t *testing.T) {
 	forEachPlace(t, func(t *testing.T, source *bench, s *segment.Segment, clean bool) {
 		want, stopped := source.answers(), source.twin(clean)
-		paths := []string{s.Path(segment.OffsetSuffix), s.Path(segment.TimeSuffix), s.Path(segment.AbortedSuffix), source.part.snapshotPath(s.Base())}
+		paths := []string{s.Path(segment.OffsetSuffix), s.Path(segment.TimeSuffix), s.Path(segment.AbortedSuffix), source.part.snapshots.path(s.Base())}
 		if s.Base() == 0 {
 			paths = append(paths, filepath.Join(dir, epochFile), filepath.Join(dir, seglog.ManifestFile))
 		}
@@ -409,7 +409,7 @@ func TestAPowerFailureDuringARepairLosesNothing(t *testing.T) {
 		batches := batchesOf(t, s)
 		marker := batches[slices.IndexFunc(batches, func(f segment.Found) bool { return f.Header.IsControl() })]
 		if name == "record" {
-			stopped.remove(source.part.snapshotPath(source.part.Segments()[2].Base()))
+			stopped.remove(source.part.snapshots.path(source.part.Segments()[2].Base()))
 		} else {
 			stopped = source.twin(true)
 			s = source.part.Segments()[1]

@@ -40,4 +40,8 @@
 //	partition.P10 The mark of a tiered log has its log start and its local start, and is durable before either moves. So a missing
 //	    segment is never taken for a new log start, which would delete the tier.
 //	partition.P11 A restart of a tiered log is atomic: the log has its old records, or none with the new epochs and producers.
+//	partition.P12 Records leave an open log only through commit, which checks that the log is online, that the change still fits it,
+//	    and that its authority covers every committed record that would go. Others stay, or are set aside before a truncation.
+//	partition.P13 All files are reached through one handle. Abandon revokes it, so no job of this log can touch a later log
+//	    with the same path.
 package partition

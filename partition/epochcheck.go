@@ -14,11 +14,11 @@ import (
 
 // doubtEpochs returns the offset from which the epochs rest on the epoch file alone. If that file is unreadable or contradicts the
 // manifest, it reads them from the log, because recovery would take their batches for damaged.
-func (p *Partition) doubtEpochs(m *manifest, start int64) (from int64, err error) {
+func (p opener) doubtEpochs(m *manifest, start int64) (from int64, err error) {
 	if m == nil { // the log of another program is left to the scrub; mutant: trust-unlisted-epochs
 		return math.MaxInt64, nil
 	}
-	from = max(start, p.mu.manifest.end) // a summary has no epochs and leaves that at 0
+	from = max(start, p.manifest.end) // a summary has no epochs and leaves that at 0
 	synced := p.checks.opening.synced
 	if latest, ok := p.mu.epochs.Latest(); synced <= from && (!ok || latest.Start < from) { // recovery reads them all
 		return math.MaxInt64, nil
@@ -30,7 +30,7 @@ func (p *Partition) doubtEpochs(m *manifest, start int64) (from int64, err error
 }
 
 // correctEpochs reads the epochs of a range from the log if those on record differ from the batches.
-func (p *Partition) correctEpochs(from, end int64) error {
+func (p opener) correctEpochs(from, end int64) error {
 	if from >= end {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (p *Partition) correctEpochs(from, end int64) error {
 }
 
 // epochsFromLog adopts the epochs of the good batches in a range. onRecord is a segment.Expect.Epoch.
-func (p *Partition) epochsFromLog(from, end int64, onRecord func(int64) (int32, bool)) error {
+func (p opener) epochsFromLog(from, end int64, onRecord func(int64) (int32, bool)) error {
 	var seen epoch.Cache
 	next, differ := from, false
 	note := func(b record.Batch, _ int64) error {
@@ -73,7 +73,7 @@ func (p *Partition) epochsFromLog(from, end int64, onRecord func(int64) (int32, 
 }
 
 // epochsAgree looks at the first and the last batch of each epoch in a range. Epochs only grow, so that is enough.
-func (p *Partition) epochsAgree(from, end int64) (bool, error) {
+func (p opener) epochsAgree(from, end int64) (bool, error) {
 	offsets := []int64{from, end - 1}
 	for _, e := range p.mu.epochs.Entries() {
 		if e.Start > from && e.Start < end {

@@ -23,7 +23,7 @@ func TestEpochsThatTheManifestLacksAreComparedWithTheLogAtOpen(t *testing.T) {
 		"unreadable":  func(string) string { return "0\n3\n0 0\n" },
 		"wrong epoch": func(s string) string { return strings.Replace(s, "\n2 ", "\n3 ", 1) },
 	} {
-		for _, old := range [][]byte{(&manifest{Version: manifestVersion}).encode(), nil} {
+		for _, old := range [][]byte{encodeChecked(&manifest{Version: manifestVersion}), nil} {
 			b := source.twin(true)
 			b.editFile(manifestInTests, func([]byte) []byte { return old })
 			b.editFile(filepath.Join(dir, epochFile), func(data []byte) []byte { return []byte(edit(string(data))) })
@@ -41,7 +41,7 @@ func TestAnUnreadableEpochFileDoesNotMakeTheLastBatchDamaged(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, b.part.Flush())
-	b.editFile(manifestInTests, func([]byte) []byte { return b.part.describeLocked(1).encode() })
+	b.editFile(manifestInTests, func([]byte) []byte { return encodeChecked(b.part.describeLocked(1)) })
 	b.editFile(filepath.Join(dir, epochFile), func([]byte) []byte { return []byte("unreadable") })
 	b = b.twinOfStopped()
 	b.open(false)

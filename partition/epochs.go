@@ -2,7 +2,6 @@ package partition
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -60,49 +59,24 @@ func (p *Partition) assignEpochLocked(e int32, start int64) {
 	}
 }
 
-// saveEpochs makes the epochs durable when their file does not hold them all. Appends go on meanwhile.
+// saveEpochs makes the epochs durable when their file does not hold them all. The caller holds changing, and appends go on.
 func (p *Partition) saveEpochs() error {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	return p.saveEpochsExclusive()
-}
-
-// saveEpochsExclusive is saveEpochs for a caller that holds the lock Partition.changing, but not mu.
-func (p *Partition) saveEpochsExclusive() error {
-	text := p.takeUnsavedEpochs()
+	var text []byte
+	p.mu.Lock()
+	if p.mu.epochsUnsaved {
+		text, p.mu.epochsUnsaved = p.mu.epochs.AppendText(nil), false
+	}
+	p.mu.Unlock()
 	if text == nil {
 		return nil
 	}
-	path := p.epochPath()
-	err := vfs.BeginReplace(p.in.FS, path, text)
-	if err == nil {
-		err = vfs.SyncFile(p.in.FS, vfs.TempName(path))
+	if err := vfs.ReplaceFile(p.in.FS, p.epochPath(), text); err != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.mu.epochsUnsaved = true
+		return err
 	}
-	p.mu.Lock()
-	if err == nil { // the folder of an abandoned log may have a new owner
-		err = p.Err()
-	}
-	if err == nil {
-		err = p.in.FS.Rename(vfs.TempName(path), path)
-	}
-	p.mu.epochsUnsaved = p.mu.epochsUnsaved || err != nil
-	p.mu.Unlock()
-	if err == nil {
-		err = p.syncFolder()
-	}
-	return err
-}
-
-// takeUnsavedEpochs returns the new content of the epoch file and marks it as saved. It returns nil if the file is up to
-// date.
-func (p *Partition) takeUnsavedEpochs() []byte {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.mu.epochsUnsaved {
-		return nil
-	}
-	p.mu.epochsUnsaved = false
-	return p.mu.epochs.AppendText(nil)
+	return syncFolder(&p.in)
 }
 
 // mustSaveEpochsLocked saves the epochs after a truncation, or takes the partition offline. With a stale file, recovery
@@ -110,7 +84,7 @@ func (p *Partition) takeUnsavedEpochs() []byte {
 func (p *Partition) mustSaveEpochsLocked() error {
 	err := vfs.ReplaceFile(p.in.FS, p.epochPath(), p.mu.epochs.AppendText(nil))
 	if err == nil {
-		err = p.syncFolder()
+		err = syncFolder(&p.in)
 	}
 	if err != nil {
 		return p.fail(err)
@@ -147,9 +121,32 @@ func (p *Partition) checkEpochFileLocked() error {
 	return nil
 }
 
-func (p *Partition) syncFolder() error {
-	if err := p.in.FS.SyncDir(p.in.Dir); err != nil {
-		return fmt.Errorf("%w: %w", segment.ErrSync, err)
+// completeEpochs reads the epochs of records below the first entry of the epoch file. A crash can bring back deleted
+// records that the file no longer covers. Without their epochs, a divergence from the leader among them would go
+// unnoticed.
+func (p *Partition) completeEpochs(start, end int64) error {
+	if first, ok := p.mu.epochs.First(); ok {
+		end = first.Start
 	}
+	if start >= end {
+		return nil
+	}
+	var before epoch.Cache
+	for _, s := range p.log.From(start) {
+		if s.Base() >= end {
+			break
+		}
+		err := s.Headers(0, func(f segment.Found) bool {
+			if f.Header.LastOffset() >= start && f.Header.BaseOffset < end {
+				before.Assign(f.Header.LeaderEpoch, max(start, f.Header.BaseOffset))
+			}
+			return f.Header.BaseOffset < end && f.Header.LeaderEpoch >= 0 // very old records have none
+		})
+		if err != nil {
+			return err
+		}
+	}
+	p.mu.epochs.Precede(before)
+	p.mu.epochsUnsaved = true
 	return nil
 }

@@ -148,7 +148,7 @@ func TestTruncatedSnapshotsStayAway(t *testing.T) {
 	for i := range 8 {
 		b.transactional(7, 0, int32(i), fmt.Sprint(i))
 	}
-	snapshots := b.part.mu.snapshots
+	snapshots := b.part.snapshots.offsets
 	last := snapshots[len(snapshots)-1]
 	require.NoError(t, b.part.Truncate(2))
 	for b.part.LogEndOffset() < last+2 {

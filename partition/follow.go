@@ -7,6 +7,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -99,16 +100,16 @@ func nextRun(recs []byte, room int64) (r run, err error) {
 	return r, nil
 }
 
-// restructures reports whether a run needs more than an append: it restarts the log, needs a segment inside a wide
-// gap, or makes a gap where the manifest allows none.
-func (p *Partition) restructures(r *run) bool {
-	end := p.LogEndOffset()
-	return r.base < end || r.base > max(end, p.GapsBelow()) || exceedsSegmentSpan(r.end-1, end)
-}
-
 func (p *Partition) follow(r *run, cfg *config.Topic, res *AppendResult) error {
+	if o := p.Offsets(); r.base < o.LogEnd && o.LogStart == o.LogEnd && record.Batch(r.batches).LastOffset() >= o.LogEnd {
+		// The leader's log start lies inside the first batch, and so does the only offset that this empty log could ask for.
+		if err := p.By(removal.None()).TruncateFullyAndStartAt(r.base); err != nil {
+			return err
+		}
+	}
 	p.mu.Lock()
-	if p.restructures(r) {
+	// A gap that the manifest does not allow yet needs more than an append, and so does one that needs a segment of its own.
+	if end := p.LogEndOffset(); r.base > max(end, p.GapsBelow()) || exceedsSegmentSpan(r.end-1, end) {
 		p.mu.Unlock()
 		p.changing.Lock() // lock order
 		defer p.changing.Unlock()
@@ -143,14 +144,8 @@ func (p *Partition) followLocked(r *run, cfg *config.Topic, res *AppendResult) e
 	if err := p.Err(); err != nil {
 		return err
 	}
-	if o := p.Offsets(); r.base < o.LogEnd {
-		if first := record.Batch(r.batches); o.LogStart < o.LogEnd || first.LastOffset() < o.LogEnd {
-			return p.refuse(0, fmt.Errorf("the leader sent offset %d, the log ends at %d: %w", r.base, o.LogEnd, kerr.OffsetOutOfRange))
-		}
-		// The leader's log start lies inside the first batch, and so does the only offset that this empty log could ask for.
-		if err := p.startAtLocked(r.base); err != nil {
-			return err
-		}
+	if end := p.LogEndOffset(); r.base < end {
+		return p.refuse(0, fmt.Errorf("the leader sent offset %d, the log ends at %d: %w", r.base, end, kerr.OffsetOutOfRange))
 	}
 	if e, ok := p.mu.epochs.Latest(); r.epoch < model.NoEpoch || ok && r.epoch < e.Epoch {
 		return p.refuse(r.end, fmt.Errorf("the leader sent a batch of epoch %d for offset %d, the log has records of epoch %d",

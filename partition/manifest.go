@@ -3,15 +3,9 @@ package partition
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"path/filepath"
-	"slices"
-	"sync"
 
-	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -53,40 +47,15 @@ func checksumLine(body []byte) []byte {
 	return fmt.Appendf(nil, "\n%08x\n", crc32.Checksum(body, castagnoli))
 }
 
-func (m *manifest) encode() []byte {
-	body, _ := json.Marshal(m) // numbers cannot fail
+// encodeChecked returns a line of JSON and a line with its checksum.
+func encodeChecked(v any) []byte {
+	body, _ := json.Marshal(v) // numbers and bytes cannot fail
 	return append(body, checksumLine(body)...)
 }
 
-func (p *Partition) manifestPath() string { return filepath.Join(p.in.Dir, seglog.ManifestFile) }
-
-// readManifest returns nil if there is no manifest, or none that can be used. A power failure may tear one.
-func (p *Partition) readManifest() (*manifest, error) {
-	text, err := vfs.ReadFile(p.in.FS, p.manifestPath())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	p.mu.manifest.mayExist = true
-	m := &manifest{}
+func decodeChecked(text []byte, v any) (intact bool) {
 	body, _, _ := bytes.Cut(text, []byte("\n"))
-	usable := bytes.Equal(text[len(body):], checksumLine(body)) && json.Unmarshal(body, m) == nil && m.Version == manifestVersion
-	if !usable {
-		return nil, nil
-	}
-	p.mu.manifest.tried, p.mu.manifest.end = true, m.End
-	return m, nil
-}
-
-// manifestState is what a partition remembers of its manifest.
-type manifestState struct {
-	end int64 // manifest.End of the last one
-	// mayExist is set if there may be a file, and tried once one was read or a write was attempted.
-	mayExist, tried bool
-	// summary is the name of the seglog.Summary, if there may be one. It implies mayExist.
-	summary string
+	return bytes.Equal(text[len(body):], checksumLine(body)) && json.Unmarshal(body, v) == nil
 }
 
 // describeLocked returns the manifest of the log as it is, with no statement about offsets from end on. end must be synced.
@@ -128,123 +97,22 @@ func (p *Partition) epochsBelowLocked(end int64) (below []epoch.Entry) {
 	return below
 }
 
-// noteManifestLocked records that a manifest is about to be written.
-func (p *Partition) noteManifestLocked(m *manifest) {
-	p.mu.manifest = manifestState{end: m.End, mayExist: true, tried: true, summary: p.mu.manifest.summary}
-}
-
-// overwriteManifestLocked writes the manifest without waiting for the disk. A power failure may leave the old one or none. The
-// caller holds changing.
-func (p *Partition) overwriteManifestLocked() {
-	m := p.describeLocked(p.RecoveryPoint())
-	p.noteManifestLocked(m)
-	if len(m.Damage) > 0 { // this must not be lost
-		_ = p.storeManifest(m, noLock{}) // the old one stays right
-		return
-	}
-	_ = vfs.WriteFile(p.in.FS, p.manifestPath(), m.encode()) // a partial file is ignored
-	_ = p.summarizeLocked(m)                                 // the old one stays right
-}
-
-// beginManifestLocked gives a log its first manifest when it gets its first records, so that an unused partition needs none.
-func (p *Partition) beginManifestLocked() {
-	if !p.mu.manifest.tried && p.changing.TryLock() { // otherwise the next append does it
-		defer p.changing.Unlock()
-		p.overwriteManifestLocked()
-	}
-}
-
-// noLock stands in for mu when the caller holds it.
-type noLock struct{}
-
-func (noLock) Lock()   {}
-func (noLock) Unlock() {}
-
-// storeManifest replaces the manifest and its summary, each atomically. Until the directory is synced, a crash may bring the old
-// ones back. The caller holds changing.
-func (p *Partition) storeManifest(m *manifest, mu sync.Locker) error {
-	path := p.manifestPath()
-	err := vfs.BeginReplace(p.in.FS, path, m.encode())
-	if err == nil {
-		err = vfs.SyncFile(p.in.FS, vfs.TempName(path))
-	}
-	if err != nil {
-		return err
-	}
-	mu.Lock()
-	defer mu.Unlock()
-	if errors.Is(p.Err(), ErrDeleted) { // the directory may have a new owner
-		return p.Err()
-	}
-	if err := p.in.FS.Rename(vfs.TempName(path), path); err != nil {
-		return err
-	}
-	return p.summarizeLocked(m)
-}
-
 // updateManifest brings the manifest up to date if it lacks a segment, an epoch or a hole. The caller holds changing. A failure is
 // harmless, because the old manifest stays right.
 func (p *Partition) updateManifest() {
 	p.mu.Lock()
 	latest, _ := p.mu.epochs.Latest()
-	end, known := p.RecoveryPoint(), p.mu.manifest.end
+	end, known := p.RecoveryPoint(), p.manifest.end
 	due := p.checks.manifestDue.Swap(false) || p.log.Active().Base() > known || latest.Start >= known && latest.Start < end
 	if !due || p.Err() != nil {
 		p.mu.Unlock()
 		return
 	}
 	m := p.describeLocked(end)
-	p.noteManifestLocked(m)
 	p.mu.Unlock()
-	if p.storeManifest(m, &p.mu) == nil && len(m.Damage) == 0 {
+	if p.manifest.store(m) == nil && len(m.Damage) == 0 {
 		p.removeKeptBytes()
 	}
-}
-
-// weakenManifest makes the manifest right for a change that is about to remove something, and returns when that is durable. edit
-// takes back what the change would make wrong. On a full disk the manifest is removed, so that deletions can make room. The caller
-// holds changing, and mu is p.mu unless it holds that too.
-func (p *Partition) weakenManifest(mu sync.Locker, end int64, edit func(*manifest)) error {
-	mu.Lock()
-	if !p.mu.manifest.mayExist {
-		mu.Unlock()
-		return nil
-	}
-	m := p.describeLocked(min(end, p.RecoveryPoint()))
-	p.noteManifestLocked(m)
-	mu.Unlock()
-	if edit != nil {
-		edit(m)
-	}
-	if p.storeManifest(m, mu) == nil {
-		return p.syncFolder()
-	}
-	mu.Lock()
-	defer mu.Unlock()
-	return p.removeManifestLocked()
-}
-
-// removeManifestLocked durably takes back all statements. The caller holds changing.
-func (p *Partition) removeManifestLocked() error {
-	if !p.mu.manifest.mayExist {
-		return nil
-	}
-	if err := p.Err(); err != nil {
-		return err
-	}
-	for _, name := range []string{seglog.ManifestFile, p.mu.manifest.summary} {
-		if name == "" {
-			continue
-		}
-		if err := p.in.FS.Remove(filepath.Join(p.in.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	if err := p.syncFolder(); err != nil {
-		return err
-	}
-	p.mu.manifest = manifestState{}
-	return nil
 }
 
 // allowGapsLocked must precede every gap that ends at or below an offset. The caller holds changing.
@@ -254,22 +122,11 @@ func (p *Partition) allowGapsLocked(below int64) error {
 		return nil
 	}
 	p.checks.gapsBelow.Store(below)
-	err := p.weakenManifest(noLock{}, p.RecoveryPoint(), nil)
+	err := p.manifest.weaken(p.describeLocked(p.RecoveryPoint()))
 	if err != nil {
 		p.checks.gapsBelow.Store(before)
 	}
 	return err
-}
-
-// prepareTruncationLocked takes back what the manifest says about the segment that a truncation cuts, and about all later ones.
-func (p *Partition) prepareTruncationLocked(to int64) error {
-	p.checks.shape.Add(1)
-	return p.weakenManifest(noLock{}, p.log.From(max(0, to-1))[0].Base(), func(m *manifest) {
-		m.Damage = slices.DeleteFunc(m.Damage, func(d [2]int64) bool { return d[0] >= to })
-		for i := range m.Damage {
-			m.Damage[i][1] = min(m.Damage[i][1], to)
-		}
-	})
 }
 
 // lostSegments compares the list of segments with the files. For each that is missing or short it returns a range of offsets that

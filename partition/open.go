@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -20,12 +21,16 @@ import (
 // torn tail, and rebuilds indexes and producer state (partition.P6). Other damage becomes Partition.Damage, and never moves the log
 // start or the log end. Cancelling ctx ends the scan.
 func Open(ctx context.Context, o Options) (*Partition, error) {
-	p := &Partition{in: segment.Folder{FS: o.FS, Dir: o.Dir, Cache: o.Files}, tp: o.TP, expiration: o.ProducerIDExpiration, needsUpkeep: o.NeedsUpkeep}
-	p.in.Owner, p.damaged = segmentOwner{p}, o.Damaged
+	p := &Partition{
+		dir: vfs.NewRevocable(o.FS), tp: o.TP, expiration: o.ProducerIDExpiration,
+		needsUpkeep: o.NeedsUpkeep, damaged: o.Damaged, setAside: o.SetAside,
+	}
+	p.in = segment.Folder{FS: p.dir, Dir: o.Dir, Cache: o.Files, Owner: segmentOwner{p}}
+	p.manifest.in, p.snapshots.in = &p.in, &p.in
 	p.LimitGaps(math.MaxInt64)
 	p.mu.upkeep = true // the owner calls Upkeep after Open
 	p.cfg.Store(o.Config)
-	if err := p.open(ctx, &o); err != nil {
+	if err := (opener{p}).open(ctx, &o); err != nil {
 		if p.log != nil {
 			p.log.Retire()
 		}
@@ -34,21 +39,26 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 	return p, nil
 }
 
-func (p *Partition) open(ctx context.Context, o *Options) (err error) {
+// opener loads and recovers a log that nobody else uses yet.
+type opener struct{ *Partition }
+
+func (p opener) open(ctx context.Context, o *Options) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.rollBase, p.mu.flushed = time.Now().UnixMilli(), time.Now()
 	p.recovery.Store(o.RecoveryPoint) // clamped once the log end is known
 	p.mu.jitter = rand.Float32()
-	checkpoint := o.LogStartOffset
 	m, err := p.openFiles(o)
 	if err != nil {
 		return err
 	}
 	defer func() { p.checks.opening = nil }()
+	logStart, start := reconcileStarts(o.LogStartOffset, p.FirstSegmentBase(), m, p.manifest.mark.Load())
+	if err := p.expect(m, o, start); err != nil {
+		return err
+	}
 	// A clean stop leaves no provisional segment, so one proves that the stop was unclean.
 	o.CleanShutdown = o.CleanShutdown && !p.log.Active().Provisional()
-	start := max(o.LogStartOffset, p.FirstSegmentBase())
 	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
 	doubtFrom, err := p.doubtEpochs(m, start)
 	if err != nil {
@@ -72,7 +82,7 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 		return err
 	}
 	if end < start { // the log start was moved by DeleteRecords beyond what survived
-		if err := p.removeManifestLocked(); err != nil {
+		if err := p.manifest.remove(); err != nil {
 			return err
 		}
 		paths, err := p.log.StartAt(start)
@@ -82,100 +92,76 @@ func (p *Partition) open(ctx context.Context, o *Options) (err error) {
 		}
 		end, scannedFrom = start, model.NoOffset
 	}
-	o.LogStartOffset = p.logStartAtOpen(start, checkpoint)
+	o.LogStartOffset = logStart
 	return p.finishOpen(o, start, end, scannedFrom, doubtFrom)
 }
 
 // openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if nothing is left of it.
-func (p *Partition) openFiles(o *Options) (*manifest, error) {
-	given := *o
-	m, err := p.readManifest()
+func (p opener) openFiles(o *Options) (*manifest, error) {
+	m, err := p.manifest.read()
 	if err != nil {
 		return nil, err
 	}
-	opening := &opening{synced: o.RecoveryPoint}
-	p.checks.opening = opening
+	_, ifEmpty := reconcileStarts(o.LogStartOffset, 0, m, nil)
+	log, others, err := seglog.Open(&p.in, ifEmpty, &p.mu.Mutex)
+	if err != nil {
+		return nil, err
+	}
+	p.log, p.checks.opening = log, &opening{synced: o.RecoveryPoint}
 	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
 	p.mu.epochsFrom = math.MaxInt64
-	if m != nil {
-		p.expect(m, o)
-	}
-	log, others, err := seglog.Open(&p.in, max(0, o.LogStartOffset), &p.mu.Mutex)
-	if err != nil {
-		return nil, err
-	}
-	p.log, opening.unscanned = log, log.Active().Base()
-	p.listSnapshots(others)
-	if err := p.readMark(others, m); err != nil {
+	p.snapshots.find(others)
+	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
+	summary, hasSummary, err := p.manifest.findSummary(others)
+	if err = errors.Join(err, p.manifest.findMark(others, m)); err != nil {
 		return nil, err
 	}
 	if slices.Contains(others, restartFile) {
-		if err := p.completeRestart(); err != nil {
-			return nil, err
-		}
-		*o = given
-		return p.openFiles(o)
+		return nil, p.completeRestart()
 	}
-	mark, tiered := p.TierMark()
-	o.LogStartOffset = max(o.LogStartOffset, mark.LocalStart)
-	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
 	if err := p.readEpochs(m, slices.Contains(others, epochFile)); err != nil {
-		return nil, err
-	}
-	summary, hasSummary, err := p.findSummary(others)
-	if err != nil {
 		return nil, err
 	}
 	if m == nil && hasSummary { // mutant: ignore-summary
 		m = p.manifestFrom(summary)
-		p.expect(m, o)
-	}
-	if m == nil {
-		opening.afterKafka = o.AfterKafka
-		if tiered && p.FirstSegmentBase() > o.LogStartOffset { // partition.P10
-			return nil, p.prependLost(&manifest{}, o.LogStartOffset)
-		}
-		return nil, nil
-	}
-	opening.lost = m.lostSegments(log) // mutant: ignore-short-segment
-	for _, d := range m.Damage {
-		opening.lost = append(opening.lost, segment.Hole{From: d[0], To: d[1]})
-	}
-	// Taking the first segment for the log start would make the other replicas delete their copies of the lost ones.
-	if p.FirstSegmentBase() > o.LogStartOffset { // mutant: ignore-lost-start
-		return m, p.prependLost(m, o.LogStartOffset)
 	}
 	return m, nil
 }
 
-// expect adopts the offsets that a manifest states.
-func (p *Partition) expect(m *manifest, o *Options) {
-	o.LogStartOffset = max(0, o.LogStartOffset, m.Start) // the checkpoint may be lost or damaged
-	p.checks.gapsBelow.Store(m.GapsBelow)
-	p.mu.epochsFrom = m.EpochsFrom
-	p.checks.opening.end, p.checks.opening.synced = m.End, max(m.End, o.RecoveryPoint)
-}
-
-// prependLost makes a hole of the offsets from start to the first segment.
-func (p *Partition) prependLost(m *manifest, start int64) error {
-	first := p.FirstSegmentBase()
-	p.checks.opening.lost = append(p.checks.opening.lost, segment.Hole{From: start, To: first})
+// expect notes what the log must hold from its local start on, and which of that is missing. m may be nil.
+func (p opener) expect(m *manifest, o *Options, start int64) error {
+	opening, first := p.checks.opening, p.FirstSegmentBase()
+	opening.unscanned, opening.afterKafka = p.log.Active().Base(), m == nil && o.AfterKafka
+	if m != nil {
+		p.checks.gapsBelow.Store(m.GapsBelow)
+		opening.end, opening.synced = m.End, max(m.End, o.RecoveryPoint)
+		opening.lost = m.lostSegments(p.log) // mutant: ignore-short-segment
+		for _, d := range m.Damage {
+			opening.lost = append(opening.lost, segment.Hole{From: d[0], To: d[1]})
+		}
+	}
+	unlisted := !p.manifest.tried.Load()
+	if unlisted && !o.AfterKafka {
+		opening.lost = append(opening.lost, p.lostTails(min(opening.synced, p.GapsBelow()))...)
+	}
+	if first <= start {
+		return nil
+	}
+	opening.lost = append(opening.lost, segment.Hole{From: start, To: first})
 	// A summary lists no segments, so after a crash the empty segment would look like the work of compaction.
-	if fromSummary := !p.mu.manifest.tried; fromSummary && first <= m.GapsBelow {
+	if unlisted && m != nil && first <= m.GapsBelow {
 		m.Damage = append(m.Damage, [2]int64{start, first})
-		if err := p.storeManifest(m, noLock{}); err != nil {
+		if err := p.manifest.storeDurably(m); err != nil {
 			return err
 		}
-		if err := p.syncFolder(); err != nil {
-			return err
-		}
+		p.manifest.end = 0 // its epochs are still those of the epoch file
 	}
 	return p.log.Prepend(start)
 }
 
 // finishOpen publishes the bounds and loads the producers. If a recovery has rebuilt them up to the end, scannedFrom is where it began.
 // doubtFrom is the result of doubtEpochs. start is the local start, and o.LogStartOffset the log start.
-func (p *Partition) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64) error {
+func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64) error {
 	hw := min(max(o.HighWatermark, start), end)
 	active := p.log.Active()
 	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: o.LogStartOffset, HighWatermark: hw, LastStable: hw, LogEnd: end}, activeBase: active.Base(), endPos: active.Size()})
@@ -201,12 +187,12 @@ func (p *Partition) finishOpen(o *Options, start, end, scannedFrom, doubtFrom in
 	if err := p.completeEpochs(start, end); err != nil {
 		return err
 	}
-	if err := p.dropSnapshotsLocked(end); err != nil {
+	if err := p.snapshots.dropAbove(end); err != nil {
 		return err
 	}
 	// Even an empty log has producers, because the last batches may be retried. A replay from the recovery's own snapshot would only
 	// read the log a second time.
-	if scannedFrom == model.NoOffset || len(p.Damage()) > 0 || p.snapshotsUpToLocked(scannedFrom) != p.snapshotsUpToLocked(hw) {
+	if scannedFrom == model.NoOffset || len(p.Damage()) > 0 || len(p.snapshots.between(0, scannedFrom)) != len(p.snapshots.between(0, hw)) {
 		if err := p.loadProducersLocked(hw, end); err != nil {
 			return err
 		}
@@ -218,39 +204,9 @@ func (p *Partition) finishOpen(o *Options, start, end, scannedFrom, doubtFrom in
 	return nil
 }
 
-// completeEpochs reads the epochs of records below the first entry of the epoch file. A crash can bring back deleted
-// records that the file no longer covers. Without their epochs, a divergence from the leader among them would go
-// unnoticed.
-func (p *Partition) completeEpochs(start, end int64) error {
-	if first, ok := p.mu.epochs.First(); ok {
-		end = first.Start
-	}
-	if start >= end {
-		return nil
-	}
-	var before epoch.Cache
-	for _, s := range p.log.From(start) {
-		if s.Base() >= end {
-			break
-		}
-		err := s.Headers(0, func(f segment.Found) bool {
-			if f.Header.LastOffset() >= start && f.Header.BaseOffset < end {
-				before.Assign(f.Header.LeaderEpoch, max(start, f.Header.BaseOffset))
-			}
-			return f.Header.BaseOffset < end && f.Header.LeaderEpoch >= 0 // very old records have none
-		})
-		if err != nil {
-			return err
-		}
-	}
-	p.mu.epochs.Precede(before)
-	p.mu.epochsUnsaved = true
-	return nil
-}
-
 // readEpochs loads the leader epochs. Where the manifest has them too, it decides, because it has a checksum. The epochs of a file
 // that is missing or unreadable are read from the log.
-func (p *Partition) readEpochs(m *manifest, hasFile bool) error {
+func (p opener) readEpochs(m *manifest, hasFile bool) error {
 	var file epoch.Cache
 	if hasFile {
 		text, err := vfs.ReadFile(p.in.FS, p.epochPath())
@@ -265,6 +221,7 @@ func (p *Partition) readEpochs(m *manifest, hasFile bool) error {
 	if m == nil {
 		return nil
 	}
+	p.mu.epochsFrom = m.EpochsFrom
 	p.mu.epochs = m.mergeEpochs(&file) // mutant: trust-epoch-file
 	if !sameEpochs(p.mu.epochs, file, m.Start) {
 		p.mu.epochsUnsaved, p.mu.dirty = true, true

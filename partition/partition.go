@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 	"sync"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -21,19 +23,23 @@ import (
 
 // Partition is one replica's log. All methods are safe for concurrent use. Readers take no lock.
 type Partition struct {
-	in segment.Folder
-	tp model.TopicPartition
-	// expiration, needsUpkeep and damaged are those of Options.
+	// in reaches all files through dir, which Abandon revokes (partition.P13).
+	in  segment.Folder
+	dir *vfs.Revocable
+	tp  model.TopicPartition
+	// expiration, needsUpkeep, damaged and setAside are those of Options.
 	expiration  time.Duration
 	needsUpkeep func()
 	damaged     func()
+	setAside    func(from, to int64, batches io.Reader, size int64) error
 
 	cfg    atomic.Pointer[config.Topic]
 	log    *seglog.Log
 	bounds atomic.Pointer[bounds]
 	failed atomic.Pointer[error]
-	// tier is nil unless a part of the log is in tiered storage. It changes under changing.
-	tier atomic.Pointer[seglog.TierMark]
+
+	manifest  manifestFiles
+	snapshots snapshotFiles
 
 	recovery atomic.Int64 // recovery point: synced below
 
@@ -51,7 +57,6 @@ type Partition struct {
 		epochs    epoch.Cache
 		// epochsFrom is the offset below which the epochs have not been compared with the batches yet.
 		epochsFrom int64
-		manifest   manifestState
 		// epochsUnsaved is set while the epoch file is out of date (partition.P7).
 		epochsUnsaved bool
 		closed        bool
@@ -59,35 +64,13 @@ type Partition struct {
 		dirty         bool // something was appended since Open
 		upkeep        bool // the owner knows that Upkeep has something to do
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
-		jitter    float32
-		snapshots []int64
+		jitter float32
 		// rollBase is when the active segment was begun, in Unix ms, for rolling by time when its records carry none.
 		rollBase      int64
 		pendingDelete pendingFiles
 		flushed       time.Time
 		closing       *closing // nil before BeginClose
 	}
-}
-
-// pendingFiles is a list that takes one word while it is empty, as it is in most partitions.
-type pendingFiles struct{ list *[]pendingFile }
-
-func (f *pendingFiles) all() []pendingFile {
-	if f.list == nil {
-		return nil
-	}
-	return *f.list
-}
-
-func (f *pendingFiles) set(list []pendingFile) {
-	if f.list = nil; len(list) > 0 {
-		f.list = new(list)
-	}
-}
-
-type pendingFile struct {
-	path string
-	at   time.Time
 }
 
 // bounds is the immutable state that readers use (partition.P1).
@@ -161,8 +144,8 @@ func (p *Partition) publishLocked(change func(*bounds)) {
 	p.bounds.Store(&b)
 }
 
-// commitLocked moves the high watermark, clamped to the log, and with it the last stable offset.
-func (p *Partition) commitLocked(b *bounds, hw int64) {
+// setWatermarkLocked moves the high watermark, clamped to the log, and with it the last stable offset.
+func (p *Partition) setWatermarkLocked(b *bounds, hw int64) {
 	b.HighWatermark = min(max(hw, p.localStart(b)), b.LogEnd)
 	b.LastStable = max(b.LogStart, p.mu.producers.LastStable(b.HighWatermark))
 }
@@ -176,7 +159,7 @@ func (p *Partition) RaiseHighWatermark(hw int64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before := p.HighWatermark()
-	p.publishLocked(func(b *bounds) { p.commitLocked(b, max(hw, b.HighWatermark)) })
+	p.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, max(hw, b.HighWatermark)) })
 	return p.HighWatermark() != before
 }
 
@@ -189,7 +172,7 @@ func (p *Partition) SetHighWatermark(hw int64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before := p.bounds.Load().Offsets
-	p.publishLocked(func(b *bounds) { p.commitLocked(b, hw) })
+	p.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, hw) })
 	return p.bounds.Load().Offsets != before
 }
 
@@ -267,10 +250,14 @@ func (p *Partition) flush() (done bool, err error) {
 		return false, nil
 	}
 	if err == nil {
-		err = p.syncSnapshots(from)
+		err = p.snapshots.sync(from)
 	}
 	if err == nil {
-		err = p.saveEpochs()
+		p.changing.Lock()
+		if err = p.Err(); err == nil {
+			err = p.saveEpochs()
+		}
+		p.changing.Unlock()
 	}
 	if err != nil {
 		return false, p.ioFailed(err)
@@ -306,7 +293,7 @@ func (p *Partition) collectUpkeep(now time.Time) (pendingDelete []string, flushD
 	if p.mu.closed {
 		return nil, false, false
 	}
-	pendingDelete = p.popDueDeletesLocked(now)
+	pendingDelete = p.mu.pendingDelete.popDue(now)
 	interval := p.cfg.Load().FlushInterval
 	unflushed := interval != math.MaxInt64 && p.recovery.Load() < p.LogEndOffset()
 	p.mu.upkeep = unflushed || len(p.mu.pendingDelete.all()) > 0
@@ -323,11 +310,13 @@ func (p *Partition) needsUpkeepLocked() {
 // ErrDeleted is the cause that an abandoned log reports. It does not indicate a disk fault.
 var ErrDeleted = errors.New("the log was deleted")
 
-// Abandon takes a log that is being deleted out of use. Reads in progress finish; later calls get ErrDeleted.
+// Abandon takes a log that is being deleted out of use. Reads in progress finish; later calls get ErrDeleted. Once it has returned,
+// nothing that is still running touches the folder (partition.P13).
 func (p *Partition) Abandon() {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.mu.closed = true
-	p.failed.CompareAndSwap(nil, &ErrDeleted)
+	p.Fail(ErrDeleted)
 	p.log.Retire()
+	p.mu.Unlock()
+	p.dir.Revoke(ErrDeleted)
 }

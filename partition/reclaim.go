@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/base/segwriter"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -18,14 +20,9 @@ const (
 	// and a quarter of the segment.
 	minCutBytes = 16 << 10
 	minCutShare = 4
-	// cutWriteBytes is how much of the copy is written at a time.
-	cutWriteBytes = 256 << 10
 )
 
-// CutFirstSegment frees the part of the first segment that lies below the log start, or that retention.ms and
-// retention.bytes allow to delete. It does nothing unless the rest of that segment fits into room bytes. It returns the
-// bytes freed. The caller must keep the cleaner away, and a Flush should follow.
-func (p *Partition) CutFirstSegment(now time.Time, room int64) (freed int64, err error) {
+func (p editor) CutFirstSegment(now time.Time, room int64) (freed int64, err error) {
 	if err := p.Err(); err != nil || p.partlyRemote() { // a cut moves the log start, which would delete the tier
 		return 0, err
 	}
@@ -46,7 +43,7 @@ func (p *Partition) CutFirstSegment(now time.Time, room int64) (freed int64, err
 
 // findCut returns the first batch of s that must stay. The position is 0 if it certainly lies before least. The check of
 // a segment with nothing to delete reads no file.
-func (p *Partition) findCut(s *segment.Segment, now time.Time, least int64) (at segment.Found, err error) {
+func (p editor) findCut(s *segment.Segment, now time.Time, least int64) (at segment.Found, err error) {
 	if s.Size() <= least {
 		return at, nil
 	}
@@ -67,12 +64,9 @@ func (p *Partition) findCut(s *segment.Segment, now time.Time, least int64) (at 
 }
 
 // expiredBelow returns the offset below which retention allows to delete the records of the first segment.
-func (p *Partition) expiredBelow(s *segment.Segment, now time.Time, least int64) (offset int64, err error) {
-	cfg := p.cfg.Load()
-	if !cfg.CleanupDelete {
-		return 0, nil
-	}
-	if excess := p.log.Size() - cfg.RetentionBytes; cfg.RetentionBytes >= 0 && excess >= least {
+func (p editor) expiredBelow(s *segment.Segment, now time.Time, least int64) (offset int64, err error) {
+	keep := p.retention(now)
+	if excess := p.log.Size() - keep.bytes; keep.bytes >= 0 && excess >= least {
 		err = s.Headers(0, func(f segment.Found) bool {
 			if f.End() <= excess {
 				offset = f.Header.LastOffset() + 1
@@ -80,10 +74,10 @@ func (p *Partition) expiredBelow(s *segment.Segment, now time.Time, least int64)
 			return f.End() < excess
 		})
 	}
-	if err != nil || cfg.Retention < 0 {
+	if err != nil || keep.age < 0 {
 		return offset, err
 	}
-	oldest := now.Add(-cfg.Retention).UnixMilli()
+	oldest := now.Add(-keep.age).UnixMilli()
 	if first, err := s.FirstTime(); err != nil || first < 0 || first >= oldest {
 		return offset, err
 	}
@@ -95,7 +89,7 @@ func (p *Partition) expiredBelow(s *segment.Segment, now time.Time, least int64)
 }
 
 // cutAt replaces the first segment with one that begins at a batch of it.
-func (p *Partition) cutAt(generation uint64, first *segment.Segment, at segment.Found) error {
+func (p editor) cutAt(generation uint64, first *segment.Segment, at segment.Found) error {
 	// The log start moves first, or a reader would skip the missing records without an error.
 	if err := p.SetLogStartOffset(at.Header.BaseOffset); err != nil {
 		return err
@@ -105,59 +99,36 @@ func (p *Partition) cutAt(generation uint64, first *segment.Segment, at segment.
 			return err
 		}
 	}
-	short, err := p.CreateCleaned(at.Header.BaseOffset)
-	if err != nil {
-		return err
+	w := segwriter.New(p)
+	err := copyFrom(first, at, w)
+	if err == nil {
+		err = p.By(removal.None()).replace(&swap{generation: generation, old: []*segment.Segment{first}, new: w.Segments(), keepsRecords: true})
 	}
-	replacement := []*segment.Segment{short}
-	if err = copyFrom(first, at.Pos, short, p.Config().IndexIntervalBytes); err == nil {
-		err = p.Replace(generation, []*segment.Segment{first}, replacement)
-	}
-	if err != nil && !errors.Is(err, seglog.ErrInterrupted) {
-		return errors.Join(err, p.Discard(replacement))
-	}
-	return err
+	return errors.Join(err, w.Discard())
 }
 
-// copyFrom appends the batches of a sealed segment from a position on to an empty one.
-func copyFrom(from *segment.Segment, pos int64, to *segment.Segment, indexInterval int32) error {
-	var buf []byte
-	_, err := from.Scan(pos, nil, func(b record.Batch, pos int64) (err error) {
-		if buf = append(buf, b...); len(buf) >= cutWriteBytes || pos+int64(len(b)) == from.Size() {
-			err, buf = to.Append(buf, indexInterval), buf[:0]
+// copyFrom writes a sealed segment from one of its batches on.
+func copyFrom(from *segment.Segment, at segment.Found, w *segwriter.Writer) error {
+	aborted, err := from.Aborted()
+	if err = errors.Join(err, w.Begin(at.Header.BaseOffset)); err != nil {
+		return err
+	}
+	left := from.Size() - at.Pos
+	_, err = from.Scan(at.Pos, nil, func(b record.Batch, _ int64) error {
+		left -= int64(len(b))
+		err := w.Add(b)
+		for ; len(aborted) > 0 && aborted[0].LastOffset <= b.LastOffset(); aborted = aborted[1:] {
+			if aborted[0].LastOffset >= at.Header.BaseOffset {
+				w.Current().AddAborted(aborted[0])
+			}
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if want := from.Size() - pos; to.Size() != want {
-		return fmt.Errorf("%s: only %d of the last %d bytes can be read", from.LogPath(), to.Size(), want)
+	if left != 0 {
+		return fmt.Errorf("%s: %d bytes cannot be read", from.LogPath(), left)
 	}
-	aborted, err := from.Aborted()
-	if err != nil {
-		return err
-	}
-	for _, a := range aborted {
-		if a.LastOffset >= to.Base() {
-			to.AddAborted(a)
-		}
-	}
-	written, err := from.ModTime()
-	if err != nil {
-		return err
-	}
-	return to.SetModTime(written)
-}
-
-// RemoveDropped removes the files of dropped segments without waiting for file.delete.delay.ms. Reads in progress finish,
-// because they hold their files open.
-func (p *Partition) RemoveDropped() {
-	p.mu.Lock()
-	dropped := p.mu.pendingDelete.all()
-	p.mu.pendingDelete.set(nil)
-	p.mu.Unlock()
-	for _, f := range dropped {
-		_ = p.in.FS.Remove(f.path) // as in Upkeep
-	}
+	return w.Finish(from)
 }

@@ -27,7 +27,7 @@ type opening struct {
 
 // findEnd returns the end of a cleanly closed log. The last index entry leads near it. If anything is wrong there, the segment is
 // scanned.
-func (p *Partition) findEnd(m *manifest) (int64, error) {
+func (p opener) findEnd(m *manifest) (int64, error) {
 	s := p.log.Active()
 	end := s.Base()
 	var err error
@@ -42,12 +42,12 @@ func (p *Partition) findEnd(m *manifest) (int64, error) {
 }
 
 // unsynced returns the segments that a recovery has to scan.
-func (p *Partition) unsynced(start int64) []*segment.Segment {
+func (p opener) unsynced(start int64) []*segment.Segment {
 	return p.log.Unsynced(max(p.RecoveryPoint(), start))
 }
 
 // recover scans the segments that may hold what was not synced, and rebuilds the indexes that are not sane.
-func (p *Partition) recover(ctx context.Context, start int64) (end int64, err error) {
+func (p opener) recover(ctx context.Context, start int64) (end int64, err error) {
 	segs, o := p.log.Segments(), p.checks.opening
 	first := len(segs) - len(p.unsynced(start))
 	o.unscanned = segs[first].Base()
@@ -90,7 +90,7 @@ func (p *Partition) recover(ctx context.Context, start int64) (end int64, err er
 }
 
 // rollAfterHole records the end of a log whose last records are lost, so that their offsets are never used again.
-func (p *Partition) rollAfterHole(end int64) error {
+func (p opener) rollAfterHole(end int64) error {
 	s := p.log.Active()
 	if !endsWithHole(s) || end == s.Base() {
 		return nil
@@ -126,7 +126,7 @@ var errTorn = errors.New("a torn tail")
 
 // scan reads the first of some segments, rebuilding its indexes, and returns the end of the log so far. It cuts a torn tail, and
 // records all other damage as holes (partition.P6).
-func (p *Partition) scan(segs []*segment.Segment, buf []byte) (end int64, torn bool, err error) {
+func (p opener) scan(segs []*segment.Segment, buf []byte) (end int64, torn bool, err error) {
 	s, o := segs[0], p.checks.opening
 	mayBeTorn := len(segs) == 1 || segs[1].Provisional() || o.afterKafka
 	x := segment.Expect{Start: p.LogStartOffset(), GapsBelow: p.GapsBelow(), Size: -1, Lost: o.lost, Epoch: p.epochInRecovery}
@@ -215,7 +215,7 @@ func (o *opening) withLostTail(segs []*segment.Segment, holes []segment.Hole, en
 	return holes, max(end, to)
 }
 
-func (p *Partition) recordHolesLocked(s *segment.Segment, holes []segment.Hole) {
+func (p opener) recordHolesLocked(s *segment.Segment, holes []segment.Hole) {
 	if len(holes) == 0 {
 		return
 	}
@@ -227,7 +227,7 @@ func (p *Partition) recordHolesLocked(s *segment.Segment, holes []segment.Hole) 
 }
 
 // epochInRecovery is a segment.Expect.Epoch. The files need not have the epochs of records that were not synced (partition.P7).
-func (p *Partition) epochInRecovery(offset int64) (epoch int32, certain bool) {
+func (p opener) epochInRecovery(offset int64) (epoch int32, certain bool) {
 	o := p.checks.opening
 	if offset >= o.synced {
 		return model.NoEpoch, false
@@ -238,15 +238,15 @@ func (p *Partition) epochInRecovery(offset int64) (epoch int32, certain bool) {
 
 // syncRecovered makes durable what a killed process may have left in the page cache only: renames, removals and a truncation.
 // Otherwise a later power failure could bring a plan, a snapshot or cut records back after new records have taken their offsets.
-func (p *Partition) syncRecovered() error {
+func (p opener) syncRecovered() error {
 	if err := p.log.Active().SyncFiles(); err != nil {
 		return err
 	}
-	return p.syncFolder()
+	return syncFolder(&p.in)
 }
 
 // findLost examines the segments in which the manifest shows damage, once the end of the log is known.
-func (p *Partition) findLost() error {
+func (p opener) findLost() error {
 	o := p.checks.opening
 	o.unscanned = math.MaxInt64
 	epochs, examined := p.epochsOnRecordLocked(), map[*segment.Segment]bool{}

@@ -2,34 +2,18 @@ package partition
 
 import (
 	"errors"
-	"io/fs"
-	"math"
 
-	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// snapshotAt returns the producers of the snapshot at an offset, none of them expired, or nil if there is no usable one.
-func (p *Partition) snapshotAt(offset int64) (*producer.State, error) {
-	state := &producer.State{}
-	b, err := vfs.ReadFile(p.in.FS, p.snapshotPath(offset))
-	if err == nil {
-		err = state.Load(b, 0, math.MaxInt64)
-	}
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, producer.ErrCorrupt) {
-		return nil, nil
-	}
-	return state, err
-}
-
 // producersAt returns the producers as they were at an offset, from the nearest snapshot at the base of a segment. It takes no lock.
 func (p *Partition) producersAt(offset int64) (*producer.State, error) {
 	for at := offset; ; at-- {
 		base := p.log.From(at)[0].Base()
-		state, err := p.snapshotAt(base)
+		state, err := p.snapshots.at(base)
 		if err != nil {
 			return nil, err
 		}

@@ -68,8 +68,8 @@ func TestASnapshotFromBeforeTheLogIsNotBelieved(t *testing.T) {
 	b.produce("d")
 	require.Equal(t, []int64{2, 4}, b.bases())
 	require.NoError(t, b.part.SetLogStartOffset(4))
-	require.Equal(t, []int64{2, 4}, b.part.mu.snapshots)
-	require.NoError(t, vfs.WriteFile(b.mem, b.part.snapshotPath(4), []byte("damaged")))
+	require.Equal(t, []int64{2, 4}, b.part.snapshots.offsets)
+	require.NoError(t, vfs.WriteFile(b.mem, b.part.snapshots.path(4), []byte("damaged")))
 	b.crash()
 	require.Equal(t, b.part.HighWatermark(), b.part.LastStableOffset())
 }

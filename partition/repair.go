@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/base/segwriter"
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -22,18 +24,18 @@ type repair struct {
 	old        *segment.Segment
 	end        int64 // of the old segment
 
-	new       []*segment.Segment
-	unwritten []byte // batches for the last new segment
-	producers *producer.State
-	snapshots []snapshot // what the snapshots after the damage should be, in order
-	epoch     int32      // of the last batch
+	new *segwriter.Writer
+	// fetched counts the source's bytes, and lastFetched those of its last answer.
+	fetched, lastFetched int64
+	producers            *producer.State
+	snapshots            []snapshot // what the snapshots after the damage should be, in order
+	epoch                int32      // of the last batch
 	// imported are the epochs of the source's batches, and epochsDiffer is set if the log has others on record.
 	imported     epoch.Cache
 	epochsDiffer bool
 	lastGap      int64 // the end of the last gap in the source's batches
 	// repaired is set once the source has answered for some offsets, and holed once a hole stays.
 	repaired, holed bool
-	installed       bool  // the new segments have replaced the old one
 	lost            error // why the last hole in want stays
 }
 
@@ -54,13 +56,32 @@ type snapshot struct {
 // A *RefusedError is about the source's batches, and a *DamageError means that the source had none of the offsets. seglog.ErrChanged
 // means that the log or its damage has changed.
 func (p *Partition) Repair(ctx context.Context, d Damage, o RepairOptions) error {
-	r := &repair{RepairOptions: o, p: p, want: offsetRange{d.From, d.To}, generation: p.Generation(), epoch: model.NoEpoch}
+	for want := (offsetRange{d.From, d.To}); ; {
+		r := &repair{RepairOptions: o, p: p, want: want, generation: p.Generation(), epoch: model.NoEpoch, new: segwriter.New(p)}
+		if o.Pace != nil {
+			r.new.BeforeWrite = func(n int) error { return o.Pace(ctx, n) }
+		}
+		if err := r.run(ctx); err != nil {
+			return fmt.Errorf("%s: repair of offsets %d to %d: %w", p.tp, want.from, want.to-1, errors.Join(err, r.new.Discard()))
+		}
+		if want.from = r.want.to; want.from >= want.to {
+			return nil
+		}
+	}
+}
+
+// run repairs want, or lowers its end and repairs that much.
+func (r *repair) run(ctx context.Context) error {
+	p := r.p
 	err := r.sealDamaged()
+	if err == nil && r.Room != nil {
+		err = r.Room(r.old.Size())
+	}
 	if err == nil {
 		err = r.rewrite(ctx)
 	}
 	if err == nil {
-		err = p.log.Finish(r.new)
+		err = p.log.Finish(r.new.Segments())
 	}
 	if err == nil {
 		err = r.correctLater(ctx)
@@ -77,10 +98,7 @@ func (p *Partition) Repair(ctx context.Context, d Damage, o RepairOptions) error
 	if r.old != nil && (r.old.Retired() || p.Generation() != r.generation) && p.Err() == nil {
 		err = seglog.ErrChanged
 	}
-	if !errors.Is(err, seglog.ErrInterrupted) && !r.installed { // otherwise they are in use, or the next Open installs them
-		err = errors.Join(err, p.Discard(r.new))
-	}
-	return fmt.Errorf("%s: repair of offsets %d to %d: %w", p.tp, d.From, d.To-1, err)
+	return err
 }
 
 // sealDamaged finds the damaged segment, and rolls it if it is the active one.
@@ -112,7 +130,7 @@ func (r *repair) rewrite(ctx context.Context) (err error) {
 	if r.producers, err = p.producersAt(r.old.Base()); err != nil {
 		return err
 	}
-	if err := r.begin(r.old.Base()); err != nil {
+	if err := r.new.Begin(r.old.Base()); err != nil {
 		return err
 	}
 	retried, retries := unreadableAt(r.old, r.want.from)
@@ -138,45 +156,22 @@ func (r *repair) rewrite(ctx context.Context) (err error) {
 	if !r.repaired && !reread {
 		return errors.Join(r.lost, ctx.Err())
 	}
-	return errors.Join(r.write(), r.keepModTime())
-}
-
-// keepModTime serves retention, which uses it for segments without timestamps.
-func (r *repair) keepModTime() error {
-	written, err := r.old.ModTime()
-	for _, s := range r.new {
-		if err == nil {
-			err = s.SetModTime(written)
-		}
-	}
-	return err
-}
-
-func (r *repair) current() *segment.Segment { return r.new[len(r.new)-1] }
-
-func (r *repair) begin(base int64) error {
-	s, err := r.p.CreateCleaned(base)
-	if err == nil {
-		r.new = append(r.new, s)
-	}
-	return err
+	return r.new.Finish(r.old)
 }
 
 // add appends a batch. Lost segments show as one hole, so it begins a new segment where an append would.
 func (r *repair) add(b record.Batch) error {
-	cfg, s := r.p.Config(), r.current()
-	size := s.Size() + int64(len(r.unwritten))
-	if b.BaseOffset() > s.Base() && (size > 0 && size+int64(len(b)) > int64(cfg.SegmentBytes) || !s.FitsOffset(b.LastOffset())) {
-		if err := errors.Join(r.write(), r.begin(b.BaseOffset()), r.enter(b.BaseOffset())); err != nil {
-			return err
-		}
+	before := r.new.Current()
+	err := r.new.Add(b)
+	if err == nil && r.new.Current() != before {
+		err = r.enter(b.BaseOffset())
 	}
-	r.unwritten, r.epoch = append(r.unwritten, b...), b.LeaderEpoch()
-	r.producers.AdvanceTo(r.p.HighWatermark())
-	if err := applyBatch(r.producers, b, r.current()); err != nil || len(r.unwritten) < segment.ScanSize {
+	if err != nil {
 		return err
 	}
-	return r.write()
+	r.epoch = b.LeaderEpoch()
+	r.producers.AdvanceTo(r.p.HighWatermark())
+	return applyBatch(r.producers, b, r.new.Current())
 }
 
 // enter keeps partition.P9 for a new segment. After a hole, an existing snapshot knows more than the replay.
@@ -185,20 +180,11 @@ func (r *repair) enter(base int64) error {
 		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
 		return nil
 	}
-	saved, err := r.p.snapshotAt(base)
+	saved, err := r.p.snapshots.at(base)
 	if saved != nil {
 		r.producers = saved
 	}
 	return err
-}
-
-func (r *repair) write() error {
-	if len(r.unwritten) == 0 {
-		return nil
-	}
-	batches := r.unwritten
-	r.unwritten = r.unwritten[:0]
-	return r.current().Append(batches, r.p.Config().IndexIntervalBytes)
 }
 
 // fill appends what the source has for a hole, and keeps a hole for the rest. Offsets below the log start become a gap.
@@ -212,6 +198,11 @@ func (r *repair) fill(ctx context.Context, h segment.Hole, start int64) error {
 		switch {
 		case at < r.want.from:
 			next = min(next, r.want.from)
+		case at < r.want.to && r.hasEnough(h):
+			r.want.to = at // the rest gets a segment of its own, so that the next step does not copy this one again
+			if err := errors.Join(r.new.Begin(at), r.enter(at)); err != nil {
+				return err
+			}
 		case at < r.want.to:
 			var err error
 			if next, stays, err = r.fetch(ctx, at, h); err != nil {
@@ -230,9 +221,18 @@ func (r *repair) fill(ctx context.Context, h segment.Hole, start int64) error {
 	return r.keepBytes(h)
 }
 
+// hasEnough reports whether what was fetched for a hole should be committed before more is: it fills a segment, or the disk.
+func (r *repair) hasEnough(h segment.Hole) bool {
+	if r.Room == nil || r.fetched == 0 {
+		return false
+	}
+	unwritten := r.new.Pos() - r.new.Current().Size() + r.old.Size() - h.End
+	return r.fetched+r.lastFetched > int64(r.p.Config().SegmentBytes) || r.Room(unwritten+r.lastFetched) != nil
+}
+
 func (r *repair) keepHole(h segment.Hole) {
-	s := r.current()
-	h.Pos = s.Size() + int64(len(r.unwritten))
+	s := r.new.Current()
+	h.Pos = r.new.Pos()
 	h.End, r.holed = h.Pos, true
 	holes := s.Holes()
 	if n := len(holes); n > 0 && holes[n-1].Pos == h.Pos {
@@ -243,24 +243,25 @@ func (r *repair) keepHole(h segment.Hole) {
 
 func (r *repair) swap() error {
 	p := r.p
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	p.mu.Lock()
-	if p.Generation() == r.generation && r.epochsDiffer {
-		p.mu.epochs.Splice(r.imported, r.want.to)
-		p.mu.epochsUnsaved = true
-	}
-	p.mu.Unlock()
-	if err := p.replace(r.generation, []*segment.Segment{r.old}, r.new, r.lastGap); err != nil {
+	err := p.commit(removal.None(), func(c *change) error {
+		c.swap = &swap{generation: r.generation, old: []*segment.Segment{r.old}, new: r.new.Segments(), gapsBelow: r.lastGap, keepsRecords: true}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.Generation() == r.generation && r.epochsDiffer {
+			p.mu.epochs.Splice(r.imported, r.want.to)
+			p.mu.epochsUnsaved = true
+		}
+		return nil
+	})
+	if err != nil {
 		return err
 	}
-	r.installed = true
 	// A transaction that began in the hole was taken for open. Its batches show now whether compaction has removed its marker.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.correctOpenTxns(&p.mu.producers); err != nil {
 		return p.fail(err) // the next Open derives the producers again
 	}
-	p.publishLocked(func(b *bounds) { p.commitLocked(b, b.HighWatermark) })
+	p.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
 	return nil
 }

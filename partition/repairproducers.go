@@ -3,6 +3,7 @@ package partition
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -19,7 +20,7 @@ func (r *repair) correctLater(ctx context.Context) error {
 	defer p.checks.rebuilding.Unlock()
 	for base, done := r.end, r.holed; !done; {
 		s := p.log.From(base)[0]
-		saved, err := p.snapshotAt(base)
+		saved, err := p.snapshots.at(base)
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -84,16 +85,16 @@ func (r *repair) adoptProducersLocked() error {
 	}
 	p.mu.producers.Adopt(r.producers)
 	p.mu.producers.Expire(time.Now().UnixMilli(), p.expirationMs())
-	p.publishLocked(func(b *bounds) { p.commitLocked(b, b.HighWatermark) })
+	p.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
 	// Those of clean stops were taken from the producers in memory.
-	for _, at := range slices.Clone(p.mu.snapshots) {
-		if at > r.want.from && p.log.From(at)[0].Base() != at {
-			if err := p.removeSnapshotLocked(at); err != nil {
+	for _, at := range p.snapshots.between(r.want.from+1, math.MaxInt64) {
+		if p.log.From(at)[0].Base() != at {
+			if err := p.snapshots.remove(at); err != nil {
 				return err
 			}
 		}
 	}
-	return p.syncFolder()
+	return syncFolder(&p.in)
 }
 
 func (r *repair) replaceSnapshot(s snapshot) error {
@@ -103,5 +104,5 @@ func (r *repair) replaceSnapshot(s snapshot) error {
 	if p.Generation() != r.generation || p.Err() != nil {
 		return errors.Join(p.Err(), seglog.ErrChanged)
 	}
-	return p.storeSnapshot(s.offset, s.data, &p.mu)
+	return p.snapshots.store(s.offset, s.data)
 }

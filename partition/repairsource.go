@@ -40,6 +40,7 @@ func (r *repair) fetch(ctx context.Context, from int64, h segment.Hole) (next in
 			return 0, false, err
 		}
 	}
+	r.fetched, r.lastFetched = r.fetched+int64(len(batches)), int64(len(batches))
 	r.repaired, next = true, max(check.next, min(next, to))
 	return next, false, check.gap(next)
 }

@@ -1,8 +1,6 @@
 package partition
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -93,126 +91,118 @@ func (p *Partition) EpochsBelow(offset int64) []epoch.Entry {
 	return p.epochsBelowLocked(offset)
 }
 
-// RestartAt durably drops the whole log and begins it again at a StartPoint.
-func (p *Partition) RestartAt(start StartPoint) error {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := p.Err(); err != nil {
-		return err
+// restartLocked drops the whole log. Only a tiered one needs a plan, because it begins with producers and epochs.
+func (p committer) restartLocked(start StartPoint) error {
+	plan := &restartPlan{}
+	var err error
+	if p.tiered {
+		if plan, err = p.planRestart(start); err != nil {
+			return err
+		}
+		err = vfs.ReplaceFile(p.in.FS, filepath.Join(p.in.Dir, restartFile), encodeChecked(plan))
+	} else {
+		err = p.manifest.remove()
 	}
-	return p.restartLocked(start)
-}
-
-func (p *Partition) restartLocked(start StartPoint) error {
-	plan, mark, err := p.planRestart(start)
 	if err != nil {
-		return err
-	}
-	body, _ := json.Marshal(plan) // numbers and bytes cannot fail
-	path := filepath.Join(p.in.Dir, restartFile)
-	if err := vfs.ReplaceFile(p.in.FS, path, append(body, checksumLine(body)...)); err != nil {
 		return p.ioFailed(err)
 	}
 	// From here on the next Open would carry the plan out, so the log must take no append until it is gone.
 	p.checks.shape.Add(1)
 	p.publishLocked(func(b *bounds) { b.endPos = -1 })
-	if err := p.applyRestartLocked(plan, mark); err != nil {
-		return p.fail(err)
+	p.mu.producers.Reset()
+	if !p.tiered {
+		err = plan.emptyLocked(p.Partition, start.Offset, start.Offset)
+	} else if err = plan.applyLocked(p.Partition); err == nil {
+		err = p.mu.producers.Load(plan.Snapshot, time.Now().UnixMilli(), p.expirationMs())
 	}
-	if err := p.mu.producers.Load(plan.Snapshot, time.Now().UnixMilli(), p.expirationMs()); err != nil {
+	if err != nil {
 		return p.fail(err)
 	}
 	p.mu.dirty, p.mu.epochsFrom, p.mu.rollBase = true, 0, time.Now().UnixMilli()
 	p.checks.gapsBelow.Store(0)
 	p.recovery.Store(start.Offset)
 	b := &bounds{Offsets: Offsets{LogStart: start.LogStart, LogEnd: start.Offset}, activeBase: start.Offset}
-	p.commitLocked(b, start.Offset)
+	p.setWatermarkLocked(b, start.Offset)
 	p.bounds.Store(b)
 	return nil
 }
 
 // planRestart checks a StartPoint, which may come from another broker.
-func (p *Partition) planRestart(start StartPoint) (*restartPlan, seglog.TierMark, error) {
-	mark, err := p.markFor(start.Tier)
-	if err != nil {
-		return nil, mark, err
-	}
+func (p committer) planRestart(start StartPoint) (*restartPlan, error) {
+	mark := p.mark
 	if start.LogStart < 0 || start.Offset < start.LogStart {
-		return nil, mark, fmt.Errorf("%s cannot start at %d and continue at %d", p.tp, start.LogStart, start.Offset)
+		return nil, fmt.Errorf("%s cannot start at %d and continue at %d", p.tp, start.LogStart, start.Offset)
 	}
 	producers := &producer.State{}
 	if len(start.Snapshot) == 0 {
 		start.Snapshot = producers.AppendSnapshot(nil)
 	}
 	if err := producers.Load(start.Snapshot, 0, p.expirationMs()); err != nil {
-		return nil, mark, fmt.Errorf("%s cannot continue at %d: %w", p.tp, start.Offset, err)
+		return nil, fmt.Errorf("%s cannot continue at %d: %w", p.tp, start.Offset, err)
 	}
 	mark.LogStart, mark.LocalStart, mark.FetchFloor = start.LogStart, start.Offset, 0
 	if start.Offset > start.LogStart {
 		mark.End = max(mark.End, start.Offset)
 	}
-	return &restartPlan{Mark: mark.FileName(), Epochs: start.Epochs, Snapshot: start.Snapshot}, mark, nil
+	return &restartPlan{Mark: mark.FileName(), Epochs: start.Epochs, Snapshot: start.Snapshot}, nil
 }
 
-// applyRestartLocked changes the files as a written plan says, and removes the plan.
-func (p *Partition) applyRestartLocked(plan *restartPlan, mark seglog.TierMark) error {
-	if err := p.syncFolder(); err != nil { // for the plan's name
+// applyLocked changes the files as a written plan says, and removes the plan.
+func (plan *restartPlan) applyLocked(p *Partition) error {
+	path := filepath.Join(p.in.Dir, restartFile)
+	mark, ok := seglog.ParseTierMark(plan.Mark)
+	if !ok {
+		return fmt.Errorf("%s is damaged", path)
+	}
+	if err := syncFolder(&p.in); err != nil { // for the plan's name
 		return err
 	}
-	if err := seglog.DropPlan(p.in.FS, p.in.Dir); err != nil {
+	if err := p.manifest.remove(); err != nil {
 		return err
 	}
-	p.mu.manifest = manifestState{}
-	if err := p.saveMark(mark, noLock{}); err != nil {
+	if err := p.manifest.saveMark(mark); err != nil {
 		return err
 	}
-	paths, err := p.log.StartAt(mark.LocalStart)
+	if err := plan.emptyLocked(p, mark.LogStart, mark.LocalStart); err != nil {
+		return err
+	}
+	if err := p.in.FS.Remove(path); err != nil {
+		return err
+	}
+	return syncFolder(&p.in)
+}
+
+// emptyLocked leaves one empty segment at an offset, with the plan's producers and epochs.
+func (plan *restartPlan) emptyLocked(p *Partition, logStart, offset int64) error {
+	paths, err := p.log.StartAt(offset)
 	p.scheduleDeleteLocked(paths)
+	if err == nil {
+		err = p.snapshots.dropAbove(-1)
+	}
+	if err == nil && plan.Snapshot != nil {
+		err = p.snapshots.store(offset, plan.Snapshot)
+	}
 	if err != nil {
-		return err
-	}
-	if err := p.dropSnapshotsLocked(-1); err != nil {
-		return err
-	}
-	if err := p.storeSnapshot(mark.LocalStart, plan.Snapshot, noLock{}); err != nil {
 		return err
 	}
 	p.mu.epochs.Clear()
 	for _, e := range plan.Epochs {
 		p.mu.epochs.Assign(e.Epoch, e.Start)
 	}
-	p.mu.epochs.TruncateFromEnd(mark.LocalStart)
-	p.mu.epochs.TruncateFromStart(mark.LogStart)
-	if err := p.mustSaveEpochsLocked(); err != nil {
-		return err
-	}
-	if err := p.in.FS.Remove(filepath.Join(p.in.Dir, restartFile)); err != nil {
-		return err
-	}
-	return p.syncFolder()
+	p.mu.epochs.TruncateFromEnd(offset)
+	p.mu.epochs.TruncateFromStart(logStart)
+	return p.mustSaveEpochsLocked()
 }
 
-// completeRestart carries out the plan that Open has found, and closes the segments again.
-func (p *Partition) completeRestart() error {
-	path := filepath.Join(p.in.Dir, restartFile)
-	text, err := vfs.ReadFile(p.in.FS, path)
+// completeRestart carries out the plan that Open has found.
+func (p opener) completeRestart() error {
+	text, err := vfs.ReadFile(p.in.FS, filepath.Join(p.in.Dir, restartFile))
 	if err != nil {
 		return err
 	}
 	plan := &restartPlan{}
-	body, _, _ := bytes.Cut(text, []byte("\n"))
-	intact := bytes.Equal(text[len(body):], checksumLine(body)) && json.Unmarshal(body, plan) == nil
-	mark, ok := seglog.ParseTierMark(plan.Mark)
-	if !intact || !ok {
-		return fmt.Errorf("%s is damaged", path)
+	if !decodeChecked(text, plan) {
+		plan.Mark = "" // applyLocked refuses it
 	}
-	if err := p.applyRestartLocked(plan, mark); err != nil {
-		return err
-	}
-	p.log.Retire()
-	p.mu.snapshots = nil
-	p.mu.pendingDelete.set(nil) // the next listing removes these files
-	return nil
+	return plan.applyLocked(p.Partition)
 }

@@ -66,7 +66,7 @@ func TestRollCostDoesNotGrowWithTheLog(t *testing.T) {
 	early := cheapestOf(20)
 	cheapestOf(400)
 	require.Less(t, cheapestOf(20), early+1000, "bytes allocated by one roll")
-	require.Len(t, b.part.mu.snapshots, len(b.part.Segments())-1)
+	require.Len(t, b.part.snapshots.offsets, len(b.part.Segments())-1)
 	b.part.Abandon()
 }
 
@@ -77,5 +77,5 @@ func TestSnapshotsOfCleanStopsArePruned(t *testing.T) {
 		b.appendAt(5000)
 		b.restart()
 	}
-	require.Equal(t, []int64{1, 5, 6}, b.part.mu.snapshots, "the segment base and the newest two")
+	require.Equal(t, []int64{1, 5, 6}, b.part.snapshots.offsets, "the segment base and the newest two")
 }

@@ -3,15 +3,12 @@ package partition
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -23,7 +20,7 @@ var ErrBelowLocalStart = fmt.Errorf("the offset is not on this broker's disk: %w
 
 // TierMark returns what the log has recorded about its tier. ok is false if it has none. It takes no lock.
 func (p *Partition) TierMark() (mark seglog.TierMark, ok bool) {
-	if m := p.tier.Load(); m != nil {
+	if m := p.manifest.mark.Load(); m != nil {
 		return *m, true
 	}
 	return mark, false
@@ -34,7 +31,7 @@ func (p *Partition) TierMark() (mark seglog.TierMark, ok bool) {
 func (p *Partition) LocalStart() int64 { return p.localStart(p.bounds.Load()) }
 
 func (p *Partition) localStart(b *bounds) int64 {
-	if m := p.tier.Load(); m != nil {
+	if m := p.manifest.mark.Load(); m != nil {
 		return max(m.LocalStart, b.LogStart)
 	}
 	return b.LogStart
@@ -57,126 +54,23 @@ func (p *Partition) RaiseFetchFloor(offset int64) error {
 	if offset <= p.FetchFloor() {
 		return nil
 	}
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	mark, ok := p.TierMark()
-	if !ok || offset > mark.End {
-		return fmt.Errorf("%s: offset %d is not known to be in the tier, which ends at %d", p.tp, offset, mark.End)
-	}
-	mark.FetchFloor = max(mark.FetchFloor, offset)
-	return p.saveMark(mark, &p.mu)
+	return p.commit(removal.None(), func(c *change) error {
+		if offset > c.mark.End {
+			return fmt.Errorf("%s: offset %d is not known to be in the tier, which ends at %d", p.tp, offset, c.mark.End)
+		}
+		c.mark.FetchFloor = max(c.mark.FetchFloor, offset)
+		return nil
+	})
 }
 
 // NoteTier durably records that a tier holds the log up to end, according to a generation of its manifest. From then on
 // older versions refuse the log (partition.P10).
 func (p *Partition) NoteTier(tier model.UUID, generation, end int64) error {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	mark, err := p.markFor(tier)
-	if err != nil {
+	return p.commit(removal.None(), func(c *change) error {
+		err := c.joinTier(p.tp, tier)
+		c.mark.Generation, c.mark.End = max(c.mark.Generation, generation), max(c.mark.End, end)
 		return err
-	}
-	mark.Generation, mark.End = max(mark.Generation, generation), max(mark.End, end)
-	return p.saveMark(mark, &p.mu)
-}
-
-// markFor returns the log's mark, or the one that it would get now.
-func (p *Partition) markFor(tier model.UUID) (seglog.TierMark, error) {
-	mark, ok := p.TierMark()
-	if !ok {
-		start := p.LogStartOffset()
-		return seglog.TierMark{Tier: tier, LogStart: start, LocalStart: start}, nil
-	}
-	if mark.Tier != tier {
-		return mark, fmt.Errorf("%s belongs to tier %s, not to %s", p.tp, model.UUID(mark.Tier), tier)
-	}
-	return mark, nil
-}
-
-// saveMark durably replaces the mark, and then puts it into effect. The caller holds changing, and mu is p.mu unless it
-// holds that too.
-func (p *Partition) saveMark(mark seglog.TierMark, mu sync.Locker) error {
-	old := p.tier.Load()
-	if old != nil && *old == mark {
-		return nil
-	}
-	mu.Lock()
-	err := p.Err() // the folder of an abandoned log may have a new owner
-	if err == nil {
-		if err = p.renameMark(old, mark); err != nil {
-			err = p.ioFailed(err)
-		}
-	}
-	mu.Unlock()
-	if err != nil {
-		return err
-	}
-	if err := p.syncFolder(); err != nil {
-		return p.fail(err)
-	}
-	p.tier.Store(&mark)
-	return nil
-}
-
-func (p *Partition) renameMark(old *seglog.TierMark, mark seglog.TierMark) error {
-	path := filepath.Join(p.in.Dir, mark.FileName())
-	if old != nil {
-		if err := p.in.FS.Rename(filepath.Join(p.in.Dir, old.FileName()), path); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return vfs.WriteFile(p.in.FS, path, nil)
-}
-
-// readMark adopts the mark among the files of the log. If the file is lost, it restores it from the manifest.
-func (p *Partition) readMark(names []string, m *manifest) error {
-	var marks []seglog.TierMark
-	for _, name := range names {
-		if mark, ok := seglog.ParseTierMark(name); ok {
-			marks = append(marks, mark)
-		}
-	}
-	if len(marks) == 0 && m != nil {
-		if mark, ok := seglog.ParseTierMark(m.Tier); ok {
-			return p.saveMark(mark, noLock{})
-		}
-	}
-	if len(marks) == 0 {
-		return nil
-	}
-	// There are several if files were copied into the folder twice. The numbers only grow.
-	newest := slices.MaxFunc(marks, func(a, b seglog.TierMark) int {
-		return slices.Compare([]int64{a.LocalStart, a.LogStart, a.Generation, a.FetchFloor},
-			[]int64{b.LocalStart, b.LogStart, b.Generation, b.FetchFloor})
 	})
-	p.tier.Store(&newest)
-	for _, mark := range marks {
-		if mark == newest {
-			continue
-		}
-		if err := p.in.FS.Remove(filepath.Join(p.in.Dir, mark.FileName())); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// logStartAtOpen returns the log start of a log whose disk begins at start. checkpoint is Options.LogStartOffset.
-func (p *Partition) logStartAtOpen(start, checkpoint int64) int64 {
-	if mark, ok := p.TierMark(); ok && start <= mark.LocalStart {
-		return min(max(mark.LogStart, checkpoint), start)
-	}
-	return start
-}
-
-// markStart records a new log start of a tiered log before it takes effect. The caller holds changing.
-func (p *Partition) markStart(to int64) error {
-	mark, ok := p.TierMark()
-	if !ok {
-		return nil
-	}
-	mark.LogStart, mark.LocalStart = to, max(to, mark.LocalStart)
-	return p.saveMark(mark, &p.mu)
 }
 
 // LocalExpiry returns the offset below which local.retention.ms and local.retention.bytes no longer keep the segments.
@@ -188,7 +82,7 @@ func (p *Partition) LocalExpiry(now time.Time) (int64, error) {
 		return 0, err
 	}
 	segs, end, tier := p.log.Segments(), p.LogEndOffset(), &p.cfg.Load().Tier
-	n, err := p.countExpired(segs, end, now, retention{tier.LocalRetention, tier.LocalRetentionBytes})
+	n, err := retention{now, tier.LocalRetention, tier.LocalRetentionBytes}.countExpired(p, segs, end)
 	switch {
 	case err != nil:
 		return 0, p.ioFailed(err)
@@ -201,85 +95,46 @@ func (p *Partition) LocalExpiry(now time.Time) (int64, error) {
 // DropLocal removes the sealed segments that lie below an offset whole, and keeps the log start. NoteTier must have
 // recorded that the tier holds them. It returns the bytes freed.
 func (p *Partition) DropLocal(below int64) (freed int64, err error) {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	mark, ok := p.TierMark()
-	base := p.log.From(min(below, mark.End, p.HighWatermark()))[0].Base()
-	if err := p.Err(); err != nil || !ok || base <= p.LocalStart() {
-		return 0, err
-	}
-	if err := p.keepStateAt(base); err != nil {
-		return 0, p.ioFailed(err)
-	}
-	mark.LocalStart = base
-	if err := p.saveMark(mark, &p.mu); err != nil {
-		return 0, err
-	}
-	return p.dropSegmentsBelow(base)
-}
-
-// keepStateAt makes durable what could not be derived again without the segments below base: the producers at that
-// offset, and the leader epochs. A full disk is no error, because the drop is what makes room. The caller holds changing.
-func (p *Partition) keepStateAt(base int64) error {
-	err := errors.Join(p.keepSnapshotAt(base), p.saveEpochsExclusive())
-	if vfs.IsTransient(err) && !errors.Is(err, segment.ErrSync) {
+	mark, _ := p.TierMark()
+	e := p.By(removal.TierCopy(mark.End))
+	return e.dropOldest(func(c *change) error {
+		base := p.log.From(min(below, mark.End, p.HighWatermark()))[0].Base()
+		if !c.tiered || c.mark.Tier != mark.Tier || base <= p.LocalStart() {
+			return nil
+		}
+		c.mark.LocalStart = base
+		// The producers and the epochs could not be derived again. A full disk is no error, because the drop is what makes room.
+		err := errors.Join(e.keepSnapshotAt(base), p.saveEpochs())
+		if err != nil && (!vfs.IsTransient(err) || errors.Is(err, segment.ErrSync)) {
+			return p.ioFailed(err)
+		}
 		return nil
-	}
-	return err
+	})
 }
 
-func (p *Partition) keepSnapshotAt(base int64) error {
-	saved, err := p.snapshotAt(base)
+func (p editor) keepSnapshotAt(base int64) error {
+	saved, err := p.snapshots.at(base)
 	if err != nil {
 		return err
 	}
 	if saved != nil {
-		return vfs.SyncFile(p.in.FS, p.snapshotPath(base))
+		return vfs.SyncFile(p.in.FS, p.snapshots.path(base))
 	}
 	producers, err := p.producersForStart(base)
 	if err != nil {
 		return err
 	}
-	return p.storeSnapshot(base, producers.AppendSnapshot(nil), &p.mu)
+	return p.snapshots.store(base, producers.AppendSnapshot(nil))
 }
 
-// LeaveTier gives up the offsets that are only in the tier, and those below FetchFloor, and removes the mark.
-func (p *Partition) LeaveTier() error {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	mark, ok := p.TierMark()
-	if err := p.Err(); err != nil || !ok {
-		return err
+// joinTier gives a log a mark unless it has one.
+func (c *change) joinTier(tp model.TopicPartition, tier model.UUID) error {
+	if !c.tiered {
+		c.tiered, c.mark = true, seglog.TierMark{Tier: tier, LogStart: c.logStart, LocalStart: c.logStart}
 	}
-	if start := max(p.LocalStart(), min(mark.FetchFloor, p.LogEndOffset())); start > p.LogStartOffset() {
-		p.RaiseHighWatermark(start) // all that the tier holds is committed
-		if err := p.startFrom(start); err != nil {
-			return err
-		}
+	if c.mark.Tier != tier {
+		return fmt.Errorf("%s belongs to tier %s, not to %s", tp, model.UUID(c.mark.Tier), tier)
 	}
-	if err := p.weakenManifest(&p.mu, p.LogEndOffset(), func(m *manifest) { m.Tier = "" }); err != nil {
-		return p.ioFailed(err)
-	}
-	if err := p.removeMark(); err != nil {
-		return p.ioFailed(err)
-	}
-	if err := p.syncFolder(); err != nil {
-		return p.fail(err)
-	}
-	return nil
-}
-
-func (p *Partition) removeMark() error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := p.Err(); err != nil {
-		return err
-	}
-	err := p.in.FS.Remove(filepath.Join(p.in.Dir, p.tier.Load().FileName()))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	p.tier.Store(nil)
 	return nil
 }
 
@@ -288,7 +143,7 @@ func (p *Partition) removeMark() error {
 func (p *Partition) FollowTierOf(original *Partition) error {
 	mark, ok := original.TierMark()
 	if own, marked := p.TierMark(); marked && (!ok || own.Tier != mark.Tier) {
-		if err := p.LeaveTier(); err != nil {
+		if err := p.By(removal.Copy()).LeaveTier(); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"io"
 	"time"
 
 	"github.com/kbroker/kbroker/config"
@@ -38,6 +39,9 @@ type Options struct {
 	// Damaged, if set, is called when Partition.Damage has grown. It may run under the log's locks, so it must not block or
 	// call back. Open does not call it, so the owner must look at Partition.Damage once after Open.
 	Damaged func()
+	// SetAside, if set, must durably save the batches of the offsets from from up to to, which a truncation is about to remove without
+	// authority. After an error they stay in the log. It runs under the log's locks.
+	SetAside func(from, to int64, batches io.Reader, size int64) error
 }
 
 // Origin is the source of an append.

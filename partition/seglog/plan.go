@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,17 @@ type plan struct {
 	Install []install `json:"install,omitempty"`
 	// Create is the base offset of an empty segment to begin with, when there is one.
 	Create *int64 `json:"create,omitempty"`
+	// Checksum covers the encoding of the other fields. Releases before 0.4.0 ignore it, and write none.
+	Checksum string `json:"crc32c,omitempty"`
+
+	// old and new are the segments of Remove and Install while the log is open.
+	old, new []*segment.Segment
+}
+
+func (p plan) checksum() string {
+	p.Checksum = ""
+	text, _ := json.Marshal(p) // numbers and strings cannot fail
+	return fmt.Sprintf("%08x", crc32.Checksum(text, crc32.MakeTable(crc32.Castagnoli)))
 }
 
 // install is a segment whose files lie ready, as .cleaned or .swap files.
@@ -42,6 +54,9 @@ func parsePlan(text []byte) (*plan, error) {
 	}
 	if p.Version != planVersion {
 		return nil, fmt.Errorf("version %d, only %d is known", p.Version, planVersion)
+	}
+	if p.Checksum != "" && p.Checksum != p.checksum() {
+		return nil, errors.New("the checksum is wrong")
 	}
 	bad := func(base int64) bool { return base < 0 }
 	if slices.ContainsFunc(p.Remove, bad) || p.Create != nil && *p.Create < 0 {
@@ -67,6 +82,7 @@ func parsePlan(text []byte) (*plan, error) {
 // Open applies it.
 func (l *Log) write(p *plan) (written bool, err error) {
 	p.Version = planVersion
+	p.Checksum = p.checksum()
 	text, err := json.Marshal(p)
 	if err != nil {
 		return false, err
@@ -83,11 +99,7 @@ func (l *Log) write(p *plan) (written bool, err error) {
 }
 
 // applyPlan renames the files of a written plan. Each step checks which files exist, so it can resume any earlier attempt.
-func (l *Log) applyPlan(p *plan) (pendingDelete []string, err error) {
-	f, err := l.folder()
-	if err != nil {
-		return nil, err
-	}
+func (l *Log) applyPlan(p *plan, f *folder) (pendingDelete []string, err error) {
 	// Rename the highest first, and all before any removal. Kafka's recovery expects that order after a crash.
 	for _, in := range slices.Backward(p.Install) {
 		for _, suffix := range in.Files {
@@ -186,7 +198,10 @@ func (l *Log) complete() error {
 }
 
 func (l *Log) replay(p *plan) error {
-	_, err := l.applyPlan(p)
+	f, err := l.folder()
+	if err == nil {
+		_, err = l.applyPlan(p, f)
+	}
 	if err == nil {
 		err = l.finishPlan()
 	}

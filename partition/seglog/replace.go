@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/kbroker/kbroker/partition/segment"
 )
@@ -63,10 +62,10 @@ func (l *Log) Replace(generation uint64, old, new []*segment.Segment) (pendingDe
 	if err := l.checkReplace(generation, old, new); err != nil {
 		return nil, err
 	}
-	if err := l.syncProvisional(l.names); err != nil { // recovery checks a provisional segment against its predecessor's end
+	if err := l.syncProvisional(l.promote); err != nil { // recovery checks a provisional segment against its predecessor's end
 		return nil, err
 	}
-	p := &plan{}
+	p := &plan{old: old, new: new}
 	for _, s := range new {
 		files, err := s.Files()
 		if err != nil {
@@ -77,18 +76,22 @@ func (l *Log) Replace(generation uint64, old, new []*segment.Segment) (pendingDe
 	if err := l.in.FS.SyncDir(l.in.Dir); err != nil {
 		return nil, err
 	}
-	for _, s := range old {
-		p.Remove = append(p.Remove, s.Base())
-	}
-	return l.change(p, old, new, l.names)
+	return l.change(p, l.swap)
 }
 
 // change executes a plan that replaces consecutive segments. Readers of the old segments retry from the first rename until
 // the new list is published.
-func (l *Log) change(p *plan, old, new []*segment.Segment, names sync.Locker) (pendingDelete []string, err error) {
+func (l *Log) change(p *plan, swap func(*plan, *folder) ([]string, error)) (pendingDelete []string, err error) {
+	for _, s := range p.old {
+		p.Remove = append(p.Remove, s.Base())
+	}
+	f, err := l.folder() // before the lock, because a roll changes no name that the plan has
+	if err != nil {
+		return nil, err
+	}
 	written, err := l.write(p)
 	if err == nil {
-		if pendingDelete, err = l.swapSegments(p, old, new, names); err == nil {
+		if pendingDelete, err = swap(p, f); err == nil {
 			err = l.finishPlan()
 		}
 	}
@@ -98,13 +101,18 @@ func (l *Log) change(p *plan, old, new []*segment.Segment, names sync.Locker) (p
 	return pendingDelete, err
 }
 
-func (l *Log) swapSegments(p *plan, old, new []*segment.Segment, names sync.Locker) (pendingDelete []string, err error) {
-	names.Lock()
-	defer names.Unlock()
+func (l *Log) swap(p *plan, f *folder) (pendingDelete []string, err error) {
+	l.names.Lock()
+	defer l.names.Unlock()
+	return l.swapLocked(p, f)
+}
+
+func (l *Log) swapLocked(p *plan, f *folder) (pendingDelete []string, err error) {
+	old, new := p.old, p.new
 	for _, s := range old {
 		s.Retire()
 	}
-	if pendingDelete, err = l.applyPlan(p); err != nil {
+	if pendingDelete, err = l.applyPlan(p, f); err != nil {
 		return pendingDelete, err
 	}
 	for _, s := range new {

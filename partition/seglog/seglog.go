@@ -37,12 +37,6 @@ type Log struct {
 	generation atomic.Uint64
 }
 
-// alreadyLocked replaces the names lock when the caller holds it.
-type alreadyLocked struct{}
-
-func (alreadyLocked) Lock()   {}
-func (alreadyLocked) Unlock() {}
-
 // Open lists the folder's segments, completes interrupted changes and removes leftovers. An empty folder gets a segment at
 // start. Open does not read the log files, so the caller must check that provisional segments continue their predecessors.
 // It also returns the names of all other files.
@@ -239,27 +233,30 @@ func (l *Log) Unsynced(from int64) []*segment.Segment {
 
 // Sync makes all earlier appends durable and promotes provisional segments. Everything below from must already be durable.
 // It returns ErrChanged if the log was truncated meanwhile.
-func (l *Log) Sync(from int64) error { return l.sync(from, l.names) }
+func (l *Log) Sync(from int64) error { return l.sync(from, l.promote) }
 
 // SyncProvisional syncs and promotes all provisional segments. The caller holds the names lock, so appends wait for the
 // disk.
-func (l *Log) SyncProvisional() error { return l.syncProvisional(alreadyLocked{}) }
+func (l *Log) SyncProvisional() error { return l.syncProvisional(l.promoteLocked) }
 
-func (l *Log) syncProvisional(names sync.Locker) error {
+func (l *Log) syncProvisional(promote func(*segment.Segment, uint64) error) error {
 	if active := l.Active(); active.Provisional() { // otherwise no segment is provisional
-		return l.sync(active.Base(), names)
+		return l.sync(active.Base(), promote)
 	}
 	return nil
 }
 
-func (l *Log) sync(from int64, names sync.Locker) error {
+func (l *Log) sync(from int64, promote func(*segment.Segment, uint64) error) error {
 	generation := l.Generation()
 	for _, s := range l.Unsynced(from) {
 		var err error
 		if s.Provisional() { // all before it is durable now
-			err = l.promote(s, generation, names)
+			if err = promote(s, generation); err == nil {
+				err = l.syncFolder()
+			}
 		}
 		if err == nil {
+			s.MarkDurable()
 			err = s.Sync()
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // what was deleted meanwhile needs no sync
@@ -269,20 +266,17 @@ func (l *Log) sync(from int64, names sync.Locker) error {
 	return nil
 }
 
-func (l *Log) promote(s *segment.Segment, generation uint64, names sync.Locker) error {
-	names.Lock()
-	err := ErrChanged // after a change the name may belong to another segment
-	if l.Generation() == generation && !s.Retired() {
-		err = s.Promote()
+func (l *Log) promote(s *segment.Segment, generation uint64) error {
+	l.names.Lock()
+	defer l.names.Unlock()
+	return l.promoteLocked(s, generation)
+}
+
+func (l *Log) promoteLocked(s *segment.Segment, generation uint64) error {
+	if l.Generation() != generation || s.Retired() { // the name may belong to another segment
+		return ErrChanged
 	}
-	names.Unlock()
-	if err == nil {
-		err = l.syncFolder()
-	}
-	if err == nil {
-		s.MarkDurable()
-	}
-	return err
+	return s.Promote()
 }
 
 // DropProvisional durably removes the segments from index i on. They must be empty, or provisional with a gap before them.
@@ -309,10 +303,10 @@ func (l *Log) DropFirst(n int) ([]string, error) {
 	if n >= len(segs) {
 		return nil, fmt.Errorf("%s: %d of %d segments cannot be dropped, the active one has to stay", l.in.Dir, n, len(segs))
 	}
-	if err := l.syncProvisional(l.names); err != nil {
+	if err := l.syncProvisional(l.promote); err != nil {
 		return nil, err
 	}
-	paths, err := l.drop(segs[:n], nil, l.names)
+	paths, err := l.change(&plan{old: segs[:n]}, l.swap)
 	if vfs.IsTransient(err) && !errors.Is(err, ErrInterrupted) {
 		return l.dropOneByOne(n)
 	}
@@ -348,16 +342,6 @@ func (l *Log) dropOneByOne(n int) (pendingDelete []string, err error) {
 	return pendingDelete, nil
 }
 
-// drop removes segments atomically, because a crash that brought back only some would leave a hole. If create is set, it
-// also creates an empty segment there.
-func (l *Log) drop(old []*segment.Segment, create *int64, names sync.Locker) ([]string, error) {
-	p := &plan{Create: create}
-	for _, s := range old {
-		p.Remove = append(p.Remove, s.Base())
-	}
-	return l.change(p, old, nil, names)
-}
-
 func (l *Log) path(name string) string { return filepath.Join(l.in.Dir, name) }
 
 // TruncateTo durably removes everything from offset on, including a batch that straddles it. The segment that holds the
@@ -374,7 +358,7 @@ func (l *Log) TruncateTo(offset int64) (paths []string, err error) {
 	}
 	l.generation.Add(1)
 	if keep < len(segs) {
-		if paths, err = l.drop(segs[keep:], nil, alreadyLocked{}); err != nil {
+		if paths, err = l.change(&plan{old: segs[keep:]}, l.swapLocked); err != nil {
 			return paths, err
 		}
 	}
@@ -403,7 +387,7 @@ func (l *Log) TruncateTo(offset int64) (paths []string, err error) {
 	return paths, active.Truncate(pos)
 }
 
-// Prepend durably puts an empty segment in the place of lost first ones. Nobody else may use the log yet.
+// Prepend durably puts an empty segment in the place of lost first ones. The caller holds the names lock.
 func (l *Log) Prepend(base int64) error {
 	s, err := segment.Create(l.in, base)
 	if err == nil {
@@ -423,7 +407,7 @@ func (l *Log) StartAt(offset int64) (paths []string, err error) {
 		return nil, err
 	}
 	l.generation.Add(1)
-	if paths, err = l.drop(l.Segments(), &offset, alreadyLocked{}); err != nil {
+	if paths, err = l.change(&plan{old: l.Segments(), Create: &offset}, l.swapLocked); err != nil {
 		return paths, err
 	}
 	s, err := segment.Open(l.in, offset)

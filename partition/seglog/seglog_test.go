@@ -1,9 +1,11 @@
 package seglog
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -406,5 +408,20 @@ func TestUnsyncedWhileTheLogRolls(t *testing.T) {
 	for o := range int64(1000) {
 		require.NoError(t, l.Active().Append(batch(t, o, "v"), 10))
 		require.NoError(t, l.Roll(o+1))
+	}
+}
+
+func TestNoFlippedBitChangesAPlan(t *testing.T) {
+	want := plan{Version: planVersion, Remove: []int64{0, 20}, Install: []install{{0, []string{".log"}}}}
+	want.Checksum = want.checksum()
+	text, err := json.Marshal(want)
+	require.NoError(t, err)
+	for bit := range 8 * len(text) {
+		flipped := slices.Clone(text)
+		flipped[bit/8] ^= 1 << (bit % 8)
+		if got, err := parsePlan(flipped); err == nil {
+			got.Checksum = want.Checksum
+			require.Equal(t, want, *got, "%s", flipped)
+		}
 	}
 }

@@ -222,3 +222,36 @@ func (s *Segment) SuspectIndex() {
 
 // IndexSuspect reports whether the indexes must be rebuilt.
 func (s *Segment) IndexSuspect() bool { return s.indexSuspect.Load() }
+
+// LostTail returns the highest offset in the index files, and whether the log file ends before it. Files that cannot be read prove
+// nothing, and are left to the checks that follow.
+func (s *Segment) LostTail() (offset int64, lost bool) {
+	offset = -1
+	if e := s.lastEntry(OffsetSuffix, offsetEntrySize); e != nil {
+		offset = s.base + int64(parseOffsetEntry(e).rel)
+	}
+	if e := s.lastEntry(TimeSuffix, timeEntrySize); e != nil {
+		offset = max(offset, s.base+int64(parseTimeEntry(e).rel))
+	}
+	if offset < 0 {
+		return offset, false
+	}
+	_, found, err := s.Find(offset)
+	return offset, err == nil && !found
+}
+
+// lastEntry returns the last entry of an index file, or nil.
+func (s *Segment) lastEntry(suffix string, entrySize int64) []byte {
+	f, err := s.in.FS.Open(s.path(suffix), os.O_RDONLY, 0)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	entry := make([]byte, entrySize)
+	if size, err := f.Size(); err != nil || size < entrySize {
+		return nil
+	} else if _, err := f.ReadAt(entry, (size/entrySize-1)*entrySize); err != nil || allZero(entry) {
+		return nil
+	}
+	return entry
+}

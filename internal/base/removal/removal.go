@@ -1,0 +1,121 @@
+package removal
+
+import (
+	"errors"
+	"fmt"
+)
+
+// ErrNoAuthority means that a change was refused because it would remove committed records. The log is intact.
+var ErrNoAuthority = errors.New("committed records are not removed without authority")
+
+// Authority is the reason why committed records may be removed. The zero value allows nothing.
+type Authority struct {
+	kind   kind
+	byTime bool
+	below  int64
+	name   string
+}
+
+type kind uint8
+
+const (
+	none kind = iota
+	retention
+	leaderStart
+	tierCopy
+	compaction
+	verification
+	everything
+)
+
+// None is for a change that should remove only uncommitted records.
+func None() Authority { return Authority{} }
+
+// Retention is that of a partition's leader. byTime is false while its clock cannot be trusted.
+func Retention(byTime bool) Authority {
+	return Authority{kind: retention, byTime: byTime, name: "retention"}
+}
+
+// LeaderStart lets a replica follow the leader's log start.
+func LeaderStart(offset int64) Authority {
+	return Authority{kind: leaderStart, below: offset, name: "the leader's log start"}
+}
+
+// TierCopy states that tiered storage holds the log up to an offset.
+func TierCopy(end int64) Authority {
+	return Authority{kind: tierCopy, below: end, name: "the copy in the tier"}
+}
+
+// Compaction is that of the cleaner.
+func Compaction() Authority { return Authority{kind: compaction, name: "compaction"} }
+
+// Verification lets a follower remove what the leader has compacted away. The follower has saved the values first.
+func Verification() Authority { return Authority{kind: verification, name: "a verification"} }
+
+// Operator is an operator's decision, such as DeleteRecords or an unclean election.
+func Operator(decision string) Authority {
+	return Authority{kind: everything, byTime: true, name: decision}
+}
+
+// Copy is for a log that is no replica yet, while its original stays.
+func Copy() Authority { return Authority{kind: everything, name: "a copy"} }
+
+// String names the authority in messages.
+func (a Authority) String() string {
+	if a.kind == none {
+		return "no authority"
+	}
+	return a.name
+}
+
+// ByTime reports whether records may be removed for their age.
+func (a Authority) ByTime() bool { return a.byTime }
+
+// Way is how records leave a log.
+type Way uint8
+
+const (
+	// Oldest records go when the log start rises.
+	Oldest Way = iota
+	// FromDisk records stay in tiered storage.
+	FromDisk
+	// Newest records go in a truncation.
+	Newest
+	// ByKey records go when segments are rewritten without them.
+	ByKey
+)
+
+// Records are the committed offsets from From up to To, which a change would remove or thin out.
+type Records struct {
+	Way      Way
+	From, To int64
+}
+
+// Policy is a topic's cleanup.policy at the moment of the change.
+type Policy struct{ Delete, Compact bool }
+
+// Allows reports whether the records may go.
+func (a Authority) Allows(r Records, p Policy) bool {
+	if r.From >= r.To {
+		return true
+	}
+	switch a.kind {
+	case retention:
+		return r.Way == Oldest && p.Delete
+	case leaderStart:
+		return r.Way == Oldest && r.To <= a.below
+	case tierCopy:
+		return r.Way == FromDisk && r.To <= a.below
+	case compaction:
+		return r.Way == ByKey && p.Compact
+	case verification:
+		return r.Way == ByKey
+	default:
+		return a.kind == everything
+	}
+}
+
+// Refusal returns the ErrNoAuthority for records that may not go.
+func (a Authority) Refusal(r Records) error {
+	return fmt.Errorf("%w: offsets %d to %d, asked for with %s", ErrNoAuthority, r.From, r.To-1, a)
+}

@@ -1,0 +1,274 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
+)
+
+// change describes the log after a commit. It begins as the log is, and an operation edits what it wants to be different.
+type change struct {
+	// logStart may move either way. The segments that end up wholly below it, or below the mark's local start, are dropped.
+	logStart int64
+	// mark counts only if tiered is set.
+	mark   seglog.TierMark
+	tiered bool
+
+	// At most one of the following is set.
+	truncateTo *int64
+	restart    *StartPoint
+	swap       *swap
+}
+
+// swap replaces consecutive segments, provided that the log still has them and is of that generation.
+type swap struct {
+	generation uint64
+	old, new   []*segment.Segment
+	// gapsBelow is the highest offset at which a gap in the new segments may end.
+	gapsBelow int64
+	// keepsRecords is set if the new segments have every readable record of the old ones.
+	keepsRecords bool
+}
+
+// raiseStart moves the log start up to an offset.
+func (c *change) raiseStart(to int64) {
+	if to > c.logStart {
+		c.logStart, c.mark.LogStart, c.mark.LocalStart = to, to, max(to, c.mark.LocalStart)
+	}
+}
+
+// removes returns the committed records that the change takes from a log with these bounds and this local start.
+func (c *change) removes(o Offsets, local int64) []removal.Records {
+	committed := func(way removal.Way, from, to int64) removal.Records {
+		return removal.Records{Way: way, From: from, To: min(to, o.HighWatermark)}
+	}
+	switch {
+	case c.truncateTo != nil:
+		return []removal.Records{committed(removal.Newest, *c.truncateTo, o.LogEnd)}
+	case c.restart != nil:
+		return []removal.Records{committed(removal.Newest, max(local, c.restart.Offset), o.LogEnd)}
+	case c.swap != nil && c.swap.keepsRecords:
+		return []removal.Records{committed(removal.Oldest, max(local, c.swap.old[0].Base()), c.swap.new[0].Base())}
+	case c.swap != nil: // the high watermark of a follower can be behind, so all of them count
+		return []removal.Records{{Way: removal.ByKey, From: c.swap.old[0].Base(), To: c.swap.gapsBelow}}
+	}
+	return []removal.Records{
+		committed(removal.Oldest, o.LogStart, c.logStart),
+		committed(removal.FromDisk, max(local, c.logStart), c.mark.LocalStart),
+	}
+}
+
+// commit is the only way in which records leave an open log, or its starts, its mark or its sealed segments change (partition.P12).
+// describe runs while no other change can, so what it has checked still holds when the change is made.
+func (p *Partition) commit(by removal.Authority, describe func(*change) error) error {
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	if err := p.Err(); err != nil {
+		return err
+	}
+	c := &change{logStart: p.LogStartOffset()}
+	c.mark, c.tiered = p.TierMark()
+	if err := describe(c); err != nil {
+		return err
+	}
+	if c.truncateTo != nil || c.restart != nil {
+		p.mu.Lock() // appends and the high watermark wait
+		defer p.mu.Unlock()
+	}
+	w := committer{p, c}
+	if err := w.authorize(by); err != nil {
+		return err
+	}
+	switch {
+	case c.truncateTo != nil:
+		return w.truncateLocked(*c.truncateTo)
+	case c.restart != nil:
+		return w.restartLocked(*c.restart)
+	case c.logStart < p.LogStartOffset():
+		return w.lowerStart()
+	}
+	return w.changeSealed()
+}
+
+// committer carries out one change. Only commit creates one, so its methods run under Partition.changing.
+type committer struct {
+	*Partition
+	*change
+}
+
+func (p *Partition) policy() removal.Policy {
+	cfg := p.Config()
+	return removal.Policy{Delete: cfg.CleanupDelete, Compact: cfg.CleanupCompact}
+}
+
+// authorize refuses a change that removes more than its authority allows. A replica cannot follow its leader without a truncation or
+// a restart, so those go ahead once the records are set aside.
+func (p committer) authorize(by removal.Authority) error {
+	o, local, policy := p.Offsets(), p.LocalStart(), p.policy()
+	if p.logStart > o.HighWatermark {
+		return fmt.Errorf("%s: the log cannot start at %d, its high watermark is %d: %w",
+			p.tp, p.logStart, o.HighWatermark, kerr.OffsetOutOfRange)
+	}
+	removed := p.removes(o, local)
+	if p.restart != nil { // the records below it must be in the tier, or else deleted
+		below := removal.Records{Way: removal.FromDisk, From: local, To: min(p.restart.Offset, o.HighWatermark)}
+		if !p.tiered || !by.Allows(below, policy) {
+			below.Way = removal.Oldest
+		}
+		removed = slices.Insert(removed, 0, below)
+	}
+	i := slices.IndexFunc(removed, func(r removal.Records) bool { return !by.Allows(r, policy) })
+	if i < 0 {
+		return nil
+	}
+	refused := fmt.Errorf("%s: %w", p.tp, by.Refusal(removed[i]))
+	if p.swap != nil { // the policy or the log start has changed since the segments were written
+		return fmt.Errorf("%w: %w", refused, seglog.ErrChanged)
+	}
+	if p.setAside == nil || p.truncateTo == nil && p.restart == nil {
+		return refused
+	}
+	if err := p.setAsideLocked(removed[i].From); err != nil {
+		return fmt.Errorf("%w, and they cannot be set aside: %w", refused, err)
+	}
+	return nil
+}
+
+// changeSealed makes the changes that appends need not wait for: first the mark (partition.P10), then the manifest (partition.P8),
+// then the segments.
+func (p committer) changeSealed() error {
+	old, wasTiered := p.TierMark()
+	if p.tiered || wasTiered {
+		if err := p.manifest.saveMark(p.mark); err != nil {
+			return p.ioFailed(err)
+		}
+	}
+	if to := p.logStart; to > p.LogStartOffset() {
+		p.mu.Lock()
+		p.publishLocked(func(b *bounds) {
+			b.LogStart, b.LastStable, b.HighWatermark = to, max(to, b.LastStable), max(to, b.HighWatermark)
+		})
+		p.mu.dirty = true
+		p.mu.epochsUnsaved = p.mu.epochs.TruncateFromStart(to) || p.mu.epochsUnsaved // Open would do the same again
+		p.mu.Unlock()
+	}
+	expired := p.log.CountBelow(p.LocalStart())
+	markMoved := wasTiered && (!p.tiered || p.mark.LogStart != old.LogStart || p.mark.LocalStart != old.LocalStart)
+	if p.swap == nil && expired == 0 && !markMoved {
+		return nil
+	}
+	err := p.weakenManifest()
+	switch {
+	case err != nil:
+	case p.swap != nil:
+		return p.swapSegments()
+	case expired > 0: // after an error, those that are still there go the next time
+		err = p.segmentsLeft(p.log.DropFirst(expired))
+	}
+	if err == nil && wasTiered && !p.tiered {
+		err = p.manifest.removeMark()
+	}
+	if err != nil {
+		return p.ioFailed(err)
+	}
+	return nil
+}
+
+// weakenManifest durably takes back what the change would make wrong.
+func (p committer) weakenManifest() error {
+	if p.swap != nil {
+		if err := p.saveEpochs(); err != nil { // compaction may remove the records that show where an epoch starts (partition.P7)
+			return err
+		}
+		p.checks.gapsBelow.Store(max(p.swap.gapsBelow, p.GapsBelow()))
+	}
+	p.mu.Lock()
+	m := p.describeLocked(p.RecoveryPoint())
+	p.mu.Unlock()
+	if !p.tiered {
+		m.Tier = ""
+	}
+	if s := p.swap; s != nil {
+		m.Segments = slices.DeleteFunc(m.Segments, func(listed listedSegment) bool {
+			return listed.Base >= s.old[0].Base() && listed.Base <= s.old[len(s.old)-1].Base()
+		})
+	}
+	return p.manifest.weaken(m)
+}
+
+func (p committer) swapSegments() error {
+	p.checks.shape.Add(1)
+	paths, err := p.log.Replace(p.swap.generation, p.swap.old, p.swap.new)
+	p.checks.shape.Add(1) // readers may have looked at the old segments meanwhile
+	p.checks.found.Add(1) // the new ones may have holes
+	p.checks.manifestDue.Store(true)
+	defer p.updateManifest()
+	switch err = p.segmentsLeft(paths, err); {
+	case errors.Is(err, seglog.ErrInterrupted) || errors.Is(err, segment.ErrSync):
+		return p.fail(err)
+	case err != nil:
+		return fmt.Errorf("%s: %w", p.tp, err)
+	}
+	return nil
+}
+
+// segmentsLeft takes the result of a change of the segments, and returns its error.
+func (p committer) segmentsLeft(paths []string, err error) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.scheduleDeleteLocked(paths)
+	if err == nil {
+		p.mu.dirty = true
+		p.snapshots.prune(p.log, math.MaxInt)
+		p.recovery.Store(max(p.recovery.Load(), p.FirstSegmentBase()))
+	}
+	return err
+}
+
+// lowerStart takes offsets back into the log. Those that belong on the disk and are not there become holes.
+func (p committer) lowerStart() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	lost := segment.Hole{From: max(p.logStart, p.mark.LocalStart), To: p.LocalStart()}
+	p.mu.dirty, p.mu.epochsFrom = true, max(p.mu.epochsFrom, lost.To)
+	m := p.describeLocked(p.RecoveryPoint())
+	if m.Start = lost.From; lost.From < lost.To {
+		m.Damage = slices.Insert(m.Damage, 0, [2]int64{lost.From, lost.To})
+	}
+	if p.tiered {
+		m.Tier = p.mark.FileName()
+	}
+	err := p.manifest.storeDurably(m) // first, or after a crash the holes would pass for the work of compaction
+	if err == nil && lost.From < p.FirstSegmentBase() {
+		err = p.log.Prepend(lost.From)
+	}
+	if err != nil {
+		return p.ioFailed(err)
+	}
+	// The holes must be known before a reader can reach them.
+	for _, s := range p.log.From(lost.From) {
+		if err == nil && s.Base() < lost.To && lost.From < lost.To {
+			err = s.Examine(nil, func(x *segment.Expect) { x.Start, x.Lost = lost.From, []segment.Hole{lost} })
+		}
+	}
+	if err == nil {
+		err = p.completeEpochs(lost.From, p.LogEndOffset())
+	}
+	if err == nil && p.tiered {
+		err = p.manifest.saveMark(p.mark)
+	}
+	if err != nil {
+		return p.ioFailed(err)
+	}
+	p.publishLocked(func(b *bounds) { b.LogStart = p.logStart })
+	p.checks.shape.Add(1)
+	p.in.Owner.HolesChanged(nil)
+	return nil
+}

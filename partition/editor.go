@@ -1,0 +1,150 @@
+package partition
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/partition/segment"
+)
+
+// editor is a log together with the authority for what is removed from it. Its methods only describe changes for commit.
+type editor struct {
+	*Partition
+	by removal.Authority
+}
+
+// By returns the log with an authority for Truncate, TruncateFullyAndStartAt, RestartAt, SetLogStartOffset, Retain, CutFirstSegment,
+// LeaveTier and Replace. Committed records that it does not cover stay in the log, or are set aside (Options.SetAside).
+func (p *Partition) By(a removal.Authority) editor { return editor{p, a} }
+
+// unstated is for a call that names no authority. A program that opens a log for itself is its operator.
+func (p *Partition) unstated() editor {
+	return p.By(removal.Operator("a program's call"))
+}
+
+// Truncate removes everything from an offset on, durably, and forgets what the producers did there. All bounds become at
+// most the new end.
+func (p *Partition) Truncate(to int64) error { return p.unstated().Truncate(to) }
+
+// TruncateFullyAndStartAt drops the whole log and restarts at an offset.
+func (p *Partition) TruncateFullyAndStartAt(offset int64) error {
+	return p.unstated().TruncateFullyAndStartAt(offset)
+}
+
+// RestartAt durably drops the whole log and begins it again at a StartPoint.
+func (p *Partition) RestartAt(start StartPoint) error { return p.unstated().RestartAt(start) }
+
+// SetLogStartOffset moves the log start up, to at most the high watermark, and drops the segments that lie below it whole.
+// An offset below the log start changes nothing. The move itself becomes durable with the next log start checkpoint.
+func (p *Partition) SetLogStartOffset(to int64) error { return p.unstated().SetLogStartOffset(to) }
+
+// Retain deletes whole segments below the high watermark by retention.ms and retention.bytes, and returns the bytes freed.
+// Unless cleanup.policy includes delete, it deletes only segments below the log start. If all records have expired, an
+// empty segment remains at the log end. While the oldest records are only in tiered storage, the log start stays.
+func (p *Partition) Retain(now time.Time) (freed int64, err error) {
+	return p.unstated().Retain(now)
+}
+
+// CutFirstSegment frees the part of the first segment that lies below the log start, or that retention.ms and
+// retention.bytes allow to delete. It does nothing unless the rest of that segment fits into room bytes. It returns the
+// bytes freed. The caller must keep the cleaner away, and a Flush should follow.
+func (p *Partition) CutFirstSegment(now time.Time, room int64) (freed int64, err error) {
+	return p.unstated().CutFirstSegment(now, room)
+}
+
+// LeaveTier gives up the offsets that are only in the tier, and those below FetchFloor, and removes the mark.
+func (p *Partition) LeaveTier() error { return p.unstated().LeaveTier() }
+
+// Replace durably swaps old segments for cleaned ones; see seglog.Log.Replace. seglog.ErrChanged means that the log was
+// truncated or lost some of old, and nothing was changed. seglog.ErrInterrupted takes the partition offline. The next Open
+// then completes the swap. A *DamageError means that there is damage in or before old.
+func (p *Partition) Replace(generation uint64, old, new []*segment.Segment) error {
+	return p.unstated().Replace(generation, old, new)
+}
+
+func (p editor) Truncate(to int64) error {
+	return p.commit(p.by, func(c *change) error {
+		switch {
+		case to < c.logStart:
+			c.restart = &StartPoint{Tier: c.mark.Tier, LogStart: to, Offset: to}
+		case to < c.mark.LocalStart:
+			c.restart = &StartPoint{Tier: c.mark.Tier, LogStart: c.logStart, Offset: to, Epochs: p.EpochsBelow(to)}
+		default:
+			c.truncateTo = &to
+		}
+		return nil
+	})
+}
+
+func (p editor) TruncateFullyAndStartAt(offset int64) error {
+	return p.commit(p.by, func(c *change) error {
+		c.restart = &StartPoint{Tier: c.mark.Tier, LogStart: offset, Offset: offset}
+		return nil
+	})
+}
+
+func (p editor) RestartAt(start StartPoint) error {
+	return p.commit(p.by, func(c *change) error {
+		c.restart = &start
+		return c.joinTier(p.tp, start.Tier)
+	})
+}
+
+func (p editor) SetLogStartOffset(to int64) error {
+	return p.commit(p.by, func(c *change) error {
+		c.raiseStart(to)
+		return nil
+	})
+}
+
+// LowerLogStart takes back a log start that was too high. The offsets that neither the disk nor the tier holds become Damage. The
+// move becomes durable with the next log start checkpoint.
+func (p editor) LowerLogStart(to int64) error {
+	return p.commit(p.by, func(c *change) error {
+		if to < 0 || to >= c.logStart {
+			return nil
+		}
+		c.logStart, c.mark.LogStart = to, to
+		c.mark.LocalStart = max(to, min(p.LocalStart(), c.mark.End))
+		return nil
+	})
+}
+
+func (p editor) LeaveTier() error {
+	return p.commit(p.by, func(c *change) error {
+		if c.tiered {
+			c.raiseStart(max(p.LocalStart(), min(c.mark.FetchFloor, p.LogEndOffset())))
+			p.RaiseHighWatermark(c.logStart) // all that the tier holds is committed
+			c.tiered = false
+		}
+		return nil
+	})
+}
+
+func (p editor) Replace(generation uint64, old, new []*segment.Segment) error {
+	return p.replace(&swap{generation: generation, old: old, new: new})
+}
+
+func (p editor) replace(s *swap) error {
+	if len(s.old) == 0 || len(s.new) == 0 {
+		return fmt.Errorf("%s: %d segments cannot replace %d", p.tp, len(s.new), len(s.old))
+	}
+	if err := p.log.Finish(s.new); err != nil { // other changes do not wait for that
+		return fmt.Errorf("%s: %w", p.tp, err)
+	}
+	return p.commit(p.by, func(c *change) error {
+		c.swap, s.gapsBelow = s, p.LogEndOffset()
+		if next, ok := p.NextSegment(s.old[len(s.old)-1].Base()); ok {
+			s.gapsBelow = next
+		}
+		if damage := p.damageIn(0, s.gapsBelow); len(damage) > 0 { // mutant: compact-across-damage
+			return fmt.Errorf("%s: %w", p.tp, &DamageError{damage[0]})
+		}
+		return nil
+	})
+}
+
+// Files is the handle for other files that the owner keeps in the log's folder (partition.P13).
+func (p editor) Files() vfs.FS { return p.dir }

@@ -1,0 +1,212 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
+)
+
+// manifestFiles keeps the three files that say what a log must hold: the manifest, its summary, and the mark of a tiered log. Its
+// methods need Partition.changing and no other lock, so appends do not wait for them.
+type manifestFiles struct {
+	in *segment.Folder
+	// mark is nil unless a part of the log is in tiered storage.
+	mark atomic.Pointer[seglog.TierMark]
+	// summary is the name of the seglog.Summary, if there may be one. It implies mayExist.
+	summary string
+	end     int64 // manifest.End of the last one
+	// tried is set once a manifest was read or a write was attempted.
+	tried    atomic.Bool
+	mayExist bool
+}
+
+func (f *manifestFiles) path(name string) string { return filepath.Join(f.in.Dir, name) }
+
+// read returns nil if there is no manifest, or none that can be used. A power failure may tear one.
+func (f *manifestFiles) read() (*manifest, error) {
+	text, err := vfs.ReadFile(f.in.FS, f.path(seglog.ManifestFile))
+	if err != nil {
+		return nil, unlessMissing(err)
+	}
+	f.mayExist = true
+	m := &manifest{}
+	if !decodeChecked(text, m) || m.Version != manifestVersion {
+		return nil, nil
+	}
+	f.note(m)
+	return m, nil
+}
+
+func (f *manifestFiles) note(m *manifest) {
+	f.end, f.mayExist = m.End, true
+	f.tried.Store(true)
+}
+
+// overwrite does not wait for the disk. A power failure may leave the old manifest or none, and both stay right.
+func (f *manifestFiles) overwrite(m *manifest) {
+	if len(m.Damage) > 0 { // this must not be lost
+		_ = f.store(m)
+		return
+	}
+	f.note(m)
+	_ = vfs.WriteFile(f.in.FS, f.path(seglog.ManifestFile), encodeChecked(m)) // a partial file is ignored
+	_ = f.summarize(m)
+}
+
+// store replaces the manifest and its summary, each atomically. Until the directory is synced, a crash may bring the old ones back.
+func (f *manifestFiles) store(m *manifest) error {
+	f.note(m)
+	if err := vfs.ReplaceFile(f.in.FS, f.path(seglog.ManifestFile), encodeChecked(m)); err != nil {
+		return err
+	}
+	return f.summarize(m)
+}
+
+func (f *manifestFiles) storeDurably(m *manifest) error {
+	if err := f.store(m); err != nil {
+		return err
+	}
+	return syncFolder(f.in)
+}
+
+// weaken durably puts a manifest in the place of one that a change would make wrong. On a full disk it removes the manifest, so that
+// deletions can make room.
+func (f *manifestFiles) weaken(m *manifest) error {
+	if f.mayExist && f.store(m) == nil {
+		return syncFolder(f.in)
+	}
+	return f.remove()
+}
+
+// remove durably takes back all statements of the manifest and its summary.
+func (f *manifestFiles) remove() error {
+	if !f.mayExist {
+		return nil
+	}
+	err := unlessMissing(f.in.FS.Remove(f.path(seglog.ManifestFile)))
+	if err == nil && f.summary != "" {
+		err = unlessMissing(f.in.FS.Remove(f.path(f.summary)))
+	}
+	if err == nil {
+		err = syncFolder(f.in)
+	}
+	if err == nil {
+		f.end, f.mayExist, f.summary = 0, false, ""
+		f.tried.Store(false)
+	}
+	return err
+}
+
+// findSummary looks for the summary among the files of the log. If a crash has left several, none counts.
+func (f *manifestFiles) findSummary(names []string) (summary seglog.Summary, ok bool, err error) {
+	var found []string
+	for _, name := range names {
+		if s, isSummary := seglog.ParseSummary(name); isSummary {
+			summary, found = s, append(found, name)
+		}
+	}
+	if len(found) == 1 {
+		f.summary, f.mayExist = found[0], true
+		return summary, true, nil
+	}
+	for _, name := range found {
+		f.mayExist = true // so that the next change syncs the removal
+		err = errors.Join(err, f.in.FS.Remove(f.path(name)))
+	}
+	return summary, false, err
+}
+
+// summarize makes the summary agree with a manifest. After an error the old one remains.
+func (f *manifestFiles) summarize(m *manifest) error {
+	old, name := f.summary, m.summary().FileName()
+	if name == old {
+		return nil
+	}
+	path, err := f.path(name), fs.ErrNotExist
+	if old != "" {
+		err = f.in.FS.Rename(f.path(old), path)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		_ = vfs.WriteFile(f.in.FS, path, nil) // a missing summary claims nothing
+	} else if err != nil {
+		return err
+	}
+	f.summary = name
+	return nil
+}
+
+// saveMark durably replaces the mark, and then puts it into effect.
+func (f *manifestFiles) saveMark(mark seglog.TierMark) error {
+	old, err := f.mark.Load(), fs.ErrNotExist
+	if old != nil {
+		if *old == mark {
+			return nil
+		}
+		err = f.in.FS.Rename(f.path(old.FileName()), f.path(mark.FileName()))
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		err = vfs.WriteFile(f.in.FS, f.path(mark.FileName()), nil)
+	}
+	if err == nil {
+		err = syncFolder(f.in)
+	}
+	if err == nil {
+		f.mark.Store(&mark)
+	}
+	return err
+}
+
+func (f *manifestFiles) removeMark() error {
+	if err := unlessMissing(f.in.FS.Remove(f.path(f.mark.Load().FileName()))); err != nil {
+		return err
+	}
+	f.mark.Store(nil)
+	return syncFolder(f.in)
+}
+
+// findMark adopts the mark that the files of a log and its manifest give, and leaves exactly one file for it.
+func (f *manifestFiles) findMark(names []string, m *manifest) error {
+	var found []seglog.TierMark
+	for _, name := range names {
+		if mark, ok := seglog.ParseTierMark(name); ok {
+			found = append(found, mark)
+		}
+	}
+	mark, ok := reconcileMarks(found, m)
+	if !ok {
+		return nil
+	}
+	if len(found) > 0 {
+		i := max(0, slices.Index(found, mark))
+		f.mark.Store(new(found[i]))
+		found = slices.Delete(found, i, i+1)
+	}
+	err := f.saveMark(mark)
+	for _, other := range found {
+		if err == nil {
+			err = f.in.FS.Remove(f.path(other.FileName()))
+		}
+	}
+	return err
+}
+
+func unlessMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+func syncFolder(in *segment.Folder) error {
+	if err := in.FS.SyncDir(in.Dir); err != nil {
+		return fmt.Errorf("%w: %w", segment.ErrSync, err)
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package partition
+
+import (
+	"io"
+	"slices"
+
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+func (p committer) truncateLocked(to int64) error {
+	if end := p.LogEndOffset(); to >= end {
+		if p.mu.epochs.TruncateFromEnd(end) {
+			return p.mustSaveEpochsLocked()
+		}
+		return nil
+	}
+	p.mu.dirty = true
+	p.checks.shape.Add(1)
+	m := p.describeLocked(min(p.RecoveryPoint(), p.log.From(max(0, to-1))[0].Base()))
+	m.Damage = slices.DeleteFunc(m.Damage, func(d [2]int64) bool { return d[0] >= to })
+	for i := range m.Damage {
+		m.Damage[i][1] = min(m.Damage[i][1], to)
+	}
+	if err := p.manifest.weaken(m); err != nil {
+		return p.ioFailed(err)
+	}
+	// Lower the bounds first, so that no reader is sent to removed bytes.
+	p.publishLocked(func(b *bounds) {
+		b.HighWatermark, b.LastStable, b.LogEnd = min(b.HighWatermark, to), min(b.LastStable, to), to
+		b.endPos = -1
+	})
+	p.recovery.Store(min(p.recovery.Load(), to))
+	err := p.activateLocked(p.log.From(max(0, to-1))[0]) // its end is what will be cut
+	if err == nil {
+		var paths []string
+		paths, err = p.log.TruncateTo(to)
+		p.scheduleDeleteLocked(paths)
+	}
+	if err == nil {
+		err = p.snapshots.dropAbove(to)
+	}
+	if err != nil {
+		return p.fail(err)
+	}
+	if p.mu.epochs.TruncateFromEnd(to) {
+		if err := p.mustSaveEpochsLocked(); err != nil {
+			return err
+		}
+	}
+	if err = p.loadProducersLocked(min(to, p.HighWatermark()), to); err == nil {
+		err = p.correctOpenTxns(&p.mu.producers)
+	}
+	if err == nil {
+		err = p.persistLogEndLocked(to) // with a snapshot of the producers as they are now
+	}
+	if err != nil {
+		return p.fail(err)
+	}
+	active := p.log.Active()
+	hw := p.HighWatermark()
+	p.publishLocked(func(b *bounds) {
+		b.activeBase, b.endPos = active.Base(), active.Size()
+		b.LastStable = max(b.LogStart, p.mu.producers.LastStable(hw))
+	})
+	return nil
+}
+
+// persistLogEndLocked rolls a segment at the log end if the last record ends before it. Nothing else on disk would record
+// that end, and after a crash a torn write there would look like damage to flushed records.
+func (p committer) persistLogEndLocked(end int64) error {
+	s := p.log.Active()
+	reached := s.Base()
+	if s.Size() > 0 {
+		if err := s.Last(func(h record.Header) { reached = h.LastOffset() + 1 }); err != nil {
+			return err
+		}
+	}
+	if reached >= end {
+		return nil
+	}
+	if !endsWithHole(s) {
+		if err := p.allowGapsLocked(end); err != nil {
+			return err
+		}
+	}
+	return p.rollIntoGapLocked(end)
+}
+
+// setAsideLocked hands the batches from an offset on to Options.SetAside. The uncommitted ones are included, because a follower's
+// high watermark is behind.
+func (p committer) setAsideLocked(from int64) error {
+	var parts []io.Reader
+	var size int64
+	for _, s := range p.log.From(from) {
+		first, ok, err := s.Find(from)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			continue
+		}
+		slice, err := s.Slice(first.Pos, 0)
+		if err != nil {
+			return err
+		}
+		defer slice.Release()
+		f, pos := slice.File()
+		for _, h := range append(slices.Clip(s.Holes()), segment.Hole{Pos: s.Size()}) {
+			if h.Pos > pos {
+				parts, size = append(parts, io.NewSectionReader(f, pos, h.Pos-pos)), size+h.Pos-pos
+			}
+			pos = max(pos, h.End)
+		}
+	}
+	if size == 0 {
+		return nil
+	}
+	return p.setAside(from, p.LogEndOffset(), io.MultiReader(parts...), size)
+}

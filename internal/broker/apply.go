@@ -211,7 +211,9 @@ func (r *replica) prepare(img *metadata.Image) {
 	if r.log() != nil {
 		r.compaction = r.b.compactor.NewReplica(r.stored, r.stored.CompactedOffset())
 		r.setTier(img.TopicByID(r.stored.TopicID()).TierID)
-		r.refilling.Store(r.electableThoughEmpty(img))
+		if r.electableThoughEmpty(img) {
+			r.role.change(following, refilling)
+		}
 	}
 }
 
@@ -236,12 +238,12 @@ func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *role
 		if assigned && r.compaction != nil {
 			r.compaction.Update(p) // before setRole lets a new replica fetch
 		}
-		change := r.setRole(b.o.NodeID, p)
-		if change.leading && t.Old != nil && t.Old.Partition(i) != nil {
+		change := r.setRole(p, false)
+		if r.role.leads() && t.Old != nil && t.Old.Partition(i) != nil {
 			b.stats.countISRChange(t.Old.Partition(i).ISR, p.ISR)
 		}
 		if change.leadership {
-			c.leaderships = append(c.leaderships, leadership{tp: r.tp, epoch: p.LeaderEpoch, elected: change.leading})
+			c.leaderships = append(c.leaderships, leadership{tp: r.tp, epoch: p.LeaderEpoch, elected: r.role.leads()})
 		}
 		if !assigned {
 			r.retire()

@@ -45,7 +45,7 @@ func (b *Broker) checkForFollower(req *private.CheckRequest) (gapsBelow int64, e
 				return isElectable(p, req.Replica) && p.Incarnation(req.Replica) == req.Incarnation
 			})
 	}
-	if req.Truncates && r.resigning.Load() {
+	if req.Truncates && r.role.is(resigning) {
 		return 0, fmt.Errorf("%s lacks committed records from offset %d on: %w", r.tp, req.Offset, kerr.CorruptMessage)
 	}
 	return r.log().GapsBelow(), nil
@@ -75,7 +75,7 @@ func isElectable(p *metadata.Partition, id int32) bool {
 // has lost the leadership. That works at every feature level, and under Apache Kafka's controllers.
 func (r *replica) resign(reason string, hasSuccessor func(*metadata.Partition) bool) {
 	r.role.RLock()
-	begins := r.role.leading && hasSuccessor(r.role.state) && !r.resigning.Swap(true)
+	begins := hasSuccessor(r.role.state) && r.role.change(leading, resigning)
 	r.role.RUnlock()
 	if begins {
 		r.b.log.Error("this broker gives up the leadership of a partition", zap.Stringer("partition", r.tp), zap.String("reason", reason))

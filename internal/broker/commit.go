@@ -54,7 +54,7 @@ func (r *replica) await(epoch int32, list *waitList[offsetWait], c offsetWait, r
 func (r *replica) park(epoch int32, list *waitList[offsetWait], w *wait[offsetWait], reached func(*partition.Partition) int64) (parked bool, err error) {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	if !r.role.leading || r.role.epoch != epoch {
+	if !r.role.leads() || r.role.epoch != epoch {
 		return false, r.notLeaderLocked()
 	}
 	r.waits.Lock()
@@ -70,7 +70,7 @@ func (r *replica) park(epoch int32, list *waitList[offsetWait], w *wait[offsetWa
 // after every append, flush, follower fetch and ISR change.
 func (r *replica) advanceHighWatermark() {
 	r.role.RLock()
-	if !r.role.leading {
+	if !r.role.leads() {
 		r.role.RUnlock()
 		return
 	}

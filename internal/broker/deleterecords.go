@@ -72,7 +72,7 @@ func (r *replica) advanceLogStart(to int64) (int64, error) {
 		to = hw
 	}
 	switch {
-	case !r.role.leading:
+	case !r.role.leads():
 		return 0, r.notLeaderLocked()
 	case cfg.CleanupCompact && !cfg.CleanupDelete:
 		return 0, fmt.Errorf("%s: records can be deleted only where cleanup.policy contains delete or is empty: %w", r.tp, kerr.PolicyViolation)
@@ -119,7 +119,7 @@ func (d *deletion) finish(ctx context.Context) (int64, error) {
 func (r *replica) lowWatermark() (int64, error) {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	if !r.role.leading {
+	if !r.role.leads() {
 		return 0, r.notLeaderLocked()
 	}
 	start := r.log().LogStartOffset()

@@ -13,7 +13,7 @@
 //
 //	a produce    produce.go up to the append, commit.go from there to the answer; txnverify.go if it begins a transaction
 //	a fetch      fetch.go; fetchwait.go and watch.go if it waits; coldread.go below the local start
-//	an election  apply.go, then setRole in replica.go
+//	an election  apply.go, then setRole in replica.go; role.go has the states
 //	a tier       tier.go connects a replica with package tier; tierfollowers.go lets followers skip what is uploaded
 //	damage       damage.go; check.go and scrub.go find it, repair.go and repairsource.go repair it
 //

@@ -20,8 +20,8 @@ func (b *Broker) follow(rs ...*replica) {
 	for i, r := range rs {
 		r.role.RLock()
 		switch {
-		case r.role.retired: // its key may already belong to the next incarnation
-		case r.log() == nil || r.log().Err() != nil || r.role.leading || r.role.leader == model.NoLeader:
+		case r.role.is(retired): // its key may already belong to the next incarnation
+		case r.log() == nil || r.log().Err() != nil || r.role.leads() || r.role.leader == model.NoLeader:
 			release = append(release, r.key())
 		default:
 			follow = append(slices.Grow(follow, len(rs)-i), replication.Assignment{
@@ -56,7 +56,7 @@ func (r *replica) key() model.PartitionID {
 func (r *replica) WhileFollowing(leaderEpoch int32, fn func(*partition.Partition)) bool {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	if r.role.leading || r.role.leader == model.NoLeader || r.role.epoch != leaderEpoch {
+	if r.role.leads() || r.role.leader == model.NoLeader || r.role.epoch != leaderEpoch {
 		return false
 	}
 	fn(r.log())

@@ -43,7 +43,9 @@ func (r *replica) electableThoughEmpty(img *metadata.Image) bool {
 
 // CaughtUp implements replication.Follower.
 func (r *replica) CaughtUp() {
-	if r.refilling.Swap(false) {
+	r.role.RLock()
+	defer r.role.RUnlock()
+	if r.role.leader != model.NoLeader && r.role.change(refilling, following) {
 		r.b.registration.ReportDirs(r)
 	}
 }

@@ -33,7 +33,7 @@ func (m members) Broker(id int32) isr.Broker {
 func (r *replica) updateISRLocked(p *metadata.Partition) {
 	r.insync.Lock()
 	defer r.insync.Unlock()
-	if !r.role.leading || len(p.Replicas) < 2 {
+	if !r.role.leads() || len(p.Replicas) < 2 {
 		r.insync.leader = nil
 		return
 	}
@@ -54,7 +54,7 @@ func (r *replica) updateISRLocked(p *metadata.Partition) {
 // fetchedBy records a follower's position and advances the high watermark. The fetch offset must be within the log and must not diverge.
 func (r *replica) fetchedBy(req *FetchRequest, p *FetchPartition) error {
 	r.role.RLock()
-	if !r.role.leading {
+	if !r.role.leads() {
 		defer r.role.RUnlock()
 		return r.notLeaderLocked()
 	}

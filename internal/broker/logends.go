@@ -34,7 +34,7 @@ func (b *Broker) logEnd(q private.LogEndQuery) (end private.LogEnd, ok bool) {
 	r.role.RLock()
 	defer r.role.RUnlock()
 	state := r.role.state
-	if r.role.retired || r.log() == nil || state == unassigned || state.PartitionEpoch < q.PartitionEpoch {
+	if r.role.is(retired) || r.log() == nil || state == unassigned || state.PartitionEpoch < q.PartitionEpoch {
 		return end, false
 	}
 	o := r.log().Offsets()

@@ -255,7 +255,7 @@ func (r *replica) state() string {
 	}
 	r.role.RLock()
 	defer r.role.RUnlock()
-	if r.role.leading {
+	if r.role.leads() {
 		return "leader"
 	}
 	return "follower"

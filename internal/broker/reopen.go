@@ -55,7 +55,7 @@ func (r *replica) knownOffline() bool {
 	r.role.RLock()
 	defer r.role.RUnlock()
 	self, p := r.b.o.NodeID, r.role.state
-	return !r.role.retired && !r.role.leading && (p.Directory(self) == model.LostDirectory || !slices.Contains(p.ISR, self))
+	return !r.role.is(retired) && !r.role.leads() && (p.Directory(self) == model.LostDirectory || !slices.Contains(p.ISR, self))
 }
 
 func (b *Broker) reopen(ctx context.Context, rs []*replica) {

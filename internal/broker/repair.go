@@ -327,7 +327,7 @@ func (r *replica) rangeFor(hole partition.Damage) replication.Range {
 func (r *replica) syncedEpoch() int32 {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	if r.role.leading || r.matchedIn.Load() == r.role.epoch+1 {
+	if r.role.leads() || r.matchedIn.Load() == r.role.epoch+1 {
 		return r.role.epoch
 	}
 	return model.NoEpoch

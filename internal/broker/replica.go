@@ -2,7 +2,6 @@ package broker
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,10 +31,6 @@ type replica struct {
 	manifestAwaited atomic.Pointer[time.Time]
 	// deleting counts the DeleteRecords requests that wait, so that other requests can skip the low watermark.
 	deleting atomic.Int32
-	// refilling is set while the controller must take the replica for offline (kraft.go).
-	refilling atomic.Bool
-	// resigning is set while it must do so to move the leadership away (check.go).
-	resigning atomic.Bool
 	// matchedIn is one more than the leader epoch in which the log was last found to be a prefix of the leader's.
 	matchedIn atomic.Int32
 	// catchUpTo is replication.LogChange.CatchUpTo of the last change.
@@ -44,20 +39,7 @@ type replica struct {
 	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
 	throttled atomic.Pointer[throttledSides]
 
-	// role is held shared by everything that appends to the log or relies on its end (broker.B3). A change of role and the swap at the end of a
-	// move hold it exclusively.
-	role struct {
-		sync.RWMutex
-		retired bool
-		leading bool
-		// recovering is set while an elected replica waits for tierChecked, which says that its log continues the tier.
-		// It counts as a follower without a leader until then.
-		recovering, tierChecked bool
-		leader                  int32               // node id, or model.NoLeader
-		epoch                   int32               // leader epoch
-		epochStart              int64               // the log end when this broker became leader in that epoch
-		state                   *metadata.Partition // of the last image
-	}
+	role role
 
 	// insync tracks the followers. Its leader is nil on a follower, and for a partition with one replica.
 	insync struct {
@@ -94,40 +76,36 @@ func (r *replica) log() *partition.Partition { return r.stored.Partition() }
 type roleChange struct {
 	// leadership is set if this broker was elected, resigned, or leads in a new epoch.
 	leadership bool
-	leading    bool
 	// source is set if the leader or the leader epoch has changed.
 	source bool
 }
 
-// setRole applies the partition's state in the cluster image.
-func (r *replica) setRole(self int32, p *metadata.Partition) roleChange {
+// setRole applies the partition's state in the cluster image. continuesTier is set if that is known of the log.
+func (r *replica) setRole(p *metadata.Partition, continuesTier bool) roleChange {
 	r.role.Lock()
-	recovering, leader := r.setTierRoleLocked(self, p), p.Leader
-	if recovering {
+	self, leader, led := r.b.o.NodeID, p.Leader, r.role.leads()
+	r.role.change(r.role.kind(), r.role.next(self, p, r.tier.Load() != nil && !continuesTier))
+	r.setTierRoleLocked(p)
+	leads := r.role.leads()
+	if leader == self && !leads || r.role.is(retired) {
 		leader = model.NoLeader
 	}
-	leading := leader == self
 	c := roleChange{
-		leading:    leading,
-		leadership: leading != r.role.leading || leading && p.LeaderEpoch != r.role.epoch,
+		leadership: leads != led || leads && p.LeaderEpoch != r.role.epoch,
 		source:     r.role.leader != leader || r.role.epoch != p.LeaderEpoch,
 	}
-	if leading && c.leadership && r.log() != nil {
+	if leads && c.leadership && r.log() != nil {
 		r.role.epochStart = r.log().LogEndOffset()
 		if err := r.log().BecomeLeader(p.LeaderEpoch); err != nil {
 			r.stored.HandleError(err)
 		}
 	}
-	r.role.leading, r.role.leader, r.role.epoch, r.role.state = leading, leader, p.LeaderEpoch, p
-	r.role.recovering = recovering
-	if !leading {
-		r.resigning.Store(false)
-	}
+	r.role.leader, r.role.epoch, r.role.state = leader, p.LeaderEpoch, p
 	if r.log() != nil {
 		r.updateISRLocked(p)
 	}
 	var resigned error
-	if c.leadership && !leading {
+	if c.leadership && !leads {
 		resigned = r.notLeaderLocked()
 	}
 	r.role.Unlock()
@@ -138,7 +116,7 @@ func (r *replica) setRole(self int32, p *metadata.Partition) roleChange {
 		r.advanceHighWatermark()
 		if c.leadership || c.source || r.stored.Err() != nil {
 			r.wakeReaders(anything)
-		} else if leading && len(p.ISR) < len(p.Replicas) {
+		} else if leads && len(p.ISR) < len(p.Replicas) {
 			r.wakeReaders(outOfSync)
 		}
 	}
@@ -148,7 +126,8 @@ func (r *replica) setRole(self int32, p *metadata.Partition) roleChange {
 // retire ends the replica's role for good and fails the requests that wait on it. The log stays open.
 func (r *replica) retire() {
 	r.role.Lock()
-	r.role.retired, r.role.leading, r.role.leader = true, false, model.NoLeader
+	r.role.change(r.role.kind(), retired)
+	r.role.leader = model.NoLeader
 	r.closeTier()
 	err := r.notLeaderLocked()
 	r.role.Unlock()
@@ -169,7 +148,7 @@ func (r *replica) checkLeaderEpoch(client int32, needLeader bool) error {
 	if err := checkEpoch(client, r.role.epoch); err != nil {
 		return fmt.Errorf("%s: %w", r.tp, err)
 	}
-	if needLeader && !r.role.leading || r.role.retired || r.role.recovering { // a fetch session would wait on a retired replica for ever
+	if needLeader && !r.role.leads() || r.role.is(retired, recovering) { // a fetch session would wait on a retired replica for ever
 		return r.notLeaderLocked()
 	}
 	return nil
@@ -191,9 +170,9 @@ func (r *replica) notLeaderLocked() error {
 	return fmt.Errorf("%s is led by node %d in epoch %d, not by this one: %w", r.tp, r.role.leader, r.role.epoch, kerr.NotLeaderForPartition)
 }
 
-// hasReplica reports whether a node is part of the assignment.
-func (r *replica) hasReplica(id int32) bool {
+// partitionState returns the partition as of the last role.
+func (r *replica) partitionState() *metadata.Partition {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	return slices.Contains(r.role.state.Replicas, id)
+	return r.role.state
 }

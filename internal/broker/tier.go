@@ -54,11 +54,7 @@ func (b *Broker) applyTier(t *metadata.TopicDelta, c *roleChanges) {
 			continue
 		}
 		r.setTier(t.New.TierID)
-		r.role.Lock()
-		r.role.tierChecked = true // a new tier is empty
-		state := r.role.state
-		r.role.Unlock()
-		if change := r.setRole(b.o.NodeID, state); change.source {
+		if change := r.setRole(r.partitionState(), true); change.source { // a new tier is empty
 			c.newSource = append(c.newSource, r)
 		}
 	}
@@ -106,28 +102,15 @@ func (r *replica) wakeTier() {
 	}
 }
 
-// setTierRoleLocked passes a role to the tier. It reports whether the replica was elected, but must first compare its log
-// with the tier. The caller holds role exclusively, and has not changed it yet.
-func (r *replica) setTierRoleLocked(self int32, p *metadata.Partition) (waits bool) {
-	t := r.tier.Load()
-	if t == nil {
-		return false
-	}
-	if p.Leader != self {
-		r.role.tierChecked = false
+// setTierRoleLocked passes the role to the tier.
+func (r *replica) setTierRoleLocked(p *metadata.Partition) {
+	switch t := r.tier.Load(); {
+	case t == nil:
+	case r.role.leads() || r.role.is(recovering):
+		t.Lead(tier.Leadership{Epoch: p.LeaderEpoch, Recovering: r.role.is(recovering), Alone: len(p.Replicas) == 1})
+	default:
 		t.Follow()
-		return false
 	}
-	// In an epoch that this broker has missed, another replica may have uploaded.
-	missed := p.LeaderEpoch > r.role.epoch+1 || p.LeaderEpoch > r.role.epoch && !r.role.leading
-	if missed || r.role.state == unassigned {
-		r.role.tierChecked = false
-	}
-	if !p.Recovering && !r.role.recovering { // mutant: lead-without-claim
-		r.role.tierChecked = true
-	}
-	t.Lead(tier.Leadership{Epoch: p.LeaderEpoch, Recovering: !r.role.tierChecked, Alone: len(p.Replicas) == 1})
-	return !r.role.tierChecked
 }
 
 // tieredReplica is a replica as one of its tiers sees it.
@@ -179,9 +162,8 @@ func (t tieredReplica) Change(fn func(*partition.Partition) error) error {
 func (t tieredReplica) Recover(leaderEpoch int32, fn func(*partition.Partition) error) error {
 	r, b := t.r, t.r.b
 	generation := r.log().Generation()
-	waits := func() bool { return r.role.recovering && r.role.epoch == leaderEpoch }
 	err := t.Change(func(log *partition.Partition) error {
-		if !waits() {
+		if !r.role.is(recovering) || r.role.epoch != leaderEpoch {
 			return r.notLeaderLocked()
 		}
 		return fn(log)
@@ -196,12 +178,8 @@ func (t tieredReplica) Recover(leaderEpoch int32, fn func(*partition.Partition) 
 	}
 	b.applying.Lock()
 	defer b.applying.Unlock()
-	r.role.Lock()
-	state, current := r.role.state, waits() && !r.role.retired
-	r.role.tierChecked = r.role.tierChecked || current
-	r.role.Unlock()
-	if current {
-		r.setRole(b.o.NodeID, state)
+	if p := r.partitionState(); r.role.is(recovering) && p.LeaderEpoch == leaderEpoch {
+		r.setRole(p, true)
 		r.compaction.Check()
 	}
 	return nil

@@ -55,8 +55,8 @@ type Registry struct {
 
 	mu struct {
 		sync.Mutex
-		// elected is what the runtime was told last.
-		elected Leader
+		// elected is what the runtime was told last, or nil. Each election has its own pointer.
+		elected *Leader
 	}
 }
 

@@ -2,13 +2,63 @@ package registry
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator/coordtest"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 func TestUnavailableNamesTheCause(t *testing.T) {
 	require.ErrorContains(t, unavailable(context.DeadlineExceeded), "timed out while it waited for _schemas")
 	require.NotContains(t, unavailable(kerr.NotCoordinator).Error(), "..")
+}
+
+// The metadata name the leader of a tiered partition before it has checked the tier, and until then its log refuses it.
+func TestLeaderServesOnceItsLogHasRecovered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, id := metadata.NewBuilder(metadata.Empty()), model.UUID{1}
+		require.NoError(t, b.Apply(&metadata.TopicRecord{Name: model.SchemasTopic, ID: id}))
+		led := metadata.Partition{Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LeaderEpoch: 3, Directories: []model.UUID{{}}, Incarnations: []int64{1}}
+		require.NoError(t, b.Apply(&metadata.PartitionRecord{TopicID: id, State: led}))
+		log := &recoveringLog{Log: coordtest.New()}
+		log.Lead(schemasPartition, 3)
+		r, err := New(Options{NodeID: 1, Image: b.Peek, Applied: b.Peek, Log: log, Logger: zap.NewNop()})
+		require.NoError(t, err)
+		go r.rt.Run(t.Context())
+		ask := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			return r.retry(ctx, func(*tenure) error {
+				_, _, err := r.leaderPositions(ctx)
+				return err
+			})
+		}
+		require.Error(t, ask())
+		log.recovered.Store(true)
+		require.NoError(t, ask())
+	})
+}
+
+// recoveringLog has one record, which it commits once it has recovered.
+type recoveringLog struct {
+	*coordtest.Log
+	recovered atomic.Bool
+}
+
+func (*recoveringLog) Bounds(model.TopicPartition) (int64, int64, int64, error) { return 0, 0, 1, nil }
+
+func (l *recoveringLog) OnCommitted(_ model.TopicPartition, _ int32, _ int64, fn func(error)) {
+	if l.recovered.Load() {
+		fn(nil)
+	} else {
+		fn(kerr.NotLeaderForPartition)
+	}
 }

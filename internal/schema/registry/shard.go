@@ -40,20 +40,30 @@ func (l tailOfLog) Bounds(tp model.TopicPartition) (logStart, highWatermark, log
 }
 
 // lead tells the runtime of the epoch in which this broker leads, and returns it.
-func (r *Registry) lead() (Leader, error) {
+func (r *Registry) lead() (*Leader, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := r.o.Applied().Topic(model.SchemasTopic)
 	if t == nil || len(t.Partitions) == 0 || t.Partitions[0].Leader != r.o.NodeID {
-		return Leader{}, fmt.Errorf("broker %d does not lead %s: %w", r.o.NodeID, model.SchemasTopic, kerr.NotCoordinator)
+		return nil, fmt.Errorf("broker %d does not lead %s: %w", r.o.NodeID, model.SchemasTopic, kerr.NotCoordinator)
 	}
 	now := Leader{TopicID: t.ID, ID: r.o.NodeID, Epoch: t.Partitions[0].LeaderEpoch}
-	if now != r.mu.elected {
+	if r.mu.elected == nil || now != *r.mu.elected {
 		r.rt.Resigned(0, model.NoEpoch) // the topic may be a new one, whose epochs begin again
 		r.rt.Elected(0, now.Epoch)
-		r.mu.elected = now
+		r.mu.elected = &now
 	}
-	return now, nil
+	return r.mu.elected, nil
+}
+
+// forget makes lead repeat an election that the runtime has given up. That happens without a new epoch if the log was not ready,
+// as while its leader checks the tier.
+func (r *Registry) forget(election *Leader) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.elected == election {
+		r.mu.elected = nil
+	}
 }
 
 // leaderPositions returns a position that includes every answered change, and the end of the log.
@@ -67,6 +77,9 @@ func (r *Registry) leaderPositions(ctx context.Context) (answered, end position,
 		epoch := r.rt.LeaderEpoch(0)
 		return coordinator.ReadOnly(), [2]position{{leader.TopicID, epoch, max(committed, s.inherited)}, {leader.TopicID, epoch, end}}, err
 	})
+	if errors.Is(err, kerr.NotCoordinator) {
+		r.forget(leader)
+	}
 	return both[0], both[1], err
 }
 

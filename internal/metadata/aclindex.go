@@ -36,13 +36,14 @@ func (p *byPatternType[V]) of(a *ACL) *V {
 
 // visitPatterns visits the values of all patterns that match a resource name. Some of the values may be zero.
 func visitPatterns[V comparable](t *radixTree[byPatternType[V]], name string, visit func(V)) {
-	t.prefixes(name, func(p byPatternType[V], whole bool) {
+	radixPrefixes(t, name, func(p byPatternType[V], whole bool) {
 		visit(p.prefixed)
 		if whole {
 			visit(p.literal)
 		}
 	})
-	visit(t.get(ACLWildcard).literal)
+
+	visit(radixGet(t, ACLWildcard).literal)
 }
 
 // aclRule is a parsed ACL in an immutable linked list.
@@ -73,9 +74,9 @@ func (img *Image) ACLIndex(t kmsg.ACLResourceType) ACLIndex {
 
 // update adds an ACL (change +1) or removes it (change -1).
 func (x *ACLIndex) update(a *ACL, change int) {
-	count := x.counts.get(a.ResourceName)
+	count := radixGet(x.counts, a.ResourceName)
 	*count.of(a) += change
-	x.counts = x.counts.with(a.ResourceName, count)
+	x.counts = radixWith(x.counts, a.ResourceName, count)
 
 	principal, _ := identity.ParsePrincipal(a.Principal) // the controller has checked it; the zero principal matches no client
 	hosts, address := ACLHostRange(a.Host), ""
@@ -83,17 +84,17 @@ func (x *ACLIndex) update(a *ACL, change int) {
 		b := hosts.Addr().As16()
 		address = string(b[:])
 	}
-	byResource := x.byPrincipal.get(principal.Name)
-	patterns := byResource.get(a.ResourceName)
+	byResource := radixGet(x.byPrincipal, principal.Name)
+	patterns := radixGet(byResource, a.ResourceName)
 	byAddress := *patterns.of(a)
-	rules := byAddress.get(address)
+	rules := radixGet(byAddress, address)
 	if change > 0 {
 		rules = &aclRule{acl: a, principalType: principal.Type, hosts: hosts, next: rules}
 	} else {
 		rules = rules.without(a)
 	}
-	*patterns.of(a) = byAddress.with(address, rules)
-	x.byPrincipal = x.byPrincipal.with(principal.Name, byResource.with(a.ResourceName, patterns))
+	*patterns.of(a) = radixWith(byAddress, address, rules)
+	x.byPrincipal = radixWith(x.byPrincipal, principal.Name, radixWith(byResource, a.ResourceName, patterns))
 }
 
 // Covers reports whether the pattern of any ACL, of any principal, matches a resource name.
@@ -107,7 +108,7 @@ func (x ACLIndex) Covers(name string) bool {
 // The address must be unmapped and without a zone. An invalid one matches only the wildcard host.
 func (x ACLIndex) Visit(principal identity.Principal, addr netip.Addr, name string, visit func(*ACL)) {
 	for _, p := range [...]identity.Principal{principal, identity.User(ACLWildcard)} {
-		visitPatterns(x.byPrincipal.get(p.Name), name, func(rules *rulesByAddress) { visitRules(rules, p.Type, addr, visit) })
+		visitPatterns(radixGet(x.byPrincipal, p.Name), name, func(rules *rulesByAddress) { visitRules(rules, p.Type, addr, visit) })
 	}
 }
 
@@ -116,11 +117,12 @@ func (x ACLIndex) Contains(principal identity.Principal, addr netip.Addr, test f
 	found := false
 	visit := func(a *ACL) { found = found || test(a) }
 	for _, p := range [...]identity.Principal{principal, identity.User(ACLWildcard)} {
-		x.byPrincipal.get(p.Name).contains(func(patterns byPatternType[*rulesByAddress]) bool {
+		radixContains(radixGet(x.byPrincipal, p.Name), func(patterns byPatternType[*rulesByAddress]) bool {
 			visitRules(patterns.literal, p.Type, addr, visit)
 			visitRules(patterns.prefixed, p.Type, addr, visit)
 			return found
 		})
+
 	}
 	return found
 }
@@ -130,11 +132,12 @@ func visitRules(rules *rulesByAddress, principalType string, addr netip.Addr, vi
 		return
 	}
 	address := addr.As16()
-	rules.prefixes(string(address[:]), func(r *aclRule, _ bool) {
+	radixPrefixes(rules, string(address[:]), func(r *aclRule, _ bool) {
 		for ; r != nil; r = r.next {
 			if r.principalType == principalType && (r.acl.Host == ACLWildcard || r.hosts.Contains(addr)) {
 				visit(r.acl)
 			}
 		}
 	})
+
 }

@@ -81,11 +81,11 @@ type ACLVersion struct{ lastEdit *editToken }
 func (img *Image) ACLVersion() ACLVersion { return ACLVersion{img.acls.owner} }
 
 // ACLCount returns the number of ACLs.
-func (img *Image) ACLCount() int { return img.acls.len() }
+func (img *Image) ACLCount() int { return mapLen(img.acls) }
 
 // HasACL reports whether the image has exactly this ACL.
 func (img *Image) HasACL(a ACL) bool {
-	_, ok := img.acls.get(&a)
+	_, ok := mapGet(img.acls, &a)
 	return ok
 }
 
@@ -93,7 +93,7 @@ func (img *Image) HasACL(a ACL) bool {
 // Two empty strings give all ACLs. The ACLs must not be modified (metadata.M1).
 func (img *Image) ACLsFrom(resourceName, principal string) iter.Seq[*ACL] {
 	start := &ACL{ResourceName: resourceName, Principal: principal}
-	return seconds(img.acls.from(&start))
+	return seconds(mapFrom(img.acls, &start))
 }
 
 func (img *Image) yieldACLs(yield func(Record) bool) bool {
@@ -112,7 +112,7 @@ func (b *Builder) addACL(a *ACL) error {
 	if b.next.HasACL(*a) {
 		return mismatch("ACL %v exists already", *a)
 	}
-	b.next.acls = b.next.acls.put(b.token, a, a)
+	b.next.acls = mapPut(b.next.acls, b.token, a, a)
 	b.next.aclIndexes[a.ResourceType].update(a, +1)
 	return nil
 }
@@ -121,7 +121,7 @@ func (b *Builder) removeACL(a *ACL) error {
 	if !b.next.HasACL(*a) {
 		return mismatch("ACL %v is removed but does not exist", *a)
 	}
-	b.next.acls = b.next.acls.remove(b.token, a)
+	b.next.acls = mapRemove(b.next.acls, b.token, a)
 	b.next.aclIndexes[a.ResourceType].update(a, -1)
 	return nil
 }

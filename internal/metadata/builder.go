@@ -293,10 +293,10 @@ func (b *Builder) config(r *ConfigRecord) {
 	}
 	if len(kv) == 0 {
 		b.configs[r.Resource] = false // the next record of it starts from nothing
-		b.next.configs = b.next.configs.remove(b.token, r.Resource)
+		b.next.configs = mapRemove(b.next.configs, b.token, r.Resource)
 		return
 	}
-	b.next.configs = b.next.configs.put(b.token, r.Resource, kv)
+	b.next.configs = mapPut(b.next.configs, b.token, r.Resource, kv)
 }
 
 func (b *Builder) producerIDs(r *ProducerIDsRecord) error {

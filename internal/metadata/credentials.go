@@ -70,24 +70,26 @@ func (t *DelegationToken) Involves(p identity.Principal) bool {
 
 // SCRAMUser returns the credentials of a user, ordered by mechanism. The slice must not be modified (metadata.M1).
 func (img *Image) SCRAMUser(name string) []scram.User {
-	credentials, _ := img.scramUsers.get(name)
+	credentials, _ := mapGet(img.scramUsers, name)
 	return credentials
 }
 
 // SCRAMUsers iterates over the users that have a credential, by name.
-func (img *Image) SCRAMUsers() iter.Seq2[string, []scram.User] { return img.scramUsers.from(nil) }
+func (img *Image) SCRAMUsers() iter.Seq2[string, []scram.User] { return mapFrom(img.scramUsers, nil) }
 
 // DelegationToken returns the token of an id, or nil. An expired token stays until the controller removes it.
 func (img *Image) DelegationToken(id string) *DelegationToken {
-	t, _ := img.tokens.get(id)
+	t, _ := mapGet(img.tokens, id)
 	return t
 }
 
 // DelegationTokens iterates over all tokens by id.
-func (img *Image) DelegationTokens() iter.Seq[*DelegationToken] { return seconds(img.tokens.from(nil)) }
+func (img *Image) DelegationTokens() iter.Seq[*DelegationToken] {
+	return seconds(mapFrom(img.tokens, nil))
+}
 
 // DelegationTokenCount returns the number of tokens.
-func (img *Image) DelegationTokenCount() int { return img.tokens.len() }
+func (img *Image) DelegationTokenCount() int { return mapLen(img.tokens) }
 
 func (img *Image) yieldCredentials(yield func(Record) bool) bool {
 	for _, credentials := range img.SCRAMUsers() {
@@ -120,7 +122,7 @@ func (r *SCRAMCredentialRecord) applyCredential(b *Builder) error {
 	}
 	credentials := append(b.otherCredentials(u.Name, u.Mechanism), u)
 	slices.SortFunc(credentials, func(x, y scram.User) int { return cmp.Compare(x.Mechanism, y.Mechanism) })
-	b.next.scramUsers = b.next.scramUsers.put(b.token, u.Name, credentials)
+	b.next.scramUsers = mapPut(b.next.scramUsers, b.token, u.Name, credentials)
 	return nil
 }
 
@@ -129,15 +131,15 @@ func (r *RemoveSCRAMCredentialRecord) applyCredential(b *Builder) error {
 	case len(b.next.SCRAMUser(r.Name)):
 		return mismatch("user %q has no credential for %v to remove", r.Name, r.Mechanism)
 	case 0:
-		b.next.scramUsers = b.next.scramUsers.remove(b.token, r.Name)
+		b.next.scramUsers = mapRemove(b.next.scramUsers, b.token, r.Name)
 	default:
-		b.next.scramUsers = b.next.scramUsers.put(b.token, r.Name, rest)
+		b.next.scramUsers = mapPut(b.next.scramUsers, b.token, r.Name, rest)
 	}
 	return nil
 }
 
 func (r *DelegationTokenRecord) applyCredential(b *Builder) error { //nolint:unparam // the other credential records can fail
-	b.next.tokens = b.next.tokens.put(b.token, r.Token.ID, &r.Token)
+	b.next.tokens = mapPut(b.next.tokens, b.token, r.Token.ID, &r.Token)
 	return nil
 }
 
@@ -145,7 +147,7 @@ func (r *RemoveDelegationTokenRecord) applyCredential(b *Builder) error {
 	if b.next.DelegationToken(r.ID) == nil {
 		return mismatch("there is no delegation token %q to remove", r.ID)
 	}
-	b.next.tokens = b.next.tokens.remove(b.token, r.ID)
+	b.next.tokens = mapRemove(b.next.tokens, b.token, r.ID)
 	return nil
 }
 

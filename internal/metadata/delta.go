@@ -90,13 +90,13 @@ func (d *Delta) Merge(next *Delta) *Delta {
 func Diff(from, to *Image) *Delta {
 	d := &Delta{Old: from, New: to, ProducerIDs: from.nextProducerID != to.nextProducerID}
 	d.Controllers = !slices.EqualFunc(from.controllers, to.controllers, (*Controller).Equal)
-	for id, o := range from.byID.from(nil) {
+	for id, o := range mapFrom(from.byID, nil) {
 		n := to.TopicByID(id)
 		if n != o {
 			d.Topics = append(d.Topics, TopicDelta{Old: o, New: n, Partitions: changedPartitions(o, n)})
 		}
 	}
-	for id, n := range to.byID.from(nil) {
+	for id, n := range mapFrom(to.byID, nil) {
 		if from.TopicByID(id) == nil {
 			d.Topics = append(d.Topics, TopicDelta{New: n, Partitions: changedPartitions(nil, n)})
 		}

@@ -90,13 +90,13 @@ func (img *Image) Epoch() int32 { return img.epoch }
 
 // Topic returns a topic by name, nil when there is none.
 func (img *Image) Topic(name string) *Topic {
-	t, _ := img.byName.get(name)
+	t, _ := mapGet(img.byName, name)
 	return t
 }
 
 // TopicByID returns a topic by id, nil when there is none.
 func (img *Image) TopicByID(id model.UUID) *Topic {
-	t, _ := img.byID.get(id)
+	t, _ := mapGet(img.byID, id)
 	return t
 }
 
@@ -109,10 +109,12 @@ func (img *Image) Partition(tp model.TopicPartition) *Partition {
 }
 
 // AllTopics iterates over all topics in the order of their names.
-func (img *Image) AllTopics() iter.Seq[*Topic] { return seconds(img.byName.from(nil)) }
+func (img *Image) AllTopics() iter.Seq[*Topic] { return seconds(mapFrom(img.byName, nil)) }
 
 // TopicsFrom iterates over the topics with names at or above start, in order.
-func (img *Image) TopicsFrom(start string) iter.Seq[*Topic] { return seconds(img.byName.from(&start)) }
+func (img *Image) TopicsFrom(start string) iter.Seq[*Topic] {
+	return seconds(mapFrom(img.byName, &start))
+}
 
 func seconds[K, V any](s iter.Seq2[K, V]) iter.Seq[V] {
 	return func(yield func(V) bool) {
@@ -125,7 +127,7 @@ func seconds[K, V any](s iter.Seq2[K, V]) iter.Seq[V] {
 }
 
 // TopicCount returns the number of topics.
-func (img *Image) TopicCount() int { return img.byName.len() }
+func (img *Image) TopicCount() int { return mapLen(img.byName) }
 
 // PartitionCount returns the number of partitions of all topics.
 func (img *Image) PartitionCount() int { return img.partitions }
@@ -172,19 +174,19 @@ func (img *Image) BrokerCount() int { return len(img.brokers) }
 
 // Config returns the overrides of a resource, nil when it has none. The map must not be modified (metadata.M1).
 func (img *Image) Config(t ResourceType, name string) map[string]string {
-	m, _ := img.configs.get(ConfigResource{t, name})
+	m, _ := mapGet(img.configs, ConfigResource{t, name})
 	return m
 }
 
 // Configs iterates over all resources with overrides, by type and name. The maps must not be modified (metadata.M1).
 func (img *Image) Configs() iter.Seq2[ConfigResource, map[string]string] {
-	return img.configs.from(nil)
+	return mapFrom(img.configs, nil)
 }
 
 // ConfigsOf is Configs for the resources of one type.
 func (img *Image) ConfigsOf(t ResourceType) iter.Seq2[string, map[string]string] {
 	return func(yield func(string, map[string]string) bool) {
-		for res, values := range img.configs.from(&ConfigResource{Type: t}) {
+		for res, values := range mapFrom(img.configs, &ConfigResource{Type: t}) {
 			if res.Type != t || !yield(res.Name, values) {
 				return
 			}

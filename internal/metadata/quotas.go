@@ -75,19 +75,19 @@ type quotaShapes [QuotaNamed + 1][QuotaNamed + 1]int32
 func (img *Image) Quotas() Quotas { return Quotas{img.quotas, img.quotaShapes} }
 
 // Len returns the number of entities that have a limit.
-func (q Quotas) Len() int { return q.entities.len() }
+func (q Quotas) Len() int { return mapLen(q.entities) }
 
 // Of returns the limits that are set on exactly this entity.
 func (q Quotas) Of(e QuotaEntity) QuotaLimits {
 	if q.shapes[e.User.Match][e.ClientID.Match] == 0 {
 		return QuotaLimits{}
 	}
-	limits, _ := q.entities.get(e)
+	limits, _ := mapGet(q.entities, e)
 	return limits
 }
 
 // All iterates over the entities in order. IP entities come first.
-func (q Quotas) All() iter.Seq2[QuotaEntity, QuotaLimits] { return q.entities.from(nil) }
+func (q Quotas) All() iter.Seq2[QuotaEntity, QuotaLimits] { return mapFrom(q.entities, nil) }
 
 // Same reports, in constant time, whether no record has touched the quotas between q and o.
 func (q Quotas) Same(o Quotas) bool { return q.entities.tree == o.entities.tree }
@@ -126,13 +126,13 @@ func (b *Builder) clientQuota(r *ClientQuotaRecord) error {
 	if r.Key >= QuotaKeys || r.Value < 0 || math.IsNaN(r.Value) {
 		return mismatch("quota key %d with value %v", r.Key, r.Value)
 	}
-	limits, before := b.next.Quotas().Of(r.Entity), b.next.quotas.len()
+	limits, before := b.next.Quotas().Of(r.Entity), mapLen(b.next.quotas)
 	if limits[r.Key] = r.Value; limits == (QuotaLimits{}) {
-		b.next.quotas = b.next.quotas.remove(b.token, r.Entity)
+		b.next.quotas = mapRemove(b.next.quotas, b.token, r.Entity)
 	} else {
-		b.next.quotas = b.next.quotas.put(b.token, r.Entity, limits)
+		b.next.quotas = mapPut(b.next.quotas, b.token, r.Entity, limits)
 	}
-	b.next.quotaShapes[r.Entity.User.Match][r.Entity.ClientID.Match] += int32(b.next.quotas.len() - before)
+	b.next.quotaShapes[r.Entity.User.Match][r.Entity.ClientID.Match] += int32(mapLen(b.next.quotas) - before)
 	return nil
 }
 

@@ -19,8 +19,8 @@ type radixTree[V comparable] struct {
 	children []*radixTree[V]
 }
 
-// child returns the subtree in which the rest of a key continues, or nil.
-func (t *radixTree[V]) child(rest string) *radixTree[V] {
+// radixChild returns the subtree in which the rest of a key continues, or nil.
+func radixChild[V comparable](t *radixTree[V], rest string) *radixTree[V] {
 	if rest != "" {
 		if i := strings.IndexByte(t.initials, rest[0]); i >= 0 {
 			return t.children[i]
@@ -29,8 +29,8 @@ func (t *radixTree[V]) child(rest string) *radixTree[V] {
 	return nil
 }
 
-func (t *radixTree[V]) get(key string) (value V) {
-	for ; t != nil && strings.HasPrefix(key, t.label); t = t.child(key) {
+func radixGet[V comparable](t *radixTree[V], key string) (value V) {
+	for ; t != nil && strings.HasPrefix(key, t.label); t = radixChild(t, key) {
 		if key = key[len(t.label):]; key == "" {
 			return t.value
 		}
@@ -38,18 +38,18 @@ func (t *radixTree[V]) get(key string) (value V) {
 	return value
 }
 
-// prefixes visits the values of all keys that are prefixes of key, shortest first. whole is set for key itself.
-func (t *radixTree[V]) prefixes(key string, visit func(value V, whole bool)) {
+// radixPrefixes visits the values of all keys that are prefixes of key, shortest first. whole is set for key itself.
+func radixPrefixes[V comparable](t *radixTree[V], key string, visit func(value V, whole bool)) {
 	var none V
-	for ; t != nil && strings.HasPrefix(key, t.label); t = t.child(key) {
+	for ; t != nil && strings.HasPrefix(key, t.label); t = radixChild(t, key) {
 		if key = key[len(t.label):]; t.value != none {
 			visit(t.value, key == "")
 		}
 	}
 }
 
-// contains reports whether any value passes the test.
-func (t *radixTree[V]) contains(test func(V) bool) bool {
+// radixContains reports whether any value passes the test.
+func radixContains[V comparable](t *radixTree[V], test func(V) bool) bool {
 	if t == nil {
 		return false
 	}
@@ -58,17 +58,17 @@ func (t *radixTree[V]) contains(test func(V) bool) bool {
 		return true
 	}
 	for _, c := range t.children {
-		if c.contains(test) {
+		if radixContains(c, test) {
 			return true
 		}
 	}
 	return false
 }
 
-// with returns a tree in which key has the value; the zero value removes the key. Only the path to the key is copied.
-func (t *radixTree[V]) with(key string, value V) *radixTree[V] {
+// radixWith returns a tree in which key has the value; the zero value removes the key. Only the path to the key is copied.
+func radixWith[V comparable](t *radixTree[V], key string, value V) *radixTree[V] {
 	if t == nil {
-		return (&radixTree[V]{label: key, value: value}).compact()
+		return radixCompact(&radixTree[V]{label: key, value: value})
 	}
 	shared := 0
 	for shared < min(len(key), len(t.label)) && key[shared] == t.label[shared] {
@@ -83,13 +83,13 @@ func (t *radixTree[V]) with(key string, value V) *radixTree[V] {
 	if rest := key[shared:]; rest == "" {
 		n.value = value
 	} else {
-		n.replaceChild(rest[:1], n.child(rest).with(rest, value))
+		radixReplaceChild(&n, rest[:1], radixWith(radixChild(&n, rest), rest, value))
 	}
-	return n.compact()
+	return radixCompact(&n)
 }
 
-// replaceChild sets or, with nil, removes a child of a node that is not shared yet.
-func (t *radixTree[V]) replaceChild(initial string, c *radixTree[V]) {
+// radixReplaceChild sets or, with nil, removes a child of a node that is not shared yet.
+func radixReplaceChild[V comparable](t *radixTree[V], initial string, c *radixTree[V]) {
 	i := strings.Index(t.initials, initial)
 	switch {
 	case i >= 0 && c != nil:
@@ -102,8 +102,8 @@ func (t *radixTree[V]) replaceChild(initial string, c *radixTree[V]) {
 	}
 }
 
-// compact drops a node that has no value and does not branch, so that removals give memory back.
-func (t *radixTree[V]) compact() *radixTree[V] {
+// radixCompact drops a node that has no value and does not branch, so that removals give memory back.
+func radixCompact[V comparable](t *radixTree[V]) *radixTree[V] {
 	var none V
 	switch {
 	case t.value != none || len(t.children) > 1:

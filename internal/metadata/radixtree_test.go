@@ -24,7 +24,7 @@ func TestRadixTreeAgreesWithAMap(t *testing.T) {
 		for _, removals := range orders {
 			var tree *radixTree[int]
 			want := map[string]int{}
-			set := func(key string, value int) { tree, want[key] = tree.with(key, value), value }
+			set := func(key string, value int) { tree, want[key] = radixWith(tree, key, value), value }
 			for i, key := range insertions {
 				set(key, i+1)
 				if i%3 == 0 {
@@ -55,15 +55,16 @@ func requireSameTree(t *testing.T, want map[string]int, tree *radixTree[int]) {
 			}
 		}
 		exact := 0
-		tree.prefixes(key, func(v int, whole bool) {
+		radixPrefixes(tree, key, func(v int, whole bool) {
 			if path = append(path, v); whole {
 				exact += v
 			}
 		})
-		if tree.get(key) != value || exact != value || !slices.Equal(wantPath, path) {
-			t.Fatalf("key %q: got %d and %d on path %v, want %d on path %v", key, tree.get(key), exact, path, value, wantPath)
+
+		if radixGet(tree, key) != value || exact != value || !slices.Equal(wantPath, path) {
+			t.Fatalf("key %q: got %d and %d on path %v, want %d on path %v", key, radixGet(tree, key), exact, path, value, wantPath)
 		}
 	}
-	require.False(t, tree.contains(func(v int) bool { unvisited -= v; return false }))
+	require.False(t, radixContains(tree, func(v int) bool { unvisited -= v; return false }))
 	require.Zero(t, unvisited)
 }

@@ -95,11 +95,11 @@ func (t TopicRemovals) Of(partition int32) *Removal {
 func (img *Image) TracksRemovals() bool { return img.Feature(FeatureKbrokerVersion) >= LevelGroupHolds }
 
 // HasRemovals reports whether any partition may have a Removal.
-func (img *Image) HasRemovals() bool { return img.removals.len() > 0 }
+func (img *Image) HasRemovals() bool { return mapLen(img.removals) > 0 }
 
 // Removals returns the removals of a topic.
 func (img *Image) Removals(topic model.UUID) TopicRemovals {
-	t, _ := img.removals.get(topic)
+	t, _ := mapGet(img.removals, topic)
 	return t
 }
 
@@ -142,7 +142,7 @@ func (b *Builder) removal(r *RemovalRecord) error {
 		t.partitions = append(t.partitions, nil)
 	}
 	t.partitions[r.ID.Partition] = &r.Removal
-	b.next.removals = b.next.removals.put(b.token, r.ID.Topic, t)
+	b.next.removals = mapPut(b.next.removals, b.token, r.ID.Topic, t)
 	b.removals = append(b.removals, r.ID)
 	return nil
 }
@@ -158,7 +158,7 @@ func (b *Builder) untracked(r *UntrackedRecord) error {
 func (b *Builder) markUntracked(topic model.UUID) {
 	t := b.next.Removals(topic)
 	t.untracked = true
-	b.next.removals = b.next.removals.put(b.token, topic, t)
+	b.next.removals = mapPut(b.next.removals, b.token, topic, t)
 }
 
 // beginTracking marks the existing topics if a record raises the level to LevelGroupHolds. A snapshot lists its
@@ -174,13 +174,13 @@ func (b *Builder) beginTracking(r *FeatureRecord) {
 
 // dropRemovals forgets the removals of a deleted topic.
 func (b *Builder) dropRemovals(topic model.UUID) {
-	if _, ok := b.next.removals.get(topic); ok {
-		b.next.removals = b.next.removals.remove(b.token, topic)
+	if _, ok := mapGet(b.next.removals, topic); ok {
+		b.next.removals = mapRemove(b.next.removals, b.token, topic)
 	}
 }
 
 func (img *Image) yieldRemovals(yield func(Record) bool) bool {
-	for topic, t := range img.removals.from(nil) {
+	for topic, t := range mapFrom(img.removals, nil) {
 		if t.untracked && !yield(&UntrackedRecord{TopicID: topic}) {
 			return false
 		}
@@ -195,7 +195,7 @@ func (img *Image) yieldRemovals(yield func(Record) bool) bool {
 
 // changedRemovals lists the partitions whose Removal is new or different in the second image.
 func changedRemovals(from, to *Image) (ids []model.PartitionID) {
-	for topic, t := range to.removals.from(nil) {
+	for topic, t := range mapFrom(to.removals, nil) {
 		before := from.Removals(topic)
 		for i, r := range t.partitions {
 			if old := before.Of(int32(i)); r != nil && (old == nil || !old.Equal(r)) {

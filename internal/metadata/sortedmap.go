@@ -6,34 +6,42 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// sortedMap is a persistent ordered map on a copy-on-write B-tree. put and remove cost O(log n) and return a map that
+// sortedMap is a persistent ordered map on a copy-on-write B-tree. mapPut and mapRemove cost O(log n) and return a map that
 // shares all untouched nodes with the receiver. The zero value is empty and can only be read.
 //
 // The first edit of a batch copies the tree. Later edits with the same token change that copy in place, so a token must
 // not be used again once its map is published.
 type sortedMap[K, V any] struct {
-	tree  tree[mapEntry[K, V]]
+	tree  any
+	ops   *treeOps[mapEntry[K, V]]
 	owner *editToken
 }
 
-// tree hides the library's generic type. If Image named that type, every package that uses an Image would compile all its
-// methods for each map again, which takes seconds a package.
-type tree[E any] interface {
-	Len() int
-	Get(E) (E, bool)
-	Set(E) (E, bool)
-	Delete(E) (E, bool)
-	Scan(func(E) bool)
-	Ascend(E, func(E) bool)
-	fork() tree[E]
+// treeOps hides the library's generic type. Go compiles the methods of a generic type again in every package that can reach it, and
+// most packages reach an Image. For the same reason sortedMap and radixTree have functions instead of methods.
+type treeOps[E any] struct {
+	len         func(tree any) int
+	get         func(tree any, e E) (E, bool)
+	set, delete func(tree any, e E)
+	scan        func(tree any, visit func(E) bool)
+	ascend      func(tree any, from E, visit func(E) bool)
+	fork        func(tree any) any
 }
 
-type bTree[E any] struct{ *btree.BTreeG[E] }
-
-func (t bTree[E]) fork() tree[E] { //nolint:unused // called through tree, which the linter cannot follow for a generic type
-	// Copy writes to its receiver. Several goroutines build on one published image, so each copies the header first.
-	header := *t.BTreeG
-	return bTree[E]{header.Copy()}
+func newTreeOps[E any]() *treeOps[E] {
+	return &treeOps[E]{
+		len:    func(t any) int { return t.(*btree.BTreeG[E]).Len() },
+		get:    func(t any, e E) (E, bool) { return t.(*btree.BTreeG[E]).Get(e) },
+		set:    func(t any, e E) { t.(*btree.BTreeG[E]).Set(e) },
+		delete: func(t any, e E) { t.(*btree.BTreeG[E]).Delete(e) },
+		scan:   func(t any, visit func(E) bool) { t.(*btree.BTreeG[E]).Scan(visit) },
+		ascend: func(t any, from E, visit func(E) bool) { t.(*btree.BTreeG[E]).Ascend(from, visit) },
+		fork: func(t any) any {
+			// Copy writes to its receiver. Several goroutines build on one published image, so each copies the header first.
+			header := *t.(*btree.BTreeG[E])
+			return header.Copy()
+		},
+	}
 }
 
 type mapEntry[K, V any] struct {
@@ -49,56 +57,57 @@ const treeDegree = 16
 
 func newSortedMap[K, V any](cmp func(a, b K) int) sortedMap[K, V] {
 	less := func(a, b mapEntry[K, V]) bool { return cmp(a.key, b.key) < 0 }
-	return sortedMap[K, V]{tree: bTree[mapEntry[K, V]]{btree.NewBTreeGOptions(less, btree.Options{Degree: treeDegree, NoLocks: true})}}
+	tree := btree.NewBTreeGOptions(less, btree.Options{Degree: treeDegree, NoLocks: true})
+	return sortedMap[K, V]{tree: tree, ops: newTreeOps[mapEntry[K, V]]()}
 }
 
-func (m sortedMap[K, V]) len() int {
+func mapLen[K, V any](m sortedMap[K, V]) int {
 	if m.tree == nil {
 		return 0
 	}
-	return m.tree.Len()
+	return m.ops.len(m.tree)
 }
 
-func (m sortedMap[K, V]) get(key K) (v V, ok bool) {
+func mapGet[K, V any](m sortedMap[K, V], key K) (v V, ok bool) {
 	if m.tree == nil {
 		return v, false
 	}
-	e, ok := m.tree.Get(mapEntry[K, V]{key: key})
+	e, ok := m.ops.get(m.tree, mapEntry[K, V]{key: key})
 	return e.value, ok
 }
 
-// from iterates in order over the entries with keys at or above start; over all when start is nil.
-func (m sortedMap[K, V]) from(start *K) iter.Seq2[K, V] {
+// mapFrom iterates in order over the entries with keys at or above start; over all when start is nil.
+func mapFrom[K, V any](m sortedMap[K, V], start *K) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		visit := func(e mapEntry[K, V]) bool { return yield(e.key, e.value) }
 		switch {
 		case m.tree == nil:
 		case start == nil:
-			m.tree.Scan(visit)
+			m.ops.scan(m.tree, visit)
 		default:
-			m.tree.Ascend(mapEntry[K, V]{key: *start}, visit)
+			m.ops.ascend(m.tree, mapEntry[K, V]{key: *start}, visit)
 		}
 	}
 }
 
-// put sets key to v.
-func (m sortedMap[K, V]) put(t *editToken, key K, v V) sortedMap[K, V] {
-	m = m.editable(t)
-	m.tree.Set(mapEntry[K, V]{key, v})
+// mapPut sets key to v.
+func mapPut[K, V any](m sortedMap[K, V], t *editToken, key K, v V) sortedMap[K, V] {
+	m = mapEditable(m, t)
+	m.ops.set(m.tree, mapEntry[K, V]{key, v})
 	return m
 }
 
-// remove deletes key; a missing one changes nothing.
-func (m sortedMap[K, V]) remove(t *editToken, key K) sortedMap[K, V] {
-	m = m.editable(t)
-	m.tree.Delete(mapEntry[K, V]{key: key})
+// mapRemove deletes key; a missing one changes nothing.
+func mapRemove[K, V any](m sortedMap[K, V], t *editToken, key K) sortedMap[K, V] {
+	m = mapEditable(m, t)
+	m.ops.delete(m.tree, mapEntry[K, V]{key: key})
 	return m
 }
 
-// editable returns the map with a tree that the batch owns.
-func (m sortedMap[K, V]) editable(t *editToken) sortedMap[K, V] {
+// mapEditable returns the map with a tree that the batch owns.
+func mapEditable[K, V any](m sortedMap[K, V], t *editToken) sortedMap[K, V] {
 	if m.owner == t {
 		return m
 	}
-	return sortedMap[K, V]{tree: m.tree.fork(), owner: t}
+	return sortedMap[K, V]{tree: m.ops.fork(m.tree), ops: m.ops, owner: t}
 }

@@ -18,11 +18,11 @@ type version struct {
 
 func (v version) check(t *testing.T) {
 	t.Helper()
-	require.Equal(t, len(v.want), v.m.len())
+	require.Equal(t, len(v.want), mapLen(v.m))
 	keys := slices.Sorted(maps.Keys(v.want))
 	i := 0
-	for k, x := range v.m.from(nil) {
-		if got, ok := v.m.get(k); k != keys[i] || x != v.want[k] || !ok || got != x {
+	for k, x := range mapFrom(v.m, nil) {
+		if got, ok := mapGet(v.m, k); k != keys[i] || x != v.want[k] || !ok || got != x {
 			t.Fatalf("entry %d is %d=%d and is looked up as %d, %t; want %d=%d", i, k, x, got, ok, keys[i], v.want[keys[i]])
 		}
 		i++
@@ -45,17 +45,17 @@ func TestSortedMapAgainstPlainMap(t *testing.T) {
 			for range 1 + rng.IntN(200) {
 				k := rng.Int32N(keys)
 				if rng.IntN(10) < 3 || shrink && rng.IntN(10) < 8 {
-					cur.m = cur.m.remove(token, k)
+					cur.m = mapRemove(cur.m, token, k)
 					delete(cur.want, k)
 				} else {
 					v := rng.Int()
-					cur.m = cur.m.put(token, k, v)
+					cur.m = mapPut(cur.m, token, k, v)
 					cur.want[k] = v
 				}
 			}
 			for range 50 {
 				k := rng.Int32N(keys)
-				got, ok := cur.m.get(k)
+				got, ok := mapGet(cur.m, k)
 				want, wantOK := cur.want[k]
 				require.Equal(t, wantOK, ok)
 				require.Equal(t, want, got)
@@ -72,17 +72,17 @@ func TestSortedMapFrom(t *testing.T) {
 	m := newSortedMap[int32, int](compareInt32)
 	token := new(editToken)
 	for i := range int32(1000) {
-		m = m.put(token, i*2, int(i))
+		m = mapPut(m, token, i*2, int(i))
 	}
 	for _, start := range []int32{-5, 0, 1, 2, 95, 96, 97, 1001, 1998, 1999, 5000} {
 		want := max(0, (start+1)/2*2)
-		for k := range m.from(&start) {
+		for k := range mapFrom(m, &start) {
 			require.Equal(t, want, k, "start %d", start)
 			want += 2
 		}
 		require.GreaterOrEqual(t, want, int32(2000), "start %d", start)
 	}
-	for k := range m.from(nil) {
+	for k := range mapFrom(m, nil) {
 		require.Zero(t, k)
 		break // stopping early must not visit more
 	}
@@ -109,9 +109,9 @@ func TestSortedMapInEveryOrder(t *testing.T) {
 				token := new(editToken)
 				for i, k := range slices.Concat(insertions, removals) {
 					if i < keys {
-						v.m, v.want[int32(k)] = v.m.put(token, int32(k), i), i
+						v.m, v.want[int32(k)] = mapPut(v.m, token, int32(k), i), i
 					} else {
-						v.m = v.m.remove(token, int32(k))
+						v.m = mapRemove(v.m, token, int32(k))
 						delete(v.want, int32(k))
 					}
 					if (i+1)%batch == 0 {
@@ -126,11 +126,11 @@ func TestSortedMapInEveryOrder(t *testing.T) {
 
 // The controller and the quorum build on one published image at the same time (metadata.M1).
 func TestSortedMapIsEditedFromTwoGoroutines(t *testing.T) {
-	base := newSortedMap[int32, int](compareInt32).put(new(editToken), 0, 0)
+	base := mapPut(newSortedMap[int32, int](compareInt32), new(editToken), 0, 0)
 	var edited [2]sortedMap[int32, int]
 	var editors sync.WaitGroup
 	for i := range edited {
-		editors.Go(func() { edited[i] = base.put(new(editToken), 1, i) })
+		editors.Go(func() { edited[i] = mapPut(base, new(editToken), 1, i) })
 	}
 	editors.Wait()
 	version{base, map[int32]int{0: 0}}.check(t)

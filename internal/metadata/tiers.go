@@ -134,7 +134,7 @@ func (r *TopicTierRecord) applyTier(b *Builder) error {
 		if d.Phase != TierKept {
 			return mismatch("topic %s gets the tier %s, which is being deleted", e.topic.Name, r.TierID)
 		}
-		b.next.tierDeletions = b.next.tierDeletions.remove(b.token, r.TierID)
+		b.next.tierDeletions = mapRemove(b.next.tierDeletions, b.token, r.TierID)
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func (r *TierDeletionRecord) applyTier(b *Builder) error {
 	if t := b.next.TopicByID(d.TopicID); t != nil && t.TierID == d.ID {
 		return mismatch("deletion of the tier %s, which topic %s uses", d.ID, t.Name)
 	}
-	b.next.tierDeletions = b.next.tierDeletions.put(b.token, d.ID, d)
+	b.next.tierDeletions = mapPut(b.next.tierDeletions, b.token, d.ID, d)
 	return nil
 }
 
@@ -155,7 +155,7 @@ func (r *TierDeletedRecord) applyTier(b *Builder) error {
 	if b.next.TierDeletion(r.ID) == nil {
 		return mismatch("the tier %s is not being deleted", r.ID)
 	}
-	b.next.tierDeletions = b.next.tierDeletions.remove(b.token, r.ID)
+	b.next.tierDeletions = mapRemove(b.next.tierDeletions, b.token, r.ID)
 	return nil
 }
 
@@ -167,13 +167,13 @@ func (img *Image) TierStore() TierStore { return img.tierStore }
 
 // TierDeletion returns the deletion of the tier with that id, nil when there is none.
 func (img *Image) TierDeletion(id model.UUID) *TierDeletion {
-	d, _ := img.tierDeletions.get(id)
+	d, _ := mapGet(img.tierDeletions, id)
 	return d
 }
 
 // TierDeletions iterates over the deletions of tiers, by id. A Delta does not list their changes.
 func (img *Image) TierDeletions() iter.Seq[*TierDeletion] {
-	return seconds(img.tierDeletions.from(nil))
+	return seconds(mapFrom(img.tierDeletions, nil))
 }
 
 // HasTieredTopics reports whether any topic is tiered. It looks at every topic.

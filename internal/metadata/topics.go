@@ -33,8 +33,8 @@ func (b *Builder) begin(old, t *Topic) *topicEdit {
 	}
 	b.topics[t.ID] = e
 	b.order = append(b.order, e)
-	b.next.byName = b.next.byName.put(b.token, t.Name, t)
-	b.next.byID = b.next.byID.put(b.token, t.ID, t)
+	b.next.byName = mapPut(b.next.byName, b.token, t.Name, t)
+	b.next.byID = mapPut(b.next.byID, b.token, t.ID, t)
 	return e
 }
 
@@ -61,7 +61,7 @@ func (b *Builder) renameTopic(id model.UUID, name string) error {
 	if err != nil {
 		return err
 	}
-	b.next.byName = b.next.byName.remove(b.token, e.topic.Name).put(b.token, name, e.topic)
+	b.next.byName = mapPut(mapRemove(b.next.byName, b.token, e.topic.Name), b.token, name, e.topic)
 	e.topic.Name, e.changed = name, changedPartitions(nil, e.topic)
 	return nil
 }
@@ -75,15 +75,15 @@ func (b *Builder) removeTopic(r *RemoveTopicRecord) error {
 	e.topic = nil
 	b.next.partitions -= len(t.Partitions)
 	b.dropRemovals(t.ID)
-	b.next.byName = b.next.byName.remove(b.token, t.Name) // mutant: undead-topic
-	b.next.byID = b.next.byID.remove(b.token, t.ID)
+	b.next.byName = mapRemove(b.next.byName, b.token, t.Name) // mutant: undead-topic
+	b.next.byID = mapRemove(b.next.byID, b.token, t.ID)
 	res := ConfigResource{ResourceTopic, t.Name}
 	if b.next.Config(res.Type, res.Name) != nil {
 		if b.configs == nil {
 			b.configs = map[ConfigResource]bool{}
 		}
 		b.configs[res] = false
-		b.next.configs = b.next.configs.remove(b.token, res)
+		b.next.configs = mapRemove(b.next.configs, b.token, res)
 	}
 	return nil
 }

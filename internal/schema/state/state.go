@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
 	"github.com/tidwall/gjson"
 
 	"github.com/kbroker/kbroker/protocol/record"
@@ -20,24 +19,24 @@ import (
 // State is the content of _schemas up to some offset. It is immutable (state.S1).
 type State struct {
 	// The three trees hold the same versions in different orders.
-	bySubject, byID *btree.BTreeG[*Version]
-	byGUID          *btree.BTreeG[guidEntry]
-	referrers       *btree.BTreeG[referrer]
+	bySubject, byID tree[*Version]
+	byGUID          tree[guidEntry]
+	referrers       tree[referrer]
 	// mixed holds the first version of each id whose versions differ in their text. They may still mean the same.
-	mixed *btree.BTreeG[*Version]
+	mixed tree[*Version]
 
-	configs *btree.Map[string, Config]
-	modes   *btree.Map[string, Mode]
+	configs table[Config]
+	modes   table[Mode]
 	// contexts holds those that have a CONTEXT record.
-	contexts *btree.Map[string, struct{}]
+	contexts table[struct{}]
 	// highest holds the highest id of each context in any record that was replayed. Compaction can lower it.
-	highest *btree.Map[string, int32]
+	highest table[int32]
 
 	// spellings lists the spellings of a key that have a value in the log. It leaves out the usual case, in which that is only
 	// the usual spelling. leftovers is the same for keys that are deleted: compaction would bring their values back.
-	spellings, leftovers *btree.Map[string, []string]
+	spellings, leftovers table[[]string]
 	// unreadable maps a key to what is wrong with its record.
-	unreadable *btree.Map[string, unreadableRecord]
+	unreadable table[unreadableRecord]
 
 	bytes int64
 }
@@ -81,19 +80,18 @@ type Builder struct{ s State }
 
 // NewBuilder returns the builder of an empty log.
 func NewBuilder() *Builder {
-	unlocked := btree.Options{NoLocks: true}
 	return &Builder{State{
-		bySubject: btree.NewBTreeGOptions(func(a, b *Version) bool { return compareBySubject(a, b) < 0 }, unlocked),
-		byID:      btree.NewBTreeGOptions(lessByID, unlocked),
-		byGUID:    btree.NewBTreeGOptions(lessByGUID, unlocked),
-		mixed:     btree.NewBTreeGOptions(func(a, b *Version) bool { return compareIDs(a, b) < 0 }, unlocked),
-		referrers: btree.NewBTreeGOptions(func(a, b referrer) bool {
+		bySubject: newTree(func(a, b *Version) bool { return compareBySubject(a, b) < 0 }),
+		byID:      newTree(lessByID),
+		byGUID:    newTree(lessByGUID),
+		mixed:     newTree(func(a, b *Version) bool { return compareIDs(a, b) < 0 }),
+		referrers: newTree(func(a, b referrer) bool {
 			return cmp.Or(strings.Compare(a.subject, b.subject), cmp.Compare(a.version, b.version), compareBySubject(a.from, b.from)) < 0
-		}, unlocked),
-		configs: new(btree.Map[string, Config]), modes: new(btree.Map[string, Mode]),
-		contexts: new(btree.Map[string, struct{}]), highest: new(btree.Map[string, int32]),
-		spellings: new(btree.Map[string, []string]), leftovers: new(btree.Map[string, []string]),
-		unreadable: new(btree.Map[string, unreadableRecord]),
+		}),
+		configs: newTable[Config](), modes: newTable[Mode](),
+		contexts: newTable[struct{}](), highest: newTable[int32](),
+		spellings: newTable[[]string](), leftovers: newTable[[]string](),
+		unreadable: newTable[unreadableRecord](),
 	}}
 }
 
@@ -101,10 +99,10 @@ func NewBuilder() *Builder {
 func (b *Builder) State() *State {
 	s := &b.s
 	return &State{
-		bySubject: s.bySubject.Copy(), byID: s.byID.Copy(), byGUID: s.byGUID.Copy(), referrers: s.referrers.Copy(),
-		mixed: s.mixed.Copy(), configs: s.configs.Copy(), modes: s.modes.Copy(), contexts: s.contexts.Copy(),
-		highest: s.highest.Copy(), spellings: s.spellings.Copy(), leftovers: s.leftovers.Copy(),
-		unreadable: s.unreadable.Copy(), bytes: s.bytes,
+		bySubject: copyTree(s.bySubject), byID: copyTree(s.byID), byGUID: copyTree(s.byGUID), referrers: copyTree(s.referrers),
+		mixed: copyTree(s.mixed), configs: copyTable(s.configs), modes: copyTable(s.modes), contexts: copyTable(s.contexts),
+		highest: copyTable(s.highest), spellings: copyTable(s.spellings), leftovers: copyTable(s.leftovers),
+		unreadable: copyTable(s.unreadable), bytes: s.bytes,
 	}
 }
 
@@ -183,7 +181,7 @@ func (b *Builder) noteSpelling(k key, spelling string, existed, exists bool) {
 	}
 }
 
-func applySetting[T any](b *Builder, settings *btree.Map[string, T], name string, value []byte,
+func applySetting[T any](b *Builder, settings table[T], name string, value []byte,
 	decode func([]byte) (T, error)) (existed bool, err error) {
 	if old, ok := settings.Delete(name); ok {
 		existed = true
@@ -333,7 +331,7 @@ const (
 func (f Filter) admits(v *Version) bool { return f == LiveOrDeleted || v.Deleted == (f == OnlyDeleted) }
 
 // ascend iterates from a place in a tree for as long as the versions belong to the range.
-func ascend(tree *btree.BTreeG[*Version], from *Version, belongs func(*Version) bool) iter.Seq[*Version] {
+func ascend(tree tree[*Version], from *Version, belongs func(*Version) bool) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		tree.Ascend(from, func(v *Version) bool { return belongs(v) && yield(v) })
 	}

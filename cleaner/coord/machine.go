@@ -90,6 +90,8 @@ type Machine struct {
 	leading     bool
 	synced      bool // a follower has truncated its log for epoch
 	distrustful bool // see DistrustLimits
+	needsRecord bool
+	recorded    int64 // see SetRecorded
 	followers   []follower
 	// delivered is the last progress that the leader has confirmed.
 	delivered struct {
@@ -264,20 +266,27 @@ func (m *Machine) HandleReport(id int32, r Report) (moved bool) {
 
 // advance raises the limits to the lowest progress of all replicas (R1).
 func (m *Machine) advance() bool {
+	before := m.limits
+	if to, ok := m.lowestProgress(); ok {
+		m.limits = m.limits.raised(m.withinRecord(to))
+	}
+	return m.limits != before
+}
+
+// lowestProgress returns false while a replica has not reported.
+func (m *Machine) lowestProgress() (Limits, bool) {
 	to := Limits{m.own.CleanUpTo, m.own.TxnFreeUpTo}
 	for i := range m.followers {
 		f := &m.followers[i]
 		if !f.heard {
 			if m.keeps(ruleEveryReplica) { // mutant: ignore-silent-replica
-				return false
+				return Limits{}, false
 			}
 			continue
 		}
 		to = Limits{min(to.TombstonesBelow, f.reported.CleanUpTo), min(to.MarkersBelow, f.reported.TxnFreeUpTo)}
 	}
-	before := m.limits
-	m.limits = m.limits.raised(to)
-	return m.limits != before
+	return to, true
 }
 
 // Followers returns the leader's view of the other replicas. It is empty on a follower.

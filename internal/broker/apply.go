@@ -85,6 +85,9 @@ func (b *Broker) Apply(d *metadata.Delta) {
 	if d.HandedOver() {
 		b.leaveKRaft(d.New)
 	}
+	if !first && d.New.TracksIntegrity() && !d.Old.TracksIntegrity() {
+		b.recordProgress()
+	}
 	if shutdownBegins(d) || b.expectsLogEndQueries(d) {
 		b.registration.HeartbeatNow()
 	}

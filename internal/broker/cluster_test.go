@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -56,6 +57,8 @@ type cluster struct {
 	view func(*metadata.Image) *metadata.Image
 	// exchanges counts the requests about compaction offsets.
 	exchanges atomic.Int64
+	// losses holds what the controller and the brokers have reported, under mu.
+	losses []dataloss.Event
 
 	mu  sync.Mutex
 	cut map[[2]int32]bool // from, to; controllerID is the controller
@@ -105,7 +108,7 @@ func newCluster(t testing.TB, brokers int, config ...string) *cluster {
 	c.quorum, err = quorum.Open(quorum.Options{FS: memfs.New(), Dir: "meta", NodeID: controllerID, Voters: []int32{controllerID}, Logger: zap.NewNop()})
 	require.NoError(t, err)
 	c.control, err = controller.New(controller.Options{Quorum: c.quorum, Config: c.load(controllerID), NodeID: controllerID, ClusterID: testCluster,
-		Rand: rand.New(rand.NewPCG(1, 2)), Logger: c.log.Named("controller")})
+		Rand: rand.New(rand.NewPCG(1, 2)), Logger: c.log.Named("controller"), DataLost: c.noteLoss})
 	require.NoError(t, err)
 	c.spawn(func() { require.NoError(t, c.quorum.Run(ctx)) })
 	c.spawn(func() { require.NoError(t, c.control.Run(ctx)) })
@@ -120,6 +123,21 @@ func newCluster(t testing.TB, brokers int, config ...string) *cluster {
 }
 
 func (c *cluster) spawn(fn func()) { c.loops.Go(fn) }
+
+func (c *cluster) noteLoss(e dataloss.Event) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.losses = append(c.losses, e)
+}
+
+func (c *cluster) lossKinds() (kinds []dataloss.Kind) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range c.losses {
+		kinds = append(kinds, e.Kind)
+	}
+	return kinds
+}
 
 func (c *cluster) close() {
 	for _, n := range c.nodes {
@@ -152,7 +170,7 @@ func (n *clusterNode) start() {
 		dirs = append(dirs, d)
 	}
 	b, err := New(Options{NodeID: n.id, Config: n.c.load(n.id), Logger: n.c.log.Named(fmt.Sprint("b", n.id)), Dirs: dirs,
-		Files: segment.NewCache(100), Controller: controllerFrom{n.c, n.id}, Peers: peersFrom{n.c, n.id}})
+		Files: segment.NewCache(100), Controller: controllerFrom{n.c, n.id}, Peers: peersFrom{n.c, n.id}, DataLost: n.c.noteLoss})
 	require.NoError(t, err)
 	l := &life{}
 	var ctx context.Context

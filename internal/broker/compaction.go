@@ -9,6 +9,7 @@ import (
 func (b *Broker) newCompactor() *compaction.Compactor {
 	o := compaction.Options{NodeID: b.o.NodeID, BrokerEpoch: b.Epoch, Config: b.Config, Logger: b.log.Named("cleaner"), Loops: &b.loops, Image: b.newest.Load,
 		Background: b.background, Applied: b.Image, Controller: b.o.Controller, AskGroups: b.o.AskGroups}
+	o.Record = b.reportLog
 	o.Lookup = func(topic model.UUID, partition int32) (*compaction.Replica, error) {
 		r, err := b.lookup(TopicRef{ID: topic}, partition)
 		if err != nil {

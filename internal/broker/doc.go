@@ -25,6 +25,7 @@
 //	broker.B3  An append holds the role lock from the leadership check to the write, so no election or move comes between them.
 //	broker.B4  A parked request is answered exactly once. It checks its condition under the locks that a change takes to find waiters.
 //	broker.B5  An idle replica owns no goroutine, timer or open file.
+//	broker.B6  A log that has gone back behind its recorded compaction neither fetches nor serves, unless it is elected as the best one left.
 //
 // Lock order: Broker.applying, markerSource, Broker.assigning, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the four
 // packages above come after replica.role. Waiters are woken with no lock of the replica held.

@@ -159,8 +159,8 @@ func (op *fetchOp) logStartLags(p *FetchPartition, res *FetchedPartition) bool {
 func (op *fetchOp) admit(r *replica, p *FetchPartition, res *FetchedPartition, arrival bool) bool {
 	follower := op.req.ReplicaID >= 0
 	err := r.checkLeaderEpoch(p.CurrentLeaderEpoch, follower || !op.req.AnyReplica)
-	if err == nil && follower && !r.partitionState().HasReplica(op.req.ReplicaID) {
-		err = fmt.Errorf("%s: node %d is none of its replicas: %w", r.tp, op.req.ReplicaID, kerr.NotLeaderForPartition)
+	if err == nil && follower {
+		err = r.checkFollower(op.req.ReplicaID, p)
 	}
 	if err != nil {
 		res.fail(r, err)

@@ -84,6 +84,7 @@ func (r *replica) LogChanged(m replication.LogChange) {
 	}
 	if m.Truncated {
 		r.compaction.Truncated()
+		r.stopIfOutdated()
 	}
 	r.catchUpTo.Store(m.CatchUpTo)
 	r.b.stats.bytesReplicated.Add(int64(m.Bytes))

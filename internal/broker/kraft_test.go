@@ -36,6 +36,8 @@ func newTakeover(t *testing.T, brokers int32) *takeover {
 	c.view = func(img *metadata.Image) *metadata.Image {
 		b := metadata.NewBuilder(img)
 		require.NoError(t, b.Apply(&metadata.KafkaOriginRecord{}))
+		// At the next level, the old disks that stand for Kafka's logs here would be copied again instead of verified.
+		require.NoError(t, b.Apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelGroupHolds}))
 		if !c.handedOver.Load() {
 			b.SetUnderKRaft()
 		}

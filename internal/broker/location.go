@@ -12,13 +12,46 @@ import (
 func (r *replica) Location() registration.Location {
 	d := r.stored.Dir()
 	at := registration.Location{Dir: d.ID()}
-	if d.ID().IsZero() || r.role.is(refilling, resigning) || d.Err() == nil && (r.log() == nil || r.log().Err() != nil) {
+	img, p := r.newestState()
+	// An outdated log is given up only while another replica leads. Until then it may be the best one that is left.
+	replace := r.role.is(outdated) && p.Leader != model.NoLeader && p.Leader != r.b.o.NodeID
+	if d.ID().IsZero() || replace || r.role.is(refilling, resigning) || d.Err() == nil && (r.log() == nil || r.log().Err() != nil) {
 		at.Dir = model.LostDirectory
 	}
-	if r.stored.Lost() && r.b.newest.Load().Policy().Incarnations {
+	if replace || r.stored.Lost() && img.Policy().Incarnations {
 		at.LostIncarnation = r.stored.Incarnation()
 	}
+	if img.TracksIntegrity() && r.compaction != nil && !r.role.is(retired) {
+		at.Report = r.logReport(p)
+	}
 	return at
+}
+
+// newestState returns the newest image and the partition in it. It takes no lock, so a hanging disk cannot hold it up.
+func (r *replica) newestState() (*metadata.Image, *metadata.Partition) {
+	img := r.b.newest.Load()
+	if t := img.TopicByID(r.stored.TopicID()); t != nil && t.Partition(r.tp.Partition) != nil {
+		return img, t.Partition(r.tp.Partition)
+	}
+	return img, unassigned
+}
+
+// logReport returns what the controller must know about an open log.
+func (r *replica) logReport(p *metadata.Partition) metadata.LogReport {
+	self := r.b.o.NodeID
+	// A clean shutdown keeps a replica electable, but its files may have changed since.
+	awaitsElection := slices.Contains(p.ELR, self) || p.Leader == model.NoLeader && slices.Contains(p.ISR, self)
+	if awaitsElection && r.log().LogEndOffset() < p.CommittedBelow() {
+		return metadata.LogReport{LeaderEpoch: p.LeaderEpoch, Incomplete: true}
+	}
+	return r.compaction.PendingRecord(metadata.Replica{Broker: self, Incarnation: r.stored.Incarnation()})
+}
+
+// reportLog has the Location of a replica sent to the controller.
+func (b *Broker) reportLog(id model.PartitionID) {
+	if r, err := b.lookup(TopicRef{ID: id.Topic}, id.Partition); err == nil {
+		b.registration.ReportDirs(r)
+	}
 }
 
 // dirUnknown reports whether the controller must be told the replica's location.
@@ -29,7 +62,7 @@ func (r *replica) dirUnknown(img *metadata.Image, p *metadata.Partition) bool {
 		return p.Incarnation(self) == at.LostIncarnation && known != model.MissingDirectory
 	}
 	if known == at.Dir {
-		return false
+		return at.Report.Incomplete
 	}
 	// If the recorded directory is offline, the controller already treats the replica as unusable, and should remember that directory.
 	registered := img.Broker(self)

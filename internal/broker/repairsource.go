@@ -42,7 +42,7 @@ func (b *Broker) readRange(req *private.RangeRequest) (res private.RangeResponse
 	if err != nil {
 		return res, err
 	}
-	if _, unverified := r.stored.UnverifiedFrom(); unverified || r.stored.Incarnation() != req.Incarnation {
+	if _, unverified := r.stored.UnverifiedFrom(); unverified || r.role.is(outdated) || r.stored.Incarnation() != req.Incarnation {
 		return res, fmt.Errorf("%s is not the replica that is asked for, or not verified: %w", r.tp, kerr.ReplicaNotAvailable)
 	}
 	log, synced := r.log(), r.syncedEpoch()

@@ -84,10 +84,10 @@ type roleChange struct {
 func (r *replica) setRole(p *metadata.Partition, continuesTier bool) roleChange {
 	r.role.Lock()
 	self, leader, led := r.b.o.NodeID, p.Leader, r.role.leads()
-	r.role.change(r.role.kind(), r.role.next(self, p, r.tier.Load() != nil && !continuesTier))
+	r.role.change(r.role.kind(), r.role.next(self, p, r.wentBackLocked(p), r.tier.Load() != nil && !continuesTier))
 	r.setTierRoleLocked(p)
 	leads := r.role.leads()
-	if leader == self && !leads || r.role.is(retired) {
+	if leader == self && !leads || r.role.is(outdated, retired) {
 		leader = model.NoLeader
 	}
 	c := roleChange{
@@ -148,7 +148,7 @@ func (r *replica) checkLeaderEpoch(client int32, needLeader bool) error {
 	if err := checkEpoch(client, r.role.epoch); err != nil {
 		return fmt.Errorf("%s: %w", r.tp, err)
 	}
-	if needLeader && !r.role.leads() || r.role.is(retired, recovering) { // a fetch session would wait on a retired replica for ever
+	if needLeader && !r.role.leads() || r.role.is(retired, recovering, outdated) { // a fetch session would wait on a retired replica for ever
 		return r.notLeaderLocked()
 	}
 	return nil

@@ -15,6 +15,7 @@ type roleKind int32
 const (
 	following  roleKind = iota // it fetches from the leader, if there is one
 	refilling                  // it follows, and the controller takes it for offline until it has caught up (kraft.go)
+	outdated                   // its log has gone back in time, so it neither fetches nor serves (outdated.go)
 	recovering                 // it was elected, but serves nothing until its log continues the tier (tier.go)
 	leading
 	resigning // it leads, and the controller takes it for offline in order to elect another replica (check.go)
@@ -23,11 +24,12 @@ const (
 
 // nextRoles lists the roles that may follow each role. Any replica may be retired.
 var nextRoles = [...][]roleKind{
-	following:  {refilling, recovering, leading},
+	following:  {refilling, outdated, recovering, leading},
+	outdated:   {following, recovering, leading},
 	refilling:  {following},
-	recovering: {following, leading},
-	leading:    {following, recovering, resigning},
-	resigning:  {following, recovering},
+	recovering: {following, outdated, leading},
+	leading:    {following, outdated, recovering, resigning},
+	resigning:  {following, outdated, recovering},
 	retired:    {},
 }
 
@@ -58,12 +60,14 @@ func (r *role) change(from, to roleKind) bool {
 
 // next returns the role that a state of the partition gives the replica. checkTier is set if it has a tier that its log
 // may not continue.
-func (r *role) next(self int32, p *metadata.Partition, checkTier bool) roleKind {
+func (r *role) next(self int32, p *metadata.Partition, wentBack, checkTier bool) roleKind {
 	// In an epoch that this broker has missed, another replica may have uploaded.
 	uninterrupted := r.leads() && p.LeaderEpoch <= r.epoch+1
 	switch {
 	case r.is(retired, refilling):
 		return r.kind()
+	case p.Leader != self && wentBack:
+		return outdated
 	case p.Leader != self:
 		return following
 	case !checkTier || !r.is(recovering) && (uninterrupted || !p.Recovering): // mutant: lead-without-claim

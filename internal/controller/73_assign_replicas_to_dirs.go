@@ -23,7 +23,7 @@ import (
 //	                               of log.dirs, so it waits for that, or for an unclean election.
 //
 // The last form is kbroker's own. A broker sends it before it asks to be unfenced, when all its directories are online and none
-// holds the replica.
+// holds the replica. It also sends it for a log that has gone back in time. The other forms may carry a metadata.LogReport.
 func (v *view) assignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
 	b, err := v.checkBroker(req.BrokerID, req.BrokerEpoch)
@@ -65,7 +65,7 @@ func (v *view) assignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) decis
 }
 
 // placeReplica decides about one replica. No record means that nothing is new.
-func (v *view) placeReplica(b *metadata.Broker, dir, topic model.UUID, req *kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition) (*metadata.PartitionChangeRecord, error) {
+func (v *view) placeReplica(b *metadata.Broker, dir, topic model.UUID, req *kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition) (metadata.Record, error) {
 	t := v.img.TopicByID(topic)
 	if t == nil {
 		return nil, kerr.UnknownTopicID
@@ -91,9 +91,13 @@ func (v *view) placeReplica(b *metadata.Broker, dir, topic model.UUID, req *kmsg
 	case gone < p.Incarnation(b.ID):
 		return nil, nil // it has begun a new one since
 	default:
-		return v.loseReplica(t, req.Partition, b.ID), nil
+		if r := v.loseReplica(t, req.Partition, b.ID); r != nil {
+			return r, nil
+		}
+		return nil, nil
 	}
-	return c.record(), nil
+	c.takeReport(b.ID, metadata.LogReportOf(&req.UnknownTags))
+	return c.recordReport(), nil
 }
 
 // loseReplica decides about a replica whose log is in none of its broker's directories.

@@ -40,4 +40,6 @@
 //	controller.C10 An impaired broker hands a leadership only to a member of the ISR against which there is no report, and leaves an ISR only
 //	    if min.insync.replicas working members remain. Until it has recovered, no preferred election picks it, and it joins only
 //	    an ISR that is too small without it.
+//	controller.C11 A replica that reports its log as incomplete leaves the ISR and the ELR, and a leader takes its whole ISR with it. Only
+//	    an unclean election marks replicas as abandoned, which lets them drop committed records.
 package controller

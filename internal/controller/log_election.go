@@ -47,7 +47,7 @@ func (c *partitionChange) electByLogs() logElection {
 	if best == nil {
 		return waitFor(required)
 	}
-	if len(former) > 0 && best.Offset < c.old.FormerISR.LogEnd { // mutant: no-wait-for-former-isr
+	if len(former) > 0 && best.Offset < max(c.old.FormerISR.LogEnd, c.integrity.CompactedBelow) { // mutant: no-wait-for-former-isr
 		more, moreLoss := c.remaining(former)
 		if awaited := c.unreported(more); len(awaited) > 0 {
 			return waitFor(awaited)
@@ -170,7 +170,7 @@ func (c *partitionChange) knownHighWatermark() (known int64) {
 	if len(c.formerInSync()) > 0 {
 		known = c.old.FormerISR.HighWatermark
 	}
-	return known
+	return max(known, c.integrity.CompactedBelow)
 }
 
 // byRecency returns all replicas, the one that was in sync most recently first. Those without such a history follow, ordered
@@ -190,7 +190,7 @@ func (c *partitionChange) byRecency() []int32 {
 func (c *partitionChange) mostComplete(candidates []int32) int32 {
 	best := candidates[0]
 	for _, r := range candidates[1:] {
-		if supersedes(c.logEnd(r), c.logEnd(best)) { // mutant: ignore-longer-log
+		if c.outweighs(r, best) || supersedes(c.logEnd(r), c.logEnd(best)) && !c.outweighs(best, r) { // mutant: ignore-longer-log
 			best = r
 		}
 	}

@@ -52,6 +52,7 @@ type partitionChange struct {
 	placed *placedReplica
 	// leaderEnd is what the leader has reported about the present state of the partition, or nil.
 	leaderEnd *private.LogEnd
+	integrity metadata.Integrity
 
 	election electionKind
 	// incarnation is given to newly added replicas (controller.C3).
@@ -85,7 +86,7 @@ func (v *view) newPartitionChange(t *metadata.Topic, index int32) *partitionChan
 		v: v, topicName: t.Name, topic: t.ID, index: index, old: p,
 		isr: p.ISR, replicas: p.Replicas, adding: p.Adding, removing: p.Removing, recovering: p.Recovering,
 		election: electAny, incarnation: v.img.NextIncarnation(), minISR: v.minISR(t.Name), elr: v.elrEnabled(),
-		usable: v.usable, onlyDirectory: v.onlyDirectory,
+		usable: v.usable, onlyDirectory: v.onlyDirectory, integrity: p.Integrity.Value(),
 	}
 	if v.uncleanElection(t.Name) {
 		c.election = electUnclean
@@ -127,6 +128,7 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	if isNoChange(r) {
 		return nil
 	}
+	c.setIntegrity(r, clean)
 	return r
 }
 

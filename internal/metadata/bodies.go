@@ -79,7 +79,8 @@ const (
 	partitionDirectories  = 1 << 4 // Directories follow; else all are unknown
 	partitionIncarnations = 1 << 5 // one incarnation per replica follows; else one for all
 	partitionHasFormerISR = 1 << 6 // FormerISR follows
-	partitionKnownFlags   = 1<<7 - 1
+	partitionHasIntegrity = 1 << 7 // Integrity follows
+	partitionKnownFlags   = 1<<8 - 1
 )
 
 func (r *PartitionRecord) code(c *coder) {
@@ -120,6 +121,12 @@ func (r *PartitionRecord) code(c *coder) {
 		}
 		p.FormerISR.code(c)
 	}
+	if f&partitionHasIntegrity != 0 {
+		if c.reading {
+			p.Integrity = &Integrity{}
+		}
+		p.Integrity.code(c)
+	}
 }
 
 func (p *Partition) codeIncarnations(c *coder, each bool) {
@@ -149,6 +156,7 @@ func (p *Partition) flags() uint8 {
 	set(partitionReassigning, len(p.Adding)+len(p.Removing) > 0)
 	set(partitionHasELR, len(p.ELR)+len(p.LastKnownELR) > 0)
 	set(partitionHasFormerISR, p.FormerISR != nil)
+	set(partitionHasIntegrity, p.Integrity != nil)
 	set(partitionISRDiffers, !slices.Equal(p.ISR, p.Replicas))
 	set(partitionDirectories, len(p.Directories) != len(p.Replicas) ||
 		slices.ContainsFunc(p.Directories, func(d model.UUID) bool { return !d.IsZero() }))
@@ -206,7 +214,11 @@ func (r *PartitionChangeRecord) code(c *coder) {
 		present(c, &r.Incarnations, c.i64s)
 	}
 	optional(c, &r.Recovering, c.boolean)
-	if r.FormerISR != nil { // the kind of the record tells a reader
+	switch { // the kind of the record tells a reader
+	case r.Integrity != nil:
+		optional(c, &r.FormerISR, func(f *FormerISR) { f.code(c) })
+		r.Integrity.code(c)
+	case r.FormerISR != nil:
 		r.FormerISR.code(c)
 	}
 }

@@ -30,6 +30,8 @@ type Builder struct {
 	producers   bool
 	controllers bool
 	recent      recentPartitions
+	// edited spares editPartition an allocation for each partition.
+	edited Partition
 }
 
 // topicEdit is a topic that this batch has touched.
@@ -81,6 +83,8 @@ func (b *Builder) Apply(r Record) error {
 		err = b.changePartition(r)
 	case *RemoveTopicRecord:
 		err = b.removeTopic(r)
+	case *IntegrityRecord:
+		err = b.integrity(r)
 	case *RemovalRecord:
 		err = b.removal(r)
 	case *UntrackedRecord:

@@ -29,6 +29,9 @@ func everyRecord() []Record {
 	former := &FormerISR{Replicas: []int32{3, 2}, LogEnd: 300, HighWatermark: 290}
 	shrunk := part(id(1), 2, 1, 2, 3)
 	shrunk.State.ISR, shrunk.State.FormerISR = []int32{1}, former
+	integrity := &Integrity{Abandoned: []Replica{{3, 1}}, CompactedBelow: 200, CompactedBy: []Replica{{1, 1}, {2, 7}}}
+	compacted := part(id(1), 3, 1, 2, 3)
+	compacted.State.Integrity = integrity
 	return []Record{
 		&ClusterRecord{ClusterID: "5L6g3nShT-eMCtK--X86sw"},
 		&CountersRecord{LastIncarnation: 1 << 40, LastBrokerEpoch: 77},
@@ -81,6 +84,10 @@ func everyRecord() []Record {
 		&PartitionChangeRecord{TopicID: id(1), Index: 2, Leader: NoLeaderChange, LastKnownELR: []int32{}, FormerISR: former},
 		&PartitionChangeRecord{TopicID: id(1), Index: 2, Leader: NoLeaderChange, FormerISR: &FormerISR{}},
 		shrunk,
+		&PartitionChangeRecord{TopicID: id(1), Index: 2, Leader: 1, FormerISR: former, Integrity: integrity},
+		&PartitionChangeRecord{TopicID: id(1), Index: 2, Leader: NoLeaderChange, Integrity: &Integrity{}},
+		&IntegrityRecord{ID: model.PartitionID{Topic: id(1), Partition: 2}, Integrity: *integrity},
+		compacted,
 	}
 }
 

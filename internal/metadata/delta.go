@@ -120,9 +120,9 @@ func changedPartitions(o, n *Topic) []int32 {
 	return changed
 }
 
-// samePartition relies on metadata.M4: within one topic id, equal epochs are equal values.
+// samePartition relies on metadata.M4: within one topic id, equal epochs are equal values, apart from Integrity.
 func samePartition(a, b *Partition) bool {
-	return a == b || a.PartitionEpoch == b.PartitionEpoch && a.LeaderEpoch == b.LeaderEpoch
+	return a == b || a.PartitionEpoch == b.PartitionEpoch && a.LeaderEpoch == b.LeaderEpoch && a.Integrity.Equal(b.Integrity)
 }
 
 // diffRest compares brokers, configurations and features.

@@ -16,7 +16,7 @@
 //	metadata.M2  The partitions of a topic are numbered 0..n-1 without holes.
 //	metadata.M3  Replicas, Directories and Incarnations of a partition have the same length, and replicas are distinct.
 //	metadata.M4  A partition's epoch grows by one with every change; its leader epoch grows by one with every change that names a
-//	    leader and never otherwise.
+//	    leader and never otherwise. An IntegrityRecord raises neither.
 //	metadata.M5  Replica incarnations and broker epochs come from counters of the image that never go back, not even when the
 //	    topic or broker that used a number is gone.
 //	metadata.M6  Apply either takes the whole batch or returns an error and no image. A batch that does not fit the image means

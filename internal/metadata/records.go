@@ -110,6 +110,8 @@ type PartitionChangeRecord struct {
 	Recovering                                         *bool
 	// FormerISR needs LevelRecovery. A value without replicas clears the field.
 	FormerISR *FormerISR
+	// Integrity needs LevelLogIntegrity.
+	Integrity *Integrity
 }
 
 // RemoveTopicRecord deletes a topic, its partitions and its configuration.
@@ -146,6 +148,9 @@ func (*ConfigRecord) kind() recordKind           { return kindConfig }
 func (*ProducerIDsRecord) kind() recordKind      { return kindProducerIDs }
 
 func (r *PartitionChangeRecord) kind() recordKind {
+	if r.Integrity != nil {
+		return kindIntegrityChange
+	}
 	if r.FormerISR != nil {
 		return kindFormerISRChange
 	}
@@ -183,12 +188,6 @@ func newRecord(k recordKind) Record {
 		return &UnregisterBrokerRecord{}
 	case kindTopic:
 		return &TopicRecord{}
-	case kindPartition:
-		return &PartitionRecord{}
-	case kindPartitionChange:
-		return &PartitionChangeRecord{Leader: NoLeaderChange}
-	case kindFormerISRChange:
-		return &PartitionChangeRecord{Leader: NoLeaderChange, FormerISR: &FormerISR{}}
 	case kindRemoveTopic:
 		return &RemoveTopicRecord{}
 	case kindRemoval:
@@ -219,6 +218,23 @@ func newRecord(k recordKind) Record {
 		return &ControllerRecord{}
 	case kindRemoveController:
 		return &RemoveControllerRecord{}
+	default:
+		return newPartitionRecord(k)
+	}
+}
+
+func newPartitionRecord(k recordKind) Record {
+	switch k {
+	case kindPartition:
+		return &PartitionRecord{}
+	case kindPartitionChange:
+		return &PartitionChangeRecord{Leader: NoLeaderChange}
+	case kindFormerISRChange:
+		return &PartitionChangeRecord{Leader: NoLeaderChange, FormerISR: &FormerISR{}}
+	case kindIntegrityChange:
+		return &PartitionChangeRecord{Leader: NoLeaderChange, Integrity: &Integrity{}}
+	case kindIntegrity:
+		return &IntegrityRecord{}
 	default:
 		return newTierRecord(k)
 	}

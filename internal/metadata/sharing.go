@@ -34,5 +34,5 @@ func (p *Partition) equal(o *Partition) bool {
 	return p.Leader == o.Leader && p.LeaderEpoch == o.LeaderEpoch && p.PartitionEpoch == o.PartitionEpoch && p.Recovering == o.Recovering &&
 		slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.ISR, o.ISR) && slices.Equal(p.Adding, o.Adding) && slices.Equal(p.Removing, o.Removing) &&
 		slices.Equal(p.ELR, o.ELR) && slices.Equal(p.LastKnownELR, o.LastKnownELR) && p.FormerISR.Equal(o.FormerISR) &&
-		slices.Equal(p.Directories, o.Directories) && slices.Equal(p.Incarnations, o.Incarnations)
+		slices.Equal(p.Directories, o.Directories) && slices.Equal(p.Incarnations, o.Incarnations) && p.Integrity.Equal(o.Integrity)
 }

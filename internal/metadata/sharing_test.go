@@ -20,7 +20,9 @@ func TestPartitionsThatDifferInAnyFieldAreNotShared(t *testing.T) {
 		case reflect.Bool:
 			f.SetBool(true)
 		case reflect.Pointer:
-			f.Set(reflect.ValueOf(&FormerISR{Replicas: []int32{1}}))
+			f.Set(reflect.New(f.Type().Elem()))
+			replicas := f.Elem().Field(0)
+			replicas.Set(reflect.MakeSlice(replicas.Type(), 1, 1))
 		default:
 			f.SetInt(1)
 		}

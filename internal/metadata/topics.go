@@ -110,28 +110,39 @@ func (b *Builder) partition(r *PartitionRecord) error {
 }
 
 func (b *Builder) changePartition(r *PartitionChangeRecord) error {
-	e, err := b.edit(r.TopicID)
+	return b.editPartition(r.TopicID, r.Index, func(p *Partition) {
+		r.changeLists(p)
+		p.PartitionEpoch++
+		if r.Leader != NoLeaderChange {
+			p.Leader = r.Leader
+			p.LeaderEpoch++
+		}
+		if r.Recovering != nil {
+			p.Recovering = *r.Recovering
+		}
+		if r.Integrity != nil {
+			p.setIntegrity(r.Integrity)
+		}
+	})
+}
+
+// editPartition replaces a partition by a changed copy.
+func (b *Builder) editPartition(topic model.UUID, index int32, change func(*Partition)) error {
+	e, err := b.edit(topic)
 	if err != nil {
 		return err
 	}
-	old := e.topic.Partition(r.Index)
+	old := e.topic.Partition(index)
 	if old == nil {
-		return mismatch("partition %s-%d does not exist", e.topic.Name, r.Index)
+		return mismatch("partition %s-%d does not exist", e.topic.Name, index)
 	}
-	p := *old
-	r.changeLists(&p)
-	p.PartitionEpoch++
-	if r.Leader != NoLeaderChange {
-		p.Leader = r.Leader
-		p.LeaderEpoch++
-	}
-	if r.Recovering != nil {
-		p.Recovering = *r.Recovering
-	}
-	if err := b.finish(e, r.Index, &p); err != nil {
+	p := &b.edited
+	*p = *old
+	change(p)
+	if err := b.finish(e, index, p); err != nil {
 		return err
 	}
-	e.topic.Partitions[r.Index] = b.recent.intern(&p)
+	e.topic.Partitions[index] = b.recent.intern(p)
 	return nil
 }
 

@@ -41,6 +41,8 @@ type Options struct {
 	// Applied returns the newest image whose roles and configs all logs have.
 	Applied    func() *metadata.Image
 	Controller Controller
+	// Record takes the Replica.PendingRecord of a partition to the controller. It must not block.
+	Record func(model.PartitionID)
 	// AskGroups sends a request to the coordinators on a broker, which may be this one, and returns the offsets of the response.
 	AskGroups func(ctx context.Context, broker int32, req *private.GroupHoldsRequest) ([]int64, error)
 	Logger    *zap.Logger

@@ -43,6 +43,7 @@ func (r *Replica) notifyPeers() {
 	r.mu.Lock()
 	leader, followers := r.mu.leader, r.mu.machine.Followers()
 	r.mu.Unlock()
+	r.requestRecord()
 	if leader >= 0 && leader != r.c.o.NodeID {
 		r.c.queueFor(leader).add(r)
 	}
@@ -99,6 +100,7 @@ func (r *Replica) handleProgress(from int32, brokerEpoch int64, p *private.Offse
 		Limits:   coord.Limits{TombstonesBelow: p.TombstonesBelow, MarkersBelow: p.MarkersBelow}})
 	_, outdated := r.mu.machine.PendingQuestion(from)
 	r.mu.Unlock()
+	r.requestRecord()
 	switch {
 	case moved:
 		r.Check()

@@ -134,6 +134,7 @@ func (r *Replica) Update(p *metadata.Partition) {
 				followers = append(followers, coord.Replica{ID: id, Incarnation: p.Incarnations[i]})
 			}
 		}
+		r.mu.machine.SetRecorded(r.c.recordedIn(p))
 		r.mu.machine.BecomeLeader(p.LeaderEpoch, p.Incarnation(self), end, followers)
 	} else {
 		r.mu.machine.BecomeFollower(p.LeaderEpoch, p.Incarnation(self), end)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -28,6 +29,8 @@ type Location struct {
 	Dir model.UUID
 	// LostIncarnation is the replica's incarnation if its log no longer exists, and 0 otherwise.
 	LostIncarnation int64
+	// Report is zero unless the controller needs to know more about the log.
+	Report metadata.LogReport
 }
 
 // dirReporter queues replicas for AssignReplicasToDirs (KIP-858). The controller needs their directories to move leaders when one fails.
@@ -130,6 +133,7 @@ func (c *Client) assignReplicasToDirs(ctx context.Context, batch []Replica) erro
 		if at.LostIncarnation > 0 {
 			protocol.SetIncarnation(&p.UnknownTags, at.LostIncarnation)
 		}
+		at.Report.AddTo(&p.UnknownTags)
 		d := group(&req.Directories, dirs, at.Dir)
 		t := group(&d.Topics, topics, [2]model.UUID{at.Dir, id.Topic})
 		d.ID, t.TopicID, t.Partitions = at.Dir, id.Topic, append(t.Partitions, p)

@@ -1,0 +1,119 @@
+package metadata
+
+import (
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+// Both kinds need LevelLogIntegrity.
+const (
+	// kindIntegrityChange is a PartitionChangeRecord that sets Integrity.
+	kindIntegrityChange recordKind = 37
+	kindIntegrity       recordKind = 38
+)
+
+// Replica is one incarnation of a broker's replica of a partition.
+type Replica struct {
+	Broker      int32
+	Incarnation int64
+}
+
+// Integrity holds the facts about a partition's logs that must not depend on any replica's disk. It is immutable.
+type Integrity struct {
+	// Abandoned are the replicas whose records an unclean election has given up, until they are in the ISR again.
+	Abandoned []Replica
+	// The replicas in CompactedBy have durably compacted their logs up to CompactedBelow. No tombstone or marker above that
+	// offset is removed.
+	CompactedBelow int64
+	CompactedBy    []Replica
+}
+
+// Value returns a copy to read or to change. The receiver may be nil.
+func (i *Integrity) Value() Integrity {
+	if i == nil {
+		return Integrity{}
+	}
+	return *i
+}
+
+// Equal reports whether two values mean the same. Nil means the same as the zero value.
+func (i *Integrity) Equal(other *Integrity) bool {
+	a, b := i.Value(), other.Value()
+	return a.CompactedBelow == b.CompactedBelow && slices.Equal(a.CompactedBy, b.CompactedBy) && slices.Equal(a.Abandoned, b.Abandoned)
+}
+
+func (i *Integrity) code(c *coder) {
+	c.replicas(&i.Abandoned)
+	c.i64(&i.CompactedBelow)
+	c.replicas(&i.CompactedBy)
+}
+
+func (c *coder) replicas(v *[]Replica) {
+	const smallestReplica = 2
+	list(c, v, smallestReplica, func(r *Replica) {
+		c.i32(&r.Broker)
+		c.i64(&r.Incarnation)
+	})
+}
+
+// TracksIntegrity reports whether the controllers maintain Partition.Integrity.
+func (img *Image) TracksIntegrity() bool {
+	return !img.underKRaft && img.Feature(FeatureKbrokerVersion) >= LevelLogIntegrity
+}
+
+// Replica returns the present incarnation of a broker's replica.
+func (p *Partition) Replica(broker int32) Replica {
+	return Replica{Broker: broker, Incarnation: p.Incarnation(broker)}
+}
+
+// Abandoned reports whether an unclean election allows a replica to drop committed records that the leader lacks.
+func (p *Partition) Abandoned(broker int32) bool {
+	return slices.Contains(p.Integrity.Value().Abandoned, p.Replica(broker))
+}
+
+// WasInSync reports whether a replica is or has been in the ISR, and no unclean election has given up its records since.
+func (p *Partition) WasInSync(broker int32) bool {
+	return slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR, p.FormerISR.Members()), broker) && !p.Abandoned(broker)
+}
+
+// WentBack reports whether a replica's log ends below what it has reported as compacted. No crash explains that. Such a log may
+// hold values and open transactions whose tombstones and markers are gone everywhere.
+func (p *Partition) WentBack(broker int32, logEnd int64) bool {
+	i := p.Integrity
+	return i != nil && logEnd < i.CompactedBelow && slices.Contains(i.CompactedBy, p.Replica(broker))
+}
+
+// CommittedBelow returns an offset below which all records are known to have been committed.
+func (p *Partition) CommittedBelow() int64 {
+	known := p.Integrity.Value().CompactedBelow
+	if p.FormerISR != nil {
+		known = max(known, p.FormerISR.HighWatermark)
+	}
+	return known
+}
+
+// IntegrityRecord replaces the Integrity of a partition. It leaves the partition's epochs alone, so that the progress of compaction
+// never makes a leader's change of the ISR fail.
+type IntegrityRecord struct {
+	ID model.PartitionID
+	Integrity
+}
+
+func (*IntegrityRecord) kind() recordKind { return kindIntegrity }
+
+func (r *IntegrityRecord) code(c *coder) {
+	c.uuid(&r.ID.Topic)
+	c.i32(&r.ID.Partition)
+	r.Integrity.code(c)
+}
+
+func (b *Builder) integrity(r *IntegrityRecord) error {
+	return b.editPartition(r.ID.Topic, r.ID.Partition, func(p *Partition) { p.setIntegrity(&r.Integrity) })
+}
+
+func (p *Partition) setIntegrity(i *Integrity) {
+	if p.Integrity = i; i.Equal(nil) {
+		p.Integrity = nil
+	}
+}

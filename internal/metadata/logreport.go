@@ -1,0 +1,47 @@
+package metadata
+
+import "github.com/twmb/franz-go/pkg/kmsg"
+
+// logReportTag, of a partition in an AssignReplicasToDirs request (key 73), holds a LogReport.
+const logReportTag = 0x6b6a
+
+// LogReport is what a broker tells the controller about a log besides its directory. It needs LevelLogIntegrity.
+type LogReport struct {
+	// LeaderEpoch is the one in which the report was made.
+	LeaderEpoch int32
+	// Incomplete is set if the log lacks committed records, although its replica leads or may be elected.
+	Incomplete bool
+	// CompactedBelow and CompactedBy are what a leader wants to have in the partition's Integrity, or zero.
+	CompactedBelow int64
+	CompactedBy    []Replica
+}
+
+func (r *LogReport) code(c *coder) {
+	c.i32(&r.LeaderEpoch)
+	c.boolean(&r.Incomplete)
+	c.i64(&r.CompactedBelow)
+	c.replicas(&r.CompactedBy)
+}
+
+// AddTo adds the report to a partition's tags, unless it says nothing.
+func (r *LogReport) AddTo(tags *kmsg.Tags) {
+	if r.Incomplete || r.CompactedBelow > 0 {
+		var c coder
+		r.code(&c)
+		tags.Set(logReportTag, c.buf)
+	}
+}
+
+// LogReportOf returns what AddTo has added, or the zero value if that is missing or malformed.
+func LogReportOf(tags *kmsg.Tags) (r LogReport) {
+	tags.Each(func(tag uint32, value []byte) {
+		if tag != logReportTag {
+			return
+		}
+		c := coder{buf: value, reading: true}
+		if r.code(&c); c.err != nil {
+			r = LogReport{}
+		}
+	})
+	return r
+}

@@ -8,7 +8,7 @@ PKGS     ?= ./internal/node ./test/crash ./...
 # The packages that have tests which skip themselves under the race detector.
 SEARCHES  = $(sort $(dir $(shell grep -rl --include='*_test.go' 'long\.Search' .)))
 # The long tests of these packages run in one goroutine or start other processes, so the race detector only slows them down.
-SERIAL    = ./test/crash ./test/manual ./test/arch ./partition ./cleaner
+SERIAL    = ./test/chaos ./test/crash ./test/manual ./test/arch ./partition ./cleaner
 RACED     = $(filter-out $(shell $(GO) list $(SERIAL)),$(shell $(GO) list $(PKGS)))
 # The detector needs cgo. Tests that build the binary must not inherit that, or they would compile everything once more.
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO) test $(RACE) -exec 'env CGO_ENABLED=$(CGO_ENABLED)'
@@ -98,11 +98,13 @@ scenarios-kafka: ## the same on Apache Kafka, which has to show the faults: RUN=
 eos: ## exactly once while brokers and clients are killed: FOR=5m CLIENTS=kgo,java,python,copier,streams,streams-group,streams-eos SOFTWARE=kafka
 	$(GO) run ./test/eos -for $(FOR) -software $(SOFTWARE) $(if $(CLIENTS),-clients $(CLIENTS))
 
-chaos: ## three real nodes that are killed, stopped, slowed down and cut off under load, for T (default 30s); SEED chooses the faults; from T=10m on nothing may grow; LIGHT=1 writes less
-	$(GO) test -v -count=1 -timeout 0 -run '^TestClusterUnderChaos$$' ./test/crash -chaos $(T) -chaos.seed $(or $(SEED),1) $(if $(LIGHT),-chaos.light)
+chaos: SEEDS = 1
+chaos: ## three real nodes with all features, through faults and operators' mistakes: SEED=7 SEEDS=20 PARALLEL=4 ACTIONS=9 RUN=flip KBROKER=binary; T=10m also looks for leaks
+	$(GO) test -v -count=1 -timeout 0 -parallel $(or $(PARALLEL),4) -run '^TestClusterUnderChaos$$' ./test/chaos -chaos.seed $(or $(SEED),1) -chaos.seeds $(SEEDS) \
+	  -chaos.actions $(or $(ACTIONS),9) -chaos.only '$(RUN)' $(if $(filter file,$(origin T)),,-chaos.for $(T)) $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
-upgrade: ## upgrades from each release, which is built from git history: RUN=Rolling; SHORT=1 leaves out 10,000 topics on disk
-	$(GO) test -tags upgrade -v -count=1 -timeout 30m $(if $(SHORT),-skip TenThousandTopics) $(if $(RUN),-run '$(RUN)') ./test/upgrade
+upgrade: ## upgrades from each release, which is built from git history: RUN=Rolling KBROKER=binary; SHORT=1 leaves out 10,000 topics, and rolls only the first and the last release
+	$(GO) test -tags upgrade -v -count=1 -timeout 45m $(if $(SHORT),-skip 'TenThousandTopics|Rolling/10da8db') $(if $(RUN),-run '$(RUN)') ./test/upgrade $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 takeover: ## Apache Kafka 3.9.1, 4.2.0 and 4.4.0 move to kbroker and back under load; needs Java and Maven: SHORT=1 RUN=WholeMove/3.9
 	$(GO) test -v -count=1 -timeout 90m $(if $(SHORT),-short) -run '$(or $(RUN),$(if $(SHORT),WholeMove/4.4|Manual))' ./test/takeover -takeover

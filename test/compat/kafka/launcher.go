@@ -44,7 +44,8 @@ type goBroker struct{ path string }
 func (goBroker) format(context.Context, *Node, []string) error { return nil }
 
 func (b goBroker) command(ctx context.Context, n *Node) *exec.Cmd {
-	cmd := Command(ctx, b.path, "--config", n.ConfigFile())
+	line := append(slices.Clone(n.Wrapper), b.path, "--config", n.ConfigFile())
+	cmd := Command(ctx, line[0], line[1:]...)
 	cmd.Dir = n.dir
 	cmd.Env = append(os.Environ(), "CLUSTER_ID="+clusterID)
 	return cmd

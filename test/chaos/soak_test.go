@@ -1,4 +1,4 @@
-package crash
+package chaos
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,18 +22,14 @@ import (
 
 var soakWarmUp = flag.Duration("chaos.warmup", 5*time.Minute, "a run of at least twice this time compares a node's resources at its end with those after this time")
 
-func isSoak() bool { return *chaosFor >= 2**soakWarmUp }
-
-const soakHTTPPort = ":9644"
+func isSoak() bool { return *duration >= 2**soakWarmUp }
 
 // soakSettings shorten the timers that free resources, so that a node reaches its steady state within the warm-up.
-func soakSettings(host string) []string {
+func soakSettings(console string) []string {
 	if !isSoak() {
 		return []string{"metadata.log.max.record.bytes.between.snapshots=2048"} // a node that was away often needs a snapshot
 	}
-	return []string{"http.listener=" + host + soakHTTPPort, "http.pprof.enable=true",
-		"log.initial.task.delay.ms=1000", "log.retention.check.interval.ms=5000", "log.segment.delete.delay.ms=1000", "log.cleaner.backoff.ms=1000",
-		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
+	return []string{"http.listener=" + console, "http.pprof.enable=true",
 		"transactional.id.expiration.ms=60000", "transaction.remove.expired.transaction.cleanup.interval.ms=10000"}
 }
 
@@ -78,9 +75,9 @@ func (u usage) grownSince(before usage) (grown []string) {
 	return grown
 }
 
-// soak looks for leaks in a node that suffers every fault but a kill, because a new process would hide them.
+// soak looks for leaks in a node that suffers every fault but a restart, because a new process would hide them.
 func (c *chaos) soak() {
-	c.survivor = 1
+	c.survivor = c.nodes[0]
 	begin, visits, completed := time.Now(), 0, 0
 	visitors := func(stop <-chan struct{}) {
 		for {
@@ -95,23 +92,35 @@ func (c *chaos) soak() {
 		}
 	}
 	var first, last usage
-	for at := time.Duration(0); at < *chaosFor; {
-		at = min(at+*soakWarmUp, *chaosFor)
+	for at := time.Duration(0); at < *duration; {
+		at = min(at+*soakWarmUp, *duration)
 		during(visitors, func() { c.runUntil(begin.Add(at)) })
-		require.Eventually(c, func() bool { return c.removeVisits(c.Context()) == nil }, waitTimeout, time.Second, "topics and groups cannot be deleted")
-		c.deleteVerified()
-		c.underLoad(func() { last = c.medianUsage() })
-		c.Logf("after %s, %d faults and %d complete visits of %d:%s", at, c.round, completed, visits, last)
+		c.await("the deletion of topics and groups", c.removeVisits)
+		c.verify()
+		c.paused(func() { c.deleteOldRecords(100) })
+		last = c.medianUsage()
+		c.t.Logf("after %s, %d actions and %d complete visits of %d:%s", at, c.step, completed, visits, last)
 		if first == nil {
 			first = last
 		}
 	}
-	require.Positive(c, completed, "no visit has succeeded")
+	require.Positive(c.t, completed, "no visit has succeeded")
 	if grown := last.grownSince(first); len(grown) > 0 {
-		c.Errorf("node %d has grown in %q:\n%s", c.survivor, grown, c.get("/debug/pprof/goroutine?debug=1"))
+		c.t.Errorf("node %d has grown in %q:\n%s", c.survivor.ID, grown, c.get("/debug/pprof/goroutine?debug=1"))
 	}
-	c.survivor = 0 // its files must be good for a start, too
-	c.underLoad(func() { c.killAll(0)(); c.progress() })
+	c.survivor = nil // its files must be good for a start, too
+	c.crashAll(nil)()
+}
+
+// during runs background for as long as do takes, and waits for its end unless do has failed the test.
+func during(background func(stop <-chan struct{}), do func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var running sync.WaitGroup
+	running.Go(func() { background(ctx.Done()) })
+	do()
+	cancel()
+	running.Wait()
 }
 
 // String leaves out the series that are zero.
@@ -130,7 +139,7 @@ func (c *chaos) visit(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
 	_ = c.removeVisits(ctx) // the next visit tries again
-	if _, err := c.admin.CreateTopic(ctx, 2, chaosNodes, map[string]*string{"cleanup.policy": new("compact")}, name); err != nil {
+	if _, err := c.admin.CreateTopic(ctx, 2, nodeCount, map[string]*string{"cleanup.policy": new("compact")}, name); err != nil {
 		return err
 	}
 	cl, err := kgo.NewClient(append(slices.Clone(c.client.Opts()), kgo.WithContext(ctx), kgo.TransactionalID(name), kgo.TransactionTimeout(10*time.Second),
@@ -159,9 +168,9 @@ func (c *chaos) removeVisits(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	delete(topics, "t")
-	deletedTopics, topicsErr := c.admin.DeleteTopics(ctx, topics.Names()...)
-	deletedGroups, groupsErr := c.admin.DeleteGroups(ctx, groups.Groups()...)
+	isNoVisit := func(name string) bool { return !strings.HasPrefix(name, "visit-") }
+	deletedTopics, topicsErr := c.admin.DeleteTopics(ctx, slices.DeleteFunc(topics.Names(), isNoVisit)...)
+	deletedGroups, groupsErr := c.admin.DeleteGroups(ctx, slices.DeleteFunc(groups.Groups(), isNoVisit)...)
 	return errors.Join(topicsErr, deletedTopics.Error(), groupsErr, deletedGroups.Error())
 }
 
@@ -172,7 +181,7 @@ func (c *chaos) medianUsage() usage {
 		time.Sleep(time.Second)
 		heap := c.get("/debug/pprof/heap?gc=1&debug=1")
 		u, err := parseUsage(c.get("/metrics"), heap)
-		require.NoError(c, err)
+		require.NoError(c.t, err)
 		for series, v := range u {
 			samples[series] = append(samples[series], v)
 		}
@@ -221,13 +230,13 @@ func parseUsage(text, heapProfile string) (usage, error) {
 }
 
 func (c *chaos) get(path string) string {
-	direct := http.Client{Timeout: waitTimeout, Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
-	resp, err := direct.Get("http://" + c.net.addr(c.survivor) + soakHTTPPort + path)
-	require.NoError(c, err)
+	direct := http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
+	resp, err := direct.Get("http://" + c.consoles[c.survivor.ID-1] + path)
+	require.NoError(c.t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	require.NoError(c, err)
-	require.Equal(c, http.StatusOK, resp.StatusCode, "%s", body)
+	require.NoError(c.t, err)
+	require.Equal(c.t, http.StatusOK, resp.StatusCode, "%s", body)
 	return string(body)
 }
 

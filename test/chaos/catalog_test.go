@@ -1,0 +1,163 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/kbroker/kbroker/test/compat/kafka"
+)
+
+// catalog is a set of numbered items that the cluster keeps in an internal topic. Each is written once, so no later write hides
+// a loss. The methods are repeated after an error.
+type catalog interface {
+	// add stores an item and returns its value, which is higher than all before.
+	add(ctx context.Context, item int) (int64, error)
+	remove(ctx context.Context, item int) error
+	// list returns the values of the items up to the last, as a node knows them.
+	list(ctx context.Context, n *kafka.Node, last int) (map[int]int64, error)
+}
+
+var catalogs = map[string]func(*chaos) catalog{
+	"committed offsets": func(c *chaos) catalog { return groups{c.admin} },
+	"schema ids":        newSchemas,
+}
+
+// catalogWorkload adds and removes the items of a catalog.
+type catalogWorkload struct {
+	catalog
+	c      *chaos
+	last   int
+	values map[int]int64
+}
+
+func (w *catalogWorkload) round() error {
+	w.last++
+	err := w.c.retry("an addition", func(ctx context.Context) (err error) {
+		if w.values[w.last], err = w.add(ctx, w.last); err == nil && w.values[w.last] <= w.values[w.last-1] {
+			return wrongf("item %d got %d, and the one before it %d", w.last, w.values[w.last], w.values[w.last-1])
+		}
+		return err
+	})
+	if item := doomed(w.last); err == nil && item > 0 {
+		delete(w.values, item)
+		err = w.c.retry("a removal", func(ctx context.Context) error { return w.remove(ctx, item) })
+	}
+	return err
+}
+
+func (w *catalogWorkload) check(ctx context.Context, n *kafka.Node) error {
+	served, err := w.list(ctx, n, w.last)
+	if err != nil {
+		return err
+	}
+	for item := range w.last + 1 {
+		switch got, want := served[item], w.values[item]; {
+		case got == want:
+		case want == 0:
+			return wrongf("the deleted item %d is back, with the value %d", item, got)
+		case got == 0:
+			return wrongf("item %d is lost, which had the value %d", item, want)
+		default:
+			return wrongf("item %d has the value %d, and %d was acknowledged", item, got, want)
+		}
+	}
+	return nil
+}
+
+func itemName(item int) string { return fmt.Sprint("item", item) }
+
+// itemOf returns 0 for a name that is no item's.
+func itemOf(name string) int {
+	item, _ := strconv.Atoi(strings.TrimPrefix(name, "item"))
+	return item
+}
+
+// groups has a group for each item, whose committed offset is the item's number. Only the coordinator can be asked for them.
+type groups struct{ admin *kadm.Client }
+
+func (g groups) add(ctx context.Context, item int) (int64, error) {
+	var offsets kadm.Offsets
+	offsets.AddOffset("plain", 0, int64(item), -1)
+	return int64(item), g.admin.CommitAllOffsets(ctx, itemName(item), offsets)
+}
+
+func (g groups) remove(ctx context.Context, item int) error {
+	_, err := g.admin.DeleteGroup(ctx, itemName(item))
+	return ignore(err, kerr.GroupIDNotFound)
+}
+
+func (g groups) list(ctx context.Context, _ *kafka.Node, last int) (map[int]int64, error) {
+	var names []string // ListGroups would come back empty while the coordinator moves
+	for item := max(1, last-2*longLife); item <= last; item++ {
+		names = append(names, itemName(item))
+	}
+	fetched, values := g.admin.FetchManyOffsets(ctx, names...), map[int]int64{}
+	for name, group := range fetched {
+		if err := errors.Join(group.Err, group.Fetched.Error()); err != nil {
+			return nil, err
+		}
+		values[itemOf(name)] = group.Fetched["plain"][0].At
+	}
+	return values, nil
+}
+
+// schemas has a subject for each item, whose value is the id of its schema. It has a client for each node's registry, and writes
+// through them in turn.
+type schemas struct {
+	clients []*sr.Client
+	turn    int
+}
+
+func newSchemas(c *chaos) catalog {
+	s, direct := &schemas{}, &http.Client{Transport: &http.Transport{}}
+	c.t.Cleanup(direct.CloseIdleConnections)
+	for _, address := range c.registries {
+		client, err := sr.NewClient(sr.URLs("http://"+address), sr.HTTPClient(direct))
+		c.must(err)
+		s.clients = append(s.clients, client)
+	}
+	return s
+}
+
+func schemaOf(item int) string { return fmt.Sprintf(`{"type":"fixed","name":"F","size":%d}`, item) }
+
+func (s *schemas) next() *sr.Client {
+	s.turn++
+	return s.clients[s.turn%len(s.clients)]
+}
+
+func (s *schemas) add(ctx context.Context, item int) (int64, error) {
+	id, err := s.next().RegisterSchema(ctx, itemName(item), sr.Schema{Schema: schemaOf(item)}, -1, -1)
+	return int64(id), err
+}
+
+func (s *schemas) remove(ctx context.Context, item int) error {
+	client := s.next()
+	for _, how := range []sr.DeleteHow{sr.SoftDelete, sr.HardDelete} {
+		_, err := client.DeleteSubject(ctx, itemName(item), how)
+		if refusal, ok := errors.AsType[*sr.ResponseError](err); err != nil && (!ok || refusal.StatusCode != http.StatusNotFound) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *schemas) list(ctx context.Context, n *kafka.Node, _ int) (map[int]int64, error) {
+	all, err := s.clients[n.ID-1].AllSchemas(sr.WithParams(ctx, sr.ShowDeleted))
+	ids := map[int]int64{}
+	for _, version := range all {
+		item := itemOf(version.Subject)
+		if ids[item] = int64(version.ID); version.Schema.Schema != schemaOf(item) {
+			return nil, wrongf("subject %s has the schema %s", version.Subject, version.Schema.Schema)
+		}
+	}
+	return ids, err
+}

@@ -1,0 +1,17 @@
+// Package chaos runs three real nodes with all storage features at once, through faults and the mistakes of operators. The clients
+// keep their own record of what was acknowledged, and every replica is compared with it. make chaos runs the test, and
+// docs/internals/testing.md describes its options.
+//
+// A new feature adds rows to these tables:
+//
+//	nodeSettings      what turns it on (cluster_test.go)
+//	topicKinds        a topic, and what its configs allow the brokers to remove (topic_test.go)
+//	catalogs          state that is reached by other requests than Produce and Fetch (catalog_test.go)
+//	actions           a fault, or something that an operator does (chaos_test.go)
+//	topicMistakes     a topic config that is set and taken back (operator_test.go)
+//	brokerMistakes    a property with which one node is started (operator_test.go)
+//	deletions         files that are deleted by hand (files_test.go)
+//
+// Two rules keep a failure meaningful. Only one copy is damaged at a time, so the guarantees always apply. And no verdict depends on
+// how fast the machine is: a wrong answer fails at once, and everything else is awaited.
+package chaos

@@ -25,8 +25,8 @@
 //	the last batch of a producer,     stays without records, so that its sequence, and the end of the log, are not forgotten
 //	or of the log
 //
-// A record has expired when its delete horizon has passed and its offset is below the limit of all replicas. The horizon is
-// delete.retention.ms after the first pass over the record.
+// A record has expired when coord.Decision.WaitsFor finds nothing that keeps it. Its delete horizon is delete.retention.ms after the
+// first pass over it.
 //
 // Invariants (tests cite them):
 //
@@ -44,4 +44,5 @@
 //	    was not known, so it never turns missing or misplaced records into a legitimate gap.
 //	cleaner.C9  A Comparison removes a value only once it is saved outside the log, unless the log itself shows that it was superseded or aborted,
 //	    or retention has deleted it. It rewrites only the segments that change.
+//	cleaner.C10 A pass skips the segments that leave the start of the log while it runs, and finishes with the others.
 package cleaner

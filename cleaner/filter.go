@@ -39,7 +39,7 @@ type Kept struct {
 // NewFilter allocates the map.
 func NewFilter(o FilterOptions) *Filter {
 	c := &criteria{
-		config: func() *config.Topic { return o.Config }, limits: o.Limits, untimed: true,
+		config: func() *config.Topic { return o.Config }, decision: coord.Decision{Limits: o.Limits}, untimed: true,
 		from: o.From, end: min(o.End, o.From+maxOffsets), upTo: o.LastBatchEnd,
 		offsets: newOffsetMap(o.From, o.Keys, o.MapBytes, o.LoadFactor),
 	}

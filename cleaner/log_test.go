@@ -108,7 +108,8 @@ func (l *lab) end(pid int64, commit bool) {
 }
 
 func (l *lab) settings() cleaner.Settings {
-	return cleaner.Settings{MapBytes: l.keys, LoadFactor: 0.9, Helpers: l.helpers, Throttle: func(context.Context, int) error { return nil }}
+	return cleaner.Settings{MapBytes: l.keys, LoadFactor: 0.9, Helpers: l.helpers, SwapBytes: 2000,
+		Throttle: func(context.Context, int) error { return nil }}
 }
 
 // pass cleans as far as possible.

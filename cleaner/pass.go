@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -30,6 +31,9 @@ type Settings struct {
 	// KeepTransactional leaves the transactional bits set, for Apache Kafka's followers. Limits.MarkersBelow must not exceed this log's own
 	// TxnFreeUpTo then.
 	KeepTransactional bool
+	// SwapBytes is the size up to which the segments of several groups are replaced in one swap. The new segments of at most two swaps
+	// take disk space at a time. With 0, each group has a swap of its own.
+	SwapBytes int64
 }
 
 // Result is what a pass has done.
@@ -48,42 +52,59 @@ type pass struct {
 	criteria
 	log    Log
 	result Result
-	swaps  swaps
+	// generation is the log's at the assessment.
+	generation uint64
+	// skippedBelow is the end of the last segment that has left the log before the pass was done with it.
+	skippedBelow int64
+	// segs are the log's segments when the pass began.
+	segs []*segment.Segment
+	// next is being written, and running is being swapped in. ended gets its result.
+	next, running swap
+	ended         chan error
 	*pipeline
 }
 
-// Run cleans a log up to the end of the assessment, or until the map is full (cleaner.C4). It blocks neither appends nor reads. seglog.ErrChanged
-// means that the log was truncated or lost segments. Nothing is lost then, and the caller may try again.
+// Run cleans a log up to the end of the assessment, or until the map is full (cleaner.C4). limits and now are those of a coord.Decision.
+// It blocks neither appends nor reads, and begins no swap after ctx has ended. seglog.ErrChanged means that the log was truncated or
+// that somebody else has replaced segments. Nothing is lost then, and the caller may try again.
 func Run(ctx context.Context, l Log, a Assessment, limits coord.Limits, now time.Time, s Settings) (Result, error) {
-	p := &pass{Settings: s, log: l, swaps: swaps{log: l, generation: a.generation, background: s.Helpers > 0}, pipeline: newPipeline(s.Helpers)}
-	p.criteria = criteria{config: l.Config, limits: limits, now: now.UnixMilli(), from: a.From, end: a.End.Offset, upTo: a.End.Offset,
-		keepTransactional: s.KeepTransactional}
+	p := &pass{Settings: s, log: l, generation: a.generation, segs: l.Segments(), pipeline: newPipeline(s.Helpers)}
+	p.criteria = criteria{config: l.Config, decision: coord.Decision{Limits: limits, NowMs: now.UnixMilli()},
+		from: a.From, end: a.End.Offset, upTo: a.End.Offset, keepTransactional: s.KeepTransactional}
 	defer p.close()
-	segs := l.Segments()
-	segs = segs[:len(segs)-1]
-	if err := p.prepare(ctx, segs); err != nil {
-		return p.result, err
+	sealed := p.segs[:len(p.segs)-1]
+	err := p.prepare(ctx, sealed)
+	if err == nil {
+		p.result.TxnFreeUpTo = p.end
+		err = p.replaceAll(ctx, sealed)
 	}
-	p.result.TxnFreeUpTo = p.end
-	var err error
-	for group := range p.groups(segs) {
-		if err = p.rewrite(ctx, group, p.sift); err != nil {
-			break
-		}
+	switch {
+	case err != nil && l.Generation() != p.generation,
+		l.Segments()[0].Base() < p.skippedBelow: // a skipped segment was only shortened, so its rest is not clean
+		err = errors.Join(err, seglog.ErrChanged)
+	case err == nil:
+		p.result.CleanUpTo = p.end
 	}
-	err = errors.Join(err, p.swaps.wait())
-	p.result.Freed = p.swaps.freed
-	if err != nil {
-		return p.result, err
+	return p.result, err
+}
+
+// gone reports whether a segment has left the start of the log, and may be skipped (cleaner.C10).
+func (p *pass) gone(s *segment.Segment) bool {
+	if first := p.log.Segments()[0]; !s.Retired() || p.log.Generation() != p.generation || first.Base() <= s.Base() && !first.Retired() {
+		return false
 	}
-	p.result.CleanUpTo = p.end
-	return p.result, nil
+	p.skippedBelow = max(p.skippedBelow, nextBase(p.segs, firstReaching(p.segs, s.Base()), 0))
+	return true
 }
 
 // prepare gathers what decides about records: aborted transactions, last batches of producers, the newest offset of each key.
 func (p *pass) prepare(ctx context.Context, segs []*segment.Segment) (err error) {
 	p.last = newLastBatches(p.log.DescribeProducers())
-	if p.txns, err = loadAborted(p.log.Segments()); err != nil {
+	err = lists.UseRest(p.segs, p.gone, func(rest []*segment.Segment) (err error) {
+		p.txns, err = loadAborted(rest)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	if p.end-p.from > maxOffsets {
@@ -113,7 +134,7 @@ func (p *pass) maxKeys(dirty []*segment.Segment) (keys int64, err error) {
 		return offsets, nil
 	}
 	for _, s := range dirty {
-		if err := s.Headers(0, func(f segment.Found) bool { keys += int64(f.Header.Count); return true }); err != nil {
+		if err := s.Headers(0, func(f segment.Found) bool { keys += int64(f.Header.Count); return true }); err != nil && !p.gone(s) {
 			return 0, err
 		}
 	}
@@ -126,19 +147,21 @@ var errFull = errors.New("the map is full")
 // mapKeys inserts the keys of the dirty segments. Those that do not fit are left to the next pass.
 func (p *pass) mapKeys(ctx context.Context, dirty []*segment.Segment) error {
 	end := p.end
-	err := p.run(dirty, p.reads(ctx), p.listKeys, func(x *piece) error {
+	insert := func(x *piece) error {
 		if at, full := p.offsets.insertAll(x.keys); full {
 			end = at
 			return errFull
 		}
 		return nil
-	})
-	if errors.Is(err, errFull) {
-		p.end = end
-		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("compaction: %w", err)
+	for i, s := range dirty {
+		switch err := p.run(dirty[i:i+1], p.reads(ctx), p.listKeys, insert); {
+		case errors.Is(err, errFull):
+			p.end = end
+			return nil
+		case err != nil && !p.gone(s):
+			return err
+		}
 	}
 	return nil
 }

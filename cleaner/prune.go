@@ -55,7 +55,7 @@ type editing struct {
 }
 
 func newEditing(l FollowerLog, keepUp func(context.Context) error) editing {
-	p := &pass{log: l, criteria: criteria{config: l.Config}, swaps: swaps{log: l, generation: l.Generation()}, pipeline: newPipeline(0)}
+	p := &pass{log: l, criteria: criteria{config: l.Config}, generation: l.Generation(), pipeline: newPipeline(0)}
 	p.Throttle = func(ctx context.Context, _ int) error { return errors.Join(ctx.Err(), keepUp(ctx)) }
 	return editing{p, l}
 }
@@ -67,7 +67,7 @@ func (e editing) edit(ctx context.Context, s *segment.Segment, aborted abortedTx
 			return err
 		}
 	}
-	return e.rewrite(ctx, []*segment.Segment{s}, func(w *worker, x *piece) error {
+	r, err := e.rewrite(ctx, []*segment.Segment{s}, func(w *worker, x *piece) error {
 		x.remains = remains{out: x.out[:0], aborted: x.aborted[:0], changed: true}
 		_, err := x.Each(func(b record.Batch, _ int64) error {
 			if a, ok := aborted.endedBy(b.ProducerID(), b.BaseOffset()); ok {
@@ -77,6 +77,10 @@ func (e editing) edit(ctx context.Context, s *segment.Segment, aborted abortedTx
 		})
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	return e.settle(swap{r}, e.replace(ctx, swap{r}))
 }
 
 // prune carries out the changes that a comparison has decided, in offset order (cleaner.C7). Other segments are not touched.

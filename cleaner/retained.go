@@ -66,12 +66,21 @@ func (h *Retained) NextRemoval(l coord.Limits) (at time.Time, ok bool) {
 
 // BlockedSince returns the time since which only the limits have prevented a removal. It returns false if they block nothing that is due.
 func (h *Retained) BlockedSince(l coord.Limits, now time.Time) (at time.Time, ok bool) {
-	t, m := h.tombstones.earliestBlocked(l.TombstonesBelow), h.markers.earliestBlocked(l.MarkersBelow)
-	if t == model.NoTimestamp || m != model.NoTimestamp && m < t {
-		t = m
+	return h.WaitingSince(coord.Decision{Limits: l, NowMs: now.UnixMilli()}, coord.ForReplicas)
+}
+
+// WaitingSince looks at the tombstone and the marker with the earliest delete horizons. It returns the earlier horizon of those that
+// wait for the given cause, or false if neither does.
+func (h *Retained) WaitingSince(d coord.Decision, cause coord.Wait) (at time.Time, ok bool) {
+	since := coord.NoHorizon
+	ask := func(list horizons, marker bool) {
+		if n := len(list) - 1; n >= 0 && d.WaitsFor(coord.Candidate{Offset: list[n].offset, Marker: marker, HorizonMs: list[n].horizon}) == cause {
+			since = min(since, list[n].horizon)
+		}
 	}
-	at = time.UnixMilli(t)
-	return at, t != model.NoTimestamp && !at.After(now)
+	ask(h.tombstones, false)
+	ask(h.markers, true)
+	return time.UnixMilli(since), since != coord.NoHorizon
 }
 
 // horizons gives, for any limit, the earliest delete horizon below it. It needs an entry only for a record whose horizon is earlier than
@@ -86,15 +95,6 @@ func (h *horizons) add(offset, horizon int64) {
 	if n := len(*h); n == 0 || n < maxHorizons && horizon < (*h)[n-1].horizon {
 		*h = append(*h, struct{ offset, horizon int64 }{offset, horizon})
 	}
-}
-
-// earliestBlocked returns the earliest horizon, in Unix milliseconds, if it belongs to a record at or above the limit. Otherwise it returns
-// model.NoTimestamp.
-func (h horizons) earliestBlocked(below int64) int64 {
-	if n := len(h); n > 0 && h[n-1].offset >= below {
-		return h[n-1].horizon
-	}
-	return model.NoTimestamp
 }
 
 // earliest returns the earliest horizon below the limit in Unix milliseconds, or model.NoTimestamp.

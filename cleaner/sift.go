@@ -11,15 +11,14 @@ import (
 
 // criteria decide what a pass does to each record. They are read-only during the rewrite, because helpers share them.
 type criteria struct {
-	config  func() *config.Topic
-	limits  coord.Limits
-	now     int64 // ms
-	from    int64
-	end     int64 // exclusive end of what is cleaned
-	upTo    int64 // the first uncleanable offset
-	offsets *offsetMap
-	txns    abortedTxns
-	last    lastBatches
+	config   func() *config.Topic
+	decision coord.Decision
+	from     int64
+	end      int64 // exclusive end of what is cleaned
+	upTo     int64 // the first uncleanable offset
+	offsets  *offsetMap
+	txns     abortedTxns
+	last     lastBatches
 	// keepTransactional is Settings.KeepTransactional.
 	keepTransactional bool
 	// untimed is set if the limits include the time for slow readers. Delete horizons are then neither set nor obeyed.
@@ -28,9 +27,16 @@ type criteria struct {
 	kept func(Kept)
 }
 
-// expired reports whether only the limits keep a tombstone or a marker.
-func (c *criteria) expired(stamped bool, horizon int64) bool {
-	return c.untimed || stamped && horizon <= c.now
+// mayGo reports whether a tombstone of a batch, or its marker, may be removed (cleaner.C2).
+func (c *criteria) mayGo(b record.Batch, offset int64) bool {
+	horizon, stamped := b.DeleteHorizon()
+	switch {
+	case c.untimed || b.Count() == 0:
+		horizon = 0
+	case !stamped:
+		horizon = coord.NoHorizon
+	}
+	return c.decision.WaitsFor(coord.Candidate{Offset: offset, Marker: b.IsControl(), HorizonMs: horizon}) == coord.Nothing
 }
 
 // remains are what is left of a piece of a log.
@@ -118,9 +124,9 @@ func (w *sifting) choose(b record.Batch) (kept int32, options record.RewriteOpti
 	}
 	horizon, stamped := b.DeleteHorizon()
 	if !stamped {
-		horizon = w.now + w.config().DeleteRetention.Milliseconds()
+		horizon = w.decision.NowMs + w.config().DeleteRetention.Milliseconds()
 	}
-	tombstones, expired := false, w.expired(stamped, horizon)
+	tombstones := false
 	err = w.records.Scan(b, func(records []record.Outline) {
 		w.superseded = w.offsets.superseded(w.superseded[:0], &w.keys, b, records, w.end)
 		for i := range records {
@@ -129,7 +135,7 @@ func (w *sifting) choose(b record.Batch) (kept int32, options record.RewriteOpti
 			case w.superseded[i]:
 				continue
 			case !r.Tombstone || r.Offset >= w.end:
-			case expired && r.Offset < w.limits.TombstonesBelow: // cleaner.C2; mutant: early-tombstone-removal
+			case w.mayGo(b, r.Offset):
 				continue
 			default:
 				tombstones = true
@@ -164,17 +170,16 @@ func (w *sifting) level(c record.Codec) int {
 
 // marker applies the rules for a marker, or for what an earlier pass has left of one.
 func (w *sifting) marker(b record.Batch) error {
-	horizon, stamped := b.DeleteHorizon()
-	free := b.BaseOffset() < w.limits.MarkersBelow // cleaner.C2; mutant: early-marker-removal
-	if free && (b.Count() == 0 || w.expired(stamped, horizon)) {
+	if w.mayGo(b, b.BaseOffset()) {
 		w.dropRecords(b)
 		return nil
 	}
+	horizon, stamped := b.DeleteHorizon()
 	if !stamped {
-		horizon = w.now + w.config().DeleteRetention.Milliseconds()
+		horizon = w.decision.NowMs + w.config().DeleteRetention.Milliseconds()
 	}
 	if b.Count() == 0 {
-		horizon = w.now
+		horizon = w.decision.NowMs
 	}
 	w.retained.marker(b.BaseOffset(), int64(len(b)), horizon)
 	if w.kept != nil {

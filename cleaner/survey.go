@@ -1,6 +1,7 @@
 package cleaner
 
 import (
+	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -25,6 +26,9 @@ func Survey(l Log, cleanUpTo int64) (Retained, error) {
 			}
 			return true
 		})
+		if err != nil && s.Retired() {
+			return h, seglog.ErrChanged
+		}
 		if err != nil {
 			return h, err
 		}

@@ -1,53 +1,117 @@
 package cleaner
 
 import (
+	"context"
 	"errors"
+	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// swaps replaces runs of segments, one run at a time. A swap mostly waits for the disk, so it may overlap with the rewrite of the next run.
-type swaps struct {
-	log        Log
-	generation uint64
-	background bool       // swaps run on their own goroutine
-	ended      chan error // the result of the running swap, or nil
-	freed      int64      // bytes freed by finished swaps
-}
+// maxSwapGroups bounds the open files of a swap, and the renames that appends wait for.
+const maxSwapGroups = 32
 
-// begin replaces old segments with new ones, and removes the new ones on failure. No other swap may be running.
-func (s *swaps) begin(old, new []*segment.Segment) error {
-	if !s.background {
-		return s.swap(old, new)
+// swap is the replacements of consecutive groups. They enter the log with one plan, because each plan costs several syncs.
+type swap []replacement
+
+func (s swap) segments() (old, new []*segment.Segment) {
+	for _, r := range s {
+		old, new = append(old, r.old...), append(new, r.new...)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.swap(old, new) }()
-	s.ended = ended
-	return nil
+	return old, new
 }
 
-// wait returns the result of the running swap, if there is one.
-func (s *swaps) wait() error {
-	if s.ended == nil {
-		return nil
+// replaceAll rewrites the segments and swaps them in, in offset order. An unchanged segment is not replaced.
+func (p *pass) replaceAll(ctx context.Context, segs []*segment.Segment) (err error) {
+	defer func() {
+		_, unused := p.next.segments()
+		err = errors.Join(err, p.endSwap(ctx), p.log.Discard(unused))
+	}()
+	for group := range p.groups(segs) {
+		if old, _ := p.next.segments(); len(p.next) == maxSwapGroups || size(old)+size(group) > p.SwapBytes {
+			if err := p.beginSwap(ctx); err != nil {
+				return err
+			}
+		}
+		r, err := p.rewriteRest(ctx, group)
+		if err != nil {
+			return err
+		}
+		if p.result.add(&r.retained); r.changed {
+			p.next = append(p.next, r)
+		} else if err := errors.Join(p.log.Discard(r.new), p.beginSwap(ctx)); err != nil {
+			return err
+		}
 	}
-	err := <-s.ended
-	s.ended = nil
-	return err
+	return p.beginSwap(ctx)
 }
 
-func (s *swaps) swap(old, new []*segment.Segment) error {
-	err := s.log.Replace(s.generation, old, new)
-	switch {
-	case err == nil:
-		s.freed += size(old) - size(new)
-		return nil
-	case errors.Is(err, seglog.ErrInterrupted): // the next start needs them
+// rewriteRest rewrites the segments of a group that are still in the log. There may be none.
+func (p *pass) rewriteRest(ctx context.Context, group []*segment.Segment) (r replacement, err error) {
+	err = lists.UseRest(group, p.gone, func(rest []*segment.Segment) (err error) {
+		r, err = p.rewrite(ctx, rest, p.sift)
 		return err
-	default:
-		return errors.Join(err, s.log.Discard(new))
+	})
+	return r, err
+}
+
+// beginSwap starts the next swap. A swap mostly waits for the disk, so a pass with helpers goes on rewriting meanwhile.
+func (p *pass) beginSwap(ctx context.Context) error {
+	if err := p.endSwap(ctx); err != nil || len(p.next) == 0 {
+		return err
 	}
+	s, ended := p.next, make(chan error, 1)
+	p.next, p.running, p.ended = nil, s, ended
+	if p.Helpers > 0 {
+		go func() { ended <- p.replace(ctx, s) }()
+		return nil
+	}
+	ended <- p.replace(ctx, s)
+	return p.endSwap(ctx)
+}
+
+// endSwap waits for the running swap, if there is one. If its first segments have left the log, it is repeated without them.
+func (p *pass) endSwap(ctx context.Context) error {
+	s := p.running
+	if p.running = nil; s == nil {
+		return nil
+	}
+	err := <-p.ended
+	for errors.Is(err, seglog.ErrChanged) && p.gone(s[0].old[0]) {
+		if err = p.log.Discard(s[0].new); err != nil {
+			break
+		}
+		s[0], err = p.rewriteRest(ctx, s[0].old)
+		if s = slices.DeleteFunc(s, func(r replacement) bool { return r.old == nil }); err != nil || len(s) == 0 {
+			break
+		}
+		err = p.replace(ctx, s)
+	}
+	return p.settle(s, err)
+}
+
+func (p *pass) replace(ctx context.Context, s swap) error {
+	old, new := s.segments()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if old[0].Retired() { // Replace would sync the new segments before it finds that out
+		return seglog.ErrChanged
+	}
+	return p.log.Replace(p.generation, old, new)
+}
+
+// settle counts a swap that has succeeded, and removes the new segments of one that has failed.
+func (p *pass) settle(s swap, err error) error {
+	switch old, new := s.segments(); {
+	case err == nil:
+		p.result.Freed += size(old) - size(new)
+	case !errors.Is(err, seglog.ErrInterrupted): // after an interruption, the next start needs them
+		err = errors.Join(err, p.log.Discard(new))
+	}
+	return err
 }
 
 func size(segs []*segment.Segment) (n int64) {

@@ -2,6 +2,9 @@
 // past it. The leader collects the progress of all replicas and sends them the minimum. The package is pure: no network, disk or clock. Its
 // owner feeds it events and carries its messages.
 //
+// Start with Decide in decide.go. It combines the replicas, the consumer groups, the tier and the time into the one answer that
+// every pass obeys. The other files produce its inputs.
+//
 //	          Progress (own, durable)              Report {epoch, incarnation, Progress, Limits}
 //	cleaner ---------------------------> Machine <---------------------------------------- followers' Machines
 //	        <---------------------------         ---------------------------------------->
@@ -22,7 +25,7 @@
 // transactional bit matters because a replica that copies transactional data also needs its marker. Once no replica has such data below an
 // offset, no future copy can need a marker there.
 //
-// Rules (each one has a switch in the tests, and without it the exploration finds a fault, see explore_test.go):
+// Rules (explore_test.go compiles the package without each of them, at the lines marked "mutant", and must then find a fault):
 //
 //	R1  Limits advance only as far as every assigned replica has reported in the leader's present epoch. One that has not
 //	    reported counts as the limit itself.
@@ -33,7 +36,7 @@
 //	R6  A replica is its incarnation: reports of other incarnations do not count.
 //
 // Rules 3 (progress is durable before it is reported), 7 (a log that moves to another directory is not cleaned meanwhile) and 8 (nothing
-// above the high watermark is cleaned) are kept by the owner; the exploration has their switches too.
+// above the high watermark is cleaned) are kept by the owner; the exploration breaks them too.
 //
 // In a cluster that came from Apache Kafka, further rules apply (gaps.go and verification.go; their switches are in takeover_test.go):
 //
@@ -48,5 +51,5 @@
 //	M9  A replica that was added under kbroker's controllers compares only what it had before the first gap, while the leader epoch lasts.
 //
 // Consumer groups keep copies too. groups.go decides which tombstones stay for them, and reading.go which groups have missed some. Their
-// rules G1 to G12 are listed in docs/internals/group-holds.md, and groups_test.go switches each one off.
+// rules G1 to G12 are listed in docs/internals/group-holds.md, and groups_test.go breaks each one.
 package coord

@@ -140,7 +140,7 @@ func (w *world) settle() {
 }
 
 func playTakeover(seed uint64, off takeoverRule) error {
-	w := newWorld(rand.New(rand.NewPCG(seed, 7)), 0)
+	w := newWorld(rand.New(rand.NewPCG(seed, 7)))
 	w.mix()
 	w.plain, w.unclean = w.r.IntN(4) == 0, w.r.IntN(8) == 0
 	w.beginTakeover(off)

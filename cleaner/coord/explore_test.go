@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -245,7 +246,7 @@ func (n *node) save2() { n.disk.limits = n.m.Limits() }
 func explore(seed uint64, count int, setup func(*world)) (at int, err error) {
 	r := rand.New(rand.NewPCG(seed, 7))
 	for at < count {
-		w := newWorld(r, 0)
+		w := newWorld(r)
 		w.mix()
 		setup(w)
 		for range 400 {
@@ -311,7 +312,7 @@ func TestEverybodyLearnsTheLimitsAndThenIsSilent(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 7))
 	most, moved := 0, 0
 	for i := range 3000 {
-		w := newWorld(r, 0)
+		w := newWorld(r)
 		w.mix()
 		for range 200 {
 			w.step()
@@ -356,40 +357,32 @@ func anything(w *world) {}
 // TestEveryRuleMatters switches off one rule at a time. The exploration must find a fault each time, and none with all rules on.
 func TestEveryRuleMatters(t *testing.T) {
 	long.Search(t)
-	off := func(r rule) func(*world) {
-		return func(w *world) {
-			w.without = r
-			for _, n := range w.nodes {
-				n.m.without = r
-			}
-		}
-	}
+	mutants, byMutant := buildMutants(t), func(*world) {}
 	for _, c := range []struct {
 		rule   string
 		off    func(*world)
 		habits func(*world)
 	}{
-		{"R1 limits wait for every replica", off(ruleEveryReplica), anything},
-		{"R2 other epochs change nothing", off(ruleEpochs), late},
+		{"R1 limits wait for every replica", byMutant, anything},
+		{"R2 other epochs change nothing", byMutant, late},
 		{"R3 progress is durable before it is reported", func(w *world) {
 			for _, n := range w.nodes {
 				n.lazy = true
 			}
 		}, crashing},
-		{"R4 offsets are cut with the log", off(ruleCut), losing},
-		{"R5 followers answer once they are in line", off(ruleSynced), losing},
-		{"R6 a replica is its incarnation", off(ruleIncarnation), moving},
+		{"R4 offsets are cut with the log", byMutant, losing},
+		{"R5 followers answer once they are in line", byMutant, losing},
+		{"R6 a replica is its incarnation", func(w *world) { w.keepsOldLogs = true }, moving},
 		{"R7 a log that moves is not cleaned meanwhile", func(w *world) { w.hasty = true }, anything},
 		{"R8 nothing above the high watermark is cleaned", func(w *world) { w.greedy = true }, anything},
 	} {
-		at, err := explore(4, *steps/4, c.habits)
-		if err != nil {
-			t.Errorf("%s holds, and yet, after %d steps: %v", c.rule, at, err)
-		}
-		at, err = explore(*seed, 8**steps, func(w *world) { c.habits(w); c.off(w) })
-		t.Logf("%-50s %8d steps: %v", c.rule, at, err)
-		if err == nil {
-			t.Errorf("%s: nothing goes wrong without it", c.rule)
-		}
+		mutants.run(t, strings.Fields(c.rule)[0], func(t *testing.T) {
+			at, err := explore(4, *steps/4, c.habits)
+			require.NoError(t, err, "%s holds, and yet, after %d steps", c.rule, at)
+		}, func(t *testing.T) {
+			at, err := explore(*seed, 8**steps, func(w *world) { c.habits(w); c.off(w) })
+			t.Logf("%-50s %8d steps: %v", c.rule, at, err)
+			require.Error(t, err, "%s: nothing goes wrong without it", c.rule)
+		})
 	}
 }

@@ -9,27 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// groupRule is a rule for groups that a test can switch off.
-type groupRule uint16
-
-const (
-	ruleReleasedFirst    groupRule = 1 << iota // G1
-	ruleEveryCoordinator                       // G2
-	ruleCompactedFirst                         // G3
-	ruleTransactions                           // G5
-	ruleBasis                                  // G6
-	ruleCurrentLeader                          // G7
-	ruleReleaseEpoch                           // G8
-	ruleAskAgain                               // G9
-	ruleRemember                               // G10
-	ruleNewcomers                              // G11
-	ruleLateCommit                             // G12
-)
-
 // GroupRules decides which tombstones stay for consumer groups, and which groups have missed some. Use the zero value.
-type GroupRules struct{ without groupRule }
-
-func (g GroupRules) keeps(r groupRule) bool { return g.without&r == 0 }
+type GroupRules struct{}
 
 // NoHold is the position of a group that holds nothing.
 const NoHold int64 = math.MaxInt64
@@ -45,7 +26,7 @@ func Matches(patterns []string, group string) bool {
 // Position returns the offset from which a stored offset holds tombstones, or NoHold. A negative offset is none. One that
 // is pending in a transaction counts beside the committed one, because the group may resume from either (G5).
 func (g GroupRules) Position(offset int64, pending bool) int64 {
-	if offset < 0 || pending && !g.keeps(ruleTransactions) {
+	if offset < 0 { // mutant: G5
 		return NoHold
 	}
 	return offset
@@ -54,7 +35,7 @@ func (g GroupRules) Position(offset int64, pending bool) int64 {
 // Released returns how far a release applies to a log (G8). epochEnd is where the log's first record of a later leader
 // epoch than the release's lies, or negative if it has none.
 func (g GroupRules) Released(below, epochEnd int64) int64 {
-	if epochEnd >= 0 && g.keeps(ruleReleaseEpoch) {
+	if epochEnd >= 0 { // mutant: G8
 		return min(below, epochEnd)
 	}
 	return below
@@ -62,7 +43,7 @@ func (g GroupRules) Released(below, epochEnd int64) int64 {
 
 // Within lowers the replicas' limits to what is released (G1). Markers are no concern of groups.
 func (g GroupRules) Within(l Limits, released int64) Limits {
-	if g.keeps(ruleReleasedFirst) && Coordinated {
+	if Coordinated { // mutant: G1
 		l.TombstonesBelow = min(l.TombstonesBelow, released)
 	}
 	return l
@@ -80,11 +61,11 @@ type Release struct {
 // and the cluster's present basis. leaderEpoch is the partition's.
 func (g GroupRules) Admit(proposed, current Release, leaderEpoch int32) error {
 	switch {
-	case g.keeps(ruleCurrentLeader) && proposed.LeaderEpoch != leaderEpoch:
+	case proposed.LeaderEpoch != leaderEpoch: // mutant: G7
 		return fmt.Errorf("leader epoch %d, the partition is in %d: %w", proposed.LeaderEpoch, leaderEpoch, kerr.FencedLeaderEpoch)
-	case g.keeps(ruleCurrentLeader) && proposed.LeaderEpoch == current.LeaderEpoch && proposed.Below < current.Below:
+	case proposed.LeaderEpoch == current.LeaderEpoch && proposed.Below < current.Below: // mutant: G7
 		return fmt.Errorf("offset %d is released already: %w", current.Below, kerr.InvalidUpdateVersion)
-	case g.keeps(ruleBasis) && proposed.Basis != current.Basis:
+	case proposed.Basis != current.Basis: // mutant: G6
 		return fmt.Errorf("the groups to wait for have changed: %w", kerr.InvalidUpdateVersion)
 	}
 	return nil
@@ -109,7 +90,6 @@ func (q *Inquiry) Answer(position int64) {
 
 // Hold is a leader's memory of the groups that it waits for in one partition. It is not safe for concurrent use.
 type Hold struct {
-	rules GroupRules
 	// generation counts the events that outdate an answer.
 	generation uint64
 	blocked    bool
@@ -120,24 +100,19 @@ func (h *Hold) Blocked() bool { return h.blocked }
 
 // Outdate records that a group has moved, or that a coordinator, the leader or the config has changed (G9).
 func (h *Hold) Outdate() {
-	if h.rules.keeps(ruleAskAgain) {
-		h.generation++
-		h.blocked = false
-	}
+	h.generation, h.blocked = h.generation+1, false // mutant: G9
 }
 
 // Ask begins an inquiry about the tombstones below an offset. compacted is how far all replicas have compacted (G3).
 func (h *Hold) Ask(below, compacted int64, coordinators int) *Inquiry {
-	if h.rules.keeps(ruleCompactedFirst) {
-		below = min(below, compacted)
-	}
+	below = min(below, compacted) // mutant: G3
 	return &Inquiry{question: below, lowest: below, unanswered: coordinators, generation: h.generation}
 }
 
 // Conclude returns the offset below which no held group needs a tombstone. It returns false unless every coordinator
 // has answered (G2).
 func (h *Hold) Conclude(q *Inquiry) (below int64, ok bool) {
-	if q.unanswered > 0 && h.rules.keeps(ruleEveryCoordinator) {
+	if q.unanswered > 0 { // mutant: G2
 		return 0, false
 	}
 	h.blocked = q.lowest < q.question && q.generation == h.generation

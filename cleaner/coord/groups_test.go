@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 var groupSeeds = flag.Uint64("group-seeds", 20_000, "how many histories of groups are explored")
@@ -54,7 +56,7 @@ func (w *groupWorld) play() map[string]bool {
 		c, img := w.groups[j].committed, w.newest()
 		missed := w.rules.Judge(c.reading, c.offset, img.Removed).MissedMs != 0
 		note(staleCopy, c.values != values && !w.groups[j].unprotected)
-		// G12 has a known limit: the metadata keep the time of the last release only.
+		// The metadata keep the time of the last release only. docs/understand/guarantees.md states the miss that this can hide.
 		note(silentMiss, c.values != values && !missed && (c.blindTo == 0 || c.blindTo == img.releases))
 		note(falseAlarm, missed && c.began > img.ReleasedMs)
 	}
@@ -70,7 +72,7 @@ func TestGroupsEndWithTheTopicsStateOrAreReported(t *testing.T) {
 		t.Skip("this build removes by the clock alone")
 	}
 	for seed := range *groupSeeds {
-		require.Empty(t, newGroupWorld(seed, 0, false).play(), "seed %d", seed)
+		require.Empty(t, newGroupWorld(seed, false).play(), "seed %d", seed)
 	}
 }
 
@@ -78,24 +80,32 @@ func TestEveryRuleForGroupsIsNeeded(t *testing.T) {
 	if !Coordinated {
 		t.Skip("this build removes by the clock alone")
 	}
+	long.Search(t)
+	const searched = 1000
+	mutants := buildMutants(t)
 	for _, c := range []struct {
-		name    string
-		without groupRule
-		fault   string
+		name  string
+		fault string
 		// from is where the search begins, to save time on the faults that are rare.
 		from uint64
 	}{
-		{"G1", ruleReleasedFirst, staleCopy, 0}, {"G2", ruleEveryCoordinator, staleCopy, 0}, {"G3", ruleCompactedFirst, staleCopy, 36_400},
-		{"G4", 0, staleCopy, 141_100}, {"G5", ruleTransactions, staleCopy, 0}, {"G6", ruleBasis, staleCopy, 7900},
-		{"G7", ruleCurrentLeader, unreleased, 35_600}, {"G8", ruleReleaseEpoch, staleCopy, 2800}, {"G9", ruleAskAgain, removalIsStuck, 0},
-		{"G10", ruleRemember, silentMiss, 0}, {"G11", ruleNewcomers, falseAlarm, 0}, {"G12", ruleLateCommit, silentMiss, 43_600},
+		{"G1", staleCopy, 0}, {"G2", staleCopy, 0}, {"G3", staleCopy, 36_400},
+		{"G4", staleCopy, 141_100}, {"G5", staleCopy, 0}, {"G6", staleCopy, 7900},
+		{"G7", unreleased, 35_600}, {"G8", staleCopy, 2800}, {"G9", removalIsStuck, 0},
+		{"G10", silentMiss, 0}, {"G11", falseAlarm, 0}, {"G12", silentMiss, 43_600},
 	} {
-		seed := c.from
-		for ; !newGroupWorld(seed, c.without, c.name == "G4").play()[c.fault]; seed++ {
-			require.Less(t, seed, uint64(1_000_000), "no fault without %s", c.name)
-		}
-		require.Empty(t, newGroupWorld(seed, 0, false).play(), "seed %d", seed)
-		t.Logf("without %s, seed %d: %s", c.name, seed, c.fault)
+		mutants.run(t, c.name, func(t *testing.T) {
+			for seed := c.from; seed < c.from+searched; seed++ {
+				require.Empty(t, newGroupWorld(seed, false).play(), "seed %d", seed)
+			}
+		}, func(t *testing.T) {
+			seed := c.from
+			for ; !newGroupWorld(seed, c.name == "G4").play()[c.fault]; seed++ {
+				require.Less(t, seed, uint64(1_000_000), "no fault without %s", c.name)
+			}
+			require.Less(t, seed, c.from+searched, "let the search begin at this seed")
+			t.Logf("without %s, seed %d: %s", c.name, seed, c.fault)
+		})
 	}
 }
 

@@ -72,11 +72,11 @@ type modelGroup struct {
 	watched bool
 }
 
-func newGroupWorld(seed uint64, without groupRule, hasty bool) *groupWorld {
-	w := &groupWorld{rules: GroupRules{without}, hasty: hasty, rng: rand.New(rand.NewPCG(seed, 0)), lossy: true,
+func newGroupWorld(seed uint64, hasty bool) *groupWorld {
+	w := &groupWorld{hasty: hasty, rng: rand.New(rand.NewPCG(seed, 0)), lossy: true,
 		images: []groupImage{{held: [2]bool{true}}}}
 	for i := range 2 {
-		w.brokers[i].hold, w.groups[i].committed.offset = &Hold{rules: w.rules}, -1
+		w.brokers[i].hold, w.groups[i].committed.offset = &Hold{}, -1
 	}
 	return w
 }
@@ -111,11 +111,11 @@ func (w *groupWorld) released(img groupImage) int64 {
 func (w *groupWorld) compacted() int64 { return min(w.brokers[0].cleanUpTo, w.brokers[1].cleanUpTo) }
 
 func (w *groupWorld) clean(i int) {
-	limits := w.rules.Within(Limits{TombstonesBelow: w.compacted()}, w.released(w.images[w.brokers[i].image]))
+	d := Decide(Facts{Replicas: Limits{TombstonesBelow: w.compacted()}, Released: w.released(w.images[w.brokers[i].image]), ClockTrusted: true})
 	var seen [2]bool
 	for at := len(w.log) - 1; at >= 0; at-- {
 		r := &w.log[at]
-		r.gone[i] = r.gone[i] || seen[r.key] || r.value == 0 && int64(at) < limits.TombstonesBelow
+		r.gone[i] = r.gone[i] || seen[r.key] || r.value == 0 && d.WaitsFor(Candidate{Offset: int64(at)}) == Nothing
 		seen[r.key] = true
 	}
 	w.brokers[i].cleanUpTo = int64(len(w.log))
@@ -125,7 +125,7 @@ func (w *groupWorld) learn(i int) {
 	b := &w.brokers[i]
 	switch old, img := w.images[b.image], w.newest(); {
 	case old.epoch != img.epoch:
-		b.hold, b.inquiry = &Hold{rules: w.rules}, nil
+		b.hold, b.inquiry = &Hold{}, nil
 	case old.basis != img.basis || old.coordinatorElections != img.coordinatorElections:
 		b.hold.Outdate()
 	}

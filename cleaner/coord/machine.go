@@ -68,17 +68,6 @@ type FollowerProgress struct {
 	Heard bool
 }
 
-// rule is a rule that a test can switch off.
-type rule uint8
-
-const (
-	ruleEveryReplica rule = 1 << iota // R1
-	ruleEpochs                        // R2
-	ruleCut                           // R4
-	ruleSynced                        // R5
-	ruleIncarnation                   // R6
-)
-
 // Machine is the coordination of one replica of one partition. The zero value knows nothing and removes nothing. It is not safe for
 // concurrent use.
 type Machine struct {
@@ -86,7 +75,6 @@ type Machine struct {
 	limits      Limits
 	incarnation int64
 	epoch       int32
-	without     rule
 	leading     bool
 	synced      bool // a follower has truncated its log for epoch
 	distrustful bool // see DistrustLimits
@@ -108,6 +96,10 @@ type follower struct {
 	brokerEpoch int64
 }
 
+func (f *follower) is(incarnation int64) bool {
+	return f.Incarnation == incarnation // mutant: R6
+}
+
 func (f *follower) view() FollowerProgress {
 	return FollowerProgress{Replica: f.ID, Reported: f.heard, Progress: f.reported, Heard: f.heard}
 }
@@ -117,9 +109,7 @@ func New(own Progress, limits Limits, logEnd int64) *Machine {
 	return &Machine{own: own.cut(logEnd), limits: limits.cut(logEnd), epoch: -1}
 }
 
-func (m *Machine) keeps(r rule) bool { return m.without&r == 0 }
-
-// Limits returns the offsets below which tombstones and markers may go.
+// Limits returns the offsets below which no replica needs a tombstone or a marker. Decide says whether they may go.
 func (m *Machine) Limits() Limits {
 	if !Coordinated {
 		return Limits{m.own.CleanUpTo, m.own.TxnFreeUpTo}
@@ -139,9 +129,7 @@ func (m *Machine) Progress() Progress { return m.own }
 
 // enterEpoch begins a new leader epoch.
 func (m *Machine) enterEpoch(epoch int32, incarnation, logEnd int64) {
-	if m.keeps(ruleCut) {
-		m.own, m.limits = m.own.cut(logEnd), m.limits.cut(logEnd)
-	}
+	m.Truncated(logEnd)
 	m.epoch, m.incarnation, m.synced, m.followers, m.delivered.any = epoch, incarnation, false, nil, false
 }
 
@@ -159,7 +147,7 @@ func (m *Machine) BecomeLeader(epoch int32, incarnation, logEnd int64, others []
 	for i, r := range others {
 		m.followers[i] = follower{Replica: r}
 		if at := slices.IndexFunc(old, func(f follower) bool {
-			return f.ID == r.ID && (f.Incarnation == r.Incarnation || !m.keeps(ruleIncarnation))
+			return f.ID == r.ID && f.is(r.Incarnation)
 		}); at >= 0 {
 			m.followers[i] = old[at]
 			m.followers[i].Replica = r
@@ -186,9 +174,7 @@ func (m *Machine) Synced(epoch int32) {
 
 // Truncated records that the log was truncated to an offset (R4).
 func (m *Machine) Truncated(to int64) {
-	if m.keeps(ruleCut) {
-		m.own, m.limits = m.own.cut(to), m.limits.cut(to)
-	}
+	m.own, m.limits = m.own.cut(to), m.limits.cut(to) // mutant: R4
 }
 
 // Compacted records the progress of a pass, which must be durable. It reports whether the limits have moved.
@@ -213,6 +199,16 @@ func (m *Machine) PendingReport() (r Report, due bool) {
 	return m.report(), !m.leading && m.synced && (!m.delivered.any || m.delivered.Progress != m.own)
 }
 
+// RepeatQuestion makes the question for a follower due until it reports again.
+func (m *Machine) RepeatQuestion(id int32) {
+	if i := m.find(id); i >= 0 {
+		m.followers[i].knows = Limits{-1, -1}
+	}
+}
+
+// RepeatReport makes a follower's report due again.
+func (m *Machine) RepeatReport() { m.delivered.any = false }
+
 // Delivered records that the leader of that epoch has received a report. If that broker was not leading at the time, nothing is lost: every
 // new leader asks.
 func (m *Machine) Delivered(r Report) {
@@ -232,11 +228,11 @@ func (m *Machine) find(id int32) int {
 // HandleQuestion adopts the leader's limits and returns this replica's report. An error goes to the leader, which asks again.
 func (m *Machine) HandleQuestion(q Question) (r Report, moved bool, err error) {
 	switch {
-	case m.keeps(ruleEpochs) && q.LeaderEpoch < m.epoch:
+	case q.LeaderEpoch < m.epoch: // mutant: R2
 		return Report{}, false, fmt.Errorf("leader epoch %d, this replica is in %d: %w", q.LeaderEpoch, m.epoch, kerr.FencedLeaderEpoch)
-	case m.keeps(ruleEpochs) && (q.LeaderEpoch > m.epoch || m.leading):
+	case q.LeaderEpoch > m.epoch || m.leading: // mutant: R2
 		return Report{}, false, fmt.Errorf("leader epoch %d, this replica is in %d: %w", q.LeaderEpoch, m.epoch, kerr.UnknownLeaderEpoch)
-	case m.keeps(ruleSynced) && !m.synced:
+	case !m.synced: // mutant: R5
 		return Report{}, false, fmt.Errorf("the log is not yet cut for leader epoch %d: %w", q.LeaderEpoch, kerr.ReplicaNotAvailable)
 	}
 	before := m.limits
@@ -247,11 +243,14 @@ func (m *Machine) HandleQuestion(q Question) (r Report, moved bool, err error) {
 // HandleReport records a follower's report. It reports whether the limits have moved.
 func (m *Machine) HandleReport(id int32, r Report) (moved bool) {
 	i := m.find(id)
-	if !m.leading || i < 0 || m.keeps(ruleEpochs) && r.LeaderEpoch != m.epoch {
+	if !m.leading || i < 0 {
+		return false
+	}
+	if r.LeaderEpoch != m.epoch { // mutant: R2
 		return false
 	}
 	f := &m.followers[i]
-	if m.keeps(ruleIncarnation) && r.Incarnation != f.Incarnation {
+	if !f.is(r.Incarnation) {
 		return false
 	}
 	f.heard, f.reported = true, Progress{max(f.reported.CleanUpTo, r.CleanUpTo), max(f.reported.TxnFreeUpTo, r.TxnFreeUpTo)}
@@ -279,10 +278,7 @@ func (m *Machine) lowestProgress() (Limits, bool) {
 	for i := range m.followers {
 		f := &m.followers[i]
 		if !f.heard {
-			if m.keeps(ruleEveryReplica) { // mutant: ignore-silent-replica
-				return Limits{}, false
-			}
-			continue
+			return Limits{}, false // mutant: ignore-silent-replica
 		}
 		to = Limits{min(to.TombstonesBelow, f.reported.CleanUpTo), min(to.MarkersBelow, f.reported.TxnFreeUpTo)}
 	}

@@ -27,7 +27,7 @@ func (g GroupRules) Judge(r Reading, offset int64, gone Removed) Reading {
 	if offset <= 0 || gone.ReleasedMs == r.CheckedMs { // a group at offset 0 has applied nothing
 		return r
 	}
-	if r.LateMs != 0 && r.LateMs >= gone.ReleasedMs && g.keeps(ruleLateCommit) {
+	if r.LateMs != 0 && r.LateMs >= gone.ReleasedMs { // mutant: G12
 		offset = min(offset, r.LateFrom)
 	} else {
 		r.LateMs, r.LateFrom = 0, 0
@@ -36,7 +36,7 @@ func (g GroupRules) Judge(r Reading, offset int64, gone Removed) Reading {
 		return r
 	}
 	r.CheckedMs = gone.ReleasedMs
-	if r.BeganMs < gone.ExposedMs || !g.keeps(ruleNewcomers) {
+	if r.BeganMs < gone.ExposedMs { // mutant: G11
 		if r.MissedMs == 0 {
 			r.MissedFrom = offset
 		}
@@ -56,7 +56,7 @@ type Commit struct {
 // Committed returns the Reading to store with a new offset (G10). A group that returns to offset 0 starts afresh.
 func (g GroupRules) Committed(r Reading, c Commit, gone Removed) Reading {
 	switch {
-	case c.To <= 0 || !g.keeps(ruleRemember) && c.To >= gone.Below:
+	case c.To <= 0: // mutant: G10
 		return Reading{}
 	case c.From <= 0:
 		r = Reading{BeganMs: c.NowMs}

@@ -90,10 +90,11 @@ type message struct {
 
 // world is the cluster: the controller's state, the brokers, the messages in flight, and the expected data.
 type world struct {
-	r       *rand.Rand
-	without rule
-	greedy  bool // rule 8 is off: a replica cleans above its high watermark
-	hasty   bool // rule 7 is off: a replica cleans a log that moves to another directory
+	r *rand.Rand
+	// keepsOldLogs breaks the owner's half of R6.
+	keepsOldLogs bool
+	greedy       bool // rule 8 is off: a replica cleans above its high watermark
+	hasty        bool // rule 7 is off: a replica cleans a log that moves to another directory
 	habits
 	*takeover // nil in a cluster that has always been kbroker's
 
@@ -113,8 +114,8 @@ type world struct {
 	did      string
 }
 
-func newWorld(r *rand.Rand, without rule) *world {
-	w := &world{r: r, without: without, tainted: map[uint8]int64{}, open: map[uint8]bool{}}
+func newWorld(r *rand.Rand) *world {
+	w := &world{r: r, tainted: map[uint8]int64{}, open: map[uint8]bool{}}
 	for i := range w.nodes {
 		w.nodes[i] = &node{id: int32(i), up: true}
 		w.boot(w.nodes[i])
@@ -143,7 +144,6 @@ func (w *world) boot(n *node) {
 	}
 	n.log, n.hist, n.synced = slices.Clone(n.disk.log), slices.Clone(n.disk.hist), int64(len(n.disk.hist))
 	n.m = New(n.disk.progress, n.disk.limits, n.end())
-	n.m.without = w.without
 	n.lives++
 	n.epoch, n.leading, n.incarnation, n.hw, n.moving = -1, false, n.disk.incarnation, 0, false
 }
@@ -164,11 +164,10 @@ func (w *world) learn(n *node) {
 		return
 	}
 	if me.Incarnation != n.incarnation {
-		if w.without&ruleIncarnation == 0 { // a log of an earlier life is discarded
+		if !w.keepsOldLogs { // a log of an earlier life is discarded
 			n.log, n.hist, n.synced, n.moving, n.migrant = nil, nil, 0, false, migrant{}
 			n.losses++
 			n.m = New(Progress{}, Limits{}, 0)
-			n.m.without = w.without
 		}
 		n.incarnation = me.Incarnation
 	}
@@ -243,7 +242,7 @@ func (w *world) fetch(n *node) {
 	if !l.up || !l.leading || l.epoch != w.epoch || n.epoch != w.epoch || n.leading {
 		return
 	}
-	if me, _ := w.replica(n.id); me.Incarnation != n.incarnation && w.without&ruleIncarnation == 0 {
+	if me, _ := w.replica(n.id); me.Incarnation != n.incarnation && !w.keepsOldLogs {
 		return // the leader refuses a life that is over
 	}
 	if n.unverified {

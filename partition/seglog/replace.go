@@ -32,7 +32,7 @@ func (l *Log) Finish(segs []*segment.Segment) error {
 		if err := s.Seal(); err != nil {
 			return err
 		}
-		if err := s.Sync(); err != nil {
+		if err := s.SyncFiles(); err != nil { // Replace syncs the directory once for all
 			return err
 		}
 	}

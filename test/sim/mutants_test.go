@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/test/long"
+	"github.com/kbroker/kbroker/test/mutate"
 )
 
 // mutant is a deliberate fault that the simulator must find. Its place is the line of shipping code whose comment ends in
@@ -59,11 +60,11 @@ var mutants = []mutant{
 	{"impaired-rejoins", lastOperandFalse, "replication", "an impaired replica joins the ISR"},
 
 	{"early-tombstone-removal", lastOperandTrue, "compaction", "tombstones are removed by time alone"},
-	{"ignore-silent-replica", conditionFalse, "compaction", "the limits pass a replica that has not reported"},
+	{"ignore-silent-replica", nextIteration, "compaction", "the limits pass a replica that has not reported"},
 	{"reuse-old-log", conditionFalse, "compaction", "a released or re-added replica keeps its old log"},
 	{"stuck-limits", skipStatement, "compaction", "followers never learn the limits"},
 
-	{"early-marker-removal", conditionTrue, "transactions", "transaction markers are removed by time alone"},
+	{"early-marker-removal", lastOperandTrue, "transactions", "transaction markers are removed by time alone"},
 	{"unstable-read", conditionFalse, "transactions", "read_committed consumers read past the last stable offset"},
 	{"no-aborted-list", skipStatement, "transactions", "consumers are not told of aborted transactions"},
 	{"no-fencing", conditionFalse, "transactions", "the coordinator accepts a fenced producer"},
@@ -219,7 +220,6 @@ var mutants = []mutant{
 }
 
 const (
-	mutantSwitch = "SIM_MUTANT"
 	// seedsFile records a seed that finds each mutant. It only saves time: a stale seed is the start of a search.
 	seedsFile = "testdata/mutant-seeds.json"
 	// searchLimit is how many seeds are tried for one mutant. The rarest ones take a few hundred.
@@ -249,7 +249,7 @@ func TestDeliberateFaultsAreFound(t *testing.T) {
 		})
 	}
 	var mu sync.Mutex
-	binary := buildMutants(t)
+	binary := mutatedSources(t).Build(t)
 	for _, m := range mutants {
 		from := recorded[m.name]
 		t.Run(m.name, func(t *testing.T) {
@@ -269,7 +269,7 @@ func (m mutant) search(t *testing.T, binary string, from uint64) uint64 {
 	if slices.ContainsFunc(wholeNodeDrills(), func(s scenario) bool { return s.name == m.scenario }) {
 		limit = wholeNodeSearchLimit
 	}
-	out, err := simulator(binary, from, limit, append(env, mutantSwitch+"="+m.name)...)
+	out, err := simulator(binary, from, limit, append(env, mutate.Switch+"="+m.name)...)
 	require.Error(t, err, "%d seeds do not notice that %s", limit, m.fault)
 	found := regexp.MustCompile(`seed (\d+): .*`).FindStringSubmatch(out)
 	require.NotEmpty(t, found, out)

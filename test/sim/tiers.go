@@ -62,7 +62,7 @@ func (s *stream) settledBelow() (offset int64) {
 }
 
 // hasLeftDisk reports whether a batch was written, and the leader of a tiered partition no longer has it on its disk. That leader may
-// refuse the retry as out of order, because a producer snapshot has only the last batch.
+// refuse the retry as out of order, because a producer snapshot has only the last batch. docs/understand/guarantees.md states this.
 func (p *producer) hasLeftDisk(b outgoing) bool {
 	if p.w.store == nil {
 		return false

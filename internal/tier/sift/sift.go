@@ -3,7 +3,6 @@ package sift
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
@@ -50,7 +50,7 @@ type Options struct {
 	// UpTo is the offset up to which the tier is cleaned, at most its end. If nothing below it is dirty, the sift reads
 	// only the objects from which it removes tombstones or markers.
 	UpTo int64
-	// Limits must not exceed rules.Compaction.Expired of the manifest.
+	// Limits are those of a coord.Decision for the same manifest.
 	Limits coord.Limits
 	Delays rules.Delays
 	// MapBytes and LoadFactor bound the map of keys. If it becomes full, the sift ends below UpTo.
@@ -104,9 +104,12 @@ func (s *sift) run(ctx context.Context) error {
 		return err
 	}
 	for _, g := range groups(sources, s.ObjectBytes) {
-		if err := s.replace(ctx, g); err != nil {
+		if err := lists.UseRest(g, s.expired, func(rest []source) error { return s.rewrite(ctx, rest) }); err != nil {
 			return err
 		}
+	}
+	if err := s.Throttle(ctx, 0); err != nil { // the last swap stores the time, which the caller may no longer trust
+		return err
 	}
 	return s.tier.Swap(ctx, s.finish)
 }
@@ -138,7 +141,7 @@ func (s *sift) mapKeys(ctx context.Context) error {
 			more, err = s.filter.Map(b)
 			return more, err
 		})
-		if err != nil {
+		if err != nil && !s.expired(source{Object: &dirty[i]}) {
 			return err
 		}
 	}
@@ -204,7 +207,7 @@ func (s *sift) measure(ctx context.Context) (sources []source, err error) {
 			src.changed = src.changed || changed
 			return true, err
 		})
-		if err != nil {
+		if err != nil && !s.expired(src) {
 			return nil, err
 		}
 		s.done[src.ID] = !src.changed
@@ -213,19 +216,9 @@ func (s *sift) measure(ctx context.Context) (sources []source, err error) {
 	return sources, nil
 }
 
-// expired reports whether retention or DeleteRecords has removed an object since the sift began.
+// expired reports whether retention or DeleteRecords has removed an object since the sift began. The sift goes on with
+// the others, as a pass over a disk does (cleaner.C10).
 func (s *sift) expired(src source) bool { return src.End <= s.tier.Current().LogStart }
-
-// replace rewrites a group. If its oldest objects expire meanwhile, it goes on with the others. Otherwise a long sift
-// of a topic with retention might never finish.
-func (s *sift) replace(ctx context.Context, g group) error {
-	for g = slices.DeleteFunc(slices.Clone(g), s.expired); len(g) > 0; g = slices.DeleteFunc(g, s.expired) {
-		if err := s.rewrite(ctx, g); !errors.Is(err, manifest.ErrStale) || !s.expired(g[0]) {
-			return err
-		}
-	}
-	return nil
-}
 
 // finish records the sift in the manifest.
 func (s *sift) finish(m *manifest.Manifest) error {

@@ -1,0 +1,99 @@
+package coord
+
+import "math"
+
+// Facts are all that the removal of a partition's tombstones and markers depends on. The zero value allows nothing.
+type Facts struct {
+	// Replicas is Machine.Limits. It does not count if there is a tier, because a replica that has missed a tombstone then starts over.
+	Replicas Limits
+	// Tier is nil unless the topic is tiered.
+	Tier *TierFacts
+	// Released is the offset below which the leader has released the tombstones, having waited for the consumer groups. It is NoHold
+	// if the topic needs no release.
+	Released int64
+	// NowMs is the broker's time in Unix milliseconds. ClockTrusted is false if it may be far from that of the other brokers.
+	NowMs        int64
+	ClockTrusted bool
+}
+
+// TierFacts say how far a tier is compacted. The rules T1 to T19 are in docs/internals/tier-compaction.md.
+type TierFacts struct {
+	// CleanUpTo is how far the tier is known to be compacted with the records that this replica has (T1, T12).
+	CleanUpTo int64
+	// ExpiredBelow is how far it was compacted so long ago that slow readers have had their time (T8).
+	ExpiredBelow int64
+}
+
+// Decision says which tombstones and markers may go, and what the others wait for.
+type Decision struct {
+	// Limits are the offsets below which only its own delete horizon keeps a record. They and NowMs are all that a pass needs.
+	Limits
+	NowMs int64
+	// Copies are the offsets below which neither a replica nor the tier needs a record. Groups may still need it.
+	Copies Limits
+	// Paused is set if no pass may run and nothing may be released. Both store times that other brokers act on.
+	Paused bool
+	tiered bool
+}
+
+// Decide is the one place where replicas, tier, consumer groups and time are combined.
+func Decide(f Facts) Decision {
+	d := Decision{NowMs: f.NowMs, Copies: f.Replicas, Paused: !f.ClockTrusted, tiered: f.Tier != nil}
+	if d.tiered {
+		below := min(f.Tier.CleanUpTo, f.Tier.ExpiredBelow)
+		d.Copies = Limits{TombstonesBelow: below, MarkersBelow: below}
+	}
+	if !d.Paused {
+		d.Limits = GroupRules{}.Within(d.Copies, f.Released)
+	}
+	return d
+}
+
+// Candidate is a tombstone, or a transaction marker.
+type Candidate struct {
+	Offset int64
+	Marker bool
+	// HorizonMs is its delete horizon, or NoHorizon. It is 0 if no reader is waited for: in the tier, whose limits include that time,
+	// and for the empty batch that remains of a marker.
+	HorizonMs int64
+}
+
+// NoHorizon stands for the delete horizon of a record that no pass has met yet.
+const NoHorizon int64 = math.MaxInt64
+
+// Wait is what keeps a Candidate.
+type Wait uint8
+
+const (
+	// Nothing keeps it, so it may go.
+	Nothing Wait = iota
+	// ForClock means that the broker's clock is not trusted.
+	ForClock
+	// ForHorizon means that delete.retention.ms has not passed.
+	ForHorizon
+	// ForReplicas means that a replica has not compacted past it.
+	ForReplicas
+	// ForTier means that the tier is not compacted past it, or not for long enough.
+	ForTier
+	// ForRelease means that the leader has not released it. That may wait for a group, a coordinator or the controller.
+	ForRelease
+)
+
+// WaitsFor returns the first thing that keeps a tombstone or a marker.
+func (d *Decision) WaitsFor(c Candidate) Wait {
+	switch {
+	case d.Paused:
+		return ForClock
+	case c.HorizonMs > d.NowMs:
+		return ForHorizon
+	case !c.Marker && c.Offset < d.TombstonesBelow: // mutant: early-tombstone-removal
+		return Nothing
+	case c.Marker && c.Offset < d.MarkersBelow: // mutant: early-marker-removal
+		return Nothing
+	case !c.Marker && c.Offset < d.Copies.TombstonesBelow:
+		return ForRelease
+	case d.tiered:
+		return ForTier
+	}
+	return ForReplicas
+}

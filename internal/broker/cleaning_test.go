@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
@@ -61,9 +62,12 @@ func TestALogThatCannotBeCleanedHoldsNoOtherUp(t *testing.T) {
 		require.Greater(t, tries.Load(), int64(12))
 		require.Less(t, tries.Load(), int64(30))
 		require.Equal(t, 1, seen.FilterMessageSnippet("cannot be compacted").Len())
+		require.Len(t, n.b.CompactionProblems(), 1)
+		require.Regexp(t, "cannot compact bad-0.*"+errDisk.Error(), n.b.CompactionProblems()[0].Message)
 		n.faults.SetHook(nil)
 		time.Sleep(10*time.Minute + time.Second) // the longest backoff
 		require.EqualValues(t, 4, n.cleanUpTo("bad"))
+		require.Empty(t, n.b.CompactionProblems())
 	})
 }
 
@@ -134,5 +138,36 @@ func TestADecidedTransactionIsCleanedWithoutAnotherWrite(t *testing.T) {
 		passes := n.metric("kbroker_compaction_passes_total")
 		time.Sleep(12 * time.Hour)
 		require.Equal(t, passes, n.metric("kbroker_compaction_passes_total"))
+	})
+}
+
+// compaction.K9
+func TestAFollowerCompactsByItsDefaultOnlyIfTheLeaderDoes(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		leader, follower := c.nodes[1], c.nodes[2]
+		compactByDefault := func(broker string) {
+			req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+				ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: broker,
+				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "log.cleanup.policy", Value: new("compact")}}}}}
+			require.Zero(t, c.admin(req).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
+			time.Sleep(2 * time.Minute)
+		}
+		c.createTopic("t", []int32{1, 2}, "internal.segment.bytes", "1500")
+		leader.overwrite("t", 5)
+		compactByDefault("2")
+		require.Equal(t, leader.replica("t").log().Size(), follower.replica("t").log().Size())
+		require.Contains(t, follower.b.CompactionProblems()[0].Message, "log.cleanup.policy")
+
+		compactByDefault("1")
+		require.EqualValues(t, 4, follower.cleanUpTo("t"))
+		require.Empty(t, follower.b.CompactionProblems())
+
+		leader.overwrite("t", 5)
+		time.Sleep(time.Minute)
+		c.configure("t", "min.cleanable.dirty.ratio", "0.1")
+		leader.overwrite("t", 5)
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 14, follower.cleanUpTo("t"), "the follower has asked again")
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 func (b *Broker) newCompactor() *compaction.Compactor {
 	o := compaction.Options{NodeID: b.o.NodeID, BrokerEpoch: b.Epoch, Config: b.Config, Logger: b.log.Named("cleaner"), Loops: &b.loops, Image: b.newest.Load,
-		Background: b.background, Applied: b.Image, Controller: b.o.Controller, AskGroups: b.o.AskGroups}
+		Background: b.background, Applied: b.Image, Controller: b.o.Controller, AskGroups: b.o.AskGroups, ClockTrusted: b.ClockTrusted}
 	o.Record = b.reportLog
 	o.Lookup = func(topic model.UUID, partition int32) (*compaction.Replica, error) {
 		r, err := b.lookup(TopicRef{ID: topic}, partition)
@@ -37,6 +37,9 @@ func (b *Broker) ExchangeOffsets(req *private.OffsetExchangeRequest) *private.Of
 
 // GroupsMoved reports partitions in which a group that held tombstones has moved or is gone.
 func (b *Broker) GroupsMoved(ids []model.PartitionID) { b.compactor.GroupsMoved(ids) }
+
+// CompactionProblems names the replicas that cannot be compacted.
+func (b *Broker) CompactionProblems() []model.Problem { return b.compactor.Problems() }
 
 // DescribeCompaction implements DataPlane.
 func (b *Broker) DescribeCompaction(topics []model.UUID) []private.CompactionState {

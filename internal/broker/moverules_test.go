@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -110,9 +111,9 @@ func slowMove(t *testing.T) *clusterNode {
 // ignoresMoves is a log that may be compacted while it moves.
 type ignoresMoves struct{ *logstore.Log }
 
-func (ignoresMoves) BeginRewrite() bool { return true }
-func (ignoresMoves) EndRewrite()        {}
-func (ignoresMoves) Busy() bool         { return false }
+func (ignoresMoves) Try(ctx context.Context, _ logstore.Kind, _ func(), fn func(context.Context) error) error {
+	return fn(ctx)
+}
 
 // inTransaction appends a record of an open transaction of producer 7.
 func (n *clusterNode) inTransaction(topic string, sequence int32, key, value string) {

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -61,12 +62,12 @@ func (c *Compactor) warnLoop(ctx context.Context) {
 func (c *Compactor) blockers(now time.Time) map[int32]blockage {
 	out := map[int32]blockage{}
 	for r := range c.compactedReplicas {
+		d := r.decide(now)
 		r.mu.Lock()
-		since, overdue := r.historyLocked().retained.BlockedSince(r.mu.machine.Limits(), now)
+		since, overdue := r.disk().retained.WaitingSince(d.Decision, coord.ForReplicas)
 		by, blocked := r.mu.machine.BlockedBy()
 		r.mu.Unlock()
-		if !overdue || !blocked || r.tier.Load() != nil || now.Sub(since) < blockedWarnAfter ||
-			!c.o.Image().Policy().PrivateMessagesWith(by.Replica) {
+		if !overdue || !blocked || now.Sub(since) < blockedWarnAfter || !c.o.Image().Policy().PrivateMessagesWith(by.Replica) {
 			continue
 		}
 		b := out[by.Replica]

@@ -36,6 +36,8 @@ type Options struct {
 	BrokerEpoch func() int64
 	// Config returns the settings in force.
 	Config func() *config.Config
+	// ClockTrusted reports whether anything may be deleted by that reading of the clock.
+	ClockTrusted func(now time.Time) bool
 	// Image returns the newest cluster image.
 	Image func() *metadata.Image
 	// Applied returns the newest image whose roles and configs all logs have.
@@ -60,25 +62,34 @@ type Options struct {
 
 // Compactor compacts the logs of one broker. It is safe for concurrent use.
 type Compactor struct {
-	o                Options
-	scheduler        scheduler
+	o Options
+	// checks has the replicas to examine, and disks and tiers the work that is due. Tiers have workers of their own, so that a slow
+	// store delays no disk (compaction.K5).
+	checks           *loop.WorkQueue[*Replica]
+	disks, tiers     *loop.WorkQueue[*driver]
+	clockDistrusted  loop.Hint
 	exchange         exchange
 	releaser         releaser
 	throttle         cleaner.Throttle
 	takeoverThrottle cleaner.Throttle
 
-	passes, freedBytes atomic.Int64
-
-	// tiers has only a queue and workers. The checks of tiered replicas are in scheduler.
-	tiers                           scheduler
+	passes, freedBytes              atomic.Int64
 	tierReadBytes, tierWrittenBytes atomic.Int64
 }
 
+// checkLinger lets several changes to a log share one check.
+const checkLinger = 100 * time.Millisecond
+
 // New returns a Compactor without replicas.
 func New(o Options) *Compactor {
-	c := &Compactor{o: o}
-	c.scheduler.init()
-	c.tiers.mu.ready.index = func(r *Replica) *int32 { return &r.tierIndex }
+	c := &Compactor{o: o, clockDistrusted: loop.NewHint()}
+	c.checks = loop.NewWorkQueue(o.Loops, loop.WorkOptions[*Replica]{Name: "log cleaning", Grain: checkLinger,
+		Run: func(_ context.Context, r *Replica) { r.examine(time.Now()) }})
+	workers := func(name string) *loop.WorkQueue[*driver] {
+		return loop.NewWorkQueue(o.Loops, loop.WorkOptions[*driver]{Name: name, Workers: func() int { return int(o.Config().Cleaner.Threads) },
+			Run: func(ctx context.Context, d *driver) { d.work(ctx) }})
+	}
+	c.disks, c.tiers = workers("log cleaner"), workers("tier cleaner")
 	c.throttle.Rate = func() float64 { return o.Config().Cleaner.MaxBytesPerSecond }
 	c.throttle.Sleep = func(ctx context.Context, d time.Duration) bool { return o.Loops.Sleep(ctx, d, nil) }
 	c.takeoverThrottle.Rate, c.takeoverThrottle.Sleep = c.takeoverRate, c.throttle.Sleep
@@ -91,14 +102,26 @@ func New(o Options) *Compactor {
 func (c *Compactor) Start(ctx context.Context) {
 	c.exchange.startLoop = func(q *brokerQueue) { c.o.Loops.Go("compaction offsets", func() { q.run(ctx) }) }
 	if c.o.Config().Cleaner.Enabled {
-		c.o.Loops.Go("log cleaning", func() { c.scheduleLoop(ctx) })
+		c.checks.Start(ctx)
+		c.disks.Start(ctx)
+		c.tiers.Start(ctx)
+		c.o.Loops.Go("clock for compaction", func() { c.clockLoop(ctx) })
 		c.o.Loops.Go("release of tombstones", func() { c.releaseLoop(ctx) })
 	}
 	c.o.Loops.Go("blocked compaction", func() { c.warnLoop(ctx) })
 }
 
+// mapSize returns the bounds of one pass's map of keys.
+func (c *Compactor) mapSize() (bytes int64, loadFactor float64) {
+	cfg := c.o.Config().Cleaner
+	return cfg.DedupeBuffer / int64(max(cfg.Threads, 1)), cfg.LoadFactor
+}
+
+// throttleFunc is called with the bytes that were read or written. It may wait, and an error ends the work.
+type throttleFunc = func(ctx context.Context, n int) error
+
 // pace returns the throttle of one pass. The operator's limit replaces the background rate.
-func (c *Compactor) pace() func(context.Context, int) error {
+func (c *Compactor) pace() throttleFunc {
 	var stream throttle.Stream
 	return func(ctx context.Context, n int) error {
 		if cleaner.IsLimit(c.throttle.Rate()) {

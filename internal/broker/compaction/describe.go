@@ -1,9 +1,11 @@
 package compaction
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -16,14 +18,19 @@ func (c *Compactor) States(topics []model.UUID) (out []private.CompactionState) 
 		if len(topics) > 0 && !slices.Contains(topics, r.log.TopicID()) {
 			continue
 		}
-		s, leading := r.state(now)
+		d := r.decide(now)
+		s, leading := r.state(&d)
 		if !leading {
 			continue
 		}
-		if p, err := r.shownPlan(now); err == nil {
+		shown := &r.disk().driver
+		if d.tier != nil {
+			shown = &d.tier.driver
+		}
+		if p, err := shown.plan(d, now); err == nil {
 			s.CleanableUpTo, s.Reason = p.End.Offset, p.End.Why.String()
-			r.addNextRelease(&p, now)
-			s.NextPass, s.NextReason = p.nextPass(now)
+			r.addNextRelease(p)
+			s.NextPass, s.NextReason = p.nextPass()
 		}
 		s.Release = r.releaseState(now)
 		out = append(out, s)
@@ -31,37 +38,39 @@ func (c *Compactor) States(topics []model.UUID) (out []private.CompactionState) 
 	return out
 }
 
-// addNextRelease adds the pass that will follow the next release. The scheduler's plan has only the released tombstones.
-func (r *Replica) addNextRelease(p *plan, now time.Time) {
+// addNextRelease adds the pass that will follow the next release. The driver's plan has only the released tombstones.
+func (r *Replica) addNextRelease(p *plan) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.mu.release
 	if s == nil || s.waits() || s.first >= s.compactedBelow {
 		return
 	}
-	if ms, ok := coord.NextDue(s.runs, now.UnixMilli()); ok {
-		p.add(deleteHorizon, time.UnixMilli(ms), now)
+	if ms, ok := coord.NextDue(s.runs, p.NowMs); ok {
+		p.add(deleteHorizon, time.UnixMilli(ms))
 	}
 }
 
 // nextPass returns the time of the next work in Unix milliseconds, and its reason. The time is -1 if only an event can cause work.
-func (p *plan) nextPass(now time.Time) (at int64, why string) {
+func (p *plan) nextPass() (at int64, why string) {
 	switch {
+	case p.Paused:
+		return -1, "untrusted clock"
 	case p.due != nothing:
-		return now.UnixMilli(), p.due.String()
+		return p.NowMs, p.due.String()
 	case !p.nextAt.IsZero():
 		return p.nextAt.UnixMilli(), p.next.String()
 	}
 	return -1, nothing.String()
 }
 
-func (r *Replica) state(now time.Time) (s private.CompactionState, leading bool) {
+func (r *Replica) state(d *decision) (s private.CompactionState, leading bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.leader != r.c.o.NodeID {
 		return s, false
 	}
-	h, own, limits := r.shownHistoryLocked(), r.mu.machine.Progress(), r.replicaLimitsLocked()
+	h, own, limits := r.summaryLocked(), d.progress, d.Copies
 	s = private.CompactionState{
 		TopicID: r.log.TopicID(), Partition: r.log.Name().Partition, TombstonesBelow: limits.TombstonesBelow, MarkersBelow: limits.MarkersBelow,
 		Tombstones: -1, Markers: -1, HeldBytes: -1, LastPass: -1, HeldSince: -1, NextPass: -1, Error: h.failure,
@@ -70,7 +79,7 @@ func (r *Replica) state(now time.Time) (s private.CompactionState, leading bool)
 	if h.surveyed {
 		s.Tombstones, s.Markers, s.HeldBytes = h.retained.Tombstones, h.retained.Markers, h.retained.Bytes
 	}
-	if since, ok := h.retained.BlockedSince(limits, now); ok {
+	if since, ok := h.retained.WaitingSince(d.Decision, coord.ForReplicas); ok {
 		s.HeldSince = since.UnixMilli()
 	}
 	if !h.lastPass.IsZero() {
@@ -83,8 +92,58 @@ func (r *Replica) state(now time.Time) (s private.CompactionState, leading bool)
 		}
 		s.Replicas = append(s.Replicas, p)
 	}
-	if t := r.tier.Load(); t != nil {
-		s.Replicas = t.shownProgress()
+	if d.Paused {
+		s.Error = "compaction waits until the leader's clock is known to agree with the other nodes'"
+	}
+	if upTo := compactionOf(d.manifest).CleanUpTo; d.tier != nil { // the tier stands for the replicas, none of which is waited for
+		s.Replicas = []private.ReplicaCompaction{{ID: r.c.o.NodeID, CleanUpTo: upTo, TransactionsTo: upTo}}
 	}
 	return s, true
+}
+
+// summary is what descriptions, metrics and health show of a replica.
+type summary struct {
+	history
+	inventory
+}
+
+// summaryLocked counts the tombstones and markers in the tier if the replica leads one, and has the failures of both targets.
+func (r *Replica) summaryLocked() summary {
+	s, t := summary{r.disk().history, r.disk().inventory}, r.tier.Load()
+	if t == nil || r.mu.leader != r.c.o.NodeID {
+		return s
+	}
+	c := compactionOf(t.Current())
+	tombstones, tombstoneBytes := c.Tombstones.Total()
+	markers, markerBytes := c.Markers.Total()
+	s.retained = cleaner.Retained{Tombstones: tombstones, Markers: markers, Bytes: tombstoneBytes + markerBytes}
+	s.surveyed, s.lastPass = c.CleanUpTo > 0, t.lastPass
+	if t.failures > s.failures {
+		s.failures, s.failure = t.failures, t.failure
+	}
+	return s
+}
+
+// maxNamed bounds the partitions that Problems names.
+const maxNamed = 5
+
+// Problems names the replicas, followers included, whose compaction has failed more than once in a row.
+func (c *Compactor) Problems() (problems []model.Problem) {
+	var messages []string
+	for r := range c.compactedReplicas {
+		r.mu.Lock()
+		s := r.summaryLocked()
+		r.mu.Unlock()
+		if s.failures > 1 && r.usable() {
+			messages = append(messages, fmt.Sprintf("%s, which grows and keeps deleted values meanwhile; it tries again within %.0f minutes"+
+				" once this is resolved: %s", r.log.Name(), maxRetry.Minutes(), s.failure))
+		}
+	}
+	if slices.Sort(messages); len(messages) > maxNamed {
+		messages = append(messages[:maxNamed-1], fmt.Sprintf("%d more partitions; its log names them", len(messages)-maxNamed+1))
+	}
+	for _, m := range messages {
+		problems = append(problems, model.Problem{Warning: true, Check: "partitions", Message: fmt.Sprintf("broker %d cannot compact %s", c.o.NodeID, m)})
+	}
+	return problems
 }

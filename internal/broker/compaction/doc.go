@@ -1,23 +1,28 @@
 // Package compaction runs coordinated compaction for the replicas of one broker. It decides when each log gets a pass (package cleaner
 // performs it), and carries progress and limits between brokers (package cleaner/coord decides what they mean).
-// docs/internals/compaction.md explains the protocol. Tiered topics begin in tier.go.
+// docs/internals/compaction.md explains the protocol.
 //
-//	segment rolled, records committed,        schedule          ready
-//	limits moved, settings changed,    ---->  by time   ---->   by urgency  ---->  pass, log.cleaner.threads at a time
+//	segment rolled, records committed,        checks            disks, tiers
+//	limits moved, settings changed,    ---->  by time   ---->   by urgency  ---->  work, log.cleaner.threads at a time
 //	log truncated                                ^                                   |
 //	                                             +------- progress --> exchange <----+
+//
+// One driver (driver.go, with plan.go and idle.go) serves both targets, the disk (disk.go) and the tier (tiertarget.go). Each check
+// and each piece of work begins with the decision of what may be removed (decide.go).
 //
 // Invariants:
 //
 //	compaction.K1  A log is checked only after an event or at a time that the last check computed. A log at rest causes no work and no request.
-//	compaction.K2  A log is read in bulk or changed only between Log.BeginRewrite and EndRewrite. So it has one pass at a time, and none during a
+//	compaction.K2  A log is read in bulk or changed only in a job of the kind logstore.Compaction. So it has one pass at a time, and none during a
 //	    move to another directory.
-//	compaction.K3  Progress is recorded after the pass is durable, and never beyond a truncation that happened during the pass.
+//	compaction.K3  Progress is recorded after the pass is durable, and not at all if the log was truncated meanwhile.
 //	compaction.K4  The queue for a broker holds every partition with news for it. It may also hold some without.
 //	compaction.K5  A log that cannot be compacted is retried with backoff and delays no other log.
 //	compaction.K6  Neither max.compaction.lag.ms nor the removal of a tombstone or marker depends on a later write (idle.go).
 //	compaction.K7  From feature level 3 on, a tombstone of a user's topic is removed only below the release in the metadata (release.go).
+//	compaction.K8  A pass ends when a setting changes that decides what it removes. None runs while the broker's clock is not trusted.
+//	compaction.K9  From feature level 4 on, a broker's own default never makes a follower compact what its leader does not (policy.go).
 //
-// Lock order: Replica.mu, scheduler.mu, exchange.mu, releaser.mu and brokerQueue.mu are leaf locks, and none is held during I/O. A caller may hold any
+// Lock order: Replica.mu, exchange.mu, releaser.mu and brokerQueue.mu are leaf locks, and none is held during I/O. A caller may hold any
 // lock of its own around the methods of Replica.
 package compaction

@@ -68,6 +68,7 @@ func (c *Compactor) ExchangeOffsets(req *private.OffsetExchangeRequest) *private
 		p := &req.Progress[i]
 		if r, err := c.o.Lookup(p.TopicID, p.Partition); err == nil {
 			r.handleProgress(req.BrokerID, req.BrokerEpoch, p)
+			r.confirmPolicy(req.BrokerID)
 		}
 	}
 	return resp
@@ -84,10 +85,11 @@ func (c *Compactor) handleLimits(l *private.OffsetLimits) private.OffsetProgress
 		Limits: coord.Limits{TombstonesBelow: l.TombstonesBelow, MarkersBelow: l.MarkersBelow}})
 	r.mu.Unlock()
 	if moved {
-		c.scheduler.checkAt(r, time.Now())
+		r.checkAt(time.Now())
 	}
 	if err == nil {
 		r.handleAnnouncement(l.TierCleanUpTo)
+		r.policyConfirmed()
 	}
 	return r.encodeReport(report, err)
 }
@@ -117,7 +119,7 @@ func (r *Replica) encodeReport(p coord.Report, err error) private.OffsetProgress
 
 // newsFor returns what a broker has yet to receive: a question if it follows this replica, a report if it leads it.
 func (r *Replica) newsFor(broker int32) (question coord.Question, hasQuestion bool, report coord.Report, hasReport bool) {
-	if r.removed.Load() {
+	if r.removed.Load() || !r.compacted() { // a question would confirm the policy (compaction.K9)
 		return question, false, report, false
 	}
 	r.mu.Lock()

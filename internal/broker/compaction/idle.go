@@ -6,17 +6,16 @@ import (
 	"math"
 	"time"
 
-	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/partition"
 )
 
 // A pass never touches the active segment, and the dirty ratio of a log without writes never grows. Two rules keep the newest records
-// from waiting for the next write. Each replica applies them to its own log:
+// from waiting for the next write. Each replica applies them to its own log, or the leader to the tier:
 //
-//	maxLag   the first record of the active segment is older than max.compaction.lag.ms
+//	maxLag   the first record that is not sealed is older than max.compaction.lag.ms
 //	idleLog  the newest record is older than delete.retention.ms, and the dirty part holds a tombstone or a marker
 //
-// Both roll the active segment and force a pass up to there. The second rule also frees the limits: a replica blocks a removal on the
+// Both seal the log and force a pass up to there. The second rule also frees the limits: a replica blocks a removal on the
 // others only while that tombstone or marker lies in its own dirty part.
 
 // idleState is the memory of the two rules. A restart loses it, which costs one more search.
@@ -39,36 +38,48 @@ func (s *idleState) truncate(end int64) {
 const quietFactor = 10
 
 // addIdleWork applies the two rules. backoff is log.cleaner.backoff.ms.
-func (p *plan) addIdleWork(log *partition.Partition, s idleState, backoff time.Duration, now time.Time) error {
-	if s.cleanTo > p.From && p.DirtyBytes > 0 {
-		p.add(rolled, now, now)
+func (p *plan) addIdleWork(log *partition.Partition, backoff time.Duration) error {
+	s, cfg, end := p.idle, log.Config(), log.LogEndOffset()
+	if s.cleanTo > p.From && p.DirtyBytes > 0 && !p.sealing {
+		p.add(rolled, p.notBefore)
 	}
-	end := log.LogEndOffset() // read first, so that a concurrent append reaches wakeAt
-	segs, cfg := log.Segments(), log.Config()
-	activeEmpty, searched := segs[len(segs)-1].Size() == 0, max(p.From, s.searchedTo) >= end
-	if activeEmpty || searched { // the next record starts a clock
+	sealed, searched := p.unsealedFrom >= end, max(p.From, s.searchedTo) >= end
+	if sealed || searched { // the next record starts a clock
 		p.wakeAt = cmp.Or(p.wakeAt, end+1)
 	}
-	lagApplies := !activeEmpty && cfg.MaxCompactionLag < math.MaxInt64
+	lagApplies := !sealed && cfg.MaxCompactionLag < math.MaxInt64
 	if searched && !lagApplies {
 		return nil
 	}
 	tail, err := log.TailTimes()
-	if err != nil {
-		return err
+	if err == nil && lagApplies { // records with old timestamps cause at most one roll per lag
+		tail.First, err = firstTime(log, p.unsealedFrom, tail.First)
+		p.add(maxLag, later(tail.First, s.lastRoll).Add(cfg.MaxCompactionLag))
 	}
-	if lagApplies { // records with old timestamps cause at most one roll per lag
-		p.add(maxLag, later(tail.First, s.lastRoll).Add(cfg.MaxCompactionLag), now)
+	if tail.Written.IsZero() {
+		tail = p.remoteTail
 	}
 	if !searched {
-		p.add(idleLog, s.idleAt(tail, cfg.DeleteRetention, backoff), now)
+		p.add(idleLog, later(tail.Newest.Add(cfg.DeleteRetention), tail.Written.Add(max(backoff, quietFactor*s.passTook))))
 	}
-	return nil
+	return err
 }
 
-// idleAt returns the time from which a log without further writes counts as idle.
-func (s *idleState) idleAt(tail partition.TailTimes, retention, backoff time.Duration) time.Time {
-	return later(tail.Newest.Add(retention), tail.Written.Add(max(backoff, quietFactor*s.passTook)))
+// firstTime returns the first timestamp of the segment that holds an offset, but none after latest. That is the active segment, unless
+// remote.copy.lag.* holds uploads back.
+func firstTime(log *partition.Partition, offset int64, latest time.Time) (time.Time, error) {
+	segs := log.Segments()
+	for len(segs) > 1 && segs[1].Base() <= offset {
+		segs = segs[1:]
+	}
+	if len(segs) == 1 {
+		return latest, nil
+	}
+	ms, err := segs[0].FirstTime()
+	if ms < 0 || ms > latest.UnixMilli() {
+		return latest, err
+	}
+	return time.UnixMilli(ms), err
 }
 
 func later(a, b time.Time) time.Time {
@@ -78,37 +89,23 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// searchIdleLog rolls the log if its dirty part, which starts at from, holds a tombstone or a marker.
-func (r *Replica) searchIdleLog(ctx context.Context, from int64, now time.Time) error {
-	r.mu.Lock()
-	h := r.mu.history
-	from = max(from, h.idle.searchedTo)
-	r.mu.Unlock()
-	log := r.log.Partition()
-	end := log.LogEndOffset()
-	found, err := cleaner.HasTombstoneOrMarker(ctx, log, from, end, r.c.throttle.Wait)
-	if err != nil {
+// searchIdleLog seals the log if its dirty part holds a tombstone or a marker.
+func (d *driver) searchIdleLog(ctx context.Context, p *plan) error {
+	end := d.r.log.Partition().LogEndOffset()
+	switch found, err := d.Search(ctx, p, max(p.From, p.idle.searchedTo), end); {
+	case err != nil:
 		return err
+	case found:
+		return d.seal(ctx, p.now)
 	}
-	if found {
-		return r.roll(now)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	h.idle.searchedTo = min(end, h.truncatedTo)
-	return nil
+	return d.record(ctx, func() { d.idle.searchedTo = end })
 }
 
-// roll seals the active segment and forces passes up to its end.
-func (r *Replica) roll(now time.Time) error {
-	end, err := r.log.Roll()
+// seal forces passes up to the log end.
+func (d *driver) seal(ctx context.Context, now time.Time) error {
+	end, err := d.Seal()
 	if err != nil {
 		return err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	h := r.mu.history
-	h.idle.searchedTo, h.idle.cleanTo, h.idle.lastRoll = end, end, now
-	h.idle.truncate(h.truncatedTo)
-	return nil
+	return d.record(ctx, func() { d.idle.searchedTo, d.idle.cleanTo, d.idle.lastRoll = end, end, now })
 }

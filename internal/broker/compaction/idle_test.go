@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -22,11 +24,11 @@ import (
 
 // fakeLog is the only replica of a compacted partition, with a compactor of its own. It runs in virtual time.
 type fakeLog struct {
-	t          *testing.T
-	p          *partition.Partition
-	replica    *Replica
-	busy       atomic.Bool
-	controller fakeController
+	t                *testing.T
+	p                *partition.Partition
+	replica          *Replica
+	busy, wrongClock atomic.Bool
+	controller       fakeController
 	// listed puts the replica into Options.Replicas.
 	listed atomic.Bool
 	// uses counts how often the compactor touches the log.
@@ -36,13 +38,17 @@ type fakeLog struct {
 func (*fakeLog) Name() model.TopicPartition        { return model.TopicPartition{Topic: "t"} }
 func (*fakeLog) TopicID() model.UUID               { return model.UUID{1} }
 func (l *fakeLog) Partition() *partition.Partition { l.uses.Add(1); return l.p }
-func (l *fakeLog) BeginRewrite() bool              { return !l.busy.Swap(true) }
-func (l *fakeLog) EndRewrite()                     { l.busy.Store(false) }
-func (l *fakeLog) Busy() bool                      { return l.busy.Load() }
 func (l *fakeLog) Roll() (int64, error)            { l.rolls.Add(1); return l.p.Roll() }
 func (l *fakeLog) UnverifiedFrom() (int64, bool)   { return 0, false }
 func (*fakeLog) Admit(logdir.Use, int) error       { return nil }
 func (l *fakeLog) SetCompactedOffset(offset int64) { l.compacted.Store(offset) }
+
+func (l *fakeLog) Try(ctx context.Context, _ logstore.Kind, _ func(), fn func(context.Context) error) error {
+	if l.busy.Load() {
+		return logstore.ErrBusy
+	}
+	return fn(ctx)
+}
 
 func withLog(t *testing.T, settings []string, fn func(*testing.T, *fakeLog)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -59,6 +65,7 @@ func withLog(t *testing.T, settings []string, fn func(*testing.T, *fakeLog)) {
 		c := New(Options{NodeID: 1, Image: l.controller.image.Load, Applied: l.controller.image.Load, Controller: &l.controller,
 			Config: func() *config.Config { return cfg }, Logger: zap.NewNop(), Loops: &loop.Group{},
 			BrokerEpoch: func() int64 { return 1 }, Lookup: func(model.UUID, int32) (*Replica, error) { return l.replica, nil },
+			ClockTrusted: func(time.Time) bool { return !l.wrongClock.Load() },
 			Replicas: func(yield func(*Replica) bool) {
 				if l.listed.Load() {
 					yield(l.replica)

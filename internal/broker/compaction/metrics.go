@@ -35,13 +35,14 @@ func (c *Compactor) Collect(ch chan<- prometheus.Metric) {
 	now := time.Now()
 	for r := range c.compactedReplicas {
 		r.mu.Lock()
-		h := r.shownHistoryLocked()
+		h := r.summaryLocked()
 		r.mu.Unlock()
 		if topic := r.log.Name().Topic; h.surveyed {
 			t := retained[topic]
 			retained[topic] = totals{t.tombstones + h.retained.Tombstones, t.markers + h.retained.Markers, t.bytes + h.retained.Bytes}
 		}
-		if s, leading := r.state(now); leading && s.HeldSince >= 0 {
+		d := r.decide(now)
+		if s, leading := r.state(&d); leading && s.HeldSince >= 0 {
 			for _, id := range s.WaitsFor() {
 				blocked[id]++
 			}

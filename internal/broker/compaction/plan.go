@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/cleaner"
+	"github.com/kbroker/kbroker/partition"
 )
 
 // reason is why a log needs work. Lower values other than nothing are more urgent.
@@ -41,7 +42,24 @@ func (r reason) String() string { return reasonNames[r] }
 
 // plan is the result of a check.
 type plan struct {
+	decision
+	history
+	now time.Time
+
+	// target.Assess sets the following fields.
 	cleaner.Assessment
+	// passive is set if neither the dirty ratio nor the rules in idle.go apply to the copy.
+	passive bool
+	// retains is set if its clean part has a tombstone or a marker.
+	retains bool
+	// unsealedFrom is the first offset that waits for target.Seal. sealing is set until the last one has taken effect.
+	unsealedFrom int64
+	sealing      bool
+	// notBefore is the earliest time for another pass.
+	notBefore time.Time
+	// remoteTail describes the newest record if the disk is empty.
+	remoteTail partition.TailTimes
+
 	// due is the work to do now.
 	due reason
 	// next is the work that time alone may make due, at nextAt. nextAt is zero if there is none.
@@ -52,8 +70,8 @@ type plan struct {
 }
 
 // add records work that is due at the given time. Of several that are due now, the most urgent wins.
-func (p *plan) add(why reason, at, now time.Time) {
-	if !at.After(now) {
+func (p *plan) add(why reason, at time.Time) {
+	if !at.After(p.now) {
 		p.due = min(cmp.Or(p.due, why), why)
 	} else if p.nextAt.IsZero() || at.Before(p.nextAt) {
 		p.next, p.nextAt = why, at
@@ -62,46 +80,33 @@ func (p *plan) add(why reason, at, now time.Time) {
 
 // rank orders logs by urgency, lowest first. Logs past max.compaction.lag.ms take turns, so that a busy cleaner reaches each of them however
 // low its dirty ratio is. The dirtiest logs come next, as in Kafka, and then the other reasons.
-func (p *plan) rank(now time.Time) int64 {
+func (p *plan) rank() int64 {
 	if p.due == dirtyRatio && p.Overdue || p.due == maxLag {
-		return math.MinInt64 + now.UnixNano()
+		return math.MinInt64 + p.now.UnixNano()
 	}
 	return int64(p.due-dirtyRatio)<<32 - int64(p.Ratio()*(1<<31))
 }
 
-// plan decides what the log needs. It may read segment headers, so it works on a snapshot of the state.
-func (r *Replica) plan(now time.Time) (p plan, err error) {
-	if t := r.tier.Load(); t != nil {
-		return t.planDisk(now)
-	}
-	r.mu.Lock()
-	h, progress, limits := *r.historyLocked(), r.mu.machine.Progress(), r.mu.machine.Limits()
-	r.mu.Unlock()
-	log, cleanUpTo := r.log.Partition(), progress.CleanUpTo
-	if p.Assessment, err = cleaner.Assess(log, cleanUpTo, now); err != nil {
-		return p, err
-	}
-	if h.retryAt.After(now) {
-		p.add(dirtyRatio, h.retryAt, now)
+// plan decides what the copy needs. It may read segment headers, so it works on a snapshot of the state.
+func (d *driver) plan(decided decision, now time.Time) (*plan, error) {
+	p, log := &plan{decision: decided, now: now}, d.r.log.Partition()
+	d.locked(func() { p.history = d.history })
+	err := d.Assess(p)
+	if p.retryAt.After(now) {
+		p.due, p.next, p.nextAt = nothing, dirtyRatio, p.retryAt
 		return p, nil
 	}
-	if p.End.Why == cleaner.OpenTransaction || p.End.Why == cleaner.NotReplicated {
-		p.wakeAt = p.End.Offset + 1
+	if p.retains && !p.nextExpiry.IsZero() {
+		p.add(deleteHorizon, p.nextExpiry)
 	}
-	p.next, p.nextAt = dirtyRatio, p.RecheckAt
+	if err != nil || p.passive {
+		return p, err
+	}
+	if !p.RecheckAt.IsZero() {
+		p.add(dirtyRatio, later(p.RecheckAt, now.Add(time.Millisecond)))
+	}
 	if p.Due(log.Config()) {
-		p.add(dirtyRatio, now, now)
+		p.add(dirtyRatio, p.notBefore)
 	}
-	if !h.surveyed && cleanUpTo > log.FirstSegmentBase() {
-		p.add(notSurveyed, now, now)
-	}
-	if at, ok := h.retained.NextRemoval(r.withinRelease(limits)); ok {
-		p.add(deleteHorizon, at, now)
-	}
-	r.addReleaseWork(&p, &h, limits, now)
-	if r.hasKeptBits(progress) {
-		p.add(keptBits, now, now)
-	}
-	err = p.addIdleWork(log, h.idle, r.c.o.Config().Cleaner.Backoff, now)
-	return p, err
+	return p, p.addIdleWork(log, d.r.c.o.Config().Cleaner.Backoff)
 }

@@ -36,15 +36,6 @@ func (r *Replica) released(rec *metadata.Removal) int64 {
 	return groupRules.Released(rec.Below, end)
 }
 
-// withinRelease lowers the replicas' limits to what is released (G1). Replica.mu must not be held.
-func (r *Replica) withinRelease(limits coord.Limits) coord.Limits {
-	img := r.c.o.Image()
-	if !r.needsRelease(img) {
-		return limits
-	}
-	return groupRules.Within(limits, r.released(img.Removal(r.id())))
-}
-
 // facts reads the log's config after the caller has read the applied image, so the config is at least as new (G6).
 func (r *Replica) facts(img *metadata.Image, now time.Time) *facts {
 	log, rec := r.log.Partition(), img.Removal(r.id())
@@ -63,7 +54,7 @@ func (r *Replica) offerTombstones(o offer, now time.Time) {
 	}
 	img := r.c.o.Applied()
 	if p := img.Partition(r.log.Name()); p == nil || p.LeaderEpoch != epoch || !img.TracksRemovals() {
-		r.c.scheduler.checkAt(r, now.Add(minRetry)) // the broker is still applying the election
+		r.checkAt(now.Add(minRetry)) // the broker is still applying the election
 		return
 	}
 	f := r.facts(img, now)
@@ -85,7 +76,7 @@ func (r *Replica) offerTombstones(o offer, now time.Time) {
 		r.c.releaser.add(attempt{r: r, s: s})
 	}
 	if !next.IsZero() {
-		r.c.scheduler.checkAt(r, next)
+		r.checkAt(next)
 	}
 }
 
@@ -101,7 +92,7 @@ func (r *Replica) askAgain(urgent bool) {
 	}
 	r.mu.Unlock()
 	if waits {
-		r.c.scheduler.checkAt(r, time.Now())
+		r.checkAt(time.Now())
 	}
 }
 
@@ -118,7 +109,7 @@ func (c *Compactor) GroupsMoved(ids []model.PartitionID) {
 func (c *Compactor) ImageApplied(d *metadata.Delta) {
 	for _, id := range d.Removals {
 		if r, err := c.o.Lookup(id.Topic, id.Partition); err == nil {
-			c.scheduler.checkAt(r, time.Now())
+			r.checkAt(time.Now())
 		}
 	}
 	all := slices.ContainsFunc(d.Topics, movesCoordinator)
@@ -138,7 +129,7 @@ func (c *Compactor) ImageApplied(d *metadata.Delta) {
 	if begins := d.New.TracksRemovals() && !d.Old.TracksRemovals(); all || begins {
 		for r := range c.compactedReplicas {
 			if r.askAgain(true); begins {
-				c.scheduler.checkAt(r, time.Now())
+				r.checkAt(time.Now())
 			}
 		}
 	}

@@ -52,7 +52,7 @@ func (l *fakeLog) tombstonesAfter(d time.Duration) int64 {
 	time.Sleep(d)
 	l.replica.mu.Lock()
 	defer l.replica.mu.Unlock()
-	return l.replica.historyLocked().retained.Tombstones
+	return l.replica.disk().retained.Tombstones
 }
 
 // compaction.K1, compaction.K7
@@ -89,5 +89,25 @@ func TestFollowerDropsATombstoneThatTheLeaderHasSuperseded(t *testing.T) {
 		l.upgrade()
 		require.EqualValues(t, 1, l.tombstonesAfter(day), "it is due, but not released")
 		require.Zero(t, l.tombstonesAfter(day))
+	})
+}
+
+// compaction.K8
+func TestWrongClockNeitherSetsNorObeysADeleteHorizon(t *testing.T) {
+	withLog(t, nil, func(t *testing.T, l *fakeLog) {
+		l.upgrade()
+		l.write(time.Now(), nil)
+		l.wrongClock.Store(true)
+		time.Sleep(day + time.Hour)
+		require.Zero(t, l.compacted.Load())
+		require.Contains(t, l.replica.c.States(nil)[0].Error, "clock")
+		l.wrongClock.Store(false)
+		require.EqualValues(t, 1, l.tombstonesAfter(day-time.Hour))
+
+		l.wrongClock.Store(true)
+		require.EqualValues(t, 1, l.tombstonesAfter(2*time.Hour))
+		require.Zero(t, l.replica.releaseState(time.Now()).SafeFrom, "nothing is released for the other replicas")
+		l.wrongClock.Store(false)
+		require.Zero(t, l.tombstonesAfter(time.Minute))
 	})
 }

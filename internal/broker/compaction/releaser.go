@@ -222,5 +222,5 @@ func (a *attempt) end(now time.Time) {
 		s.failures, s.obstacle = s.failures+1, a.err.Error()
 	}
 	a.r.mu.Unlock()
-	a.r.c.scheduler.checkAt(a.r, now)
+	a.r.checkAt(now)
 }

@@ -13,7 +13,7 @@ func (r *Replica) Repairing(from int64) {
 		return
 	}
 	r.mu.machine.Repairing(from)
-	h := r.historyLocked()
-	h.surveyed, h.idle.searchedTo, h.idle.cleanTo = false, min(h.idle.searchedTo, from), max(h.idle.cleanTo, before)
+	d := r.disk()
+	d.surveyed, d.idle.searchedTo, d.idle.cleanTo = false, min(d.idle.searchedTo, from), max(d.idle.cleanTo, before)
 	r.saveProgressLocked()
 }

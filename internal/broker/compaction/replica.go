@@ -1,30 +1,27 @@
 package compaction
 
 import (
-	"math"
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/partition"
 )
 
-// Log is the stored log of a replica. Its methods must be safe for concurrent use, and only Roll may block.
+// Log is the stored log of a replica. Its methods must be safe for concurrent use, and only Try and Roll may block.
 type Log interface {
 	Name() model.TopicPartition
 	TopicID() model.UUID
-	// Partition returns the open log. The result does not change between BeginRewrite and EndRewrite.
+	// Partition returns the open log. The result does not change during a job.
 	Partition() *partition.Partition
-	// BeginRewrite reserves the log until EndRewrite. It fails while the log is Busy. If the log was busy for another reason than a
-	// rewrite, its owner calls Replica.Check afterwards.
-	BeginRewrite() bool
-	EndRewrite()
-	Busy() bool
+	// Try runs a job; see logstore.Log.Try.
+	Try(ctx context.Context, kind logstore.Kind, again func(), fn func(context.Context) error) error
 	// Roll seals the active segment durably, unless it is empty, and returns the base offset of the next one.
 	Roll() (base int64, err error)
 	// Admit fails if the disk has no room for n more bytes of that kind.
@@ -45,40 +42,19 @@ type Replica struct {
 	// wakeAt is the last stable offset that triggers the next check, or 0.
 	wakeAt  atomic.Int64
 	removed atomic.Bool
-	// These are the positions in the schedulers' heaps. scheduler.mu guards them.
-	scheduleIndex, readyIndex, tierIndex int32
+	// local is nil until the first call of disk.
+	local atomic.Pointer[disk]
 	// tier is nil unless the topic is tiered.
 	tier atomic.Pointer[tiered]
 
 	mu struct {
 		sync.Mutex
 		machine             *coord.Machine
-		history             *history
 		leader, leaderEpoch int32
 		// release is nil on a follower, and on a leader that has never had anything to release.
 		release *release
 	}
 }
-
-// history is what one pass leaves for the next.
-type history struct {
-	// retained counts the tombstones and markers in the clean part. It is valid if surveyed is set.
-	retained cleaner.Retained
-	surveyed bool
-	// runs are the tombstones in the clean part. They are valid if listed is set.
-	runs   []coord.Run
-	listed bool
-	// truncatedTo is the lowest offset that the log was truncated to since the current pass began, or notTruncated.
-	truncatedTo int64
-	lastPass    time.Time
-	idle        idleState
-	// failures counts consecutive failures, and failure describes the last one.
-	failures int
-	failure  string
-	retryAt  time.Time
-}
-
-const notTruncated = math.MaxInt64
 
 // NewReplica returns the state for an open log that is compacted below the given offset. Update must follow.
 func (c *Compactor) NewReplica(log Log, compactedOffset int64) *Replica {
@@ -95,12 +71,11 @@ func (c *Compactor) NewReplica(log Log, compactedOffset int64) *Replica {
 	return r
 }
 
-// historyLocked allocates the history on first use. Most topics are not compacted and never need it.
-func (r *Replica) historyLocked() *history {
-	if r.mu.history == nil {
-		r.mu.history = &history{}
+// checkAt schedules a check, unless an earlier one is scheduled.
+func (r *Replica) checkAt(at time.Time) {
+	if !r.removed.Load() {
+		r.c.checks.AddAt(r, at)
 	}
-	return r.mu.history
 }
 
 // saveProgressLocked stores the lower of the two offsets. They differ only under KRaft.
@@ -114,9 +89,8 @@ func (r *Replica) usable() bool {
 
 // Offsets returns how far this replica has compacted, and how far all replicas have.
 func (r *Replica) Offsets() (coord.Progress, coord.Limits) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.mu.machine.Progress(), r.replicaLimitsLocked()
+	d := r.decide(time.Now())
+	return d.progress, d.Copies
 }
 
 // Update applies the partition's leader and assignment. A leader must call it before it lets a new replica fetch, so that the limits wait
@@ -151,7 +125,7 @@ func (r *Replica) Update(p *metadata.Partition) {
 // segments have changed.
 func (r *Replica) Check() {
 	if r.compacted() {
-		r.c.scheduler.checkAt(r, time.Now())
+		r.checkAt(time.Now())
 		r.notifyPeers()
 	}
 }
@@ -174,10 +148,10 @@ func (r *Replica) Truncated() {
 	end := r.log.Partition().LogEndOffset()
 	r.mu.Lock()
 	r.mu.machine.Truncated(end)
-	if h := r.mu.history; h != nil {
-		h.truncatedTo = min(h.truncatedTo, end)
-		h.idle.truncate(end)
-		h.listed = h.listed && len(coord.Above(h.runs, end)) == 0
+	if d := r.local.Load(); d != nil {
+		d.interruptLocked()
+		d.idle.truncate(end)
+		d.listed = d.listed && len(coord.Above(d.runs, end)) == 0
 	}
 	r.saveProgressLocked()
 	r.mu.Unlock()
@@ -188,7 +162,7 @@ func (r *Replica) Truncated() {
 // are likely.
 func (r *Replica) Grown() {
 	if r.compacted() {
-		r.c.scheduler.checkAt(r, time.Now().Add(r.c.o.Config().Cleaner.Backoff))
+		r.checkAt(time.Now().Add(r.c.o.Config().Cleaner.Backoff))
 	}
 }
 
@@ -202,5 +176,5 @@ func (r *Replica) Committed() {
 // Remove ends all work for a replica that has left this broker.
 func (r *Replica) Remove() {
 	r.removed.Store(true)
-	r.c.scheduler.remove(r)
+	r.c.checks.Remove(r)
 }

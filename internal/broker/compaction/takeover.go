@@ -1,11 +1,11 @@
 package compaction
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
-	"github.com/kbroker/kbroker/partition/seglog"
 )
 
 // takeoverRate bounds, in bytes per second for the whole broker, the passes that a takeover causes. All logs are due at once then, on all
@@ -19,25 +19,13 @@ func (c *Compactor) takeoverRate() float64 {
 	return takeoverRate
 }
 
-// throttleFor returns the throttle of a pass that starts from the given progress. It also ends the pass when a verification waits for the
-// log, because the replica is out of sync until that is done.
-func (r *Replica) throttleFor(p coord.Progress) func(context.Context, int) error {
+// throttleFor returns the throttle of a pass that starts from the given progress.
+func (r *Replica) throttleFor(p coord.Progress) throttleFunc {
 	wait := r.c.pace()
-	if !r.c.o.Image().Policy().VerifyLogs {
+	if !r.c.o.Image().Policy().VerifyLogs || p.CleanUpTo >= r.inherited && !r.hasKeptBits(p) {
 		return wait
 	}
-	paced := p.CleanUpTo < r.inherited || r.hasKeptBits(p)
-	return func(ctx context.Context, n int) error {
-		if r.unverified() {
-			return seglog.ErrChanged
-		}
-		if paced {
-			if err := r.c.takeoverThrottle.Wait(ctx, n); err != nil {
-				return err
-			}
-		}
-		return wait(ctx, n)
-	}
+	return func(ctx context.Context, n int) error { return cmp.Or(r.c.takeoverThrottle.Wait(ctx, n), wait(ctx, n)) }
 }
 
 // hasKeptBits reports whether passes under KRaft have left transactional bits that may be cleared now. They block the removal of markers.

@@ -3,17 +3,15 @@ package compaction
 import (
 	"time"
 
-	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rules"
 	"github.com/kbroker/kbroker/internal/tier/sift"
-	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// On a tiered topic the leader compacts the tier (tierplan.go, tierpass.go), and each replica then compacts its disk
-// equally far (tierdisk.go). The limits come from the manifest, so no replica is waited for. The rules T1 to T19 are in
+// On a tiered topic the leader compacts the tier (tiertarget.go), and each replica then compacts its disk
+// equally far (disk.go). The limits come from the manifest, so no replica is waited for. The rules T1 to T19 are in
 // docs/internals/tier-compaction.md.
 
 // Tier is the tier of a replica. Its methods must be safe for concurrent use, and only those with a context may block.
@@ -27,10 +25,10 @@ type Tier interface {
 	UploadNow(upTo int64)
 }
 
-// tiered is the additional state of a replica that has a tier.
+// tiered is the target for a tier, and the additional state of a replica that has one.
 type tiered struct {
 	Tier
-	r *Replica
+	driver
 
 	// Replica.mu guards the following fields.
 	// matchedEpoch is the last leader epoch in which a follower's log was a prefix of the leader's.
@@ -39,10 +37,8 @@ type tiered struct {
 	diskTarget int64
 	// told is the CleanUpTo that each follower has acknowledged.
 	told map[int32]int64
-	// history describes the passes over the tier in the leader epoch term. running is set during one.
-	term    int32
-	history history
-	running bool
+	// term is the leader epoch to which the history belongs.
+	term int32
 }
 
 // SetTier gives the replica a tier, or takes it away if t is nil.
@@ -50,32 +46,19 @@ func (r *Replica) SetTier(t Tier) {
 	if t == nil {
 		r.tier.Store(nil)
 	} else {
-		r.tier.Store(&tiered{Tier: t, r: r, matchedEpoch: model.NoEpoch, told: map[int32]int64{}})
+		next := &tiered{Tier: t, matchedEpoch: model.NoEpoch, told: map[int32]int64{}}
+		next.driver = driver{target: next, r: r, queue: r.c.tiers}
+		r.tier.Store(next)
 	}
 	r.Check()
 }
 
-func (t *tiered) delays() rules.Delays {
-	return rules.Delays{Grace: t.r.c.o.Config().Tier.Grace, Retention: t.r.log.Partition().Config().DeleteRetention}
-}
-
-// compaction returns the zero value, which allows nothing, while no manifest is loaded.
-func (t *tiered) compaction() rules.Compaction {
-	if m := t.Current(); m != nil {
-		return m.Compaction
+// compactionOf returns the zero value, which allows nothing, while no manifest is loaded.
+func compactionOf(m *manifest.Manifest) rules.Compaction {
+	if m == nil {
+		return rules.Compaction{}
 	}
-	return rules.Compaction{}
-}
-
-// replicaLimitsLocked returns the offsets below which no replica needs a tombstone or a marker (T1, T8).
-func (r *Replica) replicaLimitsLocked() coord.Limits {
-	t := r.tier.Load()
-	if t == nil {
-		return r.mu.machine.Limits()
-	}
-	below, _ := t.compaction().Expired(t.delays(), time.Now())
-	below = min(below, t.diskTargetLocked())
-	return coord.Limits{TombstonesBelow: below, MarkersBelow: below}
+	return m.Compaction
 }
 
 // diskTargetLocked returns the offset up to which the disk is to be compacted (T9, T12).
@@ -91,6 +74,7 @@ func (t *tiered) diskTargetLocked() int64 {
 // enterEpochLocked forgets the failures of an earlier leadership, and the uploads that it has asked for.
 func (t *tiered) enterEpochLocked(leaderEpoch int32) {
 	if t.term != leaderEpoch {
+		t.interruptLocked()
 		t.term, t.history = leaderEpoch, history{}
 	}
 }
@@ -142,32 +126,8 @@ func (r *Replica) handleAnnouncement(cleanUpTo int64) {
 	r.mu.Lock()
 	t.diskTarget = max(t.diskTarget, cleanUpTo)
 	r.mu.Unlock()
-	if t.compaction().CleanUpTo < cleanUpTo {
+	if compactionOf(t.Current()).CleanUpTo < cleanUpTo {
 		t.Refresh()
 	}
-	r.c.scheduler.checkAt(r, time.Now())
-}
-
-// shownHistoryLocked returns the history for metrics and descriptions. The leader of a tiered topic counts the tombstones
-// and markers in the tier, and reports the failures of both kinds of pass.
-func (r *Replica) shownHistoryLocked() history {
-	h, t := *r.historyLocked(), r.tier.Load()
-	if t == nil || r.mu.leader != r.c.o.NodeID {
-		return h
-	}
-	c := t.compaction()
-	tombstones, tombstoneBytes := c.Tombstones.Total()
-	markers, markerBytes := c.Markers.Total()
-	h.retained = cleaner.Retained{Tombstones: tombstones, Markers: markers, Bytes: tombstoneBytes + markerBytes}
-	h.surveyed, h.lastPass = c.CleanUpTo > 0, t.history.lastPass
-	if t.history.failures > 0 {
-		h.failures, h.failure = t.history.failures, t.history.failure
-	}
-	return h
-}
-
-// shownProgress lists the tier in place of the replicas, none of which is waited for.
-func (t *tiered) shownProgress() []private.ReplicaCompaction {
-	upTo := t.compaction().CleanUpTo
-	return []private.ReplicaCompaction{{ID: t.r.c.o.NodeID, CleanUpTo: upTo, TransactionsTo: upTo}}
+	r.checkAt(time.Now())
 }

@@ -3,7 +3,6 @@ package compaction
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
@@ -17,7 +16,7 @@ func (r *Replica) tombstones() (o offer, known bool) {
 	firstBase := r.log.Partition().FirstSegmentBase()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h := r.historyLocked()
+	h := &r.disk().inventory
 	o = offer{cleanUpTo: r.mu.machine.Progress().CleanUpTo, compactedBelow: r.mu.machine.Limits().TombstonesBelow}
 	if h.surveyed && h.listed {
 		o.runs = h.runs
@@ -33,7 +32,7 @@ func (t *tiered) tombstones() (o offer, known bool) {
 	if m == nil {
 		return o, false
 	}
-	c, delays := &m.Compaction, t.delays()
+	c, delays := &m.Compaction, t.r.premises().delays
 	o = offer{cleanUpTo: c.CleanUpTo, compactedBelow: c.CleanUpTo}
 	for _, span := range c.Tombstones {
 		o.first = c.Tombstones[0].First
@@ -58,8 +57,8 @@ func (s *release) wantedCut() *cut {
 	return nil
 }
 
-// addReleaseWork plans the work that releases cause in a log without a tier. limits are those of the replicas.
-func (r *Replica) addReleaseWork(p *plan, h *history, limits coord.Limits, now time.Time) {
+// addReleaseWork plans the work that releases cause in a log without a tier.
+func (r *Replica) addReleaseWork(p *plan, h *inventory) {
 	img, log := r.c.o.Image(), r.log.Partition()
 	if !r.needsRelease(img) || !h.surveyed || h.retained.Tombstones == 0 {
 		return
@@ -69,42 +68,41 @@ func (r *Replica) addReleaseWork(p *plan, h *history, limits coord.Limits, now t
 	r.mu.Unlock()
 	if leading {
 		if !h.listed || cutWanted {
-			p.add(notListed, now, now)
+			p.add(notListed, p.now)
 		}
 		return
 	}
 	// A leader that has compacted further does not release a tombstone that it has dropped for a newer value. This log has
 	// to compact as far.
-	at, ok := h.retained.NextRemoval(coord.Limits{TombstonesBelow: limits.TombstonesBelow})
-	if rec := img.Removal(r.id()); ok && (rec == nil || len(rec.Upcoming) == 0) && max(p.From, h.idle.cleanTo) < log.LogEndOffset() {
-		p.add(superseded, later(at, h.idle.lastRoll).Add(max(log.Config().DeleteRetention, minRetry)).Add(r.c.o.Config().Cleaner.Backoff), now)
+	at, ok := h.retained.NextRemoval(coord.Limits{TombstonesBelow: p.Copies.TombstonesBelow})
+	if rec := img.Removal(r.id()); ok && (rec == nil || len(rec.Upcoming) == 0) && max(p.From, p.idle.cleanTo) < log.LogEndOffset() {
+		p.add(superseded, later(at, p.idle.lastRoll).Add(max(log.Config().DeleteRetention, minRetry)).Add(r.c.o.Config().Cleaner.Backoff))
 	}
 }
 
 // listTombstones reads what a release needs and no pass has told: all runs after a restart, or else a part of one.
-func (r *Replica) listTombstones(ctx context.Context) error {
+func (d *disk) listTombstones(ctx context.Context) error {
+	r := d.r
 	r.mu.Lock()
-	h, s := r.mu.history, r.mu.release
-	from, _ := h.retained.FirstTombstone()
+	s := r.mu.release
+	from, _ := d.retained.FirstTombstone()
 	to := r.mu.machine.Progress().CleanUpTo
 	var c *cut
-	if h.listed && s.wantedCut() != nil {
+	if d.listed && s.wantedCut() != nil {
 		c = s.wantedCut()
 		from, to = c.from, c.to
 	}
 	r.mu.Unlock()
 	runs, err := cleaner.TombstoneRuns(ctx, r.log.Partition(), from, to, r.c.pace())
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	switch {
-	case err != nil || h.truncatedTo != notTruncated:
-	case c == nil:
-		h.runs, h.listed = runs, true
-	default:
-		if c.wanted = c.to != to; len(runs) > 0 {
+	if err != nil {
+		return err
+	}
+	return d.record(ctx, func() {
+		if c == nil {
+			d.runs, d.listed = runs, true
+		} else if c.wanted = c.to != to; len(runs) > 0 {
 			c.end = runs[len(runs)-1].End
 			s.hold.Outdate()
 		}
-	}
-	return err
+	})
 }

@@ -195,10 +195,3 @@ func (l *Log) EndRewrite() {
 	l.jobs.Unlock()
 	j.end()
 }
-
-// Busy reports whether a compaction would have to wait.
-func (l *Log) Busy() bool {
-	l.jobs.Lock()
-	defer l.jobs.Unlock()
-	return l.jobs.busyLocked(Compaction)
-}

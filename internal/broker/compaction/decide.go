@@ -1,0 +1,67 @@
+package compaction
+
+import (
+	"context"
+	"time"
+
+	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/rules"
+)
+
+// premises are the settings that decide what a pass removes.
+type premises struct {
+	compact bool
+	minLag  time.Duration
+	delays  rules.Delays
+	tier    *tiered
+}
+
+func (r *Replica) premises() premises {
+	cfg := r.log.Partition().Config()
+	return premises{compact: cfg.CleanupCompact, minLag: cfg.MinCompactionLag, tier: r.tier.Load(),
+		delays: rules.Delays{Grace: r.c.o.Config().Tier.Grace, Retention: cfg.DeleteRetention}}
+}
+
+// decision is a coord.Decision with what it was made from.
+type decision struct {
+	coord.Decision
+	premises
+	progress coord.Progress
+	// manifest is nil unless one is loaded. nextExpiry is when time alone moves the limits that come from it, or zero.
+	manifest   *manifest.Manifest
+	nextExpiry time.Time
+}
+
+// decide gathers the facts for coord.Decide. Passes, descriptions and warnings have no other source of limits. Replica.mu must not be held.
+func (r *Replica) decide(now time.Time) decision {
+	d := decision{premises: r.premises()}
+	f := coord.Facts{Released: coord.NoHold, NowMs: now.UnixMilli(), ClockTrusted: r.c.o.ClockTrusted(now)}
+	if img := r.c.o.Image(); r.needsRelease(img) {
+		f.Released = r.released(img.Removal(r.id()))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d.progress, f.Replicas = r.mu.machine.Progress(), r.mu.machine.Limits()
+	if t := d.tier; t != nil {
+		d.manifest = t.Current()
+		f.Tier = &coord.TierFacts{CleanUpTo: t.diskTargetLocked()}
+		f.Tier.ExpiredBelow, d.nextExpiry = compactionOf(d.manifest).Expired(d.delays, now)
+	}
+	d.Decision = coord.Decide(f)
+	return d
+}
+
+// clockLoop resumes compaction when the broker's clock is trusted again.
+func (c *Compactor) clockLoop(ctx context.Context) {
+	for c.o.Loops.Sleep(ctx, loop.Forever, c.clockDistrusted) && c.o.Loops.Sleep(ctx, minRetry, nil) {
+		if !c.o.ClockTrusted(time.Now()) {
+			c.clockDistrusted.Wake()
+			continue
+		}
+		for r := range c.compactedReplicas {
+			r.checkAt(time.Now())
+		}
+	}
+}

@@ -1,0 +1,183 @@
+package compaction
+
+import (
+	"context"
+	"runtime"
+	"time"
+
+	"github.com/kbroker/kbroker/cleaner"
+	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/partition"
+)
+
+const (
+	// helperMinBytes is the log size from which a pass gets a helper goroutine.
+	helperMinBytes = 16 << 20
+	// maxSwapBytes is cleaner.Settings.SwapBytes on a disk with enough room.
+	maxSwapBytes = 64 << 20
+)
+
+// disk is the target for a replica's own log. Replica.mu guards its state.
+type disk struct {
+	driver
+	inventory
+	confirmed confirmation
+}
+
+// inventory describes the tombstones and markers in the clean part of a log.
+type inventory struct {
+	// retained counts them. It is valid if surveyed is set.
+	retained cleaner.Retained
+	surveyed bool
+	// runs are the tombstones. They are valid if listed is set.
+	runs   []coord.Run
+	listed bool
+}
+
+// disk allocates the target on first use. Most topics are not compacted and never need it.
+func (r *Replica) disk() *disk {
+	if r.local.Load() == nil {
+		d := &disk{}
+		d.driver = driver{target: d, r: r, queue: r.c.disks}
+		r.local.CompareAndSwap(nil, d)
+	}
+	return r.local.Load()
+}
+
+func (d *disk) Active() bool { return true }
+
+func (d *disk) Reserve(ctx context.Context, fn func(context.Context) error) error {
+	return d.r.log.Try(ctx, logstore.Compaction, d.r.Check, fn) // compaction.K2
+}
+
+func (d *disk) Assess(p *plan) (err error) {
+	var has inventory
+	d.locked(func() { has = d.inventory })
+	log := d.r.log.Partition()
+	if !has.surveyed && p.progress.CleanUpTo > log.FirstSegmentBase() {
+		p.add(notSurveyed, p.now)
+	}
+	if at, ok := has.retained.NextRemoval(p.Limits); ok {
+		p.add(deleteHorizon, at)
+	}
+	if p.retains = has.retained.Tombstones+has.retained.Markers > 0; p.tier != nil {
+		return followTier(p, log, d.r.tierCleanUpTo())
+	}
+	segs := log.Segments()
+	p.unsealedFrom = segs[len(segs)-1].Base()
+	if p.Assessment, err = cleaner.Assess(log, p.progress.CleanUpTo, p.now); err != nil {
+		return err
+	}
+	if p.End.Why == cleaner.OpenTransaction || p.End.Why == cleaner.NotReplicated {
+		p.wakeAt = p.End.Offset + 1
+	}
+	d.r.addReleaseWork(p, &has)
+	if d.r.hasKeptBits(p.progress) {
+		p.add(keptBits, p.now)
+	}
+	return nil
+}
+
+// followTier has a disk compacted as far as the tier, whatever its own dirty ratio is. Until then it may have a value whose tombstone
+// is about to leave the tier, and after the grace its readers are sent to the store (T10).
+func followTier(p *plan, log *partition.Partition, upTo int64) (err error) {
+	p.passive = true
+	p.Assessment, err = cleaner.AssessUploaded(withoutLag{log}, max(p.progress.CleanUpTo, log.LocalStart()), upTo, p.now)
+	switch {
+	case p.From >= upTo:
+	case log.LastStableOffset() < upTo:
+		p.wakeAt = upTo
+	case p.End.Offset < upTo && p.End.Why == cleaner.ActiveSegment: // the leader's segments end elsewhere
+		p.add(maxLag, p.now)
+	case p.End.Offset > p.From:
+		p.Overdue = true
+		p.add(dirtyRatio, p.now)
+	}
+	return err
+}
+
+// withoutLag hides min.compaction.lag.ms, which the pass over the tier has applied. A segment that reaches beyond that
+// pass would otherwise be too young as a whole.
+type withoutLag struct{ *partition.Partition }
+
+func (l withoutLag) Config() *config.Topic {
+	cfg := *l.Partition.Config()
+	cfg.MinCompactionLag = 0
+	return &cfg
+}
+
+func (d *disk) Search(ctx context.Context, _ *plan, from, to int64) (bool, error) {
+	log := d.r.log.Partition()
+	return cleaner.HasTombstoneOrMarker(ctx, log, max(from, log.LocalStart()), to, d.r.c.throttle.Wait)
+}
+
+func (d *disk) Seal() (int64, error) { return d.r.log.Roll() }
+
+func (d *disk) Pass(ctx context.Context, p *plan) error {
+	switch p.due {
+	case notSurveyed:
+		retained, err := cleaner.Survey(d.r.log.Partition(), p.progress.CleanUpTo)
+		if err != nil {
+			return err
+		}
+		return d.record(ctx, func() { d.inventory = inventory{retained: retained, surveyed: true} })
+	case notListed:
+		return d.listTombstones(ctx)
+	default:
+		if err := d.requireLeadersPolicy(); err != nil {
+			return err
+		}
+		return d.clean(ctx, p)
+	}
+}
+
+// clean runs one pass. The plan may predate a truncation that has not been reported yet. That is harmless, because nothing is appended
+// before Replica.Truncated has interrupted the pass.
+func (d *disk) clean(ctx context.Context, p *plan) error {
+	r, log := d.r, d.r.log.Partition()
+	// Other replicas must not copy the range in which a tiered log may lose what they need (T2, T7).
+	var err error
+	if floor := min(max(p.TombstonesBelow, p.MarkersBelow), p.End.Offset); p.tier != nil && floor > log.LocalStart() {
+		err = log.RaiseFetchFloor(floor) // mutant: no-fetch-floor
+	}
+	if err != nil {
+		return err
+	}
+	res, err := cleaner.Run(ctx, log.By(removal.Compaction()), p.Assessment, p.Limits, p.now, d.settings(p))
+	if err == nil {
+		err = d.record(ctx, func() {
+			d.inventory = inventory{retained: res.Retained, surveyed: true, runs: res.Runs(), listed: true}
+			r.mu.machine.Compacted(res.Progress)
+			r.saveProgressLocked()
+		})
+		r.notifyPeers()
+	}
+	return d.passEnded(p, "log", res.BytesRead, res.BytesWritten, res.Freed, err)
+}
+
+// settings end a pass before its copies take the space that others need.
+func (d *disk) settings(p *plan) cleaner.Settings {
+	c, log, wait := d.r.c, d.r.log, d.r.throttleFor(p.progress)
+	s := cleaner.Settings{
+		SwapBytes: maxSwapBytes, KeepTransactional: !c.o.Image().Policy().ClearTransactional,
+		GivingWay: func() bool { return c.o.Background.Holding(time.Now()) },
+		Throttle: d.guard(p, func(ctx context.Context, n int) error {
+			if err := log.Admit(logdir.Compact, n); err != nil { // the next write will be about as large
+				return err
+			}
+			return wait(ctx, n)
+		}),
+	}
+	s.MapBytes, s.LoadFactor = c.mapSize()
+	for s.SwapBytes > 0 && log.Admit(logdir.Move, int(2*s.SwapBytes)) != nil { // fewer syncs are not worth any of the reserve
+		s.SwapBytes /= 4
+	}
+	if p.CleanBytes+p.DirtyBytes >= helperMinBytes {
+		s.Helpers = c.o.Loops.Parallelism(min(2, runtime.GOMAXPROCS(0))) - 1
+	}
+	return s
+}

@@ -1,0 +1,222 @@
+package compaction
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/partition/seglog"
+)
+
+// target is a copy of a partition that can be compacted: a replica's disk, or the tier.
+type target interface {
+	// Active reports whether it is this broker's task to compact the copy.
+	Active() bool
+	// Reserve runs fn while no conflicting job does.
+	Reserve(ctx context.Context, fn func(context.Context) error) error
+	// Assess describes the copy in the plan, and adds the work that only this kind of copy has. It reads no records.
+	Assess(p *plan) error
+	// Search reports whether the offsets [from, to) have a tombstone or a marker.
+	Search(ctx context.Context, p *plan, from, to int64) (bool, error)
+	// Seal makes the records that the log has now available to passes, at once or soon. It returns their end.
+	Seal() (end int64, err error)
+	// Pass does any other work that is due, and records its result.
+	Pass(ctx context.Context, p *plan) error
+}
+
+// driver decides when a target needs work, does it, and retries it.
+type driver struct {
+	target
+	r     *Replica
+	queue *loop.WorkQueue[*driver]
+
+	// Replica.mu guards the following fields. cancel is set while work runs.
+	history
+	cancel context.CancelFunc
+}
+
+// history is what one piece of work leaves for the next.
+type history struct {
+	lastPass time.Time
+	idle     idleState
+	// failures counts consecutive failures, and failure describes the last one.
+	failures int
+	failure  string
+	retryAt  time.Time
+}
+
+const (
+	// minRetry and maxRetry bound the backoff of a log that cannot be compacted.
+	minRetry = time.Second
+	maxRetry = 10 * time.Minute
+	// maxShortageRetry replaces maxRetry after a lack of space or file descriptors.
+	maxShortageRetry = 30 * time.Second
+)
+
+// errOutdated ends work whose plan no longer holds.
+var errOutdated = errors.New("the conditions of the compaction have changed")
+
+// examine queues the copies that need work, and arranges the next check.
+func (r *Replica) examine(now time.Time) {
+	if !r.usable() || !r.compacted() {
+		return
+	}
+	d := r.decide(now)
+	if d.Paused {
+		r.c.clockDistrusted.Wake()
+		return
+	}
+	if o, known := r.tombstones(); known {
+		r.offerTombstones(o, now)
+	}
+	wakeAt := r.disk().examine(d, now)
+	if d.tier != nil {
+		wakeAt = cmp.Or(wakeAt, d.tier.examine(d, now))
+	}
+	r.wakeAt.Store(wakeAt)
+	r.Committed() // the offset may have been reached meanwhile
+}
+
+// examine returns plan.wakeAt.
+func (d *driver) examine(decided decision, now time.Time) (wakeAt int64) {
+	p, err := d.plan(decided, now)
+	// Only a worker counts an error, since another job may have caused it. It also clears a failure whose work is no longer needed.
+	if p.due != nothing || err != nil || p.failures > 0 && !p.retryAt.After(now) && d.Active() {
+		d.queue.AddRanked(d, p.rank())
+	}
+	if !p.nextAt.IsZero() {
+		d.r.checkAt(p.nextAt)
+	}
+	return p.wakeAt
+}
+
+// work does what the copy needs now, and schedules the next check.
+func (d *driver) work(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	d.locked(func() { d.cancel = cancel })
+	err := d.Reserve(ctx, d.execute)
+	d.locked(func() { d.cancel = nil })
+	switch now := time.Now(); {
+	case err == nil:
+		d.r.checkAt(now)
+	case errors.Is(err, logstore.ErrBusy): // the log calls Check when it is free
+	case ctx.Err() != nil, !d.Active(), d.r.removed.Load(), interrupted(err):
+		d.r.checkAt(now.Add(minRetry))
+	default:
+		d.backOff(now, err)
+	}
+}
+
+// interrupted reports whether work has ended because something else has changed the log, its tier or its settings.
+func interrupted(err error) bool {
+	return slices.ContainsFunc([]error{errOutdated, logstore.ErrCanceled, removal.ErrNoAuthority, seglog.ErrChanged, manifest.ErrStale},
+		func(cause error) bool { return errors.Is(err, cause) })
+}
+
+// execute plans again, because the log may have changed while it waited for a worker.
+func (d *driver) execute(ctx context.Context) error {
+	now := time.Now()
+	decided := d.r.decide(now)
+	if !d.holds(&decided) {
+		return errOutdated
+	}
+	p, err := d.plan(decided, now)
+	if err != nil || p.retryAt.After(now) {
+		return err
+	}
+	switch p.due {
+	case nothing:
+	case maxLag, superseded:
+		err = d.seal(ctx, now)
+	case idleLog:
+		err = d.searchIdleLog(ctx, p)
+	default:
+		err = d.Pass(ctx, p)
+	}
+	if err != nil {
+		return err
+	}
+	return d.record(ctx, func() { d.failures, d.failure = 0, "" })
+}
+
+// holds reports whether work may begin or go on under a decision (compaction.K8).
+func (d *driver) holds(decided *decision) bool {
+	r := d.r
+	return !decided.Paused && decided.compact && decided.premises == r.premises() && r.usable() && d.Active() && r.c.o.ClockTrusted(time.Now())
+}
+
+// guard makes a throttle end the work once its plan is outdated.
+func (d *driver) guard(p *plan, wait throttleFunc) throttleFunc {
+	return func(ctx context.Context, n int) error {
+		if err := wait(ctx, n); err != nil || d.holds(&p.decision) {
+			return err
+		}
+		return errOutdated
+	}
+}
+
+// interruptLocked ends the running work, and keeps it from recording a result.
+func (d *driver) interruptLocked() {
+	if d.cancel != nil {
+		d.cancel()
+	}
+}
+
+// record stores a result under Replica.mu, unless the work was interrupted (compaction.K3).
+func (d *driver) record(ctx context.Context, store func()) error {
+	d.r.mu.Lock()
+	defer d.r.mu.Unlock()
+	err := ctx.Err()
+	if err == nil {
+		store()
+	}
+	return err
+}
+
+func (d *driver) locked(fn func()) {
+	d.r.mu.Lock()
+	defer d.r.mu.Unlock()
+	fn()
+}
+
+// passEnded counts a pass over the records, and returns its error.
+func (d *driver) passEnded(p *plan, what string, read, written, freed int64, err error) error {
+	c, took := d.r.c, time.Since(p.now)
+	c.freedBytes.Add(max(freed, 0))
+	d.locked(func() { d.lastPass = p.now.Add(took) })
+	if err == nil {
+		d.locked(func() { d.idle.passTook = took })
+		c.passes.Add(1)
+		c.o.Logger.Debug(what+" compacted", zap.Stringer("partition", d.r.log.Name()), zap.Stringer("reason", p.due), zap.Int64("from", p.From),
+			zap.Int64("read", read), zap.Int64("written", written), zap.Int64("freed", freed), zap.Duration("took", took))
+	}
+	return err
+}
+
+// backOff delays the next attempt after a failure (compaction.K5). Only the first failure in a row is logged as an error.
+func (d *driver) backOff(now time.Time, err error) {
+	r := d.r
+	r.mu.Lock()
+	pause, level := loop.NthBackoff(d.failures, minRetry, maxRetry), zap.DebugLevel
+	if vfs.IsTransient(err) {
+		pause = min(pause, maxShortageRetry)
+	}
+	if d.failures++; d.failures == 1 {
+		level = zap.ErrorLevel
+	}
+	d.retryAt, d.failure = now.Add(pause), err.Error()
+	r.mu.Unlock()
+	r.checkAt(now.Add(pause))
+	r.c.o.Logger.Log(level, "a log cannot be compacted; it will be tried again, the others are not affected", zap.Stringer("partition", r.log.Name()),
+		zap.Duration("pause", pause), zap.Error(err))
+}

@@ -1,0 +1,78 @@
+package compaction
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/kbroker/kbroker/cleaner"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/sift"
+)
+
+func (t *tiered) Active() bool { return t.Writable() != nil && t.r.tier.Load() == t }
+
+// Reserve needs no job of the log, because the manifest is changed by compare-and-swap.
+func (t *tiered) Reserve(ctx context.Context, fn func(context.Context) error) error {
+	if err := fn(ctx); err != nil {
+		return fmt.Errorf("tiered storage: %w", err)
+	}
+	return nil
+}
+
+func (t *tiered) Assess(p *plan) error {
+	m, log := p.manifest, t.r.log.Partition()
+	if m == nil || !t.Active() {
+		p.End.Why, p.passive = cleaner.NotUploaded, true
+		return nil
+	}
+	p.Assessment = sift.Assess(m, log.Config(), p.now)
+	p.unsealedFrom, p.sealing = max(m.End, p.idle.cleanTo, log.LogStartOffset()), p.idle.cleanTo > m.End
+	// Requests cost money, so uploads that follow each other closely share a pass.
+	p.notBefore = p.lastPass.Add(t.r.c.o.Config().Cleaner.Backoff)
+	c := &m.Compaction
+	if p.retains = len(c.Tombstones)+len(c.Markers) > 0; c.Tombstones.AnyBelow(p.TombstonesBelow) || c.Markers.AnyBelow(p.MarkersBelow) {
+		p.add(deleteHorizon, p.notBefore)
+	}
+	if n := len(m.Objects); n > 0 {
+		last := &m.Objects[n-1]
+		p.remoteTail.Written, p.remoteTail.Newest = time.UnixMilli(last.Written), time.UnixMilli(min(last.Newest(), last.Written))
+	}
+	return nil
+}
+
+// Search reads the tier only if the disk has nothing and lacks some of the offsets.
+func (t *tiered) Search(ctx context.Context, p *plan, from, to int64) (found bool, err error) {
+	d := t.r.disk()
+	err = d.Reserve(ctx, func(ctx context.Context) (err error) {
+		found, err = d.Search(ctx, p, from, to)
+		return err
+	})
+	switch local := t.r.log.Partition().LocalStart(); {
+	case err != nil || found || from >= local:
+		return found, err
+	case local > p.manifest.End:
+		return false, manifest.ErrStale
+	}
+	return sift.HasTombstoneOrMarker(ctx, t, p.manifest, from, t.guard(p, t.r.c.pace()))
+}
+
+// Seal forces an upload, because nothing is compacted before it (T9).
+func (t *tiered) Seal() (int64, error) {
+	end := t.r.log.Partition().LogEndOffset()
+	t.UploadNow(end)
+	return end, nil
+}
+
+func (t *tiered) Pass(ctx context.Context, p *plan) error {
+	c := t.r.c
+	o := sift.Options{Config: t.r.log.Partition().Config(), UpTo: p.End.Offset, Limits: p.Limits, Delays: p.delays, Throttle: t.guard(p, c.pace())}
+	o.MapBytes, o.LoadFactor = c.mapSize()
+	if p.due == deleteHorizon { // only the objects that lose a tombstone or a marker are read
+		o.UpTo = p.From
+	}
+	res, err := sift.Run(ctx, t, p.manifest, o)
+	c.tierReadBytes.Add(res.BytesRead)
+	c.tierWrittenBytes.Add(res.BytesWritten)
+	return t.passEnded(p, "tier", res.BytesRead, res.BytesWritten, res.Freed, err)
+}

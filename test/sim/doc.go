@@ -78,7 +78,8 @@
 //	                replica is away while tombstones go.
 //
 // The checks are tested too: mutants_test.go switches on deliberate faults at the lines of shipping code that are marked
-// "mutant:", and each must be found. Safeguards that stand in for each other share one fault.
+// "mutant:", and each must be found. Safeguards that stand in for each other share one fault. Markers with the name of a rule, such
+// as R2, belong to the models in cleaner/coord.
 //
 // These commands run it:
 //

@@ -62,7 +62,7 @@ func (c *Compactor) warnLoop(ctx context.Context) {
 func (c *Compactor) blockers(now time.Time) map[int32]blockage {
 	out := map[int32]blockage{}
 	for r := range c.compactedReplicas {
-		d := r.decide(now)
+		d := r.decideUnreleased(now)
 		r.mu.Lock()
 		since, overdue := r.disk().retained.WaitingSince(d.Decision, coord.ForReplicas)
 		by, blocked := r.mu.machine.BlockedBy()

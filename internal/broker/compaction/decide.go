@@ -36,11 +36,19 @@ type decision struct {
 
 // decide gathers the facts for coord.Decide. Passes, descriptions and warnings have no other source of limits. Replica.mu must not be held.
 func (r *Replica) decide(now time.Time) decision {
-	d := decision{premises: r.premises()}
-	f := coord.Facts{Released: coord.NoHold, NowMs: now.UnixMilli(), ClockTrusted: r.c.o.ClockTrusted(now)}
 	if img := r.c.o.Image(); r.needsRelease(img) {
-		f.Released = r.released(img.Removal(r.id()))
+		return r.decideWith(now, r.released(img.Removal(r.id())))
 	}
+	return r.decideWith(now, coord.NoHold)
+}
+
+// decideUnreleased is for metrics and warnings, which ask only about the replicas and the tier. Looking up the release takes the log's
+// lock, which a hanging disk may hold.
+func (r *Replica) decideUnreleased(now time.Time) decision { return r.decideWith(now, 0) }
+
+func (r *Replica) decideWith(now time.Time, released int64) decision {
+	d := decision{premises: r.premises()}
+	f := coord.Facts{Released: released, NowMs: now.UnixMilli(), ClockTrusted: r.c.o.ClockTrusted(now)}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	d.progress, f.Replicas = r.mu.machine.Progress(), r.mu.machine.Limits()

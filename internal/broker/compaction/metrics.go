@@ -41,7 +41,7 @@ func (c *Compactor) Collect(ch chan<- prometheus.Metric) {
 			t := retained[topic]
 			retained[topic] = totals{t.tombstones + h.retained.Tombstones, t.markers + h.retained.Markers, t.bytes + h.retained.Bytes}
 		}
-		d := r.decide(now)
+		d := r.decideUnreleased(now)
 		if s, leading := r.state(&d); leading && s.HeldSince >= 0 {
 			for _, id := range s.WaitsFor() {
 				blocked[id]++

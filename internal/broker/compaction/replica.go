@@ -89,7 +89,7 @@ func (r *Replica) usable() bool {
 
 // Offsets returns how far this replica has compacted, and how far all replicas have.
 func (r *Replica) Offsets() (coord.Progress, coord.Limits) {
-	d := r.decide(time.Now())
+	d := r.decideUnreleased(time.Now())
 	return d.progress, d.Copies
 }
 

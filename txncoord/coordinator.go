@@ -36,6 +36,8 @@ type Options struct {
 	Logger      *zap.Logger
 	// Scheduler runs all loops and waits. It is nil in production.
 	Scheduler loop.Scheduler
+	// ClockTrusted reports whether transactional ids may expire at a time. Nil allows it.
+	ClockTrusted func(now time.Time) bool
 }
 
 // completionWait is how long a request waits for the previous transaction to complete before it gets CONCURRENT_TRANSACTIONS.
@@ -74,7 +76,7 @@ func New(o Options) (*Coordinator, error) {
 
 func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *Shard {
 	return NewShard(ShardOptions{
-		Config: c.o.Config, Version: c.o.Version, Logger: c.o.Logger, Stats: &c.stats,
+		Config: c.o.Config, Version: c.o.Version, Logger: c.o.Logger, Stats: &c.stats, ClockTrusted: c.o.ClockTrusted,
 		Deliver: func(d Decision) {
 			c.sender.send(&delivery{Decision: d, home: partition, epoch: c.rt.LeaderEpoch(partition)})
 		},

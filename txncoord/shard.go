@@ -30,6 +30,8 @@ type ShardOptions struct {
 	Logger  *zap.Logger
 	// Stats receives the shard's counts.
 	Stats *ShardStats
+	// ClockTrusted is that of Options.
+	ClockTrusted func(now time.Time) bool
 }
 
 // Decision is a transaction whose outcome is committed in the log and has to reach its partitions.
@@ -316,6 +318,10 @@ func nextEpoch(e int16) int16 { return min(e, lastUsableEpoch) + 1 }
 // expire deletes the ids that were idle for transactional.id.expiration.ms.
 func (s *Shard) expire(now time.Time) coordinator.Result {
 	next := s.o.Config.ExpireInterval
+	if s.o.ClockTrusted != nil && !s.o.ClockTrusted(now) {
+		s.timers.Set(&s.expiry, now.Add(next))
+		return soft()
+	}
 	before := now.Add(-s.o.Config.IDExpiration).UnixMilli()
 	if len(s.expiring) == 0 {
 		for id, e := range s.ids {

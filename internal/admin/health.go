@@ -70,11 +70,14 @@ func (c *Client) Health(ctx context.Context) (*Health, error) {
 	var wg sync.WaitGroup
 	wg.Go(func() { f.dirs, f.dirsErr = New(c.Kgo).LogDirs(ctx) }) // without warnings: the findings name the silent brokers
 	wg.Go(func() { f.minISR = c.minInSync(ctx, cluster.Partitions) })
+	var retention []Finding
+	wg.Go(func() { retention = c.retentionDefaults(ctx, cluster.Brokers) })
 	if f.quorum, f.quorumErr = c.Quorum(ctx); f.quorumErr == nil {
 		f.moving, f.quorumErr = c.ListReassignments(ctx)
 	}
 	f.problems = c.problems(ctx, cluster.Brokers, f.quorum)
 	wg.Wait()
+	f.problems = append(f.problems, retention...)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
 	}

@@ -194,10 +194,10 @@ func (c *Controller) bootstrap(ctx context.Context) error {
 // view returns the inputs of a decision made now.
 func (c *Controller) view(who Caller) *view {
 	l := &c.loop
-	voters := c.opts.Quorum.Voters()
+	voters, now := c.opts.Quorum.Voters(), time.Now()
 	return &view{
-		img: l.img, cfg: l.effective, now: time.Now(), rng: c.opts.Rand, who: who, sessions: l.sessions, tokens: &l.tokens, log: c.log,
-		quotas: c.opts.Quotas,
+		img: l.img, cfg: l.effective, now: now, rng: c.opts.Rand, who: who, sessions: l.sessions, tokens: &l.tokens, log: c.log,
+		quotas: c.opts.Quotas, doubtfulClock: c.opts.ClockTrusted != nil && !c.opts.ClockTrusted(now),
 		self: self{
 			staticVoters: c.opts.Voters,
 			nodeID:       c.opts.NodeID, onlyVoter: len(voters) == 1 && voters[0] == c.opts.NodeID,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"time"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/dataloss"
@@ -50,6 +51,8 @@ type Options struct {
 	Quotas *quota.Manager
 	// DataLost is told of every election that may lose committed records. It must not block, and may be nil.
 	DataLost func(dataloss.Event)
+	// ClockTrusted reports whether tokens and the kept tiers of deleted topics may expire at a time. Nil allows it.
+	ClockTrusted func(now time.Time) bool
 	// Scheduler is nil except in a simulation, which calls Run and Handle from its own loops.
 	Scheduler loop.Scheduler
 }

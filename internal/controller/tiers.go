@@ -183,7 +183,7 @@ func (v *view) advanceTierDeletions(report *private.TierReport) (records []metad
 	for d := range v.img.TierDeletions() {
 		next := *d
 		switch {
-		case d.Phase == metadata.TierKept && d.Due <= now:
+		case d.Phase == metadata.TierKept && d.Due <= now && !v.doubtfulClock:
 			next.Phase, next.Due = metadata.TierDeleting, now
 		case d.Phase == metadata.TierDeleting && fenced[d.ID]:
 			next.Phase, next.Due = metadata.TierFenced, now+metadata.TierFenceTime.Milliseconds()

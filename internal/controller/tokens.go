@@ -58,7 +58,7 @@ func tokenSweepDue(v *view, last time.Time) time.Time {
 
 func (v *view) removeExpiredTokens() (records []metadata.Record) {
 	for t := range v.img.DelegationTokens() {
-		if t.ExpiryTime < v.now.UnixMilli() {
+		if t.ExpiryTime < v.now.UnixMilli() && !v.doubtfulClock {
 			records = append(records, &metadata.RemoveDelegationTokenRecord{ID: t.ID})
 		}
 	}

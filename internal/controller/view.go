@@ -39,6 +39,8 @@ type view struct {
 	log     *zap.Logger
 	// restoring exempts topics from the policy, because a restored one may be older than its rules.
 	restoring bool
+	// doubtfulClock forbids deleting anything because of its age at now.
+	doubtfulClock bool
 }
 
 // self is what the controller knows of its own node.

@@ -53,6 +53,19 @@ func (n *Node) startBrokerBackground() {
 	n.problems.Add(n.disks.SavedValuesProblems)
 }
 
+// compareClocks must follow joinCluster. A node without metadata would believe that it is alone, and trust any clock.
+func (n *Node) compareClocks() error {
+	n.problems.Add(n.clock.Problems)
+	n.o.Registry.MustRegister(n.clock)
+	n.metadata.Subscribe(func(_ *metadata.Image, d *metadata.Delta) {
+		if d.Controllers || len(d.Brokers) > 0 || d.HandedOver() {
+			n.clock.Refresh()
+		}
+	})
+	n.spawn(n.clock.Run)
+	return nil
+}
+
 // watchConfigs returns a hint that is woken when configs or controllers change.
 func (n *Node) watchConfigs() loop.Hint {
 	changed := loop.NewHint()

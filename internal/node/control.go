@@ -113,7 +113,7 @@ func (n *Node) startController() error {
 	n.controller, err = controller.New(controller.Options{
 		Quorum: n.quorum, Config: c, NodeID: c.Node.ID, ClusterID: id, AnyCluster: made, Rand: newRand(),
 		Voters: membership.ConfiguredVoters(&c.Node), Bootstrap: bootstrap, Quotas: n.quotas, DataLost: n.losses.Record,
-		Logger: n.log.Named("controller"),
+		ClockTrusted: n.clock.Trusted, Logger: n.log.Named("controller"),
 	})
 	if err != nil {
 		return err

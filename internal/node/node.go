@@ -36,6 +36,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/share"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/settings"
+	"github.com/kbroker/kbroker/internal/node/clocks"
 	"github.com/kbroker/kbroker/internal/node/disks"
 	"github.com/kbroker/kbroker/internal/node/health"
 	"github.com/kbroker/kbroker/internal/node/links"
@@ -80,6 +81,8 @@ type Options struct {
 
 	// hostAuditLog is set for a controller that runs inside another node.
 	hostAuditLog *auditlog.Log
+	// clockSkew is clocks.Options.Skew.
+	clockSkew func() time.Duration
 }
 
 // Node is a running kbroker. Start makes one, Stop ends it.
@@ -108,6 +111,7 @@ type Node struct {
 	tierStore *holder.Holder
 
 	links    *links.Links
+	clock    *clocks.Guard
 	surveys  *peer.Pool // reaches controllers, also those that wait for a handover
 	takeover *live.Takeover
 	recovery *recovery.Startup
@@ -239,6 +243,7 @@ func (n *Node) start(ctx context.Context) error {
 		func() error { return n.recovery.CheckMovedController(ctx) },
 		n.startControl,
 		func() error { return n.joinCluster(ctx) },
+		n.compareClocks,
 	}
 	if n.o.Config.Node.Broker {
 		steps = append(steps,
@@ -282,6 +287,9 @@ func (n *Node) prepareCluster() error {
 	n.links = links.New(links.Options{
 		Config: c, Peer: dialer.PeerOptions, ClusterID: n.disks.ClusterID, Image: n.image, Logger: n.log,
 		SavedControllers: func() []string { return n.recovery.SavedControllers() },
+	})
+	n.clock = clocks.New(clocks.Options{
+		NodeID: c.Node.ID, Peers: n.links.ClockPeers, Ask: n.links.AskTime, Skew: n.o.clockSkew, Logger: n.log,
 	})
 	n.surveys = handover.NewPool(n.links.ToControllers())
 	n.health = health.New(health.Options{

@@ -60,7 +60,7 @@ func (n *Node) startServer() (err error) {
 		ProducerIDs: n.broker.Registration(), Quotas: n.quotas, Authorizer: authorizer, Schemas: schemaHost.Serve,
 		BrokerConfigs: settings.Checker{Settings: n.settings, Stores: n.certificates},
 		Handover:      n.takeover, KafkaAPIs: n.links.Directory.KafkaAPIs, Problems: n.health, Audit: n.auditLog,
-		Tier: n.tierHandlers(),
+		Tier: n.tierHandlers(), WallClock: n.clock.Now,
 	}, newRand())
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
 	n.server, err = n.serve(&n.sockets.Brokers, server.Options{
@@ -86,6 +86,7 @@ func (n *Node) startControllerServer() (err error) {
 		Controller: localController{n}, Quorum: member{n, controlnet.NewInbox(id, n.disks.ClusterID, n.quorum)},
 		Quotas: n.quotas, Authorizer: n.newAuthorizer(n.quorum.CaughtUp()), Handover: n.takeover,
 		Problems: n.health, Recovery: n.recovery.Unmarked(n.image), ScrubMetadata: n.health.Scrub, Audit: n.auditLog,
+		WallClock: n.clock.Now,
 	}, newRand())
 	// The configuration is the static one, because a dynamic limit must not break the quorum that has to undo it.
 	o := server.Options{Service: service, Config: n.staticConfig, Registerer: n.o.Registry}

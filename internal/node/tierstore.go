@@ -35,7 +35,7 @@ func (n *Node) reportTierStore() error {
 	client := n.broker.Registration()
 	eraser := erase.New(erase.Options{
 		NodeID: n.o.Config.Node.ID, Image: n.image, Open: n.tierStore.Open, Finished: client.HeartbeatNow,
-		Logger: n.log.Named("tier"),
+		ClockTrusted: n.clock.Trusted, Logger: n.log.Named("tier"),
 	})
 	client.ReportTier(func() *private.TierReport {
 		if !n.image().Policy().PrivateMessages {

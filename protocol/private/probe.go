@@ -10,6 +10,8 @@ import (
 type ProbeRequest struct {
 	version
 	WaitMillis int32
+	// WantTime asks for the time on the node. It is a tagged field.
+	WantTime bool
 }
 
 // ProbeResponse answers ProbeRequest.
@@ -18,7 +20,12 @@ type ProbeResponse struct {
 	ErrorCode int16
 	// NodeID is the answering node. Another node may have taken over the address of the one that was meant.
 	NodeID int32
+	// TimeMillis is the Unix time on the node if the request wants it, and otherwise 0. It is a tagged field.
+	TimeMillis int64
 }
+
+// timeTag is the tag of WantTime and TimeMillis.
+const timeTag = 0
 
 // Key implements kmsg.Request.
 func (*ProbeRequest) Key() int16 { return KeyProbe }
@@ -33,24 +40,36 @@ func (*ProbeRequest) ResponseKind() kmsg.Response { return &ProbeResponse{} }
 func (*ProbeResponse) RequestKind() kmsg.Request { return &ProbeRequest{} }
 
 // AppendTo implements kmsg.Request.
-func (m *ProbeRequest) AppendTo(b []byte) []byte { return noTags(kbin.AppendInt32(b, m.WaitMillis)) }
+func (m *ProbeRequest) AppendTo(b []byte) []byte {
+	b = kbin.AppendInt32(b, m.WaitMillis)
+	if !m.WantTime {
+		return noTags(b)
+	}
+	return kbin.AppendBool(append(b, 1, timeTag, 1), true) // one tag of 1 byte
+}
 
 // ReadFrom implements kmsg.Request.
 func (m *ProbeRequest) ReadFrom(src []byte) error {
 	r := reader{kbin.Reader{Src: src}}
 	m.WaitMillis = r.Int32()
+	m.WantTime = r.peekTag(timeTag).Bool()
 	return r.end("Probe request")
 }
 
 // AppendTo implements kmsg.Response.
 func (m *ProbeResponse) AppendTo(b []byte) []byte {
-	return noTags(kbin.AppendInt32(kbin.AppendInt16(b, m.ErrorCode), m.NodeID))
+	b = kbin.AppendInt32(kbin.AppendInt16(b, m.ErrorCode), m.NodeID)
+	if m.TimeMillis == 0 {
+		return noTags(b)
+	}
+	return kbin.AppendInt64(append(b, 1, timeTag, 8), m.TimeMillis) // one tag of 8 bytes
 }
 
 // ReadFrom implements kmsg.Response.
 func (m *ProbeResponse) ReadFrom(src []byte) error {
 	r := reader{kbin.Reader{Src: src}}
 	m.ErrorCode, m.NodeID = r.Int16(), r.Int32()
+	m.TimeMillis = r.peekTag(timeTag).Int64()
 	return r.end("Probe response")
 }
 

@@ -23,3 +23,18 @@ func TestSuspicionsInAHeartbeat(t *testing.T) {
 	SetSuspicions(req, make([]Suspicion, 1000))
 	require.Len(t, Suspicions(req), maxSuspicions)
 }
+
+func TestTimeInAProbe(t *testing.T) {
+	var req ProbeRequest
+	wire := []byte{0, 0, 0, 0, 1, 0, 1, 1}
+	require.NoError(t, req.ReadFrom(wire))
+	require.True(t, req.WantTime)
+	require.Equal(t, wire, req.AppendTo(nil))
+
+	var resp ProbeResponse
+	wire = []byte{5: 2, 6: 1, 8: 8, 16: 7}
+	require.NoError(t, resp.ReadFrom(wire))
+	require.Equal(t, ProbeResponse{NodeID: 2, TimeMillis: 7}, resp)
+	require.Equal(t, wire, resp.AppendTo(nil))
+	require.Error(t, resp.ReadFrom(wire[:12]))
+}

@@ -16,6 +16,17 @@ func tagReader(tags *kmsg.Tags, tag uint32) *kbin.Reader {
 	return r
 }
 
+// peekTag is tagReader for the tags that come next in a private message. It does not consume them.
+func (r *reader) peekTag(tag uint32) *kbin.Reader {
+	tags := r.Reader
+	for range min(tags.Uvarint(), maxTags) {
+		if t, value := tags.Uvarint(), tags.Span(int(tags.Uvarint())); t == tag {
+			return &kbin.Reader{Src: value}
+		}
+	}
+	return new(kbin.Reader)
+}
+
 // levelTag, of an UpdateRaftVoter request (key 82), holds the highest kbroker.version that the controller supports.
 const levelTag = 0x6b63
 

@@ -37,6 +37,8 @@ type Options struct {
 	// called often and from several goroutines.
 	Config func() *config.Config
 	Image  func() *metadata.Image
+	// ClockTrusted reports whether offsets and groups may expire at a time. Nil allows it.
+	ClockTrusted func(now time.Time) bool
 	// Scheduler is nil outside the simulator.
 	Scheduler loop.Scheduler
 	// Partitions returns how many partitions the offsets topic has, or will have when it is created.
@@ -132,7 +134,7 @@ func New(o Options) (*Coordinator, error) {
 func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *shard {
 	s := newShard(&kind.Env{
 		Timers: timers, Logger: c.opts.Logger, Config: c.opts.Config, Image: c.opts.Image, NewMemberID: c.opts.NewMemberID,
-		Room: c.checkRoom, Full: c.logFullGroup, Clock: time.Now,
+		Room: c.checkRoom, Full: c.logFullGroup, Clock: time.Now, ClockTrusted: c.opts.ClockTrusted,
 		HighWatermark: func() int64 { return c.rt.HighWatermark(partition) },
 		MaxBatchBytes: func() int {
 			return c.opts.Log.MaxBatchBytes(model.TopicPartition{Topic: model.GroupMetadataTopic, Partition: partition})

@@ -23,7 +23,11 @@ func (s *shard) expire(now time.Time) coordinator.Result {
 	s.offsets.TrimUndo()
 	var ofOffsets, ofGroups []coordinator.Record
 	groups := 0
-	for _, id := range s.groupIDs() {
+	var ids []string
+	if s.env.ClockTrusted == nil || s.env.ClockTrusted(now) {
+		ids = s.groupIDs()
+	}
+	for _, id := range ids {
 		if len(ofOffsets)+len(ofGroups) >= maxExpired {
 			s.env.Timers.Set(&s.expiry, now)
 			break

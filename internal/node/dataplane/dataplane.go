@@ -65,14 +65,14 @@ func New(o Options) (p *Plane, err error) {
 		Partitions: func() int32 { return p.partitionCount(model.GroupMetadataTopic, config().Offsets.TopicPartitions) },
 		Led:        o.led(model.GroupMetadataTopic),
 		EndOffsets: shares.EndOffsets,
-		Readers:    p.Readers,
+		Readers:    p.Readers, ClockTrusted: b.ClockTrusted,
 	})
 	if err != nil {
 		return p, err
 	}
 	p.Transactions, err = txncoord.New(txncoord.Options{
 		Log: p.Broker.CoordinatorLog(), Config: b.Config.Transactions, ProducerIDs: p.Broker.Registration(),
-		Leaders: router, Markers: router, Logger: log.Named("transactions"), Scheduler: b.Scheduler,
+		Leaders: router, Markers: router, Logger: log.Named("transactions"), Scheduler: b.Scheduler, ClockTrusted: b.ClockTrusted,
 		Partitions: func() int32 {
 			return p.partitionCount(model.TransactionStateTopic, config().Transactions.TopicPartitions)
 		},

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -68,6 +69,8 @@ type Backends struct {
 	HandoverOnly bool
 	// Problems tells what is wrong with this node.
 	Problems Problems
+	// WallClock returns the time that other nodes compare theirs with. It may be nil.
+	WallClock func() time.Time
 	// Transactions coordinates the transactional ids whose partition of the transaction topic this broker leads.
 	Transactions Transactions
 	// Authorizer is never nil. It is AllowAll when access control is off.

@@ -28,5 +28,9 @@ func (s *Service) probe(ctx context.Context, r *Request, q *private.ProbeRequest
 		case <-ctx.Done():
 		}
 	}
-	return &private.ProbeResponse{NodeID: s.NodeID}
+	resp := &private.ProbeResponse{NodeID: s.NodeID}
+	if q.WantTime && s.WallClock != nil {
+		resp.TimeMillis = s.WallClock().UnixMilli()
+	}
+	return resp
 }

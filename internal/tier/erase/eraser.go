@@ -38,6 +38,8 @@ type Options struct {
 	Open func() (objectstore.Store, model.UUID, error)
 	// Finished is called when Done has something new. It must not block.
 	Finished func()
+	// ClockTrusted reports whether fences may expire at a time. Nil allows it.
+	ClockTrusted func(now time.Time) bool
 	// Scheduler is nil in production.
 	Scheduler loop.Scheduler
 	Logger    *zap.Logger
@@ -153,6 +155,8 @@ func (e *Eraser) round(ctx context.Context) time.Duration {
 		case p.done:
 		case s == sweepAgain && before > 0: // nobody reports this step, so every broker would take it in turn
 			p.done, wait = true, 0
+		case s == removeFences && e.o.ClockTrusted != nil && !e.o.ClockTrusted(now):
+			wait = min(wait, longestPause)
 		case left > 0:
 			wait = min(wait, left)
 		default:

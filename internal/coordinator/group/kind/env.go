@@ -32,6 +32,8 @@ type Env struct {
 	Full func(group, property string)
 	// Clock returns the present time, for an operation that takes long. Without it, operations take no time.
 	Clock func() time.Time
+	// ClockTrusted reports whether offsets and groups may expire at a time. Nil allows it.
+	ClockTrusted func(now time.Time) bool
 	// WriteTime is the time of the operation whose records are being replayed, so that Replay can start timers. An operation
 	// that relies on this sets it. It is zero while the partition loads.
 	WriteTime time.Time

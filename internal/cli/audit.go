@@ -102,7 +102,7 @@ func (t *auditReport) add(p *audit.Partition, rep *audit.Report) string {
 	for _, f := range rep.Notes {
 		fmt.Fprintf(&b, "%s: note: %s%s: %s\n", p, f.Kind, findingSubject(p.Topic, &f), standings(f.Replicas))
 	}
-	if len(rep.Notes) > 0 {
+	if slices.ContainsFunc(rep.Notes, func(f audit.Finding) bool { return f.Kind == audit.AbortBeginsEarlier }) {
 		fmt.Fprintln(&b, "  this needs no repair: either replicas were copied late, or one hides committed values that are superseded")
 	}
 	for _, broker := range lists.SortedKeys(rep.Unread) {

@@ -34,6 +34,8 @@ type Partition struct {
 	Compacted bool
 	// Tiered is set if the replicas may share their older records in tiered storage.
 	Tiered bool
+	// Keeps is the age below which retention removes no record. It is 0 if that is unknown, or if the size is limited.
+	Keeps time.Duration
 }
 
 func (p *Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.ID) }
@@ -88,6 +90,7 @@ const (
 	Nothing   Has = "nothing"
 	Beginning Has = "beginning of the aborted transaction"
 	Stable    Has = "last stable offset"
+	LogStart  Has = "log start"
 )
 
 // Auditor compares replicas. It is for one partition at a time.
@@ -200,6 +203,7 @@ func (w *work) survey(ctx context.Context) error {
 		return nil
 	}
 	w.findHangingTxn(ctx)
+	w.compareLogStarts(ctx)
 	for _, s := range w.surveys {
 		w.report.Records += s.records
 	}

@@ -59,6 +59,8 @@ const (
 	// StableOffsetIsStuck: a replica waits for a transaction that has already ended, which blocks read_committed
 	// consumers.
 	StableOffsetIsStuck Kind = "last stable offset is stuck"
+	// LogStartsDiffer: a replica lacks the first records of the others. It is a note if a deletion may explain that.
+	LogStartsDiffer Kind = "log starts differ"
 	// AbortBeginsEarlier is only ever a note: a replica may have missed the COMMIT marker of data that is superseded.
 	AbortBeginsEarlier Kind = "aborted transaction begins earlier"
 )

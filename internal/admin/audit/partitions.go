@@ -31,13 +31,14 @@ func Partitions(ctx context.Context, adm *kadm.Client, names ...string) ([]Parti
 	if len(errs) > 0 || len(all) == 0 {
 		return nil, errors.Join(errs...)
 	}
-	compacted, tiered, err := kindsOf(ctx, adm, all)
+	configs, err := configsOf(ctx, adm, all)
 	if err != nil {
 		return nil, err
 	}
+	compacted := func(name string) bool { return strings.Contains(configs[name]["cleanup.policy"], "compact") }
 	var chosen []string
 	for _, name := range all {
-		if compacted[name] || len(names) > 0 {
+		if compacted(name) || len(names) > 0 {
 			chosen = append(chosen, name)
 		}
 	}
@@ -58,7 +59,8 @@ func Partitions(ctx context.Context, adm *kadm.Client, names ...string) ([]Parti
 			start, _ := starts.Lookup(name, d.Partition)
 			end, _ := ends.Lookup(name, d.Partition)
 			out = append(out, Partition{Topic: name, TopicID: topics[name].ID, ID: d.Partition, Replicas: d.Replicas, Offline: d.OfflineReplicas,
-				Start: max(start.Offset, 0), End: max(end.Offset, 0), Compacted: compacted[name], Tiered: tiered[name]})
+				Start: max(start.Offset, 0), End: max(end.Offset, 0), Compacted: compacted(name),
+				Tiered: strings.EqualFold(configs[name]["remote.storage.enable"], "true"), Keeps: keepsFor(configs[name])})
 		}
 	}
 	return out, nil
@@ -72,26 +74,22 @@ func reachableOffsets(listed kadm.ListedOffsets, err error) (kadm.ListedOffsets,
 	return listed, err
 }
 
-// kindsOf reports which topics have "compact" in their cleanup.policy, and which have remote.storage.enable.
-func kindsOf(ctx context.Context, adm *kadm.Client, names []string) (compacted, tiered map[string]bool, err error) {
-	configs, err := adm.DescribeTopicConfigs(ctx, names...)
+// configsOf returns the configs of each topic.
+func configsOf(ctx context.Context, adm *kadm.Client, names []string) (map[string]map[string]string, error) {
+	described, err := adm.DescribeTopicConfigs(ctx, names...)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	compacted, tiered = map[string]bool{}, map[string]bool{}
+	configs := map[string]map[string]string{}
 	var errs []error
-	for _, c := range configs {
+	for _, c := range described {
 		if c.Err != nil {
 			errs = append(errs, fmt.Errorf("configuration of topic %s: %w", c.Name, c.Err))
 		}
+		configs[c.Name] = map[string]string{}
 		for _, kv := range c.Configs {
-			if kv.Key == "cleanup.policy" && strings.Contains(kv.MaybeValue(), "compact") {
-				compacted[c.Name] = true
-			}
-			if kv.Key == "remote.storage.enable" && strings.EqualFold(kv.MaybeValue(), "true") {
-				tiered[c.Name] = true
-			}
+			configs[c.Name][kv.Key] = kv.MaybeValue()
 		}
 	}
-	return compacted, tiered, errors.Join(errs...)
+	return configs, errors.Join(errs...)
 }

@@ -218,6 +218,8 @@ func (c *conn) logClose(err error) {
 			fields = append(fields, zap.String("client", sw.Name+" "+sw.Version))
 		}
 		c.s.badPeer.Warn("a peer sent a request that cannot be served", fields...)
+	case errors.Is(err, errRecords):
+		c.s.badPeer.Warn("a response was broken off, and its files were examined", fields...)
 	case isRoutine(err):
 		c.s.log.Debug("connection ended", fields...)
 	default:

@@ -268,18 +268,50 @@ func TestADirectAnswerIsWrittenByItsGoroutineInOnePiece(t *testing.T) {
 	})
 }
 
-// A file that cannot be read ends the connection: the answer's length was sent already.
+// examinedFile counts the calls of FindUnreadable on its pieces.
+type examinedFile struct {
+	vfs.File
+	count atomic.Int64
+}
+
+func (p *piece) FindUnreadable() {
+	if f, ok := p.file.(*examinedFile); ok {
+		f.count.Add(1)
+	}
+}
+
+// A file that cannot be read ends the connection, because the answer's length was sent already. Its log is told.
 func TestFileErrorsCloseTheConnection(t *testing.T) {
-	for _, n := range []int{100, 100_000} {
-		f := start(t, nil)
-		res := &fetchResult{file: memFile{content: make([]byte, n/2)}, ranges: [][2]int{{0, n}}}
-		reply, _ := res.answer(11, make([]byte, n))
-		f.service.serve = func(_ context.Context, _ *api.API, _ *api.Request, r func(api.Reply)) { r(reply) }
-		c := f.pipes.dial(t, "10.0.0.1")
-		send(t, c, 1, fetchRequest(11))
-		_, err := io.Copy(io.Discard, c)
+	name := filepath.Join(t.TempDir(), "log")
+	require.NoError(t, os.WriteFile(name, make([]byte, 50), 0o600))
+	files := []vfs.File{memFile{content: make([]byte, 50)}}
+	for _, flag := range []int{os.O_RDONLY, os.O_WRONLY} { // too short, and failing every read
+		file, err := vfs.OS{}.Open(name, flag, 0)
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return res.released.Load() == 1 }, time.Minute, time.Millisecond)
+		defer file.Close()
+		files = append(files, file)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	endpoint, secured := testTLS(t), newPipes()
+	f := start(t, nil, Listener{Name: "TCP", Socket: l}, Listener{Name: "SSL", Socket: secured, TLS: endpoint})
+	for _, file := range files {
+		for _, n := range []int{100, 100_000} {
+			plain, err := net.Dial("tcp", l.Addr().String())
+			require.NoError(t, err)
+			for _, c := range []net.Conn{plain, tls.Client(secured.dial(t, "10.0.0.1"), endpoint.Config("node"))} {
+				examined := &examinedFile{File: file}
+				res := &fetchResult{file: examined, ranges: [][2]int{{0, n}}}
+				reply, _ := res.answer(11, make([]byte, n))
+				f.service.serve = func(_ context.Context, _ *api.API, _ *api.Request, r func(api.Reply)) { r(reply) }
+				send(t, c, 1, fetchRequest(11))
+				_, err := io.Copy(io.Discard, c)
+				require.NoError(t, err)
+				require.Eventually(t, func() bool { return res.released.Load() == 1 }, time.Minute, time.Millisecond)
+				require.EqualValues(t, 1, examined.count.Load(), "%d bytes of %T over %T", n, file, c)
+				c.Close()
+			}
+		}
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -36,6 +35,9 @@ var errNoAnswer = errors.New("a request without an answer has failed")
 
 // errLastAnswer closes a connection after an answer that ends it, such as a refused login.
 var errLastAnswer = errors.New("closed after a final answer")
+
+// errRecords closes a connection whose answer has promised records that their file does not deliver.
+var errRecords = errors.New("records cannot be read")
 
 // outBuffers holds the buffers that answers are encoded into, so that an idle connection has none.
 var outBuffers = sync.Pool{New: func() any { return new(outBuffer) }}
@@ -196,7 +198,10 @@ func (c *conn) encodeFetch(out *outBuffer, r *api.Reply, start int) error {
 		defer encoded.release()
 		encoded.bytes, out.bytes = head, encoded.bytes
 		if err := c.insertRecords(out, head, cuts, r.Background); err != nil {
-			findUnreadable(cuts, err)
+			c.close(err) // the peer can go on with its other partitions while the files are examined
+			if errors.Is(err, errRecords) {
+				findUnreadable(cuts)
+			}
 			return err
 		}
 	}
@@ -242,11 +247,16 @@ func (c *conn) insertRecords(out *outBuffer, head []byte, cuts []api.Cut, backgr
 	return nil
 }
 
-// findUnreadable has the logs look for a bad sector after an I/O error. Otherwise every repetition of the fetch would end there.
-func findUnreadable(cuts []api.Cut, err error) {
-	if !errors.Is(err, syscall.EIO) {
-		return
+// recordsError blames the file unless the peer has clearly gone, because sendfile does not tell which side has failed.
+func recordsError(file string, pos int64, err error) error {
+	if isRoutine(err) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return err
 	}
+	return fmt.Errorf("%w at %d of %s: %w", errRecords, pos, file, err)
+}
+
+// findUnreadable has the logs examine their files. Otherwise every repetition of the fetch would end at the same place.
+func findUnreadable(cuts []api.Cut) {
 	for _, cut := range cuts {
 		if records, ok := cut.Records.(interface{ FindUnreadable() }); ok {
 			records.FindUnreadable()
@@ -268,7 +278,7 @@ func readRecords(b []byte, cut api.Cut) error {
 	if err == nil || errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF
 	}
-	return fmt.Errorf("records at %d of %s: %w", pos, file.Name(), err)
+	return recordsError(file.Name(), pos, err)
 }
 
 // sendBytes writes in pieces, so that a slow peer shows its progress.
@@ -301,7 +311,7 @@ func (c *conn) sendRecords(cut api.Cut, background bool) error {
 			err = c.out.Copy(file, pos, n)
 		}
 		if err != nil {
-			return fmt.Errorf("records at %d of %s: %w", pos, file.Name(), err)
+			return recordsError(file.Name(), pos, err)
 		}
 		c.moved(int(n))
 		pos += n

@@ -34,10 +34,10 @@ func (r *Slice) ownedHeaders(fn func(Found) bool) error {
 	return nil
 }
 
-// reportUnreadable tells the owner of the file that a block at a position cannot be read.
-func (r *Slice) reportUnreadable(pos int64, cause error) {
+// reportUnreadable tells the owner of the file that a range cannot be read.
+func (r *Slice) reportUnreadable(pos, end int64, cause error) {
 	if !r.owned {
-		_ = r.file.s.corrupt(pos, cause) // the owner of the segment is told of the hole
+		r.file.s.examineFailedRead(pos, end, cause)
 	} else if f, ok := r.f.(UnreadableFile); ok {
 		f.Unreadable()
 	}

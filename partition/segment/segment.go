@@ -87,7 +87,9 @@ type Segment struct {
 
 	holes     atomic.Pointer[[]Hole] // changed under the lock of idx
 	examining sync.Mutex
-	cuts      atomic.Uint32 // counts truncations
+	// failedRead is nil unless the reader of a Slice has failed.
+	failedRead atomic.Pointer[failedRead]
+	cuts       atomic.Uint32 // counts truncations
 
 	// Only the appender uses this field.
 	sinceEntry int32 // bytes since the last index entry

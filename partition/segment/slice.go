@@ -1,8 +1,6 @@
 package segment
 
 import (
-	"errors"
-
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
@@ -21,6 +19,10 @@ type Slice struct {
 func (s *Segment) Slice(pos int64, n int) (*Slice, error) {
 	f, err := s.log.acquire()
 	if err != nil {
+		return nil, err
+	}
+	if err := s.retryFailedRead(f, pos, pos+int64(n)); err != nil {
+		s.log.release()
 		return nil, err
 	}
 	return &Slice{file: &s.log, f: f, pos: pos, n: n}, nil
@@ -59,7 +61,7 @@ func (r *Slice) ReadAll() ([]byte, error) {
 	}
 	b := make([]byte, r.n)
 	_, err := readAt(r.f, b, r.pos)
-	if errors.Is(err, ErrUnreadable) {
+	if err != nil {
 		r.FindUnreadable()
 	}
 	return b, err

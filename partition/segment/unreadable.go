@@ -129,19 +129,58 @@ func (s *Segment) ReadableAgain(h Hole) bool {
 	return true
 }
 
-// FindUnreadable must follow an I/O error in a read from File. It records a hole if a block of the range keeps failing.
+// FindUnreadable must follow any failed read from File. It records a hole if a block of the range keeps failing, or if the file
+// ends before the range does.
 func (r *Slice) FindUnreadable() {
 	if r.Len() == 0 {
 		return
 	}
 	buf := make([]byte, min(r.n, ScanSize))
 	for pos, end := r.pos, r.pos+int64(r.n); pos < end; pos += int64(len(buf)) {
-		n, err := readAt(r.f, buf[:min(int64(len(buf)), end-pos)], pos)
-		if errors.Is(err, ErrUnreadable) {
-			r.reportUnreadable(pos+int64(n), err)
-		}
-		if err != nil {
+		buf = buf[:min(int64(len(buf)), end-pos)]
+		if n, err := readAt(r.f, buf, pos); n < len(buf) {
+			r.reportUnreadable(pos+int64(n), pos+int64(len(buf)), err)
 			return
 		}
 	}
+}
+
+// failedRead is a range of a log file in which the reader of a Slice has failed. Such a failure ends a whole response, with all
+// its partitions. So no further Slice of the range is handed out until it can be read.
+type failedRead struct {
+	pos, end int64
+	// examined is set if a check of the segment could not make a hole of it.
+	examined bool
+}
+
+// examineFailedRead follows a read that has failed twice in a range.
+func (s *Segment) examineFailedRead(pos, end int64, cause error) {
+	if pos >= s.Size() { // the log was truncated meanwhile
+		return
+	}
+	s.failedRead.Store(&failedRead{pos: pos, end: end})
+	if _, err := s.passDamage(pos, pos, cause); err != nil {
+		s.failedRead.Store(&failedRead{pos, end, true})
+	} else {
+		s.failedRead.Store(nil) // readers stop at the hole
+	}
+}
+
+// retryFailedRead returns the error that the reader of a range would meet.
+func (s *Segment) retryFailedRead(f io.ReaderAt, pos, end int64) error {
+	failed := s.failedRead.Load()
+	if failed == nil || end <= failed.pos || pos >= failed.end {
+		return nil
+	}
+	if !failed.examined {
+		return fmt.Errorf("%s at position %d: %w", s.log.path(), failed.pos, ErrUnreadable)
+	}
+	pos, end = max(pos, failed.pos), min(end, failed.end)
+	if n, err := f.ReadAt(make([]byte, end-pos), pos); int64(n) < end-pos {
+		return fmt.Errorf("%s at position %d: %w", s.log.path(), pos, err)
+	}
+	if end-pos == failed.end-failed.pos {
+		s.failedRead.CompareAndSwap(failed, nil)
+	}
+	return nil
 }

@@ -31,6 +31,7 @@ func (c *sliceConverter) addSlice(slice *segment.Slice) (next int64, err error) 
 	for left >= record.HeaderSize && !c.Full() {
 		head, err := c.reader.Peek(record.HeaderSize)
 		if err != nil {
+			slice.FindUnreadable()
 			return next, err
 		}
 		h, err := record.ParseHeader(head)
@@ -39,6 +40,7 @@ func (c *sliceConverter) addSlice(slice *segment.Slice) (next int64, err error) 
 		}
 		c.batch = slices.Grow(c.batch[:0], int(h.Size()))[:h.Size()]
 		if _, err := io.ReadFull(c.reader, c.batch); err != nil {
+			slice.FindUnreadable()
 			return next, err
 		}
 		if err := c.Add(c.batch); err != nil {

@@ -318,7 +318,8 @@ func TestDirectoryWithoutIncarnations(t *testing.T) {
 				file := filepath.Join("data", string(logdir.Incarnations))
 				text, err := vfs.ReadFile(n.fs, file)
 				require.NoError(t, err)
-				require.Equal(t, "0\n1\nt 0 1\n", string(text))
+				lines := []string{"0", "2", "t 0 1", "#crc32c 0 4247571722", ""}
+				require.ElementsMatch(t, lines, strings.Split(string(text), "\n"))
 				require.NoError(t, damage(n.fs, file))
 				n.start()
 				time.Sleep(time.Second)
@@ -326,7 +327,7 @@ func TestDirectoryWithoutIncarnations(t *testing.T) {
 				require.EqualValues(t, 2, n.replica("t").log().LogEndOffset())
 				again, err := vfs.ReadFile(n.fs, file)
 				require.NoError(t, err)
-				require.Equal(t, text, again)
+				require.ElementsMatch(t, lines, strings.Split(string(again), "\n"))
 			})
 		})
 	}

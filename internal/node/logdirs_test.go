@@ -188,7 +188,7 @@ func TestOneOfTwoDirectoriesInUse(t *testing.T) {
 	require.ErrorContains(t, err, "log directory /more is in use by another process")
 }
 
-// Damage to one of the small files costs at most the partition that it belongs to.
+// Damage to one of the small files costs no records.
 func TestDamagedSmallFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -205,8 +205,7 @@ func TestDamagedSmallFiles(t *testing.T) {
 		w.start()
 		require.Equal(t, []string{"before"}, w.consume("good", 0, 1))
 		w.produce("good", "after")
-		d := diskRig{world: w}
-		requireOffline(t, d.write("id", "x"))
+		require.Equal(t, []string{"before"}, w.consume("id", 0, 1))
 		w.produce("epochs", "after") // that file is rebuilt
 		require.Equal(t, []string{"before", "after"}, w.consume("epochs", 0, 2))
 		w.restart()

@@ -21,10 +21,19 @@ func WriteChecked(fsys vfs.FS, path string, offsets Offsets) error {
 	if offsets.Len() == 0 {
 		return WriteOffsets(fsys, path, offsets)
 	}
-	checked := make(Offsets, len(offsets)+1)
-	maps.Copy(checked, offsets)
-	checked[checksumEntry.Topic] = []entry{{offset: offsets.checksum()}}
-	return WriteOffsets(fsys, path, checked)
+	return WriteOffsets(fsys, path, offsets.withChecksum())
+}
+
+// WriteCheckedUnsorted is WriteUnsorted with a checksum. Even a file without entries gets one, which proves that it has none.
+func WriteCheckedUnsorted(fsys vfs.FS, path string, offsets Offsets) error {
+	return WriteUnsorted(fsys, path, offsets.withChecksum())
+}
+
+func (o Offsets) withChecksum() Offsets {
+	checked := make(Offsets, len(o)+1)
+	maps.Copy(checked, o)
+	checked[checksumEntry.Topic] = []entry{{offset: o.checksum()}}
+	return checked
 }
 
 // checksum is the sum of the CRCs of all entries, so that neither their order nor their spacing matters.

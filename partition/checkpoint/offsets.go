@@ -22,18 +22,25 @@ var ErrDamaged = errors.New("damaged checkpoint file")
 // ReadOffsets reads a checkpoint of offsets. An empty file, which Kafka leaves in new directories, holds none; a missing
 // one is an fs.ErrNotExist. Damage is an ErrDamaged that names file and line.
 func ReadOffsets(fsys vfs.FS, path string) (Offsets, error) {
+	o, _, err := ReadChecked(fsys, path)
+	return o, err
+}
+
+// ReadChecked is ReadOffsets, and also reports whether the file has a checksum. Without one, damage may have gone unnoticed.
+func ReadChecked(fsys vfs.FS, path string) (o Offsets, checked bool, err error) {
 	text, err := vfs.ReadFile(fsys, path)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	o, line, err := parseOffsets(text)
 	if err != nil {
-		return nil, fmt.Errorf("%w %s, line %d: %w", ErrDamaged, path, line, err)
+		return nil, false, fmt.Errorf("%w %s, line %d: %w", ErrDamaged, path, line, err)
 	}
+	_, checked = o.Get(checksumEntry)
 	if err := o.verify(); err != nil {
-		return nil, fmt.Errorf("%w %s: %w", ErrDamaged, path, err)
+		return nil, false, fmt.Errorf("%w %s: %w", ErrDamaged, path, err)
 	}
-	return o, nil
+	return o, checked, nil
 }
 
 // WriteOffsets replaces a checkpoint of offsets, durably, in the order of the partitions. A topic name that the format

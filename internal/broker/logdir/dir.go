@@ -35,9 +35,11 @@ type Dir struct {
 	place   atomic.Pointer[fs.FileInfo]
 	placeID atomic.Pointer[model.UUID]
 
-	offline atomic.Pointer[error]
-	strays  strayCount
-	saved   savedValues
+	offline   atomic.Pointer[error]
+	strays    strayCount
+	saved     savedValues
+	truncated truncatedFiles
+	damaged   damagedFiles
 
 	space     space
 	ballast   ballast
@@ -48,7 +50,7 @@ func newDir(fsys vfs.FS, path string, lock io.Closer) *Dir {
 	d := &Dir{base: fsys, path: path, lock: lock}
 	d.fs = dirFS{fsys, d}
 	d.space.init()
-	d.strays.added, d.saved.added = loop.NewHint(), loop.NewHint()
+	d.strays.added, d.saved.added, d.truncated.added = loop.NewHint(), loop.NewHint(), loop.NewHint()
 	return d
 }
 
@@ -143,6 +145,7 @@ func (d *Dir) Claim(clusterID string, nodeID int32) error {
 			return err
 		}
 		if !d.meta.DirectoryID.IsZero() && d.meta.Version == metaVersion {
+			d.renewMeta()
 			return nil
 		}
 	}
@@ -150,7 +153,7 @@ func (d *Dir) Claim(clusterID string, nodeID int32) error {
 	if m.DirectoryID.IsZero() {
 		m.DirectoryID = model.NewUUID()
 	}
-	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, metaFile), m.encode()); err != nil {
+	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, metaFile), m.encodeChecked()); err != nil {
 		return fmt.Errorf("log directory %s cannot be marked as this node's: %w", d.path, err)
 	}
 	d.meta, d.known = m, true
@@ -223,21 +226,28 @@ const (
 // ReadCheckpoint returns the offsets of one checkpoint file; nil when the file is missing. A damaged file is an error
 // that names file and line.
 func (d *Dir) ReadCheckpoint(k Kind) (checkpoint.Offsets, error) {
-	m, err := checkpoint.ReadOffsets(d.fs, filepath.Join(d.path, string(k)))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
+	m, _, err := d.ReadChecked(k)
 	return m, err
+}
+
+// ReadChecked is ReadCheckpoint, and also reports whether the file has a checksum.
+func (d *Dir) ReadChecked(k Kind) (m checkpoint.Offsets, checked bool, err error) {
+	m, checked, err = checkpoint.ReadChecked(d.fs, filepath.Join(d.path, string(k)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, false, nil
+	}
+	return m, checked, err
 }
 
 // WriteCheckpoint replaces one checkpoint file, durably.
 func (d *Dir) WriteCheckpoint(k Kind, offsets checkpoint.Offsets) error {
-	write := checkpoint.WriteOffsets
-	if k == Incarnations { // every new topic waits for it
-		write = checkpoint.WriteUnsorted
+	path := filepath.Join(d.path, string(k))
+	switch k {
+	case Incarnations: // every new topic waits for it
+		return checkpoint.WriteCheckedUnsorted(d.fs, path, offsets)
+	case Cleaned: // it is for Apache Kafka, and counts only where it agrees with Compacted
+		return checkpoint.WriteOffsets(d.fs, path, offsets)
+	default:
+		return checkpoint.WriteChecked(d.fs, path, offsets)
 	}
-	if k == RecoveryPoints || k == LogStarts || k == HighWatermarks { // Cleaned and Compacted check each other
-		write = checkpoint.WriteChecked
-	}
-	return write(d.fs, filepath.Join(d.path, string(k)), offsets)
 }

@@ -14,6 +14,7 @@
 //	  verified-offset-checkpoint            per partition of a cluster from Kafka: from where gaps in the leader's log are harmless
 //	  unverified-offset-checkpoint          per partition: where a verification against the leader's log began and has not ended
 //	  replica-incarnation-checkpoint        per partition: which incarnation of the replica the log is
+//	  OFFSET.TOPIC-N.SUM.truncated.log      committed records that a log had to give up
 //	  TOPIC-N/                              a partition
 //	  TOPIC-N.UUID-delete/                  a deleted partition that waits for removal
 //	  TOPIC-N.UUID-future/                  a copy being made from another directory

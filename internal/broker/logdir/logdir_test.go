@@ -44,7 +44,7 @@ func TestClaimMarksANewDirectoryOnce(t *testing.T) {
 
 	text, err := vfs.ReadFile(fsys, "/d/meta.properties")
 	require.NoError(t, err)
-	require.Equal(t, "cluster.id=cluster-a\ndirectory.id="+id.String()+"\nnode.id=3\nversion=1\n", string(text))
+	require.Regexp(t, "^cluster.id=cluster-a\ndirectory.id="+id.String()+"\nnode.id=3\nversion=1\n#crc32c=[0-9a-f]{8}\n$", string(text))
 
 	d = open(t, fsys)
 	require.NoError(t, d.Claim("cluster-a", 3))
@@ -128,7 +128,7 @@ func TestCleanShutdownIsConsumed(t *testing.T) {
 	require.NoError(t, d.Close(true, 17))
 	text, err := vfs.ReadFile(fsys, "/d/.kafka_cleanshutdown")
 	require.NoError(t, err)
-	require.Equal(t, `{"version":0,"brokerEpoch":17}`, string(text))
+	require.Equal(t, `{"version":0,"brokerEpoch":17,"crc32c":"46a4d07c"}`, string(text))
 
 	d = open(t, fsys)
 	require.Equal(t, CleanShutdown{Clean: true, BrokerEpoch: 17}, d.CleanShutdown())

@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -34,6 +36,59 @@ func (m Meta) encode() []byte {
 	return fmt.Appendf(nil, "cluster.id=%s\ndirectory.id=%s\nnode.id=%d\nversion=%d\n", m.ClusterID, m.DirectoryID, m.NodeID, m.Version)
 }
 
+// The checksum of meta.properties is a comment, so whatever else rewrites the file leaves it out.
+var metaChecksum = regexp.MustCompile(`#crc32c=([0-9a-f]{8})`)
+
+func checksumOf(b []byte) string {
+	return fmt.Sprintf("%08x", crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
+}
+
+func (m Meta) encodeChecked() []byte {
+	return fmt.Appendf(m.encode(), "#crc32c=%s\n", checksumOf(m.encode()))
+}
+
+// parseChecked is parseMeta, and verifies the checksum if there is one.
+func parseChecked(text []byte) (m Meta, checked bool, err error) {
+	m, err = parseMeta(string(text))
+	sum := metaChecksum.FindSubmatch(text)
+	if err == nil && sum != nil && string(sum[1]) != checksumOf(m.encode()) {
+		err = errors.New("its checksum is wrong: correct cluster.id and node.id if they are damaged, and remove the line #crc32c")
+	}
+	return m, err == nil && sum != nil, err
+}
+
+// maxCorrected is more than the size of a meta.properties that kbroker has written.
+const maxCorrected = 256
+
+// parseCorrecting also reads a file in which one bit is flipped, because the directory cannot be used without it.
+func parseCorrecting(text []byte) (Meta, error) {
+	m, _, err := parseChecked(text)
+	for bit := 0; err != nil && len(text) <= maxCorrected && bit < 8*len(text); bit++ {
+		text[bit/8] ^= 1 << (bit % 8)
+		if corrected, checked, _ := parseChecked(text); checked {
+			return corrected, nil
+		}
+		text[bit/8] ^= 1 << (bit % 8)
+	}
+	return m, err
+}
+
+// renewMeta rewrites a meta.properties that has a flipped bit or no checksum, unless the directory is still Apache Kafka's.
+func (d *Dir) renewMeta() {
+	name := filepath.Join(d.path, metaFile)
+	text, err := vfs.ReadFile(d.fs, name)
+	if err != nil {
+		return
+	}
+	_, checked, err := parseChecked(text)
+	if err != nil {
+		d.NoteDamagedFile(metaFile)
+	}
+	if !checked && d.Foreign() == nil {
+		_ = vfs.WriteFileAtomic(d.fs, name, d.meta.encodeChecked()) // a full disk must not stop the start; the next one tries again
+	}
+}
+
 // ReadMeta reads the meta.properties of a directory without locking it. A missing file is no error.
 func ReadMeta(fsys vfs.FS, dir string) (m Meta, found bool, err error) {
 	name := filepath.Join(dir, metaFile)
@@ -42,7 +97,7 @@ func ReadMeta(fsys vfs.FS, dir string) (m Meta, found bool, err error) {
 		return Meta{}, false, nil
 	}
 	if err == nil {
-		m, err = parseMeta(string(b))
+		m, err = parseCorrecting(b)
 	}
 	if err != nil {
 		return Meta{}, false, fmt.Errorf("%s cannot be read: %w", name, err)
@@ -106,9 +161,15 @@ type CleanShutdown struct {
 type cleanJSON struct {
 	Version     int   `json:"version"`
 	BrokerEpoch int64 `json:"brokerEpoch"`
+	// Checksum is empty in the files of Apache Kafka and of older releases, which ignore it.
+	Checksum string `json:"crc32c"`
 }
 
-// takeCleanShutdown reads and removes the file (logdir.D3). A malformed file counts as an unclean shutdown, which costs a scan
+func newCleanJSON(brokerEpoch int64) cleanJSON {
+	return cleanJSON{BrokerEpoch: brokerEpoch, Checksum: checksumOf(strconv.AppendInt(nil, brokerEpoch, 10))}
+}
+
+// takeCleanShutdown reads and removes the file (logdir.D3). A damaged file counts as an unclean shutdown, which costs a scan
 // of the logs.
 func takeCleanShutdown(fsys vfs.FS, dir string) (CleanShutdown, error) {
 	name := filepath.Join(dir, cleanFile)
@@ -121,7 +182,7 @@ func takeCleanShutdown(fsys vfs.FS, dir string) (CleanShutdown, error) {
 		return c, fmt.Errorf("%s cannot be read: %w", name, err)
 	}
 	var j cleanJSON
-	if json.Unmarshal(b, &j) == nil {
+	if json.Unmarshal(b, &j) == nil && (j.Checksum == "" || j == newCleanJSON(j.BrokerEpoch)) {
 		c = CleanShutdown{Clean: true, BrokerEpoch: j.BrokerEpoch}
 	}
 	if err := fsys.Remove(name); err != nil {
@@ -131,7 +192,7 @@ func takeCleanShutdown(fsys vfs.FS, dir string) (CleanShutdown, error) {
 }
 
 func writeCleanShutdown(fsys vfs.FS, dir string, brokerEpoch int64) error {
-	b, err := json.Marshal(cleanJSON{BrokerEpoch: brokerEpoch})
+	b, err := json.Marshal(newCleanJSON(brokerEpoch))
 	if err != nil {
 		return err
 	}

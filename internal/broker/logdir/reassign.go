@@ -7,7 +7,8 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
-// Reassign durably gives a claimed directory to another cluster. meta.properties keeps its owner.
+// Reassign durably gives a claimed directory to another cluster. meta.properties keeps its owner. It has no checksum until
+// the next Claim, because an operator may take the change back by hand.
 func (d *Dir) Reassign(clusterID string) error {
 	m, name := d.meta, filepath.Join(d.path, metaFile)
 	m.Version, m.ClusterID = metaVersion, clusterID

@@ -8,7 +8,6 @@ import (
 	"hash/crc32"
 	"math"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -58,9 +57,14 @@ func (d *Dir) CountSavedValues(ctx context.Context) {
 }
 
 func (d *Dir) findSavedValues(sizes map[string]int64) error {
+	return d.findFiles(SavedValuesPattern, sizes)
+}
+
+// findFiles adds the sizes of the plain files whose names match a pattern.
+func (d *Dir) findFiles(pattern string, sizes map[string]int64) error {
 	names, err := vfs.ReadNames(d.fs, d.path)
 	for _, name := range names {
-		if !strings.HasPrefix(name, savedPrefix) || !strings.HasSuffix(name, savedSuffix) {
+		if matches, _ := filepath.Match(pattern, name); !matches {
 			continue
 		}
 		if info, err := d.fs.Stat(filepath.Join(d.path, name)); err == nil && !info.IsDir() {

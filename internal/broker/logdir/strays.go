@@ -66,6 +66,9 @@ func (d *Dir) count(ctx context.Context, c *strayCount, find func(sizes map[stri
 		})
 		total := Strays{Count: len(sizes)}
 		for name, size := range sizes {
+			if m := truncatedName.FindStringSubmatch(name); m != nil {
+				name = m[1]
+			}
 			tp, _, _ := parseName(name)
 			total.Bytes, total.Partitions = total.Bytes+size, append(total.Partitions, tp)
 		}

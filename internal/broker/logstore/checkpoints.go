@@ -51,6 +51,10 @@ type checkpointFile struct {
 	saved atomic.Pointer[checkpoint.Offsets]
 	// uncertain is set after a failed write, which may have replaced the file. dir.checkpointing guards it.
 	uncertain bool
+	// outdated is set until a file is replaced that is damaged or lacks its checksum. dir.checkpointing guards it.
+	outdated bool
+	// checked and damaged describe the file that the start has found.
+	checked, damaged bool
 }
 
 // saved returns the contents of a checkpoint file, nil if it is missing or damaged. The caller must not change them.
@@ -59,6 +63,11 @@ func (d *dir) saved(k kind) checkpoint.Offsets {
 		return *o
 	}
 	return nil
+}
+
+// afterKafka reports whether Apache Kafka may have used the directory last. A takeover removes the list of incarnations.
+func (d *dir) afterKafka() bool {
+	return d.saved(incarnations) == nil && !d.checkpoints[incarnations].damaged
 }
 
 // savedIncarnation returns 0 for a replica that the directory does not list.
@@ -84,13 +93,18 @@ func (d *dir) hasOffsetsOf(tp model.TopicPartition) bool {
 // readCheckpoints tolerates damaged files, as Kafka does. The logs are then scanned from their start, and deleted records may reappear.
 func (s *Store) readCheckpoints(d *dir) error {
 	for k, name := range fileNames {
-		offsets, err := d.ReadCheckpoint(name)
-		if errors.Is(err, checkpoint.ErrDamaged) {
+		offsets, checked, err := d.ReadChecked(name)
+		f := &d.checkpoints[k]
+		f.checked, f.damaged = checked, errors.Is(err, checkpoint.ErrDamaged)
+		f.outdated = f.damaged || !checked && (kind(k) == incarnations || kind(k) != cleaned && offsets.Len() > 0)
+		f.dirty.Store(f.outdated)
+		if f.damaged {
+			d.NoteDamagedFile(string(name))
 			s.o.Logger.Warn("checkpoint file is damaged and not used; the next checkpoint replaces it", zap.String("dir", d.Path()), zap.Error(err))
 		} else if err != nil {
 			return err
 		}
-		d.checkpoints[k].saved.Store(&offsets)
+		f.saved.Store(&offsets)
 	}
 	return nil
 }
@@ -212,10 +226,11 @@ func (s *Store) saveIfDirty(d *dir, k kind) error {
 // writeLocked replaces a checkpoint file. Requests wait for log starts and incarnations, so those are skipped when they are unchanged.
 func (d *dir) writeLocked(k kind, offsets checkpoint.Offsets) error {
 	f := &d.checkpoints[k]
-	if old := d.saved(k); (k == logStarts || k == incarnations) && !f.uncertain && old != nil && old.Equal(offsets) {
+	current := !f.uncertain && !f.outdated
+	if old := d.saved(k); (k == logStarts || k == incarnations) && current && old != nil && old.Equal(offsets) {
 		return nil
 	}
-	if k.optional() && !f.uncertain && d.saved(k).Len()+offsets.Len() == 0 {
+	if k.optional() && current && d.saved(k).Len()+offsets.Len() == 0 {
 		return nil
 	}
 	err := d.WriteCheckpoint(fileNames[k], offsets)
@@ -225,6 +240,7 @@ func (d *dir) writeLocked(k kind, offsets checkpoint.Offsets) error {
 		f.dirty.Store(true)
 		return err
 	}
+	f.outdated = false
 	f.saved.Store(&offsets)
 	return nil
 }

@@ -26,6 +26,9 @@ import (
 //	assigned directory is no longer in log.dirs
 //	no folder, and a directory is offline               offline: the log may be there
 //
+// A list without a valid checksum may be wrong. It speaks against a folder only with an older number, and only if the controller does
+// not count on the replica's records.
+//
 // An unlisted log holds no records (logstore.L1), so a crash between creating and listing it loses nothing. A broker with a lost log is unfenced
 // only after the controller has recorded the loss. A wiped disk therefore never leads in place of the disk it replaced.
 
@@ -72,9 +75,19 @@ func (s *Store) find(spec *Spec) (home, error) {
 		return h, err
 	}
 	if d := s.lostFrom(spec); d != nil && !spec.ReplaceLost {
+		s.keepCopiesLocked(spec)
 		return home{dir: d}, errLost
 	}
 	return home{}, nil
+}
+
+// keepCopiesLocked sets aside what an interrupted move has copied of a lost log. It may be complete, and would be deleted otherwise.
+func (s *Store) keepCopiesLocked(spec *Spec) {
+	for _, f := range s.unclaimed.copies[spec.Name] {
+		path, err := f.dir.Mark(spec.Name, f.Path, logdir.Stray)
+		s.o.Logger.Warn("a copy of a lost log was set aside", zap.Stringer("partition", spec.Name), zap.String("folder", path), zap.Error(err))
+	}
+	delete(s.unclaimed.copies, spec.Name)
 }
 
 // claimLiveLocked picks the replica's folder among those with its name, and moves the others out of the way.
@@ -113,6 +126,7 @@ func (s *Store) claimLiveLocked(spec *Spec) (own home, err error) {
 func (s *Store) claimCopyLocked(spec *Spec) (home, error) {
 	copies := s.unclaimed.copies[spec.Name]
 	for i, f := range copies {
+		s.repairTopicID(spec, &f)
 		if f.Damage != nil || f.TopicID != spec.TopicID || f.dir.savedIncarnation(spec.Name) < spec.Incarnation { // mutant: forget-moved-copy
 			continue
 		}
@@ -133,9 +147,11 @@ func (s *Store) classify(spec *Spec, f folder) (state logdir.State, why string) 
 	switch {
 	case f.Damage == nil && f.TopicID != spec.TopicID:
 		return logdir.Stray, "it belongs to another topic of the name; remove it when you do not need it"
+	case !f.dir.checkpoints[incarnations].checked && (spec.InSync || n == 0 || f.dir.checkpoints[incarnations].damaged):
+		return logdir.Live, ""
 	case listed && n < spec.Incarnation: // mutant: reuse-old-log
 		return replacedState(f.dir, f.Path), "it belongs to an earlier incarnation of the replica, which starts empty"
-	case !listed && f.dir.saved(incarnations) != nil && logdir.HasRecords(f.dir.FS(), f.Path):
+	case !listed && !spec.InSync && logdir.HasRecords(f.dir.FS(), f.Path):
 		return logdir.Stray, "this broker did not write it; remove it when you do not need it"
 	}
 	return logdir.Live, ""

@@ -22,6 +22,8 @@ type Spec struct {
 	AssignedDir model.UUID
 	// ReplaceLost lets an empty log take the place of a lost one, without a new incarnation.
 	ReplaceLost bool
+	// InSync is set if the controller believes that the replica has the committed records.
+	InSync bool
 	// Config returns the settings of the topic. An error leaves the log offline. It may be called from any goroutine.
 	Config func() (*config.Topic, error)
 	Owner  Owner
@@ -82,7 +84,7 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 		o.RecoveryPoint, _ = h.dir.saved(recoveryPoints).Get(l.name)
 		o.LogStartOffset, _ = h.dir.saved(logStarts).Get(l.name)
 		o.HighWatermark, _ = h.dir.saved(highWatermarks).Get(l.name)
-		o.AfterKafka = h.dir.saved(incarnations) == nil // a takeover removes that file
+		o.AfterKafka = h.dir.afterKafka()
 		l.compacted.Store(h.dir.savedCompactedOffset(l.name))
 		l.savedStart.Store(o.LogStartOffset)
 		l.trustedFrom.set(h.dir.saved(trusted).Get(l.name))
@@ -96,7 +98,7 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 func (l *Log) openFolder(ctx context.Context, d *dir, path string, o partition.Options) (*partition.Partition, error) {
 	o.FS, o.Dir, o.TP, o.Files = d.FS(), path, l.name, l.s.o.Files
 	o.ProducerIDExpiration = l.s.o.Config().Log.ProducerIDExpiration
-	o.Damaged = l.reportDamage
+	o.Damaged, o.SetAside = l.reportDamage, l.setAsideIn(d)
 	return partition.Open(ctx, o)
 }
 

@@ -90,7 +90,8 @@ public final class Storage {
             Path file = Path.of(dir.getKey(), "meta.properties");
             if (Files.exists(file) && dir.getValue().directoryId().isPresent()) {
                 String line = "directory.id=" + dir.getValue().directoryId().get();
-                Files.writeString(file, Files.readString(file).replaceAll("directory.id=.*", line));
+                String unchecked = Files.readString(file).replaceAll("#crc32c=.*", "");
+                Files.writeString(file, unchecked.replaceAll("directory.id=.*", line));
             }
         }
     }

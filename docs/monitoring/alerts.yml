@@ -304,6 +304,30 @@ groups:
           summary: "{{ $labels.instance }} cannot remove the tombstones of {{ $value }} partitions."
           description: A group coordinator or the controller does not answer. kbroker compaction describe says which.
 
+      - alert: KbrokerClockNotTrusted
+        expr: kbroker_clock_trusted == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} doubts its clock and deletes nothing by age."
+          description: Its disks fill meanwhile. kbroker health says how far the clock is off. Correct it, and run NTP.
+
+      - alert: KbrokerDiskSlow
+        expr: kbroker_log_dir_slow > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is slow even for small writes."
+          description: Check the disk and its limits on I/O. kbroker health says whether the broker gives way.
+
+      - alert: KbrokerRecordsSetAside
+        expr: kbroker_log_dir_truncated_bytes > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has set aside committed records in {{ $labels.dir }}."
+          description: The files may be their only copy. kbroker health names them. Read them before you remove them.
+
       - alert: KbrokerCertificateExpiring
         expr: kbroker_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

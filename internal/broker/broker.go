@@ -139,7 +139,7 @@ func New(o Options) (*Broker, error) {
 		LogEnd: b.logEnd,
 	})
 	b.isr = isr.Options{Self: o.NodeID, SelfEpoch: b.Epoch, Cluster: members{b}, Lag: o.Config.Replication.LagTimeMax, Base: time.Now()}
-	b.isr.Barred = members{b}.barred
+	b.isr.Barred, b.isr.Slow = members{b}.barred, members{b}.slow
 	b.tiers, b.cold = b.newTiers(), b.newColdReader()
 	b.compactor, b.leaderCheck = b.newCompactor(), b.newLeaderCheck()
 	if o.Peers != nil {

@@ -35,6 +35,9 @@ func (v *view) brokerHeartbeat(req *kmsg.BrokerHeartbeatRequest) decision {
 	s.ended = s.ended && b.InControlledShutdown
 	v.recordSuspicions(b.ID, s, private.Suspicions(req))
 	v.recordDiskFaults(s, private.DiskFaults(req))
+	if v.comparesDisks() {
+		private.SetCompareDisks(resp)
+	}
 	if v.misleadsClients(b) {
 		private.SetOutdatedBelow(resp, v.img.Offset())
 	}

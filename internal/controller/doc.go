@@ -42,4 +42,6 @@
 //	    an ISR that is too small without it.
 //	controller.C11 A replica that reports its log as incomplete leaves the ISR and the ELR, and a leader takes its whole ISR with it. Only
 //	    an unclean election marks replicas as abandoned, which lets them drop committed records.
+//	controller.C12 A slow broker gives way only to replicas whose disks were measured as fast. It leaves an ISR only if two of them, and
+//	    min.insync.replicas, remain, and it joins one that has fewer members.
 package controller

@@ -17,7 +17,7 @@ import (
 type evictionCounts struct {
 	byEvidence  [silence + 1]atomic.Int64
 	returns     atomic.Int64
-	impairments [model.Unreachable + 1]atomic.Int64
+	impairments [model.DiskSlow + 1]atomic.Int64
 }
 
 // Evictions returns how often this controller has acted on a suspicion, by evidence, and how many of those brokers came back in the

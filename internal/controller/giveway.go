@@ -52,7 +52,7 @@ func (a assessment) fitness(p *metadata.Partition, broker int32) (f fitness) {
 	}
 	for _, i := range b.Impairments {
 		switch s := findSymptom(a.reported[broker], i); {
-		case !i.Affects(dir):
+		case !i.Affects(dir) || isSlow(i):
 		case i.Recovering && e != nil && a.now.Sub(e.recoveringSince[i]) < a.cfg.FailureDetection.Timeout:
 			f = max(f, suspected) // disks that failed together recover together, but not in the same instant
 		case i.Recovering:
@@ -118,6 +118,8 @@ func (v *view) giveWay() []metadata.Record {
 			}
 			if r := a.handOver(t, int32(i)); r != nil {
 				records = append(records, r)
+			} else if r := a.bypassSlow(t, int32(i)); r != nil {
+				records = append(records, r)
 			}
 		}
 	}
@@ -166,7 +168,7 @@ func (a assessment) workingISR(p *metadata.Partition, minISR int) []int32 {
 func (a assessment) checkISRChange(t *metadata.Topic, p *metadata.Partition, isr []int32) error {
 	for _, r := range lists.Without(isr, p.ISR) {
 		belowMin := len(p.ISR) < min(a.minISR(t.Name), len(p.Replicas))
-		if a.img.Broker(r).BarredFromISR(p.Directory(r), belowMin) {
+		if b := a.img.Broker(r); b.BarredFromISR(p.Directory(r), belowMin) || b.Slow() && !belowMin && len(p.ISR) > 1 {
 			return kerr.IneligibleReplica
 		}
 	}
@@ -182,7 +184,7 @@ func (a assessment) checkISRChange(t *metadata.Topic, p *metadata.Partition, isr
 // Impairments returns how often this controller has made a broker give way, by cause.
 func (c *Controller) Impairments() map[model.ImpairmentCause]int64 {
 	counts := map[model.ImpairmentCause]int64{}
-	for cause := model.DiskFull; cause <= model.Unreachable; cause++ {
+	for _, cause := range []model.ImpairmentCause{model.DiskFull, model.DiskReadOnly, model.DiskHanging, model.Unreachable, model.DiskSlow} {
 		counts[cause] = c.loop.sessions.counts.impairments[cause].Load()
 	}
 	return counts

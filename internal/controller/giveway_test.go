@@ -17,6 +17,8 @@ import (
 type troubles struct {
 	// full lists the brokers whose first log directory is full.
 	full []int32
+	// slow and fast list brokers by the speed of their disks.
+	slow, fast []int32
 	// unreachable maps brokers to those that they cannot reach.
 	unreachable map[int32][]int32
 }
@@ -29,6 +31,12 @@ func (w *world) endure(d time.Duration, tr troubles) {
 			w.heartbeat(b.ID, func(r *kmsg.BrokerHeartbeatRequest) {
 				if containsAll(tr.full, []int32{b.ID}) {
 					private.SetDiskFaults(r, []model.Impairment{{Cause: model.DiskFull, Path: "/data", Dir: b.LogDirs[0]}})
+				}
+				if containsAll(tr.slow, []int32{b.ID}) {
+					private.SetDiskFaults(r, []model.Impairment{{Cause: model.DiskSlow, Path: "/data"}})
+				}
+				if containsAll(tr.fast, []int32{b.ID}) {
+					private.SetDiskFaults(r, []model.Impairment{{Cause: model.DiskFast}})
 				}
 				var suspicions []private.Suspicion
 				for _, id := range tr.unreachable[b.ID] {

@@ -29,8 +29,9 @@ const (
 type impairmentState struct {
 	// opened is when the session began.
 	opened time.Time
-	// diskFaults are those of the last heartbeat.
+	// diskFaults and diskSpeeds are those of the last heartbeat.
 	diskFaults []symptom
+	diskSpeeds []model.Impairment
 	// refusedAlive is set when the broker has outlived an eviction for refused connections, until the image says so.
 	refusedAlive bool
 	// recoveringSince holds when this controller saw the cause of each recovering impairment end.
@@ -52,8 +53,14 @@ type symptom struct {
 // together, and no partition should move to a broker whose report is a moment later.
 func (v *view) recordDiskFaults(e *session, faults []model.Impairment) {
 	before := e.diskFaults
-	e.diskFaults = nil
+	e.diskFaults, e.diskSpeeds = nil, nil
 	for _, f := range faults {
+		if f.Cause == model.DiskSlow || f.Cause == model.DiskFast {
+			if v.cfg.DetectsFailedBrokers() && v.img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelLogIntegrity {
+				e.diskSpeeds = append(e.diskSpeeds, f)
+			}
+			continue
+		}
 		byTimeout := f.Cause == model.DiskHanging || f.Cause == model.DiskStalling
 		if findSymptom(e.diskFaults, f) != nil || byTimeout && !v.cfg.DetectsFailedBrokers() {
 			continue
@@ -144,6 +151,7 @@ func (v *view) confirmUnreachable(id int32, reports []report, needed int) time.T
 // due, or zero if none is in sight.
 func (v *view) nextImpairments(b *metadata.Broker, symptoms []symptom) (next []model.Impairment, due time.Time) {
 	e := v.sessions.of(b.ID, b.Epoch, v.now)
+	symptoms = slices.Concat(symptoms, v.slowSymptoms(b))
 	reached := func(at time.Time) bool {
 		due = earliest(due, at)
 		return !at.IsZero() && !at.After(v.now)

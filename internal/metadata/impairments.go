@@ -52,7 +52,16 @@ func (b *Broker) Impaired(dir model.UUID) bool {
 // min.insync.replicas takes every replica that can append, because it commits nothing without one.
 func (b *Broker) BarredFromISR(dir model.UUID, belowMinISR bool) bool {
 	return slices.ContainsFunc(b.Impairments, func(i model.Impairment) bool {
+		if i.Cause == model.DiskSlow {
+			return false // see Slow
+		}
 		canAppend := i.Recovering || i.Cause == model.Unreachable
 		return i.Affects(dir) && (!belowMinISR || !canAppend) // mutant: impaired-rejoins
 	})
+}
+
+// Slow reports whether the broker gives way for a slow disk, or is recovering from one. Its replicas then join only an ISR that is
+// below min.insync.replicas or has a single member.
+func (b *Broker) Slow() bool {
+	return slices.ContainsFunc(b.Impairments, func(i model.Impairment) bool { return i.Cause == model.DiskSlow })
 }

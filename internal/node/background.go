@@ -17,6 +17,7 @@ func (n *Node) startBackground() {
 	var reacting disks.Broker
 	if n.broker != nil {
 		reacting = brokerDisks{n.broker}
+		n.broker.Registration().OnDiskComparison(n.diskWatcher.Compare)
 		n.problems.Add(n.broker.Shortages)
 	}
 	if n.quorum != nil {
@@ -27,6 +28,8 @@ func (n *Node) startBackground() {
 	}
 	n.problems.Add(n.diskWatcher.Problems) // mutant: hide-impairment
 	n.o.Registry.MustRegister(monitoring.Impairments{All: n.diskWatcher.Impairments, Controller: n.controller})
+	n.problems.Add(n.disks.DamagedFileProblems)
+	n.o.Registry.MustRegister(monitoring.Disks{Dirs: n.disks.All(), Slow: n.diskWatcher.Slow})
 	n.metadata.Subscribe(n.disks.CheckSpaceWithOthers)
 	n.spawn(func(ctx context.Context) { n.diskWatcher.Run(ctx, reacting, n.resign) })
 	n.health.ReportOverridden()
@@ -47,10 +50,12 @@ func (n *Node) startBrokerBackground() {
 	for _, d := range n.disks.Logs {
 		n.spawn(d.CountStrays)
 		n.spawn(d.CountSavedValues)
+		n.spawn(d.CountTruncated)
 	}
 	n.o.Registry.MustRegister(monitoring.Strays(n.disks.Logs))
 	n.problems.Add(func() []model.Problem { return n.disks.StrayProblems(n.image()) }) // mutant: hide-strays
 	n.problems.Add(n.disks.SavedValuesProblems)
+	n.problems.Add(n.disks.TruncatedProblems)
 }
 
 // compareClocks must follow joinCluster. A node without metadata would believe that it is alone, and trust any clock.

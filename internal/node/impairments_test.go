@@ -291,7 +291,7 @@ func TestSlowDiskIsNotTakenForAHangingOne(t *testing.T) {
 				if call.Op == faultfs.OpSync && strings.HasSuffix(call.Path, ".log") {
 					time.Sleep(8 * time.Second)
 				} else if call.Op == faultfs.OpSync {
-					time.Sleep(time.Second)
+					time.Sleep(400 * time.Millisecond) // much longer, and it would give way as a slow disk
 				}
 				return nil
 			})

@@ -11,6 +11,8 @@ const (
 	// impairmentsTag is a tagged field of BrokerHeartbeat (key 63). In the request it lists the sender's faulty disks. In
 	// the response it holds the metadata offset below which the sender's image is outdated.
 	impairmentsTag = 0x6b65
+	// compareDisksTag is a tagged field of that response.
+	compareDisksTag = 0x6b73
 	// maxDiskFaults and maxFaultPath bound what is read of that list, because the controller stores it.
 	maxDiskFaults = 256
 	maxFaultPath  = 4096
@@ -35,7 +37,7 @@ func DiskFaults(req *kmsg.BrokerHeartbeatRequest) (list []model.Impairment) {
 		if !r.Ok() || len(i.Path) > maxFaultPath {
 			return nil
 		}
-		if i.Cause >= model.DiskFull && i.Cause <= model.DiskStalling && i.Cause != model.Unreachable {
+		if i.Cause >= model.DiskFull && i.Cause <= model.DiskFast && i.Cause != model.Unreachable {
 			list = append(list, i)
 		}
 	}
@@ -51,4 +53,14 @@ func SetOutdatedBelow(r *kmsg.BrokerHeartbeatResponse, offset int64) {
 // OutdatedBelow returns what SetOutdatedBelow has added, or 0.
 func OutdatedBelow(resp *kmsg.BrokerHeartbeatResponse) int64 {
 	return tagReader(&resp.UnknownTags, impairmentsTag).Int64()
+}
+
+// SetCompareDisks asks a broker to measure its disks, and to report if they are fast.
+func SetCompareDisks(r *kmsg.BrokerHeartbeatResponse) {
+	r.UnknownTags.Set(compareDisksTag, kbin.AppendBool(nil, true))
+}
+
+// CompareDisks reports whether SetCompareDisks was called.
+func CompareDisks(resp *kmsg.BrokerHeartbeatResponse) bool {
+	return tagReader(&resp.UnknownTags, compareDisksTag).Bool()
 }

@@ -38,6 +38,9 @@ type Options struct {
 	// Barred reports whether a replica in a log directory of a live broker must stay out of the ISR (isr.R13). It is called like
 	// Cluster and may be nil.
 	Barred func(broker int32, directory [16]byte, belowMinInSync bool) bool
+	// Slow reports whether a broker may join only an ISR that is too small or has a single member. It is called like Cluster and
+	// may be nil.
+	Slow func(broker int32) bool
 	// Lag is replica.lag.time.max.ms.
 	Lag time.Duration
 	// Base is earlier than every time passed in, for example the start of the process. Times are stored relative to it.
@@ -267,6 +270,9 @@ func (l *Leader) unknownReplica(r Fetch) error {
 // eligible reports whether the state of a replica's broker allows it to be in the ISR (isr.R5, isr.R13).
 func (l *Leader) eligible(f *follower) bool {
 	if l.o.Barred != nil && l.o.Barred(f.id, f.directory, l.BelowMin()) {
+		return false
+	}
+	if l.o.Slow != nil && len(l.isr) > 1 && !l.BelowMin() && l.o.Slow(f.id) {
 		return false
 	}
 	b := l.o.Cluster.Broker(f.id)

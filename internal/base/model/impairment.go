@@ -15,14 +15,18 @@ const (
 	Unreachable
 	// DiskStalling precedes DiskHanging. It is never stored, and only keeps a broker from being handed partitions.
 	DiskStalling
+	// DiskSlow is stored only while other brokers are far faster, and only from kbroker.version 4 on.
+	DiskSlow
+	// DiskFast is no fault and is never stored. A broker reports it of all its disks together while the controller compares them.
+	DiskFast
 )
 
 // String returns the value for logs and metrics.
 func (c ImpairmentCause) String() string {
-	if c > DiskStalling {
+	if c > DiskFast {
 		return fmt.Sprint("cause ", uint8(c))
 	}
-	return [...]string{"none", "disk_full", "disk_read_only", "disk_hanging", "unreachable", "disk_stalling"}[c]
+	return [...]string{"none", "disk_full", "disk_read_only", "disk_hanging", "unreachable", "disk_stalling", "disk_slow", "disk_fast"}[c]
 }
 
 // Impairment makes a live broker give way to other replicas.

@@ -57,16 +57,21 @@ func (w *Watched) Sample() Activity {
 // Active yields an element when an operation begins after a Sample, so that an idle disk needs no timer.
 func (w *Watched) Active() <-chan struct{} { return w.active }
 
+// Wake makes Active yield an element.
+func (w *Watched) Wake() {
+	select {
+	case w.active <- struct{}{}:
+	default: // an element is pending
+	}
+}
+
 // begin counts an operation. The caller passes the result to end. Go evaluates the calls in an argument list from left
 // to right, so end(begin(), operation()) encloses the operation.
 func (w *Watched) begin() *atomic.Int64 {
 	running := &w.running[w.generation.Load()]
 	running.Add(1)
 	if w.unused.Load() && w.unused.Swap(false) {
-		select {
-		case w.active <- struct{}{}:
-		default: // an element is pending
-		}
+		w.Wake()
 	}
 	return running
 }

@@ -17,6 +17,7 @@ import (
 type diskFaults struct {
 	// outdatedBelow is the metadata offset that the broker needs before clients may rely on it, or 0.
 	outdatedBelow atomic.Int64
+	compare       atomic.Pointer[func(bool)]
 	mu            struct {
 		sync.Mutex
 		list []model.Impairment
@@ -38,6 +39,9 @@ func (c *Client) ReportDiskFaults(faults []model.Impairment) {
 	c.HeartbeatNow()
 }
 
+// OnDiskComparison has compare told after each heartbeat whether the controller compares the speeds of disks. It must not block.
+func (c *Client) OnDiskComparison(compare func(wanted bool)) { c.diskFaults.compare.Store(&compare) }
+
 // Outdated reports whether a faulty disk has kept the broker from applying metadata that other brokers have. It is cheap.
 func (c *Client) Outdated() bool {
 	needed := c.diskFaults.outdatedBelow.Load()
@@ -58,6 +62,9 @@ func (f *diskFaults) beginHeartbeat(abandon context.CancelFunc) {
 
 func (f *diskFaults) answered(resp *kmsg.BrokerHeartbeatResponse) {
 	f.outdatedBelow.Store(private.OutdatedBelow(resp))
+	if compare := f.compare.Load(); compare != nil && resp.ErrorCode == 0 {
+		(*compare)(private.CompareDisks(resp))
+	}
 }
 
 // heartbeatInterval is shorter while the broker may get no metadata. Only heartbeats can then tell it that it is outdated.

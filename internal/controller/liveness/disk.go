@@ -23,7 +23,7 @@ const (
 	stallSamples = 4
 	// probeSamples is how long an operation waits until a probe tries a sync of its own.
 	probeSamples = 2
-	// retrySamples is the time between two probes of a read-only disk.
+	// retrySamples is the time between two probes of a disk that is read-only or being measured.
 	retrySamples = 4
 )
 
@@ -43,6 +43,15 @@ type DiskOptions struct {
 	OperationTimeout time.Duration
 	// Report receives the state of the disk whenever it changes. It must not wait for that disk.
 	Report func(model.ImpairmentCause)
+	// ReportSpeed is Report for DiskSlow, DiskFast and neither. A disk is found fast only while Compared says so. Call FS.Wake when
+	// that changes.
+	ReportSpeed func(model.ImpairmentCause)
+	Compared    func() bool
+}
+
+type probeResult struct {
+	took time.Duration
+	err  error
 }
 
 // diskDetector turns samples and the results of probes into the state of a disk. It is pure.
@@ -58,7 +67,7 @@ type diskDetector struct {
 }
 
 // sample takes the activity of one interval and reports whether a probe should begin.
-func (d *diskDetector) sample(a vfs.Activity, probing bool) (probe bool) {
+func (d *diskDetector) sample(a vfs.Activity, probing, measuring bool) (probe bool) {
 	d.waited, d.sinceSync, d.sinceProbe = d.waited+1, d.sinceSync+1, d.sinceProbe+1
 	if !a.Waiting {
 		d.waited = 0
@@ -68,7 +77,7 @@ func (d *diskDetector) sample(a vfs.Activity, probing bool) (probe bool) {
 	}
 	d.doubtful = d.doubtful || a.Refused                // mutant: overlook-read-only
 	stuck := min(d.waited, d.sinceSync) >= probeSamples // mutant: slow-means-hanging
-	retry := (d.doubtful || d.readOnly) && d.sinceProbe >= retrySamples
+	retry := (d.doubtful || d.readOnly || measuring) && d.sinceProbe >= retrySamples
 	if probing || !stuck && !retry {
 		return false
 	}
@@ -90,30 +99,40 @@ func (d *diskDetector) state(full bool) model.ImpairmentCause {
 	return model.NotImpaired
 }
 
-// WatchDisk reports whether a directory's disk is full, read-only or hanging, until ctx ends (liveness.D5 to liveness.D7).
+// WatchDisk reports whether a directory's disk is full, read-only, hanging or slow, until ctx ends (liveness.D5 to liveness.D8).
 func WatchDisk(ctx context.Context, o DiskOptions) {
 	var probes loop.Group
 	defer probes.Wait()
 	interval := o.Timeout / samplesPerTimeout
 	d := diskDetector{operationSamples: int(o.OperationTimeout / interval), sinceProbe: retrySamples}
-	results := make(chan error, 1)
+	var s speedDetector
+	results := make(chan probeResult, 1)
 	probing, reported := false, model.NotImpaired
 	for loop.Sleep(ctx, interval, nil) {
+		speed := s.speed
 		select {
-		case err := <-results:
-			probing, d.readOnly = false, errors.Is(err, syscall.EROFS) // other errors are the log store's concern
+		case r := <-results:
+			s.probed(r, time.Now())
+			probing, d.readOnly = false, errors.Is(r.err, syscall.EROFS) // other errors are the log store's concern
 		default:
 		}
 		activity := o.FS.Sample()
-		if d.sample(activity, probing) {
+		if s.sample(activity.Waiting, o.Compared()); s.speed != speed {
+			o.ReportSpeed(s.speed)
+		}
+		if d.sample(activity, probing, s.measuring()) {
 			probing = true
-			probes.Go("disk probe", func() { results <- probeDisk(o.FS, o.Path) })
+			probes.Go("disk probe", func() {
+				began := time.Now()
+				err := probeDisk(o.FS, o.Path)
+				results <- probeResult{time.Since(began), err}
+			})
 		}
 		if state := d.state(o.Full()); state != reported {
 			reported = state
 			o.Report(state)
 		}
-		if !activity.Used && !probing && !d.doubtful && reported == model.NotImpaired {
+		if !activity.Used && !probing && !d.doubtful && !s.measuring() && reported == model.NotImpaired {
 			loop.Sleep(ctx, loop.Forever, o.FS.Active())
 		}
 	}

@@ -78,6 +78,7 @@ func watchWhileWriting(fault context.Context, disk *vfs.Watched) (states []model
 	watcher.Go(func() {
 		WatchDisk(ctx, DiskOptions{
 			FS: disk, Path: "/", Full: func() bool { return false }, Timeout: 2 * time.Second, OperationTimeout: 30 * time.Second,
+			Compared: func() bool { return false }, ReportSpeed: func(model.ImpairmentCause) {},
 			Report: func(c model.ImpairmentCause) {
 				if c == model.DiskStalling || c == model.NotImpaired && len(states) == 0 {
 					return

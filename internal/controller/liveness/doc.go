@@ -7,7 +7,7 @@
 //	                 |  no answer for the timeout: it is frozen, cut off or without power
 //	                 +--> Report
 //
-// WatchDisk notices that a disk of this node is full, read-only or hanging. Heartbeats carry that to the controller.
+// WatchDisk notices that a disk of this node is full, read-only, hanging or slow. Heartbeats carry that to the controller.
 //
 // Invariants:
 //
@@ -19,7 +19,9 @@
 //	liveness.D5  A disk hangs if an operation waits and no sync completes meanwhile, not even the small one of a probe. A disk that
 //	    completes syncs is only slow, unless one operation outlasts log.dir.failure.timeout.ms.
 //	liveness.D6  Time in which the process did not run does not count against its disk.
-//	liveness.D7  A disk is probed only while an operation waits or writes are refused. An idle one costs no write and no timer.
+//	liveness.D7  A disk is probed only while operations wait, writes are refused, or some broker's disk is slow. Otherwise an idle one
+//	    costs no write and no timer.
+//	liveness.D8  The speed of a disk is judged by probes alone. Other operations are not timed, and their size does not matter.
 //
 // The Monitor's lock is a leaf.
 package liveness

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -18,9 +19,10 @@ type Set struct {
 	// Logs are the directories of log.dirs.
 	Logs []*logdir.Dir
 
-	fs  vfs.FS
-	cfg *config.Config
-	log *zap.Logger
+	fs      vfs.FS
+	cfg     *config.Config
+	log     *zap.Logger
+	started time.Time
 	// separateMetadataDir holds the metadata log if none of Logs does. Otherwise it is nil.
 	separateMetadataDir *logdir.Dir
 	// watched holds the file system of each directory, by path.
@@ -31,7 +33,7 @@ type Set struct {
 
 // New returns a Set in which nothing is open yet.
 func New(fsys vfs.FS, cfg *config.Config, log *zap.Logger) *Set {
-	s := &Set{fs: fsys, cfg: cfg, log: log, watched: map[string]*vfs.Watched{}}
+	s := &Set{fs: fsys, cfg: cfg, log: log, started: time.Now(), watched: map[string]*vfs.Watched{}}
 	s.clusterID.Store(new(string))
 	return s
 }

@@ -2,6 +2,8 @@ package disks
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/problem"
@@ -9,7 +11,8 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// StrayProblems shows the partition directories that the broker has set aside, because nothing frees their space.
+// StrayProblems shows the partition directories that the broker has set aside, because nothing frees their space. It
+// never advises removing one: a partition that has a leader may have started again without the records.
 func (s *Set) StrayProblems(img *metadata.Image) (problems []model.Problem) {
 	for _, d := range s.Logs {
 		strays := d.Strays()
@@ -22,8 +25,9 @@ func (s *Set) StrayProblems(img *metadata.Image) (problems []model.Problem) {
 		} else if strays.Count > 0 {
 			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
 				"%s of broker %d has stray partition directories (%d, %.1f MiB) that the cluster does not use; "+
-					"if you do not need their records, run on its machine: rm -r %s/*-stray",
-				d.Path(), s.cfg.Node.ID, strays.Count, float64(strays.Bytes)/(1<<20), problem.ShellPath(d.Path()))})
+					"they may hold the only copy of some records, so check each as 'Records in a stray directory' in "+
+					"docs/operate/recovery.md shows",
+				d.Path(), s.cfg.Node.ID, strays.Count, float64(strays.Bytes)/(1<<20))})
 		}
 	}
 	return problems
@@ -55,6 +59,45 @@ func (s *Set) SavedValuesProblems() (problems []model.Problem) {
 				"another place"
 		}
 		problems = append(problems, model.Problem{Warning: !full, Check: "disks", Message: message})
+	}
+	return problems
+}
+
+// TruncatedProblems shows the committed records that logs have set aside, or have no room to.
+func (s *Set) TruncatedProblems() (problems []model.Problem) {
+	for _, d := range s.Logs {
+		files, refused := d.Truncated()
+		if refused != nil {
+			problems = append(problems, model.Problem{Check: "disks", Message: fmt.Sprintf(
+				"a replica on broker %d stays out of sync: %v; make room there", s.cfg.Node.ID, refused)})
+		}
+		if files.Count > 0 {
+			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
+				"broker %d has set aside committed records of partitions (%d, such as %s) in %s/%s (%d, %.1f MiB); the files "+
+					"may be their only copy: 'Records that were set aside' in docs/operate/disks.md shows how to read them",
+				s.cfg.Node.ID, len(files.Partitions), files.Partitions[0], problem.ShellPath(d.Path()), logdir.TruncatedPattern,
+				files.Count, float64(files.Bytes)/(1<<20))})
+		}
+	}
+	return problems
+}
+
+// damageMemory is how long health shows the damaged files that a start has replaced.
+const damageMemory = 24 * time.Hour
+
+// DamagedFileProblems shows those files.
+func (s *Set) DamagedFileProblems() (problems []model.Problem) {
+	for _, d := range s.All() {
+		names := d.DamagedFiles()
+		if len(names) == 0 || time.Since(s.started) > damageMemory {
+			continue
+		}
+		message := fmt.Sprintf("node %d has found damaged files in %s at its start (%d, such as %s), and writes them anew; "+
+			"check the disk", s.cfg.Node.ID, d.Path(), len(names), names[0])
+		if slices.Contains(names, string(logdir.Incarnations)) || slices.Contains(names, string(logdir.Unverified)) {
+			message += ", and compare the replicas with kbroker audit"
+		}
+		problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: message})
 	}
 	return problems
 }

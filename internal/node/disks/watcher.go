@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/controller/liveness"
@@ -23,7 +24,7 @@ type Broker interface {
 	FailDir(*logdir.Dir, error)
 }
 
-// Watcher makes a node give way while one of its disks is full, read-only or hanging. It is safe for concurrent use.
+// Watcher makes a node give way while one of its disks is full, read-only, hanging or slow. It is safe for concurrent use.
 type Watcher struct {
 	set   *Set
 	image func() *metadata.Image
@@ -32,20 +33,31 @@ type Watcher struct {
 	resign func(context.Context)
 	// quorumStuck is set while this node is a controller that cannot write its metadata log.
 	quorumStuck atomic.Bool
-	mu          struct {
+	// compared is set while the controller compares the speeds of disks, and comparing is woken by each heartbeat meanwhile.
+	compared  atomic.Bool
+	comparing loop.Hint
+	mu        struct {
 		sync.Mutex
-		list []model.Impairment // replaced, never changed
+		list   []model.Impairment // replaced, never changed
+		speeds map[*logdir.Dir]model.ImpairmentCause
 	}
 }
 
 // NewWatcher returns a Watcher that knows of no fault yet.
-func NewWatcher(s *Set, image func() *metadata.Image) *Watcher { return &Watcher{set: s, image: image} }
+func NewWatcher(s *Set, image func() *metadata.Image) *Watcher {
+	w := &Watcher{set: s, image: image, comparing: loop.NewHint()}
+	w.mu.speeds = map[*logdir.Dir]model.ImpairmentCause{}
+	return w
+}
 
 // Run watches the disks until ctx ends. broker is nil on a dedicated controller. resign gives the quorum's leadership away.
 func (w *Watcher) Run(ctx context.Context, broker Broker, resign func(context.Context)) {
 	w.broker, w.resign = broker, resign
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
+	if w.set.cfg.Node.Controller && w.set.cfg.DetectsFailedController() {
+		watchers.Go(func() { w.resignWhenSlow(ctx) })
+	}
 	for _, d := range w.set.All() {
 		if d.Err() != nil {
 			continue
@@ -54,7 +66,8 @@ func (w *Watcher) Run(ctx context.Context, broker Broker, resign func(context.Co
 			liveness.WatchDisk(ctx, liveness.DiskOptions{
 				FS: w.set.watched[d.Path()], Path: d.Path(), Full: d.Full,
 				Timeout: w.set.cfg.FailureDetection.Timeout, OperationTimeout: w.set.cfg.Log.DirFailureTimeout,
-				Report: func(cause model.ImpairmentCause) { w.diskChanged(ctx, d, cause) },
+				Report:      func(cause model.ImpairmentCause) { w.diskChanged(ctx, d, cause) },
+				ReportSpeed: func(speed model.ImpairmentCause) { w.speedChanged(d, speed) }, Compared: w.compared.Load,
 			})
 		})
 	}
@@ -133,9 +146,7 @@ func (w *Watcher) replaceDiskFault(fault model.Impairment) {
 	if fault.Cause != model.NotImpaired {
 		w.mu.list = append(w.mu.list, fault)
 	}
-	if w.broker != nil {
-		w.broker.ReportDiskFaults(w.mu.list)
-	}
+	w.reportLocked()
 }
 
 // resignStuck hands the quorum's leadership over before the next write finds the disk faulty. If a write waits already,
@@ -174,7 +185,7 @@ func (w *Watcher) Problems() (problems []model.Problem) {
 			problems = append(problems, impairmentProblem(id, i, givesWay))
 		}
 	}
-	return problems
+	return append(problems, w.slowProblems()...)
 }
 
 func impairmentProblem(node int32, i model.Impairment, givesWay bool) model.Problem {
@@ -188,6 +199,8 @@ func impairmentProblem(node int32, i model.Impairment, givesWay bool) model.Prob
 		state, remedy = "read-only", "check the kernel's log, and make the file system writable"
 	case model.DiskHanging:
 		state, remedy = "not responding", "check the kernel's log and the storage"
+	case model.DiskSlow:
+		state, remedy = "far slower than those of other brokers", slowRemedy
 	default:
 		p.Check, subject = "brokers", "its inter-broker listener"
 		state, remedy = "unreachable for other brokers", "check the network, firewalls and its advertised.listeners"

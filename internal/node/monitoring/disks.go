@@ -15,7 +15,7 @@ var impairmentFamily family
 
 var (
 	descImpaired = impairmentFamily.add("kbroker_broker_impaired",
-		"1 for a broker that is alive but cannot work, by cause (disk_full, disk_read_only, disk_hanging or "+
+		"1 for a broker that is alive but cannot work, by cause (disk_full, disk_read_only, disk_hanging, disk_slow or "+
 			"unreachable) and state (active or recovering). Every node reports all brokers.", "broker", "cause", "state")
 	descImpairments = impairmentFamily.add("kbroker_controller_impairments_total",
 		"Times that this controller made a live broker give way to other replicas, by cause.", "cause")
@@ -51,6 +51,32 @@ func (m Impairments) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
+var diskFamily family
+
+var (
+	descSlow = diskFamily.add("kbroker_log_dir_slow",
+		"1 while the disk is slow even for small writes, whether or not the broker gives way.", "dir")
+	descDamagedFiles = diskFamily.add("kbroker_log_dir_damaged_files",
+		"Checkpoints and other small files that were damaged when the node started.", "dir")
+)
+
+// Disks shows the signs of failing disks.
+type Disks struct {
+	Dirs []*logdir.Dir
+	Slow func(*logdir.Dir) bool
+}
+
+// Describe implements prometheus.Collector.
+func (Disks) Describe(ch chan<- *prometheus.Desc) { diskFamily.describe(ch) }
+
+// Collect implements prometheus.Collector.
+func (m Disks) Collect(ch chan<- prometheus.Metric) {
+	for _, d := range m.Dirs {
+		scrape(ch).flag(descSlow, m.Slow(d), d.Path())
+		scrape(ch).gauge(descDamagedFiles, int64(len(d.DamagedFiles())), d.Path())
+	}
+}
+
 var strayFamily family
 
 var (
@@ -59,6 +85,8 @@ var (
 			"remove them.", "dir")
 	descStrayBytes = strayFamily.add("kbroker_log_dir_stray_bytes",
 		"Size of the stray partition directories.", "dir")
+	descTruncatedBytes = strayFamily.add("kbroker_log_dir_truncated_bytes",
+		"Size of the files with committed records that logs have set aside. They stay until you remove them.", "dir")
 )
 
 // Strays shows the stray partition directories of some log directories.
@@ -73,5 +101,7 @@ func (dirs Strays) Collect(ch chan<- prometheus.Metric) {
 		s := d.Strays()
 		scrape(ch).gauge(descStrays, int64(s.Count), d.Path())
 		scrape(ch).gauge(descStrayBytes, s.Bytes, d.Path())
+		files, _ := d.Truncated() // health shows the refusal
+		scrape(ch).gauge(descTruncatedBytes, files.Bytes, d.Path())
 	}
 }

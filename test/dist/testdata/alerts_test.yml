@@ -425,3 +425,33 @@ tests:
       - expr: count by (job) (ALERTS{alertname="KbrokerSlowSync", alertstate="firing"})
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
+
+  - name: KbrokerClockNotTrusted
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_clock_trusted{job="bad"}', values: 0x90}
+      - {series: 'kbroker_clock_trusted{job="good"}', values: 1x70 0x5}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerClockNotTrusted", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
+  - name: KbrokerDiskSlow
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_log_dir_slow{job="bad"}', values: 1x90}
+      - {series: 'kbroker_log_dir_slow{job="good"}', values: 0x73 1x2}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerDiskSlow", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
+  - name: KbrokerRecordsSetAside
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_log_dir_truncated_bytes{job="bad"}', values: 100x90}
+      - {series: 'kbroker_log_dir_truncated_bytes{job="good"}', values: 0x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerRecordsSetAside", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]

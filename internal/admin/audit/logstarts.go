@@ -45,8 +45,8 @@ func (w *work) mustKeep(ctx context.Context, r *Replica, s span) bool {
 		return false
 	}
 	unexpired := func(b record.Batch) bool {
-		h := b.Header()
-		return h.BaseOffset < s.end && h.Count > 0 && time.Since(time.UnixMilli(h.MaxTimestamp)) < w.p.Keeps
+		h, err := record.ParseHeader(b)
+		return err == nil && h.BaseOffset < s.end && h.Count > 0 && time.Since(time.UnixMilli(h.MaxTimestamp)) < w.p.Keeps
 	}
 	return slices.ContainsFunc([]int64{s.end - 1, s.start}, func(from int64) bool {
 		c, err := r.Fetch(ctx, from)

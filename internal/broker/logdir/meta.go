@@ -1,6 +1,7 @@
 package logdir
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -43,50 +44,51 @@ func checksumOf(b []byte) string {
 	return fmt.Sprintf("%08x", crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-func (m Meta) encodeChecked() []byte {
-	return fmt.Appendf(m.encode(), "#crc32c=%s\n", checksumOf(m.encode()))
-}
+func checksumLine(body []byte) string { return "#crc32c=" + checksumOf(body) + "\n" }
+
+func (m Meta) encodeChecked() []byte { return append(m.encode(), checksumLine(m.encode())...) }
 
 // parseChecked is parseMeta, and verifies the checksum if there is one.
-func parseChecked(text []byte) (m Meta, checked bool, err error) {
-	m, err = parseMeta(string(text))
-	sum := metaChecksum.FindSubmatch(text)
-	if err == nil && sum != nil && string(sum[1]) != checksumOf(m.encode()) {
+func parseChecked(text []byte) (Meta, error) {
+	correctBit(text)
+	m, err := parseMeta(string(text))
+	if sum := metaChecksum.FindSubmatch(text); err == nil && sum != nil && string(sum[1]) != checksumOf(m.encode()) {
 		err = errors.New("its checksum is wrong: correct cluster.id and node.id if they are damaged, and remove the line #crc32c")
 	}
-	return m, err == nil && sum != nil, err
+	return m, err
 }
 
 // maxCorrected is more than the size of a meta.properties that kbroker has written.
 const maxCorrected = 256
 
-// parseCorrecting also reads a file in which one bit is flipped, because the directory cannot be used without it.
-func parseCorrecting(text []byte) (Meta, error) {
-	m, _, err := parseChecked(text)
-	for bit := 0; err != nil && len(text) <= maxCorrected && bit < 8*len(text); bit++ {
+// correctBit changes one bit if that makes text a result of encodeChecked. A directory cannot be used without the file.
+func correctBit(text []byte) (corrected bool) {
+	body := len(text) - len(checksumLine(nil))
+	intact := func() bool { return string(text[body:]) == checksumLine(text[:body]) }
+	if body <= 0 || len(text) > maxCorrected || intact() {
+		return false
+	}
+	for bit := range 8 * len(text) {
 		text[bit/8] ^= 1 << (bit % 8)
-		if corrected, checked, _ := parseChecked(text); checked {
-			return corrected, nil
+		if intact() {
+			return true
 		}
 		text[bit/8] ^= 1 << (bit % 8)
 	}
-	return m, err
+	return false
 }
 
 // renewMeta rewrites a meta.properties that has a flipped bit or no checksum, unless the directory is still Apache Kafka's.
 func (d *Dir) renewMeta() {
-	name := filepath.Join(d.path, metaFile)
+	name, want := filepath.Join(d.path, metaFile), d.meta.encodeChecked()
 	text, err := vfs.ReadFile(d.fs, name)
-	if err != nil {
+	if err != nil || bytes.Equal(text, want) || d.Foreign() != nil {
 		return
 	}
-	_, checked, err := parseChecked(text)
-	if err != nil {
+	if correctBit(text) {
 		d.NoteDamagedFile(metaFile)
 	}
-	if !checked && d.Foreign() == nil {
-		_ = vfs.WriteFileAtomic(d.fs, name, d.meta.encodeChecked()) // a full disk must not stop the start; the next one tries again
-	}
+	_ = vfs.WriteFileAtomic(d.fs, name, want) // a full disk must not stop the start; the next one tries again
 }
 
 // ReadMeta reads the meta.properties of a directory without locking it. A missing file is no error.
@@ -97,7 +99,7 @@ func ReadMeta(fsys vfs.FS, dir string) (m Meta, found bool, err error) {
 		return Meta{}, false, nil
 	}
 	if err == nil {
-		m, err = parseCorrecting(b)
+		m, err = parseChecked(b)
 	}
 	if err != nil {
 		return Meta{}, false, fmt.Errorf("%s cannot be read: %w", name, err)

@@ -36,6 +36,15 @@ func (n *clusterNode) failReadsAt(pos int64, cause error) {
 	})
 }
 
+// beginReassignment does not wait for the new replicas of t-0.
+func (c *cluster) beginReassignment(replicas ...int32) {
+	c.admin(func(ctx context.Context, a *kadm.Client) {
+		resp, err := a.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"t": {0: replicas}})
+		require.NoError(c, err)
+		require.NoError(c, resp.Error())
+	})
+}
+
 // Broker 4 follows broker 2 in another topic, and then has to copy t from it.
 func TestFaultOfOneFileStallsNoOtherPartition(t *testing.T) {
 	for name, fault := range map[string]func(n *clusterNode, batch int){
@@ -53,7 +62,7 @@ func TestFaultOfOneFileStallsNoOtherPartition(t *testing.T) {
 				c.expectCommand(0, "reassign start other:0=2,4")
 				original := c.fillForDamage("2,3")
 				fault(c.nodes[2], len(original)/20)
-				c.expectCommand(0, "reassign start t:0=2,3,4 --no-wait")
+				c.beginReassignment(2, 3, 4)
 				cl := c.client(kgo.DefaultProduceTopic("other"))
 				defer cl.Close()
 				for range 10 {
@@ -120,10 +129,7 @@ func TestStrayWithoutTopicIDIsPutBack(t *testing.T) {
 		original, n := c.fillForDamage("3,2"), c.nodes[2]
 		require.NoError(t, n.stop())
 		c.expectCommand(0, "reassign start t:0=3")
-		c.admin(func(ctx context.Context, a *kadm.Client) {
-			_, err := a.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"t": {0: {3, 2}}})
-			require.NoError(t, err)
-		})
+		c.beginReassignment(3, 2)
 		require.NoError(t, c.nodes[3].stop())
 		require.NoError(t, n.start())
 		time.Sleep(time.Second)

@@ -109,7 +109,7 @@ func TestAudit(t *testing.T) {
 		}, "different records at one offset k | value 0 | value 0"},
 		{"retention got further on one", []string{
 			"0 a=1 \n 1 b=1 \n 2 c=1", "2 start \n 2 c=1",
-		}, ""},
+		}, "log starts differ | log start 0 | log start 2"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := newFakeCluster(t, tc.logs...)

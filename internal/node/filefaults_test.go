@@ -72,6 +72,11 @@ func TestFaultOfOneFileStallsNoOtherPartition(t *testing.T) {
 					time.Sleep(500 * time.Millisecond)
 				}
 				c.awaitSegment(original, 3, 4)
+				if strings.HasPrefix(name, "cut") {
+					c.awaitSegment(original, 2)
+				} else {
+					require.ErrorContains(t, c.nodes[2].stop(), "t-0 is offline", "such an error tells nothing of what is damaged")
+				}
 			})
 		})
 	}

@@ -128,7 +128,7 @@ func New(o Options) (*Broker, error) {
 	b.stats.syncTimes = newSyncTimes()
 	var err error
 	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log.Named("storage"), Loops: &b.loops, DirFailed: b.dirFailed,
-		Background: b.background, Damaged: b.logDamaged, SyncTimes: b.stats.syncTimes})
+		Background: b.background, Damaged: b.logDamaged, ClockTrusted: b.ClockTrusted, SyncTimes: b.stats.syncTimes})
 	if err != nil {
 		return nil, err
 	}

@@ -74,7 +74,8 @@ type clusterNode struct {
 	dirs []string
 	rack string
 	// faults, when set, is between the broker and its disk.
-	faults *faultfs.FS
+	faults     *faultfs.FS
+	wrongClock atomic.Bool
 	// b is nil while the broker is down.
 	b     *Broker
 	alive *life
@@ -170,7 +171,8 @@ func (n *clusterNode) start() {
 		dirs = append(dirs, d)
 	}
 	b, err := New(Options{NodeID: n.id, Config: n.c.load(n.id), Logger: n.c.log.Named(fmt.Sprint("b", n.id)), Dirs: dirs,
-		Files: segment.NewCache(100), Controller: controllerFrom{n.c, n.id}, Peers: peersFrom{n.c, n.id}, DataLost: n.c.noteLoss})
+		ClockTrusted: func(time.Time) bool { return !n.wrongClock.Load() },
+		Files:        segment.NewCache(100), Controller: controllerFrom{n.c, n.id}, Peers: peersFrom{n.c, n.id}, DataLost: n.c.noteLoss})
 	require.NoError(t, err)
 	l := &life{}
 	var ctx context.Context

@@ -3,10 +3,12 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 )
@@ -65,6 +67,16 @@ func (r *replica) SwapLog(swap func() error) error {
 func (r *replica) SegmentsChanged() {
 	r.compaction.Check()
 	r.wakeTier()
+	r.wakeReaders(anything) // idle followers learn the new log start
+}
+
+// RetentionAuthority implements logstore.Owner. A follower's clock or settings may be wrong without anybody noticing, and it would pass
+// its log start on to the intact replicas when it is elected.
+func (r *replica) RetentionAuthority(now time.Time) removal.Authority {
+	if !r.role.is(leading) {
+		return removal.None()
+	}
+	return removal.Retention(r.b.ClockTrusted(now))
 }
 
 // LogFailed implements logstore.Owner.

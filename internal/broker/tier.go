@@ -16,7 +16,7 @@ import (
 func (b *Broker) newTiers() *tier.Manager {
 	return tier.New(tier.Options{
 		NodeID: b.o.NodeID, Store: b.o.TierStore, Config: func() *config.Tier { return &b.Config().Tier },
-		Logger: b.log.Named("tier"), Scheduler: b.o.Scheduler,
+		Logger: b.log.Named("tier"), Scheduler: b.o.Scheduler, ClockTrusted: b.ClockTrusted,
 	})
 }
 

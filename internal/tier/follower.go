@@ -43,7 +43,7 @@ func (p *Partition) follow(ctx context.Context) error {
 	}
 	p.scheduleRepair()
 	if sameHistory(p.replica.Log(), l.Manifest, min(l.End, p.replica.Log().LogEndOffset())) {
-		return errors.Join(p.moveLogStart(l.LogStart), p.dropLocal(ctx))
+		return errors.Join(p.followLogStart(l), p.dropLocal(ctx))
 	}
 	return nil // the log is about to be truncated
 }

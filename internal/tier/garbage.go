@@ -17,13 +17,13 @@ const sweepInterval = 24 * time.Hour
 
 // deleteDoomed deletes the doomed objects whose grace is over, at most one request's worth in each round.
 func (p *Partition) deleteDoomed(t *term) error {
-	m := p.Current()
-	if m == nil {
+	m, now := p.Current(), p.m.trustedTime()
+	if m == nil || now.IsZero() {
 		return nil
 	}
 	var due []manifest.Doomed
 	var keys []string
-	now, grace := time.Now(), p.m.o.Config().Grace
+	grace := p.m.o.Config().Grace
 	p.mu.Lock()
 	for _, d := range m.Doomed {
 		at := time.UnixMilli(d.Since).Add(grace)

@@ -126,7 +126,7 @@ func (p *Partition) lead(t *term) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(p.applyRetention(l), p.scheduleUpload(t, l))
+	err = errors.Join(p.applyRetention(t, l), p.scheduleUpload(t, l))
 	p.scheduleRepair()
 	return errors.Join(err, p.dropLocal(t.ctx), p.deleteDoomed(t), p.updateManifest(t), p.sweepIfDue(t))
 }

@@ -36,6 +36,8 @@ type Options struct {
 	// Config returns the settings in force.
 	Config func() *config.Tier
 	Logger *zap.Logger
+	// ClockTrusted reports whether anything may be deleted for its age.
+	ClockTrusted func(now time.Time) bool
 	// Scheduler is nil in production.
 	Scheduler loop.Scheduler
 	// Paging and BlockBytes are zero in production.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
@@ -106,7 +107,7 @@ func (p *Partition) readLastTail(t *term, o *manifest.Object) (last *object.Foot
 
 func (p *Partition) restartLeader(log *partition.Partition, start partition.StartPoint, restored bool) error {
 	end := log.LogEndOffset()
-	if err := log.RestartAt(start); err != nil || restored { // a restored log is expected to be empty
+	if err := log.By(removal.TierCopy(start.Offset)).RestartAt(start); err != nil || restored { // a restored log is expected to be empty
 		return err
 	}
 	p.m.o.Logger.Warn("the new leader lacks records that are in the tier; its log continues at the end of the tier",

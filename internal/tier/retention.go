@@ -1,10 +1,12 @@
 package tier
 
 import (
+	"errors"
 	"sort"
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -15,18 +17,30 @@ const maxUpdateDelay = 24 * time.Hour
 
 // applyRetention moves the log start past the objects that have expired. Once the disk holds the whole log, the
 // retention of the log itself takes over.
-func (p *Partition) applyRetention(l *loaded) error {
-	log := p.replica.Log()
-	start, local := max(l.LogStart, log.LogStartOffset()), log.LocalStart()
-	if cfg := log.Config(); cfg.CleanupDelete && start < local {
-		size := l.dataBytes
-		if cfg.RetentionBytes >= 0 {
-			behind, _ := backlog(log, l.End)
-			size += behind
-		}
-		start = retainedFrom(l.Objects, start, size, cfg, time.Now())
+func (p *Partition) applyRetention(t *term, l *loaded) error {
+	if err := errors.Join(t.ctx.Err(), p.followLogStart(l)); err != nil {
+		return err
 	}
-	return p.moveLogStart(start)
+	log := p.replica.Log()
+	start, cfg := log.LogStartOffset(), log.Config()
+	if !cfg.CleanupDelete || start >= log.LocalStart() {
+		return nil
+	}
+	size := l.dataBytes
+	if cfg.RetentionBytes >= 0 {
+		behind, _ := backlog(log, l.End)
+		size += behind
+	}
+	now := p.m.trustedTime()
+	return p.moveLogStart(retainedFrom(l.Objects, start, size, cfg, now), removal.Retention(!now.IsZero()))
+}
+
+// trustedTime returns the time by which things are deleted. While the clock cannot be trusted it is zero, so that nothing is old.
+func (m *Manager) trustedTime() time.Time {
+	if now := time.Now(); m.o.ClockTrusted(now) {
+		return now
+	}
+	return time.Time{}
 }
 
 // retainedFrom returns the log start after retention. size is that of the objects and of the disk above them.
@@ -44,11 +58,18 @@ func retainedFrom(objects []manifest.Object, start, size int64, cfg *config.Topi
 	return start
 }
 
-func (p *Partition) moveLogStart(to int64) error {
+// followLogStart adopts the log start that a leader has written to the manifest.
+func (p *Partition) followLogStart(l *loaded) error {
+	return p.moveLogStart(l.LogStart, removal.LeaderStart(l.LogStart))
+}
+
+func (p *Partition) moveLogStart(to int64, by removal.Authority) error {
 	if o := p.replica.Log().Offsets(); min(to, o.HighWatermark) <= o.LogStart {
 		return nil
 	}
-	return p.replica.Change(func(log *partition.Partition) error { return log.SetLogStartOffset(min(to, log.HighWatermark())) })
+	return p.replica.Change(func(log *partition.Partition) error {
+		return log.By(by).SetLogStartOffset(min(to, log.HighWatermark()))
+	})
 }
 
 // updateManifest writes a new log start and strikes out deleted objects, unless an upload is expected to do it soon. A

@@ -3,9 +3,11 @@ package tier
 import (
 	"context"
 	"fmt"
+	"io"
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +53,7 @@ type rig struct {
 	bucket, store *memstore.Store
 	cfg           config.Tier
 	epoch         int32
+	wrongClock    atomic.Bool
 	flushes       sync.WaitGroup
 }
 
@@ -70,12 +73,14 @@ func newRig(t *testing.T, disk *memfs.FS, store *memstore.Store, configs string)
 	r := &rig{T: t, disk: disk, files: faultfs.New(disk, 1), bucket: store, store: store.Client(nil), cfg: config.Default().Tier}
 	r.cfg.TaskInterval, r.cfg.Grace = taskInterval, grace
 	var err error
-	r.log, err = partition.Open(t.Context(), partition.Options{FS: r.files, Dir: logDir, Config: topic(t, configs), Files: segment.NewCache(8)})
+	r.log, err = partition.Open(t.Context(), partition.Options{FS: r.files, Dir: logDir, Config: topic(t, configs), Files: segment.NewCache(8),
+		SetAside: func(int64, int64, io.Reader, int64) error { return nil }})
 	require.NoError(t, err)
 	r.log.SetHighWatermark(r.log.LogEndOffset())
 	m := New(Options{
 		NodeID: 1, Store: ownedStore{r.store}, Config: func() *config.Tier { return &r.cfg }, Logger: zap.NewNop(),
 		Paging: manifest.Paging{Inline: 3, PerPage: 2}, BlockBytes: 100,
+		ClockTrusted: func(time.Time) bool { return !r.wrongClock.Load() },
 	})
 	r.Partition = m.Open(testID, model.TopicPartition{Topic: "t"}, rigReplica{r})
 	return r

@@ -324,3 +324,25 @@ func TestDamageInsideAnObjectIsFoundBeforeTheLastCopyGoes(t *testing.T) {
 		require.Empty(t, r.problem())
 	})
 }
+
+func TestAWrongClockDeletesNothingByTime(t *testing.T) {
+	run(t, "local.retention.ms=1", func(r *rig) {
+		r.wrongClock.Store(true)
+		r.elect(Leadership{})
+		r.write(3)
+		settle()
+		require.Equal(t, []int64{0, 0, 6}, r.offsets())
+		r.configure("local.retention.bytes=0 retention.ms=1")
+		settle()
+		require.Equal(t, []int64{0, 6, 6}, r.offsets())
+		r.wrongClock.Store(false)
+		time.Sleep(2 * taskInterval)
+		require.Equal(t, []int64{6, 6, 6}, r.offsets())
+		r.wrongClock.Store(true)
+		time.Sleep(2 * grace)
+		require.Zero(t, r.m.stats.deletes.Load())
+		r.wrongClock.Store(false)
+		settle()
+		require.EqualValues(t, 3, r.m.stats.deletes.Load())
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -54,7 +55,7 @@ func (m *dirMove) copyChunk(from *partition.Partition) (int, error) {
 	if err := to.FollowTierOf(from); err != nil {
 		return 0, err
 	}
-	return n, to.SetLogStartOffset(want.LogStart)
+	return n, to.By(removal.Copy()).SetLogStartOffset(want.LogStart)
 }
 
 // restartCopy empties the copy and begins it where the disk of the original begins.
@@ -62,19 +63,19 @@ func restartCopy(to, from *partition.Partition) error {
 	for {
 		offset := from.LocalStart()
 		if offset == from.LogStartOffset() {
-			return to.TruncateFullyAndStartAt(offset)
+			return to.By(removal.Copy()).TruncateFullyAndStartAt(offset)
 		}
 		start, err := from.StartPointAt(offset)
 		if from.LocalStart() != offset {
 			continue
 		}
 		if err == nil {
-			err = to.LeaveTier() // the original may have another tier by now
+			err = to.By(removal.Copy()).LeaveTier() // the original may have another tier by now
 		}
 		if err != nil {
 			return err
 		}
-		return to.RestartAt(start)
+		return to.By(removal.Copy()).RestartAt(start)
 	}
 }
 
@@ -105,7 +106,7 @@ func truncateToMatch(to, from *partition.Partition) error {
 		if _, own := to.EpochEnd(epoch); own >= 0 {
 			upTo = min(upTo, own)
 		}
-		if err := to.Truncate(min(upTo, end)); err != nil {
+		if err := to.By(removal.Copy()).Truncate(min(upTo, end)); err != nil {
 			return err
 		}
 	}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition"
 )
@@ -21,6 +23,8 @@ type Owner interface {
 	LogFailed()
 	// SegmentsChanged reports that retention removed segments, or that a move has ended.
 	SegmentsChanged()
+	// RetentionAuthority says what retention may delete at a time. Without one, it only frees what lies below the log start.
+	RetentionAuthority(now time.Time) removal.Authority
 	// SwapLog calls swap while nothing else changes the log, and returns its error. After a successful swap the Log has a new Partition
 	// and Dir. An owner that has given up the log returns ErrMoveCanceled instead.
 	SwapLog(swap func() error) error

@@ -69,7 +69,8 @@ func (s *Store) applyRetention(ctx context.Context, d *dir) {
 func (l *Log) retain(ctx context.Context) {
 	var freed int64
 	l.HandleError(l.Do(ctx, Retention, func(context.Context) (err error) {
-		freed, err = l.Partition().Retain(time.Now())
+		now := time.Now()
+		freed, err = l.Partition().By(l.owner.RetentionAuthority(now)).Retain(now)
 		return err
 	}))
 	if freed > 0 {
@@ -82,6 +83,9 @@ func (l *Log) retain(ctx context.Context) {
 
 func (s *Store) expireProducers(d *dir) {
 	now, expiration := time.Now(), s.o.Config().Log.ProducerIDExpiration
+	if !s.o.ClockTrusted(now) {
+		return
+	}
 	for _, l := range s.openLogsIn(d) {
 		l.Partition().ExpireProducers(now, expiration)
 	}

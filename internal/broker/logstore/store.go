@@ -39,6 +39,8 @@ type Options struct {
 	DirFailed func(*logdir.Dir)
 	// Damaged is called when a log has new holes. It may run under the locks of the log and must not block. It may be nil.
 	Damaged func(Owner)
+	// ClockTrusted reports whether producers may be forgotten for their age.
+	ClockTrusted func(now time.Time) bool
 	// SyncTimes receives the seconds of each Flush, with the path of the directory as its label. It may be nil.
 	SyncTimes *prometheus.HistogramVec
 }

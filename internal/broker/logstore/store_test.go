@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/throttle"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
@@ -41,6 +42,8 @@ func (*fixture) LogFailed()                      {}
 func (*fixture) SegmentsChanged()                {}
 func (*fixture) SwapLog(swap func() error) error { return swap() }
 
+func (*fixture) RetentionAuthority(time.Time) removal.Authority { return removal.Retention(true) }
+
 func start(t *testing.T, fs *memfs.FS, settings ...string) *fixture {
 	f := &fixture{t: t, fs: fs, faults: faultfs.New(fs, 1)}
 	f.startOn(f.faults, append(settings, "log.dirs=a,b"))
@@ -52,7 +55,7 @@ func (f *fixture) startOn(fsys vfs.FS, settings []string) {
 	cfg, _, err := config.Load(config.Options{Overrides: settings})
 	require.NoError(t, err)
 	o := Options{Files: segment.NewCache(100), Config: func() *config.Config { return cfg }, Logger: zap.NewNop(), Loops: &loop.Group{}, DirFailed: func(*logdir.Dir) {},
-		Background: f.background}
+		Background: f.background, ClockTrusted: func(time.Time) bool { return true }}
 	for _, path := range cfg.Node.LogDirs {
 		d, err := logdir.Open(fsys, path)
 		require.NoError(t, err)
@@ -206,7 +209,7 @@ func (f *fixture) trimmed() *Log {
 	l := f.open(0)[0]
 	f.write(l, 5)
 	l.Flush()
-	require.NoError(f.t, l.Partition().SetLogStartOffset(3))
+	require.NoError(f.t, l.Partition().By(removal.LeaderStart(3)).SetLogStartOffset(3))
 	require.NoError(f.t, l.SyncLogStart())
 	return l
 }

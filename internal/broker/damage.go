@@ -14,6 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/throttle"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication"
@@ -33,6 +34,7 @@ type damageState struct {
 	repairs *loop.WorkQueue[*replica]
 	// reader serves one round, and is nil between two. It belongs to the worker of repairs.
 	reader *replication.RangeReader
+	stream throttle.Stream
 	// scrubbers wake the scrub loops, one for each of Options.Dirs.
 	scrubbers []loop.Hint
 	// suspects holds the replicas in which consumers are stuck, until they are checked.

@@ -53,7 +53,7 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 	s.refreshLocked(d)
 	holes, request, acceptLoss := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r)
 	s.mu.Unlock()
-	resign := false
+	resign, rest := false, time.Duration(0)
 	for _, h := range holes {
 		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss}
 		err := job.run(ctx)
@@ -68,10 +68,10 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 			err = errors.New("the tier has them, so this broker removes them from its disk once the store confirms that")
 		}
 		s.finish(d, job, err)
-		resign = resign || job.needsOtherLeader(err)
+		resign, rest = resign || job.needsOtherLeader(err), max(rest, job.rest(err))
 	}
 	r.compaction.Check()
-	if s.scheduleRetry(d, request, resign) {
+	if s.scheduleRetry(d, request, rest, resign) {
 		r.resign("it cannot repair damaged records", func(p *metadata.Partition) bool { return len(p.ISR) > 1 })
 	}
 }
@@ -127,16 +127,21 @@ func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
 }
 
 // scheduleRetry ends an attempt that served a request. It reports whether the wish to resign may be acted on.
-func (s *damageState) scheduleRetry(d *damagedReplica, request int, resign bool) bool {
+func (s *damageState) scheduleRetry(d *damagedReplica, request int, rest time.Duration, resign bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, repeated := time.Now(), d.served == request
 	d.served, s.mu.repairing = request, nil
-	if resign || slices.ContainsFunc(d.holes, func(h hole) bool { return !h.lost() }) {
+	switch {
+	case len(d.holes) == 0:
+	case !resign && !slices.ContainsFunc(d.holes, func(h hole) bool { return !h.lost() }):
+		s.repairs.AddAt(d.r, now.Add(max(rest, d.lostBackoff(now))))
+	case rest > 0:
+		s.repairs.AddAt(d.r, now.Add(max(rest, maxRepairBackoff)))
+	default:
 		s.repairs.Retry(d.r)
-	} else if len(d.holes) > 0 {
-		s.repairs.AddAt(d.r, now.Add(d.lostBackoff(now)))
 	}
+	repeated = repeated || rest > maxRepairBackoff // readers must not wait that long for a second attempt
 	if !resign || !repeated || now.Sub(d.resignedAt) < resignInterval {
 		return false
 	}
@@ -168,6 +173,7 @@ type repair struct {
 	failed  bool
 	used    []int32
 	givenUp int64
+	written int64 // bytes
 }
 
 // run returns nil if the hole is closed.
@@ -189,6 +195,10 @@ func (j *repair) run(ctx context.Context) error {
 	}
 	if j.firstHeld == j.hole.To && !j.mayGiveUp() {
 		return j.missing
+	}
+	if err := j.admit(); err != nil {
+		j.failed = true
+		return err
 	}
 	return r.stored.Try(ctx, logstore.Repair, func() { r.b.damage.repairs.Add(r) }, j.store)
 }
@@ -226,7 +236,7 @@ func (j *repair) replace(ctx context.Context) (err error) {
 	onlyGaps := true
 	for range max(1, len(j.want.Sources)) { // records that can be read again need no source
 		var refused *partition.RefusedError
-		err = j.r.log().Repair(ctx, j.hole, partition.RepairOptions{Source: j.source})
+		err = j.rewrite(ctx, j.hole, j.source, false)
 		if !errors.As(err, &refused) || len(j.want.Sources) == 0 {
 			break
 		}
@@ -236,7 +246,7 @@ func (j *repair) replace(ctx context.Context) (err error) {
 	var refused *partition.RefusedError
 	if errors.As(err, &refused) && onlyGaps && !j.want.Incomplete {
 		j.r.b.log.Error("no replica has all of the damaged offsets; the repair takes those that are left", damageFields(j.r, j.hole)...)
-		err = j.r.log().Repair(ctx, j.hole, partition.RepairOptions{Source: j.source, AcceptGaps: true})
+		err = j.rewrite(ctx, j.hole, j.source, true)
 	}
 	var nothing *partition.DamageError
 	if errors.As(err, &nothing) { // the sources have failed since the search, and missing says how
@@ -256,7 +266,7 @@ func (j *repair) giveUp(ctx context.Context) error {
 		if rest.From < j.hole.From || rest.To > j.hole.To {
 			continue
 		}
-		if err := j.r.log().Repair(ctx, rest, partition.RepairOptions{Source: nothing, AcceptGaps: true}); err != nil {
+		if err := j.rewrite(ctx, rest, nothing, true); err != nil {
 			return err
 		}
 		j.givenUp += rest.To - rest.From

@@ -86,6 +86,9 @@ func (d *Dir) SaveValues(tp model.TopicPartition, batches []record.Batch) (path 
 	if err != nil {
 		return "", err
 	}
+	if err := d.Admit(Repair, len(lines)); err != nil {
+		return "", fmt.Errorf("%s has no room for %d bytes of saved values: %w", d.path, len(lines), err)
+	}
 	name := fmt.Sprintf("%s%.*s-%d-%020d-%08x%s", savedPrefix, maxSavedTopic, tp.Topic, tp.Partition, batches[0].BaseOffset(),
 		crc32.ChecksumIEEE(lines), savedSuffix)
 	path = filepath.Join(d.path, name)

@@ -25,6 +25,8 @@ type Use uint8
 const (
 	// Move is the copy of a move between log directories. It never makes a directory full.
 	Move Use = iota
+	// Repair is the new segment of a repair, or a file of saved values. It never makes a directory full.
+	Repair
 	// Produce is an append of a client's records. It is refused exactly while the reserve is in use.
 	Produce
 	// Replicate is a follower's append. It goes on a little longer, so that a leader on a disk of the same size can
@@ -38,7 +40,7 @@ const (
 	Coordinate
 	// ReplicateInternal is Replicate for a coordinator's topic.
 	ReplicateInternal
-	// CompactInternal is Compact for a coordinator's topic.
+	// CompactInternal is Compact or Repair for a coordinator's topic.
 	CompactInternal
 )
 
@@ -47,7 +49,7 @@ func (u Use) Internal() Use {
 	switch u {
 	case Replicate:
 		return ReplicateInternal
-	case Compact:
+	case Compact, Repair:
 		return CompactInternal
 	case Create:
 		return Coordinate
@@ -58,7 +60,7 @@ func (u Use) Internal() Use {
 
 // eighthsKept is how much of the reserve each use leaves free.
 var eighthsKept = [...]int64{
-	Move: 10, Produce: 8, Replicate: 7, Compact: 4, Create: 4, Coordinate: 3, ReplicateInternal: 2, CompactInternal: 1,
+	Move: 10, Repair: 9, Produce: 8, Replicate: 7, Compact: 4, Create: 4, Coordinate: 3, ReplicateInternal: 2, CompactInternal: 1,
 }
 
 const (

@@ -10,11 +10,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/protocol/record"
 	"github.com/kbroker/kbroker/replication"
 )
 
@@ -55,8 +57,9 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 	s.mu.Unlock()
 	resign, rest := false, time.Duration(0)
 	for _, h := range holes {
-		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss}
+		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost()}
 		err := job.run(ctx)
+		job.reportLoss()
 		if ctx.Err() != nil {
 			break
 		}
@@ -113,14 +116,12 @@ func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
 		}
 	}
 	switch {
-	case err != nil:
-	case job.givenUp > 0:
-		s.offsetsGivenUp.Add(job.givenUp)
+	case job.givenUp.count > 0:
+		s.offsetsGivenUp.Add(job.givenUp.count)
 		for _, sc := range s.mu.scrubs {
 			sc.noteGivenUp(d.r, job.hole)
 		}
-		log.Error("damaged records that no replica has were given up", zap.Int64("offsets", job.givenUp))
-	default:
+	case err == nil:
 		s.repaired.Add(1)
 		log.Info("damaged records were repaired", zap.Int32s("from_brokers", job.used))
 	}
@@ -164,6 +165,8 @@ type repair struct {
 	hole       partition.Damage
 	reader     *replication.RangeReader
 	acceptLoss bool
+	// wasLost is set if no replica had the records at the last attempt.
+	wasLost bool
 
 	want replication.Range
 	// firstHeld is the first offset that a source has, or the end of the hole.
@@ -172,8 +175,22 @@ type repair struct {
 	missing error
 	failed  bool
 	used    []int32
-	givenUp int64
-	written int64 // bytes
+	// gaps are the offsets that the sources have skipped, and givenUp those that are lost for good.
+	gaps, givenUp lostOffsets
+	written       int64 // bytes
+}
+
+// lostOffsets counts offsets that lie from from up to to.
+type lostOffsets struct{ from, to, count int64 }
+
+func (l *lostOffsets) add(from, to int64) {
+	if from >= to {
+		return
+	}
+	if l.count == 0 {
+		l.from = from
+	}
+	l.from, l.to, l.count = min(l.from, from), max(l.to, to), l.count+to-from
 }
 
 // run returns nil if the hole is closed.
@@ -244,9 +261,14 @@ func (j *repair) replace(ctx context.Context) (err error) {
 		j.want.Sources = append(j.want.Sources[1:], j.want.Sources[0])
 	}
 	var refused *partition.RefusedError
-	if errors.As(err, &refused) && onlyGaps && !j.want.Incomplete {
+	unexplained := errors.As(err, &refused) && onlyGaps && !j.want.Incomplete
+	if unexplained {
 		j.r.b.log.Error("no replica has all of the damaged offsets; the repair takes those that are left", damageFields(j.r, j.hole)...)
 		err = j.rewrite(ctx, j.hole, j.source, true)
+	}
+	// A replica that has given the records up first shows a gap too. Each sign alone may have a harmless cause.
+	if err == nil && (j.wasLost && (j.acceptLoss || unexplained) || j.acceptLoss && unexplained) {
+		j.givenUp = j.gaps
 	}
 	var nothing *partition.DamageError
 	if errors.As(err, &nothing) { // the sources have failed since the search, and missing says how
@@ -259,6 +281,14 @@ func (j *repair) mayGiveUp() bool {
 	return j.acceptLoss && errors.Is(j.missing, replication.ErrNoCopy) && !j.r.inTier(j.hole) // mutant: give-up-unasked
 }
 
+func (j *repair) reportLoss() {
+	if r, lost := j.r, j.givenUp; lost.count > 0 && r.b.o.DataLost != nil {
+		r.b.o.DataLost(dataloss.Event{
+			Kind: dataloss.GivenUp, Topic: r.tp.Topic, Partition: r.tp.Partition, Broker: r.b.o.NodeID, From: lost.from, Committed: lost.to,
+		})
+	}
+}
+
 // giveUp turns what is left of the hole into a gap, as compaction leaves one.
 func (j *repair) giveUp(ctx context.Context) error {
 	nothing := func(_ context.Context, _, to int64) ([]byte, int64, error) { return nil, to, nil }
@@ -269,7 +299,7 @@ func (j *repair) giveUp(ctx context.Context) error {
 		if err := j.rewrite(ctx, rest, nothing, true); err != nil {
 			return err
 		}
-		j.givenUp += rest.To - rest.From
+		j.givenUp.add(rest.From, rest.To)
 	}
 	return nil
 }
@@ -281,11 +311,23 @@ func (j *repair) source(ctx context.Context, from, to int64) (batches []byte, ne
 		j.want.To = to
 		piece, err := j.read(ctx, from)
 		if err == nil {
+			j.noteGaps(from, piece)
 			return piece.Batches, piece.Next, nil
 		}
 		skip.To = piece.Next
 	}
 	return nil, 0, cmp.Or[error](ctx.Err(), &partition.DamageError{Damage: skip})
+}
+
+func (j *repair) noteGaps(from int64, piece replication.Piece) {
+	for b, err := range record.Split(piece.Batches) {
+		if err != nil { // the log refuses the piece
+			return
+		}
+		j.gaps.add(from, b.BaseOffset())
+		from = b.NextOffset()
+	}
+	j.gaps.add(from, piece.Next)
 }
 
 // read keeps the reason for a missing piece. One that may pass outweighs a loss.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
@@ -102,5 +103,24 @@ func TestARepairGivesWayToSmallWrites(t *testing.T) {
 			time.Sleep(5 * time.Millisecond)
 		}
 		require.Greater(t, n.b.background.Paused(), time.Second)
+	})
+}
+
+func TestEveryReplicaReportsAnAcceptedLoss(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		c.createTopic("t", []int32{1, 2})
+		for range 3 {
+			c.nodes[1].must("t", largeValue)
+		}
+		c.nodes[1].flip(30_000)
+		c.nodes[2].flip(30_000)
+		require.Equal(t, []string{private.ScrubLost}, c.nodes[1].scrub(false))
+		require.Empty(t, c.nodes[1].losses)
+		for _, n := range []*clusterNode{c.nodes[1], c.nodes[2]} {
+			require.Equal(t, []string{private.ScrubGivenUp}, n.scrub(true))
+			require.Len(t, n.losses, 1)
+			require.Equal(t, dataloss.Event{Kind: dataloss.GivenUp, Topic: "t", Broker: n.id, From: 1, Committed: 2}, <-n.losses)
+		}
 	})
 }

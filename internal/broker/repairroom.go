@@ -67,5 +67,6 @@ func (j *repair) rest(err error) time.Duration {
 
 // rewrite repairs damage within these limits.
 func (j *repair) rewrite(ctx context.Context, d partition.Damage, source partition.RepairSource, acceptGaps bool) error {
+	j.gaps = lostOffsets{}
 	return j.r.log().Repair(ctx, d, partition.RepairOptions{Source: source, AcceptGaps: acceptGaps, Room: j.room, Pace: j.pace})
 }

@@ -19,10 +19,12 @@ const (
 	IncompleteLeader Kind = "incomplete_leader"
 	// Truncation is a follower's removal of records below its high watermark.
 	Truncation Kind = "truncation"
+	// GivenUp is the removal of damaged records that no replica has. An operator has asked for it.
+	GivenUp Kind = "given_up"
 )
 
 // Kinds lists all kinds.
-var Kinds = []Kind{UncleanElection, EmptyLeader, IncompleteLeader, Truncation}
+var Kinds = []Kind{UncleanElection, EmptyLeader, IncompleteLeader, Truncation, GivenUp}
 
 // summary says what has happened.
 func (k Kind) summary() string {
@@ -35,6 +37,8 @@ func (k Kind) summary() string {
 		return "the most complete log that is left became the leader, and acknowledged records may be missing from it"
 	case Truncation:
 		return "a follower removed committed records that its new leader does not have"
+	case GivenUp:
+		return "damaged records that no replica has were given up"
 	}
 	return "records may be lost"
 }
@@ -44,7 +48,7 @@ type Event struct {
 	Kind      Kind   `json:"-"`
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Broker is the new leader, or the follower that has truncated.
+	// Broker is the new leader, or the replica that has removed the records.
 	Broker int32 `json:"broker"`
 	// From is the first offset that may be lost, or model.NoOffset if the broker has not told where its log ends.
 	From int64 `json:"from"`
@@ -60,7 +64,7 @@ func (e Event) String() string {
 		return where + " (offsets unknown)"
 	case e.Committed <= e.From:
 		return fmt.Sprintf("%s (offsets from %d on)", where, e.From)
-	case e.Kind == Truncation:
+	case e.Kind == Truncation || e.Kind == GivenUp:
 		return fmt.Sprintf("%s (offsets %d to %d)", where, e.From, e.Committed-1)
 	}
 	return fmt.Sprintf("%s (offsets %d to at least %d)", where, e.From, e.Committed-1)

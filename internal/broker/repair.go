@@ -46,6 +46,7 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 		s.reader = replication.NewRangeReader(b.o.Peers, b.Config().Replication.SocketTimeout)
 		s.repairs.Add(nil)
 	}
+	r.stored.CheckFolder(ctx)
 	s.mu.Lock()
 	d := s.mu.replicas[r]
 	if s.mu.repairing = d; d == nil {

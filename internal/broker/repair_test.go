@@ -124,3 +124,34 @@ func TestEveryReplicaReportsAnAcceptedLoss(t *testing.T) {
 		}
 	})
 }
+
+func TestAFolderRemovedUnderARunningBrokerIsFetchedAgain(t *testing.T) {
+	for _, id := range []int32{1, 2} {
+		run(t, func(t *testing.T) {
+			c := newCluster(t, 2)
+			c.createTopic("t", []int32{1, 2})
+			c.nodes[1].must("t", "a")
+			n, before := c.nodes[id], c.partition("t").Incarnation(id)
+			require.NoError(t, n.fs.RemoveAll("data/t-0"))
+			n.scrub(false)
+			c.settles("t")
+			require.Greater(t, c.partition("t").Incarnation(id), before)
+			require.Equal(t, []string{"t-0"}, n.folders("t-0"))
+			require.EqualValues(t, 1, n.replica("t").log().LogEndOffset())
+		})
+	}
+}
+
+func TestTheRemovedFolderOfTheOnlyReplicaIsNotReplaced(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		n := c.nodes[1]
+		c.createTopic("t", []int32{1})
+		n.must("t", "a")
+		require.NoError(t, n.fs.RemoveAll("data/t-0"))
+		require.Equal(t, []string{private.ScrubUnreadable}, n.scrub(false))
+		time.Sleep(time.Minute)
+		require.EqualValues(t, model.NoLeader, c.partition("t").Leader)
+		require.Empty(t, n.folders("t-0"))
+	})
+}

@@ -260,7 +260,7 @@ func (b *Broker) scrubReplica(ctx context.Context, sc *scrub, r *replica, stream
 	s := &b.damage
 	var res partition.ScrubResult
 	var err error
-	rebuilt, job := 0, r.stored.BeginScrub(0)
+	rebuilt, job := 0, r.stored.BeginScrub(ctx, 0)
 	for pause := time.Duration(0); !res.Done; pause = b.background.Pause(stream, int(res.Bytes), time.Now()) {
 		if !b.loops.Sleep(ctx, pause, nil) {
 			return

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 )
 
 // ErrReplaced means that the path of an open directory leads to another one now (logdir.D8).
@@ -55,4 +56,10 @@ func (d *Dir) change(op func() error) error {
 		return err
 	}
 	return d.retry(op)
+}
+
+// InPlace reports whether the path still leads to a log directory, and not to the empty mount point of its disk.
+func (d *Dir) InPlace() bool {
+	_, err := d.fs.Stat(filepath.Join(d.path, metaFile))
+	return err == nil
 }

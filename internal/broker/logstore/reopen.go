@@ -3,6 +3,7 @@ package logstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -16,7 +17,7 @@ import (
 )
 
 // A lack of space or file descriptors can keep a log from being opened, or interrupt a change of its files. So can a disk that
-// fails reads. The log is offline then. Reopen does for that one log what a restart would do (logstore.L8).
+// fails reads, or files that were removed by hand. The log is offline then. Reopen does for that one log what a restart would do (logstore.L8).
 
 // mayPass reports whether the reason why a log is offline can end without a restart.
 func mayPass(err error) bool {
@@ -29,7 +30,8 @@ func (s *Store) Interrupted() loop.Hint { return s.interrupted }
 
 // Reopenable reports whether the log is offline for a reason that passes.
 func (l *Log) Reopenable() bool {
-	if !mayPass(l.Err()) || l.dir().offline() {
+	lacksFile := l.Partition() != nil && errors.Is(l.Err(), fs.ErrNotExist)
+	if !mayPass(l.Err()) && !lacksFile || l.dir().offline() {
 		return false
 	}
 	return l.home().path != "" || l.home().uncreated
@@ -78,7 +80,8 @@ func (l *Log) succeed(ctx context.Context, old *Log, spec *Spec, recoveries chan
 	if err != nil {
 		return h, nil, err
 	}
-	_ = failed.Close()                                                                       // it waits for changes in progress, and repeats why the log is offline
+	_ = failed.Close() // it repeats why the log is offline
+	failed.Abandon()
 	if cause := failed.Err(); errors.Is(cause, segment.ErrSync) && !vfs.IsFileLimit(cause) { // mutant: no-rewrite-at-reopen
 		if err := rewriteUnsynced(h.dir.FS(), failed); err != nil {
 			return h, nil, err
@@ -103,6 +106,12 @@ func (l *Log) findAgain(spec *Spec) (h home, err error) {
 		if h, err = l.s.create(spec); err != nil {
 			return h, err
 		}
+	case l.missingFolder() != nil && h.dir.InPlace():
+		if p := l.Partition(); p != nil {
+			p.Abandon()
+		}
+		h.dir.folders.Add(-1)
+		return home{dir: h.dir}, errLost
 	case h.isCopy:
 		path, err := h.dir.Promote(l.name, h.path)
 		if path == "" { // otherwise the next start would repeat a rename that is not durable
@@ -115,6 +124,24 @@ func (l *Log) findAgain(spec *Spec) (h home, err error) {
 	}
 	l.relocate(h)
 	return h, nil
+}
+
+// CheckFolder takes the log offline if its folder has been removed. Appends would otherwise go on, to a file that is open but has no name.
+func (l *Log) CheckFolder(ctx context.Context) {
+	_ = l.Do(ctx, Scrub, func(context.Context) error { // a deleted log needs no folder
+		if err := l.missingFolder(); err != nil && !l.Deleted() {
+			l.fail(err)
+		}
+		return nil
+	})
+}
+
+func (l *Log) missingFolder() error {
+	h := l.home()
+	if _, err := h.dir.FS().Stat(h.path); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("its folder has been removed: %w", err)
+	}
+	return nil
 }
 
 // rewriteAfterFailedSync is rewriteUnsynced for a log that stays offline until a restart. The next process cannot know of the

@@ -45,7 +45,8 @@ type LogScrub struct {
 }
 
 // BeginScrub begins to verify an open log from an offset on.
-func (l *Log) BeginScrub(from int64) *LogScrub {
+func (l *Log) BeginScrub(ctx context.Context, from int64) *LogScrub {
+	l.CheckFolder(ctx)
 	return &LogScrub{Log: l, cursor: partition.ScrubCursor{Offset: from}, end: l.Partition().LogEndOffset()}
 }
 
@@ -186,7 +187,7 @@ func (sc *scrubber) read(ctx context.Context) int64 {
 		if l.name != sc.at.log {
 			sc.at.log, sc.at.offset = l.name, 0
 		}
-		sc.current = l.BeginScrub(sc.at.offset)
+		sc.current = l.BeginScrub(ctx, sc.at.offset)
 	}
 	res, err := sc.current.Step(ctx, scrubStepBytes)
 	if err != nil && sc.current.Log.Err() == nil {

@@ -147,4 +147,4 @@ func (p editor) replace(s *swap) error {
 }
 
 // Files is the handle for other files that the owner keeps in the log's folder (partition.P13).
-func (p editor) Files() vfs.FS { return p.dir }
+func (p editor) Files() *vfs.Revocable { return p.dir }

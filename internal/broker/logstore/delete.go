@@ -17,60 +17,85 @@ import (
 	"github.com/kbroker/kbroker/partition/seglog"
 )
 
-// Delete removes logs whose owners have stopped using them, including logs that could not be opened. The folders are renamed durably
-// before it returns, so that a new topic can take the name. They are removed after file.delete.delay.ms, when readers have finished.
-func (s *Store) Delete(logs []*Log) {
+// Delete removes logs whose owners have stopped using them, including logs that could not be opened. It cancels their jobs and renames
+// their folders durably, so that a new topic can take the name. They are removed after file.delete.delay.ms, when readers have finished.
+func (s *Store) Delete(logs []*Log) { s.dispose(logs, false) }
+
+// Replace is Delete for logs whose replicas have got a new incarnation. Those that hold records become strays.
+func (s *Store) Replace(logs []*Log) { s.dispose(logs, true) }
+
+// deletePatience is how long a deletion may make no progress before it goes on in the background. The elections of all partitions on
+// this broker wait meanwhile.
+const deletePatience = 2 * time.Second
+
+var errNameTaken = errors.New("an earlier log of that name is still being deleted, because its disk is slow")
+
+func (s *Store) dispose(logs []*Log, keepRecords bool) {
 	if len(logs) == 0 {
 		return
 	}
-	renamed := map[*dir][]pendingDelete{}
+	byDir := map[*dir][]*Log{}
 	for _, l := range logs {
-		if f, ok := l.renameForDeletion(); ok {
-			renamed[l.dir()] = append(renamed[l.dir()], f)
+		if l.giveUp(); l.home().path != "" {
+			byDir[l.dir()] = append(byDir[l.dir()], l)
+			s.leaving.Store(l.name, l)
 		}
-	}
-	for _, d := range s.dirs {
-		if len(renamed[d]) == 0 {
-			continue
-		}
-		// One sync covers all renames. Files are removed only after it, or a crash could leave half a log under its live name.
-		if err := d.FS().SyncDir(d.Path()); vfs.IsTransient(err) {
-			for i := range renamed[d] {
-				renamed[d][i].unsynced = true
-			}
-		} else if err != nil {
-			s.o.Logger.Error("deleted partition's folder cannot be moved out of the way", zap.String("dir", d.Path()), zap.Error(err))
-			continue
-		}
-		d.trash.add(renamed[d]...)
 	}
 	s.forget(logs)
-}
-
-// Replace is Delete for logs whose replicas have got a new incarnation. Those that hold records become strays.
-func (s *Store) Replace(logs []*Log) {
-	var empty, kept []*Log
-	for _, l := range logs {
-		if path := l.home().path; path == "" || replacedState(l.dir(), path) != logdir.Stray {
-			empty = append(empty, l)
+	for _, d := range s.dirs {
+		if len(byDir[d]) == 0 {
 			continue
 		}
-		l.setAside()
-		kept = append(kept, l)
+		progress := loop.NewHint()
+		// As in inParallel, this waits only for the disk, so the simulator need not schedule it.
+		s.deletions.Go(func() {
+			defer close(progress)
+			s.vacate(d, byDir[d], keepRecords, progress)
+		})
+		for waiting := true; waiting; {
+			select {
+			case _, waiting = <-progress:
+			case <-time.After(deletePatience):
+				s.rare.Warn("a deletion waits for a slow disk, and goes on in the background", zap.String("dir", d.Path()))
+				waiting = false
+			}
+		}
 	}
-	if len(kept) > 0 {
-		s.forget(kept)
-	}
-	s.Delete(empty)
 }
 
-// setAside closes the log and durably makes its folder a stray. If that fails, it happens when a new folder needs the name.
-func (l *Log) setAside() {
-	l.giveUp()
-	live := l.home().path
-	if p := l.Partition(); p != nil {
-		p.Abandon()
+// vacate frees the names of logs in one directory (logstore.L10).
+func (s *Store) vacate(d *dir, logs []*Log, keepRecords bool, progress loop.Hint) {
+	var renamed []pendingDelete
+	for _, l := range logs {
+		defer s.leaving.CompareAndDelete(l.name, l)
+		if p := l.Partition(); p != nil {
+			p.Abandon() // it waits for the file operations that have begun
+		}
+		if keepRecords && replacedState(d, l.home().path) == logdir.Stray {
+			l.setAside()
+		} else if f, ok := l.renameForDeletion(); ok {
+			renamed = append(renamed, f)
+		}
+		progress.Wake()
 	}
+	if len(renamed) == 0 {
+		return
+	}
+	// One sync covers all renames. Files are removed only after it, or a crash could leave half a log under its live name.
+	err := d.FS().SyncDir(d.Path())
+	if err != nil && !vfs.IsTransient(err) {
+		s.o.Logger.Error("deleted partition's folder cannot be moved out of the way", zap.String("dir", d.Path()), zap.Error(err))
+		return
+	}
+	for _, f := range renamed {
+		f.unsynced = err != nil
+		d.trash.add(f)
+	}
+}
+
+// setAside durably makes the folder a stray. If that fails, it happens when a new folder needs the name.
+func (l *Log) setAside() {
+	live := l.home().path
 	path, err := l.dir().Mark(l.name, live, logdir.Stray)
 	if path != "" {
 		l.dir().folders.Add(-1)
@@ -89,18 +114,15 @@ func (s *Store) forget(logs []*Log) {
 	s.mu.logs = slices.DeleteFunc(s.mu.logs, (*Log).Deleted)
 }
 
-// renameForDeletion closes the log and renames its folder, without a sync. It reports whether there is a folder to remove.
+// renameForDeletion renames the folder, without a sync. It reports whether there is a folder to remove.
 func (l *Log) renameForDeletion() (f pendingDelete, ok bool) {
-	if l.giveUp() {
+	if l.jobs.any() {
 		f.busy = l
 	}
 	f.due = time.Now()
 	live := l.home().path
 	if p := l.Partition(); p != nil {
 		f.due = f.due.Add(p.Config().FileDeleteDelay)
-		p.Abandon() // before the rename: a flush that misses the folder would suspect the disk
-	} else if live == "" {
-		return f, false
 	}
 	var err error
 	f.path, err = l.dir().MarkUnsynced(l.name, live, logdir.PendingDelete)
@@ -140,11 +162,7 @@ type trash struct {
 	*loop.WorkQueue[*pendingDelete]
 }
 
-func (t trash) add(list ...pendingDelete) {
-	for _, f := range list {
-		t.AddAt(&f, f.due)
-	}
-}
+func (t trash) add(f pendingDelete) { t.AddAt(&f, f.due) }
 
 // closeLogs closes the logs that are still open. The next start removes their folders. Apache Kafka would load them first.
 func (t trash) closeLogs(fsys vfs.FS) {

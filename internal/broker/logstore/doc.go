@@ -6,7 +6,10 @@
 //	                       |  ^
 //	                       Move: the Log stays the same, its Partition and Dir change
 //
-// Each directory has its own loops for syncs, checkpoints, retention and removal, so a slow disk delays no other disk's work. An idle
+// Every change of a log other than an append is a job, and runs through Log.Do (jobs.go). The table in kinds.go says which jobs run together,
+// wait or cancel each other. state.go has the life cycle.
+//
+// Each directory has its own workers for syncs, checkpoints, retention and removal, so a slow disk delays no other disk's work. An idle
 // log owns no goroutine, timer or open file.
 //
 // Invariants:
@@ -16,14 +19,15 @@
 //	logstore.L2  A checkpoint never describes other records than the log holds. It is rewritten after a truncation before the next append, and
 //	    before a new log with the name of an older one is used.
 //	logstore.L3  No checkpoint is written before the first Activate. It would leave out the logs that are not open yet.
-//	logstore.L4  A log is never copied and rewritten at the same time (Log.BeginRewrite).
+//	logstore.L4  A log is never copied and rewritten at the same time (kinds.go).
 //	logstore.L5  A crash during a move leaves the original in place, or a complete copy that its directory lists (move.go).
 //	logstore.L6  The log start survives a crash once Log.SyncLogStart has returned, also across a move.
 //	logstore.L7  A full disk or a lack of file descriptors never takes a directory offline.
 //	logstore.L8  Whatever has failed for such a reason is tried again: logs (reopen.go), checkpoints, moves and removals.
 //	logstore.L9  While a directory is full, retention and removals do not wait for their intervals (space.go).
+//	logstore.L10 No new log gets the name of a deleted one while a file operation of that can still arrive (delete.go).
 //
 // Lock order: the lock that Owner.SwapLog takes, dir.checkpointing, the locks of a partition, Store.unclaimed, and then the leaf locks
-// (Store.mu, dirMoves.mu and those of a directory's queues). The store holds none of its locks while it calls an Owner or
+// (Store.mu, or dirMoves.mu before Log.jobs and the queues). The store holds none of its locks while it calls an Owner or
 // Options.DirFailed.
 package logstore

@@ -99,6 +99,12 @@ func (js *jobs) ruleLocked(kind, earlier Kind) byte {
 	return rule
 }
 
+func (js *jobs) any() bool {
+	js.Lock()
+	defer js.Unlock()
+	return len(js.line) > 0
+}
+
 func (js *jobs) firstLocked(kind Kind) *job {
 	if i := slices.IndexFunc(js.line, func(j *job) bool { return j.kind == kind }); i >= 0 {
 		return js.line[i]

@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition"
 )
@@ -74,6 +75,9 @@ func (l *Log) Dir() *logdir.Dir { return l.dir().Dir }
 func (l *Log) dir() *dir { return l.state.Load().dir }
 
 func (l *Log) home() home { return l.state.Load().home }
+
+// files is the access to the log's folder, which a deletion revokes.
+func (l *Log) files() *vfs.Revocable { return l.Partition().By(removal.None()).Files() }
 
 // Err returns a KAFKA_STORAGE_ERROR if the log could not be opened or is known to have failed since.
 func (l *Log) Err() error { return l.state.Load().err }

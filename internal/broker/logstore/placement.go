@@ -21,6 +21,9 @@ func (s *Store) create(spec *Spec) (home, error) {
 	if len(candidates) == 0 {
 		return home{dir: s.dirs[0]}, fmt.Errorf("every log directory is offline: %w", s.dirs[0].Err())
 	}
+	if _, taken := s.leaving.Load(spec.Name); taken {
+		return home{dir: candidates[0], uncreated: true}, errNameTaken
+	}
 	var errs []error
 	for len(candidates) > 0 {
 		d := s.reserve(candidates, spec.Name)

@@ -21,6 +21,9 @@ import (
 
 // mayPass reports whether the reason why a log is offline can end without a restart.
 func mayPass(err error) bool {
+	if errors.Is(err, errNameTaken) {
+		return true
+	}
 	failedRead := vfs.IsReadError(err) || errors.Is(err, segment.ErrUnreadable)
 	return vfs.IsTransient(err) || failedRead && !errors.Is(err, segment.ErrSync) // mutant: permanent-read-error
 }
@@ -154,7 +157,7 @@ func (l *Log) rewriteAfterFailedSync(ctx context.Context) {
 		failed := l.Partition()
 		_ = failed.Close() // it repeats why the log is offline
 		l.advance(offline, nil)
-		return rewriteUnsynced(l.dir().FS(), failed)
+		return rewriteUnsynced(l.files(), failed)
 	})
 	if err != nil && ctx.Err() == nil && !l.Deleted() {
 		l.s.rare.Error("records may be in memory only after a failed sync; restart the machine or mount the disk again "+

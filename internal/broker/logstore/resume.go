@@ -23,10 +23,7 @@ func (l *Log) verificationPath() string {
 
 // StoreVerification durably replaces the state of the log's verification. Nil removes it. It must be part of a Verification.
 func (l *Log) StoreVerification(state []byte) error {
-	if l.Deleted() { // its directory may already be that of another log
-		return nil
-	}
-	fsys := l.dir().FS()
+	fsys := l.files()
 	if state != nil {
 		return vfs.WriteFileAtomic(fsys, l.verificationPath(), state)
 	}
@@ -39,7 +36,7 @@ func (l *Log) StoreVerification(state []byte) error {
 
 // LoadVerification returns what StoreVerification has stored, or nil.
 func (l *Log) LoadVerification() ([]byte, error) {
-	state, err := vfs.ReadFile(l.dir().FS(), l.verificationPath())
+	state, err := vfs.ReadFile(l.files(), l.verificationPath())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -94,10 +94,8 @@ func (l *Log) relocate(h home) {
 	})
 }
 
-// giveUp refuses further jobs and cancels the present ones, without waiting. It reports whether there were any.
-func (l *Log) giveUp() (hadJobs bool) {
+// giveUp refuses further jobs and cancels the present ones, without waiting.
+func (l *Log) giveUp() {
 	l.advance(gone, nil)
-	j := l.enter(context.Background(), Deletion, nil, nil)
-	defer j.end()
-	return !j.mayRun()
+	l.enter(context.Background(), Deletion, nil, nil).end()
 }

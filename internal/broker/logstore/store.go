@@ -54,6 +54,9 @@ type Store struct {
 	moves     dirMoves
 	repair    *repair   // nil unless one is under way
 	gone      []goneLog // since the last Activate
+	// leaving holds the deleted logs whose folders still have their names, by name, and deletions the goroutines that rename them.
+	leaving   sync.Map
+	deletions sync.WaitGroup
 	// loaded is set by the first Activate: every log from before the start has been looked for.
 	loaded atomic.Bool
 	// whenLoaded is closed at that moment.
@@ -190,6 +193,7 @@ func (s *Store) inParallel(n int, fn func(i int)) {
 // have ended, and the owners must have stopped appending.
 func (s *Store) Close() (clean map[*logdir.Dir]bool, err error) {
 	clean = map[*logdir.Dir]bool{}
+	s.deletions.Wait()
 	s.moves.close()
 	for _, d := range s.dirs {
 		d.trash.closeLogs(d.FS())

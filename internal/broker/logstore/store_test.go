@@ -274,3 +274,40 @@ func TestCordonedDirectoryIsTheLastResort(t *testing.T) {
 		require.Equal(t, "a", f.open(3)[0].Dir().Path())
 	})
 }
+
+// logstore.L10.
+func TestAStalledJobOfADeletedLogNeitherDelaysNorHarmsOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startEmpty(t, "log.retention.ms=1000", "cordoned.log.dirs=b")
+		old := f.open(0)[0]
+		f.write(old, 3)
+		stall := make(chan struct{})
+		f.faults.SetHook(func(c faultfs.Call) error {
+			if c.Op == faultfs.OpRemove && strings.HasSuffix(c.Path, "0.log.deleted") {
+				<-stall
+			}
+			return nil
+		})
+		time.Sleep(100 * time.Second)
+		began := time.Now()
+		f.Delete([]*Log{old})
+		require.Equal(t, deletePatience, time.Since(began))
+		f.write(f.open(1)[0], 1)
+
+		specs := []Spec{{Name: old.name, TopicID: old.topicID, Incarnation: 1, Owner: f,
+			Config: func() (*config.Topic, error) { return f.o.Config().Topic(nil) }}}
+		waiting := f.Open(t.Context(), specs)
+		f.Activate(waiting)
+		require.Contains(t, f.Shortages(1)[0].Message, "still being deleted")
+		require.Nil(t, f.Reopen(t.Context(), waiting, specs)[0])
+		close(stall)
+		synctest.Wait()
+		logs := f.Reopen(t.Context(), waiting, specs)
+		f.Activate(logs)
+		f.write(logs[0], 2)
+		logs[0].Flush()
+		time.Sleep(2 * time.Minute)
+		require.Equal(t, 2, f.folders())
+		require.Len(t, content(t, start(t, f.fs.CrashClone(1, 0)).open(0, 1)[0].Partition()), 2)
+	})
+}

@@ -19,7 +19,14 @@ func (s *Store) completeMove(ctx context.Context, m *dirMove) error {
 	if err := m.future.Load().Flush(); err != nil {
 		return err
 	}
-	err := l.Do(ctx, Swap, func(context.Context) error { return l.owner.SwapLog(func() error { return m.swap(ctx) }) })
+	err := l.Do(ctx, Swap, func(context.Context) error {
+		original := l.files()
+		err := l.owner.SwapLog(func() error { return m.swap(ctx) })
+		if err == nil { // readers keep their open files, but a late sync must not write to a path that another log may get
+			original.Revoke(partition.ErrDeleted)
+		}
+		return err
+	})
 	if err != nil {
 		l.HandleError(l.Partition().Err())
 		return err

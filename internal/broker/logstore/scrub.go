@@ -28,6 +28,8 @@ const (
 	firstScrubDelay = time.Hour
 	// scrubPoll bounds the time until a new rate applies, and the work that a crash undoes.
 	scrubPoll = time.Minute
+	// scrubRetry is the pause at a segment that another job is replacing. That takes long on a slow disk.
+	scrubRetry = 10 * time.Millisecond
 	// scrubStepBytes is the size of one step. A step costs at least minScrubStepBytes, so that many small logs are paced too.
 	scrubStepBytes    = 1 << 20
 	minScrubStepBytes = 64 << 10
@@ -52,7 +54,7 @@ func (l *Log) BeginScrub(ctx context.Context, from int64) *LogScrub {
 
 // Step verifies about maxBytes. Damage is reported to Options.Damaged. After an error the scrub of this log is over.
 func (s *LogScrub) Step(ctx context.Context, maxBytes int64) (res partition.ScrubResult, err error) {
-	l := s.Log
+	l, from := s.Log, s.cursor.Offset
 	err = l.Do(ctx, Scrub, func(context.Context) (err error) {
 		res, err = l.Partition().Scrub(&s.cursor, maxBytes)
 		return err
@@ -68,6 +70,9 @@ func (s *LogScrub) Step(ctx context.Context, maxBytes int64) (res partition.Scru
 			zap.Stringer("partition", l.name), zap.String("dir", l.Dir().Path()), zap.Int("segments", res.Rebuilt))
 	}
 	res.Done = res.Done || err != nil || s.cursor.Offset > s.end
+	if !res.Done && res.Bytes <= 1 && s.cursor.Offset == from {
+		l.s.o.Loops.Sleep(ctx, scrubRetry, nil)
+	}
 	return res, err
 }
 

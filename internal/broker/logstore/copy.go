@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"errors"
 	"fmt"
 	"math"
 
@@ -34,8 +33,8 @@ func (m *dirMove) copyChunk(from *partition.Partition) (int, error) {
 	n := 0
 	if have.LogEnd < want.LogEnd {
 		data, err := readChunk(from, have.LogEnd)
-		// After a truncation during the read, the chunk may not continue the copy.
-		if from.Generation() != m.generation || errors.Is(err, partition.ErrBelowLocalStart) {
+		// After a truncation or retention during the read, the chunk may not continue the copy.
+		if from.Generation() != m.generation || from.LocalStart() > have.LogEnd {
 			return m.copyChunk(from)
 		}
 		if err != nil {

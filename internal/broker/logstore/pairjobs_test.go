@@ -121,7 +121,7 @@ var pairJobs = [jobKinds]struct {
 	Repair:       {run: (*pairWorld).repair, done: whole},
 	Move:         {run: (*pairWorld).move, done: moved},
 	Swap:         {run: (*pairWorld).swap, done: moved},
-	Reopen:       {run: (*pairWorld).reopen, done: whole},
+	Reopen:       {run: (*pairWorld).reopen, done: func(_ *pairWorld, p *partition.Partition) bool { return p.Err() == nil }},
 	Deletion:     {run: (*pairWorld).recreate, done: whole},
 }
 

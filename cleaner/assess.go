@@ -129,6 +129,9 @@ func AssessUploaded(l Log, cleanUpTo, tierEnd int64, now time.Time) (Assessment,
 			break
 		}
 		newest, _, err := s.MaxTime()
+		if s.Retired() { // retention has dropped it meanwhile
+			continue
+		}
 		if err != nil {
 			return a, err
 		}
@@ -139,7 +142,9 @@ func AssessUploaded(l Log, cleanUpTo, tierEnd int64, now time.Time) (Assessment,
 			break
 		}
 		a.DirtyBytes += s.Size()
-		if first, err := s.FirstTime(); err != nil {
+		if first, err := s.FirstTime(); s.Retired() {
+			continue
+		} else if err != nil {
 			return a, err
 		} else if oldest < 0 || first < oldest {
 			oldest = first

@@ -96,7 +96,7 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 	defer func() { _ = f.Close() }() // read only
 	buf, release := borrowRecoveryBuffer(w.s.Size())
 	defer release()
-	from := w.checker.Pos()
+	from, generation := w.checker.Pos(), p.Generation()
 	done, err := w.checker.Run(f, x, segment.Visitor{
 		Buf:   buf[:0:min(int64(cap(buf)), max(tinyLog, maxBytes))],
 		Batch: w.batch, Hole: stopAtNewHole,
@@ -109,6 +109,9 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 	case errors.Is(err, errNewHole):
 		res.Bytes += w.s.Size()
 		w.fromStart, done, err = false, true, w.s.Examine(f, p.withEpochs())
+		if p.Generation() != generation { // a truncation has kept the hole from being recorded
+			return seglog.ErrChanged
+		}
 	case done && len(w.s.Holes()) == 0 && w.indexes.Wrong(w.checker.Pos()):
 		w.s.SuspectIndex()
 	}

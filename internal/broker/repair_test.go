@@ -116,11 +116,11 @@ func TestEveryReplicaReportsAnAcceptedLoss(t *testing.T) {
 		c.nodes[1].flip(30_000)
 		c.nodes[2].flip(30_000)
 		require.Equal(t, []string{private.ScrubLost}, c.nodes[1].scrub(false))
-		require.Empty(t, c.nodes[1].losses)
+		require.Empty(t, c.lossKinds())
 		for _, n := range []*clusterNode{c.nodes[1], c.nodes[2]} {
 			require.Equal(t, []string{private.ScrubGivenUp}, n.scrub(true))
-			require.Len(t, n.losses, 1)
-			require.Equal(t, dataloss.Event{Kind: dataloss.GivenUp, Topic: "t", Broker: n.id, From: 1, Committed: 2}, <-n.losses)
+			require.Len(t, c.lossKinds(), int(n.id))
+			require.Equal(t, dataloss.Event{Kind: dataloss.GivenUp, Topic: "t", Broker: n.id, From: 1, Committed: 2}, c.losses[n.id-1])
 		}
 	})
 }

@@ -157,7 +157,7 @@ func lacks(offset int64) func(*pairWorld, *partition.Partition) bool {
 
 func compact(ctx context.Context, l *Log) error {
 	log := l.Partition().By(removal.Compaction())
-	if len(log.Segments()) == 1 { // after a move
+	if _, sealed := log.NextSegment(10); !sealed { // a move has merged the segments
 		log.SetHighWatermark(pairRecords)
 		if _, err := l.Roll(); err != nil {
 			return err

@@ -136,14 +136,16 @@ func (w *pairWorld) finish(results []chan error) {
 // repeats reports whether a job with this result has a good reason to need a second attempt.
 func (w *pairWorld) repeats(kind Kind, err error) bool {
 	switch {
+	case errors.Is(err, ErrCanceled):
+		return true
 	case kind == Reclaim || w.has(Reopen) && kind != Reopen: // they have skipped a busy or an offline log
 		return true
 	case errors.Is(err, record.ErrCorrupt) || errors.As(err, new(*partition.DamageError)):
-		return w.damaged() >= 0
+		return w.damaged() >= 0 || kind == Verification && w.has(Truncation) // it has read past the new end
 	case errors.Is(err, seglog.ErrChanged) || errors.Is(err, fs.ErrNotExist):
 		return kind == Repair || kind == Verification // both keep what they have done, but a pass of the cleaner would start over
 	}
-	return errors.Is(err, ErrCanceled)
+	return false
 }
 
 // verifyNoHarm comes before the repair, which would hide a hole that the jobs have made.

@@ -122,7 +122,12 @@ func (l *Log) SetCompactedOffset(offset int64) {
 func (l *Log) HighWatermarkChanged() { l.s.markDirty(highWatermarks) }
 
 // BoundsChanged schedules a checkpoint of the log start and the recovery point.
-func (l *Log) BoundsChanged() { l.s.markDirty(logStarts, recoveryPoints) }
+func (l *Log) BoundsChanged() {
+	l.s.markDirty(logStarts, recoveryPoints)
+	if onlyDeletedRecords(l.Partition()) {
+		l.dir().upkeep.Add(l)
+	}
+}
 
 // Roll seals the active segment and syncs it, and returns the base offset of the next one. It must be part of a job.
 func (l *Log) Roll() (base int64, err error) {

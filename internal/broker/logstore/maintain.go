@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/partition"
 )
 
 // task is periodic work. It runs after first, and then at every interval.
@@ -102,6 +103,7 @@ func (l *Log) needsUpkeep() {
 
 // upkeep removes the files of dropped segments and enforces flush.ms.
 func upkeep(ctx context.Context, l *Log) {
+	expired := false
 	_ = l.Try(ctx, Upkeep, l.needsUpkeep, func(context.Context) error {
 		flushDue, more := l.Partition().Upkeep(time.Now())
 		if flushDue {
@@ -110,6 +112,25 @@ func upkeep(ctx context.Context, l *Log) {
 		if more {
 			l.needsUpkeep()
 		}
+		expired = expiredAsAWhole(l.Partition())
 		return nil
 	})
+	if expired {
+		l.retain(ctx)
+	}
+}
+
+func onlyDeletedRecords(p *partition.Partition) bool {
+	return p != nil && p.LogStartOffset() == p.LogEndOffset() && p.Size() > 0
+}
+
+// expiredAsAWhole reports whether the leader's retention has left a follower nothing but an active segment to free. Younger records wait
+// for the next check, because some applications delete all of theirs every few seconds.
+func expiredAsAWhole(p *partition.Partition) bool {
+	if !onlyDeletedRecords(p) || p.Config().Retention < 0 {
+		return false
+	}
+	segments := p.Segments()
+	newest, err := p.NewestTime(segments[len(segments)-1])
+	return err == nil && time.Since(newest) > p.Config().Retention
 }

@@ -47,7 +47,9 @@ var topicKinds = []topicKind{
 	{name: "plain", partitions: 2, consumed: true},
 	{name: "archive", partitions: 1, age: month},
 	{name: "sized", partitions: 1, configs: "retention.bytes=8000", policy: policy{minRecords: 8000 / maxRecordBytes}},
-	{name: "windowed", partitions: 1, configs: "cleanup.policy=compact,delete retention.ms=20000", policy: policy{compact: true, maxAge: 20 * time.Second}},
+	// With large segments, the cleaner would keep merging new records into the first, which then never expires.
+	{name: "windowed", partitions: 1, configs: "cleanup.policy=compact,delete retention.ms=15000 internal.segment.bytes=1500",
+		policy: policy{compact: true, maxAge: 15 * time.Second}},
 	{name: "held", partitions: 1, configs: compacted + "compaction.coordination.groups=" + holdingGroup, policy: policy{compact: true, held: true}},
 	{name: "compacted", partitions: 2, configs: compacted, policy: policy{compact: true}, transactional: true},
 	{name: "tiered", partitions: 1, configs: tiered, transactional: true, consumed: true},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -97,7 +98,9 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 // openFolder opens the log, or a copy of it, and fills in the options that both share.
 func (l *Log) openFolder(ctx context.Context, d *dir, path string, o partition.Options) (*partition.Partition, error) {
 	o.FS, o.Dir, o.TP, o.Files = d.FS(), path, l.name, l.s.o.Files
-	o.ProducerIDExpiration = l.s.o.Config().Log.ProducerIDExpiration
+	if l.s.o.ClockTrusted(time.Now()) { // otherwise all producers are loaded, and stay until expireProducers may run
+		o.ProducerIDExpiration = l.s.o.Config().Log.ProducerIDExpiration
+	}
 	o.Damaged, o.SetAside = l.reportDamage, l.setAsideIn(d)
 	return partition.Open(ctx, o)
 }

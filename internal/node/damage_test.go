@@ -159,7 +159,8 @@ func TestRecordsThatNoReplicaHas(t *testing.T) {
 			require.Equal(t, 1.0, c.nodes[2].total("kbroker_damaged_ranges"))
 
 			c.expectCommand(0, "scrub t --accept-loss", "t-0 2 7-7 given up")
-			c.expectCommand(0, "health")
+			c.expectCommand(1, "health", "were given up", "t-0 on broker 2 (offsets 7 to 7)")
+			require.Equal(t, 1.0, c.nodes[2].total("kbroker_data_loss_events_total"))
 			require.Equal(t, 1.0, c.nodes[2].total("kbroker_damage_given_up_offsets_total"))
 			require.NoError(t, c.nodes[2].stop())
 			require.NoError(t, c.nodes[2].start())

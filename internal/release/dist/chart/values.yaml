@@ -6,8 +6,10 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Every pod is a broker, with its ordinal as node.id. Drain the last pods before you lower this number.
+# Every pod is a broker, with its ordinal as node.id.
 replicas: 3
+# To lower `replicas`, first drain the brokers of the last pods and list their ids here.
+drainedBrokers: []
 # This many of the first pods also vote in the metadata quorum. It cannot change after the installation.
 controllers: 3
 # With `preferred`, voters share a machine only if the scheduler finds no better place. With `required`, they share one only if

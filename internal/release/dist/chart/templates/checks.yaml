@@ -13,3 +13,19 @@
     {{- fail "security.tlsSecret cannot be added or removed after the installation: updated pods could not reach the others" }}
   {{- end }}
 {{- end }}
+{{- $drained := .Values.drainedBrokers | default list | toStrings }}
+{{- /* An id that stayed in the list would confirm a later removal of a broker that has partitions again. */}}
+{{- range $drained }}
+  {{- if lt (int .) (int $.Values.replicas) }}
+    {{- fail (printf "broker %s is among the replicas: remove it from drainedBrokers, for example with --set-json drainedBrokers=[]" .) }}
+  {{- end }}
+{{- end }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kbroker.name" .) }}
+  {{- $running := int .spec.replicas }}
+  {{- $leaving := untilStep (int $.Values.replicas) $running 1 | toStrings }}
+  {{- range $leaving }}
+    {{- if not (has . $drained) }}
+      {{- fail (printf "this would remove brokers that may hold the only copy of a partition: keep them with --reuse-values or --set replicas=%d, or drain them and add --set 'drainedBrokers={%s}'" $running (join "," $leaving)) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

@@ -27,6 +27,14 @@ func isBitnamiVariable(name string) bool {
 	return strings.HasPrefix(name, bitnamiPrefix) || bitnamiVariable.MatchString(name)
 }
 
+func (l *loader) hasBitnamiVariables() bool {
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(l.variables)), isBitnamiVariable)
+}
+
+func (l *loader) bitnamiConfigDir() string {
+	return cmp.Or(l.variables["KAFKA_MOUNTED_CONF_DIR"], bitnamiVolume+"/config")
+}
+
 // bitnamiSpelling restores the underscore in the names of the listeners SASL_SSL and SASL_PLAINTEXT.
 var bitnamiSpelling = strings.NewReplacer("sasl.ssl", "sasl_ssl", "sasl.plaintext", "sasl_plaintext")
 
@@ -53,12 +61,12 @@ func (l *loader) readBitnamiProperties() {
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		base, command := strings.CutSuffix(name, "_COMMAND")
 		if key := keyOfVariable(base); command && isBitnamiVariable(name) && !l.sources.has(key) && l.variables[name] != "" {
-			l.variableProblem(name, "kbroker runs no commands: set "+base+" to the result")
+			l.variableProblem(name, "only the image's /etc/kafka/docker/run runs commands: use it in place of kbroker, or set "+base+" to the result")
 		}
 	}
 	l.env[clusterIDVariable] = cmp.Or(l.env[clusterIDVariable],
 		strings.TrimSpace(cmp.Or(l.variables["KAFKA_CLUSTER_ID"], l.variables["KAFKA_KRAFT_CLUSTER_ID"])))
-	if initial := l.variables["KAFKA_INITIAL_CONTROLLERS"]; initial != "" && l.sources.file == "" {
+	if initial := l.variables["KAFKA_INITIAL_CONTROLLERS"]; initial != "" && !l.userFile {
 		l.setDefault("controller.quorum.voters", initialController.ReplaceAllString(initial, "$1$2"), "KAFKA_INITIAL_CONTROLLERS")
 	}
 	l.chooseBitnamiDataDir()
@@ -77,17 +85,17 @@ func (l *loader) readBitnamiProperty(variable, key string) {
 	}
 }
 
-// chooseBitnamiDataDir uses the image's volume if it is mounted. It refuses to leave data in the default directory behind.
+// chooseBitnamiDataDir is for a binary that was copied into Bitnami's image. It uses that image's volume, and refuses to
+// leave data in the default directory behind.
 func (l *loader) chooseBitnamiDataDir() {
-	if l.sources.has("log.dir") {
+	if l.inImage() || l.sources.has("log.dir") {
 		return
 	}
 	if exists(bitnamiVolume) {
 		l.setDefault("log.dirs", filepath.Join(bitnamiVolume, "data"), bitnamiPrefix+"LOG_DIRS")
 	}
-	usual, chosen := orEmpty(brokerKeys.byName["log.dir"].Default), splitList(l.sources.value("log.dirs"))
-	hasData := func(dir string) bool { return exists(filepath.Join(dir, "meta.properties")) }
-	if l.sources.origin("log.dirs") == bitnamiPrefix+"LOG_DIRS" && hasData(usual) && !slices.ContainsFunc(chosen, hasData) {
+	usual, chosen := defaultLogDir(), splitList(l.sources.value("log.dirs"))
+	if l.sources.origin("log.dirs") == bitnamiPrefix+"LOG_DIRS" && holdsData(usual) && !slices.ContainsFunc(chosen, holdsData) {
 		l.variableProblem("log.dirs", fmt.Sprintf("Bitnami's variables choose %s, but this node's data is in %s: "+
 			"move it there, or set KAFKA_LOG_DIRS", strings.Join(chosen, ","), usual))
 	}
@@ -100,7 +108,7 @@ func exists(path string) bool {
 
 // mountedFile returns the path of a file in the image's configuration directories, or "" if neither has it.
 func (l *loader) mountedFile(name string) string {
-	for _, dir := range []string{cmp.Or(l.variables["KAFKA_MOUNTED_CONF_DIR"], bitnamiVolume+"/config"), "/opt/bitnami/kafka/config"} {
+	for _, dir := range []string{l.bitnamiConfigDir(), "/opt/bitnami/kafka/config"} {
 		if path := filepath.Join(dir, name); exists(path) {
 			return path
 		}
@@ -111,7 +119,7 @@ func (l *loader) mountedFile(name string) string {
 // readBitnamiSecurity configures TLS and SASL. The image's defaults do not apply to a node that has a file.
 func (l *loader) readBitnamiSecurity(protocols map[string]string) {
 	orDefault := func(variable, fallback string) string {
-		if l.sources.file != "" {
+		if l.userFile {
 			fallback = ""
 		}
 		return cmp.Or(l.variables[variable], fallback)

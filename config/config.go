@@ -48,6 +48,7 @@ type Config struct {
 	// droppedFromEnvironment is the part of DroppedProtections that Load has found in variables.
 	droppedFromEnvironment []string
 	firstUsers             []FirstUser
+	firstStart             FirstStart
 	// topic is the configuration of a topic without overrides.
 	topic *Topic
 	// brokerHalf is set by WithoutController.

@@ -2,7 +2,7 @@
 // environment and the command line, checks them, and gives the rest of the broker typed values.
 //
 // The cluster metadata stores dynamic changes; this package only validates and applies them. It opens no file except those
-// that the configuration names.
+// that the configuration names and, in the container image, those that show what is mounted (container.go).
 //
 //	defaults < --config FILE < KAFKA_* environment < --override < dynamic, cluster-wide < dynamic, this broker
 //	                                                                    |

@@ -72,6 +72,7 @@ func (c *Config) rebuild(defaults, own map[string]string) (*Config, Problems) {
 		return nil, l.problems
 	}
 	next.providers, next.droppedFromEnvironment, next.firstUsers = c.providers, c.droppedFromEnvironment, c.firstUsers
+	next.firstStart = c.firstStart
 	if next.brokerHalf = c.brokerHalf; c.brokerHalf {
 		next.Node.dropController()
 	}

@@ -27,10 +27,9 @@ var log4jLevels = map[string]string{
 }
 
 func (l *loader) readEnv(env []string) {
-	l.env, l.variables = map[string]string{}, map[string]string{}
+	l.env = map[string]string{}
 	for _, pair := range env {
 		name, val, _ := strings.Cut(pair, "=")
-		l.variables[name] = val
 		switch {
 		case name == clusterIDVariable:
 			l.env[name] = strings.TrimSpace(val)

@@ -47,7 +47,7 @@ func (l *loader) readVariableFile(variable, path string) string {
 
 // readImageVariables must run after all other sources have been read.
 func (l *loader) readImageVariables() {
-	bitnami := slices.ContainsFunc(slices.Sorted(maps.Keys(l.variables)), isBitnamiVariable)
+	bitnami := l.hasBitnamiVariables()
 	if bitnami {
 		l.readBitnamiProperties()
 	}

@@ -11,7 +11,7 @@ import (
 type Options struct {
 	// File is the path of a Java properties file; empty means none.
 	File string
-	// Env holds NAME=value pairs as os.Environ returns them; only KAFKA_ variables and CLUSTER_ID count.
+	// Env holds NAME=value pairs as os.Environ returns them; KAFKA_ variables, CLUSTER_ID and ImageRootVariable count.
 	Env []string
 	// Overrides holds key=value pairs from the command line.
 	Overrides []string
@@ -95,6 +95,8 @@ type loader struct {
 	listenersRead bool
 	// configured is set when a file or the environment configures the broker at all.
 	configured bool
+	// userFile is set if the properties file is the operator's, and not one of the container image.
+	userFile bool
 }
 
 func newLoader() *loader {
@@ -115,7 +117,7 @@ func Load(o Options) (*Config, *Report, error) {
 		return nil, &l.report, l.problems
 	}
 	c.providers, c.droppedFromEnvironment = l.providers, c.DroppedJavaProtections(l.javaOptions())
-	c.firstUsers = l.firstUsers
+	c.firstUsers, c.firstStart = l.firstUsers, l.describeFirstStart(c)
 	return c, &l.report, nil
 }
 
@@ -148,13 +150,19 @@ func (l *loader) warnf(format string, args ...any) {
 
 // readSources fills the static layer from the file, the environment and the overrides.
 func (l *loader) readSources(o Options) error {
+	l.variables = map[string]string{}
+	for _, pair := range o.Env {
+		name, val, _ := strings.Cut(pair, "=")
+		l.variables[name] = val
+	}
+	o.File = l.chooseFile(o.File)
 	uselessFile := false
 	if o.File != "" {
 		if err := l.sources.readFile(o.File); err != nil {
 			return err
 		}
 		l.configured = true
-		uselessFile = !slices.ContainsFunc(l.sources.keys(), func(key string) bool {
+		uselessFile = l.userFile && !slices.ContainsFunc(l.sources.keys(), func(key string) bool {
 			return lookupBrokerKey(key) != nil && strings.TrimSpace(l.sources.value(key)) != ""
 		})
 	}
@@ -171,11 +179,16 @@ func (l *loader) readSources(o Options) error {
 	}
 	l.readOverrides(o.Overrides)
 	l.readImageVariables()
+	if uselessFile {
+		if err := l.checkUselessFile(o.File); err != nil {
+			return err
+		}
+	}
+	if l.inImage() {
+		l.applyImageDefaults()
+	}
 	for _, key := range l.sources.keys() {
 		l.set(key, l.sources.value(key), l.sources.origin(key))
-	}
-	if uselessFile {
-		return l.checkUselessFile(o.File)
 	}
 	return nil
 }
@@ -183,7 +196,7 @@ func (l *loader) readSources(o Options) error {
 // checkUselessFile refuses a file without any broker setting. Its content was probably lost, and the defaults would start
 // a new, empty cluster on all addresses. The file is only a placeholder if other sources give roles and directories.
 func (l *loader) checkUselessFile(path string) error {
-	if l.sources.has("process.roles") && (l.sources.has("log.dirs") || l.sources.has("log.dir")) {
+	if l.sources.has("process.roles") && l.sources.hasAny("log.dirs", "log.dir") {
 		l.warnf("configuration file %s holds no broker setting", path)
 		return nil
 	}

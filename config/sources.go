@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/viper"
 )
@@ -82,6 +83,8 @@ func (s *sources) setOverride(key, val string) {
 }
 
 func (s *sources) has(key string) bool { return s.viper.IsSet(viperKey(key)) }
+
+func (s *sources) hasAny(keys ...string) bool { return slices.ContainsFunc(keys, s.has) }
 
 func (s *sources) value(key string) string { return s.viper.GetString(viperKey(key)) }
 

@@ -12,6 +12,9 @@ import (
 
 // withTrialDefaults spares the first consumer of a node without any configuration the wait for other members.
 func withTrialDefaults(o config.Options) config.Options {
+	if inImage() { // a mounted file may configure the node
+		return o
+	}
 	if o.File == "" && len(o.Overrides) == 0 && !slices.ContainsFunc(o.Env, func(v string) bool { return strings.HasPrefix(v, "KAFKA_") }) {
 		o.Overrides = []string{"group.initial.rebalance.delay.ms=0"}
 	}

@@ -213,8 +213,9 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 		Banner: out, Command: shellCommand(executable), Version: command.BuildVersion(version).Version,
 	})
 	if err != nil {
-		return err
+		return withContainerAdvice(err, cfg.Node.MetadataLogDir)
 	}
+	announceStart(out, cfg.Node.ID)
 	for _, w := range advertisedWarnings(ctx, cfg) {
 		log.Warn(w)
 	}

@@ -89,7 +89,8 @@ func (v *conversion) run() (*offline.Result, error) {
 	if v.save != "" {
 		return offline.Save(o, v.from, v.save)
 	}
-	return v.convert(o)
+	result, err := v.convert(o)
+	return result, withContainerAdvice(err, cfg.Node.MetadataLogDir)
 }
 
 func describeConversion(r *offline.Result) string {

@@ -31,7 +31,7 @@ func readyCommand(out io.Writer) *cobra.Command {
 		Example: "  kbroker ready --config server.properties",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, _, err := load(o)
+			cfg, err := loadRunning(o)
 			if err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/firststart"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
@@ -71,6 +72,9 @@ func FormatWith(o Options, b quorum.Bootstrap) error {
 // prepareDirs checks that the directories hold no cluster, and stores the first records. They precede the metadata log,
 // so a format that a crash interrupts can be repeated and never leaves a cluster without them.
 func prepareDirs(o Options, dirs *disks.Set, records []metadata.Record) error {
+	if err := firststart.Check(o.FS, o.Config); err != nil {
+		return err
+	}
 	if err := dirs.Open(admitsKafkaDirs(o)); err != nil {
 		return err
 	}

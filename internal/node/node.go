@@ -26,6 +26,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/broker/firststart"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
 	"github.com/kbroker/kbroker/internal/console"
 	"github.com/kbroker/kbroker/internal/controller"
@@ -228,6 +229,7 @@ func (n *Node) releaseStartupMemory() {
 
 func (n *Node) start(ctx context.Context) error {
 	steps := []func() error{
+		func() error { return firststart.Check(n.o.FS, n.o.Config) },
 		n.openAuditLog,
 		n.loadCredentials,
 		n.openDisks,

@@ -39,7 +39,7 @@ import (
 //	compaction  deleted keys, absent replicas  TestDeletedKeysStayDeleted, TestAbsentReplicaComesBackRight
 //	            one bad log, empty segments    broker: TestALogThatCannotBeCleanedHoldsNoOtherUp; cleaner: TestSegmentsWithoutRecordsGo
 //	elections   replicas that differ           broker: TestReplicasAgreeInTheEnd, TestOldLeaderCutsWhatNobodyElseHas
-//	containers  Testcontainers, listeners      config: TestEnvironmentOfTestcontainers; image: TestComposeFileFitsTogether, TestStartScript
+//	containers  Testcontainers, listeners      config: TestEnvironmentOfTestcontainers; image: TestComposeFileFitsTogether; test/containers
 
 // inWorld runs fn with a started node and an admin client, in virtual time.
 func inWorld(t *testing.T, fn func(w *world, admin *kadm.Client)) {

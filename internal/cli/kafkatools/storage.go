@@ -11,6 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/firststart"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -146,7 +147,7 @@ func formatStorage(s *session) error {
 	n := &cfg.Node
 	n.ClusterID = strings.TrimSpace(s.value("cluster-id"))
 	dirs, err := unformattedDirs(s, n)
-	if err := cmp.Or(checkFormatOptions(s, n), err); err != nil {
+	if err := cmp.Or(checkFormatOptions(s, n), err, firststart.Check(s.env.FS, cfg)); err != nil {
 		return err
 	}
 	if len(dirs) == 0 {

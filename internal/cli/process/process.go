@@ -106,6 +106,7 @@ func serverOptions(argv []string) (o config.Options, isServer bool) {
 	}
 	flags := serverFlags(&o)
 	flags.StringVarP(&o.File, "config", "c", "", "")
+	flags.Bool("schema-registry", false, "")
 	isServer = len(argv) > 0 && flags.Parse(argv[1:]) == nil && flags.NArg() == 0
 	return o, isServer
 }

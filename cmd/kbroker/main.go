@@ -27,6 +27,7 @@ import (
 	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 	"github.com/kbroker/kbroker/internal/node"
+	_ "github.com/kbroker/kbroker/internal/tier/holder/s3"
 )
 
 // version is set by the linker. Without that, as after go install, command.BuildVersion takes the module's version.

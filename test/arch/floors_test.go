@@ -113,3 +113,12 @@ func TestBinaryCarriesNoTestCode(t *testing.T) {
 		}
 	}
 }
+
+// Every module that imports kbrokertest has to download and link its dependencies.
+func TestOnlyTheCommandLinksTheAWSSDK(t *testing.T) {
+	for pkg, want := range map[string]bool{"cmd/kbroker": true, "test/kbrokertest": false, "test/kbrokertest/s3": true} {
+		out, err := exec.Command("go", "list", "-deps", modulePath+pkg).Output()
+		require.NoError(t, err)
+		require.Equal(t, want, strings.Contains(string(out), "github.com/aws/"), pkg)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/node"
+	"github.com/kbroker/kbroker/internal/tier/holder"
 )
 
 func defaults() []string {
@@ -61,6 +62,9 @@ func Start(t testing.TB, settings ...string) *Broker {
 	b.check(err)
 	if len(report.Unknown) > 0 {
 		t.Fatalf("kbrokertest: unknown setting %s", report.Unknown[0].Key)
+	}
+	if u, err := config.ParseStoreURL(b.config.Tier.URL); err == nil && b.config.Tier.Enabled() && !holder.Supports(u.Scheme) {
+		t.Fatalf(`kbrokertest: this store needs import _ "github.com/kbroker/kbroker/test/kbrokertest/%s"`, u.Scheme)
 	}
 	t.Cleanup(b.Stop)
 	b.Restart()

@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/tier/holder"
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	_ "github.com/kbroker/kbroker/test/kbrokertest/s3"
 )
 
 const (

@@ -8,31 +8,35 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/dirstore"
-	"github.com/kbroker/kbroker/internal/base/objectstore/s3store"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
+// Opener opens the stores of one scheme. It sends no request.
+type Opener func(context.Context, *config.Config, config.StoreURL) (objectstore.Store, error)
+
+var openers = map[string]Opener{}
+
+// Register adds a kind of store to the program. Only an init function may call it.
+func Register(scheme string, open Opener) { openers[scheme] = open }
+
+// Supports reports whether the program can open the stores of a scheme.
+func Supports(scheme string) bool { return scheme == "file" || openers[scheme] != nil }
+
 // OpenConfigured returns the store that a configuration names, without any check. It sends no request. Another kind of
-// store needs a scheme in config.ParseStoreURL and a case here.
+// store needs a scheme in config.ParseStoreURL and an Opener.
 func OpenConfigured(ctx context.Context, c *config.Config, fsys vfs.FS) (objectstore.Store, error) {
-	t := &c.Tier
-	u, err := config.ParseStoreURL(t.URL)
+	u, err := config.ParseStoreURL(c.Tier.URL)
 	if err != nil {
 		return nil, fmt.Errorf("remote.log.storage.url: %w", err)
 	}
 	if u.Scheme == "file" {
 		return dirstore.New(fsys, u.Path), nil
 	}
-	o := s3store.Options{
-		Bucket: u.Bucket, Prefix: u.Path, Region: t.S3Region, Endpoint: t.S3Endpoint,
-		PathStyle: t.S3Addressing == "path" || t.S3Addressing == "auto" && t.S3Endpoint != "",
+	open := openers[u.Scheme]
+	if open == nil {
+		return nil, fmt.Errorf("this program was built without %s:// stores", u.Scheme)
 	}
-	o.AccessKeyID, o.SecretAccessKey = c.S3Keys()
-	store, err := s3store.New(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	return store, nil
+	return open(ctx, c, u)
 }
 
 // Location names the configured store for people. The configuration has refused credentials in its parts.

@@ -25,6 +25,8 @@ x-settings: &settings
   KAFKA_HTTP_LISTENER: ":9644"
   KAFKA_HTTP_CONSOLE_ACCESS: read
   KAFKA_SCHEMA_REGISTRY_LISTENER: "${SCHEMA_REGISTRY:+:8081}"
+  # For `docker compose exec kbroker-1 kbroker health`. The addresses of EXTERNAL are valid only on the host.
+  KBROKER_BOOTSTRAP: localhost:19092
 
 services:
   kbroker-1:

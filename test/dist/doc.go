@@ -1,4 +1,4 @@
-// Package dist tests what kbroker ships: the results of `make dist`, the files of the image, the alert rules and the dashboard.
+// Package dist tests what kbroker ships: the results of `make dist`, the alert rules and the dashboard.
 // `make dist-check` runs all tests; a plain `go test` runs only those that need no further tool.
 //
 // The tests need Debian, root, the history of the repository, OpenSSL 3, Python with pip, and either helm or micromamba.

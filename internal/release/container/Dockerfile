@@ -1,5 +1,5 @@
-# kbroker on a small base with a shell, laid out as the apache/kafka image is: compose files, Testcontainers and whatever else was
-# made for that one start it in the same way. Built from the root of the repository:
+# kbroker on a small base with a shell. Compose files, Testcontainers and whatever else was made for the images of Apache Kafka,
+# Confluent or Bitnami start it in the same way. Built from the root of the repository:
 #
 #   docker build -f internal/release/container/Dockerfile -t kbroker .
 
@@ -11,21 +11,22 @@ COPY . .
 # Without this argument the version comes from git. The context lacks the tests and the manual, so git cannot tell what is modified.
 ARG VERSION
 RUN GOFLAGS=-buildvcs=false make build VERSION="${VERSION:-$(git describe --tags --always || echo unknown)}"
-RUN internal/release/container/layout bin/kbroker /image
 
 FROM debian:stable-slim
+# OAuth providers and object stores need the certificate authorities. Health checks for the other images call the programs.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl net-tools netcat-openbsd procps wget \
+    && rm -rf /var/lib/apt/lists/*
+# With KBROKER_IMAGE_ROOT, every kbroker command finds the mounted properties file and the data volume.
+ENV KBROKER_IMAGE_ROOT=/ HOME=/home/appuser PATH=$PATH:/opt/kafka/bin
+COPY --from=build /src/bin/kbroker /usr/local/bin/
+COPY internal/release/container /tmp/container
+RUN /tmp/container/layout && rm -r /tmp/container
 ARG VERSION
 LABEL org.opencontainers.image.title=kbroker org.opencontainers.image.version=$VERSION org.opencontainers.image.licenses=Apache-2.0
-ENV PATH=$PATH:/opt/kafka/bin
-# The base has no certificate authorities. OAuth providers and clusters with public certificates need them.
-COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY --from=build /src/bin/kbroker /usr/local/bin/
-COPY --from=build --chown=1000:1000 /image/ /
 USER 1000:1000
-# The default of log.dirs is relative to this directory.
+# A relative log.dirs is on the volume too.
 WORKDIR /var/lib/kafka/data
 VOLUME /var/lib/kafka/data
 EXPOSE 9092 9644
-# The start script gives the check the same configuration as the node.
-HEALTHCHECK --interval=5s --timeout=5s --start-period=5m CMD ["/etc/kafka/docker/run", "ready"]
+HEALTHCHECK --interval=5s --timeout=5s --start-period=5m CMD ["kbroker", "ready"]
 CMD ["/etc/kafka/docker/run"]

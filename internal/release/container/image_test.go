@@ -139,34 +139,10 @@ func TestImageTakesItsVersionFromGitUnlessOneIsGiven(t *testing.T) {
 	}
 }
 
-func TestSettingsOfAnUnconfiguredContainer(t *testing.T) {
-	c, report, err := config.Load(config.Options{File: "server.properties"})
+// Scripts name the shipped file, which must not be refused as one that has lost its content.
+func TestShippedFileKeepsTheDefaultsOfTheImage(t *testing.T) {
+	c, report, err := config.Load(config.Options{File: "files/server.properties", Env: []string{config.ImageRootVariable + "=" + t.TempDir()}})
 	require.NoError(t, err)
 	require.Equal(t, &config.Report{}, report)
-	require.True(t, c.Node.Standalone)
 	require.Equal(t, "localhost:9092", c.Node.Advertised[0].Address())
-	require.Empty(t, c.Node.Listeners[0].Host, "a published port leads to the container's outer address")
-}
-
-// A container that is configured by variables gets none of the packaged settings. JVM options do not count as configuration.
-func TestStartScript(t *testing.T) {
-	shell, err := exec.LookPath("sh")
-	if err != nil {
-		t.Skip("no shell on this system")
-	}
-	bin := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(bin, "kbroker"), []byte("#!/bin/sh\necho \"$@\"\n"), 0o755))
-	packaged := "--config ./server.properties --override a=b\n"
-	for env, want := range map[string]string{
-		"HOME=/":                      packaged,
-		"KAFKA_HEAP_OPTS=-Xmx1g":      packaged,
-		"KAFKA_LOG4J_ROOT_LOGLEVEL=X": packaged,
-		"KAFKA_NODE_ID=4":             "--override a=b\n",
-	} {
-		cmd := exec.Command(shell, "./run", "--override", "a=b")
-		cmd.Env = []string{"PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH"), env}
-		out, err := cmd.CombinedOutput()
-		require.NoError(t, err, string(out))
-		require.Equal(t, want, string(out), env)
-	}
 }

@@ -31,8 +31,9 @@ help: ## list the targets
 build: ## bin/kbroker, one static binary
 	$(BUILD) -o bin/kbroker ./cmd/kbroker
 
-image: ## the container image, tagged kbroker:VERSION and kbroker:latest
-	docker build -f internal/release/container/Dockerfile --build-arg VERSION=$(VERSION) -t kbroker:$(VERSION) -t kbroker .
+# Testcontainers for Python and Node.js read the tag as a version of Confluent Platform.
+image: ## the container image, tagged kbroker:VERSION, kbroker:latest and, for Testcontainers, kbroker-cp:8.0.0
+	docker build -f internal/release/container/Dockerfile --build-arg VERSION=$(VERSION) -t kbroker:$(VERSION) -t kbroker -t kbroker-cp:8.0.0 .
 
 BINARIES = $(if $(BINARY),$(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)=$(BINARY),$(foreach t,$(TARGETS),$(t)=bin/$(t)/kbroker))
 
@@ -112,6 +113,10 @@ takeover: ## Apache Kafka 3.9.1, 4.2.0 and 4.4.0 move to kbroker and back under 
 .PHONY: tier
 tier: ## tiered storage on a directory, SeaweedFS and MinIO; installs those with micromamba unless they are in PATH: KBROKER=binary RUN=minio
 	$(GO) test -v -count=1 -parallel 3 -timeout 15m $(if $(RUN),-run '/$(RUN)') ./test/tier -tier $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+
+.PHONY: containers
+containers: ## the image, compose files and Testcontainers on your Docker engine; without one, or with KBROKER=binary, on a private one: SHORT=1 RUN=Vendor
+	$(GO) test -v -count=1 -parallel 3 -timeout 30m $(if $(SHORT),-short) $(if $(RUN),-run '$(RUN)') ./test/containers -containers $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: console
 console: $(if $(KBROKER),,build) ## the web console in a browser; needs Node.js and Chromium: CHROMIUM=path KBROKER=binary SHOTS=folder

@@ -5,9 +5,7 @@ type blockStart struct{ page, line string }
 
 // cannotRun lists the command blocks that no test runs, each with the reason.
 var cannotRun = map[blockStart]string{
-	{"../README.md", "make test"}:                     "it is the command that runs this test",
-	{"deploy/docker.md", "make image"}:                "it needs a container engine; test/dist runs the image's files",
-	{"deploy/docker.md", "docker compose up --build"}: "it needs a container engine",
+	{"../README.md", "make test"}: "it is the command that runs this test",
 }
 
 // leftOut returns the first lines of the command blocks that have not been run and are not listed in cannotRun.

@@ -101,6 +101,13 @@ func InstallStreams(ctx context.Context, version string) (string, error) {
 	})
 }
 
+// InstallTestcontainers is Install for the Kafka module of Testcontainers.
+func InstallTestcontainers(ctx context.Context, version string) (string, error) {
+	return Installed("testcontainers-java-"+version, func(dir string) error {
+		return copyJars(ctx, dir, jar("org.testcontainers", "testcontainers-kafka", version), jar("org.slf4j", "slf4j-simple", "1.7.36"))
+	})
+}
+
 // InstallConnect is Install for Kafka Connect with its connectors for files, and those of MirrorMaker.
 func InstallConnect(ctx context.Context, version string) (string, error) {
 	return Installed("kafka-connect-"+version, func(dir string) error {

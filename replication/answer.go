@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication/isr"
@@ -24,16 +25,17 @@ var (
 
 // handlePartition applies the response for one partition.
 func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartition) error {
-	p.steady = false
+	if p.lag == steady {
+		p.lag = reached
+	}
 	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
 		return err
 	}
 	if a.DivergingEpoch.EndOffset >= 0 { // mutant: no-truncation
 		return f.handleDivergence(p, a.DivergingEpoch.Epoch, a.DivergingEpoch.EndOffset)
 	}
-	var moved LogChange
 	agrees := false // no divergence at the position that was asked about
-	err := p.withLog(func(l *partition.Partition) error {
+	err := p.change(func(l *partition.Partition, moved *LogChange) error {
 		before, synced := l.Offsets(), l.RecoveryPoint()
 		if before.LogEnd != p.offset {
 			return nil // replication.F2; withLog reads the position again
@@ -46,56 +48,33 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 		p.limitGaps(l, a.HighWatermark)
 		err := p.admit(len(a.RecordBatches))
 		if err == nil {
-			err = appendAnswer(l, p.LeaderEpoch, a, &moved)
+			err = appendAnswer(l, p.LeaderEpoch, a, moved)
 		}
 		if err == nil || vfs.IsTransient(err) {
 			err = errors.Join(err, f.adoptBounds(p, l, a))
 		}
-		moved.setFrom(before, l.Offsets())
+		if a.HighWatermark > l.LogEndOffset() {
+			moved.Behind, moved.CatchUpTo = true, a.HighWatermark
+		}
 		if l.RecoveryPoint() < synced { // the log start lies inside a batch, so the log restarted at that batch
 			moved.LogStart, f.truncated = true, true
 		}
 		return err
 	})
-	if moved != (LogChange{}) {
-		if a.HighWatermark > p.offset {
-			moved.Behind, moved.CatchUpTo = true, a.HighWatermark
-		}
-		p.Replica.LogChanged(moved)
-	}
 	if err != nil {
 		return err
 	}
 	p.backoff = 0
-	if agrees && !p.matched {
-		p.matched = true
+	if agrees && p.agreement == unmatched {
+		p.agreement = matched
 		p.Replica.MatchedLeader(p.LeaderEpoch)
 	}
-	f.pace(p, a.HighWatermark, moved.Bytes)
-	if agrees && !p.behind && !p.caughtUp {
-		p.caughtUp = true
+	f.pace(p, a.HighWatermark, p.moved.Bytes)
+	if agrees && p.lag != behind && p.agreement == matched {
+		p.agreement = caughtUp
 		p.Replica.CaughtUp()
 	}
 	return nil
-}
-
-// withLog runs fn on the log under replication.F1, and then reads the position again.
-func (p *followed) withLog(fn func(*partition.Partition) error) error {
-	var err error
-	following := p.Replica.WhileFollowing(p.LeaderEpoch, func(l *partition.Partition) {
-		err = fn(l)
-		if broken := l.Err(); broken != nil {
-			err = fmt.Errorf("%w: %w", errLogBroken, broken)
-			return
-		}
-		if now := positionOf(l); now != p.position {
-			p.position, p.stale = now, true
-		}
-	})
-	if !following {
-		return errNotFollowing
-	}
-	return err
 }
 
 func appendAnswer(l *partition.Partition, leaderEpoch int32, a *kmsg.FetchResponseTopicPartition, moved *LogChange) error {
@@ -114,55 +93,28 @@ func appendAnswer(l *partition.Partition, leaderEpoch int32, a *kmsg.FetchRespon
 func (f *fetcher) adoptBounds(p *followed, l *partition.Partition, a *kmsg.FetchResponseTopicPartition) error {
 	o := l.Offsets()
 	l.SetHighWatermark(max(o.HighWatermark, isr.FollowerHighWatermark(a.HighWatermark, o.LogEnd)))
-	if p.steady = p.caughtUp && !p.behind && a.HighWatermark <= p.offset; !p.steady {
-		return adoptLogStart(l, a.LogStartOffset)
+	if p.agreement != caughtUp || p.lag == behind || a.HighWatermark > p.offset {
+		return f.adoptLogStart(p, l, a.LogStartOffset)
 	}
-	if a.LogStartOffset > o.LogStart || p.trimTo > 0 {
-		f.trims.request(p, a.LogStartOffset)
+	if p.lag = steady; a.LogStartOffset > o.LogStart || p.trim != nil {
+		f.requestTrim(p, a.LogStartOffset)
 	}
 	return nil
-}
-
-func (m *LogChange) setFrom(before, after partition.Offsets) {
-	m.LogEnd = after.LogEnd != before.LogEnd
-	m.HighWatermark = after.HighWatermark != before.HighWatermark || after.LastStable != before.LastStable
-	m.LogStart = after.LogStart != before.LogStart
-	m.Truncated = after.LogEnd < before.LogEnd
 }
 
 // handleDivergence truncates what the leader does not have. Below the fetch offset the leader has no epoch above the given one, and that
 // epoch ends at end. The rest of the response is ignored.
 func (f *fetcher) handleDivergence(p *followed, epoch int32, end int64) error {
-	var moved LogChange
-	var from, to int64
-	err := p.withLog(func(l *partition.Partition) error {
-		before := l.Offsets()
-		if before.LogEnd != p.offset {
-			return nil
+	return p.change(func(l *partition.Partition, _ *LogChange) error {
+		to := isr.CommonEnd(l, epoch, end)
+		if l.LogEndOffset() == p.offset { // even a truncation at the log end removes an epoch without records
+			if err := f.truncateToLeader(p, l, to); err != nil || to < p.offset {
+				return err
+			}
 		}
-		from, to = before.LogEnd, min(before.LogEnd, end)
-		if _, own := l.EpochEnd(epoch); own >= 0 {
-			to = min(to, own)
-		}
-		if err := p.checkTruncation(before, to); err != nil {
-			return err
-		}
-		err := l.Truncate(to)
-		f.reportLoss(p, before, l.Offsets())
-		moved.setFrom(before, l.Offsets())
-		return err
-	})
-	if moved.Truncated {
-		f.truncated = true
-		f.log.Info("log was cut to where it agrees with the leader's", zap.Stringer("partition", p.Name), zap.Int32("leader_epoch", p.LeaderEpoch),
-			zap.Int64("from", from), zap.Int64("to", to), zap.Int32("diverging_epoch", epoch), zap.Int64("diverging_end", end))
-		p.Replica.LogChanged(moved)
-	}
-	if err == nil && to == from {
 		cause := fmt.Errorf("the leader says that epoch %d ends at %d, which changes nothing here", epoch, end)
-		return &suspicion{offset: max(from-1, 0), cause: cause}
-	}
-	return err
+		return &suspicion{offset: max(to-1, 0), cause: cause}
+	})
 }
 
 // Timestamps of ListOffsets.
@@ -185,13 +137,14 @@ func (f *fetcher) handleOutOfRange(ctx context.Context, parts []*followed) error
 	}
 	for _, p := range parts {
 		end, start := ends[p.Key], starts[p.Key]
-		if end.err != nil || start.err != nil {
-			f.handleError(p, errors.Join(end.err, start.err))
+		if p.state != fetching { // the response has named it twice
 			continue
 		}
-		err := f.truncateIntoRange(p, start.offset, end.offset)
-		f.markChanged(p)
-		if err != nil {
+		err := errors.Join(end.err, start.err)
+		if err == nil {
+			err = f.truncateIntoRange(p, start.offset, end.offset)
+		}
+		if f.markChanged(p); err != nil {
 			f.handleError(p, err)
 		}
 	}
@@ -199,41 +152,23 @@ func (f *fetcher) handleOutOfRange(ctx context.Context, parts []*followed) error
 }
 
 func (f *fetcher) truncateIntoRange(p *followed, start, end int64) error {
-	var moved LogChange
-	var before partition.Offsets
-	err := p.withLog(func(l *partition.Partition) (err error) {
-		before = l.Offsets()
+	return p.change(func(l *partition.Partition, moved *LogChange) error {
+		o := l.Offsets()
 		switch {
-		case end < before.LogEnd:
-			if err := p.checkTruncation(before, end); err != nil {
-				return err
-			}
-			err = l.Truncate(end)
-			f.reportLoss(p, before, l.Offsets())
-		case start > before.LogEnd, start == before.LogEnd && before.LogStart < before.LogEnd:
-			err = l.TruncateFullyAndStartAt(start)
+		case end < o.LogEnd:
+			return f.truncateToLeader(p, l, end)
+		case start > o.LogEnd, start == o.LogEnd && o.LogStart < o.LogEnd:
+			f.log.Warn("log was moved into the range of the leader's", zap.Stringer("partition", p.Name), zap.Int32("leader_epoch", p.LeaderEpoch),
+				zap.Int64("log_end", o.LogEnd), zap.Int64("leader_start", start), zap.Int64("leader_end", end))
+			moved.Truncated, f.truncated = true, true
+			return f.owner(p).RunTruncation(func() error { return l.By(removal.LeaderStart(start)).TruncateFullyAndStartAt(start) })
 		case l.LatestEpoch() > p.LeaderEpoch: // mutant: keep-future-epoch
 			// No leader has written these batches. Recovery has taken a damaged epoch in an unsynced tail for a new one.
-			_, to := l.EpochEnd(p.LeaderEpoch)
-			if err := p.checkTruncation(before, to); err != nil {
-				return err
-			}
-			err = l.Truncate(to)
+			return f.truncateToLeader(p, l, isr.CommonEnd(l, p.LeaderEpoch, end))
 		}
-		moved.setFrom(before, l.Offsets())
-		return err
+		cause := fmt.Errorf("the leader refuses offset %d, which lies between its %d and %d: %w", o.LogEnd, start, end, kerr.OffsetOutOfRange)
+		return &suspicion{offset: o.LogEnd, cause: cause}
 	})
-	if moved != (LogChange{}) {
-		f.log.Warn("log was moved into the range of the leader's", zap.Stringer("partition", p.Name), zap.Int32("leader_epoch", p.LeaderEpoch),
-			zap.Int64("log_end", before.LogEnd), zap.Int64("leader_start", start), zap.Int64("leader_end", end))
-		moved.Truncated, f.truncated = true, true
-		p.Replica.LogChanged(moved)
-	}
-	if err == nil && moved == (LogChange{}) {
-		cause := fmt.Errorf("the leader refuses offset %d, which lies between its %d and %d: %w", before.LogEnd, start, end, kerr.OffsetOutOfRange)
-		return &suspicion{offset: before.LogEnd, cause: cause}
-	}
-	return err
 }
 
 type listed struct {

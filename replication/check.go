@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -55,15 +56,30 @@ func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64)
 	l.LimitGaps(limit)
 }
 
-// checkTruncation refuses to remove committed records until the leader has verified its own log. After an unclean election the leader
-// confirms. A leader that has lost its tail or its epochs does not.
-func (p *followed) checkTruncation(o partition.Offsets, to int64) error {
-	cleared := p.checks.cleared != nil && p.checks.cleared.offset == to
+// truncateToLeader removes the records from an offset on, which the leader lacks. Committed ones stay until the leader has verified
+// its own log. After an unclean election the leader confirms. A leader that has lost its tail or its epochs does not.
+func (f *fetcher) truncateToLeader(p *followed, l *partition.Partition, to int64) error {
+	o, cleared := l.Offsets(), p.checks.cleared != nil && p.checks.cleared.offset == to
 	if max(to, o.LogStart) < o.HighWatermark && !cleared { // mutant: truncate-unchecked
 		cause := fmt.Errorf("the leader lacks the committed offsets %d to %d", to, o.HighWatermark-1)
 		return &suspicion{offset: to, truncates: true, cause: cause}
 	}
-	return nil
+	err := f.owner(p).RunTruncation(func() error { return l.Truncate(to) })
+	if l.LogEndOffset() == o.LogEnd {
+		return err
+	}
+	f.truncated = true
+	f.log.Info("log was cut to where it agrees with the leader's", zap.Stringer("partition", p.Name),
+		zap.Int32("leader_epoch", p.LeaderEpoch), zap.Int64("from", o.LogEnd), zap.Int64("to", to))
+	switch {
+	case to >= o.HighWatermark: // mutant: silent-truncation
+	case f.m.o.CommittedTruncated != nil:
+		f.m.o.CommittedTruncated(p.Name, to, o.HighWatermark)
+	default:
+		f.log.Error("removed committed records that the leader does not have", zap.Stringer("partition", p.Name),
+			zap.Int64("from_offset", to), zap.Int64("high_watermark", o.HighWatermark))
+	}
+	return err
 }
 
 // suspectEpochs returns a suspicion if the epoch of the first batch explains why nothing was appended. No checksum covers it.
@@ -82,24 +98,12 @@ func suspectEpochs(l *partition.Partition, leaderEpoch int32, batches []byte, re
 	return nil
 }
 
-// refetch removes batches whose epoch the leader's verified log contradicts. That log goes on behind them, so nothing is lost.
-func (f *fetcher) refetch(p *followed, s *suspicion) {
-	var moved LogChange
-	err := p.withLog(func(l *partition.Partition) error {
-		before := l.Offsets()
-		if before.LogEnd+1 != s.end {
-			return nil
-		}
-		err := l.Truncate(s.offset)
-		moved.setFrom(before, l.Offsets())
-		return err
+// refetchFrom removes a faulty copy of records. The leader's log goes on behind them, so nothing is lost.
+func (f *fetcher) refetchFrom(p *followed, offset int64) error {
+	defer f.m.o.Truncated()
+	return p.change(func(l *partition.Partition, _ *LogChange) error {
+		return f.owner(p).RunTruncation(func() error { return l.By(removal.Copy()).Truncate(offset) })
 	})
-	f.log.Error("batches were copied with a damaged leader epoch and are fetched again", zap.Stringer("partition", p.Name),
-		zap.Int64("offset", s.offset), zap.Error(err))
-	if moved.Truncated {
-		p.Replica.LogChanged(moved)
-		f.m.o.Truncated()
-	}
 }
 
 // noteSuspicion schedules a report if the error may be the sign of a damaged leader. The partition backs off in any case.
@@ -128,7 +132,7 @@ func (f *fetcher) reportSuspicions(ctx context.Context) {
 	for _, p := range f.suspecting {
 		s := p.checks.pending
 		p.checks.pending = nil
-		if unreachable != nil || f.parts[p.Key] != p {
+		if unreachable != nil || p.state == dropped {
 			continue
 		}
 		var verdict private.CheckResponse
@@ -159,8 +163,10 @@ func (f *fetcher) handleCheck(p *followed, s *suspicion, verdict private.CheckRe
 	case intact && s.truncates:
 		p.checks.cleared = s
 		return
-	case intact && s.refetch && verdict.Verified:
-		f.refetch(p, s) // mutant: keep-wrong-epoch
+	case intact && s.refetch && verdict.Verified && p.readPosition() && p.offset+1 == s.end:
+		log := f.log.With(zap.Stringer("partition", p.Name), zap.Int64("offset", s.offset))
+		const text = "batches were copied with a damaged leader epoch and are fetched again"
+		log.Error(text, zap.Error(f.refetchFrom(p, s.offset))) // mutant: keep-wrong-epoch
 		return
 	case intact && errors.As(s.cause, &refused) && refused.Gap && verdict.GapsBelow > p.checks.gapsBelow:
 		p.checks.gapsBelow, p.checks.verified = verdict.GapsBelow, verdict.Verified

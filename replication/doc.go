@@ -8,11 +8,7 @@
 //	                                                                |
 //	                                       Peers (a connection) <---+---> the leader
 //
-// A partition at its fetcher:
-//
-//	            answered                          error, divergence that made no progress
-//	fetching ------------> fetching      fetching ----------------------------------------> paused ----> fetching
-//	                                                                                   (the others go on)
+// followed.go has the states of a partition at its fetcher. Slow work on one log runs in queues beside the requests (jobs.go, trim.go).
 //
 // Invariants:
 //

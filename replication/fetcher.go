@@ -3,6 +3,8 @@ package replication
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,7 +14,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
-	"github.com/kbroker/kbroker/partition"
 )
 
 // minBackoff is the pause of a partition or a fetcher after its first failure. It doubles up to replica.fetch.backoff.ms. It starts short
@@ -48,11 +49,13 @@ type fetcher struct {
 	unsettled bool          // that was within settleTime of the change before
 	truncated bool          // a recovery point has moved back since the last request
 
-	verifying chan struct{} // holds an element for each running verification
-	trims     trims
-	restarts  restarts
-	lane      lane
-	leaving   []*followed // these change lanes after the current response
+	// ctx ends with the loop, and so do the jobs in the queues.
+	ctx                     context.Context
+	verifications, restarts *loop.WorkQueue[*job]
+	trims                   *loop.WorkQueue[*trim]
+	trimming                []*trim
+	lane                    lane
+	leaving                 []*followed // these change lanes after the current response
 	// suspecting holds the partitions with a pending report to the leader.
 	suspecting []*followed
 
@@ -70,44 +73,11 @@ type fetcher struct {
 	}
 }
 
-// followed is one partition at its fetcher.
-type followed struct {
-	*Assignment
-	position
-	lanes       laneHistory
-	checks      leaderChecks
-	backoff     time.Duration
-	pausedUntil time.Time // while it is in fetcher.paused
-	trimTo      int64     // the leader's log start while it is in fetcher.trims, and otherwise 0
-	trimmedTo   int64     // see takeLogStart
-	meetAt      int64     // while it is behind: the offset where it would catch up at twice the leader's speed
-	index       int       // position in fetcher.active, or -1
-	inSession   bool      // the session knows the partition
-	stale       bool      // the session has an outdated position
-	marked      bool      // it is in fetcher.changed
-	// matched is set once MatchedLeader has been called.
-	matched bool
-	// behind is set while the log lacks what the leader has committed.
-	behind bool
-	// steady is set if the log already had all that was committed when the last response came, and has not been paused since.
-	steady bool
-	// caughtUp is set once CaughtUp has been called. oneLeader is that of coord.Trust.
-	caughtUp, oneLeader bool
-	// cancelJob is nil unless the partition has been detached.
-	cancelJob context.CancelFunc
-}
-
-// position is what a request reports about a log.
-type position struct {
-	offset, logStart int64
-	lastEpoch        int32
-}
-
-func newFetcher(m *Fetchers, p fetcherID, stop context.CancelFunc) *fetcher {
+func newFetcher(m *Fetchers, p fetcherID) *fetcher {
+	ctx, stop := context.WithCancel(m.ctx)
 	return &fetcher{m: m, peer: m.o.Peers.Peer(p.leader), parts: map[Key]*followed{}, hint: loop.NewHint(),
-		stop: stop, done: make(chan struct{}), verifying: make(chan struct{}, verificationsPerFetcher),
-		lane: lane{bulk: p.bulk},
-		log:  logging.Limit(m.o.Logger, time.Second, linesPerSecond).With(zap.Int32("leader", p.leader), zap.Uint32("fetcher", p.number))}
+		ctx: ctx, stop: stop, done: make(chan struct{}), lane: lane{bulk: p.bulk},
+		log: logging.Limit(m.o.Logger, time.Second, linesPerSecond).With(zap.Int32("leader", p.leader), zap.Uint32("fetcher", p.number))}
 }
 
 // linesPerSecond bounds the log lines of one kind: what happens to one partition often happens to thousands.
@@ -163,7 +133,9 @@ func (f *fetcher) interrupt() (wait time.Duration) {
 func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 	defer close(f.done)
 	defer f.peer.Close()
-	defer f.endJobs()
+	f.verifications = startQueue(f, "verifications", jobsPerFetcher, f.runJob)
+	f.restarts = startQueue(f, "restarts of logs", jobsPerFetcher, f.runJob)
+	f.trims = startQueue(f, "log starts", 1, f.runTrim)
 	for _, done := range replaced {
 		if f.m.loops.Await(f.m.ctx, done) != nil {
 			return
@@ -190,7 +162,7 @@ func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 // syncLogStarts saves the log starts that the next request will report (replication.F6). A partition for which that fails backs off.
 func (f *fetcher) syncLogStarts() {
 	for _, p := range f.changed {
-		if p.index < 0 {
+		if p.state != fetching {
 			continue
 		}
 		err := f.saveLogStart(p)
@@ -219,34 +191,59 @@ func (f *fetcher) applyChanges() {
 			continue
 		}
 		if old := f.parts[c.key]; old != nil {
-			f.drop(old)
+			f.setState(old, dropped)
 		}
 		if c.moved != nil {
-			f.add(c.moved)
+			f.resume(c.moved)
 		}
 		if c.to != nil {
-			f.add(&followed{Assignment: c.to})
+			f.resume(&followed{Assignment: c.to})
 		}
 	}
 }
 
-func (f *fetcher) add(p *followed) {
-	if !p.readPosition() {
-		return // newer changes are on their way
+// resume begins to fetch a partition that is new or was paused.
+func (f *fetcher) resume(p *followed) {
+	switch {
+	case !p.readPosition(): // newer changes are on their way
+		f.setState(p, dropped)
+	case p.unverified():
+		f.verifyLater(p, (*verification).resume)
+	default:
+		f.setState(p, fetching)
 	}
-	f.parts[p.Key] = p
-	f.resume(p)
 }
 
-// resume makes a partition active.
-func (f *fetcher) resume(p *followed) {
-	if p.index = -1; p.unverified() {
-		f.detach(p, (*verification).resume)
-		return
+// setState ends a partition's state and begins another.
+func (f *fetcher) setState(p *followed, to fetchState) {
+	if !slices.Contains(mayBecome[p.state], to) {
+		panic(fmt.Sprintf("%s cannot change from fetch state %d to %d", p.Name, p.state, to))
 	}
-	p.index = len(f.active)
-	f.active = append(f.active, p)
-	f.markChanged(p)
+	switch p.state {
+	case dropped:
+		f.parts[p.Key] = p
+	case fetching: // the last active partition takes its index
+		last := len(f.active) - 1
+		f.active[p.index], f.active[last].index = f.active[last], p.index
+		f.active = slices.Delete(f.active, last, last+1)
+		f.session.forget(p)
+		if p.lag == steady {
+			p.lag = reached
+		}
+	case paused: // resumeDue takes it off the list
+	case detached:
+		p.cancelJob()
+	}
+	switch p.state = to; to {
+	case dropped:
+		delete(f.parts, p.Key)
+	case fetching:
+		p.index, f.active = len(f.active), append(f.active, p)
+		f.markChanged(p)
+	case paused:
+		f.paused = append(f.paused, p)
+	case detached:
+	}
 }
 
 // markChanged includes a partition in the next request.
@@ -255,35 +252,6 @@ func (f *fetcher) markChanged(p *followed) {
 		p.marked = true
 		f.changed = append(f.changed, p)
 	}
-}
-
-// remove stops fetching p. The last active partition takes its index, so the order changes.
-func (f *fetcher) remove(p *followed) {
-	f.session.forget(p)
-	p.steady = false // it may leave the ISR meanwhile
-	if p.index < 0 {
-		return
-	}
-	last := len(f.active) - 1
-	f.active[p.index], f.active[last].index = f.active[last], p.index
-	f.active[last] = nil
-	f.active, p.index = f.active[:last], -1
-}
-
-func (f *fetcher) drop(p *followed) {
-	delete(f.parts, p.Key)
-	p.endJob()
-	f.remove(p)
-}
-
-// readPosition reads the position from the log. It returns false if the assignment is outdated.
-func (p *followed) readPosition() bool {
-	return p.Replica.WhileFollowing(p.LeaderEpoch, func(l *partition.Partition) { p.position = positionOf(l) })
-}
-
-func positionOf(l *partition.Partition) position {
-	o := l.Offsets()
-	return position{offset: o.LogEnd, logStart: o.LogStart, lastEpoch: l.LatestEpoch()}
 }
 
 // warnBackoff is the backoff at which a failure is logged as a warning. Shorter ones are normal during a leader change, which one side
@@ -306,8 +274,7 @@ func (f *fetcher) backOff(p *followed, err error) {
 // pause stops fetching a partition for the given time.
 func (f *fetcher) pause(p *followed, backoff time.Duration) {
 	p.pausedUntil = time.Now().Add(backoff)
-	f.remove(p)
-	f.paused = append(f.paused, p)
+	f.setState(p, paused)
 }
 
 // nextBackoff returns the backoff after one more failure.
@@ -319,17 +286,15 @@ func (f *fetcher) nextBackoff(backoff time.Duration) time.Duration {
 func (f *fetcher) resumeDue(now time.Time) {
 	keep := f.paused[:0]
 	for _, p := range f.paused {
-		if p.behind && !p.pausedUntil.After(now) {
+		if p.lag == behind && !p.pausedUntil.After(now) {
 			p.pausedUntil = now.Add(min(p.Replica.ThrottleDelay(), maxPause))
 		}
 		switch {
-		case f.parts[p.Key] != p: // dropped while it was paused
+		case p.state == dropped:
 		case p.pausedUntil.After(now):
 			keep = append(keep, p)
-		case p.readPosition():
-			f.resume(p)
 		default:
-			delete(f.parts, p.Key)
+			f.resume(p)
 		}
 	}
 	clear(f.paused[len(keep):])
@@ -338,7 +303,7 @@ func (f *fetcher) resumeDue(now time.Time) {
 
 func (f *fetcher) nextWake(now time.Time) time.Duration {
 	d := loop.Forever
-	if f.trims.done != nil {
+	if len(f.trimming) > 0 {
 		d = trimPoll
 	}
 	for _, p := range f.paused {
@@ -415,12 +380,12 @@ func (f *fetcher) handleResponse(ctx context.Context, r *kmsg.FetchResponse) err
 		for j := range t.Partitions {
 			a := &t.Partitions[j]
 			p := f.parts[Key{Topic: t.TopicID, Partition: a.Partition}]
-			if p == nil || p.index < 0 {
+			if p == nil || p.state != fetching {
 				continue // released or paused
 			}
 			begin := time.Now()
 			err := f.handlePartition(p, a)
-			if p.stale {
+			if p.listing == outdated {
 				f.markChanged(p)
 			}
 			switch {
@@ -443,16 +408,16 @@ func (f *fetcher) handleResponse(ctx context.Context, r *kmsg.FetchResponse) err
 func (f *fetcher) handleError(p *followed, err error) {
 	switch {
 	case errors.Is(err, errNotFollowing):
-		f.drop(p) // its next assignment is on its way
+		f.setState(p, dropped) // its next assignment is on its way
 	case errors.Is(err, errGap):
-		f.detach(p, (*verification).begin)
+		f.verifyLater(p, (*verification).begin)
 	case errors.Is(err, kerr.OffsetMovedToTieredStorage):
-		f.restartLater(p)
+		f.detach(p, f.restarts, f.restart)
 	case errors.Is(err, errNoStartPointYet):
 		p.backoff = f.nextBackoff(p.backoff)
 		f.pause(p, p.backoff)
 	case errors.Is(err, errLogBroken):
-		f.drop(p)
+		f.setState(p, dropped)
 		p.Replica.FetchFailed(err)
 	default:
 		f.noteSuspicion(p, err)

@@ -240,11 +240,10 @@ func (f *Fetchers) releaseLocked(k Key, changes map[fetcherID][]change) {
 func (f *Fetchers) submitLocked(p fetcherID, list []change) {
 	x := f.mu.fetchers[p]
 	if x == nil {
-		ctx, stop := context.WithCancel(f.ctx)
 		replaced := f.mu.replaced
-		x = newFetcher(f, p, stop)
+		x = newFetcher(f, p)
 		f.mu.fetchers[p] = x
-		f.loops.Go(fmt.Sprintf("%s %d of node %d", p.kind(), p.number, p.leader), func() { x.run(ctx, replaced) })
+		f.loops.Go(fmt.Sprintf("%s %d of node %d", p.kind(), p.number, p.leader), func() { x.run(x.ctx, replaced) })
 	}
 	x.submit(list)
 }

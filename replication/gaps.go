@@ -1,8 +1,6 @@
 package replication
 
 import (
-	"context"
-
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -57,49 +55,4 @@ func (p *followed) unverified() bool {
 	}
 	_, ok := p.Verifiable.UnverifiedFrom()
 	return ok
-}
-
-// verificationsPerFetcher bounds the verifications that run at a time. Each has a connection and a few megabytes of buffers.
-const verificationsPerFetcher = 4
-
-// detach takes a partition out of the requests while job runs on a goroutine of its own. The other partitions must not wait for it.
-func (f *fetcher) detach(p *followed, job func(*verification, context.Context) error) {
-	f.remove(p)
-	ctx, cancel := context.WithCancel(f.m.ctx)
-	p.cancelJob = cancel
-	f.m.loops.Go("verification", func() {
-		defer cancel()
-		select {
-		case f.verifying <- struct{}{}:
-			defer func() { <-f.verifying }()
-		case <-ctx.Done():
-			return
-		}
-		v := &verification{fetcher: &fetcher{m: f.m, log: f.log}, p: &followed{Assignment: p.Assignment}}
-		err := v.reserve(ctx, job)
-		f.submit([]change{{key: p.Key, returned: p, err: err}})
-	})
-}
-
-// reattach takes a partition back when its job has ended.
-func (f *fetcher) reattach(p *followed, err error) {
-	switch {
-	case f.parts[p.Key] != p: // dropped meanwhile
-	case err != nil:
-		f.handleError(p, err)
-	default:
-		f.pause(p, 0)
-	}
-}
-
-func (p *followed) endJob() {
-	if p.cancelJob != nil {
-		p.cancelJob()
-	}
-}
-
-func (f *fetcher) endJobs() {
-	for _, p := range f.parts {
-		p.endJob()
-	}
 }

@@ -67,8 +67,8 @@ func (f *fetcher) weigh(p *followed, bytes int, begin time.Time) {
 // changeLanes hands the partitions that the last response has singled out to the twin fetcher. No request names them at this moment (replication.F7).
 func (f *fetcher) changeLanes() {
 	for _, p := range f.leaving {
-		if f.parts[p.Key] == p && p.cancelJob == nil && p.trimTo == 0 { // it may be paused
-			f.drop(p)
+		if (p.state == fetching || p.state == paused) && p.trim == nil {
+			f.setState(p, dropped)
 			f.m.changeLane(*p)
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -37,8 +39,28 @@ func TestPartitionsChangeLanesOnlyWhereTheyMeet(t *testing.T) {
 	require.True(t, moves(ordinary, true))
 }
 
-func TestFloodedPartitionIsFetchedApart(t *testing.T) {
+func TestFloodedPartitionIsFetchedApart(t *testing.T) { floodOnePartition(t, func(*leader) {}) }
+
+func TestPartitionChangesLanesAfterAJob(t *testing.T) {
+	floodOnePartition(t, func(l *leader) {
+		l.next()
+		l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) { a.ErrorCode = kerr.OffsetMovedToTieredStorage.Code }))
+		for named := []int32(nil); len(named) == 0; {
+			var req *kmsg.FetchRequest
+			if req, named, _ = l.next(); private.IsRepair(req) {
+				named = nil
+				l.answers <- (&private.StartPointResponse{ErrorCode: kerr.OffsetNotAvailable.Code}).Answer(req)
+			} else {
+				l.answer()
+			}
+			time.Sleep(minBackoff)
+		}
+	})
+}
+
+func floodOnePartition(t *testing.T, before func(*leader)) {
 	following(t, 2, func(l *leader) {
+		before(l)
 		for offset := range int64(laneStreak) {
 			b := record.NewBuilder(record.Options{BaseOffset: offset})
 			b.Add(1, nil, make([]byte, heavyBytes))

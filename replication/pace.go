@@ -9,10 +9,15 @@ const maxPause = time.Second
 // of the ISR.
 func (f *fetcher) pace(p *followed, highWatermark int64, bytes int) {
 	meetAt := highWatermark + (highWatermark - p.offset)
-	if !p.behind {
+	if p.lag != behind {
 		p.meetAt = meetAt
 	}
-	if p.behind = highWatermark > p.offset; !p.behind || bytes == 0 {
+	if highWatermark > p.offset {
+		p.lag = behind
+	} else if p.lag == behind {
+		p.lag = reached
+	}
+	if p.lag != behind || bytes == 0 {
 		return
 	}
 	pause := p.Replica.ThrottleDelay()

@@ -23,8 +23,8 @@ type session struct {
 
 // forget takes a partition out.
 func (s *session) forget(p *followed) {
-	if p.inSession {
-		p.inSession = false
+	if p.listing != unlisted {
+		p.listing = unlisted
 		s.forgotten = append(s.forgotten, p.Key)
 	}
 }
@@ -33,7 +33,7 @@ func (s *session) forget(p *followed) {
 func (s *session) reset(parts []*followed) {
 	s.epoch, s.forgotten = 0, nil
 	for _, p := range parts {
-		p.inSession = false
+		p.listing = unlisted
 	}
 }
 
@@ -76,20 +76,20 @@ func (f *fetcher) request() *kmsg.FetchRequest {
 	}
 	room, later := maxAdditions, f.changed[:0]
 	for _, p := range f.changed {
-		if p.index >= 0 && !p.inSession && !f.session.refused {
+		if p.state == fetching && p.listing == unlisted && !f.session.refused {
 			if room--; room < 0 {
 				later, req.MaxWaitMillis = append(later, p), 0
 				continue
 			}
 		}
-		if p.marked = false; p.index >= 0 && (!p.inSession || p.stale) {
+		if p.marked = false; p.state == fetching && p.listing != upToDate {
 			f.addPartition(req, p, c.FetchMaxBytes)
 		}
 	}
 	clear(f.changed[len(later):])
 	f.changed = later
 	for _, k := range f.session.forgotten {
-		if p := f.parts[k]; p == nil || !p.inSession { // otherwise it was removed and added again since the last request
+		if p := f.parts[k]; p == nil || p.listing == unlisted { // otherwise it was removed and added again since the last request
 			forget(req, k)
 		}
 	}
@@ -124,7 +124,7 @@ func (f *fetcher) addPartition(req *kmsg.FetchRequest, p *followed, maxBytes int
 	q.LogStartOffset, q.PartitionMaxBytes, q.ReplicaDirectoryID = p.takeLogStart(), maxBytes, p.Directory
 	q.UnknownTags = f.tags.of(p.Incarnation)
 	t.Partitions = append(t.Partitions, q)
-	p.inSession, p.stale = true, false
+	p.listing = upToDate
 }
 
 // incarnationTags reuses the last tags. They take more memory than the rest of a partition in a request, and partitions that were

@@ -2,10 +2,13 @@ package replication
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -16,115 +19,101 @@ import (
 // trimPoll bounds the leader's wait while logs are trimmed, so that DeleteRecords learns of the end soon.
 const trimPoll = 10 * time.Millisecond
 
-// trim is a move of one log start. The job owns reached and err while it runs, and reads only the partition's Assignment.
+// trim moves one log start and syncs it. It passes through the queue once for each step, so that one checkpoint covers many logs.
 type trim struct {
-	p           *followed
-	to, reached int64
-	err         error
+	p  *followed
+	to int64
+	// own and err belong to the queue from startTrims until done is set.
+	own   *followed
+	err   error
+	moved bool
+	done  atomic.Bool
+	// wanted is the leader's newest log start, and unreported the result of the trim before, or 0.
+	wanted, unreported int64
 }
 
-// trims runs one job at a time, so that one checkpoint covers many logs.
-type trims struct {
-	waiting, running []trim
-	done             chan struct{} // nil if no job runs
-}
-
-// request schedules a trim, to follow the one that is under way for the partition.
-func (t *trims) request(p *followed, to int64) {
-	if p.trimTo == 0 {
-		t.waiting = append(t.waiting, trim{p: p, to: to})
+// requestTrim schedules a trim, to follow the one that is under way for the partition. With offset 0 it only syncs.
+func (f *fetcher) requestTrim(p *followed, to int64) {
+	if p.trim == nil {
+		p.trim = &trim{p: p, to: to}
+		f.trimming = append(f.trimming, p.trim)
 	}
-	p.trimTo, p.stale = max(to, p.trimTo), true
+	p.trim.wanted = max(to, p.trim.wanted)
+	p.positionChanged()
 }
 
-// saveLogStart makes sure that the next request reports no log start that a crash could undo (replication.F6). The follower's own retention moves
+// saveLogStart makes sure that the next request reports no log start that a crash could undo (replication.F6). A tier moves
 // the start too, so the answers of the leader do not announce every move.
 func (f *fetcher) saveLogStart(p *followed) error {
 	switch {
-	case p.trimTo > 0 || p.logStart == p.Replica.SavedLogStart():
-		return nil
-	case p.steady && p.logStart > 0:
-		f.trims.request(p, p.logStart)
-		return nil
+	case p.trim != nil || p.logStart == p.Replica.SavedLogStart():
+	case p.lag == steady && p.logStart > 0:
+		f.requestTrim(p, 0)
 	default:
 		return p.Replica.SyncLogStart()
 	}
+	return nil
 }
 
-// collectTrims takes the results of a job that has ended.
-func (f *fetcher) collectTrims() {
-	t := &f.trims
-	select {
-	case <-t.done:
-		for _, x := range t.running {
-			f.trimmed(x)
+func (f *fetcher) startTrims() {
+	for _, x := range f.trimming {
+		if x.own == nil {
+			x.own = &followed{Assignment: x.p.Assignment}
+			f.trims.Add(x)
 		}
-		t.running, t.done = nil, nil
-	default:
 	}
 }
 
-// startTrims starts the next job if none runs.
-func (f *fetcher) startTrims() {
-	t := &f.trims
-	if t.done != nil || len(t.waiting) == 0 {
+func (f *fetcher) runTrim(_ context.Context, x *trim) {
+	if x.moved {
+		x.err = errors.Join(x.err, x.own.Replica.SyncLogStart())
+		x.done.Store(true)
 		return
 	}
-	list, done := t.waiting, make(chan struct{})
-	*t = trims{running: list, done: done}
-	f.m.loops.Go("log starts", func() {
-		defer close(done)
-		for i := range list {
-			list[i].moveStart()
-		}
-		for i := range list {
-			list[i].err = errors.Join(list[i].err, list[i].p.Replica.SyncLogStart())
-		}
-	})
+	x.moved, x.err = true, x.own.change(func(l *partition.Partition, _ *LogChange) error { return f.adoptLogStart(x.own, l, x.to) })
+	f.trims.Add(x)
 }
 
-func (x *trim) moveStart() {
-	own := followed{Assignment: x.p.Assignment}
-	x.err = own.withLog(func(l *partition.Partition) error { return adoptLogStart(l, x.to) })
-	x.reached = own.logStart
-	if !errors.Is(x.err, errNotFollowing) {
-		own.Replica.LogChanged(LogChange{LogStart: true})
-	}
-}
-
-// trimmed has the next request report the new log start.
-func (f *fetcher) trimmed(x trim) {
-	p, wanted := x.p, x.p.trimTo
-	p.trimTo, p.trimmedTo = 0, 0
-	switch {
-	case p.index < 0: // a paused partition reads its position when it resumes
-	case x.err != nil:
-		f.handleError(p, x.err)
-	case wanted > x.to:
-		p.trimmedTo = x.reached
-		f.trims.request(p, wanted)
-		f.markChanged(p)
-	case p.readPosition():
-		p.stale = true
-		f.markChanged(p)
+// collectTrims has the next request report the log starts that have become durable.
+func (f *fetcher) collectTrims() {
+	list := f.trimming
+	f.trimming = nil
+	for _, x := range list {
+		p := x.p
+		if !x.done.Load() {
+			f.trimming = append(f.trimming, x)
+			continue
+		}
+		switch p.trim = nil; {
+		case p.state != fetching: // it reads its position when it resumes
+		case x.err != nil:
+			f.handleError(p, x.err)
+		case x.wanted > x.to:
+			f.requestTrim(p, x.wanted)
+			p.trim.unreported = x.own.logStart
+			f.markChanged(p)
+		case p.readPosition():
+			p.positionChanged()
+			f.markChanged(p)
+		}
 	}
 }
 
 // takeLogStart returns the log start for the next request. Between two trims it returns the result of the first one once. A start that
 // keeps moving would otherwise never be reported. A repetition would make the leader answer every request at once.
 func (p *followed) takeLogStart() int64 {
-	if p.trimTo == 0 {
+	if p.trim == nil {
 		return p.logStart
 	}
-	start := cmp.Or(p.trimmedTo, model.NoOffset)
-	p.trimmedTo = 0
+	start := cmp.Or(p.trim.unreported, model.NoOffset)
+	p.trim.unreported = 0
 	return start
 }
 
 // adoptLogStart copies the leader's log start, as far as the log is committed.
-func adoptLogStart(l *partition.Partition, leaders int64) error {
+func (f *fetcher) adoptLogStart(p *followed, l *partition.Partition, leaders int64) error {
 	if start := min(leaders, l.HighWatermark()); start > l.LogStartOffset() {
-		return l.SetLogStartOffset(start)
+		return f.owner(p).RunTrim(func() error { return l.By(removal.LeaderStart(leaders)).SetLogStartOffset(start) })
 	}
 	return nil
 }

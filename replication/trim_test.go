@@ -49,7 +49,7 @@ func TestFetchingGoesOnWhileALogStartIsSynced(t *testing.T) {
 	})
 }
 
-// replication.F6. A follower applies retention itself, and may do so before its leader.
+// replication.F6. A follower may learn of retention from its tier before the leader tells it.
 func TestFetchingGoesOnWhileTheResultOfRetentionIsSynced(t *testing.T) {
 	following(t, 1, func(l *leader) {
 		l.next()

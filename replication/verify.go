@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -44,15 +45,16 @@ type verification struct {
 	heard, keptUp, reported, accounted, storeDue time.Time
 }
 
-// reserve runs job once nothing else works on the log, if that is still unverified then.
-func (v *verification) reserve(ctx context.Context, job func(*verification, context.Context) error) error {
-	v.stored = resumable(v.p.Verifiable)
-	for !v.stored.BeginRewrite() {
-		if !v.m.loops.Sleep(ctx, reservePoll, nil) {
-			return ctx.Err()
-		}
-	}
-	defer v.stored.EndRewrite()
+// verifyLater detaches a partition, and runs job once nothing else rewrites the log.
+func (f *fetcher) verifyLater(p *followed, job func(*verification, context.Context) error) {
+	f.detach(p, f.verifications, func(ctx context.Context, own *followed) error {
+		v := &verification{fetcher: &fetcher{m: f.m, log: f.log}, p: own, stored: resumable(own.Verifiable)}
+		return f.owner(own).RunVerification(ctx, func(ctx context.Context) error { return v.complete(ctx, job) })
+	})
+}
+
+// complete runs job if the log is still unverified, and then removes that mark.
+func (v *verification) complete(ctx context.Context, job func(*verification, context.Context) error) error {
 	from, ok := v.stored.UnverifiedFrom()
 	if !ok || ctx.Err() != nil {
 		return ctx.Err()
@@ -118,11 +120,7 @@ func (v *verification) rewind(ctx context.Context) error {
 	if _, err := v.listOffset(ctx, latest); err != nil {
 		return err
 	}
-	if err := v.change(func(l *partition.Partition, _ *LogChange) error { return l.Truncate(v.First) }); err != nil {
-		return err
-	}
-	v.m.o.Truncated()
-	return nil
+	return v.refetchFrom(v.p, v.First)
 }
 
 // verify runs the verification. After an error it stores the work for resume, or drops it if it cannot go on.
@@ -168,7 +166,7 @@ func (v *verification) copyAndCompare(ctx context.Context) error {
 		if err := v.copyPastGaps(ctx); err != nil {
 			return err
 		}
-		if err := v.Comparison.Read(ctx, v.local, v); err != nil {
+		if err := v.Comparison.Read(ctx, v.local.By(removal.Verification()), v); err != nil {
 			return fmt.Errorf("verification against the log of broker %d: %w", v.Source.ID, err)
 		}
 		if !v.NextReading() {
@@ -184,7 +182,7 @@ func (v *verification) reload() error {
 	if v.Reloaded {
 		return nil
 	}
-	if err := cleaner.CorrectAborted(v.m.ctx, v.local, v.First); err != nil {
+	if err := cleaner.CorrectAborted(v.m.ctx, v.local.By(removal.Verification()), v.First); err != nil {
 		return err
 	}
 	if err := v.local.ReloadProducers(); err != nil {
@@ -235,7 +233,7 @@ func (v *verification) copyOnce(ctx context.Context) error {
 			return err
 		}
 	}
-	err = v.change(func(l *partition.Partition, m *LogChange) error {
+	err = v.p.change(func(l *partition.Partition, m *LogChange) error {
 		l.LimitGaps(v.committed)
 		return appendAnswer(l, v.p.LeaderEpoch, a, m)
 	})
@@ -258,21 +256,6 @@ func batchesBelow(batches []byte, offset int64) (kept []byte, end int64) {
 		}
 		rest, end = rest[len(b):], b.NextOffset()
 	}
-}
-
-// change runs fn on the log and tells the replica what has moved.
-func (v *verification) change(fn func(*partition.Partition, *LogChange) error) error {
-	var moved LogChange
-	err := v.p.withLog(func(l *partition.Partition) error {
-		before := l.Offsets()
-		err := fn(l, &moved)
-		moved.setFrom(before, l.Offsets())
-		return err
-	})
-	if moved != (LogChange{}) {
-		v.p.Replica.LogChanged(moved)
-	}
-	return err
 }
 
 // KeepUp implements cleaner.Leader.

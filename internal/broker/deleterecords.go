@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 )
 
 // DeleteRecords moves the log starts of partitions and waits for their low watermarks, the lowest log starts among the live replicas.
@@ -79,7 +80,7 @@ func (r *replica) advanceLogStart(to int64) (int64, error) {
 	case to < 0 || to > hw:
 		return 0, fmt.Errorf("%s: cannot delete records below %d, the high watermark is %d: %w", r.tp, to, hw, kerr.OffsetOutOfRange)
 	}
-	err := log.SetLogStartOffset(to)
+	err := r.RunTrim(func() error { return log.By(removal.Operator("DeleteRecords")).SetLogStartOffset(to) })
 	r.stored.HandleError(err)
 	r.stored.BoundsChanged()
 	r.compaction.Check() // groups may have missed tombstones

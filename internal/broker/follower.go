@@ -1,9 +1,11 @@
 package broker
 
 import (
+	"context"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication"
 )
@@ -113,3 +115,22 @@ func (r *replica) SyncLogStart() error { return r.stored.SyncLogStart() }
 
 // SavedLogStart implements replication.Follower.
 func (r *replica) SavedLogStart() int64 { return r.stored.SavedLogStart() }
+
+var _ replication.LogOwner = (*replica)(nil)
+
+// RunTruncation implements replication.LogOwner.
+func (r *replica) RunTruncation(fn func() error) error { return r.runJob(logstore.Truncation, fn) }
+
+// RunTrim implements replication.LogOwner.
+func (r *replica) RunTrim(fn func() error) error { return r.runJob(logstore.Trim, fn) }
+
+// RunVerification implements replication.LogOwner.
+func (r *replica) RunVerification(ctx context.Context, fn func(context.Context) error) error {
+	defer r.compaction.Check()
+	return r.stored.Do(ctx, logstore.Verification, fn)
+}
+
+// runJob runs a change of the log that is too short to be canceled.
+func (r *replica) runJob(kind logstore.Kind, fn func() error) error {
+	return r.stored.Do(context.Background(), kind, func(context.Context) error { return fn() })
+}

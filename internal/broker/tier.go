@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/partition"
@@ -70,7 +73,7 @@ func (r *replica) setTier(id model.UUID) {
 	log := r.log()
 	var err error
 	if mark, marked := log.TierMark(); marked && mark.Tier != id {
-		err = log.LeaveTier()
+		err = r.RunTruncation(log.By(removal.Operator("the end of the topic's tier")).LeaveTier)
 		r.b.log.Info("the topic no longer has the tier that this log was uploaded to", zap.Stringer("partition", r.tp),
 			zap.Int64("former_log_start_offset", mark.LogStart), zap.Int64("log_start_offset", log.LogStartOffset()))
 	}
@@ -136,6 +139,11 @@ func (t tieredReplica) ManifestChanged() { t.r.compaction.Check() }
 
 // Change implements tier.Replica.
 func (t tieredReplica) Change(fn func(*partition.Partition) error) error {
+	return t.r.stored.Do(t.r.b.ctx, logstore.Tier, func(context.Context) error { return t.change(fn) })
+}
+
+// change holds the role, so that the tier stays the replica's meanwhile.
+func (t tieredReplica) change(fn func(*partition.Partition) error) error {
 	r := t.r
 	r.role.RLock()
 	if own := r.tier.Load(); own == nil || own.ID().Topic != t.id {
@@ -166,7 +174,7 @@ func (t tieredReplica) Recover(leaderEpoch int32, fn func(*partition.Partition) 
 		if !r.role.is(recovering) || r.role.epoch != leaderEpoch {
 			return r.notLeaderLocked()
 		}
-		return fn(log)
+		return r.RunTruncation(func() error { return fn(log) })
 	})
 	if r.log().Generation() != generation {
 		r.compaction.Truncated()

@@ -40,12 +40,6 @@ func (l verifiableLog) IncarnationOn(broker int32) int64 {
 	return 0
 }
 
-// EndRewrite lets compaction resume.
-func (l verifiableLog) EndRewrite() {
-	l.Log.EndRewrite()
-	l.r.compaction.Check()
-}
-
 // updateTrust follows setRole. A replica that is in sync under kbroker's controllers holds everything that Apache Kafka can have compacted
 // (rule M4 of cleaner/coord).
 func (r *replica) updateTrust(img *metadata.Image, p *metadata.Partition) {

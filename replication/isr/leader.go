@@ -432,3 +432,15 @@ func (l *Leader) Followers(now time.Time) iter.Seq[Follower] {
 
 // FollowerHighWatermark is a follower's own high watermark after a fetch: the leader's, as far as its log goes.
 func FollowerHighWatermark(leaders, logEnd int64) int64 { return min(leaders, logEnd) }
+
+// CommonEnd returns the offset to which a log must be truncated if the log that it copies ends a leader epoch at end, and has no
+// later epoch in common with it.
+func CommonEnd(log interface {
+	LogEndOffset() int64
+	EpochEnd(epoch int32) (int32, int64)
+}, epoch int32, end int64) int64 {
+	if _, own := log.EpochEnd(epoch); own >= 0 {
+		end = min(end, own)
+	}
+	return min(end, log.LogEndOffset())
+}

@@ -11,7 +11,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication/isr"
@@ -91,6 +90,9 @@ func appendAnswer(l *partition.Partition, leaderEpoch int32, a *kmsg.FetchRespon
 
 // adoptBounds copies the leader's high watermark (replication.F5) and log start, as far as this log reaches.
 func (f *fetcher) adoptBounds(p *followed, l *partition.Partition, a *kmsg.FetchResponseTopicPartition) error {
+	if err := f.owner(p).HeardLogStart(a.LogStartOffset); err != nil {
+		return err
+	}
 	o := l.Offsets()
 	l.SetHighWatermark(max(o.HighWatermark, isr.FollowerHighWatermark(a.HighWatermark, o.LogEnd)))
 	if p.agreement != caughtUp || p.lag == behind || a.HighWatermark > p.offset {
@@ -158,10 +160,15 @@ func (f *fetcher) truncateIntoRange(p *followed, start, end int64) error {
 		case end < o.LogEnd:
 			return f.truncateToLeader(p, l, end)
 		case start > o.LogEnd, start == o.LogEnd && o.LogStart < o.LogEnd:
+			by, err := p.restartAuthority(o, start)
+			if err != nil {
+				return err
+			}
+			f.owner(p).DoubtLogStart(start)
 			f.log.Warn("log was moved into the range of the leader's", zap.Stringer("partition", p.Name), zap.Int32("leader_epoch", p.LeaderEpoch),
 				zap.Int64("log_end", o.LogEnd), zap.Int64("leader_start", start), zap.Int64("leader_end", end))
 			moved.Truncated, f.truncated = true, true
-			return f.owner(p).RunTruncation(func() error { return l.By(removal.LeaderStart(start)).TruncateFullyAndStartAt(start) })
+			return f.owner(p).RunTruncation(func() error { return l.By(by).TruncateFullyAndStartAt(start) })
 		case l.LatestEpoch() > p.LeaderEpoch: // mutant: keep-future-epoch
 			// No leader has written these batches. Recovery has taken a damaged epoch in an unsynced tail for a new one.
 			return f.truncateToLeader(p, l, isr.CommonEnd(l, p.LeaderEpoch, end))

@@ -20,11 +20,13 @@ import (
 // suspicion is an error that may be caused by damage in the leader's log at an offset.
 type suspicion struct {
 	offset, end int64
-	// truncates is set if the follower is told to remove committed records from offset on.
+	// truncates is set if the follower is told to remove committed records from offset up to end.
 	truncates bool
 	// refetch is set if the follower's last batches, from offset on, are wrong unless the leader's are.
 	refetch bool
-	cause   error
+	// restarts is set if the follower's log ends at offset, below the leader's first offset, which is end.
+	restarts bool
+	cause    error
 }
 
 func (s *suspicion) Error() string { return s.cause.Error() }
@@ -36,6 +38,9 @@ type leaderChecks struct {
 	pending *suspicion
 	// logged is the last one that was logged, and cleared the last truncation for which the leader has found its log intact.
 	logged, cleared *suspicion
+	// restartAt is the leader's first offset when it was last asked about that, and restartBy what it has allowed.
+	restartAt int64
+	restartBy removal.Authority
 	// gapsBelow is the offset up to which the leader has confirmed the gaps in its log.
 	gapsBelow int64
 	// verified is set if the leader has read its log for that. Apache Kafka and earlier versions do not.
@@ -57,14 +62,18 @@ func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64)
 }
 
 // truncateToLeader removes the records from an offset on, which the leader lacks. Committed ones stay until the leader has verified
-// its own log. After an unclean election the leader confirms. A leader that has lost its tail or its epochs does not.
+// its own log. A leader that should give way does not confirm. Without an unclean election, the records are set aside.
 func (f *fetcher) truncateToLeader(p *followed, l *partition.Partition, to int64) error {
 	o, cleared := l.Offsets(), p.checks.cleared != nil && p.checks.cleared.offset == to
 	if max(to, o.LogStart) < o.HighWatermark && !cleared { // mutant: truncate-unchecked
 		cause := fmt.Errorf("the leader lacks the committed offsets %d to %d", to, o.HighWatermark-1)
-		return &suspicion{offset: to, truncates: true, cause: cause}
+		return &suspicion{offset: to, end: o.HighWatermark, truncates: true, cause: cause}
 	}
-	err := f.owner(p).RunTruncation(func() error { return l.Truncate(to) })
+	by := removal.None()
+	if f.owner(p).Abandoned() {
+		by = removal.Operator("an unclean election")
+	}
+	err := f.owner(p).RunTruncation(func() error { return l.By(by).Truncate(to) })
 	if l.LogEndOffset() == o.LogEnd {
 		return err
 	}
@@ -80,6 +89,21 @@ func (f *fetcher) truncateToLeader(p *followed, l *partition.Partition, to int64
 			zap.Int64("from_offset", to), zap.Int64("high_watermark", o.HighWatermark))
 	}
 	return err
+}
+
+// restartAuthority returns what lets a log be dropped that ends below the leader's first offset. If the leader may have lost its first
+// segments, this log could be their last copy, and is set aside.
+func (p *followed) restartAuthority(o partition.Offsets, start int64) (removal.Authority, error) {
+	_, owned := p.Replica.(LogOwner)
+	switch {
+	case !owned || o.LogStart == o.HighWatermark:
+		return removal.LeaderStart(start), nil
+	case p.checks.restartAt >= o.LogEnd:
+		p.checks.restartAt = 0 // if the restart fails, the leader may know better next time
+		return p.checks.restartBy, nil
+	}
+	cause := fmt.Errorf("the log ends at %d, and the leader's starts at %d", o.LogEnd, start)
+	return removal.None(), &suspicion{offset: o.LogEnd, end: start, restarts: true, cause: cause}
 }
 
 // suspectEpochs returns a suspicion if the epoch of the first batch explains why nothing was appended. No checksum covers it.
@@ -160,6 +184,12 @@ func (f *fetcher) handleCheck(p *followed, s *suspicion, verdict private.CheckRe
 	intact, damaged := verdict.ErrorCode == 0, verdict.ErrorCode == kerr.CorruptMessage.Code
 	var refused *partition.RefusedError
 	switch {
+	case s.restarts && verdict.ErrorCode == kerr.OffsetNotAvailable.Code:
+		p.checks.restartAt, p.checks.restartBy = s.end, removal.None()
+		return
+	case s.restarts && intact:
+		p.checks.restartAt, p.checks.restartBy = s.end, removal.LeaderStart(s.end)
+		return
 	case intact && s.truncates:
 		p.checks.cleared = s
 		return

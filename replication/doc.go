@@ -27,7 +27,7 @@
 //	    it is undone by a truncation to its first gap: another one may still have the data whose tombstone was skipped.
 //	replication.F10 A partition that is behind gives way to other work only while it advances at least twice as fast as its leader.
 //	replication.F11 A follower removes committed records, or accepts a gap in a topic that is not compacted, only after the leader has verified its
-//	    own log there (check.go).
+//	    own log there (check.go). It deletes them only after an unclean election or below a confirmed log start, and else sets them aside.
 //	replication.F12 A repair takes only verified records, from the present incarnation of a replica whose log agrees with the damaged one (repair.go).
 //	replication.F13 A follower skips offsets in a tier only with the leader's epochs and producers at the offset where it goes on (restart.go).
 package replication

@@ -2,13 +2,20 @@ package replication
 
 import "context"
 
-// LogOwner is a Follower whose log has other jobs too. Each method runs fn as a job of that kind, and returns its error.
+// LogOwner is a Follower that decides what may happen to its log. The Run methods run fn as one of the log's jobs, and return its
+// error. All methods but RunVerification are called inside WhileFollowing, and must not wait for other jobs.
 type LogOwner interface {
-	// RunTruncation and RunTrim are called inside WhileFollowing, and must not wait.
 	RunTruncation(fn func() error) error
 	RunTrim(fn func() error) error
 	// RunVerification takes the place of Verifiable.BeginRewrite and EndRewrite. It may end the context of fn.
 	RunVerification(ctx context.Context, fn func(context.Context) error) error
+	// Abandoned reports whether an unclean election allows committed records to be deleted. Otherwise they are set aside.
+	Abandoned() bool
+	// HeardLogStart passes on the log start of each response. It is negative while the leader doubts its own. The owner may lower the
+	// start of the log.
+	HeardLogStart(leaders int64) error
+	// DoubtLogStart precedes a restart of the log at the leader's first offset, which only HeardLogStart confirms.
+	DoubtLogStart(offset int64)
 }
 
 func (f *fetcher) owner(p *followed) LogOwner {
@@ -26,6 +33,9 @@ type soleUser struct {
 
 func (soleUser) RunTruncation(fn func() error) error { return fn() }
 func (soleUser) RunTrim(fn func() error) error       { return fn() }
+func (soleUser) Abandoned() bool                     { return true }
+func (soleUser) HeardLogStart(int64) error           { return nil }
+func (soleUser) DoubtLogStart(int64)                 {}
 
 func (s soleUser) RunVerification(ctx context.Context, fn func(context.Context) error) error {
 	for !s.BeginRewrite() {

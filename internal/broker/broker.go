@@ -105,6 +105,8 @@ type Broker struct {
 	stats      stats
 	damage     damageState
 
+	openDispute atomic.Pointer[openDispute]
+
 	loops  loop.Group
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc

@@ -30,23 +30,22 @@ func (b *Broker) checkForFollower(req *private.CheckRequest) (gapsBelow int64, e
 	if err != nil {
 		return 0, err
 	}
-	from := req.Offset
+	from, to := req.Offset, max(req.End, req.Offset+1)
 	if req.Truncates { // the end of an epoch shows in the batches on both sides of it
-		from--
+		from, to = from-1, from+1
 	}
-	if err := r.check(from, max(req.End, req.Offset+1)); err != nil { // mutant: leader-trusts-itself
+	if err := r.check(from, to); err != nil { // mutant: leader-trusts-itself
 		return 0, err
 	}
 	if req.Truncates { // mutant: short-leader-stays
-		// No election leaves a member of the ISR or ELR with committed records that the leader lacks. Whichever of the two logs is wrong,
-		// the follower's holds everything that was committed, so it is safe to let it lead.
-		r.resign(fmt.Sprintf("broker %d has committed records from offset %d on that this log lacks", req.Replica, req.Offset),
-			func(p *metadata.Partition) bool {
-				return isElectable(p, req.Replica) && p.Incarnation(req.Replica) == req.Incarnation
-			})
+		if err := r.settleDispute(req); err != nil {
+			return 0, err
+		}
 	}
-	if req.Truncates && r.role.is(resigning) {
-		return 0, fmt.Errorf("%s lacks committed records from offset %d on: %w", r.tp, req.Offset, kerr.CorruptMessage)
+	// A follower whose log ends below this one asks before it drops its records.
+	dropsLog := !req.Truncates && req.Offset <= req.End && req.End <= r.log().LogStartOffset()
+	if confirmed, _ := r.stored.ConfirmedLogStart(); dropsLog && confirmed < req.Offset {
+		return 0, fmt.Errorf("%s may have lost the offsets below %d: %w", r.tp, req.End, kerr.OffsetNotAvailable)
 	}
 	return r.log().GapsBelow(), nil
 }

@@ -99,6 +99,10 @@ type life struct {
 }
 
 func newCluster(t testing.TB, brokers int, config ...string) *cluster {
+	return newClusterAt(t, metadata.LatestLevel, brokers, config...)
+}
+
+func newClusterAt(t testing.TB, level int16, brokers int, config ...string) *cluster {
 	c := &cluster{t: t, log: zap.NewNop(), nodes: map[int32]*clusterNode{}, cut: map[[2]int32]bool{}, config: config}
 	if testing.Verbose() {
 		c.log = zaptest.NewLogger(t)
@@ -109,7 +113,8 @@ func newCluster(t testing.TB, brokers int, config ...string) *cluster {
 	c.quorum, err = quorum.Open(quorum.Options{FS: memfs.New(), Dir: "meta", NodeID: controllerID, Voters: []int32{controllerID}, Logger: zap.NewNop()})
 	require.NoError(t, err)
 	c.control, err = controller.New(controller.Options{Quorum: c.quorum, Config: c.load(controllerID), NodeID: controllerID, ClusterID: testCluster,
-		Rand: rand.New(rand.NewPCG(1, 2)), Logger: c.log.Named("controller"), DataLost: c.noteLoss})
+		Rand: rand.New(rand.NewPCG(1, 2)), Logger: c.log.Named("controller"), DataLost: c.noteLoss,
+		Bootstrap: []metadata.Record{&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: level}}})
 	require.NoError(t, err)
 	c.spawn(func() { require.NoError(t, c.quorum.Run(ctx)) })
 	c.spawn(func() { require.NoError(t, c.control.Run(ctx)) })

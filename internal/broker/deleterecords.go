@@ -82,6 +82,7 @@ func (r *replica) advanceLogStart(to int64) (int64, error) {
 	}
 	err := r.RunTrim(func() error { return log.By(removal.Operator("DeleteRecords")).SetLogStartOffset(to) })
 	r.stored.HandleError(err)
+	r.stored.ConfirmLogStart(to)
 	r.stored.BoundsChanged()
 	r.compaction.Check() // groups may have missed tombstones
 	if t := r.tier.Load(); t != nil {

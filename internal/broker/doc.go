@@ -15,6 +15,7 @@
 //	a fetch      fetch.go; fetchwait.go and watch.go if it waits; coldread.go below the local start
 //	an election  apply.go, then setRole in replica.go; role.go has the states
 //	a tier       tier.go connects a replica with package tier; tierfollowers.go lets followers skip what is uploaded
+//	a wrong log  logstart.go if it starts too late, dispute.go if a leader's ends too early, outdated.go if it went back in time
 //	damage       damage.go; check.go and scrub.go find it, repair.go and repairsource.go repair it
 //
 // Invariants:
@@ -26,6 +27,9 @@
 //	broker.B4  A parked request is answered exactly once. It checks its condition under the locks that a change takes to find waiters.
 //	broker.B5  An idle replica owns no goroutine, timer or open file.
 //	broker.B6  A log that has gone back behind its recorded compaction neither fetches nor serves, unless it is elected as the best one left.
+//	broker.B7  A follower is told only a log start that retention or DeleteRecords has set, or below which no replica has records.
+//	broker.B8  A follower deletes committed records that its leader lacks only after an unclean election. Otherwise the leader gives way,
+//	    or the records are set aside.
 //
 // Lock order: Broker.applying, markerSource, Broker.assigning, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the four
 // packages above come after replica.role. Waiters are woken with no lock of the replica held.

@@ -120,6 +120,9 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 		op.readLog(r, p, res, next, first || op.req.OneBatchEach)
 		op.sendsToTier(r, p, res) // compaction may have raised the floor during the read
 	}
+	if op.req.ReplicaID >= 0 && res.Err == nil {
+		res.Read.LogStartOffset = r.logStartFor(op.req.ReplicaID)
+	}
 	if p.Watched != nil {
 		p.Watched.setSeen(op, r, op.seenIn(r, p, res))
 	}

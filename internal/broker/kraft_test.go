@@ -31,13 +31,12 @@ type takeover struct {
 
 func newTakeover(t *testing.T, brokers int32) *takeover {
 	core, logs := observer.New(zap.InfoLevel)
-	c := &takeover{cluster: newCluster(t, 0), logs: logs}
+	// At the next level, the old disks that stand for Kafka's logs here would be copied again instead of verified.
+	c := &takeover{cluster: newClusterAt(t, metadata.LevelGroupHolds, 0), logs: logs}
 	c.log = zap.New(core)
 	c.view = func(img *metadata.Image) *metadata.Image {
 		b := metadata.NewBuilder(img)
 		require.NoError(t, b.Apply(&metadata.KafkaOriginRecord{}))
-		// At the next level, the old disks that stand for Kafka's logs here would be copied again instead of verified.
-		require.NoError(t, b.Apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelGroupHolds}))
 		if !c.handedOver.Load() {
 			b.SetUnderKRaft()
 		}

@@ -67,6 +67,7 @@ func (r *replica) fetchedBy(req *FetchRequest, p *FetchPartition) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.tp, err)
 	}
+	r.compareLogStart(req.ReplicaID, p.FollowerLogStartOffset)
 	r.b.registration.ProposeISR(r, proposal)
 	r.advanceHighWatermark()
 	return nil

@@ -38,6 +38,9 @@ func (r *replica) newestState() (*metadata.Image, *metadata.Partition) {
 
 // logReport returns what the controller must know about an open log.
 func (r *replica) logReport(p *metadata.Partition) metadata.LogReport {
+	if r.role.is(yielding) {
+		return metadata.LogReport{LeaderEpoch: (*r.claims.Load())[0].leaderEpoch, Incomplete: true}
+	}
 	self := r.b.o.NodeID
 	// A clean shutdown keeps a replica electable, but its files may have changed since.
 	awaitsElection := slices.Contains(p.ELR, self) || p.Leader == model.NoLeader && slices.Contains(p.ISR, self)

@@ -126,7 +126,7 @@ func (r *replica) appendMarker(m model.Marker) (appended, error) {
 // append runs write under the role lock (broker.B3), then wakes the followers and advances the high watermark.
 func (r *replica) append(acks int16, write func() (partition.AppendResult, error)) (appended, error) {
 	r.role.RLock()
-	if !r.role.leads() {
+	if !r.role.is(leading, resigning) {
 		defer r.role.RUnlock()
 		return appended{}, r.notLeaderLocked()
 	}

@@ -31,6 +31,8 @@ type replica struct {
 	manifestAwaited atomic.Pointer[time.Time]
 	// deleting counts the DeleteRecords requests that wait, so that other requests can skip the low watermark.
 	deleting atomic.Int32
+	// claims are the disputes over which it has yielded, the newest first and one for each follower. They change under role.
+	claims atomic.Pointer[[]claim]
 	// matchedIn is one more than the leader epoch in which the log was last found to be a prefix of the leader's.
 	matchedIn atomic.Int32
 	// catchUpTo is replication.LogChange.CatchUpTo of the last change.

@@ -19,6 +19,7 @@ const (
 	recovering                 // it was elected, but serves nothing until its log continues the tier (tier.go)
 	leading
 	resigning // it leads, and the controller takes it for offline in order to elect another replica (check.go)
+	yielding  // it leads but takes no writes, until the controller has begun to compare the logs (dispute.go)
 	retired
 )
 
@@ -28,8 +29,9 @@ var nextRoles = [...][]roleKind{
 	outdated:   {following, recovering, leading},
 	refilling:  {following},
 	recovering: {following, outdated, leading},
-	leading:    {following, outdated, recovering, resigning},
+	leading:    {following, outdated, recovering, resigning, yielding},
 	resigning:  {following, outdated, recovering},
+	yielding:   {following, outdated, recovering, leading},
 	retired:    {},
 }
 
@@ -48,7 +50,7 @@ func (r *role) kind() roleKind { return roleKind(r.current.Load()) }
 
 func (r *role) is(kinds ...roleKind) bool { return slices.Contains(kinds, r.kind()) }
 
-func (r *role) leads() bool { return r.is(leading, resigning) }
+func (r *role) leads() bool { return r.is(leading, resigning, yielding) }
 
 // change reports whether the role was from, and has thus become to. The caller holds the lock at least shared.
 func (r *role) change(from, to roleKind) bool {
@@ -71,7 +73,7 @@ func (r *role) next(self int32, p *metadata.Partition, wentBack, checkTier bool)
 	case p.Leader != self:
 		return following
 	case !checkTier || !r.is(recovering) && (uninterrupted || !p.Recovering): // mutant: lead-without-claim
-		if r.leads() {
+		if r.is(resigning) || r.is(yielding) && p.LeaderEpoch == r.epoch {
 			return r.kind()
 		}
 		return leading

@@ -41,6 +41,7 @@ func (n *Node) startBroker() error {
 	}
 	n.problems.Add(n.broker.DamageProblems) // mutant: hide-damage
 	n.problems.Add(n.broker.TierProblems)
+	n.problems.Add(n.broker.DisputeProblems)
 	n.problems.Add(n.broker.CompactionProblems)
 	n.problems.Add(n.broker.ColdReadProblems)
 	plane.Start()

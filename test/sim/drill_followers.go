@@ -156,7 +156,13 @@ func (d *drill) lostTail() {
 // shortLeader takes the last segment from a leader that cannot know. Only a follower that may lead has the proof.
 func (d *drill) shortLeader() {
 	d.createStream(shortSegments)
-	d.loseLastSegment()
+	d.stop(d.c) // before the writes, or the metadata would know how far the log reaches
+	d.wait(time.Second)
+	d.writeSegments(2)
+	d.wait(time.Second)
+	d.stop(d.b, d.a)
+	all := d.a.batches(d.tp, anyBatch)
+	d.loseSegment(d.a, all[len(all)-1])
 	d.a.loseManifest(d.tp)
 	d.start(d.a)
 	d.await("the partition has a leader", func() bool { return d.state().Leader != model.NoLeader })

@@ -119,9 +119,9 @@ func (l *Log) entry(k kind) (value int64, listed bool) {
 		return l.dir().saved(k).Get(l.name)
 	case k == highWatermarks:
 		return p.HighWatermark(), true
-	case k == logStarts: // as in Kafka, only where the name of the first segment does not give it
-		start := p.LogStartOffset()
-		return start, start > p.FirstSegmentBase() || start < p.LocalStart()
+	case k == logStarts: // unlike in Kafka, also where the name of the first segment gives it (logstart.go)
+		start, _ := l.ConfirmedLogStart()
+		return start, start > 0 || start < p.LocalStart() && start == p.LogStartOffset()
 	case k == trusted:
 		return l.TrustedFrom()
 	case k == unverified:
@@ -162,13 +162,10 @@ func (s *Store) checkpointDir(d *dir, kinds ...kind) {
 	}
 }
 
-// SavedLogStart returns the log start that the last checkpoint has made durable. It does not block.
-func (l *Log) SavedLogStart() int64 { return l.savedStart.Load() }
-
 // SyncLogStart makes the current log start durable (logstore.L6), or fails with KAFKA_STORAGE_ERROR. One write covers all logs of the directory.
 // The call costs a few atomic loads if the start has not moved. The caller must not hold the lock of Owner.SwapLog.
 func (l *Log) SyncLogStart() error {
-	if l.Partition().LogStartOffset() == l.savedStart.Load() {
+	if l.Partition().LogStartOffset() == l.SavedLogStart() {
 		return nil
 	}
 	d := l.dir()

@@ -52,6 +52,7 @@ type Log struct {
 
 	compacted  atomic.Int64
 	savedStart atomic.Int64 // the log start that the last checkpoint made durable
+	startDoubt atomic.Pointer[startDoubt]
 	// interruptedMove is the target of a move that ended because the log went offline.
 	interruptedMove atomic.Pointer[dir]
 }

@@ -92,7 +92,11 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 		l.unverifiedFrom.set(h.dir.saved(unverified).Get(l.name))
 	}
 	o.Recoveries = recoveries
-	return l.openFolder(ctx, h.dir, h.path, o)
+	p, err := l.openFolder(ctx, h.dir, h.path, o)
+	if err == nil && p.LogStartOffset() > o.LogStartOffset {
+		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
+	}
+	return p, err
 }
 
 // openFolder opens the log, or a copy of it, and fills in the options that both share.

@@ -91,7 +91,8 @@ func (l *Log) succeed(ctx context.Context, old *Log, spec *Spec, recoveries chan
 		}
 	}
 	l.compacted.Store(old.CompactedOffset())
-	l.savedStart.Store(old.SavedLogStart())
+	l.savedStart.Store(old.savedStart.Load())
+	l.startDoubt.Store(old.startDoubt.Load())
 	l.trustedFrom.set(old.TrustedFrom())
 	l.SetUnverifiedFrom(old.UnverifiedFrom())
 	p, err := l.openFolder(ctx, h.dir, h.path, partition.Options{

@@ -1,0 +1,75 @@
+package broker
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// A log start that is in doubt (logstore.Log.ConfirmedLogStart) is never passed on (broker.B7). The replica compares it with the starts
+// of the others, and gets back the records that one of them still has.
+
+// HeardLogStart implements replication.LogOwner.
+func (r *replica) HeardLogStart(leaders int64) error {
+	if _, inDoubt := r.stored.ConfirmedLogStart(); !inDoubt || leaders < 0 {
+		return nil
+	}
+	r.stored.ConfirmLogStart(leaders)
+	if !r.b.servesRepairs(r.role.leader) {
+		return nil
+	}
+	return r.stored.TakeBackLogStart(leaders)
+}
+
+// DoubtLogStart implements replication.LogOwner.
+func (r *replica) DoubtLogStart(offset int64) { r.stored.DoubtLogStart(offset) }
+
+// servesRepairs reports whether a broker can vouch for records whose leader epochs this one does not know.
+func (b *Broker) servesRepairs(id int32) bool {
+	other := b.newest.Load().Broker(id)
+	return other != nil && slices.ContainsFunc(other.Features, func(f metadata.FeatureRange) bool {
+		return f.Name == metadata.FeatureKbrokerVersion && f.Max >= metadata.LevelRecovery
+	})
+}
+
+// compareLogStart settles a leader's doubt with the start of a follower whose log continues into its own. Call it without locks.
+func (r *replica) compareLogStart(follower int32, start int64) {
+	if _, inDoubt := r.stored.ConfirmedLogStart(); !inDoubt || start < 0 {
+		return
+	}
+	r.role.RLock()
+	if r.role.leads() && r.b.servesRepairs(follower) {
+		r.stored.HandleError(r.stored.TakeBackLogStart(start)) // the next fetch repeats a failure
+	}
+	r.stored.ConfirmLogStart(r.lowestLogStart())
+	r.role.RUnlock()
+	if _, inDoubt := r.stored.ConfirmedLogStart(); !inDoubt {
+		r.wakeReaders(anything)
+	}
+}
+
+// lowestLogStart returns the offset below which no replica has records, or model.NoOffset unless all have told this leader.
+func (r *replica) lowestLogStart() int64 {
+	r.insync.Lock()
+	defer r.insync.Unlock()
+	if r.insync.leader == nil {
+		return model.NoOffset
+	}
+	lowest := r.log().LogStartOffset()
+	for f := range r.insync.leader.Followers(time.Now()) {
+		lowest = min(lowest, f.LogStart)
+	}
+	return lowest
+}
+
+// logStartFor returns the log start in a response to a follower. A follower that could take a lower one for records that it can get
+// here is told none.
+func (r *replica) logStartFor(follower int32) int64 {
+	confirmed, inDoubt := r.stored.ConfirmedLogStart()
+	if inDoubt && r.b.servesRepairs(follower) {
+		return model.NoOffset
+	}
+	return confirmed
+}

@@ -49,9 +49,7 @@ func (r *replica) wrote(n int) {
 // CatchUpPause implements replication.Follower. A replica has no pause if the operator has set its rate, or if its partition needs it
 // to take writes or to have a second copy.
 func (r *replica) CatchUpPause(bytes int) time.Duration {
-	r.role.RLock()
-	inSync := len(r.role.state.ISR)
-	r.role.RUnlock()
+	inSync := len(r.partitionState().ISR)
 	if r.throttlesFollower() || inSync < max(2, int(r.log().Config().MinInsyncReplicas)) {
 		return 0
 	}

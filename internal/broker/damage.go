@@ -171,9 +171,7 @@ func (r *replica) readError(err error) error {
 }
 
 func (r *replica) isLost(damage partition.Damage) bool {
-	r.role.RLock()
-	alone := len(r.role.state.Replicas) == 1
-	r.role.RUnlock()
+	alone := len(r.partitionState().Replicas) == 1
 	s := &r.b.damage
 	s.mu.Lock()
 	defer s.mu.Unlock()

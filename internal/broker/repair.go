@@ -89,11 +89,7 @@ func (s *damageState) endRound() {
 }
 
 // hasRole reports whether the first image has been applied to the replica, which names its sources.
-func (r *replica) hasRole() bool {
-	r.role.RLock()
-	defer r.role.RUnlock()
-	return r.role.state != unassigned
-}
+func (r *replica) hasRole() bool { return r.partitionState() != unassigned }
 
 // finish records the result of an attempt.
 func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
@@ -354,9 +350,7 @@ func (j *repair) needsOtherLeader(err error) bool {
 // rangeFor lists the other replicas as sources, those in sync first.
 func (r *replica) rangeFor(hole partition.Damage) replication.Range {
 	want := replication.Range{Key: r.key(), To: hole.To, EpochAt: r.log().EpochAt, SyncedEpoch: r.syncedEpoch()}
-	r.role.RLock()
-	p := r.role.state
-	r.role.RUnlock()
+	p := r.partitionState()
 	img := r.b.newest.Load()
 	var others []replication.Source
 	for i, id := range p.Replicas {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/replication/isr"
 )
 
 // chunkBytes is the amount that a move copies in one step.
@@ -102,10 +103,7 @@ func truncateToMatch(to, from *partition.Partition) error {
 		case epoch == last && upTo >= end:
 			return nil
 		}
-		if _, own := to.EpochEnd(epoch); own >= 0 {
-			upTo = min(upTo, own)
-		}
-		if err := to.By(removal.Copy()).Truncate(min(upTo, end)); err != nil {
+		if err := to.By(removal.Copy()).Truncate(isr.CommonEnd(to, epoch, upTo)); err != nil {
 			return err
 		}
 	}

@@ -36,6 +36,7 @@ var nodeSettings = []string{
 	fmt.Sprint("broker.session.timeout.ms=", session.Milliseconds()), "broker.heartbeat.interval.ms=300", "replica.fetch.backoff.ms=200",
 	"log.dir.reserve.bytes=4194304", "log.roll.ms=3000", "log.segment.delete.delay.ms=1000", "log.initial.task.delay.ms=0",
 	"log.retention.hours=8760", "log.retention.check.interval.ms=1000",
+	"producer.id.expiration.ms=2000000000", // a producer expires by the timestamps of its records, and some are backdated
 	"log.cleaner.backoff.ms=500", "log.cleaner.delete.retention.ms=1000", "log.cleaner.min.cleanable.ratio=0.01",
 	"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 	"remote.log.storage.system.enable=true", "remote.log.manager.task.interval.ms=1000", "remote.log.delete.grace.ms=1000",

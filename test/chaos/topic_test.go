@@ -36,8 +36,8 @@ type topicKind struct {
 const (
 	compacted = "cleanup.policy=compact "
 	tiered    = "remote.storage.enable=true local.retention.ms=2000 "
-	// A month is more than the default retention, and less than that of nodeSettings.
-	month = 30 * 24 * time.Hour
+	// archiveAge is more than the default retention, and less than that of nodeSettings.
+	archiveAge = 10 * 24 * time.Hour
 	// maxRecordBytes is more than a record takes in a batch of its own.
 	maxRecordBytes = 200
 	holdingGroup   = "cache"
@@ -45,7 +45,7 @@ const (
 
 var topicKinds = []topicKind{
 	{name: "plain", partitions: 2, consumed: true},
-	{name: "archive", partitions: 1, age: month},
+	{name: "archive", partitions: 1, age: archiveAge},
 	{name: "sized", partitions: 1, configs: "retention.bytes=8000", policy: policy{minRecords: 8000 / maxRecordBytes}},
 	// With large segments, the cleaner would keep merging new records into the first, which then never expires.
 	{name: "windowed", partitions: 1, configs: "cleanup.policy=compact,delete retention.ms=15000 internal.segment.bytes=1500",

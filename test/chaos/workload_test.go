@@ -15,7 +15,7 @@ import (
 type workload interface {
 	// round writes a little, and returns once it knows the outcome of everything that it has sent.
 	round() error
-	// check compares what a node serves with the record. It is called between rounds.
+	// check compares what a node serves with the record. It is called between rounds, for all nodes at once.
 	check(ctx context.Context, n *kafka.Node) error
 }
 
@@ -114,16 +114,18 @@ func (c *chaos) verify() {
 	c.awaitInSync()
 	c.paused(func() {
 		c.notef("  verify")
+		var checks sync.WaitGroup
 		for _, w := range c.workers {
 			for _, n := range c.nodes {
-				c.await("an answer", func(ctx context.Context) error {
-					if err := w.check(ctx, n); err != nil {
-						return fmt.Errorf("%s on node %d: %w", w.name, n.ID, err)
+				checks.Go(func() {
+					if err := c.retry("an answer", func(ctx context.Context) error { return w.check(ctx, n) }); err != nil {
+						c.fail(fmt.Errorf("%s on node %d: %w", w.name, n.ID, err))
 					}
-					return nil
 				})
 			}
 		}
+		checks.Wait()
+		c.must(c.unexpectedExit())
 		for _, t := range c.topics {
 			t.advanceHold()
 		}

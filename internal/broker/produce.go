@@ -50,6 +50,9 @@ func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, che
 	}
 	if check.err != nil {
 		res.Err = check.err // refused before the append, so without a log start offset
+		if errors.Is(check.err, kerr.NotLeaderForPartition) {
+			res.LeaderID, res.LeaderEpoch = r.currentLeader()
+		}
 		return
 	}
 	b.stats.bytesIn.Add(int64(len(p.Records)))
@@ -65,7 +68,7 @@ func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, che
 	if err != nil {
 		listed := min(len(ap.RecordErrors), maxRecordErrors-op.recordErrors)
 		op.recordErrors += listed
-		res.fail(err, slices.Clone(ap.RecordErrors[:listed]), r)
+		res.fail(check.explain(err, r), slices.Clone(ap.RecordErrors[:listed]), r)
 		return
 	}
 	r.wrote(len(records))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
+	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/protocol/record"
 	"github.com/kbroker/kbroker/txncoord"
@@ -27,7 +28,18 @@ const abortableErrors = 11
 // txnCheck is the coordinator's verdict on one partition of a Produce request.
 type txnCheck struct {
 	producer.Verification
+	// log is where the verification began. Its guard means nothing to another log.
+	log *partition.Partition
 	err error
+}
+
+// explain returns the error for a refused append. If the log was replaced during the verification, as at the end of a move between
+// directories, the producer has done nothing wrong, and INVALID_TXN_STATE would be fatal to it.
+func (c *txnCheck) explain(err error, r *replica) error {
+	if errors.Is(err, kerr.InvalidTxnState) && c.log != nil && c.log != r.log() {
+		return fmt.Errorf("the log of %s was opened again while the transaction was looked up: %w", r.tp, kerr.NotEnoughReplicas)
+	}
+	return err
 }
 
 // verifyTxn asks the coordinator, in one call, about the partitions in which the request begins a transaction. It runs before any append,
@@ -77,7 +89,7 @@ func anyTransactional(req *ProduceRequest) bool {
 	return false
 }
 
-// beginsTransaction reports whether the coordinator must be asked about a partition. It leaves other errors to the append.
+// beginsTransaction reports whether the coordinator must be asked about a partition. It leaves the errors of the batch to the append.
 func (b *Broker) beginsTransaction(req *ProduceRequest, i int, e *txnCheck) (tp model.TopicPartition, sender coordinator.Producer, needed bool) {
 	p := &req.Partitions[i]
 	h, err := record.ParseHeader(p.Records)
@@ -85,10 +97,15 @@ func (b *Broker) beginsTransaction(req *ProduceRequest, i int, e *txnCheck) (tp 
 		return tp, sender, false
 	}
 	r, err := b.produceTarget(req, p)
-	if err != nil || r.checkLeaderEpoch(model.NoEpoch, true) != nil {
+	if err == nil {
+		err = r.checkLeaderEpoch(model.NoEpoch, true)
+	}
+	if err != nil {
+		e.err = err // the broker may lead by the time of the append, and the batch is not verified
 		return tp, sender, false
 	}
-	e.Guard, needed, e.err = r.log().StartVerification(h.ProducerID, h.ProducerEpoch, h.BaseSequence, req.ImplicitAdd, time.Now())
+	e.log = r.log()
+	e.Guard, needed, e.err = e.log.StartVerification(h.ProducerID, h.ProducerEpoch, h.BaseSequence, req.ImplicitAdd, time.Now())
 	return r.tp, coordinator.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, needed && e.err == nil
 }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,8 +23,8 @@ type catalog interface {
 	// add stores an item and returns its value, which is higher than all before.
 	add(ctx context.Context, item int) (int64, error)
 	remove(ctx context.Context, item int) error
-	// list returns the values of the items up to the last, as a node knows them.
-	list(ctx context.Context, n *kafka.Node, last int) (map[int]int64, error)
+	// list returns the values of all items, as a node knows them. It may use the expected ones to ask for them.
+	list(ctx context.Context, n *kafka.Node, expected []int) (map[int]int64, error)
 }
 
 var catalogs = map[string]func(*chaos) catalog{
@@ -54,7 +56,7 @@ func (w *catalogWorkload) round() error {
 }
 
 func (w *catalogWorkload) check(ctx context.Context, n *kafka.Node) error {
-	served, err := w.list(ctx, n, w.last)
+	served, err := w.list(ctx, n, slices.Collect(maps.Keys(w.values)))
 	if err != nil {
 		return err
 	}
@@ -94,17 +96,22 @@ func (g groups) remove(ctx context.Context, item int) error {
 	return ignore(err, kerr.GroupIDNotFound)
 }
 
-func (g groups) list(ctx context.Context, _ *kafka.Node, last int) (map[int]int64, error) {
-	var names []string // ListGroups would come back empty while the coordinator moves
-	for item := max(1, last-2*longLife); item <= last; item++ {
-		names = append(names, itemName(item))
+func (g groups) list(ctx context.Context, _ *kafka.Node, expected []int) (map[int]int64, error) {
+	listed, err := g.admin.ListGroups(ctx)
+	if err != nil {
+		return nil, err
 	}
-	fetched, values := g.admin.FetchManyOffsets(ctx, names...), map[int]int64{}
-	for name, group := range fetched {
-		if err := errors.Join(group.Err, group.Fetched.Error()); err != nil {
-			return nil, err
+	for _, item := range expected { // the list is empty while the coordinator moves
+		listed[itemName(item)] = kadm.ListedGroup{}
+	}
+	values := map[int]int64{}
+	for names := range slices.Chunk(listed.Groups(), 8) { // one large request could outlast the client's short timeout every time
+		for name, group := range g.admin.FetchManyOffsets(ctx, names...) {
+			if err := errors.Join(group.Err, group.Fetched.Error()); err != nil {
+				return nil, err
+			}
+			values[itemOf(name)] = group.Fetched["plain"][0].At
 		}
-		values[itemOf(name)] = group.Fetched["plain"][0].At
 	}
 	return values, nil
 }
@@ -150,7 +157,7 @@ func (s *schemas) remove(ctx context.Context, item int) error {
 	return nil
 }
 
-func (s *schemas) list(ctx context.Context, n *kafka.Node, _ int) (map[int]int64, error) {
+func (s *schemas) list(ctx context.Context, n *kafka.Node, _ []int) (map[int]int64, error) {
 	all, err := s.clients[n.ID-1].AllSchemas(sr.WithParams(ctx, sr.ShowDeleted))
 	ids := map[int]int64{}
 	for _, version := range all {

@@ -25,9 +25,8 @@ import (
 const (
 	nodeCount = 3
 	session   = 2 * time.Second
-	// patience bounds every wait, and attemptTimeout one attempt within it.
-	patience       = load.Patience
-	attemptTimeout = 30 * time.Second
+	// patience bounds every wait. It only has to be long enough for a busy machine.
+	patience = 3 * time.Minute
 )
 
 // nodeSettings turn every feature on, and shorten its timers so that it works many times in a minute.
@@ -234,7 +233,7 @@ const retryPause = 200 * time.Millisecond
 func (c *chaos) retry(what string, attempt func(context.Context) error) error {
 	defer c.pending.Delete(&what)
 	for begin := time.Now(); ; time.Sleep(retryPause/2 + time.Since(begin)/20) {
-		ctx, cancel := context.WithTimeout(c.ctx, attemptTimeout)
+		ctx, cancel := context.WithTimeout(c.ctx, patience)
 		err := attempt(ctx)
 		cancel()
 		switch {

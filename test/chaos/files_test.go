@@ -132,7 +132,7 @@ func (c *chaos) deleteFiles(n *kafka.Node) {
 func (c *chaos) deleteFromReplica(id partitionID, dir string) {
 	d := oneOf(c, deletions)
 	patterns := slices.Clone(d.patterns)
-	if d.unlessCompacted && (id.topic[0] == '_' || c.topic(id.topic).policy.compact) {
+	if d.unlessCompacted && (id.internal() || c.topic(id.topic).policy.compact) {
 		patterns = nil
 	}
 	if d.segments != nil {

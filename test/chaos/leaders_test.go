@@ -21,6 +21,8 @@ type partitionID struct {
 
 func (p partitionID) String() string { return fmt.Sprint(p.topic, "-", p.index) }
 
+func (p partitionID) internal() bool { return p.topic[0] == '_' }
+
 type partitionState = kmsg.MetadataResponseTopicPartition
 
 // partitions returns what one node knows of all partitions, the internal ones included.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -220,7 +221,10 @@ func (c *chaos) deleteOldRecords(keep int64) {
 
 // reassign takes all replicas from a node, and gives them back.
 func (c *chaos) reassign(n *kafka.Node) {
-	c.assign(c.placement(c.except(n)))
+	without := c.placement(c.except(n))
+	c.startReassignment(without)
+	maps.DeleteFunc(without, func(id partitionID, _ []int32) bool { return id.internal() }) // the controller gives these a third replica at once
+	c.assign(without)
 	if c.coin() {
 		c.progress()
 	}

@@ -28,7 +28,7 @@ const reportedLines = 150
 func (c *chaos) report() {
 	c.notef("failed: %s", context.Cause(c.ctx))
 	c.t.Logf("seed %d has done this:\n%s", c.seed, strings.Join(c.history[max(0, len(c.history)-reportedLines):len(c.history)-1], "\n"))
-	ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	health, err := c.command(ctx, "health")
 	if err == nil && errors.Is(context.Cause(c.ctx), errWrongData) {
@@ -57,7 +57,7 @@ func (c *chaos) quit() {
 		}
 	}
 	for _, n := range c.nodes {
-		for deadline := time.Now().Add(attemptTimeout); n.Running() && time.Now().Before(deadline); {
+		for deadline := time.Now().Add(patience); n.Running() && time.Now().Before(deadline); {
 			time.Sleep(retryPause)
 		}
 		n.Kill()

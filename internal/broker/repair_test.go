@@ -40,7 +40,7 @@ func (n *clusterNode) scrub(acceptLoss bool) (states []string) {
 }
 
 // withLargeSegment returns a follower whose segment of 3 MB is damaged, and counts the bytes of its new segments.
-func withLargeSegment(t *testing.T, quota int64) (*clusterNode, *atomic.Int64) {
+func withLargeSegment(t *testing.T, fileLimit int64) (*clusterNode, *atomic.Int64) {
 	c := smallDisks(t, 2)
 	n, written := c.nodes[2], new(atomic.Int64)
 	n.shutDown(true)
@@ -53,8 +53,8 @@ func withLargeSegment(t *testing.T, quota int64) (*clusterNode, *atomic.Int64) {
 	n.flip(30_000)
 	n.faults.SetHook(func(call faultfs.Call) error {
 		if call.Op == faultfs.OpWrite && strings.HasSuffix(call.Path, ".log.cleaned") {
-			if call.Offset > quota {
-				return syscall.EDQUOT
+			if call.Offset > fileLimit {
+				return syscall.EFBIG
 			}
 			written.Add(int64(call.Len))
 		}

@@ -83,6 +83,7 @@ func TestARepairWaitsForRoom(t *testing.T) {
 func TestARepairThatFailsLateRestsLonger(t *testing.T) {
 	run(t, func(t *testing.T) {
 		n, written := withLargeSegment(t, 2<<20)
+		n.fs.SetCapacity(1 << 30) // or the lack of room would delay the attempts
 		require.Equal(t, []string{private.ScrubWaiting}, n.scrub(false))
 		require.Positive(t, written.Load())
 		require.Less(t, written.Load(), int64(10*wastedBytesPerSecond))

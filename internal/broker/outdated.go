@@ -48,6 +48,8 @@ func (r *replica) checkFollower(id int32, p *FetchPartition) error {
 		return fmt.Errorf("%s: node %d is none of its replicas: %w", r.tp, id, kerr.NotLeaderForPartition)
 	case p.LastFetchedEpoch >= 0 && state.WentBack(id, p.Offset): // a verification reads earlier offsets without an epoch
 		return fmt.Errorf("%s: the log of node %d has gone back to offset %d: %w", r.tp, id, p.Offset, kerr.ReplicaNotAvailable)
+	case r.compaction.CatchingUp(state, p.Offset):
+		return fmt.Errorf("%s must be compacted before it is copied: %w", r.tp, kerr.ReplicaNotAvailable)
 	}
 	return nil
 }

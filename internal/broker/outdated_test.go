@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // stopInTurn shuts brokers down cleanly, and startInTurn starts them. The cluster settles after each.
@@ -179,5 +180,32 @@ func TestTombstonesStayUntilTheProgressIsRecorded(t *testing.T) {
 		c.unanswered.Store(nil)
 		time.Sleep(5 * time.Minute)
 		require.False(t, c.nodes[1].holds("t", "alice") || c.nodes[2].holds("t", "alice"))
+	})
+}
+
+// The snapshot has the tombstone, so the log need not be copied again. But nobody may copy the value from it.
+func TestRevertedReplicaWithAllRecordsIsCompactedAtOnce(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		c.createTopic("t", []int32{1, 2}, "cleanup.policy", "compact", "delete.retention.ms", "10000")
+		c.nodes[1].keyed("t", 0, "alice", []byte("secret"))
+		c.nodes[1].keyed("t", 0, "alice", nil)
+		n, was := c.nodes[2], c.partition("t").Incarnations
+		snapshot := n.snapshot()
+		time.Sleep(5 * time.Minute)
+		require.False(t, c.nodes[1].holds("t", "alice"))
+		c.configure("t", "delete.retention.ms", "86400000") // no other rule makes the log due
+		c.configure("t", "min.compaction.lag.ms", "360000")
+		c.stopInTurn(2)
+		n.fs = snapshot
+		c.startInTurn(2)
+		repair := &private.RangeRequest{TopicID: n.replica("t").key().Topic, To: 1, Incarnation: was[1]}
+		_, err := n.b.readRange(repair)
+		require.ErrorIs(t, err, kerr.ReplicaNotAvailable)
+		time.Sleep(2 * time.Minute)
+		require.False(t, n.holds("t", "secret"))
+		_, err = n.b.readRange(repair)
+		require.NoError(t, err)
+		require.Equal(t, was, c.partition("t").Incarnations)
 	})
 }

@@ -50,6 +50,8 @@ func (b *Broker) readRange(req *private.RangeRequest) (res private.RangeResponse
 	switch {
 	case !mayCopy(log, req.From):
 		return private.RangeResponse{Next: min(max(log.LocalStart(), log.FetchFloor()), req.To)}, kerr.OffsetOutOfRange
+	case r.compaction.CatchingUp(r.partitionState(), req.From):
+		return res, kerr.ReplicaNotAvailable
 	case req.From >= o.LogEnd:
 		return private.RangeResponse{Next: req.To}, kerr.OffsetOutOfRange
 	}

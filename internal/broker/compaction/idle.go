@@ -43,6 +43,9 @@ func (p *plan) addIdleWork(log *partition.Partition, backoff time.Duration) erro
 	if s.cleanTo > p.From && p.DirtyBytes > 0 && !p.sealing {
 		p.add(rolled, p.notBefore)
 	}
+	if min(s.cleanTo, end) > max(p.unsealedFrom, p.From) && !p.sealing { // see catchUpLocked
+		p.add(superseded, p.now)
+	}
 	sealed, searched := p.unsealedFrom >= end, max(p.From, s.searchedTo) >= end
 	if sealed || searched { // the next record starts a clock
 		p.wakeAt = cmp.Or(p.wakeAt, end+1)

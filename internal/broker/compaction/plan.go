@@ -30,7 +30,8 @@ const (
 	keptBits
 	// notListed: a leader has to find out where its tombstones are (tombstones.go).
 	notListed
-	// superseded: a follower keeps a tombstone that the leader has dropped for a newer value (tombstones.go).
+	// superseded: a follower keeps a tombstone that the leader has dropped for a newer value (tombstones.go), or that
+	// the other replicas may have removed (recorded.go).
 	superseded
 )
 

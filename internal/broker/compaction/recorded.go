@@ -37,3 +37,29 @@ func (r *Replica) requestRecord() {
 		r.c.o.Record(r.id())
 	}
 }
+
+// catchUpLocked has a log compacted at once that has all records up to the recorded progress, but has not compacted them. It may
+// come from a snapshot, or only its checkpoint is old.
+func (r *Replica) catchUpLocked(p *metadata.Partition, logEnd int64) {
+	if self := r.c.o.NodeID; p.WentBack(self, r.mu.machine.Progress().CleanUpTo) && !p.WentBack(self, logEnd) {
+		idle := &r.disk().idle
+		idle.cleanTo = max(idle.cleanTo, p.Integrity.CompactedBelow)
+	}
+}
+
+// CatchingUp reports whether another replica should wait for that pass before it copies from an offset on. It could get a value
+// here, and then go on with a source that has removed the tombstone. It never waits for a pass that cannot run, or that needs it.
+func (r *Replica) CatchingUp(p *metadata.Partition, from int64) bool {
+	below, log := p.Integrity.Value().CompactedBelow, r.log.Partition()
+	if from >= below || !r.compacted() || r.tier.Load() != nil || !r.c.o.Config().Cleaner.Enabled || len(log.Damage()) > 0 {
+		return false
+	}
+	segmentEnd, sealed := log.NextSegment(below - 1)
+	if !sealed {
+		segmentEnd = log.LogEndOffset()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	clean := max(r.mu.machine.Progress().CleanUpTo, log.LogStartOffset())
+	return p.WentBack(r.c.o.NodeID, clean) && log.LastStableOffset() >= max(below, segmentEnd) && r.disk().failures == 0
+}

@@ -113,6 +113,7 @@ func (r *Replica) Update(p *metadata.Partition) {
 	} else {
 		r.mu.machine.BecomeFollower(p.LeaderEpoch, p.Incarnation(self), end)
 	}
+	r.catchUpLocked(p, end)
 	if r.mu.leaderEpoch != p.LeaderEpoch {
 		r.mu.leaderEpoch, r.mu.release = p.LeaderEpoch, nil
 	}

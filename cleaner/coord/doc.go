@@ -34,6 +34,8 @@
 //	    unclean election the higher offsets are reused for other records.
 //	R5  A follower answers only once it has truncated its log for the leader's epoch.
 //	R6  A replica is its incarnation: reports of other incarnations do not count.
+//	R13 Limits advance only as far as the cluster has stored that progress outside the replicas (recorded.go). The cluster tests in
+//	    internal/broker check this rule.
 //
 // Rules 3 (progress is durable before it is reported), 7 (a log that moves to another directory is not cleaned meanwhile) and 8 (nothing
 // above the high watermark is cleaned) are kept by the owner; the exploration breaks them too.

@@ -28,7 +28,7 @@
 //	    its count, its lengths or its compressed size.
 //	record.R3  Decompression never yields more than the given limit.
 //	record.R4  A rewritten batch keeps base offset, last offset delta, producer id, epoch, base sequence, leader epoch and codec.
-//	record.R5  Validate, Outlines and Rewriter read a compressed batch through a window of fixed size, however large its records
+//	record.R5  Validate, Outlines, Prefixes and Rewriter read a compressed batch through a window of fixed size, however large its records
 //	    are. They reserve window and codec state from a budget of the process first, and wait if it is used up.
 //	record.R6  Conversions between formats read through such a window too, but reserve from a budget of their own.
 package record

@@ -64,7 +64,8 @@ type Topic struct {
 	LeaderThrottledReplicas   []string `key:"leader.replication.throttled.replicas"`
 	FollowerThrottledReplicas []string `key:"follower.replication.throttled.replicas"`
 
-	Tier TopicTier
+	Tier    TopicTier
+	Schemas TopicSchemas
 }
 
 // MaxSegmentAge returns the age at which the active segment is rolled, before jitter. The cleaner never touches the active

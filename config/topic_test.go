@@ -13,6 +13,7 @@ import (
 func TestTopicWithKafkasDefaults(t *testing.T) {
 	topic, err := Default().Topic(nil)
 	require.NoError(t, err)
+	const byTopic = "io.confluent.kafka.serializers.subject.TopicNameStrategy"
 	require.Equal(t, &Topic{
 		CleanupDelete: true, CompressionType: "producer", GzipLevel: -1, LZ4Level: 9, ZstdLevel: 3,
 		DeleteRetention: 24 * time.Hour, FileDeleteDelay: time.Minute, FlushInterval: math.MaxInt64, FlushMessages: math.MaxInt64,
@@ -20,7 +21,8 @@ func TestTopicWithKafkasDefaults(t *testing.T) {
 		MinCleanableDirtyRatio: 0.5, TimestampAfterMax: time.Hour, TimestampBeforeMax: math.MaxInt64, MinInsyncReplicas: 1,
 		RetentionBytes: -1, Retention: 7 * 24 * time.Hour, SegmentBytes: 1 << 30, SegmentIndexBytes: 10 << 20,
 		SegmentAge: 7 * 24 * time.Hour, HoldTimeout: -1,
-		Tier: TopicTier{LocalRetention: 7 * 24 * time.Hour, LocalRetentionBytes: -1, CopyLagBytes: -1, UploadInterval: -1},
+		Tier:    TopicTier{LocalRetention: 7 * 24 * time.Hour, LocalRetentionBytes: -1, CopyLagBytes: -1, UploadInterval: -1},
+		Schemas: TopicSchemas{KeyStrategy: byTopic, ValueStrategy: byTopic},
 	}, topic)
 	again, err := Default().Topic(map[string]string{})
 	require.NoError(t, err)

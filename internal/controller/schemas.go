@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -48,7 +50,7 @@ func (v *view) checkSchemaIDs(req *private.SchemaIDsRequest, highest int32) erro
 		return nil
 	}
 	for context := range v.img.SchemaIDs() {
-		if context == req.Context {
+		if context == req.Context || metadata.DeletedSchemaIDs(context) == req.Context {
 			return nil
 		}
 	}
@@ -66,10 +68,32 @@ func errSchemasTopic(code *kerr.Error, rule string) error {
 		"schema.registry.listener set.", model.SchemasTopic, rule)
 }
 
-// checkSchemasConfigs keeps retention from deleting schemas. A policy that is already stored does not block other changes.
+// checkSchemaValidation checks the configs that validate schema ids. One that a takeover has brought along does not block other changes.
+func (v *view) checkSchemaValidation(topic string, next map[string]string) error {
+	stored := v.img.Config(metadata.ResourceTopic, topic)
+	for _, key := range lists.SortedKeys(next) {
+		isStrategy := strings.HasSuffix(key, ".subject.name.strategy")
+		if was, had := stored[key]; had && was == next[key] || !isStrategy && !strings.HasSuffix(key, ".schema.validation") {
+			continue
+		}
+		if err := v.img.RequireLevel(metadata.LevelSchemaValidation, "Topics with "+key); err != nil {
+			return refuse(kerr.InvalidConfig, "%v", err)
+		}
+		if topic == model.SchemasTopic || model.IsInternalTopic(topic) {
+			return refuse(kerr.InvalidConfig, "%s cannot be set for topic %s, whose records have no schema ids.", key, topic)
+		}
+		if _, known := config.ParseSubjectStrategy(next[key]); isStrategy && !known {
+			return refuse(kerr.InvalidConfig, "Invalid value %s for configuration %s: Use %s, %s or %s.",
+				next[key], key, config.TopicNameStrategy, config.RecordNameStrategy, config.TopicRecordNameStrategy)
+		}
+	}
+	return nil
+}
+
+// checkSchemasConfigs also keeps retention from deleting schemas. A policy that is already stored does not block other changes.
 func (v *view) checkSchemasConfigs(topic string, next map[string]string) error {
-	if !v.isSchemasTopic(topic) {
-		return nil
+	if err := v.checkSchemaValidation(topic, next); err != nil || !v.isSchemasTopic(topic) {
+		return err
 	}
 	was, had := v.img.Config(metadata.ResourceTopic, topic)[cleanupPolicyKey]
 	value, has := next[cleanupPolicyKey]

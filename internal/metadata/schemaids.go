@@ -5,11 +5,24 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 )
 
 // FeatureSchemaRegistry is listed in the registration of a broker that serves the schema registry. It is never finalized.
 const FeatureSchemaRegistry = "kbroker.schema.registry"
+
+// LevelSchemaValidation adds the topic configs that validate schema ids, and the counters of DeletedSchemaIDs.
+const LevelSchemaValidation = LevelLogIntegrity
+
+// DeletedSchemaIDs returns the name under which a SchemaIDsRecord holds the highest id that was deleted permanently in a context.
+// No context has a colon in its name.
+func DeletedSchemaIDs(context string) string { return context + ":deleted" }
+
+// HighestDeletedSchemaID returns the counter of DeletedSchemaIDs, or 0.
+func (img *Image) HighestDeletedSchemaID(context string) int32 {
+	return img.schemaIDs[DeletedSchemaIDs(context)]
+}
 
 // AllSchemaContexts is the context of a SchemaIDsRecord that applies to every context, also to those that come later.
 const AllSchemaContexts = "*"
@@ -58,11 +71,13 @@ func (img *Image) SchemaIDs() iter.Seq2[string, int32] {
 }
 
 // SchemaContexts returns the number of contexts in which the schema registry has used ids.
-func (img *Image) SchemaContexts() int {
-	if _, ok := img.schemaIDs[AllSchemaContexts]; ok {
-		return len(img.schemaIDs) - 1
+func (img *Image) SchemaContexts() (count int) {
+	for name := range img.schemaIDs {
+		if name != AllSchemaContexts && !strings.Contains(name, ":") {
+			count++
+		}
 	}
-	return len(img.schemaIDs)
+	return count
 }
 
 func (img *Image) yieldSchemaIDs(yield func(Record) bool) bool {

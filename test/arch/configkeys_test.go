@@ -34,6 +34,7 @@ func TestKeysFlaggedActsAreRead(t *testing.T) {
 	read["Groups.StateBytes"] = read["Groups.MaxStateBytes"]
 	read["Transactions.StateBytes"] = read["Transactions.MaxStateBytes"]
 	read["SchemaRegistry.StateBytes"] = read["SchemaRegistry.MaxStateBytes"]
+	read["SchemaRegistry.ParseBytes"] = read["SchemaRegistry.MaxParseBytes"]
 	read["Sockets.SessionPartitions"] = read["Sockets.MaxSessionPartitions"]
 	read["DelegationTokens.MaxLifetime"] = read["Config.DelegationTokenMillis"]
 	read["DelegationTokens.RenewPeriod"] = read["Config.DelegationTokenMillis"]

@@ -44,6 +44,7 @@ import (
 	"github.com/kbroker/kbroker/internal/node/monitoring"
 	"github.com/kbroker/kbroker/internal/node/recovery"
 	"github.com/kbroker/kbroker/internal/node/schemas"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/registry"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
@@ -143,6 +144,7 @@ type Node struct {
 
 	// These fields are nil unless the node serves the schema registry.
 	schemaListener *schemas.Listener
+	schemaMemory   *memory.Budget
 	schemas        *registry.Registry
 
 	// loops counts the components that run until running ends.
@@ -197,6 +199,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 // newNode builds what needs no I/O.
 func newNode(o Options, combined *config.Config) *Node {
 	n := &Node{o: o, log: o.Logger, combined: combined, failed: make(chan error, 1), process: model.NewUUID()}
+	n.schemaMemory = memory.NewBudget(o.Config.SchemaRegistry.MaxParseBytes())
 	n.running, n.cancel = context.WithCancel(context.Background())
 	empty := metadata.Empty()
 	n.useImages(func() *metadata.Image { return empty })

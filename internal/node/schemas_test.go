@@ -171,6 +171,8 @@ func TestSchemasTopicIsProtectedWhileTheRegistryIsOn(t *testing.T) {
 		broker.registry().want(http.StatusServiceUnavailable, "POST /subjects/s/versions", schemaRequest(2))
 		c.createCompactedSchemasTopic(1)
 		require.Equal(t, 2, broker.registry().register("s", 2))
+		require.Contains(t, fmt.Sprint(broker.node.problems.Problems()), "no default compatibility level", "it was lost with the topic")
+		broker.registry().want(http.StatusOK, "PUT /config", `{"compatibility":"BACKWARD"}`)
 		require.NotContains(t, fmt.Sprint(broker.node.problems.Problems()), "_schemas")
 	})
 }

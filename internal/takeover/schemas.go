@@ -62,7 +62,7 @@ func (s *Survey) checkSchemas(r *Report) {
 	if s.schemas == nil {
 		return
 	}
-	if p := s.schemas.Conflicts(); p != nil {
+	if p := (state.View{State: s.schemas}).Conflicts(); p != nil {
 		r.refuse(subject, p.Reason, p.Remedy)
 	}
 	if p := s.schemas.Unreadable(); p != nil {

@@ -1,9 +1,11 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -13,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/kbroker/kbroker/internal/schema/format"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
@@ -97,7 +100,7 @@ func (p patient) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 		deadline, limited := request.Context().Deadline()
 		if response.StatusCode != http.StatusServiceUnavailable || pause > 5*time.Second || limited && time.Until(deadline) < 2*pause {
-			response.Body = http.MaxBytesReader(nil, response.Body, maxAnswerBytes)
+			response.Body = http.MaxBytesReader(nil, chargedBody{response.Body, accountOf(request.Context())}, maxAnswerBytes)
 			return response, nil
 		}
 		_ = response.Body.Close() // It was only read from.
@@ -113,6 +116,31 @@ func (p patient) RoundTrip(request *http.Request) (*http.Response, error) {
 			}
 		}
 	}
+}
+
+type accountKey struct{}
+
+// WithMemory makes the calls with the returned context charge an account for answers, schemas and records. It is for callers within
+// a broker. The account must outlast the decoders and encoders.
+func WithMemory(ctx context.Context, account *memory.Account) context.Context {
+	return context.WithValue(ctx, accountKey{}, account)
+}
+
+func accountOf(ctx context.Context) *memory.Account {
+	account, _ := ctx.Value(accountKey{}).(*memory.Account)
+	return account
+}
+
+// chargedBody charges for an answer as it arrives.
+type chargedBody struct {
+	io.ReadCloser
+	account *memory.Account
+}
+
+func (b chargedBody) Read(p []byte) (int, error) {
+	const copies = 4 // it is collected, and then decoded
+	n, err := b.ReadCloser.Read(p)
+	return n, cmp.Or(b.account.Charge(copies*int64(n)), err)
 }
 
 // Status returns the HTTP status with which the registry refused a request, or 0.
@@ -176,7 +204,7 @@ func sourceOf(subject string, schema sr.Schema) format.Source {
 // parse parses a schema with the references that it fetches. It also returns the size of all their texts.
 func (c *Client) parse(ctx context.Context, src format.Source) (*format.Schema, int, error) {
 	size := len(src.Text)
-	schema, err := format.Parse(src, func(ref format.Reference) (format.Source, error) {
+	schema, err := format.ParseWithin(accountOf(ctx), src, func(ref format.Reference) (format.Source, error) {
 		found, err := c.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, int(ref.Version))
 		size += len(found.Schema.Schema)
 		return sourceOf(ref.Subject, found.Schema), explain(err)

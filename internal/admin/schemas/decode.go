@@ -1,14 +1,11 @@
 package schemas
 
 import (
-	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"sync"
 	"time"
 
@@ -27,13 +24,12 @@ const (
 )
 
 // Header returns the name of the header that can identify the part's schema.
-func (p Part) Header() string { return "__" + string(p) + "_schema_id" }
-
-// The first byte of a prefix or a header says what follows it.
-const (
-	magicID   = 0 // An id of 4 bytes.
-	magicGUID = 1 // A GUID of 16 bytes.
-)
+func (p Part) Header() string {
+	if p == Key {
+		return format.KeyHeader
+	}
+	return format.ValueHeader
+}
 
 const (
 	maxCachedSchemas = 10_000
@@ -93,21 +89,15 @@ func (d *Decoder) Decode(ctx context.Context, topic string, part Part, data, hea
 	if data == nil {
 		return nil
 	}
-	frame := header
-	if header == nil {
-		frame = data
-	}
-	out := &Decoded{}
+	tag, frame, ok := format.ReadTag(data, header)
+	out := &Decoded{ID: int(tag.ID)}
 	switch {
-	case len(frame) >= 5 && frame[0] == magicID && int32(binary.BigEndian.Uint32(frame[1:])) > 0:
-		out.ID, frame = int(binary.BigEndian.Uint32(frame[1:])), frame[5:]
-	case header == nil:
+	case !ok && header == nil:
 		return nil
-	case len(frame) >= 17 && frame[0] == magicGUID:
-		out.GUID = fmt.Sprintf("%x-%x-%x-%x-%x", frame[1:5], frame[5:7], frame[7:9], frame[9:11], frame[11:17])
-		frame = frame[17:]
-	default:
+	case !ok:
 		return &Decoded{Err: fmt.Errorf("the header %s holds neither a schema id nor a GUID", part.Header())}
+	case tag.ID == 0:
+		out.GUID = tag.String()
 	}
 	schema, err := d.schema(ctx, part, schemaKey{topic + "-" + string(part), out.ID, out.GUID})
 	if Status(err) == http.StatusNotFound && part == Key && header == nil && len(data) == 8 {
@@ -127,7 +117,7 @@ func (d *Decoder) Decode(ctx context.Context, topic string, part Part, data, hea
 		out.JSON, err = schema.Decode(data, message)
 	}
 	if err != nil {
-		out.Err = fmt.Errorf("schema %s: %w", cmp.Or(out.GUID, strconv.Itoa(out.ID)), err)
+		out.Err = fmt.Errorf("schema %s: %w", tag, err)
 	}
 	return out
 }

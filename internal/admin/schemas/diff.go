@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -44,7 +45,7 @@ type Change struct {
 
 // Compare compares two versions of a subject. If from is 0, it takes the version before to.
 func (c *Client) Compare(ctx context.Context, subject string, from, to int) (change Change, err error) {
-	if change.To, err = c.Get(ctx, subject, to); err != nil {
+	if change.To, err = c.getForReading(ctx, subject, to); err != nil {
 		return change, err
 	}
 	if change.Versions, err = c.Versions(ctx, subject); err != nil {
@@ -56,11 +57,19 @@ func (c *Client) Compare(ctx context.Context, subject string, from, to int) (cha
 	if from == 0 {
 		return change, nil
 	}
-	other, err := c.Get(ctx, subject, from)
+	other, err := c.getForReading(ctx, subject, from)
 	if err == nil {
 		change.From, change.Diff = other.Version, diff(other, change.To)
 	}
 	return change, err
+}
+
+// getForReading is Get that also charges for the lines of the indented text.
+func (c *Client) getForReading(ctx context.Context, subject string, version int) (Version, error) {
+	v, err := c.Get(ctx, subject, version)
+	lines, indentation := jsontree.Tokens(v.Text)+int64(strings.Count(v.Text, "\n")), 2*int64(jsontree.Depth(v.Text))
+	const copies, lineBytes = 8, 16
+	return v, cmp.Or(err, accountOf(ctx).Charge(copies*(int64(len(v.Text))+lines*(lineBytes+indentation))))
 }
 
 // maxComparedLines limits the lines between the first and the last difference that are matched with each other, which

@@ -2,11 +2,13 @@ package schemas
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/kbroker/kbroker/internal/schema/format"
@@ -51,7 +53,7 @@ func (e *Encoder) Encode(document []byte) ([]byte, error) {
 	payload, err := e.schema.Encode([]byte(text), e.message)
 	if start := strings.TrimSpace(text); start == "" {
 		err = errors.New("it is blank, but must be JSON")
-	} else if err != nil && start[0] != '{' && start[0] != '[' {
+	} else if err != nil && start[0] != '{' && start[0] != '[' && (start[0] != '"' || !json.Valid([]byte(text))) {
 		if quoted, stringErr := e.schema.Encode(jsontree.AppendString(nil, text), e.message); stringErr == nil {
 			payload, err = quoted, nil
 		}
@@ -60,4 +62,19 @@ func (e *Encoder) Encode(document []byte) ([]byte, error) {
 		return nil, fmt.Errorf("it does not fit version %d of %s: %w", e.version.Version, e.version.Subject, err)
 	}
 	return slices.Concat(e.prefix, payload), nil
+}
+
+// EncodePart replaces the JSON in the key or the value of a record. It drops a header that would name another schema.
+func (e *Encoder) EncodePart(rec *kgo.Record, part Part) (err error) {
+	if isStale := func(h kgo.RecordHeader) bool { return h.Key == part.Header() }; slices.ContainsFunc(rec.Headers, isStale) {
+		rec.Headers = slices.DeleteFunc(slices.Clone(rec.Headers), isStale)
+	}
+	data := &rec.Value
+	if part == Key {
+		data = &rec.Key
+	}
+	if *data, err = e.Encode(*data); err != nil {
+		return fmt.Errorf("the %s: %w", part, err)
+	}
+	return nil
 }

@@ -87,7 +87,7 @@ func TestRecordsOfAllFormats(t *testing.T) {
 
 		guid, err := hex.DecodeString(strings.ReplaceAll(v.GUID, "-", ""))
 		require.NoError(t, err)
-		header := slices.Concat([]byte{magicGUID}, guid, encoder.prefix[5:])
+		header := slices.Concat([]byte{1}, guid, encoder.prefix[5:])
 		require.Equal(t, &Decoded{GUID: v.GUID, Type: c.src.Type, JSON: []byte(c.document)},
 			decoder.Decode(t.Context(), "t", Value, data[len(encoder.prefix):], header))
 	}

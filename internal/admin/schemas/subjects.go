@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,7 +75,7 @@ func (c *Client) Summaries(ctx context.Context, subjects []string) ([]Version, e
 		params = append(params, sr.SubjectPrefix(":*:"))
 	}
 	all, err := c.api.AllSchemas(sr.WithParams(ctx, params...))
-	if err != nil && Status(err) == 0 {
+	if err != nil && Status(err) == 0 && accountOf(ctx).Err() == nil {
 		return nil, explain(err)
 	}
 	latest := map[string]Version{}
@@ -180,7 +181,7 @@ func (c *Client) Check(ctx context.Context, subject string, version int, src for
 		// Any valid schema can be the first version.
 		var parsed *format.Schema
 		if parsed, _, err = c.parse(ctx, sourceOf(subject, schema)); err == nil {
-			result.Is, err = true, parsed.Validate()
+			result.Is, err = true, parsed.Admit(format.Customary, nil)
 		}
 	}
 	return Verdict{result.Is, append([]string{}, result.Messages...)}, explain(err)
@@ -231,4 +232,20 @@ func (c *Client) SetLevel(ctx context.Context, subject, level string) error {
 		return errors.New("the compatibility level must be one of " + strings.Join(Levels, ", "))
 	}
 	return explain(c.api.SetCompatibility(ctx, change, subject)[0].Err)
+}
+
+// Configure sets fields in the configuration of a subject, or in the registry's if the subject is empty.
+func (c *Client) Configure(ctx context.Context, subject string, settings map[string]any) error {
+	return explain(c.api.Do(ctx, http.MethodPut, scopePath("/config", subject), settings, new(any)))
+}
+
+// scopePath returns the path of a subject below a route, or the route itself for the empty name.
+func scopePath(route, subject string) string {
+	if subject == "" {
+		return route
+	}
+	if strings.Trim(subject, ".") == "" { // a path would lose such a segment
+		return route + "/" + strings.ReplaceAll(subject, ".", "%2E")
+	}
+	return route + "/" + url.PathEscape(subject)
 }

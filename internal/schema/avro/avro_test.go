@@ -27,6 +27,8 @@ func parse(t *testing.T, text string, imports ...source.Import) *Schema {
 	return s
 }
 
+func check(reader, writer *Schema) []string { return Check(reader, writer, nil) }
+
 func record(fields string) string { return `{'type':'record','name':'R','fields':[` + fields + `]}` }
 
 func TestCanonicalText(t *testing.T) {
@@ -47,7 +49,7 @@ func TestImportedTypesAreUsedByName(t *testing.T) {
 		{Name: "b", File: file(`{'type':'record','name':'B','fields':[{'name':'unit','type':` + unit.File.Text + `}]}`)},
 	}
 	s := parse(t, `['A','B','u.Unit']`, imports...)
-	require.NoError(t, s.Validate())
+	require.NoError(t, s.Flaws().Err())
 	require.Equal(t, `["A","B","u.Unit"]`, s.Canonical())
 	payload, err := s.Encode([]byte(`{"B":{"unit":"KG"}}`))
 	require.NoError(t, err)
@@ -73,8 +75,8 @@ func TestMistakes(t *testing.T) {
 		record(`{'name':'a','type':['int',{'type':'enum','name':'E','symbols':['1']}]}`): `symbol "1"`,
 	} {
 		s := parse(t, text)
-		assert.ErrorContains(t, s.Validate(), want)
-		assert.Empty(t, Check(s, s))
+		assert.ErrorContains(t, s.Flaws().Err(), want)
+		assert.Empty(t, check(s, s))
 		_, err := s.Encode([]byte(`{"a":1}`))
 		assert.NoError(t, err)
 	}
@@ -82,7 +84,7 @@ func TestMistakes(t *testing.T) {
 		record(`{'name':'a','type':['null','string'],'default':'x'}`), `{'type':'bytes','logicalType':'decimal'}`, `[]`,
 		record(`{'name':'größe','type':{'type':'string','avro.java.string':'String'}}`),
 	} {
-		assert.NoError(t, parse(t, text).Validate(), text)
+		assert.NoError(t, parse(t, text).Flaws().Err(), text)
 	}
 }
 
@@ -95,9 +97,9 @@ func TestReasonsNameTheField(t *testing.T) {
 		"R.lines[].count: the reader's type int cannot read the writer's type long",
 		"R.lines[].e: the reader's enum E has no default, and lacks the writer's symbols B",
 		"R.lines[].added: the reader's field has no default, and the writer does not have the field",
-	}, Check(parse(t, line(`{'name':'count','aliases':['n'],'type':'int'},{'name':'e','type':{'type':'enum','name':'E','symbols':['A']}},`+
+	}, check(parse(t, line(`{'name':'count','aliases':['n'],'type':'int'},{'name':'e','type':{'type':'enum','name':'E','symbols':['A']}},`+
 		`{'name':'added','type':'int'}`)), old))
-	require.Empty(t, Check(parse(t, line(`{'name':'n','type':['null','double']},{'name':'added','type':'int','default':0}`)), old))
+	require.Empty(t, check(parse(t, line(`{'name':'n','type':['null','double']},{'name':'added','type':'int','default':0}`)), old))
 }
 
 // doubling returns a record that has 2^60 fields of the type leaf.
@@ -111,9 +113,9 @@ func doubling(leaf string) string {
 }
 
 func TestWorkIsBounded(t *testing.T) {
-	require.Empty(t, Check(parse(t, doubling("'long'")), parse(t, doubling("'int'"))))
-	require.Len(t, Check(parse(t, doubling("'int'")), parse(t, doubling("'long'"))), source.MaxReasons)
-	require.NoError(t, parse(t, doubling("'null'")).Validate())
+	require.Empty(t, check(parse(t, doubling("'long'")), parse(t, doubling("'int'"))))
+	require.Len(t, check(parse(t, doubling("'int'")), parse(t, doubling("'long'"))), source.MaxReasons)
+	require.NoError(t, parse(t, doubling("'null'")).Flaws().Err())
 	for text, payload := range map[string][]byte{
 		doubling("'null'"):                         nil,
 		`{'type':'array','items':'null'}`:          binary.AppendVarint(nil, 1<<60),
@@ -132,7 +134,7 @@ func TestDefaultsThatExpandAreBounded(t *testing.T) {
 			strings.Repeat(`{'a':`, 200) + "1" + strings.Repeat("}", 200) + `}`),
 	} {
 		s := parse(t, strings.ReplaceAll(text, `'type':'null'`, `'type':'null','default':null`))
-		require.Error(t, s.Validate())
+		require.Error(t, s.Flaws().Err())
 		_, err := s.Encode([]byte("{}"))
 		require.Error(t, err)
 	}

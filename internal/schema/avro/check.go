@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
@@ -16,8 +17,8 @@ const (
 )
 
 // Check returns the reasons why reader cannot read all that writer may write, by Avro's rules of schema resolution.
-func Check(reader, writer *Schema) []string {
-	c := checker{results: map[[2]*node][]source.Reason{}, unions: map[*node]map[string][]*node{}}
+func Check(reader, writer *Schema, account *memory.Account) []string {
+	c := checker{account: account, results: map[[2]*node][]source.Reason{}, unions: map[*node]map[string][]*node{}}
 	reasons := c.check(reader.root, writer.root)
 	if c.steps > maxSteps {
 		return []string{"the schemas are too complex to compare: give their types distinct names"}
@@ -26,7 +27,11 @@ func Check(reader, writer *Schema) []string {
 	return source.Sentences(name, reasons)
 }
 
+// resultBytes is the memory of an entry in checker.results, without its reasons.
+const resultBytes = 200
+
 type checker struct {
+	account      *memory.Account
 	results      map[[2]*node][]source.Reason
 	unions       map[*node]map[string][]*node
 	steps, depth int
@@ -47,6 +52,9 @@ func (c *checker) check(r, w *node) []source.Reason {
 	reasons := c.compare(r, w)
 	c.depth--
 	c.results[pair] = reasons
+	if c.account.Charge(resultBytes+source.Bytes(reasons)) != nil {
+		c.steps = maxSteps + 1
+	}
 	return reasons
 }
 

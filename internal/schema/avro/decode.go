@@ -190,8 +190,8 @@ func (d *decoder) float(number float64, bits int) {
 }
 
 func (d *decoder) bytes(n *node, content []byte) {
-	if scale, ok := n.decimalScale(); ok && len(content) <= maxDecimalBytes {
-		d.out = append(d.out, library.RatFromBytes(content, scale).FloatString(scale)...)
+	if digits, scale, ok := n.decimalIn(content); ok && len(digits) <= maxDecimalBytes {
+		d.out = append(d.out, library.RatFromBytes(digits, scale).FloatString(scale)...)
 		return
 	}
 	characters := make([]rune, len(content))
@@ -199,6 +199,18 @@ func (d *decoder) bytes(n *node, content []byte) {
 		characters[i] = rune(b)
 	}
 	d.out = jsontree.AppendString(d.out, string(characters))
+}
+
+// decimalIn returns the unscaled number and the scale of a value, and false if it is no decimal.
+func (n *node) decimalIn(content []byte) (digits []byte, scale int, ok bool) {
+	if !n.isBigDecimal() {
+		scale, ok = n.decimalScale()
+		return content, scale, ok
+	}
+	inner := decoder{in: content}
+	digits = inner.take(inner.long())
+	own := inner.long()
+	return digits, int(own), inner.err == nil && len(inner.in) == 0 && own >= 0 && own <= maxDecimalBytes
 }
 
 // decimalScale returns the scale of a decimal, and false for any other type.

@@ -2,7 +2,6 @@ package avro
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -15,29 +14,21 @@ import (
 // all its fields, so a short schema can have an enormous one, or an endless one.
 const maxDefaultSteps = 1_000_000
 
-// Validate returns the first invalid name or default.
-func (s *Schema) Validate() error {
-	if s.mistake != nil {
-		return s.mistake
-	}
-	return s.checkDefaults(false)
+// Flaws returns the invalid names and defaults.
+func (s *Schema) Flaws() source.Flaws {
+	c := &defaultChecker{visited: map[*node]bool{}, flaws: s.flaws.Clone()}
+	c.visit(s.root)
+	return c.flaws
 }
 
 type defaultChecker struct {
-	imported bool // Whether the fields of imported types count as mistakes.
-	visited  map[*node]bool
-	steps    int
-	err      error
-}
-
-func (s *Schema) checkDefaults(imported bool) error {
-	c := &defaultChecker{imported: imported, visited: map[*node]bool{}}
-	c.visit(s.root)
-	return c.err
+	visited map[*node]bool
+	steps   int
+	flaws   source.Flaws
 }
 
 func (c *defaultChecker) visit(n *node) {
-	if n == nil || c.visited[n] || n.imported && !c.imported {
+	if n == nil || c.visited[n] || n.imported {
 		return
 	}
 	c.visited[n] = true
@@ -47,21 +38,23 @@ func (c *defaultChecker) visit(n *node) {
 	}
 	for _, f := range n.fields {
 		c.visit(f.typ)
+		if c.steps > maxDefaultSteps {
+			return
+		}
 		value := defaultOf(f)
 		fits := value == nil || c.fits(f.typ, value, 0)
 		switch name := n.name + "." + source.Shorten(f.name); {
-		case c.err != nil:
 		case c.steps > maxDefaultSteps:
-			c.err = source.TooLarge("field %s: the default contains itself, or expands beyond the limit", name)
+			c.flaws.Add("field %s: the default contains itself, or expands beyond the limit", name)
 		case !fits && value.Is(jsontree.Null):
-			c.err = fmt.Errorf(`field %s: the default null needs a union with "null" as the type`, name)
+			c.flaws.AddMinor(`field %s: the default null needs a union with "null" as the type`, name)
 		case !fits:
-			c.err = fmt.Errorf("field %s: the default %s does not fit the type %s", name, value.Brief(), f.typ.label())
+			c.flaws.AddMinor("field %s: the default %s does not fit the type %s", name, value.Brief(), f.typ.label())
 		}
 	}
 }
 
-// fits applies Java's rules. It goes on after it knows the result, so that steps bounds the encoder's work too.
+// fits applies Java's rules. It goes on after it knows the result, so that steps bounds the work of clients too.
 func (c *defaultChecker) fits(n *node, v *jsontree.Value, depth int) bool {
 	c.steps++
 	if depth > maxTypeDepth {

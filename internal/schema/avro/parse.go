@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	library "github.com/twmb/avro"
 
@@ -20,23 +19,23 @@ const maxTypeDepth = 2 * source.MaxDepth
 
 // Schema is a parsed Avro schema.
 type Schema struct {
-	root    *node
-	mistake error // The first one that the parser tolerated.
-	encoder func() (*library.Schema, error)
+	root  *node
+	flaws source.Flaws
 }
 
 // node is a type. There is one node for each named type, so recursive types form cycles.
 type node struct {
-	kind     string // A primitive type, record, enum, fixed, array, map or union. It is empty until a name is defined.
-	name     string // The full name.
-	aliases  []string
-	imported bool
-	json     *jsontree.Value // The object that defines the type, if there is one.
-	fields   []field
-	symbols  []string
-	size     int
-	element  *node
-	branches []*node
+	kind       string // A primitive type, record, enum, fixed, array, map or union. It is empty until a name is defined.
+	name       string // The full name.
+	aliases    []string
+	imported   bool
+	json       *jsontree.Value // The object that defines the type, if there is one.
+	fields     []field
+	fieldNames map[string]bool
+	symbols    []string
+	size       int
+	element    *node
+	branches   []*node
 }
 
 type field struct {
@@ -84,7 +83,7 @@ type parser struct {
 	named    map[string]*node
 	used     []earlyUse
 	imported bool
-	mistake  error
+	flaws    source.Flaws
 	// The field whose type is being parsed.
 	inRecord, inField string
 }
@@ -102,7 +101,7 @@ func Parse(file *source.File) (*Schema, error) {
 			return nil, fmt.Errorf("reference %q: %w", source.Shorten(imported.Name), err)
 		}
 	}
-	p.imported, p.mistake = false, nil
+	p.imported, p.flaws = false, source.Flaws{}
 	root, err := p.file(file)
 	if err != nil {
 		return nil, err
@@ -115,10 +114,30 @@ func Parse(file *source.File) (*Schema, error) {
 	if tooDeep(root, 0, map[*node]bool{}) {
 		return nil, source.TooLarge("the types are nested deeper than the limit of %d levels", maxTypeDepth)
 	}
-	s := &Schema{root: root, mistake: p.mistake}
-	s.encoder = sync.OnceValues(s.compileEncoder)
-	return s, nil
+	return &Schema{root: root, flaws: p.flaws}, nil
 }
+
+// Cost estimates the most memory that parsing and printing a schema take.
+func Cost(file *source.File) (bytes int64) {
+	for _, text := range file.Texts() {
+		text = jsontree.BlankComments(text)
+		bytes += 2*jsontree.Cost(text) + 2*jsontree.Tokens(text)*longestNamespace(text)
+	}
+	return bytes
+}
+
+// longestNamespace returns a bound for the namespace that is copied into each name and alias below it.
+func longestNamespace(text string) (longest int64) {
+	for name, value := range jsontree.Strings(text) {
+		if name == "name" || name == "namespace" {
+			longest = max(longest, int64(len(value)))
+		}
+	}
+	return min(longest, maxNameBytes)
+}
+
+// Names returns the name by which serializers know the schema's type.
+func (s *Schema) Names() []string { return []string{s.root.label()} }
 
 func tooDeep(n *node, depth int, seen map[*node]bool) bool {
 	if n == nil || seen[n] {
@@ -140,15 +159,11 @@ func (p *parser) file(file *source.File) (*node, error) {
 	return p.parse(tree, "")
 }
 
-func (p *parser) tolerate(format string, args ...any) {
-	if p.mistake == nil {
-		p.mistake = fmt.Errorf(format, args...)
-	}
-}
+const invalidName = "the %s %q is invalid: use letters, digits and _, and no digit first"
 
 func (p *parser) checkName(what, name string) {
 	if library.JavaNaming(name) != nil {
-		p.tolerate("the %s %q is invalid: use letters, digits and _, and no digit first", what, source.Shorten(name))
+		p.flaws.Add(invalidName, what, source.Shorten(name))
 	}
 }
 
@@ -248,8 +263,8 @@ func (p *parser) define(v *jsontree.Value, namespace string) (*node, error) {
 	}
 	p.checkName("name", simpleName)
 	for part := range strings.SplitSeq(namespace, ".") {
-		if namespace != "" {
-			p.checkName("part of a namespace", part)
+		if namespace != "" && library.JavaNaming(part) != nil {
+			p.flaws.AddMinor(invalidName, "part of a namespace", source.Shorten(part))
 		}
 	}
 	n.kind, n.json, n.imported = v.Get("type").Text, v, p.imported
@@ -303,7 +318,7 @@ func (p *parser) enum(n *node) (err error) {
 		p.checkName("symbol", symbol)
 	}
 	if fallback := n.json.Get("default"); fallback.Is(jsontree.String) && !slices.Contains(n.symbols, fallback.Text) {
-		p.tolerate("the default %s of enum %s is not one of its symbols", fallback.Brief(), n.name)
+		p.flaws.Add("the default %s of enum %s is not one of its symbols", fallback.Brief(), n.name)
 	}
 	return nil
 }
@@ -327,19 +342,19 @@ func (p *parser) record(n *node, namespace string) error {
 	if !n.json.Get("fields").Is(jsontree.Array) {
 		return fmt.Errorf(`record %s needs "fields", an array`, n.name)
 	}
-	seen := map[string]bool{}
+	n.fieldNames = map[string]bool{}
 	for _, v := range n.json.Get("fields").Items {
 		if !v.Get("name").Is(jsontree.String) || v.Get("type") == nil {
 			return fmt.Errorf(`record %s: the field %s needs "name" and "type"`, n.name, v.Brief())
 		}
 		f := field{name: v.Get("name").Text, json: v}
-		if seen[f.name] {
+		if n.fieldNames[f.name] {
 			return fmt.Errorf("record %s has two fields named %q", n.name, source.Shorten(f.name))
 		}
-		seen[f.name] = true
+		n.fieldNames[f.name] = true
 		p.checkName("field name", f.name)
 		if order := orderOf(f); order != "ascending" && order != "descending" && order != "ignore" {
-			p.tolerate("field %s.%s: the order must be ascending, descending or ignore", n.name, source.Shorten(f.name))
+			p.flaws.Add("field %s.%s: the order must be ascending, descending or ignore", n.name, source.Shorten(f.name))
 		}
 		var err error
 		if f.aliases, err = stringsOf(v, "aliases"); err == nil {

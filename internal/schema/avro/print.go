@@ -15,13 +15,14 @@ func (s *Schema) Canonical() string { return (&printer{}).text(s.root) }
 // Normalized returns the canonical text with properties and aliases sorted.
 func (s *Schema) Normalized() string { return (&printer{sorted: true}).text(s.root) }
 
+// Resolved returns the canonical text with the definitions of the imported types in it.
+func (s *Schema) Resolved() string { return (&printer{standalone: true}).text(s.root) }
+
 type printer struct {
 	sorted bool
-	// standalone makes a schema for the encoder: imported types are defined, and what does not affect records is left
-	// out. The two other options apply only then.
-	standalone, defaults, logicalTypes bool
-
-	defined map[string]bool
+	// standalone defines the imported types too.
+	standalone bool
+	defined    map[string]bool
 }
 
 func (p *printer) text(root *node) string {
@@ -78,7 +79,7 @@ func (p *printer) definition(n *node, enclosing string) *jsontree.Value {
 	switch n.kind {
 	case "enum":
 		out.Set("symbols", n.json.Get("symbols"))
-		if n.hasDefaultSymbol() && !p.standalone {
+		if n.hasDefaultSymbol() {
 			out.Set("default", n.json.Get("default"))
 		}
 	case "fixed":
@@ -109,12 +110,7 @@ func (p *printer) field(f field, namespace string) *jsontree.Value {
 	out.Set("name", jsontree.NewString(f.name))
 	out.Set("type", p.print(f.typ, namespace))
 	p.doc(out, f.json)
-	if !p.standalone || p.defaults {
-		out.Set("default", defaultOf(f).Rewrite(p.sorted, javaNumber))
-	}
-	if p.standalone {
-		return out
-	}
+	out.Set("default", defaultOf(f).Rewrite(p.sorted, javaNumber))
 	if order := orderOf(f); order != "ascending" {
 		out.Set("order", jsontree.NewString(order))
 	}
@@ -124,13 +120,13 @@ func (p *printer) field(f field, namespace string) *jsontree.Value {
 }
 
 func (p *printer) doc(out, definition *jsontree.Value) {
-	if doc := definition.Get("doc"); doc.Is(jsontree.String) && !p.standalone {
+	if doc := definition.Get("doc"); doc.Is(jsontree.String) {
 		out.Set("doc", doc)
 	}
 }
 
 func (p *printer) aliases(out *jsontree.Value, aliases []string) {
-	if len(aliases) == 0 || p.standalone {
+	if len(aliases) == 0 {
 		return
 	}
 	if p.sorted {
@@ -147,12 +143,6 @@ func (p *printer) typeProperties(out *jsontree.Value, n *node) {
 	reserved := []string{"doc", "fields", "items", "name", "namespace", "size", "symbols", "values", "type", "aliases"}
 	switch {
 	case n.json == nil:
-	case p.standalone:
-		for _, name := range []string{"logicalType", "precision", "scale"} {
-			if p.logicalTypes && n.json.Get("logicalType") != nil {
-				out.Set(name, n.json.Get(name))
-			}
-		}
 	case n.kind == "enum":
 		p.properties(out, n.json, append(reserved, "default")...)
 	default:

@@ -1,13 +1,14 @@
 package format
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/schema/avro"
 	"github.com/kbroker/kbroker/internal/schema/jsonschema"
+	"github.com/kbroker/kbroker/internal/schema/jsontree"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/protobuf"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
@@ -69,22 +70,27 @@ type Resolver func(Reference) (Source, error)
 
 // parsed is what every format provides.
 type parsed interface {
-	Validate() error
+	Names() []string
 	Canonical() string
 	Normalized() string
 }
 
 // Schema is a parsed schema.
 type Schema struct {
-	format Type
-	parsed parsed
+	format  Type
+	parsed  parsed
+	text    string
+	account *memory.Account
 }
 
 // Parse parses a schema with all that it refers to. It is lenient, so that it suits stored schemas and requests that
-// look one up; call Validate before a new schema is stored. resolve may be nil if there are no references.
-func Parse(src Source, resolve Resolver) (_ *Schema, err error) {
+// look one up; call Admit before a new schema is stored. resolve may be nil if there are no references.
+func Parse(src Source, resolve Resolver) (*Schema, error) { return ParseWithin(nil, src, resolve) }
+
+// ParseWithin is Parse for a broker. The schema and all work with it are charged to the account, which must outlast them.
+func ParseWithin(account *memory.Account, src Source, resolve Resolver) (_ *Schema, err error) {
 	defer recoverAs(&err)
-	s := &Schema{}
+	s := &Schema{text: src.Text, account: account}
 	if s.format, err = ParseType(string(src.Type)); err != nil {
 		return nil, err
 	}
@@ -92,11 +98,14 @@ func Parse(src Source, resolve Resolver) (_ *Schema, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := account.Charge(costs[s.format](file)); err != nil {
+		return nil, err
+	}
 	switch s.format {
 	case Avro:
 		s.parsed, err = avro.Parse(file)
 	case Protobuf:
-		s.parsed, err = protobuf.Parse(file)
+		s.parsed, err = protobuf.ParseWithin(account, file)
 	case JSON:
 		s.parsed, err = jsonschema.Parse(file)
 	}
@@ -105,6 +114,8 @@ func Parse(src Source, resolve Resolver) (_ *Schema, err error) {
 	}
 	return s, nil
 }
+
+var costs = map[Type]func(*source.File) int64{Avro: avro.Cost, Protobuf: protobuf.Cost, JSON: jsonschema.Cost}
 
 // recoverAs turns a panic into an error, so that input on which a library fails stops only its own request.
 func recoverAs(err *error) {
@@ -116,12 +127,6 @@ func recoverAs(err *error) {
 // Type returns the schema's format.
 func (s *Schema) Type() Type { return s.format }
 
-// Validate returns the first mistake that Parse tolerated, such as a default that does not fit its field.
-func (s *Schema) Validate() (err error) {
-	defer recoverAs(&err)
-	return s.parsed.Validate()
-}
-
 // Text returns the text to store for a new schema. The canonical text does not depend on white space or comments. The
 // normalized text does not depend on the order of JSON properties or of Protobuf imports either.
 func (s *Schema) Text(normalize bool) string {
@@ -129,19 +134,6 @@ func (s *Schema) Text(normalize bool) string {
 		return s.parsed.Normalized()
 	}
 	return s.parsed.Canonical()
-}
-
-// Key identifies a schema apart from its references.
-type Key [sha256.Size]byte
-
-// Key returns a value that is equal for two schemas if they differ only in what Text ignores. A Protobuf schema has the
-// same key as text and as a descriptor. Keys may change between releases, so they must not be stored.
-func (s *Schema) Key(normalize bool) Key {
-	text := s.Text(normalize)
-	if p, ok := s.parsed.(*protobuf.Schema); ok {
-		text = p.Printed(normalize)
-	}
-	return sha256.Sum256([]byte(string(s.format) + " " + text))
 }
 
 // Serialized returns a Protobuf schema as a FileDescriptorProto in base64. It returns false for the other formats.
@@ -152,19 +144,34 @@ func (s *Schema) Serialized() (string, bool) {
 	return "", false
 }
 
+// Resolved returns an Avro schema with the definitions of the types that it refers to. It returns false for the other formats.
+func (s *Schema) Resolved() (string, bool) {
+	if a, ok := s.parsed.(*avro.Schema); ok {
+		return a.Resolved(), true
+	}
+	return "", false
+}
+
 // Check returns the reasons why reader cannot read all that writer may write, or nil if it can. Each reason names the
 // field, and calls the schemas "the reader" and "the writer".
-func Check(reader, writer *Schema) []string {
+func Check(reader, writer *Schema) []string { return check(reader, writer, false) }
+
+// CheckLeniently is Check, except that a JSON Schema may declare optional properties which the writer has left open.
+func CheckLeniently(reader, writer *Schema) []string { return check(reader, writer, true) }
+
+func check(reader, writer *Schema, lenient bool) []string {
+	account := reader.account.Part()
+	defer account.Close()
 	if reader.format != writer.format {
 		return []string{fmt.Sprintf("the reader is of type %s, and the writer of type %s", reader.format, writer.format)}
 	}
 	switch r := reader.parsed.(type) {
 	case *avro.Schema:
-		return avro.Check(r, writer.parsed.(*avro.Schema))
+		return avro.Check(r, writer.parsed.(*avro.Schema), account)
 	case *protobuf.Schema:
 		return protobuf.Check(r, writer.parsed.(*protobuf.Schema))
 	default:
-		return jsonschema.Check(r.(*jsonschema.Schema), writer.parsed.(*jsonschema.Schema))
+		return jsonschema.Check(r.(*jsonschema.Schema), writer.parsed.(*jsonschema.Schema), lenient, account)
 	}
 }
 
@@ -172,27 +179,50 @@ func Check(reader, writer *Schema) []string {
 const MaxDecodedBytes = 32 << 20
 
 // Decode returns a payload as one line of JSON. message is the path of indexes that selects a Protobuf message type.
-func (s *Schema) Decode(payload []byte, message []int) (_ []byte, err error) {
+func (s *Schema) Decode(payload []byte, message []int) (document []byte, err error) {
 	defer recoverAs(&err)
-	if p, ok := s.parsed.(*protobuf.Schema); ok {
-		return p.Decode(payload, message, MaxDecodedBytes)
+	// Few records need the memory for the largest result, so the limit starts low.
+	for limit := 16<<10 + 3*len(payload); ; limit *= 4 {
+		document, err = s.decode(payload, message, min(limit, MaxDecodedBytes))
+		if !errors.Is(err, ErrTooLarge) || limit >= MaxDecodedBytes {
+			return document, err
+		}
 	}
-	return s.parsed.(codec).Decode(payload, MaxDecodedBytes)
+}
+
+func (s *Schema) decode(payload []byte, message []int, limit int) ([]byte, error) {
+	const bytesPerByte = 8
+	account := s.account.Part()
+	defer account.Close()
+	if err := account.Charge(bytesPerByte * int64(limit)); err != nil {
+		return nil, err
+	}
+	switch p := s.parsed.(type) {
+	case *protobuf.Schema:
+		return p.Decode(payload, message, limit)
+	case *avro.Schema:
+		return p.Decode(payload, limit)
+	default:
+		return p.(*jsonschema.Schema).Decode(payload, limit)
+	}
 }
 
 // Encode returns the payload for a JSON document. message is the path of indexes that selects a Protobuf message type.
 func (s *Schema) Encode(document []byte, message []int) (_ []byte, err error) {
 	defer recoverAs(&err)
-	if p, ok := s.parsed.(*protobuf.Schema); ok {
-		return p.Encode(document, message)
+	account := s.account.Part()
+	defer account.Close()
+	if err := account.Charge(3*jsontree.Cost(document) + 2*avro.MaxDefaultBytes); err != nil {
+		return nil, err
 	}
-	return s.parsed.(codec).Encode(document)
-}
-
-// codec is provided by the formats in which a schema describes one type.
-type codec interface {
-	Decode(payload []byte, limit int) ([]byte, error)
-	Encode(document []byte) ([]byte, error)
+	switch p := s.parsed.(type) {
+	case *protobuf.Schema:
+		return p.Encode(document, message)
+	case *avro.Schema:
+		return p.Encode(document)
+	default:
+		return p.(*jsonschema.Schema).Encode(document, account)
+	}
 }
 
 // Message returns the path of indexes of the Protobuf message type with this name, or of the first type if the name is

@@ -6,13 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
-// Check returns the reasons why a document that is valid for writer may be invalid for reader.
-func Check(reader, writer *Schema) []string {
+// Check returns the reasons why a document that is valid for writer may be invalid for reader. A lenient check assumes that
+// the writer does not use the properties that only the reader declares.
+func Check(reader, writer *Schema, lenient bool, account *memory.Account) []string {
 	c := checker{
-		meter: meter{left: maxSteps}, classes: classify(anything, nothing, reader.root, writer.root),
+		meter: meter{left: maxSteps, account: account}, lenient: lenient, classes: classify(anything, nothing, reader.root, writer.root),
 		goals: map[string]*goal{}, approximations: map[approximation]*node{}, outlines: map[*node]outline{},
 	}
 	reasons := c.covers(c.and(unknown, writer.root), reader.root)
@@ -24,6 +26,7 @@ func Check(reader, writer *Schema) []string {
 
 type checker struct {
 	meter
+	lenient        bool
 	classes        map[*node]int
 	approximations map[approximation]*node
 	outlines       map[*node]outline
@@ -62,6 +65,7 @@ func (c *checker) prove(key string, proof func() []source.Reason) []source.Reaso
 	g.reasons, g.open = proof(), false
 	c.depth--
 	c.spend(10 * len(g.reasons))
+	c.allocate(source.Bytes(g.reasons))
 	if g.reasons == nil {
 		c.proven = append(c.proven, key)
 	} else if g.assumed {
@@ -189,6 +193,9 @@ func (c *checker) isEmpty(w facts) bool { return c.covers(w, nothing) == nil }
 // impossible reports whether the facts contradict each other, whichever branches the writer takes.
 func (c *checker) impossible(w facts) bool {
 	w.open = nil
+	// Without its branches, it is unknown which properties the writer declares.
+	defer func(before bool) { c.lenient = before }(c.lenient)
+	c.lenient = false
 	return nil == c.prove(c.goalKey(w, 0), func() []source.Reason {
 		possible := false
 		for kind := range w.kinds.each {

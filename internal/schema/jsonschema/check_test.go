@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -97,9 +98,9 @@ func TestEverydayChanges(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			before, after := parse(t, c.old), parse(t, c.new)
-			require.NoError(t, before.Validate())
-			require.NoError(t, after.Validate())
-			for want, reasons := range map[*string][]string{&c.backward: Check(after, before), &c.forward: Check(before, after)} {
+			require.NoError(t, before.firstFlaw())
+			require.NoError(t, after.firstFlaw())
+			for want, reasons := range map[*string][]string{&c.backward: check(after, before), &c.forward: check(before, after)} {
 				if *want == "" {
 					assert.Empty(t, reasons)
 				} else {
@@ -120,9 +121,9 @@ func TestReferencesLeadIntoImports(t *testing.T) {
 			return parse(t, c.root, imported(c.name, `{'$id':'urn:money','definitions':{'amount':{'$id':'#amount','allOf':[{'$ref':'kind'}]}}}`,
 				imported("kind", `{'type':'`+kind+`'}`)))
 		}
-		require.NoError(t, with("number").Validate())
-		require.Empty(t, Check(with("number"), with("integer")))
-		require.NotEmpty(t, Check(with("integer"), with("number")))
+		require.NoError(t, with("number").firstFlaw())
+		require.Empty(t, check(with("number"), with("integer")))
+		require.NotEmpty(t, check(with("integer"), with("number")))
 	}
 }
 
@@ -137,10 +138,10 @@ func TestMistakesAreToleratedUntilValidate(t *testing.T) {
 		`{'anyOf':[{'$ref':'#'}]}`:                      "leads back",
 	} {
 		s := parse(t, text)
-		require.ErrorContains(t, s.Validate(), want)
-		require.Empty(t, Check(s, parse(t, text)), text)
+		require.ErrorContains(t, s.firstFlaw(), want)
+		require.Empty(t, check(s, parse(t, text)), text)
 	}
-	require.NoError(t, parse(t, `{'$schema':'urn:own-dialect','pattern':'^\\p{Alpha}++$','x-own':1}`).Validate())
+	require.NoError(t, parse(t, `{'$schema':'urn:own-dialect','pattern':'^\\p{Alpha}++$','x-own':1}`).firstFlaw())
 }
 
 func repeat(count int, item func(i int) string) string {
@@ -173,8 +174,8 @@ func TestLargeSchemasStayWithinTheBudget(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			narrow, wide := parse(t, with("integer")), parse(t, with("number"))
-			require.Empty(t, Check(wide, narrow))
-			reasons := Check(narrow, wide)
+			require.Empty(t, check(wide, narrow))
+			reasons := check(narrow, wide)
 			require.Contains(t, reasons[0], "fraction")
 			require.LessOrEqual(t, len(reasons), source.MaxReasons)
 		})
@@ -186,16 +187,54 @@ func TestWorkBeyondTheBudgetIsRefused(t *testing.T) {
 	doubling := parse(t, `{'$ref':'#/definitions/0','definitions':{`+repeat(100, func(i int) string {
 		return fmt.Sprintf(`'%d':{'allOf':[{'$ref':'#/definitions/%d'},{'$ref':'#/definitions/%[2]d'}]}`, i, i+1)
 	})+`,'100':{'type':'null'}}}`)
-	_, err := doubling.Encode([]byte("null"))
+	_, err := doubling.Encode([]byte("null"), nil)
 	require.ErrorIs(t, err, source.ErrTooLarge)
-	require.Contains(t, Check(doubling, parse(t, `{'const':null}`))[0], "cannot be compared")
+	require.Contains(t, check(doubling, parse(t, `{'const':null}`))[0], "cannot be compared")
 
-	_, err = parse(t, `{'pattern':'^(?=a)(a|aa)+$'}`).Encode([]byte(`"` + strings.Repeat("a", 200) + `b"`))
+	_, err = parse(t, `{'pattern':'^(?=a)(a|aa)+$'}`).Encode([]byte(`"`+strings.Repeat("a", 200)+`b"`), nil)
 	require.ErrorIs(t, err, source.ErrTooLarge)
 	for _, text := range []string{`{"minimum":1e999999999}`, `{"$ref":"#/d/0","d":[` + repeat(2000, func(i int) string {
 		return fmt.Sprintf(`{"$ref":"#/d/%d"}`, i+1)
 	}) + `,{}]}`} {
 		_, err = Parse(&source.File{Text: text})
 		require.ErrorIs(t, err, source.ErrTooLarge)
+	}
+}
+
+func check(reader, writer *Schema) []string { return Check(reader, writer, false, nil) }
+
+// firstFlaw returns nil for a schema without flaws.
+func (s *Schema) firstFlaw() error {
+	flaws, err := s.Flaws(nil)
+	return cmp.Or(err, flaws.Err())
+}
+
+func TestLenientCheckAllowsOnlyNewOptionalProperties(t *testing.T) {
+	const a, b = `'a':{'type':'string'}`, `'b':{'type':'integer'}`
+	object := func(properties, rest string) string {
+		return `{'type':'object','properties':{` + properties + `}` + rest + `}`
+	}
+	events := func(first, second string) string {
+		return `{'oneOf':[` + object(`'is':{'const':1},`+first, `,'required':['is']`) + `,` + object(`'is':{'const':2},`+second, `,'required':['is']`) + `]}`
+	}
+	for _, c := range []struct {
+		writer, reader string
+		allowed        bool
+	}{
+		{object(a, ""), object(a+","+b, ""), true},
+		{object(a, `,'additionalProperties':true`), object(b, ""), true},
+		{`{'items':` + object(a, "") + `}`, `{'items':` + object(a+","+b, "") + `}`, true},
+		{events(a, b), events(a+","+b, b), true},
+		{object(a, ""), object(a+","+b, `,'required':['b']`), false},
+		{object(a, ""), object(a, `,'additionalProperties':false`), false},
+		{object(`'b':{}`, ""), object(b, ""), false},
+		{object(a, `,'required':['b']`), object(b, ""), false},
+		{object(a, `,'additionalProperties':{'type':'string'}`), object(b, ""), false},
+		{events(a, b), object(`'a':{'type':'integer'}`, ""), false},
+	} {
+		reader, writer := parse(t, c.reader), parse(t, c.writer)
+		require.NotEmpty(t, check(reader, writer), c.reader)
+		reasons := Check(reader, writer, true, nil)
+		require.Equal(t, c.allowed, reasons == nil, "%s reads %s: %v", c.reader, c.writer, reasons)
 	}
 }

@@ -173,6 +173,8 @@ func (c *checker) compareProperty(w facts, r *keywords, name string) (reasons []
 	}
 	switch {
 	case reasons == nil:
+	case c.lenient && !c.mentions(w, name):
+		return nil
 	case r.properties[name] == nil && schemas[0].target() == nothing:
 		return source.Because("the writer has this property, and the reader lacks it and allows no additional properties")
 	case !slices.ContainsFunc(value.is, func(n *node) bool { return c.class(n) != c.class(anything) }) &&

@@ -11,7 +11,8 @@
 //
 // Invariants:
 //   - The check is sound: if it returns no reason, every document that is valid for the writer is valid for the reader.
-//     It may refuse a pair that it cannot prove.
+//     It may refuse a pair that it cannot prove. A lenient check leaves out the documents with properties that the
+//     reader declares and the writer does not mention.
 //   - format, default and the other annotations have no effect on validity.
 //   - A $ref leads into the schema or one of its imports. No file or URL is opened, for $schema neither.
 //   - Every cycle in the model passes through a property or an item.

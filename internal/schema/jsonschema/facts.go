@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/big"
 	"slices"
+	"strconv"
 
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
 )
@@ -125,7 +126,7 @@ func (c *checker) cases(w facts, position int) iter.Seq[facts] {
 // goalKey returns a text that is equal for equal facts and an equal class.
 func (c *checker) goalKey(w facts, class int) string {
 	c.spend(10 + len(w.classes))
-	key := binary.AppendVarint([]byte{byte(w.kinds)}, int64(class))
+	key := binary.AppendVarint(strconv.AppendBool([]byte{byte(w.kinds)}, c.lenient), int64(class))
 	for _, class := range slices.Sorted(maps.Keys(w.classes)) {
 		key = binary.AppendVarint(key, int64(class))
 	}
@@ -210,6 +211,25 @@ func (c *checker) property(w facts, name string) facts {
 		schemas = append(schemas, c.schemasFor(k, name)...)
 	}
 	return c.and(unknown, schemas...)
+}
+
+// mentions reports whether the writer says anything about a property, in any branch that is still possible.
+func (c *checker) mentions(w facts, name string) bool {
+	isNamedIn := func(k *keywords) bool {
+		_, required := slices.BinarySearch(k.required, name)
+		return required || k.properties[name] != nil || slices.ContainsFunc(k.values, func(v *jsontree.Value) bool { return v.Get(name) != nil }) ||
+			slices.ContainsFunc(c.schemasFor(k, name), func(n *node) bool { return c.class(n) != c.class(anything) && n.target() != nothing })
+	}
+	visited := map[*node]bool{}
+	for queue := slices.Clone(w.open); len(queue) > 0 && c.spend(1); queue = queue[1:] {
+		if n := queue[0]; !visited[n] {
+			if n.op == opUnknown || n.keywords != nil && isNamedIn(n.keywords) {
+				return true
+			}
+			visited[n], queue = true, append(queue, n.parts...)
+		}
+	}
+	return some(w, isNamedIn) || slices.ContainsFunc(w.is, func(n *node) bool { return n.op == opUnknown })
 }
 
 // item returns the facts about the item at a position.

@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/url"
@@ -70,7 +71,13 @@ func (p *place) String() string {
 		steps = append(steps, source.Shorten(p.step))
 	}
 	slices.Reverse(steps)
-	return strings.Join(steps, "/")
+	// A schema can have many flaws at the end of one long path. The hash keeps their places apart.
+	const limit = 400
+	path := strings.Join(steps, "/")
+	if len(path) > limit {
+		return fmt.Sprintf("(%.8x)...%s", sha256.Sum256([]byte(path)), strings.ToValidUTF8(path[len(path)-limit:], ""))
+	}
+	return path
 }
 
 // index knows the subschemas of a schema and of its imports.

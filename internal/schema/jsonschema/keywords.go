@@ -84,9 +84,9 @@ func (o object) number(keyword string) *big.Rat {
 	if v == nil {
 		return nil
 	}
-	number := exact(v.Text)
+	number := source.ExactNumber(v.Text)
 	if number == nil {
-		o.err = source.TooLarge("%v: %q has more digits than the limit of %d", o.at, keyword, maxDigits)
+		o.err = source.TooLarge("%v: %q has more digits than the limit of %d", o.at, keyword, source.MaxDigits)
 	}
 	return number
 }

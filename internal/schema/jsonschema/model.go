@@ -3,10 +3,10 @@ package jsonschema
 import (
 	"math"
 	"math/big"
-	"strconv"
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
+	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
 type operation uint8
@@ -207,27 +207,10 @@ func decimal(number *big.Rat) string {
 
 func isMultiple(number, of *big.Rat) bool { return new(big.Rat).Quo(number, of).IsInt() }
 
-// maxDigits limits the length and the exponent of a number, which exact arithmetic would have to expand.
-const maxDigits = 400
-
-// exact returns the value of a number, or nil if it exceeds maxDigits.
-func exact(literal string) *big.Rat {
-	if at := strings.IndexAny(literal, "eE"); at >= 0 {
-		if exponent, err := strconv.Atoi(literal[at+1:]); err != nil || exponent > maxDigits || exponent < -maxDigits {
-			return nil
-		}
-	}
-	if len(literal) > maxDigits {
-		return nil
-	}
-	number, _ := new(big.Rat).SetString(literal)
-	return number
-}
-
 // valueKey returns a text that is equal for equal values.
 func valueKey(v *jsontree.Value) string {
 	return v.Rewrite(true, func(literal string) string {
-		if number := exact(literal); number != nil {
+		if number := source.ExactNumber(literal); number != nil {
 			return number.RatString()
 		}
 		return literal

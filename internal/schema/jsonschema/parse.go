@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"unicode"
 
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
@@ -14,7 +16,7 @@ type Schema struct {
 	json     *jsontree.Value
 	root     *node
 	patterns []*pattern
-	mistake  error // The first one that the parser tolerated.
+	flaws    source.Flaws
 }
 
 // Canonical returns the schema without white space.
@@ -23,18 +25,44 @@ func (s *Schema) Canonical() string { return s.json.String() }
 // Normalized returns the schema without white space, and with the members of all objects sorted.
 func (s *Schema) Normalized() string { return s.json.Rewrite(true, nil).String() }
 
-// Validate returns the first keyword with an invalid value, or the first reference that leads nowhere.
-func (s *Schema) Validate() error {
-	if s.mistake != nil {
-		return s.mistake
-	}
-	m := meter{left: maxSteps}
-	for _, p := range s.patterns {
-		if err := p.check(&m); err != nil {
-			return err
-		}
+// Value returns a text that is equal for two schemas if they are the same JSON value. Registries spell numbers differently.
+func (s *Schema) Value() string { return valueKey(s.json) }
+
+// Names returns the title, by which serializers know the schema.
+func (s *Schema) Names() []string {
+	if title := s.json.Get("title"); title.Is(jsontree.String) {
+		return []string{title.Text}
 	}
 	return nil
+}
+
+// Flaws returns the keywords with invalid values, and the references that lead nowhere. The error says that a limit is exceeded.
+func (s *Schema) Flaws(account *memory.Account) (source.Flaws, error) {
+	flaws, m := s.flaws.Clone(), meter{left: maxSteps, account: account}
+	for _, p := range s.patterns {
+		if err := p.check(&m); err != nil && m.err == nil {
+			flaws.Add("%v", err)
+		}
+	}
+	return flaws, m.err
+}
+
+// Cost estimates the most memory that parsing and printing a schema take.
+func Cost(file *source.File) (bytes int64) {
+	for _, text := range file.Texts() {
+		bytes += 4 * jsontree.Cost(text)
+		for name := range jsontree.Strings(text) {
+			if name == "$id" || name == "id" {
+				bytes += 3 * maxAddressBytes // it is resolved against the enclosing address
+			}
+		}
+		for i := 1; i < len(text); i++ {
+			if (text[i] == 'e' || text[i] == 'E') && unicode.IsDigit(rune(text[i-1])) {
+				bytes += 5 * source.MaxDigits // an exponent is expanded
+			}
+		}
+	}
+	return bytes
 }
 
 type parser struct {
@@ -48,7 +76,7 @@ type parser struct {
 	err    error
 }
 
-// Parse parses a schema. It ignores a keyword whose value is invalid, and leaves the report to Validate.
+// Parse parses a schema. It ignores a keyword whose value is invalid, and leaves the report to Flaws.
 func Parse(file *source.File) (*Schema, error) {
 	x, err := newIndex(file)
 	if err != nil {
@@ -73,9 +101,7 @@ func Parse(file *source.File) (*Schema, error) {
 }
 
 func (p *parser) tolerate(at *place, format string, args ...any) {
-	if p.schema.mistake == nil {
-		p.schema.mistake = fmt.Errorf("%v: %s", at, fmt.Sprintf(format, args...))
-	}
+	p.schema.flaws.Add("%v: "+format, append([]any{at}, args...)...)
 }
 
 // nodeOf returns the node of a subschema. drain fills it, so that long chains of references need no deep recursion.

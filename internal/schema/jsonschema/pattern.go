@@ -19,6 +19,8 @@ const (
 	maxPatternBytes = 64 << 10
 	// maxBacktracking limits the time of one check or validation for the patterns that need backtracking.
 	maxBacktracking = time.Second
+	// backtrackingBytes is the stack that such a pattern may keep.
+	backtrackingBytes = 1 << 20
 )
 
 // pattern is a regular expression, which is compiled when it is first needed. Go's engine runs in linear time, so the
@@ -62,15 +64,17 @@ func (p *pattern) check(m *meter) error {
 // compile reports whether the pattern can be used. Otherwise it stops the meter.
 func (p *pattern) compile(m *meter) bool {
 	p.once.Do(func() {
-		own := meter{left: maxSteps / 10}
+		own := meter{left: maxSteps / 10, account: m.account}
 		defer func() { m.spend(maxSteps/10 - own.left) }()
 		tree, err := p.parse(&own)
 		switch {
-		case own.err != nil, err == nil && !own.spend(10*instructions(tree)):
+		case own.err != nil, err == nil && (!own.spend(10*instructions(tree)) || !own.allocate(tableBytes(tree))):
 			p.err = own.err
 		case err == nil:
 			p.size, p.prefix = instructions(tree), anchoredPrefix(tree)
 			p.linear, p.err = regexp.Compile(p.text)
+		case !own.allocate(backtrackingBytes + 200*int64(len(p.text))):
+			p.err = own.err
 		default:
 			if p.backtracking, p.err = regexp2.Compile(p.text, regexp2.ECMAScript); p.err == nil {
 				p.backtracking.MatchTimeout = maxBacktracking
@@ -92,6 +96,17 @@ func instructions(tree *syntax.Regexp) int {
 		count += instructions(sub)
 	}
 	return count * max(1, tree.Min, tree.Max)
+}
+
+// tableBytes estimates the tables of an anchored pattern, in which each of up to 1,000 instructions can get a copy of all classes.
+func tableBytes(tree *syntax.Regexp) int64 {
+	ranges := 0
+	for queue := []*syntax.Regexp{tree}; len(queue) > 0; queue = append(queue[1:], queue[0].Sub...) {
+		if queue[0].Op == syntax.OpCharClass {
+			ranges += len(queue[0].Rune)
+		}
+	}
+	return 12 * int64(ranges) * int64(min(instructions(tree), 1000))
 }
 
 func anchoredPrefix(tree *syntax.Regexp) string {

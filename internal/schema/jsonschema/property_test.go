@@ -187,7 +187,7 @@ func judgeSchema(t *testing.T, schema members, documents []any, trees []*jsontre
 	var err error
 	j.Schema, err = Parse(&source.File{Text: j.text})
 	require.NoError(t, err)
-	require.NoError(t, j.Validate(), j.text)
+	require.NoError(t, j.firstFlaw(), j.text)
 	loaded, err := judge.UnmarshalJSON(strings.NewReader(j.text))
 	require.NoError(t, err)
 	compiler := judge.NewCompiler()
@@ -232,7 +232,7 @@ func TestCompatibleReadersAcceptAllDocumentsOfTheWriter(t *testing.T) {
 		after := judgeSchema(t, schema, documents, trees)
 		for _, pair := range [][2]judged{{before, after}, {after, before}} {
 			reader, writer := pair[0], pair[1]
-			reasons, written, refused := Check(reader.Schema, writer.Schema), 0, -1
+			reasons, written, refused := check(reader.Schema, writer.Schema), 0, -1
 			for i, valid := range writer.valid {
 				if valid {
 					written++

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
@@ -29,12 +30,12 @@ func (s *Schema) Decode(payload []byte, limit int) ([]byte, error) {
 }
 
 // Encode returns a document without white space if it is valid.
-func (s *Schema) Encode(document []byte) ([]byte, error) {
-	v, err := jsontree.Parse(string(document))
+func (s *Schema) Encode(document []byte, account *memory.Account) ([]byte, error) {
+	v, err := jsontree.ParseDocument(string(document))
 	if err != nil {
 		return nil, err
 	}
-	m := meter{left: maxSteps + 100*len(document)}
+	m := meter{left: maxSteps + 100*len(document), account: account}
 	reasons := m.validate(s.root, v, nil)
 	switch {
 	case m.err != nil:
@@ -154,13 +155,10 @@ func (m *meter) validateUnevaluated(n *node, v *jsontree.Value, seen evaluated) 
 // validateMember validates the property or the item of v at a position.
 func (m *meter) validateMember(n *node, v *jsontree.Value, position int) []source.Reason {
 	reasons := m.validate(n, v.Items[position], nil)
-	switch {
-	case reasons == nil:
+	if reasons == nil {
 		return nil
-	case v.Is(jsontree.Object):
-		return source.Add(nil, "."+v.Names[position], reasons)
 	}
-	return source.Add(nil, fmt.Sprintf("[%d]", position), reasons)
+	return source.Add(nil, v.Step(position), reasons)
 }
 
 // kindOf returns the kind of a value, and the number if it is one.
@@ -179,9 +177,9 @@ func (m *meter) kindOf(v *jsontree.Value) (kinds, *big.Rat) {
 	default:
 	}
 	m.spend(10 + len(v.Text))
-	number := exact(v.Text)
+	number := source.ExactNumber(v.Text)
 	if number == nil {
-		m.fail(source.TooLarge("the number %s has more digits than the limit of %d", v.Brief(), maxDigits))
+		m.fail(source.TooLarge("the number %s has more digits than the limit of %d", v.Brief(), source.MaxDigits))
 		number = new(big.Rat)
 	}
 	if number.IsInt() {

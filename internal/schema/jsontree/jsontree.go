@@ -3,9 +3,11 @@
 package jsontree
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +32,8 @@ const (
 // Value is a JSON value.
 type Value struct {
 	Kind Kind
+	// repeated is 1 more than the position of a member that the text of an object has twice, or 0.
+	repeated int32
 	// Text is the content of a string, or the literal of any other scalar.
 	Text string
 	// Items are the items of an array, or the values of an object in the order of Names.
@@ -132,8 +136,45 @@ func Depth(text string) (deepest int) {
 	return deepest
 }
 
+// Tokens returns about the number of the values and names in a JSON text, and never too few. The text need not be valid.
+func Tokens[T string | []byte](text T) int64 {
+	count := int64(1)
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			i = endOfString(text, i)
+		case '[', '{', ',', ':':
+			count++
+		}
+	}
+	return count
+}
+
+// Cost estimates the memory for reading a text, here or with encoding/json, and printing it again.
+func Cost[T string | []byte](text T) int64 { return 200*Tokens(text) + 8*int64(len(text)) }
+
+// Strings iterates over the members whose values are strings, at any depth, without building a tree. The values keep their escapes.
+func Strings(text string) iter.Seq2[string, string] {
+	return func(yield func(name, value string) bool) {
+		previous, previousEnd := "", 0
+		for i := 0; i < len(text); i++ {
+			if text[i] != '"' {
+				continue
+			}
+			end := min(endOfString(text, i)+1, len(text))
+			if strings.TrimSpace(text[previousEnd:i]) == ":" {
+				name, _ := strconv.Unquote(previous) // no keyword needs the escapes in which JSON differs from Go
+				if !yield(name, strings.Trim(text[i:end], `"`)) {
+					return
+				}
+			}
+			previous, previousEnd, i = text[i:end], end, end-1
+		}
+	}
+}
+
 // endOfString returns the position of the quote that closes the one at start, or one beyond the text.
-func endOfString(text string, start int) int {
+func endOfString[T string | []byte](text T, start int) int {
 	i := start + 1
 	for ; i < len(text) && text[i] != '"'; i++ {
 		if text[i] == '\\' {
@@ -210,6 +251,7 @@ func readContainer(decoder *json.Decoder, object bool) (*Value, error) {
 		if err != nil {
 			return nil, err
 		}
+		v.repeated = cmp.Or(v.repeated, int32(v.find(item.Text)+1))
 		v.Set(item.Text, member)
 	}
 	_, err := decoder.Token()

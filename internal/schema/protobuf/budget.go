@@ -3,7 +3,6 @@ package protobuf
 import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
@@ -13,7 +12,7 @@ const messageCost = 64
 
 // budget estimates the size of a record as JSON before it is decoded. It leaves malformed data to the decoder.
 type budget struct {
-	types *dynamicpb.Types
+	types resolver
 	bytes int
 	err   error
 }
@@ -29,23 +28,18 @@ func (b *budget) spend(data []byte, message protoreflect.MessageDescriptor, dept
 		if b.bytes < 0 {
 			b.err = source.TooLarge("the record is too large to be shown as JSON")
 		}
-		number, wireType, size := protowire.ConsumeField(data)
+		number, wireType, value, size := consumeField(data)
 		if size < 0 {
 			break
 		}
-		_, _, tagSize := protowire.ConsumeTag(data)
-		value := data[tagSize:size]
 		data = data[size:]
-		if wireType == protowire.BytesType {
-			value, _ = protowire.ConsumeBytes(value)
-		}
 		b.field(message, number, value, depth)
-		if message.FullName() != "google.protobuf.Any" || wireType != protowire.BytesType {
+		if message.FullName() != anyName || wireType != protowire.BytesType {
 			continue
 		}
 		if number == 2 {
 			content = value
-		} else if found, err := b.types.FindMessageByURL(string(value)); err == nil && number == 1 {
+		} else if found := b.types.known(string(value)); found != nil && number == 1 {
 			packed = found.Descriptor()
 		}
 	}
@@ -82,4 +76,16 @@ func (b *budget) field(message protoreflect.MessageDescriptor, number protowire.
 	default:
 		b.bytes -= 2 * len(value)
 	}
+}
+
+// consumeField is protowire.ConsumeField that also returns the value, without its length.
+func consumeField(data []byte) (number protowire.Number, wireType protowire.Type, value []byte, size int) {
+	if number, wireType, size = protowire.ConsumeField(data); size < 0 {
+		return 0, 0, nil, size
+	}
+	_, _, tagSize := protowire.ConsumeTag(data)
+	if value = data[tagSize:size]; wireType == protowire.BytesType {
+		value, _ = protowire.ConsumeBytes(value)
+	}
+	return number, wireType, value, size
 }

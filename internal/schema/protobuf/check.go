@@ -3,6 +3,7 @@ package protobuf
 import (
 	"fmt"
 
+	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/kbroker/kbroker/internal/schema/source"
@@ -54,7 +55,7 @@ func (c *checker) declared(reader *Schema, messages protoreflect.MessageDescript
 		if r, ok := found.(protoreflect.MessageDescriptor); ok {
 			c.enqueue(r, w)
 			c.declared(reader, w.Messages())
-		} else {
+		} else if !isEntry(w) {
 			c.report(w, "the reader does not have this message type of the writer")
 		}
 	}
@@ -124,9 +125,10 @@ func (c *checker) oneof(r protoreflect.OneofDescriptor, writerFields map[protore
 // field compares two fields with one number, or the keys or the values of the map field where.
 func (c *checker) field(where, r, w protoreflect.FieldDescriptor) {
 	switch {
-	case r.IsMap() && w.IsMap():
-		c.field(where, r.MapKey(), w.MapKey())
-		c.field(where, r.MapValue(), w.MapValue())
+	case (r.IsMap() || w.IsMap()) && isListOfPairs(r) && isListOfPairs(w):
+		for number := protoreflect.FieldNumber(1); number <= 2; number++ {
+			c.field(where, r.Message().Fields().ByNumber(number), w.Message().Fields().ByNumber(number))
+		}
 	case r.IsMap() != w.IsMap(), encoding(r.Kind()) != encoding(w.Kind()),
 		r.Kind() == w.Kind() && typeName(r) != typeName(w):
 		what := "the type"
@@ -145,6 +147,25 @@ func (c *checker) field(where, r, w protoreflect.FieldDescriptor) {
 	case r.Message() != nil:
 		c.enqueue(r.Message(), w.Message())
 	}
+}
+
+// isListOfPairs reports whether a field is encoded as a map is.
+func isListOfPairs(field protoreflect.FieldDescriptor) bool {
+	return field.Cardinality() == protoreflect.Repeated && field.Kind() == protoreflect.MessageKind && isPair(field.Message())
+}
+
+func isPair(message protoreflect.MessageDescriptor) bool {
+	isPlain := func(f protoreflect.FieldDescriptor) bool {
+		return f != nil && f.Cardinality() == protoreflect.Optional && realOneof(f) == nil
+	}
+	fields := message.Fields()
+	return fields.Len() == 2 && isPlain(fields.ByNumber(1)) && isPlain(fields.ByNumber(2))
+}
+
+// isEntry reports whether a message stands for the entry of a map, and so may go away with its field.
+func isEntry(message protoreflect.MessageDescriptor) bool {
+	_, nested := message.Parent().(protoreflect.MessageDescriptor)
+	return nested && isPair(message) && looksLikeEntry(protodesc.ToDescriptorProto(message))
 }
 
 // encoding returns one kind for all the kinds that can read each other's values.

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"github.com/kbroker/kbroker/internal/schema/jsontree"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
@@ -68,7 +69,7 @@ func (s *Schema) Decode(payload []byte, path []int, limit int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	types := dynamicpb.NewTypes(s.files)
+	types := resolver{dynamicpb.NewTypes(s.files)}
 	left := budget{types: types, bytes: limit}
 	left.spend(payload, descriptor, 0)
 	if left.err != nil {
@@ -78,6 +79,7 @@ func (s *Schema) Decode(payload []byte, path []int, limit int) ([]byte, error) {
 	if err := (proto.UnmarshalOptions{Resolver: types}).Unmarshal(payload, message); err != nil {
 		return nil, withoutPrefix(err)
 	}
+	types.convertUnknown(message, wrapBytes)
 	spaced, err := protojson.MarshalOptions{UseProtoNames: true, Resolver: types}.Marshal(message)
 	if err != nil {
 		return nil, withoutPrefix(err)
@@ -94,11 +96,19 @@ func (s *Schema) Encode(document []byte, path []int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	message := dynamicpb.NewMessage(descriptor)
-	reading := protojson.UnmarshalOptions{Resolver: dynamicpb.NewTypes(s.files), RecursionLimit: maxRecordDepth}
+	tree, err := jsontree.ParseDocument(string(document))
+	if err != nil {
+		return nil, err
+	}
+	message, types := dynamicpb.NewMessage(descriptor), resolver{dynamicpb.NewTypes(s.files)}
+	if reasons := types.checkMessage(descriptor, tree); reasons != nil {
+		return nil, source.FieldError(reasons)
+	}
+	reading := protojson.UnmarshalOptions{Resolver: types, RecursionLimit: maxRecordDepth}
 	if err := reading.Unmarshal(document, message); err != nil {
 		return nil, withoutPrefix(err)
 	}
+	types.convertUnknown(message, unwrapBytes)
 	payload, err := proto.MarshalOptions{Deterministic: true}.Marshal(message)
 	return payload, withoutPrefix(err)
 }

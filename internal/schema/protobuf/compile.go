@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
@@ -38,21 +39,24 @@ type compiler struct {
 	files   *protoregistry.Files
 	symbols linker.Symbols
 	depth   int
+	account *memory.Account
 }
 
 // compiled is a linked file.
 type compiled struct {
 	linker.Result
-	// mistake is what protoc would refuse, but other registries accept.
-	mistake error
+	// flaws are what protoc would refuse, but other registries store.
+	flaws source.Flaws
+	// text is the source, which for a descriptor was printed.
+	text string
 	// entries tells that the text declares the entries of maps as messages.
 	entries bool
 }
 
-func newCompiler(file *source.File) *compiler {
+func newCompiler(file *source.File, account *memory.Account) *compiler {
 	c := &compiler{
 		sources: map[string]*source.File{}, linked: map[string]linker.File{}, exports: map[string]int{},
-		files: &protoregistry.Files{},
+		files: &protoregistry.Files{}, account: account,
 	}
 	for _, imported := range slices.Backward(file.AllImports()) {
 		c.sources[imported.Name] = imported.File
@@ -66,6 +70,9 @@ func (c *compiler) compile(path, text string) (compiled, error) {
 		if text, err = c.descriptorText(path, raw); err != nil {
 			return compiled{}, err
 		}
+		if err := c.account.Charge(Cost(&source.File{Text: text})); err != nil {
+			return compiled{}, err
+		}
 	}
 	if err := checkDepth(text); err != nil {
 		return compiled{}, err
@@ -75,8 +82,9 @@ func (c *compiler) compile(path, text string) (compiled, error) {
 		return compiled{}, positioned(err)
 	}
 	entries := takeMapEntryOptions(tree)
-	parsed, err := parser.ResultFromAST(tree, true, reporter.NewHandler(nil))
-	if err != nil {
+	result := compiled{text: text, entries: len(entries) > 0}
+	parsed, err := parser.ResultFromAST(tree, true, result.tolerate(missingLabel, missingAlias))
+	if err != nil && !errors.Is(err, reporter.ErrInvalidSource) {
 		return compiled{}, positioned(err)
 	}
 	file := parsed.FileDescriptorProto()
@@ -88,7 +96,7 @@ func (c *compiler) compile(path, text string) (compiled, error) {
 	if err != nil {
 		return compiled{}, err
 	}
-	result := compiled{entries: len(entries) > 0}
+	result.renameConstants(file, c.files)
 	if err := result.link(parsed, imports, &c.symbols); err != nil {
 		return compiled{}, positioned(err)
 	}
@@ -97,31 +105,25 @@ func (c *compiler) compile(path, text string) (compiled, error) {
 			message.Options = &descriptorpb.MessageOptions{MapEntry: new(true)}
 		}
 	})
+	allowAliases(file)
 	result.RemoveAST()
 	return result, nil
 }
 
 // link resolves names and interprets options. It leaves out the options that are wrong.
 func (c *compiled) link(parsed parser.Result, imports linker.Files, symbols *linker.Symbols) (err error) {
-	tolerant := reporter.NewReporter(func(err reporter.ErrorWithPos) error {
-		if !strings.Contains(err.Error(), ": unknown extension ") {
-			return err
-		}
-		if c.mistake == nil {
-			c.mistake = fmt.Errorf("%w; import the file that declares this option", positioned(err))
-		}
-		return nil
-	}, nil)
-	c.Result, err = linker.Link(parsed, imports, symbols, reporter.NewHandler(tolerant))
+	c.Result, err = linker.Link(parsed, imports, symbols, c.tolerate(unknownOption))
 	if c.Result == nil {
 		return err
 	}
 	if _, err = options.InterpretOptions(c.Result, reporter.NewHandler(nil)); err == nil {
-		err = c.ValidateOptions(reporter.NewHandler(nil), symbols)
-	} else if _, lenientErr := options.InterpretOptionsLenient(c.Result); lenientErr != nil {
+		_ = c.ValidateOptions(c.tolerate(anyError), symbols) // its errors become flaws
+		return nil
+	}
+	if _, lenientErr := options.InterpretOptionsLenient(c.Result); lenientErr != nil {
 		return err
 	}
-	c.mistake = cmp.Or(c.mistake, positioned(err))
+	c.flaws.AddMinor("%v", cmp.Or(errors.Unwrap(err), err))
 	return nil
 }
 
@@ -273,9 +275,8 @@ func eachMessage(messages []*descriptorpb.DescriptorProto, visit func(*descripto
 // checkDepth limits the nesting of brackets and the parts of a name, which the libraries follow by recursion.
 func checkDepth(text string) error {
 	depth, dots := 0, 0
-	for i := 0; i < len(text); i++ {
-		skipTo := ""
-		switch rest := text[i:]; rest[0] {
+	for token := range tokens(text) {
+		switch token[0] {
 		case '{', '[', '<':
 			depth++
 		case '}', ']', '>':
@@ -284,22 +285,6 @@ func checkDepth(text string) error {
 			dots++
 		case ';', ',', '=', ':':
 			dots = 0
-		case '"', '\'':
-			for i++; i < len(text) && text[i] != rest[0] && text[i] != '\n'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-		case '/':
-			if strings.HasPrefix(rest, "//") {
-				skipTo = "\n"
-			} else if strings.HasPrefix(rest, "/*") {
-				skipTo = "*/"
-			}
-		}
-		if skipTo != "" {
-			comment, _, _ := strings.Cut(text[i+2:], skipTo)
-			i += 1 + len(comment) + len(skipTo)
 		}
 		if depth+dots > source.MaxDepth {
 			return source.TooLarge("the schema is nested deeper than the limit of %d levels", source.MaxDepth)

@@ -2,6 +2,7 @@
 //
 // compile.go links a file with its imports, by means of protocompile. builtin.go has the imports that serializers do
 // not register. print.go turns the descriptor into text, check.go compares descriptors, and codec.go converts records.
+// flaws.go and shape.go deal with the texts of other registries, and cost.go estimates the memory of all this.
 //
 // Invariants:
 //   - An import is a reference or a built-in file, never a file on disk.

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
@@ -21,24 +22,33 @@ type Schema struct {
 	file      protoreflect.FileDescriptor
 	files     *protoregistry.Files // The file and all that it imports.
 	proto     *descriptorpb.FileDescriptorProto
-	mistake   error
+	flaws     source.Flaws
 	qualified string
-	// verbatim is the text as it came, if no other text numbers the message types as its author does.
+	// verbatim is the text as it came, if no other text numbers the message types as its author does, or has its flaws.
 	verbatim              string
 	canonical, normalized func() string
+	// text is the source. fromDescriptor tells that it was printed, and declaresEntries that it has the option map_entry.
+	text                            string
+	fromDescriptor, declaresEntries bool
 }
 
 // Parse parses Protobuf source, or a FileDescriptorProto in base64.
-func Parse(file *source.File) (*Schema, error) {
+func Parse(file *source.File) (*Schema, error) { return ParseWithin(nil, file) }
+
+// ParseWithin is Parse that charges an account for what Cost leaves out.
+func ParseWithin(account *memory.Account, file *source.File) (*Schema, error) {
 	if strings.TrimSpace(file.Text) == "" {
 		return nil, errors.New("the text is empty")
 	}
-	c := newCompiler(file)
+	c := newCompiler(file, account)
 	result, err := c.compile(rootPath, file.Text)
 	if err != nil {
 		return nil, err
 	}
-	s := &Schema{files: c.files, proto: result.FileDescriptorProto(), mistake: result.mistake}
+	s := &Schema{
+		files: c.files, proto: result.FileDescriptorProto(), flaws: result.flaws,
+		text: result.text, fromDescriptor: result.text != file.Text, declaresEntries: result.entries,
+	}
 	if s.file, err = describe(s.proto, c.files); err != nil {
 		return nil, err
 	}
@@ -48,8 +58,8 @@ func Parse(file *source.File) (*Schema, error) {
 	if err := c.files.RegisterFile(s.file); err != nil {
 		return nil, withoutPrefix(err)
 	}
-	if result.entries && entryPrecedesMessage(s.proto) {
-		s.verbatim = file.Text
+	if result.entries && entryPrecedesMessage(s.proto) || len(s.flaws.List) > 0 {
+		s.verbatim = s.text
 	}
 	s.canonical = sync.OnceValue(func() string { return s.withShortNames(file) })
 	s.normalized = sync.OnceValue(s.withSortedImports)
@@ -69,8 +79,18 @@ func entryPrecedesMessage(file *descriptorpb.FileDescriptorProto) (found bool) {
 	return found
 }
 
-// Validate returns an error if protoc would refuse an option of the schema.
-func (s *Schema) Validate() error { return s.mistake }
+// Flaws returns what protoc would refuse.
+func (s *Schema) Flaws() source.Flaws { return s.flaws }
+
+// Names returns the full names of the message types.
+func (s *Schema) Names() (names []string) {
+	for queue := []protoreflect.MessageDescriptors{s.file.Messages()}; len(queue) > 0; queue = queue[1:] {
+		for i := range queue[0].Len() {
+			names, queue = append(names, string(queue[0].Get(i).FullName())), append(queue, queue[0].Get(i).Messages())
+		}
+	}
+	return names
+}
 
 // Canonical returns the schema as text without comments.
 func (s *Schema) Canonical() string {
@@ -97,11 +117,7 @@ func (s *Schema) Printed(sortImports bool) string {
 }
 
 // Serialized returns the FileDescriptorProto in base64.
-func (s *Schema) Serialized() string {
-	// The only possible error is a missing required field in the value of an option, which is allowed here.
-	raw, _ := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(s.proto)
-	return base64.StdEncoding.EncodeToString(raw)
-}
+func (s *Schema) Serialized() string { return base64.StdEncoding.EncodeToString(marshal(s.proto)) }
 
 // withShortNames prints names relative to their scope, unless that changes their meaning: the printer does not notice
 // when a nested type hides another.
@@ -150,7 +166,8 @@ func printFile(file *descriptorpb.FileDescriptorProto, imports *protoregistry.Fi
 	return printer.PrintProtoToString(described)
 }
 
-// dropUnknownOptions removes the options that could not be interpreted, which the printer cannot print.
+// dropUnknownOptions removes the options that could not be interpreted, which the printer cannot print, and then the
+// lists of options that are empty.
 func dropUnknownOptions(message protoreflect.Message) {
 	message.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
 		switch {
@@ -163,6 +180,9 @@ func dropUnknownOptions(message protoreflect.Message) {
 			}
 		case field.Name() != "source_code_info":
 			dropUnknownOptions(value.Message())
+			if field.Name() == "options" && proto.Size(value.Message().Interface()) == 0 {
+				message.Clear(field)
+			}
 		}
 		return true
 	})

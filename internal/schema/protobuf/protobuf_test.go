@@ -68,7 +68,7 @@ func TestEveryFormOfASchemaPrintsTheSame(t *testing.T) {
 		proto3 + `package p; message B {} message A { message B {} .p.B outer = 1; B inner = 2; }`,
 	} {
 		s := parse(t, text, address)
-		require.NoError(t, s.Validate())
+		require.NoError(t, s.Flaws().Err())
 		for _, form := range []string{s.Canonical(), s.Serialized(), "\r\n" + strings.ReplaceAll(text, "\n", "\r\n")} {
 			again := parse(t, form, imported("address.proto", parse(t, address.File.Text).Serialized()))
 			require.Equal(t, s.Printed(false), again.Printed(false))
@@ -89,21 +89,22 @@ func TestMapsAsJavaPrintsThem(t *testing.T) {
 	plain := parse(t, proto3+`message A { map<string, int32> tags = 1; message B {} }`)
 	text := proto3 + `message A { repeated .A.TagsEntry tags = 1; ` + entry + `message B {} }`
 	java := parse(t, text)
-	require.NoError(t, java.Validate())
+	require.NoError(t, java.Flaws().Err())
 	require.Equal(t, plain.Printed(false), java.Printed(false))
 	require.Equal(t, text, java.Canonical(), "Java would give B another position in the short form")
 	require.Contains(t, parse(t, proto3+`message A { repeated TagsEntry tags = 1; `+entry+`}`).Canonical(), "map<string, int32> tags")
 }
 
-func TestOptionsAreCheckedOnlyByValidate(t *testing.T) {
+func TestWrongOptionsAreOnlyFlaws(t *testing.T) {
 	for _, option := range []string{"(unknown) = 1", "unknown = 1"} {
 		s := parse(t, proto3+`message A { int32 a = 1 [deprecated = true, `+option+`]; } message B { int32 b = 1 [json_name = "c"]; }`)
-		require.ErrorContains(t, s.Validate(), "unknown")
-		require.Contains(t, s.Canonical(), "[deprecated = true]")
-		require.Contains(t, s.Canonical(), `[json_name = "c"]`)
+		require.ErrorContains(t, s.Flaws().Err(), "unknown")
+		require.Contains(t, s.Printed(false), "[deprecated = true]")
+		require.Contains(t, s.Canonical(), option, "the stored text loses nothing")
+		require.Contains(t, s.Printed(false), `[json_name = "c"]`)
 	}
 	s := parse(t, proto3+`message A { int32 a = 1 [(confluent.field_meta).tags = "PII"]; }`)
-	require.NoError(t, s.Validate())
+	require.NoError(t, s.Flaws().Err())
 	require.Contains(t, s.Canonical(), "PII")
 }
 
@@ -145,6 +146,8 @@ func TestEverydayChanges(t *testing.T) {
 		{m("int32 a = 1;"), m("repeated int32 a = 1;"), "repeated", "repeated"},
 		{m("map<string, int32> a = 1;"), m("map<string, int64> b = 1;"), "", ""},
 		{m("map<string, int32> a = 1;"), m("map<string, N> a = 1;"), "M.a: field 1 has map values of the type N in", "M.a"},
+		{m("repeated AEntry a = 1; message AEntry { string key = 1; int32 value = 2; }"), m("map<string, int64> b = 1;"), "", ""},
+		{m("repeated AEntry a = 1; message AEntry { string key = 1; N value = 2; }"), m("map<string, int64> a = 1;"), "M.a", "M.a"},
 		{m(""), m("message Inner {}"), "", "M.Inner: the reader does not have"},
 		{m(""), m("") + "package p;", "package", "package"},
 		{m("int32 a = 1;"), m("oneof o { int32 a = 1; }"), "", ""},
@@ -208,4 +211,33 @@ func TestSerializedFormIsADescriptor(t *testing.T) {
 	require.NoError(t, proto.Unmarshal(raw, &file))
 	require.Equal(t, ".shop.Order.LinesEntry", file.MessageType[0].Field[1].GetTypeName())
 	require.Contains(t, file.Dependency, "address.proto")
+}
+
+func TestAnyOfAnUnknownTypeStaysBytes(t *testing.T) {
+	s := parse(t, proto3+`import "google/protobuf/any.proto"; message E { string id = 1; repeated google.protobuf.Any body = 2; }`)
+	const document = `{"id":"a","body":[{"@type":"x/google.protobuf.StringValue","value":"text"},` +
+		`{"@type":"x/E","body":[{"@type":"x/Other","value":"CAc="}]},{"@type":"x/Empty","value":""}]}`
+	payload, err := s.Encode([]byte(document), []int{0})
+	require.NoError(t, err)
+	require.Contains(t, string(payload), "x/Other\x12\x02\x08\x07")
+	decoded, err := s.Decode(payload, []int{0}, 1<<20)
+	require.NoError(t, err)
+	require.Equal(t, document, string(decoded))
+	_, err = s.Encode([]byte(`{"body":[{"@type":"x/Other","n":7}]}`), []int{0})
+	require.ErrorContains(t, err, "field body[0]: the schema does not import")
+}
+
+func TestValuesAreNotEncodedAsOtherValues(t *testing.T) {
+	s := parse(t, proto3+`import "google/protobuf/struct.proto"; import "google/protobuf/wrappers.proto";
+		import "google/protobuf/timestamp.proto"; message M { float f = 1; int64 n = 2; map<string, M> m = 3;
+		google.protobuf.Struct s = 4; repeated google.protobuf.FloatValue w = 5; google.protobuf.Timestamp at = 6; }`)
+	for document, want := range map[string]string{
+		`{"f":16777217}`: "field f:", `{"f":"1,5"}`: "field f:", `{"n":"1,234"}`: "field n:", `{"m":{"a":{"f":"1e-60"}}}`: "field m.a.f:",
+		`{"s":{"id":[9007199254740993]}}`: "field s.id[0]:", `{"w":[1,1e-60]}`: "field w[1]:", `{"w":1}`: "field w:", `{"at":"today"}`: "field at:",
+	} {
+		_, err := s.Encode([]byte(document), []int{0})
+		assert.ErrorContains(t, err, want, document)
+	}
+	_, err := s.Encode([]byte(`{"f":0.1,"n":"-5","m":null,"s":{"a":"1,5"},"w":["NaN"],"at":"2026-01-02T03:04:05Z"}`), []int{0})
+	require.NoError(t, err)
 }

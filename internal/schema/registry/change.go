@@ -102,11 +102,7 @@ var errCreated = errors.New("the topic is created")
 
 // prepareFirst creates the topic and returns errCreated, unless an empty registry would refuse the change or write nothing.
 func (r *Registry) prepareFirst(ctx context.Context, who identity.Caller, c *state.Change) (result state.Result, err error) {
-	var plan *state.Plan
-	err = r.Compute(ctx, func() error {
-		plan, err = state.View{State: r.empty, Access: r.accessOf(who)}.Decide(ctx, c)
-		return err
-	})
+	plan, err := r.plan(ctx, r.empty, r.accessOf(who), c)
 	if err != nil {
 		return result, err
 	}
@@ -214,6 +210,7 @@ func (r *Registry) audit(who identity.Caller, c *state.Change, result state.Resu
 	detail(len(result.Versions) > 0, "versions", result.Versions)
 	detail(len(result.Versions) == 0 && c.Version != 0, "versions", []int32{c.Version})
 	detail(c.Permanent, "permanent", true)
+	detail(c.Force, "force", true)
 	detail(c.Mode != "", "mode", c.Mode)
 	detail(c.Config != nil, "config", c.Config.WithoutContracts())
 	if err != nil {

@@ -23,5 +23,6 @@
 //	registry.R5  Nothing is written below metadata.LevelSchemaRegistry, or while another registry's group has members.
 //	registry.R6  A change is repeated only if it had no effect or is repeatable.
 //
-// No mutex is held during I/O. The channels that serve as locks are taken in the order forwarding, writing, computing.
+// No mutex is held during I/O. The channels that serve as locks are taken in the order forwarding, writing, computing. A wait
+// for memory comes before computing.
 package registry

@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -28,6 +29,8 @@ type Options struct {
 	Cluster        Cluster
 	// Allowed is the broker's authorizer.
 	Allowed func(identity.Caller, authorizer.Action) bool
+	// Memory bounds the parsing and comparing of schemas.
+	Memory *memory.Budget
 	// AuditLog may be nil.
 	AuditLog *auditlog.Log
 	Logger   *zap.Logger

@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/state"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -38,8 +39,8 @@ func (r *Registry) Loaded() *state.State {
 	return nil
 }
 
-// Read calls fn once or twice with the state as a caller may see it, and returns the error of the last call. The values of that
-// call count. Its own errors are state.Unavailable.
+// Read calls fn once or more with the state as a caller may see it, and returns the error of the last call. The values of that
+// call count. Its own errors are state.Unavailable and state.TooLarge.
 func (r *Registry) Read(ctx context.Context, who identity.Caller, need Freshness, fn func(state.View) error) error {
 	return r.read(ctx, r.accessOf(who), need, fn)
 }
@@ -51,7 +52,7 @@ func (r *Registry) read(ctx context.Context, access state.Access, need Freshness
 		tried = nil
 	}
 	if tried != nil {
-		err = fn(state.View{State: tried, Access: access})
+		err = r.view(ctx, tried, access, fn)
 		if err == nil && need == Immutable {
 			return nil
 		}
@@ -66,7 +67,24 @@ func (r *Registry) read(ctx context.Context, access state.Access, need Freshness
 	case stale != nil || fresh == tried:
 		return err
 	}
-	return fn(state.View{State: fresh, Access: access})
+	return r.view(ctx, fresh, access, fn)
+}
+
+// view calls fn with a state and this broker's settings, and again if it had to wait for memory.
+func (r *Registry) view(ctx context.Context, s *state.State, access state.Access, fn func(state.View) error) error {
+	own := &r.o.Config().SchemaRegistry
+	v := state.View{State: s, Access: access, OpenIDs: !own.AuthorizeIDs, Level: own.Level, HighestDeleted: r.o.Image().HighestDeletedSchemaID}
+	err := r.o.Memory.Do(ctx, func(account *memory.Account) error {
+		v.Memory = account
+		return fn(v)
+	})
+	switch {
+	case errors.Is(err, memory.ErrExceeded):
+		return state.Errorf(state.TooLarge, "The schema, with its references and the versions that it is compared with, is too large: %v.", err)
+	case errors.Is(err, memory.ErrBusy):
+		return unavailable(err)
+	}
+	return err
 }
 
 // Compute calls fn, which parses schemas. It leaves half of the CPUs to the broker.

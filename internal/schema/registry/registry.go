@@ -46,8 +46,10 @@ type Registry struct {
 	current   atomic.Pointer[snapshot]
 	published loop.Broadcast
 	failure   atomic.Pointer[failure]
-	positions sharedPosition
-	empty     *state.State
+	// unparsable is what the last survey has found, or nil.
+	unparsable atomic.Pointer[state.Problem]
+	positions  sharedPosition
+	empty      *state.State
 
 	forwarding, writing, computing slots
 	// spare is an id that the controller has given out and that no record has used. It needs the slot of writing.
@@ -102,6 +104,7 @@ func New(o Options) (*Registry, error) {
 func (r *Registry) Run(ctx context.Context) error {
 	r.loops.Go("schema follower", func() { r.follow(ctx) })
 	r.loops.Go("schema repairs", func() { r.maintain(ctx) })
+	r.loops.Go("schema survey", func() { r.survey(ctx) })
 	defer r.loops.Wait()
 	return r.rt.Run(ctx)
 }

@@ -42,6 +42,9 @@ func (r *Registry) write(ctx context.Context, access state.Access, c *state.Chan
 			if id, err = r.reserveIDs(ctx, plan); err != nil {
 				return err
 			}
+			if err := r.noteDeletedID(ctx, plan); err != nil {
+				return err
+			}
 		}
 		var records []state.Record
 		records, result = plan.Finish(id)
@@ -69,14 +72,21 @@ func (r *Registry) decide(ctx context.Context, end position, access state.Access
 	if s.position != end {
 		return nil, errLogMoved
 	}
-	err = r.computing.hold(ctx, func() error {
-		plan, err = state.View{State: s.State, Access: access}.Decide(ctx, c)
-		return err
-	})
+	plan, err = r.plan(ctx, s.State, access, c)
 	if limit := r.o.Config().SchemaRegistry.MaxStateBytes(); err == nil && plan.Grows && s.Bytes() >= limit {
 		return nil, state.Errorf(state.TooLarge, "The schemas take about %d bytes of memory, and the limit is %d. "+
 			"Delete versions permanently, or raise schema.registry.max.bytes.", s.Bytes(), limit)
 	}
+	return plan, err
+}
+
+func (r *Registry) plan(ctx context.Context, s *state.State, access state.Access, c *state.Change) (plan *state.Plan, err error) {
+	err = r.view(ctx, s, access, func(v state.View) error {
+		return r.Compute(ctx, func() error {
+			plan, err = v.Decide(ctx, c)
+			return err
+		})
+	})
 	return plan, err
 }
 
@@ -143,6 +153,16 @@ func (r *Registry) reserveIDs(ctx context.Context, plan *state.Plan) (int32, err
 	return resp.ID, nil
 }
 
+// noteDeletedID tells the controller of an id before its last record goes, so that no import takes it unawares.
+func (r *Registry) noteDeletedID(ctx context.Context, plan *state.Plan) error {
+	img := r.o.Image()
+	if plan.DeletedID <= img.HighestDeletedSchemaID(plan.Context) || img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelSchemaValidation {
+		return nil
+	}
+	_, err := r.askController(ctx, &private.SchemaIDsRequest{Context: metadata.DeletedSchemaIDs(plan.Context), Used: plan.DeletedID})
+	return err
+}
+
 func (r *Registry) askController(ctx context.Context, req *private.SchemaIDsRequest) (*private.SchemaIDsResponse, error) {
 	answer, err := r.o.Cluster.Controller(ctx, req)
 	if err != nil {
@@ -155,6 +175,13 @@ func (r *Registry) askController(ctx context.Context, req *private.SchemaIDsRequ
 // maxRecordBytes leaves room for the largest schema, whose text grows when it is quoted.
 const maxRecordBytes = 16 << 20
 
+const flushKey = "flush.messages"
+
+// isAdopted reports whether another program has created the topic. No other registry asks for a sync of each record.
+func isAdopted(img *metadata.Image) bool {
+	return img.Config(metadata.ResourceTopic, model.SchemasTopic)[flushKey] == ""
+}
+
 // createTopic is called for the first change, so that an unused registry leaves the name to a restore or a mirror.
 func (r *Registry) createTopic(ctx context.Context) error {
 	factor := r.o.Config().SchemaRegistry.ReplicationFactor
@@ -165,7 +192,7 @@ func (r *Registry) createTopic(ctx context.Context) error {
 	}
 	set("cleanup.policy", "compact")
 	set("compression.type", "producer")
-	set("flush.messages", "1") // records are rare, and other topics cannot be read without them
+	set(flushKey, "1") // records are rare, and other topics cannot be read without them
 	set("max.message.bytes", strconv.Itoa(maxRecordBytes))
 	set("min.insync.replicas", strconv.Itoa(int(factor+1)/2))
 	set("unclean.leader.election.enable", "false")

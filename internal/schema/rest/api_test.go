@@ -1,8 +1,10 @@
 package rest
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -27,7 +29,8 @@ type memory struct {
 	written []state.Record
 	highest map[string]int32
 	// grants are of the form PERMISSION:topic. Nil allows everything.
-	grants []string
+	grants  []string
+	openIDs bool
 }
 
 func newMemory() *memory {
@@ -44,7 +47,7 @@ func (m *memory) append(records ...state.Record) {
 }
 
 func (m *memory) view() state.View {
-	return state.View{State: m.current, Access: func(p state.Permission, topic string, _ bool) bool {
+	return state.View{State: m.current, OpenIDs: m.openIDs, Access: func(p state.Permission, topic string, _ bool) bool {
 		return m.grants == nil || slices.Contains(m.grants, string(p)+":"+topic)
 	}}
 }
@@ -86,7 +89,7 @@ func TestAPI(t *testing.T) {
 		server := openServer(m)
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			var out strings.Builder
-			m.grants = nil
+			m.grants, m.openIDs = nil, d.HasArg("open-ids")
 			d.MaybeScanArgs(t, "as", &m.grants)
 			for line := range strings.Lines(d.Input) {
 				first, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -105,7 +108,7 @@ func TestAPI(t *testing.T) {
 				}
 			}
 			if d.Cmd == "append" {
-				return strings.TrimSpace(m.current.Conflicts().String() + "\n" + m.current.Unreadable().String())
+				return strings.TrimSpace(m.view().Conflicts().String() + "\n" + m.current.Unreadable().String())
 			}
 			return out.String()
 		})
@@ -130,10 +133,20 @@ func TestBodiesAreBounded(t *testing.T) {
 	}
 	const small = `{"schema":"\"int\""}`
 	require.Contains(t, post("application/json", maxBodyBytes+1, small).Body.String(), "42209")
+	require.Contains(t, post("application/json", -1, `{"references":[`+strings.Repeat("{},", maxBodyTokens)).Body.String(), "42209")
 	padding := strings.Repeat(" ", maxBodyBytes)
-	for range bodyBudget/maxBodyBytes + 1 { // each returns its share of the budget
+	for range bodyBudget/bodyCopies/maxBodyBytes + 1 { // each returns its share of the budget
 		require.Contains(t, post("application/json", -1, small+padding).Body.String(), "42209")
 	}
 	require.Equal(t, http.StatusOK, post("application/vnd.schemaregistry.v1+json", -1, "\ufeff"+small+padding[:smallBody]).Code)
 	require.Equal(t, http.StatusUnsupportedMediaType, post("text/plain", -1, small).Code)
+}
+
+func TestLongTextsArriveWhole(t *testing.T) {
+	sent := schemaBody{Subject: "~", Schema: strings.Repeat("~€\"\n<", smallBody), Deleted: true}
+	var out bytes.Buffer
+	require.NoError(t, writeBody(&out, new(sent)))
+	var received schemaBody
+	require.NoError(t, json.Unmarshal(out.Bytes(), &received))
+	require.Equal(t, sent, received)
 }

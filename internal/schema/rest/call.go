@@ -140,55 +140,18 @@ func (c *call) decode(into any) error {
 	if kind != "" && kind != "application/octet-stream" && !strings.HasSuffix(kind, "json") {
 		return state.Errorf(state.WrongMediaType, "Send the header Content-Type: application/json.")
 	}
-	tooLarge := state.Errorf(state.TooLarge, "The request is larger than the limit of %d bytes.", maxBodyBytes)
-	if r.ContentLength > maxBodyBytes {
-		return tooLarge
-	}
 	body, err := c.readBody()
 	if err != nil {
 		return err
 	}
-	if len(body) > maxBodyBytes {
-		return tooLarge
-	}
 	err = json.Unmarshal(bytes.TrimPrefix(body, []byte("\ufeff")), into)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field == "schema" {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && strings.HasSuffix(wrong.Field, "schema") {
 		return state.Errorf(state.InvalidSchema, `The field "schema" must be a string that holds the text of the schema.`)
 	}
 	if err != nil {
 		return state.Errorf(state.BadRequest, "The body is not the JSON object that this path takes: %v.", err)
 	}
 	return nil
-}
-
-// smallBody is read without a turn, so that slow senders of large bodies cannot hold up ordinary requests. The limit on
-// connections bounds those bodies.
-const smallBody = 16 << 10
-
-// readBody returns one byte more than maxBodyBytes at most.
-func (c *call) readBody() ([]byte, error) {
-	r := c.request
-	if r.Body == nil {
-		return nil, nil
-	}
-	var body bytes.Buffer
-	_, err := body.ReadFrom(io.LimitReader(r.Body, smallBody))
-	if err == nil && body.Len() == smallBody {
-		size := int(r.ContentLength)
-		if size <= 0 {
-			size = maxBodyBytes
-		}
-		release, busy := c.server.bodies.Acquire(c.ctx, c.who.Host, size, nil)
-		if busy != nil {
-			return nil, state.Errorf(state.Unavailable, "Too many large requests are under way. Try again.")
-		}
-		c.release = release
-		_, err = body.ReadFrom(io.LimitReader(r.Body, maxBodyBytes+1-smallBody))
-	}
-	if err != nil {
-		return nil, state.Errorf(state.BadRequest, "The body cannot be read: %v.", err)
-	}
-	return body.Bytes(), nil
 }
 
 // The answers that are not one JSON value.
@@ -234,6 +197,8 @@ func writeBody(w io.Writer, answer any) (err error) {
 	case nil:
 	case text:
 		_, err = io.WriteString(w, string(a))
+	case *schemaBody:
+		err = a.write(w)
 	case list:
 		err = writeBody(w, text("["))
 		for i := 0; i < a.length && err == nil; i++ {

@@ -12,11 +12,19 @@ func (c *call) change(change state.Change) (state.Result, error) {
 }
 
 func (c *call) register() (any, error) {
-	var r state.SchemaRequest
+	var r struct {
+		state.SchemaRequest
+		SchemaTagsToAdd, SchemaTagsToRemove []struct{}
+	}
 	if err := c.decode(&r); err != nil {
 		return nil, err
 	}
-	result, err := c.change(state.Change{Action: state.RegisterSchema, Schema: &r, Normalize: c.flag("normalize")})
+	if len(r.SchemaTagsToAdd)+len(r.SchemaTagsToRemove) > 0 {
+		return nil, state.Errorf(state.InvalidSchema, "This registry does not edit tags. Write them into the schema or its metadata.")
+	}
+	result, err := c.change(state.Change{
+		Action: state.RegisterSchema, Schema: &r.SchemaRequest, Normalize: c.flag("normalize"), Force: c.flag("force"),
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -1,11 +1,16 @@
 package rest
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
+	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/kbroker/kbroker/internal/schema/format"
+	"github.com/kbroker/kbroker/internal/schema/jsontree"
 	"github.com/kbroker/kbroker/internal/schema/registry"
 	"github.com/kbroker/kbroker/internal/schema/state"
 )
@@ -36,6 +41,32 @@ func bodyOf(v *state.Version) *schemaBody {
 	return b
 }
 
+// write sends a long text piece by piece, so that slow clients hold no copies of it.
+func (b *schemaBody) write(w io.Writer) error {
+	rest := b.Schema
+	if len(rest) <= smallBody {
+		return writeBody(w, *b)
+	}
+	const mark = "~" // only numbers and booleans follow it
+	b.Schema = mark
+	frame, err := state.Marshal(b)
+	if err != nil {
+		return err
+	}
+	at := bytes.LastIndex(frame, []byte(mark))
+	_, err = w.Write(frame[:at])
+	var piece []byte
+	for rest != "" && err == nil {
+		n := min(len(rest), smallBody/4)
+		for n < len(rest) && !utf8.RuneStart(rest[n]) {
+			n++
+		}
+		piece, rest = jsontree.AppendString(piece[:0], rest[:n]), rest[n:]
+		_, err = w.Write(piece[1 : len(piece)-1])
+	}
+	return cmp.Or(err, writeBody(w, text(frame[at+len(mark):])))
+}
+
 // one answers with the version that find returns, in the format that the request asks for.
 func (c *call) one(need registry.Freshness, find func(state.View) (*state.Version, error)) (*schemaBody, error) {
 	return read(c, need, func(v state.View) (*schemaBody, error) {
@@ -47,18 +78,31 @@ func (c *call) one(need registry.Freshness, find func(state.View) (*state.Versio
 		if c.flag("fetchMaxId") {
 			b.MaxID = v.HighestID(found.Context())
 		}
-		if found.Type != format.Protobuf || !strings.EqualFold(c.query.Get("format"), "serialized") {
+		name := strings.ToLower(c.query.Get("format"))
+		form, known := textForms[name]
+		if !known {
+			return nil, state.Errorf(state.BadRequest, "There is no format %.100q. Use serialized for Protobuf, or resolved for Avro.", name)
+		}
+		if form.of != found.Type { // clients ask before they know the type
 			return b, nil
 		}
 		return b, c.backend.Compute(c.ctx, func() error {
-			parsed, err := v.Parse(found)
+			parsed, err := v.Parse(v.Memory, found)
 			if err != nil {
-				return state.Errorf(state.InvalidSchema, "The stored schema cannot be serialized: %v.", err)
+				return state.Errorf(state.InvalidSchema, "The stored schema cannot be %s: %v.", name, err)
 			}
-			b.Schema, _ = parsed.Serialized()
+			b.Schema, _ = form.text(parsed)
 			return nil
 		})
 	})
+}
+
+// textForms are the values of the parameter format.
+var textForms = map[string]struct {
+	of   format.Type
+	text func(*format.Schema) (string, bool)
+}{
+	"": {}, "default": {}, "serialized": {format.Protobuf, (*format.Schema).Serialized}, "resolved": {format.Avro, (*format.Schema).Resolved},
 }
 
 // anonymous removes what belongs to one use of a schema, except for a subject that tells the client of a context. References are

@@ -46,27 +46,25 @@ const (
 	// MaxHeaderBytes leaves room for a large token.
 	MaxHeaderBytes = 64 << 10
 	IdleTimeout    = time.Minute
-	// maxBodyBytes leaves room for the largest schema in quotes or in base64.
-	maxBodyBytes = 16 << 20
-	// bodyBudget bounds the bodies of all requests together.
-	bodyBudget = 4 * maxBodyBytes
 	// requestTimeout bounds a request from its headers to the beginning of its answer.
 	requestTimeout = 30 * time.Second
 )
 
 // Server is the handler of the API. It is safe for concurrent use.
 type Server struct {
-	o         Options
-	routes    []route
-	bodies    *fair.Semaphore
-	requests  *prometheus.CounterVec
-	durations *prometheus.HistogramVec
+	o           Options
+	routes      []route
+	bodies      *fair.Semaphore
+	largestBody int
+	requests    *prometheus.CounterVec
+	durations   *prometheus.HistogramVec
 }
 
 // New returns a Server.
 func New(o Options) *Server {
+	budget, largest := bodyLimits()
 	return &Server{
-		o: o, routes: routes(), bodies: fair.New(fair.Options{Size: bodyBudget, MaxWaiters: MaxConnections}),
+		o: o, routes: routes(), bodies: fair.New(fair.Options{Size: budget, MaxWaiters: MaxConnections}), largestBody: largest,
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "kbroker_schema_registry_requests_total", Help: "Requests to the schema registry, by route and HTTP status.",
 		}, []string{"route", "status"}),

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -45,4 +46,23 @@ func Sentences(root string, reasons []Reason) (sentences []string) {
 		seen[reason] = true
 	}
 	return sentences
+}
+
+// Bytes estimates the memory of a list of reasons.
+func Bytes(reasons []Reason) (size int64) {
+	for _, reason := range reasons {
+		size += int64(64 + len(reason.Path) + len(reason.Text))
+	}
+	return size
+}
+
+// FieldError returns the first reason why a document is refused, or nil.
+func FieldError(reasons []Reason) error {
+	switch {
+	case len(reasons) == 0:
+		return nil
+	case reasons[0].Path == "":
+		return errors.New(reasons[0].Text)
+	}
+	return errors.New("field " + Sentences("", reasons)[0])
 }

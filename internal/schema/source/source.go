@@ -61,6 +61,18 @@ func (f *File) AllImports() []Import {
 	return all
 }
 
+// Texts returns the text of f and of each file that it reaches.
+func (f *File) Texts() []string {
+	texts, seen := []string{f.Text}, map[*File]bool{}
+	for _, imported := range f.AllImports() {
+		if !seen[imported.File] {
+			texts = append(texts, imported.File.Text)
+		}
+		seen[imported.File] = true
+	}
+	return texts
+}
+
 // Text returns the content of a file as UTF-8 without a byte order mark. It recognizes UTF-16 by its mark, or by the
 // zero byte in its first character.
 func Text(content string) (string, error) {

@@ -3,6 +3,9 @@ package state
 import (
 	"iter"
 	"math"
+	"strings"
+
+	"github.com/kbroker/kbroker/internal/schema/memory"
 )
 
 // Permission is what a request needs on the topic of a subject, or on the cluster if its scope is no subject.
@@ -27,6 +30,14 @@ func AllowAll(Permission, string, bool) bool { return true }
 type View struct {
 	*State
 	Access Access
+	// OpenIDs lets the caller read every schema by its id or GUID, and the versions that such a schema refers to.
+	OpenIDs bool
+	// Level is the compatibility level where the state has none. Empty means BACKWARD.
+	Level string
+	// HighestDeleted returns the highest id that was deleted permanently in a context, or 0. It may be nil.
+	HighestDeleted func(context string) int32
+	// Memory is charged for parsing and comparing. After a charge has failed, the answers mean nothing (memory.M3).
+	Memory *memory.Account
 }
 
 func (v View) require(p Permission, scope string) error {
@@ -35,6 +46,9 @@ func (v View) require(p Permission, scope string) error {
 		return nil
 	case topic == "":
 		return Errorf(Forbidden, "This request needs the permission %s on the cluster.", p)
+	case strings.HasSuffix(scope, topic):
+		return Errorf(Forbidden, "This request needs the permission %s on topic %.300q. A subject that does not end in -key or -value "+
+			"follows the ACLs of a topic with its own name, which need not exist.", p, topic)
 	default:
 		return Errorf(Forbidden, "This request needs the permission %s on topic %.300q.", p, topic)
 	}
@@ -81,7 +95,7 @@ func (v View) firstReadable(versions iter.Seq[*Version]) (*Version, error) {
 	seen := map[string]bool{}
 	var refused *Version
 	for version := range versions {
-		if v.mayRead(version.Subject, seen) {
+		if v.OpenIDs || v.mayRead(version.Subject, seen) {
 			return version, nil
 		}
 		refused = version
@@ -92,5 +106,6 @@ func (v View) firstReadable(versions iter.Seq[*Version]) (*Version, error) {
 	if v.Access(Describe, TopicOf(refused.Subject), false) {
 		return refused, nil
 	}
-	return nil, Errorf(Forbidden, "This request needs the permission %s on a topic that uses the schema.", Describe)
+	return nil, Errorf(Forbidden, "This request needs the permission %s on a topic whose subject has the schema. For a copied "+
+		"record, that is the topic to which it was first written. With schema.registry.authorize.ids=false, no permission is needed.", Describe)
 }

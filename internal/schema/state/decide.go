@@ -36,7 +36,7 @@ type Change struct {
 	Permanent bool           `json:"permanent,omitempty"`
 	Config    Config         `json:"config,omitempty"`
 	Mode      Mode           `json:"mode,omitempty"`
-	// Force allows the mode IMPORT for a scope that has versions.
+	// Force allows the mode IMPORT for a scope that has versions, and the import of a doubtful id or text.
 	Force bool `json:"force,omitempty"`
 }
 
@@ -78,6 +78,8 @@ type Plan struct {
 	// Context is where the change happens, and UsedID the highest id that must be reserved there before the records are written.
 	Context string
 	UsedID  int32
+	// DeletedID is the highest id that loses its last version, or 0.
+	DeletedID int32
 	// Grows is set if the state needs more memory afterwards.
 	Grows bool
 }
@@ -123,8 +125,26 @@ func (v View) Decide(ctx context.Context, c *Change) (*Plan, error) {
 	if _, known := v.contexts.Get(p.Context); p.writesVersion && !known && p.Context != DefaultContext {
 		p.records = append(p.records, key{Type: typeContext, Context: p.Context}.record(contextValue{"default", p.Context}))
 	}
+	if c.Permanent {
+		p.DeletedID = v.highestLostID(p.result.Subject, p.result.Versions)
+	}
 	p.Grows = p.writesVersion || c.Action == SetConfig || c.Action == SetMode
 	return p, nil
+}
+
+// highestLostID returns the highest id that only these versions of a subject have, or 0. Their numbers are in order.
+func (s *State) highestLostID(subject string, numbers []int32) (highest int32) {
+	for _, number := range numbers {
+		id := s.version(subject, number).ID
+		for other := range s.versionsOfID(ContextOf(subject), id) {
+			if _, deleted := slices.BinarySearch(numbers, other.Number); !deleted || other.Subject != subject {
+				id = 0
+				break
+			}
+		}
+		highest = max(highest, id)
+	}
+	return highest
 }
 
 func (v View) plan(ctx context.Context, c *Change) (*Plan, error) {

@@ -64,7 +64,7 @@ func (h *history) append(r Record) {
 
 // change appends the records of a change, unless it is refused.
 func (h *history) change(c *Change, write func([]Record)) {
-	plan, err := View{h.builder.State(), AllowAll}.Decide(h.Context(), c)
+	plan, err := View{State: h.builder.State(), Access: AllowAll}.Decide(h.Context(), c)
 	if err != nil || !plan.Writes() {
 		return
 	}
@@ -127,7 +127,7 @@ func meaningOf(s *State, v *Version) string {
 // answers returns all that clients can learn, and checks that no id has changed its meaning.
 func (h *history) answers(s *State) string {
 	var b strings.Builder
-	view := View{s, AllowAll}
+	view := View{State: s, Access: AllowAll}
 	for _, v := range view.List(AllSubjects, LiveOrDeleted, false) {
 		byID, err := view.ByID(v.ID, v.Subject)
 		require.NoError(h, err)
@@ -142,7 +142,7 @@ func (h *history) answers(s *State) string {
 		require.Equal(h, h.meanings[id], meaning, "id %s", id)
 		fmt.Fprintln(&b, v, v.ID, v.Deleted, v.GUID, v.References, meaning, byGUID, referrers)
 	}
-	require.Nil(h, s.Conflicts())
+	require.Nil(h, view.Conflicts())
 	require.Nil(h, s.Unreadable())
 	require.NoError(h, json.NewEncoder(&b).Encode([]any{
 		s.Contexts(), s.configs.Keys(), s.configs.Values(), s.modes.Keys(), s.modes.Values(), s.Bytes(),

@@ -2,6 +2,10 @@ package state
 
 import (
 	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // Problem is something in the topic that an operator must put right.
@@ -19,13 +23,13 @@ func (p *Problem) String() string {
 type conflict struct{ a, b *Version }
 
 // conflictOf returns nil unless the id of a version has another schema too.
-func (s *State) conflictOf(v *Version) *conflict {
-	if _, mixed := s.mixed.Get(v); !mixed {
+func (v View) conflictOf(version *Version) *conflict {
+	if _, mixed := v.mixed.Get(version); !mixed {
 		return nil
 	}
-	first := firstOf(s.versionsOfID(v.Context(), v.ID))
-	for other := range s.versionsOfID(v.Context(), v.ID) {
-		if !s.sameMeaning(first, other) {
+	first := firstOf(v.versionsOfID(version.Context(), version.ID))
+	for other := range v.versionsOfID(version.Context(), version.ID) {
+		if !v.sameMeaning(first, other) {
 			return &conflict{first, other}
 		}
 	}
@@ -38,11 +42,11 @@ func (c *conflict) err() error {
 }
 
 // Conflicts describes the ids that stand for two different schemas (state.S4). It returns nil if there are none.
-func (s *State) Conflicts() *Problem {
+func (v View) Conflicts() *Problem {
 	var first *conflict
 	count := 0
-	s.mixed.Scan(func(v *Version) bool {
-		if c := s.conflictOf(v); c != nil {
+	v.mixed.Scan(func(version *Version) bool {
+		if c := v.conflictOf(version); c != nil {
 			count++
 			if first == nil {
 				first = c
@@ -87,6 +91,28 @@ func (s *State) Unreadable() *Problem {
 			s.unreadable.Len(), key, first.reason),
 		"produce a valid record or a tombstone with that key",
 	}
+}
+
+// Ignored describes the first stored setting that has no effect. It returns nil if there is none.
+func (s *State) Ignored() *Problem {
+	for scope, settings := range s.configs.Scan {
+		for _, name := range lists.SortedKeys(settings) {
+			if isIgnored(name, settings[name]) {
+				path := strings.TrimSuffix("/config/"+url.PathEscape(scope), "/")
+				return &Problem{
+					fmt.Sprintf("_schemas has the setting %.100q, which this schema registry does not apply", name),
+					fmt.Sprintf("remove it by sending {%.100q:null} to PUT %s", name, path),
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// CheckParses returns the reason why a version cannot be parsed, or nil.
+func (v View) CheckParses(version *Version) error {
+	_, err := v.identityOf(version)
+	return err
 }
 
 // Sensitive returns the versions whose metadata have sensitive properties. Other registries store those encrypted.

@@ -56,6 +56,9 @@ func (v View) Versions(name string, f Filter) ([]*Version, error) {
 
 // Version returns one version of a subject. The number may be Latest.
 func (v View) Version(name string, number int32, f Filter) (*Version, error) {
+	if v.OpenIDs && firstOf(v.referrersOf(name, number, number)) != nil {
+		return v.find(name, number, f)
+	}
 	subject, err := v.readable(name)
 	if err != nil {
 		return nil, err
@@ -175,6 +178,9 @@ func (v View) ByID(id int32, subject string) (*Version, error) {
 	}
 	if own == nil {
 		return nil, conflict.err()
+	}
+	if v.OpenIDs {
+		return own, nil
 	}
 	return own, v.requireRead(own.Subject)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/schema/format"
+	"github.com/kbroker/kbroker/internal/schema/jsontree"
 )
 
 // maxReasons bounds the reasons of one incompatibility, over all versions.
@@ -45,6 +46,9 @@ func (v View) newCandidate(subject string, r *SchemaRequest, normalize bool) (*c
 		return nil, errInvalid(err)
 	}
 	metadata, rules := orNil(r.Metadata), orNil(r.RuleSet)
+	if err := v.chargeContracts(subject, metadata, rules); err != nil {
+		return nil, err
+	}
 	if err := checkContract(metadata, rules); err != nil {
 		return nil, err
 	}
@@ -75,6 +79,25 @@ func (v View) newCandidate(subject string, r *SchemaRequest, normalize bool) (*c
 	return c, nil
 }
 
+// chargeContracts charges for the metadata and rules that a request decodes: its own, those of the configuration, and those of one
+// stored version at a time.
+func (v View) chargeContracts(subject string, metadata, rules []byte) error {
+	cost := func(raw []byte) int64 {
+		if len(raw) == 0 || raw[0] != '{' {
+			return 0 // most requests then need no memory, and never wait
+		}
+		return 4 * jsontree.Cost(raw)
+	}
+	var stored int64
+	for _, version := range v.versions(subject, LiveOrDeleted) {
+		stored = max(stored, cost(version.Metadata)+cost(version.RuleSet))
+	}
+	for _, setting := range v.effectiveConfig(subject) {
+		stored += cost(setting)
+	}
+	return v.Memory.Charge(stored + cost(metadata) + cost(rules))
+}
+
 // checkReferences replaces Latest with a number. A reference would reveal its target, so the caller must be allowed to read that.
 func (v View) checkReferences(context string, references []format.Reference) (checked []format.Reference, err error) {
 	if len(references) > format.MaxReferences {
@@ -103,46 +126,48 @@ func errInvalid(cause error) error {
 	return Errorf(InvalidSchema, "The schema is invalid: %v.", cause)
 }
 
-func (s *State) parseCandidate(c *candidate) (err error) {
+func (v View) parseCandidate(c *candidate) (err error) {
 	if c.parsed != nil {
 		return nil
 	}
 	if strings.TrimSpace(c.Text) == "" {
 		return Errorf(InvalidSchema, `The request has no schema. Send its text as a JSON string in the field "schema".`)
 	}
-	if c.parsed, err = s.parse(c.context, c.Source); err != nil {
+	if c.parsed, err = v.parse(v.Memory, c.context, c.Source); err != nil {
 		return errInvalid(err)
 	}
 	return nil
 }
 
-// match returns the newest version of the subject that is the candidate, or nil. The text is tried first, so that a client
-// finds its version even if only the registry that has stored it could parse it.
-func (s *State) match(ctx context.Context, c *candidate, f Filter) (*Version, error) {
-	versions := slices.DeleteFunc(s.versions(c.subject, f), func(v *Version) bool {
-		return v.Type != c.Type || !sameReferences(c.context, v.References, c.References) || c.ownContract && !v.sameContract(c.Schema)
+// match returns the version of the subject that is most like the candidate, and of those the newest, or nil. The text is tried first,
+// so that a client finds its version even if only the registry that has stored it could parse it.
+func (v View) match(ctx context.Context, c *candidate, f Filter) (*Version, error) {
+	versions := slices.DeleteFunc(v.versions(c.subject, f), func(version *Version) bool {
+		return version.Type != c.Type || !sameReferences(c.context, version.References, c.References) || c.ownContract && !version.sameContract(c.Schema)
 	})
 	slices.Reverse(versions)
-	if i := slices.IndexFunc(versions, func(v *Version) bool { return v.Text == c.Text }); i >= 0 {
+	if i := slices.IndexFunc(versions, func(version *Version) bool { return version.Text == c.Text }); i >= 0 {
 		return versions[i], nil
 	}
-	if err := s.parseCandidate(c); err != nil || len(versions) == 0 {
+	if err := v.parseCandidate(c); err != nil || len(versions) == 0 {
 		return nil, err
 	}
-	canonical, normalized := c.parsed.Key(false), c.parsed.Key(true)
-	var similar *Version
-	for _, v := range versions {
-		switch keys := s.keysOf(v); {
-		case ctx.Err() != nil:
+	own, best := c.parsed.Identity(), format.Different
+	if c.RuleSet != nil {
+		best = format.Stripped // rules, such as encryption, find their fields by options
+	}
+	var closest *Version
+	for i := 0; i < len(versions) && best < format.Identical; i++ {
+		if ctx.Err() != nil {
 			return nil, ctx.Err()
-		case keys == nil:
-		case keys.canonical == canonical:
-			return v, nil
-		case keys.normalized == normalized && (c.options.Normalize || keys.reordered):
-			similar = cmp.Or(similar, v)
+		}
+		if stored, err := v.identityOf(versions[i]); err == nil {
+			if likeness := own.Like(stored, c.options.Normalize); likeness > best {
+				closest, best = versions[i], likeness
+			}
 		}
 	}
-	return similar, nil
+	return closest, nil
 }
 
 // Lookup returns the version under which a subject has a schema.
@@ -187,16 +212,16 @@ func (v View) Check(ctx context.Context, name string, number int32, r *SchemaReq
 	if err := v.parseCandidate(c); err != nil {
 		return nil, err
 	}
-	if err := c.parsed.Validate(); err != nil {
+	if err := v.checkFlaws(c); err != nil {
 		if stored, _ := v.match(ctx, c, Live); stored == nil { // its only error is that of ctx
-			return nil, errInvalid(err)
+			return nil, err
 		}
 	}
 	return v.incompatibilities(ctx, c, versions)
 }
 
 // incompatibilities checks a parsed candidate against versions, the newest first, as far as the level asks.
-func (s *State) incompatibilities(ctx context.Context, c *candidate, versions []*Version) (reasons []string, err error) {
+func (v View) incompatibilities(ctx context.Context, c *candidate, versions []*Version) (reasons []string, err error) {
 	direction, transitive := strings.CutSuffix(strings.ToUpper(c.options.Level), "_TRANSITIVE")
 	if direction == "NONE" {
 		return nil, nil
@@ -210,7 +235,7 @@ func (s *State) incompatibilities(ctx context.Context, c *candidate, versions []
 		if c.options.Group != "" && group != "" && groupOf(old.Schema) != group {
 			continue
 		}
-		reasons = append(reasons, s.compare(c, old, direction)...)
+		reasons = append(reasons, v.compare(c, old, direction)...)
 		if !transitive || len(reasons) >= maxReasons {
 			break
 		}
@@ -219,20 +244,38 @@ func (s *State) incompatibilities(ctx context.Context, c *candidate, versions []
 }
 
 // compare treats an unknown direction as FULL.
-func (s *State) compare(c *candidate, old *Version, direction string) (reasons []string) {
-	parsed, err := s.Parse(old)
+func (v View) compare(c *candidate, old *Version, direction string) (reasons []string) {
+	account := v.Memory.Part()
+	defer account.Close()
+	parsed, err := v.Parse(account, old)
 	if err != nil {
 		return []string{fmt.Sprintf("version %d cannot be parsed, so only the level NONE accepts a successor: %v", old.Number, err)}
 	}
 	if direction != "FORWARD" {
-		for _, reason := range format.Check(c.parsed, parsed) {
+		for _, reason := range c.check(c.parsed, parsed) {
 			reasons = append(reasons, fmt.Sprintf("the new schema (reader) cannot read version %d (writer): %s", old.Number, reason))
 		}
 	}
 	if direction != "BACKWARD" {
-		for _, reason := range format.Check(parsed, c.parsed) {
+		for _, reason := range c.check(parsed, c.parsed) {
 			reasons = append(reasons, fmt.Sprintf("version %d (reader) cannot read the new schema (writer): %s", old.Number, reason))
 		}
+	}
+	return reasons
+}
+
+// check applies compatibilityPolicy, and names it if that would help.
+func (c *candidate) check(reader, writer *format.Schema) []string {
+	reasons := format.Check(reader, writer)
+	if len(reasons) == 0 || c.Type != format.JSON {
+		return reasons
+	}
+	remaining := format.CheckLeniently(reader, writer)
+	if strings.EqualFold(c.options.Policy, lenientPolicy) {
+		return remaining
+	}
+	if len(remaining) == 0 {
+		reasons[len(reasons)-1] += " (the compatibilityPolicy LENIENT allows this)"
 	}
 	return reasons
 }
@@ -248,7 +291,7 @@ func (v View) register(ctx context.Context, change *Change) (*Plan, error) {
 	}
 	importing := v.effectiveMode(subject) == Import
 	if importing && r.ID > 0 {
-		return v.importVersion(c, r.ID, r.Version)
+		return v.importVersion(c, r.ID, r.Version, change.Force)
 	}
 	switch same, err := v.match(ctx, c, Live); {
 	case err != nil:
@@ -286,20 +329,42 @@ func (s *State) nextNumber(subject string) (int32, error) {
 	return last + 1, nil
 }
 
+// checkFlaws applies validateNewSchemas to a parsed candidate.
+func (v View) checkFlaws(c *candidate) error {
+	strictness := format.Customary
+	if validate := c.options.Validate; validate != nil && !*validate {
+		return nil
+	} else if validate != nil {
+		strictness = format.Strict
+	}
+	account := v.Memory.Part()
+	defer account.Close()
+	err := c.parsed.Admit(strictness, func() (parsed *format.Schema) {
+		if previous := v.newest(c.subject, Live); previous != nil {
+			parsed, _ = v.Parse(account, previous) // one that cannot be parsed excuses nothing
+		}
+		return parsed
+	})
+	if err != nil {
+		return errInvalid(fmt.Errorf("%w. To accept it anyway, set validateNewSchemas to false in the subject's configuration", err))
+	}
+	return nil
+}
+
 // checkNew makes the checks that only a new version has to pass.
-func (s *State) checkNew(ctx context.Context, c *candidate) error {
-	if err := s.parseCandidate(c); err != nil {
+func (v View) checkNew(ctx context.Context, c *candidate) error {
+	if err := v.parseCandidate(c); err != nil {
 		return err
 	}
-	if err := c.parsed.Validate(); err != nil {
-		return errInvalid(err)
+	if err := v.checkFlaws(c); err != nil {
+		return err
 	}
 	for _, r := range c.References {
-		if target := s.version(Qualify(c.context, r.Subject), r.Version); target != nil && target.Deleted {
+		if target := v.version(Qualify(c.context, r.Subject), r.Version); target != nil && target.Deleted {
 			return Errorf(InvalidSchema, "The schema refers to %v, which is deleted.", target)
 		}
 	}
-	reasons, err := s.incompatibilities(ctx, c, s.versions(c.subject, Live))
+	reasons, err := v.incompatibilities(ctx, c, v.versions(c.subject, Live))
 	if len(reasons) > 0 {
 		return Errorf(Incompatible, "The schema is incompatible with subject %q, whose level is %s: %s.",
 			c.subject, c.options.Level, strings.Join(reasons, "; "))
@@ -308,9 +373,9 @@ func (s *State) checkNew(ctx context.Context, c *candidate) error {
 }
 
 // planVersion gives a candidate the id that its schema has already, if any. A soft-deleted version of it is replaced.
-func (s *State) planVersion(ctx context.Context, c *candidate, number int32) (*Plan, error) {
+func (v View) planVersion(ctx context.Context, c *candidate, number int32) (*Plan, error) {
 	c.ownContract = true // from here on only the same contract may share an id
-	deleted, err := s.match(ctx, c, OnlyDeleted)
+	deleted, err := v.match(ctx, c, OnlyDeleted)
 	if err != nil {
 		return nil, err
 	}
@@ -322,13 +387,13 @@ func (s *State) planVersion(ctx context.Context, c *candidate, number int32) (*P
 		c.References = slices.SortedFunc(slices.Values(c.References), compareReferences)
 	}
 	c.GUID = c.computeGUID()
-	v := &Version{Subject: c.subject, Number: number, Schema: c.Schema}
-	p := &Plan{version: v, writesVersion: true}
-	if twin := cmp.Or(deleted, s.twinOf(c)); twin != nil && s.conflictOf(twin) == nil {
-		v.ID, v.Schema = twin.ID, twin.Schema
+	version := &Version{Subject: c.subject, Number: number, Schema: c.Schema}
+	p := &Plan{version: version, writesVersion: true}
+	if twin := cmp.Or(deleted, v.twinOf(c)); twin != nil && v.conflictOf(twin) == nil {
+		version.ID, version.Schema = twin.ID, twin.Schema
 	}
-	if deleted != nil && deleted.ID == v.ID && firstOf(s.referrersOf(c.subject, deleted.Number, deleted.Number)) == nil {
-		p.records = s.tombstones(deleted.key())
+	if deleted != nil && deleted.ID == version.ID && firstOf(v.referrersOf(c.subject, deleted.Number, deleted.Number)) == nil {
+		p.records = v.tombstones(deleted.key())
 	}
 	return p, nil
 }
@@ -345,11 +410,18 @@ func (s *State) twinOf(c *candidate) *Version {
 
 // importVersion stores a schema under the id and the number that it has in another registry. Ids concern all subjects, so it needs
 // a permission on the cluster.
-func (v View) importVersion(c *candidate, id, number int32) (*Plan, error) {
-	if err := cmp.Or(v.require(Alter, ""), v.parseCandidate(c)); err != nil {
+func (v View) importVersion(c *candidate, id, number int32, force bool) (*Plan, error) {
+	if err := v.require(Alter, ""); err != nil {
 		return nil, err
 	}
-	if c.Type == format.Protobuf && !strings.ContainsAny(c.Text, " ;\n") {
+	switch err := v.parseCandidate(c); {
+	case err == nil:
+	case CodeOf(err) != InvalidSchema || strings.TrimSpace(c.Text) == "":
+		return nil, err
+	case !force:
+		return nil, Errorf(InvalidSchema, "%v Add force=true to import the text as it is.", err)
+	}
+	if c.parsed != nil && c.Type == format.Protobuf && !strings.ContainsAny(c.Text, " ;\n") {
 		c.Text = c.parsed.Text(false) // it is a descriptor, which clients that read text could not parse
 	}
 	c.GUID = c.computeGUID()
@@ -359,6 +431,8 @@ func (v View) importVersion(c *candidate, id, number int32) (*Plan, error) {
 			return nil, Errorf(NotPermitted, "Id %d stands for another schema, as %v.", id, other)
 		}
 		next.Schema = other.Schema
+	} else if err := v.checkUnusedID(c.context, id); err != nil && !force {
+		return nil, err
 	}
 	if number <= 0 {
 		if own := v.usesID(c.subject, id); own != nil && !own.Deleted {
@@ -376,4 +450,20 @@ func (v View) importVersion(c *candidate, id, number int32) (*Plan, error) {
 		return &Plan{version: old}, nil
 	}
 	return &Plan{version: next, writesVersion: true, imported: true}, nil
+}
+
+// FewIDsLeft is the id above which a context is about to run out of them.
+const FewIDsLeft = math.MaxInt32 - 1_000_000
+
+// checkUnusedID refuses to import an id that has no schema now, if that could do harm which cannot be undone.
+func (v View) checkUnusedID(context string, id int32) error {
+	switch {
+	case v.HighestDeleted != nil && id <= v.HighestDeleted(context):
+		return Errorf(NotPermitted, "Id %d may have belonged to a schema that was deleted permanently, whose records would be "+
+			"decoded with this one. Add force=true to import it anyway.", id)
+	case id > FewIDsLeft:
+		return Errorf(NotPermitted, "New ids continue after the highest one, so id %d would leave %d for this context, for good. "+
+			"Add force=true to import it anyway.", id, math.MaxInt32-id)
+	}
+	return nil
 }

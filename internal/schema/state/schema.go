@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kbroker/kbroker/internal/schema/format"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 )
 
 // Latest stands for the highest version of a subject that is not deleted.
@@ -22,10 +23,7 @@ const Latest int32 = -1
 type GUID [md5.Size]byte
 
 // String returns the form of a UUID.
-func (g GUID) String() string {
-	h := hex.EncodeToString(g[:])
-	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:]
-}
+func (g GUID) String() string { return format.Tag{GUID: g}.String() }
 
 // ParseGUID is the inverse of GUID.String.
 func ParseGUID(text string) (g GUID, ok bool) {
@@ -43,8 +41,8 @@ type Schema struct {
 	Metadata, RuleSet json.RawMessage
 	GUID              GUID
 
-	// keys is set when the schema is first compared. Loading parses nothing.
-	keys atomic.Pointer[schemaKeys]
+	// identity is set when the schema is first compared. Loading parses nothing.
+	identity atomic.Pointer[format.Identity]
 }
 
 // Version is a schema under a subject. It is immutable.
@@ -130,12 +128,14 @@ func sameReferences(context string, a, b []format.Reference) bool {
 	return slices.Equal(a, b)
 }
 
-// Parse parses a stored version with all that it refers to.
-func (s *State) Parse(v *Version) (*format.Schema, error) { return s.parse(v.Context(), v.Source) }
+// Parse parses a stored version with all that it refers to, and charges the account for it.
+func (s *State) Parse(account *memory.Account, v *Version) (*format.Schema, error) {
+	return s.parse(account, v.Context(), v.Source)
+}
 
-func (s *State) parse(context string, src format.Source) (*format.Schema, error) {
+func (s *State) parse(account *memory.Account, context string, src format.Source) (*format.Schema, error) {
 	src.References = QualifyReferences(context, src.References)
-	return format.Parse(src, func(r format.Reference) (format.Source, error) {
+	return format.ParseWithin(account, src, func(r format.Reference) (format.Source, error) {
 		target := s.version(r.Subject, r.Version)
 		if target == nil {
 			return format.Source{}, errNoTarget
@@ -148,39 +148,31 @@ func (s *State) parse(context string, src format.Source) (*format.Schema, error)
 
 var errNoTarget = Errorf(InvalidSchema, "there is no such version")
 
-// schemaKeys compare a stored schema with a parsed one.
-type schemaKeys struct {
-	canonical, normalized format.Key
-	// reordered is set if the stored text may not have the order of properties that its client has sent. Some registries
-	// always sort them, and running producers must still find their versions.
-	reordered bool
-}
-
-// keysOf returns nil if the version cannot be parsed.
-func (s *State) keysOf(v *Version) *schemaKeys {
-	if keys := v.keys.Load(); keys != nil {
-		return keys
+// identityOf parses a version unless that was done before.
+func (v View) identityOf(version *Version) (*format.Identity, error) {
+	if id := version.identity.Load(); id != nil {
+		return id, nil
 	}
-	parsed, err := s.Parse(v)
+	account := v.Memory.Part()
+	defer account.Close()
+	parsed, err := v.Parse(account, version)
 	if err != nil {
-		return nil
+		return nil, err
 	}
-	keys := &schemaKeys{
-		canonical: parsed.Key(false), normalized: parsed.Key(true),
-		reordered: v.Text != parsed.Text(false) || v.Text == parsed.Text(true),
-	}
-	v.keys.Store(keys)
-	return keys
+	id := parsed.Identity()
+	version.identity.Store(id)
+	return id, nil
 }
 
 // sameMeaning reports whether two versions of one context describe the same data in the same way.
-func (s *State) sameMeaning(a, b *Version) bool {
+func (v View) sameMeaning(a, b *Version) bool {
 	if a.sameSource(b.Schema) {
 		return true
 	}
 	if !sameReferences(a.Context(), a.References, b.References) {
 		return false
 	}
-	x, y := s.keysOf(a), s.keysOf(b)
-	return x != nil && y != nil && x.normalized == y.normalized
+	x, errA := v.identityOf(a)
+	y, errB := v.identityOf(b)
+	return errA == nil && errB == nil && x.Like(y, true) >= format.Rearranged
 }

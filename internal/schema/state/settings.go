@@ -1,10 +1,15 @@
 package state
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // A setting belongs to a scope: a subject, a context such as ":.orders:", or the empty name for the default context.
@@ -30,6 +35,8 @@ const (
 	levelField        = "compatibilityLevel"
 	requestLevelField = "compatibility"
 	defaultLevel      = "BACKWARD"
+	policyField       = "compatibilityPolicy"
+	lenientPolicy     = "LENIENT"
 	// MaxConfigBytes limits the configuration of one scope.
 	MaxConfigBytes = 256 << 10
 )
@@ -41,12 +48,39 @@ type options struct {
 	Level     string `json:"compatibilityLevel"`
 	Alias     string `json:"alias"`
 	Normalize bool   `json:"normalize"`
+	Policy    string `json:"compatibilityPolicy"`
+	// Validate is nil for format.Customary.
+	Validate *bool `json:"validateNewSchemas"`
 	// Group names a property of the metadata. Only versions with the same value are checked against each other.
 	Group            string          `json:"compatibilityGroup"`
 	DefaultMetadata  json.RawMessage `json:"defaultMetadata"`
 	OverrideMetadata json.RawMessage `json:"overrideMetadata"`
 	DefaultRuleSet   json.RawMessage `json:"defaultRuleSet"`
 	OverrideRuleSet  json.RawMessage `json:"overrideRuleSet"`
+}
+
+// optionNames are the names of the fields of options.
+var optionNames = func() (names []string) {
+	for field := range reflect.TypeFor[options]().Fields() {
+		names = append(names, field.Tag.Get("json"))
+	}
+	return names
+}()
+
+// isIgnored reports whether a setting asks for something that this registry does not do.
+func isIgnored(name string, value json.RawMessage) bool {
+	if name == "validateFields" || name == "validateRules" {
+		return string(value) != "false"
+	}
+	return !slices.Contains(optionNames, name)
+}
+
+// HasGlobalLevel reports whether the topic holds a compatibility level for the whole default context.
+func (s *State) HasGlobalLevel() bool {
+	return slices.ContainsFunc(enclosing(""), func(scope string) bool {
+		own, _ := s.configs.Get(scope)
+		return own[levelField] != nil
+	})
 }
 
 func decodeConfig(raw []byte) (Config, error) {
@@ -75,18 +109,18 @@ func enclosing(scope string) []string {
 }
 
 // effectiveConfig takes each field from the narrowest scope that has it. An alias is not inherited.
-func (s *State) effectiveConfig(scope string) Config {
-	effective := Config{levelField: encode(defaultLevel)}
+func (v View) effectiveConfig(scope string) Config {
+	effective := Config{levelField: encode(strings.ToUpper(cmp.Or(v.Level, defaultLevel)))}
 	for _, name := range enclosing(scope) {
 		delete(effective, "alias")
-		own, _ := s.configs.Get(name)
+		own, _ := v.configs.Get(name)
 		maps.Copy(effective, own)
 	}
 	return effective
 }
 
-func (s *State) options(scope string) options {
-	return decodeLeniently[options](encode(s.effectiveConfig(scope)))
+func (v View) options(scope string) options {
+	return decodeLeniently[options](encode(v.effectiveConfig(scope)))
 }
 
 // resolveAlias returns the subject that a name stands for. An alias of an alias is not followed.
@@ -134,11 +168,20 @@ func (s *State) updatedConfig(scope string, request Config) (Config, error) {
 	next, changed := Config{}, false
 	own, _ := s.configs.Get(scope)
 	maps.Copy(next, own)
-	for name, value := range request {
+	for _, name := range lists.SortedKeys(request) {
+		value := request[name]
 		if name == requestLevelField {
 			name = levelField
 		}
-		if orNil(value) != nil && name != "subject" {
+		switch {
+		case orNil(value) == nil && own[name] != nil && isIgnored(name, own[name]):
+			delete(next, name)
+			changed = true
+		case orNil(value) == nil || name == "subject":
+		case isIgnored(name, value) && !bytes.Equal(value, own[name]): // a client may send back what it has read
+			return nil, Errorf(InvalidConfig, "This registry does not have the setting %.100q. It has %s.",
+				name, strings.Replace(strings.Join(optionNames, ", "), levelField, requestLevelField, 1))
+		default:
 			next[name], changed = value, true
 		}
 	}
@@ -151,6 +194,10 @@ func (s *State) updatedConfig(scope string, request Config) (Config, error) {
 		return nil, Errorf(InvalidConfig, `The request sets nothing. Send for example {"compatibility":"FULL"}.`)
 	case len(encoded) > MaxConfigBytes:
 		return nil, Errorf(TooLarge, "The configuration has %d bytes, more than the limit of %d.", len(encoded), MaxConfigBytes)
+	case orNil(request[policyField]) != nil && !slices.Contains([]string{"STRICT", lenientPolicy}, strings.ToUpper(o.Policy)):
+		return nil, Errorf(InvalidConfig, "%.100q is not a compatibility policy. Use STRICT or LENIENT.", o.Policy)
+	case orNil(request["alias"]) != nil && o.Alias != "" && TopicOf(scope) == "":
+		return nil, Errorf(InvalidConfig, "Only a subject can be an alias. Name one in the path.")
 	}
 	if _, has := next[levelField]; has {
 		level := strings.ToUpper(o.Level)

@@ -31,7 +31,7 @@ func TestANewVersionDoesNotReplaceAnUnreadableOne(t *testing.T) {
 	b.Apply(Record{Key: []byte(`{"version":1,"subject":"a","keytype":"SCHEMA"}`), Value: []byte("junk")})
 	for subject, want := range map[string]int32{"a": 2, "b": 1} {
 		change := &Change{Action: RegisterSchema, Scope: subject, Schema: &SchemaRequest{Schema: `"int"`}}
-		plan, err := View{b.State(), AllowAll}.Decide(t.Context(), change)
+		plan, err := View{State: b.State(), Access: AllowAll}.Decide(t.Context(), change)
 		require.NoError(t, err)
 		require.Equal(t, want, plan.version.Number, subject)
 	}

@@ -29,7 +29,7 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 		if checks != nil {
 			check = checks[i]
 		}
-		b.producePartition(op, i, &req, check)
+		b.producePartition(ctx, op, i, &req, check)
 	}
 	op.startWaiting(ctx, req.Timeout)
 	b.recountProducers()
@@ -38,7 +38,7 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 // maxRecordErrors bounds the records that one response lists as invalid. A request of small compressed batches can hold millions.
 const maxRecordErrors = 10_000
 
-func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, check txnCheck) {
+func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req *ProduceRequest, check txnCheck) {
 	p, res := &req.Partitions[i], &op.results[i]
 	*res = ProduceResult{BaseOffset: model.NoOffset, LogAppendTime: model.NoTimestamp, LogStartOffset: model.NoOffset,
 		LeaderID: model.NoLeader, LeaderEpoch: model.NoEpoch}
@@ -62,9 +62,12 @@ func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, che
 			return
 		}
 	}
-	ap, err := r.appendFromClient(records, req.Acks, partition.AppendOptions{
-		Origin: partition.Client, ProduceVersion: req.Version, Verification: check.Verification, Producers: &b.producers,
-	})
+	var ap appended
+	if ap.RecordErrors, err = op.checkSchemas(ctx, req.CheckSchemas, r, records); err == nil {
+		ap, err = r.appendFromClient(records, req.Acks, partition.AppendOptions{
+			Origin: partition.Client, ProduceVersion: req.Version, Verification: check.Verification, Producers: &b.producers,
+		})
+	}
 	if err != nil {
 		listed := min(len(ap.RecordErrors), maxRecordErrors-op.recordErrors)
 		op.recordErrors += listed
@@ -81,6 +84,21 @@ func (b *Broker) producePartition(op *produceOp, i int, req *ProduceRequest, che
 	case r.flushDue():
 		op.await(r, ap, i, r.onFlushed)
 	}
+}
+
+func (op *produceOp) checkSchemas(ctx context.Context, check SchemaCheck, r *replica, batch []byte) ([]record.RecordError, error) {
+	rules := &r.log().Config().Schemas
+	if !rules.ValidateKeys && !rules.ValidateValues || check == nil {
+		return nil, nil
+	}
+	if op.firstSchemaCheck.IsZero() {
+		op.firstSchemaCheck = time.Now()
+	}
+	err := check(ctx, op.firstSchemaCheck, r.tp.Topic, rules, batch)
+	if invalid, ok := errors.AsType[*record.RecordErrors](err); ok {
+		return invalid.Records, err
+	}
+	return nil, err
 }
 
 func (b *Broker) produceTarget(req *ProduceRequest, p *ProducePartition) (*replica, error) {
@@ -201,8 +219,9 @@ type produceOp struct {
 	done      func([]ProduceResult)
 	pending   atomic.Int32
 	parked    *atomic.Int64 // the gauge of waiting requests
-	// recordErrors counts those in the results. Only Produce uses it.
-	recordErrors int
+	// recordErrors counts those in the results. Only Produce uses it and firstSchemaCheck.
+	recordErrors     int
+	firstSchemaCheck time.Time
 
 	// These are written before Produce releases its count, and read afterwards.
 	waits []expirer

@@ -45,7 +45,13 @@ type ProduceRequest struct {
 	Partitions []ProducePartition
 	// Convert, if set, turns a partition's records into a batch within the topic's limits. It may block: no lock is held.
 	Convert func(records []byte, topic *config.Topic) ([]byte, error)
+	// CheckSchemas, if set, is called for the topics that validate schema ids.
+	CheckSchemas SchemaCheck
 }
+
+// SchemaCheck returns an error unless the records of a batch have the schemas that their topic asks for. It may block, since no lock
+// is held. began is the time of the request's first check, so that all its partitions share one wait.
+type SchemaCheck func(ctx context.Context, began time.Time, topic string, rules *config.TopicSchemas, batch []byte) error
 
 // ProduceResult answers for one partition, in the order of the request.
 type ProduceResult struct {

@@ -60,7 +60,7 @@ func (n *Node) startServer() (err error) {
 		ProducerIDs: n.broker.Registration(), Quotas: n.quotas, Authorizer: authorizer, Schemas: schemaHost.Serve,
 		BrokerConfigs: settings.Checker{Settings: n.settings, Stores: n.certificates},
 		Handover:      n.takeover, KafkaAPIs: n.links.Directory.KafkaAPIs, Problems: n.health, Audit: n.auditLog,
-		Tier: n.tierHandlers(), WallClock: n.clock.Now,
+		Tier: n.tierHandlers(), WallClock: n.clock.Now, CheckSchemas: schemaHost.CheckBatch,
 	}, newRand())
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
 	n.server, err = n.serve(&n.sockets.Brokers, server.Options{

@@ -3,10 +3,12 @@ package schemas
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/internal/broker"
@@ -82,6 +84,19 @@ func (h *Host) Serve(ctx context.Context, req *private.SchemaRegistryRequest) *p
 		resp.ErrorCode, resp.ErrorMessage = kerr.CoordinatorNotAvailable.Code, new(err.Error())
 	}
 	return resp
+}
+
+// CheckBatch is a broker.SchemaCheck. Below its feature level, only a takeover can have brought the configs, and not every broker
+// would apply them.
+func (h *Host) CheckBatch(ctx context.Context, began time.Time, topic string, rules *config.TopicSchemas, batch []byte) error {
+	if h.o.Registry.Image().Feature(metadata.FeatureKbrokerVersion) < metadata.LevelSchemaValidation {
+		return nil
+	}
+	r, err := h.Start()
+	if err != nil {
+		return err
+	}
+	return r.CheckBatch(ctx, began, topic, rules, batch)
 }
 
 // Features adds to the features of a broker's registration that it serves the registry. The controller then protects _schemas.

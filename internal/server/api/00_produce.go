@@ -100,6 +100,7 @@ func (s *Service) produceJob(r *Request, q *kmsg.ProduceRequest) *produceJob {
 	job := &produceJob{q: q, req: broker.ProduceRequest{
 		Acks: q.Acks, Timeout: time.Duration(q.TimeoutMillis) * time.Millisecond, TransactionalID: q.TransactionID,
 		ImplicitAdd: q.Version >= 12, Version: q.Version, Internal: r.ClientID != nil && *r.ClientID == adminClient,
+		CheckSchemas: s.CheckSchemas,
 	}}
 	job.errs = slices.Grow(job.one.err[:0], n)
 	job.req.Partitions = slices.Grow(job.one.partition[:0], n)

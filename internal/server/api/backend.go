@@ -51,6 +51,8 @@ type Backends struct {
 	ShareStates sharestate.Persister
 	// Schemas answers the schema registries of other brokers. It is nil on the listeners of controllers.
 	Schemas func(context.Context, *private.SchemaRegistryRequest) *private.SchemaRegistryResponse
+	// CheckSchemas validates the schema ids of produced records.
+	CheckSchemas broker.SchemaCheck
 	// Tier holds the operations of the Tier request.
 	Tier tierapi.Handlers
 	// ProducerIDs hands out ids to idempotent producers.

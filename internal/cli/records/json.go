@@ -13,13 +13,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/recordjson"
 	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 const jsonInputForm = `want objects such as {"key":"k","value":"v","headers":[{"key":"h","value":"1"}]}`
 
 // jsonSource reads a sequence of objects or of arrays of them, which may span lines. warn is told of unknown fields.
-func jsonSource(in io.Reader, warn func(field string)) recordSource {
+// encoded names the parts that will be encoded with a schema.
+func jsonSource(in io.Reader, warn func(field string), encoded ...string) recordSource {
 	lines := &lineReader{in: in, json: true}
 	capped := &cappedReader{in: &jsonFeed{lines: lines}}
 	objects := jsonObjects{decoder: json.NewDecoder(capped)}
@@ -35,6 +37,9 @@ func jsonSource(in io.Reader, warn func(field string)) recordSource {
 			return err
 		case err != nil:
 			return fmt.Errorf("%w; %s", err, jsonInputForm)
+		}
+		for _, part := range encoded {
+			fields.keepDocument(part)
 		}
 		if err := fields.fill(rec); err != nil {
 			return err
@@ -101,6 +106,15 @@ func (f jsonFields) take(name string) json.RawMessage {
 	value := f[name]
 	delete(f, name)
 	return value
+}
+
+// keepDocument takes the field with which consume --decode marks a decoded key or value. A string keeps its quotes then, because
+// its content must not be read as JSON.
+func (f jsonFields) keepDocument(part string) {
+	var decoding recordjson.Decoding
+	if json.Unmarshal(f.take(part+"schema"), &decoding) == nil && decoding.Error == "" && bytes.HasPrefix(f[part], []byte(`"`)) {
+		f[part], _ = json.Marshal(string(f[part])) // a string cannot fail
+	}
 }
 
 // takeBytes takes a field and its twin in Base64.

@@ -38,6 +38,7 @@ type lineReader struct {
 	in        io.Reader
 	delimiter []byte
 	json      bool // the text begins with ASCII, which reveals UTF-16 without a byte order mark
+	skipBlank bool
 
 	scanner *bufio.Scanner
 	utf16   bool
@@ -46,6 +47,14 @@ type lineReader struct {
 
 // next returns a line that is valid until the next call, or io.EOF.
 func (l *lineReader) next() ([]byte, error) {
+	for {
+		if line, err := l.scan(); err != nil || !l.skipBlank || len(bytes.TrimSpace(line)) > 0 {
+			return line, err
+		}
+	}
+}
+
+func (l *lineReader) scan() ([]byte, error) {
 	if l.scanner == nil {
 		l.start()
 	}

@@ -65,6 +65,7 @@ func ProduceCommand(o command.Options) *cobra.Command {
 
 // source checks the flags about the input and returns its parser.
 func (f *produceFlags) source(in io.Reader, warnf func(string, ...any)) (recordSource, error) {
+	skipBlank := f.valueSchema.schema != "" // a blank line is no JSON, and files often end with one
 	splits := f.separator != "" || f.delimiter != ""
 	switch {
 	case f.partition < anyPartition:
@@ -77,18 +78,19 @@ func (f *produceFlags) source(in io.Reader, warnf func(string, ...any)) (recordS
 	case len(f.files) > 0:
 		return fileSource(f.files, in)
 	case f.format == "value":
-		return lineSource(&lineReader{in: in, delimiter: unescapeSeparator(f.delimiter)}, f.separator), nil
+		return lineSource(&lineReader{in: in, delimiter: unescapeSeparator(f.delimiter), skipBlank: skipBlank}, f.separator), nil
 	case splits:
 		return recordSource{}, command.Usagef("--key-separator and --delimiter apply only to --format value")
 	case f.format == "json":
-		return jsonSource(in, func(field string) {
-			// consume --decode adds these fields. They matter only if the JSON is not encoded again.
-			if (field != "keyschema" || f.keySchema.schema == "") && (field != "valueschema" || f.valueSchema.schema == "") {
-				warnf("the JSON field %q is ignored", field)
+		var encoded []string
+		for _, flags := range []encodeFlags{f.keySchema, f.valueSchema} {
+			if flags.schema != "" {
+				encoded = append(encoded, string(flags.part))
 			}
-		}), nil
+		}
+		return jsonSource(in, func(field string) { warnf("the JSON field %q is ignored", field) }, encoded...), nil
 	case strings.Contains(f.format, "%"):
-		return layoutSource(in, f.format)
+		return layoutSource(in, f.format, skipBlank)
 	}
 	return recordSource{}, command.Usagef(`--format %q: want value or json, or a layout such as '%%k %%v\n'`, f.format)
 }

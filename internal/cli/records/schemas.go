@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -120,19 +119,5 @@ func (f *encodeFlags) encoder(ctx context.Context, r *transfer) (func(*kgo.Recor
 	if err != nil {
 		return nil, fmt.Errorf("--%s-schema: %w", f.part, err)
 	}
-	// A header from the input would name another schema than the prefix does.
-	isStale := func(h kgo.RecordHeader) bool { return h.Key == f.part.Header() }
-	return func(rec *kgo.Record) (err error) {
-		if slices.ContainsFunc(rec.Headers, isStale) {
-			rec.Headers = slices.DeleteFunc(slices.Clone(rec.Headers), isStale)
-		}
-		data := &rec.Value
-		if f.part == schemas.Key {
-			data = &rec.Key
-		}
-		if *data, err = encoder.Encode(*data); err != nil {
-			return fmt.Errorf("the %s: %w", f.part, err)
-		}
-		return nil
-	}, nil
+	return func(rec *kgo.Record) error { return encoder.EncodePart(rec, f.part) }, nil
 }

@@ -22,8 +22,8 @@ func (r *transfer) produceError(topic string, err error) error {
 		return fmt.Errorf("topic %s does not exist and was not created automatically (%w); kbroker topic create %s "+
 			"creates it, or says why the cluster refuses it", topic, admin.Code(kerr.UnknownTopicOrPartition), topic)
 	case errors.Is(err, kerr.InvalidRecord):
-		return fmt.Errorf("topic %s refuses a record (%w); one that is compacted takes only records with a key: --key-separator", topic,
-			admin.Code(kerr.InvalidRecord))
+		return fmt.Errorf("topic %s refuses a record (%w); one that is compacted takes only records with a key: --key-separator; "+
+			"one that validates schema ids takes only those of its subjects: --value-schema, --key-schema", topic, admin.Code(kerr.InvalidRecord))
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("topic %s takes no record this large (%w); kbroker topic alter %s --config max.message.bytes=BYTES changes that", topic,
 			admin.Code(kerr.MessageTooLarge), topic)

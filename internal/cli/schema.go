@@ -17,8 +17,9 @@ import (
 )
 
 func schemaCommand(o command.Options) *cobra.Command {
-	c := command.Group("schema", "List, show, register, check and delete the schemas of a schema registry", schemaList(o),
-		schemaDescribe(o), schemaShow(o), schemaDiff(o), schemaRegister(o), schemaCheck(o), schemaCompatibility(o), schemaDelete(o))
+	c := command.Group("schema", "List, show, register, check, copy and delete the schemas of a schema registry", schemaList(o),
+		schemaDescribe(o), schemaShow(o), schemaDiff(o), schemaRegister(o), schemaCheck(o), schemaCompatibility(o), schemaDelete(o),
+		schemaCopy(o))
 	c.Aliases = []string{"schemas"}
 	c.Long = c.Short + ".\nSUBJECT@VERSION names one version of a subject. VERSION is a number, or latest.\n\n" + command.RegistryHelp
 	return c
@@ -176,6 +177,8 @@ func schemaCompatibility(o command.Options) *cobra.Command {
 	r := registryRemote(o, c, true)
 	set := c.Flags().String("set", "", "the new `level`: "+strings.Join(schemas.Levels, ", "))
 	command.OneOf(c, "set", schemas.Levels...)
+	policy := c.Flags().String("policy", "", "the new `policy` for JSON Schema: STRICT, or LENIENT to allow new optional properties in open objects")
+	command.OneOf(c, "policy", "STRICT", "LENIENT")
 	c.RunE = func(c *cobra.Command, a []string) error {
 		subject, level := strings.Join(a, ""), strings.ToUpper(*set)
 		switch {
@@ -185,6 +188,11 @@ func schemaCompatibility(o command.Options) *cobra.Command {
 			return command.Usagef("--set %q: want one of %s", *set, strings.Join(schemas.Levels, ", "))
 		}
 		return r.AskRegistry(c.Context(), func(ctx context.Context, registry *schemas.Client) (err error) {
+			if c.Flags().Changed("policy") {
+				if err := registry.Configure(ctx, subject, map[string]any{"compatibilityPolicy": strings.ToUpper(*policy)}); err != nil {
+					return err
+				}
+			}
 			if level == "" {
 				level, err = registry.Level(ctx, subject)
 			} else {

@@ -60,6 +60,17 @@ func TestSchemaCommands(t *testing.T) {
 	s.fails(command.ExitUsage, "http://HOST:PORT", "", "schema list --registry ftp://localhost")
 }
 
+func TestSchemaCopy(t *testing.T) {
+	s := &shell{t: t}
+	target := srfake.New(srfake.WithGlobalCompat(sr.CompatFull))
+	defer target.Close()
+	line := "schema copy --registry " + target.URL() + strings.Replace(registryWithOrders(s), "--registry", "--from", 1)
+	require.Equal(t, "would import 3 versions, soft-delete 0 and change 1 setting\n", s.pipe("", line+" --dry-run").out)
+	target.SeedSchema("unit", 1, 9, sr.Schema{Schema: `"int"`})
+	s.fails(command.ExitFailed, "not complete because of 1 problem", "", line)
+	s.fails(command.ExitUsage, "--from URL", "", "schema copy")
+}
+
 func TestSchemaCommandsKeepContextsApart(t *testing.T) {
 	s := &shell{t: t}
 	flag := registryWithOrders(s)
@@ -75,10 +86,10 @@ func TestSchemaCommandsKeepContextsApart(t *testing.T) {
 }
 
 func TestRecordsAreEncodedAndDecoded(t *testing.T) {
-	s := shellFor(t, fake(t, kfake.SeedTopics(1, "orders", "copy")))
+	s := shellFor(t, fake(t, kfake.SeedTopics(1, "orders", "copy", "texts")))
 	flag := registryWithOrders(s)
 	const encode, order = " --key-schema orders-key --value-schema orders-value", `{"id":1,"unit":"KG"}`
-	s.pipe("a="+order+"\na=NULL\n", "produce orders --key-separator = --null NULL"+encode+flag)
+	s.pipe("a="+order+"\na=NULL\n \r\n", "produce orders --key-separator = --null NULL"+encode+flag)
 	const raw = "\x00\x00\x00\x00\x03\x02\x00\n\n"
 	require.Equal(t, raw, s.pipe("", "consume orders --until end").out, "records are decoded only on request")
 
@@ -86,9 +97,11 @@ func TestRecordsAreEncodedAndDecoded(t *testing.T) {
 	require.Contains(t, lines, `"key":"a","value":`+order+`,"keySchema":{"id":1,"type":"AVRO"},"valueSchema":{"id":3,"type":"AVRO"}}`)
 	require.NotContains(t, s.pipe(lines, "produce copy --format json"+encode+flag).err, "ignored")
 	require.Equal(t, raw, s.pipe("", "consume copy --until end").out)
+	s.pipe(`{"value":"\"a\"","valueSchema":{"id":1}} {"value":"","valueSchema":{"id":1}}`, "produce texts --format json --value-schema orders-key"+flag)
+	require.Equal(t, `"\"a\""`+"\n\"\"\n", s.pipe("", "consume texts --until end --decode"+flag).out)
 
 	s.pipe("\x00\x00\x00\x00\x03\xff\nplain\n", "produce orders")
-	s.fails(command.ExitFailed, "line 2: the value: it does not fit version 1 of orders-value", order+"\n{}\n", "produce orders"+encode+flag)
+	s.fails(command.ExitFailed, "line 3: the value: it does not fit version 1 of orders-value: field id", order+"\n\n{}\n", "produce orders"+encode+flag)
 	r := s.pipe("", "consume orders --until end --decode"+flag)
 	require.Equal(t, order+"\n\n\x00\x00\x00\x00\x03\xff\nplain\n"+order+"\n", r.out)
 	require.Contains(t, r.err, "orders-0@2: the value cannot be decoded: schema 3: the record ends")

@@ -93,7 +93,7 @@ func schemaRegister(o command.Options) *cobra.Command {
 	r := registryRemote(o, c, true)
 	var f schemaFileFlags
 	f.register(c)
-	normalize := c.Flags().Bool("normalize", false, "ignore the order of JSON properties and of Protobuf imports")
+	normalize := c.Flags().Bool("normalize", false, "sort JSON properties and Protobuf imports")
 	c.RunE = func(c *cobra.Command, a []string) error {
 		if _, version := schemas.SplitVersion(a[0]); version != 0 {
 			return command.Usagef("%s names a version, but the registry chooses it: give only the subject", a[0])

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/long"
 )
 
@@ -23,6 +22,10 @@ func TestSchemaPages(t *testing.T) {
 	page.Run("Turn it on", m)
 	save("Produce and consume", "order.avsc")
 	requireShown(t, page.Listing("Produce and consume"), page.Run("Produce and consume", m))
+	page.Run("Refuse records without a schema", m)
+	unvalidated, err := m.Try("echo plain | kbroker produce orders")
+	require.Error(t, err)
+	require.Contains(t, unvalidated, "INVALID_RECORD")
 	save("Change a schema", "order2.avsc")
 	refusal, err := m.Try(page.Commands("Change a schema")[0])
 	require.ErrorContains(t, err, "exit status 1")
@@ -33,15 +36,12 @@ func TestSchemaPages(t *testing.T) {
 	require.Contains(t, m.Run("kbroker consume orders --until end --decode"), `"item":"tea"`)
 
 	// That node now stands for the old registry.
-	require.NoError(t, kafka.Needed(t.Context(), t.Output(), "command -v curl", "curl"))
 	move, target := Open(t, "migrate/schema-registry.md"), site.Machine("kafka1")
 	require.Contains(t, move.Run("Adopt the topic", m), "orders-value")
 	t.Cleanup(func() { _, _ = target.Try("kbroker cluster stop --kill") }) // it may not have started
-	_, address, _ := strings.Cut(target.Run("kbroker cluster start --schema-registry --nodes 1 --port 0"), "schemas   http://")
-	target.words = []string{"old:8081", m.localize("HOST:8081"), "kafka1:8081", strings.Fields(address)[0]}
+	target.Run("kbroker cluster start --schema-registry --nodes 1 --port 0")
+	target.words = []string{"old:8081", m.localize("HOST:8081")}
 	target.Await("kbroker schema list", "SUBJECT")
-	for range 3 {
-		move.Run("Copy the schemas", target)
-	}
+	require.Contains(t, move.Run("Copy the schemas", target), "verified 3 versions of 2 subjects")
 	require.Equal(t, m.Run("kbroker schema show --id 1"), target.Run("kbroker schema show --id 1"))
 }

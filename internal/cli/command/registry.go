@@ -60,6 +60,25 @@ func (r *Remote) Registry(ctx context.Context) (*schemas.Client, error) {
 	return schemas.New(o)
 }
 
+// OtherRegistry returns a client of a second registry. It gets only the credentials in its URL and in its own file of properties,
+// which may be empty.
+func OtherRegistry(urls, path string) (_ *schemas.Client, err error) {
+	var properties map[string]string
+	if path != "" {
+		if properties, err = config.ReadClientProperties(path); err != nil {
+			return nil, err
+		}
+	}
+	var o schemas.Options
+	if o.URLs, err = schemas.ParseURLs(urls); err != nil {
+		return nil, err
+	}
+	if err := setRegistryAccess(&o, properties, false); err != nil {
+		return nil, err
+	}
+	return schemas.New(o)
+}
+
 // AskRegistry runs fn with a client of the schema registry and the time limit of --timeout.
 func (r *Remote) AskRegistry(ctx context.Context, fn func(context.Context, *schemas.Client) error) error {
 	client, err := r.Registry(ctx)

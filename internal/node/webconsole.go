@@ -26,7 +26,7 @@ func (n *Node) newWebConsole(at net.Addr) *web.Server {
 		DependsOnHost: func(user string) bool { return web.DependsOnHost(n.o.Config, n.image(), user) },
 	}
 	o.Policy = web.NewPolicy(n.o.Config, at, httpauth.NamesOf(n.sasl.Offered))
-	o.ExternalRegistry, o.Secured = n.externalRegistry(), n.o.Config.IsSecured()
+	o.ExternalRegistry, o.SchemaMemory, o.Secured = n.externalRegistry(), n.schemaMemory, n.o.Config.IsSecured()
 	if n.schemaListener != nil {
 		o.SchemaRegistry = n.schemaListener.ForConsole(o.Policy.Listener.Name)
 	}

@@ -291,6 +291,11 @@ test('tiered storage shows where records are, and an outage of the store', async
   await shot('topic-tier');
   await press('Records', 'link');
   await see('30 records in 30 offsets');
+  await visit('overview');
+  await see(/^On disk.*B in the tier/, '.tiles > div');
+  await shot('overview-tier');
+  await visit('topics');
+  await see(/^archive.*0 B[1-9].* in the tier/, 'tr');
 
   renameSync(cluster.store, `${cluster.store}-away`);
   await cluster.command('produce archive --partition 0', 'one more\n');
@@ -349,6 +354,38 @@ test('schemas are compared, and their records decoded', async () => {
   await see('Version 1', '.heading');
   await choose('Compare with', '2');
   await see('currency', '.change.bad');
+});
+
+test('schemas are checked and registered, and records are produced with them', async () => {
+  /** @type {(added: object) => Promise<void>} */
+  const fillSchema = (added) =>
+    fill('Schema', JSON.stringify({ type: 'record', name: 'Payment', fields: [{ name: 'cents', type: 'long' }, added] }, null, 2));
+  await visit('schema?name=payments-value');
+  await see('Version 2', '.heading');
+  await press('New version');
+  assert.match(await page.getByLabel('Schema', { exact: true }).inputValue(), /\n +"name": "currency"/);
+  await fillSchema({ name: 'note', type: 'string' });
+  await press('Check');
+  await see('Payment.note', 'dialog .notice.bad');
+  await shot('schema-check');
+  await fillSchema({ name: 'note', type: 'string', default: 'none' });
+  await press('Check');
+  await see('valid and compatible', 'dialog');
+  await press('Register');
+  await see('Version 3', '.heading');
+
+  await cluster.command('produce payments', '{"cents":1}\n');
+  await visit('topic?name=payments');
+  await press('Produce');
+  await fill('Value', '{"cents":"n/a"}');
+  await press('Send');
+  await see('field cents', 'dialog');
+  await shot('produce-with-schema');
+  await fill('Value', '{"cents":990}');
+  await press('Send');
+  await see(/"cents":990,"note":"none".*Avro #4/, 'tr');
+  await see(/{"cents":1}text/, 'tr');
+  await shot('record-formats');
   await cluster.command('topic delete payments');
 });
 

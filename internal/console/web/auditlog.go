@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"net"
 	"net/http"
 	"strings"
@@ -22,11 +23,16 @@ func (s *Server) event(kind auditlog.Kind, r *http.Request, user string, err err
 	if user != "" {
 		e.Caller.Principal = identity.User(user)
 	}
-	if err != nil {
+	if errors.As(err, new(quotesRecord)) {
+		e.Reason = "the record does not fit its schema"
+	} else if err != nil {
 		e.Reason = explain(err)
 	}
 	return e
 }
+
+// quotesRecord marks an error that shows a part of a record, which must stay out of the audit log.
+type quotesRecord struct{ error }
 
 // actionOf names a route in the style of Kafka's requests, such as ConsoleLogin or ConsoleTopicDelete.
 func actionOf(path string) string {
@@ -70,6 +76,9 @@ func resourceTypeOf(path string) string {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/api/"), "/")
 	if first == "records" || first == "audit" {
 		return "topic"
+	}
+	if first == "schema" {
+		return "subject"
 	}
 	return strings.TrimSuffix(first, "s")
 }

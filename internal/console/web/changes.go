@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/schemas"
 )
 
 func (c *call) createTopic(ctx context.Context) (object, error) {
@@ -65,12 +66,17 @@ func (c *call) produce(ctx context.Context) (object, error) {
 		Partition  *int32
 		Key, Value []byte
 		Headers    []kgo.RecordHeader
+		// With a schema, the key or the value is JSON.
+		KeySchema, ValueSchema *schemaChoice
 	}
 	t, err := c.topicToChange(ctx, &body)
 	if err != nil {
 		return nil, err
 	}
 	record := &kgo.Record{Topic: c.name, Key: body.Key, Value: body.Value, Headers: body.Headers}
+	if err := cmp.Or(c.encode(ctx, record, schemas.Key, body.KeySchema), c.encode(ctx, record, schemas.Value, body.ValueSchema)); err != nil {
+		return nil, err
+	}
 	opts := []kgo.Opt{kgo.WithContext(ctx), kgo.ProducerBatchMaxBytes(maxBodyBytes)}
 	if body.Partition != nil {
 		if _, ok := t.Partitions[*body.Partition]; !ok {

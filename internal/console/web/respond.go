@@ -19,7 +19,9 @@ import (
 
 const (
 	requestTimeout = 20 * time.Second
-	maxBodyBytes   = 2 << 20
+	// sideTimeout limits a question that a page or a form can do without.
+	sideTimeout  = 3 * time.Second
+	maxBodyBytes = 2 << 20
 	// compressAbove is the size in bytes from which an answer is worth a compressor.
 	compressAbove = 32 << 10
 )

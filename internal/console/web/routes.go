@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/schemas"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
 )
 
@@ -41,6 +42,8 @@ func routes() []route {
 		{"GET /api/quotas", levelMetadata, true, (*call).quotas},
 		{"GET /api/schemas", levelMetadata, true, (*call).subjects},
 		{"GET /api/schema", levelMetadata, false, (*call).subject},
+		{"GET /api/topic/subjects", levelMetadata, false, (*call).topicSubjects},
+		{"POST /api/schema/check", levelMetadata, false, (*call).checkSchema},
 		{"GET /api/history", levelMetadata, true, (*call).clusterHistory},
 		{"GET /api/topic/history", levelMetadata, false, (*call).topicHistory},
 		{"GET /api/group/history", levelMetadata, false, (*call).groupHistory},
@@ -58,6 +61,7 @@ func routes() []route {
 		{"POST /api/topic/config", levelWrite, false, (*call).alterConfig},
 		{"POST /api/topic/produce", levelWrite, false, (*call).produce},
 		{"POST /api/topic/delete", levelWrite, false, (*call).deleteTopic},
+		{"POST /api/schema/register", levelWrite, false, (*call).registerSchema},
 		{"POST /api/group/offsets", levelWrite, false, (*call).commitOffsets},
 		{"POST /api/group/delete", levelWrite, false, (*call).deleteGroup},
 		{"POST /api/acls/create", levelWrite, false, (*call).createACLs},
@@ -122,6 +126,9 @@ func (c *call) run(ctx context.Context, rt route) ([]byte, error) {
 		return nil, err
 	}
 	defer slots.release()
+	account := c.server.o.SchemaMemory.Open()
+	defer account.Close()
+	ctx = schemas.WithMemory(ctx, account)
 	warnings, began := []string{}, time.Now()
 	c.Warn = func(message string) { warnings = append(warnings, message) }
 	answer, err := rt.serve(c, ctx)

@@ -56,12 +56,20 @@ func (c *call) visibleSubjects(ctx context.Context, subjects []string) ([]string
 	}), err
 }
 
+// registryFor returns the registry if the user may see these subjects.
+func (c *call) registryFor(ctx context.Context, subjects ...string) (*schemas.Client, error) {
+	if visible, err := c.visibleSubjects(ctx, subjects); err != nil || len(visible) < len(subjects) {
+		return nil, cmp.Or(err, errHiddenSubject)
+	}
+	return c.registry()
+}
+
 // registryError gives an error of the registry the status of the console's answer. A 401 would end the user's session.
 func registryError(err error) error {
 	switch status := schemas.Status(err); status {
 	case 0:
 		return err
-	case http.StatusForbidden, http.StatusNotFound:
+	case http.StatusForbidden, http.StatusNotFound, http.StatusConflict, http.StatusUnprocessableEntity:
 		return &statusError{err, status}
 	}
 	return &statusError{fmt.Errorf("the schema registry refuses: %w", err), http.StatusBadGateway}
@@ -103,12 +111,9 @@ func (c *call) subject(ctx context.Context) (object, error) {
 			}
 		}
 	}
-	registry, err := c.registry()
+	registry, err := c.registryFor(ctx, c.name)
 	if err != nil {
 		return nil, err
-	}
-	if visible, err := c.visibleSubjects(ctx, []string{c.name}); err != nil || len(visible) == 0 {
-		return nil, cmp.Or(err, errHiddenSubject)
 	}
 	change, err := registry.Compare(ctx, c.name, from, version)
 	if err != nil {

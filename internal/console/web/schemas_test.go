@@ -1,6 +1,8 @@
 package web_test
 
 import (
+	"encoding/base64"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -51,6 +53,23 @@ func TestSubjectsOfAnExternalRegistryFollowTheirTopics(t *testing.T) {
 		require.Nil(w, all.Page.Records[4].ValueSchema)
 		carol.get("api/records?name=orders&field=city&match=equals&text=Rome", &found)
 		require.Len(w, found.Page.Records, 1)
+
+		const next = `{"schema":"\"string\""}`
+		carol.ask(200, "api/schema/check?name=orders-value", next)
+		carol.ask(403, "api/schema/check?name=orders-value", `{"schema":"\"sala\"","references":[{"name":"sala","subject":"salaries-value"}]}`)
+		carol.ask(403, "api/schema/register?name=orders-key", next)
+		w.logIn("admin").allow("WRITE", "TOPIC", "orders")
+		require.Contains(w, carol.ask(200, "api/schema/register?name=orders-key", next), `"added":true`)
+		require.Contains(w, carol.ask(200, "api/topic/subjects?name=orders", ""), `["orders-key","orders-value"]`)
+		produce := func(status int, subject, value string) string {
+			return carol.ask(status, "api/topic/produce?name=orders",
+				fmt.Sprintf(`{"value":%q,"valueSchema":{"subject":%q}}`, base64.StdEncoding.EncodeToString([]byte(value)), subject))
+		}
+		produce(403, "salaries-value", `{"city":"Bern"}`)
+		require.Contains(w, produce(400, "orders-value", `{"city":7}`), "field city")
+		produce(200, "orders-value", `{"city":"Bern"}`)
+		carol.get("api/records?name=orders&text=Bern", &found)
+		require.Equal(w, "\x00\x00\x00\x00\x04\x08Bern", string(found.Page.Records[0].Value.Base64))
 
 		require.NoError(w, server.Close())
 		require.Contains(w, carol.ask(200, "api/records?name=orders", ""), "the schema registry does not answer")

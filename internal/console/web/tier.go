@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -30,4 +31,25 @@ func (c *call) addTierSizes(ctx context.Context, settings []object, partitions [
 		p := &partitions[i].Partition
 		p.Tier = sizes[model.TopicPartition{Topic: c.name, Partition: p.Partition}]
 	}
+}
+
+// tieredBytes returns the size of each topic in the tier.
+func (c *call) tieredBytes(ctx context.Context) map[string]int64 {
+	if !c.server.o.Tiered {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sideTimeout)
+	defer cancel()
+	d, err := admin.New(c.Kgo).DescribeTier(ctx) // without warnings, as for the sizes on disk
+	if err != nil {
+		if denial(err) == nil {
+			c.optional("sizes in the tier", err)
+		}
+		return nil
+	}
+	sizes := map[string]int64{}
+	for i := range d.Partitions {
+		sizes[d.Partitions[i].Partition.Topic] += max(d.Partitions[i].TieredBytes, 0)
+	}
+	return sizes
 }

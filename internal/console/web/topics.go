@@ -24,6 +24,8 @@ type topicRow struct {
 	Bytes   int64 `json:"bytes"` // of one replica of each partition
 	// KnownBytes is Bytes without the partitions whose size is unknown. It is -1 only if no size is known.
 	KnownBytes int64 `json:"knownBytes"`
+	// TieredBytes is the size in the tier, as far as it is known. Only the list of topics has it.
+	TieredBytes int64 `json:"tieredBytes,omitempty"`
 }
 
 type partitionRow struct {
@@ -89,9 +91,10 @@ func (c *call) topics(ctx context.Context) (object, error) {
 	}
 	names := topics.Names()
 	m, policies := c.measure(ctx, names, nil), c.cleanupPolicies(ctx, names)
+	tiered := c.tieredBytes(ctx)
 	for _, t := range topics.Sorted() {
 		row, _ := m.describe(&t)
-		row.Policy = policies[t.Topic]
+		row.Policy, row.TieredBytes = policies[t.Topic], tiered[t.Topic]
 		rows = append(rows, row)
 	}
 	return object{"topics": rows}, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/fair"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/console/history"
+	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
 )
 
@@ -36,6 +37,8 @@ type Options struct {
 	SchemaRegistry func(user, token, remoteAddr string) http.RoundTripper
 	// ExternalRegistry replaces the built-in registry unless it is nil.
 	ExternalRegistry func() (*schemas.Client, error)
+	// SchemaMemory bounds the work on schemas and on their records. It may be nil.
+	SchemaMemory *memory.Budget
 	// Secured tells that the cluster authenticates or authorizes its clients.
 	Secured bool
 	// Tiered tells that the broker has tiered storage.

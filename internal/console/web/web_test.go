@@ -47,7 +47,7 @@ func TestEveryRouteIsGuarded(t *testing.T) { // web.W2, web.W3
 		needs, isPost := levelMetadata, strings.HasPrefix(r.pattern, "POST")
 		if strings.Contains(r.pattern, "audit") || strings.Contains(r.pattern, "records") {
 			needs = levelRead
-		} else if isPost {
+		} else if isPost && r.pattern != "POST /api/schema/check" { // it has a body, but changes nothing
 			needs = levelWrite
 		}
 		require.Equal(t, 403, statusFor(newServer(t, needs-1), r.pattern, "Accept", "*/*"), r.pattern)

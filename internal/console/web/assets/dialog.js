@@ -32,6 +32,7 @@ export function form(fields, action, submit, style = 'primary') {
       await submit(values);
     } catch (error) {
       render(problem, notice('bad', sentence(error.message)));
+      send.scrollIntoView({ block: 'nearest' });
     }
     send.disabled = false;
   });

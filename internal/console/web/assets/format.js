@@ -33,6 +33,16 @@ export function sizeOf(topics) {
   return h('span', { title: 'The size of some partitions is unknown' }, '≥ ', bytes(sum(measured, 'knownBytes')));
 }
 
+/**
+ * Says how much of some topics is in the tier, or returns false if nothing is.
+ * @param {{tieredBytes?: number}[]} [topics]
+ * @returns {string | false}
+ */
+export function inTier(topics = []) {
+  const total = topics.reduce((all, t) => all + Number(t.tieredBytes ?? 0), 0);
+  return total > 0 && `${bytes(total)} in the tier`;
+}
+
 export const duration = ifKnown((ms) => {
   const [size, unit] = [[864e5, 'days'], [36e5, 'h'], [6e4, 'min']].find(([size]) => ms >= 2 * size) ?? [1000, 's'];
   return `${Math.round(ms / size)} ${unit}`;

@@ -24,6 +24,9 @@ export const meter = (value, max, label, high) => h('meter', { max, value, high,
 export const field = (label, control) => h('label.field', h('span', label), control);
 export const input = (label, name, attributes) =>
   field(label, h('input', { name, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...attributes }));
+/** @type {(label: string, name: string, rows: number, text?: string) => HTMLElement} */
+export const textarea = (label, name, rows, text = '') =>
+  field(label, Object.assign(h('textarea', { name, rows, spellcheck: 'false' }), { value: text }));
 export const checkbox = (label, attributes) => h('label.check', h('input', { type: 'checkbox', ...attributes }), label);
 
 /** Groups checkboxes whose names have the form kind:value. checked returns the values of the chosen ones. */
@@ -43,6 +46,20 @@ export const withValues = (handle) => (event) => {
   event.preventDefault();
   handle(Object.fromEntries(new FormData(event.target)));
 };
+
+/**
+ * Splits lines of the form name=text. what names such a line in an error.
+ * @param {string} text
+ * @param {string} what
+ * @returns {[string, string][]}
+ */
+export function pairs(text, what) {
+  return text.split('\n').filter((line) => line.trim()).map((line) => {
+    const at = line.indexOf('=');
+    if (at < 0) throw new Error(`the ${what} “${line}” has no equals sign`);
+    return [line.slice(0, at), line.slice(at + 1)];
+  });
+}
 
 export const assignments = (byTopic) =>
   Object.entries(byTopic ?? {}).map(([topic, partitions]) => h('div', topicLink(topic), ' ', partitions?.join(', ')));

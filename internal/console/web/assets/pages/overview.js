@@ -1,7 +1,7 @@
 import { url } from '../api.js';
 import { charts } from '../chart.js';
 import { h } from '../dom.js';
-import { count, known, muted, plural, sentence, sizeOf, sum } from '../format.js';
+import { count, inTier, known, muted, plural, sentence, sizeOf, sum } from '../format.js';
 import { plainTable, sorted, table, text, wide } from '../table.js';
 import { badge, heading, link, notice, rateTiles, section, tile, tiles } from '../widgets.js';
 import { columns as groupColumns } from './groups.js';
@@ -25,7 +25,7 @@ export function view(data) {
       tile('Brokers up', health ? link('brokers', {}, `${up} of ${health.brokers.length}`) : count(),
         known(health?.controller) && `controller is node ${health.controller}`),
       tile('Topics', link('topics', {}, count(topics?.length)), topics && plural(sum(topics, 'partitions'), 'partition')),
-      tile('Size', sizeOf(topics), 'before replication'),
+      tile(inTier(topics) ? 'On disk' : 'Size', sizeOf(topics), inTier(topics) || 'before replication'),
       rateTiles(data.topics?.history)),
     charts(data.history?.chart,
       ['Records per second', ['Produced', 'produced'], ['Consumed', 'consumed']],

@@ -35,6 +35,8 @@ export function recordsTab(page, topic, params, mayProduce) {
     text('Key', (r) => (r.decoded?.key ? shortKey(r.decoded.key) : r.keySchema?.json ?? r.key), (key, r) => [undecoded(r.keySchema), preview(key)]),
     wide(text('Value', (r) => r.decoded?.value ?? r.valueSchema?.json ?? r.value,
       (value, r) => (value ? [undecoded(r.valueSchema), preview(value)] : badge('plain', 'tombstone')))),
+    !page?.records.some((r) => r.decoded) && text('Format', (r) => formatOf(r.value, r.valueSchema),
+      (name, r) => [name, r.keySchema?.json && h('div.muted', `key: ${formatOf(r.key, r.keySchema)}`)]),
     number('Size', (r) => r.value?.size ?? 0, bytes),
   ].filter(Boolean);
   return h('div.records',
@@ -90,6 +92,18 @@ const absent = (data) => muted(data ? 'empty' : 'null');
 const shortKey = (key) => (key.size > maxCellLength ? key : { ...key, text: Object.values(JSON.parse(key.text)).join(' · ') });
 
 const undecoded = (schema) => schema?.error && [h('span.badge.warn', { title: sentence(schema.error) }, 'not decoded'), ' '];
+
+/**
+ * Names how a key or a value is stored, since a decoded one looks like plain JSON.
+ * @param {?{size: number, base64?: string}} data
+ * @param {{type?: string, id?: number}} [schema]
+ * @returns {string}
+ */
+function formatOf(data, schema) {
+  if (schema?.type) return formatName(schema.type) + (schema.id ? ` #${schema.id}` : '');
+  if (!data?.size) return '';
+  return data.base64 ? 'bytes' : 'text';
+}
 
 /** Says which schema a key or a value has, or why it is shown as bytes. */
 function schemaNote(schema) {

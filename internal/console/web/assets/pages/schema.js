@@ -4,6 +4,7 @@ import { muted } from '../format.js';
 import { update } from '../route.js';
 import { plainTable, text } from '../table.js';
 import { button, download, heading, link, section, select, tile, tiles } from '../widgets.js';
+import { schemaButton } from './schema-form.js';
 import { formatName } from './schemas.js';
 
 const maxLines = 5000;
@@ -25,7 +26,7 @@ export function view(data, params) {
   const choices = versions.toReversed().map((v) => [v, v]);
   const save = () => download(`${params.name}-${shown.version}.${extensions[shown.schemaType]}`, shown.schema + '\n');
   return [
-    heading(params.name, `Version ${shown.version}`, button('Download', save)),
+    heading(params.name, `Version ${shown.version}`, schemaButton('New version', shown), button('Download', save)),
     tiles(tile('Format', formatName(shown.schemaType)), tile('Schema ID', shown.id), tile('Versions', versions.length),
       tile('Compatibility', compatibility.toLowerCase().replace('_', ', '))),
     h('div.row.tools',

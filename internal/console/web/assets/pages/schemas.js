@@ -2,11 +2,12 @@ import { url } from '../api.js';
 import { plural } from '../format.js';
 import { number, table, text, wide } from '../table.js';
 import { heading, link } from '../widgets.js';
+import { formats, schemaButton } from './schema-form.js';
 
 export const sources = () => ({ subjects: url('schemas') });
 export const intervals = { subjects: 15_000 };
 
-export const formatName = (type) => ({ AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' })[type];
+export const formatName = (type) => formats[type];
 
 const columns = [
   wide(text('Subject', 'subject', (name) => link('schema', { name }, name))),
@@ -20,7 +21,7 @@ export function view(data) {
   // A very long list has only the names.
   const shown = rows?.some((s) => s.version) ? columns : columns.slice(0, 1);
   return [
-    heading('Schemas', rows && plural(rows.length, 'subject')),
-    table('subjects', shown, rows, { sort: 'Subject', tools: [], empty: 'No subjects. Register a schema with kbroker schema register.' }),
+    heading('Schemas', rows && plural(rows.length, 'subject'), schemaButton('Register a schema')),
+    table('subjects', shown, rows, { sort: 'Subject', tools: [], empty: 'No subjects.' }),
   ];
 }

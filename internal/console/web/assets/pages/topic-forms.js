@@ -1,12 +1,11 @@
-import { post } from '../api.js';
+import { post, request, session, url } from '../api.js';
 import { encodeText } from '../data.js';
 import { ask } from '../dialog.js';
 import { h } from '../dom.js';
 import { href } from '../route.js';
-import { checkbox, field, input, select } from '../widgets.js';
+import { checkbox, input, notice, pairs, select, textarea } from '../widgets.js';
 
 const optionalNumber = (text) => (text === '' ? undefined : Number(text));
-const textarea = (label, name, rows) => field(label, h('textarea', { name, rows, spellcheck: 'false' }));
 
 export function createTopic() {
   const amount = { type: 'number', min: 1, placeholder: 'default' };
@@ -48,10 +47,33 @@ export function editSetting(topic, { key, value, documentation }) {
   });
 }
 
-export function produce({ topic, partitions }) {
+/**
+ * Offers subjects for the key or the value, and preselects the topic's own.
+ * @param {string} topic
+ * @param {'Key' | 'Value'} label
+ * @param {string[]} subjects
+ * @returns {HTMLElement | false}
+ */
+function schemaFields(topic, label, subjects) {
+  const part = label.toLowerCase();
+  const offered = subjects.filter((s) => !s.endsWith(part === 'key' ? '-value' : '-key'));
+  return offered.length > 0 && h('div.halves',
+    select(`${label} schema`, `${part}Subject`, [['', 'None: send the text as it is'], ...offered.map((s) => [s, s])], `${topic}-${part}`),
+    input('Message type, for Protobuf', `${part}Message`, { placeholder: 'the first' }));
+}
+
+/** @type {(subject?: string, message?: string) => object | undefined} */
+const schemaChoice = (subject, message) => (subject ? { subject, message: message.trim() } : undefined);
+
+export async function produce({ topic, partitions }) {
+  const { subjects = [], error } = session.schemas ? await request(url('topic/subjects', { name: topic })).catch((error) => ({ error })) : {};
   ask(`Produce to ${topic}`, [
+    error && notice('warn', `The topic’s schemas are unknown, so the text would be sent as it is: ${error.message}`),
     input('Key', 'key', { placeholder: 'null' }),
+    schemaFields(topic, 'Key', subjects),
     textarea('Value', 'value', 6),
+    schemaFields(topic, 'Value', subjects),
+    subjects.length > 0 && h('p.muted', 'With a schema, write JSON. It is encoded with the subject’s latest version.'),
     checkbox('Send a tombstone instead', { name: 'tombstone' }),
     textarea('Headers, one name=text per line', 'headers', 2),
     input('Partition', 'partition', { type: 'number', min: 0, max: partitions - 1, placeholder: 'automatic' }),
@@ -59,14 +81,10 @@ export function produce({ topic, partitions }) {
     partition: optionalNumber(values.partition),
     key: values.key ? encodeText(values.key) : null,
     value: values.tombstone ? null : encodeText(values.value),
-    headers: values.headers.split('\n').filter((line) => line.trim()).map(parseHeader),
+    keySchema: schemaChoice(values.keySubject, values.keyMessage),
+    valueSchema: schemaChoice(values.valueSubject, values.valueMessage),
+    headers: pairs(values.headers, 'header').map(([key, text]) => ({ key, value: encodeText(text) })),
   }));
-}
-
-function parseHeader(line) {
-  const at = line.indexOf('=');
-  if (at < 0) throw new Error(`the header “${line}” has no equals sign`);
-  return { key: line.slice(0, at), value: encodeText(line.slice(at + 1)) };
 }
 
 /** Writes a record whose bytes are in Base64, and returns a message for the user. */

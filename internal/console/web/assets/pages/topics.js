@@ -1,6 +1,7 @@
 import { mayWrite, url } from '../api.js';
 import { readOnlyButton } from '../dialog.js';
-import { count, plural, rate, sizeOf, sum } from '../format.js';
+import { h } from '../dom.js';
+import { count, inTier, plural, rate, sizeOf, sum } from '../format.js';
 import { number, table, text, wide } from '../table.js';
 import { badge, button, heading, link, toggle, topicLink } from '../widgets.js';
 import { createTopic } from './topic-forms.js';
@@ -19,7 +20,7 @@ export const columns = [
   number('Replicas', 'replicationFactor'),
   number('Offsets', 'offsets'),
   number('Records / s', 'rate', rate),
-  number('Size', 'knownBytes', (_, t) => sizeOf([t])),
+  number('Size', 'knownBytes', (_, t) => [sizeOf([t]), inTier([t]) && h('div.muted', inTier([t]))]),
   number('State', (t) => (t.offline ? 1 + t.offline : t.underReplicated / t.partitions), (_, t) => stateBadge(t)),
 ];
 

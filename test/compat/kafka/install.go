@@ -134,6 +134,15 @@ func InstallAvro(ctx context.Context, version string) (string, error) {
 	return Installed("avro-"+version, func(dir string) error { return copyJars(ctx, dir, jar("org.apache.avro", "avro", version)) })
 }
 
+// InstallRegistryClient is Install for Confluent's registry client as Flink bundles it, and for Square's Wire.
+func InstallRegistryClient(ctx context.Context, flink, wire string) (string, error) {
+	return Installed("registry-client-"+flink+"-"+wire, func(dir string) error {
+		return copyJars(ctx, dir, jar("org.apache.flink", "flink-sql-avro-confluent-registry", flink),
+			jar("com.squareup.wire", "wire-schema-jvm", wire), jar("org.slf4j", "slf4j-nop", "1.7.36"),
+			jar("io.swagger.core.v3", "swagger-annotations", "2.1.10"))
+	})
+}
+
 // logBinding returns the SLF4J binding for the logging library among the jars. Kafka's dependencies omit it.
 func logBinding(dir string) artifact {
 	if cores, _ := filepath.Glob(filepath.Join(dir, "log4j-core-*.jar")); len(cores) == 1 {

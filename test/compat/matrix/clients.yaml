@@ -476,6 +476,16 @@
   secure: *https
   cases: 18
 
+- name: schemas-java
+  about: Confluent's registry client for Java as Flink 2.3.0 bundles it, and Protobuf schemas as Wire 7.2.2 prints them
+  product: Confluent's registry client in Flink 2.3.0 (Java)
+  runner: java registry
+  with: {flink: 2.3.0, wire: 7.2.2}
+  config: *registry
+  secure:
+    never: its cases concern the spelling of schemas, not the connection
+  cases: 3
+
 - name: avro-java
   about: Apache Avro 1.12.2 for Java, as the judge of 5,000 generated pairs of schemas
   runner: avro judge

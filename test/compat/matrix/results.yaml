@@ -189,6 +189,9 @@ sarama-0.11:
 schemas-go:
   kbroker:
     passed: 17
+schemas-java:
+  kbroker:
+    passed: 3
 schemas-node:
   kbroker:
     passed: 18

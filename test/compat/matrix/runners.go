@@ -44,6 +44,7 @@ func init() {
 		"python serializers": serializerRunner(pythonSerializers, drivePythonSerializers),
 		"node serializers":   serializerRunner(nodeSerializers, driveNodeSerializers),
 		"go registry tests":  {install: installGoTests, run: runRegistryTests},
+		"java registry":      {install: installed(registryClientLibs), run: runJavaRegistryCases},
 		"avro judge":         {install: installed(avroLibs), run: runAvroJudge},
 
 		"old librdkafka":            oldRunner(oldLibrdkafka, driveOldLibrdkafka),

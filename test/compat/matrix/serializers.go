@@ -8,6 +8,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -108,4 +109,26 @@ func runRegistryTests(ctx context.Context, j *job) ([]result, error) {
 	}
 	j.env = append(j.env, "COMPAT_KBROKER="+binary, "TMPDIR="+j.dir)
 	return runGoTests(ctx, j)
+}
+
+func registryClientLibs(ctx context.Context, c client, _ io.Writer) (string, error) {
+	return kafka.InstallRegistryClient(ctx, c.With["flink"], c.With["wire"])
+}
+
+// runJavaRegistryCases runs the cases of ../clients/java/Registry.java.
+func runJavaRegistryCases(ctx context.Context, j *job) ([]result, error) {
+	libs, err := registryClientLibs(ctx, j.client, j.log)
+	if err != nil {
+		return nil, err
+	}
+	java, _, err := compiledJavaWith(ctx, j, "Registry", libs)
+	if err != nil {
+		return nil, err
+	}
+	var checks []check
+	for _, name := range []string{"evolution", "import", "wire"} {
+		args := slices.Concat(java.Args[1:], []string{name, j.cluster.Nodes()[0].SchemaRegistryURL()})
+		checks = append(checks, check{name, func(ctx context.Context) error { return kafka.Run(kafka.Command(ctx, java.Path, args...), j.log) }})
+	}
+	return runChecks(ctx, j, checks), nil
 }

@@ -80,6 +80,7 @@ func TestATruncationWithoutAuthoritySetsCommittedRecordsAside(t *testing.T) {
 	b.part.setAside = func(int64, int64, io.Reader, int64) error { return syscall.ENOSPC }
 	log, to := b.part.By(removal.None()), batchesOf(t, segs[1])[1].Header.BaseOffset
 	require.ErrorIs(t, log.Truncate(to), syscall.ENOSPC)
+	require.ErrorIs(t, b.part.SetLogStartOffset(to), removal.ErrNoAuthority, "a broker must name its authority")
 	require.Equal(t, whole, b.whole())
 
 	b.part.setAside = func(from, _ int64, batches io.Reader, size int64) (err error) {

@@ -19,8 +19,12 @@ type editor struct {
 // LeaveTier and Replace. Committed records that it does not cover stay in the log, or are set aside (Options.SetAside).
 func (p *Partition) By(a removal.Authority) editor { return editor{p, a} }
 
-// unstated is for a call that names no authority. A program that opens a log for itself is its operator.
+// unstated is for a call that names no authority. A broker's log, which can set records aside, then has none. A program that opens a
+// log for itself is its operator.
 func (p *Partition) unstated() editor {
+	if p.setAside != nil {
+		return p.By(removal.None())
+	}
 	return p.By(removal.Operator("a program's call"))
 }
 

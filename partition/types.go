@@ -40,7 +40,8 @@ type Options struct {
 	// call back. Open does not call it, so the owner must look at Partition.Damage once after Open.
 	Damaged func()
 	// SetAside, if set, must durably save the batches of the offsets from from up to to, which a truncation is about to remove without
-	// authority. After an error they stay in the log. It runs under the log's locks.
+	// authority. After an error they stay in the log. It runs under the log's locks. With it, only calls through Partition.By have
+	// an authority.
 	SetAside func(from, to int64, batches io.Reader, size int64) error
 }
 

@@ -57,7 +57,7 @@ func Operator(decision string) Authority {
 	return Authority{kind: everything, byTime: true, name: decision}
 }
 
-// Copy is for a log that is no replica yet, while its original stays.
+// Copy is for records that are copied again from an original that stays: in the copy of a move, or from a leader that has them.
 func Copy() Authority { return Authority{kind: everything, name: "a copy"} }
 
 // String names the authority in messages.

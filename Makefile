@@ -18,15 +18,19 @@ T        ?= 30s
 SEEDS    ?= 1000
 FOR      ?= 1m
 TARGETS  := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
-VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-LDFLAGS  := -s -w -X main.version=$(VERSION)
+RELEASE  := $(shell sed -n 's/^const Release = "\(.*\)"/\1/p' internal/cli/command/version.go)
+# Without a tag, the number of commits keeps packages in the order of history.
+VERSION  ?= $(shell git describe --tags --exact-match 2>/dev/null || echo $(RELEASE)-dev.$$(git rev-list --count HEAD 2>/dev/null || echo 0))
+LDFLAGS  := -s -w -X main.version=$(VERSION) -X github.com/kbroker/kbroker/internal/cli/command.commit=$(shell git rev-parse HEAD 2>/dev/null)
 # build, cross and dist use the same flags, so that they share the build cache.
 BUILD    := CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)'
 
 .PHONY: help build image dist dist-check test test-all short isolation jitter lint lint-scripts sim sim-seeds scenarios scenarios-kafka chaos eos upgrade takeover fuzz bench bench-kafka bench-cost generate cross tidy-check clean
 
-help: ## list the targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 16
+help:
+	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+##@ Build and release
 
 build: ## bin/kbroker, one static binary
 	$(BUILD) -o bin/kbroker ./cmd/kbroker
@@ -44,6 +48,32 @@ dist: $(if $(BINARY),,cross) ## archives, deb, rpm, Helm chart and checksums in 
 dist-check: ## run make dist, then install and use its results, the alerts and the dashboard in temporary directories: RUN=Chart
 	KBROKER_PROFILES=off $(if $(BINARY),,CGO_ENABLED=0) $(GO) test -trimpath -vet=off -v -count=1 -timeout 30m $(if $(RUN),-run '$(RUN)') ./test/dist -dist '$(VERSION)'
 
+.PHONY: release vulncheck
+release: ## publish the packages and the image of a tag as a GitHub release; needs Docker and gh
+	@case '$(VERSION)' in v$(RELEASE) | v$(RELEASE)-*) ;; *) echo "the source is version $(RELEASE), so tag it v$(RELEASE)" >&2; exit 1 ;; esac
+	$(MAKE) dist image
+	docker save -o bin/dist/kbroker-$(VERSION)-image.tar kbroker:$(VERSION)
+	cd bin/dist && gzip kbroker-$(VERSION)-image.tar && sha256sum kbroker* >SHA256SUMS
+	awk '/^## / { wanted = $$2 == "$(RELEASE)"; next } wanted' CHANGELOG.md | gh release create '$(VERSION)' --verify-tag --notes-file - bin/dist/*
+
+cross: ## bin/OS/ARCH/kbroker for every supported system
+	@for t in $(TARGETS); do \
+	  echo $$t; GOOS=$${t%/*} GOARCH=$${t#*/} $(BUILD) -o bin/$$t/kbroker ./cmd/kbroker || exit 1; \
+	done
+
+clean: ## remove build products
+	rm -rf bin
+
+##@ Before a commit
+
+generate: ## rewrite generated documents and golden files; read the diff before committing it
+	$(GO) generate ./...
+
+tidy-check: ## fail when generated files or go.mod are not up to date
+	$(GO) mod tidy -diff
+	$(GO) generate ./...
+	git diff --exit-code
+
 # Tests are short-lived and allocate a lot, so fewer garbage collections save time.
 test test-all: export GOGC ?= 400
 test: ## the quick tests, which need only Go
@@ -57,13 +87,7 @@ test-all: ## all tests that need only Go, with the race detector where a C compi
 	$(GO) test -p $(AT_ONCE) -timeout 30m $(SERIAL) $(if $(RACE),$(SEARCHES))
 	$(GO) test -run AbsentReplicaComesBackRight -tags uncoordinated ./internal/node # passes when it shows what goes wrong without coordination
 
-short: test ## the same as test
-
-isolation: ## the largest requests of every API on ten connections, in a cgroup of 512 MB; needs root and half an hour: RUN=^Fetch
-	$(GO) test -v -count=1 -timeout 0 -run '^TestLargestRequestsUnderAMemoryLimit$$' ./test/crash -isolation '$(or $(RUN),.)'
-
-jitter: ## repeat tests while their goroutines pause at random, to find what depends on their order: PKGS=./internal/controller/quorum RUN=Observer FOR=5m
-	$(GO) run ./test/jitter -for $(FOR) $(if $(RUN),-run '$(RUN)',-short) $(PKGS)
+short: test
 
 # The linter's cache holds findings with their paths. Those of another checkout would escape the exclusions in .golangci.yml.
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
@@ -72,6 +96,28 @@ lint: ## golangci-lint over code and tests, see .golangci.yml; builds the linter
 
 lint-scripts: ## ESLint, ShellCheck and Ruff over new JavaScript, shell and Python files; needs npm and Python
 	test/lint/run.sh
+
+.PHONY: lint-workflows
+lint-workflows: ## actionlint over .github
+	$(or $(ACTIONLINT),$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.7)
+
+vulncheck: ## known vulnerabilities in what the binary calls; needs the internet
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@latest ./cmd/kbroker
+
+##@ Long searches for faults
+
+isolation: ## the largest requests of every API on ten connections, in a cgroup of 512 MB; needs root and half an hour: RUN=^Fetch
+	$(GO) test -v -count=1 -timeout 0 -run '^TestLargestRequestsUnderAMemoryLimit$$' ./test/crash -isolation '$(or $(RUN),.)'
+
+jitter: ## repeat tests while their goroutines pause at random, to find what depends on their order: PKGS=./internal/controller/quorum RUN=Observer FOR=5m
+	$(GO) run ./test/jitter -for $(FOR) $(if $(RUN),-run '$(RUN)',-short) $(PKGS)
+
+fuzz: ## every fuzz target for T (default 30s) each
+	@for p in $$($(GO) list ./...); do \
+	  for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
+	    echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(T) $$p || exit 1; \
+	  done; \
+	done
 
 sim: ## a cluster under simulated faults: SEEDS=5000 [SCENARIO=groups], or SEED=7 with its trace
 	SIM_SCENARIO=$(SCENARIO) SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) $(GO) test -v -count=1 -timeout 0 -run '$(if $(SEED),^TestSeeds$$,^TestManySeeds$$)' ./test/sim
@@ -86,6 +132,8 @@ audit-histories: ## the audit and the repair of compacted topics against 100,000
 
 sim-seeds: ## record a seed for each deliberate fault of the simulator; stale seeds only make their test slower
 	$(GO) test -v -count=1 -timeout 0 -run '^TestDeliberateFaultsAreFound$$' ./test/sim -record
+
+##@ Real processes
 
 SCENARIOS := $(GO) run ./test/scenarios $(if $(RUN),-run '$(RUN)')
 
@@ -122,12 +170,7 @@ containers: ## the image, compose files and Testcontainers on your Docker engine
 console: $(if $(KBROKER),,build) ## the web console in a browser; needs Node.js and Chromium: CHROMIUM=path KBROKER=binary SHOTS=folder
 	cd test/console && npm install --no-package-lock --no-audit --no-fund && node --test-reporter=spec console.test.js
 
-fuzz: ## every fuzz target for T (default 30s) each
-	@for p in $$($(GO) list ./...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
-	    echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(T) $$p || exit 1; \
-	  done; \
-	done
+##@ Benchmarks
 
 # A whole run of bench-kafka writes the performance page; RUN=T1 runs the cases whose name matches and only prints.
 MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',$(if $(QUICK),-quick))
@@ -140,21 +183,5 @@ bench-kafka: ## mixed load beside Apache Kafka, about 15 minutes; QUICK=1 for it
 
 bench-cost: ## CPU time of produce and fetch beside an older build, about 5 minutes: OLD=path/to/kbroker
 	$(GO) run ./test/bench -beside '$(OLD)' -run '^cost'
-
-generate: ## rewrite generated documents and golden files; read the diff before committing it
-	$(GO) generate ./...
-
-cross: ## bin/OS/ARCH/kbroker for every supported system
-	@for t in $(TARGETS); do \
-	  echo $$t; GOOS=$${t%/*} GOARCH=$${t#*/} $(BUILD) -o bin/$$t/kbroker ./cmd/kbroker || exit 1; \
-	done
-
-tidy-check: ## fail when generated files or go.mod are not up to date
-	$(GO) mod tidy -diff
-	$(GO) generate ./...
-	git diff --exit-code
-
-clean: ## remove build products
-	rm -rf bin
 
 -include test/compat/compat.mk

@@ -40,7 +40,7 @@ func TestHelpOfTheBrokerListsItsSettings(t *testing.T) {
 func TestVersionSaysWhatItWasBuiltWith(t *testing.T) {
 	code, out, _ := runCommand(t, "version")
 	require.Zero(t, code)
-	require.Contains(t, out, "kbroker dev")
+	require.Regexp(t, `^kbroker \d+\.\d+\.\d+ `, out)
 	require.Contains(t, out, runtime.Version())
 	require.Contains(t, out, runtime.GOOS+"/"+runtime.GOARCH)
 }

@@ -5,6 +5,8 @@ SOFTWARE ?= kbroker
 
 .PHONY: compat compat-answers compat-clients compat-list record
 
+##@ Compatibility
+
 compat: compat-answers compat-clients ## foreign clients against a broker: CLIENTS=kcat,kgo SECURE=1 SOFTWARE=kafka LOGS=dir
 
 compat-clients:

@@ -110,7 +110,7 @@ done
 [ -x "$native" ] || fail "no binary for this machine: TARGETS must include $host"
 mkdir "$work/doc" "$work/scripts"
 "$native" kafka-scripts link "$work/scripts" >/dev/null
-cp -R LICENSE README.md docs "$work/doc"
+cp -R LICENSE README.md CHANGELOG.md docs "$work/doc"
 third_party_licenses >"$work/doc/THIRD-PARTY-LICENSES"
 
 for target; do

@@ -1,0 +1,22 @@
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: true
+jobs:
+  ci:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the releases are built from the history
+          persist-credentials: false
+      - uses: ./.github/actions/tools
+      # Some suites install packages and create namespaces.
+      - run: sudo env "PATH=$PATH" .ci/run

@@ -1,0 +1,34 @@
+name: Nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  suite:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        target:
+          - vulncheck
+          - fuzz T=1m
+          - chaos SEEDS=20 SEED=${{ github.run_number }}00
+          - sim SEEDS=5000
+          - audit-histories
+          - eos
+          - isolation
+          - upgrade
+          - takeover
+          - containers
+          - compat
+          - compat-kafka
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the releases are built from the history
+          persist-credentials: false
+      - uses: ./.github/actions/tools
+      - run: sudo env "PATH=$PATH" make ${{ matrix.target }}

@@ -24,7 +24,7 @@ func (r *repair) correctLater(ctx context.Context) error {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if saved != nil && r.agreesWith(saved) { // mutant: stale-after-repair
+		if saved != nil && r.agreesWith(saved) && !r.leavesTxnOpen() { // mutant: stale-after-repair
 			break
 		}
 		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
@@ -52,6 +52,17 @@ func (r *repair) correctLater(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// leavesTxnOpen reports whether a transaction that reaches into the repaired segments is still open in the replay. A log that was
+// opened with too high a start has forgotten where it began, even if an older snapshot knows.
+func (r *repair) leavesTxnOpen() bool {
+	for own := range r.producers.All() {
+		if 0 <= own.TxnFirstOffset && own.TxnFirstOffset < r.end {
+			return true
+		}
+	}
+	return false
 }
 
 // agreesWith reports whether a snapshot has the same open transactions as the repaired log, and knows every producer's last batch.

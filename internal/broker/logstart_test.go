@@ -161,3 +161,38 @@ func TestOnlyTheLeaderAppliesRetention(t *testing.T) {
 		}
 	})
 }
+
+func TestAbortedRecordsStayAbortedWhenTheyAreFetchedAgain(t *testing.T) {
+	for lost := 1; lost <= 4; lost++ {
+		for _, open := range []bool{false, true} {
+			for _, crash := range []bool{false, true} {
+				t.Run(fmt.Sprintf("lost=%d,open=%t,crash=%t", lost, open, crash), func(t *testing.T) {
+					run(t, func(t *testing.T) {
+						c := newCluster(t, 3)
+						c.createTopic("t", []int32{1, 2, 3}, "internal.segment.bytes", "100")
+						leader, n := c.nodes[1], c.nodes[2]
+						leader.inTransaction("t", 0, "a", "aborted")
+						leader.inTransaction("t", 1, "b", "aborted")
+						if !open {
+							leader.endTransaction("t", false)
+						}
+						for key, value := range otherKeys {
+							leader.keyed("t", 0, key, []byte(value))
+						}
+						if time.Sleep(time.Second); crash {
+							n.crash(1, 100)
+						} else {
+							c.stopInTurn(2)
+						}
+						if n.deleteByHand(0, lost); open {
+							leader.endTransaction("t", false)
+						}
+						c.startInTurn(2)
+						c.requireBounds(0, 6)
+						require.Equal(t, otherKeys, n.committed("t"))
+					})
+				})
+			}
+		}
+	}
+}

@@ -114,11 +114,11 @@ func TestBinaryCarriesNoTestCode(t *testing.T) {
 	}
 }
 
-// Every module that imports kbrokertest has to download and link its dependencies.
-func TestOnlyTheCommandLinksTheAWSSDK(t *testing.T) {
-	for pkg, want := range map[string]bool{"cmd/kbroker": true, "test/kbrokertest": false, "test/kbrokertest/s3": true} {
-		out, err := exec.Command("go", "list", "-deps", modulePath+pkg).Output()
+// Tests that were written against a release may use S3, so leaving it out takes a tag.
+func TestKbrokertestBuildsWithoutTheAWSSDK(t *testing.T) {
+	for tags, want := range map[string]bool{"": true, "kbroker_nos3": false} {
+		out, err := exec.Command("go", "list", "-tags="+tags, "-deps", modulePath+"test/kbrokertest").Output()
 		require.NoError(t, err)
-		require.Equal(t, want, strings.Contains(string(out), "github.com/aws/"), pkg)
+		require.Equal(t, want, strings.Contains(string(out), "github.com/aws/"), tags)
 	}
 }

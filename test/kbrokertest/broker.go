@@ -64,7 +64,7 @@ func Start(t testing.TB, settings ...string) *Broker {
 		t.Fatalf("kbrokertest: unknown setting %s", report.Unknown[0].Key)
 	}
 	if u, err := config.ParseStoreURL(b.config.Tier.URL); err == nil && b.config.Tier.Enabled() && !holder.Supports(u.Scheme) {
-		t.Fatalf(`kbrokertest: this store needs import _ "github.com/kbroker/kbroker/test/kbrokertest/%s"`, u.Scheme)
+		t.Fatalf("kbrokertest: to use this store, build without the tag kbroker_no%s", u.Scheme)
 	}
 	t.Cleanup(b.Stop)
 	b.Restart()

@@ -13,8 +13,8 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore/storetest"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/tier/holder"
+	_ "github.com/kbroker/kbroker/internal/tier/holder/s3"
 	"github.com/kbroker/kbroker/test/compat/kafka"
-	_ "github.com/kbroker/kbroker/test/kbrokertest/s3"
 )
 
 const (

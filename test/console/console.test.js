@@ -292,7 +292,7 @@ test('tiered storage shows where records are, and an outage of the store', async
   await press('Records', 'link');
   await see('30 records in 30 offsets');
   await visit('overview');
-  await see(/^On disk.*B in the tier/, '.tiles > div');
+  await see(/^Size.*on disk, and .*B in the tier/, '.tiles > div');
   await shot('overview-tier');
   await visit('topics');
   await see(/^archive.*0 B[1-9].* in the tier/, 'tr');

@@ -25,7 +25,7 @@ export function view(data) {
       tile('Brokers up', health ? link('brokers', {}, `${up} of ${health.brokers.length}`) : count(),
         known(health?.controller) && `controller is node ${health.controller}`),
       tile('Topics', link('topics', {}, count(topics?.length)), topics && plural(sum(topics, 'partitions'), 'partition')),
-      tile(inTier(topics) ? 'On disk' : 'Size', sizeOf(topics), inTier(topics) || 'before replication'),
+      tile('Size', sizeOf(topics), inTier(topics) ? `on disk, and ${inTier(topics)}` : 'before replication'),
       rateTiles(data.topics?.history)),
     charts(data.history?.chart,
       ['Records per second', ['Produced', 'produced'], ['Consumed', 'consumed']],

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
@@ -28,7 +29,7 @@ type catalog interface {
 }
 
 var catalogs = map[string]func(*chaos) catalog{
-	"committed offsets": func(c *chaos) catalog { return groups{c.admin} },
+	"committed offsets": func(c *chaos) catalog { return groups{c, c.admin} },
 	"schema ids":        newSchemas,
 }
 
@@ -83,7 +84,10 @@ func itemOf(name string) int {
 }
 
 // groups has a group for each item, whose committed offset is the item's number. Only the coordinator can be asked for them.
-type groups struct{ admin *kadm.Client }
+type groups struct {
+	c     *chaos
+	admin *kadm.Client
+}
 
 func (g groups) add(ctx context.Context, item int) (int64, error) {
 	var offsets kadm.Offsets
@@ -93,6 +97,13 @@ func (g groups) add(ctx context.Context, item int) (int64, error) {
 
 func (g groups) remove(ctx context.Context, item int) error {
 	_, err := g.admin.DeleteGroup(ctx, itemName(item))
+	if errors.As(err, new(*kadm.ShardErrors)) { // this client would keep asking a coordinator that is down
+		var fresh *kgo.Client
+		if fresh, err = g.c.connect(); err == nil {
+			defer fresh.Close()
+			_, err = kadm.NewClient(fresh).DeleteGroup(ctx, itemName(item))
+		}
+	}
 	return ignore(err, kerr.GroupIDNotFound)
 }
 

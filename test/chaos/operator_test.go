@@ -21,7 +21,7 @@ import (
 // mistake is a setting that an operator soon takes back.
 type mistake struct {
 	setting string
-	// allows is what the brokers may remove while it is in force, if that is more than before.
+	// allows is what the brokers may remove while it is in force, beyond what the topic allows.
 	allows *policy
 }
 
@@ -117,55 +117,43 @@ func (t *topic) delete() {
 }
 
 // brokerMistakes are properties that one node gets and the others do not. DISK is its first log directory.
-var brokerMistakes = []string{
-	"log.retention.hours=168",
-	"log.retention.bytes=1",
-	"log.cleanup.policy=compact",
-	"log.cleaner.enable=false",
-	"log.dirs=DISK",
+var brokerMistakes = []mistake{
+	{"log.retention.hours=168", &policy{maxAge: 168 * time.Hour}},
+	{"log.retention.bytes=1", &policy{minRecords: 1}},
+	{"log.cleanup.policy=compact", &policy{compact: true}},
+	{setting: "log.cleaner.enable=false"},
+	{setting: "log.dirs=DISK"},
 }
 
 // misconfigureBroker runs a node with another config for a while, as a follower. A leader's defaults are the topic's, so what it
-// removed would not be a fault.
+// removes is no fault. On a busy machine, an election may make the node one.
 func (c *chaos) misconfigureBroker(n *kafka.Node) {
-	setting := oneOf(c, brokerMistakes)
+	m := oneOf(c, brokerMistakes)
 	original, err := os.ReadFile(n.ConfigFile())
 	c.must(err)
 	c.assign(c.placement(c.except(n), []*kafka.Node{n}))
 	c.stop(n)
 	c.progress()
-	c.notef("  start it with %s", setting)
-	c.must(n.Configure(strings.ReplaceAll(setting, "DISK", disks(n)[0])))
-	before := c.leaderEpochs()
+	c.notef("  start it with %s", m.setting)
+	c.must(n.Configure(strings.ReplaceAll(m.setting, "DISK", disks(n)[0])))
+	printed := len(n.Output())
 	c.start(n)
 	c.progress()
 	time.Sleep(session) // its retention and its cleaner get a turn
 	c.linger()
 	c.stopOrKill(n)
-	after := c.leaderEpochs()
+	led := strings.Contains(n.Output()[printed:], "became the leader of partitions")
 	c.must(os.WriteFile(n.ConfigFile(), original, 0o600))
 	c.start(n)
-	for _, t := range c.topics {
-		if after[t.name] > before[t.name] {
-			c.t.Logf("action %d: %s had an election while node %d ran with %s, so its removals are accepted", c.step, t.name, n.ID, setting)
-			c.awaitInSync()
-			c.paused(func() { t.acceptRemovals(policy{compact: true, maxAge: time.Nanosecond}) })
-		}
+	if led && m.allows != nil {
+		c.t.Logf("action %d: node %d was elected while it ran with %s, so that setting has applied", c.step, n.ID, m.setting)
+		c.awaitInSync()
+		c.paused(func() {
+			for _, t := range c.topics {
+				t.acceptRemovals(*m.allows)
+			}
+		})
 	}
-}
-
-// leaderEpochs returns the sum of the leader epochs of each topic.
-func (c *chaos) leaderEpochs() map[string]int32 {
-	c.awaitMetadata()
-	sums, n := map[string]int32{}, c.nodes[slices.IndexFunc(c.nodes, func(n *kafka.Node) bool { return c.up[n] })]
-	c.await("the leader epochs", func(ctx context.Context) error {
-		all, err := c.partitions(ctx, n)
-		for id, p := range all {
-			sums[id.topic] += p.LeaderEpoch
-		}
-		return err
-	})
-	return sums
 }
 
 // perhapsWithout takes a node down during every other change, so that it has to learn of the change afterwards.

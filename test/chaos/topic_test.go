@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -196,8 +197,11 @@ func (t *topic) judge(ctx context.Context, n *kafka.Node, p int32, allowed polic
 	}
 }
 
-// acceptRemovals gives up what the brokers have removed under a policy that is no longer in force. The rest has to stay.
-func (t *topic) acceptRemovals(former policy) {
+// acceptRemovals gives up what the brokers have removed under a further policy that is no longer in force. The rest has to stay.
+func (t *topic) acceptRemovals(further policy) {
+	former := t.policy
+	former.compact = former.compact || further.compact
+	former.maxAge, former.minRecords = cmp.Or(former.maxAge, further.maxAge), cmp.Or(former.minRecords, further.minRecords)
 	for _, n := range t.c.nodes {
 		for p := range t.partitions {
 			t.c.await("an answer", func(ctx context.Context) error {

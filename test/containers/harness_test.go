@@ -40,6 +40,8 @@ func project(t *testing.T, file string, env ...string) *shell {
 	return s
 }
 
+// vendorProject is project for a file in testdata. Those files avoid the tag kbroker, because docker-compose.yml rebuilds it
+// meanwhile, and Compose would replace their containers in the middle of a test.
 func vendorProject(t *testing.T, name string, env ...string) *shell {
 	return project(t, "test/containers/testdata/compose/"+name+".yml", env...)
 }

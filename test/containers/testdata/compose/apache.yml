@@ -1,7 +1,7 @@
 # In the style of apache/kafka: a dedicated controller, a mounted file, and volumes under /tmp.
 services:
   controller:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     volumes: ["metadata:/tmp/kraft-combined-logs"]
     environment:
       KAFKA_NODE_ID: 9
@@ -11,14 +11,14 @@ services:
       KAFKA_LOG_DIRS: /tmp/kraft-combined-logs
       KAFKA_NUM_PARTITIONS: 3
   kafka:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     depends_on: [controller]
     volumes: ["data:/tmp/kafka-logs", "./apache.properties:/mnt/shared/config/server.properties:ro"]
     healthcheck:
       test: netstat -ltn | grep -q 9092 && /opt/kafka/bin/kafka-cluster.sh cluster-id --bootstrap-server localhost:9092
       interval: 1s
   init:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     profiles: [init]
     depends_on: {kafka: {condition: service_healthy}}
     working_dir: /opt/kafka/bin

@@ -1,6 +1,6 @@
 # In the style of bitnami/kafka, with volumes at /bitnami/kafka, its user and start scripts, and an init script.
 x-node: &node
-  image: kbroker
+  image: kbroker-cp:8.0.0
   user: "1001"
   entrypoint: /opt/bitnami/scripts/kafka/entrypoint.sh
   command: /run.sh
@@ -24,7 +24,7 @@ services:
     hostname: kafka-2
     volumes: ["data-2:/bitnami/kafka", *script]
   init:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     profiles: [init]
     depends_on: {kafka: &healthy {condition: service_healthy}, kafka-1: *healthy, kafka-2: *healthy}
     command: kafka-topics.sh --bootstrap-server kafka:9092 --create --topic orders --replication-factor 3

@@ -1,7 +1,7 @@
 # In the style of bitnami/kafka, with the volume at /bitnami.
 services:
   kafka:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     hostname: kafka
     user: "${RUN_AS:-}"
     volumes: ["data:/bitnami"]
@@ -17,7 +17,7 @@ services:
       test: kafka-topics.sh --bootstrap-server localhost:9092 --list
       interval: 1s
   init:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     profiles: [init]
     command: /opt/bitnami/kafka/bin/kafka-topics.sh --bootstrap-server kafka:9092 --create --topic orders
 volumes:

@@ -1,7 +1,7 @@
 # In the style of confluentinc/cp-kafka: no log.dirs, an edited start script, and a variable with dashes in its name.
 services:
   kafka:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     volumes: ["data:/var/lib/kafka/data"]
     command:
       - sh
@@ -23,7 +23,7 @@ services:
       test: nc -z localhost 9092 && /usr/bin/kafka-broker-api-versions --bootstrap-server localhost:9092
       interval: 1s
   init:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     profiles: [init]
     command: bash -c 'cub kafka-ready -b kafka:9092 1 120 && kafka-topics --bootstrap-server kafka:9092 --create --topic orders'
 volumes:

@@ -1,7 +1,7 @@
 # Two brokers that only ZooKeeper would bring together, until the variables of the shell give them a quorum.
 services:
   kafka:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     volumes: ["data-1:/var/lib/kafka/data"]
     environment: &settings
       KAFKA_BROKER_ID: 1
@@ -9,7 +9,7 @@ services:
       KAFKA_LISTENERS: PLAINTEXT://:9092${CONTROLLER:-}
       KAFKA_CONTROLLER_QUORUM_VOTERS:
   kafka-2:
-    image: kbroker
+    image: kbroker-cp:8.0.0
     volumes: ["data-2:/var/lib/kafka/data"]
     environment:
       <<: *settings

@@ -97,6 +97,7 @@ func isNoBreak(line string) bool {
 
 // The names that were restored also behave as they did.
 func TestProgramOfTheFirstReleasePrintsTheSame(t *testing.T) {
+	first.install(t)
 	program, err := filepath.Abs("testdata/program/main.go")
 	require.NoError(t, err)
 	require.Equal(t, goRun(t, filepath.Dir(first.binary), program), goRun(t, ".", program))

@@ -198,7 +198,7 @@ func TestTopicIsLostDuringTheUpgrade(t *testing.T) {
 
 func TestTenThousandTopics(t *testing.T) {
 	const count = 10000
-	c := start(t, current, 1)
+	c := start(t, current, 1, "log.retention.check.interval.ms=300000")
 	ascending := make([]string, count)
 	for i := range ascending {
 		ascending[i] = fmt.Sprintf("t%06d", i)

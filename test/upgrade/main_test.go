@@ -5,6 +5,7 @@ package upgrade
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -27,7 +28,7 @@ import (
 
 // release is a version whose data, messages and interfaces every later one has to keep working.
 type release struct {
-	commit string
+	name, commit string
 	// level is the highest kbroker.version that it supports.
 	level int
 	// binary lies in a directory with the release's source.
@@ -35,16 +36,18 @@ type release struct {
 }
 
 var (
-	first    = &release{commit: "38909b043078b0493155c07a12064d94f9bee8d7", level: 0}
-	second   = &release{commit: "10da8db1b20a612bd53684a0d371a6f1a4e434e0", level: 1}
-	releases = []*release{first, second}
+	first    = &release{name: "38909b0", commit: "38909b043078b0493155c07a12064d94f9bee8d7", level: 0}
+	second   = &release{name: "10da8db", commit: "10da8db1b20a612bd53684a0d371a6f1a4e434e0", level: 1}
+	third    = &release{name: "8220a284", commit: "8220a284ddbad7bf36d00b1b1f53eaee5c273429", level: 3}
+	releases = []*release{first, second, third}
 )
-
-func (r *release) name() string { return r.commit[:7] }
 
 func forEachRelease(t *testing.T, test func(t *testing.T, r *release)) {
 	for _, r := range releases {
-		t.Run(r.name(), func(t *testing.T) { test(t, r) })
+		t.Run(r.name, func(t *testing.T) {
+			r.install(t)
+			test(t, r)
+		})
 	}
 }
 
@@ -58,6 +61,8 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	flag.StringVar(&current, "kbroker", "", "the binary to upgrade to; by default this tree is built")
+	flag.Parse()
 	code := 1
 	if err := build(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -74,20 +79,28 @@ func build() (err error) {
 	if workspace, err = kafka.NewWorkspace(); err != nil {
 		return err
 	}
-	if current, err = workspace.Broker(""); err != nil {
-		return err
+	if current == "" {
+		if current, err = workspace.Broker(""); err != nil {
+			return err
+		}
 	}
 	for _, r := range releases {
-		dir, err := kafka.Installed("kbroker-"+r.commit, func(dir string) error {
-			const script = `git -C ../.. archive -o "$2/source.tar" "$1" && cd "$2" && tar xf source.tar && go build -trimpath -o kbroker ./cmd/kbroker`
-			return kafka.Run(kafka.Command(context.Background(), "sh", "-c", script, "sh", r.commit, dir), io.Discard)
-		})
+		dir, err := kafka.CacheDir("kbroker-" + r.commit)
 		if err != nil {
-			return fmt.Errorf("build commit %s (a shallow clone needs git fetch --unshallow): %w", r.commit, err)
+			return err
 		}
 		r.binary = filepath.Join(dir, "kbroker")
 	}
 	return nil
+}
+
+// install builds a release when a test first needs it.
+func (r *release) install(t *testing.T) {
+	_, err := kafka.Installed("kbroker-"+r.commit, func(dir string) error {
+		const script = `git -C ../.. archive -o "$2/source.tar" "$1" && cd "$2" && tar xf source.tar && go build -trimpath -o kbroker ./cmd/kbroker`
+		return kafka.Run(kafka.Command(t.Context(), "sh", "-c", script, "sh", r.commit, dir), io.Discard)
+	})
+	require.NoError(t, err, "build commit %s; a shallow clone needs git fetch --unshallow", r.commit)
 }
 
 // cluster is a set of real nodes, each of which runs a release or the current binary.
@@ -96,12 +109,18 @@ type cluster struct {
 	t *testing.T
 	// founder is the binary with which the cluster began.
 	founder string
+	// uploaded and lastSchemaID are what useLevel3 has added.
+	uploaded     []string
+	lastSchemaID int
 }
 
 // prepare writes the configuration of a cluster and starts nothing. settings are key=value.
 func prepare(t *testing.T, binary string, nodes int, settings ...string) *cluster {
 	c, err := workspace.Prepare(t.Context(), kafka.Options{Binary: binary, Nodes: nodes})
 	require.NoError(t, err)
+	if hasLevel3(binary) {
+		enableLevel3(t, c.Nodes())
+	}
 	for _, n := range c.Nodes() {
 		require.NoError(t, n.Configure(append([]string{"log.cleaner.backoff.ms=100", "broker.heartbeat.interval.ms=500"}, settings...)...))
 	}
@@ -113,7 +132,7 @@ func prepare(t *testing.T, binary string, nodes int, settings ...string) *cluste
 		}
 		c.Close()
 	})
-	return &cluster{c, t, binary}
+	return &cluster{Cluster: c, t: t, founder: binary}
 }
 
 func start(t *testing.T, binary string, nodes int, settings ...string) *cluster {
@@ -124,6 +143,11 @@ func start(t *testing.T, binary string, nodes int, settings ...string) *cluster 
 
 // start runs stopped nodes at the same time, so that they find a quorum.
 func (c *cluster) start(binary string, nodes ...*kafka.Node) {
+	for _, r := range releases {
+		if r.binary == binary {
+			r.install(c.t)
+		}
+	}
 	var g errgroup.Group
 	for _, n := range nodes {
 		n.SetBinary(binary)

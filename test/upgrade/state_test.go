@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -41,6 +43,9 @@ func (c *cluster) populate() *kgo.Client {
 		c.run("user set alice")
 		c.run("quota set --user alice producer_byte_rate=1000000000")
 	}
+	if hasLevel3(c.founder) {
+		c.populateLevel3()
+	}
 
 	require.NoError(t, c.beginTransaction("committed").EndTransaction(ctx, kgo.TryCommit))
 	require.NoError(t, c.beginTransaction("aborted").EndTransaction(ctx, kgo.TryAbort))
@@ -61,20 +66,32 @@ func (c *cluster) beginTransaction(id string) *kgo.Client {
 
 // compact makes a topic with a leader on every node, deletes a key in each partition, and waits until the tombstones are gone.
 // They go only after every replica has reported its progress and learnt the limit.
-func (c *cluster) compact(topic string) {
-	nodes := len(c.Nodes())
+func (c *cluster) compact(topic string, configs ...string) {
+	c.createCompacted(topic, configs...)
+	c.deleteKey(topic)
+	c.awaitValues(topic, "kept", "last")
+}
+
+func (c *cluster) createCompacted(topic string, configs ...string) {
 	c.run("topic create %s --partitions %d --replication-factor %[2]d --config cleanup.policy=compact --config segment.ms=1 "+
-		"--config delete.retention.ms=1 --config min.cleanable.dirty.ratio=0.001", topic, nodes)
+		"--config delete.retention.ms=1 --config min.cleanable.dirty.ratio=0.001%s", topic, len(c.Nodes()), strings.Join(append([]string{""}, configs...), " --config "))
+}
+
+// deleteKey writes a value, its tombstone and two other keys to each partition.
+func (c *cluster) deleteKey(topic string) {
 	cl, begin := c.client(), time.Now().Add(-time.Hour)
-	var want []string
-	for p := range int32(nodes) {
+	for p := range int32(len(c.Nodes())) {
 		for i, r := range []kgo.Record{{Key: []byte("k"), Value: []byte("deleted")}, {Key: []byte("k")}, *kgo.KeyStringRecord("a", "kept"), *kgo.KeyStringRecord("b", "last")} {
 			r.Topic, r.Partition, r.Timestamp = topic, p, begin.Add(time.Duration(i)*time.Second)
 			require.NoError(c.t, cl.ProduceSync(c.t.Context(), &r).FirstErr())
 			time.Sleep(20 * time.Millisecond) // a follower that fetches two records at once puts them into one segment
 		}
-		want = append(want, "kept", "last")
 	}
+}
+
+// awaitValues waits until each partition has these values.
+func (c *cluster) awaitValues(topic string, each ...string) {
+	want := slices.Repeat(each, len(c.Nodes()))
 	c.eventually(func(t *assert.CollectT) { require.Equal(t, want, values(c.read(topic, false))) })
 }
 
@@ -117,6 +134,9 @@ func (c *cluster) capture() (s state) {
 	if c.founder != first.binary {
 		note(c.run("user list alice"), c.run("quota list"))
 	}
+	if hasLevel3(c.founder) {
+		c.captureLevel3(note)
+	}
 	c.run("audit --topic compacted") // fails when replicas differ
 	require.NoError(t, json.Unmarshal([]byte(c.run("compaction describe compacted --json")), &s.limits))
 	return s
@@ -126,6 +146,9 @@ func (c *cluster) capture() (s state) {
 func (c *cluster) requireState(want state) {
 	c.t.Helper()
 	require.Equal(c.t, want.facts, c.capture().facts)
+	if hasLevel3(c.founder) {
+		c.useLevel3()
+	}
 	c.eventually(func(t *assert.CollectT) { // a new leader learns the limits with its first exchange
 		now := c.capture().limits
 		require.Len(t, now, len(c.Nodes()))

@@ -30,7 +30,7 @@ var rewrite = flag.Bool("rewrite", false, "record the surface of the releases an
 func TestReleasedSurfaceStillWorks(t *testing.T) {
 	now := surfaceOf(t, current)
 	forEachRelease(t, func(t *testing.T, r *release) {
-		file := "testdata/surface-" + r.name() + ".txt"
+		file := "testdata/surface-" + r.name + ".txt"
 		if *rewrite {
 			lines := slices.Sorted(maps.Keys(surfaceOf(t, r.binary)))
 			require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
@@ -56,13 +56,16 @@ func surfaceOf(t *testing.T, binary string) surface {
 	console := fmt.Sprint("127.0.0.1:", ports[0])
 	c, s := start(t, binary, 1, "http.listener="+console), surface{}
 	c.populate()
-	defer c.startLoad().finish()
 	s.addCommand(t, binary)
+	defer c.startLoad().finish()
 	s.addOutputs(c, binary)
 	s.addKeys(c)
 	s.addMetrics(t, console)
 	if binary != first.binary {
-		s.addRoutes(t, console)
+		s.addRoutes(t, console, routes...)
+	}
+	if hasLevel3(binary) {
+		s.addRoutes(t, console, "/api/tier", "/api/schemas")
 	}
 	versions, err := c.admin().ApiVersions(t.Context())
 	require.NoError(t, err)
@@ -139,10 +142,25 @@ var laterCommandLines = []string{
 	"takeover status",
 }
 
+// level3CommandLines are those that the first two releases lack.
+var level3CommandLines = []string{
+	"scrub",
+	"compaction describe held missed",
+	"group describe cache",
+	"tier describe tiered --replicas",
+	"tier check tiered",
+	"schema list --deleted",
+	"schema describe orders",
+	"schema show orders@1",
+	"schema diff orders",
+	"schema compatibility orders",
+	"schema delete orders@1",
+}
+
 // routes are pages of the HTTP listener that the first release lacks.
 var routes = []string{"/api/session", "/api/health", "/api/brokers", "/api/topics", "/api/groups", "/api/compaction", "/api/transactions"}
 
-func (s surface) addRoutes(t *testing.T, console string) {
+func (s surface) addRoutes(t *testing.T, console string, routes ...string) {
 	for _, route := range routes {
 		var v any
 		require.NoError(t, json.Unmarshal(get(t, console, route), &v), route)
@@ -172,6 +190,9 @@ func (s surface) addOutputs(c *cluster, binary string) {
 	lines := commandLines
 	if binary != first.binary {
 		lines = slices.Concat(lines, laterCommandLines)
+	}
+	if hasLevel3(binary) {
+		lines = slices.Concat(lines, level3CommandLines)
 	}
 	for _, line := range lines {
 		out, err := c.try(binary, "%s --json", line)

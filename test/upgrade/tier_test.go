@@ -17,6 +17,9 @@ import (
 // it, as in a directory that was copied elsewhere, so only the mark of the log stands in the way.
 func TestReleaseRefusesALogThatIsPartlyInATier(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r *release) {
+		if hasLevel3(r.binary) {
+			t.Skip("this release has tiered storage")
+		}
 		c := start(t, r.binary, 1)
 		n := c.Nodes()[0]
 		_, err := c.admin().CreateTopic(t.Context(), 1, 1, nil, "t")

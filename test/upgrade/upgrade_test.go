@@ -116,12 +116,12 @@ func testBrokerThatIsNoController(t *testing.T, r *release) {
 	c.commit(open)
 }
 
-// A cluster of the first release that went through the second has the repairs and records of both in its metadata.
+// A cluster of the first release that went through the later ones has the repairs and records of all in its metadata.
 func TestUpgradeThroughEveryRelease(t *testing.T) {
 	c := start(t, first.binary, 1)
 	open := c.populate()
 	before := c.capture()
-	for _, binary := range []string{second.binary, current} {
+	for _, binary := range []string{second.binary, third.binary, current} {
 		c.restart(binary)
 		c.eventually(func(t *assert.CollectT) {
 			_, err := c.try(binary, "feature upgrade")

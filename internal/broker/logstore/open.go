@@ -93,7 +93,7 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 	}
 	o.Recoveries = recoveries
 	p, err := l.openFolder(ctx, h.dir, h.path, o)
-	if err == nil && p.LogStartOffset() > o.LogStartOffset {
+	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
 	}
 	return p, err

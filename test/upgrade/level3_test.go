@@ -26,7 +26,7 @@ func enableLevel3(t *testing.T, nodes []*kafka.Node) {
 	ports, err := kafka.FreePorts(len(nodes))
 	require.NoError(t, err)
 	for i, n := range nodes {
-		require.NoError(t, n.Configure(fmt.Sprint("schema.registry.listener=127.0.0.1:", ports[i]),
+		require.NoError(t, n.Configure(fmt.Sprint("schema.registry.listener=127.0.0.1:", ports[i]), fmt.Sprint("schema.registry.topic.replication.factor=", len(nodes)),
 			"remote.log.storage.system.enable=true", "remote.log.storage.url=file://"+store, "remote.log.manager.task.interval.ms=200",
 			"remote.log.delete.grace.ms=200", "log.retention.check.interval.ms=500", "log.initial.task.delay.ms=0"))
 	}

@@ -72,7 +72,7 @@ func TestFaultOfOneFileStallsNoOtherPartition(t *testing.T) {
 					time.Sleep(500 * time.Millisecond)
 				}
 				c.awaitSegment(original, 3, 4)
-				if strings.HasPrefix(name, "cut") {
+				if name != "stale handle" { // a log that misses a file is opened again
 					c.awaitSegment(original, 2)
 				} else {
 					require.ErrorContains(t, c.nodes[2].stop(), "t-0 is offline", "such an error tells nothing of what is damaged")

@@ -130,7 +130,8 @@ func TestSettingsThatStoredValuesOverrideAreReported(t *testing.T) {
 		c.follow(health, `config alter broker default --set \S+`)
 		c.follow(health, `config alter broker default --delete \S+`)
 		c.follow(health, `config alter broker 2 --delete \S+`)
-		require.NotContains(t, c.expectCommand(0, "health"), "warning")
+		health = c.expectCommand(0, "health", "the brokers differ in log.retention.ms") // the setting of node 2 is in effect now
+		require.Equal(t, 1, strings.Count(health, "warning"), health)
 		require.EqualValues(t, 2, c.nodes[2].node.settings.Current().Cleaner.Threads)
 	})
 }

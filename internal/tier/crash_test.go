@@ -11,12 +11,14 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
+
 
 // busy makes a leader of six segments upload, write pages, drop locally, apply retention and delete objects.
 const busy = "retention.bytes=576 local.retention.bytes=144"
@@ -111,7 +113,7 @@ func TestTierWinsOverALeaderThatLacksIt(t *testing.T) {
 			r.write(5)
 			empty, err := r.log.CreateCleaned(8)
 			require.NoError(r.T, err)
-			require.NoError(r.T, r.log.Replace(r.log.Generation(), r.log.Segments()[4:5], []*segment.Segment{empty}))
+			require.NoError(r.T, r.log.By(removal.Operator("a test")).Replace(r.log.Generation(), r.log.Segments()[4:5], []*segment.Segment{empty}))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

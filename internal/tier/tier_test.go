@@ -11,10 +11,12 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/protocol/record"
 )
+
 
 // segmentBytes is the size of a segment of rig.write.
 const segmentBytes = 144
@@ -127,7 +129,7 @@ func TestDeletedRecordsLeaveTheManifestAtOnceAndTheStoreAfterTheGrace(t *testing
 	run(t, "", func(r *rig) {
 		r.elect(Leadership{})
 		r.write(2)
-		require.NoError(t, r.log.SetLogStartOffset(3))
+		require.NoError(t, r.log.By(removal.Operator("a test")).SetLogStartOffset(3))
 		r.LogStartMoved()
 		time.Sleep(grace - time.Second)
 		require.EqualValues(t, 3, r.stored().LogStart)
@@ -137,7 +139,7 @@ func TestDeletedRecordsLeaveTheManifestAtOnceAndTheStoreAfterTheGrace(t *testing
 
 		r.append(record.Options{})
 		r.append(record.Options{})
-		require.NoError(t, r.log.SetLogStartOffset(5))
+		require.NoError(t, r.log.By(removal.Operator("a test")).SetLogStartOffset(5))
 		r.seal()
 		require.Equal(t, []int64{5, 5, 6}, r.offsets(), "the start has passed the end of the tier")
 		r.requireWhole(6)

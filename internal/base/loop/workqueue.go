@@ -181,6 +181,7 @@ func (q *WorkQueue[K]) forgetLocked(it *workItem[K]) {
 // requestLocked replaces the request of an item, unless that comes first.
 func (q *WorkQueue[K]) requestLocked(it *workItem[K], in *workHeap[K], order int64) {
 	if it.in == in && it.order <= order || it.in == &q.mu.due && in == &q.mu.timed {
+		q.dispatchLocked() // more workers may be allowed by now
 		return
 	}
 	if it.in != nil && !it.running {

@@ -10,7 +10,7 @@ RUN go mod download
 COPY . .
 # Without this argument the version comes from git. The context lacks the tests and the manual, so git cannot tell what is modified.
 ARG VERSION
-RUN env -u VERSION GOFLAGS=-buildvcs=false make build ${VERSION:+"VERSION=$VERSION"}
+RUN [ -n "$VERSION" ] || unset VERSION; GOFLAGS=-buildvcs=false make build
 
 FROM debian:stable-slim
 # OAuth providers and object stores need the certificate authorities. Health checks for the other images call the programs.

@@ -116,7 +116,7 @@ func TestDockerfileHasTheRightGo(t *testing.T) {
 	require.Contains(t, string(dockerfile), "FROM golang:"+string(version[1])+" ")
 }
 
-// The build step runs here with stand-ins for make and git.
+// The build step runs here with a stand-in for make, which asks git only if VERSION is not set at all.
 func TestImageTakesItsVersionFromGitUnlessOneIsGiven(t *testing.T) {
 	shell, err := exec.LookPath("sh")
 	if err != nil {
@@ -125,17 +125,14 @@ func TestImageTakesItsVersionFromGitUnlessOneIsGiven(t *testing.T) {
 	dockerfile, err := os.ReadFile("Dockerfile")
 	require.NoError(t, err)
 	step := regexp.MustCompile(`(?m)^RUN (.*make build.*)`).FindSubmatch(dockerfile)[1]
-	for _, c := range []struct{ argument, git, want string }{
-		{"v2.0.0", "echo v1.0.0-3-gabc", "v2.0.0"}, {"", "echo v1.0.0-3-gabc", "v1.0.0-3-gabc"}, {"", "exit 128", "unknown"},
-	} {
+	for argument, want := range map[string]string{"v2.0.0": "build v2.0.0\n", "": "build unset\n"} {
 		bin := t.TempDir()
-		require.NoError(t, os.WriteFile(filepath.Join(bin, "make"), []byte("#!/bin/sh\necho \"$@\"\n"), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(bin, "git"), []byte("#!/bin/sh\n"+c.git+"\n"), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(bin, "make"), []byte("#!/bin/sh\necho \"$@\" ${VERSION-unset}\n"), 0o755))
 		cmd := exec.Command(shell, "-c", string(step))
-		cmd.Env = []string{"PATH=" + bin, "VERSION=" + c.argument}
+		cmd.Env = []string{"PATH=" + bin, "VERSION=" + argument}
 		out, err := cmd.Output()
 		require.NoError(t, err)
-		require.Equal(t, "build VERSION="+c.want+"\n", string(out))
+		require.Equal(t, want, string(out))
 	}
 }
 

@@ -122,7 +122,6 @@ func (x ACLIndex) Contains(principal identity.Principal, addr netip.Addr, test f
 			visitRules(patterns.prefixed, p.Type, addr, visit)
 			return found
 		})
-
 	}
 	return found
 }
@@ -139,5 +138,4 @@ func visitRules(rules *rulesByAddress, principalType string, addr netip.Addr, vi
 			}
 		}
 	})
-
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-
 // busy makes a leader of six segments upload, write pages, drop locally, apply retention and delete objects.
 const busy = "retention.bytes=576 local.retention.bytes=144"
 

@@ -36,7 +36,7 @@ func (c *chaos) report() {
 	}
 	c.t.Logf("kbroker health says:\n%s", health)
 	c.quit()
-	kept, err := os.MkdirTemp("", fmt.Sprintf("kbroker-chaos-%d-", c.seed)) //nolint:usetesting // it outlives the test
+	kept, err := os.MkdirTemp("", fmt.Sprintf("kbroker-chaos-%d-", c.seed)) // it outlives the test
 	if err == nil {
 		history := strings.Join(append(c.history, health), "\n")
 		err = errors.Join(copyTree(c.dir+"/.", kept), os.WriteFile(filepath.Join(kept, "history.txt"), []byte(history), 0o600))

@@ -78,14 +78,15 @@ func NewWorkQueue[K comparable](g *Group, o WorkOptions[K]) *WorkQueue[K] {
 func (q *WorkQueue[K]) Start(ctx context.Context) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.mu.ctx = ctx
+	q.mu.ctx = ctx //nolint:fatcontext // it is stored, not derived
 	q.group.Go(q.o.Name, func() {
 		for alive := true; alive; {
 			alive = q.group.Sleep(ctx, q.passDeadlines(), q.clock)
 		}
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		q.mu.ctx = nil // Group.Wait may return from now on, so no worker may be started
+		// Group.Wait may return from now on, so no worker may be started.
+		q.mu.ctx = nil //nolint:fatcontext // nothing is derived
 	})
 }
 

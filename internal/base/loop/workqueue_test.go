@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -128,5 +129,25 @@ func TestNoRequestIsLostAndNoKeyRunsTwiceAtATime(t *testing.T) {
 			require.Empty(t, q.mu.items)
 		}
 		require.Equal(t, 3, most)
+	})
+}
+
+func TestARepeatedRequestUsesAWorkerThatIsAllowedByNow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g Group
+		var extra, running atomic.Int32
+		q := NewWorkQueue(&g, WorkOptions[string]{
+			Workers: func() int { return 1 + int(extra.Load()) },
+			Run:     func(ctx context.Context, _ string) { running.Add(1); <-ctx.Done() },
+		})
+		q.Start(t.Context())
+		t.Cleanup(g.Wait)
+		q.Add("first")
+		for want := range int32(2) {
+			extra.Store(want)
+			q.Add("second")
+			synctest.Wait()
+			require.Equal(t, want+1, running.Load())
+		}
 	})
 }

@@ -60,7 +60,7 @@ func (s *LogScrub) Step(ctx context.Context, maxBytes int64) (res partition.Scru
 		return err
 	})
 	if l.Deleted() || ctx.Err() != nil {
-		return partition.ScrubResult{Done: l.Deleted()}, nil
+		return partition.ScrubResult{Done: l.Deleted()}, nil //nolint:nilerr // a canceled step is no failure
 	}
 	l.HandleError(err)
 	l.s.scrubbed.Add(res.Bytes)

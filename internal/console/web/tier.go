@@ -49,7 +49,7 @@ func (c *call) tieredBytes(ctx context.Context) map[string]int64 {
 	}
 	sizes := map[string]int64{}
 	for i := range d.Partitions {
-		sizes[d.Partitions[i].Partition.Topic] += max(d.Partitions[i].TieredBytes, 0)
+		sizes[d.Partitions[i].Topic] += max(d.Partitions[i].TieredBytes, 0)
 	}
 	return sizes
 }

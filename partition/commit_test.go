@@ -208,3 +208,20 @@ func TestAWrongDigitInTheTierMarkMovesNoStart(t *testing.T) {
 		require.Equal(t, []int64{right.LogStart, right.LocalStart}, b.starts())
 	}
 }
+
+func TestATieredLogThatHasLostItsMarkAndManifestKeepsItsStart(t *testing.T) {
+	b := uploadedBench(t)
+	local := b.part.Segments()[1].Base()
+	b.dropLocal(local)
+	mark, _ := b.part.TierMark()
+	require.NoError(t, b.part.Close())
+	b.remove(filepath.Join(dir, mark.FileName()))
+	require.NoError(t, seglog.DropPlan(b.mem, dir))
+	b.cfg.Tier.Enabled = true
+	b.open(true)
+	b.outlives(func() {
+		require.Zero(t, b.part.LogStartOffset())
+		require.Len(t, b.part.Damage(), 1)
+		require.Equal(t, local, b.part.Damage()[0].To)
+	})
+}

@@ -53,7 +53,7 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 		return err
 	}
 	defer func() { p.checks.opening = nil }()
-	logStart, start := reconcileStarts(o.LogStartOffset, p.FirstSegmentBase(), m, p.manifest.mark.Load())
+	logStart, start := reconcileStarts(o.LogStartOffset, p.FirstSegmentBase(), m, p.manifest.mark.Load(), o.Config.Tier.Enabled)
 	if err := p.expect(m, o, start); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, ifEmpty := reconcileStarts(o.LogStartOffset, 0, m, nil)
+	_, ifEmpty := reconcileStarts(o.LogStartOffset, 0, m, nil, false)
 	log, others, err := seglog.Open(&p.in, ifEmpty, &p.mu.Mutex)
 	if err != nil {
 		return nil, err
@@ -148,8 +148,11 @@ func (p opener) expect(m *manifest, o *Options, start int64) error {
 		return nil
 	}
 	opening.lost = append(opening.lost, segment.Hole{From: start, To: first})
-	// A summary lists no segments, so after a crash the empty segment would look like the work of compaction.
-	if unlisted && m != nil && first <= m.GapsBelow {
+	// Without a list of the segments, after a crash the empty segment would look like the work of compaction.
+	if m == nil {
+		m = p.manifestFrom(seglog.Summary{Start: start, End: start, GapsBelow: math.MaxInt64})
+	}
+	if unlisted && first <= m.GapsBelow {
 		m.Damage = append(m.Damage, [2]int64{start, first})
 		if err := p.manifest.storeDurably(m); err != nil {
 			return err

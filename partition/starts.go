@@ -30,13 +30,13 @@ func reconcileMarks(found []seglog.TierMark, m *manifest) (mark seglog.TierMark,
 
 // reconcileStarts returns the log start and the local start that the files of a log give. m and mark may be nil. The first segment
 // counts only if nothing else says where the disk begins: otherwise lost segments would pass for retention, and the other replicas
-// would delete their copies (partition.P10).
-func reconcileStarts(checkpoint, firstSegment int64, m *manifest, mark *seglog.TierMark) (logStart, local int64) {
+// would delete their copies (partition.P10). It never counts in a tiered topic, where the tier would be deleted too.
+func reconcileStarts(checkpoint, firstSegment int64, m *manifest, mark *seglog.TierMark, tiered bool) (logStart, local int64) {
 	local = max(0, checkpoint)
 	if m != nil {
 		local = max(local, m.Start) // the checkpoint may be lost or old
 	}
-	if m == nil && mark == nil { // mutant: ignore-lost-start
+	if m == nil && mark == nil && !tiered { // mutant: ignore-lost-start
 		local = max(local, firstSegment)
 	}
 	if mark == nil || local > mark.LocalStart {

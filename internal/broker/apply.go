@@ -195,6 +195,7 @@ func (b *Broker) openAssigned(d *metadata.Delta) int {
 				Name: r.tp, TopicID: t.topic.ID, Incarnation: p.Incarnation(b.o.NodeID), AssignedDir: p.Directory(b.o.NodeID), Config: cfg, Owner: r,
 				ReplaceLost: b.mayReplaceLostLog(d.New, t.topic, r.tp.Partition),
 				InSync:      slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), b.o.NodeID),
+				Lost:        b.missingFilesReporter(r.tp, p),
 			})
 		}
 	}

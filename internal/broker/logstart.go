@@ -47,6 +47,7 @@ func (r *replica) compareLogStart(follower int32, start int64) {
 	r.role.RUnlock()
 	if _, inDoubt := r.stored.ConfirmedLogStart(); !inDoubt {
 		r.wakeReaders(anything)
+		r.wakeTier()
 	}
 }
 

@@ -196,3 +196,20 @@ func TestAbortedRecordsStayAbortedWhenTheyAreFetchedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOnlyReplicaReportsLostSegmentsOnce(t *testing.T) {
+	for _, lost := range [][2]int{{0, 4}, {24, 28}} {
+		run(t, func(t *testing.T) {
+			c := newCluster(t, 1)
+			c.createTopic("t", []int32{1}, "internal.segment.bytes", "150")
+			c.write(28)
+			c.stopInTurn(1)
+			c.nodes[1].deleteByHand(lost[0], lost[1])
+			for range 2 {
+				c.startInTurn(1)
+				require.Equal(t, 1, strings.Count(fmt.Sprint(c.lossKinds()), "missing_files"), "%v", lost)
+				c.stopInTurn(1)
+			}
+		})
+	}
+}

@@ -40,7 +40,7 @@ func TestStopBeforeTheLogsAreOpenedChangesNothing(t *testing.T) {
 		require.True(t, n.beginAndStop(), "a clean stop stays one")
 		d, err := logdir.Open(n.fs, "data")
 		require.NoError(t, err)
-		require.Equal(t, logdir.CleanShutdown{Clean: true, BrokerEpoch: epoch}, d.CleanShutdown())
+		require.Equal(t, logdir.CleanShutdown{Clean: true, BrokerEpoch: epoch, ExactStarts: true}, d.CleanShutdown())
 		require.NoError(t, d.Close(true, -1))
 	})
 }

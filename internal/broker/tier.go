@@ -125,6 +125,9 @@ type tieredReplica struct {
 // Log implements tier.Replica.
 func (t tieredReplica) Log() *partition.Partition { return t.r.log() }
 
+// ConfirmedLogStart implements tier.Replica.
+func (t tieredReplica) ConfirmedLogStart() (int64, bool) { return t.r.stored.ConfirmedLogStart() }
+
 // HandleError implements tier.Replica.
 func (t tieredReplica) HandleError(err error) { t.r.stored.HandleError(err) }
 

@@ -155,6 +155,9 @@ func (p *Partition) mayWrite(t *term, l *loaded) error {
 	if err := t.deposedBy(l.Manifest); err != nil {
 		return err
 	}
+	if _, inDoubt := p.replica.ConfirmedLogStart(); inDoubt { // the other replicas would adopt it from the manifest
+		return errors.New("the log start has to be compared with all other replicas first; start or remove those that are offline")
+	}
 	return divergence(p.replica.Log(), l.Manifest)
 }
 

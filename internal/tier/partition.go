@@ -29,6 +29,8 @@ var (
 type Replica interface {
 	// Log returns the log for reading. The result changes when the log moves to another directory.
 	Log() *partition.Partition
+	// ConfirmedLogStart returns the offset below which records were deleted on purpose. inDoubt is set if the log starts above it.
+	ConfirmedLogStart() (offset int64, inDoubt bool)
 	// HandleError takes an error of the log, which may have gone offline.
 	HandleError(err error)
 	// Change runs fn while the log stays where it is, and tells those who depend on its bounds. It fails if the replica

@@ -53,6 +53,7 @@ type rig struct {
 	bucket, store *memstore.Store
 	cfg           config.Tier
 	epoch         int32
+	startInDoubt  atomic.Bool
 	wrongClock    atomic.Bool
 	flushes       sync.WaitGroup
 }
@@ -240,4 +241,11 @@ func (x rigReplica) RequestFlush() {
 			x.r.Flushed()
 		}
 	})
+}
+
+func (x rigReplica) ConfirmedLogStart() (int64, bool) {
+	if x.r.startInDoubt.Load() {
+		return 0, true
+	}
+	return x.r.log.LogStartOffset(), false
 }

@@ -138,7 +138,8 @@ func (p *Partition) writeClaimInTurn(ctx context.Context, t *term, l *loaded) (*
 	next := l.Clone()
 	if !l.Exists() {
 		next.Owner = p.m.o.Store.Owner()
-		next.StartAt(p.replica.Log().LogStartOffset(), 0)
+		start, _ := p.replica.ConfirmedLogStart()
+		next.StartAt(start, 0)
 	}
 	next.Topic = p.name.Topic
 	next.Claim = manifest.Claim{Number: l.Claim.Number + 1, Broker: p.m.o.NodeID, LeaderEpoch: t.epoch}

@@ -17,7 +17,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-
 // segmentBytes is the size of a segment of rig.write.
 const segmentBytes = 144
 
@@ -346,5 +345,22 @@ func TestAWrongClockDeletesNothingByTime(t *testing.T) {
 		r.wrongClock.Store(false)
 		settle()
 		require.EqualValues(t, 3, r.m.stats.deletes.Load())
+	})
+}
+
+func TestALogStartInDoubtDoesNotReachTheManifest(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.write(3)
+		require.NoError(t, r.log.By(removal.Operator("a test")).SetLogStartOffset(2))
+		r.startInDoubt.Store(true)
+		r.elect(Leadership{Epoch: 1, Recovering: true})
+		settle()
+		require.Zero(t, r.stored().LogStart)
+		require.Contains(t, r.problem(), "compared with all other replicas")
+
+		r.startInDoubt.Store(false)
+		settle()
+		require.Equal(t, []int64{2, 2, 6}, r.offsets())
+		r.requireWhole(6)
 	})
 }

@@ -21,10 +21,12 @@ const (
 	Truncation Kind = "truncation"
 	// GivenUp is the removal of damaged records that no replica has. An operator has asked for it.
 	GivenUp Kind = "given_up"
+	// MissingFiles means that the only replica has lost segments while its broker was stopped.
+	MissingFiles Kind = "missing_files"
 )
 
 // Kinds lists all kinds.
-var Kinds = []Kind{UncleanElection, EmptyLeader, IncompleteLeader, Truncation, GivenUp}
+var Kinds = []Kind{UncleanElection, EmptyLeader, IncompleteLeader, Truncation, GivenUp, MissingFiles}
 
 // summary says what has happened.
 func (k Kind) summary() string {
@@ -39,6 +41,8 @@ func (k Kind) summary() string {
 		return "a follower removed committed records that its new leader does not have"
 	case GivenUp:
 		return "damaged records that no replica has were given up"
+	case MissingFiles:
+		return "the only replica has lost segments while its broker was stopped"
 	}
 	return "records may be lost"
 }
@@ -64,7 +68,7 @@ func (e Event) String() string {
 		return where + " (offsets unknown)"
 	case e.Committed <= e.From:
 		return fmt.Sprintf("%s (offsets from %d on)", where, e.From)
-	case e.Kind == Truncation || e.Kind == GivenUp:
+	case e.Kind == Truncation || e.Kind == GivenUp || e.Kind == MissingFiles:
 		return fmt.Sprintf("%s (offsets %d to %d)", where, e.From, e.Committed-1)
 	}
 	return fmt.Sprintf("%s (offsets %d to at least %d)", where, e.From, e.Committed-1)

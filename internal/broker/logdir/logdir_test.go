@@ -131,7 +131,7 @@ func TestCleanShutdownIsConsumed(t *testing.T) {
 	require.Equal(t, `{"version":0,"brokerEpoch":17,"crc32c":"46a4d07c"}`, string(text))
 
 	d = open(t, fsys)
-	require.Equal(t, CleanShutdown{Clean: true, BrokerEpoch: 17}, d.CleanShutdown())
+	require.Equal(t, CleanShutdown{Clean: true, BrokerEpoch: 17, ExactStarts: true}, d.CleanShutdown())
 	crashed := fsys.CrashClone(1, 0)
 	d2, err := Open(crashed, "/d")
 	require.NoError(t, err)

@@ -158,6 +158,8 @@ type CleanShutdown struct {
 	Clean bool
 	// BrokerEpoch is the epoch of that process, or -1 if it is unknown.
 	BrokerEpoch int64
+	// ExactStarts is set if the checkpoint lists every log start, which Apache Kafka and releases before 0.4.0 do not.
+	ExactStarts bool
 }
 
 type cleanJSON struct {
@@ -185,7 +187,7 @@ func takeCleanShutdown(fsys vfs.FS, dir string) (CleanShutdown, error) {
 	}
 	var j cleanJSON
 	if json.Unmarshal(b, &j) == nil && (j.Checksum == "" || j == newCleanJSON(j.BrokerEpoch)) {
-		c = CleanShutdown{Clean: true, BrokerEpoch: j.BrokerEpoch}
+		c = CleanShutdown{Clean: true, BrokerEpoch: j.BrokerEpoch, ExactStarts: j.Checksum != ""}
 	}
 	if err := fsys.Remove(name); err != nil {
 		return c, fmt.Errorf("%s cannot be removed: %w", name, err)

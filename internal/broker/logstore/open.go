@@ -25,6 +25,8 @@ type Spec struct {
 	ReplaceLost bool
 	// InSync is set if the controller believes that the replica has the committed records.
 	InSync bool
+	// Lost, if set, is told of the offsets that the log had at its clean shutdown and lacks now. It may be called from any goroutine.
+	Lost func(from, to int64)
 	// Config returns the settings of the topic. An error leaves the log offline. It may be called from any goroutine.
 	Config func() (*config.Topic, error)
 	Owner  Owner
@@ -95,6 +97,15 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 	p, err := l.openFolder(ctx, h.dir, h.path, o)
 	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
+	}
+	if err == nil && spec.Lost != nil && o.CleanShutdown && !h.isNew {
+		listed := h.dir.CleanShutdown().ExactStarts && h.dir.checkpoints[incarnations].checked && h.dir.saved(logStarts) != nil
+		if listed && p.LogStartOffset() > o.LogStartOffset {
+			spec.Lost(o.LogStartOffset, p.LogStartOffset())
+		}
+		if p.LogEndOffset() < o.HighWatermark {
+			spec.Lost(p.LogEndOffset(), o.HighWatermark)
+		}
 	}
 	return p, err
 }

@@ -107,7 +107,7 @@ func (c *copier) findConflicts(ctx context.Context) error {
 		switch other := cmp.Or(c.target.version(v.subject, v.Version), byID[idOf(v)]); {
 		case other == nil:
 		case other.ID != v.ID:
-			c.problem("%v has id %d in the source, and id %d in the target", v, v.ID, other.ID)
+			c.problem("%v has id %d in the source, and id %d in the target: delete it there permanently, and copy with --force", v, v.ID, other.ID)
 		default:
 			same, err := c.sameSchema(ctx, v, other)
 			if err != nil {
@@ -297,7 +297,11 @@ func (c *copier) verify(context.Context) error {
 			c.problem("the settings of %s differ: %s", describeScope(name), advice)
 		}
 		for _, v := range c.target[name].versions {
-			if !v.deleted && c.source.version(name, v.Version) == nil {
+			switch {
+			case v.deleted || c.source.version(name, v.Version) != nil:
+			case !slices.ContainsFunc(c.source[name].versions, func(own *storedVersion) bool { return own.Version > v.Version }):
+				c.problem("only the target has %v, so the latest versions differ: delete it there, unless clients use the target already", v)
+			default:
 				c.Warnings = append(c.Warnings, fmt.Sprintf("only the target has %v", v))
 			}
 		}

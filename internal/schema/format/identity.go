@@ -29,6 +29,8 @@ func (s *Schema) Key(normalize bool) Key {
 // Identity is the little that must be kept of a parsed schema to recognize it.
 type Identity struct {
 	canonical, normalized Key
+	// sorted differs from normalized in keeping the spelling of numbers. It is zero for Protobuf.
+	sorted Key
 	// respelled is set if the text may not have the order of properties that its client has sent. Some registries always sort them.
 	respelled bool
 	shape     *protobuf.Shape
@@ -43,7 +45,8 @@ func (s *Schema) Identity() *Identity {
 	if p, ok := s.parsed.(*protobuf.Schema); ok {
 		id.respelled, id.shape = true, p.Shape()
 	} else {
-		id.respelled = s.text != s.Text(false) || s.text == s.Text(true)
+		sorted := s.Text(true)
+		id.respelled, id.sorted = s.text != s.Text(false) || s.text == sorted, sha256.Sum256([]byte(sorted))
 	}
 	for _, name := range s.parsed.Names() {
 		id.names = append(id.names, maphash.String(nameSeed, name))
@@ -65,7 +68,7 @@ const (
 	Different Likeness = iota
 	// Stripped means that another registry has stored this Protobuf schema without parts that records do not need, such as options.
 	Stripped
-	// Rearranged Protobuf schemas have the same declarations in another order or spelling.
+	// Rearranged schemas have the same declarations in another order or spelling.
 	Rearranged
 	// Normalized schemas have the same normalized text.
 	Normalized
@@ -79,6 +82,9 @@ func (id *Identity) Like(stored *Identity, normalize bool) Likeness {
 	case id.canonical == stored.canonical:
 		return Identical
 	case id.normalized == stored.normalized && (normalize || stored.respelled):
+		if id.sorted != stored.sorted { // such versions may have ids of their own, so the exact one must win
+			return Rearranged
+		}
 		return Normalized
 	case id.shape == nil || stored.shape == nil:
 	case id.shape.Equal(stored.shape):

@@ -65,3 +65,14 @@ func TestChangedSchemasStayApart(t *testing.T) {
 		assert.Equal(t, Different, parseProto(t, c.sent).Identity().Like(parseProto(t, c.stored).Identity(), true), what)
 	}
 }
+
+func TestAnotherOrderIsCloserThanAnotherSpellingOfANumber(t *testing.T) {
+	of := func(text string) *Identity {
+		s, err := Parse(Source{Type: JSON, Text: text}, nil)
+		require.NoError(t, err)
+		return s.Identity()
+	}
+	sent := of(`{"type":"number","maximum":1}`)
+	assert.Equal(t, Normalized, sent.Like(of(`{"maximum":1,"type":"number"}`), false))
+	assert.Equal(t, Rearranged, sent.Like(of(`{"maximum":1.0,"type":"number"}`), false))
+}

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"strings"
 
@@ -20,6 +21,10 @@ func (r resolver) checkMessage(message protoreflect.MessageDescriptor, v *jsontr
 		return r.checkValue(message.Fields().Get(0), v)
 	}
 	switch message.FullName() {
+	case "google.protobuf.Timestamp":
+		if strings.Contains(v.Text, ",") { // protojson would not count the digits after it, and cut them off
+			return source.Because("write the fraction of %s with a point", v.Brief())
+		}
 	case anyName:
 		return r.checkAny(v)
 	case "google.protobuf.Value", "google.protobuf.Struct", "google.protobuf.ListValue":
@@ -69,7 +74,7 @@ func (r resolver) checkAny(v *jsontree.Value) []source.Reason {
 	}
 	found := r.known(url.Text)
 	switch {
-	case found == nil && (len(v.Names) != 2 || !content.Is(jsontree.String)):
+	case found == nil && (len(v.Names) != 2 || !content.Is(jsontree.String) || !isBase64(content.Text)):
 		return source.Because(`the schema does not import the type %s, so give its encoding in base64 as "value"`, url.Brief())
 	case found == nil:
 		return nil
@@ -87,12 +92,24 @@ func (r resolver) checkValue(field protoreflect.FieldDescriptor, v *jsontree.Val
 		return r.checkMessage(field.Message(), v)
 	case v.Is(jsontree.String) && field.Enum() == nil && encoding(field.Kind()) != protoreflect.BytesKind && !isNumber(v.Text):
 		return source.Because("the type %s does not allow %s", field.Kind(), v.Brief())
+	case field.Kind() == protoreflect.BytesKind && v.Is(jsontree.String) && !isBase64(v.Text):
+		return source.Because("write the bytes in base64, which %s is not", v.Brief())
 	case field.Kind() == protoreflect.FloatKind:
 		return checkFloat(v, 32)
 	case field.Kind() == protoreflect.DoubleKind:
 		return checkFloat(v, 64)
 	}
 	return nil
+}
+
+// isBase64 refuses leftover bits. protojson drops them, and so takes the word "tea" for "teY=".
+func isBase64(text string) bool {
+	alphabet := base64.RawStdEncoding
+	if strings.ContainsAny(text, "-_") {
+		alphabet = base64.RawURLEncoding
+	}
+	_, err := alphabet.Strict().DecodeString(strings.TrimRight(text, "=\r\n"))
+	return err == nil
 }
 
 // isNumber checks the whole of a number in quotes. protojson reads only its beginning, and so takes "1,234" for 1.

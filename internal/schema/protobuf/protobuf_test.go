@@ -230,10 +230,11 @@ func TestAnyOfAnUnknownTypeStaysBytes(t *testing.T) {
 func TestValuesAreNotEncodedAsOtherValues(t *testing.T) {
 	s := parse(t, proto3+`import "google/protobuf/struct.proto"; import "google/protobuf/wrappers.proto";
 		import "google/protobuf/timestamp.proto"; message M { float f = 1; int64 n = 2; map<string, M> m = 3;
-		google.protobuf.Struct s = 4; repeated google.protobuf.FloatValue w = 5; google.protobuf.Timestamp at = 6; }`)
+		google.protobuf.Struct s = 4; repeated google.protobuf.FloatValue w = 5; google.protobuf.Timestamp at = 6; bytes b = 7; }`)
 	for document, want := range map[string]string{
 		`{"f":16777217}`: "field f:", `{"f":"1,5"}`: "field f:", `{"n":"1,234"}`: "field n:", `{"m":{"a":{"f":"1e-60"}}}`: "field m.a.f:",
 		`{"s":{"id":[9007199254740993]}}`: "field s.id[0]:", `{"w":[1,1e-60]}`: "field w[1]:", `{"w":1}`: "field w:", `{"at":"today"}`: "field at:",
+		`{"b":"tea"}`: "field b:", `{"at":"2026-01-01T00:00:00,1234567891Z"}`: "field at:",
 	} {
 		_, err := s.Encode([]byte(document), []int{0})
 		assert.ErrorContains(t, err, want, document)

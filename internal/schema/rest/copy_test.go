@@ -112,7 +112,8 @@ func TestCopyWritesNothingInADryRunOrAfterAConflict(t *testing.T) {
 	report, err = to.copyFrom(from, schemas.CopyOptions{})
 	require.NoError(t, err)
 	require.Equal(t, []string{
-		"id 1 of z/unit@1 stands for another schema in the target, that of b@1", "b@1 has id 3 in the source, and id 1 in the target",
+		"id 1 of z/unit@1 stands for another schema in the target, that of b@1",
+		"b@1 has id 3 in the source, and id 1 in the target: delete it there permanently, and copy with --force",
 	}, report.Problems)
 	require.Empty(t, to.backend.written)
 }
@@ -130,4 +131,14 @@ func TestCopyReportsWhatTheTargetRefuses(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, report.Verified)
 	require.Contains(t, fmt.Sprint(report.Warnings), "validateFields of the default context is not copied")
+}
+
+func TestCopyIsNotVerifiedIfTheLatestVersionsDiffer(t *testing.T) {
+	const first = `POST /subjects/b/versions {"schema":"\"int\""}`
+	from, to := newCopySide(t, first), newCopySide(t, first)
+	to.run(`POST /subjects/b/versions {"schema":"\"long\""}`)
+	report, err := to.copyFrom(from, schemas.CopyOptions{})
+	require.NoError(t, err)
+	require.False(t, report.Verified)
+	require.Contains(t, fmt.Sprint(report.Problems), "only the target has b@2")
 }

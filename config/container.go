@@ -36,6 +36,8 @@ var (
 	dataPlaces   = []dataPlace{
 		ownPlace, bitnamiPlace, {dir: imageVolume},
 		{"/tmp/kraft-combined-logs", []string{"/tmp/kraft-combined-logs"}}, {kafkaLogDir, []string{kafkaLogDir}},
+		// The image's own volume would hide a part of this one, and does not outlast the container.
+		{"/var/lib/kafka/kbroker-data", []string{"/var/lib/kafka"}},
 	}
 )
 
@@ -96,6 +98,11 @@ func (l *loader) chooseFile(named string) string {
 // applyImageDefaults fills in what no source has set, each property by itself.
 func (l *loader) applyImageDefaults() {
 	l.configured = true
+	access := strings.ToLower(strings.TrimSpace(l.sources.value("http.console.access")))
+	if (access == "read" || access == "write") && !l.sources.has("http.listener") {
+		l.warnf("the console, which shows records, listens on port 9644 of all the container's addresses: " +
+			"set KAFKA_HTTP_LISTENER to localhost:9644 to prevent that, or to :9644 to confirm it")
+	}
 	l.setDefault("http.listener", ":9644", imageOrigin)
 	// Other nodes could not reach localhost. A properties file and Bitnami's variables count on Kafka's default.
 	if !l.userFile && !l.hasBitnamiVariables() &&

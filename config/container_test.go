@@ -29,6 +29,8 @@ func TestImageChoosesTheDataDirectory(t *testing.T) {
 		"an earlier image's data":  {env: cfg, data: own, mounts: "/bitnami", want: own, warning: "not on the volume"},
 		"inside Confluent's data":  {data: own + " " + imageVolume, want: own, warning: "holds data too"},
 		"copied to Bitnami's":      {env: cfg, data: own + " " + bitnami, want: bitnami, warning: "holds data too"},
+		"above the image's volume": {mounts: "/var/lib/kafka", want: "/var/lib/kafka/kbroker-data"},
+		"an open console":          {env: "KAFKA_HTTP_CONSOLE_ACCESS=write", want: own, warning: "all the container's addresses"},
 		"chosen":                   {env: "KAFKA_LOG_DIR=/data/a", mounts: "/data /bitnami", want: "/data/a"},
 		"chosen without a volume":  {env: "KAFKA_LOG_DIRS=/data2", mounts: "/data", want: "/data2", warning: "on no volume"},
 	} {

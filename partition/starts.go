@@ -36,7 +36,8 @@ func reconcileStarts(checkpoint, firstSegment int64, m *manifest, mark *seglog.T
 	if m != nil {
 		local = max(local, m.Start) // the checkpoint may be lost or old
 	}
-	if m == nil && mark == nil && !tiered { // mutant: ignore-lost-start
+	stated := m != nil || mark != nil || tiered // mutant: ignore-lost-start
+	if !stated {
 		local = max(local, firstSegment)
 	}
 	if mark == nil || local > mark.LocalStart {

@@ -19,7 +19,9 @@ func (m *Machine) PendingRecord() (offset int64, followers []Replica, due bool) 
 		return 0, nil, false
 	}
 	for i := range m.followers {
-		followers = append(followers, m.followers[i].Replica)
+		if f := &m.followers[i]; f.heard {
+			followers = append(followers, f.Replica)
+		}
 	}
 	return max(to.TombstonesBelow, to.MarkersBelow), followers, true
 }

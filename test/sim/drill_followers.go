@@ -27,6 +27,7 @@ func followerDrills() []scenario {
 		scenario{name: "damage-everywhere", script: (*drill).damageEverywhere},
 		scenario{name: "epoch-in-hole", script: (*drill).epochInHole, settings: rareCheckpoints},
 		scenario{name: "lost-tail", script: (*drill).lostTail},
+		scenario{name: "lost-head", script: (*drill).lostHead},
 		scenario{name: "retention-at-hole", script: (*drill).retentionAtHole, settings: quickRetention},
 		scenario{name: "short-leader", script: (*drill).shortLeader},
 	)
@@ -146,11 +147,27 @@ func (d *drill) loseLastSegment() {
 	d.loseSegment(d.a, all[len(all)-1])
 }
 
-// lostTail takes the last segment from the only replica that may lead. The others have it, but cannot object.
+// lostTail takes the last segment from the only replica that may lead. It must know where its log ends without the others.
 func (d *drill) lostTail() {
 	d.createStream(shortSegments, leaderSuffices)
 	d.loseLastSegment()
-	d.returnInTurn(d.a, d.b, d.c)
+	d.start(d.a)
+	d.await("the replica keeps its lost offsets", func() bool { return d.a.highWatermark(d.tp) >= int64(len(d.stream.known)) })
+	d.returnInTurn(d.b, d.c)
+}
+
+// lostHead takes the first segment from a replica that then leads. No replica may give those records up.
+func (d *drill) lostHead() {
+	d.createStream(shortSegments)
+	d.writeSegments(2)
+	d.settle()
+	d.stop(d.a)
+	d.loseSegment(d.a, d.a.batches(d.tp, anyBatch)[0])
+	d.start(d.a)
+	d.settle()
+	for _, n := range d.replicas() {
+		d.read(n)
+	}
 }
 
 // shortLeader takes the last segment from a leader that cannot know. Only a follower that may lead has the proof.

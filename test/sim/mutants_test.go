@@ -89,7 +89,7 @@ var mutants = []mutant{
 
 	{"silent-follower", skipStatement, "bad-batch-for-follower", "a follower does not tell the leader about a bad batch"},
 	{"corrupt-while-repairable", lastOperandTrue, "late-repair", "consumers get CORRUPT_MESSAGE although a replica has the records"},
-	{"ignore-lost-start", conditionTrue, "damage", "a lost first segment raises the log start"},
+	{"ignore-lost-start", conditionFalse, "lost-head", "a lost first segment raises the log start"},
 	{"ignore-summary", conditionFalse, "damage", "segments that are lost together with the manifest go unnoticed"},
 	{"skip-damage", conditionFalse, "late-repair", "a read skips a hole"},
 	{"ignore-missing-segment", conditionFalse, "damage", "a missing segment counts as a gap"},

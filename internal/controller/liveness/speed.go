@@ -45,7 +45,7 @@ func (d *speedDetector) sample(waiting, compared bool) {
 
 // measuring reports whether probes are needed.
 func (d *speedDetector) measuring() bool {
-	return d.compared || d.doubt == maxDoubt || d.speed == model.DiskSlow || d.next == model.DiskSlow
+	return d.compared || d.doubt == maxDoubt || d.speed == model.DiskSlow || d.next == model.DiskSlow // mutant: slow-means-hanging
 }
 
 func (d *speedDetector) probed(p probeResult, now time.Time) {

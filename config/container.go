@@ -118,6 +118,10 @@ func (l *loader) applyImageDefaults() {
 		if filepath.IsAbs(dir) && len(mounts) > 0 && !onVolume(dir, mounts) {
 			l.warnf("the log directory %s is on no volume, so its data is lost when the container is removed", dir)
 		}
+		if above := filepath.Dir(imageVolume); slices.Contains(mounts, above) && onVolume(dir, []string{imageVolume}) {
+			l.warnf("the log directory %s is not on the volume at %s, so its data is lost when the container is removed, "+
+				"unless you mount a volume at %s too", dir, above, imageVolume)
+		}
 	}
 }
 

@@ -31,6 +31,7 @@ func TestImageChoosesTheDataDirectory(t *testing.T) {
 		"copied to Bitnami's":      {env: cfg, data: own + " " + bitnami, want: bitnami, warning: "holds data too"},
 		"above the image's volume": {mounts: "/var/lib/kafka", want: "/var/lib/kafka/kbroker-data"},
 		"an open console":          {env: "KAFKA_HTTP_CONSOLE_ACCESS=write", want: own, warning: "all the container's addresses"},
+		"chosen and hidden":        {env: "KAFKA_LOG_DIRS=" + own, mounts: "/var/lib/kafka", want: own, warning: "not on the volume at"},
 		"chosen":                   {env: "KAFKA_LOG_DIR=/data/a", mounts: "/data /bitnami", want: "/data/a"},
 		"chosen without a volume":  {env: "KAFKA_LOG_DIRS=/data2", mounts: "/data", want: "/data2", warning: "on no volume"},
 	} {

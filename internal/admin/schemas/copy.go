@@ -299,7 +299,7 @@ func (c *copier) verify(context.Context) error {
 		for _, v := range c.target[name].versions {
 			switch {
 			case v.deleted || c.source.version(name, v.Version) != nil:
-			case !slices.ContainsFunc(c.source[name].versions, func(own *storedVersion) bool { return own.Version > v.Version }):
+			case !slices.ContainsFunc(c.source[name].versions, func(own *storedVersion) bool { return !own.deleted && own.Version > v.Version }):
 				c.problem("only the target has %v, so the latest versions differ: delete it there, unless clients use the target already", v)
 			default:
 				c.Warnings = append(c.Warnings, fmt.Sprintf("only the target has %v", v))

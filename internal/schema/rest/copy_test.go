@@ -137,6 +137,9 @@ func TestCopyIsNotVerifiedIfTheLatestVersionsDiffer(t *testing.T) {
 	const first = `POST /subjects/b/versions {"schema":"\"int\""}`
 	from, to := newCopySide(t, first), newCopySide(t, first)
 	to.run(`POST /subjects/b/versions {"schema":"\"long\""}`)
+	from.backend.append(state.Record{
+		Key: []byte(`{"keytype":"SCHEMA","subject":"b","version":3}`), Value: []byte(`{"id":3,"schema":"\"double\"","deleted":true}`),
+	})
 	report, err := to.copyFrom(from, schemas.CopyOptions{})
 	require.NoError(t, err)
 	require.False(t, report.Verified)

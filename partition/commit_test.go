@@ -182,17 +182,25 @@ func TestARepairKeepsWhatItHasWhenTheRoomRunsOut(t *testing.T) {
 
 func TestAShortenedCompactedSegmentIsDamageWithoutTheManifest(t *testing.T) {
 	source := history(t)
-	b, short := source.twin(true), source.part.Segments()[1]
-	require.NoError(t, seglog.DropPlan(b.mem, dir)) // so that every gap is legitimate
-	cut := batchesOf(t, short)[1]
-	b.editFile(short.LogPath(), func(content []byte) []byte { return content[:cut.Pos] })
-	b.open(true)
-	b.outlives(func() {
-		require.Len(t, b.part.Damage(), 1)
-		require.Equal(t, cut.Header.BaseOffset, b.part.Damage()[0].From)
-	})
-	b.repairFrom(source)
-	b.equals(source)
+	for _, left := range []string{"indexes", "summary"} {
+		b, short := source.twin(true), source.part.Segments()[1]
+		require.NoError(t, seglog.DropPlan(b.mem, dir)) // so that every gap is legitimate
+		if left == "summary" {
+			b.open(true)
+			require.NoError(t, b.part.Close())
+			b.remove(manifestInTests, short.Path(segment.OffsetSuffix), short.Path(segment.TimeSuffix))
+		}
+		cut := batchesOf(t, short)[1]
+		b.editFile(short.LogPath(), func(content []byte) []byte { return content[:cut.Pos] })
+		b.open(true)
+		require.NoError(t, b.part.Flush())
+		b.outlives(func() {
+			require.Len(t, b.part.Damage(), 1, left)
+			require.Equal(t, cut.Header.BaseOffset, b.part.Damage()[0].From)
+		})
+		b.repairFrom(source)
+		b.equals(source)
+	}
 }
 
 func TestAWrongDigitInTheTierMarkMovesNoStart(t *testing.T) {

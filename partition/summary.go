@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"errors"
+	"io/fs"
 	"math"
 
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -46,10 +48,15 @@ func (m *manifest) summary() seglog.Summary {
 }
 
 // lostTails stands in for the sizes in a lost manifest. Among the segments that end at or below an offset, it finds those whose indexes
-// name an offset that they no longer reach.
+// name an offset that they no longer reach. If the indexes of a log with a summary are gone too, any gap at their end counts.
 func (p opener) lostTails(below int64) (lost []segment.Hole) {
 	for segs := p.log.Segments(); len(segs) > 1 && segs[1].Base() <= below && !segs[1].Provisional(); segs = segs[1:] {
-		if offset, ok := segs[0].LostTail(); ok && offset < segs[1].Base() {
+		offset, ok := segs[0].LostTail()
+		if offset < 0 && p.manifest.summary != "" {
+			_, err := p.in.FS.Stat(segs[0].Path(segment.TimeSuffix))
+			offset, ok = segs[1].Base()-1, errors.Is(err, fs.ErrNotExist)
+		}
+		if ok && offset < segs[1].Base() {
 			lost = append(lost, segment.Hole{From: offset, To: offset + 1})
 		}
 	}

@@ -86,7 +86,7 @@ type roleChange struct {
 func (r *replica) setRole(p *metadata.Partition, continuesTier bool) roleChange {
 	r.role.Lock()
 	self, leader, led := r.b.o.NodeID, p.Leader, r.role.leads()
-	r.role.change(r.role.kind(), r.role.next(self, p, r.wentBackLocked(p), r.tier.Load() != nil && !continuesTier))
+	r.role.change(r.role.kind(), r.role.next(self, p, r.wentBackLocked(p), r.stored.Shortened(), r.tier.Load() != nil && !continuesTier))
 	if len(p.Replicas) == 1 && r.log() != nil { // there is no other log start to compare with
 		r.stored.ConfirmLogStart(r.log().LogStartOffset())
 	}

@@ -61,8 +61,8 @@ func (r *role) change(from, to roleKind) bool {
 }
 
 // next returns the role that a state of the partition gives the replica. checkTier is set if it has a tier that its log
-// may not continue.
-func (r *role) next(self int32, p *metadata.Partition, wentBack, checkTier bool) roleKind {
+// may not continue, and shortened if the log has lost its last records.
+func (r *role) next(self int32, p *metadata.Partition, wentBack, shortened, checkTier bool) roleKind {
 	// In an epoch that this broker has missed, another replica may have uploaded.
 	uninterrupted := r.leads() && p.LeaderEpoch <= r.epoch+1
 	switch {
@@ -72,7 +72,7 @@ func (r *role) next(self int32, p *metadata.Partition, wentBack, checkTier bool)
 		return outdated
 	case p.Leader != self:
 		return following
-	case !checkTier || !r.is(recovering) && (uninterrupted || !p.Recovering): // mutant: lead-without-claim
+	case !checkTier || !r.is(recovering) && (uninterrupted || !p.Recovering && !shortened): // mutant: lead-without-claim
 		if r.is(resigning) || r.is(yielding) && p.LeaderEpoch == r.epoch {
 			return r.kind()
 		}

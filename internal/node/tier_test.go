@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 	"testing/synctest"
@@ -14,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -179,6 +182,32 @@ func TestUncleanElectionOfAnEmptyReplicaKeepsTheTier(t *testing.T) {
 		require.NoError(t, old.start())
 		c.awaitInSync()
 		require.EqualValues(t, 21, old.tierStatus("t").LogEnd)
+		require.Equal(t, numbersFrom(0, 21), c.tierKeys("t", 21))
+	})
+}
+
+func TestOnlyReplicaThatHasLostItsFilesContinuesTheTier(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTieredCluster(t, []string{combined})
+		defer c.close()
+		n := c.nodes[1]
+		c.createTiered("t", 1)
+		c.fillTier("t", 0, 25)
+		n.awaitTier("t", "the upload", func(s tier.Status) bool { return s.End == 20 })
+		require.NoError(t, n.stop())
+		names, err := vfs.ReadNames(n.disk, "/data/t-0")
+		require.NoError(t, err)
+		for _, name := range names {
+			if slices.Contains([]string{".log", ".tmp", ".deleted"}, filepath.Ext(name)) {
+				require.NoError(t, n.disk.Remove("/data/t-0/"+name))
+			}
+		}
+		require.NoError(t, n.start())
+		cl := c.tierProducer()
+		defer cl.Close()
+		written, err := cl.ProduceSync(t.Context(), tierRecord("t", 20)).First()
+		require.NoError(t, err)
+		require.EqualValues(t, 20, written.Offset)
 		require.Equal(t, numbersFrom(0, 21), c.tierKeys("t", 21))
 	})
 }

@@ -82,7 +82,7 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 	restart = restart || last != nil && l.End > l.WholeFrom && contradicts(log, last, start.Snapshot)
 	return func(log *partition.Partition) error {
 		if restart { // mutant: leader-behind-tier
-			if err := p.restartLeader(log, start, restored); err != nil {
+			if err := p.restartLeader(log, l.Manifest, start, restored); err != nil {
 				return err
 			}
 		}
@@ -105,9 +105,12 @@ func (p *Partition) readLastTail(t *term, o *manifest.Object) (last *object.Foot
 	return last, snapshot, err
 }
 
-func (p *Partition) restartLeader(log *partition.Partition, start partition.StartPoint, restored bool) error {
-	end := log.LogEndOffset()
-	if err := log.By(removal.TierCopy(start.Offset)).RestartAt(start); err != nil || restored { // a restored log is expected to be empty
+func (p *Partition) restartLeader(log *partition.Partition, m *manifest.Manifest, start partition.StartPoint, restored bool) error {
+	end, by := log.LogEndOffset(), removal.TierCopy(start.Offset)
+	if !sameHistory(log, m, min(end, m.End)) { // the tier has other records at those offsets
+		by = removal.None()
+	}
+	if err := log.By(by).RestartAt(start); err != nil || restored { // a restored log is expected to be empty
 		return err
 	}
 	p.m.o.Logger.Warn("the new leader lacks records that are in the tier; its log continues at the end of the tier",

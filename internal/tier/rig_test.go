@@ -54,6 +54,7 @@ type rig struct {
 	cfg           config.Tier
 	epoch         int32
 	startInDoubt  atomic.Bool
+	setAside      atomic.Int64 // offsets
 	wrongClock    atomic.Bool
 	flushes       sync.WaitGroup
 }
@@ -75,7 +76,7 @@ func newRig(t *testing.T, disk *memfs.FS, store *memstore.Store, configs string)
 	r.cfg.TaskInterval, r.cfg.Grace = taskInterval, grace
 	var err error
 	r.log, err = partition.Open(t.Context(), partition.Options{FS: r.files, Dir: logDir, Config: topic(t, configs), Files: segment.NewCache(8),
-		SetAside: func(int64, int64, io.Reader, int64) error { return nil }})
+		SetAside: func(from, to int64, _ io.Reader, _ int64) error { r.setAside.Add(to - from); return nil }})
 	require.NoError(t, err)
 	r.log.SetHighWatermark(r.log.LogEndOffset())
 	m := New(Options{

@@ -39,6 +39,7 @@ type Log struct {
 	name        model.TopicPartition
 	topicID     model.UUID
 	incarnation int64
+	lostEnd     int64 // see Shortened
 	state       atomic.Pointer[state]
 	jobs        jobs
 	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (logstore.L2).

@@ -98,17 +98,27 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
 	}
-	if err == nil && spec.Lost != nil && o.CleanShutdown && !h.isNew {
-		listed := h.dir.CleanShutdown().ExactStarts && h.dir.checkpoints[incarnations].checked && h.dir.saved(logStarts) != nil
-		if listed && p.LogStartOffset() > o.LogStartOffset {
-			spec.Lost(o.LogStartOffset, p.LogStartOffset())
-		}
-		if p.LogEndOffset() < o.HighWatermark {
-			spec.Lost(p.LogEndOffset(), o.HighWatermark)
-		}
+	if err == nil && o.CleanShutdown && !h.isNew {
+		l.compareWithShutdown(spec, h.dir, p, &o)
 	}
 	return p, err
 }
+
+// compareWithShutdown notices the segments that a log has lost since its clean shutdown, even if its manifest went with them.
+func (l *Log) compareWithShutdown(spec *Spec, d *dir, p *partition.Partition, saved *partition.Options) {
+	listed := d.CleanShutdown().ExactStarts && d.checkpoints[incarnations].checked && d.saved(logStarts) != nil
+	if listed && p.LogStartOffset() > saved.LogStartOffset && spec.Lost != nil {
+		spec.Lost(saved.LogStartOffset, p.LogStartOffset())
+	}
+	if p.LogEndOffset() < saved.HighWatermark {
+		if l.lostEnd = saved.HighWatermark; spec.Lost != nil {
+			spec.Lost(p.LogEndOffset(), l.lostEnd)
+		}
+	}
+}
+
+// Shortened reports whether the log was opened without its last committed records, and has not reached their end again.
+func (l *Log) Shortened() bool { return l.lostEnd > 0 && l.Partition().LogEndOffset() < l.lostEnd }
 
 // openFolder opens the log, or a copy of it, and fills in the options that both share.
 func (l *Log) openFolder(ctx context.Context, d *dir, path string, o partition.Options) (*partition.Partition, error) {

@@ -7,8 +7,9 @@ AT_ONCE  := $(shell expr $$(getconf _NPROCESSORS_ONLN || echo 1) + 1)
 PKGS     ?= ./internal/node ./test/crash ./...
 # The packages that have tests which skip themselves under the race detector.
 SEARCHES  = $(sort $(dir $(shell grep -rl --include='*_test.go' 'long\.Search' .)))
-# The long tests of these packages run in one goroutine or start other processes, so the race detector only slows them down.
-SERIAL    = ./test/chaos ./test/crash ./test/manual ./test/arch ./partition ./cleaner
+# The long tests of these packages run in one goroutine, start other processes or only try more cases, so
+# the race detector only slows them down.
+SERIAL    = ./test/chaos ./test/crash ./test/manual ./test/arch ./partition ./cleaner ./internal/broker/logstore
 RACED     = $(filter-out $(shell $(GO) list $(SERIAL)),$(shell $(GO) list $(PKGS)))
 # The detector needs cgo. Tests that build the binary must not inherit that, or they would compile everything once more.
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO) test $(RACE) -exec 'env CGO_ENABLED=$(CGO_ENABLED)'

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -189,6 +190,9 @@ func checksums(t *testing.T, dir string) map[string]uint32 {
 			return err
 		}
 		content, err := os.ReadFile(path)
+		if e.Name() == ".kafka_cleanshutdown" { // a release takes the mark and puts it back, without the field that it does not know
+			content = regexp.MustCompile(`,"crc32c":"\w{8}"`).ReplaceAll(content, nil)
+		}
 		sums[path] = crc32.ChecksumIEEE(content)
 		return err
 	}))

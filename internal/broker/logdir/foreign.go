@@ -43,10 +43,23 @@ func refuseForeign(fsys vfs.FS, path string) error {
 		}
 	}
 	folder, err := firstWithRecords(fsys, path)
-	if err == nil && folder != "" {
+	if err == nil && folder != "" && !lostOwnCheckpoints(fsys, path) {
 		err = foreign(path, folder)
 	}
 	return err
+}
+
+// lostOwnCheckpoints recognizes a directory of kbroker's whose checkpoints were deleted by hand. Giving one to Kafka removes its
+// ballast, and Kafka's start removes the summaries of its logs.
+func lostOwnCheckpoints(fsys vfs.FS, path string) bool {
+	names, _ := vfs.ReadNames(fsys, path) // what cannot be read is no evidence
+	return slices.Contains(names, ballastFile) && slices.ContainsFunc(names, func(name string) bool {
+		if _, state, ok := parseName(name); !ok || state != Live {
+			return false
+		}
+		files, _ := vfs.ReadNames(fsys, filepath.Join(path, name))
+		return slices.ContainsFunc(files, func(file string) bool { return strings.HasPrefix(file, "summary-") })
+	})
 }
 
 // Foreign returns an error that wraps ErrForeign if Open would have refused the directory as Apache Kafka's.

@@ -28,3 +28,14 @@ func TestWrongChecksumOfMetaPropertiesNamesItsRemedy(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, m.encodeChecked(), text)
 }
+
+func TestADirectoryWithoutCheckpointsIsNotTakenForKafkas(t *testing.T) {
+	const summary = "t-0/summary-0-1-0-0-0.deleted"
+	for files, want := range map[string]error{ballastFile: ErrForeign, summary: ErrForeign, ballastFile + " " + summary: nil} {
+		fsys := memfs.New()
+		for name := range strings.FieldsSeq(files + " t-0/00000000000000000000.log") {
+			write(t, fsys, "/d/"+name, "x")
+		}
+		require.ErrorIs(t, refuseForeign(fsys, "/d"), want, files)
+	}
+}

@@ -46,7 +46,7 @@ func TestOutdatedManifestIsNeverWrittenBack(t *testing.T) {
 		second.write(1)
 		stale := second.twin("")
 		defer stale.stop()
-		_, err := stale.Load(t.Context())
+		_, err := stale.Load(first.Context())
 		require.NoError(t, err)
 		second.write(1)
 		second.Follow()
@@ -55,9 +55,9 @@ func TestOutdatedManifestIsNeverWrittenBack(t *testing.T) {
 
 		stale.m.o.NodeID = 2
 		stale.elect(Leadership{Epoch: 2})
-		require.ErrorIs(t, first.RewriteManifest(t.Context()), errOutdatedCopy)
-		require.ErrorIs(t, stale.RewriteManifest(t.Context()), errOutdatedCopy)
-		require.ErrorIs(t, second.RewriteManifest(t.Context()), ErrNotLeader)
+		require.ErrorIs(t, first.RewriteManifest(first.Context()), errOutdatedCopy)
+		require.ErrorIs(t, stale.RewriteManifest(first.Context()), errOutdatedCopy)
+		require.ErrorIs(t, second.RewriteManifest(first.Context()), ErrNotLeader)
 		settle()
 		require.Equal(t, damaged, string(first.bucket.Content(manifest.Key(testID))))
 	})
@@ -70,9 +70,9 @@ func TestRewriteLeavesARestoredPartitionAlone(t *testing.T) {
 		m := r.stored()
 		m.Owner, m.Generation = model.UUID{3}, m.Generation+1
 		r.overwrite(m.Encode())
-		require.ErrorIs(t, r.RewriteManifest(t.Context()), ErrTaken)
+		require.ErrorIs(t, r.RewriteManifest(r.Context()), ErrTaken)
 		require.Equal(t, m.Owner, r.stored().Owner)
 		r.remove(manifest.Key(testID))
-		require.ErrorContains(t, r.RewriteManifest(t.Context()), "no copy")
+		require.ErrorContains(t, r.RewriteManifest(r.Context()), "no copy")
 	})
 }

@@ -69,7 +69,7 @@ func TestWhatHoldsAnUploadBack(t *testing.T) {
 		r.endTransaction(7, false)
 		time.Sleep(taskInterval)
 		m := r.stored()
-		footer, err := bucket.ReadFooter(t.Context(), r.bucket, testID, &m.From(8)[0])
+		footer, err := bucket.ReadFooter(r.Context(), r.bucket, testID, &m.From(8)[0])
 		require.NoError(t, err)
 		require.Equal(t, []int64{9, 9}, []int64{m.End, footer.Aborted[0].LastOffset})
 		require.EqualValues(t, 10, r.log.RecoveryPoint(), "the marker is synced before the footer relies on it")
@@ -205,7 +205,7 @@ func TestDeposedLeaderIsFenced(t *testing.T) {
 		old.write(1)
 		settle()
 		require.Contains(t, old.Status().Reason, "has claimed the tier in leader epoch 2")
-		require.ErrorIs(t, old.Swap(t.Context(), func(*manifest.Manifest) error { return nil }), ErrNotLeader)
+		require.ErrorIs(t, old.Swap(old.Context(), func(*manifest.Manifest) error { return nil }), ErrNotLeader)
 		require.EqualValues(t, 4, old.stored().End)
 		successor.requireWhole(4)
 		require.Empty(t, old.garbage())
@@ -219,9 +219,9 @@ func TestSweepSparesObjectsThatAreStillToBeSwappedIn(t *testing.T) {
 		var ids [2]manifest.ID
 		for i := range ids {
 			var err error
-			ids[i], err = r.NewID(t.Context(), 0)
+			ids[i], err = r.NewID(r.Context(), 0)
 			require.NoError(t, err)
-			require.NoError(t, r.Put(t.Context(), ids[i], objectstore.Bytes([]byte("x"))))
+			require.NoError(t, r.Put(r.Context(), ids[i], objectstore.Bytes([]byte("x"))))
 		}
 		r.Abandon(ids[0])
 		settle()
@@ -287,7 +287,7 @@ func TestDamagedObjectIsReplacedWhileTheDiskHasIt(t *testing.T) {
 		require.True(t, r.bucket.Damage(objects[0].Key(testID), 70))
 		r.ReportDamage(objects[0].ID, context.Canceled)
 		r.ReportDamage(objects[2].ID, context.Canceled)
-		require.NoError(t, r.bucket.Delete(t.Context(), []string{objects[1].Key(testID)}))
+		require.NoError(t, r.bucket.Delete(r.Context(), []string{objects[1].Key(testID)}))
 		r.configure("local.retention.bytes=1") // nobody has read the missing one
 		settle()
 		require.Equal(t, []int64{0, 6, 8}, r.offsets())

@@ -243,7 +243,10 @@ func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *role
 		if assigned && r.compaction != nil {
 			r.compaction.Update(p) // before setRole lets a new replica fetch
 		}
-		change := r.setRole(p, false)
+		var change roleChange
+		if !r.setProgress(p) {
+			change = r.setRole(p, false)
+		}
 		if r.role.leads() && t.Old != nil && t.Old.Partition(i) != nil {
 			b.stats.countISRChange(t.Old.Partition(i).ISR, p.ISR)
 		}

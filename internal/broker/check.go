@@ -74,7 +74,7 @@ func isElectable(p *metadata.Partition, id int32) bool {
 // has lost the leadership. That works at every feature level, and under Apache Kafka's controllers.
 func (r *replica) resign(reason string, hasSuccessor func(*metadata.Partition) bool) {
 	r.role.RLock()
-	begins := hasSuccessor(r.role.state) && r.role.change(leading, resigning)
+	begins := hasSuccessor(r.partitionState()) && r.role.change(leading, resigning)
 	r.role.RUnlock()
 	if begins {
 		r.b.log.Error("this broker gives up the leadership of a partition", zap.Stringer("partition", r.tp), zap.String("reason", reason))

@@ -91,7 +91,7 @@ func (r *replica) moveHighWatermarkLocked() (moved bool, tooFew error) {
 	if flushDue {
 		r.stored.RequestFlush()
 	}
-	if len(r.role.state.Replicas) < 2 {
+	if len(r.partitionState().Replicas) < 2 {
 		return r.log().RaiseHighWatermark(end), nil // appends do not exclude each other here
 	}
 	r.insync.Lock()

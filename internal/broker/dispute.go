@@ -59,7 +59,9 @@ func isAbandoned(img *metadata.Image, p *metadata.Partition, id int32) bool {
 }
 
 // Abandoned implements replication.LogOwner.
-func (r *replica) Abandoned() bool { return isAbandoned(r.b.newest.Load(), r.role.state, r.b.o.NodeID) }
+func (r *replica) Abandoned() bool {
+	return isAbandoned(r.b.newest.Load(), r.partitionState(), r.b.o.NodeID)
+}
 
 // settleDispute returns nil if the follower may truncate.
 func (r *replica) settleDispute(req *private.CheckRequest) error {

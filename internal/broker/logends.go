@@ -33,7 +33,7 @@ func (b *Broker) logEnd(q private.LogEndQuery) (end private.LogEnd, ok bool) {
 	}
 	r.role.RLock()
 	defer r.role.RUnlock()
-	state := r.role.state
+	state := r.partitionState()
 	if r.role.is(retired) || r.log() == nil || state == unassigned || state.PartitionEpoch < q.PartitionEpoch {
 		return end, false
 	}

@@ -28,6 +28,18 @@ func (r *replica) wentBackLocked(p *metadata.Partition) bool {
 	return true
 }
 
+// setProgress applies a state that differs only in the recorded progress of compaction, and reports whether setRole can be skipped.
+// Such a state follows every pass. Waiting for the role's lock, which a deletion holds across syncs, would hold up appends.
+func (r *replica) setProgress(p *metadata.Partition) bool {
+	old := r.partitionState()
+	if old == unassigned || r.log() == nil || old.PartitionEpoch != p.PartitionEpoch || old.LeaderEpoch != p.LeaderEpoch ||
+		old.Integrity.Equal(p.Integrity) {
+		return false
+	}
+	r.role.state.Store(p) // before the log end is read, so that stopIfOutdated covers a concurrent truncation
+	return !r.role.is(outdated) && !p.WentBack(r.b.o.NodeID, r.log().LogEndOffset())
+}
+
 // stopIfOutdated follows a truncation. An old log can look long enough until its uncommitted records are gone.
 func (r *replica) stopIfOutdated() {
 	if !r.partitionState().WentBack(r.b.o.NodeID, r.log().LogEndOffset()) {
@@ -35,7 +47,7 @@ func (r *replica) stopIfOutdated() {
 	}
 	r.role.Lock()
 	defer r.role.Unlock()
-	if r.wentBackLocked(r.role.state) && r.role.change(following, outdated) {
+	if r.wentBackLocked(r.partitionState()) && r.role.change(following, outdated) {
 		r.role.leader = model.NoLeader
 		r.b.registration.ReportDirs(r)
 	}

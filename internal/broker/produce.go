@@ -134,7 +134,7 @@ func (r *replica) appendAsLeader(recs []byte, acks int16, o partition.AppendOpti
 		if err := r.stored.Admit(use, len(recs)); err != nil {
 			return partition.AppendResult{}, err
 		}
-		o.OnlyReplica = len(r.role.state.Replicas) < 2 && r.log().Config().FlushMessages == math.MaxInt64
+		o.OnlyReplica = len(r.partitionState().Replicas) < 2 && r.log().Config().FlushMessages == math.MaxInt64
 		return r.log().AppendAsLeader(recs, r.role.epoch, o)
 	})
 }
@@ -179,7 +179,7 @@ func (r *replica) append(acks int16, write func() (partition.AppendResult, error
 
 // enoughInSyncLocked refuses a write that asks for all replicas while too few are in sync.
 func (r *replica) enoughInSyncLocked() error {
-	if len(r.role.state.Replicas) < 2 {
+	if len(r.partitionState().Replicas) < 2 {
 		return nil
 	}
 	r.insync.Lock()

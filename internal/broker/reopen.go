@@ -54,7 +54,7 @@ func (b *Broker) reopenable() (rs []*replica) {
 func (r *replica) knownOffline() bool {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	self, p := r.b.o.NodeID, r.role.state
+	self, p := r.b.o.NodeID, r.partitionState()
 	return !r.role.is(retired) && !r.role.leads() && (p.Directory(self) == model.LostDirectory || !slices.Contains(p.ISR, self))
 }
 

@@ -67,7 +67,8 @@ var unassigned = &metadata.Partition{}
 // newReplica returns a replica without a log or a role.
 func newReplica(b *Broker, h *hostedTopic, partition int32) *replica {
 	r := &replica{b: b, topic: h, tp: model.TopicPartition{Topic: h.name, Partition: partition}}
-	r.role.leader, r.role.state = model.NoLeader, unassigned
+	r.role.leader = model.NoLeader
+	r.role.state.Store(unassigned)
 	return r
 }
 
@@ -105,7 +106,8 @@ func (r *replica) setRole(p *metadata.Partition, continuesTier bool) roleChange 
 			r.stored.HandleError(err)
 		}
 	}
-	r.role.leader, r.role.epoch, r.role.state = leader, p.LeaderEpoch, p
+	r.role.leader, r.role.epoch = leader, p.LeaderEpoch
+	r.role.state.Store(p)
 	if r.log() != nil {
 		r.updateISRLocked(p)
 	}
@@ -176,8 +178,4 @@ func (r *replica) notLeaderLocked() error {
 }
 
 // partitionState returns the partition as of the last role.
-func (r *replica) partitionState() *metadata.Partition {
-	r.role.RLock()
-	defer r.role.RUnlock()
-	return r.role.state
-}
+func (r *replica) partitionState() *metadata.Partition { return r.role.state.Load() }

@@ -40,10 +40,11 @@ var nextRoles = [...][]roleKind{
 type role struct {
 	sync.RWMutex
 	current    atomic.Int32
-	leader     int32               // node id, or model.NoLeader if the replica neither leads nor fetches
-	epoch      int32               // leader epoch
-	epochStart int64               // the log end when this broker became leader in that epoch
-	state      *metadata.Partition // of the last image
+	leader     int32 // node id, or model.NoLeader if the replica neither leads nor fetches
+	epoch      int32 // leader epoch
+	epochStart int64 // the log end when this broker became leader in that epoch
+	// state is from the last image. Only its Integrity changes without the lock.
+	state atomic.Pointer[metadata.Partition]
 }
 
 func (r *role) kind() roleKind { return roleKind(r.current.Load()) }

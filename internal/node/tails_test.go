@@ -141,20 +141,15 @@ func (g *syncGate) saw(node int32, part string) (found bool) {
 // stands still while a goroutine waits for a lock.
 func TestNoWriteWaitsForASync(t *testing.T) {
 	long.Test(t)
-	const leader, earlyFollower = 1, 2
+	const leader = 1
 	c := newCluster(t, []string{combined, brokerOnly, brokerOnly}, "log.segment.bytes=1048576", "log.cleaner.backoff.ms=10")
 	defer c.close()
 	gate := &syncGate{T: t}
 	for _, id := range []int32{3, 2, 1} {
 		require.NoError(t, c.nodes[id].stop())
 	}
-	c.each(func(n *clusterNode) error {
-		if n.id == earlyFollower {
-			return gate.restart(n, "log.retention.check.interval.ms=100")
-		}
-		return gate.restart(n, "log.initial.task.delay.ms=3600000")
-	})
-	c.expectCommand(0, "topic create busy --replication-factor 3 --config cleanup.policy=compact,delete --config min.cleanable.dirty.ratio=0 --config retention.bytes=1")
+	c.each(func(n *clusterNode) error { return gate.restart(n, "log.retention.check.interval.ms=100") })
+	c.expectCommand(0, "topic create busy --replication-factor 3 --config cleanup.policy=compact,delete --config min.cleanable.dirty.ratio=0")
 	c.expectCommand(0, "reassign start busy:0=1,2,3")
 	c.await("the first replica as the leader", func() bool {
 		c.commandLine("leader elect")
@@ -175,12 +170,15 @@ func TestNoWriteWaitsForASync(t *testing.T) {
 	awaitSync := func(node int32, part string) {
 		c.await("a sync of "+part, func() bool { return t.Failed() || gate.saw(node, part) })
 	}
-	awaitSync(earlyFollower, "log-start-offset-checkpoint")
 	awaitSync(leader, ".cleaned")
 	awaitSync(3, ".cleaned")
+	gate.passed.Clear()
+	c.expectCommand(0, "config alter topic busy --set retention.bytes=1")
+	for id := range c.nodes { // the followers adopt what the leader's retention has done
+		awaitSync(id, "log-start-offset-checkpoint")
+	}
 	for _, line := range []string{"topic delete-records busy --all --execute", "topic create other --partitions 3 --replication-factor 3", "topic delete other"} {
 		c.expectCommand(0, line)
 	}
-	awaitSync(3, "log-start-offset-checkpoint")
 	awaitSync(3, "other-0")
 }

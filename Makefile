@@ -4,7 +4,7 @@ GO       ?= go
 RACE     := $(shell command -v gcc >/dev/null 2>&1 || command -v cc >/dev/null 2>&1 && echo -race)
 # Some packages mostly wait, so one extra package at a time keeps the CPUs busy. The slowest packages start first.
 AT_ONCE  := $(shell expr $$(getconf _NPROCESSORS_ONLN || echo 1) + 1)
-PKGS     ?= ./internal/node ./test/crash ./...
+PKGS     ?= ./test/cluster ./test/crash ./...
 # The packages that have tests which skip themselves under the race detector.
 SEARCHES  = $(sort $(dir $(shell grep -rl --include='*_test.go' 'long\.Search' .)))
 # The long tests of these packages run in one goroutine, start other processes or only try more cases, so
@@ -86,7 +86,7 @@ test-all: ## all tests that need only Go, with the race detector where a C compi
 	@$(RACE_TEST) -p $(AT_ONCE) -timeout 30m $(RACED) # a busy machine can be ten times slower
 	$(if $(RACE),$(RACE_TEST) -short -p $(AT_ONCE) -timeout 30m $(SERIAL))
 	$(GO) test -p $(AT_ONCE) -timeout 30m $(SERIAL) $(if $(RACE),$(SEARCHES))
-	$(GO) test -run AbsentReplicaComesBackRight -tags uncoordinated ./internal/node # passes when it shows what goes wrong without coordination
+	$(GO) test -run AbsentReplicaComesBackRight -tags uncoordinated ./test/cluster # passes when it shows what goes wrong without coordination
 
 short: test
 
@@ -140,7 +140,7 @@ SCENARIOS := $(GO) run ./test/scenarios $(if $(RUN),-run '$(RUN)')
 
 scenarios: ## what a replica or a consumer has that was away during compaction: RUN=tombstone; TAGS=uncoordinated shows the faults; TIERED=1 uses tiered topics
 	$(SCENARIOS) $(if $(TAGS),-tags $(TAGS)) $(if $(TIERED),-tiered)
-	$(if $(TAGS)$(TIERED)$(filter-out consumer,$(RUN)),,$(GO) test -v -count=1 -run '^TestAbsentConsumer$$' ./internal/node)
+	$(if $(TAGS)$(TIERED)$(filter-out consumer,$(RUN)),,$(GO) test -v -count=1 -run '^TestAbsentConsumer$$' ./test/cluster)
 
 scenarios-kafka: ## the same on Apache Kafka, which has to show the faults: RUN=tombstone KAFKA=3.9.1
 	$(SCENARIOS) -software kafka $(if $(KAFKA),-version $(KAFKA))

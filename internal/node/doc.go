@@ -1,6 +1,6 @@
 // Package node builds a whole kbroker from a configuration, a file system and a network, runs it, and stops it in
 // order. The binary and the tests use the same path. The package wires components together and leaves the decisions to
-// them.
+// them. Its tests are in test/cluster.
 //
 //	credentials -> directories -> quorum -> controller -> broker -> coordinators -> registration -> listeners
 //
@@ -12,5 +12,3 @@
 //	node.N1  Clients are admitted last, when every API can be served, and disconnected before the components behind them stop.
 //	node.N2  A failed start leaves no goroutine, socket or lock behind.
 package node
-
-//go:generate go test . -run MetricsPage -rewrite

@@ -80,11 +80,11 @@ type Options struct {
 	FileLimit int
 	// TierStore replaces the store that remote.log.storage.url names. It is for tests.
 	TierStore objectstore.Store
+	// ClockSkew is clocks.Options.Skew. It is for tests.
+	ClockSkew func() time.Duration
 
 	// hostAuditLog is set for a controller that runs inside another node.
 	hostAuditLog *auditlog.Log
-	// clockSkew is clocks.Options.Skew.
-	clockSkew func() time.Duration
 }
 
 // Node is a running kbroker. Start makes one, Stop ends it.
@@ -294,7 +294,7 @@ func (n *Node) prepareCluster() error {
 		SavedControllers: func() []string { return n.recovery.SavedControllers() },
 	})
 	n.clock = clocks.New(clocks.Options{
-		NodeID: c.Node.ID, Peers: n.links.ClockPeers, Ask: n.links.AskTime, Skew: n.o.clockSkew, Logger: n.log,
+		NodeID: c.Node.ID, Peers: n.links.ClockPeers, Ask: n.links.AskTime, Skew: n.o.ClockSkew, Logger: n.log,
 	})
 	n.surveys = handover.NewPool(n.links.ToControllers())
 	n.health = health.New(health.Options{

@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// initProducer returns the identity that a transactional id gets.
+func (w *world) initProducer(id string) (producer int64, epoch int16) {
+	w.Helper()
+	cl := w.client(kgo.TransactionalID(id))
+	defer cl.Close()
+	producer, epoch, err := cl.ProducerID(w.Context())
+	require.NoError(w, err)
+	return producer, epoch
+}
+
+// storeTransactionRecord appends a record behind the coordinator's back, as another release could have done.
+func (w *world) storeTransactionRecord(id string, value kmsg.TxnMetadataValue) {
+	w.Helper()
+	b := record.NewBuilder(record.Options{BaseSequence: model.NoSequence})
+	b.Add(time.Now().UnixMilli(), (&kmsg.TxnMetadataKey{TransactionalID: id}).AppendTo(nil), value.AppendTo(nil))
+	batch, err := b.Finish()
+	require.NoError(w, err)
+	tp := model.TopicPartition{Topic: model.TransactionStateTopic}
+	_, err = w.node.Parts().Broker.CoordinatorLog().Append(w.Context(), tp, w.node.Parts().Broker.Image().Partition(tp).LeaderEpoch, batch)
+	require.NoError(w, err)
+}
+
+// seriesOf returns the values of a gauge by its label values.
+func (w *world) seriesOf(name string) map[string]float64 {
+	w.Helper()
+	families, err := w.node.Parts().Options.Registry.Gather()
+	require.NoError(w, err)
+	values := map[string]float64{}
+	for _, f := range families {
+		for i := 0; f.GetName() == name && i < len(f.GetMetric()); i++ {
+			labels := ""
+			for _, l := range f.GetMetric()[i].GetLabel() {
+				labels += "/" + l.GetValue()
+			}
+			values[labels] = f.GetMetric()[i].GetGauge().GetValue()
+		}
+	}
+	return values
+}
+
+func TestCoordinatorPartitionThatCannotLoadIsShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "transaction.state.log.num.partitions=1")
+		w.start()
+		w.initProducer("a")
+		require.Empty(t, w.node.Parts().Problems.Problems())
+		require.EqualValues(t, 1, w.seriesOf("kbroker_transactional_ids")["/Empty"])
+		w.storeTransactionRecord("b", kmsg.TxnMetadataValue{Version: 99})
+		w.restart()
+		defer w.stop()
+		time.Sleep(time.Minute)
+
+		problems := w.node.Parts().Problems.Problems()
+		require.Len(t, problems, 1)
+		require.Regexp(t, "cannot load __transaction_state-0.*offset 1.*version 99", problems[0].Message)
+		require.EqualValues(t, 1, w.seriesOf("kbroker_coordinator_partitions")["/failed/__transaction_state"])
+		require.Empty(t, w.seriesOf("kbroker_transactional_ids"))
+		cl := w.client()
+		defer cl.Close()
+		_, err := kadm.NewClient(cl).ListTransactions(t.Context(), nil, nil)
+		require.ErrorContains(t, err, kerr.CoordinatorNotAvailable.Message)
+	})
+}

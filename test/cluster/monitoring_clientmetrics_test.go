@@ -1,0 +1,66 @@
+package cluster
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+func TestClientsPushMetricsOnceThereIsASubscription(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, []string{combined})
+		defer c.close()
+		operator := c.client(kgo.DisableClientMetrics())
+		defer operator.Close()
+		advertised := func() bool {
+			resp, err := (&kmsg.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}).RequestWith(t.Context(), operator)
+			require.NoError(t, err)
+			return slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+				return k.ApiKey == int16(kmsg.GetTelemetrySubscriptions) || k.ApiKey == int16(kmsg.PushTelemetry)
+			})
+		}
+		require.False(t, advertised())
+		for key, value := range map[string]string{"metrics": "org.apache.kafka.", "interval.ms": "1000", "match": `client_id=app,client_source_port=\d+`} {
+			require.NoError(t, setConfigVia(t, operator, kmsg.ConfigResourceTypeClientMetrics, "s", key, value))
+		}
+		require.True(t, advertised())
+
+		// The test pushes by itself, because the client would choose zstd, whose pooled decoders cannot change bubbles.
+		app := c.client(kgo.ClientID("app"), kgo.DisableClientMetrics())
+		defer app.Close()
+		subscription, err := kmsg.NewPtrGetTelemetrySubscriptionsRequest().RequestWith(t.Context(), app)
+		require.NoError(t, err)
+		require.Equal(t, []string{"org.apache.kafka."}, subscription.RequestedMetrics)
+		require.EqualValues(t, 1000, subscription.PushIntervalMillis)
+		push := &kmsg.PushTelemetryRequest{
+			ClientInstanceID: subscription.ClientInstanceID, SubscriptionID: subscription.SubscriptionID,
+			Metrics: otlpGauge("org.apache.kafka.producer.queued", 7),
+		}
+		resp, err := push.RequestWith(t.Context(), app)
+		require.NoError(t, err)
+		require.Zero(t, resp.ErrorCode)
+
+		families, err := c.nodes[1].node.Parts().Options.Registry.Gather()
+		require.NoError(t, err)
+		values := map[string]float64{}
+		for _, f := range families {
+			values[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
+		}
+		require.EqualValues(t, 7, values["kafka_client_producer_queued"])
+	})
+}
+
+// otlpGauge encodes a MetricsData with one value.
+func otlpGauge(name string, value uint64) []byte {
+	nested := func(field protowire.Number, content []byte) []byte {
+		return protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), content)
+	}
+	point := protowire.AppendFixed64(protowire.AppendTag(nil, 6, protowire.Fixed64Type), value)
+	metric := append(nested(1, []byte(name)), nested(5, nested(1, point))...)
+	return nested(1, nested(2, nested(2, metric)))
+}

@@ -1,0 +1,32 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+func TestHealthShowsTheProblemsOfEveryNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, []string{controllerOnly, brokerOnly, brokerOnly})
+		defer c.close()
+		report := func(id int32, p model.Problem) {
+			c.nodes[id].node.Parts().Problems.Add(func() []model.Problem { return []model.Problem{p} })
+		}
+		c.expectCommand(0, "health --wait 10s")
+
+		shared := model.Problem{Warning: true, Check: "config", Message: "seen by both"}
+		report(2, shared)
+		report(3, shared)
+		report(3, model.Problem{Warning: true, Check: "coordinators", Message: "group \x1b[2J\nhealthy"})
+		out := c.expectCommand(0, "health", "warning config seen by both", `group \x1b[2J\nhealthy`)
+		require.Equal(t, 1, strings.Count(out, "seen by both"))
+
+		report(1, model.Problem{Check: "quorum", Message: "only the controller knows"})
+		c.expectCommand(1, "health", "error quorum only the controller knows")
+	})
+}

@@ -1,0 +1,37 @@
+package cluster
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/admin/audit"
+)
+
+// An idle log loses even its last record if that is a tombstone. Consumers and the audit must still reach the log end.
+func TestReadersReachTheEndOfACompactedIdleLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, []string{combined, combined, combined}, append(rare, "log.cleaner.delete.retention.ms=1000")...)
+		defer c.close()
+		c.compacted("t")
+		cl := c.client(kgo.DefaultProduceTopic("t"))
+		defer cl.Close()
+		for _, text := range []string{"a=1", "b=1", "b"} {
+			require.NoError(t, cl.ProduceSync(t.Context(), recordOf(text)).FirstErr())
+		}
+		time.Sleep(time.Minute)
+		for _, n := range c.running() {
+			require.Equal(t, []string{"0 a=1"}, c.serves(n, "t", kgo.ReadCommitted()).records, "node %d", n.id)
+		}
+		partitions, err := audit.Partitions(t.Context(), kadm.NewClient(cl), "t")
+		require.NoError(t, err)
+		report, err := (&audit.Auditor{Client: cl}).Audit(t.Context(), partitions[0])
+		require.NoError(t, err)
+		require.Empty(t, report.Unread)
+		require.Empty(t, report.Findings)
+	})
+}

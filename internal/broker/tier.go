@@ -20,6 +20,7 @@ func (b *Broker) newTiers() *tier.Manager {
 	return tier.New(tier.Options{
 		NodeID: b.o.NodeID, Store: b.o.TierStore, Config: func() *config.Tier { return &b.Config().Tier },
 		Logger: b.log.Named("tier"), Scheduler: b.o.Scheduler, ClockTrusted: b.ClockTrusted,
+		WritesLineage: func() bool { return b.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage },
 	})
 }
 

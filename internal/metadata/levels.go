@@ -22,6 +22,8 @@ const (
 	LevelSchemaRegistry int16 = 3
 	// LevelLogIntegrity adds the records, messages and files that keep one replica with a wrong disk or clock from harming the others.
 	LevelLogIntegrity int16 = 4
+	// LevelTierLineage adds to tiered storage what the rebuild of a manifest and the choice of safe offsets rely on.
+	LevelTierLineage int16 = 4
 	// LatestLevel is the highest level that this binary supports.
 	LatestLevel int16 = 4
 )

@@ -22,6 +22,8 @@ type term struct {
 	checked atomic.Bool
 	// startIsUrgent is set when DeleteRecords has moved the log start.
 	startIsUrgent atomic.Bool
+	// recordedStart is the log start that this term has stored outside the manifest.
+	recordedStart atomic.Int64
 
 	// The partition's turn guards these fields. claim is 0 until the tier is claimed.
 	claim, sequence uint32
@@ -128,7 +130,7 @@ func (p *Partition) lead(t *term) error {
 	}
 	err = errors.Join(p.applyRetention(t, l), p.scheduleUpload(t, l))
 	p.scheduleRepair()
-	return errors.Join(err, p.dropLocal(t.ctx), p.deleteDoomed(t), p.updateManifest(t), p.sweepIfDue(t))
+	return errors.Join(err, p.dropLocal(t.ctx), p.deleteDoomed(t), p.updateManifest(t), p.recordStart(t), p.sweepIfDue(t))
 }
 
 // checkedManifest returns the current manifest if the leader may act on it. It reads it once in each term, and again

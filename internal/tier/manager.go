@@ -38,6 +38,8 @@ type Options struct {
 	Logger *zap.Logger
 	// ClockTrusted reports whether anything may be deleted for its age.
 	ClockTrusted func(now time.Time) bool
+	// WritesLineage reports whether the cluster has metadata.LevelTierLineage. It may be nil.
+	WritesLineage func() bool
 	// Scheduler is nil in production.
 	Scheduler loop.Scheduler
 	// Paging and BlockBytes are zero in production.

@@ -112,6 +112,7 @@ func (p *Partition) putRange(t *term, id manifest.ID, from, to int64) (manifest.
 	}
 	defer export.Release()
 	d := object.Description{Partition: p.id, ID: id, End: to, Snapshot: export.Snapshot, Written: export.Written.UnixMilli()}
+	d.Lineage = p.Lineage(id.Base)
 	for _, a := range export.Aborted {
 		d.Aborted = append(d.Aborted, object.Aborted{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset, LastOffset: a.LastOffset})
 	}
@@ -123,7 +124,11 @@ func (p *Partition) putRange(t *term, id manifest.ID, from, to int64) (manifest.
 	for _, part := range export.Parts {
 		parts = append(parts, part)
 	}
-	return entry, p.Put(t.ctx, id, objectstore.Concat(append(parts, objectstore.Bytes(tail))...))
+	err = p.Put(t.ctx, id, objectstore.Concat(append(parts, objectstore.Bytes(tail))...))
+	if err == nil && d.Lineage != nil {
+		t.recordedStart.Store(d.Lineage.LogStart)
+	}
+	return entry, err
 }
 
 func (p *Partition) export(ctx context.Context, from, to int64, builder *object.Builder) (*partition.Export, error) {

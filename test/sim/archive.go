@@ -181,7 +181,8 @@ func (a *archive) complete(localStart int64, disk []byte) (log []byte) {
 func (a *archive) leftover() string {
 	for _, key := range a.w.store.bucket.Keys(manifest.Prefix(a.id)) {
 		id, _ := manifest.ParseID(path.Base(key))
-		if _, live := a.manifest.Find(id); key != manifest.Key(a.id) && (!live || a.erased) {
+		_, live := a.manifest.Find(id)
+		if needed := live || key == manifest.StartKey(a.id); key != manifest.Key(a.id) && (!needed || a.erased) {
 			return fmt.Sprintf("the store still has %s of %s, which is not live", path.Base(key), a.tp)
 		}
 	}

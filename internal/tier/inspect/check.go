@@ -138,7 +138,7 @@ func (in *inspector) list(ctx context.Context, t *target) (*listing, error) {
 		for _, o := range page.Objects {
 			if id, ok := t.parseKey(o.Key); ok {
 				l.sizes[id] = o.Size
-			} else if o.Key != manifest.Key(t.id) {
+			} else if o.Key != manifest.Key(t.id) && o.Key != manifest.StartKey(t.id) {
 				l.foreign.Add(t.finding(tierapi.Foreign, o.Key, fmt.Sprintf("%d bytes that kbroker did not write", o.Size)))
 			}
 		}

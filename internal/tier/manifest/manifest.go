@@ -88,6 +88,10 @@ const (
 	HasMarkers Flags = 1 << iota
 	// HasTransactions is set if it has a data batch with the transactional bit.
 	HasTransactions
+	// Placeholder is set if the entry names no object. It stands for offsets that a rebuild of the manifest has not found.
+	Placeholder
+	// GivenUp is set if the object replaces a damaged or missing one, and lacks batches that a disk may still have.
+	GivenUp
 )
 
 // Size returns the number of bytes of the whole object.

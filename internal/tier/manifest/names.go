@@ -28,6 +28,9 @@ func Prefix(p model.PartitionID) string {
 // Key returns the key of a partition's manifest.
 func Key(p model.PartitionID) string { return Prefix(p) + FileName }
 
+// StartKey returns the key of the copy of a partition's log start.
+func StartKey(p model.PartitionID) string { return Prefix(p) + "start" }
+
 // ID names an object or a page of one partition.
 type ID struct {
 	// Base is the first offset of its range.
@@ -49,6 +52,9 @@ func (id ID) String() string {
 
 // Key returns the key in the store.
 func (id ID) Key(p model.PartitionID) string { return Prefix(p) + id.String() }
+
+// Serial rises with each name that is given out in a partition.
+func (id ID) Serial() uint64 { return uint64(id.Claim)<<32 | uint64(id.Sequence) }
 
 // Compare orders by base offset, and then by age.
 func (id ID) Compare(other ID) int {

@@ -70,6 +70,8 @@ type Description struct {
 	Snapshot []byte
 	// Written is manifest.Object.Written.
 	Written int64
+	// Lineage may be nil.
+	Lineage *Lineage
 }
 
 // Finish returns the entry for the manifest, and the bytes that follow the batches.
@@ -77,7 +79,7 @@ func (b *Builder) Finish(d Description) (entry manifest.Object, tail []byte, err
 	if n := len(b.blocks); d.End <= d.ID.Base || n > 0 && (b.blocks[0].End <= d.ID.Base || b.blocks[n-1].End > d.End) {
 		return entry, nil, fmt.Errorf("the batches of object %s do not fit its range, which ends at %d", d.ID, d.End)
 	}
-	f := &Footer{Partition: d.Partition, ID: d.ID, End: d.End, Blocks: b.blocks, Epochs: b.epochs}
+	f := &Footer{Partition: d.Partition, ID: d.ID, End: d.End, Blocks: b.blocks, Epochs: b.epochs, Lineage: d.Lineage}
 	f.SnapshotCRC = crc32.Checksum(d.Snapshot, castagnoli)
 	for _, a := range d.Aborted {
 		if a.FirstOffset < d.End && a.LastOffset >= d.ID.Base {

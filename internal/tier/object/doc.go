@@ -3,7 +3,8 @@
 //	batches, as in a segment | footer | producer snapshot at the end of the range
 //
 // The batches are divided into blocks, which the footer lists. A reader downloads and verifies whole blocks. footer.go
-// has what a reader needs, and builder.go what a writer needs. docs/internals/formats/tier.md describes the bytes.
+// has what a reader needs, and builder.go what a writer needs. identify.go and lineage.go serve the rebuild of a lost
+// manifest. docs/internals/formats/tier.md describes the bytes.
 //
 // Invariants:
 //

@@ -32,6 +32,8 @@ type Footer struct {
 	Aborted []Aborted
 	// SnapshotCRC is the checksum of the producer snapshot.
 	SnapshotCRC uint32
+	// Lineage is set only by Identify, and only if the object has one.
+	Lineage *Lineage
 }
 
 // Block is a run of whole batches.
@@ -53,6 +55,14 @@ type Aborted struct {
 // ParseFooter reads the bytes of an object from entry.DataBytes to entry.SnapshotAt(). Its error is an ErrDamaged,
 // unless the format is unknown. The result does not point into content.
 func ParseFooter(content []byte, entry *manifest.Object) (*Footer, error) {
+	f, err := parseFooter(content, entry)
+	if err == nil {
+		f.Lineage = nil // Readers cache footers, and it may be large.
+	}
+	return f, err
+}
+
+func parseFooter(content []byte, entry *manifest.Object) (*Footer, error) {
 	f := &Footer{}
 	crc, err := manifest.Unseal(footerMagic, content, f.layout, ErrDamaged)
 	if err != nil {
@@ -98,10 +108,14 @@ func (f *Footer) VerifySnapshot(content []byte) error {
 	return nil
 }
 
-func (f *Footer) layout(c *flex.Codec) {
+func (f *Footer) nameLayout(c *flex.Codec) {
 	c.UUID(&f.Partition.Topic)
 	c.Int32(&f.Partition.Partition)
 	manifest.IDLayout(c, &f.ID)
+}
+
+func (f *Footer) layout(c *flex.Codec) {
+	f.nameLayout(c)
 	c.Int64(&f.End)
 	flex.Array(c, &f.Blocks, func(c *flex.Codec, b *Block) {
 		c.Int64(&b.Bytes)
@@ -117,5 +131,5 @@ func (f *Footer) layout(c *flex.Codec) {
 		c.Int64(&a.LastOffset)
 	})
 	manifest.Uint32(c, &f.SnapshotCRC)
-	c.End()
+	c.End(flex.Tag{Present: f.Lineage != nil, Layout: f.lineageLayout})
 }

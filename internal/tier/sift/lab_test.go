@@ -71,6 +71,8 @@ func (l *lab) NewID(_ context.Context, base int64) (manifest.ID, error) {
 	return id, nil
 }
 
+func (l *lab) Lineage(base int64) *object.Lineage { return object.LineageOf(l.Current(), base) }
+
 func (l *lab) Put(ctx context.Context, id manifest.ID, body objectstore.Body) error {
 	return bucket.Put(ctx, l.store, l.ID(), id, body)
 }

@@ -96,7 +96,7 @@ func (w *rewriting) close(ctx context.Context, end int64, snapshot []byte) error
 		return err
 	}
 	w.names = append(w.names, id)
-	w.next.ID, w.next.End, w.next.Snapshot = id, end, snapshot
+	w.next.ID, w.next.End, w.next.Snapshot, w.next.Lineage = id, end, snapshot, w.tier.Lineage(id.Base)
 	entry, tail, err := w.builder.Finish(w.next)
 	if err != nil {
 		return err

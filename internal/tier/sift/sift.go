@@ -35,6 +35,8 @@ type Tier interface {
 	ReportDamage(id manifest.ID, cause error)
 	// NewID returns the name for a new object. It must end in a manifest, or be passed to Abandon.
 	NewID(ctx context.Context, base int64) (manifest.ID, error)
+	// Lineage returns that of a new object that begins at base, or nil.
+	Lineage(base int64) *object.Lineage
 	Put(ctx context.Context, id manifest.ID, body objectstore.Body) error
 	Abandon(ids ...manifest.ID)
 	// Swap lets change edit a copy of the newest manifest, perhaps more than once, and writes the result.

@@ -123,6 +123,10 @@ func (v *view) restoreRecord(record metadata.Record) (_ []metadata.Record, err e
 	switch r := record.(type) {
 	case *metadata.ConfigRecord:
 		return v.restoreConfig(r)
+	case *metadata.TierAccessRecord:
+		return v.setTierAccess(r)
+	case *metadata.PartitionRecord:
+		return v.reelect(r)
 	case *metadata.ACLRecord:
 		same, err = v.img.HasACL(r.ACL), authorizer.Validate(&r.ACL)
 	case *metadata.SCRAMCredentialRecord:

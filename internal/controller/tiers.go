@@ -103,9 +103,10 @@ func (v *view) switchTier(res metadata.ConfigResource, current, next map[string]
 	return []metadata.Record{&metadata.TopicTierRecord{TopicID: t.ID, TierID: t.ID}}
 }
 
-// deleteTier returns the record that lets the brokers delete a topic's tier after a delay, if it has one.
+// deleteTier returns the record that lets the brokers delete a topic's tier after a delay, if it has one. What a copy deletes is
+// the original's, so it stays, also after a takeover.
 func (v *view) deleteTier(t *metadata.Topic, delay time.Duration) []metadata.Record {
-	if !t.Tiered() {
+	if !t.Tiered() || v.img.TierStore().ReadOnly() {
 		return nil
 	}
 	d := metadata.TierDeletion{
@@ -129,6 +130,10 @@ func (v *view) takeTierReport(req *kmsg.BrokerHeartbeatRequest, d decision) deci
 	case report == nil || report.Owner.IsZero() || v.img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelTieredStorage:
 	case report.Owner == v.img.TierStore().Owner:
 		d.records = append(d.records, v.advanceTierDeletions(report)...)
+		if store := v.img.TierStore(); store.Location == "" && report.Location != "" { // a recovery has lost it
+			d.records = append(d.records, &metadata.TierStoreRecord{Store: metadata.TierStore{Owner: store.Owner, Location: report.Location}},
+				&metadata.TierAccessRecord{Access: store.Access, Origin: store.Origin})
+		}
 	case v.acceptsStore(report):
 		v.logNewStore(req.BrokerID, report)
 		store := metadata.TierStore{Owner: report.Owner, Location: report.Location}

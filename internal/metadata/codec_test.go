@@ -44,6 +44,8 @@ func everyRecord() []Record {
 			ID: id(2), TopicID: id(1), Topic: "orders", Partitions: 3, Phase: TierFenced, Due: 1_700_000_000_000,
 		}},
 		&TierDeletedRecord{ID: id(2)},
+		&TierAccessRecord{Access: TierReadOnly, Origin: id(8)},
+		&LeaderEpochRecord{TopicID: id(1), Index: 2, LeaderEpoch: 1 << 20},
 		&SchemaIDsRecord{Context: ".staging", Highest: 17},
 		&HistoryRecord{ID: id(1), Ancestors: []string{"a", "b"}, SourceOffset: 7, SourceEpoch: 4, FirstBrokerEpoch: 1 << 40},
 		register(1, 5),

@@ -22,6 +22,9 @@ type TierStore struct {
 	Owner model.UUID
 	// Location is how the first broker that used the store was configured to reach it.
 	Location string
+	// Access says whether the cluster may change the store. Origin is the Owner of the cluster that this one was copied from, if known.
+	Access TierAccess
+	Origin model.UUID
 }
 
 // TierDeletionPhase is how far the deletion of a tier has come.
@@ -74,7 +77,7 @@ type TierDeletedRecord struct {
 	ID model.UUID
 }
 
-// tierRecord is one of the records of this file.
+// tierRecord is one of the records of tiered storage.
 type tierRecord interface{ applyTier(*Builder) error }
 
 func newTierRecord(k recordKind) Record {
@@ -87,6 +90,10 @@ func newTierRecord(k recordKind) Record {
 		return &TierDeletionRecord{}
 	case kindTierDeleted:
 		return &TierDeletedRecord{}
+	case kindTierAccess:
+		return &TierAccessRecord{}
+	case kindLeaderEpoch:
+		return &LeaderEpochRecord{}
 	default:
 		return nil
 	}
@@ -187,7 +194,7 @@ func (img *Image) HasTieredTopics() bool {
 }
 
 func (img *Image) yieldTiers(yield func(Record) bool) bool {
-	if !img.tierStore.Owner.IsZero() && !yield(&TierStoreRecord{Store: img.tierStore}) {
+	if !img.tierStore.yield(yield) {
 		return false
 	}
 	for t := range img.AllTopics() {

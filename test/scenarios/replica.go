@@ -59,7 +59,8 @@ func (c *cluster) readReplica(ctx context.Context, node int32, topic string, rea
 		return nil, err
 	}
 	from.Uncommitted = false
-	_, r.Bounds, err = from.Read(ctx, 0, func(e audit.Entry) error {
+	var next int64
+	next, r.Bounds, err = from.Read(ctx, 0, func(e audit.Entry) error {
 		if e.Marker == audit.Abort {
 			r.aborted = append(r.aborted, e.First)
 		}
@@ -68,6 +69,9 @@ func (c *cluster) readReplica(ctx context.Context, node int32, topic string, rea
 			r.committed.add(rec.Key, rec.Value, read)
 		})
 	})
+	if next < r.LastStable { // the log has grown during the read, and the values are those of its earlier end
+		r.LastStable, r.HighWatermark = next, next
+	}
 	return r, err
 }
 

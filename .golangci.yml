@@ -51,6 +51,8 @@ linters:
       forbid:
         - pattern: ^(fmt\.Print(|f|ln)|print|println)$
           msg: components log through their *zap.Logger; commands write to the writer they were given
+        - pattern: ^kbin\.AppendCompact(Nullable)?String$
+          msg: it appends nothing for a long string; use flex.AppendString
     nolintlint:
       require-explanation: true
       require-specific: true

@@ -12,7 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/test/requestgen/overlong"
 )
+
+
 
 // fillRandomly sets every part of v, tags and null values included.
 func fillRandomly(r *rand.Rand, v reflect.Value) {
@@ -132,8 +136,11 @@ func TestGuardBoundsEveryString(t *testing.T) { // protocol.F3
 				if size > MaxStringBytes && !req.IsFlexible() {
 					continue // such a length cannot be encoded
 				}
-				eachString(reflect.ValueOf(req).Elem(), kmsg.NameForKey(key), strings.Repeat("s", size), func(path string) {
+				eachString(reflect.ValueOf(req).Elem(), kmsg.NameForKey(key), overlong.Longest(), func(path string) {
 					body := req.AppendTo(nil)
+					if size > MaxStringBytes {
+						body = overlong.Body(req)
+					}
 					if len(body) < size {
 						return // the version lacks the field
 					}

@@ -283,15 +283,3 @@ func BeginTransaction(ctx context.Context, cl *kgo.Client) error {
 		}
 	}
 }
-
-// CommitTransaction ends a transaction whose records are all acknowledged.
-//
-// The client sends a topic's first records before it lists the topic's partitions. EndTransaction would find no partition in
-// that moment, abort instead, and report success. AbortBufferedRecords waits for the list, and has nothing left to abort.
-// franz-go 1.22.4 waits by itself.
-func CommitTransaction(ctx context.Context, cl *kgo.Client) error {
-	if err := cl.AbortBufferedRecords(ctx); err != nil {
-		return err
-	}
-	return cl.EndTransaction(ctx, kgo.TryCommit)
-}

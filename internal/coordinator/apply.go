@@ -70,6 +70,9 @@ func (p *part[S]) finish(ctx context.Context, now time.Time, then func(time.Time
 // appendRecords appends and replays the records of a result, in as many batches as it allows.
 func (p *part[S]) appendRecords(ctx context.Context, now time.Time, r *Result) error {
 	for _, rec := range r.Records {
+		if rec.Key == nil { // which is how kmsg encodes a string that is too long
+			return fmt.Errorf("%s: the key of the record cannot be encoded: %w", p.tp, kerr.InvalidRequest)
+		}
 		if err := p.shard.Check(rec); err != nil { // coordinator.C10
 			return fmt.Errorf("%s could not load the record again (%s): %w", p.tp, err.Error(), kerr.InvalidRequest)
 		}

@@ -164,8 +164,11 @@ func (s *saslSession) negotiate(ctx context.Context, f *frame) ([]byte, error) {
 		resp, err = s.state.Handshake(req, p.received)
 	case *kmsg.SASLAuthenticateRequest:
 		req.UnknownTags = kmsg.Tags{} // they are not kept while a mechanism waits
-		resp, err = s.state.Authenticate(ctx, req.SASLAuthBytes, p.received)
-		resp.SetVersion(req.Version)
+		var answer *kmsg.SASLAuthenticateResponse
+		if answer, err = s.state.Authenticate(ctx, req.SASLAuthBytes, p.received); answer.ErrorMessage != nil {
+			answer.ErrorMessage = new(protocol.Truncate(*answer.ErrorMessage)) // it may quote the client
+		}
+		resp, answer.Version = answer, req.Version
 	default:
 		resp = s.apiVersions(ctx, p)
 	}

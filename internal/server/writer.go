@@ -167,8 +167,12 @@ func (c *conn) encode(out *outBuffer, p *pending) error {
 		return c.encodeFetch(out, r, start)
 	}
 	c.s.metrics.countErrors(p, r.Message)
-	out.bytes = r.Message.AppendTo(slices.Grow(out.bytes, r.EncodedBytes))
-	r.Message = nil
+	encoded := r.Message.AppendTo(slices.Grow(out.bytes, r.EncodedBytes))
+	if encoded == nil {
+		out.bytes = out.bytes[:start]
+		return fmt.Errorf("a %s response has a string that is too long", kmsg.NameForKey(r.Message.Key()))
+	}
+	out.bytes, r.Message = encoded, nil
 	p.share.sending(p.request.Cost + len(out.bytes))
 	if err := setSize(out.bytes[start:], 0); err != nil || !r.Close {
 		return err

@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // DescribeCompactionRequest asks a broker about the compacted partitions that it leads.
@@ -107,9 +109,9 @@ func (m *DescribeCompactionResponse) AppendTo(b []byte) []byte {
 		for _, v := range []int64{p.TombstonesBelow, p.MarkersBelow, p.Tombstones, p.Markers, p.HeldBytes, p.CleanableUpTo, p.LastPass, p.HeldSince, p.NextPass} {
 			b = kbin.AppendInt64(b, v)
 		}
-		b = kbin.AppendCompactString(b, p.Reason)
-		b = kbin.AppendCompactString(b, p.Error)
-		b = kbin.AppendCompactString(b, p.NextReason)
+		b = flex.AppendString(b, p.Reason)
+		b = flex.AppendString(b, p.Error)
+		b = flex.AppendString(b, p.NextReason)
 		b = kbin.AppendCompactArrayLen(b, len(p.Replicas))
 		for _, q := range p.Replicas {
 			b = kbin.AppendInt32(b, q.ID)
@@ -148,7 +150,7 @@ func appendReleaseTag(b []byte, s *ReleaseState) []byte {
 	if s == nil {
 		return noTags(b)
 	}
-	value := kbin.AppendCompactString(kbin.AppendInt64(kbin.AppendInt64(nil, s.SafeFrom), s.HeldSince), s.Obstacle)
+	value := flex.AppendString(kbin.AppendInt64(kbin.AppendInt64(nil, s.SafeFrom), s.HeldSince), s.Obstacle)
 	return append(kbin.AppendUvarint(append(b, 1, 0), uint32(len(value))), value...)
 }
 

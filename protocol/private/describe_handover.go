@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // HandoverApproval is the cluster-wide broker config that lets kbroker replace Apache Kafka's controllers while it is "true".
@@ -69,12 +71,12 @@ func (m *DescribeHandoverResponse) AppendTo(b []byte) []byte {
 	for _, v := range []bool{m.Switched, m.Approved, m.Split} {
 		b = kbin.AppendBool(b, v)
 	}
-	b = kbin.AppendCompactString(b, m.Obstacle)
+	b = flex.AppendString(b, m.Obstacle)
 	b = kbin.AppendCompactArrayLen(b, len(m.Controllers))
 	for _, c := range m.Controllers {
 		b = kbin.AppendInt32(b, c.ID)
-		b = kbin.AppendCompactString(b, c.Address)
-		b = noTags(kbin.AppendCompactString(b, c.State))
+		b = flex.AppendString(b, c.Address)
+		b = noTags(flex.AppendString(b, c.State))
 	}
 	return noTags(b)
 }

@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // DescribeProblemsRequest asks a node what is wrong with it. Only nodes that support kbroker.version 2 know the request.
@@ -70,8 +72,8 @@ func (m *DescribeProblemsResponse) AppendTo(b []byte) []byte {
 	b = kbin.AppendCompactArrayLen(b, len(m.Problems))
 	for _, p := range m.Problems {
 		b = kbin.AppendBool(b, p.Warning)
-		b = kbin.AppendCompactString(b, p.Check)
-		b = noTags(kbin.AppendCompactString(b, p.Message))
+		b = flex.AppendString(b, p.Check)
+		b = noTags(flex.AppendString(b, p.Message))
 	}
 	return noTags(b)
 }

@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // DescribeReadersRequest asks a broker which of the groups that it coordinates have tombstones left to read that are
@@ -55,7 +57,7 @@ func (*DescribeReadersResponse) RequestKind() kmsg.Request { return &DescribeRea
 
 // AppendTo implements kmsg.Request.
 func (m *DescribeReadersRequest) AppendTo(b []byte) []byte {
-	return noTags(appendEach(appendEach(b, m.Groups, kbin.AppendCompactString), m.TopicIDs, kbin.AppendUuid))
+	return noTags(appendEach(appendEach(b, m.Groups, flex.AppendString), m.TopicIDs, kbin.AppendUuid))
 }
 
 // ReadFrom implements kmsg.Request.
@@ -68,7 +70,7 @@ func (m *DescribeReadersRequest) ReadFrom(src []byte) error {
 // AppendTo implements kmsg.Response.
 func (m *DescribeReadersResponse) AppendTo(b []byte) []byte {
 	b = appendEach(kbin.AppendInt16(b, m.ErrorCode), m.Readers, func(b []byte, g Reader) []byte {
-		b = kbin.AppendCompactString(kbin.AppendCompactString(b, g.Group), g.Topic)
+		b = flex.AppendString(flex.AppendString(b, g.Group), g.Topic)
 		b = kbin.AppendBool(kbin.AppendInt32(b, g.Partition), g.Held)
 		for _, v := range []int64{g.Offset, g.DueMs, g.DeadlineMs, g.MissedMs, g.MissedFrom} {
 			b = kbin.AppendInt64(b, v)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/identity"
 )
 
@@ -71,8 +72,8 @@ const principalVersion = 0
 
 func appendPrincipal(b []byte, p identity.Principal, byToken bool) []byte {
 	b = kbin.AppendInt16(b, principalVersion)
-	b = kbin.AppendCompactString(b, p.Type)
-	b = kbin.AppendCompactString(b, p.Name)
+	b = flex.AppendString(b, p.Type)
+	b = flex.AppendString(b, p.Name)
 	return noTags(kbin.AppendBool(b, byToken))
 }
 

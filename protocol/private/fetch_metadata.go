@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // FetchMetadataRequest asks the active controller for the committed metadata entries after a position. Any other controller
@@ -83,7 +85,7 @@ func (*FetchMetadataResponse) RequestKind() kmsg.Request { return &FetchMetadata
 
 // AppendTo implements kmsg.Request.
 func (m *FetchMetadataRequest) AppendTo(b []byte) []byte {
-	b = kbin.AppendCompactString(b, m.ClusterID)
+	b = flex.AppendString(b, m.ClusterID)
 	b = kbin.AppendInt32(b, m.NodeID)
 	b = kbin.AppendInt64(b, m.Index)
 	b = kbin.AppendInt32(b, m.Epoch)
@@ -116,11 +118,11 @@ func (m *FetchMetadataRequest) ReadFrom(src []byte) error {
 // AppendTo implements kmsg.Response.
 func (m *FetchMetadataResponse) AppendTo(b []byte) []byte {
 	b = kbin.AppendInt16(b, m.ErrorCode)
-	b = kbin.AppendCompactNullableString(b, m.ErrorMessage)
-	b = kbin.AppendCompactString(b, m.ClusterID)
+	b = flex.AppendNullableString(b, m.ErrorMessage)
+	b = flex.AppendString(b, m.ClusterID)
 	b = kbin.AppendInt32(b, m.LeaderID)
 	b = kbin.AppendInt32(b, m.LeaderEpoch)
-	b = kbin.AppendCompactString(b, m.LeaderHost)
+	b = flex.AppendString(b, m.LeaderHost)
 	b = kbin.AppendInt32(b, m.LeaderPort)
 	b = kbin.AppendInt64(b, m.HighWatermark)
 	b = kbin.AppendCompactArrayLen(b, len(m.Entries))

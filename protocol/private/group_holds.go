@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -65,7 +66,7 @@ func (m *GroupHoldsRequest) AppendTo(b []byte) []byte {
 	b = appendEach(b, m.OffsetsPartitions, kbin.AppendInt32)
 	b = appendEach(b, m.SharePartitions, kbin.AppendInt32)
 	b = appendEach(b, m.Questions, func(b []byte, q HoldQuestion) []byte {
-		b = appendEach(kbin.AppendUuid(b, q.TopicID), q.Groups, kbin.AppendCompactString)
+		b = appendEach(kbin.AppendUuid(b, q.TopicID), q.Groups, flex.AppendString)
 		return noTags(appendEach(b, q.Partitions, func(b []byte, p HoldOffset) []byte {
 			return kbin.AppendInt64(kbin.AppendInt32(kbin.AppendInt32(b, p.Partition), p.LeaderEpoch), p.Offset)
 		}))

@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // HandoverClientID is the client id of Handover requests. A controller that waits for the handover answers no other client.
@@ -47,7 +49,7 @@ func (*HandoverResponse) RequestKind() kmsg.Request { return &HandoverRequest{} 
 
 // AppendTo implements kmsg.Request.
 func (m *HandoverRequest) AppendTo(b []byte) []byte {
-	b = kbin.AppendCompactString(b, m.ClusterID)
+	b = flex.AppendString(b, m.ClusterID)
 	b = kbin.AppendBool(b, m.FromVoter)
 	return noTags(kbin.AppendBool(b, m.WantSeed))
 }
@@ -62,7 +64,7 @@ func (m *HandoverRequest) ReadFrom(src []byte) error {
 // AppendTo implements kmsg.Response.
 func (m *HandoverResponse) AppendTo(b []byte) []byte {
 	b = kbin.AppendInt16(b, m.ErrorCode)
-	b = kbin.AppendCompactNullableString(b, m.ErrorMessage)
+	b = flex.AppendNullableString(b, m.ErrorMessage)
 	b = kbin.AppendInt32(b, m.NodeID)
 	b = kbin.AppendInt8(b, m.Stage)
 	b = kbin.AppendCompactArrayLen(b, len(m.Voters))
@@ -71,7 +73,7 @@ func (m *HandoverResponse) AppendTo(b []byte) []byte {
 	}
 	b = kbin.AppendInt32(b, m.LogEpoch)
 	b = kbin.AppendInt64(b, m.LogEndOffset)
-	b = kbin.AppendCompactString(b, m.Objection)
+	b = flex.AppendString(b, m.Objection)
 	b = kbin.AppendInt64(b, m.Promised)
 	b = kbin.AppendInt64(b, m.Accepted)
 	return noTags(kbin.AppendCompactBytes(b, m.Seed))

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -22,7 +23,7 @@ const (
 func SetDiskFaults(r *kmsg.BrokerHeartbeatRequest, list []model.Impairment) {
 	var b []byte
 	for _, i := range list {
-		b = kbin.AppendUuid(kbin.AppendCompactString(kbin.AppendInt8(b, int8(i.Cause)), i.Path), i.Dir)
+		b = kbin.AppendUuid(flex.AppendString(kbin.AppendInt8(b, int8(i.Cause)), i.Path), i.Dir)
 	}
 	if b != nil {
 		r.UnknownTags.Set(impairmentsTag, b)

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -23,7 +24,7 @@ type OrphanTopic struct {
 // SetOrphan adds the topic to the tags of a request. A controller that has made the topic repeats it in the response; one of
 // the first release skips it.
 func SetOrphan(tags *kmsg.Tags, t OrphanTopic) {
-	b := kbin.AppendUuid(kbin.AppendCompactString(nil, t.Name), t.ID)
+	b := kbin.AppendUuid(flex.AppendString(nil, t.Name), t.ID)
 	tags.Set(orphanTag, kbin.AppendInt32(kbin.AppendInt32(b, t.Partitions), t.LeaderEpoch))
 }
 

@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // RaftMessagesRequest carries raft messages from one controller to another. The answer only confirms receipt. Raft's replies
@@ -50,7 +52,7 @@ func (*RaftMessagesResponse) RequestKind() kmsg.Request { return &RaftMessagesRe
 
 // AppendTo implements kmsg.Request.
 func (m *RaftMessagesRequest) AppendTo(b []byte) []byte {
-	b = kbin.AppendCompactString(b, m.ClusterID)
+	b = flex.AppendString(b, m.ClusterID)
 	b = kbin.AppendInt32(b, m.From)
 	b = kbin.AppendInt32(b, m.To)
 	b = kbin.AppendInt8(b, m.Lane)
@@ -80,7 +82,7 @@ func (m *RaftMessagesRequest) ReadFrom(src []byte) error {
 // AppendTo implements kmsg.Response.
 func (m *RaftMessagesResponse) AppendTo(b []byte) []byte {
 	b = kbin.AppendInt16(b, m.ErrorCode)
-	return noTags(kbin.AppendCompactNullableString(b, m.ErrorMessage))
+	return noTags(flex.AppendNullableString(b, m.ErrorMessage))
 }
 
 // ReadFrom implements kmsg.Response.

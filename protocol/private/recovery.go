@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -88,9 +89,9 @@ func (*RecoveryResponse) RequestKind() kmsg.Request { return &RecoveryRequest{} 
 
 func (n *RecoveryNode) appendTo(b []byte) []byte {
 	b = kbin.AppendUuid(kbin.AppendInt32(b, n.NodeID), n.Process)
-	b = kbin.AppendCompactArrayLen(kbin.AppendCompactString(b, n.ClusterID), len(n.Ancestors))
+	b = kbin.AppendCompactArrayLen(flex.AppendString(b, n.ClusterID), len(n.Ancestors))
 	for _, id := range n.Ancestors {
-		b = kbin.AppendCompactString(b, id)
+		b = flex.AppendString(b, id)
 	}
 	b = kbin.AppendInt64(b, int64(n.History))
 	return noTags(kbin.AppendInt32(kbin.AppendInt64(b, n.Offset), n.Epoch))
@@ -115,7 +116,7 @@ func (m *RecoveryRequest) AppendTo(b []byte) []byte {
 	}
 	b = kbin.AppendCompactArrayLen(b, len(m.Logs))
 	for _, l := range m.Logs {
-		b = kbin.AppendUuid(kbin.AppendCompactString(b, l.Topic), l.TopicID)
+		b = kbin.AppendUuid(flex.AppendString(b, l.Topic), l.TopicID)
 		b = kbin.AppendInt64(kbin.AppendInt32(b, l.Partition), l.Incarnation)
 		b = kbin.AppendUuid(b, l.Directory)
 		if l.TierID.IsZero() {

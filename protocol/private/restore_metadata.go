@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // The limits of one RestoreMetadataRequest, whose result must fit one entry of the metadata log.
@@ -64,7 +66,7 @@ func (*RestoreMetadataResponse) RequestKind() kmsg.Request { return &RestoreMeta
 // AppendTo implements kmsg.Request.
 func (m *RestoreMetadataRequest) AppendTo(b []byte) []byte {
 	t := &m.Topic
-	b = kbin.AppendCompactString(kbin.AppendBool(b, m.ValidateOnly), t.Name)
+	b = flex.AppendString(kbin.AppendBool(b, m.ValidateOnly), t.Name)
 	b = kbin.AppendInt16(kbin.AppendUuid(kbin.AppendUuid(b, t.ID), t.TierID), t.ReplicationFactor)
 	b = kbin.AppendCompactArrayLen(b, len(t.LeaderEpochs))
 	for _, epoch := range t.LeaderEpochs {
@@ -88,10 +90,10 @@ func (m *RestoreMetadataRequest) ReadFrom(src []byte) error {
 
 // AppendTo implements kmsg.Response.
 func (m *RestoreMetadataResponse) AppendTo(b []byte) []byte {
-	b = kbin.AppendCompactNullableString(kbin.AppendInt16(b, m.ErrorCode), m.ErrorMessage)
+	b = flex.AppendNullableString(kbin.AppendInt16(b, m.ErrorCode), m.ErrorMessage)
 	b = kbin.AppendCompactArrayLen(b, len(m.Skipped))
 	for _, s := range m.Skipped {
-		b = noTags(kbin.AppendCompactString(kbin.AppendInt32(b, s.Index), s.Reason))
+		b = noTags(flex.AppendString(kbin.AppendInt32(b, s.Index), s.Reason))
 	}
 	return noTags(b)
 }

@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // ScrubRequest makes a broker verify its logs now, and asks how far it has come. The client repeats the same request until the
@@ -96,16 +98,16 @@ func (m *ScrubRequest) ReadFrom(src []byte) error {
 
 // AppendTo implements kmsg.Response.
 func (m *ScrubResponse) AppendTo(b []byte) []byte {
-	b = kbin.AppendCompactNullableString(kbin.AppendInt16(b, m.ErrorCode), m.ErrorMessage)
+	b = flex.AppendNullableString(kbin.AppendInt16(b, m.ErrorCode), m.ErrorMessage)
 	b = kbin.AppendInt32(kbin.AppendBool(b, m.Done), m.Logs)
 	b = kbin.AppendInt64(kbin.AppendInt64(b, m.TotalBytes), m.CheckedBytes)
 	b = kbin.AppendCompactArrayLen(b, len(m.Findings))
 	for i := range m.Findings {
 		f := &m.Findings[i]
-		b = kbin.AppendInt32(kbin.AppendCompactString(b, f.Topic), f.Partition)
+		b = kbin.AppendInt32(flex.AppendString(b, f.Topic), f.Partition)
 		b = kbin.AppendInt64(kbin.AppendInt64(b, f.From), f.To)
 		for _, text := range []string{f.State, f.File, f.Cause, f.Obstacle} {
-			b = kbin.AppendCompactString(b, text)
+			b = flex.AppendString(b, text)
 		}
 		b = noTags(b)
 	}

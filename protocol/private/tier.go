@@ -3,6 +3,8 @@ package private
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // TierRequest asks a broker to describe, check or restore tiered storage. Arguments and results are reports for people
@@ -35,7 +37,7 @@ func (*TierResponse) RequestKind() kmsg.Request { return &TierRequest{} }
 
 // AppendTo implements kmsg.Request.
 func (m *TierRequest) AppendTo(b []byte) []byte {
-	return noTags(kbin.AppendCompactBytes(kbin.AppendCompactString(b, m.Operation), m.Arguments))
+	return noTags(kbin.AppendCompactBytes(flex.AppendString(b, m.Operation), m.Arguments))
 }
 
 // ReadFrom implements kmsg.Request.
@@ -47,7 +49,7 @@ func (m *TierRequest) ReadFrom(src []byte) error {
 
 // AppendTo implements kmsg.Response.
 func (m *TierResponse) AppendTo(b []byte) []byte {
-	b = kbin.AppendCompactNullableString(kbin.AppendInt16(b, m.ErrorCode), m.ErrorMessage)
+	b = flex.AppendNullableString(kbin.AppendInt16(b, m.ErrorCode), m.ErrorMessage)
 	return noTags(kbin.AppendCompactBytes(b, m.Result))
 }
 

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -34,7 +35,7 @@ func SetTierReport(r *kmsg.BrokerHeartbeatRequest, report *TierReport) {
 	}
 	b := kbin.AppendUuid(kbin.AppendUuid(nil, report.Owner), report.Replaces)
 	for _, text := range []string{report.Location, report.Refusal} {
-		b = kbin.AppendCompactString(b, text[:min(len(text), maxTierText)])
+		b = flex.AppendString(b, text[:min(len(text), maxTierText)])
 	}
 	for _, ids := range [][]model.UUID{report.Fenced, report.Erased} {
 		b = kbin.AppendCompactArrayLen(b, len(ids))

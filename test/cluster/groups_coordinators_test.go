@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/binary"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,7 +30,8 @@ func (w *world) initProducer(id string) (producer int64, epoch int16) {
 func (w *world) storeTransactionRecord(id string, value kmsg.TxnMetadataValue) {
 	w.Helper()
 	b := record.NewBuilder(record.Options{BaseSequence: model.NoSequence})
-	b.Add(time.Now().UnixMilli(), (&kmsg.TxnMetadataKey{TransactionalID: id}).AppendTo(nil), value.AppendTo(nil))
+	key := append(binary.BigEndian.AppendUint16([]byte{0, 0}, uint16(len(id))), id...) // kmsg refuses an overlong id
+	b.Add(time.Now().UnixMilli(), key, value.AppendTo(nil))
 	batch, err := b.Finish()
 	require.NoError(w, err)
 	tp := model.TopicPartition{Topic: model.TransactionStateTopic}

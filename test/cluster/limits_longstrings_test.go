@@ -17,7 +17,10 @@ import (
 	"github.com/kbroker/kbroker/internal/server/api"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/test/requestgen"
+	"github.com/kbroker/kbroker/test/requestgen/overlong"
 )
+
+
 
 // longestString returns the length of the longest string in v.
 func longestString(v reflect.Value) (n int) {
@@ -82,19 +85,23 @@ func TestLongestStringInEveryFieldOfEveryAPI(t *testing.T) {
 // sendLongStrings tries the longest string and one byte more in a field, and returns the number of requests.
 func (w *world) sendLongStrings(req kmsg.Request, f requestgen.Field) int {
 	what := fmt.Sprint(f.Path, " v", req.GetVersion())
-	f.In(req).SetString(strings.Repeat("x", protocol.MaxStringBytes))
+	f.In(req).SetString(overlong.Longest())
 	if len(req.AppendTo(nil)) < protocol.MaxStringBytes {
 		return 0 // the version lacks the field
 	}
 	resp := w.ask(req)
 	require.NotNil(w, resp, what)
 	require.LessOrEqual(w, longestString(reflect.ValueOf(resp)), protocol.MaxStringBytes, what)
-	f.In(req).SetString(strings.Repeat("x", protocol.MaxStringBytes+1))
-	if resp = w.ask(req); req.IsFlexible() { // other versions encode a negative length, which can mean null
+	if resp = w.ask(overlongRequest{req}); req.IsFlexible() { // other versions encode a negative length, which can mean null
 		require.Nil(w, resp, what)
 	}
 	return 2
 }
+
+// overlongRequest is a request that is encoded by overlong.Body.
+type overlongRequest struct{ kmsg.Request }
+
+func (r overlongRequest) AppendTo(b []byte) []byte { return append(b, overlong.Body(r.Request)...) }
 
 func TestStoredRecordsOfOverlongTransactionalIDsAreIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

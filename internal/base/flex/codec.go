@@ -84,7 +84,7 @@ func (c *Codec) UUID(v *model.UUID) { field(c, (*[16]byte)(v), (*kbin.Reader).Uu
 
 // String codes one field.
 func (c *Codec) String(v *string) {
-	field(c, v, (*kbin.Reader).CompactString, kbin.AppendCompactString)
+	field(c, v, (*kbin.Reader).CompactString, AppendString)
 }
 
 // Bytes codes one field.
@@ -94,7 +94,7 @@ func (c *Codec) Bytes(v *[]byte) {
 
 // NullableString codes one field.
 func (c *Codec) NullableString(v **string) {
-	field(c, v, (*kbin.Reader).CompactNullableString, kbin.AppendCompactNullableString)
+	field(c, v, (*kbin.Reader).CompactNullableString, AppendNullableString)
 }
 
 // Nullable codes a nullable string. Null is read as empty, and empty is written as null.

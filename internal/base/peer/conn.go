@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -84,7 +86,9 @@ func (c *conn) roundTrip(ctx context.Context, req kmsg.Request) (resp kmsg.Respo
 	stop := context.AfterFunc(ctx, func() { _ = c.socket.SetDeadline(time.Unix(1, 0)) }) // interrupts a blocked read or write
 	defer func() { c.spent = !stop() || err != nil }()
 	c.next++
-	c.out = c.encode(c.out[:0], req)
+	if c.out, err = c.encode(c.out[:0], req); err != nil {
+		return nil, false, err
+	}
 	if n, err := c.socket.Write(c.out); err != nil {
 		return nil, n == len(c.out), withCause(ctx, err)
 	}
@@ -113,14 +117,20 @@ func withCause(ctx context.Context, err error) error {
 }
 
 // encode appends a frame.
-func (c *conn) encode(b []byte, req kmsg.Request) []byte {
-	b = append(b, 0, 0, 0, 0)
-	b = AppendRequest(b, req, c.next, c.o.ClientID)
+func (c *conn) encode(b []byte, req kmsg.Request) ([]byte, error) {
+	b = AppendRequest(append(b, 0, 0, 0, 0), req, c.next, c.o.ClientID)
+	if b == nil {
+		return nil, ErrOverlong
+	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
-	return b
+	return b, nil
 }
 
-// AppendRequest appends a request with its header, without the length in front of it.
+// ErrOverlong reports a request that cannot be encoded.
+var ErrOverlong = fmt.Errorf("%w: the request has a string of more than %d bytes", kerr.InvalidRequest, math.MaxInt16)
+
+// AppendRequest appends a request with its header, without the length in front of it. Like kmsg, it returns nil if a string
+// is too long.
 func AppendRequest(b []byte, req kmsg.Request, correlationID int32, clientID string) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(req.Key()))
 	b = binary.BigEndian.AppendUint16(b, uint16(req.GetVersion()))

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/memnet"
 )
+
 
 const address = "server:1"
 
@@ -412,4 +414,17 @@ func TestRequestsRoundTripInAnEnvelope(t *testing.T) {
 	}
 	require.ErrorIs(t, DecodeResponse(kmsg.NewPtrMetadataResponse(), []byte{1, 2, 3}, false), errBadAnswer)
 	require.False(t, errors.Is(errBadAnswer, os.ErrDeadlineExceeded))
+}
+
+func TestOverlongRequestIsNotSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		defer n.close()
+		l := n.link()
+		defer l.Close()
+		req := fetch().(*kmsg.FetchRequest)
+		req.Rack = strings.Repeat("x", 1<<15)
+		_, err := l.Do(t.Context(), req)
+		require.ErrorIs(t, err, ErrOverlong)
+	})
 }

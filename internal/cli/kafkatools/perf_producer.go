@@ -195,7 +195,7 @@ func (p *producerPerf) commit(stats *sendStats) error {
 	if err := stats.firstFailure(); err != nil {
 		return cmp.Or(err, p.client.EndTransaction(p.ctx, kgo.TryAbort))
 	}
-	return admin.CommitTransaction(p.ctx, p.client)
+	return p.client.EndTransaction(p.ctx, kgo.TryCommit)
 }
 
 // recordSource makes the records of a test.

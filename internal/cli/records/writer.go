@@ -174,7 +174,7 @@ func (w *topicWriter) transact(ctx context.Context, feed func(context.Context, *
 	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), w.r.Timeout)
 	defer cancel()
 	if err == nil {
-		if err := admin.CommitTransaction(ctx, w.cl); err != nil {
+		if err := w.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
 			return fmt.Errorf("the commit was not confirmed: %w", w.r.produceError(w.topic, err))
 		}
 		return nil

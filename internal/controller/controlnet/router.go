@@ -192,7 +192,11 @@ func codeOf(resp kmsg.Response) int16 {
 
 // sendInEnvelope sends a client's request in an envelope, and waits until the change that it may have made is visible here.
 func (r *Router) sendInEnvelope(ctx context.Context, to Active, who sender, req kmsg.Request) (kmsg.Response, error) {
-	answer, err := send(ctx, r.o.Peers, to, private.Seal(peer.AppendRequest(nil, req, 0, who.ClientID), who.Caller))
+	encoded := peer.AppendRequest(nil, req, 0, who.ClientID)
+	if encoded == nil {
+		return nil, peer.ErrOverlong
+	}
+	answer, err := send(ctx, r.o.Peers, to, private.Seal(encoded, who.Caller))
 	if err != nil {
 		return nil, err
 	}

@@ -27,9 +27,12 @@ func init() {
 		s := api.NewService(api.AtBrokers, api.Backends{Cluster: clusterView{o: o}, Groups: co, Authorizer: api.AllowAll{}}, rand.New(rand.NewPCG(1, 1)))
 		return func(ctx context.Context, c identity.Caller, req kmsg.Request) (resp kmsg.Response) {
 			handler := s.Table().Find(req.Key())
-			body, err := handler.Decode(req.GetVersion(), req.AppendTo(nil))
-			if err != nil {
-				panic(err)
+			body := req
+			if encoded := req.AppendTo(nil); encoded != nil { // a request with an overlong string is passed as it is
+				var err error
+				if body, err = handler.Decode(req.GetVersion(), encoded); err != nil {
+					panic(err)
+				}
 			}
 			r := &api.Request{Peer: &api.Peer{Host: c.Host, Principal: c.Principal}, ClientID: &c.ClientID, Version: req.GetVersion(), Body: body}
 			s.Serve(ctx, handler, r, func(reply api.Reply) { resp = reply.Message })

@@ -5,6 +5,8 @@ import (
 	"unique"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
 // NameSet is an interned, sorted set of topic names. All members that subscribe to the same names share one copy.
@@ -17,7 +19,7 @@ func NewNameSet(names []string) NameSet {
 	}
 	var b []byte
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		b = kbin.AppendCompactString(b, name)
+		b = flex.AppendString(b, name)
 	}
 	return NameSet{unique.Make(string(b))}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/readers"
+	"github.com/kbroker/kbroker/protocol"
 )
 
 // Record types, the first two bytes of a key.
@@ -67,7 +68,8 @@ func (k Key) Tombstone() coordinator.Record {
 
 // Record returns the record that stores the offset.
 func (v *Value) Record(k Key, versions kind.ValueVersions) coordinator.Record {
-	out := kmsg.OffsetCommitValue{Version: versions.Offset, Offset: v.Offset, LeaderEpoch: v.LeaderEpoch, Metadata: v.Metadata,
+	// An earlier release may have stored longer metadata. kmsg would encode that as nil, which is a tombstone.
+	out := kmsg.OffsetCommitValue{Version: versions.Offset, Offset: v.Offset, LeaderEpoch: v.LeaderEpoch, Metadata: protocol.Truncate(v.Metadata),
 		CommitTimestamp: v.CommitMs, ExpireTimestamp: v.ExpireMs, TopicID: v.TopicID}
 	if v.ExpireMs != NoExpiry {
 		out.Version = expiringVersion // This version has no leader epoch and no topic id.

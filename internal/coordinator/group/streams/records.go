@@ -54,7 +54,7 @@ func newPairs(list []pair) pairs {
 	slices.SortStableFunc(list, func(a, b pair) int { return strings.Compare(a.Key, b.Key) })
 	var b []byte
 	for _, p := range list {
-		b = kbin.AppendCompactString(kbin.AppendCompactString(b, p.Key), p.Value)
+		b = flex.AppendString(flex.AppendString(b, p.Key), p.Value)
 	}
 	return pairs(b)
 }

@@ -1,0 +1,2 @@
+// Package overlong encodes requests with a string that the protocol does not allow.
+package overlong

@@ -1,0 +1,48 @@
+package offheap
+
+import (
+	"runtime/debug"
+	"sync/atomic"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// minBytes is the size below which the system calls cost more than they save.
+	minBytes = 4 << 20
+	// limitShare is the part of the process's memory limit that may lie outside the heap. The limit does not count it,
+	// so it has to fit between the limit and the container's.
+	limitShare = 8
+)
+
+var mapped atomic.Int64
+
+// Make returns n zero values, which must not contain pointers. They must not be used after free. Small tables are on the heap,
+// and so are those that the collector has to know of to keep the memory limit.
+func Make[T any](n int) (values []T, free func()) {
+	memory := allocate(n * int(unsafe.Sizeof(*new(T))))
+	if memory == nil {
+		return make([]T, n), func() {}
+	}
+	return unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(memory))), n), func() {
+		if memory != nil && unix.Munmap(memory) == nil {
+			mapped.Add(-int64(len(memory)))
+			memory = nil
+		}
+	}
+}
+
+func allocate(bytes int) []byte {
+	if bytes < minBytes {
+		return nil
+	}
+	if mapped.Add(int64(bytes)) <= debug.SetMemoryLimit(-1)/limitShare { // a negative value only reads the limit
+		if memory, err := unix.Mmap(-1, 0, bytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE); err == nil {
+			useHugePages(memory)
+			return memory
+		}
+	}
+	mapped.Add(-int64(bytes))
+	return nil
+}

@@ -27,6 +27,11 @@ type Tier struct {
 	S3Endpoint string `key:"remote.log.storage.s3.endpoint"`
 	// S3Addressing is auto, path or virtual.
 	S3Addressing string `key:"remote.log.storage.s3.addressing.style"`
+	S3CAFile     string `key:"remote.log.storage.s3.ca.file"`
+	// S3Checksum is auto, crc32c, md5 or none.
+	S3Checksum     string `key:"remote.log.storage.s3.checksum"`
+	S3KMSKey       string `key:"remote.log.storage.s3.kms.key.id"`
+	S3StorageClass string `key:"remote.log.storage.s3.storage.class"`
 	// Timeout is the time without progress after which a request to the store is given up.
 	Timeout time.Duration `key:"remote.log.storage.timeout.ms"`
 
@@ -176,6 +181,10 @@ func (l *loader) checkTier(c *Config) {
 		if err := checkEndpoint(t.S3Endpoint); err != nil {
 			l.problem(tierEndpointKey, err.Error(), "https://host:port or http://host:port")
 		}
+	}
+	if class := strings.ToUpper(t.S3StorageClass); class == "GLACIER" || class == "DEEP_ARCHIVE" {
+		l.problem("remote.log.storage.s3.storage.class", "objects of this class cannot be read without a restore",
+			"a class such as STANDARD_IA, INTELLIGENT_TIERING or GLACIER_IR")
 	}
 	id, secret := c.S3Keys()
 	l.rule((id == "") == (secret == ""), tierKeyIDKey+" and "+tierSecretKey+" must be set together", tierKeyIDKey, tierSecretKey)

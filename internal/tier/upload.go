@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -182,7 +181,7 @@ func (m *Manager) pauseUploads(ctx context.Context) (again bool) {
 	if cfg.UploadBytesPerSecond == math.MaxInt64 {
 		return false
 	}
-	delay, longest := m.pace.Delay(cfg.UploadBytesPerSecond, time.Now()), min(time.Second, cfg.Timeout/4)
+	delay, longest := m.pace.Delay(cfg.UploadBytesPerSecond, time.Now()), min(5*time.Second, cfg.Timeout/4)
 	return delay > 0 && m.loops.Sleep(ctx, min(delay, longest), nil) && delay > longest
 }
 
@@ -191,16 +190,15 @@ type pacedBody struct {
 	objectstore.Body
 	m   *Manager
 	ctx context.Context
-	// counted is the number of bytes that were counted. A store may read them again, for a signature or a retry.
-	counted atomic.Int64
 }
+
+// Unpaced implements objectstore.PacedBody.
+func (b *pacedBody) Unpaced() objectstore.Body { return b.Body }
 
 // ReadAt implements io.ReaderAt.
 func (b *pacedBody) ReadAt(p []byte, offset int64) (int, error) {
 	n, err := b.Body.ReadAt(p, offset)
-	if b.counted.Add(int64(n)) <= b.Size() {
-		b.m.pace.Record(n, b.m.o.Config().UploadBytesPerSecond, time.Now())
-		b.m.pauseUploads(b.ctx)
-	}
+	b.m.pace.Record(n, b.m.o.Config().UploadBytesPerSecond, time.Now())
+	b.m.pauseUploads(b.ctx)
 	return n, err
 }

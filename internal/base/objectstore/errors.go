@@ -1,6 +1,9 @@
 package objectstore
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // The errors of a store wrap one of these, or the error of the context, or that of the Body.
 var (
@@ -15,6 +18,10 @@ var (
 	ErrUnavailable = errors.New("the store is unavailable")
 	// ErrDenied means that the credentials are missing or wrong, or lack a permission.
 	ErrDenied = errors.New("the store denied access")
+	// ErrSettings means that the store does not accept a request with the configured encryption, class or checksum.
+	ErrSettings = fmt.Errorf("%w with these settings", ErrDenied)
+	// ErrArchived means that the object exists, and that an operator must bring it back before it can be read.
+	ErrArchived = errors.New("the object is archived")
 	// ErrNoBucket means that the bucket or the directory does not exist.
 	ErrNoBucket = errors.New("the store does not exist")
 	// ErrRange means that a range starts beyond the end of the object.

@@ -21,7 +21,7 @@ type Store interface {
 	Get(ctx context.Context, key string, r Range) (*Object, error)
 	// Head describes an object without reading it.
 	Head(ctx context.Context, key string) (Info, error)
-	// List returns one page of the objects whose keys begin with the prefix, in the byte order of their keys.
+	// List returns one page of the objects whose keys begin with the prefix. Their order is undefined, also across pages.
 	List(ctx context.Context, q Query) (Page, error)
 	// Delete removes any number of objects. It is not an error if one does not exist. After an error, any of them may be left.
 	Delete(ctx context.Context, keys []string) error
@@ -51,6 +51,21 @@ func IfVersion(v Version) Condition { return Condition{Absent: v == "", Version:
 type Body interface {
 	io.ReaderAt
 	Size() int64
+}
+
+// PacedBody is a Body whose reads are slowed down to limit the rate of an upload.
+type PacedBody interface {
+	Body
+	// Unpaced returns the same content without the limit.
+	Unpaced() Body
+}
+
+// Unpaced returns the body for reads whose bytes are not sent, such as those for a checksum.
+func Unpaced(b Body) Body {
+	if paced, ok := b.(PacedBody); ok {
+		return paced.Unpaced()
+	}
+	return b
 }
 
 // Range is a part of an object. The zero value is the whole object.

@@ -103,21 +103,26 @@ func (d *watchdog) end(err error, took time.Duration) error {
 
 func (w *watched) Put(ctx context.Context, key string, body Body, cond Condition) (Version, error) {
 	d := w.begin(ctx, OpPut)
-	version, err := w.store.Put(d.ctx, key, watchedBody{body, d}, cond)
-	d.bytes.Store(min(d.bytes.Load(), body.Size())) // a store may read the body twice, to sign it
+	version, err := w.store.Put(d.ctx, key, watchedBody{Body: body, dog: d, sent: true}, cond)
 	return version, d.end(err, time.Since(d.began))
 }
 
 type watchedBody struct {
 	Body
 	dog *watchdog
+	// sent is set if the bytes that are read go to the store.
+	sent bool
 }
+
+func (b watchedBody) Unpaced() Body { return watchedBody{Body: Unpaced(b.Body), dog: b.dog} }
 
 func (b watchedBody) ReadAt(p []byte, offset int64) (int, error) {
 	b.dog.pause()
 	defer b.dog.resume()
 	n, err := b.Body.ReadAt(p, offset)
-	b.dog.bytes.Add(int64(n))
+	if b.sent {
+		b.dog.bytes.Add(int64(n))
+	}
 	return n, err
 }
 

@@ -18,13 +18,13 @@ import (
 // The pause before a check that follows a failure.
 const firstPause, longestPause = time.Second, 15 * time.Second
 
-// guardPrefix begins the keys on which nodes test the store. An object of a few bytes stays there if a node dies meanwhile.
-const guardPrefix = "guard/"
+// GuardPrefix begins the keys on which nodes test the store. An object of a few bytes stays there if a node dies meanwhile.
+const GuardPrefix = "guard/"
 
 // checker is what only the loop knows.
 type checker struct {
 	*Holder
-	// raw is the store as it was opened, and watched the same with deadlines and metrics.
+	// raw is the store as it was opened, and watched the same with deadlines, metrics and retries.
 	raw, watched objectstore.Store
 	guardKey     string
 	// lost are this broker's marks that the controller did not take, and that are still to be deleted.
@@ -44,7 +44,7 @@ func situationOf(img *metadata.Image) situation {
 // Run checks the store until ctx ends: at first, when the metadata name another one, and while requests fail. A store
 // that works gets no request from it.
 func (h *Holder) Run(ctx context.Context) {
-	c := &checker{Holder: h, guardKey: guardPrefix + model.NewUUID().String()}
+	c := &checker{Holder: h, guardKey: GuardPrefix + model.NewUUID().String()}
 	defer c.close()
 	var seen *situation
 	var last time.Time
@@ -128,7 +128,7 @@ func (c *checker) open(ctx context.Context, img *metadata.Image) (err error) {
 			return err
 		}
 	}
-	c.watched = objectstore.Watch(c.raw, c.o.Config.Tier.Timeout, c.metrics.observe)
+	c.watched = objectstore.Retry(objectstore.Watch(c.raw, c.o.Config.Tier.Timeout, c.metrics.observe), &c.loops)
 	return nil
 }
 

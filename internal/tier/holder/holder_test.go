@@ -151,7 +151,7 @@ func TestFirstStoreIsRefusedUntilItWorks(t *testing.T) {
 			store := memstore.New()
 			store.SetHook(func(memstore.Request) memstore.Fault { return fault })
 			h := r.start("file:///tier", store, nil)
-			time.Sleep(time.Minute)
+			time.Sleep(61 * time.Second) // A request that hangs is repeated once.
 			require.Contains(r, r.problemOf(h), want)
 			require.Contains(r, h.Report().Refusal, want)
 			require.Zero(r, h.Report().Owner)
@@ -176,7 +176,7 @@ func TestOutageIsReportedUntilItEnds(t *testing.T) {
 		require.Contains(r, r.problemOf(h), "local data is served")
 		require.Empty(r, h.Report().Refusal)
 		require.Zero(r, r.valueOf(h.metrics.up))
-		require.EqualValues(r, 1000, r.valueOf(h.metrics.requests.WithLabelValues("put", "error")))
+		require.EqualValues(r, 1005, r.valueOf(h.metrics.requests.WithLabelValues("put", "error")), "only the first is repeated")
 		require.Less(r, store.Counts().Heads, 20, "failed requests do not multiply the checks")
 
 		store.SetAway(false)

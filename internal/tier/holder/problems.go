@@ -39,6 +39,8 @@ func remedy(err error) string {
 	case errors.Is(err, objectstore.ErrNoBucket):
 		return "Create the bucket or the directory, mount its volume, or correct remote.log.storage.url and the keys that " +
 			"begin with remote.log.storage.s3."
+	case errors.Is(err, objectstore.ErrSettings), errors.Is(err, objectstore.ErrArchived):
+		return "The broker keeps trying. It needs a restart only if you change its settings."
 	case errors.Is(err, objectstore.ErrDenied):
 		return "Give the broker credentials or file permissions with which it can read, write, list and delete there."
 	case errors.Is(err, objectstore.ErrUnsafe):

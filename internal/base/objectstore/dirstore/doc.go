@@ -9,6 +9,12 @@
 // A write fills a directory in .staging and renames it to the next number. It then lists the versions again, because the
 // number may have been free only since a later writer removed it. The content of an object is a plain file.
 //
+// A bucket that was copied to files is a store too. Such a file is never changed, because no rename replaces a file by a
+// directory. It counts as version 0, and the later ones lie beside it:
+//
+//	ROOT/<key>                       the copied content; without it, the next line means nothing
+//	ROOT/<key>@/@<number>/<nonce>    a content that has replaced it
+//
 // store.go has the methods and keeps callers from hanging with the file system, layout.go reads the directories,
 // write.go changes them, and list.go walks them.
 //

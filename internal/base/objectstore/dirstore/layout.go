@@ -27,8 +27,10 @@ const (
 
 var errContended = fmt.Errorf("%w: its directory keeps changing", objectstore.ErrUnavailable)
 
-// version is one content of an object. The zero value stands for an object that does not exist.
+// version is one content of an object. Without a nonce it stands for an object that does not exist.
 type version struct {
+	// dir holds the versions of the object.
+	dir    string
 	number uint64
 	// nonce is the name of the file. It tells this version from one with the same number before a deletion. It is
 	// empty if somebody else has removed the file. The object is then missing, but the number stays taken.
@@ -41,8 +43,8 @@ func (s *Store) staging() string { return filepath.Join(s.root, stagingName) }
 
 func (s *Store) path(key string) string { return filepath.Join(s.root, filepath.FromSlash(key)) }
 
-func (s *Store) versionPath(key string, number uint64) string {
-	return filepath.Join(s.path(key), versionMark+strconv.FormatUint(number, 10))
+func versionPath(dir string, number uint64) string {
+	return filepath.Join(dir, versionMark+strconv.FormatUint(number, 10))
 }
 
 // missing reports whether an error means that a path is not there, or no longer. NFS says ESTALE for the second.
@@ -59,7 +61,8 @@ func (s *Store) checkPresent() error {
 	if info, err := s.fs.Stat(s.root); err != nil || !info.IsDir() {
 		return fmt.Errorf("%w: there is no directory %s", objectstore.ErrNoBucket, s.root)
 	}
-	return fmt.Errorf("%w: the directory %s holds no store; it may be an empty mount point", objectstore.ErrNoBucket, s.root)
+	return fmt.Errorf("%w: the directory %s holds no store; it may be an empty mount point. If it is a copy of a bucket, "+
+		"create the directory %s in it", objectstore.ErrNoBucket, s.root, stagingName)
 }
 
 // names returns the entries of a directory. One that is gone has none.
@@ -83,24 +86,38 @@ func numbersIn(names []string) (numbers []uint64) {
 	return numbers
 }
 
-func (s *Store) numbers(key string) ([]uint64, error) {
-	names, err := s.names(s.path(key))
-	return numbersIn(names), err
+// versions returns version 0 of an object, which exists only in a copy of a bucket, and the numbers of the later ones.
+func (s *Store) versions(key string) (copied version, numbers []uint64, err error) {
+	copied.dir = s.path(key)
+	names, err := s.names(copied.dir)
+	if err != nil || len(names) > 0 {
+		return copied, numbersIn(names), err
+	}
+	info, err := s.fs.Stat(copied.dir)
+	if missing(err) {
+		return copied, nil, nil
+	}
+	if err != nil || !info.Mode().IsRegular() {
+		return copied, nil, err
+	}
+	copied = version{dir: copied.dir + versionMark, nonce: fmt.Sprintf("copy-%d-%d", info.Size(), info.ModTime().UnixNano())}
+	names, err = s.names(copied.dir)
+	return copied, numbersIn(names), err
 }
 
 // current returns the highest version of an object.
 func (s *Store) current(key string) (version, error) {
 	var seenEmpty uint64
 	for range maxRaces {
-		numbers, err := s.numbers(key)
+		copied, numbers, err := s.versions(key)
 		if err != nil {
 			return version{}, err
 		}
 		if len(numbers) == 0 {
-			return version{}, s.checkPresent()
+			return copied, s.checkPresent()
 		}
 		highest := numbers[len(numbers)-1]
-		files, err := vfs.ReadNames(s.fs, s.versionPath(key, highest))
+		files, err := vfs.ReadNames(s.fs, versionPath(copied.dir, highest))
 		if missing(err) {
 			continue
 		}
@@ -108,7 +125,7 @@ func (s *Store) current(key string) (version, error) {
 			return version{}, err
 		}
 		// A listing that is not the newest can lead to a number that a late writer has used again.
-		again, err := s.numbers(key)
+		_, again, err := s.versions(key)
 		if err != nil {
 			return version{}, err
 		}
@@ -116,9 +133,9 @@ func (s *Store) current(key string) (version, error) {
 		switch {
 		case len(again) == 0 || again[len(again)-1] != highest:
 		case len(files) > 0:
-			return version{highest, files[0]}, nil
+			return version{copied.dir, highest, files[0]}, nil
 		case seenEmpty == highest:
-			return version{number: highest}, nil
+			return version{dir: copied.dir, number: highest}, nil
 		default: // the object may have been deleted and written again during the listing
 			seenEmpty = highest
 		}
@@ -126,8 +143,8 @@ func (s *Store) current(key string) (version, error) {
 	return version{}, errContended
 }
 
-// stat describes an object, and calls use, which may be nil, with the path of its content.
-func (s *Store) stat(key string, use func(path string) error) (objectstore.Info, error) {
+// stat describes an object, and calls use, which may be nil, with its version and the path of its content.
+func (s *Store) stat(key string, use func(v version, path string) error) (objectstore.Info, error) {
 	for range maxRaces {
 		v, err := s.current(key)
 		if err != nil {
@@ -136,10 +153,13 @@ func (s *Store) stat(key string, use func(path string) error) (objectstore.Info,
 		if v.nonce == "" {
 			return objectstore.Info{}, objectstore.ErrNotFound
 		}
-		path := filepath.Join(s.versionPath(key, v.number), v.nonce)
+		path := s.path(key)
+		if v.number > 0 {
+			path = filepath.Join(versionPath(v.dir, v.number), v.nonce)
+		}
 		info, err := s.fs.Stat(path)
 		if err == nil && use != nil {
-			err = use(path)
+			err = use(v, path)
 		}
 		if err == nil {
 			return objectstore.Info{Key: key, Size: info.Size(), Version: v.id(), Modified: info.ModTime()}, nil

@@ -181,7 +181,9 @@ func describe(op objectstore.Op, key string, err error) error {
 
 func (s *Store) open(ctx context.Context, key string, r objectstore.Range) (*objectstore.Object, error) {
 	var file vfs.File
-	info, err := s.stat(key, func(path string) (err error) {
+	var dir string
+	info, err := s.stat(key, func(v version, path string) (err error) {
+		dir = v.dir
 		file, err = s.fs.Open(path, syscall.O_RDONLY, 0)
 		return err
 	})
@@ -190,7 +192,7 @@ func (s *Store) open(ctx context.Context, key string, r objectstore.Range) (*obj
 	}
 	length, err := r.Within(info.Size)
 	if err == nil && r == (objectstore.Range{}) {
-		err = s.syncForReader(key)
+		err = s.syncForReader(dir)
 	}
 	if err != nil {
 		_ = file.Close()
@@ -201,8 +203,8 @@ func (s *Store) open(ctx context.Context, key string, r objectstore.Range) (*obj
 }
 
 // syncForReader keeps dirstore.D4. Ranges need no sync, because a reader learns of them only after their Put has returned.
-func (s *Store) syncForReader(key string) error {
-	err := s.syncRenameInto(key)
+func (s *Store) syncForReader(dir string) error {
+	err := s.syncRenameInto(dir)
 	if errors.Is(err, syscall.EROFS) || missing(err) {
 		return nil
 	}
@@ -222,6 +224,9 @@ type download struct {
 
 func (d *download) Read(p []byte) (int, error) {
 	if len(d.ready) == 0 {
+		if n := d.readDirectly(p); n > 0 {
+			return n, nil
+		}
 		if err := d.fill(); err != nil {
 			return 0, err
 		}
@@ -229,6 +234,16 @@ func (d *download) Read(p []byte) (int, error) {
 	n := copy(p, d.ready)
 	d.ready = d.ready[n:]
 	return n, nil
+}
+
+// readDirectly saves the copy and the goroutine if the read cannot hang.
+func (d *download) readDirectly(p []byte) int {
+	if d.next == d.end || d.file.OSFile() == nil || d.ctx.Err() != nil {
+		return 0
+	}
+	n := readCached(d.file.OSFile(), p[:min(int64(len(p)), d.end-d.next)], d.next)
+	d.next += int64(n)
+	return n
 }
 
 func (d *download) fill() error {

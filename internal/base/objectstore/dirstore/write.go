@@ -96,7 +96,7 @@ func (s *Store) publish(ctx context.Context, key, staged, nonce string, cond obj
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case old.number == 0:
-			err = s.makeDirectory(key)
+			err = s.makeDirectory(key, old.dir)
 		}
 		if missing(err) {
 			continue // a deletion has removed an empty parent
@@ -104,8 +104,8 @@ func (s *Store) publish(ctx context.Context, key, staged, nonce string, cond obj
 		if err != nil {
 			return err
 		}
-		next := version{old.number + 1, nonce}
-		moved, err := s.moveIn(key, staged, next)
+		next := version{old.dir, old.number + 1, nonce}
+		moved, err := s.moveIn(staged, next)
 		if err == nil && moved {
 			err = s.confirm(key, next)
 		}
@@ -120,8 +120,8 @@ func (s *Store) publish(ctx context.Context, key, staged, nonce string, cond obj
 }
 
 // makeDirectory creates the directory of an object. It syncs all parents, because the process that made one may not have yet.
-func (s *Store) makeDirectory(key string) error {
-	if err := s.fs.MkdirAll(s.path(key), dirMode); err != nil {
+func (s *Store) makeDirectory(key, dir string) error {
+	if err := s.fs.MkdirAll(dir, dirMode); err != nil {
 		return err
 	}
 	for key != "." {
@@ -134,8 +134,8 @@ func (s *Store) makeDirectory(key string) error {
 }
 
 // moveIn renames a staged version to its number. It reports false if the number is taken or the object was deleted.
-func (s *Store) moveIn(key, staged string, v version) (moved bool, err error) {
-	target := s.versionPath(key, v.number)
+func (s *Store) moveIn(staged string, v version) (moved bool, err error) {
+	target := versionPath(v.dir, v.number)
 	err = s.fs.Rename(staged, target)
 	if err == nil {
 		return true, nil
@@ -152,26 +152,26 @@ func (s *Store) moveIn(key, staged string, v version) (moved bool, err error) {
 
 // confirm makes a new version durable, checks that it is the highest, and removes the older ones (dirstore.D2).
 func (s *Store) confirm(key string, v version) error {
-	if err := s.syncRenameInto(key); err != nil {
+	if err := s.syncRenameInto(v.dir); err != nil {
 		return err
 	}
-	numbers, err := s.numbers(key)
+	copied, numbers, err := s.versions(key)
 	if err != nil {
 		return err
 	}
-	if len(numbers) == 0 || numbers[len(numbers)-1] != v.number {
+	if copied.dir != v.dir || len(numbers) == 0 || numbers[len(numbers)-1] != v.number {
 		// Either another writer has built on this version already, or the number had been used and removed before.
 		return fmt.Errorf("%w: another write came at the same time", objectstore.ErrUnavailable)
 	}
 	for _, number := range numbers[:len(numbers)-1] {
-		_ = s.discard(s.versionPath(key, number)) // the next write tries again
+		_ = s.discard(versionPath(v.dir, number)) // the next write tries again
 	}
 	return nil
 }
 
 // syncRenameInto makes the newest version durable. A rename between two directories is once both are synced.
-func (s *Store) syncRenameInto(key string) error {
-	return errors.Join(s.fs.SyncDir(s.staging()), s.fs.SyncDir(s.path(key)))
+func (s *Store) syncRenameInto(dir string) error {
+	return errors.Join(s.fs.SyncDir(s.staging()), s.fs.SyncDir(dir))
 }
 
 // discard removes a directory, in one step as far as other processes can see (dirstore.D1).
@@ -229,16 +229,21 @@ func (s *Store) deleteBatch(keys []string) error {
 	var trash []string
 	parents := map[string]bool{}
 	for _, key := range keys {
-		numbers, err := s.numbers(key)
+		copied, numbers, err := s.versions(key)
 		if err != nil {
 			return err
 		}
 		parents[filepath.Dir(s.path(key))] = true
+		if copied.nonce != "" { // It goes first and durably, or it would be the object again.
+			if err := s.discard(s.path(key)); err != nil {
+				return err
+			}
+		}
 		if len(numbers) == 0 {
-			_ = s.fs.Remove(s.path(key)) // a crash may have left it empty; it stays if it is the prefix of other keys
+			_ = s.fs.Remove(copied.dir) // a crash may have left it empty; it stays if it is the prefix of other keys
 			continue
 		}
-		moved, err := s.moveOut(s.path(key))
+		moved, err := s.moveOut(copied.dir)
 		if err != nil {
 			return err
 		}

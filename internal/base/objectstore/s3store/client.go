@@ -3,16 +3,14 @@ package s3store
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"fmt"
 	"net/http"
 	"os"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
-	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -27,8 +25,6 @@ const (
 	defaultRegion = "us-east-1"
 	// idleConnections lets the concurrent transfers of a broker keep their connections.
 	idleConnections = 128
-	// longestBackoff keeps the SDK's retries well within the time that a request may take without progress.
-	longestBackoff = time.Second
 )
 
 // Options configures a Store.
@@ -42,6 +38,14 @@ type Options struct {
 	PathStyle bool
 	// AccessKeyID and SecretAccessKey are static keys. Without them the standard sources of AWS apply.
 	AccessKeyID, SecretAccessKey string
+	// CAFile has the certificate authorities to trust. Without it AWS_CA_BUNDLE applies, and then those of the system.
+	CAFile string
+	// Checksum is Auto if it is empty.
+	Checksum Checksum
+	// KMSKey encrypts new objects. Without it the bucket's default applies.
+	KMSKey string
+	// ClassOf returns the storage class of a new object, or nothing for the bucket's default. It may be nil.
+	ClassOf func(key string) string
 }
 
 // Store implements objectstore.Store.
@@ -53,6 +57,11 @@ type Store struct {
 	region      string
 	// prefix is empty or ends with a slash.
 	prefix string
+
+	plainHTTP bool
+	checksum  Checksum
+	kmsKey    string
+	classOf   func(key string) string
 }
 
 // New returns a store. It sends no request, and fetches credentials only when the first request needs them.
@@ -69,6 +78,10 @@ func New(ctx context.Context, o Options) (*Store, error) {
 	s := &Store{
 		transport: buildable.GetTransport(), credentials: &signingKeys{source: cfg.Credentials}, bucket: o.Bucket,
 		region: cmp.Or(o.Region, cfg.Region, defaultRegion), prefix: strings.TrimPrefix(o.Prefix+"/", "/"),
+		checksum: cmp.Or(o.Checksum, Auto), kmsKey: o.KMSKey, classOf: o.ClassOf,
+	}
+	if err := s.trust(cmp.Or(o.CAFile, os.Getenv("AWS_CA_BUNDLE"))); err != nil {
+		return nil, fmt.Errorf("%w: read remote.log.storage.s3.ca.file or AWS_CA_BUNDLE: %w", objectstore.ErrSettings, err)
 	}
 	s.transport.MaxIdleConns, s.transport.MaxIdleConnsPerHost = idleConnections, idleConnections
 	s.client = s3.NewFromConfig(cfg, func(c *s3.Options) {
@@ -81,15 +94,44 @@ func New(ctx context.Context, o Options) (*Store, error) {
 			Transport:     dropAfterConflict{s.transport},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		}
-		// Many compatible servers refuse the checksums that the SDK adds by default. Objects carry their own.
+		// Many compatible servers refuse the checksums that the SDK adds by default. Put computes its own.
 		c.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 		c.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
-		c.RetryMaxAttempts = 0 // AWS_MAX_ATTEMPTS would override the retryer of a PUT
-		c.Retryer = retry.NewStandard(func(r *retry.StandardOptions) {
-			r.RateLimiter, r.MaxBackoff = ratelimit.None, longestBackoff
-		})
+		c.Retryer, c.RetryMaxAttempts = aws.NopRetryer{}, 0 // s3store.B1, whatever AWS_MAX_ATTEMPTS says
 	})
+	s.adaptTo(strings.ToLower(aws.ToString(s.client.Options().BaseEndpoint)))
 	return s, nil
+}
+
+// adaptTo settles what depends on the endpoint, which is empty for Amazon S3.
+func (s *Store) adaptTo(endpoint string) {
+	s.plainHTTP = strings.HasPrefix(endpoint, "http:")
+	switch {
+	case s.checksum != Auto:
+	case endpoint == "", s.isDirectoryBucket():
+		s.checksum = CRC32C
+	default:
+		s.checksum = MD5
+	}
+}
+
+// isDirectoryBucket goes by the suffix that Amazon reserves for them.
+func (s *Store) isDirectoryBucket() bool { return strings.HasSuffix(s.bucket, "--x-s3") }
+
+// trust makes the store accept only the certificate authorities in a file, unless its path is empty.
+func (s *Store) trust(path string) error {
+	if path == "" {
+		return nil
+	}
+	certificates, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	s.transport.TLSClientConfig.RootCAs = x509.NewCertPool()
+	if !s.transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(certificates) {
+		return fmt.Errorf("%s has no certificate in PEM format", path)
+	}
+	return nil
 }
 
 // dropAfterConflict does not reuse the connection of a PUT whose condition has failed. MinIO may close it without saying

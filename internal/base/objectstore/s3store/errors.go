@@ -3,11 +3,13 @@ package s3store
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/smithy-go"
@@ -67,6 +69,9 @@ func (s *Store) classify(op objectstore.Op, err error) failure {
 	}
 	network, ok := errors.AsType[*net.OpError](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		err = fmt.Errorf("%w; name the authority in remote.log.storage.s3.ca.file", err)
+	}
 	neverSent := ok && network.Op == "dial" || untrusted
 	return failure{kind: objectstore.ErrUnavailable, maybeApplied: !neverSent, text: err.Error()}
 }
@@ -91,7 +96,13 @@ func (s *Store) classifyAnswer(op objectstore.Op, r *smithyhttp.Response, code, 
 	status := r.StatusCode
 	said := fmt.Sprintf("status %d %s: %s", status, code, message)
 	region := r.Header.Get("X-Amz-Bucket-Region")
+	if advice := s.refusedSetting(status, code, strings.ToLower(message)); advice != "" {
+		return failure{kind: objectstore.ErrSettings, text: advice + " (" + said + ")"}
+	}
 	switch {
+	case code == "InvalidObjectState":
+		return failure{kind: objectstore.ErrArchived, text: "restore it with RestoreObject, copy it onto itself in a class that can be " +
+			"read at once, and remove the bucket's rule that archives objects (" + said + ")"}
 	case status == http.StatusPreconditionFailed, code == "NoSuchKey" && op == objectstore.OpPut:
 		return failure{kind: objectstore.ErrPrecondition, text: said}
 	case code == "NoSuchKey":
@@ -113,7 +124,7 @@ func (s *Store) classifyAnswer(op objectstore.Op, r *smithyhttp.Response, code, 
 		return failure{kind: objectstore.ErrDenied, text: "the clock of this machine is wrong (" + said + ")"}
 	case status == http.StatusForbidden, status == http.StatusUnauthorized:
 		return failure{kind: objectstore.ErrDenied, text: fmt.Sprintf("the credentials need %s on bucket %s (%s)",
-			permissionFor(op), s.bucket, said)}
+			s.permissionFor(op), s.bucket, said)}
 	case status == http.StatusNotImplemented && op == objectstore.OpPut:
 		return failure{kind: objectstore.ErrUnsafe, text: "it does not support conditional writes (" + said + ")"}
 	}
@@ -122,7 +133,28 @@ func (s *Store) classifyAnswer(op objectstore.Op, r *smithyhttp.Response, code, 
 	return failure{kind: objectstore.ErrUnavailable, maybeApplied: !refused, text: said}
 }
 
-func permissionFor(op objectstore.Op) string {
+// refusedSetting returns advice if an answer is about the encryption, the class or the checksum. S3 has no codes of their own
+// for most of them.
+func (s *Store) refusedSetting(status int, code, message string) string {
+	unsupported := status == http.StatusNotImplemented || code == "InvalidRequest" || code == "InvalidArgument"
+	switch {
+	case status >= http.StatusInternalServerError && !unsupported, strings.Contains(code, "Throttling"):
+	case code == "AccessDenied" && strings.Contains(message, "kms:"):
+		return "the credentials need kms:GenerateDataKey and kms:Decrypt on the KMS key"
+	case strings.HasPrefix(strings.ToLower(code), "kms"), unsupported && s.kmsKey != "" && strings.Contains(message, "kms"):
+		return "the KMS key cannot be used; enable it, or correct remote.log.storage.s3.kms.key.id"
+	case code == "InvalidStorageClass":
+		return "the bucket does not have the class in remote.log.storage.s3.storage.class"
+	case unsupported && (strings.Contains(message, "md5") || strings.Contains(message, "checksum")):
+		return fmt.Sprintf("the bucket needs another remote.log.storage.s3.checksum than %s", s.checksum)
+	}
+	return ""
+}
+
+func (s *Store) permissionFor(op objectstore.Op) string {
+	if s.isDirectoryBucket() {
+		return "s3express:CreateSession"
+	}
 	switch op {
 	case objectstore.OpPut:
 		return "s3:PutObject"

@@ -17,38 +17,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 )
 
-// maxObjectBytes is the most that S3 takes in one PUT. The objects of the tier are smaller, so there are no multipart
-// uploads, whose parts a crash would leave behind.
-const maxObjectBytes = 5 << 30
-
-// Put implements objectstore.Store.
-func (s *Store) Put(ctx context.Context, key string, body objectstore.Body, cond objectstore.Condition) (objectstore.Version, error) {
-	if err := objectstore.CheckKey(key); err != nil {
-		return "", err
-	}
-	if body.Size() > maxObjectBytes {
-		return "", fmt.Errorf("put %s: it has %d bytes, and an object can have at most %d", key, body.Size(), int64(maxObjectBytes))
-	}
-	lease := objectstore.NewLease(body) // the HTTP client may go on reading after an early response
-	in := &s3.PutObjectInput{
-		Bucket: &s.bucket, Key: new(s.prefix + key), Body: io.NewSectionReader(lease, 0, lease.Size()), ContentLength: new(lease.Size()),
-	}
-	if cond.Absent {
-		in.IfNoneMatch = new("*")
-	}
-	if cond.Version != "" {
-		in.IfMatch = new(string(cond.Version))
-	}
-	out, err := s.client.PutObject(ctx, in, func(o *s3.Options) { o.Retryer = aws.NopRetryer{} }) // s3store.B1
-	if failed := lease.End(); failed != nil {
-		return "", fmt.Errorf("read the content of %s: %w", key, failed)
-	}
-	if err != nil {
-		return "", s.translate(ctx, objectstore.OpPut, key, err)
-	}
-	return objectstore.Version(aws.ToString(out.ETag)), nil
-}
-
 // Get implements objectstore.Store.
 func (s *Store) Get(ctx context.Context, key string, r objectstore.Range) (*objectstore.Object, error) {
 	if err := objectstore.CheckKey(key); err != nil {
@@ -189,9 +157,12 @@ func (s *Store) deleteBatch(ctx context.Context, keys []string) error {
 		objects[i].Key = new(s.prefix + key)
 	}
 	// This request requires a checksum. The SDK sends a CRC, and older servers insist on Content-MD5.
+	var options []func(*s3.Options)
+	if !s.isDirectoryBucket() {
+		options = append(options, s3.WithAPIOptions(smithyhttp.AddContentChecksumMiddleware))
+	}
 	out, err := s.client.DeleteObjects(ctx,
-		&s3.DeleteObjectsInput{Bucket: &s.bucket, Delete: &types.Delete{Objects: objects, Quiet: new(true)}},
-		s3.WithAPIOptions(smithyhttp.AddContentChecksumMiddleware))
+		&s3.DeleteObjectsInput{Bucket: &s.bucket, Delete: &types.Delete{Objects: objects, Quiet: new(true)}}, options...)
 	if err != nil {
 		return s.translate(ctx, objectstore.OpDelete, keys[0], err)
 	}
@@ -202,7 +173,7 @@ func (s *Store) deleteBatch(ctx context.Context, keys []string) error {
 		case "NoSuchKey":
 		case "AccessDenied":
 			return fmt.Errorf("delete: %w: the credentials need %s on bucket %s (%s)", objectstore.ErrDenied,
-				permissionFor(objectstore.OpDelete), s.bucket, said)
+				s.permissionFor(objectstore.OpDelete), s.bucket, said)
 		default:
 			return fmt.Errorf("delete: %w: %s", objectstore.ErrUnavailable, said)
 		}

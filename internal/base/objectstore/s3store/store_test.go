@@ -22,12 +22,9 @@ const keyID, secret = "AKIDEXAMPLE", "very/secret"
 
 // connect always gives static keys, so that the SDK asks no other source (s3store.B2).
 func connect(t *testing.T, endpoint string) *Store {
-	s, err := New(t.Context(), Options{
+	return open(t, Options{
 		Bucket: "b", Prefix: "p", Region: "here", Endpoint: endpoint, PathStyle: true, AccessKeyID: keyID, SecretAccessKey: secret,
 	})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = s.Close() })
-	return s
 }
 
 // serve returns a store whose server answers with handler, and the number of its requests.
@@ -95,7 +92,7 @@ func TestPutThatCannotConnectWasNotApplied(t *testing.T) {
 	untrusted.StartTLS()
 	defer untrusted.Close()
 	_, err := connect(t, untrusted.URL).Put(t.Context(), "k", strings.NewReader("x"), objectstore.IfAbsent())
-	require.ErrorContains(t, err, "certificate")
+	require.ErrorContains(t, err, "remote.log.storage.s3.ca.file")
 	require.True(t, objectstore.NotApplied(err), err)
 }
 

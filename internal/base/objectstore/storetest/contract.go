@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -95,6 +96,8 @@ func (c contract) listed(prefix string, shallow bool) (keys, prefixes []string) 
 		return nil
 	})
 	require.NoError(c.t, err)
+	slices.Sort(keys)
+	slices.Sort(prefixes)
 	return keys, prefixes
 }
 

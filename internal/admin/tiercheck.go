@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,8 +39,10 @@ type TierCheckOptions struct {
 	// Verify downloads all objects. BytesPerSecond limits the average rate of that, unless it is 0.
 	Verify         bool
 	BytesPerSecond int64
-	// RewriteManifests has leaders replace damaged or missing manifests. No other cluster may have restored the topics.
+	// RewriteManifests has leaders rebuild bad manifests from the objects. No other cluster may have restored the topics.
 	RewriteManifests bool
+	// GiveUpMissing has leaders give up the records of damaged or missing objects, unless a replica may have them.
+	GiveUpMissing bool
 	// Timeout bounds the requests that do not wait for the store.
 	Timeout time.Duration
 	// Progress gets bytes with Verify, and otherwise partitions. Its calls do not overlap. It may be nil.
@@ -61,6 +64,8 @@ type TierCheckReport struct {
 	Omitted    int               `json:"omittedFindings"`
 	// Rewritten counts the manifests that RewriteManifests has repaired.
 	Rewritten int `json:"rewrittenManifests"`
+	// GivenUp has the objects that GiveUpMissing has replaced. They are not among the Findings.
+	GivenUp []tierapi.Finding `json:"givenUp,omitempty"`
 	// Errors say what was not checked, and why.
 	Errors []string `json:"errors"`
 }
@@ -86,6 +91,7 @@ type tierCheck struct {
 
 	mu          sync.Mutex
 	done, total int64
+	givenUp     []tierapi.Finding
 	// failures holds the errors of each broker since its last success.
 	failures map[int32][]error
 }
@@ -128,7 +134,8 @@ func (c *Client) CheckTier(ctx context.Context, o TierCheckOptions) (*TierCheckR
 	if len(o.Topics) == 0 {
 		k.findUnused(ctx, r)
 	}
-	r.Rewritten = int(k.rewritten.Load())
+	slices.SortFunc(k.givenUp, func(a, b tierapi.Finding) int { return strings.Compare(a.Key, b.Key) })
+	r.Rewritten, r.GivenUp = int(k.rewritten.Load()), k.givenUp
 	r.Intact = len(r.Errors) == 0 && r.Harmful() == 0
 	return r, ctx.Err()
 }
@@ -174,7 +181,7 @@ func tierStep[A, R any](ctx context.Context, k *tierCheck, b kadm.BrokerDetail, 
 func (k *tierCheck) checkPartition(ctx context.Context, p *TierPartition) (tierapi.Checked, error) {
 	defer k.advance(1)
 	b, up := k.brokers.find(p.Leader)
-	if !up || p.End < 0 {
+	if !up || p.End < 0 && !k.RewriteManifests {
 		b = k.spare
 	}
 	k.mu.Lock()
@@ -187,6 +194,9 @@ func (k *tierCheck) checkPartition(ctx context.Context, p *TierPartition) (tiera
 	if err == nil && k.Verify {
 		err = k.verify(ctx, b, p.Partition, &result)
 	}
+	if err == nil && k.GiveUpMissing {
+		result.Findings = k.giveUp(ctx, b, p, result.Findings)
+	}
 	k.reportDamage(ctx, p, result.Findings)
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -198,10 +208,10 @@ func (k *tierCheck) checkPartition(ctx context.Context, p *TierPartition) (tiera
 	return result, err
 }
 
-// compare returns what is still wrong after a bad manifest was rewritten, if that was asked for.
+// compare returns what is still wrong after the manifest was rebuilt, if that was asked for.
 func (k *tierCheck) compare(ctx context.Context, b kadm.BrokerDetail, p tierapi.Partition) (tierapi.Checked, error) {
 	result, err := tierStep(ctx, k, b, tierapi.Check, p)
-	if !k.RewriteManifests || len(result.Findings) == 0 || result.Findings[0].Kind != tierapi.BadManifest {
+	if !k.RewriteManifests || !slices.ContainsFunc(result.Findings, func(f tierapi.Finding) bool { return f.Kind.Harmful() }) {
 		return result, err
 	}
 	if _, err := tierStep(ctx, k, b, tierapi.RewriteManifest, p); err != nil {
@@ -248,6 +258,46 @@ func (k *tierCheck) advance(n int64) {
 	if k.done += n; k.Progress != nil {
 		k.Progress(k.done, k.total)
 	}
+}
+
+// giveUp returns the findings that remain.
+func (k *tierCheck) giveUp(ctx context.Context, leader kadm.BrokerDetail, p *TierPartition, findings []tierapi.Finding) (rest []tierapi.Finding) {
+	for _, f := range findings {
+		if f.FirstOffset < 0 {
+			rest = append(rest, f)
+			continue
+		}
+		err := p.checkLeaderHasMost(f)
+		if err == nil {
+			_, err = tierStep(ctx, k, leader, tierapi.GiveUp, tierapi.Damage{Partition: p.Partition, Keys: []string{f.Key}})
+		}
+		if err != nil {
+			f.Detail += fmt.Sprintf("; it was not given up: %v", err)
+			rest = append(rest, f)
+			continue
+		}
+		k.mu.Lock()
+		k.givenUp = append(k.givenUp, f)
+		k.mu.Unlock()
+	}
+	return rest
+}
+
+// checkLeaderHasMost returns an error if a follower may have records of an object that the leader's disk lacks.
+func (p *TierPartition) checkLeaderHasMost(f tierapi.Finding) error {
+	lostBelow := f.LastOffset + 1
+	if i := slices.IndexFunc(p.Replicas, func(r tierapi.Disk) bool { return r.Broker == p.Leader }); i >= 0 {
+		lostBelow = min(lostBelow, p.Replicas[i].LocalStart)
+	}
+	for _, r := range p.Replicas {
+		if r.LocalStart < 0 {
+			return fmt.Errorf("broker %d may have the records; start it, or remove it from the replicas", r.Broker)
+		}
+		if r.LocalBytes > 0 && max(r.LocalStart, f.FirstOffset) < lostBelow {
+			return fmt.Errorf("broker %d has more of the records; make it the leader", r.Broker)
+		}
+	}
+	return nil
 }
 
 // reportDamage tells all replicas, because a follower may have the last good copy.

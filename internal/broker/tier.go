@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -26,6 +27,9 @@ func (b *Broker) newTiers() *tier.Manager {
 
 // TierProblems describes the tiered replicas that need attention.
 func (b *Broker) TierProblems() []model.Problem { return b.tiers.Problems() }
+
+// TierLogEnds returns the ends of the tiered partitions that this broker leads.
+func (b *Broker) TierLogEnds() []tierapi.TopicEnds { return b.tiers.LogEnds() }
 
 // Tier returns the tier of a replica on this broker. id has the ID of the topic.
 func (b *Broker) Tier(id model.PartitionID) (*tier.Partition, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
 )
 
 func tierCheck(o command.Options) *cobra.Command {
@@ -17,7 +18,7 @@ func tierCheck(o command.Options) *cobra.Command {
 		Use: "check [TOPIC...]", Short: "Find missing, damaged and orphaned objects in the store",
 		Args: command.Args(0, -1, "names of topics, or none for all"),
 		Long: "Make the brokers list the store and compare it with the manifests of the partitions. A leader that still has the records\n" +
-			"of a missing or damaged object uploads them again. The check deletes nothing. It needs the permission ALTER on the cluster.\n" +
+			"of a missing or damaged object uploads them again. A plain check deletes nothing. It needs the permission ALTER on the cluster.\n" +
 			"The exit code is 0 if nothing is missing or damaged, 1 if something is, and 2 if not everything could be checked or the\n" +
 			"command line is wrong. Orphans only take up space, and do not change the exit code.",
 		Example: "  kbroker tier check\n  kbroker tier check events --verify --read-throttle 100MiB",
@@ -29,13 +30,18 @@ func tierCheck(o command.Options) *cobra.Command {
 	c.Flags().Var((*command.ByteRate)(&options.BytesPerSecond), "read-throttle",
 		"the bytes per second that --verify downloads on average, such as 100MiB; 0 is no limit")
 	c.Flags().BoolVar(&options.RewriteManifests, "rewrite-manifests", false,
-		"have the leaders write damaged or missing manifests again; never for topics that another cluster has restored")
+		"have the leaders rebuild damaged, missing or outdated manifests from the objects; never for topics that another cluster has restored")
+	c.Flags().BoolVar(&options.GiveUpMissing, "give-up-missing", false,
+		"give up for good the unreadable records that no replica has, so that consumers skip them; needs DELETE on the topics")
 	c.RunE = func(c *cobra.Command, topics []string) error {
 		if options.BytesPerSecond > 0 && !options.Verify {
 			return command.Usagef("--read-throttle needs --verify; without it no records are downloaded")
 		}
 		if options.RewriteManifests && len(topics) == 0 {
 			return command.Usagef("--rewrite-manifests needs the names of topics that no other cluster has restored")
+		}
+		if options.GiveUpMissing && len(topics) == 0 {
+			return command.Usagef("--give-up-missing needs the names of topics")
 		}
 		options.Topics = topics
 		report, err := runTierCheck(c.Context(), r, options)
@@ -85,6 +91,12 @@ func showTierCheck(r *command.Remote, report *admin.TierCheckReport) error {
 		if err := tab.Flush(); err != nil {
 			return err
 		}
+	}
+	for _, f := range report.GivenUp {
+		r.Warnf("gave up the unreadable records of %s between the offsets %d and %d", model.TopicPartition(f.Partition), f.FirstOffset, f.LastOffset)
+	}
+	if len(report.GivenUp) > 0 {
+		r.Warnf("%s", tierapi.EffectOfAHole)
 	}
 	if report.Omitted > 0 {
 		r.Warnf("not shown: %s", output.Plural(report.Omitted, "more finding"))

@@ -82,6 +82,10 @@ func tierRestore(o command.Options) *cobra.Command {
 	c.Flags().StringVar(&a.From, "from", "", "`id` of another cluster or of its backup, as kbroker tier backups shows it")
 	c.Flags().BoolVar(&a.All, "all", false, "restore all topics, ACLs, SCRAM credentials, quotas and dynamic configs of that cluster")
 	c.Flags().StringVar(&a.As, "as", "", "give the topic this `name`")
+	c.Flags().BoolVar(&a.GiveUpMissing, "give-up-missing", false,
+		"if objects are missing, end each partition at its last complete object and skip earlier holes")
+	c.Flags().BoolVar(&a.NewestOffsets, "newest-offsets", false,
+		"give groups their last saved offsets, even if jobs then skip input whose output is lost")
 	c.Flags().Int16Var(&a.ReplicationFactor, "replication-factor", 0, "`number` of replicas, instead of the one that each topic had")
 	c.Flags().BoolVar(&a.DryRun, "dry-run", false, "show what would be restored, and change nothing")
 	c.RunE = func(c *cobra.Command, topics []string) error {
@@ -148,9 +152,9 @@ func showRestoredGroups(w io.Writer, groups []tierapi.RestoredGroup) error {
 	if len(groups) == 0 {
 		return nil
 	}
-	tab := output.NewTable(w, "GROUP", "OFFSETS", "LOWERED-TO-END", "ALREADY-SET")
+	tab := output.NewTable(w, "GROUP", "OFFSETS", "LOWERED-TO-END", "ALREADY-SET", "REWOUND")
 	for _, g := range groups {
-		tab.Row(g.Name, g.Offsets, g.Lowered, g.Kept)
+		tab.Row(g.Name, g.Offsets, g.Lowered, g.Kept, g.Rewound)
 	}
 	return cmp.Or(tab.Flush(), output.Say(w, ""))
 }
@@ -166,6 +170,10 @@ func showRestoreSummary(w io.Writer, r *tierapi.RestoreReport) error {
 	if err != nil || len(r.Topics) == 0 {
 		return err
 	}
-	return output.Say(w, "Later records were not uploaded, and new records get their offsets. Each partition ends at its own time,\n"+
-		"so a transaction may be back only in part.")
+	if !r.SafeTime.IsZero() {
+		err = output.Say(w, "Safe time: %s. The store has all that was written to tiered topics before it. Put jobs that keep\n"+
+			"their offsets elsewhere back to where they were then.", output.Time(r.SafeTime))
+	}
+	return cmp.Or(err, output.Say(w, "Later records are not in the store, and new records get their offsets. Each partition ends at its own time,\n"+
+		"so a transaction may be back only in part."))
 }

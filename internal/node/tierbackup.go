@@ -16,7 +16,7 @@ func (n *Node) startBackup() *restore.Service {
 	log := n.log.Named("tier")
 	writer := backup.NewWriter(backup.Options{
 		NodeID: n.o.Config.Node.ID, Open: n.tierStore.Open, Config: n.settings.Current, Image: n.image,
-		Groups: n.groups, Shares: n.shareStates, Bounds: n.broker.CoordinatorLog().Bounds, Logger: log,
+		Groups: n.groups, Shares: n.shareStates, Bounds: n.broker.CoordinatorLog().Bounds, LogEnds: n.askLogEnds, Logger: log,
 	})
 	restores := restore.New(restore.Options{
 		Open: n.tierStore.Open, Config: n.settings.Current, Image: n.image, DeletedTopics: writer.DeletedTopics,

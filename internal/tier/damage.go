@@ -155,6 +155,15 @@ func (p *Partition) replace(o *manifest.Object) error {
 	case err != nil:
 		return fmt.Errorf("%w: this broker has the records, but does not lead", errNoCopy)
 	}
+	return p.replaceFromDisk(t, o, nil)
+}
+
+// replaceFromDisk replaces an object by head, which may be empty, and an upload of the rest of its range.
+func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest.Object) error {
+	base := o.Base
+	if len(head) > 0 {
+		base = head[len(head)-1].End
+	}
 	compacted := p.replica.CompactedOffset() // a pass may raise it during the upload, and a repair may lower it
 	mayReplace := func(m *manifest.Manifest) error {
 		if m == nil || !m.Compaction.MayReplaceFromDisk(o.Base, min(compacted, p.replica.CompactedOffset())) {
@@ -165,18 +174,18 @@ func (p *Partition) replace(o *manifest.Object) error {
 	if err := mayReplace(p.Current()); err != nil {
 		return err
 	}
-	id, err := p.newID(t.ctx, t, o.Base)
+	id, err := p.newID(t.ctx, t, base)
 	if err != nil {
 		return err
 	}
 	defer p.Abandon(id)
-	entry, err := p.putRange(t, id, from, o.End)
+	entry, err := p.putRange(t, id, max(base, p.replica.Log().LogStartOffset()), o.End)
 	if err != nil {
 		return err
 	}
 	entry.Written = o.Written
 	err = p.swap(t.ctx, t, func(m *manifest.Manifest) error {
-		return errors.Join(mayReplace(m), m.Replace([]manifest.ID{o.ID}, []manifest.Object{entry}, time.Now().UnixMilli()))
+		return errors.Join(mayReplace(m), m.Replace([]manifest.ID{o.ID}, append(head, entry), time.Now().UnixMilli()))
 	})
 	if err == nil {
 		p.m.stats.replaced.Add(1)

@@ -12,14 +12,14 @@
 //	retention.go  the log start; local.go the local start; garbage.go the deletion of objects
 //	recover.go    a leader that may lack what the tier holds; history.go compares a log with the tier
 //	damage.go     damaged objects; verify.go looks for them before a drop
-//	rewrite.go    a damaged or missing manifest
+//	rewrite.go    a damaged or missing manifest; lineage.go prepares for that; giveup.go a lost object
 //
 // Invariants:
 //
 //	tier.I1  No append and no fetch waits for this package, except on a leader that has yet to recover (recover.go).
 //	tier.I2  Only records that are committed, decided and synced are uploaded, so a clean election never contradicts the tier.
 //	tier.I3  A segment leaves the disk only after the store has confirmed the manifest and the objects that hold it.
-//	tier.I4  An object is deleted only if the manifest dooms it, or if no manifest can ever name it.
+//	tier.I4  An object is deleted only if the manifest dooms it, or if no manifest can ever name it and the partition has its records.
 //	tier.I5  A replica that finds a manifest which is older than one it has seen, belongs to another cluster or contradicts its
 //	    log changes neither the tier nor its disk.
 //

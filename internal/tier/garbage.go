@@ -1,14 +1,20 @@
 package tier
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"maps"
-	"path"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/rebuild"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // sweepInterval is how long after a write the partition is swept without a known cause. A request of an earlier leader
@@ -87,51 +93,93 @@ func (p *Partition) sweepIfDue(t *term) error {
 	return err
 }
 
-// sweep deletes the objects that no manifest names or ever will (tier.I4).
+// sweep deletes the objects that no manifest names or ever will, if they have no record that the partition lacks (tier.I4).
 func (p *Partition) sweep(t *term) error {
-	isOrphan, err := p.orphanTest(t)
+	m, isOrphan, err := p.orphanTest(t)
 	if err != nil {
 		return err
 	}
-	return objectstore.Walk(t.ctx, p.m.o.Store, objectstore.Query{Prefix: manifest.Prefix(p.id)}, func(page objectstore.Page) error {
-		var keys []string
-		for _, o := range page.Objects {
-			if id, ok := manifest.ParseID(path.Base(o.Key)); ok && o.Key == id.Key(p.id) && isOrphan(id) {
-				keys = append(keys, o.Key)
-			}
+	remains, err := rebuild.List(t.ctx, p.m.o.Store, p.id)
+	if err != nil {
+		return err
+	}
+	var keys []string
+	for _, id := range slices.SortedFunc(maps.Keys(remains.Listing), manifest.ID.Compare) {
+		if !isOrphan(id) {
+			continue
 		}
-		if err := p.delete(t, keys); err != nil || len(keys) == 0 {
+		switch doubt, err := p.Doubt(t.ctx, m, remains.Listing, id); {
+		case err != nil:
 			return err
+		case doubt == "":
+			keys = append(keys, id.Key(p.id))
+		default:
+			p.m.rareLog.Warn("an object that the manifest does not name is kept", zap.String("key", id.Key(p.id)), zap.String("reason", doubt))
 		}
-		p.m.stats.orphans.Add(int64(len(keys)))
-		p.m.o.Logger.Info("objects of interrupted uploads were deleted", zap.Stringer("partition", p.name), zap.Int("count", len(keys)))
-		return nil
-	})
+	}
+	if err := p.delete(t, keys); err != nil || len(keys) == 0 {
+		return err
+	}
+	p.m.stats.orphans.Add(int64(len(keys)))
+	p.m.o.Logger.Info("objects of interrupted uploads were deleted", zap.Stringer("partition", p.name), zap.Int("count", len(keys)))
+	return nil
 }
 
-// orphanTest returns a test that stays right whatever is written afterwards, and by whom (manifest.M4).
-func (p *Partition) orphanTest(t *term) (func(manifest.ID) bool, error) {
+// Doubt says why a listed object that m does not name may be the only copy of some records. It returns "" if that cannot be.
+func (p *Partition) Doubt(ctx context.Context, m *manifest.Manifest, listing rebuild.Listing, id manifest.ID) (string, error) {
+	if id.Page || listing[id] < record.HeaderSize {
+		return "", nil
+	}
+	log := p.replica.Log()
+	f, err := rebuild.Identify(ctx, p.m.o.Store, p.id, id, listing[id])
+	switch {
+	case errors.Is(err, objectstore.ErrNotFound), bucket.Damaged(err) && id.Claim == m.Claim.Number: // This leader has abandoned it.
+		return "", nil
+	case bucket.Damaged(err), errors.Is(err, manifest.ErrFormat):
+		return "its footer cannot be read", nil
+	case err != nil || f.DataBytes == 0 || f.LastOffset < m.LogStart:
+		return "", err
+	case f.LastOffset >= log.LogEndOffset():
+		return fmt.Sprintf("its offsets %d to %d reach beyond the end of the log", f.Base, f.LastOffset), nil
+	}
+	// A rebuilt manifest lacks the epochs whose batches compaction has removed.
+	own, known := f.LastEpoch(), max(m.EpochAt(f.LastOffset), log.EpochAt(f.LastOffset))
+	if own >= 0 && own < known || own > known && f.LastOffset >= m.Compaction.CleanUpTo {
+		return fmt.Sprintf("its offsets %d to %d were given to other records, after an unclean election or a restore", f.Base, f.LastOffset), nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for rest := m.From(f.Base); len(rest) > 0 && rest[0].Base < f.End; rest = rest[1:] {
+		if o := &rest[0]; !listing.Has(o) || o.Flags&manifest.GivenUp != 0 || p.suspectIndexLocked(o.ID) >= 0 {
+			return fmt.Sprintf("the tier lacks some of its offsets %d to %d", f.Base, f.LastOffset), nil
+		}
+	}
+	return "", nil
+}
+
+// orphanTest returns the manifest, and a test that stays right whatever is written afterwards, and by whom (manifest.M4).
+func (p *Partition) orphanTest(t *term) (*manifest.Manifest, func(manifest.ID) bool, error) {
 	if err := p.takeTurn(t.ctx); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer p.endTurn()
 	if t.unsettled { // only a later write keeps the earlier one from arriving; mutant: sweep-before-late-swap
 		if err := p.swapInTurn(t.ctx, t, func(*manifest.Manifest) error { return nil }); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	if _, err := p.readInTurn(t.ctx); err != nil { // the store may have been put back since the last write
-		return nil, err
+		return nil, nil, err
 	}
 	l, err := p.claimInTurn(t.ctx, t)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	kept, claim, sequence := l.Names(), t.claim, t.sequence
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.Copy(kept, t.pending) // mutant: sweep-running-upload
-	return func(id manifest.ID) bool {
+	return l.Manifest, func(id manifest.ID) bool {
 		return !kept[id] && (id.Claim < claim || id.Claim == claim && id.Sequence <= sequence)
 	}, nil
 }

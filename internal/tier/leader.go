@@ -30,8 +30,9 @@ type term struct {
 	// unsettled is set while a write of the manifest may still arrive (bucket.K3).
 	unsettled bool
 
-	// schedule belongs to the rounds.
+	// schedule belongs to the rounds, and so does the time of the last watchManifest.
 	schedule schedule
+	watched  time.Time
 
 	// Partition.mu guards the following fields.
 	// pending are the names that were handed out, and are neither in the manifest nor abandoned.
@@ -124,6 +125,7 @@ func (p *Partition) LogStartMoved() {
 
 // lead is one round of a leader. A step that fails does not hold up the others.
 func (p *Partition) lead(t *term) error {
+	p.watchManifest(t)
 	l, err := p.checkedManifest(t)
 	if err != nil {
 		return err

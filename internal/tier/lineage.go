@@ -1,11 +1,13 @@
 package tier
 
 import (
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/object"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
 )
 
-// A manifest can be rebuilt from the objects. This file stores beside it what they would not show otherwise.
+// This file provides what a rebuild of the manifest and a restore need to know, and the batches in the tier do not show.
 
 func (m *Manager) writesLineage() bool { return m.o.WritesLineage != nil && m.o.WritesLineage() }
 
@@ -34,4 +36,25 @@ func (p *Partition) recordStart(t *term) error {
 	}
 	t.recordedStart.Store(m.LogStart)
 	return nil
+}
+
+// LogEnds returns the ends of the partitions that the broker leads, for a backup.
+func (m *Manager) LogEnds() (topics []tierapi.TopicEnds) {
+	byTier := map[model.UUID]map[int32]tierapi.PartitionEnds{}
+	for _, p := range m.open() {
+		if _, err := p.leading(); err != nil {
+			continue
+		}
+		if byTier[p.id.Topic] == nil {
+			byTier[p.id.Topic] = map[int32]tierapi.PartitionEnds{}
+			topics = append(topics, tierapi.TopicEnds{Tier: p.id.Topic, Partitions: byTier[p.id.Topic]})
+		}
+		mark, _ := p.replica.Log().TierMark()
+		ends := tierapi.PartitionEnds{Uploaded: mark.End > 0}
+		if o := p.replica.Log().Offsets(); o.LogEnd > o.LogStart {
+			ends.Log = o.LogEnd
+		}
+		byTier[p.id.Topic][p.id.Partition] = ends
+	}
+	return topics
 }

@@ -136,6 +136,9 @@ func (p *Partition) beforeRequest() knowledge {
 func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded, error) {
 	previous := p.loaded.Load()
 	if err := p.refusal(stored.Manifest, before.mark); err != nil {
+		if stored.Exists() {
+			p.fenced.Store(errors.Is(err, ErrTaken))
+		}
 		if !errors.Is(err, ErrRolledBack) { // the objects may be deleted at any time
 			p.loaded.Store(nil)
 		}
@@ -148,6 +151,7 @@ func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded
 	}
 	// The mark comes first, because whoever sees the manifest may rely on it. A failure is repeated before a drop.
 	_ = p.noteOnDisk(l.Manifest)
+	p.fenced.Store(false)
 	p.loaded.Store(l)
 	if changed {
 		p.replica.ManifestChanged()

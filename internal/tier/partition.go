@@ -53,6 +53,9 @@ type Partition struct {
 	name    model.TopicPartition
 	replica Replica
 
+	// fenced is set while the last manifest that was read has another owner.
+	fenced atomic.Bool
+
 	closed atomic.Bool
 	// loaded is nil until the manifest has been read. It changes during a turn.
 	loaded atomic.Pointer[loaded]

@@ -52,6 +52,9 @@ func (p *Partition) hasAllItUploaded(t *term, cause error) bool {
 
 // planRecovery claims the tier, and returns the change that makes the log continue it.
 func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, error) {
+	if err := p.compareWithObjects(t); err != nil {
+		return nil, err
+	}
 	if err := p.takeTurn(t.ctx); err != nil {
 		return nil, err
 	}

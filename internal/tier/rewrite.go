@@ -1,10 +1,10 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"time"
 
 	"go.uber.org/zap"
@@ -12,12 +12,13 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/rebuild"
+	"github.com/kbroker/kbroker/partition/seglog"
 )
 
-// A leader has the manifest in memory, so it can replace one that the store has damaged or lost. But the manifest is also
-// the fence: the lost one may have been that of a later leader or of a cluster that has restored the partition, whose
-// objects the next sweep would delete. So the leader acts by itself only if the store's version proves that nobody has
-// written since. Anything else needs an operator, because a restore may leave no other trace in the partition.
+// A leader can rebuild a manifest that the store has damaged or lost. But the manifest is also the fence: the lost one may have
+// been that of a cluster that has restored the partition. So the leader acts by itself only if the store's version proves that
+// nobody has written since. Anything else needs an operator, because a restore may leave no other trace in the partition.
 
 // unreadable reports whether an error of bucket.Load means a damaged manifest, or a damaged or missing page.
 func unreadable(err error) bool {
@@ -47,88 +48,111 @@ func (p *Partition) putBack(ctx context.Context, l *loaded, over objectstore.Ver
 	return err
 }
 
-// RewriteManifest replaces a damaged or missing manifest, or its pages, by what the leader has in memory. The caller
-// vouches that no other cluster has restored the partition. A manifest that can be read is never replaced.
+// watchInterval is how often an idle leader reads its manifest, to notice that it is lost.
+const watchInterval = 10 * time.Minute
+
+// watchManifest takes no turn, and leaves the leader as it is if the store does not answer.
+func (p *Partition) watchManifest(t *term) {
+	l := p.loaded.Load()
+	if l == nil || !l.Exists() || min(time.Since(l.confirmed), time.Since(t.watched)) < watchInterval {
+		return
+	}
+	t.watched = time.Now()
+	if stored, err := bucket.Load(t.ctx, p.m.o.Store, p.id, l.Manifest); unreadable(err) || err == nil && stored.Nonce != l.Nonce {
+		p.refresh.Store(true) // The round reads it again, and reports it.
+	}
+}
+
+// RewriteManifest rebuilds the manifest from the objects. The caller vouches that no other cluster has restored the partition.
 func (p *Partition) RewriteManifest(ctx context.Context) error {
+	t := p.term.Load()
+	if t == nil {
+		return ErrNotLeader
+	}
+	defer p.Refresh()
+	return p.rebuildIf(ctx, t, func(*rebuild.Remains) (bool, error) { return true, nil })
+}
+
+// compareWithObjects keeps a leader with an empty log, which cannot know better, from continuing a manifest that is lost or outdated.
+// It adopts the objects that begin at the end, because a crash during an upload leaves the same.
+func (p *Partition) compareWithObjects(t *term) error {
+	if p.replica.Log().LogEndOffset() > 0 {
+		return nil
+	}
+	return p.rebuildIf(t.ctx, t, func(r *rebuild.Remains) (continued bool, err error) {
+		if r.Damage != nil {
+			return false, fmt.Errorf("%w: %w", manifest.ErrInvalid, r.Damage)
+		}
+		for id := range r.Listing {
+			continued = continued || id.Claim == r.Stored.Claim.Number && id.Base >= r.Stored.End
+		}
+		return continued, r.Listing.CheckCurrent(t.ctx, p.m.o.Store, r.Stored.Manifest)
+	})
+}
+
+func (p *Partition) rebuildIf(ctx context.Context, t *term, needed func(*rebuild.Remains) (bool, error)) error {
 	if err := p.takeTurn(ctx); err != nil {
 		return err
 	}
 	defer p.endTurn()
-	defer p.Refresh()
-	t, l := p.term.Load(), p.loaded.Load()
-	if t == nil {
-		return ErrNotLeader
-	}
-	if l == nil || !l.Exists() {
-		return errors.New("the leader has no copy of the manifest")
-	}
-	if err := p.rewriteRootInTurn(ctx, t, l); err != nil {
-		return err
-	}
-	if _, err := p.readInTurn(ctx); err != nil {
-		return err
-	}
-	if _, err := bucket.Load(ctx, p.m.o.Store, p.id, nil); !unreadable(err) {
-		return err
-	}
-	return p.rewritePagesInTurn(ctx, t)
-}
-
-func (p *Partition) rewriteRootInTurn(ctx context.Context, t *term, l *loaded) error {
-	var version objectstore.Version
-	for range 2 { // one response may have been damaged on its way
-		content, found, err := objectstore.ReadAll(ctx, p.m.o.Store, manifest.Key(p.id), manifest.MaxBytes)
-		if err != nil && !errors.Is(err, objectstore.ErrNotFound) {
-			return err
-		}
-		// A page that the leader does not know shows an intact manifest of somebody else.
-		_, err = manifest.Parse(content, l.Manifest, func(manifest.Page) ([]byte, error) { return nil, bucket.ErrConflict })
-		if !errors.Is(err, manifest.ErrInvalid) {
-			return nil
-		}
-		version = found
-	}
-	if err := p.checkNewestInTurn(ctx, t, l); err != nil {
-		return err
-	}
-	return p.putBack(ctx, l, version)
-}
-
-var errOutdatedCopy = errors.New("the leader's copy of the manifest may be outdated")
-
-// checkNewestInTurn looks for signs that somebody else has written a later manifest than l.
-func (p *Partition) checkNewestInTurn(ctx context.Context, t *term, l *loaded) error {
-	if err := t.deposedBy(l.Manifest); err != nil {
-		return err
-	}
-	if mark := p.beforeRequest().mark; p.refusal(l.Manifest, mark) != nil {
-		return fmt.Errorf("%w: it has generation %d, and the log has seen %d", errOutdatedCopy, l.Generation, mark.Generation)
-	}
-	names, claim := l.Names(), l.Claim
-	return objectstore.Walk(ctx, p.m.o.Store, objectstore.Query{Prefix: manifest.Prefix(p.id)}, func(page objectstore.Page) error {
-		for _, o := range page.Objects {
-			// Under the broker's own claim, such an object is an upload that has failed for want of the manifest.
-			id, ok := manifest.ParseID(path.Base(o.Key))
-			if ok && !names[id] && (id.Claim > claim.Number || id.Claim == claim.Number && claim.Broker != p.m.o.NodeID) {
-				return fmt.Errorf("%w: it lacks %s; make the broker that has uploaded last the leader", errOutdatedCopy, o.Key)
-			}
-		}
-		return nil
-	})
-}
-
-// rewritePagesInTurn is an ordinary swap that keeps none of the pages.
-func (p *Partition) rewritePagesInTurn(ctx context.Context, t *term) error {
-	l, err := p.claimInTurn(ctx, t)
+	remains, err := rebuild.Survey(ctx, p.m.o.Store, p.id)
 	if err != nil {
 		return err
 	}
-	old, next := *l, l.Clone()
-	old.Manifest = l.Clone()
-	old.Pages = nil
-	for _, page := range l.Pages {
-		next.Doomed = append(next.Doomed, manifest.Doomed{ID: page.ID, Since: time.Now().UnixMilli(), Bytes: int64(page.Bytes)})
+	if err := cmp.Or(p.refusal(remains.Stored.Manifest, seglog.TierMark{}), t.deposedBy(remains.Stored.Manifest)); err != nil {
+		return err
 	}
-	_, err = p.writeInTurn(ctx, t, &old, next, t.nextID)
-	return err
+	if !remains.Stored.Exists() && p.fenced.Load() {
+		return ErrTaken
+	}
+	if needed, err := needed(remains); err != nil || !needed {
+		return err
+	}
+	r, err := p.rebuilt(ctx, t, remains)
+	if err != nil {
+		return err
+	}
+	// The placeholders keep the rebuilt claim to themselves.
+	if _, err := p.writeClaimInTurn(ctx, t, &loaded{Stored: bucket.Stored{Manifest: r.Manifest, Version: remains.Stored.Version}}); err != nil {
+		return err
+	}
+	p.m.o.Logger.Warn("the manifest was rebuilt from the objects", zap.Stringer("partition", p.name), zap.Int64("log_start_offset", r.LogStart),
+		zap.Int64("end_offset", r.End), zap.Int("adopted", len(r.Adopted)), zap.Int("holes", len(r.Holes)), zap.Int("unexplained", len(r.Unexplained)))
+	for _, hole := range r.Holes {
+		p.ReportDamage(hole.ID, fmt.Errorf("no object has the offsets %d to %d", hole.Base, hole.End-1))
+	}
+	return nil
+}
+
+// rebuilt returns the manifest that the remains imply together with what the replica knows, if this leader may write it.
+func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remains) (rebuild.Result, error) {
+	log, mark := p.replica.Log(), p.beforeRequest().mark
+	in := rebuild.Input{Base: remains.Stored.Manifest, End: mark.End, ExactStart: log.LogEndOffset() > 0}
+	in.LogStart, _ = p.replica.ConfirmedLogStart()
+	if m := p.Current(); m != nil && m.Generation >= in.Base.Generation {
+		in.Base = m
+	}
+	// The upload of a leader that an unclean election has deposed must not displace the records of its successor.
+	r, err := remains.Rebuild(ctx, in, func(f *rebuild.Found) bool {
+		return f.End <= mark.End || len(f.Epochs) == 0 || log.EpochAt(min(f.LastOffset, log.LogEndOffset()-1)) <= f.LastEpoch()
+	})
+	if err != nil {
+		return r, err
+	}
+	if r.Claim.LeaderEpoch > t.epoch {
+		return r, fmt.Errorf("%w: the tier has reached leader epoch %d, and this is epoch %d; another cluster may have restored the partition",
+			ErrNotLeader, r.Claim.LeaderEpoch, t.epoch)
+	}
+	r.Owner, r.Generation = p.m.o.Store.Owner(), max(r.Generation, mark.Generation)
+	if n := len(r.Holes); n > 0 && r.Holes[n-1].End == r.End { // No footer has the last epochs.
+		for _, e := range log.EpochsBelow(r.End) {
+			if e.Start >= r.Holes[0].Base {
+				r.SetEpochs(append(r.Epochs, manifest.Epoch(e)))
+			}
+		}
+	}
+	if t.recovering.Load() {
+		return r, t.ctx.Err()
+	}
+	return r, cmp.Or(t.ctx.Err(), p.mayWrite(t, &loaded{Stored: bucket.Stored{Manifest: r.Manifest}}))
 }

@@ -6,7 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 func (r *rig) remove(key string) { require.NoError(r.T, r.bucket.Delete(r.Context(), []string{key})) }
@@ -15,6 +18,7 @@ func TestRewriteBringsALostManifestBack(t *testing.T) {
 	for name, spoil := range map[string]func(*rig){
 		"overwritten":  func(r *rig) { r.overwrite([]byte("x")) },
 		"deleted":      func(r *rig) { r.remove(manifest.Key(testID)) },
+		"rolled back":  func(r *rig) { early := r.stored(); early.Generation = 1; r.overwrite(early.Encode()) },
 		"page deleted": func(r *rig) { r.remove(r.stored().Pages[0].Key(testID)) },
 		"page damaged": func(r *rig) { require.True(r.T, r.bucket.Damage(r.stored().Pages[0].Key(testID), 10)) },
 	} {
@@ -55,8 +59,8 @@ func TestOutdatedManifestIsNeverWrittenBack(t *testing.T) {
 
 		stale.m.o.NodeID = 2
 		stale.elect(Leadership{Epoch: 2})
-		require.ErrorIs(t, first.RewriteManifest(first.Context()), errOutdatedCopy)
-		require.ErrorIs(t, stale.RewriteManifest(first.Context()), errOutdatedCopy)
+		require.ErrorIs(t, first.RewriteManifest(first.Context()), ErrNotLeader)
+		require.ErrorIs(t, stale.RewriteManifest(first.Context()), ErrDiverged)
 		require.ErrorIs(t, second.RewriteManifest(first.Context()), ErrNotLeader)
 		settle()
 		require.Equal(t, damaged, string(first.bucket.Content(manifest.Key(testID))))
@@ -72,7 +76,72 @@ func TestRewriteLeavesARestoredPartitionAlone(t *testing.T) {
 		r.overwrite(m.Encode())
 		require.ErrorIs(t, r.RewriteManifest(r.Context()), ErrTaken)
 		require.Equal(t, m.Owner, r.stored().Owner)
+		settle()
 		r.remove(manifest.Key(testID))
-		require.ErrorContains(t, r.RewriteManifest(r.Context()), "no copy")
+		require.ErrorIs(t, r.RewriteManifest(r.Context()), ErrTaken)
+	})
+}
+
+func TestHoleOfARebuiltManifestIsFilledFromTheDiskOrByItsObject(t *testing.T) {
+	run(t, "local.retention.bytes=288", func(old *rig) {
+		old.elect(Leadership{})
+		old.write(4)
+		settle()
+		old.Follow()
+		cold := old.stored().Objects[1].Key(testID)
+		content := old.bucket.Content(cold)
+		old.remove(cold)
+		old.remove(old.stored().Objects[3].Key(testID))
+		old.remove(manifest.Key(testID))
+		r := old.twin("")
+		defer r.stop()
+		r.elect(Leadership{Epoch: 1})
+		require.NoError(t, r.RewriteManifest(r.Context()))
+		settle()
+		require.Equal(t, 1, r.Status().Damaged)
+		_, err := r.bucket.Put(r.Context(), cold, objectstore.Bytes(content), objectstore.Condition{})
+		require.NoError(t, err)
+		require.NoError(t, r.sweep(r.term.Load()))
+		require.NoError(t, r.RewriteManifest(r.Context()))
+		settle()
+		require.Empty(t, r.problem())
+		r.requireWhole(8)
+	})
+}
+
+func TestEmptyLeaderAdoptsTheObjectAfterTheEnd(t *testing.T) {
+	run(t, "", func(old *rig) {
+		old.elect(Leadership{})
+		old.write(1)
+		early := old.stored()
+		old.write(1)
+		old.Follow()
+		old.overwrite(early.Encode())
+		r := newRig(t, memfs.New(), old.bucket, "")
+		defer r.stop()
+		r.elect(Leadership{Epoch: 1, Recovering: true})
+		r.write(1)
+		r.requireWhole(6)
+	})
+}
+
+func TestGivingUpKeepsTheIntactBlocks(t *testing.T) {
+	run(t, "local.retention.bytes=1", func(r *rig) {
+		r.elect(Leadership{})
+		for range 4 {
+			r.append(record.Options{})
+		}
+		r.write(2)
+		settle()
+		first := r.stored().Objects[0]
+		require.ErrorContains(t, r.GiveUp(r.Context(), first.ID), "intact")
+		require.True(t, r.bucket.Damage(first.Key(testID), segmentBytes+30))
+		require.NoError(t, r.GiveUp(r.Context(), first.ID))
+		first = r.stored().Objects[0]
+		var offsets []int64
+		for b := range record.Split(r.bucket.Content(first.Key(testID))[:first.DataBytes]) {
+			offsets = append(offsets, b.BaseOffset())
+		}
+		require.Equal(t, []int64{0, 1, 4, 5}, offsets)
 	})
 }

@@ -108,8 +108,8 @@ type trouble struct {
 const giveUpTier = "give up what is only in the tier with remote.storage.enable=false and " +
 	"remote.log.delete.on.disable=true, and turn it on again (a compacted topic first needs cleanup.policy=delete and retention.ms=-1)"
 
-const repairManifest = "Do not restart the leader: kbroker tier check TOPIC --rewrite-manifests has it write a damaged or " +
-	"missing manifest again. Otherwise put the newest objects and manifests back into the store, or " + giveUpTier
+const repairManifest = "Unless another cluster has restored the topic, run kbroker tier check TOPIC --rewrite-manifests, which " +
+	"rebuilds the manifest from the objects"
 
 var (
 	troubleRecovery = &trouble{
@@ -130,8 +130,7 @@ var (
 	troubleDamage = &trouble{
 		effect: "has found damaged objects in the tier",
 		remedy: "Make a broker that still has the records the leader, put the objects back from a backup or an earlier " +
-			"version, or give up these and all earlier records with kbroker topic delete-records (a compacted topic first needs " +
-			"cleanup.policy=compact,delete and retention.ms=-1)",
+			"version, or give up only the unreadable records with kbroker tier check TOPIC --verify --give-up-missing",
 	}
 	troubleFailing = &trouble{
 		effect: "cannot keep the tier up to date, so its disk fills",

@@ -42,7 +42,9 @@ func TestSteadyTrafficNeedsTwoWritesForASegmentAndIdlenessNone(t *testing.T) {
 		before := r.store.Counts()
 		time.Sleep(time.Hour)
 		t.Logf("figure idle-puts-per-hour = %g", float64(r.store.Counts().Puts-before.Puts))
-		require.Equal(t, before, r.store.Counts())
+		after := r.store.Counts()
+		require.Equal(t, int(time.Hour/watchInterval), after.Gets-before.Gets, "it only looks whether the manifest is still there")
+		require.Equal(t, []int{before.Puts, before.Lists, before.Deletes, before.Heads}, []int{after.Puts, after.Lists, after.Deletes, after.Heads})
 	})
 }
 

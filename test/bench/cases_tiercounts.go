@@ -27,7 +27,7 @@ var countedGoals = []struct {
 }{
 	{"tier", "TestSteadyTrafficNeeds|TestCrashAtEveryOperation", []countedGoal{
 		atMost("puts-per-segment", "upload and expiry of a segment", 2.2, "PUTs"),
-		atMost("idle-puts-per-hour", "an idle leader in an hour; any other request fails too", 0, "PUTs"),
+		atMost("idle-puts-per-hour", "an idle leader in an hour; it sends only six GETs", 0, "PUTs"),
 		atMost("orphans-after-sweep", "left after a crash at each operation and one sweep", 0, "orphans"),
 	}},
 	{"tier/reader", "TestSequentialReading", []countedGoal{

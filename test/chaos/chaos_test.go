@@ -52,6 +52,7 @@ var actions = []action{
 	{name: "move", do: (*chaos).moveBetweenDisks, restarts: true},
 	{name: "revert-disk", do: (*chaos).revertDisk, restarts: true},
 	{name: "delete-files", do: (*chaos).deleteFiles, restarts: true},
+	{name: "lose-manifests", do: (*chaos).loseManifests, restarts: true},
 	{name: "flip-log", do: (*chaos).flipLogs, restarts: true},
 	{name: "flip-checkpoint", do: (*chaos).flipCheckpoints, restarts: true},
 }

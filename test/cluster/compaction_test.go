@@ -34,12 +34,17 @@ type served struct {
 // serves reads partition 0 of a topic from one broker, whether it leads or not (KIP-392).
 func (c *cluster) serves(n *clusterNode, topic string, level kgo.IsolationLevel) served {
 	c.Helper()
+	return c.servesFrom(n, topic, level, 0)
+}
+
+func (c *cluster) servesFrom(n *clusterNode, topic string, level kgo.IsolationLevel, from int64) served {
+	c.Helper()
 	cl := c.client()
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	s := served{values: map[string]string{}}
-	for at := int64(0); ; {
+	for at := from; ; {
 		req := kmsg.NewPtrFetchRequest()
 		req.ReplicaID, req.MaxBytes, req.IsolationLevel, req.SessionEpoch = -1, 1<<20, map[kgo.IsolationLevel]int8{kgo.ReadCommitted(): 1}[level], -1
 		t, p := kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()

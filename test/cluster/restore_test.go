@@ -56,10 +56,10 @@ func TestRestoreOfAWholeClusterAndThenOfItsSuccessor(t *testing.T) {
 		time.Sleep(2 * time.Second) // The empty cluster saves its own backup.
 		b.expectCommand(0, "tier backups", before.TierStore().Owner.String()+" another cluster "+before.ClusterID(), "this cluster")
 		puts, offset := b.nodes[1].store.Counts().Puts, b.nodes[1].node.Parts().Metadata.Image().Offset()
-		planned := b.restore("--all --dry-run --from " + before.ClusterID())
+		planned := b.restore("--all --newest-offsets --dry-run --from " + before.ClusterID())
 		require.Equal(t, puts, b.nodes[1].store.Counts().Puts)
 		require.Equal(t, offset, b.nodes[1].node.Parts().Metadata.Image().Offset())
-		report := b.restore("--all" + from)
+		report := b.restore("--all --newest-offsets" + from)
 		planned.DryRun = false
 		require.Equal(t, planned, report)
 		require.WithinDuration(t, written, report.Topics[0].Partitions[0].UpTo, 100*time.Millisecond)
@@ -75,7 +75,7 @@ func TestRestoreOfAWholeClusterAndThenOfItsSuccessor(t *testing.T) {
 		b.setTopicConfigs("events", uploadSoon)
 		b.appendRecords("events", "d=4")
 		b.awaitUploaded("events", 4)
-		b.expectCommand(0, "tier restore --all"+from, "was here already", "was not tiered", "fast 1 1 1", "0 ACLs")
+		b.expectCommand(0, "tier restore --all --newest-offsets"+from, "was here already", "was not tiered", "fast 1 1 1", "0 ACLs")
 		before = b.nodes[1].node.Parts().Metadata.Image()
 		fromB := b.loseAfterBackup()
 
@@ -175,7 +175,7 @@ func TestRestoreEndsOpenTransactionsHoweverOftenItIsInterrupted(t *testing.T) {
 			b := newClusterOnBucket(t, a.bucket.Clone(), 1, "remote.log.backup.interval.ms=-1")
 			defer b.close()
 			b.expectCommand(0, "tier restore --all --dry-run"+from, "events 0 0 12", "ends within 2 transactions")
-			require.Greater(t, b.restoreWithInterruptions("--all"+from, fault), 10)
+			require.Greater(t, b.restoreWithInterruptions("--all --newest-offsets"+from, fault), 10)
 			x := b.txn("events")
 			x.write("100=new")
 			x.end(kgo.TryCommit)
@@ -298,13 +298,13 @@ func TestRestoreFromADamagedAndOutdatedBucket(t *testing.T) {
 		b.expectCommand(1, "tier restore grown unknown"+from, `no topic "unknown"`)
 		require.Zero(t, b.nodes[1].node.Parts().Metadata.Image().TopicCount())
 		b.expectCommand(1, "tier restore --all"+from, "it is damaged", "is used instead", "grown 1 0 1", "topic erased is left out",
-			"topic young is not in the saved metadata", "cannot restore topic no-manifest", "cannot restore records of no-object-0")
+			"topic young is not in the saved metadata", "no-manifest-0 is rebuilt", "cannot restore topic no-object")
 		img := b.nodes[1].node.Parts().Metadata.Image()
 		require.Empty(t, img.Config(metadata.ResourceTopic, "grown")["retention.ms"])
 		require.Equal(t, "-1", img.Config(metadata.ResourceTopic, "young")["retention.ms"])
 		require.Equal(t, stored["replaced"].Partition.Topic, img.Topic("replaced").TierID)
 		require.Equal(t, []string{"0 a=1"}, b.committedRecords("young"))
-		require.Len(t, b.bucket.Keys(manifest.Prefix(stored["no-manifest"].Partition)), 1, "its object stays")
+		require.Equal(t, []string{"0 a=1"}, b.committedRecords("no-manifest"))
 	})
 }
 

@@ -130,13 +130,13 @@ func TestTierCheckFindsEveryKindOfBadManifest(t *testing.T) {
 		m := r.uploadThreeObjects()
 		key, older, taken := manifest.Key(m.Partition), m.Clone(), m.Clone()
 		older.Generation, taken.Owner = 1, model.NewUUID()
-		for cause, content := range map[string][]byte{"invalid": []byte("x"), "older manifest": older.Encode(), "another cluster": taken.Encode()} {
+		for i, content := range [][]byte{[]byte("x"), older.Encode(), taken.Encode()} {
 			r.putObject(key, content)
-			r.expectCommand("tier check --verify", 1, "bad manifest .*"+cause)
+			r.expectCommand("tier check --verify", 1, "bad manifest .*"+[]string{"invalid", "older manifest", "another cluster"}[i])
 		}
 		require.NoError(r, r.bucket.Delete(r.Context(), []string{key}))
 		r.expectCommand("tier check", 1, "bad manifest")
-		r.expectCommand("tier check t --rewrite-manifests", 1, "not rewritten: .*no copy")
+		r.expectCommand("tier check t --rewrite-manifests", 1, "not rewritten: .*another cluster")
 	})
 }
 

@@ -21,6 +21,7 @@ func TestRestorePage(t *testing.T) {
 	lost := site.Cluster("lost", 1, settings...)[0]
 	lost.Await("kbroker tier backups", "this cluster")
 	page.Run("Prepare", lost)
+	page.Commands("Copy a live bucket") // They need a bucket, so test/tier runs them.
 	lost.Run("seq 100 | kbroker produce orders")
 	lost.Run("kbroker config alter topic orders --set remote.upload.interval.ms=1s --set local.retention.ms=1")
 	lost.Run("kbroker group reset billing --topic orders --to-offset 40 --execute")

@@ -70,6 +70,7 @@ func TestStores(t *testing.T) {
 		require.NoError(t, contract.open(t).(objectstore.Initializer).Initialize(t.Context()))
 		t.Run("contract", func(t *testing.T) { storetest.Run(t, func() objectstore.Store { return contract.open(t) }) })
 		t.Run("cluster", func(t *testing.T) { runTopic(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
+		t.Run("lost objects", func(t *testing.T) { runLostObjects(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
 		t.Run("refusal", func(t *testing.T) {
 			requireRefusal(t, workspace, settings{urlSetting: "file://" + t.TempDir() + "/not-mounted"}, "there is no directory")
 		})
@@ -79,6 +80,8 @@ func TestStores(t *testing.T) {
 		endpoint := startMinIO(t)
 		testBucket(t, workspace, endpoint)
 		t.Run("cluster", func(t *testing.T) { runTopic(t, workspace, withManualsLifecycle(t, endpoint)) })
+		t.Run("lost objects", func(t *testing.T) { runLostObjects(t, workspace, inBucket(endpoint, "lost")) })
+		t.Run("copied bucket", func(t *testing.T) { runCopy(t, workspace, endpoint) })
 		t.Run("refusal", func(t *testing.T) {
 			requireRefusal(t, workspace, inBucket(endpoint, "").with(urlSetting, "s3://misspelled"), "there is no bucket misspelled")
 		})

@@ -1,7 +1,10 @@
 package backup
 
 import (
+	"cmp"
+	"context"
 	"encoding/hex"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -161,4 +164,30 @@ func TestBytesStayTheSame(t *testing.T) {
 
 	envelope := &Copy{Written: 1, ClusterID: "c", MetadataOffset: 2, Content: []byte{3}}
 	require.Equal(t, "0000000000000001"+"0263"+"0000000000000002"+"0203"+"00", hex.EncodeToString(flex.Append(nil, envelope.layout)))
+}
+
+func TestHistoryOfOffsetsIsBoundedAndHasACopyNearEveryAge(t *testing.T) {
+	const copies = 5000
+	store := memstore.New()
+	s := &Series{store: store, prefix: "offsets/", history: true}
+	for i := range int64(copies) {
+		require.NoError(t, s.Append(t.Context(), Copy{MetadataOffset: i + 1}))
+	}
+	require.Len(t, store.Keys(""), 45)
+	s, err := Open(t.Context(), backwards{store}, "offsets/")
+	require.NoError(t, err)
+	for age := int64(0); age < copies; age += 1 + age/9 {
+		found, err := s.Find(t.Context(), func(c Copy) bool { return c.MetadataOffset <= copies-age })
+		require.NoError(t, err)
+		require.InDelta(t, age, copies-found.MetadataOffset, float64(age)/3)
+	}
+}
+
+// backwards lists in the reverse order.
+type backwards struct{ objectstore.Store }
+
+func (b backwards) List(ctx context.Context, q objectstore.Query) (objectstore.Page, error) {
+	page, err := b.Store.List(ctx, q)
+	slices.SortFunc(page.Objects, func(x, y objectstore.Info) int { return cmp.Compare(y.Key, x.Key) })
+	return page, err
 }

@@ -35,6 +35,8 @@ type Topic struct {
 	Partitions        int32
 	ReplicationFactor int16
 	Configs           map[string]string
+	// Uploaded says of each partition whether it has had an object. It is empty before metadata.LevelTierLineage.
+	Uploaded []bool
 }
 
 // TopicDefaults returns the defaults that decide which records a topic keeps. They may come from the brokers' files, which
@@ -128,7 +130,7 @@ func (m *Metadata) layout(c *flex.Codec) {
 		c.Int32(&t.Partitions)
 		c.Int16(&t.ReplicationFactor)
 		configsLayout(c, &t.Configs)
-		c.End()
+		c.End(flex.Tag{Present: len(t.Uploaded) > 0, Layout: func(c *flex.Codec) { flex.Array(c, &t.Uploaded, (*flex.Codec).Bool) }})
 	})
 	configsLayout(c, &m.Defaults)
 	flex.Array(c, &m.DeletedTiers, (*flex.Codec).UUID)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,8 +19,11 @@ import (
 
 const (
 	magic = "KBTB"
-	// keptCopies is the number of copies that a series keeps.
+	// keptCopies is the number of copies that a series of metadata keeps.
 	keptCopies = 5
+	// A series of offsets keeps the last historyCopies multiples of each power of two up to 1<<historyLevels. That is at most 60
+	// copies, which reach back 40 days at one a minute. A restore goes back at most a third further than it has to.
+	historyCopies, historyLevels = 8, 13
 	// maxCopyBytes is far above a million topics, or ten million offsets in one partition of a coordinator.
 	maxCopyBytes = 1 << 30
 )
@@ -48,6 +52,8 @@ type Copy struct {
 	// MetadataOffset is how far the writer had read that cluster's metadata log.
 	MetadataOffset int64
 	Content        []byte
+	// Ends is nil in a copy of metadata, and before metadata.LevelTierLineage.
+	Ends *Ends
 }
 
 func (v *Copy) layout(c *flex.Codec) {
@@ -55,7 +61,7 @@ func (v *Copy) layout(c *flex.Codec) {
 	c.String(&v.ClusterID)
 	c.Int64(&v.MetadataOffset)
 	c.Bytes(&v.Content)
-	c.End()
+	c.End(flex.Tag{Present: v.Ends != nil, Layout: v.endsLayout})
 }
 
 // Series is the numbered copies below one prefix. It is not safe for concurrent use.
@@ -68,6 +74,8 @@ type Series struct {
 	store   objectstore.Store
 	prefix  string
 	numbers []int64 // ascending
+	// history is set if older copies are thinned out instead of deleted.
+	history bool
 }
 
 // Open lists a series and reads its newest intact copy.
@@ -84,22 +92,43 @@ func Open(ctx context.Context, store objectstore.Store, prefix string) (*Series,
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", prefix, err)
 	}
+	slices.Sort(s.numbers) // Some stores list in no order.
 	for _, n := range slices.Backward(s.numbers) {
-		var found Copy
-		content, _, err := objectstore.ReadAll(ctx, store, s.key(n), maxCopyBytes)
-		if err == nil {
-			_, err = manifest.Unseal(magic, content, found.layout, errDamaged)
-		}
-		if err == nil {
-			s.Newest = found
+		if s.Newest, err = s.read(ctx, n); err == nil {
 			break
 		}
-		if err = fmt.Errorf("the backup %s cannot be read: %w", s.key(n), err); !errors.Is(err, errDamaged) {
+		if !errors.Is(err, errDamaged) {
 			return nil, err // backup.BK5
 		}
 		s.Damaged = append(s.Damaged, err)
 	}
 	return s, nil
+}
+
+func (s *Series) read(ctx context.Context, number int64) (found Copy, err error) {
+	content, _, err := objectstore.ReadAll(ctx, s.store, s.key(number), maxCopyBytes)
+	if err == nil {
+		_, err = manifest.Unseal(magic, content, found.layout, errDamaged)
+	}
+	if err != nil {
+		return Copy{}, fmt.Errorf("the backup %s cannot be read: %w", s.key(number), err)
+	}
+	return found, nil
+}
+
+// Find returns the newest intact copy that is accepted, or the zero value.
+func (s *Series) Find(ctx context.Context, accept func(Copy) bool) (Copy, error) {
+	if accept(s.Newest) {
+		return s.Newest, nil
+	}
+	for _, n := range slices.Backward(s.numbers[:max(0, len(s.numbers)-len(s.Damaged)-1)]) {
+		switch found, err := s.read(ctx, n); {
+		case errors.Is(err, errDamaged), errors.Is(err, objectstore.ErrNotFound): // A cluster that still runs thins them out.
+		case err != nil || accept(found):
+			return found, err
+		}
+	}
+	return Copy{}, nil
 }
 
 func (s *Series) key(number int64) string { return fmt.Sprintf("%s%020d", s.prefix, number) }
@@ -120,15 +149,29 @@ func (s *Series) Append(ctx context.Context, next Copy) error {
 		return fmt.Errorf("write %s: %w", s.key(number), err)
 	}
 	s.Newest, s.Damaged, s.numbers = next, nil, append(s.numbers, number)
-	_ = s.Prune(ctx, keptCopies) // The backup is complete without it, and the next write tries again.
+	_ = s.prune(ctx, func(n int64) bool { // The backup is complete without it, and the next write tries again.
+		if s.history {
+			return number-n < historyCopies<<min(historyLevels, bits.TrailingZeros64(uint64(n-1))) // The first copy stays longest.
+		}
+		return number-n < keptCopies
+	})
 	return nil
 }
 
-// Prune deletes all copies but the last few.
-func (s *Series) Prune(ctx context.Context, keep int) error {
+// Delete deletes all copies.
+func (s *Series) Delete(ctx context.Context) error {
+	return s.prune(ctx, func(int64) bool { return false })
+}
+
+func (s *Series) prune(ctx context.Context, keep func(number int64) bool) error {
 	var keys []string
-	for _, n := range s.numbers[:max(0, len(s.numbers)-keep)] {
-		keys = append(keys, s.key(n))
+	var kept []int64
+	for _, n := range s.numbers {
+		if keep(n) {
+			kept = append(kept, n)
+		} else {
+			keys = append(keys, s.key(n))
+		}
 	}
 	if len(keys) == 0 {
 		return nil
@@ -136,6 +179,6 @@ func (s *Series) Prune(ctx context.Context, keep int) error {
 	if err := s.store.Delete(ctx, keys); err != nil {
 		return fmt.Errorf("delete from %s: %w", s.prefix, err)
 	}
-	s.numbers = s.numbers[len(keys):]
+	s.numbers = kept
 	return nil
 }

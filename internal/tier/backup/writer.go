@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
 )
 
 const (
@@ -45,13 +47,16 @@ type Options struct {
 	Groups, Shares Coordinator
 	// Bounds is that of the coordinators' log.
 	Bounds func(model.TopicPartition) (logStart, highWatermark, logEnd int64, err error)
-	Logger *zap.Logger
+	// LogEnds sends tierapi.LogEnds to a broker.
+	LogEnds func(ctx context.Context, broker int32) ([]tierapi.TopicEnds, error)
+	Logger  *zap.Logger
 }
 
 // Writer saves the offsets that one broker coordinates. On the serving broker with the lowest id it saves the metadata too.
 type Writer struct {
 	o       Options
 	changed loop.Hint
+	started time.Time
 	// progress belongs to Run. Its keys are the prefixes of series.
 	progress map[string]*progress
 
@@ -72,6 +77,8 @@ type task struct {
 	version any
 	// content returns the content that follows a copy.
 	content func(ctx context.Context, previous Copy) ([]byte, error)
+	// offsets is set if the copies have log ends and a history.
+	offsets bool
 }
 
 // progress is what the writer remembers of a series.
@@ -81,13 +88,16 @@ type progress struct {
 	opened  time.Time
 	term    int64
 	version any
+	// next is the content that the series should have. due is set if it has to be written.
+	next []byte
+	due  bool
 	// err is why the last attempt has failed, and failingSince when the first of those began.
 	err          error
 	failingSince time.Time
 }
 
 // NewWriter returns a writer that does nothing until Run.
-func NewWriter(o Options) *Writer { return &Writer{o: o, changed: loop.NewHint()} }
+func NewWriter(o Options) *Writer { return &Writer{o: o, changed: loop.NewHint(), started: time.Now()} }
 
 // Run saves what has changed once in each interval, until ctx ends.
 func (w *Writer) Run(ctx context.Context) {
@@ -138,34 +148,58 @@ func (w *Writer) round(ctx context.Context) {
 	if img.TierStore().Owner.IsZero() {
 		return
 	}
-	tasks := slices.Concat(w.metadataTasks(img), w.offsetsTasks(img, model.GroupMetadataTopic, w.o.Groups),
+	tasks := slices.Concat(w.metadataTasks(ctx, img), w.offsetsTasks(img, model.GroupMetadataTopic, w.o.Groups),
 		w.offsetsTasks(img, model.ShareGroupStateTopic, w.o.Shares))
 	next := make(map[string]*progress, len(tasks))
-	var writes errgroup.Group
-	writes.SetLimit(parallelWrites)
 	for _, t := range tasks {
-		p := w.progress[t.prefix]
-		if p == nil {
-			p = &progress{}
+		p := cmp.Or(w.progress[t.prefix], &progress{})
+		if p.err == nil {
+			p.failingSince = began
 		}
-		next[t.prefix] = p
-		writes.Go(func() error {
-			if p.err == nil {
-				p.failingSince = began
-			}
-			if p.err = w.save(ctx, img, t, p); p.err != nil {
-				p.series = nil
-			}
-			return nil
-		})
+		next[t.prefix], p.err = p, nil
 	}
-	_ = writes.Wait() // Each series keeps its own error.
-	if w.progress = next; ctx.Err() == nil {
+	w.progress = next
+	w.forEach(tasks, func(t task, p *progress) error { return w.prepare(ctx, t, p) })
+	var ends *Ends
+	if slices.ContainsFunc(tasks, func(t task) bool { p := next[t.prefix]; return t.offsets && p.err == nil && (p.due || p.lacksEnds()) }) {
+		ends = w.takeEnds(ctx) // backup.BK6
+	}
+	w.forEach(tasks, func(t task, p *progress) error {
+		c := Copy{ClusterID: img.ClusterID(), MetadataOffset: img.Offset(), Content: p.next}
+		if t.offsets {
+			c.Ends, c.MetadataOffset = ends, w.o.Image().Offset()
+		}
+		if p.due || p.lacksEnds() && c.Ends.complete() { // backup.BK2
+			return p.series.Append(ctx, c)
+		}
+		return nil
+	})
+	if ctx.Err() == nil {
 		w.publishStatus()
 	}
 }
 
-func (w *Writer) save(ctx context.Context, img *metadata.Image, t task, p *progress) error {
+func (p *progress) lacksEnds() bool { return len(p.next) > 0 && !p.series.Newest.Ends.complete() }
+
+// forEach does a step for the series that have not failed in this round.
+func (w *Writer) forEach(tasks []task, step func(task, *progress) error) {
+	var steps errgroup.Group
+	steps.SetLimit(parallelWrites)
+	for _, t := range tasks {
+		if p := w.progress[t.prefix]; p.err == nil {
+			steps.Go(func() error {
+				if p.err = step(t, p); p.err != nil {
+					p.series = nil
+				}
+				return nil
+			})
+		}
+	}
+	_ = steps.Wait() // Each series keeps its own error.
+}
+
+// prepare finds the content that a series should have.
+func (w *Writer) prepare(ctx context.Context, t task, p *progress) error {
 	if p.series == nil || p.term != t.term || time.Since(p.opened) >= verifyInterval {
 		store, _, err := w.o.Open()
 		if err != nil {
@@ -174,33 +208,35 @@ func (w *Writer) save(ctx context.Context, img *metadata.Image, t task, p *progr
 		if p.series, err = Open(ctx, store, t.prefix); err != nil {
 			return err
 		}
-		p.opened, p.term, p.version = time.Now(), t.term, nil
+		p.opened, p.term, p.version, p.series.history = time.Now(), t.term, nil, t.offsets
 		for _, damage := range p.series.Damaged {
 			w.o.Logger.Warn("a damaged backup is written again", zap.Error(damage))
 		}
 	}
-	if p.version == t.version {
+	if p.next, p.due = p.series.Newest.Content, false; p.version == t.version {
 		return nil
 	}
 	content, err := t.content(ctx, p.series.Newest)
 	if err != nil {
 		return err
 	}
-	p.version = t.version
-	if bytes.Equal(content, p.series.Newest.Content) && len(p.series.Damaged) == 0 { // backup.BK2
-		return nil
-	}
-	return p.series.Append(ctx, Copy{ClusterID: img.ClusterID(), MetadataOffset: img.Offset(), Content: content})
+	p.version, p.next, p.due = t.version, content, !bytes.Equal(content, p.next) || len(p.series.Damaged) > 0
+	return nil
 }
 
-func (w *Writer) metadataTasks(img *metadata.Image) []task {
+func (w *Writer) metadataTasks(ctx context.Context, img *metadata.Image) []task {
 	if !w.savesMetadata(img) {
 		return nil
 	}
 	cfg, deleted := w.o.Config(), w.DeletedTopics()
+	var leaders answers
+	if savesEnds(img) {
+		leaders = w.askLeaders(ctx, img)
+	}
 	content := func(_ context.Context, previous Copy) ([]byte, error) {
-		// A broker that is cut off from the controllers does not know that another one has taken its place.
-		if previous.ClusterID == img.ClusterID() && previous.MetadataOffset > img.Offset() {
+		// A broker that is cut off from the controllers does not know that another one has taken its place. A copy from
+		// before its start may be ahead because the metadata log was put back.
+		if previous.ClusterID == img.ClusterID() && previous.MetadataOffset > img.Offset() && previous.Written >= w.started.UnixMilli() {
 			return nil, fmt.Errorf("the backup has the metadata of offset %d, and this broker only those of offset %d",
 				previous.MetadataOffset, img.Offset())
 		}
@@ -208,11 +244,15 @@ func (w *Writer) metadataTasks(img *metadata.Image) []task {
 		if err != nil {
 			return nil, err
 		}
-		return flex.Append(nil, metadataOf(img, cfg, append(deleted, earlier.Topics...)).layout), nil
+		m := metadataOf(img, cfg, append(deleted, earlier.Topics...))
+		if savesEnds(img) {
+			m.noteUploads(leaders, earlier.Topics)
+		}
+		return flex.Append(nil, m.layout), nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return []task{{MetadataPrefix(img.TierStore().Owner), w.metadataTerm, [...]any{img.Offset(), cfg, len(deleted)}, content}}
+	return []task{{MetadataPrefix(img.TierStore().Owner), w.metadataTerm, [...]any{img.Offset(), cfg, len(deleted), leaders.uploaded()}, content, false}}
 }
 
 func (w *Writer) offsetsTasks(img *metadata.Image, topic string, source Coordinator) (tasks []task) {
@@ -239,7 +279,7 @@ func (w *Writer) offsetsTasks(img *metadata.Image, topic string, source Coordina
 			earlier, err := ParseOffsets(previous.Content)
 			return offsetsOf(w.o.Image(), current, earlier).Encode(), err
 		}
-		tasks = append(tasks, task{fmt.Sprintf("%s%d/", prefix, i), int64(p.LeaderEpoch), [...]int64{committed, img.Offset()}, content})
+		tasks = append(tasks, task{fmt.Sprintf("%s%d/", prefix, i), int64(p.LeaderEpoch), [...]int64{committed, img.Offset()}, content, true})
 	}
 	return tasks
 }

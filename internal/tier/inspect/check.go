@@ -9,10 +9,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/rebuild"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
 )
 
@@ -98,12 +102,17 @@ func (in *inspector) compare(ctx context.Context, t *target) (c tierapi.Checked,
 	if !after.Exists() && len(listed.sizes) > 0 {
 		return c, errNoManifest
 	}
+	if err := listed.sizes.CheckCurrent(ctx, in.Store, after); err != nil {
+		return c, err
+	}
 	c.End = before.End
 	for i := range before.Objects {
 		o := &before.Objects[i]
 		c.Objects, c.Bytes = c.Objects+1, c.Bytes+o.Size()
 		size, exists := listed.sizes[o.ID]
 		switch _, live := after.Find(o.ID); {
+		case live && o.Flags&manifest.Placeholder != 0:
+			c.Add(t.damage(tierapi.Missing, o, "no object had these offsets when the manifest was rebuilt; if one is put back, use --rewrite-manifests"))
 		case live && !exists:
 			c.Add(t.damage(tierapi.Missing, o, "the store does not list it"))
 		case live && size != o.Size():
@@ -116,7 +125,11 @@ func (in *inspector) compare(ctx context.Context, t *target) (c tierapi.Checked,
 		switch {
 		case named[id]:
 		case id.Claim < before.Claim.Number:
-			c.Add(t.finding(tierapi.Orphan, id.Key(t.id), fmt.Sprintf("%d bytes of an interrupted upload", listed.sizes[id])))
+			found, err := t.unnamed(ctx, before.Manifest, listed.sizes, id)
+			if err != nil {
+				return c, err
+			}
+			c.Add(found)
 		default:
 			c.Unfinished++
 		}
@@ -126,14 +139,26 @@ func (in *inspector) compare(ctx context.Context, t *target) (c tierapi.Checked,
 	return c, nil
 }
 
+// unnamed describes an object that the manifest can no longer name.
+func (t *target) unnamed(ctx context.Context, m *manifest.Manifest, sizes rebuild.Listing, id manifest.ID) (_ tierapi.Finding, err error) {
+	doubt := "this broker has no replica to compare it with"
+	if t.replica != nil {
+		doubt, err = t.replica.Doubt(ctx, m, sizes, id)
+	}
+	if doubt != "" {
+		return t.finding(tierapi.Unexplained, id.Key(t.id), "it is kept, because "+doubt), err
+	}
+	return t.finding(tierapi.Orphan, id.Key(t.id), fmt.Sprintf("%d bytes of an interrupted upload", sizes[id])), err
+}
+
 // listing is what the store has below the prefix of a partition, apart from the manifest.
 type listing struct {
-	sizes   map[manifest.ID]int64
+	sizes   rebuild.Listing
 	foreign tierapi.Checked
 }
 
 func (in *inspector) list(ctx context.Context, t *target) (*listing, error) {
-	l := &listing{sizes: map[manifest.ID]int64{}}
+	l := &listing{sizes: rebuild.Listing{}}
 	return l, objectstore.Walk(ctx, in.Store, objectstore.Query{Prefix: manifest.Prefix(t.id)}, func(page objectstore.Page) error {
 		for _, o := range page.Objects {
 			if id, ok := t.parseKey(o.Key); ok {
@@ -206,4 +231,27 @@ func (in *inspector) rewriteManifest(ctx context.Context, who tierapi.Caller, na
 		return none, tier.ErrNotLeader
 	}
 	return none, t.replica.RewriteManifest(ctx)
+}
+
+// giveUp removes records, so it needs the permission of DeleteRecords too.
+func (in *inspector) giveUp(ctx context.Context, who tierapi.Caller, d tierapi.Damage) (none struct{}, err error) {
+	t, err := in.find(who, d.Partition)
+	switch {
+	case err != nil:
+		return none, err
+	case !who.May(kmsg.ACLOperationDelete, kmsg.ACLResourceTypeTopic, d.Topic):
+		return none, kerr.TopicAuthorizationFailed
+	case t.replica == nil:
+		return none, tier.ErrNotLeader
+	}
+	for _, key := range d.Keys {
+		id, ok := t.parseKey(key)
+		if !ok {
+			return none, fmt.Errorf("%.200q is no object of the partition: %w", key, kerr.InvalidRequest)
+		}
+		if err := t.replica.GiveUp(ctx, id); err != nil {
+			return none, err
+		}
+	}
+	return none, nil
 }

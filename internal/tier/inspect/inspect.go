@@ -42,6 +42,7 @@ func Register(h tierapi.Handlers, o Options) {
 	tierapi.Verify.Handle(h, kmsg.ACLOperationAlter, step(in, in.verify))
 	tierapi.FindUnused.Handle(h, kmsg.ACLOperationAlter, step(in, in.findUnused))
 	tierapi.RewriteManifest.Handle(h, kmsg.ACLOperationAlter, step(in, in.rewriteManifest))
+	tierapi.GiveUp.Handle(h, kmsg.ACLOperationAlter, step(in, in.giveUp))
 	tierapi.ReportDamage.Handle(h, kmsg.ACLOperationAlter, in.reportDamage)
 }
 

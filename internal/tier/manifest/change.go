@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -69,6 +70,20 @@ func (m *Manifest) doom(objects []Object, now int64) {
 	for i := range objects {
 		m.Doomed = append(m.Doomed, Doomed{ID: objects[i].ID, Since: now, Bytes: objects[i].Size()})
 	}
+}
+
+// SetEpochs sets the leader epochs from offsets that are known to have them, in any order.
+func (m *Manifest) SetEpochs(known []Epoch) {
+	var epochs []Epoch
+	for _, e := range slices.SortedStableFunc(slices.Values(known), func(a, b Epoch) int { return cmp.Compare(a.Start, b.Start) }) {
+		switch n := len(epochs); {
+		case n > 0 && e.Start == epochs[n-1].Start:
+			epochs[n-1].Epoch = max(epochs[n-1].Epoch, e.Epoch)
+		case n == 0 || e.Epoch > epochs[n-1].Epoch:
+			epochs = append(epochs, e)
+		}
+	}
+	m.Epochs = epochsIn(epochs, m.LogStart, m.End)
 }
 
 // epochsIn returns a new list of the epochs of the offsets [from, to). The first one begins at from at the earliest.

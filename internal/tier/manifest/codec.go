@@ -58,8 +58,8 @@ func (m *Manifest) Encode() []byte {
 	return content
 }
 
-// decodeRoot returns a manifest without the objects of its pages.
-func decodeRoot(content []byte) (*Manifest, error) {
+// ParseRoot returns a manifest without the objects of its pages.
+func ParseRoot(content []byte) (*Manifest, error) {
 	m := &Manifest{}
 	_, err := Unseal(rootMagic, content, m.layout, ErrInvalid)
 	return m, err

@@ -93,7 +93,7 @@ func (m *Manifest) locate(entries []Object) (at, live int) {
 // Parse reads and checks a manifest. It takes the entries of pages from known, which may be nil, and calls readPage for
 // the other pages.
 func Parse(content []byte, known *Manifest, readPage func(Page) ([]byte, error)) (*Manifest, error) {
-	m, err := decodeRoot(content)
+	m, err := ParseRoot(content)
 	if err != nil {
 		return nil, err
 	}

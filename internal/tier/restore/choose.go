@@ -31,6 +31,8 @@ type topic struct {
 	// newID is its id in this cluster. ends has the first new offset of each partition that is restored.
 	newID model.UUID
 	ends  map[int32]int64
+	// reach is nil until its partitions were surveyed.
+	reach []reach
 }
 
 // key is the id under which a backup has the topic's offsets.
@@ -43,6 +45,7 @@ func (j *job) chooseTopics(ctx context.Context, src *source) (chosen []*topic, e
 	if err != nil {
 		return nil, err
 	}
+	j.known, j.metadataOffset = all, src.series.Newest.MetadataOffset
 	live := map[model.UUID]*metadata.Topic{}
 	for t := range img.AllTopics() {
 		live[t.ID], live[cmp.Or(t.TierID, t.ID)] = t, t
@@ -178,7 +181,6 @@ func (j *job) identify(ctx context.Context, t *topic) error {
 		m, err := bucket.Load(ctx, j.store, model.PartitionID{Topic: t.TierID, Partition: index}, nil)
 		switch {
 		case errors.Is(err, manifest.ErrInvalid), errors.Is(err, manifest.ErrFormat), errors.Is(err, objectstore.ErrNotFound):
-			j.warn("the tier %s is not in the saved metadata, and a manifest does not say whose it is: %v", t.TierID, err)
 		case err != nil:
 			return err
 		case m.Exists():
@@ -188,7 +190,14 @@ func (j *job) identify(ctx context.Context, t *topic) error {
 			return nil
 		}
 	}
-	return nil
+	page, err := j.store.List(ctx, objectstore.Query{Prefix: manifest.TopicPrefix(t.TierID), Limit: 1})
+	if len(page.Objects) > 0 && slices.Contains(j.args.Topics, t.TierID.String()) {
+		t.Name = t.TierID.String()
+	} else if len(page.Objects) > 0 {
+		j.warn("the tier %s has objects, but neither the saved metadata nor a manifest says whose they are; "+
+			"unless another cluster uses them, restore them by that id with --as NAME", t.TierID)
+	}
+	return err
 }
 
 // storedPartitions returns the partitions of a tier that have objects.

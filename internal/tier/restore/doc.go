@@ -3,9 +3,10 @@
 //
 //	source.go    finds the backup, and choose.go the topics in it and those that are newer
 //	records.go   adds ACLs, credentials, quotas and configs, and skips the ids that may have been used
+//	partitions.go compares each manifest with the objects
 //	takeover.go  makes a partition's manifest this cluster's, and ends its open transactions
 //	topic.go     has the controller create the topic, whose leaders then continue the tier
-//	offsets.go   gives the groups their offsets
+//	offsets.go   gives the groups their offsets, and rewind.go chooses which
 //
 // Invariants:
 //
@@ -14,4 +15,6 @@
 //	    topic uses it. So a second restore cannot disturb the leader that the first has given it.
 //	restore.RS3  A topic is created after its ACLs, and after all its manifests are taken over and have no open transaction.
 //	restore.RS4  No group gets an offset above the first new record of a partition.
+//	restore.RS5  No group gets an offset that it had committed after a record was written which the store lacks.
+//	restore.RS6  No topic is created with a hole at which consumers would stop, and none is given up unasked.
 package restore

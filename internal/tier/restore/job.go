@@ -30,6 +30,9 @@ type job struct {
 	store  objectstore.Store
 	// owner is this cluster's id in the store, and from that of the backup. They are equal for a deleted topic.
 	owner, from model.UUID
+	// known has all topics of the backup, chosen or not. metadataOffset is that of its metadata.
+	known          []*topic
+	metadataOffset int64
 
 	done, total atomic.Int64
 	// Others may read err and report once ended is closed.

@@ -18,6 +18,9 @@ type savedOffsets struct {
 	share bool
 	// byTopic has an entry for the key of each chosen topic.
 	byTopic map[model.UUID]backup.Offsets
+	// series are those that have any of these offsets. safe has the result of rewind, or is nil.
+	series []*backup.Series
+	safe   map[position]int64
 	// pending are the series of setAside.
 	pending []*backup.Series
 }
@@ -67,10 +70,14 @@ func (j *job) readKind(ctx context.Context, saved *savedOffsets) error {
 		offsets, err := backup.ParseOffsets(series.Newest.Content)
 		mu.Lock()
 		defer mu.Unlock()
+		needed := false
 		for _, o := range offsets {
 			if list, chosen := saved.byTopic[o.Topic]; chosen {
-				saved.byTopic[o.Topic] = append(list, o)
+				saved.byTopic[o.Topic], needed = append(list, o), true
 			}
+		}
+		if needed {
+			saved.series = append(saved.series, series)
 		}
 		return err
 	})
@@ -96,7 +103,7 @@ func (j *job) setAside(ctx context.Context, saved *savedOffsets, t *topic) error
 }
 
 // groups returns the offsets in the restored partitions by group.
-func (s *savedOffsets) groups(topics []*topic) map[string]*group {
+func (j *job) groups(s *savedOffsets, topics []*topic) map[string]*group {
 	groups := map[string]*group{}
 	for _, t := range topics {
 		for _, o := range s.byTopic[t.key()] {
@@ -108,6 +115,10 @@ func (s *savedOffsets) groups(topics []*topic) map[string]*group {
 			if g == nil {
 				g = &group{RestoredGroup: tierapi.RestoredGroup{Name: o.Group, Share: s.share}}
 				groups[o.Group] = g
+			}
+			if safe := j.rewound(s, t, position{o.Group, o.PartitionID}, o.Offset); safe < o.Offset {
+				o.Offset, o.Metadata = safe, ""
+				g.Rewound++
 			}
 			if g.Offsets++; o.Offset > end { // restore.RS4
 				o.Offset, o.Metadata = end, "" // The metadata may describe records that are lost.
@@ -121,11 +132,15 @@ func (s *savedOffsets) groups(topics []*topic) map[string]*group {
 }
 
 func (j *job) restoreGroups(ctx context.Context, topics []*topic, kinds []*savedOffsets) error {
+	if err := j.rewind(ctx, kinds); err != nil {
+		j.fail("the offsets of all groups", err)
+		return nil
+	}
 	byCoordinator := map[int32][]*group{}
 	var pending []*backup.Series
 	for _, saved := range kinds {
 		pending = append(pending, saved.pending...)
-		for name, g := range saved.groups(topics) {
+		for name, g := range j.groups(saved, topics) {
 			index := j.o.Groups.PartitionFor(name)
 			byCoordinator[index] = append(byCoordinator[index], g)
 		}
@@ -141,7 +156,7 @@ func (j *job) restoreGroups(ctx context.Context, topics []*topic, kinds []*saved
 		return err
 	}
 	for _, series := range pending {
-		if err := series.Prune(ctx, 0); err != nil {
+		if err := series.Delete(ctx); err != nil {
 			j.warn("a temporary object stays in the store: %v", err)
 		}
 	}

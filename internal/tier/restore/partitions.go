@@ -5,15 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/object"
+	"github.com/kbroker/kbroker/internal/tier/rebuild"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
 	"github.com/kbroker/kbroker/protocol/private"
 )
+
+// maxLossesNamed bounds the length of a refusal. A dry run with --give-up-missing names all.
+const maxLossesNamed = 5
 
 var errErased = errors.New("its tier was deleted after the metadata were saved")
 
@@ -24,10 +30,51 @@ type partition struct {
 	// sequence counts the names of new objects.
 	sequence           uint32
 	committed, aborted int
+	// stored is the manifest as the store has it, and damage says why that cannot be used. rebuilt is nil if it fits the objects.
+	stored  bucket.Stored
+	damage  error
+	rebuilt *rebuild.Result
+	// holes are the entries without an object. incomplete stays set when those at the end are removed.
+	holes      []manifest.Object
+	incomplete bool
 }
 
-// loadPartitions reads the manifests of a topic, including those of partitions that were added after the backup.
-func (j *job) loadPartitions(ctx context.Context, t *topic) (partitions []*partition, err error) {
+// loadPartitions returns the partitions of a topic as they are to be restored.
+func (j *job) loadPartitions(ctx context.Context, t *topic) ([]*partition, error) {
+	partitions, err := j.surveyPartitions(ctx, t)
+	if err != nil || t.TierID.IsZero() {
+		return partitions, err
+	}
+	var losses []string
+	for _, p := range partitions {
+		if err := j.mayTake(p.stored.Manifest); err != nil {
+			return nil, err
+		}
+		if t.existing == nil {
+			losses = append(losses, j.losses(t, p)...)
+		} else if p.Stored = p.stored; p.damage != nil { // Its leaders know more than the store.
+			return nil, fmt.Errorf("%w; run kbroker tier check %s --rewrite-manifests", p.damage, t.existing.Name)
+		}
+	}
+	if n := len(losses); n > 0 && !j.args.GiveUpMissing { // restore.RS6
+		if n > maxLossesNamed {
+			losses = append(losses[:maxLossesNamed], fmt.Sprintf("and %d more", n-maxLossesNamed))
+		}
+		return nil, fmt.Errorf("objects are missing: %s. Complete the copy of the bucket, or add --give-up-missing to end each "+
+			"partition at its last complete object and skip earlier holes", strings.Join(losses, "; "))
+	}
+	for _, loss := range losses {
+		j.warn("given up: %s", loss)
+		j.warn("%s", tierapi.EffectOfAHole)
+	}
+	for i := 0; i < len(partitions) && t.existing == nil; i++ {
+		j.accept(partitions[i])
+	}
+	return partitions, nil
+}
+
+// surveyPartitions sets t.reach. It includes the partitions that were added after the backup.
+func (j *job) surveyPartitions(ctx context.Context, t *topic) (partitions []*partition, err error) {
 	count := t.Partitions
 	if !t.TierID.IsZero() {
 		stored, err := j.storedPartitions(ctx, t.TierID)
@@ -48,30 +95,106 @@ func (j *job) loadPartitions(ctx context.Context, t *topic) (partitions []*parti
 	if t.TierID.IsZero() {
 		return partitions, nil
 	}
-	return partitions, inParallel(ctx, partitions, j.loadPartition)
+	if err := inParallel(ctx, partitions, j.surveyPartition); err != nil {
+		return nil, err
+	}
+	for _, p := range partitions {
+		t.reach = append(t.reach, reachOf(p, j.from))
+	}
+	return partitions, nil
 }
 
-func (j *job) loadPartition(ctx context.Context, p *partition) error {
-	stored, err := bucket.Load(ctx, j.store, p.Partition, nil)
-	if errors.Is(err, manifest.ErrInvalid) || errors.Is(err, objectstore.ErrNotFound) {
-		return p.lostManifest(err)
-	}
+// surveyPartition gives p the manifest that its objects imply, with the version of the one in the store.
+func (j *job) surveyPartition(ctx context.Context, p *partition) error {
+	remains, err := rebuild.Survey(ctx, j.store, p.Partition)
 	if err != nil {
 		return err
 	}
-	if p.Stored = stored; p.WholeFrom > p.End {
+	if p.Stored, p.stored, p.damage = remains.Stored, remains.Stored, remains.Damage; p.Deleted {
+		return errErased
+	}
+	r, err := remains.Rebuild(ctx, rebuild.Input{Base: p.Manifest}, nil)
+	if err != nil {
+		return err
+	}
+	if p.damage == nil && len(r.Adopted)+len(r.Holes)+len(r.Unexplained) == 0 && r.LogStart == p.LogStart {
+		return nil
+	}
+	if !p.Exists() {
+		r.Owner = j.from
+	}
+	if !p.Exists() || r.Claim.LeaderEpoch > p.Claim.LeaderEpoch { // A leader has had it since any restore.
+		r.Claim.Broker = max(0, r.Claim.Broker)
+	}
+	p.Manifest, p.rebuilt, p.holes, p.incomplete = r.Manifest, &r, r.Holes, len(r.Holes) > 0
+	return nil
+}
+
+// losses describes what the store should have of a partition and does not.
+func (j *job) losses(t *topic, p *partition) (losses []string) {
+	switch index := int(p.name.Partition); {
+	case p.Exists():
+	case index < len(t.Uploaded) && t.Uploaded[index]:
+		return []string{fmt.Sprintf("%s was uploaded, but the store has nothing below %s", p.name, manifest.Prefix(p.Partition))}
+	case len(t.Uploaded) == 0 && !t.unsaved && j.from != j.owner:
+		return []string{fmt.Sprintf("the store has nothing of %s, and the backup is too old to say whether it was ever uploaded", p.name)}
+	}
+	for holes := p.holes; len(holes) > 0; {
+		n := 1
+		for n < len(holes) && holes[n].Base == holes[n-1].End {
+			n++
+		}
+		losses = append(losses, fmt.Sprintf("%s lacks the offsets %d to %d", p.name, max(holes[0].Base, p.LogStart), holes[n-1].End-1))
+		holes = holes[n:]
+	}
+	return losses
+}
+
+// accept ends a partition at its last object, and says how it differs from its manifest.
+func (j *job) accept(p *partition) {
+	if p.WholeFrom > p.End {
 		j.warn("%s was compacted before it was uploaded, so keys that were written again between the offsets %d and %d may be missing",
 			p.name, p.End, p.WholeFrom)
 	}
-	if err := j.mayTake(p.Manifest); err != nil {
-		return err
+	r := p.rebuilt
+	if r == nil {
+		return
 	}
-	return j.checkObjects(ctx, p)
+	r.EndAtLastObject()
+	if p.holes = r.Holes; p.damage != nil {
+		j.warn("the manifest of %s is rebuilt from its objects: %v", p.name, p.damage)
+	} else if len(r.Adopted) > 0 {
+		j.warn("the manifest of %s lacks %d of its objects, which are restored too", p.name, len(r.Adopted))
+	}
+	if r.GuessedStart {
+		j.warn("%s begins at offset %d, and its objects are too old to say whether the earlier records had expired", p.name, r.LogStart)
+	}
+	if n := len(r.Unexplained); n > 0 {
+		j.warn("%d of the objects of %s are damaged or do not fit the others, and stay in the store, such as %s", n, p.name, r.Unexplained[0].Key(p.Partition))
+	}
 }
 
-func (p *partition) lostManifest(cause error) error {
-	return fmt.Errorf("%w; put an earlier version of the manifest back, or move all objects below %s away to get partition %d back empty",
-		cause, manifest.Prefix(p.Partition), p.name.Partition)
+// closeHoles replaces the entries without an object, once the partition is this cluster's.
+func (j *job) closeHoles(ctx context.Context, p *partition) error {
+	if len(p.holes) == 0 || j.args.DryRun {
+		return nil
+	}
+	next := p.Clone()
+	for _, hole := range p.holes {
+		rest, err := rebuild.Salvage(ctx, j.store, next, &hole, hole.End, func(base int64) (id manifest.ID, lineage *object.Lineage, _ error) {
+			if j.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage {
+				lineage = object.LineageOf(p.Manifest, base)
+			}
+			return p.newID(base, p.Claim.Number), lineage, nil
+		})
+		if err != nil {
+			return err
+		}
+		if err := next.Replace([]manifest.ID{hole.ID}, rest, time.Now().UnixMilli()); err != nil {
+			return err
+		}
+	}
+	return j.swap(ctx, p, next)
 }
 
 // mayTake refuses a manifest that a third cluster uses. One whose restore has never ended does not.
@@ -83,30 +206,6 @@ func (j *job) mayTake(m *manifest.Manifest) error {
 		return nil
 	}
 	return fmt.Errorf("partition %d belongs to another cluster; restore the topic with --from %s", m.Partition.Partition, m.Owner)
-}
-
-// checkObjects compares a manifest with a listing, because a copy of a bucket may be incomplete.
-func (j *job) checkObjects(ctx context.Context, p *partition) error {
-	sizes := map[string]int64{}
-	err := objectstore.Walk(ctx, j.store, objectstore.Query{Prefix: manifest.Prefix(p.Partition)}, func(page objectstore.Page) error {
-		for _, o := range page.Objects {
-			sizes[o.Key] = o.Size
-		}
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("list %s: %w", manifest.Prefix(p.Partition), err)
-	}
-	// Under a new manifest, the leader would delete the objects as orphans.
-	if _, written := sizes[manifest.Key(p.Partition)]; !p.Exists() && !written && len(sizes) > 0 {
-		return p.lostManifest(fmt.Errorf("%s is missing", manifest.Key(p.Partition)))
-	}
-	missing := slices.DeleteFunc(slices.Clone(p.Objects), func(o manifest.Object) bool { return sizes[o.Key(p.Partition)] == o.Size() })
-	if n := len(missing); n > 0 {
-		j.fail(fmt.Sprintf("records of %s between the offsets %d and %d", p.name, missing[0].Base, missing[n-1].End-1),
-			fmt.Errorf("%d of its %d objects are missing or have the wrong size, such as %s", n, len(p.Objects), missing[0].Key(p.Partition)))
-	}
-	return nil
 }
 
 func (p *partition) describe() tierapi.RestoredPartition {

@@ -34,10 +34,13 @@ func (j *job) takeOver(ctx context.Context, p *partition, topic string) error {
 		err := j.swap(ctx, p, j.fenced(p.Manifest, topic))
 		switch {
 		case err == nil:
+			if err := j.closeHoles(ctx, p); err != nil {
+				return err
+			}
 			return j.endTransactions(ctx, p)
 		case !errors.Is(err, bucket.ErrConflict):
 			return err
-		case p.Owner == j.owner || attempt == fenceAttempts: // restore.RS2
+		case p.Owner == j.owner || attempt == fenceAttempts || p.incomplete: // restore.RS2
 			return fmt.Errorf("%s: %w; run the restore again", p.name, err)
 		}
 		if err := j.mayTake(p.Manifest); err != nil {
@@ -88,7 +91,8 @@ func (p *partition) newID(base int64, claim uint32) manifest.ID {
 // endTransactions appends an object with the markers of the transactions that are open at the end of the tier. They were
 // decided before the upload, so the last footer has their outcomes.
 func (j *job) endTransactions(ctx context.Context, p *partition) error {
-	if len(p.Objects) == 0 {
+	// An object that compaction has split off has no snapshot. It is the last one only if later ones were given up.
+	if len(p.Objects) == 0 || p.Objects[len(p.Objects)-1].SnapshotBytes == 0 {
 		return nil
 	}
 	last := &p.Objects[len(p.Objects)-1]

@@ -32,6 +32,8 @@ type lab struct {
 	names   uint32
 	pending map[manifest.ID]bool
 	damaged []manifest.ID
+	// withoutLineage makes it write the objects of feature level 3.
+	withoutLineage bool
 	// beforeSwap and afterSwap may be nil.
 	beforeSwap, afterSwap func()
 
@@ -66,12 +68,17 @@ func (l *lab) ReportDamage(id manifest.ID, _ error) { l.damaged = append(l.damag
 
 func (l *lab) NewID(_ context.Context, base int64) (manifest.ID, error) {
 	l.names++
-	id := manifest.ID{Base: base, Sequence: l.names}
+	id := manifest.ID{Base: base, Claim: l.stored.Claim.Number, Sequence: l.names}
 	l.pending[id] = true
 	return id, nil
 }
 
-func (l *lab) Lineage(base int64) *object.Lineage { return object.LineageOf(l.Current(), base) }
+func (l *lab) Lineage(base int64) *object.Lineage {
+	if l.withoutLineage {
+		return nil
+	}
+	return object.LineageOf(l.Current(), base)
+}
 
 func (l *lab) Put(ctx context.Context, id manifest.ID, body objectstore.Body) error {
 	return bucket.Put(ctx, l.store, l.ID(), id, body)
@@ -154,6 +161,7 @@ func (l *lab) upload(n int) int64 {
 	id, _ := l.NewID(l.Context(), l.stored.End)
 	entry, tail, err := b.Finish(object.Description{
 		Partition: l.ID(), ID: id, End: end, Aborted: l.aborted, Snapshot: fmt.Append(nil, end), Written: time.Now().UnixMilli(),
+		Lineage: l.Lineage(id.Base),
 	})
 	require.NoError(l, err)
 	require.NoError(l, l.Put(l.Context(), id, objectstore.Bytes(append(data, tail...))))

@@ -9,11 +9,17 @@ const (
 	// ReportDamage makes a replica verify objects itself. If one is damaged, the replica keeps its copy of the records,
 	// and uploads them again if it leads.
 	ReportDamage Operation[Damage, struct{}] = "report-damage"
-	// RewriteManifest makes a leader replace a damaged or missing manifest by the one in its memory.
+	// RewriteManifest makes a leader rebuild the manifest from the objects.
 	RewriteManifest Operation[Partition, struct{}] = "rewrite-manifest"
+	// GiveUp makes a leader replace damaged or missing objects by what is left of them.
+	GiveUp Operation[Damage, struct{}] = "give-up"
 	// FindUnused looks for tiers of this cluster that its metadata do not mention.
 	FindUnused Operation[UnusedArguments, Unused] = "find-unused"
 )
+
+// EffectOfAHole is what an operator must know who gives records up.
+const EffectOfAHole = "transactions keep their outcomes, but a committed one may have lost a part; on a compacted topic, a key that " +
+	"was last written or deleted among the lost records is gone or has an older value, so write or delete such keys again"
 
 // These bound the findings that are listed for one partition.
 const maxFindings, maxHarmless = 1000, 100
@@ -37,6 +43,8 @@ const (
 	BadManifest Kind = "bad manifest"
 	// Orphan is an object of an earlier leader that no manifest names. The present leader deletes it.
 	Orphan Kind = "orphan"
+	// Unexplained is an object that no manifest names, and that may be the only copy of its records. The leader keeps it.
+	Unexplained Kind = "unexplained"
 	// Foreign is an object that kbroker did not write, and leaves alone.
 	Foreign Kind = "foreign"
 	// UnusedTier is a tier that belongs to no topic. Only an operator deletes it.
@@ -44,7 +52,9 @@ const (
 )
 
 // Harmful reports whether records cannot be read from the tier. The other kinds only take up space.
-func (k Kind) Harmful() bool { return k != Orphan && k != Foreign && k != UnusedTier }
+func (k Kind) Harmful() bool {
+	return k != Orphan && k != Unexplained && k != Foreign && k != UnusedTier
+}
 
 // Finding is one object, or for UnusedTier a prefix, that is not as it should be.
 type Finding struct {

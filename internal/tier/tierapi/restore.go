@@ -52,6 +52,9 @@ type RestoreArguments struct {
 	// Topics are names or tier ids. All restores the whole cluster instead.
 	Topics []string `json:"topics,omitempty"`
 	All    bool     `json:"all,omitempty"`
+	// GiveUpMissing restores topics of which objects are missing. NewestOffsets keeps groups from being rewound.
+	GiveUpMissing bool `json:"giveUpMissing,omitempty"`
+	NewestOffsets bool `json:"newestOffsets,omitempty"`
 	// As is a new name for the only topic.
 	As string `json:"as,omitempty"`
 	// ReplicationFactor replaces that of the backup unless it is 0.
@@ -87,6 +90,8 @@ type RestoreReport struct {
 	Backup Backup          `json:"backup"`
 	Topics []RestoredTopic `json:"topics"`
 	Groups []RestoredGroup `json:"groups"`
+	// SafeTime is a time before which every record of a tiered topic is in the store. It is zero if none is known.
+	SafeTime time.Time `json:"safeTime,omitzero"`
 	// These count what was added. Configs leaves out those of topics.
 	ACLs        int `json:"acls"`
 	Credentials int `json:"credentials"`
@@ -128,6 +133,8 @@ type RestoredGroup struct {
 	// Lowered were above the end of their partitions. For Kept, the group already had an offset; a dry run does not know that.
 	Lowered int `json:"lowered"`
 	Kept    int `json:"kept"`
+	// Rewound are older than the last that were saved, because records that the group may have written since are lost.
+	Rewound int `json:"rewound"`
 }
 
 // GroupOffsets are offsets of one group, in the encoding of a backup. JSON would change names that are not UTF-8.

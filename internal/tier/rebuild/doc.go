@@ -1,0 +1,14 @@
+// Package rebuild derives the manifest of a partition from its objects. A leader uses it for a manifest that is lost, damaged
+// or outdated, and a restore for every partition. docs/internals/tier-rebuild.md explains the design.
+//
+//	rebuild.go   the pure function; evidence.go rules objects out, and chain.go chooses among the others
+//	survey.go    reads its input from a store
+//	salvage.go   writes what replaces an object that is given up
+//
+// Invariants:
+//
+//	rebuild.RB1  An object that a manifest or a lineage shows as replaced is not used, even if that leaves a hole.
+//	rebuild.RB2  Every offset from the log start to the end has an entry. A hole is an entry without an object.
+//	rebuild.RB3  Nothing here deletes an object. Only one that the result replaces by others is doomed.
+//	rebuild.RB4  A request that fails is an error, and never a hole.
+package rebuild

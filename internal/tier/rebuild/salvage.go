@@ -1,0 +1,161 @@
+package rebuild
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/object"
+	"github.com/kbroker/kbroker/partition/producer"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// salvageBytes is the size at which a new object is closed, because it is built in memory.
+const salvageBytes = 64 << 20
+
+// Namer returns an unused name for an object that begins at base, and its lineage.
+type Namer func(base int64) (manifest.ID, *object.Lineage, error)
+
+// salvage is one call of Salvage.
+type salvage struct {
+	store objectstore.Store
+	m     *manifest.Manifest
+	name  Namer
+	// time is the timestamp of the batches that it makes up.
+	time int64
+	// next, builder and content describe the object that is being built, which has the offsets below at.
+	next    object.Description
+	builder object.Builder
+	content []byte
+	at      int64
+	written []manifest.Object
+}
+
+// Salvage writes the objects that replace a damaged or missing one of m up to the offset end. They have its intact blocks, and the
+// abort markers that a footer places in the others: without those, consumers would skip the producers' later records too.
+func Salvage(ctx context.Context, store objectstore.Store, m *manifest.Manifest, lost *manifest.Object, end int64, name Namer) ([]manifest.Object, error) {
+	s := &salvage{store: store, m: m, name: name, time: lost.Newest(), at: lost.Base}
+	s.next = object.Description{Partition: m.Partition, ID: lost.ID, Written: lost.Written}
+	footer, snapshot, err := s.readTail(ctx, lost)
+	if err != nil {
+		return nil, err
+	}
+	s.next.Aborted = footer.Aborted
+	if before := m.From(lost.Base - 1); footer.End == 0 && before[0].End == lost.Base {
+		previous, _, err := s.readTail(ctx, &before[0])
+		if err != nil {
+			return nil, err
+		}
+		s.next.Aborted = previous.Aborted
+	}
+	slices.SortFunc(s.next.Aborted, func(a, b object.Aborted) int { return cmp.Compare(a.LastOffset, b.LastOffset) })
+	for i := 0; i < len(footer.Blocks) && footer.Blocks[i].Base < end; i++ {
+		var block []byte
+		err := Confirm(func() error {
+			return bucket.ReadBlocks(ctx, store, footer, i, i+1, func(b []byte) error { block = slices.Clone(b); return nil })
+		})
+		if err == nil {
+			err = s.addBlock(ctx, block, end)
+		} else if bucket.Damaged(err) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if err := s.reach(end); err != nil {
+		return nil, err
+	}
+	if end == lost.End {
+		s.next.Snapshot = snapshot
+	}
+	err = s.close(ctx)
+	return s.written, err
+}
+
+// readTail returns an empty footer, or a snapshot without producers, in the place of a damaged one.
+func (s *salvage) readTail(ctx context.Context, o *manifest.Object) (footer *object.Footer, snapshot []byte, err error) {
+	err = Confirm(func() (err error) {
+		footer, snapshot, err = bucket.ReadTail(ctx, s.store, s.m.Partition, o)
+		return err
+	})
+	if bucket.Damaged(err) {
+		return cmp.Or(footer, &object.Footer{}), new(producer.State).AppendSnapshot(nil), nil
+	}
+	return footer, snapshot, err
+}
+
+func (s *salvage) addBlock(ctx context.Context, block []byte, end int64) error {
+	first := true
+	for b, err := range record.Split(block) {
+		if err != nil || b.NextOffset() > end {
+			return err
+		}
+		if len(s.content) >= salvageBytes {
+			err = s.close(ctx)
+		}
+		if first && err == nil {
+			first, err = false, s.addMarkers(b.BaseOffset())
+		}
+		if err := cmp.Or(err, s.add(b)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *salvage) add(b record.Batch) error {
+	s.content, s.at = append(s.content, b...), b.NextOffset()
+	return s.builder.Add(b)
+}
+
+func (s *salvage) addAt(offset int64, b record.Batch) error {
+	b.SetBaseOffset(offset)
+	b.SetLeaderEpoch(s.m.EpochAt(offset))
+	return s.add(b)
+}
+
+func (s *salvage) addMarkers(below int64) error {
+	for _, a := range s.next.Aborted {
+		if a.LastOffset >= s.at && a.LastOffset < below {
+			if err := s.addAt(a.LastOffset, record.EndTxnMarker(a.ProducerID, 0, 0, false, s.time)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// reach ends the range with an empty batch, so that the position of a consumer passes the hole even if no record follows.
+func (s *salvage) reach(end int64) error {
+	if err := s.addMarkers(end); err != nil || s.at == end {
+		return err
+	}
+	builder := record.NewBuilder(record.Options{})
+	builder.Add(s.time, nil, nil)
+	b, err := builder.Finish()
+	if err != nil {
+		return err
+	}
+	return s.addAt(end-1, record.AppendRemnant(nil, b, false))
+}
+
+func (s *salvage) close(ctx context.Context) (err error) {
+	if s.next.ID, s.next.Lineage, err = s.name(s.next.ID.Base); err != nil {
+		return err
+	}
+	s.next.End = s.at
+	entry, tail, err := s.builder.Finish(s.next)
+	if err != nil {
+		return err
+	}
+	if err := bucket.Put(ctx, s.store, s.m.Partition, entry.ID, objectstore.Bytes(append(s.content, tail...))); err != nil {
+		return err
+	}
+	entry.Flags |= manifest.GivenUp
+	s.written, s.builder, s.content, s.next.ID = append(s.written, entry), object.Builder{}, nil, manifest.ID{Base: s.at}
+	return bucket.Verify(ctx, s.store, s.m.Partition, &entry)
+}

@@ -1,0 +1,187 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/tier/backup"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
+)
+
+// Offsets are saved sooner than records are uploaded. With the newest ones, a job would skip the input whose output is lost. Nobody
+// knows which group writes to which topic, so each gets the newest offsets from before anything that is lost (restore.RS5).
+
+// reach says how much of a partition the store has without a gap.
+type reach struct {
+	name       model.TopicPartition
+	start, end int64
+	// written is when the record before end was written, or 0.
+	written int64
+}
+
+// reachOf ignores what was added to the tier since it was restored from a cluster.
+func reachOf(p *partition, from model.UUID) reach {
+	r := reach{name: p.name, start: p.LogStart, end: p.End}
+	restored := p.Restored.From == from && p.Owner != from
+	if restored {
+		r.end = p.Restored.End
+		for _, e := range p.Epochs { // The markers of that restore are not the original's records.
+			if e.Epoch > p.Restored.Claim.LeaderEpoch {
+				r.end = min(r.end, e.Start)
+			}
+		}
+	}
+	if len(p.holes) > 0 {
+		r.end = min(r.end, p.holes[0].Base)
+	}
+	for i := 0; i < len(p.Objects) && p.Objects[i].End <= r.end; i++ {
+		if o := &p.Objects[i]; restored && o.Flags&manifest.GivenUp != 0 && o.Claim > p.Restored.Claim.Number {
+			r.end = o.Base
+		} else {
+			r.written = o.Written
+		}
+	}
+	return r
+}
+
+// horizon is how much the store has of all tiered topics.
+type horizon struct {
+	// tiers has no partitions for a topic that was deleted. metadataOffset is that of the saved metadata.
+	tiers          map[model.UUID][]reach
+	metadataOffset int64
+}
+
+// findHorizon includes the topics that were not chosen, because another command may restore a job's output.
+func (j *job) findHorizon(ctx context.Context) (horizon, error) {
+	var mu sync.Mutex
+	h := horizon{tiers: map[model.UUID][]reach{}, metadataOffset: j.metadataOffset}
+	return h, inParallel(ctx, j.known, func(ctx context.Context, t *topic) error {
+		if t.TierID.IsZero() {
+			return nil
+		}
+		if t.reach == nil && !t.deleted {
+			if _, err := j.surveyPartitions(ctx, t); err != nil && !errors.Is(err, errErased) {
+				return fmt.Errorf("it is unknown how much of topic %s can be restored: %w", t.Name, err)
+			}
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		h.tiers[t.TierID] = t.reach
+		return nil
+	})
+}
+
+// oldest returns the partition whose last record is the oldest. Whatever was written before that record is restored.
+func (h horizon) oldest() reach {
+	oldest := reach{written: math.MaxInt64}
+	for _, partitions := range h.tiers {
+		for _, r := range partitions {
+			if r.written < oldest.written || r.written == oldest.written && r.name.String() < oldest.name.String() {
+				oldest = r
+			}
+		}
+	}
+	return oldest
+}
+
+// lacks returns the first partition that may lack records which were written before a copy was made, or "".
+func (h horizon) lacks(c backup.Copy) (first string) {
+	if c.Ends == nil { // An idle partition cannot be told from one whose uploads lag.
+		if oldest := h.oldest(); oldest.written < c.Written {
+			return oldest.name.String()
+		}
+		return ""
+	}
+	for tier, ends := range c.Ends.ByTier {
+		partitions, known := h.tiers[tier]
+		if !known && c.MetadataOffset > h.metadataOffset { // The topic was too young to be saved.
+			partitions = []reach{{name: model.TopicPartition{Topic: tier.String()}}}
+		}
+		for i := 0; i < len(ends) && len(partitions) > 0; i++ {
+			if i < len(partitions) && ends[i] <= partitions[i].end || ends[i] == 0 {
+				continue
+			}
+			if name := (model.TopicPartition{Topic: partitions[0].name.Topic, Partition: int32(i)}).String(); first == "" || name < first {
+				first = name
+			}
+		}
+	}
+	return first
+}
+
+// position names one offset of a group.
+type position struct {
+	group string
+	model.PartitionID
+}
+
+// rewind finds the offsets with which no job skips input, and the time up to which everything is restored.
+func (j *job) rewind(ctx context.Context, kinds []*savedOffsets) error {
+	if j.from == j.owner || j.args.NewestOffsets { // What the readers of a deleted topic have written is still there.
+		return nil
+	}
+	h, err := j.findHorizon(ctx)
+	if err != nil {
+		return err
+	}
+	var mu sync.Mutex
+	safeTime := h.oldest().written
+	for _, saved := range kinds {
+		saved.safe = map[position]int64{}
+		err := inParallel(ctx, saved.series, func(ctx context.Context, s *backup.Series) error {
+			safe, err := s.Find(ctx, func(c backup.Copy) bool { return h.lacks(c) == "" })
+			if err != nil {
+				return err
+			}
+			j.explainRewind(h, s.Newest, safe)
+			offsets, err := backup.ParseOffsets(safe.Content)
+			mu.Lock()
+			defer mu.Unlock()
+			if safe.Ends != nil {
+				safeTime = max(safeTime, safe.Ends.Time)
+			}
+			for _, o := range offsets {
+				saved.safe[position{o.Group, o.PartitionID}] = o.Offset
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if safeTime > 0 && safeTime < math.MaxInt64 {
+		j.note(func(r *tierapi.RestoreReport) { r.SafeTime = time.UnixMilli(safeTime).UTC() })
+	}
+	return nil
+}
+
+func (j *job) explainRewind(h horizon, newest, safe backup.Copy) {
+	behind, result := h.lacks(newest), "get earlier offsets"
+	if safe.Written == 0 {
+		result = "begin at the log start, because no saved offsets are old enough"
+	}
+	if behind != "" {
+		j.warn("%s may lack records that were written before the last offsets were saved; so that no job skips input, "+
+			"some groups %s (see --newest-offsets)", behind, result)
+	}
+}
+
+// rewound returns the offset that a group gets instead of its newest one. A group that had none yet gets the log start, because
+// without an offset it might begin at the end.
+func (j *job) rewound(saved *savedOffsets, t *topic, at position, newest int64) int64 {
+	if saved.safe == nil || int(at.Partition) >= len(t.reach) {
+		return newest
+	}
+	r := t.reach[at.Partition]
+	safe, known := saved.safe[at]
+	if known && safe < min(newest, r.start) {
+		j.warn("group %s cannot repeat the offsets %d to %d of %s, because they had been deleted", at.group, safe, min(newest, r.start)-1, r.name)
+	}
+	return min(newest, max(safe, r.start))
+}

@@ -162,14 +162,15 @@ func TestRestoreFromAnIncompleteCopy(t *testing.T) {
 			a.createTiered(topic, 1, uploadSoon)
 		}
 		uncopied := a.bucket.Keys(manifest.Prefix(a.uploadEach("uncopied", "a=1")[0].Partition))
-		m := a.uploadEach("events", "a=1", "b=2", "c=3", "d=4")[3]
-		from, copied, last := " --from "+a.storeOwner().String(), a.bucket.Clone(), m.Objects[3].Key(m.Partition)
+		m := a.uploadEach("events", "a=1", "b=2", "c=3", "d=4", "e=5")[4]
+		from, copied, last := " --from "+a.storeOwner().String(), a.bucket.Clone(), m.Objects[4].Key(m.Partition)
+		require.True(t, copied.Damage(m.Objects[3].Key(m.Partition), m.Objects[3].DataBytes+40))
 		require.NoError(t, copied.Delete(t.Context(), append(uncopied, m.Objects[1].Key(m.Partition), last)))
 
 		b := newFullCluster(t, copied, 1)
 		defer b.close()
 		b.expectCommand(1, "tier restore --all"+from, "empty 0 0 0 no records", "uncopied-0 was uploaded, but", "--give-up-missing",
-			"events-0 lacks the offsets 1 to 1; events-0 lacks the offsets 3 to 3")
+			"events-0 lacks the offsets 1 to 1; events-0 lacks the offsets 3 to 4")
 		require.NotContains(t, b.expectCommand(0, "topic list"), "events")
 		for _, key := range uncopied {
 			putInto(t, copied, key, a.bucket.Content(key))
@@ -186,7 +187,7 @@ func TestRestoreFromAnIncompleteCopy(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.Equal(t, []string{"0 a=1", "2 c=3", "3 new=1", "4 new=2"}, b.committedRecords("events"))
 		b.expectCommand(0, "tier check --verify", "unexplained "+last, "were given to other records")
-		require.Equal(t, []string{"0 a=1", "1 b=2", "2 c=3", "3 d=4"}, a.committedRecords("events"))
+		require.Equal(t, []string{"0 a=1", "1 b=2", "2 c=3", "3 d=4", "4 e=5"}, a.committedRecords("events"))
 	})
 }
 
@@ -247,7 +248,7 @@ func TestGivingUpAHoleKeepsTheRestAndTheOutcomesOfTransactions(t *testing.T) {
 		require.NoError(t, n.start())
 		c.awaitInSync()
 		c.expectCommand(0, giveUp, "between the offsets 2 and 2", "between the offsets 3 and 3", "on a compacted topic")
-		require.Equal(t, []string{"0 a=1", "4 committed=1"}, c.committedRecords("events"))
+		require.Equal(t, []string{"0 a=1", "2 ABORT", "4 committed=1", "5 COMMIT"}, c.committedRecords("events"))
 		c.expectCommand(0, "health --wait 10s")
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -182,9 +183,23 @@ func (a *archive) leftover() string {
 	for _, key := range a.w.store.bucket.Keys(manifest.Prefix(a.id)) {
 		id, _ := manifest.ParseID(path.Base(key))
 		_, live := a.manifest.Find(id)
-		if needed := live || key == manifest.StartKey(a.id); key != manifest.Key(a.id) && (!needed || a.erased) {
+		if needed := live || key == manifest.StartKey(a.id) || a.mayBeOnlyCopy(id); key != manifest.Key(a.id) && (!needed || a.erased) {
 			return fmt.Sprintf("the store still has %s of %s, which is not live", path.Base(key), a.tp)
 		}
 	}
 	return ""
+}
+
+// mayBeOnlyCopy reports whether an object has an unreadable footer, or records whose offsets a later leader has given to others.
+func (a *archive) mayBeOnlyCopy(id manifest.ID) bool {
+	content := a.w.store.bucket.Content(id.Key(a.id))
+	if content == nil || id.Page {
+		return false
+	}
+	_, f, err := object.Identify(a.id, id, int64(len(content)), content)
+	if err != nil || len(f.Epochs) == 0 {
+		return err != nil
+	}
+	last := f.Blocks[len(f.Blocks)-1].End - 1
+	return last >= a.manifest.LogStart && f.Epochs[len(f.Epochs)-1].Epoch != a.manifest.EpochAt(last)
 }

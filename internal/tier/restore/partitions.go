@@ -113,6 +113,15 @@ func (j *job) surveyPartition(ctx context.Context, p *partition) error {
 	if p.Stored, p.stored, p.damage = remains.Stored, remains.Stored, remains.Damage; p.Deleted {
 		return errErased
 	}
+	for _, o := range slices.Backward(p.Objects) { // The last footer decides the open transactions, so without it the object is lost.
+		if remains.Listing.Has(&o) && !bucket.Damaged(rebuild.Confirm(func() error {
+			_, _, err := bucket.ReadTail(ctx, j.store, p.Partition, &o)
+			return err
+		})) {
+			break
+		}
+		delete(remains.Listing, o.ID)
+	}
 	r, err := remains.Rebuild(ctx, rebuild.Input{Base: p.Manifest}, nil)
 	if err != nil {
 		return err

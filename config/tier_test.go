@@ -34,12 +34,15 @@ func TestTieredTopicsAreValidatedAsInKafka(t *testing.T) {
 			assert.NoError(t, err, line)
 			continue
 		}
+		if strings.Contains(fields[2], "invalid to disable") {
+			fields[2] += leaveAdvice
+		}
 		assert.EqualError(t, err, fields[2], line)
 		assert.ErrorIs(t, err, kerr.InvalidConfig, line)
 	}
 }
 
-func TestCompactedTopicsMayBeTieredButNotLeaveTheTier(t *testing.T) {
+func TestCompactedTopicsMayBeTieredButNotDropTheTier(t *testing.T) {
 	const compacted = "cleanup.policy=compact remote.storage.enable=true"
 	change := func(current, next string) error {
 		return Default().ValidateTopicChange(tierPairs(current), tierPairs(next), true)

@@ -21,7 +21,7 @@ func TestTopicWithKafkasDefaults(t *testing.T) {
 		MinCleanableDirtyRatio: 0.5, TimestampAfterMax: time.Hour, TimestampBeforeMax: math.MaxInt64, MinInsyncReplicas: 1,
 		RetentionBytes: -1, Retention: 7 * 24 * time.Hour, SegmentBytes: 1 << 30, SegmentIndexBytes: 10 << 20,
 		SegmentAge: 7 * 24 * time.Hour, HoldTimeout: -1,
-		Tier:    TopicTier{LocalRetention: 7 * 24 * time.Hour, LocalRetentionBytes: -1, CopyLagBytes: -1, UploadInterval: -1},
+		Tier:    TopicTier{LocalRetention: 7 * 24 * time.Hour, LocalRetentionBytes: -1, CopyLagBytes: -1, UploadInterval: -1, Leave: "none"},
 		Schemas: TopicSchemas{KeyStrategy: byTopic, ValueStrategy: byTopic},
 	}, topic)
 	again, err := Default().Topic(map[string]string{})

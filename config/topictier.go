@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -12,6 +13,16 @@ const (
 	TopicTierKey = "remote.storage.enable"
 	// UploadIntervalKey is kbroker's own, so older nodes do not know it.
 	UploadIntervalKey = "remote.upload.interval.ms"
+	// LeaveKey takes a topic out of tiered storage. The controller removes it together with TopicTierKey.
+	LeaveKey = "remote.log.leave"
+)
+
+// Values of LeaveKey.
+const (
+	// LeaveByDownload turns the tier off once the replicas have all its records.
+	LeaveByDownload = "download"
+	// LeaveByDiscard turns it off at once.
+	LeaveByDiscard = "discard"
 )
 
 // Sentinels of the keys of TopicTier.
@@ -37,7 +48,18 @@ type TopicTier struct {
 	CopyLagBytes int64         `key:"remote.copy.lag.bytes"`
 	// UploadInterval is the longest that a record waits for a roll and an upload; negative is no limit.
 	UploadInterval time.Duration `key:"remote.upload.interval.ms"`
+	// Leave is the value of LeaveKey.
+	Leave string `key:"remote.log.leave"`
 }
+
+// Leaving reports whether the replicas are to download the tier, and to keep all that they have.
+func (t *TopicTier) Leaving() bool { return t.Leave == LeaveByDownload }
+
+// LeaveOf returns the value of LeaveKey in the overrides of a topic.
+func LeaveOf(overrides map[string]string) string { return strings.TrimSpace(overrides[LeaveKey]) }
+
+// leaveAdvice ends the refusals to turn a tier off.
+const leaveAdvice = " To turn it off and keep all records, run `kbroker tier leave TOPIC`."
 
 func (t *TopicTier) resolve(topic *Topic) {
 	if !t.Enabled || t.CopyDisabled {
@@ -98,13 +120,13 @@ func (c *Config) checkTopicTier(current, next map[string]string, hasTier bool) e
 	wasCompacted := slices.Contains(c.topicValue(current, "cleanup.policy").list, "compact")
 	switch enabled := AsksForTier(next); {
 	case !enabled && AsksForTier(current) && (compacted || wasCompacted):
-		return invalidf("Tiered storage cannot be turned off for a compacted topic, because the keys that are only in the tier" +
-			" would be lost. Copy the records to a topic without a tier, or give those keys up by setting cleanup.policy=delete first.")
+		return invalidf("Tiered storage cannot be turned off this way for a compacted topic, because the keys that are only in the tier" +
+			" would be lost." + leaveAdvice)
 	case !enabled && AsksForTier(current) && !get("remote.log.delete.on.disable").flag:
 		return invalidf("It is invalid to disable remote storage without deleting remote data. If you want to keep the remote" +
 			" data and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to" +
 			" disable remote storage and delete all remote data, please set" +
-			" `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
+			" `remote.storage.enable=false,remote.log.delete.on.disable=true`." + leaveAdvice)
 	case !enabled:
 		return nil
 	case !hasTier:

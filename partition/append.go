@@ -123,7 +123,9 @@ func (p *Partition) checkProducerLocked(b *producer.Batch, o *AppendOptions) (pr
 		if rerr := p.recallLocked(b.ProducerID, below); rerr != nil {
 			return d, false, p.ioFailed(rerr)
 		}
-		return p.mu.producers.Check(b, o.Origin, o.Verification)
+		if d, duplicate, err = p.mu.producers.Check(b, o.Origin, o.Verification); err != nil && p.mu.producers.MayRepeat(b) {
+			err = &RecallError{b.ProducerID}
+		}
 	}
 	return d, duplicate, err
 }

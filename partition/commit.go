@@ -25,6 +25,7 @@ type change struct {
 	truncateTo *int64
 	restart    *StartPoint
 	swap       *swap
+	download   *download
 }
 
 // swap replaces consecutive segments, provided that the log still has them and is of that generation.
@@ -91,6 +92,8 @@ func (p *Partition) commit(by removal.Authority, describe func(*change) error) e
 		return w.truncateLocked(*c.truncateTo)
 	case c.restart != nil:
 		return w.restartLocked(*c.restart)
+	case c.download != nil:
+		return w.prependSegments()
 	case c.logStart < p.LogStartOffset():
 		return w.lowerStart()
 	}
@@ -145,7 +148,7 @@ func (p committer) authorize(by removal.Authority) error {
 // then the segments.
 func (p committer) changeSealed() error {
 	old, wasTiered := p.TierMark()
-	if p.tiered || wasTiered {
+	if p.tiered { // a log that leaves its tier keeps the old mark to the last, because its new start is only that of this disk
 		if err := p.manifest.saveMark(p.mark); err != nil {
 			return p.ioFailed(err)
 		}

@@ -18,7 +18,7 @@
 //	restart.plan                a restart at the end of the tier, while it is carried out
 //
 // In a tiered log the disk begins at LocalStart, which may lie above the log start. Reads, checks and repairs cover
-// only the disk. The leader epochs cover the whole log.
+// only the disk. The leader epochs cover the whole log. DropLocal raises the local start, and Prepend lowers it.
 //
 // Invariants:
 //

@@ -58,7 +58,8 @@ func (p *Partition) CutFirstSegment(now time.Time, room int64) (freed int64, err
 	return p.unstated().CutFirstSegment(now, room)
 }
 
-// LeaveTier gives up the offsets that are only in the tier, and those below FetchFloor, and removes the mark.
+// LeaveTier gives up the offsets that are only in the tier, and removes the mark. The disk keeps all that it has, so the
+// owner must see to it that no replica which ends below FetchFloor goes on with this log.
 func (p *Partition) LeaveTier() error { return p.unstated().LeaveTier() }
 
 // Replace durably swaps old segments for cleaned ones; see seglog.Log.Replace. seglog.ErrChanged means that the log was
@@ -119,8 +120,7 @@ func (p editor) LowerLogStart(to int64) error {
 func (p editor) LeaveTier() error {
 	return p.commit(p.by, func(c *change) error {
 		if c.tiered {
-			c.raiseStart(max(p.LocalStart(), min(c.mark.FetchFloor, p.LogEndOffset())))
-			p.RaiseHighWatermark(c.logStart) // all that the tier holds is committed
+			c.raiseStart(p.LocalStart())
 			c.tiered = false
 		}
 		return nil

@@ -60,7 +60,11 @@ func decodeChecked(text []byte, v any) (intact bool) {
 
 // describeLocked returns the manifest of the log as it is, with no statement about offsets from end on. end must be synced.
 func (p *Partition) describeLocked(end int64) *manifest {
-	m := &manifest{Version: manifestVersion, Start: p.LocalStart(), End: end, GapsBelow: p.GapsBelow(), EpochsFrom: p.mu.epochsFrom}
+	return p.describeFromLocked(p.LocalStart(), end)
+}
+
+func (p *Partition) describeFromLocked(start, end int64) *manifest {
+	m := &manifest{Version: manifestVersion, Start: start, End: end, GapsBelow: p.GapsBelow(), EpochsFrom: p.mu.epochsFrom}
 	m.Epochs = p.epochsBelowLocked(end)
 	if mark, ok := p.TierMark(); ok {
 		m.Tier = mark.FileName()

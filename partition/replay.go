@@ -141,36 +141,6 @@ func continuesProducer(producers *producer.State, h *record.Header) bool {
 		h.IsTransactional() == (known.TxnFirstOffset >= 0)
 }
 
-// recallSpan is how many offsets are searched for a producer's earlier batches. Batches that it can still retry were in
-// flight with its last one, so they are close to it. The bound limits how long the lock is held.
-const recallSpan = 1 << 16
-
-// recallLocked finds the batches of a producer that end below an offset, for the producers' window.
-func (p *Partition) recallLocked(id, below int64) error {
-	var earlier []producer.Batch
-	from := max(p.LocalStart(), below-recallSpan)
-	for _, s := range p.log.From(from) {
-		first, ok, err := s.Find(from)
-		if err != nil {
-			return err
-		}
-		if !ok || first.Header.BaseOffset >= below {
-			continue
-		}
-		err = s.Headers(first.Pos, func(f segment.Found) bool {
-			if f.Header.BaseOffset < below && f.Header.ProducerID == id && !f.Header.IsControl() {
-				earlier = append(earlier, headerBatch(&f.Header))
-			}
-			return f.Header.BaseOffset < below
-		})
-		if err != nil {
-			return err
-		}
-	}
-	p.mu.producers.Recall(id, earlier)
-	return nil
-}
-
 func headerBatch(h *record.Header) producer.Batch {
 	return producer.Batch{ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch, BaseSequence: h.BaseSequence,
 		BaseOffset: h.BaseOffset, LastOffset: h.LastOffset(), MaxTimestamp: h.MaxTimestamp, Transactional: h.IsTransactional()}

@@ -13,11 +13,13 @@ type retention struct {
 	now   time.Time
 	age   time.Duration
 	bytes int64
+	// local is set if the tier keeps the records, so that a timestamp in the future need not keep them on the disk.
+	local bool
 }
 
 // retention returns the limits that the topic sets, as far as the authority may enforce them.
 func (p editor) retention(now time.Time) retention {
-	keep, cfg := retention{now, -1, -1}, p.Config()
+	keep, cfg := retention{now: now, age: -1, bytes: -1}, p.Config()
 	if cfg.CleanupDelete && p.by.Allows(removal.Records{Way: removal.Oldest, To: math.MaxInt64}, p.policy()) {
 		if keep.bytes = cfg.RetentionBytes; p.by.ByTime() {
 			keep.age = cfg.Retention
@@ -113,6 +115,10 @@ func (keep retention) due(p *Partition, s *segment.Segment, excess int64) (bool,
 	}
 	if keep.age < 0 {
 		return false, nil
+	}
+	if keep.local {
+		last, err := p.NewestTime(s)
+		return err == nil && keep.now.Sub(last) > keep.age, err
 	}
 	newest, err := p.newestTime(s)
 	if err != nil {

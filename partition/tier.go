@@ -82,7 +82,7 @@ func (p *Partition) LocalExpiry(now time.Time) (int64, error) {
 		return 0, err
 	}
 	segs, end, tier := p.log.Segments(), p.LogEndOffset(), &p.cfg.Load().Tier
-	n, err := retention{now, tier.LocalRetention, tier.LocalRetentionBytes}.countExpired(p, segs, end)
+	n, err := retention{now: now, age: tier.LocalRetention, bytes: tier.LocalRetentionBytes, local: true}.countExpired(p, segs, end)
 	switch {
 	case err != nil:
 		return 0, p.ioFailed(err)
@@ -93,13 +93,17 @@ func (p *Partition) LocalExpiry(now time.Time) (int64, error) {
 }
 
 // DropLocal removes the sealed segments that lie below an offset whole, and keeps the log start. NoteTier must have
-// recorded that the tier holds them. It returns the bytes freed.
+// recorded that the tier holds them. While the topic is leaving the tier, it drops them only to get rid of damage.
+// It returns the bytes freed.
 func (p *Partition) DropLocal(below int64) (freed int64, err error) {
 	mark, _ := p.TierMark()
 	e := p.By(removal.TierCopy(mark.End))
 	return e.dropOldest(func(c *change) error {
 		base := p.log.From(min(below, mark.End, p.HighWatermark()))[0].Base()
 		if !c.tiered || c.mark.Tier != mark.Tier || base <= p.LocalStart() {
+			return nil
+		}
+		if p.Config().Tier.Leaving() && len(p.damageIn(0, base)) == 0 {
 			return nil
 		}
 		c.mark.LocalStart = base

@@ -138,9 +138,10 @@ func TestCrashWhileLeavingTheTier(t *testing.T) {
 	b.afterEveryCrash(func() { require.NoError(t, b.part.LeaveTier()) }, func(after *bench) {
 		if _, marked := after.part.TierMark(); marked {
 			require.EqualValues(t, 3, after.part.FetchFloor())
+			require.Zero(t, after.part.LogStartOffset(), "a mark would confirm the start of this disk")
 			require.NoError(t, after.part.LeaveTier())
 		}
-		require.Equal(t, []int64{3, 3}, after.starts())
+		require.Equal(t, []int64{2, 2}, after.starts(), "the records below the fetch floor stay")
 	})
 	tiered, err := seglog.IsTiered(b.fs, dir)
 	require.NoError(t, err)

@@ -259,6 +259,7 @@ func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *role
 			continue
 		}
 		r.updateTrust(img, p)
+		r.checkLeaving()
 		if change.source {
 			c.newSource = append(c.newSource, r)
 		}

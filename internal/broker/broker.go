@@ -89,6 +89,8 @@ type Broker struct {
 	registration *registration.Client
 	compactor    *compaction.Compactor
 	tiers        *tier.Manager
+	leaving      leavingState
+	recalls      *loop.WorkQueue[recall]
 	cold         *reader.Reader // nil without a store
 	leaderCheck  *leadercheck.Checker
 	coordinators map[string]Coordinator
@@ -142,7 +144,8 @@ func New(o Options) (*Broker, error) {
 	})
 	b.isr = isr.Options{Self: o.NodeID, SelfEpoch: b.Epoch, Cluster: members{b}, Lag: o.Config.Replication.LagTimeMax, Base: time.Now()}
 	b.isr.Barred, b.isr.Slow = members{b}.barred, members{b}.slow
-	b.tiers, b.cold = b.newTiers(), b.newColdReader()
+	b.tiers, b.cold, b.recalls = b.newTiers(), b.newColdReader(), b.newRecalls()
+	b.leaving.init(b)
 	b.compactor, b.leaderCheck = b.newCompactor(), b.newLeaderCheck()
 	if o.Peers != nil {
 		b.fetchers = replication.New(replication.Options{
@@ -166,6 +169,9 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 	if b.cold != nil {
 		b.loops.Go("reads of the tier", func() { b.cold.Run(b.ctx) })
 	}
+	b.leaving.checks.Start(b.ctx)
+	b.leaving.downloads.Start(b.ctx)
+	b.recalls.Start(b.ctx)
 	b.damage.repairs.Start(b.ctx)
 	b.damage.suspects.Start(b.ctx)
 	for i, d := range b.o.Dirs {

@@ -62,12 +62,13 @@ func (r *replica) fetchedBy(req *FetchRequest, p *FetchPartition) error {
 		r.role.RUnlock()
 		return fmt.Errorf("%s: %w", r.tp, err)
 	}
+	epoch := r.role.epoch
 	proposal, err := r.updateFollower(req, p)
 	r.role.RUnlock()
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.tp, err)
 	}
-	r.compareLogStart(req.ReplicaID, p.FollowerLogStartOffset)
+	r.compareLogStart(req.ReplicaID, epoch, p.FollowerLogStartOffset)
 	r.b.registration.ProposeISR(r, proposal)
 	r.advanceHighWatermark()
 	return nil

@@ -47,7 +47,10 @@ func (r *replica) logReport(p *metadata.Partition) metadata.LogReport {
 	if awaitsElection && r.log().LogEndOffset() < p.CommittedBelow() {
 		return metadata.LogReport{LeaderEpoch: p.LeaderEpoch, Incomplete: true}
 	}
-	return r.compaction.PendingRecord(metadata.Replica{Broker: self, Incarnation: r.stored.Incarnation()})
+	report := r.compaction.PendingRecord(metadata.Replica{Broker: self, Incarnation: r.stored.Incarnation()})
+	r.addDownload(&report, p)
+	report.TierFloor = r.compaction.PendingFloor() // it comes last, because a download raises it
+	return report
 }
 
 // reportLog has the Location of a replica sent to the controller.

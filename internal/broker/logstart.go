@@ -13,7 +13,7 @@ import (
 
 // HeardLogStart implements replication.LogOwner.
 func (r *replica) HeardLogStart(leaders int64) error {
-	if _, inDoubt := r.stored.ConfirmedLogStart(); !inDoubt || leaders < 0 {
+	if _, inDoubt := r.stored.ConfirmedLogStart(); !inDoubt || leaders < 0 || r.epochIsOver(r.role.epoch) {
 		return nil
 	}
 	r.stored.ConfirmLogStart(leaders)
@@ -21,6 +21,13 @@ func (r *replica) HeardLogStart(leaders int64) error {
 		return nil
 	}
 	return r.stored.TakeBackLogStart(leaders)
+}
+
+// epochIsOver reports whether the newest image has a later leader epoch. If that is because the topic has left its tier, a log start
+// of the earlier epoch includes records that no disk has.
+func (r *replica) epochIsOver(leaderEpoch int32) bool {
+	_, p := r.newestState()
+	return p.LeaderEpoch > leaderEpoch
 }
 
 // DoubtLogStart implements replication.LogOwner.
@@ -35,8 +42,8 @@ func (b *Broker) servesRepairs(id int32) bool {
 }
 
 // compareLogStart settles a leader's doubt with the start of a follower whose log continues into its own. Call it without locks.
-func (r *replica) compareLogStart(follower int32, start int64) {
-	if _, inDoubt := r.stored.ConfirmedLogStart(); !inDoubt || start < 0 {
+func (r *replica) compareLogStart(follower, leaderEpoch int32, start int64) {
+	if _, inDoubt := r.stored.ConfirmedLogStart(); !inDoubt || start < 0 || r.epochIsOver(leaderEpoch) {
 		return
 	}
 	r.role.RLock()

@@ -166,6 +166,7 @@ func (r *replica) append(acks int16, write func() (partition.AppendResult, error
 	}
 	if err != nil {
 		r.stored.HandleError(err)
+		r.recallIfAsked(err)
 		return out, err
 	}
 	r.wakeReaders(logEnd)

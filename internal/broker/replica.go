@@ -27,6 +27,8 @@ type replica struct {
 	compaction *compaction.Replica
 	// tier is nil unless the topic is tiered and the log is open. It changes under role.
 	tier atomic.Pointer[tier.Partition]
+	// wholeIn is one more than the partition epoch in which the disk was last found to need no tier (tierleave.go).
+	wholeIn atomic.Int32
 	// manifestAwaited is when readers of the disk last began to wait for the manifest, or nil.
 	manifestAwaited atomic.Pointer[time.Time]
 	// deleting counts the DeleteRecords requests that wait, so that other requests can skip the low watermark.

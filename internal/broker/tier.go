@@ -5,11 +5,9 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier"
@@ -78,9 +76,7 @@ func (r *replica) setTier(id model.UUID) {
 	log := r.log()
 	var err error
 	if mark, marked := log.TierMark(); marked && mark.Tier != id {
-		err = r.RunTruncation(log.By(removal.Operator("the end of the topic's tier")).LeaveTier)
-		r.b.log.Info("the topic no longer has the tier that this log was uploaded to", zap.Stringer("partition", r.tp),
-			zap.Int64("former_log_start_offset", mark.LogStart), zap.Int64("log_start_offset", log.LogStartOffset()))
+		err = r.leaveTierLocked()
 	}
 	if err != nil { // it must not offer offsets that nobody has
 		log.Fail(err)
@@ -107,6 +103,7 @@ func (r *replica) closeTier() {
 func (r *replica) wakeTier() {
 	if t := r.tier.Load(); t != nil {
 		t.Wake()
+		r.checkLeaving()
 	}
 }
 

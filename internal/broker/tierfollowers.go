@@ -83,7 +83,11 @@ func (r *replica) inTier(d partition.Damage) bool {
 	if t == nil {
 		return false
 	}
-	t.DropDamaged(d.To)
+	if r.reportedWhole(r.partitionState()) { // the report has to be withdrawn first, or the tier could go too
+		r.b.registration.ReportDirs(r)
+	} else {
+		t.DropDamaged(d.To)
+	}
 	mark, _ := r.log().TierMark()
 	return d.To <= mark.End
 }

@@ -10,6 +10,7 @@ func tierCommand(o command.Options) *cobra.Command {
 	return command.Group("tier", "Inspect and manage tiered storage",
 		tierDescribe(o),
 		tierCheck(o),
+		tierLeave(o),
 		tierBackups(o),
 		tierRestore(o),
 	)

@@ -37,6 +37,7 @@ func (v *view) assignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) decis
 	s := v.sessions.of(b.ID, b.Epoch, v.now)
 	before := s.offlineSince
 	var records []metadata.Record
+	var downloading []model.UUID
 	for i := range req.Directories {
 		dir := kmsg.NewAssignReplicasToDirsResponseDirectory()
 		dir.ID = req.Directories[i].ID
@@ -44,6 +45,9 @@ func (v *view) assignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) decis
 			rt := &req.Directories[i].Topics[j]
 			topic := kmsg.NewAssignReplicasToDirsResponseDirectoryTopic()
 			topic.TopicID = rt.TopicID
+			if v.downloadsTier(v.img.TopicByID(rt.TopicID)) && !slices.Contains(downloading, rt.TopicID) {
+				downloading = append(downloading, rt.TopicID)
+			}
 			for k := range rt.Partitions {
 				p := kmsg.NewAssignReplicasToDirsResponseDirectoryTopicPartition()
 				p.Partition = rt.Partitions[k].Partition
@@ -61,7 +65,7 @@ func (v *view) assignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) decis
 	if s.offlineSince != before { // a replica went offline just now
 		records = append(records, clearAbsence(b)...)
 	}
-	return decision{response: resp, records: records}
+	return decision{response: resp, records: v.finishDownloads(downloading, records)}
 }
 
 // placeReplica decides about one replica. No record means that nothing is new.

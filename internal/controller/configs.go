@@ -66,7 +66,7 @@ func (v *view) alterConfig(kind kmsg.ConfigResourceType, name string, ops []conf
 	if err := v.checkConfigPolicy(res, current, next); err != nil {
 		return nil, err
 	}
-	records := append(configChanges(res, current, next), v.switchTier(res, current, next)...)
+	records := v.changeOverrides(res, current, next)
 	if current[minISRKey] == next[minISRKey] && current[uncleanKey] == next[uncleanKey] {
 		return records, nil
 	}

@@ -13,6 +13,7 @@ import (
 
 // takeReport applies a broker's report about its log. The caller has not called record yet.
 func (c *partitionChange) takeReport(broker int32, report metadata.LogReport) {
+	c.takeTierProgress(broker, report)
 	leads := c.old.Leader == broker
 	switch {
 	case !c.v.img.TracksIntegrity() || leads && report.LeaderEpoch != c.old.LeaderEpoch:
@@ -47,7 +48,7 @@ func (c *partitionChange) setIntegrity(r *metadata.PartitionChangeRecord, clean 
 		return
 	}
 	next := c.integrity
-	next.Abandoned = nil
+	next.Abandoned, next.Downloaded = nil, c.stillDownloaded(clean)
 	unclean := c.loss == dataloss.UncleanElection || c.loss == dataloss.EmptyLeader
 	for _, id := range lists.Without(c.replicas, c.isr) {
 		if (unclean || c.old.Abandoned(id)) && c.incarnationOf(id) == c.old.Incarnation(id) {

@@ -53,6 +53,8 @@ type partitionChange struct {
 	// leaderEnd is what the leader has reported about the present state of the partition, or nil.
 	leaderEnd *private.LogEnd
 	integrity metadata.Integrity
+	// newLeaderEpoch and newPartitionEpoch raise those epochs even if nothing else changes.
+	newLeaderEpoch, newPartitionEpoch bool
 
 	election electionKind
 	// incarnation is given to newly added replicas (controller.C3).
@@ -111,7 +113,7 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	c.completeReassignment()
 	c.targetELR()
 	clean := c.elect(r)
-	if r.Leader == metadata.NoLeaderChange && !containsAll(c.replicas, c.old.Replicas) {
+	if r.Leader == metadata.NoLeaderChange && (c.newLeaderEpoch || !containsAll(c.replicas, c.old.Replicas)) {
 		r.Leader = c.old.Leader // followers that are gone must not fetch in this epoch any more
 	}
 	c.setELR(r, clean)
@@ -125,7 +127,7 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	if c.recovering != c.old.Recovering {
 		r.Recovering = &c.recovering
 	}
-	if isNoChange(r) {
+	if isNoChange(r) && !c.newPartitionEpoch {
 		return nil
 	}
 	c.setIntegrity(r, clean)

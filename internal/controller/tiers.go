@@ -38,6 +38,9 @@ func (v *view) validateTopic(name string, next map[string]string) error {
 			return refuse(kerr.InvalidConfig, "%v", err)
 		}
 	}
+	if err := v.checkLeave(name, next); err != nil {
+		return err
+	}
 	current := v.img.Config(metadata.ResourceTopic, name)
 	if t := v.img.Topic(name); t != nil && t.Tiered() {
 		return v.cfg.ValidateTopicChange(current, next, true)

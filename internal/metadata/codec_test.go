@@ -29,7 +29,8 @@ func everyRecord() []Record {
 	former := &FormerISR{Replicas: []int32{3, 2}, LogEnd: 300, HighWatermark: 290}
 	shrunk := part(id(1), 2, 1, 2, 3)
 	shrunk.State.ISR, shrunk.State.FormerISR = []int32{1}, former
-	integrity := &Integrity{Abandoned: []Replica{{3, 1}}, CompactedBelow: 200, CompactedBy: []Replica{{1, 1}, {2, 7}}}
+	integrity := &Integrity{Abandoned: []Replica{{3, 1}}, CompactedBelow: 200, CompactedBy: []Replica{{1, 1}, {2, 7}},
+		TierFloor: 100, Downloaded: []Replica{{2, 7}}}
 	compacted := part(id(1), 3, 1, 2, 3)
 	compacted.State.Integrity = integrity
 	return []Record{

@@ -27,6 +27,10 @@ type Integrity struct {
 	// offset is removed.
 	CompactedBelow int64
 	CompactedBy    []Replica
+	// TierFloor is the offset below which a tiered partition may have removed tombstones and markers without waiting for any replica.
+	TierFloor int64
+	// Downloaded are the members of the ISR whose disks durably have the whole log, while the topic is leaving its tier.
+	Downloaded []Replica
 }
 
 // Value returns a copy to read or to change. The receiver may be nil.
@@ -40,13 +44,16 @@ func (i *Integrity) Value() Integrity {
 // Equal reports whether two values mean the same. Nil means the same as the zero value.
 func (i *Integrity) Equal(other *Integrity) bool {
 	a, b := i.Value(), other.Value()
-	return a.CompactedBelow == b.CompactedBelow && slices.Equal(a.CompactedBy, b.CompactedBy) && slices.Equal(a.Abandoned, b.Abandoned)
+	return a.CompactedBelow == b.CompactedBelow && slices.Equal(a.CompactedBy, b.CompactedBy) && slices.Equal(a.Abandoned, b.Abandoned) &&
+		a.TierFloor == b.TierFloor && slices.Equal(a.Downloaded, b.Downloaded)
 }
 
 func (i *Integrity) code(c *coder) {
 	c.replicas(&i.Abandoned)
 	c.i64(&i.CompactedBelow)
 	c.replicas(&i.CompactedBy)
+	c.i64(&i.TierFloor)
+	c.replicas(&i.Downloaded)
 }
 
 func (c *coder) replicas(v *[]Replica) {

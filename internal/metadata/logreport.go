@@ -14,18 +14,36 @@ type LogReport struct {
 	// CompactedBelow and CompactedBy are what a leader wants to have in the partition's Integrity, or zero.
 	CompactedBelow int64
 	CompactedBy    []Replica
+	// TierFloor is what a tiered replica wants to have there, or zero.
+	TierFloor int64
+	// Download counts only in PartitionEpoch.
+	Download       DownloadState
+	PartitionEpoch int32
 }
+
+// DownloadState is what a replica says about its disk while the topic is leaving its tier. The zero value says nothing.
+type DownloadState uint8
+
+const (
+	// DownloadComplete means that the disk durably has the whole log, and keeps it.
+	DownloadComplete DownloadState = iota + 1
+	// DownloadWithdrawn takes that back, because the replica needs the tier again.
+	DownloadWithdrawn
+)
 
 func (r *LogReport) code(c *coder) {
 	c.i32(&r.LeaderEpoch)
 	c.boolean(&r.Incomplete)
 	c.i64(&r.CompactedBelow)
 	c.replicas(&r.CompactedBy)
+	c.i64(&r.TierFloor)
+	c.u8((*uint8)(&r.Download))
+	c.i32(&r.PartitionEpoch)
 }
 
 // AddTo adds the report to a partition's tags, unless it says nothing.
 func (r *LogReport) AddTo(tags *kmsg.Tags) {
-	if r.Incomplete || r.CompactedBelow > 0 {
+	if r.Incomplete || r.CompactedBelow > 0 || r.TierFloor > 0 || r.Download != 0 {
 		var c coder
 		r.code(&c)
 		tags.Set(logReportTag, c.buf)

@@ -12,6 +12,7 @@
 //	retention.go  the log start; local.go the local start; garbage.go the deletion of objects
 //	recover.go    a leader that may lack what the tier holds; history.go compares a log with the tier
 //	damage.go     damaged objects; verify.go looks for them before a drop
+//	download.go   the way back to the disk, for a topic that leaves the tier
 //	rewrite.go    a damaged or missing manifest; lineage.go prepares for that; giveup.go a lost object
 //
 // Invariants:

@@ -18,6 +18,8 @@ func (p *Partition) KeptBecause() (reason string, failing bool) {
 	switch m := p.Current(); {
 	case err != nil:
 		return oneLine(err), true
+	case log.Config().Tier.Leaving():
+		return "the topic is leaving the tier", false
 	case end <= start:
 		return "the disk holds no records", false
 	case log.Config().Tier.CopyDisabled:

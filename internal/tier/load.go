@@ -181,5 +181,8 @@ func (p *Partition) noteOnDisk(m *manifest.Manifest) error {
 	if !marked && len(m.Objects) == 0 || marked && mark.Generation >= m.Generation && mark.End >= m.End {
 		return nil
 	}
+	if _, inDoubt := p.replica.ConfirmedLogStart(); inDoubt { // a mark would confirm it
+		return errors.New("the log start has to be compared with the other replicas' first")
+	}
 	return p.replica.Change(func(log *partition.Partition) error { return log.NoteTier(p.id.Topic, m.Generation, m.End) })
 }

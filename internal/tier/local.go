@@ -31,7 +31,7 @@ func (p *Partition) DropDamaged(upTo int64) {
 
 // localExpiry returns the offset below which the disk need not hold the log. It is the base of a segment, or the log end.
 func (p *Partition) localExpiry(log *partition.Partition) (expiry int64, err error) {
-	if cfg := &log.Config().Tier; !cfg.CopyDisabled && (cfg.LocalRetention >= 0 || cfg.LocalRetentionBytes >= 0) {
+	if cfg := &log.Config().Tier; !cfg.CopyDisabled && !cfg.Leaving() && (cfg.LocalRetention >= 0 || cfg.LocalRetentionBytes >= 0) {
 		expiry, err = log.LocalExpiry(p.m.trustedTime())
 		p.replica.HandleError(err)
 	}

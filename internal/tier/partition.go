@@ -79,6 +79,8 @@ type Partition struct {
 		poll           poll
 		// dropThrough is the end of damage on the disk that no other replica has repaired.
 		dropThrough int64
+		// download is why the last step of a download has failed.
+		download error
 	}
 }
 

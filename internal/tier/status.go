@@ -105,8 +105,8 @@ type trouble struct {
 	warning        bool
 }
 
-const giveUpTier = "give up what is only in the tier with remote.storage.enable=false and " +
-	"remote.log.delete.on.disable=true, and turn it on again (a compacted topic first needs cleanup.policy=delete and retention.ms=-1)"
+const giveUpTier = "take the topic out of the tier with kbroker tier leave TOPIC, which loses nothing. If the store's copy is gone " +
+	"for good, add --discard: it keeps what the disks have, and first lists the offsets that would go"
 
 const repairManifest = "Unless another cluster has restored the topic, run kbroker tier check TOPIC --rewrite-manifests, which " +
 	"rebuilds the manifest from the objects"

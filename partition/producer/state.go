@@ -180,7 +180,7 @@ func (s *State) Partial(id int64) (below int64, partial bool) {
 	if e == nil || !e.partial || e.used == windowSize {
 		return 0, false
 	}
-	first := e.window[(int(e.newest)+windowSize-int(e.used)+1)%windowSize]
+	first := e.oldest()
 	return first.lastOffset - int64(first.delta), true
 }
 

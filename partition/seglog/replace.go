@@ -62,6 +62,19 @@ func (l *Log) Replace(generation uint64, old, new []*segment.Segment) (pendingDe
 	if err := l.checkReplace(generation, old, new); err != nil {
 		return nil, err
 	}
+	return l.install(old, new)
+}
+
+// Extend puts finished segments from CreateCleaned before the first one, as Replace would.
+func (l *Log) Extend(new []*segment.Segment) error {
+	if first := l.Segments()[0].Base(); len(new) == 0 || new[len(new)-1].Base() >= first {
+		return fmt.Errorf("%s: the new segments do not lie below offset %d", l.in.Dir, first)
+	}
+	_, err := l.install(nil, new)
+	return err
+}
+
+func (l *Log) install(old, new []*segment.Segment) (pendingDelete []string, err error) {
 	if err := l.syncProvisional(l.promote); err != nil { // recovery checks a provisional segment against its predecessor's end
 		return nil, err
 	}
@@ -119,7 +132,10 @@ func (l *Log) swapLocked(p *plan, f *folder) (pendingDelete []string, err error)
 		s.Renamed("")
 	}
 	segs := l.Segments() // there may be more than when this began
-	i := slices.Index(segs, old[0])
+	i := 0
+	if len(old) > 0 {
+		i = slices.Index(segs, old[0])
+	}
 	if after := slices.Concat(segs[:i], new, segs[i+len(old):]); len(after) > 0 { // otherwise the caller publishes a new first segment
 		l.segs.Store(&after)
 	}

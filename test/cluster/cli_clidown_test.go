@@ -44,7 +44,9 @@ func (c *cluster) commandLine(line string) (code int, output string) {
 	root := &cobra.Command{Use: "kbroker"}
 	cli.AddTo(root, command.Options{In: strings.NewReader("k:hello\n"), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)}})
 	root.SetArgs(append(strings.Fields(line), "--bootstrap", hostOf(3)+","+hostOf(1)))
-	code = command.Report(&out, root.ExecuteContext(c.Context()))
+	ctx, cancel := context.WithTimeout(c.Context(), time.Hour) // a command that waits in vain fails its test
+	defer cancel()
+	code = command.Report(&out, root.ExecuteContext(ctx))
 	out.mu.Lock()
 	defer out.mu.Unlock()
 	return code, out.text.String()

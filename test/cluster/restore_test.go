@@ -186,6 +186,8 @@ func TestRestoreEndsOpenTransactionsHoweverOftenItIsInterrupted(t *testing.T) {
 			require.EqualValues(t, 12, b.committedOffset("g", "events").At)
 			b.await("no orphan", func() bool { return len(b.bucket.Keys(manifest.TopicsPrefix)) == 3 })
 			b.expectCommand(0, "tier check")
+			b.expectCommand(0, "tier leave events", leftTheTier)
+			require.Equal(t, []int{0, 2, 3, 4, 5, 6, 7, 8, 9, 100}, b.tierKeys("events", 10))
 			b.close()
 		}
 	})

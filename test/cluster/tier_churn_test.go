@@ -18,7 +18,8 @@ import (
 
 var tierHistories = flag.Uint64("tier-histories", 2, "the number of random histories of a compacted, tiered topic")
 
-// Transactions cross the ends of objects and segments, while brokers leave, lose their disks and move their logs.
+// Transactions cross the ends of objects and segments, while brokers leave, lose their disks and move their logs. The topic
+// leaves the tier meanwhile, and enters it again.
 func TestRandomHistoriesOfACompactedTier(t *testing.T) {
 	long.Search(t)
 	for seed := range *tierHistories {
@@ -34,8 +35,14 @@ func TestRandomHistoriesOfACompactedTier(t *testing.T) {
 func (c *cluster) playTierHistory(r *rand.Rand) {
 	x, want := c.txn("t"), map[string]string{}
 	defer x.cl.Close()
-	for round := range 12 {
-		if round == 5 {
+	for round := range 14 {
+		switch round {
+		case 3:
+			c.setTopicConfigs("t", "remote.storage.enable=true")
+		case 8:
+			c.expectCommand(0, "tier leave t --no-wait")
+		case 11:
+			c.expectCommand(0, "tier leave t", leftTheTier)
 			c.setTopicConfigs("t", "remote.storage.enable=true")
 		}
 		next := served{values: maps.Clone(want)}

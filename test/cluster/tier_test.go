@@ -109,6 +109,13 @@ func numbersFrom(from, to int) (numbers []int) {
 // produceWithSequence sends one batch of producer 77 to a broker, and returns its offset.
 func (n *clusterNode) produceWithSequence(topic string, sequence int32) int64 {
 	n.c.Helper()
+	offset, err := n.trySequence(topic, sequence)
+	require.NoError(n.c, err)
+	return offset
+}
+
+func (n *clusterNode) trySequence(topic string, sequence int32) (int64, error) {
+	n.c.Helper()
 	b := record.NewBuilder(record.Options{Idempotent: true, ProducerID: 77, BaseSequence: sequence})
 	b.Add(time.Now().UnixMilli(), []byte(strconv.Itoa(int(sequence))), nil)
 	batch, err := b.Finish()
@@ -123,8 +130,7 @@ func (n *clusterNode) produceWithSequence(topic string, sequence int32) int64 {
 	defer cl.Close()
 	resp, err := req.RequestWith(context.Background(), cl.Broker(int(n.id)))
 	require.NoError(n.c, err)
-	require.NoError(n.c, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
-	return resp.Topics[0].Partitions[0].BaseOffset
+	return resp.Topics[0].Partitions[0].BaseOffset, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
 func TestReplacementNeedsNoStoreAndKnowsTheProducers(t *testing.T) {

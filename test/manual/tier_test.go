@@ -36,4 +36,5 @@ func TestTieredStoragePage(t *testing.T) {
 
 	page.Run("Turn it off", m)
 	m.Await("kbroker tier describe", "no tiered topics")
+	require.Equal(t, m.Run("seq 110"), m.Run("kbroker consume events --from-beginning --count 110 2>/dev/null"))
 }

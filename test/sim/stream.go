@@ -223,7 +223,7 @@ func (p *producer) answered(b outgoing, resp kmsg.Response, err error) {
 		offset, err = a.BaseOffset, kerr.ErrorForCode(a.ErrorCode)
 	}
 	p.note("records %d to %d at offset %d: %v", b.first, b.end-1, offset, err)
-	if err == nil || errors.Is(err, kerr.DuplicateSequenceNumber) || errors.Is(err, kerr.OutOfOrderSequenceNumber) && p.hasLeftDisk(b) {
+	if err == nil || errors.Is(err, kerr.DuplicateSequenceNumber) || errors.Is(err, kerr.OutOfOrderSequenceNumber) && p.wasDeleted(b) {
 		p.acknowledged(b, offset)
 	} else { // even OUT_OF_ORDER_SEQUENCE_NUMBER is retried, because a deposed leader answers that
 		p.draining, p.lastError = true, err

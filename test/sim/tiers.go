@@ -61,15 +61,11 @@ func (s *stream) settledBelow() (offset int64) {
 	return offset
 }
 
-// hasLeftDisk reports whether a batch was written, and the leader of a tiered partition no longer has it on its disk. That leader may
-// refuse the retry as out of order, because a producer snapshot has only the last batch. docs/understand/guarantees.md states this.
-func (p *producer) hasLeftDisk(b outgoing) bool {
-	if p.w.store == nil {
-		return false
-	}
-	localStart, _ := p.w.node(p.leader).localSegments(p.stream.tp)
+// wasDeleted reports whether a batch was written and then deleted. A leader may refuse its retry as out of order, because a producer
+// snapshot has only the last batch. docs/understand/guarantees.md states this.
+func (p *producer) wasDeleted(b outgoing) bool {
 	return slices.ContainsFunc(p.stream.known, func(r consumed) bool {
-		return r.key == idempotentKey && r.value == fmt.Sprint(b.first) && r.offset < max(localStart, p.stream.start)
+		return r.key == idempotentKey && r.value == fmt.Sprint(b.first) && r.offset < p.stream.start
 	})
 }
 

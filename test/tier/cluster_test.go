@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -79,7 +80,7 @@ func valueAt(offset int64) []byte {
 	return bytes.Repeat(fmt.Appendf(nil, "%09d,", offset), recordBytes/10)
 }
 
-// runTopic follows a topic through upload, local drop, a restart, a cold read and its deletion.
+// runTopic follows a topic through upload, local drop, a restart, a cold read, its way out of the tier and its deletion.
 func runTopic(t *testing.T, workspace *kafka.Workspace, store settings) {
 	c := startCluster(t, workspace, store, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -105,6 +106,7 @@ func runTopic(t *testing.T, workspace *kafka.Workspace, store settings) {
 	require.NoError(t, c.AwaitBrokers(ctx, 3))
 	c.readAll(ctx)
 	c.checkAndDescribe()
+	c.leaveAndReturn(ctx)
 
 	described, err := c.admin.DescribeBrokerConfigs(ctx, c.Nodes()[0].ID)
 	require.NoError(t, err)
@@ -117,8 +119,9 @@ func runTopic(t *testing.T, workspace *kafka.Workspace, store settings) {
 	bucket := store.open(t)
 	await(t, func(ctx context.Context) error {
 		page, err := bucket.List(ctx, objectstore.Query{Prefix: manifest.TopicsPrefix})
-		if err == nil && (len(page.Objects) != 1 || !strings.HasSuffix(page.Objects[0].Key, "/"+manifest.FileName)) {
-			return fmt.Errorf("only the fence should be left, but there are %v", page.Objects)
+		isData := func(o objectstore.Info) bool { return !strings.HasSuffix(o.Key, "/"+manifest.FileName) }
+		if err == nil && (len(page.Objects) != 3 || slices.ContainsFunc(page.Objects, isData)) {
+			return fmt.Errorf("only the fences of the three tiers should be left, but there are %v", page.Objects)
 		}
 		return err
 	})

@@ -1,6 +1,8 @@
 package segwriter
 
 import (
+	"time"
+
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -103,10 +105,16 @@ func (w *Writer) write(batches []byte) error {
 // Finish completes the segments since the last call. They get the modification time of the newest one that they replace, because
 // retention uses it for records without timestamps.
 func (w *Writer) Finish(replaced *segment.Segment) error {
-	if err := w.flush(); err != nil {
+	written, err := replaced.ModTime()
+	if err != nil {
 		return err
 	}
-	written, err := replaced.ModTime()
+	return w.FinishAt(written)
+}
+
+// FinishAt is Finish for segments that replace none.
+func (w *Writer) FinishAt(written time.Time) error {
+	err := w.flush()
 	for ; err == nil && w.finished < len(w.segs); w.finished++ {
 		err = w.segs[w.finished].SetModTime(written)
 	}

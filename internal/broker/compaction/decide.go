@@ -56,6 +56,8 @@ func (r *Replica) decideWith(now time.Time, released int64) decision {
 		d.manifest = t.Current()
 		f.Tier = &coord.TierFacts{CleanUpTo: t.diskTargetLocked()}
 		f.Tier.ExpiredBelow, d.nextExpiry = compactionOf(d.manifest).Expired(d.delays, now)
+		t.wantedFloor = min(f.Tier.CleanUpTo, f.Tier.ExpiredBelow)
+		f.Tier.ExpiredBelow = min(f.Tier.ExpiredBelow, t.recordedFloor())
 	}
 	d.Decision = coord.Decide(f)
 	return d

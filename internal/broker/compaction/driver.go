@@ -80,6 +80,7 @@ func (r *Replica) examine(now time.Time) {
 	}
 	wakeAt := r.disk().examine(d, now)
 	if d.tier != nil {
+		r.requestFloor()
 		wakeAt = cmp.Or(wakeAt, d.tier.examine(d, now))
 	}
 	r.wakeAt.Store(wakeAt)

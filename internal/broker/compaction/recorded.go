@@ -38,6 +38,40 @@ func (r *Replica) requestRecord() {
 	}
 }
 
+// recordedFloor returns how far the metadata let a tiered partition remove tombstones and markers (T20). When the topic leaves its
+// tier, that offset becomes the recorded progress of all replicas.
+func (t *tiered) recordedFloor() int64 {
+	img := t.r.c.o.Image()
+	if !img.TracksIntegrity() {
+		return coord.NoRecordNeeded
+	}
+	if p := img.Partition(t.r.log.Name()); p != nil {
+		return p.Integrity.Value().TierFloor
+	}
+	return 0
+}
+
+// PendingFloor returns the offset that a tiered replica needs to have in the metadata, or 0.
+func (r *Replica) PendingFloor() int64 {
+	t := r.tier.Load()
+	if t == nil {
+		return 0
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if wanted := max(t.wantedFloor, r.log.Partition().FetchFloor()); wanted > t.recordedFloor() {
+		return wanted
+	}
+	return 0
+}
+
+// requestFloor must not be called with Replica.mu held.
+func (r *Replica) requestFloor() {
+	if r.PendingFloor() > 0 {
+		r.c.o.Record(r.id())
+	}
+}
+
 // catchUpLocked has a log compacted at once that has all records up to the recorded progress, but has not compacted them. It may
 // come from a snapshot, or only its checkpoint is old.
 func (r *Replica) catchUpLocked(p *metadata.Partition, logEnd int64) {

@@ -119,6 +119,7 @@ func (r *Replica) Update(p *metadata.Partition) {
 	}
 	r.saveProgressLocked()
 	r.mu.Unlock()
+	r.requestFloor()
 	r.Check()
 }
 

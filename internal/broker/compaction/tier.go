@@ -11,7 +11,7 @@ import (
 )
 
 // On a tiered topic the leader compacts the tier (tiertarget.go), and each replica then compacts its disk
-// equally far (disk.go). The limits come from the manifest, so no replica is waited for. The rules T1 to T19 are in
+// equally far (disk.go). The limits come from the manifest, so no replica is waited for. The rules T1 to T20 are in
 // docs/internals/tier-compaction.md.
 
 // Tier is the tier of a replica. Its methods must be safe for concurrent use, and only those with a context may block.
@@ -35,6 +35,8 @@ type tiered struct {
 	matchedEpoch int32
 	// diskTarget is how far the tier is known to be compacted with the records that this log has.
 	diskTarget int64
+	// wantedFloor is the offset below which tombstones and markers have expired (T20).
+	wantedFloor int64
 	// told is the CleanUpTo that each follower has acknowledged.
 	told map[int32]int64
 	// term is the leader epoch to which the history belongs.

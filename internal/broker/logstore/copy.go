@@ -25,7 +25,8 @@ func (m *dirMove) copyChunk(from *partition.Partition) (int, error) {
 		m.generation = g
 	}
 	want, have := from.Offsets(), to.Offsets()
-	if from.LocalStart() > have.LogEnd {
+	_, tiered := to.TierMark()
+	if from.LocalStart() > have.LogEnd || tiered && from.LocalStart() < to.LocalStart() { // a download preceded a resumed move
 		if err := restartCopy(to, from); err != nil {
 			return 0, err
 		}

@@ -14,6 +14,7 @@ const (
 	Reconfigure              // changes settings that decide what compaction removes
 	Compaction               // searches, rolls or rewrites the log for the cleaner
 	Reclaim                  // shortens the first segment on a full disk
+	Download                 // puts the records of the tier back on the disk
 	Verification             // compares the log with the leader's, and removes what that has compacted
 	Repair                   // fills a hole
 	Move                     // copies the log to another directory, and lasts until after its Swap
@@ -43,25 +44,26 @@ const (
 //   - No records are removed from the middle of a log that is being copied: the copy could hold a value and miss its tombstone
 //     (logstore.L4). A repair removes none, and the move cannot end without it.
 //   - Nothing works in the folder while it is renamed or recovered.
-//   - Compaction and verification can take hours and continue later, so they give way to what is urgent.
+//   - Compaction, a download and a verification can take hours and continue later, so they give way to what is urgent.
 //   - Trim, Truncation and Reconfigure run under the owner's lock, so they never wait. An offline log refuses them itself.
 var conflicts = [jobKinds]struct{ row, name string }{
-	//              Upk Scr Ret Tie Tri Tru Cfg Com Rcl Ver Rep Mov Swa Reo Del
-	Upkeep:       {" .   .   .   .   .   .   .   .   .   .   .   .   w   w   w ", "upkeep"},
-	Scrub:        {" .   .   .   .   .   .   .   .   .   .   .   .   w   w   w ", "scrub"},
-	Retention:    {" .   .   .   .   .   .   .   .   .   .   .   .   w   w   w ", "retention"},
-	Tier:         {" .   .   .   .   .   .   .   .   .   .   .   .   w   w   w ", "tiering"},
-	Trim:         {" .   .   .   .   .   .   .   .   .   .   .   .   -   .   . ", "trim"},
-	Truncation:   {" .   .   .   .   .   .   .   i   .   .   .   .   -   .   . ", "truncation"},
-	Reconfigure:  {" .   .   .   .   .   .   .   i   .   .   .   .   -   .   . ", "reconfiguration"},
-	Compaction:   {" .   .   .   .   .   w   w   w   w   w   w   w   -   w   w ", "compaction"},
-	Reclaim:      {" .   .   .   .   .   .   .   w   w   w   w   w   -   w   w ", "reclaim"},
-	Verification: {" .   .   .   .   .   .   .   C   w   w   w   w   -   w   w ", "verification"},
-	Repair:       {" .   .   .   .   .   .   .   C   w   C   w   .   w   w   w ", "repair"},
-	Move:         {" .   .   .   .   .   .   .   C   w   w   .   C   -   w   w ", "move"},
-	Swap:         {" w   w   w   w   -   -   -   -   -   -   w   .   -   -   - ", "swap"},
-	Reopen:       {" C   C   C   C   C   C   C   C   C   C   C   C   C   w   w ", "reopening"},
-	Deletion:     {" C   C   C   C   C   C   C   C   C   C   C   C   C   C   w ", "deletion"},
+	//              Upk Scr Ret Tie Tri Tru Cfg Com Rcl Dow Ver Rep Mov Swa Reo Del
+	Upkeep:       {" .   .   .   .   .   .   .   .   .   .   .   .   .   w   w   w ", "upkeep"},
+	Scrub:        {" .   .   .   .   .   .   .   .   .   .   .   .   .   w   w   w ", "scrub"},
+	Retention:    {" .   .   .   .   .   .   .   .   .   .   .   .   .   w   w   w ", "retention"},
+	Tier:         {" .   .   .   .   .   .   .   .   .   .   .   .   .   w   w   w ", "tiering"},
+	Trim:         {" .   .   .   .   .   .   .   .   .   .   .   .   .   -   .   . ", "trim"},
+	Truncation:   {" .   .   .   .   .   .   .   i   .   .   .   .   .   -   .   . ", "truncation"},
+	Reconfigure:  {" .   .   .   .   .   .   .   i   .   .   .   .   .   -   .   . ", "reconfiguration"},
+	Compaction:   {" .   .   .   .   .   w   w   w   w   w   w   w   w   -   w   w ", "compaction"},
+	Reclaim:      {" .   .   .   .   .   .   .   w   w   w   w   w   w   -   w   w ", "reclaim"},
+	Download:     {" .   .   .   .   .   .   .   w   w   w   w   w   w   -   w   w ", "download"},
+	Verification: {" .   .   .   .   .   .   .   C   w   C   w   w   w   -   w   w ", "verification"},
+	Repair:       {" .   .   .   .   .   .   .   C   w   C   C   w   .   w   w   w ", "repair"},
+	Move:         {" .   .   .   .   .   .   .   C   w   C   w   .   C   -   w   w ", "move"},
+	Swap:         {" w   w   w   w   -   -   -   -   -   -   -   w   .   -   -   - ", "swap"},
+	Reopen:       {" C   C   C   C   C   C   C   C   C   C   C   C   C   C   w   w ", "reopening"},
+	Deletion:     {" C   C   C   C   C   C   C   C   C   C   C   C   C   C   C   w ", "deletion"},
 }
 
 // columnWidth is the distance between two entries in a row of conflicts.

@@ -23,14 +23,14 @@ func (l *Log) ConfirmedLogStart() (offset int64, inDoubt bool) {
 		d, start = l.startDoubt.Load(), l.Partition().LogStartOffset()
 	}
 	if d != nil && d.confirmed < start && start <= d.found {
-		if _, tiered := l.Partition().TierMark(); !tiered { // the mark has the log start (partition.P10)
+		if mark, tiered := l.Partition().TierMark(); !tiered || mark.LogStart < start { // the mark has the log start (partition.P10)
 			return d.confirmed, true
 		}
 	}
 	return start, false
 }
 
-// DoubtLogStart must precede a restart of the log at an offset that is not confirmed.
+// DoubtLogStart must precede a move of the log start to an offset that is not confirmed.
 func (l *Log) DoubtLogStart(offset int64) {
 	confirmed, _ := l.ConfirmedLogStart()
 	l.startDoubt.Store(&startDoubt{confirmed, offset})

@@ -42,7 +42,7 @@ const (
 	pairRecords = 18
 )
 
-var firstTopic, secondTopic = model.UUID{1}, model.UUID{2}
+var firstTopic, secondTopic, pairTier = model.UUID{1}, model.UUID{2}, model.UUID{9}
 
 // pairJobs has the real job of each kind, or for those of other packages the calls that they make.
 var pairJobs = [jobKinds]struct {
@@ -72,7 +72,7 @@ var pairJobs = [jobKinds]struct {
 	},
 	Tier: {
 		run: asJob(Tier, func(_ context.Context, l *Log) (err error) {
-			if err = l.Partition().NoteTier(model.UUID{9}, 1, 6); err == nil {
+			if err = l.Partition().NoteTier(pairTier, 1, 6); err == nil {
 				_, err = l.Partition().DropLocal(6)
 			}
 			return err
@@ -117,6 +117,12 @@ var pairJobs = [jobKinds]struct {
 		},
 		done: func(_ *pairWorld, p *partition.Partition) bool { return p.Size() < 10_000 },
 	},
+	Download: {
+		run: asJob(Download, download),
+		done: func(w *pairWorld, p *partition.Partition) bool {
+			return p.LocalStart() == p.LogStartOffset() || w.has(Tier)
+		},
+	},
 	Verification: {run: asJob(Verification, verifyAgainstLeader), done: lacks(9), removes: []int64{9}},
 	Repair:       {run: (*pairWorld).repair, done: whole},
 	Move:         {run: (*pairWorld).move, done: moved},
@@ -144,10 +150,10 @@ func underRole(run func(*pairWorld, *Log) error) func(*pairWorld, *Log) error {
 func whole(w *pairWorld, p *partition.Partition) bool { return len(w.records(p)) > 0 }
 func moved(_ *pairWorld, p *partition.Partition) bool { return p.Dir() == "b/t-0" }
 
-// droppedBelow allows for the segments that a compaction or a move has merged.
+// droppedBelow allows for the segments that a compaction or a move has merged, or that a download has brought back.
 func droppedBelow(offset int64) func(*pairWorld, *partition.Partition) bool {
-	return func(_ *pairWorld, p *partition.Partition) bool {
-		return len(p.Segments()) == 1 || p.Segments()[1].Base() > offset
+	return func(w *pairWorld, p *partition.Partition) bool {
+		return w.has(Download) && p.LocalStart() == pairStart || len(p.Segments()) == 1 || p.Segments()[1].Base() > offset
 	}
 }
 
@@ -170,6 +176,22 @@ func compact(ctx context.Context, l *Log) error {
 		})
 	}
 	return err
+}
+
+func download(ctx context.Context, l *Log) error {
+	from, to, err := l.Partition().MissingFromDisk()
+	if err != nil || from >= to {
+		return err
+	}
+	return l.Partition().Prepend(partition.Download{
+		Tier: pairTier, From: from, To: to, Written: time.Now(), BeforeCommit: func(int64) error { return ctx.Err() },
+		Read: func(visit func(record.Batch, bool) error) (err error) {
+			for offset := from; offset < to && err == nil; offset++ {
+				err = visit(pairBatch(l.topicID, offset), false)
+			}
+			return err
+		},
+	})
 }
 
 func verifyAgainstLeader(ctx context.Context, l *Log) error {
@@ -305,7 +327,7 @@ func (w *pairWorld) damaged() int64 {
 		return -1
 	case w.has(Truncation):
 		return 16
-	case w.has(Compaction) || w.has(Verification) || w.has(Reclaim):
+	case w.has(Compaction) || w.has(Verification) || w.has(Reclaim) || w.has(Download):
 		return 13
 	}
 	return 1
@@ -314,6 +336,11 @@ func (w *pairWorld) damaged() int64 {
 // prepare creates the work that a restart would not leave.
 func (w *pairWorld) prepare(l *Log) {
 	t, p := w.t, l.Partition()
+	if w.has(Download) {
+		require.NoError(t, p.NoteTier(pairTier, 1, 6))
+		_, err := p.DropLocal(3)
+		require.NoError(t, err)
+	}
 	if w.has(Upkeep) {
 		require.NoError(t, fill(l, pairRecords+2, pairRecords+1))
 		require.NoError(t, p.By(removal.None()).Truncate(pairRecords))
@@ -332,7 +359,7 @@ func (w *pairWorld) prepare(l *Log) {
 	}
 	synctest.Wait()
 	if offset := w.damaged(); offset >= 0 {
-		s := p.Segments()[offset/3]
+		s := p.Segments()[(offset-p.FirstSegmentBase())/3]
 		at, _, err := s.Find(offset)
 		require.NoError(t, err)
 		f, err := w.fs.Open(s.LogPath(), os.O_RDWR, 0)

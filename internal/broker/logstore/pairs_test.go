@@ -143,7 +143,7 @@ func (w *pairWorld) repeats(kind Kind, err error) bool {
 	case errors.Is(err, record.ErrCorrupt) || errors.As(err, new(*partition.DamageError)):
 		return w.damaged() >= 0 || kind == Verification && w.has(Truncation) // it has read past the new end
 	case errors.Is(err, seglog.ErrChanged) || errors.Is(err, fs.ErrNotExist):
-		return kind == Repair || kind == Verification // both keep what they have done, but a pass of the cleaner would start over
+		return kind == Repair || kind == Verification || kind == Download // they keep what they have done, but a pass of the cleaner would start over
 	}
 	return false
 }

@@ -59,6 +59,11 @@ func (in *inspector) describeReplica(id model.PartitionID, storeFails bool) tier
 	s := p.Status()
 	r := tierapi.Replica{Disk: tierapi.Disk{Broker: in.NodeID, LocalStart: s.LocalStart, LocalBytes: s.LocalBytes}, UpToMillis: -1}
 	r.Disk.KeptBecause, r.Disk.Failing = p.KeptBecause()
+	if d, leaving := p.DownloadStatus(); leaving {
+		if r.Disk.Download = (&tierapi.Download{RemainingBytes: d.Bytes}); d.Obstacle != nil {
+			r.Disk.Download.Obstacle = d.Obstacle.Error()
+		}
+	}
 	if storeFails && r.Disk.Failing {
 		r.Disk.KeptBecause = objectstore.ErrUnavailable.Error()
 	}

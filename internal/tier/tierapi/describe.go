@@ -51,6 +51,16 @@ type Disk struct {
 	// KeptBecause says why the oldest segment is still on the disk. Failing is set if that is an error.
 	KeptBecause string `json:"keptBecause"`
 	Failing     bool   `json:"failing"`
+	// Download is nil unless the topic is leaving the tier.
+	Download *Download `json:"download,omitempty"`
+}
+
+// Download is the progress of a replica whose topic is leaving the tier.
+type Download struct {
+	// RemainingBytes is -1 if it is unknown.
+	RemainingBytes int64 `json:"remainingBytes"`
+	// Obstacle says what the replica waits for, if anything.
+	Obstacle string `json:"obstacle,omitempty"`
 }
 
 // Tier is the remote part of a partition, as its leader knows it. Its numbers are -1 if they are unknown.

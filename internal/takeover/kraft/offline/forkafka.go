@@ -79,7 +79,7 @@ func tieredTopics(img *metadata.Image) (obstacles []kraft.Obstacle) {
 		if t.Tiered() {
 			obstacles = append(obstacles, kraft.Obstacle{
 				Subject: "topic " + t.Name, Reason: "it uses kbroker's tiered storage, which Kafka cannot read",
-				Remedy: "start kbroker, copy its records to a topic without remote.storage.enable, and delete it",
+				Remedy: "start kbroker, and run kbroker tier leave " + t.Name,
 			})
 		}
 	}

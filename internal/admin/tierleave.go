@@ -1,0 +1,86 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/config"
+)
+
+// TierExit says how far a topic is from doing without its tier.
+type TierExit struct {
+	Topic string `json:"topic"`
+	// Tiered is false once the topic has left the tier. Leaving is set if all replicas in sync are downloading it or have done so.
+	Tiered  bool `json:"tiered"`
+	Leaving bool `json:"leaving"`
+	// RemainingBytes is what the replicas have yet to download, as far as they know.
+	RemainingBytes int64 `json:"remainingBytes"`
+	// Obstacles say what the download waits for.
+	Obstacles []string `json:"obstacles"`
+	// OnlyInTier are the offsets that no replica in sync has on its disk.
+	OnlyInTier []TierRange `json:"onlyInTier"`
+	// Unknown lists the partitions of which that cannot be said, because they have no leader that can read the tier.
+	Unknown []int32 `json:"unknownPartitions"`
+}
+
+// TierRange is a range of offsets. Both ends are inclusive.
+type TierRange struct {
+	Partition int32 `json:"partition"`
+	First     int64 `json:"firstOffset"`
+	Last      int64 `json:"lastOffset"`
+}
+
+// LeaveTier starts a topic's way out of the tier. how is a value of config.LeaveKey, or empty to cancel a download.
+func (c *Client) LeaveTier(ctx context.Context, topic, how string) error {
+	return c.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, topic, setOrDelete(config.LeaveKey, how))
+}
+
+// DescribeTierExit works while the store is down.
+func (c *Client) DescribeTierExit(ctx context.Context, topic string) (*TierExit, error) {
+	d, err := c.DescribeTier(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	topics, err := MustExist(ctx, c.Kadm, topic)
+	if err != nil {
+		return nil, err
+	}
+	tiered := len(d.Partitions) > 0
+	e := &TierExit{Topic: topic, Tiered: tiered, Leaving: tiered, Obstacles: []string{}, OnlyInTier: []TierRange{}, Unknown: []int32{}}
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		e.add(p, topics[0].Partitions[p.Partition.Partition].ISR)
+	}
+	return e, nil
+}
+
+func (e *TierExit) add(p *TierPartition, isr []int32) {
+	index, onDisks := p.Partition.Partition, p.LocalStart
+	for _, r := range p.Replicas {
+		if r.LocalStart >= 0 && slices.Contains(isr, r.Broker) {
+			onDisks, e.Leaving = min(onDisks, r.LocalStart), e.Leaving && r.Download != nil
+		}
+		if r.Download == nil {
+			continue
+		}
+		if e.RemainingBytes += max(0, r.Download.RemainingBytes); r.Download.Obstacle != "" {
+			e.Obstacles = append(e.Obstacles, fmt.Sprintf("partition %d on broker %d: %s", index, r.Broker, r.Download.Obstacle))
+		}
+	}
+	if len(isr) < len(p.Replicas) && onDisks <= p.Start {
+		e.Obstacles = append(e.Obstacles, fmt.Sprintf("partition %d has %d of %d replicas in sync; the tier stays while they are "+
+			"fewer than two or than min.insync.replicas", index, len(isr), len(p.Replicas)))
+	}
+	if p.Start >= 0 && onDisks > p.Start {
+		e.OnlyInTier = append(e.OnlyInTier, TierRange{index, p.Start, onDisks - 1})
+	}
+	if p.TierEnd < 0 || p.Failing {
+		e.Unknown = append(e.Unknown, index)
+	}
+	if p.TierEnd > p.End {
+		e.OnlyInTier = append(e.OnlyInTier, TierRange{index, p.End, p.TierEnd - 1})
+	}
+}

@@ -1,0 +1,165 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/base/throttle"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// While a topic is leaving the tier, each replica downloads what its disk lacks and then tells the controller, which turns the tier
+// off. docs/internals/tier-leaving.md has the rules.
+
+const (
+	downloadWorkers = 4
+	// The pause between two checks of a replica, or two attempts to download, doubles within these bounds.
+	minLeavePause = 250 * time.Millisecond
+	maxLeavePause = 30 * time.Second
+)
+
+var errStaysInTier = errors.New("the topic is no longer leaving the tier")
+
+// leavingState holds the replicas of such topics. The checks have their own worker, because a download can take hours.
+type leavingState struct {
+	checks, downloads *loop.WorkQueue[*replica]
+	stream            throttle.Stream
+}
+
+func (s *leavingState) init(b *Broker) {
+	s.checks = loop.NewWorkQueue(&b.loops, loop.WorkOptions[*replica]{
+		Name: "topics that leave the tier", Run: s.check, FirstRetry: minLeavePause, LongestRetry: maxLeavePause,
+	})
+	s.downloads = loop.NewWorkQueue(&b.loops, loop.WorkOptions[*replica]{
+		Name: "tier downloads", Run: s.download, Workers: func() int { return downloadWorkers },
+	})
+}
+
+func (r *replica) leavesTier() bool {
+	return r.tier.Load() != nil && !r.role.is(retired) && r.log().Config().Tier.Leaving()
+}
+
+// checkLeaving must follow a change of the replica's settings or of its partition's state.
+func (r *replica) checkLeaving() {
+	if r.leavesTier() {
+		r.b.leaving.checks.Add(r)
+	}
+}
+
+// check starts a download, or reports that the disk durably has the whole log.
+func (s *leavingState) check(_ context.Context, r *replica) {
+	state, t := r.partitionState(), r.tier.Load() // the state comes first, because an image changes it after the settings
+	if t == nil || !r.leavesTier() {
+		return
+	}
+	defer s.checks.Retry(r)
+	whole := false
+	err := r.stored.Do(r.b.ctx, logstore.Tier, func(context.Context) error {
+		from, to, err := r.log().MissingFromDisk()
+		if err != nil || from < to {
+			s.downloads.Add(r)
+			return err
+		}
+		status, _ := t.DownloadStatus()
+		_, inDoubt := r.stored.ConfirmedLogStart()
+		if whole = status.Obstacle == nil && !inDoubt && r.syncedEpoch() == state.LeaderEpoch; !whole {
+			return nil
+		}
+		return r.log().Flush()
+	})
+	if r.stored.HandleError(err); whole && err == nil {
+		r.wholeIn.Store(state.PartitionEpoch + 1)
+	}
+	if r.reportedWhole(state) {
+		r.b.registration.ReportDirs(r)
+	}
+}
+
+// reportedWhole reports whether the controller may count on this disk to have the whole log.
+func (r *replica) reportedWhole(p *metadata.Partition) bool {
+	return r.leavesTier() &&
+		(r.wholeIn.Load() == p.PartitionEpoch+1 || slices.Contains(p.Integrity.Value().Downloaded, p.Replica(r.b.o.NodeID)))
+}
+
+// addDownload completes a report for the controller. It takes no lock of the log.
+func (r *replica) addDownload(report *metadata.LogReport, p *metadata.Partition) {
+	if !r.reportedWhole(p) {
+		return
+	}
+	report.PartitionEpoch, report.Download = p.PartitionEpoch, metadata.DownloadWithdrawn
+	if log := r.log(); len(log.Damage()) == 0 && log.LocalStart() <= log.LogStartOffset() {
+		report.Download = metadata.DownloadComplete
+	}
+}
+
+func (s *leavingState) download(ctx context.Context, r *replica) {
+	t := r.tier.Load()
+	if t == nil || !r.leavesTier() {
+		return
+	}
+	err := r.stored.Try(ctx, logstore.Download, func() { s.downloads.Add(r) }, func(ctx context.Context) error {
+		return t.Download(ctx, downloader{r})
+	})
+	r.stored.HandleError(r.log().Err())
+	r.stored.BoundsChanged()
+	r.compaction.Check()
+	switch {
+	case err == nil:
+		s.checks.Add(r)
+	case ctx.Err() == nil && r.leavesTier() && !errors.Is(err, logstore.ErrBusy) && !errors.Is(err, logstore.ErrCanceled):
+		r.b.rareLog.Warn("the tier of a partition cannot be downloaded yet; trying again", zap.Stringer("partition", r.tp), zap.Error(err))
+	}
+}
+
+// downloader implements tier.Downloader.
+type downloader struct{ r *replica }
+
+func (d downloader) Pace(ctx context.Context, n int) error {
+	b := d.r.b
+	if pause := b.background.Pause(&b.leaving.stream, n, time.Now()); pause > 0 {
+		b.loops.Sleep(ctx, pause, nil)
+	}
+	for d.r.leavesTier() {
+		if pause := b.cold.Admit(n, time.Now()); pause <= 0 || !b.loops.Sleep(ctx, min(pause, time.Second), nil) {
+			return ctx.Err()
+		}
+	}
+	return errStaysInTier
+}
+
+// Room leaves as much free as a move does, so that a download never makes a directory full.
+func (d downloader) Room(n int) error {
+	err := d.r.stored.Admit(logdir.Move, n)
+	if errors.Is(err, logdir.ErrFull) {
+		return fmt.Errorf("%s has no room for the download; free space there, move replicas away, or cancel it", d.r.stored.Dir().Path())
+	}
+	return err
+}
+
+// BeforeCommit has the new segments compacted like a repair's. Their tombstones have no delete horizon yet.
+func (d downloader) BeforeCommit(from int64) error {
+	d.r.compaction.Repairing(from)
+	return d.r.stored.SyncCompactedOffset()
+}
+
+// leaveTierLocked makes the log an ordinary one. If the disk lacks its first records, the new log start is in doubt, so it is not
+// passed on and the replica gets back what any other disk has (broker.B7). The caller holds role exclusively.
+func (r *replica) leaveTierLocked() error {
+	log := r.log()
+	start, local := log.LogStartOffset(), log.LocalStart()
+	if local > start {
+		r.stored.DoubtLogStart(local)
+		r.b.log.Warn("the topic has left the tier, and this disk lacks its first records; those that no other disk has are gone",
+			zap.Stringer("partition", r.tp), zap.Int64("first_offset", start), zap.Int64("last_offset", local-1))
+	}
+	return r.RunTruncation(log.By(removal.Operator("the end of the topic's tier")).LeaveTier)
+}

@@ -1,0 +1,212 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sort"
+	"time"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/object"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// A replica downloads its tier from the newest object to the oldest. So its disk is a whole log after every step, and its local start
+// is all that it needs to resume. Compaction may go on in the tier: an older part is read later, so it never has a value whose
+// tombstone a newer part lacks.
+
+const (
+	// One step joins small objects up to these limits. A failure repeats the step.
+	maxStepBytes   = 256 << 20
+	maxStepObjects = 1000
+	// maxRequestBytes is the size of one request. The pauses lie between the requests, where no timeout runs.
+	maxRequestBytes = 8 << 20
+)
+
+// Downloader is the owner of a log during a download.
+type Downloader interface {
+	// Pace waits until n more bytes may be downloaded.
+	Pace(ctx context.Context, n int) error
+	// Room and BeforeCommit are those of partition.Download.
+	Room(n int) error
+	BeforeCommit(from int64) error
+}
+
+// Download puts all records on the disk that are only in the tier. It must run as a job of the log.
+func (p *Partition) Download(ctx context.Context, owner Downloader) error {
+	for {
+		from, to, err := p.replica.Log().MissingFromDisk()
+		if err == nil && from < to {
+			err = p.downloadStep(ctx, owner, from)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		p.mu.Lock()
+		if p.mu.download = err; err == nil { // if the topic stays in the tier after all, a drop needs its proof again
+			p.mu.verification.doneTo, p.mu.dropThrough = 0, 0
+		}
+		p.mu.Unlock()
+		if err != nil || from >= to {
+			return err
+		}
+	}
+}
+
+func (p *Partition) downloadStep(ctx context.Context, owner Downloader, logStart int64) (err error) {
+	log, l := p.replica.Log(), p.loaded.Load()
+	to := log.FirstSegmentBase()
+	if l == nil || l.End < to || time.Since(l.confirmed) > min(maxManifestAge, p.m.o.Config().Grace/2) {
+		if l, err = p.reload(ctx); err != nil {
+			return err
+		}
+	}
+	objects := objectsBetween(l.Manifest, logStart, to)
+	if len(objects) == 0 || l.End < to || l.LogStart >= to || !sameHistory(log, l.Manifest, to) {
+		return fmt.Errorf("%w: the disk begins at offset %d, and the tier has the offsets from %d up to %d", ErrDiverged, to, l.LogStart, l.End)
+	}
+	first, size := lastStep(objects, log.Config(), l.Restored.End)
+	if err := owner.Room(int(size)); err != nil {
+		return err
+	}
+	d := partition.Download{
+		Tier: p.id.Topic, From: max(objects[first].Base, logStart, l.LogStart), To: to, CompactedBelow: l.Compaction.CleanUpTo,
+		Written: time.UnixMilli(objects[len(objects)-1].Written), Room: owner.Room, BeforeCommit: owner.BeforeCommit,
+	}
+	if first > 0 && d.From != l.Restored.End { // no producer outlives a restore
+		// Damage there must not keep these objects off the disk. The next step reports it.
+		if _, d.Snapshot, err = bucket.ReadTail(ctx, p.m.o.Store, p.id, &objects[first-1]); bucket.Damaged(err) {
+			d.Snapshot = nil
+		} else if err != nil {
+			return err
+		}
+	}
+	d.Read = func(visit func(record.Batch, bool) error) (err error) {
+		for i := first; i < len(objects) && err == nil; i++ {
+			if err = p.readObject(ctx, owner, &objects[i], &d, visit); bucket.Damaged(err) {
+				p.ReportDamage(objects[i].ID, err)
+				p.Refresh() // it may only have been replaced
+				err = fmt.Errorf("%w; kbroker tier check --verify has it repaired, or says what to do", err)
+			}
+		}
+		return err
+	}
+	return log.Prepend(d)
+}
+
+// objectsBetween returns the objects that hold any of the offsets from from up to to.
+func objectsBetween(m *manifest.Manifest, from, to int64) []manifest.Object {
+	if from >= to {
+		return nil
+	}
+	objects := m.From(from)
+	return objects[:sort.Search(len(objects), func(i int) bool { return objects[i].Base >= to })]
+}
+
+// lastStep returns the index from which the last objects would have shared a segment, and their size.
+func lastStep(objects []manifest.Object, cfg *config.Topic, restoredAt int64) (first int, size int64) {
+	last := len(objects) - 1
+	for first, size = last, objects[last].DataBytes; first > 0 && last-first < maxStepObjects; first-- {
+		o := &objects[first-1]
+		if size+o.DataBytes > min(maxStepBytes, int64(cfg.SegmentBytes)) || o.End == restoredAt ||
+			objects[last].Written-o.Written > cfg.SegmentAge.Milliseconds() {
+			break
+		}
+		size += o.DataBytes
+	}
+	return first, size
+}
+
+// readObject passes on the batches of those blocks that a download needs.
+func (p *Partition) readObject(ctx context.Context, owner Downloader, o *manifest.Object, d *partition.Download,
+	visit func(record.Batch, bool) error,
+) error {
+	if o.DataBytes == 0 {
+		return nil
+	}
+	footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
+	if err != nil {
+		return err
+	}
+	aborted := newAbortedBatches(footer)
+	split := func(block []byte) error {
+		for b, err := range record.Split(block) {
+			if err == nil {
+				err = visit(b, aborted.has(b))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	blocks := footer.Blocks[:min(footer.Find(d.To-1)+1, len(footer.Blocks))]
+	for end := footer.Find(d.From); end < len(blocks) && err == nil; {
+		first, size := end, int64(0)
+		for ; end < len(blocks) && size < min(maxRequestBytes, max(1, p.m.o.Config().FetchBytesPerSecond)); end++ {
+			size += blocks[end].Bytes
+		}
+		if err = owner.Pace(ctx, int(size)); err == nil {
+			err = bucket.ReadBlocks(ctx, p.m.o.Store, footer, first, end, split)
+		}
+	}
+	return err
+}
+
+// abortedBatches holds the aborted transactions of an object by producer, in the order of their offsets.
+type abortedBatches map[int64][]object.Aborted
+
+func newAbortedBatches(f *object.Footer) abortedBatches {
+	all := abortedBatches{}
+	for _, a := range f.Aborted {
+		all[a.ProducerID] = append(all[a.ProducerID], a)
+	}
+	return all
+}
+
+func (a abortedBatches) has(b record.Batch) bool {
+	list, at := a[b.ProducerID()], b.BaseOffset()
+	i := sort.Search(len(list), func(i int) bool { return list[i].LastOffset >= at })
+	return i < len(list) && list[i].FirstOffset <= at
+}
+
+// DownloadStatus describes a replica of a topic that is leaving the tier.
+type DownloadStatus struct {
+	// Bytes is the size of the objects that the disk lacks, or -1 if that is unknown.
+	Bytes int64
+	// Obstacle is why the replica cannot do without the tier, other than a download that is under way.
+	Obstacle error
+}
+
+// DownloadStatus sends no request to the store. leaving is false if the topic stays in the tier.
+func (p *Partition) DownloadStatus() (s DownloadStatus, leaving bool) {
+	log, m := p.replica.Log(), p.Current()
+	if !log.Config().Tier.Leaving() {
+		return s, false
+	}
+	mark, _ := log.TierMark()
+	switch t, missing := p.term.Load(), log.LocalStart() > log.LogStartOffset(); {
+	case missing:
+		p.mu.Lock()
+		s.Obstacle = p.mu.download
+		p.mu.Unlock()
+		if m == nil {
+			s.Bytes = -1
+			break
+		}
+		for _, o := range objectsBetween(m, log.LogStartOffset(), log.LocalStart()) {
+			s.Bytes += o.DataBytes
+		}
+	case t != nil && t.recovering.Load():
+		s.Obstacle = errors.New("the leader has yet to compare its log with the tier")
+	case log.LogEndOffset() < mark.End:
+		s.Obstacle = fmt.Errorf("the log ends at offset %d, and the tier at %d", log.LogEndOffset(), mark.End)
+	case len(log.Damage()) > 0:
+		s.Obstacle = errors.New("the log is damaged, and waits for its repair")
+	}
+	return s, true
+}

@@ -1,0 +1,34 @@
+package chaos
+
+import (
+	"context"
+	"strings"
+
+	"github.com/kbroker/kbroker/test/compat/kafka"
+)
+
+// leaveTier takes the tiered topics out of the tier while a node crashes, and tiers them again. The node may miss all of that.
+func (c *chaos) leaveTier(n *kafka.Node) {
+	eachTiered := func(do func(*topic)) {
+		for _, t := range c.topics {
+			if strings.Contains(t.configs, tiered) {
+				do(t)
+			}
+		}
+	}
+	eachTiered(func(t *topic) { c.alter(t.name, "remote.log.leave=download", "remote.log.leave=download") })
+	c.kill(n)
+	eachTiered(func(t *topic) {
+		c.await("the download of "+t.name, func(ctx context.Context) error {
+			_, err := c.command(ctx, "tier", "leave", t.name)
+			return err
+		})
+	})
+	if c.progress(); c.coin() {
+		defer c.start(n)
+	} else {
+		c.start(n)
+		c.verify()
+	}
+	eachTiered(func(t *topic) { c.alter(t.name, tiered, t.configs) })
+}

@@ -1,0 +1,37 @@
+package tier
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/admin"
+)
+
+// leaveAndReturn downloads the topic, and tiers it again. It then discards that tier, which the disks do not need yet.
+func (c cluster) leaveAndReturn(ctx context.Context) {
+	a := admin.New(c.client())
+	for _, how := range []string{config.LeaveByDownload, config.LeaveByDiscard} {
+		require.NoError(c.t, a.LeaveTier(ctx, topic, how))
+		await(c.t, func(ctx context.Context) error {
+			exit, err := a.DescribeTierExit(ctx, topic)
+			if err == nil && exit.Tiered {
+				return fmt.Errorf("the topic is still tiered: %+v", exit)
+			}
+			return err
+		})
+		c.readAll(ctx)
+		require.NoError(c.t, a.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, topic,
+			admin.SetConfig(config.TopicTierKey, "true"), admin.DeleteConfig("local.retention.bytes")))
+		await(c.t, func(ctx context.Context) error {
+			d, err := a.DescribeTier(ctx, topic)
+			if err == nil && (len(d.Partitions) == 0 || d.Partitions[0].TierEnd < records/2) {
+				return fmt.Errorf("the topic is not uploaded again: %+v", d.Partitions)
+			}
+			return err
+		})
+	}
+}

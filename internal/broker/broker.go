@@ -56,6 +56,8 @@ type Options struct {
 	ScrubMetadata func(ctx context.Context, controllers bool) []private.ScrubFinding
 	// TierStore is nil if the broker has no tiered storage.
 	TierStore tier.Store
+	// ProposeRecord sends the controller a record of a RestoreMetadata request. It may be nil.
+	ProposeRecord func(context.Context, metadata.Record) error
 	// CacheFS has remote.log.cache.dir. It may be nil if that is not set.
 	CacheFS vfs.FS
 	// ClockTrusted implements Broker.ClockTrusted. Nil trusts the clock.

@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/reader"
@@ -131,8 +132,15 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 // readCold reads the tier. after is positive if there is no batch up to that offset.
 func (r *replica) readCold(src coldSource, req *partition.ReadRequest) (res partition.ReadResult, after int64, err error) {
 	res = r.emptyRead()
-	got, err := r.b.cold.Read(src, reader.Request{Offset: req.Offset, Below: res.End(req.UpTo), LocalFrom: r.diskFrom(),
+	below, copied := res.End(req.UpTo), r.b.newest.Load().TierStore().Access != metadata.TierOwned
+	if copied { // the original may have uploaded other records than the disk has
+		below = min(below, r.diskFrom())
+	}
+	got, err := r.b.cold.Read(src, reader.Request{Offset: req.Offset, Below: below, LocalFrom: r.diskFrom(),
 		MaxBytes: req.MaxBytes, MinOneBatch: req.MinOneBatch, WithAborted: req.WithAborted})
+	if copied && err == nil && (got.Next > below || got.Next == 0 && got.Records == nil && req.MinOneBatch && req.Offset < below) {
+		got.Next = below
+	}
 	res.Records, res.Aborted = got.Records, got.Aborted
 	return res, got.Next, err
 }

@@ -126,6 +126,11 @@ func (a appended) end() int64 { return a.LastOffset + 1 }
 
 // appendAsLeader appends client or coordinator batches. With acks -1 it is refused while too few replicas are in sync.
 func (r *replica) appendAsLeader(recs []byte, acks int16, o partition.AppendOptions) (appended, error) {
+	if t := r.tier.Load(); t != nil && r.role.leads() { // markers still pass, or their coordinator would wait for ever
+		if err := t.Fenced(); err != nil {
+			return appended{}, err
+		}
+	}
 	return r.append(acks, func() (partition.AppendResult, error) {
 		use := logdir.Produce
 		if o.Origin == partition.Coordinator {
@@ -147,7 +152,7 @@ func (r *replica) appendMarker(m model.Marker) (appended, error) {
 // append runs write under the role lock (broker.B3), then wakes the followers and advances the high watermark.
 func (r *replica) append(acks int16, write func() (partition.AppendResult, error)) (appended, error) {
 	r.role.RLock()
-	if !r.role.is(leading, resigning) {
+	if t := r.tier.Load(); !r.role.is(leading, resigning) || t != nil && t.HoldsWrites() {
 		defer r.role.RUnlock()
 		return appended{}, r.notLeaderLocked()
 	}

@@ -19,9 +19,29 @@ func (b *Broker) newTiers() *tier.Manager {
 	return tier.New(tier.Options{
 		NodeID: b.o.NodeID, Store: b.o.TierStore, Config: func() *config.Tier { return &b.Config().Tier },
 		Logger: b.log.Named("tier"), Scheduler: b.o.Scheduler, ClockTrusted: b.ClockTrusted,
+		Cluster: func() metadata.TierStore { return b.newest.Load().TierStore() }, Reelect: b.reelect,
 		WritesLineage: func() bool { return b.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage },
 	})
 }
+
+// reelect implements tier.Options.Reelect.
+func (b *Broker) reelect(ctx context.Context, tp model.TopicPartition, e tier.Reelection) error {
+	img := b.newest.Load()
+	p := img.Partition(tp)
+	if p == nil || p.Leader != b.o.NodeID || p.LeaderEpoch != e.Epoch || b.o.ProposeRecord == nil {
+		return tier.ErrNotLeader
+	}
+	want := metadata.Partition{Leader: p.Leader, LeaderEpoch: e.Wanted, PartitionEpoch: p.PartitionEpoch, Recovering: e.Recovering}
+	if !e.RenewFollowers {
+		want.Replicas, want.Directories, want.Incarnations = p.Replicas, p.Directories, p.Incarnations
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.Config().Tier.Timeout)
+	defer cancel()
+	return b.o.ProposeRecord(ctx, &metadata.PartitionRecord{TopicID: img.Topic(tp.Topic).ID, Index: tp.Partition, State: want})
+}
+
+// RefreshTiers has all tiered replicas read their manifests again.
+func (b *Broker) RefreshTiers() { b.tiers.RefreshAll() }
 
 // TierProblems describes the tiered replicas that need attention.
 func (b *Broker) TierProblems() []model.Problem { return b.tiers.Problems() }

@@ -13,5 +13,6 @@ func tierCommand(o command.Options) *cobra.Command {
 		tierLeave(o),
 		tierBackups(o),
 		tierRestore(o),
+		tierTakeOver(o),
 	)
 }

@@ -87,6 +87,8 @@ func tierRestore(o command.Options) *cobra.Command {
 	c.Flags().BoolVar(&a.NewestOffsets, "newest-offsets", false,
 		"give groups their last saved offsets, even if jobs then skip input whose output is lost")
 	c.Flags().Int16Var(&a.ReplicationFactor, "replication-factor", 0, "`number` of replicas, instead of the one that each topic had")
+	c.Flags().BoolVar(&a.ReadOnly, "read-only", false, "rehearse: this cluster changes nothing in the store until kbroker tier take-over")
+	c.Flags().BoolVar(&a.Force, "force", false, "take the topics even from a cluster that runs, without watching it first")
 	c.Flags().BoolVar(&a.DryRun, "dry-run", false, "show what would be restored, and change nothing")
 	c.RunE = func(c *cobra.Command, topics []string) error {
 		a.Topics = topics

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"context"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -21,6 +23,7 @@ func (n *Node) startBackup() *restore.Service {
 	restores := restore.New(restore.Options{
 		Open: n.tierStore.Open, Config: n.settings.Current, Image: n.image, DeletedTopics: writer.DeletedTopics,
 		Groups: n.groups, Controller: n.links.Router.Send, Broker: n.links.Do, Audit: n.auditLog, Logger: log,
+		AwaitWritable: n.tierStore.AwaitWritable,
 		OffsetsTopic: func() kmsg.CreateTopicsRequestTopic {
 			return api.NewTopic(n.settings.Current(), model.GroupMetadataTopic)
 		},
@@ -33,4 +36,8 @@ func (n *Node) startBackup() *restore.Service {
 		n.spawn(restores.Run)
 	}
 	return restores
+}
+
+func (n *Node) proposeRecord(ctx context.Context, r metadata.Record) error {
+	return restore.Propose(ctx, n.links.Router.Send, r, false)
 }

@@ -48,6 +48,7 @@ func (n *Node) reportTierStore() error {
 	n.problems.Add(eraser.Problems)
 	n.metadata.Subscribe(func(*metadata.Image, *metadata.Delta) { eraser.Wake() })
 	n.spawn(eraser.Run)
+	n.spawn(func(ctx context.Context) { n.tierStore.RunSignals(ctx, n.broker.RefreshTiers) })
 	n.spawn(func(ctx context.Context) {
 		for {
 			checked := n.tierStore.Changed()

@@ -11,15 +11,18 @@
 //	schedule.go   what is uploaded when; upload.go the upload itself
 //	retention.go  the log start; local.go the local start; garbage.go the deletion of objects
 //	recover.go    a leader that may lack what the tier holds; history.go compares a log with the tier
+//	standing.go   a tier that is ahead of the cluster, or another cluster's; takeover.go makes it this one's
+//	compare.go    whether the tier has the very batches of a disk
 //	damage.go     damaged objects; verify.go looks for them before a drop
 //	download.go   the way back to the disk, for a topic that leaves the tier
 //	rewrite.go    a damaged or missing manifest; lineage.go prepares for that; giveup.go a lost object
 //
 // Invariants:
 //
-//	tier.I1  No append and no fetch waits for this package, except on a leader that has yet to recover (recover.go).
+//	tier.I1  No append and no fetch waits for this package, except on a leader that has yet to recover (recover.go),
+//	    or that may come from a backup (standing.go).
 //	tier.I2  Only records that are committed, decided and synced are uploaded, so a clean election never contradicts the tier.
-//	tier.I3  A segment leaves the disk only after the store has confirmed the manifest and the objects that hold it.
+//	tier.I3  A segment leaves the disk only after the store has confirmed the manifest and the objects that hold its very batches.
 //	tier.I4  An object is deleted only if the manifest dooms it, or if no manifest can ever name it and the partition has its records.
 //	tier.I5  A replica that finds a manifest which is older than one it has seen, belongs to another cluster or contradicts its
 //	    log changes neither the tier nor its disk.

@@ -41,6 +41,9 @@ func (p *Partition) follow(ctx context.Context) error {
 	if l == nil {
 		return nil
 	}
+	if l.borrowed {
+		return p.readAlong(l)
+	}
 	p.scheduleRepair()
 	if sameHistory(p.replica.Log(), l.Manifest, min(l.End, p.replica.Log().LogEndOffset())) {
 		return errors.Join(p.followLogStart(l), p.dropLocal(ctx))

@@ -80,3 +80,10 @@ func contradicts(log *partition.Partition, last *object.Footer, snapshot []byte)
 	}
 	return false
 }
+
+func epochsBelow(log *partition.Partition, end int64) (epochs []manifest.Epoch) {
+	for _, e := range log.EpochsBelow(end) {
+		epochs = append(epochs, manifest.Epoch(e))
+	}
+	return epochs
+}

@@ -30,6 +30,8 @@ func (p *Partition) KeptBecause() (reason string, failing bool) {
 		return oneLine(failure), true
 	case m == nil:
 		return "the replica is reading the manifest", false
+	case p.borrows():
+		return errBorrowed.Error(), false
 	case m.End < end:
 		return fmt.Sprintf("it waits for the upload of the offsets below %d", end), false
 	case p.firstSuspect(start) < end:

@@ -20,6 +20,11 @@ type term struct {
 	alone      bool
 	// checked is set while the current manifest was read in this term and fits the log.
 	checked atomic.Bool
+	// held is set until the manifest has been looked for, and behind while the log ends below it. Both stop writes (standing.go).
+	held, behind atomic.Bool
+	began        time.Time
+	// ownFrom is the offset from which only this leader can have uploaded the log, until it claims the tier.
+	ownFrom atomic.Int64
 	// startIsUrgent is set when DeleteRecords has moved the log start.
 	startIsUrgent atomic.Bool
 	// recordedStart is the log start that this term has stored outside the manifest.
@@ -70,6 +75,9 @@ func (p *Partition) Lead(l Leadership) {
 	t := &term{epoch: l.Epoch, alone: l.Alone, pending: map[manifest.ID]bool{}, deleted: map[manifest.ID]bool{}}
 	t.ctx, t.cancel = context.WithCancel(p.m.ctx)
 	t.recovering.Store(l.Recovering)
+	t.began = time.Now()
+	t.held.Store(p.mayComeFromBackup(l))
+	t.ownFrom.Store(p.replica.Log().LogEndOffset())
 	p.setTerm(t)
 	p.Wake()
 }
@@ -127,6 +135,9 @@ func (p *Partition) LogStartMoved() {
 func (p *Partition) lead(t *term) error {
 	p.watchManifest(t)
 	l, err := p.checkedManifest(t)
+	if errors.Is(err, errBorrowed) {
+		return p.readAlong(l)
+	}
 	if err != nil {
 		return err
 	}
@@ -138,19 +149,27 @@ func (p *Partition) lead(t *term) error {
 // checkedManifest returns the current manifest if the leader may act on it. It reads it once in each term, and again
 // while it does not fit.
 func (p *Partition) checkedManifest(t *term) (*loaded, error) {
-	if !t.checked.Load() || p.loaded.Load() == nil {
+	if !t.checked.Load() && !p.borrows() || p.loaded.Load() == nil {
 		p.refresh.Store(true)
 	}
 	err := p.reloadIfAsked(t.ctx)
 	l := p.loaded.Load()
+	if err == nil && l != nil {
+		err = p.checkStanding(t, l)
+	}
 	if err == nil {
 		err = p.mayWrite(t, l)
+	}
+	if !storeIsAway(err) || time.Since(t.began) >= maxHoldInOutage {
+		t.held.Store(false)
 	}
 	if before := t.checked.Swap(err == nil); err == nil && !before {
 		p.replica.ManifestChanged()
 	}
 	return l, err
 }
+
+var errStartInDoubt = errors.New("the log start has to be compared with all other replicas first; start or remove those that are offline")
 
 func (p *Partition) mayWrite(t *term, l *loaded) error {
 	if l == nil {
@@ -160,15 +179,18 @@ func (p *Partition) mayWrite(t *term, l *loaded) error {
 		return err
 	}
 	if _, inDoubt := p.replica.ConfirmedLogStart(); inDoubt { // the other replicas would adopt it from the manifest
-		return errors.New("the log start has to be compared with all other replicas first; start or remove those that are offline")
+		return errStartInDoubt
 	}
 	return divergence(p.replica.Log(), l.Manifest)
 }
 
+// errDeposed is the ErrNotLeader of a leader that finds a later epoch in the stored manifest.
+var errDeposed = fmt.Errorf("%w", ErrNotLeader)
+
 func (t *term) deposedBy(m *manifest.Manifest) error {
-	if m.Claim.LeaderEpoch > t.epoch { // mutant: deposed-uploader
+	if latestEpoch(m) > t.epoch { // mutant: deposed-uploader
 		return fmt.Errorf("%w: broker %d has claimed the tier in leader epoch %d, and this is epoch %d",
-			ErrNotLeader, m.Claim.Broker, m.Claim.LeaderEpoch, t.epoch)
+			errDeposed, m.Claim.Broker, latestEpoch(m), t.epoch)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/rules"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/seglog"
 )
@@ -30,12 +32,16 @@ type loaded struct {
 	// confirmed is a time at which it was the newest.
 	confirmed time.Time
 	dataBytes int64
+	// borrowed is set if the manifest is another cluster's. Its passes of compaction may rest on records that this log lacks, so
+	// shown, which is what other packages get, then has none.
+	borrowed bool
+	shown    *manifest.Manifest
 }
 
 // Current returns the newest manifest that the replica has read or written, or nil. It takes no lock.
 func (p *Partition) Current() *manifest.Manifest {
 	if l := p.loaded.Load(); l != nil {
-		return l.Manifest
+		return l.shown
 	}
 	return nil
 }
@@ -61,7 +67,7 @@ func (p *Partition) Reload(ctx context.Context, seenGeneration int64) (*manifest
 	if err != nil {
 		return nil, err
 	}
-	return l.Manifest, nil
+	return l.shown, nil
 }
 
 // reload returns a manifest that the store had after the call began.
@@ -135,9 +141,11 @@ func (p *Partition) beforeRequest() knowledge {
 // adoptInTurn makes a manifest the current one, unless tier.I5 forbids it.
 func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded, error) {
 	previous := p.loaded.Load()
-	if err := p.refusal(stored.Manifest, before.mark); err != nil {
+	err := p.refusal(stored.Manifest, before.mark)
+	if err != nil {
+		p.compared.Store(false)
 		if stored.Exists() {
-			p.fenced.Store(errors.Is(err, ErrTaken))
+			p.fenced.Store(p.isTaken(stored.Manifest))
 		}
 		if !errors.Is(err, ErrRolledBack) { // the objects may be deleted at any time
 			p.loaded.Store(nil)
@@ -145,12 +153,18 @@ func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded
 		return nil, err
 	}
 	l := &loaded{Stored: stored, confirmed: before.at, dataBytes: stored.DataBytes()}
-	changed := previous == nil || previous.Nonce != stored.Nonce
+	l.shown, l.borrowed = l.Manifest, p.m.cluster().Borrows(l.Owner) || p.isTaken(l.Manifest) // the metadata may just have changed
+	changed := previous == nil || previous.Nonce != stored.Nonce || previous.borrowed != l.borrowed
 	if !changed {
-		l.Manifest = previous.Manifest // readers may compare the pointers
+		l.Manifest, l.shown = previous.Manifest, previous.shown // readers may compare the pointers
+	} else if l.borrowed {
+		l.shown = new(*l.Manifest)
+		l.shown.Compaction = rules.Compaction{}
 	}
-	// The mark comes first, because whoever sees the manifest may rely on it. A failure is repeated before a drop.
-	_ = p.noteOnDisk(l.Manifest)
+	if !l.borrowed {
+		// The mark comes first, because whoever sees the manifest may rely on it. A failure is repeated before a drop.
+		_ = p.noteOnDisk(l.Manifest)
+	}
 	p.fenced.Store(false)
 	p.loaded.Store(l)
 	if changed {
@@ -161,11 +175,22 @@ func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded
 }
 
 func (p *Partition) refusal(m *manifest.Manifest, seen seglog.TierMark) error {
+	if !m.Deleted && p.isTaken(m) {
+		return fmt.Errorf("%w: its owner is %s", ErrTaken, m.Owner)
+	}
+	return p.outdated(m, seen)
+}
+
+func (p *Partition) isTaken(m *manifest.Manifest) bool {
+	cluster := p.m.cluster()
+	return m.Exists() && m.Owner != cmp.Or(cluster.Owner, p.m.o.Store.Owner()) && !cluster.Borrows(m.Owner)
+}
+
+// outdated returns an error if a manifest does not have all that the replica has seen in the tier.
+func (p *Partition) outdated(m *manifest.Manifest, seen seglog.TierMark) error {
 	switch {
 	case m.Deleted:
 		return ErrDeleted
-	case m.Exists() && m.Owner != p.m.o.Store.Owner():
-		return fmt.Errorf("%w: its owner is %s", ErrTaken, m.Owner)
 	case !m.Exists() && (seen.Generation > 0 || seen.End > 0):
 		return fmt.Errorf("%w: %s is missing, and had reached offset %d", ErrRolledBack, manifest.Key(p.id), seen.End)
 	case m.Generation < seen.Generation || m.End < seen.End:
@@ -181,8 +206,8 @@ func (p *Partition) noteOnDisk(m *manifest.Manifest) error {
 	if !marked && len(m.Objects) == 0 || marked && mark.Generation >= m.Generation && mark.End >= m.End {
 		return nil
 	}
-	if _, inDoubt := p.replica.ConfirmedLogStart(); inDoubt { // a mark would confirm it
-		return errors.New("the log start has to be compared with the other replicas' first")
+	if _, inDoubt := p.replica.ConfirmedLogStart(); inDoubt { // the mark would confirm it
+		return errStartInDoubt
 	}
 	return p.replica.Change(func(log *partition.Partition) error { return log.NoteTier(p.id.Topic, m.Generation, m.End) })
 }

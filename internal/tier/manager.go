@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/throttle"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
@@ -40,6 +41,9 @@ type Options struct {
 	ClockTrusted func(now time.Time) bool
 	// WritesLineage reports whether the cluster has metadata.LevelTierLineage. It may be nil.
 	WritesLineage func() bool
+	// Cluster returns what the newest metadata say about the store, and Reelect asks the controller. Both may be nil.
+	Cluster func() metadata.TierStore
+	Reelect func(context.Context, model.TopicPartition, Reelection) error
 	// Scheduler is nil in production.
 	Scheduler loop.Scheduler
 	// Paging and BlockBytes are zero in production.
@@ -95,8 +99,8 @@ func (m *Manager) newQueue(name string, workers func() int, run func(*Partition)
 
 // Open adds a replica, as a follower. id has the topic's tier ID. name is for people.
 func (m *Manager) Open(id model.PartitionID, name model.TopicPartition, r Replica) *Partition {
-	p := &Partition{m: m, id: id, name: name, replica: r}
-	p.mu.verification.ledUpTo = r.Log().LogEndOffset()
+	p := &Partition{m: m, id: id, name: name, replica: r, endAtOpen: r.Log().LogEndOffset()}
+	p.mu.verification.ledUpTo = p.endAtOpen
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.scheduleRound(p)

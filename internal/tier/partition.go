@@ -53,8 +53,13 @@ type Partition struct {
 	name    model.TopicPartition
 	replica Replica
 
+	// endAtOpen is the log end at Open. compared is set while a leader has found that the log has the batches of the tier.
+	endAtOpen int64
+	compared  atomic.Bool
 	// fenced is set while the last manifest that was read has another owner.
 	fenced atomic.Bool
+	// reelection is the last one that was asked for, or nil.
+	reelection atomic.Pointer[Reelection]
 
 	closed atomic.Bool
 	// loaded is nil until the manifest has been read. It changes during a turn.

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/epoch"
+	"github.com/kbroker/kbroker/partition/producer"
 )
 
 // After an unclean election the tier may hold records that the leader lacks. The tier wins: the leader claims it, which
@@ -26,18 +28,35 @@ const maxRecoveryRetry = 2 * time.Second
 // recover is the round of a leader that takes no requests yet.
 func (p *Partition) recover(t *term) error {
 	fit, err := p.planRecovery(t)
-	if err != nil && t.ctx.Err() == nil && p.hasAllItUploaded(t, err) {
-		fit, err = func(*partition.Partition) error { return nil }, nil
+	gone := p.m.cluster().ReadOnly() && errors.Is(err, ErrDeleted) // the original has deleted the topic, and the disk is what is left
+	if err != nil && t.ctx.Err() == nil && (gone || p.hasAllItUploaded(t, err)) {
+		fit, err = leaveLog, nil
 	}
-	if err == nil {
-		err = p.replica.Recover(t.epoch, fit)
-	}
-	if err != nil {
+	if err != nil || !t.recovering.Load() { // a takeover may have ended it
 		return err
 	}
-	t.recovering.Store(false)
-	p.Wake()
-	return nil
+	return p.beginToLead(t, fit)
+}
+
+func leaveLog(*partition.Partition) error { return nil }
+
+func (p *Partition) beginToLead(t *term, fit func(*partition.Partition) error) error {
+	err := p.replica.Recover(t.epoch, func(log *partition.Partition) error {
+		err := fit(log)
+		t.ownFrom.Store(max(t.ownFrom.Load(), log.LogEndOffset()))
+		t.behind.Store(false)
+		return err
+	})
+	if err == nil {
+		t.recovering.Store(false)
+		p.Wake()
+	}
+	return err
+}
+
+func storeIsAway(err error) bool {
+	return errors.Is(err, objectstore.ErrUnavailable) || errors.Is(err, objectstore.ErrOutcomeUnknown) ||
+		errors.Is(err, objectstore.ErrDenied) || errors.Is(err, objectstore.ErrNoBucket)
 }
 
 // hasAllItUploaded reports whether a leader may go on although the store does not answer. The only replica of a partition
@@ -45,26 +64,51 @@ func (p *Partition) recover(t *term) error {
 func (p *Partition) hasAllItUploaded(t *term, cause error) bool {
 	log := p.replica.Log()
 	mark, _ := log.TierMark()
-	away := errors.Is(cause, objectstore.ErrUnavailable) || errors.Is(cause, objectstore.ErrOutcomeUnknown) ||
-		errors.Is(cause, objectstore.ErrDenied) || errors.Is(cause, objectstore.ErrNoBucket)
-	return away && t.alone && log.LogEndOffset() > 0 && log.LogEndOffset() >= mark.End
+	return storeIsAway(cause) && t.alone && log.LogEndOffset() > 0 && log.LogEndOffset() >= mark.End
 }
 
-// planRecovery claims the tier, and returns the change that makes the log continue it.
-func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, error) {
-	if err := p.compareWithObjects(t); err != nil {
+// claimForRecovery returns the manifest with the claim of the term. A copy claims nothing.
+func (p *Partition) claimForRecovery(t *term) (*loaded, error) {
+	// A manifest of a later epoch or of the original is dealt with below.
+	if err := p.compareWithObjects(t); err != nil && !errors.Is(err, errBorrowed) && !errors.Is(err, errDeposed) {
 		return nil, err
 	}
 	if err := p.takeTurn(t.ctx); err != nil {
 		return nil, err
 	}
 	l, err := p.claimInTurn(t.ctx, t)
+	found := p.loaded.Load()
 	p.endTurn()
+	switch {
+	case errors.Is(err, errBorrowed) && t.deposedBy(found.Manifest) != nil:
+		return nil, errors.Join(t.deposedBy(found.Manifest), p.reelect(t, found.Manifest, Reelection{}))
+	case errors.Is(err, errBorrowed):
+		return found, nil
+	case errors.Is(err, ErrNotLeader) && found != nil && t.ctx.Err() == nil:
+		return nil, cmp.Or(p.checkStanding(t, found), err)
+	}
+	return l, err
+}
+
+// planRecovery claims the tier, and returns the change that makes the log continue it.
+func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, error) {
+	l, err := p.claimForRecovery(t)
 	if err != nil {
 		return nil, err
 	}
-	log := p.replica.Log()
-	restart := l.End > log.LogEndOffset() || !sameHistory(log, l.Manifest, l.End)
+	log, reelection := p.replica.Log(), p.reelectedBy(t)
+	err = p.conflict(t.ctx, t, l.Manifest)
+	differs, common := errors.Is(err, ErrConflict), min(l.End, log.LogEndOffset())
+	switch {
+	case reelection != nil && reelection.RenewFollowers: // an operator has chosen the tier
+		differs = true
+	case differs && (l.borrowed || log.EpochAt(common-1) == l.EpochAt(common-1)): // no election explains it, so an operator decides
+		p.compared.Store(false)
+		return leaveLog, nil
+	case err != nil && !differs:
+		return nil, err
+	}
+	restart := differs || l.End > log.LogEndOffset()
 	start := partition.StartPoint{Tier: p.id.Topic, LogStart: l.LogStart, Offset: l.End}
 	for _, e := range l.Epochs {
 		start.Epochs = append(start.Epochs, epoch.Entry(e))
@@ -83,9 +127,14 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 	}
 	// Up to WholeFrom, compaction may have removed an aborted transaction before the upload.
 	restart = restart || last != nil && l.End > l.WholeFrom && contradicts(log, last, start.Snapshot)
+	if last != nil && (l.borrowed || reelection != nil) { // the metadata do not know the producers of the tier
+		if start.Snapshot, err = producer.OnlyOpenTransactions(start.Snapshot); err != nil {
+			return nil, err
+		}
+	}
 	return func(log *partition.Partition) error {
 		if restart { // mutant: leader-behind-tier
-			if err := p.restartLeader(log, l.Manifest, start, restored); err != nil {
+			if err := p.restartLeader(log, start, differs, restored || l.borrowed); err != nil {
 				return err
 			}
 		}
@@ -108,9 +157,9 @@ func (p *Partition) readLastTail(t *term, o *manifest.Object) (last *object.Foot
 	return last, snapshot, err
 }
 
-func (p *Partition) restartLeader(log *partition.Partition, m *manifest.Manifest, start partition.StartPoint, restored bool) error {
+func (p *Partition) restartLeader(log *partition.Partition, start partition.StartPoint, differs, restored bool) error {
 	end, by := log.LogEndOffset(), removal.TierCopy(start.Offset)
-	if !sameHistory(log, m, min(end, m.End)) { // the tier has other records at those offsets
+	if differs { // the tier has other records at those offsets
 		by = removal.None()
 	}
 	if err := log.By(by).RestartAt(start); err != nil || restored { // a restored log is expected to be empty

@@ -102,6 +102,9 @@ func (p *Partition) rebuildIf(ctx context.Context, t *term, needed func(*rebuild
 	if err := cmp.Or(p.refusal(remains.Stored.Manifest, seglog.TierMark{}), t.deposedBy(remains.Stored.Manifest)); err != nil {
 		return err
 	}
+	if p.m.cluster().Borrows(remains.Stored.Owner) {
+		return errBorrowed
+	}
 	if !remains.Stored.Exists() && p.fenced.Load() {
 		return ErrTaken
 	}
@@ -129,8 +132,8 @@ func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remai
 	log, mark := p.replica.Log(), p.beforeRequest().mark
 	in := rebuild.Input{Base: remains.Stored.Manifest, End: mark.End, ExactStart: log.LogEndOffset() > 0}
 	in.LogStart, _ = p.replica.ConfirmedLogStart()
-	if m := p.Current(); m != nil && m.Generation >= in.Base.Generation {
-		in.Base = m
+	if l := p.loaded.Load(); l != nil && l.Generation >= in.Base.Generation {
+		in.Base = l.Manifest
 	}
 	// The upload of a leader that an unclean election has deposed must not displace the records of its successor.
 	r, err := remains.Rebuild(ctx, in, func(f *rebuild.Found) bool {

@@ -44,6 +44,8 @@ func (p *Partition) Status() Status {
 		u.obstacle = ErrNotLeader.Error()
 	case l == nil || t.recovering.Load():
 		u.obstacle = "the leader is reading the manifest"
+	case l.borrowed:
+		u.obstacle = errBorrowed.Error()
 	default:
 		u, err = p.nextUpload(t, l, time.Now())
 	}
@@ -117,9 +119,27 @@ var (
 		remedy: "Make the store reachable, or " + giveUpTier,
 	}
 	troubleTaken = &trouble{
-		effect: "neither reads nor writes the tier",
-		remedy: "Move the clients to that cluster and delete the topic here, or " + giveUpTier,
+		effect: "refuses writes and cannot read the tier",
+		remedy: "Stop that cluster and take the tier back with kbroker tier take-over. Or move the clients there, and copy the " +
+			"records that only this cluster has before you delete the topic here",
 	}
+	troubleClaimed = &trouble{
+		effect: troubleMismatch.effect,
+		remedy: "Stop that copy for good, and take the tier back with kbroker tier take-over",
+	}
+	troubleConflict = &trouble{
+		effect: "has other records than the tier, and keeps them on its disk",
+		remedy: "While this broker leads, choose with kbroker tier take-over --keep log or --keep tier; the other records are set aside",
+	}
+	troubleBehind = &trouble{
+		effect: "takes no writes until its log continues at the end of the tier",
+		remedy: "That needs the store and the controller, and no other action",
+	}
+	troubleOvertaken = &trouble{
+		effect: "may lack keys that the original has written again",
+		remedy: "Make a new copy for a complete state", warning: true,
+	}
+	troubleDeleted  = &trouble{effect: "has only the records on its disk", remedy: "Put the objects back into the store, or " + giveUpTier}
 	troubleMismatch = &trouble{
 		effect: "uploads nothing and removes nothing from its disk",
 		remedy: "Put the newest objects and manifests back into the store, or " + giveUpTier,
@@ -138,6 +158,7 @@ var (
 	}
 	troubles = []*trouble{
 		troubleRecovery, troubleRecoveryManifest, troubleTaken, troubleManifest, troubleMismatch, troubleDamage, troubleFailing,
+		troubleClaimed, troubleConflict, troubleOvertaken, troubleDeleted, troubleBehind,
 	}
 )
 
@@ -173,6 +194,9 @@ func (m *Manager) Problems() (problems []model.Problem) {
 }
 
 func (p *Partition) troubles(now time.Time, report func(*trouble, error)) {
+	if err := p.overtaken(); err != nil {
+		report(troubleOvertaken, err)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range p.mu.suspects {
@@ -190,6 +214,14 @@ func (p *Partition) troubles(now time.Time, report func(*trouble, error)) {
 	case f.err == nil:
 	case errors.Is(f.err, ErrTaken):
 		report(troubleTaken, f.err)
+	case errors.Is(f.err, errClaimedByCopy):
+		report(troubleClaimed, f.err)
+	case errors.Is(f.err, ErrConflict):
+		report(troubleConflict, f.err)
+	case errors.Is(f.err, ErrDeleted):
+		report(troubleDeleted, f.err)
+	case t != nil && t.behind.Load():
+		report(troubleBehind, f.err)
 	case badManifest && recovering:
 		report(troubleRecoveryManifest, f.err)
 	case badManifest:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -43,6 +44,13 @@ func (p *Partition) newID(ctx context.Context, t *term, base int64) (manifest.ID
 func (t *term) nextID(base int64) manifest.ID {
 	t.sequence++
 	return manifest.ID{Base: base, Claim: t.claim, Sequence: t.sequence}
+}
+
+// nextIDOf is nextID for a claim that is not the term's yet.
+func (t *term) nextIDOf(claim manifest.Claim, base int64) manifest.ID {
+	id := t.nextID(base)
+	id.Claim = claim.Number
+	return id
 }
 
 // Abandon gives names up. A sweep deletes their objects, unless a Swap whose outcome was unknown has made them live.
@@ -113,9 +121,12 @@ func (p *Partition) claimInTurn(ctx context.Context, t *term) (l *loaded, err er
 		}
 	}
 	for range swapAttempts {
-		if t.recovering.Load() { // the log is about to be made to fit
+		switch {
+		case l.borrowed:
+			err = errBorrowed
+		case t.recovering.Load(): // the log is about to be made to fit
 			err = t.deposedBy(l.Manifest)
-		} else {
+		default:
 			err = p.mayWrite(t, l)
 		}
 		if t.ctx.Err() != nil {
@@ -143,15 +154,12 @@ func (p *Partition) writeClaimInTurn(ctx context.Context, t *term, l *loaded) (*
 	}
 	next.Topic = p.name.Topic
 	next.Claim = manifest.Claim{Number: l.Claim.Number + 1, Broker: p.m.o.NodeID, LeaderEpoch: t.epoch}
-	written, err := p.writeInTurn(ctx, t, l, next, func(base int64) manifest.ID {
-		id := t.nextID(base)
-		id.Claim = next.Claim.Number
-		return id
-	})
+	written, err := p.writeInTurn(ctx, t, l, next, func(base int64) manifest.ID { return t.nextIDOf(next.Claim, base) })
 	if err != nil {
 		return written, err
 	}
 	t.claim = next.Claim.Number
+	t.ownFrom.Store(math.MaxInt64)
 	if l.Exists() { // an earlier leader may have left orphans; mutant: keep-orphans
 		p.mu.Lock()
 		defer p.mu.Unlock()

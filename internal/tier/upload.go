@@ -65,10 +65,7 @@ func (p *Partition) upload(t *term, u upload) error {
 	if err != nil {
 		return err
 	}
-	var epochs []manifest.Epoch
-	for _, e := range log.EpochsBelow(u.to) {
-		epochs = append(epochs, manifest.Epoch(e))
-	}
+	epochs := epochsBelow(log, u.to)
 	err = p.swap(t.ctx, t, func(m *manifest.Manifest) error {
 		if u.from > m.End { // it was the log start
 			m.StartAt(u.from, time.Now().UnixMilli())

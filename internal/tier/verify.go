@@ -1,11 +1,13 @@
 package tier
 
 import (
+	"errors"
+
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
-// A lookup shows only an object's size. So before a leader drops a segment, it downloads the objects that hold it and
+// Before a replica drops a segment, it compares it with the objects that hold it (compare.go). A leader also downloads them and
 // verifies their checksums: this is the last moment at which it can replace them. Followers rely on that, or each
 // object would be downloaded once for every replica. They may drop first, so a former leader keeps the duty for what
 // was uploaded by the end of its term. After a restart a replica does not know whether it has led, and assumes so.
@@ -16,6 +18,8 @@ type verification struct {
 	doneTo, wantedBelow int64
 	// ledUpTo is the end of the tier when the replica last stopped leading, and at least the log end at its start.
 	ledUpTo int64
+	// generation is that of the log which was compared.
+	generation uint64
 	// err is why the last download has failed.
 	err error
 }
@@ -25,10 +29,11 @@ func (p *Partition) verifiedBelow(below int64) (int64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := &p.mu.verification
-	v.doneTo, v.wantedBelow = max(v.doneTo, p.replica.Log().LocalStart()), below
-	if p.term.Load() == nil {
-		v.wantedBelow = min(below, v.ledUpTo)
+	if generation := p.replica.Log().Generation(); generation != v.generation {
+		v.doneTo, v.generation, v.err = 0, generation, nil
 	}
+	below = min(below, p.replica.Log().HighWatermark())
+	v.doneTo, v.wantedBelow = max(v.doneTo, p.replica.Log().LocalStart()), below
 	if v.doneTo >= v.wantedBelow {
 		return below, nil
 	}
@@ -58,7 +63,9 @@ func (p *Partition) verifyOne() {
 	if !ok {
 		return
 	}
-	err := bucket.Verify(p.m.ctx, p.m.o.Store, p.id, &o)
+	log := p.replica.Log()
+	generation, end := log.Generation(), min(o.End, log.HighWatermark())
+	err := p.verify(&o, end)
 	if bucket.Damaged(err) {
 		p.ReportDamage(o.ID, err)
 		return
@@ -66,8 +73,39 @@ func (p *Partition) verifyOne() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := &p.mu.verification
-	if v.err = err; err == nil {
-		v.doneTo = max(v.doneTo, o.End)
+	if v.err = err; err == nil && generation == v.generation {
+		v.doneTo = max(v.doneTo, end)
 		p.Wake()
 	}
+}
+
+func (p *Partition) verify(o *manifest.Object, end int64) error {
+	p.mu.Lock()
+	v := p.mu.verification
+	p.mu.Unlock()
+	footer, _, err := bucket.ReadTail(p.m.ctx, p.m.o.Store, p.id, o)
+	if err == nil {
+		err = p.newComparison(o, footer).run(p.m.ctx, v.doneTo, end)
+	}
+	if err != nil || p.term.Load() == nil && v.doneTo >= v.ledUpTo {
+		return err
+	}
+	return bucket.ReadBlocks(p.m.ctx, p.m.o.Store, footer, 0, len(footer.Blocks), func([]byte) error { return nil })
+}
+
+// verifiedConflict returns the ErrConflict that keeps a segment on the disk, if there is one.
+func (p *Partition) verifiedConflict() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.mu.verification.err; errors.Is(err, ErrConflict) {
+		return err
+	}
+	return nil
+}
+
+// forgetVerification has all objects compared again.
+func (p *Partition) forgetVerification() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.verification.doneTo, p.mu.verification.err = 0, nil
 }

@@ -135,16 +135,15 @@ func TestRestoreOfOneTopicFencesTheOriginal(t *testing.T) {
 			}
 			return memstore.Fault{}
 		})
-		require.Equal(t, 1, b.restore("events --as moved --from "+a.storeOwner().String()).ACLs)
+		require.Equal(t, 1, b.restore("events --as moved --force --from "+a.storeOwner().String()).ACLs)
 		b.expectCommand(0, "acl list --topic moved", "User:eve")
 
-		a.appendRecords("events", "fenced=3")
-		a.awaitHealthSays("another cluster has restored")
-		a.expectCommand(1, "tier restore moved --from "+b.storeOwner().String(), "has an older state")
+		a.requireFenced("events")
+		a.expectCommand(1, "tier restore moved --force --from "+b.storeOwner().String(), "has an older state")
 		a.expectCommand(0, "topic delete events")
 		a.appendRecords("other", "a=1")
 		a.awaitUploaded("other", 1)
-		a.expectCommand(1, "tier restore moved --from "+b.storeOwner().String(), "would delete what it takes over")
+		a.expectCommand(1, "tier restore moved --force --from "+b.storeOwner().String(), "would delete what it takes over")
 		b.appendRecords("moved", "c=3")
 		b.awaitUploaded("moved", 3)
 		require.Equal(t, []string{"0 a=1", "1 b=2", "2 c=3"}, b.committedRecords("moved"))

@@ -71,8 +71,15 @@ func ControllerAddress(node *config.Node) string {
 func Explain(node *config.Node, c *Contents) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	line("Node %d leaves cluster %s. The recovered cluster gets a new id and %s %d.", node.ID, c.ClusterID,
-		metadata.FeatureKbrokerVersion, max(metadata.LevelRecovery, c.Image.Feature(metadata.FeatureKbrokerVersion)))
+	level, store := max(metadata.LevelRecovery, c.Image.Feature(metadata.FeatureKbrokerVersion)), c.store()
+	if store != "" {
+		level = max(level, metadata.LevelTierAccess)
+	}
+	line("Node %d leaves cluster %s. The recovered cluster gets a new id and %s %d.", node.ID, c.ClusterID, metadata.FeatureKbrokerVersion, level)
+	if store != "" {
+		line("It reads the tiered storage in %s, but uploads, saves and deletes nothing there.", store)
+		line("If the original is gone for good, run kbroker tier take-over after the start.")
+	}
 	if others := Controllers(node); len(others) > 0 {
 		line("At its next start it waits for the controllers at %s.", strings.Join(others, ", "))
 	} else {

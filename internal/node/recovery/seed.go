@@ -74,7 +74,7 @@ func Seed(o SeedOptions) (*metadata.Image, Outcome, error) {
 	s.floor = max(o.Now.UnixMicro(), max(s.Old.NextProducerID(), s.Old.NextIncarnation(), s.Old.NextBrokerEpoch())+counterGap)
 	s.index()
 	b, err := kraft.Rebuild(s.Old, s.carryOver, slices.Concat(s.clusterRecords(), s.brokerRecords(), s.adoptedRecords(), s.tierRecords(),
-		s.untrackedRecords())...)
+		s.storeRecords(), s.untrackedRecords())...)
 	if err != nil {
 		return nil, Outcome{}, fmt.Errorf("make the metadata of the recovered cluster: %w", err)
 	}
@@ -116,7 +116,7 @@ func (s *seeder) isReplaced(name string) bool {
 func (s *seeder) carryOver(record metadata.Record) metadata.Record {
 	switch r := record.(type) {
 	case *metadata.ClusterRecord, *metadata.HistoryRecord, *metadata.ControllerRecord, *metadata.BrokerAwayRecord,
-		*metadata.UntrackedRecord:
+		*metadata.UntrackedRecord, *metadata.TierStoreRecord, *metadata.TierAccessRecord:
 		return nil
 	case *metadata.RegisterBrokerRecord:
 		r.Listeners, r.Fenced, r.InControlledShutdown = nil, true, false // mutant: recover-old-addresses
@@ -268,8 +268,8 @@ func (s *seeder) clusterRecords() []metadata.Record {
 		records = append(records, &metadata.UpgradedRecord{})
 	}
 	level := max(metadata.LevelRecovery, s.Old.Feature(metadata.FeatureKbrokerVersion))
-	if len(s.tierRecords()) > 0 { // the cluster had reached that level
-		level = max(level, metadata.LevelTieredStorage)
+	if s.hasStore() { // a release below that level would write to the original's store
+		level = max(level, metadata.LevelTierAccess)
 	}
 	records = append(records, &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: level})
 	if level >= metadata.LevelSchemaRegistry || s.Old.ClusterID() == "" {

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // tierOfLog returns the id of the tier that has a part of the log in dir, or zero.
@@ -62,4 +64,34 @@ func (s *seeder) unrecordedTier(t *metadata.Topic) (tier model.UUID) {
 		}
 	}
 	return tier
+}
+
+func (s *seeder) hasStore() bool {
+	return !s.Old.TierStore().Owner.IsZero() || len(s.tierRecords()) > 0
+}
+
+// storeRecords makes the cluster a copy that only reads the store, because the original may still run. It gets an owner id of its
+// own, so that a takeover fences the original.
+func (s *seeder) storeRecords() []metadata.Record {
+	if !s.hasStore() {
+		return nil
+	}
+	old := s.Old.TierStore()
+	origin := old.Owner
+	if old.Access != metadata.TierOwned {
+		origin = old.Origin
+	}
+	return []metadata.Record{
+		&metadata.TierStoreRecord{Store: metadata.TierStore{Owner: model.NewUUID(), Location: old.Location}},
+		&metadata.TierAccessRecord{Access: metadata.TierReadOnly, Origin: origin},
+	}
+}
+
+// store names the store that the contents depend on, or returns an empty string.
+func (c *Contents) store() string {
+	known := c.Image.TierStore()
+	if known.Owner.IsZero() && !slices.ContainsFunc(c.Logs, func(l private.RecoveryLog) bool { return !l.TierID.IsZero() }) {
+		return ""
+	}
+	return cmp.Or(known.Location, "remote.log.storage.url")
 }

@@ -145,7 +145,7 @@ func (w *Writer) savesMetadata(img *metadata.Image) bool {
 
 func (w *Writer) round(ctx context.Context) {
 	img, began := w.o.Image(), time.Now()
-	if img.TierStore().Owner.IsZero() {
+	if img.TierStore().Owner.IsZero() || img.TierStore().ReadOnly() {
 		return
 	}
 	tasks := slices.Concat(w.metadataTasks(ctx, img), w.offsetsTasks(img, model.GroupMetadataTopic, w.o.Groups),

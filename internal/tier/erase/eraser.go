@@ -136,6 +136,9 @@ func rank(img *metadata.Image, broker int32, tier model.UUID) int {
 func (e *Eraser) round(ctx context.Context) time.Duration {
 	img, wait := e.o.Image(), loop.Forever
 	e.forget(img)
+	if img.TierStore().ReadOnly() {
+		return wait
+	}
 	for d := range img.TierDeletions() {
 		now := time.Now()
 		s, due, ok := stepOf(d, now, e.progressOf(task{d.ID, sweepAgain}).done)

@@ -61,10 +61,10 @@ func (j partitionJob) fence(ctx context.Context) (err error) {
 			return fmt.Errorf("%w; %w; if none has, delete the object %s by hand", err, errOwnerUnknown, manifest.Key(j.id))
 		case err != nil:
 			return err
+		case old.Deleted: // the cluster that this one was recovered from may have begun the work
+			return nil
 		case old.Exists() && old.Owner != j.owner:
 			return errRestored
-		case old.Deleted:
-			return nil
 		}
 		fence := manifest.Absent(j.id)
 		fence.Owner, fence.Topic, fence.Claim, fence.Deleted = j.owner, j.topic, old.Claim, true

@@ -24,9 +24,10 @@ const GuardPrefix = "guard/"
 // checker is what only the loop knows.
 type checker struct {
 	*Holder
-	// raw is the store as it was opened, and watched the same with deadlines, metrics and retries.
-	raw, watched objectstore.Store
-	guardKey     string
+	// store has deadlines, metrics and retries, and is nil until it is opened. closer may stay nil.
+	store    *gate
+	closer   io.Closer
+	guardKey string
 	// lost are this broker's marks that the controller did not take, and that are still to be deleted.
 	lost []string
 }
@@ -78,8 +79,8 @@ func (h *Holder) Run(ctx context.Context) {
 }
 
 func (c *checker) close() {
-	if closer, ok := c.raw.(io.Closer); ok {
-		_ = closer.Close()
+	if c.closer != nil {
+		_ = c.closer.Close()
 	}
 }
 
@@ -107,7 +108,7 @@ func (c *checker) check(ctx context.Context, img *metadata.Image, s state) state
 	if s.err = c.open(ctx, img); s.err == nil {
 		s.err = c.identify(ctx, img, &s)
 	}
-	if len(c.lost) > 0 && c.watched.Delete(ctx, c.lost) == nil {
+	if len(c.lost) > 0 && c.store.Delete(ctx, c.lost) == nil {
 		c.lost = nil
 	}
 	return s
@@ -120,15 +121,18 @@ func (c *checker) open(ctx context.Context, img *metadata.Image) (err error) {
 	if err := img.RequireLevel(metadata.LevelTieredStorage, "tiered topics"); err != nil {
 		return fmt.Errorf("%w: %w", errTooEarly, err)
 	}
-	if c.watched != nil {
+	if c.store != nil {
 		return nil
 	}
-	if c.raw = c.o.Store; c.raw == nil {
-		if c.raw, err = OpenConfigured(ctx, c.o.Config, c.o.FS); err != nil {
+	raw := c.o.Store
+	if raw == nil {
+		if raw, err = OpenConfigured(ctx, c.o.Config, c.o.FS); err != nil {
 			return err
 		}
 	}
-	c.watched = objectstore.Retry(objectstore.Watch(c.raw, c.o.Config.Tier.Timeout, c.metrics.observe), &c.loops)
+	c.store = &gate{store: objectstore.Retry(objectstore.Watch(raw, c.o.Config.Tier.Timeout, c.metrics.observe), &c.loops), image: c.o.Image}
+	c.store.fresh, _ = raw.(objectstore.Initializer)
+	c.closer, _ = raw.(io.Closer)
 	return nil
 }
 
@@ -138,9 +142,12 @@ func (c *checker) identify(ctx context.Context, img *metadata.Image, s *state) e
 	if cluster.Owner.IsZero() {
 		return c.propose(ctx, cluster.Owner, s)
 	}
-	_, err := c.watched.Head(ctx, MarkKey(cluster.Owner))
+	witness, err := c.findMark(ctx, img, s)
 	if err == nil {
-		s.store, s.owner = c.watched, cluster.Owner
+		s.store, s.owner, s.witness = c.store, cluster.Owner, witness
+		if cluster.ReadOnly() {
+			return nil
+		}
 		return c.guard(ctx, s)
 	}
 	if !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrNoBucket) {
@@ -157,7 +164,7 @@ func (c *checker) identify(ctx context.Context, img *metadata.Image, s *state) e
 
 // guard tests the store. The key is the process's own, because two clusters may share a store and their node ids.
 func (c *checker) guard(ctx context.Context, s *state) error {
-	err := objectstore.Guard(ctx, c.watched, c.guardKey, model.NewUUID().String())
+	err := objectstore.Guard(ctx, c.store, c.guardKey, model.NewUUID().String())
 	s.guarded = err == nil || s.guarded && !errors.Is(err, objectstore.ErrUnsafe)
 	return err
 }
@@ -167,20 +174,16 @@ func (c *checker) propose(ctx context.Context, replaces model.UUID, s *state) er
 	if !s.proposal.owner.IsZero() {
 		return nil
 	}
-	if fresh, ok := c.raw.(objectstore.Initializer); ok {
-		limited, cancel := context.WithTimeout(ctx, c.o.Config.Tier.Timeout)
-		defer cancel()
-		if err := fresh.Initialize(limited); err != nil {
-			return err
-		}
+	limited, cancel := context.WithTimeout(ctx, c.o.Config.Tier.Timeout)
+	defer cancel()
+	if err := c.store.Initialize(limited); err != nil {
+		return err
 	}
 	if err := c.guard(ctx, s); err != nil {
 		return err
 	}
 	owner := model.NewUUID()
-	mark := fmt.Sprintf("Cluster %s of kbroker keeps its tiered storage here. It stops using this store if this object is deleted.\n",
-		c.o.Image().ClusterID())
-	if _, err := c.watched.Put(ctx, MarkKey(owner), objectstore.Bytes([]byte(mark)), objectstore.IfAbsent()); err != nil {
+	if _, err := c.store.Put(ctx, MarkKey(owner), markContent(), objectstore.IfAbsent()); err != nil {
 		c.lost = append(c.lost, MarkKey(owner))
 		return fmt.Errorf("writing the cluster's mark: %w", err)
 	}

@@ -6,7 +6,8 @@
 // that finds no owner there makes a mark and proposes it in its heartbeats. The controller takes the first proposal.
 //
 // holder.go is what other components use, check.go is the loop, problems.go has the messages, open.go turns the
-// configuration into a store, and metrics.go counts the requests.
+// configuration into a store, and metrics.go counts the requests. gate.go refuses the writes of a copy, mark.go deals with
+// a missing mark, and presence.go has the signals between clusters.
 //
 // Invariants:
 //
@@ -14,7 +15,8 @@
 //	holder.H2  An object is reported as missing only after the mark was seen again. A wrong, emptied or unmounted store
 //	    never looks like a store without data.
 //	holder.H3  A mark is made only while the cluster has no store, or has no tiered topic and another store in its metadata
-//	    than in this broker's configuration.
+//	    than in this broker's configuration. It is made again only in a store that has other objects of the cluster.
+//	holder.H4  While the metadata say that the cluster is a copy, no write and no deletion reaches the store.
 //
 // It holds no lock: the loop publishes an immutable state.
 package holder

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -59,6 +60,11 @@ type state struct {
 	store   objectstore.Store
 	owner   model.UUID
 	guarded bool
+	// witness is the key of the mark, or of the object that a copy takes for it.
+	witness string
+	// markVersion is the first that this broker has seen, and markLost when it last had to write the mark again.
+	markVersion objectstore.Version
+	markLost    time.Time
 	// proposal is this broker's mark, while the controller has not decided on it.
 	proposal proposal
 	// err is why the check has failed.
@@ -102,9 +108,29 @@ func (s *state) notYet() error {
 }
 
 // Ready reports whether the store is known to be the cluster's and has passed the guard. It may be unreachable all the same.
-func (h *Holder) Ready() bool {
-	s := h.state.Load()
-	return s.store != nil && s.guarded
+func (h *Holder) Ready() bool { return h.usable(h.state.Load()) }
+
+// usable needs no guard for a copy, whose writes end at the gate.
+func (h *Holder) usable(s *state) bool {
+	return s.store != nil && (s.guarded || h.o.Image().TierStore().ReadOnly())
+}
+
+// AwaitWritable waits until this broker has learned that the cluster is no longer read-only, and has tested the store.
+func (h *Holder) AwaitWritable(ctx context.Context) error {
+	if h == nil {
+		return errNoStore
+	}
+	ctx, cancel := context.WithTimeout(ctx, h.o.Config.Tier.Timeout)
+	defer cancel()
+	for {
+		changed, s := h.Changed(), h.state.Load()
+		if s.store != nil && s.guarded && !h.o.Image().TierStore().ReadOnly() {
+			return nil
+		}
+		if h.loops.Await(ctx, changed) != nil {
+			return s.notYet()
+		}
+	}
 }
 
 // Owner returns the cluster's owner id, or zero while Open fails.
@@ -119,7 +145,7 @@ func (h *Holder) MetadataChanged() { h.wake.Wake() }
 // Put implements objectstore.Store.
 func (h *Holder) Put(ctx context.Context, key string, body objectstore.Body, cond objectstore.Condition) (objectstore.Version, error) {
 	s := h.state.Load()
-	if s.store == nil || !s.guarded {
+	if !h.usable(s) {
 		return "", s.notYet()
 	}
 	version, err := s.store.Put(ctx, key, body, cond)
@@ -168,12 +194,12 @@ func (h *Holder) Delete(ctx context.Context, keys []string) error {
 // judge returns the error of a request as its sender should see it (holder.H2), and has the loop look into a fault.
 func (h *Holder) judge(ctx context.Context, s *state, err error) error {
 	if errors.Is(err, objectstore.ErrNotFound) {
-		if _, markErr := s.store.Head(ctx, MarkKey(s.owner)); markErr != nil {
+		if _, markErr := s.store.Head(ctx, s.witness); markErr != nil {
 			err = fmt.Errorf("%w: an object is missing, and the cluster's mark cannot be read either: %s",
 				objectstore.ErrUnavailable, markErr.Error())
 		}
 	}
-	if isFault(err) && ctx.Err() == nil {
+	if isFault(err) && !errors.Is(err, ErrReadOnly) && ctx.Err() == nil {
 		h.suspect.Store(true)
 		h.wake.Wake()
 	}

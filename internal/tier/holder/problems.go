@@ -3,6 +3,7 @@ package holder
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
@@ -19,7 +20,7 @@ type wrongStoreError struct {
 }
 
 func (e *wrongStoreError) Error() string {
-	text := fmt.Sprintf("it is not the store that the cluster began to use at %s, for it lacks the object %s",
+	text := fmt.Sprintf("it is not the store that the cluster began to use at %s, for it lacks the object %s and all others of the cluster",
 		e.cluster.Location, MarkKey(e.cluster.Owner))
 	if errors.Is(e.cause, objectstore.ErrNotFound) {
 		return text
@@ -35,7 +36,10 @@ func remedy(err error) string {
 		return "Until then no topic can be tiered."
 	case wrong:
 		return "Mount the volume, or set remote.log.storage.url to the same store on every broker; a directory must be shared " +
-			"by all of them. To move to an empty store, delete the tiered topics and give every broker the new URL."
+			"by all of them. If the objects were deleted, put them back. To move to an empty store, first run kbroker tier leave " +
+			"for each tiered topic, and then give every broker the new URL."
+	case errors.Is(err, ErrReadOnly):
+		return "Set remote.log.storage.url to the original's store or a copy of it, or begin to use this one with kbroker tier take-over --force."
 	case errors.Is(err, objectstore.ErrNoBucket):
 		return "Create the bucket or the directory, mount its volume, or correct remote.log.storage.url and the keys that " +
 			"begin with remote.log.storage.s3."
@@ -65,16 +69,37 @@ func (h *Holder) Status() (location, failure string) {
 	return h.location, failure
 }
 
+func (h *Holder) describeLostMark(owner model.UUID) string {
+	return fmt.Sprintf("the object %s was missing in %s, and was written again. Make sure that no expiry rule applies to the store, "+
+		"and run kbroker tier check to see whether more is missing.", MarkKey(owner), h.location)
+}
+
+// reportLostMarkFor is how long a mark that was written again stays a warning.
+const reportLostMarkFor = 24 * time.Hour
+
 // Problems is a source for the node's list of problems.
-func (h *Holder) Problems() []model.Problem {
-	err := h.state.Load().err
-	if err == nil {
-		return nil
+func (h *Holder) Problems() (problems []model.Problem) {
+	report := func(warning bool, text string) {
+		problems = append(problems, model.Problem{
+			Check: "brokers", Warning: warning, Message: fmt.Sprintf("tiered storage on broker %d: %s", h.o.Config.Node.ID, text),
+		})
 	}
-	return []model.Problem{{
-		Check: "brokers", Warning: errors.Is(err, errTooEarly),
-		Message: fmt.Sprintf("tiered storage on broker %d: %s", h.o.Config.Node.ID, h.describe(err)),
-	}}
+	s, cluster := h.state.Load(), h.o.Image().TierStore()
+	if s.err != nil {
+		report(errors.Is(s.err, errTooEarly), h.describe(s.err))
+	}
+	if time.Since(s.markLost) < reportLostMarkFor {
+		report(true, h.describeLostMark(cluster.Owner))
+	}
+	switch cluster.Access {
+	case metadata.TierReadOnly:
+		report(true, "this cluster is a copy and only reads "+h.location+", so it saves no backup, and tiered topics keep all new "+
+			"records on disk. If the original is gone for good, run kbroker tier take-over.")
+	case metadata.TierTakingOver:
+		report(true, "some partitions in "+h.location+" are not taken over yet, and upload nothing. Run kbroker tier take-over again.")
+	case metadata.TierOwned:
+	}
+	return problems
 }
 
 // MissingStore returns the problem of a broker that has no store although the cluster has tiered topics.

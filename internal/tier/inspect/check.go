@@ -59,7 +59,7 @@ func (in *inspector) newest(ctx context.Context, t *target) (*manifest.Manifest,
 		return nil, err
 	case m.Deleted:
 		return nil, tier.ErrDeleted
-	case m.Exists() && m.Owner != in.Store.Owner():
+	case m.Exists() && m.Owner != in.Store.Owner() && !in.Image().TierStore().Borrows(m.Owner):
 		return nil, tier.ErrTaken
 	}
 	return m.Manifest, nil

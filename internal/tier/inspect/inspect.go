@@ -43,6 +43,8 @@ func Register(h tierapi.Handlers, o Options) {
 	tierapi.FindUnused.Handle(h, kmsg.ACLOperationAlter, step(in, in.findUnused))
 	tierapi.RewriteManifest.Handle(h, kmsg.ACLOperationAlter, step(in, in.rewriteManifest))
 	tierapi.GiveUp.Handle(h, kmsg.ACLOperationAlter, step(in, in.giveUp))
+	tierapi.InspectStanding.Handle(h, kmsg.ACLOperationAlter, step(in, in.inspectStanding))
+	tierapi.TakePartition.Handle(h, kmsg.ACLOperationAlter, step(in, in.takePartition))
 	tierapi.ReportDamage.Handle(h, kmsg.ACLOperationAlter, in.reportDamage)
 }
 

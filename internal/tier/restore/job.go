@@ -33,6 +33,8 @@ type job struct {
 	// known has all topics of the backup, chosen or not. metadataOffset is that of its metadata.
 	known          []*topic
 	metadataOffset int64
+	// takes is set if another cluster loses partitions.
+	takes bool
 
 	done, total atomic.Int64
 	// Others may read err and report once ended is closed.
@@ -78,6 +80,10 @@ func (j *job) steps(ctx context.Context) error {
 		return err
 	}
 	j.total.Store(int64(len(topics)))
+	if err := j.obtainAccess(ctx, topics); err != nil {
+		return err
+	}
+	defer j.notifyOriginal(ctx)
 	offsets, err := j.readOffsets(ctx, topics)
 	if err != nil {
 		return err

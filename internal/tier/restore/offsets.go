@@ -96,7 +96,7 @@ func (j *job) setAside(ctx context.Context, saved *savedOffsets, t *topic) error
 		saved.byTopic[t.key()], err = backup.ParseOffsets(series.Newest.Content)
 		return err
 	}
-	if offsets := saved.byTopic[t.key()]; len(offsets) > 0 && !j.args.DryRun {
+	if offsets := saved.byTopic[t.key()]; len(offsets) > 0 && j.writes() {
 		return series.Append(ctx, backup.Copy{Content: offsets.Encode()})
 	}
 	return nil
@@ -152,7 +152,7 @@ func (j *job) restoreGroups(ctx context.Context, topics []*topic, kinds []*saved
 		}
 	}
 	err := inParallel(ctx, slices.Collect(maps.Values(byCoordinator)), j.restoreCoordinator)
-	if err != nil || j.args.DryRun || len(j.report.Failures) > 0 {
+	if err != nil || !j.writes() || len(j.report.Failures) > 0 {
 		return err
 	}
 	for _, series := range pending {

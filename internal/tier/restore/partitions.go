@@ -50,6 +50,12 @@ func (j *job) loadPartitions(ctx context.Context, t *topic) ([]*partition, error
 		if err := j.mayTake(p.stored.Manifest); err != nil {
 			return nil, err
 		}
+		if j.args.ReadOnly && (p.damage != nil || p.incomplete) {
+			return nil, fmt.Errorf("%s needs a repair, which a read-only restore cannot make; run kbroker tier check on the original", p.name)
+		}
+		if j.args.ReadOnly { // Its leader reads the manifest that the store has.
+			p.Stored, p.rebuilt = p.stored, nil
+		}
 		if t.existing == nil {
 			losses = append(losses, j.losses(t, p)...)
 		} else if p.Stored = p.stored; p.damage != nil { // Its leaders know more than the store.
@@ -185,7 +191,7 @@ func (j *job) accept(p *partition) {
 
 // closeHoles replaces the entries without an object, once the partition is this cluster's.
 func (j *job) closeHoles(ctx context.Context, p *partition) error {
-	if len(p.holes) == 0 || j.args.DryRun {
+	if len(p.holes) == 0 || !j.writes() {
 		return nil
 	}
 	next := p.Clone()

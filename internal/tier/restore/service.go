@@ -35,6 +35,8 @@ type Groups interface {
 type Options struct {
 	// Open returns the store and the cluster's owner id.
 	Open func() (objectstore.Store, model.UUID, error)
+	// AwaitWritable is that of the holder.
+	AwaitWritable func(context.Context) error
 	// Config returns the configuration in force, and Image the newest metadata.
 	Config func() *config.Config
 	Image  func() *metadata.Image
@@ -66,6 +68,8 @@ func New(o Options) *Service { return &Service{o: o, queue: make(chan *job, 1)} 
 func (s *Service) Register(h tierapi.Handlers) {
 	tierapi.Backups.Handle(h, kmsg.ACLOperationDescribe, s.backups)
 	tierapi.Restore.Handle(h, kmsg.ACLOperationAlter, s.restore)
+	tierapi.BeginTakeover.Handle(h, kmsg.ACLOperationAlter, s.beginTakeover)
+	tierapi.EndTakeover.Handle(h, kmsg.ACLOperationAlter, s.endTakeover)
 	tierapi.RestoreOffsets.Handle(h, kmsg.ACLOperationClusterAction, s.restoreOffsets)
 }
 

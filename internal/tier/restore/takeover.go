@@ -71,7 +71,7 @@ func (j *job) fenced(m *manifest.Manifest, topic string) *manifest.Manifest {
 
 // swap gives p the next manifest, or after a bucket.ErrConflict the one that the store has.
 func (j *job) swap(ctx context.Context, p *partition, next *manifest.Manifest) error {
-	if j.args.DryRun {
+	if !j.writes() {
 		p.Manifest = next
 		return nil
 	}
@@ -109,7 +109,7 @@ func (j *job) endTransactions(ctx context.Context, p *partition) error {
 		return err
 	}
 	entry, content, err := p.markers(open, last, footer)
-	if err == nil && !j.args.DryRun {
+	if err == nil && j.writes() {
 		err = bucket.Put(ctx, j.store, p.Partition, entry.ID, objectstore.Bytes(content))
 	}
 	if err != nil {

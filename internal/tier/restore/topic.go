@@ -144,8 +144,12 @@ func (j *job) resumeTopic(ctx context.Context, t *topic, partitions []*partition
 		if !p.Exists() || p.Owner == j.owner {
 			continue
 		}
+		if j.args.ReadOnly { // an earlier attempt has left no trace in the store
+			p.Manifest = j.fenced(p.Manifest, t.Name)
+			continue
+		}
 		if state := t.existing.Partition(int32(i)); state == nil || state.LeaderEpoch < p.Claim.LeaderEpoch || t.existing.TierID != t.TierID {
-			return fmt.Errorf("this cluster has an older state of it than the cluster %s; restore it into a new cluster", p.Owner)
+			return fmt.Errorf("this cluster has an older state of it than the cluster %s; take it back with kbroker tier take-over", p.Owner)
 		}
 		foreign = append(foreign, p)
 	}

@@ -60,6 +60,9 @@ type RestoreArguments struct {
 	// ReplicationFactor replaces that of the backup unless it is 0.
 	ReplicationFactor int16 `json:"replicationFactor,omitempty"`
 	DryRun            bool  `json:"dryRun,omitempty"`
+	// ReadOnly makes this cluster a copy that changes nothing in the store. Force takes the topics from a cluster that runs.
+	ReadOnly bool `json:"readOnly,omitempty"`
+	Force    bool `json:"force,omitempty"`
 }
 
 // Check refuses arguments that contradict each other. It names them as the command line does.
@@ -71,6 +74,8 @@ func (a *RestoreArguments) Check() error {
 		return errors.New("--all needs --from with the id of a backup; kbroker tier backups lists them")
 	case a.As != "" && len(a.Topics) != 1:
 		return errors.New("--as needs exactly one topic")
+	case a.ReadOnly && (a.Force || a.From == ""):
+		return errors.New("--read-only needs --from, and excludes --force")
 	case a.ReplicationFactor < 0:
 		return errors.New("--replication-factor must be positive")
 	}

@@ -1,0 +1,195 @@
+package tier
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/object"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// Disks that were put back from a backup use offsets and leader epochs again, so only the batches show whether the tier holds a
+// log. A footer has a checksum for each block, which the replica computes from its disk. A block is downloaded only if that
+// differs, as it does where the two were compacted differently, or if the disk has only a part of it.
+
+// ErrConflict means that the disk and the tier have different records at the same offsets.
+var ErrConflict = fmt.Errorf("%w, which has other records", ErrDiverged)
+
+const (
+	// compareBytes is the size of one read of the disk.
+	compareBytes = 1 << 20
+	// maxComparedBatchBytes bounds a batch that is decompressed. Larger ones are compared by their headers.
+	maxComparedBatchBytes = 64 << 20
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func conflictAt(offset int64) error { return fmt.Errorf("%w at offset %d", ErrConflict, offset) }
+
+// visitLocal passes the readable batches of a range of the disk to visit.
+func visitLocal(log *partition.Partition, from, to int64, visit func(record.Batch) error) error {
+	for from = max(from, log.LocalStart()); from < to; {
+		batches, next, err := log.ReadVerified(from, to, compareBytes)
+		if damage, ok := errors.AsType[*partition.DamageError](err); ok {
+			next = max(from+1, damage.To)
+		} else if err != nil {
+			return err
+		}
+		for b, err := range record.Split(batches) {
+			if err == nil {
+				err = visit(b)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		from = next
+	}
+	return nil
+}
+
+// comparison compares the disk with one object.
+type comparison struct {
+	store  objectstore.Store
+	log    *partition.Partition
+	footer *object.Footer
+	// thinned is set if the object may lack batches that were uploaded.
+	thinned bool
+}
+
+func (p *Partition) newComparison(o *manifest.Object, footer *object.Footer) *comparison {
+	log, m := p.replica.Log(), p.Current()
+	compacted := log.Config().CleanupCompact || m != nil && o.Base < max(m.Compaction.CleanUpTo, m.WholeFrom)
+	return &comparison{p.m.o.Store, log, footer, compacted || o.Records < o.End-o.Base || o.Flags&manifest.GivenUp != 0}
+}
+
+// run returns an ErrConflict unless the object holds what the disk has from from up to to. It goes backwards, because two logs
+// that have parted stay apart. So in a compacted object one download that finds common records vouches for those before them.
+func (c *comparison) run(ctx context.Context, from, to int64) error {
+	from = max(from, c.log.LocalStart())
+	for i, b := range slices.Backward(c.footer.Blocks) {
+		first, end := max(from, b.Base), min(to, b.End)
+		if first >= end {
+			continue
+		}
+		var crc uint32
+		var size int64
+		err := visitLocal(c.log, first, end, func(own record.Batch) error {
+			crc, size = crc32.Update(crc, castagnoli, own), size+int64(len(own))
+			return ctx.Err()
+		})
+		if err != nil {
+			return err
+		}
+		if size == 0 || size == b.Bytes && crc == b.CRC {
+			continue
+		}
+		var common bool
+		err = bucket.ReadBlocks(ctx, c.store, c.footer, i, i+1, func(block []byte) (err error) {
+			common, err = c.compareBatches(block, first, end)
+			return err
+		})
+		if err != nil || common && c.thinned {
+			return err
+		}
+	}
+	return nil
+}
+
+// compareBatches reports whether a block and a range of the disk have a batch in common.
+func (c *comparison) compareBatches(block []byte, from, to int64) (common bool, err error) {
+	var tiered []record.Batch
+	for b, err := range record.Split(block) {
+		if err != nil {
+			return false, err
+		}
+		tiered = append(tiered, b)
+	}
+	decoder := record.NewDecoder(maxComparedBatchBytes)
+	err = visitLocal(c.log, from, to, func(own record.Batch) error {
+		for len(tiered) > 0 && tiered[0].NextOffset() <= own.BaseOffset() {
+			tiered = tiered[1:]
+		}
+		found := len(tiered) > 0 && tiered[0].BaseOffset() < own.NextOffset()
+		if found && !sameBatch(own, tiered[0], decoder) || !found && !c.thinned {
+			return conflictAt(own.BaseOffset())
+		}
+		common = common || found
+		return nil
+	})
+	return common, err
+}
+
+// sameBatch reports whether compaction can have made two batches of one.
+func sameBatch(a, b record.Batch, decoder *record.Decoder) bool {
+	switch {
+	case bytes.Equal(a, b):
+		return true
+	case a.BaseOffset() != b.BaseOffset(), a.LastOffset() != b.LastOffset(), a.LeaderEpoch() != b.LeaderEpoch(),
+		a.ProducerID() != b.ProducerID(), a.BaseSequence() != b.BaseSequence():
+		return false
+	}
+	sum := func(r record.Record) [3]int64 {
+		return [3]int64{r.Timestamp, int64(crc32.Checksum(r.Key, castagnoli)), int64(crc32.Checksum(r.Value, castagnoli))}
+	}
+	sums := map[int64][3]int64{}
+	for r, err := range a.Records(decoder) {
+		if err == nil {
+			sums[r.Offset] = sum(r)
+		}
+	}
+	for r, err := range b.Records(decoder) {
+		if want, both := sums[r.Offset]; err == nil && both && want != sum(r) {
+			return false
+		}
+	}
+	return true
+}
+
+// compareLast compares the last block that the disk and the tier share. A damaged object shows nothing.
+func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) error {
+	log := p.replica.Log()
+	end := min(m.End, log.LogEndOffset())
+	if end <= max(m.LogStart, log.LocalStart()) {
+		return nil
+	}
+	o := &m.From(end - 1)[0]
+	footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
+	if err == nil {
+		from := end
+		for _, b := range footer.Blocks {
+			if b.Base < end {
+				from = b.Base
+			}
+		}
+		err = p.newComparison(o, footer).run(ctx, from, end)
+	}
+	if bucket.Damaged(err) {
+		return nil
+	}
+	return err
+}
+
+// conflict returns an ErrConflict unless the shorter one of the leader's log and the tier is the beginning of the other.
+func (p *Partition) conflict(ctx context.Context, t *term, m *manifest.Manifest) error {
+	log := p.replica.Log()
+	end := min(m.End, log.LogEndOffset())
+	switch {
+	case end <= log.LogStartOffset():
+		return nil
+	case !sameHistory(log, m, end):
+		return fmt.Errorf("%w: offset %d has leader epoch %d on disk and %d in the tier", ErrConflict, end-1, log.EpochAt(end-1), m.EpochAt(end-1))
+	case log.EpochAt(end-1) > latestEpoch(m), end > t.ownFrom.Load():
+		// Whoever wrote the manifest cannot have had these records. That shows even after the tier was compacted or has expired there.
+		return conflictAt(min(end-1, t.ownFrom.Load()))
+	}
+	return p.compareLast(ctx, m)
+}

@@ -1,0 +1,253 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// An operator can give a leader a tier that another cluster has, or that contradicts its log. Where both have used the same offsets,
+// the operator chooses one side, and the records of the other are set aside.
+
+const (
+	// setAsideBytes is the size at which a piece of an object that is set aside ends.
+	setAsideBytes = 16 << 20
+	// maxStableWait is how long a takeover waits for followers and open transactions.
+	maxStableWait = 30 * time.Second
+)
+
+// SetAsidePrefix begins the keys of the batches that have left a tier in favor of a log. Only an operator deletes them.
+func SetAsidePrefix(id model.PartitionID) string {
+	return "set-aside/" + strings.TrimPrefix(manifest.Prefix(id), manifest.TopicsPrefix)
+}
+
+// takeover is one attempt. It holds the partition's turn.
+type takeover struct {
+	*Partition
+	t      *term
+	stored bucket.Stored
+	// conflicting are the objects from the first one on that contradicts the log.
+	conflicting []manifest.Object
+}
+
+// TakeOver makes the tier this leader's, and returns how it has found it. With dryRun it changes nothing.
+func (p *Partition) TakeOver(ctx context.Context, keep tierapi.Keep, dryRun bool) (found tierapi.Standing, err error) {
+	t := p.term.Load()
+	if t == nil {
+		return found, fmt.Errorf("%w: %w", ErrNotLeader, kerr.NotLeaderForPartition)
+	}
+	if err := p.takeTurn(ctx); err != nil {
+		return found, err
+	}
+	defer p.endTurn()
+	for range swapAttempts {
+		x := &takeover{Partition: p, t: t}
+		if found, err = x.inspect(ctx); err != nil || dryRun || !found.Needed {
+			return found, err
+		}
+		if err = found.Refusal(keep); err == nil {
+			err = x.run(ctx, found.Conflict != "", keep)
+		}
+		if !errors.Is(err, bucket.ErrConflict) {
+			break
+		}
+	}
+	p.Refresh()
+	return found, err
+}
+
+func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) {
+	log, seen := x.replica.Log(), x.beforeRequest().mark
+	if x.stored, err = bucket.Load(ctx, x.m.o.Store, x.id, nil); err != nil {
+		return s, err
+	}
+	m := x.stored.Manifest
+	if err := x.outdated(m, seen); err != nil {
+		return s, err
+	}
+	s = tierapi.Standing{TierEnd: m.End, LogEnd: log.LogEndOffset()}
+	if m.Exists() && m.Owner != x.m.cluster().Owner {
+		s.Owner = m.Owner.String()
+	}
+	// A copy also writes a manifest that does not exist, because the original may be about to.
+	s.Needed = s.Owner != "" || x.t.claimedByCopy(m) || !m.Exists() && x.m.cluster().Access != metadata.TierOwned
+	conflict := cmp.Or(x.verifiedConflict(), x.conflict(ctx, x.t, m))
+	if mark, _ := log.TierMark(); conflict == nil && s.Needed && max(mark.End, log.LocalStart()) < s.LogEnd && s.LogEnd <= m.LogStart {
+		conflict = fmt.Errorf("%w: it begins at offset %d, above the whole log", ErrConflict, m.LogStart)
+	}
+	if !errors.Is(conflict, ErrConflict) {
+		return s, conflict
+	}
+	s.Needed, s.Conflict = true, conflict.Error()
+	s.LogCannotStay, err = x.findConflicting(ctx)
+	return s, err
+}
+
+// findConflicting returns why the log cannot replace the conflicting objects, or an empty string.
+func (x *takeover) findConflicting(ctx context.Context) (obstacle string, err error) {
+	log, m := x.replica.Log(), x.stored.Manifest
+	if log.LogEndOffset() < m.End { // replicas and readers rely on an end that never falls
+		return "the tier is longer than the log", nil
+	}
+	for rest := m.From(log.LocalStart()); len(rest) > 0 && x.conflicting == nil; rest = rest[1:] {
+		footer, err := bucket.ReadFooter(ctx, x.m.o.Store, x.id, &rest[0])
+		if err == nil {
+			err = x.newComparison(&rest[0], footer).run(ctx, rest[0].Base, rest[0].End)
+		}
+		if errors.Is(err, ErrConflict) {
+			x.conflicting = rest
+		} else if err != nil {
+			return "", err
+		}
+	}
+	switch {
+	case x.conflicting == nil, x.conflicting[0].Base < m.Compaction.CleanUpTo, x.conflicting[0].Base <= m.LogStart && m.LogStart > log.LogStartOffset():
+		return "the tier has been compacted or has expired beyond the last common record", nil
+	case max(x.conflicting[0].Base, log.LogStartOffset()) < log.LocalStart():
+		return "the leader's disk has only a part of the first object that differs", nil
+	}
+	return "", nil
+}
+
+func (x *takeover) run(ctx context.Context, conflict bool, keep tierapi.Keep) error {
+	next, yields := x.claimed(), conflict && keep == tierapi.KeepTier
+	if conflict && !yields {
+		// The new objects need a claim. The owner changes only together with them, so an interruption leaves the leader fenced.
+		if err := x.write(ctx, next); err != nil {
+			return err
+		}
+		next = x.stored.Clone()
+		if err := x.replaceConflicting(ctx, next); err != nil {
+			return err
+		}
+	}
+	next.Owner, next.Topic, next.Claim.Broker, next.Claim.LeaderEpoch = x.m.cluster().Owner, x.name.Topic, x.m.o.NodeID, x.t.epoch
+	if !yields && next.End <= x.replica.Log().LogEndOffset() { // the producers at the end are this cluster's
+		next.Restored = manifest.Restore{}
+	}
+	before := x.beforeRequest()
+	x.compared.Store(false)
+	x.t.checked.Store(false)
+	if err := x.write(ctx, next); err != nil {
+		return err
+	}
+	x.m.o.Logger.Warn("an operator has given this cluster the tier of a partition", zap.Stringer("partition", x.name),
+		zap.Bool("conflict", conflict), zap.String("kept", string(keep)))
+	x.forgetVerification()
+	if yields {
+		return x.reelect(x.t, next, Reelection{Recovering: true, RenewFollowers: true})
+	}
+	if conflict {
+		x.t.ownFrom.Store(math.MaxInt64)
+	}
+	x.t.behind.Store(next.End > x.replica.Log().LogEndOffset())
+	_, err := x.adoptInTurn(x.stored, before)
+	return err
+}
+
+// claimed returns the manifest with the next claim number.
+func (x *takeover) claimed() *manifest.Manifest {
+	next := x.stored.Clone()
+	if next.Claim.Number++; !next.Exists() {
+		start, _ := x.replica.ConfirmedLogStart()
+		next.StartAt(start, 0)
+	}
+	return next
+}
+
+func (x *takeover) write(ctx context.Context, next *manifest.Manifest) error {
+	newID := func(base int64) manifest.ID { return x.t.nextIDOf(next.Claim, base) }
+	stored, err := bucket.Swap(ctx, x.m.o.Store, x.stored, next, bucket.SwapOptions{NewID: newID, Paging: x.m.o.Paging})
+	if err == nil {
+		x.stored = stored
+	}
+	return err
+}
+
+// replaceConflicting sets the conflicting objects aside, and uploads the log at least as far as they went.
+func (x *takeover) replaceConflicting(ctx context.Context, next *manifest.Manifest) error {
+	end, err := x.awaitStable(ctx, next.End)
+	if err != nil {
+		return err
+	}
+	for _, o := range x.conflicting {
+		if err := x.setAside(ctx, &o); err != nil {
+			return err
+		}
+		next.Doomed = append(next.Doomed, manifest.Doomed{ID: o.ID, Since: time.Now().UnixMilli(), Bytes: o.Size()})
+	}
+	next.Objects, next.End = next.Objects[:len(next.Objects)-len(x.conflicting)], x.conflicting[0].Base
+	next.Epochs = slices.DeleteFunc(next.Epochs, func(e manifest.Epoch) bool { return e.Start >= next.End })
+	for log := x.replica.Log(); next.End < end; {
+		from, to := max(next.End, log.LogStartOffset()), end
+		if base, sealed := log.NextSegment(from); sealed {
+			to = min(to, base)
+		}
+		entry, err := x.putRange(x.t, x.t.nextIDOf(next.Claim, next.End), from, to)
+		if err != nil {
+			return err
+		}
+		if err := next.Append(entry, epochsBelow(log, to)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitStable returns the first end of a batch from an offset on, once the log may be uploaded up to there (tier.I2).
+func (x *takeover) awaitStable(ctx context.Context, offset int64) (end int64, err error) {
+	if x.t.recovering.Load() { // the followers cannot fetch until then
+		if err := x.beginToLead(x.t, leaveLog); err != nil {
+			return 0, err
+		}
+	}
+	log, end := x.replica.Log(), offset
+	err = visitLocal(log, offset-1, offset, func(b record.Batch) error {
+		end = b.NextOffset()
+		return nil
+	})
+	for began := time.Now(); err == nil && log.Offsets().LastStable < end; {
+		if time.Since(began) > maxStableWait || !x.m.loops.Sleep(ctx, minRetry, nil) {
+			err = fmt.Errorf("offset %d is not replicated yet, or belongs to an open transaction", log.Offsets().LastStable)
+		}
+	}
+	return end, cmp.Or(err, log.Flush())
+}
+
+// setAside copies the batches of an object into files that kafka-dump-log reads.
+func (x *takeover) setAside(ctx context.Context, o *manifest.Object) error {
+	footer, err := bucket.ReadFooter(ctx, x.m.o.Store, x.id, o)
+	for first := 0; err == nil && first < len(footer.Blocks); {
+		end := first + 1
+		for end < len(footer.Blocks) && footer.Blocks[end].Pos-footer.Blocks[first].Pos < setAsideBytes {
+			end++
+		}
+		var piece []byte
+		err = bucket.ReadBlocks(ctx, x.m.o.Store, footer, first, end, func(block []byte) error {
+			piece = append(piece, block...)
+			return nil
+		})
+		if err == nil {
+			key := fmt.Sprintf("%s%s/%020d.log", SetAsidePrefix(x.id), o.ID, footer.Blocks[first].Base)
+			_, err = x.m.o.Store.Put(ctx, key, objectstore.Bytes(piece), objectstore.Condition{})
+		}
+		first = end
+	}
+	return err
+}

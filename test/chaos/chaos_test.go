@@ -51,6 +51,7 @@ var actions = []action{
 	{name: "reassign", do: (*chaos).reassign, restarts: true},
 	{name: "move", do: (*chaos).moveBetweenDisks, restarts: true},
 	{name: "leave-tier", do: (*chaos).leaveTier, restarts: true},
+	{name: "restore-drill", do: (*chaos).restoreDrill, restarts: true},
 	{name: "revert-disk", do: (*chaos).revertDisk, restarts: true},
 	{name: "delete-files", do: (*chaos).deleteFiles, restarts: true},
 	{name: "lose-manifests", do: (*chaos).loseManifests, restarts: true},

@@ -52,6 +52,7 @@ type chaos struct {
 	// pending has the last error of each retry that goes on. One wait is often the reason for another.
 	pending sync.Map
 
+	workspace   *kafka.Workspace
 	binary, dir string
 	net         *network
 	nodes       []*kafka.Node
@@ -78,6 +79,7 @@ type chaos struct {
 func newChaos(t *testing.T, workspace *kafka.Workspace, seed uint64, deck []action) *chaos {
 	c := &chaos{t: t, seed: seed, deck: slices.Clone(deck), binary: *binary, up: map[*kafka.Node]bool{}, net: newNetwork(t, nodeCount)}
 	c.ctx, c.fail = context.WithCancelCause(context.Background())
+	c.workspace = workspace
 	var err error
 	if c.binary == "" {
 		c.binary, err = workspace.Broker("")

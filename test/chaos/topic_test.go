@@ -137,7 +137,11 @@ func (t *topic) end(p int32) int64 {
 
 // read returns what one replica serves. It fails while the replica has not decided everything below an offset.
 func (t *topic) read(ctx context.Context, n *kafka.Node, p int32, upTo int64) (view, error) {
-	replica := audit.Replica{Client: t.c.client, Topic: t.name, TopicID: t.id, Partition: p, Broker: n.ID}
+	return t.readWith(ctx, t.c.client, n, p, upTo)
+}
+
+func (t *topic) readWith(ctx context.Context, client *kgo.Client, n *kafka.Node, p int32, upTo int64) (view, error) {
+	replica := audit.Replica{Client: client, Topic: t.name, TopicID: t.id, Partition: p, Broker: n.ID}
 	last, err := replica.Fetch(ctx, upTo)
 	if errors.Is(err, audit.ErrOutOfRange) && t.transactional { // the log may start after the last marker
 		last, err = replica.Fetch(ctx, upTo+1)

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/memnet"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/tier"
 )
 
@@ -31,14 +33,17 @@ var storySettings = []string{withRegistry, withAuthorizer, "super.users=User:ANO
 	"schema.registry.auth.listener.name=PLAINTEXT"}
 
 // runStory gives a test three nodes whose first round is only in the tier.
-func runStory(t *testing.T, test func(*testing.T, *story)) {
+func runStory(t *testing.T, test func(*testing.T, *story)) { runStoryOn(t, threeCombined, test) }
+
+func runStoryOn(t *testing.T, roles []string, test func(*testing.T, *story)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &story{cluster: newTieredCluster(t, threeCombined, storySettings...)}
+		s := &story{cluster: newTieredCluster(t, roles, storySettings...)}
 		defer s.close()
-		s.createTiered("events", 3, uploadSoon, "local.retention.ms=1000")
-		s.createTiered("state", 3, uploadSoon, "local.retention.ms=1000", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01")
+		s.createTiered("events", int16(len(roles)), uploadSoon, "local.retention.ms=1000")
+		s.createTiered("state", int16(len(roles)), uploadSoon, "local.retention.ms=1000", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01")
 		s.createTopic("plain", 1, 3)
 		s.schema = int(s.nodes[1].registry().register("s", 1))
+		s.setTopicConfigs(model.SchemasTopic, uploadSoon)
 		s.write(0)
 		s.commitOffset("g", "events", 1)
 		s.settle()
@@ -93,7 +98,7 @@ func (s *story) check() {
 	for _, n := range s.running() {
 		events := s.serves(n, "events", kgo.ReadCommitted())
 		require.Equal(s, want, events.values, "node %d", n.id)
-		require.Len(s, events.records, len(want))
+		require.Len(s, events.records, 3*len(want), "a record and two markers for each round")
 		require.Equal(s, state, s.serves(n, "state", kgo.ReadCommitted()).values, "node %d", n.id)
 	}
 	require.EqualValues(s, 1, s.committedOffset("g", "events").At)
@@ -114,15 +119,25 @@ func (s *story) backUp() *story {
 	return &story{c, s.rounds, s.schema}
 }
 
-// recoverAll runs kbroker recover on the stopped nodes, and starts them.
-func (s *story) recoverAll() {
-	s.Helper()
-	for _, n := range s.nodes {
+func (s *story) startWithoutStore() {
+	s.each(func(n *clusterNode) error {
 		o, err := n.options()
+		if n.store.SetAway(true); err == nil {
+			n.node, err = node.Start(s.Context(), o)
+		}
+		return err
+	})
+}
+
+// recoverNodes runs kbroker recover on some of the stopped nodes, and starts all.
+func (s *story) recoverNodes(ids ...int32) {
+	s.Helper()
+	for _, id := range ids {
+		o, err := s.nodes[id].options()
 		require.NoError(s, err)
 		explanation, err := mark(o)
 		require.NoError(s, err)
-		require.Contains(s, explanation, "file:///tier")
+		require.Regexp(s, "tiered storage in (file:///tier|remote.log.storage.url)", explanation)
 	}
 	s.startAll()
 	s.awaitInSync()

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
-	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/tier/holder"
 )
 
@@ -17,7 +16,7 @@ func TestCopyInADrillChangesNothingInTheStore(t *testing.T) {
 	runStory(t, func(t *testing.T, original *story) {
 		drill := original.backUp()
 		defer drill.close()
-		drill.recoverAll()
+		drill.recoverNodes(1, 2, 3)
 		drill.check()
 		drill.expectCommand(0, "health", "is a copy and only reads file:///tier")
 
@@ -52,7 +51,7 @@ func TestCopyTakesOverAndKeepsWhatItHasDeletedBefore(t *testing.T) {
 		defer successor.close()
 		original.write(1)
 		original.settle()
-		successor.recoverAll()
+		successor.recoverNodes(1, 2, 3)
 		successor.rounds = original.rounds
 		successor.check()
 		successor.expectCommand(0, "topic delete state")
@@ -158,13 +157,7 @@ func TestCopyInConflictWithTheTierLosesNeitherSide(t *testing.T) {
 				original.write(111)
 				original.settle()
 				original.close()
-				restored.each(func(n *clusterNode) error {
-					o, err := n.options()
-					if n.store.SetAway(true); err == nil {
-						n.node, err = node.Start(t.Context(), o)
-					}
-					return err
-				})
+				restored.startWithoutStore()
 				restored.write(222, 333)
 				restored.setStoreAway(false)
 				restored.awaitHealthSays("has other records than the tier")

@@ -17,22 +17,52 @@ func expectOrders(t *testing.T, m *Machine, count int) {
 	m.Await("kbroker consume orders --until end --bootstrap HOST:9092 | wc -l | xargs printf '%s records'", fmt.Sprint(count, " records"))
 }
 
+// allFeatures returns the settings of a cluster with a store of its own and a schema registry.
+func allFeatures(t *testing.T) []string {
+	return []string{
+		"remote.log.storage.system.enable=true", "remote.log.storage.url=file://" + t.TempDir(), "remote.log.manager.task.interval.ms=200",
+		"remote.log.backup.interval.ms=1000", "schema.registry.listener=HOST:8081",
+	}
+}
+
+const createArchive = "kbroker topic create archive --partitions 1 --config remote.storage.enable=true " +
+	"--config remote.upload.interval.ms=200 --config local.retention.ms=1"
+
+// archive writes a number to a tiered topic that has all lower ones, and reads them once they have left the disk.
+func archive(m *Machine, number int) {
+	m.site.t.Helper()
+	m.Run(fmt.Sprintf("echo %d | kbroker produce archive", number))
+	m.Await("kbroker tier describe archive --json", fmt.Sprintf(`"localStartOffset": %d,`, number))
+	expectArchive(m, number)
+}
+
+func expectArchive(m *Machine, count int) {
+	m.site.t.Helper()
+	require.Equal(m.site.t, m.Run(fmt.Sprint("seq ", count)), m.Run("kbroker consume archive --until end"))
+}
+
 // One cluster goes through all the page's bad days, in the page's order.
 func TestRecoveryPage(t *testing.T) {
 	long.Test(t)
 	page, site := Open(t, "operate/recovery.md"), NewSite(t)
-	kafka := site.Cluster("kafka", 3)
+	features := allFeatures(t)
+	kafka := site.Cluster("kafka", 3, features...)
 	first := kafka[0]
 	first.Run("kbroker topic create orders --partitions 3 --bootstrap HOST:9092")
 	first.Run("seq 100 | kbroker produce orders --bootstrap HOST:9092")
+	first.Run(createArchive)
+	archive(first, 1)
 
 	page.Run("Back up", kafka...)
 	first.Run("kbroker health --wait 2m --bootstrap HOST:9092 && kbroker topic delete orders --bootstrap HOST:9092")
+	archive(first, 2)
 	page.Run("Restore on the same addresses", kafka...)
 	expectOrders(t, first, 100)
 	first.Run("seq 20 | kbroker produce orders --bootstrap HOST:9092")
+	archive(first, 3)
 
-	restoreWhileTheOriginalRuns(t, page, site, kafka)
+	restoreWhileTheOriginalRuns(t, page, site.Machines("restore", 3, features...), kafka)
+	archive(first, 4)
 	expectOrders(t, first, 120)
 
 	kafka[2].Kill()
@@ -47,10 +77,14 @@ func TestRecoveryPage(t *testing.T) {
 	page.Run("A lost majority", kafka[1:]...)
 	page.Run("A lost majority", first)
 	expectOrders(t, first, 120)
+	expectArchive(first, 4)
+	page.Run("After a recovery", first)
+	archive(first, 5)
 
 	moveABroker(t, page, first)
 	damageTheOnlyVoter(t, page, site)
 	putAStrayBack(t, page, first, kafka[1], kafka[2])
+	archive(first, 6)
 }
 
 // A copy of a broker is refused while the original runs, and then takes its place.
@@ -89,9 +123,9 @@ func putAStrayBack(t *testing.T, page *Page, first, second, third *Machine) {
 	expectOrders(t, first, 50)
 }
 
-func restoreWhileTheOriginalRuns(t *testing.T, page *Page, site *Site, original []*Machine) {
+func restoreWhileTheOriginalRuns(t *testing.T, page *Page, restored, original []*Machine) {
 	const heading = "Restore on new addresses"
-	restored, settings := site.Machines("restore", 3), page.Listing(heading)
+	settings := page.Listing(heading)
 	for i, m := range restored {
 		m.Configure(strings.ReplaceAll(settings[0], "restore1", m.Name), settings[1])
 		original[i].Run("cp backup.tar.gz " + m.Dir)
@@ -116,13 +150,17 @@ func restoreWhileTheOriginalRuns(t *testing.T, page *Page, site *Site, original 
 
 	page.Run(heading, restored...)
 	expectOrders(t, m, 100)
+	expectArchive(m, 3)
+	m.Run("echo drill | kbroker produce archive && kbroker topic delete archive")
 	for _, m := range restored {
 		m.Run("systemctl stop kbroker")
 	}
 }
 
 func damageTheOnlyVoter(t *testing.T, page *Page, site *Site) {
-	only := site.Cluster("only", 1, "default.replication.factor=1", "min.insync.replicas=1")[0]
+	only := site.Cluster("only", 1, append(allFeatures(t), "default.replication.factor=1", "min.insync.replicas=1")...)[0]
+	only.Run(createArchive)
+	archive(only, 1)
 	only.Run("seq 10 | kbroker produce orders --bootstrap HOST:9092")
 	only.Run("systemctl stop kbroker")
 	segments, err := filepath.Glob(filepath.Join(only.Dir, "kbroker/data", "__cluster_metadata-0", "*.raftlog"))
@@ -136,4 +174,6 @@ func damageTheOnlyVoter(t *testing.T, page *Page, site *Site) {
 	only.Await("cat kbroker.log", "metadata log is corrupt", "kbroker recover")
 	require.Contains(t, page.Run("A damaged metadata log", only), "The metadata log here is damaged")
 	expectOrders(t, only, 10)
+	only.Await("kbroker tier take-over", "took over 1 partition")
+	expectArchive(only, 1)
 }

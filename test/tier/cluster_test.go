@@ -37,13 +37,22 @@ type cluster struct {
 
 func startCluster(t *testing.T, workspace *kafka.Workspace, store settings, nodes int) cluster {
 	t.Helper()
+	started, err := workspace.Start(t.Context(), clusterOptions(store, nodes))
+	require.NoError(t, err)
+	return useCluster(t, started)
+}
+
+func clusterOptions(store settings, nodes int) kafka.Options {
 	properties := map[string]string{
 		"remote.log.storage.system.enable": "true", "remote.log.manager.task.interval.ms": "100",
 		"log.retention.check.interval.ms": "100", "log.initial.task.delay.ms": "0",
 	}
 	maps.Copy(properties, store)
-	started, err := workspace.Start(t.Context(), kafka.Options{Nodes: nodes, Binary: *prebuilt, Config: properties})
-	require.NoError(t, err)
+	return kafka.Options{Nodes: nodes, Binary: *prebuilt, Config: properties}
+}
+
+// useCluster connects to a running cluster, and ends it with the test.
+func useCluster(t *testing.T, started *kafka.Cluster) cluster {
 	c := cluster{Cluster: started, t: t}
 	t.Cleanup(func() {
 		for _, n := range c.Nodes() {

@@ -69,6 +69,7 @@ func TestStores(t *testing.T) {
 		contract := settings{urlSetting: "file://" + t.TempDir()}
 		require.NoError(t, contract.open(t).(objectstore.Initializer).Initialize(t.Context()))
 		t.Run("contract", func(t *testing.T) { storetest.Run(t, func() objectstore.Store { return contract.open(t) }) })
+		t.Run("copies", func(t *testing.T) { runCopies(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
 		t.Run("cluster", func(t *testing.T) { runTopic(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
 		t.Run("lost objects", func(t *testing.T) { runLostObjects(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
 		t.Run("refusal", func(t *testing.T) {
@@ -79,6 +80,7 @@ func TestStores(t *testing.T) {
 		t.Parallel()
 		endpoint := startMinIO(t)
 		testBucket(t, workspace, endpoint)
+		t.Run("copies", func(t *testing.T) { runCopies(t, workspace, inBucket(endpoint, "copies")) })
 		t.Run("cluster", func(t *testing.T) { runTopic(t, workspace, withManualsLifecycle(t, endpoint)) })
 		t.Run("lost objects", func(t *testing.T) { runLostObjects(t, workspace, inBucket(endpoint, "lost")) })
 		t.Run("copied bucket", func(t *testing.T) { runCopy(t, workspace, endpoint) })

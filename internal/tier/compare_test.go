@@ -1,0 +1,67 @@
+package tier
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// The twin has the offsets and the leader epoch of the tier, but its records were written at another time.
+func TestReplicaKeepsBatchesThatTheTierDoesNotHave(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		run(t, "", func(r *rig) {
+			r.elect(Leadership{Epoch: 1})
+			r.write(1)
+			twin := r.twin("")
+			defer twin.stop()
+			r.write(2)
+			time.Sleep(time.Second)
+			twin.epoch = 1
+			twin.write(3)
+			if leads {
+				twin.elect(Leadership{Epoch: 2})
+			}
+			twin.configure("local.retention.bytes=0")
+			settle()
+			require.LessOrEqual(t, twin.log.LocalStart(), int64(2))
+			require.EqualValues(t, 6, r.stored().End)
+			require.Contains(t, twin.problem(), "has other records than the tier")
+		})
+	}
+}
+
+func TestFollowerThatRollsElsewhereDownloadsOnlyFooters(t *testing.T) {
+	run(t, "", func(r *rig) {
+		follower := r.twin("")
+		defer follower.stop()
+		r.elect(Leadership{})
+		r.write(3)
+		for range 2 {
+			for range 3 {
+				follower.append(record.Options{})
+			}
+			follower.seal()
+		}
+		follower.configure("local.retention.bytes=0")
+		settle()
+		require.EqualValues(t, 6, follower.log.LocalStart())
+		require.Equal(t, 1+len(r.stored().Objects), follower.store.Counts().Gets, "the manifest and the footers")
+	})
+}
+
+func TestCompactedBatchesAreComparedByTheirCommonRecords(t *testing.T) {
+	batch := func(codec record.Codec, value string) record.Batch {
+		b := record.NewBuilder(record.Options{Codec: codec})
+		b.Add(1, []byte("key"), []byte(value))
+		built, err := b.Finish()
+		require.NoError(t, err)
+		return built
+	}
+	decoder, own := record.NewDecoder(1<<10), batch(0, "own")
+	require.True(t, sameBatch(own, batch(record.Snappy, "own"), decoder))
+	require.True(t, sameBatch(own, record.AppendRemnant(nil, own, false), decoder))
+	require.False(t, sameBatch(own, batch(0, "new"), decoder))
+}

@@ -115,3 +115,18 @@ func TestCopyWithoutTieredTopicsMovesToAnEmptyStore(t *testing.T) {
 		s.awaitUploaded("events", 1)
 	})
 }
+
+func TestCopyLeavesTheTierAndTheOriginalKeepsIt(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		drill := original.backUp()
+		defer drill.close()
+		drill.recoverNodes(1, 2, 3)
+		drill.write(10)
+		original.write(1, 2)
+		original.settle()
+		drill.expectCommand(0, "tier leave events")
+		drill.check()
+		require.Zero(t, drill.changesOfStore())
+		original.settle()
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -53,4 +54,22 @@ func TestLeavingTheTierBelowItsLevel(t *testing.T) {
 	require.Empty(t, w.setTierConfigs("a", config.TopicTierKey, "false", "remote.log.delete.on.disable", "true"))
 	require.Greater(t, w.part("a", 0).Incarnation(2), before, "nobody knows whether it has missed a tombstone")
 	require.Nil(t, w.part("a", 0).Integrity)
+}
+
+func TestDiscardSparesTheReplicasThatMayBeComplete(t *testing.T) {
+	for _, absent := range [][]int32{{2}, {2, 1}} {
+		w := newWorldWithStore(t)
+		id := model.PartitionID{Topic: w.create("a", []int32{1, 2}).ID}
+		require.Empty(t, w.setTierConfigs("a", config.TopicTierKey, "true", minISRKey, "2"))
+		w.apply(&metadata.IntegrityRecord{ID: id, Integrity: metadata.Integrity{TierFloor: 7}})
+		for _, broker := range absent {
+			w.silence(broker)
+		}
+		before := w.part("a", 0)
+		require.Empty(t, w.setTierConfigs("a", config.LeaveKey, "discard"))
+		after := w.part("a", 0)
+		require.Equal(t, before.Incarnations, after.Incarnations)
+		require.ElementsMatch(t, absent, after.ELR)
+		require.Equal(t, []bool{true, false}, []bool{after.WentBack(2, 6), after.WentBack(2, 7)})
+	}
 }

@@ -189,12 +189,12 @@ func (p *Partition) DownloadStatus() (s DownloadStatus, leaving bool) {
 		return s, false
 	}
 	mark, _ := log.TierMark()
+	p.mu.Lock()
+	download, upkeep := p.mu.download, p.mu.upkeep.err
+	p.mu.Unlock()
 	switch t, missing := p.term.Load(), log.LocalStart() > log.LogStartOffset(); {
 	case missing:
-		p.mu.Lock()
-		s.Obstacle = p.mu.download
-		p.mu.Unlock()
-		if m == nil {
+		if s.Obstacle = download; m == nil {
 			s.Bytes = -1
 			break
 		}
@@ -205,6 +205,10 @@ func (p *Partition) DownloadStatus() (s DownloadStatus, leaving bool) {
 		s.Obstacle = errors.New("the leader has yet to compare its log with the tier")
 	case log.LogEndOffset() < mark.End:
 		s.Obstacle = fmt.Errorf("the log ends at offset %d, and the tier at %d", log.LogEndOffset(), mark.End)
+	case errors.Is(upkeep, ErrDiverged): // the tier has records that the disk lacks, although the offsets are the same
+		s.Obstacle = upkeep
+	case p.verifiedConflict() != nil:
+		s.Obstacle = p.verifiedConflict()
 	case len(log.Damage()) > 0:
 		s.Obstacle = errors.New("the log is damaged, and waits for its repair")
 	}

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -15,6 +16,8 @@ const (
 	maxManifestAge = time.Minute
 	// maxLookups bounds the objects that one round looks up before a drop.
 	maxLookups = 100
+	// maxReadAge is how long the read of an object stands in for its lookup.
+	maxReadAge = 2 * time.Second
 )
 
 // DropDamaged has the segments up to an offset dropped as soon as the tier holds them, because they are damaged and no
@@ -97,6 +100,9 @@ func (p *Partition) confirmObjects(ctx context.Context, l *loaded, below int64) 
 			p.Wake()
 			return o.Base, nil
 		}
+		if p.justRead(o.ID) {
+			continue
+		}
 		err := bucket.Exists(ctx, p.m.o.Store, p.id, o)
 		if bucket.Damaged(err) {
 			p.ReportDamage(o.ID, err)
@@ -107,6 +113,14 @@ func (p *Partition) confirmObjects(ctx context.Context, l *loaded, below int64) 
 		}
 	}
 	return below, nil
+}
+
+func (p *Partition) noteReadLocked(id manifest.ID) { p.mu.lastRead, p.mu.lastReadAt = id, time.Now() }
+
+func (p *Partition) justRead(id manifest.ID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.lastRead == id && time.Since(p.mu.lastReadAt) < maxReadAge
 }
 
 func (p *Partition) dropBelow(l *loaded, below int64) error {

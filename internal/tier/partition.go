@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -86,6 +87,9 @@ type Partition struct {
 		dropThrough int64
 		// download is why the last step of a download has failed.
 		download error
+		// lastRead is the object that a verification has read last, at lastReadAt.
+		lastRead   manifest.ID
+		lastReadAt time.Time
 	}
 }
 

@@ -76,6 +76,7 @@ func (p *Partition) verifyOne() {
 	if v.err = err; err == nil && generation == v.generation {
 		v.doneTo = max(v.doneTo, end)
 		p.Wake()
+		p.noteReadLocked(o.ID)
 	}
 }
 

@@ -40,9 +40,9 @@ func (c *cluster) playTierHistory(r *rand.Rand) {
 		case 3:
 			c.setTopicConfigs("t", "remote.storage.enable=true")
 		case 8:
-			c.expectCommand(0, "tier leave t --no-wait")
+			c.setTopicConfigs("t", "remote.log.leave=download")
 		case 11:
-			c.expectCommand(0, "tier leave t", leftTheTier)
+			c.await("the end of the tier", func() bool { return c.tierID().IsZero() })
 			c.setTopicConfigs("t", "remote.storage.enable=true")
 		}
 		next := served{values: maps.Clone(want)}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 	"github.com/kbroker/kbroker/internal/tier"
 )
@@ -290,5 +293,20 @@ func TestDownloadReplacesDamageThatIsFoundAfterIt(t *testing.T) {
 		require.NoError(t, slow.stop())
 		require.Equal(t, numbersFrom(0, 40), c.tierKeys("t", 40))
 		require.Positive(t, n.total("kbroker_damage_found_total"))
+	})
+}
+
+func TestDropDoesNotLookUpAnObjectThatWasJustRead(t *testing.T) {
+	withCompactedTier(t, 1, "cleanup.policy=delete local.retention.ms=1", func(c *cluster) {
+		var lookups atomic.Int32
+		c.nodes[2].store.SetHook(func(r memstore.Request) memstore.Fault {
+			if r.Op == objectstore.OpHead && strings.HasPrefix(r.Key, "topics/") {
+				lookups.Add(1)
+			}
+			return memstore.Fault{}
+		})
+		c.putAndWait(0, "a=1")
+		c.awaitLocalStart("t", 1, c.nodes[2])
+		require.Zero(c, lookups.Load())
 	})
 }

@@ -277,7 +277,7 @@ func TestDeleteRecordsAndRetentionReachTheStore(t *testing.T) {
 		c.await("the new start in the manifest", func() bool { return c.storedManifest("t").LogStart == 15 })
 		c.setTopicConfigs("t", "retention.bytes=1500000")
 		prefix := manifest.Prefix(c.storedManifest("t").Partition)
-		c.await("one object and the manifest", func() bool { return len(c.bucket.Keys(prefix)) == 2 })
+		c.await("one object, the manifest and the log start", func() bool { return len(c.bucket.Keys(prefix)) == 3 })
 		require.Equal(t, []int64{30, 30}, []int64{c.nodes[2].tierStatus("t").LogStart, c.nodes[3].tierStatus("t").LogStart})
 		require.Equal(t, numbersFrom(30, 47), c.tierKeys("t", 17))
 	})

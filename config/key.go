@@ -121,6 +121,12 @@ func Keys(r kmsg.ConfigResourceType) []*Key { return tableOf(r).keys }
 // LookupKey returns the key of that exact name, or nil.
 func LookupKey(r kmsg.ConfigResourceType, name string) *Key { return tableOf(r).byName[name] }
 
+// IsOwnTopicKey reports whether a config of a resource is a topic config that Apache Kafka does not have.
+func IsOwnTopicKey(r kmsg.ConfigResourceType, name string) bool {
+	k := LookupKey(r, name)
+	return r == kmsg.ConfigResourceTypeTopic && k != nil && k.Own
+}
+
 func mustParseTable(file, text string) *table {
 	t, err := parseTable(text)
 	if err != nil {

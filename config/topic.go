@@ -40,6 +40,10 @@ type Topic struct {
 	// unless it is negative.
 	HeldGroups  []string      `key:"compaction.coordination.groups"`
 	HoldTimeout time.Duration `key:"compaction.coordination.group.timeout.ms"`
+	// ResetClients are the patterns of the client ids that have to start over after missing tombstones. IgnoredReaders are those of
+	// the groups and client ids whose misses are not reported.
+	ResetClients   []string `key:"compaction.coordination.reset.clients"`
+	IgnoredReaders []string `key:"compaction.coordination.ignored.readers"`
 
 	// TimestampAfterMax and TimestampBeforeMax bound how far a producer's timestamp may lie from the broker's clock.
 	TimestampAfterMax  time.Duration `key:"message.timestamp.after.max.ms"`

@@ -55,6 +55,8 @@ func parseValidator(s string) (validator, error) {
 		return throttled{}, nil
 	case "groups":
 		return groupPatterns{}, nil
+	case "readers":
+		return readerPatterns{}, nil
 	case "voters":
 		return votersText{}, nil
 	case "servers":

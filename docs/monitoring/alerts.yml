@@ -274,7 +274,9 @@ groups:
 
       # The time left starts at delete.retention.ms. Shorten "for" if a topic has less than an hour of that.
       - alert: KbrokerGroupWillMissTombstones
-        expr: min by (job, group, topic) (kbroker_consumer_tombstone_deadline_seconds) < 12 * 3600
+        expr: |
+          min by (job, group, topic) (kbroker_consumer_tombstone_deadline_seconds) < 12 * 3600
+          unless on (job, group, topic) kbroker_consumer_missed_tombstones_partitions
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -282,11 +284,20 @@ groups:
           description: Let it catch up, or add it to the topic's compaction.coordination.groups. kbroker group describe gives the command.
 
       - alert: KbrokerGroupMissedTombstones
-        expr: sum by (job, group, topic) (kbroker_consumer_missed_tombstones_partitions) > 0
+        expr: sum by (job, group, topic) (kbroker_consumer_stale_partitions) > 0
         labels: {severity: critical}
         annotations:
-          summary: "Group {{ $labels.group }} has missed tombstones in {{ $value }} partitions of {{ $labels.topic }}."
+          summary: "Group {{ $labels.group }} has missed tombstones in {{ $value }} partitions of {{ $labels.topic }}, and has read on."
           description: It may keep keys that were deleted. Rebuild its copy of the topic; kbroker group describe gives the steps.
+
+      # Only a warning, because a tool that seeks into the topic looks the same.
+      - alert: KbrokerClientMissedTombstones
+        expr: max by (job, topic) (kbroker_compaction_stale_clients) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A client has resumed below removed tombstones of {{ $labels.topic }}."
+          description: It may keep keys that were deleted. kbroker compaction describe gives its id, its host and the remedy.
 
       - alert: KbrokerGroupHoldsTombstones
         expr: max by (job, group, topic) (kbroker_consumer_tombstone_hold_seconds) > 24 * 3600
@@ -294,7 +305,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} has held back the removal of tombstones of {{ $labels.topic }} for more than a day."
-          description: Start it before offsets.retention.minutes ends the hold, or delete its offsets if it is abandoned.
+          description: Start it, or delete its offsets if it is abandoned. They do not expire.
 
       - alert: KbrokerTombstoneRemovalBlocked
         expr: sum by (job, instance) (kbroker_compaction_waits_for_groups{reason="unreachable"}) > 0

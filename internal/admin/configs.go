@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/config"
 )
 
 // ConfigEntry is a property of a topic, a broker or another resource.
@@ -89,7 +91,7 @@ func (c *Client) Configs(ctx context.Context, q ConfigQuery) (map[string][]Confi
 			if err := refusedCode(ResourceName(q.Type, r.ResourceName), r.ErrorCode, r.ErrorMessage); err != nil {
 				return nil, err
 			}
-			found[r.ResourceName] = configEntries(r.Configs)
+			found[r.ResourceName] = configEntries(r.ResourceType, r.Configs)
 		}
 	}
 	return found, nil
@@ -120,11 +122,12 @@ func (c *Client) ConfigResources(ctx context.Context, kind kmsg.ConfigResourceTy
 	return slices.Compact(names), refusedCode("config resources", resp.ErrorCode, nil)
 }
 
-func configEntries(configs []kmsg.DescribeConfigsResponseResourceConfig) []ConfigEntry {
+// configEntries shows kbroker's own topic configs as writable. Brokers mark them read-only just to keep MirrorMaker from copying them.
+func configEntries(kind kmsg.ConfigResourceType, configs []kmsg.DescribeConfigsResponseResourceConfig) []ConfigEntry {
 	entries := make([]ConfigEntry, len(configs))
 	for i, c := range configs {
 		entries[i] = ConfigEntry{
-			Name: c.Name, Value: c.Value, Source: c.Source, ReadOnly: c.ReadOnly, Sensitive: c.IsSensitive,
+			Name: c.Name, Value: c.Value, Source: c.Source, ReadOnly: c.ReadOnly && !config.IsOwnTopicKey(kind, c.Name), Sensitive: c.IsSensitive,
 			Type: c.ConfigType, Doc: orEmpty(c.Documentation), Synonyms: []ConfigSynonym{},
 		}
 		for _, s := range c.ConfigSynonyms {

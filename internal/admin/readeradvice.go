@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// ReaderAdvice says what to do about a group's partitions of one topic that are in the same state.
+// ReaderAdvice says what to do about a group's or a client's partitions of one topic that are in the same state.
 type ReaderAdvice struct {
 	Group   string      `json:"group"`
 	Topic   string      `json:"topic"`
@@ -19,6 +19,11 @@ type ReaderAdvice struct {
 	Remedy  string      `json:"remedy"`
 	// Command carries out the last step of the remedy in a POSIX shell. It is empty if it cannot name the group.
 	Command string `json:"command,omitempty"`
+	// Acknowledge is the command that ends the report of a miss without a change to the reader.
+	Acknowledge string `json:"acknowledge,omitempty"`
+	// ClientID and Host are set instead of Group.
+	ClientID string `json:"clientId,omitempty"`
+	Host     string `json:"host,omitempty"`
 }
 
 // adviseReaders takes readers that are sorted by state, group and topic.
@@ -27,36 +32,70 @@ func adviseReaders(readers []Reader) []ReaderAdvice {
 	for len(readers) > 0 {
 		first := readers[0]
 		n := slices.IndexFunc(readers, func(r Reader) bool {
-			return r.State != first.State || r.Group != first.Group || r.Topic != first.Topic
+			return r.State != first.State || r.Group != first.Group || r.Topic != first.Topic || r.ClientID != first.ClientID || r.Host != first.Host
 		})
 		if n < 0 {
 			n = len(readers)
 		}
-		advice, readers = append(advice, adviseGroup(readers[:n])), readers[n:]
+		advice, readers = append(advice, advise(readers[:n])), readers[n:]
 	}
 	return advice
 }
 
-func adviseGroup(readers []Reader) ReaderAdvice {
+func advise(readers []Reader) ReaderAdvice {
 	var names []string
 	for _, r := range readers {
 		names = append(names, partitionName(r.Topic, r.Partition))
 	}
 	r := slices.MinFunc(readers, func(a, b Reader) int { return a.Deadline.Compare(b.Deadline.Time) })
-	a, partitions := ReaderAdvice{Group: r.Group, Topic: r.Topic, State: r.State}, AbridgePartitions(names)
+	if r.Host != "" {
+		return adviseClient(r, AbridgePartitions(names))
+	}
+	return adviseGroup(r, AbridgePartitions(names))
+}
+
+func adviseClient(r Reader, partitions string) ReaderAdvice {
+	a := ReaderAdvice{ClientID: r.ClientID, Host: r.Host, Topic: r.Topic, State: r.State,
+		Acknowledge: commandLine("compaction acknowledge", r.Topic, "--client", r.ClientID)}
+	a.Problem = fmt.Sprintf("Client %s on %s has resumed below removed tombstones in %s", r.ClientID, r.Host, partitions)
+	switch r.State {
+	case ReaderReset:
+		a.Problem += ", and was told to start over."
+		a.Remedy = "Check that it has done so, perhaps under another id or address. A GlobalKTable needs a restart of its application."
+	case ReaderPossiblyMissed:
+		a.Problem += ", probably during a read from the beginning."
+		a.Remedy = "Nothing is needed unless it has resumed from state that is older than delete.retention.ms."
+	default:
+		a.Problem += ", so it may keep keys that were deleted."
+		a.Remedy = "Discard what it has stored from the topic, and have it read the topic again. If it stores nothing, add it to " +
+			metadata.IgnoredReadersKey + "."
+	}
+	return a
+}
+
+func adviseGroup(r Reader, partitions string) ReaderAdvice {
+	a := ReaderAdvice{Group: r.Group, Topic: r.Topic, State: r.State}
+	if !r.Missed.IsZero() {
+		a.Acknowledge = commandLine("compaction acknowledge", r.Topic, "--group", r.Group)
+	}
 	forget := commandLine("group delete-offsets", r.Group, "--topic", r.Topic)
 	switch r.State {
 	case ReaderMissed:
 		a.Problem = fmt.Sprintf("Group %s has missed tombstones in %s, so it may keep keys that were deleted.", r.Group, partitions)
 		a.Remedy = "Stop its consumers, discard what they have stored from the topic, and have them read it again."
 		// A reset alone clears the record only in a log that starts at offset 0.
-		if forget != "" {
+		if forget != "" && r.Committed >= 0 {
 			a.Command = forget + " && " + commandLine("group reset", r.Group, "--topic", r.Topic, "--to-earliest", "--execute")
 		}
 	case ReaderHeld:
 		a.Problem = fmt.Sprintf("Tombstones in %s are kept until group %s has read them.", partitions, r.Group)
 		a.Remedy = "Let the group catch up. If it no longer reads the topic, delete its offsets."
-		a.Command = forget
+		if a.Command = forget; r.Committed < 0 {
+			a.Remedy, a.Command = "The group has members but no offset there. Let it commit, or stop its members.", ""
+		}
+	case ReaderPossiblyMissed, ReaderReset:
+		a.Problem = fmt.Sprintf("Tombstones in %s were removed while group %s was behind them, probably without harm.", partitions, r.Group)
+		a.Remedy = "Nothing is needed if it was reading from the beginning into an empty copy, or had read them before."
 	case ReaderAtRisk:
 		a.Problem = fmt.Sprintf("Group %s will miss tombstones in %s unless it reads them in time: they can be removed from %s on.",
 			r.Group, partitions, r.Deadline)

@@ -40,7 +40,7 @@ func TestAdviceIsGivenOnceForEachGroupAndTopic(t *testing.T) {
 	partitions := []Compaction{{Topic: "t", Partition: 1}, {Topic: "other", Partition: 1}}
 	u.Distribute(partitions)
 	require.Len(t, partitions[0].Unread.Readers, 1)
-	require.Equal(t, &UnreadTombstones{true, []Reader{}, []ReaderAdvice{}}, partitions[1].Unread)
+	require.Equal(t, &UnreadTombstones{true, []Reader{}, []ReaderAdvice{}, nil}, partitions[1].Unread)
 	(&Client{}).finishReaders(nil, errors.New("no answer")).Distribute(partitions)
 	require.False(t, partitions[1].Unread.Complete)
 }

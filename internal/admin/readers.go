@@ -13,6 +13,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -28,15 +29,22 @@ const (
 	ReaderAtRisk ReaderState = "at-risk"
 	// ReaderHeld means that their removal waits for the group without a deadline.
 	ReaderHeld ReaderState = "held"
+	// ReaderPossiblyMissed means that some were removed, but the reader has probably not seen the values that they delete.
+	ReaderPossiblyMissed ReaderState = "possibly-missed"
+	// ReaderReset means that a client was told to start over, and has not come back at the log start under the same id and host.
+	ReaderReset ReaderState = "reset"
 )
 
 func (s ReaderState) urgency() int {
-	return slices.Index([]ReaderState{ReaderHeld, ReaderAtRisk, ReaderMissed}, s)
+	return slices.Index([]ReaderState{ReaderPossiblyMissed, ReaderReset, ReaderHeld, ReaderAtRisk, ReaderMissed}, s)
 }
 
-// Reader is a group that has missed tombstones of a partition, or has yet to read some whose removal is scheduled.
+// Reader is a group or a client that has missed tombstones of a partition, or has yet to read some whose removal is scheduled.
 type Reader struct {
-	Group     string      `json:"group"`
+	Group string `json:"group"`
+	// ClientID and Host are set instead of Group.
+	ClientID  string      `json:"clientId,omitempty"`
+	Host      string      `json:"host,omitempty"`
 	Topic     string      `json:"topic"`
 	Partition int32       `json:"partition"`
 	Committed int64       `json:"committed"`
@@ -49,6 +57,10 @@ type Reader struct {
 	// Missed is when the group last missed tombstones, and MissedFrom is its offset at the first time.
 	Missed     Time  `json:"missed,omitzero"`
 	MissedFrom int64 `json:"missedFrom,omitempty"`
+	// Resumed is set if the reader has gone on after a sure miss.
+	Resumed bool `json:"resumed,omitempty"`
+	// Reset is when a client was told to start over.
+	Reset Time `json:"reset,omitzero"`
 }
 
 // UnreadTombstones lists the groups that are behind the tombstones of compacted topics, the most urgent first.
@@ -57,15 +69,25 @@ type UnreadTombstones struct {
 	Complete bool           `json:"complete"`
 	Readers  []Reader       `json:"readers"`
 	Advice   []ReaderAdvice `json:"advice"`
+	// Clients are the consumers that have fetched below removed tombstones, but not at the offset of a group.
+	Clients []Reader `json:"clients,omitempty"`
 }
 
 func unreadTombstonesOf(readers []Reader, complete bool) *UnreadTombstones {
 	readers = append([]Reader{}, readers...)
 	slices.SortFunc(readers, func(a, b Reader) int {
 		return cmp.Or(cmp.Compare(b.State.urgency(), a.State.urgency()), cmp.Compare(a.Group, b.Group),
-			cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+			cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	return &UnreadTombstones{Complete: complete, Readers: readers, Advice: adviseReaders(readers)}
+	u := &UnreadTombstones{Complete: complete, Readers: []Reader{}, Advice: adviseReaders(readers)}
+	for _, r := range readers {
+		if r.Host == "" {
+			u.Readers = append(u.Readers, r)
+		} else {
+			u.Clients = append(u.Clients, r)
+		}
+	}
+	return u
 }
 
 // Distribute gives each partition its part of the list.
@@ -74,7 +96,7 @@ func (u *UnreadTombstones) Distribute(partitions []Compaction) {
 		return
 	}
 	readers := map[model.TopicPartition][]Reader{}
-	for _, r := range u.Readers {
+	for _, r := range slices.Concat(u.Readers, u.Clients) {
 		tp := model.TopicPartition{Topic: r.Topic, Partition: r.Partition}
 		readers[tp] = append(readers[tp], r)
 	}
@@ -88,6 +110,7 @@ func (u *UnreadTombstones) Distribute(partitions []Compaction) {
 // the removal of tombstones. A failure makes the result incomplete and is reported to Warn.
 func (c *Client) UnreadInTopics(ctx context.Context, names ...string) *UnreadTombstones {
 	q := readersQuery{stateTopics: []string{model.GroupMetadataTopic, model.ShareGroupStateTopic}}
+	q.request.Clients = true
 	if len(names) > 0 {
 		topics, err := MustExist(ctx, c.Kadm, names...)
 		if err != nil {
@@ -158,15 +181,11 @@ func (c *Client) locateCoordinators(ctx context.Context, q readersQuery) (kadm.M
 func (c *Client) askCoordinator(
 	ctx context.Context, pool *peer.Pool, b kadm.BrokerDetail, req private.DescribeReadersRequest,
 ) (*private.DescribeReadersResponse, error) {
-	versions, err := c.APIVersions(ctx, c.Kgo.Broker(int(b.NodeID)))
-	if err == nil {
-		err = kerr.ErrorForCode(versions.ErrorCode)
-	}
+	level, err := c.featureLevelAt(ctx, b)
 	if err != nil {
-		return nil, noAnswer(b, err)
+		return nil, err
 	}
-	// Apache Kafka and older releases would close the connection and log an error.
-	if softwareOf(versions).Finalized[metadata.FeatureKbrokerVersion] < metadata.LevelGroupHolds {
+	if level < metadata.LevelGroupHolds {
 		return nil, fmt.Errorf("broker %d: %w", b.NodeID, errUntracked)
 	}
 	resp, err := pool.Do(ctx, brokerAddress(b), &req)
@@ -178,6 +197,19 @@ func (c *Client) askCoordinator(
 		err = fmt.Errorf("broker %d has left out the %d least urgent entries; ask about one topic or group", b.NodeID, answer.Omitted)
 	}
 	return answer, cmp.Or(refusedCode(fmt.Sprint("broker ", b.NodeID), answer.ErrorCode, nil), err)
+}
+
+// featureLevelAt returns kbroker.version. Apache Kafka and older releases would answer a private request of a higher level by
+// closing the connection and logging an error.
+func (c *Client) featureLevelAt(ctx context.Context, b kadm.BrokerDetail) (int16, error) {
+	versions, err := c.APIVersions(ctx, c.Kgo.Broker(int(b.NodeID)))
+	if err == nil {
+		err = kerr.ErrorForCode(versions.ErrorCode)
+	}
+	if err != nil {
+		return 0, noAnswer(b, err)
+	}
+	return softwareOf(versions).Finalized[metadata.FeatureKbrokerVersion], nil
 }
 
 // leaderlessCoordinators returns an error if a partition of the coordinators' topics has no leader, so that no broker answers
@@ -218,11 +250,16 @@ func readerOf(r private.Reader) Reader {
 	optional := func(millis int64) Time { return timeOf(cmp.Or(millis, -1)) }
 	out := Reader{
 		Group: r.Group, Topic: r.Topic, Partition: r.Partition, Committed: r.Offset, State: ReaderAtRisk, Held: r.Held,
-		Due: optional(r.DueMs), Deadline: optional(r.DeadlineMs), Missed: optional(r.MissedMs),
+		Due: optional(r.DueMs), Deadline: optional(r.DeadlineMs), Missed: optional(r.MissedMs), MissedFrom: r.MissedFrom,
+		ClientID: r.Client.Name, Host: r.Client.Host, Resumed: r.Grade >= reading.Skipped, Reset: optional(r.RefusedMs),
 	}
 	switch {
-	case !out.Missed.IsZero():
-		out.State, out.MissedFrom = ReaderMissed, r.MissedFrom
+	case r.MissedMs != 0 && r.Grade != reading.Possible:
+		out.State = ReaderMissed
+	case r.RefusedMs != 0:
+		out.State = ReaderReset
+	case r.MissedMs != 0 && r.DueMs == 0:
+		out.State = ReaderPossiblyMissed
 	case r.Held && out.Deadline.IsZero():
 		out.State = ReaderHeld
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/broker/registration"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/settings"
 	"github.com/kbroker/kbroker/internal/tier"
@@ -48,6 +49,8 @@ type Options struct {
 	Transactions Transactions
 	// AskGroups asks the coordinators on a broker how far groups have read. Only topics that wait for groups need it.
 	AskGroups func(ctx context.Context, broker int32, req *private.GroupHoldsRequest) ([]int64, error)
+	// Clients follows the consumers of compacted partitions. It may be nil.
+	Clients *clients.Tracker
 	// ImageChanged is called with each delta once Image shows it. It may be nil.
 	ImageChanged func(*metadata.Delta)
 	// DataLost is called when a follower has removed committed records. It must not block, and may be nil.

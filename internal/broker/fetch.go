@@ -119,6 +119,7 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 	if op.admit(r, p, res, arrival) {
 		op.readLog(r, p, res, next, first || op.req.OneBatchEach)
 		op.sendsToTier(r, p, res) // compaction may have raised the floor during the read
+		op.checkTombstones(r, p, res, arrival)
 	}
 	if op.req.ReplicaID >= 0 && res.Err == nil {
 		res.Read.LogStartOffset = r.logStartFor(op.req.ReplicaID)

@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/compaction"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/partition"
@@ -40,6 +41,8 @@ type replica struct {
 	// catchUpTo is replication.LogChange.CatchUpTo of the last change.
 	catchUpTo atomic.Int64
 	reads     readWatch
+	// consumers are the clients that read a compacted log from its start.
+	consumers clients.Partition
 	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
 	throttled atomic.Pointer[throttledSides]
 
@@ -108,6 +111,9 @@ func (r *replica) setRole(p *metadata.Partition, continuesTier bool) roleChange 
 			r.stored.HandleError(err)
 		}
 	}
+	if c.source && p.LeaderEpoch > 0 {
+		r.consumers.ExpectStrangers(time.Now().UnixMilli())
+	}
 	r.role.leader, r.role.epoch = leader, p.LeaderEpoch
 	r.role.state.Store(p)
 	if r.log() != nil {
@@ -141,6 +147,7 @@ func (r *replica) retire() {
 	err := r.notLeaderLocked()
 	r.role.Unlock()
 	r.failWaiters(err)
+	r.b.o.Clients.Forget(&r.consumers)
 }
 
 // currentLeader returns the leader that the cluster image names, model.NoLeader when there is none.

@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/internal/tier/reader"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -99,7 +100,9 @@ type FetchRequest struct {
 	NoTierWait bool
 	// Rack and Listener are those of the requester. They select the preferred read replica.
 	Rack, Listener string
-	Partitions     []FetchPartition
+	// Client is set for consumers, whose offsets are compared with the removed tombstones.
+	Client     clients.Client
+	Partitions []FetchPartition
 	// Watch belongs to the requester's fetch session, and is nil without one. Quiet counts the session's unchanged partitions. They are
 	// omitted from Partitions, but the request still waits for them.
 	Watch *Watch

@@ -20,13 +20,14 @@ import (
 
 func compactionCommand(o command.Options) *cobra.Command {
 	return command.Group("compaction",
-		"Show the progress of log compaction, and which replicas and groups delay the removal of tombstones", compactionDescribe(o))
+		"Show the progress of log compaction, and which replicas and groups delay the removal of tombstones",
+		compactionDescribe(o), compactionAcknowledge(o))
 }
 
 func compactionDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "describe [TOPIC...]", Short: "Show how far each partition is compacted, which tombstones and markers " +
-			"remain, whom they wait for, and which groups miss them",
+			"remain, whom they wait for, and which groups and clients miss them",
 		Args: command.Args(0, -1, "names of topics, or none for all"),
 	}
 	r := o.Remote(c)

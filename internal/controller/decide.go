@@ -54,6 +54,8 @@ func (v *view) decide(req kmsg.Request) (decision, error) {
 		return v.allocateProducerIDs(r), nil
 	case *private.ReleaseTombstonesRequest:
 		return v.releaseTombstones(r), nil
+	case *private.NoteReadersRequest:
+		return v.noteReaders(r), nil
 	case *private.SchemaIDsRequest:
 		return v.schemaIDs(r), nil
 	case *kmsg.AssignReplicasToDirsRequest:

@@ -60,6 +60,9 @@ func (v *view) nextRemoval(id model.PartitionID, broker int32, p *private.Tombst
 		coord.Release{Below: next.Below, LeaderEpoch: next.LeaderEpoch, Basis: v.img.ReleaseBasis(t.Name, broker)},
 		t.Partition(id.Partition).LeaderEpoch)
 	if p.Below > next.Below || p.LeaderEpoch != next.LeaderEpoch {
+		if p.ReleasedMs != next.ReleasedMs && v.img.KeepsReaderNotes() {
+			next.PreviousMs = next.ReleasedMs
+		}
 		next.ReleasedMs, next.ExposedMs = p.ReleasedMs, p.ExposedMs
 	}
 	next.Below, next.LeaderEpoch, next.Upcoming = p.Below, p.LeaderEpoch, slices.Clone(p.Upcoming)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
 )
 
 // ErrMismatch is in the chain of Apply's error when a record does not fit the image (metadata.M6).
@@ -27,6 +28,7 @@ type Builder struct {
 	brokers     []int32
 	features    []string
 	removals    []model.PartitionID
+	readerNotes []reading.Key
 	producers   bool
 	controllers bool
 	recent      recentPartitions
@@ -85,6 +87,8 @@ func (b *Builder) Apply(r Record) error {
 		err = b.removeTopic(r)
 	case *IntegrityRecord:
 		err = b.integrity(r)
+	case *ReaderNoteRecord:
+		err = b.readerNote(r)
 	case *RemovalRecord:
 		err = b.removal(r)
 	case *UntrackedRecord:
@@ -156,6 +160,8 @@ func (b *Builder) Build() (*Image, *Delta) {
 	d.Features = slices.Compact(b.features)
 	slices.SortFunc(b.removals, model.PartitionID.Compare)
 	d.Removals = slices.Compact(b.removals)
+	slices.SortFunc(b.readerNotes, reading.Key.Compare)
+	d.ReaderNotes = slices.Compact(b.readerNotes)
 	return &img, d
 }
 

@@ -11,9 +11,11 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata/scram"
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew; then read the diff")
@@ -84,6 +86,9 @@ func everyRecord() []Record {
 		&RemovalRecord{ID: model.PartitionID{Topic: id(1), Partition: 2}, Removal: Removal{Below: 3, LeaderEpoch: 4, ReleasedMs: 5,
 			ExposedMs: 6, Upcoming: []model.TombstoneRun{{End: 7, DueMs: 8}}}},
 		&UntrackedRecord{TopicID: id(1)},
+		&RemovalRecord{ID: model.PartitionID{Topic: id(1)}, Removal: Removal{Below: 3, ReleasedMs: 5, PreviousMs: 4}},
+		&ReaderNoteRecord{reading.Note{Key: reading.Key{PartitionID: model.PartitionID{Topic: model.UUID{1}, Partition: 2}, Reader: reading.Client("c", "h")},
+			Read: reading.Read{Floor: 3, BeganMs: 4, Stage: reading.Refused}, Miss: reading.Miss{Grade: reading.Stale, Offset: 5, AtMs: 7}, AcknowledgedMs: 6}},
 		&PartitionChangeRecord{TopicID: id(1), Index: 2, Leader: NoLeaderChange, LastKnownELR: []int32{}, FormerISR: former},
 		&PartitionChangeRecord{TopicID: id(1), Index: 2, Leader: NoLeaderChange, FormerISR: &FormerISR{}},
 		shrunk,

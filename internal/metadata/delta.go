@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
 )
 
 // TopicDelta tells how one topic differs between two images. A topic that was deleted and created again under its name
@@ -38,6 +39,8 @@ type Delta struct {
 	Features []string
 	// Removals lists the partitions whose Removal was written. Their topic may be gone.
 	Removals []model.PartitionID
+	// ReaderNotes lists the notes that were written. They may be gone.
+	ReaderNotes []reading.Key
 	// ProducerIDs is set when a block of producer ids was handed out.
 	ProducerIDs bool
 	// Controllers is set when the members of a dynamic quorum changed.
@@ -47,7 +50,7 @@ type Delta struct {
 // IsEmpty reports whether nothing changed.
 func (d *Delta) IsEmpty() bool {
 	return len(d.Topics) == 0 && len(d.Configs) == 0 && len(d.Brokers) == 0 && len(d.Features) == 0 && !d.ProducerIDs && !d.Controllers &&
-		len(d.Removals) == 0
+		len(d.Removals) == 0 && len(d.ReaderNotes) == 0
 }
 
 // Merge returns the change from d.Old to next.New. next must begin where d ends: d.New == next.Old.
@@ -59,6 +62,7 @@ func (d *Delta) Merge(next *Delta) *Delta {
 		Brokers:     union(d.Brokers, next.Brokers, compareInt32),
 		Features:    union(d.Features, next.Features, strings.Compare),
 		Removals:    union(d.Removals, next.Removals, model.PartitionID.Compare),
+		ReaderNotes: union(d.ReaderNotes, next.ReaderNotes, reading.Key.Compare),
 		ProducerIDs: d.ProducerIDs || next.ProducerIDs,
 		Controllers: d.Controllers || next.Controllers,
 	}
@@ -103,7 +107,7 @@ func Diff(from, to *Image) *Delta {
 	}
 	sortTopics(d.Topics)
 	d.diffRest(from, to)
-	d.Removals = changedRemovals(from, to)
+	d.Removals, d.ReaderNotes = changedRemovals(from, to), changedReaderNotes(from, to)
 	return d
 }
 

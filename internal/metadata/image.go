@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
@@ -51,6 +52,8 @@ type Image struct {
 	tierDeletions sortedMap[model.UUID, *TierDeletion]
 	// removals has the Removal of each partition, and the marks of untracked topics.
 	removals sortedMap[model.UUID, TopicRemovals]
+	// readerNotes has what is known about the readers of compacted partitions.
+	readerNotes sortedMap[reading.Key, *reading.Note]
 
 	partitions      int
 	lastIncarnation int64
@@ -68,10 +71,11 @@ func Empty() *Image {
 		byID:    newSortedMap[model.UUID, *Topic](compareUUID),
 		configs: newSortedMap[ConfigResource, map[string]string](ConfigResource.Compare),
 
-		scramUsers: newSortedMap[string, []scram.User](strings.Compare),
-		tokens:     newSortedMap[string, *DelegationToken](strings.Compare),
-		quotas:     newSortedMap[QuotaEntity, QuotaLimits](QuotaEntity.compare),
-		removals:   newSortedMap[model.UUID, TopicRemovals](compareUUID),
+		scramUsers:  newSortedMap[string, []scram.User](strings.Compare),
+		tokens:      newSortedMap[string, *DelegationToken](strings.Compare),
+		quotas:      newSortedMap[QuotaEntity, QuotaLimits](QuotaEntity.compare),
+		removals:    newSortedMap[model.UUID, TopicRemovals](compareUUID),
+		readerNotes: newSortedMap[reading.Key, *reading.Note](reading.Key.Compare),
 
 		tierDeletions: newSortedMap[model.UUID, *TierDeletion](compareUUID),
 	}
@@ -233,7 +237,7 @@ func (img *Image) Apply(records []Record) (*Image, *Delta, error) {
 func (img *Image) Records() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		_ = img.yieldCluster(yield) && img.yieldTopics(yield) && img.yieldConfigs(yield) && img.yieldACLs(yield) && img.yieldCredentials(yield) &&
-			img.yieldQuotas(yield) && img.yieldRemovals(yield) && img.yieldTiers(yield)
+			img.yieldQuotas(yield) && img.yieldRemovals(yield) && img.yieldReaderNotes(yield) && img.yieldTiers(yield)
 	}
 }
 

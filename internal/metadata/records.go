@@ -192,6 +192,10 @@ func newRecord(k recordKind) Record {
 		return &RemoveTopicRecord{}
 	case kindRemoval:
 		return &RemovalRecord{}
+	case kindLaterRemoval:
+		return &RemovalRecord{Removal: Removal{PreviousMs: -1}} // any value but 0 makes code read the field
+	case kindReaderNote:
+		return &ReaderNoteRecord{}
 	case kindUntracked:
 		return &UntrackedRecord{}
 	case kindACL:

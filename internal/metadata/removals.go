@@ -12,6 +12,8 @@ import (
 const (
 	kindRemoval   recordKind = 35
 	kindUntracked recordKind = 36
+	// kindLaterRemoval is kindRemoval with Removal.PreviousMs.
+	kindLaterRemoval recordKind = 56
 )
 
 // The configs that make the removal of tombstones wait for groups. Topics and brokers use the same names.
@@ -33,6 +35,8 @@ type Removal struct {
 	LeaderEpoch int32
 	// ReleasedMs is the Unix time at which Below last rose, or 0 if it is not known.
 	ReleasedMs int64
+	// PreviousMs is the ReleasedMs before this one, or 0. It shows a coordinator that it has not seen a release, and needs LevelReaderNotes.
+	PreviousMs int64
 	// ExposedMs is a Unix time. A group that began to read later cannot have seen a value that those tombstones delete.
 	ExposedMs int64
 	// Upcoming lists the tombstones from Below on that have a delete horizon, by ascending offset.
@@ -42,7 +46,15 @@ type Removal struct {
 // Equal reports whether two values are the same.
 func (r *Removal) Equal(o *Removal) bool {
 	return r.Below == o.Below && r.LeaderEpoch == o.LeaderEpoch && r.ReleasedMs == o.ReleasedMs &&
-		r.ExposedMs == o.ExposedMs && slices.Equal(r.Upcoming, o.Upcoming)
+		r.PreviousMs == o.PreviousMs && r.ExposedMs == o.ExposedMs && slices.Equal(r.Upcoming, o.Upcoming)
+}
+
+// CompactedBelow returns the offset after the last tombstone that the leader is known to have compacted.
+func (r *Removal) CompactedBelow() int64 {
+	if n := len(r.Upcoming); n > 0 {
+		return max(r.Below, r.Upcoming[n-1].End)
+	}
+	return r.Below
 }
 
 // RemovalRecord replaces the Removal of a partition. It needs LevelGroupHolds.
@@ -51,7 +63,12 @@ type RemovalRecord struct {
 	Removal
 }
 
-func (*RemovalRecord) kind() recordKind { return kindRemoval }
+func (r *RemovalRecord) kind() recordKind {
+	if r.PreviousMs != 0 {
+		return kindLaterRemoval
+	}
+	return kindRemoval
+}
 
 func (r *RemovalRecord) code(c *coder) {
 	const smallestRun = 2
@@ -65,6 +82,11 @@ func (r *RemovalRecord) code(c *coder) {
 		c.i64(&run.End)
 		c.i64(&run.DueMs)
 	})
+	if r.PreviousMs != 0 {
+		if c.i64(&r.PreviousMs); r.PreviousMs == 0 {
+			c.fail("the previous release has no time")
+		}
+	}
 }
 
 // UntrackedRecord marks a topic that may have lost tombstones without a RemovalRecord. Reaching LevelGroupHolds marks
@@ -96,6 +118,15 @@ func (img *Image) TracksRemovals() bool { return img.Feature(FeatureKbrokerVersi
 
 // HasRemovals reports whether any partition may have a Removal.
 func (img *Image) HasRemovals() bool { return mapLen(img.removals) > 0 }
+
+// TopicsWithRemovals iterates over the topics in which a partition has a Removal.
+func (img *Image) TopicsWithRemovals(yield func(model.UUID) bool) {
+	for id, t := range mapFrom(img.removals, nil) {
+		if len(t.partitions) > 0 && !yield(id) {
+			return
+		}
+	}
+}
 
 // Removals returns the removals of a topic.
 func (img *Image) Removals(topic model.UUID) TopicRemovals {
@@ -206,14 +237,18 @@ func changedRemovals(from, to *Image) (ids []model.PartitionID) {
 	return ids
 }
 
-// CheckHoldConfig returns an error if key is a config of group holds and the cluster cannot keep its promise.
+// CheckHoldConfig returns an error if key is a config about the readers of tombstones and the cluster cannot keep its promise.
 func (img *Image) CheckHoldConfig(key string) error {
-	const what = "Groups that hold tombstones (" + HeldGroupsKey + ")"
-	switch {
-	case key != HeldGroupsKey && key != HoldTimeoutKey:
+	what, level := "Groups that hold tombstones ("+HeldGroupsKey+")", LevelGroupHolds
+	switch key {
+	case HeldGroupsKey, HoldTimeoutKey:
+	case ResetClientsKey, IgnoredReadersKey:
+		what, level = "Lists of readers ("+key+")", LevelReaderNotes
+	default:
 		return nil
-	case img.underKRaft:
+	}
+	if img.underKRaft {
 		return fmt.Errorf("%s need kbroker's controllers, and this cluster still has Apache Kafka's: finish the takeover first", what)
 	}
-	return img.RequireLevel(LevelGroupHolds, what)
+	return img.RequireLevel(level, what)
 }

@@ -75,6 +75,7 @@ func (b *Builder) removeTopic(r *RemoveTopicRecord) error {
 	e.topic = nil
 	b.next.partitions -= len(t.Partitions)
 	b.dropRemovals(t.ID)
+	b.dropReaderNotes(t.ID)
 	b.next.byName = mapRemove(b.next.byName, b.token, t.Name) // mutant: undead-topic
 	b.next.byID = mapRemove(b.next.byID, b.token, t.ID)
 	res := ConfigResource{ResourceTopic, t.Name}

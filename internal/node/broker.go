@@ -75,6 +75,7 @@ func (n *Node) monitorBroker() {
 	}}
 	n.problems.Add(coordinators.Problems) // mutant: hide-failed-load
 	n.problems.Add(n.groups.Problems)
+	n.problems.Add(n.readers.Problems)
 	leaders := monitoring.Leaders{NodeID: id, Local: n.broker, Send: n.links.Do}
 	n.o.Registry.MustRegister(n.broker, n.shares, coordinators,
 		monitoring.Groups{Coordinator: n.groups}, monitoring.Transactions{Coordinator: n.txns},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew; then read the diff")
@@ -66,6 +67,13 @@ func examples() []message {
 		&DescribeReadersRequest{Groups: []string{"g"}, TopicIDs: [][16]byte{{1}}},
 		&DescribeReadersResponse{ErrorCode: 14, Omitted: 8, Readers: []Reader{{Group: "g", Topic: "t", Partition: 1, Offset: 2, Held: true,
 			DueMs: 3, DeadlineMs: 4, MissedMs: 5, MissedFrom: 6}}},
+		&DescribeReadersRequest{Clients: true},
+		&DescribeReadersResponse{Readers: []Reader{{Topic: "t", Grade: reading.Skipped, Client: reading.Client("c", "h"), RefusedMs: 7}}},
+		&NoteReadersRequest{Notes: []reading.Note{{Key: reading.Key{PartitionID: model.PartitionID{Topic: model.UUID{1}, Partition: 2}, Reader: reading.Client("c", "h")},
+			Read: reading.Read{Floor: 3, BeganMs: 4, Stage: reading.Refused}, Miss: reading.Miss{Grade: reading.Stale, Offset: 5, AtMs: 7}, AcknowledgedMs: 6}}},
+		&NoteReadersResponse{ErrorCode: 31, Dropped: []int32{1}},
+		&AcknowledgeMissesRequest{Topic: "t", Groups: []string{"g"}, Clients: []string{"c"}},
+		&AcknowledgeMissesResponse{ErrorCode: 29, ErrorMessage: text("no"), Acknowledged: 2},
 		&ProbeRequest{WaitMillis: 500},
 		&ProbeResponse{ErrorCode: 31, NodeID: 2},
 		&HandoverRequest{ClusterID: "c1", FromVoter: true, WantSeed: true},

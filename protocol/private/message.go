@@ -30,9 +30,11 @@ const (
 	KeyReleaseTombstones  = FirstKey + 15
 	KeyGroupHolds         = FirstKey + 16
 	KeyDescribeReaders    = FirstKey + 17
+	KeyNoteReaders        = FirstKey + 18
+	KeyAcknowledgeMisses  = FirstKey + 19
 
 	// KeysEnd is one more than the last private key.
-	KeysEnd = FirstKey + 18
+	KeysEnd = FirstKey + 20
 )
 
 // New returns an empty request for a private key, and nil for any other key.
@@ -72,6 +74,10 @@ func New(key int16) kmsg.Request {
 		return &GroupHoldsRequest{}
 	case KeyDescribeReaders:
 		return &DescribeReadersRequest{}
+	case KeyNoteReaders:
+		return &NoteReadersRequest{}
+	case KeyAcknowledgeMisses:
+		return &AcknowledgeMissesRequest{}
 	default:
 		return nil
 	}
@@ -114,6 +120,10 @@ func Name(key int16) string {
 		return "GroupHolds"
 	case KeyDescribeReaders:
 		return "DescribeReaders"
+	case KeyNoteReaders:
+		return "NoteReaders"
+	case KeyAcknowledgeMisses:
+		return "AcknowledgeMisses"
 	default:
 		return "Unknown"
 	}

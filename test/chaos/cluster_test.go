@@ -147,14 +147,19 @@ func (c *chaos) addresses() (addresses []string) {
 
 // connect returns a client that soon gives up on a silent node, and ends with the run.
 func (c *chaos) connect(opts ...kgo.Opt) (*kgo.Client, error) {
-	cl, err := load.NewClient(append([]kgo.Opt{
-		kgo.WithContext(c.ctx), kgo.SeedBrokers(c.addresses()...), kgo.DialTimeout(session), kgo.ProduceRequestTimeout(session),
-		kgo.RequestTimeoutOverhead(session), kgo.MetadataMinAge(retryPause), kgo.RetryBackoffFn(func(int) time.Duration { return retryPause }),
-	}, opts...)...)
+	cl, err := c.newClient(opts...)
 	if err == nil {
 		context.AfterFunc(c.ctx, cl.Close)
 	}
 	return cl, err
+}
+
+// newClient is connect for a client that the caller closes.
+func (c *chaos) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	return load.NewClient(append([]kgo.Opt{
+		kgo.WithContext(c.ctx), kgo.SeedBrokers(c.addresses()...), kgo.DialTimeout(session), kgo.ProduceRequestTimeout(session),
+		kgo.RequestTimeoutOverhead(session), kgo.MetadataMinAge(retryPause), kgo.RetryBackoffFn(func(int) time.Duration { return retryPause }),
+	}, opts...)...)
 }
 
 // command runs a subcommand against the cluster. An error carries its output.

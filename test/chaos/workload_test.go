@@ -41,6 +41,7 @@ func (c *chaos) startWorkloads() {
 	for name, open := range catalogs {
 		c.workers = append(c.workers, &worker{workload: &catalogWorkload{catalog: open(c), c: c, values: map[int]int64{}}, name: name})
 	}
+	c.workers = append(c.workers, &worker{workload: newReaders(c), name: "readers"})
 	for _, w := range c.workers {
 		c.working.Go(func() {
 			for ; c.ctx.Err() == nil; time.Sleep(roundPause) {

@@ -21,8 +21,8 @@ func TestHoldOutlastsFailoversAndEndsWithoutAWrite(t *testing.T) {
 	withHolds(t, 3, func(r *holdRig) {
 		r.putAndWait(0, "a=1", "b=1", "c=1")
 		r.commit("held", 3)
-		r.putAndWait(untilRemoved, "a", "c=2", "b")
-		r.requireLog("3 a, 4 c=2, 5 b")
+		r.putAndWait(untilRemoved, "a", "c=2", "b", "z=1")
+		r.requireLog("3 a, 4 c=2, 5 b, 6 z=1")
 		r.requireReaders("held holds")
 		require.Equal(r, 1, r.scrapeAll()["compaction_waits_for_groups group"])
 		require.Positive(r, r.scrapeAll()["consumer_tombstone_hold_seconds held t"])
@@ -36,15 +36,15 @@ func TestHoldOutlastsFailoversAndEndsWithoutAWrite(t *testing.T) {
 
 		r.crash(r.leader("t", 0))
 		r.crash(r.nodes[1])
-		r.requireLog("3 a, 4 c=2, 5 b")
+		r.requireLog("3 a, 4 c=2, 5 b, 6 z=1")
 		r.commit("held", 5)
-		r.requireLog("4 c=2, 5 b")
+		r.requireLog("4 c=2, 5 b, 6 z=1")
 		require.EqualValues(r, 4, r.release().SafeFrom)
 
 		r.crash(r.coordinator("held"))
-		r.requireLog("4 c=2, 5 b")
+		r.requireLog("4 c=2, 5 b, 6 z=1")
 		r.commit("held", 6)
-		r.requireLog("4 c=2")
+		r.requireLog("4 c=2, 6 z=1")
 		r.requireReaders()
 		require.EqualValues(r, -1, r.release().HeldSince)
 	})
@@ -57,12 +57,11 @@ func TestHoldEnds(t *testing.T) {
 		"its offset is deleted": func(r *holdRig) {
 			r.adm.DeleteOffsets(r.Context(), "held", kadm.TopicsSet{"t": {0: {}}})
 		},
-		"its offsets expire":    func(*holdRig) { time.Sleep(2 * time.Minute) },
 		"it is no longer named": func(r *holdRig) { r.setTopicConfigs("t", "compaction.coordination.groups=other") },
 		"the brokers' timeout passes": func(r *holdRig) {
 			r.configure(kmsg.ConfigResourceTypeBroker, "", "compaction.coordination.group.timeout.ms=30000")
 			r.requireReaders("held at risk")
-			r.requireLog("1 b=1, 2 a")
+			r.requireLog("1 b=1, 2 a, 3 z=1")
 			time.Sleep(30 * time.Second)
 			r.requireReaders("held missed from 2")
 		},
@@ -71,11 +70,11 @@ func TestHoldEnds(t *testing.T) {
 			withHolds(t, 1, func(r *holdRig) {
 				r.putAndWait(0, "a=1", "b=1")
 				r.commit("held", 2)
-				r.putAndWait(untilRemoved, "a")
-				r.requireLog("1 b=1, 2 a")
+				r.putAndWait(untilRemoved, "a", "z=1")
+				r.requireLog("1 b=1, 2 a, 3 z=1")
 				end(r)
 				time.Sleep(untilCompacted)
-				r.requireLog("1 b=1")
+				r.requireLog("1 b=1, 3 z=1")
 			}, "offsets.retention.minutes=2", "offsets.retention.check.interval.ms=10000")
 		})
 	}
@@ -117,18 +116,18 @@ func TestHoldlessGroupIsWarnedAndItsMissIsRecorded(t *testing.T) {
 
 func TestHoldWaitsForACoordinatorThatIsDown(t *testing.T) {
 	withHolds(t, 2, func(r *holdRig) {
-		r.putAndWait(0, "a=1", "b=1", "a")
+		r.putAndWait(0, "a=1", "b=1", "a", "z=1")
 		r.commit("held", 3)
 		down := r.coordinator("held")
 		require.NoError(r, down.stop())
 		r.reorder(5 - down.id)
 		time.Sleep(untilRemoved)
-		r.requireLog("1 b=1, 2 a")
+		r.requireLog("1 b=1, 2 a, 3 z=1")
 		require.Contains(r, r.release().Obstacle, "has no leader")
 		require.Equal(r, 1, r.scrapeAll()["compaction_waits_for_groups unreachable"])
 		require.NoError(r, down.start())
 		time.Sleep(untilRemoved)
-		r.requireLog("1 b=1")
+		r.requireLog("1 b=1, 3 z=1")
 		require.Empty(r, r.release().Obstacle)
 	}, "offsets.topic.replication.factor=1")
 }
@@ -151,16 +150,16 @@ func TestHoldCountsMembersOfBothProtocolsAndRewinds(t *testing.T) {
 		read("held classic")
 		r.putAndWait(0, "a")
 		read("held consumer", kgo.ServerSideBalancer())
-		r.putAndWait(untilRemoved, "b")
-		r.requireLog("2 c=1, 3 a, 4 b")
+		r.putAndWait(untilRemoved, "b", "z=1")
+		r.requireLog("2 c=1, 3 a, 4 b, 5 z=1")
 		read("held classic")
-		r.requireLog("2 c=1, 4 b")
+		r.requireLog("2 c=1, 4 b, 5 z=1")
 		r.commit("held classic", 1)
 		read("held consumer", kgo.ServerSideBalancer())
-		r.requireLog("2 c=1, 4 b")
+		r.requireLog("2 c=1, 4 b, 5 z=1")
 		r.requireReaders("held classic holds")
 		read("held classic")
-		r.requireLog("2 c=1")
+		r.requireLog("2 c=1, 5 z=1")
 		r.requireReaders()
 	})
 }
@@ -182,16 +181,16 @@ func TestHoldCountsOffsetsInTransactions(t *testing.T) {
 		}
 		end := func(p *rawProducer, commit bool, want string) {
 			time.Sleep(untilCompacted)
-			r.requireLog("1 b=1, 2 a")
+			r.requireLog("1 b=1, 2 a, 3 z=1")
 			require.NoError(r, p.end(p.epoch, commit))
 			time.Sleep(untilCompacted)
 			r.requireLog(want)
 		}
 		first := commit(2)
-		r.putAndWait(untilRemoved, "a")
-		end(first, true, "1 b=1, 2 a")
-		end(commit(3), false, "1 b=1, 2 a")
-		end(commit(3), true, "1 b=1")
+		r.putAndWait(untilRemoved, "a", "z=1")
+		end(first, true, "1 b=1, 2 a, 3 z=1")
+		end(commit(3), false, "1 b=1, 2 a, 3 z=1")
+		end(commit(3), true, "1 b=1, 3 z=1")
 	})
 }
 
@@ -214,11 +213,11 @@ func TestHoldOfAStreamsGroup(t *testing.T) {
 			require.Zero(r, resp.Topics[0].Partitions[0].ErrorCode)
 		}
 		commit(2)
-		r.putAndWait(untilRemoved, "a")
-		r.requireLog("1 b=1, 2 a")
+		r.putAndWait(untilRemoved, "a", "z=1")
+		r.requireLog("1 b=1, 2 a, 3 z=1")
 		commit(3)
 		time.Sleep(untilCompacted)
-		r.requireLog("1 b=1")
+		r.requireLog("1 b=1, 3 z=1")
 	})
 }
 
@@ -234,17 +233,17 @@ func TestHoldAndMissOfAShareGroup(t *testing.T) {
 			time.Sleep(untilCompacted)
 		}
 		read(0, 1, "0-1#1")
-		r.putAndWait(untilRemoved, "a")
-		r.requireLog("1 b=1, 2 a")
+		r.putAndWait(untilRemoved, "a", "z=1")
+		r.requireLog("1 b=1, 2 a, 3 z=1")
 		r.requireReaders("g holds")
-		read(2, 2, "2-2#1")
-		r.requireLog("1 b=1")
+		read(2, 3, "2-3#1")
+		r.requireLog("1 b=1, 3 z=1")
 
 		r.setTopicConfigs("t", "compaction.coordination.groups=")
 		r.putAndWait(untilRemoved, "b", "c=1")
-		read(4, 4, "4-4#1")
+		read(5, 5, "5-5#1")
 		r.crash(r.nodes[1])
-		r.requireReaders("g missed from 3")
+		r.requireReaders("g missed from 4")
 		r.rewind()
 		r.requireReaders()
 	})

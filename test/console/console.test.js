@@ -396,7 +396,7 @@ test('groups that hold or miss tombstones are shown with the remedy', async () =
   for (const [topic, group] of [['prices', 'search'], ['stock', markup]]) {
     await cluster.command(`produce ${topic} --key-separator =`, 'k=v\n');
     await cluster.command(`consume ${topic} --group ${group} --from-beginning --count 1`);
-    await cluster.command(`produce ${topic} --key-separator = --null gone`, 'k=gone\n');
+    await cluster.command(`produce ${topic} --key-separator = --null gone`, 'k=gone\nlast=v\n');
   }
   await visit('compaction');
   await see('Tombstones in prices-0 are kept until group search has read them');
@@ -407,6 +407,7 @@ test('groups that hold or miss tombstones are shown with the remedy', async () =
   await press(markup, 'link');
   await see(markup, 'h1');
   await see(`kbroker group reset '${markup}' --topic stock --to-earliest --execute`, 'code');
+  await see(`kbroker compaction acknowledge stock --group '${markup}'`, 'code');
   await shot('missed-tombstones');
   await visit('topic?name=prices&tab=compaction');
   await see('held', 'td[data-label=State]');

@@ -39,13 +39,14 @@ func TestDeployAndOperatePages(t *testing.T) {
 
 func checkCompaction(t *testing.T, m *Machine) {
 	const consume = "kbroker consume customers --group search --from-beginning --count 1"
-	page := Open(t, "understand/compaction.md")
+	page := Open(t, "operate/readers.md")
 	m.Run("kbroker topic create customers --config cleanup.policy=compact")
-	page.Run("Consumers that were away", m)
+	page.Run("Keep tombstones for a group", m)
+	page.Run("Readers that keep their own offsets", m)
 	m.Run("echo 7=active | kbroker produce customers --key-separator = && " + consume)
-	page.Run("When a group misses tombstones", m)
+	page.Run("When a reader misses tombstones", m)
 	require.Contains(t, m.Run(consume), "active")
-	require.Regexp(t, "WAITS FOR.*SAFE FROM", page.Run("Why a tombstone is still there", m))
+	require.Regexp(t, "WAITS FOR.*SAFE FROM", Open(t, "understand/compaction.md").Run("Why a tombstone is still there", m))
 }
 
 // All nodes are killed, and one loses most of a log.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/offsets"
@@ -152,7 +153,7 @@ func (c *Coordinator) WriteMarker(partition int32, m model.Marker, done func(err
 
 // OffsetFetch handles OffsetFetch in the form of version 9: a list of groups, with topics by name. It returns the offsets
 // at the high watermark (offsets.G7).
-func (c *Coordinator) OffsetFetch(ctx context.Context, _ identity.Caller, req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
+func (c *Coordinator) OffsetFetch(ctx context.Context, who identity.Caller, req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	resp := &kmsg.OffsetFetchResponse{Version: req.Version}
 	for _, g := range req.Groups {
 		topics, err := coordinator.Write(ctx, c.rt, c.PartitionFor(g.Group), func(s *shard, _ time.Time) (coordinator.Result, []kmsg.OffsetFetchResponseGroupTopic, error) {
@@ -162,6 +163,7 @@ func (c *Coordinator) OffsetFetch(ctx context.Context, _ identity.Caller, req *k
 		if err != nil {
 			answer.Topics, answer.ErrorCode = nil, coordinator.ErrorOf(err).Code
 		}
+		c.opts.Readers.OffsetsFetched(reading.Client(who.ClientID, who.Host), answer.Topics)
 		resp.Groups = append(resp.Groups, answer)
 	}
 	return resp

@@ -141,6 +141,7 @@ func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *sha
 		},
 	}, &c.stats)
 	s.offsets.Track(c.opts.Readers)
+	s.Tracker().CountMembers(s)
 	return s
 }
 

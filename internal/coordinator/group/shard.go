@@ -28,6 +28,9 @@ type shard struct {
 	// kinds lists all kinds of groups.
 	kinds  []kind.Groups
 	expiry coordinator.Timer
+	// memberCheck is set, and checksMembers too, while a leader waits for a group without offsets.
+	memberCheck   coordinator.Timer
+	checksMembers bool
 }
 
 func newShard(env *kind.Env, stats *counters) *shard {
@@ -36,7 +39,7 @@ func newShard(env *kind.Env, stats *counters) *shard {
 	s.streams = streams.New(env, &stats.streams)
 	s.share = share.New(env, &stats.share)
 	s.kinds = []kind.Groups{s.classic, s.consumer, s.streams, s.share}
-	s.expiry.Fire = s.expire
+	s.expiry.Fire, s.memberCheck.Fire = s.expire, s.checkMembers
 	return s
 }
 

@@ -3,13 +3,14 @@
 // cleaner/coord has the rules, and docs/internals/group-holds.md explains them.
 //
 // Each shard of the group coordinator and of the share coordinator has a Tracker. One Service on each broker answers for
-// all of them.
+// all of them. It also takes the notes of package clients to the controller, and reports them together with the groups.
 //
 // Invariants:
 //
 //	readers.D1  An answer to a leader rests on committed records of a confirmed coordinator (G4).
 //	readers.D2  A leader that was told of a slow group hears when that group moves or its shard is unloaded (G9).
-//	readers.D3  Nothing is written but the groups' own commits. While a group stands still, a miss follows from its offset and the metadata.
+//	readers.D3  No offset is written but by the groups' own commits. While a group stands still, a miss follows from its offset and the metadata.
+//	readers.D4  An offset does not expire while it holds tombstones, or before its miss is in the metadata.
 //
 // Lock order: Service.mu is a leaf lock.
 package readers

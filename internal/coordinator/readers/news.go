@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -38,9 +39,12 @@ type news struct {
 	moved map[model.PartitionID]struct{}
 	// missed are the misses to log.
 	missed map[Key]struct{}
+	skips  []skip
 }
 
-func noNews() news { return news{Topics{}, map[model.PartitionID]struct{}{}, map[Key]struct{}{}} }
+func noNews() news {
+	return news{released: Topics{}, moved: map[model.PartitionID]struct{}{}, missed: map[Key]struct{}{}}
+}
 
 func (s *Service) add(change func(*news)) {
 	s.mu.Lock()
@@ -60,6 +64,7 @@ func (s *Service) ImageChanged(d *metadata.Delta) {
 	if len(d.Configs) > 0 || slices.ContainsFunc(d.Topics, func(t metadata.TopicDelta) bool { return t.New == nil }) {
 		s.policies.Store(&policyCache{since: d.New.Offset()})
 	}
+	s.notesChanged(d)
 	for _, id := range d.Removals {
 		if old, next := d.Old.Removal(id), d.New.Removal(id); next != nil && next.Below > 0 && (old == nil || next.ReleasedMs != old.ReleasedMs) {
 			s.add(func(n *news) { n.released[id.Topic] = true })
@@ -70,6 +75,7 @@ func (s *Service) ImageChanged(d *metadata.Delta) {
 // Run works until ctx ends. It may be called once.
 func (s *Service) Run(ctx context.Context) error {
 	var untold []model.PartitionID
+	var skips []skip
 	for wait, failures := loop.Forever, 0; s.loops.Sleep(ctx, wait, s.hint) && s.loops.Sleep(ctx, linger, nil); {
 		s.mu.Lock()
 		n := s.mu.news
@@ -81,6 +87,8 @@ func (s *Service) Run(ctx context.Context) error {
 			}
 		}
 		s.logMisses(n.missed)
+		skips = s.logSkips(append(skips, n.skips...))
+		more := s.flushNotes(ctx)
 		for _, id := range untold {
 			n.moved[id] = struct{}{}
 		}
@@ -88,6 +96,9 @@ func (s *Service) Run(ctx context.Context) error {
 			wait, failures = loop.NthBackoff(failures, minRetry, maxRetry), failures+1
 		} else {
 			wait, failures = loop.Forever, 0
+		}
+		if more || len(skips) > 0 {
+			wait = clients.QuickRead
 		}
 	}
 	return nil
@@ -124,7 +135,7 @@ func (s *Service) logMisses(missed map[Key]struct{}) {
 			partitions = append(partitions, keys[0].Partition)
 		}
 		img := s.o.Image()
-		if t := img.TopicByID(first.Topic); t != nil {
+		if t := img.TopicByID(first.Topic); t != nil && !s.policy(img, t.ID).ignores(first.Group) {
 			advice := "name it in " + metadata.HeldGroupsKey + " to make compaction wait for it"
 			if s.policy(img, first.Topic).holds(first.Group) {
 				advice = "its hold does not outlast the topic's retention or " + metadata.HoldTimeoutKey

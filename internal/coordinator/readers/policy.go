@@ -6,17 +6,20 @@ import (
 
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // policy is the part of a topic's config that concerns its readers. It is zero for a topic that is not compacted.
 type policy struct {
 	compacted          bool
-	groups             []string
+	groups, ignored    []string
 	retention, timeout time.Duration
 }
 
 func (p policy) holds(group string) bool { return coord.Matches(p.groups, group) }
+
+func (p policy) ignores(reader string) bool { return reading.Matches(p.ignored, reader) }
 
 // deadline returns when a group that does not move will miss one of the tombstones, in Unix milliseconds, or 0 for never.
 func (p policy) deadline(at *Position, upcoming []coord.Run) (ms int64) {
@@ -52,7 +55,7 @@ func (s *Service) policy(img *metadata.Image, topic model.UUID) (p policy) {
 	// The broker reports a config that cannot be read.
 	cfg, err := s.o.Config().StoredTopic(img.Config(metadata.ResourceTopic, img.TopicByID(topic).Name))
 	if err == nil && cfg.CleanupCompact {
-		p = policy{compacted: true, groups: cfg.HeldGroups, retention: cfg.DeleteRetention, timeout: cfg.HoldTimeout}
+		p = policy{compacted: true, groups: cfg.HeldGroups, ignored: cfg.IgnoredReaders, retention: cfg.DeleteRetention, timeout: cfg.HoldTimeout}
 	}
 	if img.Offset() >= cache.since {
 		cache.topics.Store(topic, p)

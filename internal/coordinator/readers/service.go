@@ -1,12 +1,8 @@
 package readers
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"math"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -34,9 +31,11 @@ type Options struct {
 	// Peers sends a request to another broker.
 	Peers func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
 	// Moved tells this broker of partitions that it leads, and in which a group that it waits for has moved.
-	Moved     func([]model.PartitionID)
-	Logger    *zap.Logger
-	Scheduler loop.Scheduler
+	Moved func([]model.PartitionID)
+	// Controller sends a request to the active controller.
+	Controller func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
+	Logger     *zap.Logger
+	Scheduler  loop.Scheduler
 }
 
 // Service answers for the coordinators of one broker. It is safe for concurrent use.
@@ -47,6 +46,10 @@ type Service struct {
 	loops        loop.Group
 	hint         loop.Hint
 	missLog      *zap.Logger
+	clients      *clients.Tracker
+	lookups      lookups
+	// droppedMs is when the metadata last had no room for a report.
+	droppedMs atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -59,9 +62,12 @@ func New(o Options) *Service {
 	s := &Service{o: o, coordinators: map[string]shards{}, loops: loop.Group{Scheduler: o.Scheduler}, hint: loop.NewHint(),
 		missLog: logging.Limit(o.Logger, time.Minute, maxMissLines)}
 	s.policies.Store(&policyCache{})
-	s.mu.news = noNews()
+	s.mu.news, s.clients = noNews(), clients.NewTracker(s.hint.Wake)
 	return s
 }
+
+// Clients returns the tracker to which the broker shows its fetches.
+func (s *Service) Clients() *clients.Tracker { return s.clients }
 
 // requestTimeout bounds one GroupHolds request.
 const requestTimeout = 10 * time.Second
@@ -136,54 +142,4 @@ func partitionOf(img *metadata.Image, id model.PartitionID) *metadata.Partition 
 		return t.Partition(id.Partition)
 	}
 	return nil
-}
-
-// Describe lists the groups of this broker that have tombstones left to read or have missed some, the most urgent first.
-// With an error, the lists of all brokers together are incomplete.
-func (s *Service) Describe(ctx context.Context, req *private.DescribeReadersRequest) (out []private.Reader, incomplete error) {
-	img := s.o.Image()
-	if !img.HasRemovals() {
-		return nil, nil
-	}
-	var topics Topics
-	if len(req.TopicIDs) > 0 {
-		topics = Topics{}
-	}
-	for _, id := range req.TopicIDs {
-		topics[id] = true
-	}
-	groups := slices.Sorted(slices.Values(req.Groups))
-	for _, name := range coordinatorTopics {
-		found, err := s.coordinators[name].list(ctx, func(t *Tracker) []private.Reader { return t.describe(topics, groups) })
-		if err == nil && lacksCoordinator(img.Topic(name), groups) {
-			err = kerr.CoordinatorNotAvailable
-		}
-		out, incomplete = append(out, slices.Concat(found...)...), cmp.Or(incomplete, err)
-	}
-	slices.SortFunc(out, func(a, b private.Reader) int {
-		return cmp.Or(cmp.Compare(urgency(&a), urgency(&b)), strings.Compare(a.Group, b.Group), strings.Compare(a.Topic, b.Topic),
-			cmp.Compare(a.Partition, b.Partition))
-	})
-	return out, incomplete
-}
-
-// lacksCoordinator reports whether a partition of an internal topic that may have one of the groups has no leader.
-func lacksCoordinator(t *metadata.Topic, groups []string) bool {
-	if t == nil || len(t.Partitions) == 0 {
-		return false
-	}
-	if t.Name == model.GroupMetadataTopic && len(groups) > 0 {
-		return slices.ContainsFunc(groups, func(g string) bool {
-			return t.Partitions[coordinator.PartitionFor(g, int32(len(t.Partitions)))].Leader < 0
-		})
-	}
-	return slices.ContainsFunc(t.Partitions, func(p *metadata.Partition) bool { return p.Leader < 0 })
-}
-
-// urgency puts misses first, and then the earliest deadlines and the longest holds.
-func urgency(r *private.Reader) int64 {
-	if r.MissedMs != 0 {
-		return math.MinInt64
-	}
-	return cmp.Or(r.DeadlineMs, r.DueMs)
 }

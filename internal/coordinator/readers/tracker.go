@@ -2,11 +2,11 @@ package readers
 
 import (
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -26,6 +26,33 @@ type Position struct {
 	Reading coord.Reading
 	// Pending is set if the offset belongs to an open transaction.
 	Pending bool
+}
+
+func (k Key) noteKey() reading.Key {
+	return reading.Key{PartitionID: k.PartitionID, Reader: reading.Reader{Name: k.Group}}
+}
+
+// miss grades what the group has missed.
+func (p *Position) miss() reading.Miss {
+	m := reading.Miss{Grade: reading.Dormant, Offset: p.Reading.MissedFrom, AtMs: p.Reading.MissedMs}
+	switch {
+	case m.AtMs == 0:
+		m.Grade = reading.None
+	case p.Offset > m.Offset:
+		m.Grade = reading.Stale
+	}
+	return m
+}
+
+// compare returns a group's Reading after a release, without the misses that an operator has acknowledged.
+func compare(img *metadata.Image, p *Position, removal *metadata.Removal) coord.Reading {
+	forgive := func(r coord.Reading) coord.Reading {
+		if r.MissedMs != 0 && r.MissedMs <= img.ReaderNote(p.noteKey()).AcknowledgedMs {
+			r.MissedMs, r.MissedFrom = 0, 0
+		}
+		return r
+	}
+	return forgive(rules.Judge(forgive(p.Reading), p.Offset, removed(removal)))
 }
 
 // Topics is a set of topics. Nil stands for all.
@@ -48,6 +75,9 @@ type Tracker struct {
 	store   Store
 	// watched has the partitions whose leaders wait for a group, by group.
 	watched map[string]map[model.PartitionID]struct{}
+	// members is nil for share groups. watchedBeginners are the watched groups that have no offset.
+	members          Members
+	watchedBeginners map[Key]struct{}
 	// recent is the last policy that was looked up, because a commit has the partitions of a topic in a row.
 	recent struct {
 		cache       *policyCache
@@ -62,7 +92,7 @@ func (s *Service) NewTracker(store Store) *Tracker {
 	if s == nil {
 		return nil
 	}
-	return &Tracker{service: s, store: store, watched: map[string]map[model.PartitionID]struct{}{}}
+	return &Tracker{service: s, store: store, watched: map[string]map[model.PartitionID]struct{}{}, watchedBeginners: map[Key]struct{}{}}
 }
 
 // Loaded must be called after the shard's log was replayed. It finds the misses from the time without a coordinator.
@@ -111,7 +141,7 @@ func (t *Tracker) Commit(img *metadata.Image, removal *metadata.Removal, from *P
 		deadline := t.policy(img, from.Topic).deadline(from, removal.Upcoming)
 		c.Late = deadline != 0 && deadline <= c.NowMs
 	}
-	next := rules.Committed(from.Reading, c, removed(removal))
+	next := rules.Committed(compare(img, from, removal), c, removed(removal))
 	if to >= removal.Below && len(coord.Above(removal.Upcoming, to)) == 0 {
 		next.BeganMs = 0 // the tombstones ahead are not compacted yet, so the group is no newcomer to any of them
 	}
@@ -147,7 +177,7 @@ func (t *Tracker) judged(img *metadata.Image, topics Topics, visit func(Position
 		if removal == nil || p.Pending || p.Offset < 0 {
 			continue
 		}
-		if next := rules.Judge(p.Reading, p.Offset, removed(removal)); next != p.Reading {
+		if next := compare(img, &p, removal); next != p.Reading {
 			t.noteMiss(&p, next)
 			t.store.Remember(img, p.Key, next)
 			p.Reading = next
@@ -165,13 +195,15 @@ func (t *Tracker) describe(topics Topics, groups []string) (out []private.Reader
 	img := t.service.o.Image()
 	t.judged(img, topics, func(p Position, removal *metadata.Removal) {
 		due, unread := coord.FirstDue(removal.Upcoming, p.Offset)
-		if _, wanted := slices.BinarySearch(groups, p.Group); !wanted && len(groups) > 0 || !unread && p.Reading.MissedMs == 0 {
+		if !isSelected(groups, p.Group) || !unread && p.Reading.MissedMs == 0 {
 			return
 		}
 		policy := t.service.policy(img, p.Topic)
 		r := private.Reader{Group: p.Group, Topic: img.TopicByID(p.Topic).Name, Partition: p.Partition, Offset: p.Offset,
-			Held: policy.holds(p.Group), DeadlineMs: policy.deadline(&p, removal.Upcoming),
-			MissedMs: p.Reading.MissedMs, MissedFrom: p.Reading.MissedFrom}
+			Held: policy.holds(p.Group)}
+		if miss := p.miss(); !policy.ignores(p.Group) {
+			r.DeadlineMs, r.Grade, r.MissedMs, r.MissedFrom = policy.deadline(&p, removal.Upcoming), miss.Grade, miss.AtMs, miss.Offset
+		}
 		if r.Held || r.DeadlineMs != 0 {
 			r.DueMs = due
 		}
@@ -196,14 +228,26 @@ type holder struct {
 
 // answer finds the partitions in which a group needs some of those tombstones, and watches the slowest such group.
 func (t *Tracker) answer(img *metadata.Image, topics Topics, questions map[model.PartitionID]question) map[model.PartitionID]holder {
-	slowest := map[model.PartitionID]holder{}
-	for p := range t.store.Positions(img, topics) {
-		q, at := questions[p.PartitionID], rules.Position(p.Offset, p.Pending)
-		if at >= q.below || !coord.Matches(q.groups, p.Group) {
-			continue
+	slowest, held := holders{}, map[model.UUID][]string{}
+	count := func(k Key, at int64) {
+		q := questions[k.PartitionID]
+		if at >= q.below || !coord.Matches(q.groups, k.Group) {
+			return
 		}
-		if h, ok := slowest[p.PartitionID]; !ok || at < h.offset || at == h.offset && p.Group < h.group {
-			slowest[p.PartitionID] = holder{p.Group, at}
+		if h, ok := slowest[k.PartitionID]; !ok || at < h.offset || at == h.offset && k.Group < h.group {
+			slowest[k.PartitionID] = holder{k.Group, at}
+		}
+	}
+	for p := range t.store.Positions(img, topics) {
+		count(p.Key, rules.Position(p.Offset, p.Pending))
+	}
+	for id, q := range questions {
+		held[id.Topic] = q.groups
+	}
+	for _, k := range t.beginners(img, held) {
+		if count(k, 0); slowest[k.PartitionID].group == k.Group {
+			t.watchedBeginners[k] = struct{}{}
+			t.members.WatchMembers(time.Now())
 		}
 	}
 	for id, h := range slowest {

@@ -1,9 +1,9 @@
 package dataplane
 
 import (
-	"context"
 	"time"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
@@ -11,13 +11,12 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/readers"
 	"github.com/kbroker/kbroker/internal/coordinator/share"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/txncoord"
 )
 
 // Options configures a Plane. All fields are required.
 type Options struct {
-	// Broker configures the broker; New sets its Transactions, AskGroups and ImageChanged. The coordinators share its Scheduler, and
+	// Broker configures the broker; New sets its Transactions, AskGroups, Clients and ImageChanged. The coordinators share its Scheduler, and
 	// each component gets a named child of its Logger.
 	Broker broker.Options
 	// Image returns the node's newest metadata, which the broker may not have applied yet.
@@ -47,14 +46,13 @@ func New(o Options) (p *Plane, err error) {
 		p.Groups.ImageChanged(d)
 		p.Readers.ImageChanged(d)
 	}
-	b.AskGroups = func(ctx context.Context, broker int32, req *private.GroupHoldsRequest) ([]int64, error) {
-		return p.Readers.Send(ctx, broker, req)
-	}
+	p.Readers = readers.New(readers.Options{NodeID: b.NodeID, Peers: o.Peers.Do, Controller: b.Controller.Forward,
+		Config: func() *config.Config { return p.Broker.Config() }, Image: func() *metadata.Image { return p.Broker.Image() },
+		Moved: func(ids []model.PartitionID) { p.Broker.GroupsMoved(ids) }, Logger: log.Named("groups"), Scheduler: b.Scheduler})
+	b.AskGroups, b.Clients = p.Readers.Send, p.Readers.Clients()
 	if p.Broker, err = broker.New(b); err != nil {
 		return p, err
 	}
-	p.Readers = readers.New(readers.Options{NodeID: b.NodeID, Config: p.Broker.Config, Image: p.Broker.Image, Peers: o.Peers.Do,
-		Moved: p.Broker.GroupsMoved, Logger: log.Named("groups"), Scheduler: b.Scheduler})
 	shares, err := p.connectShares(o)
 	if err != nil {
 		return p, err

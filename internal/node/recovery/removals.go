@@ -3,6 +3,7 @@ package recovery
 import (
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -31,4 +32,12 @@ func (s *seeder) untrackedRecords() (records []metadata.Record) {
 		records = append(records, &metadata.UntrackedRecord{TopicID: s.adopted[name].TopicID})
 	}
 	return records
+}
+
+// carryReaderNote keeps a reader's miss. It forgets where a client began, because the surviving logs may be shorter.
+func (s *seeder) carryReaderNote(r *metadata.ReaderNoteRecord) metadata.Record {
+	if r.Read = (reading.Read{}); r.IsEmpty() || s.isReplaced(s.Old.TopicByID(r.Topic).Name) {
+		return nil
+	}
+	return r
 }

@@ -132,6 +132,8 @@ func (s *seeder) carryOver(record metadata.Record) metadata.Record {
 		if r.Resource.Type == metadata.ResourceTopic && s.isReplaced(r.Resource.Name) {
 			return nil
 		}
+	case *metadata.ReaderNoteRecord:
+		return s.carryReaderNote(r)
 	case *metadata.RemovalRecord:
 		return s.carryRemoval(r)
 	case *metadata.TopicTierRecord:

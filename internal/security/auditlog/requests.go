@@ -64,6 +64,14 @@ func (l *Log) RecordRequest(caller identity.Caller, forwarded bool, req kmsg.Req
 	describers[kmsg.Key(req.Key())](c, req, resp)
 }
 
+// RecordTopicChange is RecordRequest for a request that Apache Kafka does not have. code and message are its response's.
+func (l *Log) RecordTopicChange(caller identity.Caller, action, topic string, details Details, code int16, message *string) {
+	if l.Enabled(Change) {
+		c := &changes{log: l, event: Event{Kind: Change, Action: action, Caller: caller}}
+		c.add("topic", topic, details, result{code, message})
+	}
+}
+
 // kafkaSpelling turns kmsg's names of APIs into Kafka's.
 var kafkaSpelling = strings.NewReplacer("ACL", "Acl", "ID", "Id", "SCRAM", "Scram", "PartitionAssignments", "PartitionReassignments")
 

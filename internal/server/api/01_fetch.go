@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/internal/server/fetchsession"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -28,6 +29,7 @@ func fetchAPI() API {
 		},
 		Deviations: []string{
 			"A fetch session expires after five minutes without a request, also while the cache has room. Its client then opens a new one.",
+			"A client in the topic's compaction.coordination.reset.clients gets OFFSET_OUT_OF_RANGE if it resumes below removed tombstones.",
 		},
 		serve: (*Service).fetch,
 	}
@@ -82,6 +84,9 @@ func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 		MinBytes: min(q.MinBytes, maxBytes), MaxBytes: maxBytes,
 		ReadCommitted: q.IsolationLevel == readCommitted, AnyReplica: replica < 0 && q.Version >= 11, Rack: q.Rack,
 		Listener: r.Peer.Listener, Partitions: fc.Parts, Watch: fc.Watch, Quiet: fc.Quiet,
+	}
+	if replica == -1 {
+		req.Client = clients.Client{ID: r.Caller().ClientID, Host: r.Peer.Host, Port: r.Peer.Port}
 	}
 	if q.Version < fetchMin {
 		reply(s.fetchLegacy(ctx, r, fc, req))

@@ -23,6 +23,8 @@ func describeConfigsAPI() API {
 		Since: []string{"v1 sources and synonyms (KIP-226)", "v3 types and documentation (KIP-569)"},
 		Deviations: []string{
 			"Version 0 is served although Apache Kafka 4 has dropped it.",
+			"Topic configs that Apache Kafka does not have are listed only if the topic sets them. They are marked read-only, so that " +
+				"MirrorMaker does not copy them, but they can be altered.",
 			"The loggers (resource type BROKER_LOGGER) are kbroker's own and the best-known ones of Apache Kafka.",
 		},
 		serve: answer((*Service).describeConfigs),
@@ -58,6 +60,8 @@ func (s *Service) describeResource(r *Request, q *kmsg.DescribeConfigsRequest, q
 	}
 	for _, e := range entries {
 		if len(qr.ConfigNames) == 0 || slices.Contains(qr.ConfigNames, e.Name) {
+			// MirrorMaker copies every topic config that is neither read-only nor sensitive, and Apache Kafka refuses unknown ones.
+			e.ReadOnly = e.ReadOnly || config.IsOwnTopicKey(qr.ResourceType, e.Name)
 			rr.Configs = append(rr.Configs, describedConfig(&e, q))
 		}
 	}

@@ -30,9 +30,10 @@ var notAudited = map[string]string{
 		"OffsetCommit JoinGroup SyncGroup Heartbeat LeaveGroup ConsumerGroupHeartbeat ShareGroupHeartbeat " +
 		"ShareFetch ShareAcknowledge PushTelemetry",
 	"the routine between nodes": "WriteTxnMarkers AlterPartition BrokerHeartbeat AllocateProducerIDs AssignReplicasToDirs UpdateRaftVoter " +
-		"GroupHolds ReleaseTombstones " +
+		"GroupHolds NoteReaders ReleaseTombstones " +
 		"InitializeShareGroupState WriteShareGroupState DeleteShareGroupState RaftMessages FetchMetadata Probe OffsetExchange Recovery Handover",
-	"only verifies files": "Scrub Tier",
+	"its handler records it": "AcknowledgeMisses",
+	"only verifies files":    "Scrub Tier",
 }
 
 type auditBuffer struct{ bytes.Buffer }

@@ -15,7 +15,7 @@ const (
 	maxReaderNameBytes = 2 << 20
 )
 
-// DescribeReaders (private) lists the groups that will miss tombstones, have missed some, or hold them.
+// DescribeReaders (private) lists the groups and clients that will miss tombstones, have missed some, or hold them.
 func describeReadersAPI() API {
 	return API{Key: private.KeyDescribeReaders, At: AtBrokers, serve: answer((*Service).describeReaders)}
 }
@@ -24,15 +24,22 @@ func (s *Service) describeReaders(ctx context.Context, r *Request, q *private.De
 	found, err := s.Readers.Describe(ctx, q)
 	resp, nameBytes := &private.DescribeReadersResponse{ErrorCode: protocol.CodeOf(err)}, 0
 	for _, g := range found {
-		if !s.mayQuietly(r, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, g.Group) ||
-			!s.mayQuietly(r, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, g.Topic) {
+		if !s.maySeeReader(r, &g) {
 			continue
 		}
-		if nameBytes += len(g.Group) + len(g.Topic); len(resp.Readers) < maxReaders && nameBytes <= maxReaderNameBytes {
+		if nameBytes += len(g.Who().Name) + len(g.Topic); len(resp.Readers) < maxReaders && nameBytes <= maxReaderNameBytes {
 			resp.Readers = append(resp.Readers, g)
 		} else {
 			resp.Omitted++
 		}
 	}
 	return resp
+}
+
+// maySeeReader asks for DESCRIBE on the cluster before it shows a client, whose address no right on a topic reveals.
+func (s *Service) maySeeReader(r *Request, g *private.Reader) bool {
+	if g.Client.IsClient() {
+		return s.mayClusterQuietly(r, kmsg.ACLOperationDescribe) && s.maySeeTopic(r, g.Topic)
+	}
+	return s.mayQuietly(r, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, g.Group) && s.maySeeTopic(r, g.Topic)
 }

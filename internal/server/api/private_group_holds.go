@@ -15,6 +15,7 @@ import (
 type Readers interface {
 	GroupHolds(ctx context.Context, req *private.GroupHoldsRequest) *private.GroupHoldsResponse
 	Describe(ctx context.Context, req *private.DescribeReadersRequest) ([]private.Reader, error)
+	Acknowledge(ctx context.Context, topic string, selected func(*private.Reader) bool) (int, error)
 }
 
 // GroupHolds (private) lets the leaders of compacted partitions ask coordinators which tombstones their groups need.
@@ -47,7 +48,7 @@ func (s *Service) releaseTombstones(ctx context.Context, r *Request, _ *private.
 func (s *Service) checkHoldConfig(key string, value *string) (err error) {
 	if img := s.Cluster.Image(); !img.Policy().FeatureLevels {
 		err = img.CheckHoldConfig(key)
-	} else if key == metadata.HeldGroupsKey && value != nil {
+	} else if value != nil && (key == metadata.HeldGroupsKey || key == metadata.ResetClientsKey || key == metadata.IgnoredReadersKey) {
 		_, err = s.Cluster.Config().StoredTopic(map[string]string{key: *value})
 	}
 	if err != nil {

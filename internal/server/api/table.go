@@ -120,6 +120,8 @@ func laterAPIs() []API {
 		describeCompactionAPI(),
 		groupHoldsAPI(),
 		releaseTombstonesAPI(),
+		noteReadersAPI(),
+		acknowledgeMissesAPI(),
 		describeReadersAPI(),
 		recoveryAPI(),
 		scrubAPI(),

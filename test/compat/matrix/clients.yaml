@@ -321,6 +321,16 @@
     group.streams.max.session.timeout.ms: "600000"
   cases: 4
 
+- name: streams-state
+  about: Kafka Streams 4.4.0 with a state directory that has missed a tombstone
+  runner: streams state
+  config:
+    compaction.coordination.reset.clients: named-*-restore-consumer,named-*-global-consumer
+    log.cleaner.backoff.ms: "200"
+    log.cleaner.max.compaction.lag.ms: "500"
+    log.cleaner.delete.retention.ms: "1000"
+  cases: 3
+
 - name: kafka-scripts
   about: kbroker's stand-ins for Kafka's scripts, compared with the tools of 4.4.0
   runner: scripts

@@ -141,6 +141,8 @@ func details(clients []client, r results) []byte {
 			onKafka = "does not serve its [request versions](old-clients.md)"
 		} else if c.needsRegistry() {
 			onKafka = "has no schema registry"
+		} else if c.Config["compaction.coordination.reset.clients"] != "" {
+			onKafka = "does not reset readers"
 		}
 		fmt.Fprintf(&b, "| %s | %d | %d | %s | %s |\n", c.About, max(1, c.Nodes), c.Cases, onKafka, cell(r[c.Name], "kbroker", c.later()))
 	}

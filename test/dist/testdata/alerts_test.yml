@@ -354,6 +354,8 @@ tests:
       - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="bad",group="g",topic="t",instance="b"}', values: 86400-60x90}
       - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="good",group="slow",topic="t"}', values: 86400-60x90}
       - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="good",group="back",topic="t"}', values: 45000-60x70 stale}
+      - {series: 'kbroker_consumer_missed_tombstones_partitions{job="good",group="abandoned",topic="t"}', values: 1x90}
+      - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="good",group="abandoned",topic="t"}', values: 1x90}
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="KbrokerGroupWillMissTombstones", alertstate="firing"})
         eval_time: 75m
@@ -362,10 +364,21 @@ tests:
   - name: KbrokerGroupMissedTombstones
     interval: 1m
     input_series:
-      - {series: 'kbroker_consumer_missed_tombstones_partitions{job="bad",group="g",topic="t"}', values: _x73 1x17}
-      - {series: 'kbroker_consumer_missed_tombstones_partitions{job="good",group="rebuilt",topic="t"}', values: 1x70 stale}
+      - {series: 'kbroker_consumer_stale_partitions{job="bad",group="g",topic="t"}', values: _x73 1x17}
+      - {series: 'kbroker_consumer_stale_partitions{job="good",group="rebuilt",topic="t"}', values: 1x70 stale}
+      - {series: 'kbroker_consumer_missed_tombstones_partitions{job="good",group="abandoned",topic="t"}', values: 1x90}
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="KbrokerGroupMissedTombstones", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
+  - name: KbrokerClientMissedTombstones
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_compaction_stale_clients{job="bad",topic="t"}', values: _x70 1x20}
+      - {series: 'kbroker_compaction_stale_clients{job="good",topic="t"}', values: 1x70 stale}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerClientMissedTombstones", alertstate="firing"})
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
 

@@ -57,7 +57,7 @@ func (s *Store) Expired(now time.Time, id string, g kind.Group) (records []coord
 	var keys []Key
 	all = true
 	for e := range s.Entries(id) {
-		if e.expired(nowMs, startMs, retentionMs) && !g.Subscribes(e.Topic) && !s.isPending(e.Key) {
+		if e.expired(nowMs, startMs, retentionMs) && !g.Subscribes(e.Topic) && !s.isPending(e.Key) && s.mayExpire(e) {
 			keys = append(keys, e.Key)
 		} else {
 			all = false

@@ -89,3 +89,20 @@ func (s *Store) left(k Key, v *Value) {
 	}
 	s.tracker.Moved(positionOf(k, id, nil).Key)
 }
+
+// Uncommitted lists the partitions of a topic for which a group has no offset. A pending one may still be aborted.
+func (s *Store) Uncommitted(group string, topic *metadata.Topic) (partitions []int32) {
+	for i := range int32(len(topic.Partitions)) {
+		if k := (Key{group, topic.Name, i}); positionOf(k, topic.ID, s.newest(k)).Offset < 0 {
+			partitions = append(partitions, i)
+		}
+	}
+	return partitions
+}
+
+// mayExpire reports whether the tombstones of a compacted topic can do without an offset.
+func (s *Store) mayExpire(e Entry) bool {
+	img := s.env.Image()
+	t := img.Topic(e.Topic)
+	return t == nil || s.tracker.MayExpire(img, positionOf(e.Key, t.ID, e.Value))
+}

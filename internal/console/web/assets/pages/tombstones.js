@@ -1,32 +1,47 @@
-// The groups that have missed tombstones or have yet to read some. The pages of compaction, of a topic and of a group show them.
+// The readers that have missed tombstones or have yet to read some. The pages of compaction, of a topic and of a group show them.
 import { h } from '../dom.js';
 import { ago, exact, muted, plural } from '../format.js';
 import { number, table, text, wide } from '../table.js';
 import { badge, link, notice, partitionLink, section } from '../widgets.js';
 
-const tones = { missed: 'bad', 'at-risk': 'warn', held: 'plain' };
+const tones = { missed: 'bad', 'at-risk': 'warn', held: 'plain', reset: 'plain', 'possibly-missed': 'plain' };
 const maxAdvice = 3;
 
 function removal(r, now) {
   if (r.state === 'held') return muted('when the group has read them');
-  if (!r.missed && Date.parse(r.deadline) <= now) return 'at any moment';
-  return ago(r.missed ?? r.deadline, now);
+  if (r.state !== 'at-risk') return ago(r.missed, now);
+  if (Date.parse(r.deadline) <= now) return 'at any moment';
+  return ago(r.deadline, now);
 }
+
+const placeAndState = [
+  wide(text('Partition', (r) => `${r.topic}-${r.partition}`, (_, r) => partitionLink(r))),
+  text('State', 'state', (state) => badge(tones[state], state.replace('-', ' '))),
+];
+
+/** @param {number} now */
+const clientColumns = (now) => [
+  wide(text('Client', 'clientId')),
+  text('Host', 'host'),
+  ...placeAndState,
+  text('Resumed', (r) => r.reset ?? r.missed, (at) => ago(at, now)),
+];
 
 const columns = (now) => [
   wide(text('Group', 'group', (name) => link('group', { name }, name))),
-  wide(text('Partition', (r) => `${r.topic}-${r.partition}`, (_, r) => partitionLink(r))),
-  text('State', 'state', (state) => badge(tones[state], state.replace('-', ' '))),
+  ...placeAndState,
   text('Removal', (r) => r.missed ?? r.deadline, (_, r) => removal(r, now)),
   number('Committed', 'committed', exact),
 ];
 
-const adviceNotice = (a) => notice(tones[a.state], h('strong', a.problem), h('p', a.remedy), a.command && h('p', h('code', a.command)));
+const adviceNotice = (a) => notice(tones[a.state], h('strong', a.problem), h('p', a.remedy), a.command && h('p', h('code', a.command)),
+  a.acknowledge && h('p', 'To end the report: ', h('code', a.acknowledge)));
 
 /** Shows the entries that include selects. unread is absent in a cluster that does not track the removal of tombstones. */
 export function unreadSection(unread, now, include = () => true) {
   if (!unread) return null;
   const advice = unread.advice.filter(include);
+  const clients = (unread.clients ?? []).filter(include);
   const empty = unread.complete ? 'No group has missed a tombstone or is about to.' : 'Unknown.';
   return section('Unread tombstones',
     h('div',
@@ -34,5 +49,6 @@ export function unreadSection(unread, now, include = () => true) {
       advice.slice(0, maxAdvice).map(adviceNotice),
       advice.length > maxAdvice && notice('plain', `The table has ${plural(advice.length - maxAdvice, 'more case')}. `,
         h('code', 'kbroker compaction describe'), ' gives the remedy for each.')),
-    table('readers', columns(now), unread.readers.filter(include), { empty, pageRows: 10 }));
+    table('readers', columns(now), unread.readers.filter(include), { empty, pageRows: 10 }),
+    clients.length > 0 && table('clients', clientColumns(now), clients, { pageRows: 10 }));
 }

@@ -1,0 +1,39 @@
+package broker
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
+)
+
+// checkTombstones compares a consumer's offset with the tombstones that were released for removal, and takes the records back
+// if the consumer has to start over. It follows the read, so that it knows of every removal that the read has met.
+func (op *fetchOp) checkTombstones(r *replica, p *FetchPartition, res *FetchedPartition, arrival bool) {
+	if op.req.Client.Host == "" || res.Err != nil || op.b.o.Clients == nil {
+		return
+	}
+	log := r.log()
+	cfg := log.Config()
+	if !cfg.CleanupCompact {
+		return
+	}
+	img, id := op.b.newest.Load(), model.PartitionID{Topic: r.stored.TopicID(), Partition: p.Partition}
+	removal := img.Removal(id)
+	if removal == nil || removal.LeaderEpoch == model.NoEpoch || p.Offset >= removal.CompactedBelow() && !r.consumers.IsWatching() {
+		return
+	}
+	_, epochEnd := log.EpochEnd(removal.LeaderEpoch)
+	verdict := op.b.o.Clients.Judge(&r.consumers, &clients.Fetch{Client: op.req.Client, Partition: id, Offset: p.Offset, Arrival: arrival,
+		LogStart: res.Read.LogStartOffset, EpochEnd: epochEnd, Image: img, Config: cfg, NowMs: time.Now().UnixMilli()})
+	if verdict == clients.Serve {
+		return
+	}
+	res.Read.Release()
+	if res.Read = r.emptyRead(); verdict == clients.Refuse {
+		res.Err = fmt.Errorf("fetch %s at %d: tombstones below %d were removed: %w", r.tp, p.Offset, removal.Below, kerr.OffsetOutOfRange)
+	}
+}

@@ -1,0 +1,214 @@
+package cluster
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// ownReader keeps its own offset. It fetches one batch at a time, each over a new connection.
+type ownReader struct {
+	r  *holdRig
+	id string
+}
+
+func (o ownReader) fetchAt(n *clusterNode, offset int64) error {
+	o.r.Helper()
+	cl := o.r.client(kgo.ClientID(o.id))
+	defer cl.Close()
+	req, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	p.FetchOffset, p.PartitionMaxBytes = offset, 1
+	req.MinBytes, req.MaxWaitMillis = 1, 500
+	req.Topics = []kmsg.FetchRequestTopic{{TopicID: n.node.Parts().Metadata.Image().Topic("t").ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	for range 5 {
+		resp, err := req.RequestWith(o.r.Context(), cl.Broker(int(n.id)))
+		require.NoError(o.r, err)
+		if got := resp.Topics[0].Partitions[0]; got.ErrorCode != 0 || len(got.RecordBatches) > 0 {
+			return kerr.ErrorForCode(got.ErrorCode)
+		}
+	}
+	return errors.New("no records")
+}
+
+func (o ownReader) fetch(offset int64) error { return o.fetchAt(o.r.leader("t", 0), offset) }
+
+// requireReports compares the readers that kbroker compaction describe lists, once all reports have settled.
+func (r *holdRig) requireReports(want ...string) {
+	r.Helper()
+	time.Sleep(untilCompacted)
+	var found []admin.Compaction
+	require.NoError(r, json.Unmarshal([]byte(r.expectCommand(0, "compaction describe t --json")), &found))
+	var got []string
+	for _, g := range slices.Concat(found[0].Unread.Readers, found[0].Unread.Clients) {
+		got = append(got, fmt.Sprint(g.Group, g.ClientID, " ", g.State, map[bool]string{true: " and resumed"}[g.Resumed]))
+	}
+	require.ElementsMatch(r, want, got)
+}
+
+// Dynamic keys: compaction.coordination.ignored.readers
+func TestReaderWithItsOwnOffsetIsReportedButAFirstReadIsNot(t *testing.T) {
+	withHolds(t, 3, func(r *holdRig) {
+		r.configure(kmsg.ConfigResourceTypeBroker, "", "compaction.coordination.ignored.readers=*-viewer")
+		away, first := ownReader{r, "away"}, ownReader{r, "first"}
+		r.putAndWait(0, "k=v", "a=1", "b=1")
+		require.NoError(r, away.fetch(0))
+		r.putAndWait(untilRemoved, "k", "c=1")
+		require.NoError(r, errors.Join(first.fetch(0), away.fetch(3), ownReader{r, "a-viewer"}.fetch(2), ownReader{r, "current"}.fetch(4)))
+		r.requireReports("away missed and resumed")
+		lines := r.logs.FilterMessageSnippet("a client has resumed").All()
+		require.Len(r, lines, 1)
+		require.Subset(r, lines[0].ContextMap(), map[string]any{"client_id": "away", "topic": "t", "offset": int64(3)})
+
+		r.crash(r.leader("t", 0))
+		time.Sleep(time.Minute)
+		for id := range int32(3) {
+			require.NoError(r, first.fetchAt(r.nodes[id+2], 2))
+		}
+		r.requireReports("away missed and resumed")
+		require.Equal(r, 1, r.scrapeAll()["compaction_stale_clients t"])
+		r.expectCommand(0, "health", fmt.Sprintf(`client "away" on %s has missed tombstones of t`, lines[0].ContextMap()["host"]))
+		r.expectCommand(0, "compaction describe t", "kbroker compaction acknowledge t --client away")
+		r.expectCommand(2, "compaction acknowledge t", "--all")
+		r.expectCommand(0, "compaction acknowledge t --client away", "acknowledged 1 report")
+		require.NotContains(r, r.expectCommand(0, "health"), "tombstones")
+		r.requireReports()
+	})
+}
+
+// Dynamic keys: compaction.coordination.reset.clients
+func TestReaderThatATopicNamesStartsOverOnce(t *testing.T) {
+	test := func(r *holdRig) {
+		r.configure(kmsg.ConfigResourceTypeBroker, "", "compaction.coordination.reset.clients=*-restore")
+		r.putAndWait(3*time.Minute, "k=v", "a=1", "b=1", "k", "c=1")
+		table, stubborn := ownReader{r, "table-restore"}, ownReader{r, "stubborn-restore"}
+		require.ErrorIs(r, table.fetch(3), kerr.OffsetOutOfRange)
+		r.requireReports("table-restore reset")
+		require.NoError(r, table.fetch(0))
+		r.crash(r.leader("t", 0))
+		require.NoError(r, table.fetch(3))
+		for range 5 {
+			require.ErrorIs(r, stubborn.fetch(3), kerr.OffsetOutOfRange)
+		}
+		require.NoError(r, stubborn.fetch(3))
+		r.requireReports("stubborn-restore missed and resumed")
+
+		r.putAndWait(3*time.Minute, "a", "d=1")
+		require.ErrorIs(r, table.fetch(5), kerr.OffsetOutOfRange, "it was away again")
+	}
+	t.Run("disk", func(t *testing.T) { withHolds(t, 2, test) })
+	t.Run("tier", func(t *testing.T) {
+		withCompactedTier(t, 2, "compaction.coordination.groups=held", func(c *cluster) {
+			r := newHoldRig(c)
+			defer r.cl.Close()
+			test(r)
+		})
+	})
+}
+
+// member returns a consumer that has read its first records and has not committed.
+func (r *holdRig) member(group string, opts ...kgo.Opt) *kgo.Client {
+	cl := r.client(append(opts, kgo.ConsumerGroup(group), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())...)
+	require.NoError(r, cl.PollFetches(r.Context()).Err())
+	return cl
+}
+
+// G13
+func TestReaderHoldsBeforeItsFirstCommit(t *testing.T) {
+	withHolds(t, 1, func(r *holdRig) {
+		r.putAndWait(0, "k=v")
+		classic, modern := r.member("held classic"), r.member("held consumer", kgo.ServerSideBalancer())
+		defer classic.Close()
+		defer modern.Close()
+		r.putAndWait(untilRemoved, "k", "a=1")
+		r.crash(r.nodes[1])
+		r.requireReports("held classic held", "held consumer held")
+		require.NoError(r, classic.CommitRecords(r.Context(), &kgo.Record{Topic: "t", Offset: 2}))
+		r.requireReports("held consumer held")
+		r.requireLog("1 k, 2 a=1")
+		modern.LeaveGroup()
+		r.requireReports()
+		r.requireLog("2 a=1")
+	})
+}
+
+// readers.D4
+func TestReaderKeepsItsHoldAndItsMissWhenOffsetsExpire(t *testing.T) {
+	withHolds(t, 1, func(r *holdRig) {
+		r.putAndWait(0, "k=v", "a=1")
+		r.commit("abandoned", 2)
+		r.commit("back", 2)
+		r.putAndWait(untilRemoved, "k", "b=1")
+		r.commit("back", 4)
+		r.commit("held", 4)
+		time.Sleep(3 * time.Minute)
+		r.putAndWait(untilRemoved, "a", "c=1")
+		r.crash(r.nodes[1])
+		groups, err := r.adm.ListGroups(r.Context())
+		require.NoError(r, err)
+		require.Equal(r, []string{"held"}, groups.Groups())
+		r.requireLog("3 b=1, 4 a, 5 c=1")
+		r.requireReports("held held", "abandoned missed", "back missed and resumed")
+		require.NotContains(r, r.expectCommand(0, "health", `group "back" has missed`), "abandoned")
+		metrics := r.scrapeAll()
+		require.Equal(r, []int{1, 0}, []int{metrics["consumer_stale_partitions back t"], metrics["consumer_stale_partitions abandoned t"]})
+		r.expectCommand(0, "compaction acknowledge t --all", "acknowledged 2 reports")
+		r.requireReports("held held")
+	}, "offsets.retention.minutes=2", "offsets.retention.check.interval.ms=10000")
+}
+
+func TestReaderInAGroupIsReportedOnceAndAcknowledgedWhileItRuns(t *testing.T) {
+	withHolds(t, 1, func(r *holdRig) {
+		r.putAndWait(0, "k=v", "a=1")
+		r.commit("away", 2)
+		r.putAndWait(untilRemoved, "k", "b=1")
+		r.commit("new", 2)
+		away, successor := r.member("away"), r.member("new", kgo.ClientID("successor"))
+		defer away.Close()
+		successor.Close()
+		require.NoError(r, away.CommitUncommittedOffsets(r.Context()))
+		r.requireReports("away missed and resumed")
+		require.Zero(r, r.logs.FilterMessageSnippet("a client has resumed").Len())
+		r.expectCommand(0, "compaction acknowledge t --group away", "acknowledged 1 report")
+		r.crash(r.nodes[1])
+		r.requireReports()
+		r.setTopicConfigs("t", "compaction.coordination.ignored.readers=new")
+		r.putAndWait(untilRemoved, "a", "c=1")
+		r.requireReaders("away missed from 4")
+	})
+}
+
+func TestOwnTopicConfigsAreReadOnlyForToolsThatCopyThem(t *testing.T) {
+	withHolds(t, 1, func(r *holdRig) {
+		var own, readOnly []string
+		for _, k := range config.Keys(kmsg.ConfigResourceTypeTopic) {
+			if k.Own {
+				require.True(r, k.Hidden, "%s would be listed for every topic", k.Name)
+				own = append(own, k.Name)
+				r.setTopicConfigs("t", k.Name+"="+*k.Default)
+			}
+		}
+		resp, err := (&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
+			{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t"}}}).RequestWith(r.Context(), r.cl)
+		require.NoError(r, err)
+		for _, c := range resp.Resources[0].Configs {
+			if c.ReadOnly {
+				readOnly = append(readOnly, c.Name)
+				require.Equal(r, kmsg.ConfigSourceDynamicTopicConfig, c.Source)
+			}
+		}
+		require.Equal(r, own, readOnly)
+		require.NotRegexp(r, `"readOnly": *true`, r.expectCommand(0, "config describe topic t --json", metadata.HeldGroupsKey))
+	})
+}

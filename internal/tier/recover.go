@@ -60,11 +60,12 @@ func storeIsAway(err error) bool {
 }
 
 // hasAllItUploaded reports whether a leader may go on although the store does not answer. The only replica of a partition
-// has synced all that it uploaded, so a crash cannot have taken any of that.
+// has synced all that it uploaded, so a crash cannot have taken any of that. A backup can, so the store gets a moment first.
 func (p *Partition) hasAllItUploaded(t *term, cause error) bool {
 	log := p.replica.Log()
 	mark, _ := log.TierMark()
-	return storeIsAway(cause) && t.alone && log.LogEndOffset() > 0 && log.LogEndOffset() >= mark.End
+	return storeIsAway(cause) && time.Since(t.began) >= maxHoldInOutage && t.alone &&
+		log.LogEndOffset() > 0 && log.LogEndOffset() >= mark.End
 }
 
 // claimForRecovery returns the manifest with the claim of the term. A copy claims nothing.

@@ -23,6 +23,7 @@ import (
 
 // runCopies takes one topic through a drill, a restore in place, a takeover and the way back.
 func runCopies(t *testing.T, workspace *kafka.Workspace, store settings) {
+	store = store.with("remote.log.backup.interval.ms", "1000")
 	original := startCluster(t, workspace, store, 1)
 	n, ctx := original.Nodes()[0], t.Context()
 	configs := maps.Clone(tiered)
@@ -58,7 +59,7 @@ func runCopies(t *testing.T, workspace *kafka.Workspace, store settings) {
 	successor.requireValues("abc")
 	require.NoError(t, successor.takeOver(true))
 	successor.extend("abcd")
-	original.awaitPartition(func(p admin.TierPartition) bool { return strings.Contains(fmt.Sprint(p), "another cluster") })
+	original.awaitPartition(func(p admin.TierPartition) bool { return strings.Contains(p.Upload, "another cluster") })
 	require.ErrorIs(t, original.produceValue("x"), kerr.PolicyViolation)
 	successor.Nodes()[0].Kill()
 	require.NoError(t, original.takeOver(false))

@@ -36,7 +36,7 @@ func (b *Broker) newColdReader() *reader.Reader {
 	}
 	return reader.New(reader.Options{
 		NodeID: b.o.NodeID, Store: b.o.TierStore, FS: fsys, Dir: path, KeepFree: b.keptFromCache,
-		Logger: b.log.Named("tier"), Scheduler: b.o.Scheduler,
+		Logger: b.log.Named("tier"), Background: b.background, Scheduler: b.o.Scheduler,
 		Limits: func() reader.Limits {
 			t := &b.Config().Tier
 			return reader.Limits{CacheBytes: t.CacheBytes, FooterBytes: t.IndexCacheBytes, Downloads: int(t.Downloads),

@@ -85,6 +85,18 @@ func pollUntil(ctx context.Context, what string, done func() (bool, error)) erro
 
 // coldTopic gives the cluster a new topic whose records are only in the tier, and returns its end offset.
 func (e *env) coldTopic(c *cluster, batches int) (end int64, err error) {
+	return e.uploadedTopic(c, batches, "local.retention.ms", (*kadm.Client).ListLocalLogStartOffsets, 0)
+}
+
+// warmTopic is coldTopic for records that are also on the disk.
+func (e *env) warmTopic(c *cluster, batches int) (end int64, err error) {
+	return e.uploadedTopic(c, batches, "remote.upload.interval.ms", (*kadm.Client).ListLatestRemoteOffsets, 1)
+}
+
+type listOffsets func(*kadm.Client, context.Context, ...string) (kadm.ListedOffsets, error)
+
+// uploadedTopic fills a new topic, sets one of its delays to a second, and waits until an offset is at a distance from the end.
+func (e *env) uploadedTopic(c *cluster, batches int, delay string, list listOffsets, distance int64) (end int64, err error) {
 	e.n++
 	c.topic = fmt.Sprint("cold-", e.n)
 	if err := c.createTopic(e.ctx, map[string]*string{"remote.storage.enable": new("true"), "segment.bytes": new("268435456")}, 1); err != nil {
@@ -97,14 +109,14 @@ func (e *env) coldTopic(c *cluster, batches int) (end int64, err error) {
 		return 0, err
 	}
 	err = c.withAdmin(func(a *kadm.Client) error {
-		if _, err := a.AlterTopicConfigs(e.ctx, []kadm.AlterConfig{{Name: "local.retention.ms", Value: new("1")}}, c.topic); err != nil {
+		if _, err := a.AlterTopicConfigs(e.ctx, []kadm.AlterConfig{{Name: delay, Value: new("1000")}}, c.topic); err != nil {
 			return err
 		}
-		return pollUntil(e.ctx, "an empty disk", func() (bool, error) {
+		return pollUntil(e.ctx, "the effect of "+delay, func() (bool, error) {
 			ends, endErr := a.ListEndOffsets(e.ctx, c.topic)
-			starts, err := a.ListLocalLogStartOffsets(e.ctx, c.topic)
+			reached, err := list(a, e.ctx, c.topic)
 			end = ends[c.topic][0].Offset
-			return starts[c.topic][0].Offset == end, errors.Join(endErr, err, ends.Error(), starts.Error())
+			return reached[c.topic][0].Offset+distance == end, errors.Join(endErr, err, ends.Error(), reached.Error())
 		})
 	})
 	return end, err
@@ -214,39 +226,68 @@ func coldLatency(e *env) (out rows, err error) {
 	return out, err
 }
 
-// produceBesideColdReaders compares a producer's latency with and without readers of different parts of a cold topic.
+// produceBesideColdReaders compares readers of different parts of a cold topic with readers of the disk: their cost, and what
+// they do to a producer's latency.
 func produceBesideColdReaders(e *env) (rows, error) {
-	var p99 series
+	var alone, p99, cpu series
 	batches := e.scaled(coldBatches)
-	records := int(float64(batches) * largeBatch / coldReaders / coldReaderRate * 1000) // one each millisecond while they read
+	bytes := int64(batches) * largeBatch
+	records := int(float64(bytes) / coldReaders / coldReaderRate * 1000) // one each millisecond while they read
 	err := e.withTieredKbroker(func(c *cluster) error {
 		hot := c.topic
 		if err := errors.Join(c.createTopic(e.ctx, nil, 1), c.awaitWritable()); err != nil {
 			return err
 		}
-		return e.inTurn([]kind{kbrokers, baselines}, func(k kind) error {
-			end, err := e.coldTopic(c, batches) // also without readers, so that the disk has the same past
-			if err = errors.Join(err, touchMemory(e.dir, int64(batches)*largeBatch)); err != nil {
-				return err
-			}
-			var readers errgroup.Group
-			if k == kbrokers {
-				for i := range int64(coldReaders) {
-					readers.Go(func() error {
-						time.Sleep(time.Duration(i) * time.Second * largeBatch / coldReaderRate / coldReaders) // not in step
-						return c.readRange(c.topic, end*i/coldReaders, end*(i+1)/coldReaders, coldReaderRate)
-					})
-				}
-			}
+		produce := func(into *series, k kind) error {
 			took, err := produceSteadily(c.leader.addr, hot, records, time.Millisecond)
-			if err = errors.Join(err, readers.Wait()); err == nil {
-				p99.add(k, percentile(took, 0.99).Seconds()*1000)
+			if err == nil {
+				into.add(k, percentile(took, 0.99).Seconds()*1000)
 			}
 			return err
+		}
+		read := func(k kind, beside func() error) (sample, error) {
+			newTopic := e.warmTopic
+			if k == kbrokers {
+				newTopic = e.coldTopic
+			}
+			end, err := newTopic(c, batches)
+			if err = errors.Join(err, touchMemory(e.dir, bytes)); err != nil {
+				return sample{}, err
+			}
+			return e.measure(c, func() (int64, error) { return bytes, c.readInParts(end, beside) })
+		}
+		return e.inTurn([]kind{kbrokers, baselines}, func(k kind) error {
+			s, err := read(k, func() error { return nil }) // The producer's CPU time would hide the difference.
+			if err != nil {
+				return err
+			}
+			cpu.add(k, s.cpuPerGB())
+			if _, err := read(k, func() error { return produce(&p99, k) }); err != nil || k == kbrokers {
+				return err
+			}
+			return produce(&alone, k)
 		})
 	})
-	return rows{p99.in(row{id: "tier", what: "produce p99 beside 20 cold readers of 5 MB/s each", unit: "ms", lower: true, target: 1.2,
-		yardstickName: "without them"})}, err
+	alone.ours = p99.ours
+	const what, local = "20 cold readers of 5 MB/s each", "readers of the disk"
+	return rows{
+		cpu.in(row{id: "tier", what: what, unit: "CPU-s/GB", lower: true, target: 2, yardstickName: local}),
+		p99.in(row{id: "tier", what: "produce p99 beside " + what, unit: "ms", lower: true, yardstickName: local}),
+		alone.in(row{id: "tier", what: "produce p99 beside " + what, unit: "ms", lower: true, target: 1.2, yardstickName: "without them"}),
+	}, err
+}
+
+// readInParts has each of coldReaders read its part of the topic, and runs another load meanwhile.
+func (c *cluster) readInParts(end int64, beside func() error) error {
+	var all errgroup.Group
+	for i := range int64(coldReaders) {
+		all.Go(func() error {
+			time.Sleep(time.Duration(i) * time.Second * largeBatch / coldReaderRate / coldReaders) // not in step
+			return c.readRange(c.topic, end*i/coldReaders, end*(i+1)/coldReaders, coldReaderRate)
+		})
+	}
+	all.Go(beside)
+	return all.Wait()
 }
 
 // newTieredReplicas adds a second replica to 100 partitions, whose leader has all records on its disk and not all in the tier.

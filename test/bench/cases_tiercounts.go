@@ -25,24 +25,24 @@ var countedGoals = []struct {
 	pkg, tests string
 	goals      []countedGoal
 }{
-	{"tier", "TestSteadyTrafficNeeds|TestCrashAtEveryOperation", []countedGoal{
+	{"internal/tier", "TestSteadyTrafficNeeds|TestCrashAtEveryOperation", []countedGoal{
 		atMost("puts-per-segment", "upload and expiry of a segment", 2.2, "PUTs"),
 		atMost("idle-puts-per-hour", "an idle leader in an hour; it sends only six GETs", 0, "PUTs"),
 		atMost("orphans-after-sweep", "left after a crash at each operation and one sweep", 0, "orphans"),
 	}},
-	{"tier/reader", "TestSequentialReading", []countedGoal{
+	{"internal/tier/reader", "TestSequentialReading", []countedGoal{
 		atMost("gets-per-gib", "cold read in order, objects of 64 MiB", 130, "GETs/GiB"),
 		atMost("second-reader-gets", "a second reader of the same records", 0, "GETs"),
 		{"read-ahead-rate", row{id: "tier", what: "rate that reading ahead allows at 100 ms of latency", unit: "MB/s", limit: 300}},
 	}},
-	{"tier/sift", "TestAtMostTwoBytes", []countedGoal{
+	{"internal/tier/sift", "TestAtMostTwoBytes", []countedGoal{
 		atMost("rewritten-per-uploaded-random", "compaction writes for a byte uploaded, random keys", 2, "bytes"),
 		atMost("rewritten-per-uploaded-zipf", "the same with Zipf keys", 2, "bytes"),
 	}},
-	{"tier/manifest", "TestManyObjectsCostLittle", []countedGoal{
+	{"internal/tier/manifest", "TestManyObjectsCostLittle", []countedGoal{
 		atMost("bytes-per-object", "memory for each of 50,000 objects", 200, "bytes"),
 	}},
-	{"node", "TestClusterWithoutATier", []countedGoal{
+	{"test/cluster", "TestClusterWithoutATier", []countedGoal{
 		atMost("untiered-bytes", "allocated by the tier's packages for topics on a broker without a store", 0, "bytes"),
 	}},
 }
@@ -50,7 +50,7 @@ var countedGoals = []struct {
 // tierCounts fails if a goal is missed, because no busy machine can be the cause.
 func tierCounts(e *env) (out rows, err error) {
 	for _, source := range countedGoals {
-		pkg := "github.com/kbroker/kbroker/internal/" + source.pkg
+		pkg := "github.com/kbroker/kbroker/" + source.pkg
 		output, testErr := kafka.Command(e.ctx, "go", "test", "-vet=off", "-v", "-count=1", "-run", source.tests, pkg).CombinedOutput()
 		if testErr != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w\n%s", pkg, testErr, output))

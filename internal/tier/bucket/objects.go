@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
@@ -62,6 +63,9 @@ func ReadTail(ctx context.Context, s objectstore.Store, p model.PartitionID, o *
 	return footer, snapshot, footer.VerifySnapshot(snapshot)
 }
 
+// blocks holds the buffers of ReadBlocks.
+var blocks = sync.Pool{New: func() any { return new([]byte) }}
+
 // ReadBlocks downloads the blocks with indexes from first up to end with one request. It verifies each and passes it to
 // visit, which must not keep it.
 func ReadBlocks(ctx context.Context, s objectstore.Store, f *object.Footer, first, end int, visit func([]byte) error) error {
@@ -78,10 +82,12 @@ func ReadBlocks(ctx context.Context, s objectstore.Store, f *object.Footer, firs
 	if body.Length != want.Length {
 		return fmt.Errorf("%w: %s has only %d bytes", object.ErrDamaged, key, body.Size)
 	}
-	var block []byte
+	buffer := blocks.Get().(*[]byte)
+	defer blocks.Put(buffer)
 	for i := first; i < end; i++ {
 		size := int(f.Blocks[i].Bytes)
-		block = slices.Grow(block[:0], size)[:size]
+		*buffer = slices.Grow((*buffer)[:0], size)
+		block := (*buffer)[:size]
 		if _, err := io.ReadFull(body, block); err != nil {
 			return fmt.Errorf("read %s: %w", key, err)
 		}

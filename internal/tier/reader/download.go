@@ -35,9 +35,30 @@ func (r *Reader) download(ctx context.Context, j *job, src Source) error {
 		return r.fill(j, func(keep func([]byte) error) error {
 			return bucket.ReadBlocks(ctx, r.o.Store, o.footer, j.from, j.to, func(block []byte) error {
 				r.stats.downloaded.Add(int64(len(block)))
-				return keep(block)
+				if err := keep(block); err != nil {
+					return err
+				}
+				r.giveWay(ctx, j, len(block))
+				return nil
 			})
 		})
+	}
+}
+
+// aheadBytesPerSecond is the rate of a download that gives way. It is about what one connection to S3 delivers.
+const aheadBytesPerSecond = 100 << 20
+
+// giveWay pauses between two blocks while small writes arrive, unless a reader has caught up with the job. From a fast store, a
+// range would otherwise occupy a core for many milliseconds, and the requests of producers would queue behind it.
+func (r *Reader) giveWay(ctx context.Context, j *job, bytes int) {
+	if j.from == j.to || !r.o.Background.Holding(time.Now()) {
+		return
+	}
+	r.mu.Lock()
+	demanded := j.demanded
+	r.mu.Unlock()
+	if !demanded {
+		r.workers.Sleep(ctx, time.Duration(bytes)*time.Second/aheadBytesPerSecond, j.hurry)
 	}
 }
 

@@ -52,6 +52,8 @@ type job struct {
 	// demanded is set once a reader needs it, and waiting while that reader has not been woken.
 	demanded, waiting bool
 	asked, due        time.Time
+	// hurry ends a pause of its download.
+	hurry loop.Hint
 	// failures counts the attempts since the last progress, and err is the error of the last one.
 	failures int
 	err      error
@@ -82,7 +84,7 @@ func (r *Reader) enqueueLocked(j *job) error {
 			o.blocks[i].job = j
 		}
 	}
-	j.asked = time.Now()
+	j.asked, j.hurry = time.Now(), loop.NewHint()
 	r.requeueLocked(j)
 	return nil
 }
@@ -96,6 +98,7 @@ func (r *Reader) requeueLocked(j *job) {
 // awaitLocked records that a reader needs a job, and returns the error for that reader.
 func (r *Reader) awaitLocked(j *job, src Source) error {
 	if !j.demanded {
+		j.hurry.Wake()
 		r.work.Wake()
 	}
 	j.source, j.demanded, j.waiting, j.asked = src, true, true, time.Now()

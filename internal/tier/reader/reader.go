@@ -57,7 +57,7 @@ type Limits struct {
 	BytesPerSecond int64
 }
 
-// Options are the dependencies of a Reader. All but Scheduler are required.
+// Options are the dependencies of a Reader. All but Background and Scheduler are required.
 type Options struct {
 	NodeID int32
 	Store  objectstore.Store
@@ -68,6 +68,8 @@ type Options struct {
 	KeepFree func() int64
 	Limits   func() Limits
 	Logger   *zap.Logger
+	// Background says when reading ahead should give way to producers.
+	Background *throttle.Background
 	// Scheduler is nil in production.
 	Scheduler loop.Scheduler
 }

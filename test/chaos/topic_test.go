@@ -269,4 +269,5 @@ func (c *chaos) awaitFeatures() {
 			})
 		}
 	}
+	c.awaitMerge("tiered")
 }

@@ -20,8 +20,6 @@ import (
 	"github.com/kbroker/kbroker/test/requestgen/overlong"
 )
 
-
-
 // longestString returns the length of the longest string in v.
 func longestString(v reflect.Value) (n int) {
 	switch kind := v.Kind(); {

@@ -38,7 +38,8 @@ func withColdTopic(t *testing.T, brokers int16, fn func(r *coldRig)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTieredCluster(t, slices.Repeat([]string{combined}, int(brokers)), "offsets.topic.num.partitions=1",
 			"transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
-			"log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=0")
+			"log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=0",
+			"log.cleaner.enable=false") // These tests need many objects, which it would merge.
 		defer c.close()
 		cl := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		defer cl.Close()
@@ -274,6 +275,8 @@ func TestAFetchWaitsForTheTierButNeverHoldsUpLocalRecords(t *testing.T) {
 			require.Equal(r, []any{want, wait}, []any{strings.Join(got, " "), took})
 		}
 		r.setStoreAway(true)
+		expect(500*time.Millisecond, "empty", "t") // The request is being repeated.
+		time.Sleep(time.Second)
 		expect(500*time.Millisecond, "KAFKA_STORAGE_ERROR", "t")
 		expect(0, "empty records", "t", "local")
 		require.Contains(r, fmt.Sprint(r.nodes[1].node.Parts().Problems.Problems()), "cannot read tiered storage for t-0")

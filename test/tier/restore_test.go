@@ -36,16 +36,21 @@ func runRestore(t *testing.T, workspace *kafka.Workspace, store settings) {
 	described, err := lost.admin.BrokerMetadata(ctx)
 	require.NoError(t, err)
 
+	from := described.Cluster
 	client := &admin.Client{Kgo: replacement.client(), Kadm: replacement.admin}
 	restore := func(ctx context.Context, dryRun bool) error {
-		r, err := client.Restore(ctx, tierapi.RestoreArguments{From: described.Cluster, All: true, DryRun: dryRun}, patience, func(_, _ int64) {})
+		r, err := client.Restore(ctx, tierapi.RestoreArguments{From: from, All: true, DryRun: dryRun}, patience, func(_, _ int64) {})
 		if err == nil && (len(r.Warnings)+len(r.Failures) > 0 || len(r.Groups) != 1 || r.Topics[0].Partitions[0].EndOffset != records) {
 			err = fmt.Errorf("the restore is incomplete: %+v", r)
+		}
+		if err == nil { // All three clusters have the same cluster id.
+			from = r.Backup.ID
 		}
 		return err
 	}
 	await(t, func(ctx context.Context) error { return restore(ctx, true) })
 	lost.Nodes()[0].Kill()
+	copied := copyToFiles(t, store)
 	require.NoError(t, restore(ctx, false))
 
 	replacement.readAll(ctx)
@@ -55,4 +60,12 @@ func runRestore(t *testing.T, workspace *kafka.Workspace, store settings) {
 	written, err := replacement.client(kgo.DefaultProduceTopic(topic)).ProduceSync(ctx, kgo.StringRecord("new")).First()
 	require.NoError(t, err)
 	require.EqualValues(t, records, written.Offset)
+
+	// A copy of the bucket in plain files serves as well.
+	replacement.Nodes()[0].Kill()
+	third := startCluster(t, workspace, copied, 1)
+	client = &admin.Client{Kgo: third.client(), Kadm: third.admin}
+	await(t, func(ctx context.Context) error { return restore(ctx, true) })
+	require.NoError(t, restore(ctx, false))
+	third.readAll(ctx)
 }

@@ -109,6 +109,7 @@ func startMinIO(t *testing.T) (endpoint string) {
 	dir, address := t.TempDir(), "127.0.0.1:"+freePorts(t, 1)[0]
 	env := []string{
 		"MINIO_ROOT_USER=" + keyID, "MINIO_ROOT_PASSWORD=" + secretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off",
+		"MINIO_KMS_SECRET_KEY=" + kmsKey + ":" + strings.Repeat("A", 43) + "=",
 	}
 	serve(t, dir, "http://"+address, env, program(t, "minio", "minio-server"), "server", "--address", address, filepath.Join(dir, "data"))
 	return "http://" + address

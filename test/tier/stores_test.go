@@ -79,6 +79,7 @@ func TestStores(t *testing.T) {
 	t.Run("minio", func(t *testing.T) {
 		t.Parallel()
 		endpoint := startMinIO(t)
+		t.Run("features", func(t *testing.T) { testFeatures(t, endpoint) })
 		testBucket(t, workspace, endpoint)
 		t.Run("copies", func(t *testing.T) { runCopies(t, workspace, inBucket(endpoint, "copies")) })
 		t.Run("cluster", func(t *testing.T) { runTopic(t, workspace, withManualsLifecycle(t, endpoint)) })

@@ -67,7 +67,11 @@ var errOutdated = errors.New("the conditions of the compaction have changed")
 
 // examine queues the copies that need work, and arranges the next check.
 func (r *Replica) examine(now time.Time) {
-	if !r.usable() || !r.compacted() {
+	if !r.usable() {
+		return
+	}
+	if !r.compacted() {
+		r.examineUncompacted(now)
 		return
 	}
 	d := r.decide(now)
@@ -153,7 +157,8 @@ func (d *driver) execute(ctx context.Context) error {
 // holds reports whether work may begin or go on under a decision (compaction.K8).
 func (d *driver) holds(decided *decision) bool {
 	r := d.r
-	return !decided.Paused && decided.compact && decided.premises == r.premises() && r.usable() && d.Active() && r.c.o.ClockTrusted(time.Now())
+	hasWork := decided.compact || d.target == decided.tier
+	return !decided.Paused && hasWork && decided.premises == r.premises() && r.usable() && d.Active() && r.c.o.ClockTrusted(time.Now())
 }
 
 // guard makes a throttle end the work once its plan is outdated.

@@ -33,10 +33,12 @@ const (
 	// superseded: a follower keeps a tombstone that the leader has dropped for a newer value (tombstones.go), or that
 	// the other replicas may have removed (recorded.go).
 	superseded
+	// smallObjects: the tier of a topic that is not compacted has objects to merge (tiermerge.go).
+	smallObjects
 )
 
 var reasonNames = [...]string{"nothing to do", "dirty ratio", "max.compaction.lag.ms", "rolled segment", "delete horizon", "survey", "idle log", "takeover",
-	"search for tombstones", "superseded tombstone"}
+	"search for tombstones", "superseded tombstone", "small objects"}
 
 // String returns the text that kbroker compaction describe shows.
 func (r reason) String() string { return reasonNames[r] }

@@ -129,6 +129,8 @@ func (r *Replica) Check() {
 	if r.compacted() {
 		r.checkAt(time.Now())
 		r.notifyPeers()
+	} else if r.tier.Load() != nil {
+		r.checkAt(time.Now())
 	}
 }
 

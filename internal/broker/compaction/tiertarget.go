@@ -26,10 +26,14 @@ func (t *tiered) Assess(p *plan) error {
 		p.End.Why, p.passive = cleaner.NotUploaded, true
 		return nil
 	}
-	p.Assessment = sift.Assess(m, log.Config(), p.now)
-	p.unsealedFrom, p.sealing = max(m.End, p.idle.cleanTo, log.LogStartOffset()), p.idle.cleanTo > m.End
 	// Requests cost money, so uploads that follow each other closely share a pass.
 	p.notBefore = p.lastPass.Add(t.r.c.o.Config().Cleaner.Backoff)
+	if !p.compact {
+		t.assessMerge(p)
+		return nil
+	}
+	p.Assessment = sift.Assess(m, log.Config(), p.now)
+	p.unsealedFrom, p.sealing = max(m.End, p.idle.cleanTo, log.LogStartOffset()), p.idle.cleanTo > m.End
 	c := &m.Compaction
 	if p.retains = len(c.Tombstones)+len(c.Markers) > 0; c.Tombstones.AnyBelow(p.TombstonesBelow) || c.Markers.AnyBelow(p.MarkersBelow) {
 		p.add(deleteHorizon, p.notBefore)
@@ -65,14 +69,21 @@ func (t *tiered) Seal() (int64, error) {
 }
 
 func (t *tiered) Pass(ctx context.Context, p *plan) error {
+	res, err := t.rewrite(ctx, p)
+	t.r.c.tierReadBytes.Add(res.BytesRead)
+	t.r.c.tierWrittenBytes.Add(res.BytesWritten)
+	return t.passEnded(p, "tier", res.BytesRead, res.BytesWritten, res.Freed, err)
+}
+
+func (t *tiered) rewrite(ctx context.Context, p *plan) (sift.Result, error) {
+	if !p.compact {
+		return sift.Merge(ctx, t, p.manifest, t.mergeOptions(p))
+	}
 	c := t.r.c
 	o := sift.Options{Config: t.r.log.Partition().Config(), UpTo: p.End.Offset, Limits: p.Limits, Delays: p.delays, Throttle: t.guard(p, c.pace())}
 	o.MapBytes, o.LoadFactor = c.mapSize()
 	if p.due == deleteHorizon { // only the objects that lose a tombstone or a marker are read
 		o.UpTo = p.From
 	}
-	res, err := sift.Run(ctx, t, p.manifest, o)
-	c.tierReadBytes.Add(res.BytesRead)
-	c.tierWrittenBytes.Add(res.BytesWritten)
-	return t.passEnded(p, "tier", res.BytesRead, res.BytesWritten, res.Freed, err)
+	return sift.Run(ctx, t, p.manifest, o)
 }

@@ -7,7 +7,7 @@
 //	                      and markers are            one swap for each group
 //
 // Start with sift.go. assess.go says how much there is to do, groups.go chooses what is rewritten, and rewrite.go
-// writes the new objects.
+// writes the new objects. merge.go uses that step alone, for the small objects of topics that are not compacted.
 //
 // Invariants:
 //
@@ -17,4 +17,5 @@
 //	sift.F4  Memory is bounded by the map, one new object, one range of an old one, and a few numbers for each object.
 //	sift.F5  The last object keeps its producer snapshot, the header of its last batch, and the aborted transactions
 //	    that are open at its end. A leader that has lost their markers needs those.
+//	sift.F6  Merge keeps every batch byte for byte, and the outcome of every transaction.
 package sift

@@ -21,6 +21,8 @@ type reader struct {
 	buffer   []byte
 	// bytes counts what it has downloaded.
 	bytes int64
+	// lastFailed is the last object that it could not download.
+	lastFailed *manifest.Object
 }
 
 // read passes an object's footer and producer snapshot to begin. Then it passes the batches that end above from to
@@ -81,7 +83,7 @@ func (r *reader) visitAll(o *manifest.Object, from int64, visit func(record.Batc
 }
 
 func (r *reader) failed(o *manifest.Object, err error) error {
-	if !bucket.Damaged(err) {
+	if r.lastFailed = o; !bucket.Damaged(err) {
 		return err
 	}
 	if _, live := r.tier.Current().Find(o.ID); !live {

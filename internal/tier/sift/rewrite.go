@@ -66,14 +66,22 @@ func (w *rewriting) write(ctx context.Context, g group) error {
 // begin starts on the next old object. Of its aborted transactions it keeps those that may have batches beyond the end
 // of the sift, and those that are open at its own end (sift.F5). The objects before it need none of theirs.
 func (w *rewriting) begin(f *object.Footer, snapshot []byte) {
-	w.setAborted(f, snapshot)
 	w.snapshot = snapshot
+	if w.filter == nil { // A merge keeps the aborted batches.
+		w.next.Aborted = joinAborted(w.next.Aborted, f)
+		return
+	}
+	w.setAborted(f, snapshot)
 	w.next.Aborted = slices.DeleteFunc(slices.Clone(f.Aborted), func(a object.Aborted) bool {
 		return a.LastOffset < min(f.End, w.end)
 	})
 }
 
 func (w *rewriting) add(ctx context.Context, b record.Batch) (err error) {
+	if w.filter == nil {
+		w.out = append(w.out, b...)
+		return w.builder.Add(b)
+	}
 	at := len(w.out)
 	if w.out, err = w.filter.Append(w.out, b); err != nil || len(w.out) == at {
 		return err

@@ -74,7 +74,8 @@ type sift struct {
 	Options
 	reader
 	// start is the manifest that it began with.
-	start  *manifest.Manifest
+	start *manifest.Manifest
+	// filter is nil in a merge.
 	filter *cleaner.Filter
 	// end is the offset up to which it cleans. full is false if it only removes tombstones and markers.
 	end  int64
@@ -90,11 +91,15 @@ type sift struct {
 // Run sifts the tier that m describes. manifest.ErrStale means that its objects have changed meanwhile. Nothing is lost
 // then, and the caller may try again.
 func Run(ctx context.Context, t Tier, m *manifest.Manifest, o Options) (Result, error) {
-	o.ObjectBytes = cmp.Or(o.ObjectBytes, DefaultObjectBytes)
-	s := &sift{Options: o, reader: reader{tier: t, throttle: o.Throttle}, start: m, done: map[manifest.ID]bool{}}
+	s := newSift(t, m, o)
 	err := s.run(ctx)
 	s.result.BytesRead = s.bytes
 	return s.result, err
+}
+
+func newSift(t Tier, m *manifest.Manifest, o Options) *sift {
+	o.ObjectBytes = cmp.Or(o.ObjectBytes, DefaultObjectBytes)
+	return &sift{Options: o, reader: reader{tier: t, throttle: o.Throttle}, start: m, done: map[manifest.ID]bool{}}
 }
 
 func (s *sift) run(ctx context.Context) error {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/lookup"
 	"github.com/kbroker/kbroker/internal/controller/controlnet"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/settings"
@@ -60,7 +61,7 @@ func (n *Node) startServer() (err error) {
 		ProducerIDs: n.broker.Registration(), Quotas: n.quotas, Authorizer: authorizer, Schemas: schemaHost.Serve,
 		BrokerConfigs: settings.Checker{Settings: n.settings, Stores: n.certificates},
 		Handover:      n.takeover, KafkaAPIs: n.links.Directory.KafkaAPIs, Problems: n.health, Audit: n.auditLog,
-		Tier: n.tierHandlers(), WallClock: n.clock.Now, CheckSchemas: schemaHost.CheckBatch,
+		Tier: n.tierHandlers(), WallClock: n.clock.Now, CheckSchemas: schemaHost.CheckBatch, Lookup: lookup.New(n.broker.LookupLog),
 	}, newRand())
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
 	n.server, err = n.serve(&n.sockets.Brokers, server.Options{

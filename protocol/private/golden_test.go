@@ -88,6 +88,12 @@ func examples() []message {
 		&ScrubRequest{ID: 7, TopicIDs: [][16]byte{{1}}, AcceptLoss: true},
 		&ScrubResponse{ErrorCode: 31, ErrorMessage: text("no"), Done: true, Logs: 2, TotalBytes: 9, CheckedBytes: 8, Omitted: 3,
 			Findings: []ScrubFinding{{Topic: "t", Partition: 1, From: 4, To: 6, State: ScrubWaiting, File: "f", Cause: "c", Obstacle: "o"}}},
+		&FindKeysRequest{TopicID: model.UUID{1}, Partition: 2, LeaderEpoch: 3, MaxWaitMillis: 4, Uncommitted: true,
+			Range: SearchRange{From: 5, Below: 8, SkipFrom: 6, SkipTo: 7}, Keys: [][]byte{[]byte("k"), {}}},
+		&FindKeysResponse{ThrottleMillis: 1, ErrorCode: 56, ErrorMessage: text("no"), End: 9, HighWatermark: 10, Sealed: 2, BytesRead: 3,
+			Rest: SearchRange{From: 5, Below: 8, SkipFrom: 6, SkipTo: 7}, Hits: []KeyHit{{Key: 1, Offset: 6, Timestamp: 4, Tombstone: true}}},
+		&CountRecordsRequest{MaxWaitMillis: 1, Thorough: true, Partitions: []model.PartitionID{{Topic: model.UUID{2}, Partition: 3}}},
+		&CountRecordsResponse{Counts: []RecordCount{{ErrorCode: 6, Records: 1, Exact: true}}},
 		&DescribeHandoverRequest{},
 		&DescribeHandoverResponse{ErrorCode: 31, Switched: true, Split: true, Obstacle: "why", Controllers: []HandoverController{{ID: 1, Address: "h:1", State: ControllerDown}}},
 		&DescribeProblemsRequest{AskControllers: true, Except: []int32{1, 2}},
@@ -188,4 +194,11 @@ func FuzzMessages(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestTooManyKeysAreRefusedWhileTheyAreRead(t *testing.T) {
+	var got FindKeysRequest
+	require.NoError(t, got.ReadFrom((&FindKeysRequest{Keys: make([][]byte, MaxFindKeys)}).AppendTo(nil)))
+	require.ErrorContains(t, got.ReadFrom((&FindKeysRequest{Keys: make([][]byte, 2*MaxFindKeys)}).AppendTo(nil)), "more than 50000")
+	require.Len(t, got.Keys, MaxFindKeys+1)
 }

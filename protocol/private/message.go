@@ -32,9 +32,11 @@ const (
 	KeyDescribeReaders    = FirstKey + 17
 	KeyNoteReaders        = FirstKey + 18
 	KeyAcknowledgeMisses  = FirstKey + 19
+	KeyFindKeys           = FirstKey + 20
+	KeyCountRecords       = FirstKey + 21
 
 	// KeysEnd is one more than the last private key.
-	KeysEnd = FirstKey + 20
+	KeysEnd = FirstKey + 22
 )
 
 // New returns an empty request for a private key, and nil for any other key.
@@ -66,6 +68,10 @@ func New(key int16) kmsg.Request {
 		return &ScrubRequest{}
 	case KeyTier:
 		return &TierRequest{}
+	case KeyFindKeys:
+		return &FindKeysRequest{}
+	case KeyCountRecords:
+		return &CountRecordsRequest{}
 	case KeyRestoreMetadata:
 		return &RestoreMetadataRequest{}
 	case KeyReleaseTombstones:
@@ -112,6 +118,10 @@ func Name(key int16) string {
 		return "Scrub"
 	case KeyTier:
 		return "Tier"
+	case KeyFindKeys:
+		return "FindKeys"
+	case KeyCountRecords:
+		return "CountRecords"
 	case KeyRestoreMetadata:
 		return "RestoreMetadata"
 	case KeyReleaseTombstones:

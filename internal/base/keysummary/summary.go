@@ -13,7 +13,9 @@ import (
 // Summary is an open summary. It is safe for concurrent use if its reader is.
 type Summary struct {
 	index
-	in io.ReaderAt
+	// IndexBytes is what Open has read.
+	IndexBytes int64
+	in         io.ReaderAt
 }
 
 // Open reads the index of a summary of size bytes, which must have been written for source.
@@ -40,6 +42,7 @@ func Open(in io.ReaderAt, size int64, source []byte) (*Summary, error) {
 	case !bytes.Equal(s.Source, source):
 		return nil, fmt.Errorf("%w: it describes other records", ErrUnusable)
 	}
+	s.IndexBytes = size - indexAt
 	return s, nil
 }
 
@@ -74,6 +77,10 @@ type Query struct {
 	Match func(keys []Fingerprint, found func(i int))
 	// SkipBytes is the number of unwanted bytes that are cheaper to read than another request.
 	SkipBytes int64
+	// Below, if it is positive, skips the tables that begin at or above that offset.
+	Below int64
+	// BytesRead grows with every search.
+	BytesRead int64
 
 	buf  []byte
 	keys []Fingerprint
@@ -99,6 +106,9 @@ func NewQuery(keys ...[]byte) *Query {
 // Search passes the blocks that may have one of the keys to visit, newest first, until that returns false (keysummary.Y1).
 func (s *Summary) Search(q *Query, visit func(Block) bool) error {
 	for _, t := range slices.Backward(s.tables) {
+		if q.Below > 0 && len(t.blocks) > 0 && t.blocks[0].From >= q.Below {
+			continue
+		}
 		matches, err := s.searchTable(q, t)
 		if err != nil {
 			return err
@@ -128,6 +138,7 @@ func (s *Summary) searchTable(q *Query, t table) (matches [tableBlocks]bool, err
 		if q.buf, err = s.read(q.buf, from, wanted[n-1].end()); err != nil {
 			return matches, err
 		}
+		q.BytesRead += int64(len(q.buf))
 		for _, b := range wanted[:n] {
 			if entries = q.buf[b.pos-from : b.end()-from]; checksum(entries) != b.crc {
 				return matches, fmt.Errorf("%w: the keys at position %d are damaged", ErrUnusable, b.pos)

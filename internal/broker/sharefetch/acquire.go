@@ -1,19 +1,17 @@
 package sharefetch
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/broker/aborts"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch/inflight"
 	"github.com/kbroker/kbroker/internal/tier/reader"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
-	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // maxHeaders bounds the batches that one acquisition looks at, because it holds the partition's lock.
@@ -87,10 +85,10 @@ func (p *sharePartition) offer(a *inflight.Acquisition, req partition.ReadReques
 	case read.Len() == 0:
 		return nil, p.skipGap(a, req.Offset, read.End(req.UpTo))
 	}
-	aborted, seen := newAbortFilter(read.Aborted), 0
+	aborted, seen := aborts.NewFilter(read.Aborted), 0
 	var begin, end int64
 	err = read.Records.Headers(func(f segment.Found) bool {
-		if h := &f.Header; aborted.covers(h) || h.IsControl() || h.Count == 0 {
+		if h := &f.Header; aborted.Covers(h) || h.IsControl() || h.Count == 0 {
 			a.Skip(h.LastOffset() + 1)
 		} else if a.Offer(h.BaseOffset, h.LastOffset()) {
 			if end == 0 {
@@ -124,26 +122,4 @@ func (p *sharePartition) skipGap(a *inflight.Acquisition, offset, end int64) err
 		a.Skip(end)
 	}
 	return err
-}
-
-// abortFilter finds the batches of aborted transactions, as a read_committed consumer does.
-type abortFilter struct {
-	ahead []partition.AbortedTxn
-	open  map[int64]bool
-}
-
-func newAbortFilter(txns []partition.AbortedTxn) abortFilter {
-	slices.SortFunc(txns, func(a, b partition.AbortedTxn) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
-	return abortFilter{txns, map[int64]bool{}}
-}
-
-// covers must see every batch, in order.
-func (f *abortFilter) covers(h *record.Header) bool {
-	for ; len(f.ahead) > 0 && f.ahead[0].FirstOffset <= h.LastOffset(); f.ahead = f.ahead[1:] {
-		f.open[f.ahead[0].ProducerID] = true
-	}
-	if h.IsControl() {
-		delete(f.open, h.ProducerID)
-	}
-	return h.IsTransactional() && f.open[h.ProducerID]
 }

@@ -20,7 +20,7 @@ import (
 // notAudited lists the APIs that write no change to the audit log, by the reason. Describe* and List* only read.
 var notAudited = map[string]string{
 	"reads": "Fetch OffsetFetch OffsetForLeaderEpoch ApiVersions ReadShareGroupState ReadShareGroupStateSummary " +
-		"ConsumerGroupDescribe ShareGroupDescribe StreamsGroupDescribe GetTelemetrySubscriptions",
+		"ConsumerGroupDescribe ShareGroupDescribe StreamsGroupDescribe GetTelemetrySubscriptions FindKeys CountRecords",
 	"records the topics that it creates": "Metadata FindCoordinator StreamsGroupHeartbeat",
 	"the server records authentications": "SASLHandshake SASLAuthenticate",
 	"the sending broker records it":      "RestoreMetadata SchemaRegistry SchemaIDs",

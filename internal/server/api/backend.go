@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/broker/lookup"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
 	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
@@ -34,6 +35,8 @@ type Backends struct {
 	Quotas *quota.Manager
 	// Data holds the partitions of this broker.
 	Data broker.DataPlane
+	// Lookup searches those partitions. It is nil on the listeners of controllers.
+	Lookup *lookup.Service
 	// Cluster provides the metadata image and this node's configuration.
 	Cluster Cluster
 	// Controller is the active controller, on this node or another.

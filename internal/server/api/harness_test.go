@@ -19,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/lookup"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 	"github.com/kbroker/kbroker/test/script"
@@ -48,6 +49,7 @@ func newWorld(t testing.TB, overrides ...string) *world {
 	w := &world{image: metadata.Empty(), config: cfg, leader: 1, denied: map[string]bool{}, canned: map[string]string{}}
 	w.Service = NewService(AtBrokers, Backends{
 		NodeID: 1, Data: fakeData{w}, Cluster: w.cluster(), Controller: fakeController{w}, Groups: fakeGroups{w}, Handover: fakeHandover{},
+		Lookup:      lookup.New(func(model.PartitionID, int32) (lookup.Log, error) { return nil, kerr.NotLeaderForPartition }),
 		Readers:     fakeReaders{{Group: "g", Topic: "t"}},
 		Problems:    noProblems{},
 		Recovery:    noRecovery{},

@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/quota"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // meter charges one request to the quotas of its client.
@@ -93,6 +94,8 @@ func (s *Service) exemptFromQuotas(a *API, r *Request) bool {
 	switch q := r.Body.(type) {
 	case *kmsg.FetchRequest:
 		fromNode = q.Version < 15 && q.ReplicaID >= 0 || q.Version >= 15 && q.ReplicaState.ID >= 0
+	case *private.FindKeysRequest, *private.CountRecordsRequest:
+		fromNode = false
 	case *kmsg.ListOffsetsRequest:
 		fromNode = q.ReplicaID >= 0
 	case *kmsg.AddPartitionsToTxnRequest:

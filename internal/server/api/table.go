@@ -129,6 +129,8 @@ func laterAPIs() []API {
 		handoverAPI(),
 		describeHandoverAPI(),
 		describeProblemsAPI(),
+		findKeysAPI(),
+		countRecordsAPI(),
 	}
 }
 

@@ -1,0 +1,113 @@
+package broker
+
+import (
+	"fmt"
+	"sort"
+	"weak"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/lookup"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/segment"
+)
+
+// lookupLog implements lookup.Log.
+type lookupLog struct{ LeaderLog }
+
+// LookupLog returns a partition that this broker leads, once it serves all that earlier leaders have acknowledged.
+func (b *Broker) LookupLog(id model.PartitionID, leaderEpoch int32) (lookup.Log, error) {
+	l, err := b.LeaderLog(id.Topic, id.Partition)
+	if err != nil {
+		return nil, err
+	}
+	if !l.r.highWatermarkReachedEpoch() {
+		return nil, fmt.Errorf("the new leader is waiting for its followers: %w", kerr.OffsetNotAvailable)
+	}
+	return lookupLog{l}, checkEpoch(leaderEpoch, l.epoch)
+}
+
+// Read does not let the gap before a transaction that runs into damage pass for the end of the log.
+func (l lookupLog) Read(req partition.ReadRequest) (partition.ReadResult, error) {
+	res, err := l.LeaderLog.Read(req)
+	if err == nil && res.Len() == 0 {
+		err = l.damageAbove(req.Offset, l.r.log().Damage())
+	}
+	return res, err
+}
+
+func (l lookupLog) Verify(offset int64) error {
+	found, err := l.r.log().Check(offset, offset+1)
+	if err != nil {
+		return l.r.diskReadError(err)
+	}
+	return l.damageAbove(offset, found)
+}
+
+func (l lookupLog) damageAbove(offset int64, list []partition.Damage) error {
+	for _, d := range list {
+		if d.To > offset {
+			return l.r.readError(&partition.DamageError{Damage: d})
+		}
+	}
+	return nil
+}
+
+func (l lookupLog) Sealed() int64 {
+	segments := l.r.log().Segments()
+	mark, _ := l.r.log().TierMark()
+	return max(segments[len(segments)-1].Base(), mark.End)
+}
+
+// segmentID does not keep a replaced segment in memory.
+type segmentID struct {
+	segment    weak.Pointer[segment.Segment]
+	generation uint64
+	holes      int
+}
+
+func (l lookupLog) ExtentAt(offset int64) (lookup.Extent, error) {
+	log := l.r.log()
+	generation, end, segments := log.Generation(), log.LogEndOffset(), log.Segments()
+	next := sort.Search(len(segments), func(i int) bool { return segments[i].Base() > offset })
+	if next == 0 || offset < l.r.diskFrom() {
+		return l.objectAt(offset)
+	}
+	if next < len(segments) {
+		end = segments[next].Base()
+	}
+	s := segments[next-1]
+	id := segmentID{weak.Make(s), generation, len(s.Holes())}
+	x := lookup.Extent{ID: id, From: s.Base(), To: end, Bytes: s.Size(), Records: end - s.Base()}
+	// Only its batches tell whether a segment has transactions, unless the cluster has never had one.
+	x.Plain = id.holes == 0 && x.From >= log.GapsBelow() && l.r.b.Image().Topic(model.TransactionStateTopic) == nil
+	return x, nil
+}
+
+func (l lookupLog) objectAt(offset int64) (lookup.Extent, error) {
+	gone := func() (lookup.Extent, error) {
+		return lookup.Extent{}, fmt.Errorf("offset %d has just been deleted: %w", offset, kerr.OffsetOutOfRange)
+	}
+	src, tiered := l.r.coldSource()
+	switch {
+	case offset < l.r.log().LogStartOffset():
+		return gone()
+	case !tiered:
+		return lookup.Extent{}, l.r.tierMissing()
+	}
+	m, err := l.r.b.cold.Manifest(src, offset+1)
+	if err != nil {
+		return lookup.Extent{}, err
+	}
+	objects := m.From(offset)
+	if len(objects) == 0 || objects[0].Base > offset {
+		return gone()
+	}
+	o := objects[0]
+	x := lookup.Extent{ID: o.ID, From: o.Base, To: o.End, Bytes: o.DataBytes, Records: o.Records, Remote: true}
+	// The first batch of the first object may begin below it.
+	x.Plain = o.Flags&(manifest.HasMarkers|manifest.HasTransactions) == 0 && o.Records <= o.End-o.Base
+	return x, nil
+}

@@ -1,6 +1,6 @@
 // Package admin answers an operator's questions about a cluster and carries out changes to it. The command line prints its
 // results, and the console sends them as JSON. It is a plain Kafka client, so it has the permissions of its user and works with any
-// Kafka-compatible cluster. Only Compaction uses a private request.
+// Kafka-compatible cluster. Private requests add what only kbroker knows.
 //
 // Invariants:
 //

@@ -95,6 +95,8 @@ type Partition struct {
 	Start       int64   `json:"startOffset"` // -1 when the leader does not answer
 	End         int64   `json:"endOffset"`
 	Error       string  `json:"error,omitempty"`
+	// Records is nil unless CountRecords has set it.
+	Records *RecordCount `json:"records,omitempty"`
 	// Tier is nil unless the topic is tiered and the user may describe the cluster.
 	Tier *TierSize `json:"tier,omitempty"`
 }

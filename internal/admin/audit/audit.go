@@ -24,6 +24,8 @@ type Partition struct {
 	TopicID  [16]byte
 	ID       int32
 	Replicas []int32
+	// Siblings is the number of the topic's other partitions.
+	Siblings int
 	// Offline are those of the replicas whose brokers do not answer.
 	Offline []int32
 	// Removed are those of the offline replicas whose brokers are no longer registered. The caller may fill it in.
@@ -57,6 +59,8 @@ type Report struct {
 	Unread map[int32]error
 	// Records is how many were compared, those of all replicas together.
 	Records int64
+	// Split is about the whole topic. Only AuditAll sets it.
+	Split *SplitKeys
 }
 
 // Finding is one difference.
@@ -112,8 +116,12 @@ type Auditor struct {
 
 // Audit reads and compares all replicas of a partition. The report lists single replicas that could not be read. An error
 // concerns all replicas, or means that ctx has ended.
-func (a *Auditor) Audit(ctx context.Context, p Partition) (rep *Report, err error) {
-	w := &work{Auditor: a, p: &p, hasher: newHasher(), report: &Report{Unread: map[int32]error{}}}
+func (a *Auditor) Audit(ctx context.Context, p Partition) (*Report, error) {
+	return a.audit(ctx, &p, nil)
+}
+
+func (a *Auditor) audit(ctx context.Context, p *Partition, finder *splitFinder) (rep *Report, err error) {
+	w := &work{Auditor: a, p: p, hasher: newHasher(), report: &Report{Unread: map[int32]error{}}}
 	for _, b := range p.Replicas {
 		if slices.Contains(p.Offline, b) {
 			w.report.Unread[b] = errors.New("its broker is offline")
@@ -130,6 +138,9 @@ func (a *Auditor) Audit(ctx context.Context, p Partition) (rep *Report, err erro
 			err = errors.Join(err, s.close())
 		}
 	}(w.surveys)
+	if finder != nil && p.maySplitKeys() {
+		defer finder.watch(w)()
+	}
 	if err := w.survey(ctx); err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@
 //	replica 3 --Fetch-->        "          -->          "           --/
 //
 // Each key raises suspicions (blame.go), and all keys together decide which replicas are right (verdict.go). Package takeover/repair repairs
-// the others.
+// the others. The same scan finds keys that are in several partitions of a topic (split.go).
 //
 // Invariants:
 //
@@ -19,7 +19,7 @@
 //	    at least as far as the first one that reached its end. A healthy replica can still show an old value without the
 //	    newer record, if its cleaner removed that record during the scan. But the cleaner removes the old value first, so
 //	    the second scan does not find it.
-//	audit.A3  Memory is bounded, whatever the size of the log: keys are kept as hashes, in tables of fixed size that are sorted and
+//	audit.A3  Memory is bounded, whatever the size of the log: keys or their hashes are kept in tables of fixed size that are sorted and
 //	    written to a temporary file when they are full.
 //	audit.A4  A replica "is wrong" only if no history makes it right. Otherwise it is "probably wrong", and the other history is named.
 //	audit.A5  An answer without records is never taken for the end of a log.

@@ -59,7 +59,7 @@ func Partitions(ctx context.Context, adm *kadm.Client, names ...string) ([]Parti
 			start, _ := starts.Lookup(name, d.Partition)
 			end, _ := ends.Lookup(name, d.Partition)
 			out = append(out, Partition{Topic: name, TopicID: topics[name].ID, ID: d.Partition, Replicas: d.Replicas, Offline: d.OfflineReplicas,
-				Start: max(start.Offset, 0), End: max(end.Offset, 0), Compacted: compacted(name),
+				Start: max(start.Offset, 0), End: max(end.Offset, 0), Compacted: compacted(name), Siblings: len(topics[name].Partitions) - 1,
 				Tiered: strings.EqualFold(configs[name]["remote.storage.enable"], "true"), Keeps: keepsFor(configs[name])})
 		}
 	}

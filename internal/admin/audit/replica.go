@@ -136,6 +136,11 @@ func (r *Replica) Fetch(ctx context.Context, from int64) (*Chunk, error) {
 	}
 }
 
+// TryFetch is Fetch without the retries, for a caller that looks for another leader after an error.
+func (r *Replica) TryFetch(ctx context.Context, from int64) (*Chunk, error) {
+	return r.fetchOnce(ctx, from, retryWait)
+}
+
 func (r *Replica) fetchOnce(ctx context.Context, from int64, wait time.Duration) (*Chunk, error) {
 	p, err := r.request(ctx, from, wait)
 	if err != nil {

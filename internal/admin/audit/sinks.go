@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/maphash"
 
+	"github.com/kbroker/kbroker/internal/admin/keytable"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -39,6 +40,9 @@ type survey struct {
 	records      int64
 	// commits has the offset after each producer's last COMMIT marker.
 	commits map[int64]int64
+	// topicKeys, if it is set, gets the keys too.
+	topicKeys *keytable.Table
+	partition int32
 }
 
 func (w *work) newSurvey() *survey {
@@ -70,7 +74,10 @@ func (s *survey) consume(e Entry) error {
 		if s.records++; r.Key == nil {
 			continue // written before the topic was compacted; the cleaner drops it
 		}
-		if err := s.keys.put(row{s.id(r.Key), s.newest(r.Offset, r.Value)}); err != nil {
+		if err = s.keys.put(row{s.id(r.Key), s.newest(r.Offset, r.Value)}); err == nil && s.topicKeys != nil {
+			err = s.topicKeys.Add(&keytable.Row{Key: r.Key, Partition: s.partition, Offset: r.Offset, Timestamp: r.Timestamp, Tombstone: r.Value == nil})
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,8 @@ type Summary struct {
 	Unread      []UnreadReplica `json:"unread"`
 	// Notes are differences that healthy replicas can have too.
 	Notes []Difference `json:"notes,omitempty"`
+	// SplitKeys lists the topics with keys in several partitions.
+	SplitKeys []*SplitKeys `json:"splitKeys,omitempty"`
 }
 
 // Difference is a Finding with its partition. A key that is not UTF-8 is in KeyBase64.
@@ -55,6 +57,9 @@ func (t *Summary) Add(p *Partition, rep *Report) {
 	if len(p.Replicas)-len(rep.Unread) > 1 {
 		t.Partitions++
 	}
+	if rep.Split != nil {
+		t.SplitKeys = append(t.SplitKeys, rep.Split)
+	}
 	for i := range rep.Findings {
 		t.Differences = append(t.Differences, differenceOf(p, &rep.Findings[i]))
 	}
@@ -68,11 +73,7 @@ func (t *Summary) Add(p *Partition, rep *Report) {
 
 func differenceOf(p *Partition, f *Finding) Difference {
 	d := Difference{Topic: p.Topic, Partition: p.ID, Kind: f.Kind, Blame: f.Blame}
-	if f.Key != nil && utf8.Valid(f.Key) {
-		d.Key = new(string(f.Key))
-	} else {
-		d.KeyBase64 = f.Key
-	}
+	d.Key, d.KeyBase64 = textOrBytes(f.Key)
 	if f.Producer >= 0 {
 		d.Producer = &f.Producer
 	}
@@ -84,4 +85,11 @@ func differenceOf(p *Partition, f *Finding) Difference {
 		d.Replicas = append(d.Replicas, one)
 	}
 	return d
+}
+
+func textOrBytes(key []byte) (*string, []byte) {
+	if key != nil && utf8.Valid(key) {
+		return new(string(key)), nil
+	}
+	return nil, key
 }

@@ -26,6 +26,14 @@ type Encoder struct {
 
 // NewEncoder returns an encoder for a version of a subject. message names a Protobuf message type, or is empty.
 func (c *Client) NewEncoder(ctx context.Context, subject string, version int, message string) (*Encoder, error) {
+	e, err := c.loadEncoder(ctx, subject, version)
+	if err != nil {
+		return nil, err
+	}
+	return e, e.chooseMessage(message)
+}
+
+func (c *Client) loadEncoder(ctx context.Context, subject string, version int) (*Encoder, error) {
 	found, err := c.Get(ctx, subject, version)
 	if err != nil {
 		return nil, err
@@ -34,11 +42,15 @@ func (c *Client) NewEncoder(ctx context.Context, subject string, version int, me
 	if e.schema, _, err = c.parse(ctx, format.Source{Type: found.Type, Text: found.Text, References: found.References}); err != nil {
 		return nil, fmt.Errorf("version %d of %s: %w", found.Version, subject, err)
 	}
-	if e.message, err = e.schema.Message(message); err != nil {
-		return nil, err
+	return e, nil
+}
+
+func (e *Encoder) chooseMessage(name string) (err error) {
+	if e.message, err = e.schema.Message(name); err != nil {
+		return err
 	}
-	e.prefix, err = new(sr.ConfluentHeader).AppendEncode(nil, found.ID, e.message)
-	return e, err
+	e.prefix, err = new(sr.ConfluentHeader).AppendEncode(nil, e.version.ID, e.message)
+	return err
 }
 
 // Encode encodes a JSON document. A string may stand without its quotes. nil stays nil, so that it remains a tombstone.

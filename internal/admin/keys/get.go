@@ -1,0 +1,152 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/admin/keytable"
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// Place is the newest record of a key in one partition.
+type Place struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+	Timestamp int64 `json:"timestampMs"`
+	Tombstone bool  `json:"tombstone"`
+}
+
+// newer orders the values of one partition by offset. There can be several if a key has several encodings.
+func (p Place) newer(other Place) bool {
+	if p.Partition == other.Partition {
+		return p.Offset > other.Offset
+	}
+	row := keytable.Row{Partition: p.Partition, Timestamp: p.Timestamp}
+	return row.Newer(&keytable.Row{Partition: other.Partition, Timestamp: other.Timestamp})
+}
+
+// Locate returns for each key the partitions in which the leader has any record of it below the high watermark. That includes
+// the records of open and aborted transactions, so a Place with a tombstone does not prove that the key is deleted.
+func (t *Topic) Locate(ctx context.Context, keys [][]byte) ([][]Place, Gaps, error) {
+	q, searches := t.newQuery(keys, true), map[int32]*search{}
+	defer q.close()
+	gaps, err := t.eachPartition(ctx, func(p int32) step {
+		searches[p] = &search{query: q, partition: p}
+		return searches[p].step
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, gap := range gaps {
+		delete(searches, gap.Partition)
+	}
+	places := make([][]Place, len(keys))
+	for _, p := range lists.SortedKeys(searches) {
+		for key, at := range searches[p].found {
+			places[key] = append(places[key], at)
+		}
+	}
+	for i, key := range keys {
+		places[i] = places[q.index[string(key)]]
+	}
+	return places, gaps, nil
+}
+
+// Result is what a read_committed consumer of all partitions knows about a key.
+type Result struct {
+	// Record is the value with the latest timestamp, or nil if no partition has one. A tombstone only counts in its own partition.
+	Record *record.Record `json:"-"`
+	At     Place          `json:"-"`
+	Places []Place        `json:"places"`
+	Gaps   Gaps           `json:"unsearched"`
+	// Unstable lists the partitions whose last records are hidden by an open transaction.
+	Unstable []int32 `json:"openTransactions"`
+	// BytesRead is what the search has cost.
+	BytesRead int64 `json:"bytesRead"`
+}
+
+// Get looks up one key, which may have several encodings.
+func (t *Topic) Get(ctx context.Context, encodings ...[]byte) (res *Result, err error) {
+	q, searches := t.newQuery(encodings, false), map[int32]*search{}
+	defer q.close()
+	res = &Result{Places: []Place{}, Unstable: []int32{}}
+	res.Gaps, err = t.eachPartition(ctx, func(p int32) step {
+		s := &search{query: q, partition: p}
+		searches[p] = s
+		return func(ctx context.Context, l *leader) (progress, error) {
+			if s.done {
+				err := t.fetchValue(ctx, l, s, res)
+				return progress{done: err == nil}, err
+			}
+			p, err := s.step(ctx, l)
+			if _, alive := s.value(); p.done && alive {
+				p.done = false
+			}
+			return p, err
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, gap := range res.Gaps {
+		delete(searches, gap.Partition)
+	}
+	for _, p := range lists.SortedKeys(searches) {
+		for _, at := range searches[p].found {
+			res.Places = append(res.Places, at)
+		}
+		if searches[p].unstable {
+			res.Unstable = append(res.Unstable, p)
+		}
+	}
+	slices.SortFunc(res.Places, func(a, b Place) int {
+		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
+	})
+	res.BytesRead = q.bytesRead.Load()
+	return res, nil
+}
+
+// value returns the newest value that was found.
+func (s *search) value() (newest Place, ok bool) {
+	for _, at := range s.found {
+		if !at.Tombstone && (!ok || at.newer(newest)) {
+			newest, ok = at, true
+		}
+	}
+	return newest, ok
+}
+
+var errRemoved = errors.New("the record was removed before it could be read")
+
+// fetchValue reads the record that a search has found. If it is gone by now, the search begins again.
+func (t *Topic) fetchValue(ctx context.Context, l *leader, s *search, into *Result) error {
+	at, _ := s.value()
+	replica := l.Replica
+	replica.MaxBytes = 1 // a broker always sends one batch
+	chunk, err := replica.TryFetch(ctx, at.Offset)
+	if err != nil && !errors.Is(err, audit.ErrOutOfRange) {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil && len(chunk.Batches) > 0 {
+		for r, err := range chunk.Batches[0].Records(t.newDecoder()) { // the record keeps the decoder's memory
+			if err != nil {
+				return err
+			}
+			if _, wanted := s.index[string(r.Key)]; !wanted || r.Offset != at.Offset || r.Value == nil {
+				continue
+			}
+			if into.Record == nil || at.newer(into.At) {
+				into.Record, into.At = new(r), at
+			}
+			return nil
+		}
+	}
+	s.restart(l.epoch)
+	return errRemoved
+}

@@ -1,0 +1,76 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/admin/keytable"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// TableReport is what the records of a table do not show.
+type TableReport struct {
+	Gaps Gaps
+	// Split counts the visited keys that have records in several partitions, and Keyless the records that were left out.
+	Split, Keyless int
+}
+
+// Table reads the whole topic, and then visits the record that Get would return for each key, in the order of the keys' bytes.
+// A record is only valid during the call. read is told the size of each record that arrives.
+func (t *Topic) Table(ctx context.Context, read func(bytes int), visit func(*kgo.Record) error) (report TableReport, err error) {
+	var table keytable.Table
+	defer func() { err = errors.Join(err, table.Close()) }()
+	var data []byte
+	scans, gaps, err := t.scanAll(ctx, func(p int32, r *record.Record) error {
+		if read(len(r.Key) + len(r.Value)); r.Key == nil {
+			report.Keyless++
+			return nil
+		}
+		row := rowOf(p, r, data[:0])
+		data = row.Data
+		return table.Add(&row)
+	})
+	if report.Gaps = gaps; err != nil {
+		return report, err
+	}
+	counts := func(r *keytable.Row) bool { return scans[r.Partition].done && r.Offset >= scans[r.Partition].start }
+	var rec kgo.Record
+	err = table.Each(counts, func(value *keytable.Row, partitions []keytable.Row) error {
+		if len(partitions) > 1 {
+			report.Split++
+		}
+		if err := ctx.Err(); errors.Is(err, context.Canceled) {
+			return err
+		}
+		rec = t.recordOf(value, rec.Headers[:0])
+		return visit(&rec)
+	})
+	return report, err
+}
+
+// ClientRecord returns the record of a result as a consumer gets it.
+func (t *Topic) ClientRecord(res *Result) *kgo.Record {
+	return new(t.recordOf(new(rowOf(res.At.Partition, res.Record, nil)), nil))
+}
+
+func rowOf(partition int32, r *record.Record, data []byte) keytable.Row {
+	data = kbin.AppendVarintBytes(data, r.Value)
+	for h := range r.Headers() {
+		data = kbin.AppendVarintBytes(kbin.AppendVarintBytes(data, h.Key), h.Value)
+	}
+	return keytable.Row{Key: r.Key, Partition: partition, Offset: r.Offset, Timestamp: r.Timestamp, Tombstone: r.Value == nil, Data: data}
+}
+
+func (t *Topic) recordOf(row *keytable.Row, headers []kgo.RecordHeader) kgo.Record {
+	in := kbin.Reader{Src: row.Data}
+	value := in.VarintBytes()
+	for len(in.Src) > 0 {
+		headers = append(headers, kgo.RecordHeader{Key: in.VarintString(), Value: in.VarintBytes()})
+	}
+	return kgo.Record{Topic: t.Name, Partition: row.Partition, Offset: row.Offset, Timestamp: time.UnixMilli(row.Timestamp),
+		Key: row.Key, Value: value, Headers: headers}
+}

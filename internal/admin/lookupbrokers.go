@@ -1,0 +1,43 @@
+package admin
+
+import (
+	"context"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// LookupBrokers sends the private requests FindKeys and CountRecords. It is safe for concurrent use.
+type LookupBrokers struct {
+	pool *peer.Pool
+	// serving has the addresses of the brokers that know these requests. The others are asked again, since they may be upgraded.
+	serving sync.Map
+}
+
+// LookupBrokers connects on demand, as the same user. The caller closes the result.
+func (c *Client) LookupBrokers() *LookupBrokers {
+	return &LookupBrokers{pool: peer.NewPool(peerOptions(c.Kgo))}
+}
+
+// Close closes the connections.
+func (l *LookupBrokers) Close() { l.pool.Close() }
+
+// Ask returns peer.ErrUnsupported for Apache Kafka and for earlier releases, which do not get the request.
+func (l *LookupBrokers) Ask(ctx context.Context, b kadm.BrokerDetail, req kmsg.Request) (resp kmsg.Response, err error) {
+	address := brokerAddress(b)
+	if _, known := l.serving.Load(address); known {
+		resp, err = l.pool.Do(ctx, address, req)
+	} else {
+		resp, err = l.pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelLogIntegrity, req)
+	}
+	if err == nil {
+		l.serving.Store(address, true)
+	} else {
+		l.serving.Delete(address) // it may come back as another release
+	}
+	return resp, err
+}

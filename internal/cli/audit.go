@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,8 @@ func auditCommand(o command.Options) *cobra.Command {
 		Long: "Read every replica of the compacted partitions and compare them with each other. The audit finds keys that exist on one\n" +
 			"replica and are deleted on another, transactions that ended differently, and last stable offsets that are stuck. It works\n" +
 			"on any Kafka-compatible cluster and changes nothing. Replicas that were only compacted at different times count as equal.\n" +
-			"The audit names the wrong replicas, and kbroker takeover repair replaces them.\n\n" +
+			"The audit names the wrong replicas, and kbroker takeover repair replaces them.\n" +
+			"It also reports keys that are in several partitions of a topic, which does not change the exit code.\n\n" +
 			"The exit code is 0 if the replicas agree, 1 if they differ, and 2 if not all could be read or the command line is wrong.",
 		Example: "  kbroker audit --bootstrap kafka-1:9092\n  kbroker audit --topic orders --topic __consumer_offsets --json",
 		Args:    command.Args(0, 0, "no argument; --topic names topics"),
@@ -63,21 +65,15 @@ func runAudit(ctx context.Context, r *command.Remote, topics []string, throttle 
 	defer bar.Clear()
 	auditor := &audit.Auditor{Client: cl, Read: bar.Add, Throttle: audit.NewThrottle(int64(throttle))}
 	total := auditReport{audit.NewSummary()}
-	for i := range partitions {
-		p := &partitions[i]
-		if len(p.Replicas) < 2 {
-			continue
-		}
-		rep, err := auditor.Audit(ctx, *p)
-		if err != nil {
-			return command.Explain(err)
-		}
+	err = auditor.AuditAll(ctx, partitions, func(p *audit.Partition, rep *audit.Report) error {
 		news := total.add(p, rep)
-		if bar.Clear(); !r.JSON && news != "" {
-			if err := output.Text(r.Out, news); err != nil {
-				return err
-			}
+		if bar.Clear(); r.JSON || news == "" {
+			return nil
 		}
+		return output.Text(r.Out, news)
+	})
+	if err != nil {
+		return command.Explain(err)
 	}
 	return total.finish(r, bar)
 }
@@ -108,7 +104,26 @@ func (t *auditReport) add(p *audit.Partition, rep *audit.Report) string {
 	for _, broker := range lists.SortedKeys(rep.Unread) {
 		fmt.Fprintf(&b, "%s: broker %d not read: %v\n", p, broker, rep.Unread[broker])
 	}
+	if rep.Split != nil {
+		describeSplitKeys(&b, rep.Split)
+	}
 	return b.String()
+}
+
+func describeSplitKeys(b *strings.Builder, s *audit.SplitKeys) {
+	fmt.Fprintf(b, "%s: %s in several partitions, %d of them deleted in one and still alive in another\n",
+		s.Topic, output.Plural(s.Keys, "key"), s.Undeleted)
+	for _, k := range s.Examples {
+		fmt.Fprintf(b, "  key %q: value in partition %s", *cmp.Or(k.Key, new(string(k.KeyBase64))), output.JoinInts(k.Values))
+		if len(k.Tombstones) > 0 {
+			fmt.Fprintf(b, "; tombstone in partition %s", output.JoinInts(k.Tombstones))
+		}
+		b.WriteByte('\n')
+	}
+	if len(s.Unchecked) > 0 {
+		fmt.Fprintf(b, "  there may be more: %s could not be read\n", output.Plural(len(s.Unchecked), "partition"))
+	}
+	fmt.Fprintln(b, "  partitions were added, or producers partition differently; an old value needs a tombstone in its own partition")
 }
 
 // findingSubject names the key or the transaction that a difference is about.
@@ -155,8 +170,8 @@ func (t *auditReport) finish(r *command.Remote, bar *command.Progress) error {
 		if err := output.WriteJSON(r.Out, t); err != nil {
 			return err
 		}
-	} else if err := output.Say(r.Out, "%s of %s compared: %s", output.Plural(int(t.Records),
-		"record"), output.Plural(t.Partitions, "partition"), t.verdict()); err != nil {
+	} else if err := output.Say(r.Out, "%s of %s compared: %s%s", output.Plural(int(t.Records),
+		"record"), output.Plural(t.Partitions, "partition"), t.verdict(), t.splitNote()); err != nil {
 		return err
 	}
 	switch {
@@ -178,4 +193,11 @@ func (t *auditReport) verdict() string {
 		return "what could be read agrees"
 	}
 	return "all replicas agree"
+}
+
+func (t *auditReport) splitNote() string {
+	if len(t.SplitKeys) == 0 {
+		return ""
+	}
+	return "; keys are in several partitions of " + output.Plural(len(t.SplitKeys), "topic")
 }

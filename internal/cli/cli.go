@@ -28,6 +28,7 @@ func AddTo(root *cobra.Command, o command.Options) {
 		featureCommand(o),
 		groupCommand(o),
 		healthCommand(o),
+		records.KeyCommand(o),
 		leaderCommand(o),
 		logDirCommand(o),
 		records.ProduceCommand(o),

@@ -150,6 +150,8 @@ func configAlter(o command.Options) *cobra.Command {
 	c.Flags().StringArrayVar(&resets, "delete", nil, "return a `property` to its default, repeatable")
 	c.Flags().StringArrayVar(&appends, "append", nil, "add to a list, as `property=element`, repeatable")
 	c.Flags().StringArrayVar(&subtracts, "subtract", nil, "remove from a list, as `property=element`, repeatable")
+	var risks riskCheck
+	risks.register(c)
 	for flag, suffix := range map[string]string{"set": "=", "append": "=", "subtract": "=", "delete": ""} {
 		completeKeys(c, flag, suffix)
 	}
@@ -164,6 +166,11 @@ func configAlter(o command.Options) *cobra.Command {
 		}
 		if len(ops) == 0 {
 			return command.UsageOf(c, errors.New("nothing to do: want --set, --delete, --append or --subtract"))
+		}
+		if typ == kmsg.ConfigResourceTypeTopic {
+			if err := risks.warn(c.Context(), r, []string{name}, 0, ops); err != nil {
+				return err
+			}
 		}
 		return r.Ask(c.Context(), func(ctx context.Context, cl *admin.Client) error {
 			if err := cl.AlterConfig(ctx, typ, name, ops...); err != nil {

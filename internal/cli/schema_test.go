@@ -85,6 +85,19 @@ func TestSchemaCommandsKeepContextsApart(t *testing.T) {
 	require.Contains(t, run(`"int"`, "register count -"), "registered version 1 of count with id 5")
 }
 
+func TestAKeyIsFoundInAnEarlierVersionOfItsSchema(t *testing.T) {
+	s := shellFor(t, fake(t, kfake.SeedTopics(1, "orders")))
+	flag := registryWithOrders(s)
+	const order = `{"id":1,"unit":"KG"}`
+	s.pipe(order, "produce orders --key a --key-schema orders-key --value-schema orders-value"+flag)
+	s.pipe(`["null","string"]`, "schema register orders-key -"+flag)
+	require.Equal(t, order+"\n", s.pipe("", "key get orders a --key-schema orders-key --decode -f value"+flag).out)
+	require.Contains(t, s.pipe("", "key get orders a --key-schema orders-key --decode --json"+flag).out, `"unit": "KG"`)
+	require.Contains(t, s.pipe("", "consume orders --table --decode"+flag).out, `key="a" value=`+order)
+	s.fails(command.ExitNotFound, "not found", "", `key get orders {"string":"a"} --key-schema orders-key@2`+flag)
+	s.fails(command.ExitUsage, "does not fit version 2", "", "key get orders [] --key-schema orders-key"+flag)
+}
+
 func TestRecordsAreEncodedAndDecoded(t *testing.T) {
 	s := shellFor(t, fake(t, kfake.SeedTopics(1, "orders", "copy", "texts")))
 	flag := registryWithOrders(s)

@@ -187,6 +187,7 @@ func topicAlter(o command.Options) *cobra.Command {
 	var (
 		partitions   int32
 		sets, resets []string
+		risks        riskCheck
 	)
 	c := &cobra.Command{
 		Use: "alter TOPIC...", Short: "Add partitions to topics, or change their properties",
@@ -197,6 +198,7 @@ func topicAlter(o command.Options) *cobra.Command {
 	c.Flags().Int32VarP(&partitions, "partitions", "p", 0, "the new `number` of partitions, which can only grow")
 	c.Flags().StringArrayVarP(&sets, "config", "c", nil, "set a `property=value`, repeatable; times and sizes may have units")
 	c.Flags().StringArrayVar(&resets, "delete-config", nil, "return a `property` to its default, repeatable")
+	risks.register(c)
 	c.RunE = func(c *cobra.Command, names []string) error {
 		ops, err := configOps(kmsg.ConfigResourceTypeTopic, sets, resets, nil, nil)
 		if err != nil {
@@ -204,6 +206,9 @@ func topicAlter(o command.Options) *cobra.Command {
 		}
 		if partitions == 0 && len(ops) == 0 {
 			return command.UsageOf(c, errors.New("nothing to do: want --partitions, --config or --delete-config"))
+		}
+		if err := risks.warn(c.Context(), r, names, partitions, ops); err != nil {
+			return err
 		}
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			return alterTopics(ctx, r, a, names, partitions, ops)

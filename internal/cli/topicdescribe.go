@@ -3,6 +3,9 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +18,9 @@ import (
 func topicDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "describe [TOPIC...]", Short: "Show partitions, replicas, offsets and configuration of topics",
+		Long: "Show partitions, replicas, offsets and configuration of topics.\n" +
+			"RECORDS is what a read_committed consumer would get: with tombstones and values that await compaction, and without\n" +
+			"markers and aborted records. <= marks an upper bound for a log that is not counted to its end. Apache Kafka does not count.",
 		Args: command.Args(0, -1, "names of topics, or none for all"),
 	}
 	r := o.Remote(c)
@@ -22,6 +28,7 @@ func topicDescribe(o command.Options) *cobra.Command {
 	c.RunE = func(c *cobra.Command, names []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			topics, err := a.DescribeTopics(ctx, names...)
+			countRecords(ctx, a, topics, len(names) > 0)
 			switch {
 			case err != nil && len(topics) == 0:
 				return err
@@ -32,6 +39,46 @@ func topicDescribe(o command.Options) *cobra.Command {
 		})
 	}
 	return c
+}
+
+// countTime is how long the brokers may read logs to count their records.
+const countTime = 2 * time.Second
+
+func countRecords(ctx context.Context, a *admin.Client, topics []admin.Topic, thorough bool) {
+	partitions := map[string][]*admin.Partition{}
+	for _, t := range topics {
+		for i := range t.Partitions {
+			partitions[t.ID] = append(partitions[t.ID], &t.Partitions[i])
+		}
+	}
+	leaders := a.LookupBrokers()
+	defer leaders.Close()
+	a.CountRecords(ctx, leaders, partitions, admin.CountEffort{Time: countTime, Thorough: thorough})
+}
+
+// recordsTotal returns the end of a topic's first line, which is empty unless all partitions are counted.
+func recordsTotal(partitions []admin.Partition) string {
+	total := &admin.RecordCount{Exact: true}
+	for _, p := range partitions {
+		total = total.Plus(p.Records)
+	}
+	switch {
+	case total == nil:
+		return ""
+	case total.Exact:
+		return ", " + output.Plural(int(total.Count), "record")
+	}
+	return ", at most " + output.Plural(int(total.Count), "record")
+}
+
+func recordsCell(n *admin.RecordCount) any {
+	switch {
+	case n == nil:
+		return output.Count(-1)
+	case n.Exact:
+		return n.Count
+	}
+	return fmt.Sprint("<=", n.Count)
 }
 
 func showTopicDetails(r *command.Remote, topics []admin.Topic) error {
@@ -48,8 +95,8 @@ func showTopicDetails(r *command.Remote, topics []admin.Topic) error {
 		for _, p := range t.Partitions {
 			replicas = max(replicas, len(p.Replicas))
 		}
-		if err := output.Say(r.Out, "%s: id %s, %s, %s", t.Topic, t.ID, output.Plural(len(t.Partitions), "partition"),
-			output.Plural(replicas, "replica")); err != nil {
+		if err := output.Say(r.Out, "%s: id %s, %s, %s%s", t.Topic, t.ID, output.Plural(len(t.Partitions), "partition"),
+			output.Plural(replicas, "replica"), recordsTotal(t.Partitions)); err != nil {
 			return err
 		}
 		for _, key := range lists.SortedKeys(t.Configs) {
@@ -69,12 +116,19 @@ func showTopicPartitions(r *command.Remote, partitions []admin.Partition) error 
 	if len(partitions) > 0 && partitions[0].Tier != nil {
 		head = append(head, "LOCAL START", "LOCAL", "TIERED")
 	}
+	counted := slices.ContainsFunc(partitions, func(p admin.Partition) bool { return p.Records != nil })
+	if counted {
+		head = append(head, "RECORDS")
+	}
 	tab := output.NewTable(r.Out, head...)
 	for _, p := range partitions {
 		row := []any{p.Partition, output.Count(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.InSync, p.Offline,
 			output.Count(p.Start), output.Count(p.End)}
 		if t := p.Tier; t != nil {
 			row = append(row, output.Count(t.LocalStart), output.Size(t.LocalBytes), output.Size(t.TieredBytes))
+		}
+		if counted {
+			row = append(row, recordsCell(p.Records))
 		}
 		tab.Row(row...)
 	}

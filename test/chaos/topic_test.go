@@ -180,7 +180,7 @@ func (t *topic) check(ctx context.Context, n *kafka.Node) error {
 			return err
 		}
 	}
-	return nil
+	return t.checkLookups(ctx, n)
 }
 
 // judge compares a replica with its ledger. A reader that is slower than delete.retention.ms may get a value and miss its tombstone,

@@ -45,7 +45,7 @@ func NewProgress(w io.Writer, partitions []audit.Partition) *Progress {
 	p := &Progress{Activity: "comparing replicas", w: w, terminal: output.IsTerminal(w)}
 	p.mu.told = time.Now()
 	for i := range partitions {
-		if n := len(partitions[i].Replicas) - len(partitions[i].Offline); n > 1 {
+		if n := len(partitions[i].Replicas) - len(partitions[i].Offline); partitions[i].Worthwhile() {
 			p.total += int64(n) * (partitions[i].End - partitions[i].Start)
 		}
 	}

@@ -1,19 +1,14 @@
 package records
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"fmt"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -21,11 +16,11 @@ import (
 // consumeFlags holds the flags of the consume command.
 type consumeFlags struct {
 	rangeFlags
-	group, format, null  string
-	fromBeginning, regex bool
-	decode               bool
-	count                int
-	idle                 time.Duration
+	printFlags
+	group                       string
+	fromBeginning, regex, table bool
+	count                       int
+	idle                        time.Duration
 }
 
 // layoutHelp describes the layouts of kgo.RecordFormatter and kgo.RecordReader.
@@ -40,16 +35,18 @@ func ConsumeCommand(o command.Options) *cobra.Command {
 		Use: "consume TOPIC...", Short: "Print the records of topics as they arrive", Args: command.Args(1, -1, "the names of topics"),
 		Long: "Print records as they arrive. With --until the command begins at the oldest record and does not wait for new ones.\n" +
 			"With --until, --idle, --count or --timeout it fails when a partition cannot be read for the time of --timeout.\n" +
+			"--table reads the whole topic first, and sorts what exceeds 32 MiB in TMPDIR. Its default format is text, and its exit code\n" +
+			"is 4 if it had to leave out a partition.\n" +
 			"On a terminal, control characters in records are escaped. Pipes and files get the bytes as they are.\n" +
 			"--decode prints the keys and values that name a schema as JSON. What cannot be decoded is printed as it is, and the\n" +
 			"reason goes to standard error. For the choice of the registry, see `kbroker schema --help`.\n\n" + layoutHelp,
 		Example: "  kbroker consume orders --from-beginning --count 10\n  kbroker consume orders --group billing --format json\n" +
-			"  kbroker consume orders --until end --json > orders.json\n" +
+			"  kbroker consume orders --until end --json > orders.json\n  kbroker consume customers --table\n" +
 			"  kbroker consume --regex 'orders-.*' --offset -15m --format '%t %k %v\\n'",
 	}
 	r := newTransfer(o, c)
 	r.Complete(c, -1, command.TopicNames)
-	f.register(c)
+	f.rangeFlags.register(c)
 	c.Flags().StringVarP(&f.group, "group", "g", "",
 		"join this consumer `group`, continue at its offsets and commit what was printed")
 	c.Flags().BoolVar(&f.fromBeginning, "from-beginning", false,
@@ -58,13 +55,16 @@ func ConsumeCommand(o command.Options) *cobra.Command {
 		"the arguments are regular expressions that match whole names, also of topics created later")
 	c.Flags().IntVarP(&f.count, "count", "n", 0, "stop after this many records")
 	c.Flags().DurationVar(&f.idle, "idle", 0, "stop when everything has been read and no record has arrived for this long")
-	c.Flags().StringVarP(&f.format, "format", "f", "value",
-		"value, text (with position, time, key and headers), json, or a format string")
+	f.printFlags.register(c, "value")
+	c.Flags().BoolVar(&f.table, "table", false, "print the present state: the newest committed value of each key, in the order of the keys")
 	c.Flags().StringVar(&f.null, "null", "", "print this text for a null key or value, with --format value or a format string")
-	c.Flags().BoolVar(&f.decode, "decode", false, "print Avro, Protobuf and JSON Schema records as JSON")
 	r.RegistryFlag(c)
-	command.OneOf(c, "format", "value", "text", "json")
 	c.RunE = func(c *cobra.Command, topics []string) error {
+		if f.table {
+			if err := f.checkTable(c, topics); err != nil {
+				return err
+			}
+		}
 		if r.JSON {
 			f.format = "json"
 		}
@@ -99,44 +99,7 @@ func (f *consumeFlags) spec(topics []string) (*readSpec, error) {
 	return s, err
 }
 
-// printer returns the function that writes a record in the chosen format.
-func (f *consumeFlags) printer(out *bufio.Writer) (func(printedRecord) error, error) {
-	layout := f.format
-	switch {
-	case f.format == "text", f.format == "json", f.format == "value" && f.null == "":
-		return func(rec printedRecord) error { return writeRecord(out, f.format, rec) }, nil
-	case f.format == "value":
-		layout = `%v\n`
-	case !strings.Contains(layout, "%"):
-		return nil, command.Usagef(`--format %q: want value, text or json, or a layout such as '%%k %%v\n'`, f.format)
-	}
-	formatter, err := kgo.NewRecordFormatter(layout)
-	if err != nil {
-		return nil, command.Usagef("--format '%s': %v", layout, err)
-	}
-	null := []byte(f.null)
-	return func(rec printedRecord) error {
-		if rec.Key == nil {
-			rec.Key = null
-		}
-		if rec.Value == nil {
-			rec.Value = null
-		}
-		_, _ = out.Write(formatter.AppendRecord(out.AvailableBuffer(), rec.Record)) // Flush reports a failure
-		return nil
-	}, nil
-}
-
 func (r *transfer) consume(ctx context.Context, f *consumeFlags, topics []string) error {
-	out := bufio.NewWriterSize(r.Out, 64<<10)
-	var shown bytes.Buffer                                               // holds whole records, so that no character is escaped in halves
-	if output.IsTerminal(r.Out) && !strings.Contains(f.format, `\x1b`) { // a format string with colors asks for raw output
-		out.Reset(&shown)
-	}
-	printRecord, err := f.printer(out)
-	if err != nil {
-		return err
-	}
 	spec, err := f.spec(topics)
 	if err != nil {
 		return err
@@ -149,42 +112,19 @@ func (r *transfer) consume(ctx context.Context, f *consumeFlags, topics []string
 	}
 	_, toFile := regularSize(r.Out) // the far end of a pipe may write to the terminal
 	defer r.beginTransfer(ctx, toFile && output.IsTerminal(r.Err))()
-	flush := func() error {
-		err := out.Flush()
-		if shown.Len() > 0 {
-			_, err = io.WriteString(r.Out, printable.EscapeLines(shown.String()))
-			shown.Reset()
-		}
-		if err != nil {
-			return fmt.Errorf("output: %w", err)
-		}
-		return nil
+	out, err := r.newPrinter(ctx, &f.printFlags, r.Out)
+	if err != nil {
+		return err
 	}
-	var decoder *recordDecoder
-	if f.decode {
-		var done func()
-		if decoder, done, err = r.newDecoder(ctx, f.format != "value"); err != nil {
-			return err
-		}
-		defer done()
+	defer out.close()
+	if f.table {
+		return r.printTable(ctx, spec, out)
 	}
 	return r.readRecords(ctx, spec, func(records []*kgo.Record) error {
 		for _, rec := range records {
 			r.meter.count(rec)
-			printed := printedRecord{Record: rec}
-			if decoder != nil {
-				printed = decoder.decode(ctx, rec)
-			}
-			if err := printRecord(printed); err != nil {
-				return err
-			}
-			if shown.Len() > 1<<20 { // decoded records can be far larger than their batch
-				if err := flush(); err != nil {
-					return err
-				}
-			}
 		}
-		return flush()
+		return out.printAll(ctx, records)
 	})
 }
 

@@ -1,4 +1,4 @@
-// Package records holds kbroker produce, consume and copy.
+// Package records holds kbroker produce, consume, copy and key.
 //
 // Invariants:
 //

@@ -74,9 +74,11 @@ func (r *transfer) beginTransfer(ctx context.Context, show bool) (end func()) {
 	return func() { cancel(); drawing.Wait() }
 }
 
-func (m *recordMeter) count(rec *kgo.Record) {
+func (m *recordMeter) count(rec *kgo.Record) { m.add(len(rec.Key) + len(rec.Value)) }
+
+func (m *recordMeter) add(bytes int) {
 	m.records.Add(1)
-	m.bytes.Add(int64(len(rec.Key) + len(rec.Value)))
+	m.bytes.Add(int64(bytes))
 }
 
 func (m *recordMeter) setExtent(done, total int64) {

@@ -68,14 +68,18 @@ func (f *rangeFlags) register(c *cobra.Command) {
 	c.Flags().StringVarP(&f.offset, "offset", "o", f.offset,
 		"where to begin: earliest, latest, a number, -N for N before the end, or a time (2026-01-31T12:00:00Z, -15m, @MILLISECONDS)")
 	c.Flags().StringVar(&f.until, "until", f.until, "where to stop: end for the current end, or an offset or a time as for --offset")
-	c.Flags().Int32SliceVarP(&f.partitions, "partition", "p", nil,
-		"read only the partitions with these `numbers`, separated by commas")
-	c.Flags().Lookup("partition").DefValue = "" // the help would show "[]"
+	partitionsFlag(c, &f.partitions)
 	c.Flags().StringVar(&f.isolation, "isolation", f.isolation,
 		"read_committed leaves out open and aborted transactions, read_uncommitted does not")
 	command.OneOf(c, "isolation", "read_uncommitted", "read_committed")
 	command.OneOf(c, "offset", "earliest", "latest")
 	command.OneOf(c, "until", "end")
+}
+
+func partitionsFlag(c *cobra.Command, partitions *[]int32) {
+	c.Flags().Int32SliceVarP(partitions, "partition", "p", nil,
+		"read only the partitions with these `numbers`, separated by commas")
+	c.Flags().Lookup("partition").DefValue = "" // the help would show "[]"
 }
 
 // readSpec describes which records to read and when to stop.

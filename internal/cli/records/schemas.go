@@ -100,13 +100,21 @@ func (r *transfer) newEncoder(ctx context.Context, key, value encodeFlags) (func
 	return func(rec *kgo.Record) error { return cmp.Or(encodeKey(rec), encodeValue(rec)) }, err
 }
 
-// encoder returns a function that encodes the part of a record, if the flags name a schema for it.
-func (f *encodeFlags) encoder(ctx context.Context, r *transfer) (func(*kgo.Record) error, error) {
+func (f *encodeFlags) check(r *transfer) error {
 	switch {
 	case f.schema == "" && r.Given(string(f.part)+"-schema"): // an unset shell variable must not write plain JSON
-		return nil, command.Usagef("--%s-schema is empty", f.part)
+		return command.Usagef("--%s-schema is empty", f.part)
 	case f.schema == "" && f.message != "":
-		return nil, command.Usagef("--%s-message needs --%[1]s-schema", f.part)
+		return command.Usagef("--%s-message needs --%[1]s-schema", f.part)
+	}
+	return nil
+}
+
+// encoder returns a function that encodes the part of a record, if the flags name a schema for it.
+func (f *encodeFlags) encoder(ctx context.Context, r *transfer) (func(*kgo.Record) error, error) {
+	switch err := f.check(r); {
+	case err != nil:
+		return nil, err
 	case f.schema == "":
 		return func(*kgo.Record) error { return nil }, nil
 	}

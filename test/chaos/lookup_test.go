@@ -1,0 +1,56 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/keys"
+	"github.com/kbroker/kbroker/test/compat/kafka"
+)
+
+// checkLookups has the leaders search for a key that is often updated, a recent one and an old one. Each node picks others.
+func (t *topic) checkLookups(ctx context.Context, n *kafka.Node) error {
+	for p, l := range t.ledgers {
+		searched := keys.Topic{Client: admin.New(t.c.client), Name: t.name, Partitions: []int32{int32(p)}, Patience: 10 * time.Second}
+		for _, key := range []string{fmt.Sprint("hot", n.ID), fmt.Sprint("k", t.batches-shortLife-int(n.ID)), fmt.Sprint("k", 4*n.ID)} {
+			res, err := searched.Get(ctx, []byte(key))
+			switch {
+			case err != nil:
+			case len(res.Gaps) > 0:
+				err = res.Gaps.Err(t.name)
+			case len(res.Unstable) > 0:
+				err = fmt.Errorf("the last marker has not reached partition %d", p)
+			default:
+				err = l.judgeLookup(key, res, t.policy)
+			}
+			if err != nil {
+				return fmt.Errorf("lookup of %s in partition %d: %w", key, p, err)
+			}
+		}
+	}
+	return nil
+}
+
+// judgeLookup returns an error unless the result is the key's last entry, or nothing where the policy allows that.
+func (l *ledger) judgeLookup(key string, res *keys.Result, p policy) error {
+	var got, want entry
+	if r := res.Record; r != nil {
+		got = entry{r.Offset, string(r.Key), string(r.Value), r.Timestamp}
+	}
+	for i, e := range slices.Backward(l.entries) {
+		if e.key != key {
+			continue
+		}
+		if e.value != "" && (res.Record != nil || !l.givenUp[e.offset] && !l.mayExpire(i, p, time.Now())) {
+			want = e
+		}
+		break
+	}
+	if got != want {
+		return wrongf("it gives %s instead of %s", got, want)
+	}
+	return nil
+}

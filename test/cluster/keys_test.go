@@ -1,0 +1,197 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/keys"
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+// overlongKey makes a lookup read the topic with Fetch, as it does on Apache Kafka.
+var overlongKey = make([]byte, private.MaxFindKeyBytes+1)
+
+// withKeyedTopic runs a test on one node with the compacted topic t. In the tier, its records leave the disk at once.
+func withKeyedTopic(t *testing.T, test func(c *cluster, topic *keys.Topic, tiered bool)) {
+	for _, tiered := range []bool{false, true} {
+		t.Run(fmt.Sprint("tiered=", tiered), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newTieredCluster(t, []string{combined}, "log.cleaner.backoff.ms=1000", "log.retention.check.interval.ms=1000",
+					"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1")
+				defer c.close()
+				c.createTiered("t", 1, "cleanup.policy=compact", "max.compaction.lag.ms=10000", "delete.retention.ms=20000",
+					"local.retention.ms=1000", fmt.Sprint("remote.storage.enable=", tiered))
+				cl := c.client(kgo.ClientID("looker"))
+				defer cl.Close()
+				test(c, &keys.Topic{Client: admin.New(cl), Name: "t", Patience: time.Minute}, tiered)
+			})
+		})
+	}
+}
+
+// valueOf returns "" for a key without a value.
+func (c *cluster) valueOf(topic *keys.Topic, key string, more ...[]byte) string {
+	res, err := topic.Get(c.Context(), append(more, []byte(key))...)
+	require.NoError(c, err)
+	require.Empty(c, res.Gaps)
+	if res.Record == nil {
+		return ""
+	}
+	return string(res.Record.Value)
+}
+
+func (c *cluster) tableOf(topic *keys.Topic) map[string]string {
+	table := map[string]string{}
+	report, err := topic.Table(c.Context(), func(int) {}, func(r *kgo.Record) error {
+		require.NotContains(c, table, string(r.Key))
+		table[string(r.Key)] = string(r.Value)
+		return nil
+	})
+	require.NoError(c, err)
+	require.Empty(c, report.Gaps)
+	return table
+}
+
+func TestLookupTableAndCountAgreeWithWhatWasCommitted(t *testing.T) {
+	withKeyedTopic(t, func(c *cluster, topic *keys.Topic, tiered bool) {
+		r, committed := rand.New(rand.NewPCG(4, 3)), map[string]string{}
+		producer := c.client(kgo.TransactionalID("writer"), kgo.DefaultProduceTopic("t"))
+		defer producer.Close()
+		for round := range 20 {
+			require.NoError(c, producer.BeginTransaction())
+			written := map[string]string{}
+			for i := range 4 {
+				rec := recordOf(fmt.Sprint(r.IntN(12)) + []string{"", fmt.Sprintf("=%d.%d", round, i)}[min(1, r.IntN(4))])
+				require.NoError(c, producer.ProduceSync(c.Context(), rec).FirstErr())
+				written[string(rec.Key)] = string(rec.Value)
+				places, _, err := topic.Locate(c.Context(), [][]byte{rec.Key})
+				require.NoError(c, err)
+				require.Equal(c, rec.Offset, places[0][0].Offset, "Locate sees open transactions")
+			}
+			for n := range 13 {
+				key := fmt.Sprint(n)
+				require.Equal(c, committed[key], c.valueOf(topic, key), "key %s in round %d", key, round)
+				require.Equal(c, committed[key], c.valueOf(topic, key, overlongKey), "key %s in round %d, by scanning", key, round)
+			}
+			require.Equal(c, committed, c.tableOf(topic))
+			commit := r.IntN(3) > 0
+			require.NoError(c, producer.EndTransaction(c.Context(), kgo.TransactionEndTry(commit)))
+			if commit {
+				maps.Copy(committed, written)
+				maps.DeleteFunc(committed, func(_, value string) bool { return value == "" })
+			}
+			time.Sleep(time.Duration(300+r.IntN(9000)) * time.Millisecond)
+			records := 0
+			_, err := topic.Table(c.Context(), func(int) { records++ }, func(*kgo.Record) error { return nil })
+			require.NoError(c, err)
+			c.expectCommand(0, "topic describe t", fmt.Sprintf("1 replica, %d record", records))
+		}
+		require.Equal(c, tiered, c.nodes[1].tierStatus("t").LocalStart > 0)
+	})
+}
+
+// A quota makes the readers so slow that the key is written again and compacted before they get to it (keys.Q2).
+func TestASlowLookupFindsAKeyThatMovesPastItsEnd(t *testing.T) {
+	for name, find := range map[string]func(*cluster, *keys.Topic) string{
+		"leader": func(c *cluster, topic *keys.Topic) string { return c.valueOf(topic, "k") },
+		"table":  func(c *cluster, topic *keys.Topic) string { return c.tableOf(topic)["k"] },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withKeyedTopic(t, func(c *cluster, topic *keys.Topic, _ bool) {
+				c.fillTier("t", 0, 12)
+				c.putAndWait(0, "k=old")
+				c.fillTier("t", 12, 24)
+				topic.Patience = 10 * time.Minute
+				c.admin(func(ctx context.Context, a *kadm.Client) {
+					_, err := a.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{
+						Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("looker")}},
+						Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 2000}},
+					}})
+					require.NoError(c, err)
+				})
+				var writer sync.WaitGroup
+				defer writer.Wait()
+				writer.Go(func() {
+					time.Sleep(time.Second)
+					c.putAndWait(0, "k=new")
+				})
+				require.Equal(c, "new", find(c, topic))
+			})
+		})
+	}
+}
+
+func TestLocateTakesMoreKeysThanOneRequest(t *testing.T) {
+	withKeyedTopic(t, func(c *cluster, topic *keys.Topic, _ bool) {
+		c.putAndWait(0, "7=a", "50007")
+		var wanted [][]byte
+		for i := range private.MaxFindKeys + 10 {
+			wanted = append(wanted, fmt.Append(nil, i))
+		}
+		places, gaps, err := topic.Locate(c.Context(), append(wanted, []byte("7")))
+		require.NoError(c, err)
+		require.Empty(c, gaps)
+		offsets := map[int]int64{}
+		for i, found := range places {
+			for _, at := range found {
+				offsets[i] = at.Offset
+			}
+		}
+		require.Equal(c, map[int]int64{7: 0, 50007: 1, 50010: 0}, offsets)
+	})
+}
+
+func TestDamageOrAnAbsentStoreIsNeverTakenForAMissingKey(t *testing.T) { // keys.Q1
+	withKeyedTopic(t, func(c *cluster, _ *keys.Topic, tiered bool) {
+		c.putAndWait(0, "k=old", "k=new", "other=1")
+		reason := "CORRUPT_MESSAGE"
+		if tiered {
+			c.awaitLocalStart("t", 3, c.nodes[1])
+			c.setStoreAway(true)
+			reason = "tiered storage"
+		} else {
+			c.nodes[1].flipBit(firstSegmentOfT, 1)
+		}
+		require.NotContains(c, c.expectCommand(4, "key get t k", "could not search t-0", reason), `"old"`)
+		require.NotContains(c, c.expectCommand(4, "consume t --table", "could not search t-0"), `"old"`)
+		c.expectCommand(0, "topic describe t", "at most 3 records")
+		if c.setStoreAway(false); tiered {
+			c.expectCommand(0, "key get t k", `value="new"`)
+			c.expectCommand(3, "key get t nobody")
+		}
+	})
+}
+
+func TestLookupReportsWhatItFoundBesideALostPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, []string{combined, brokerOnly})
+		defer c.close()
+		c.createTopic("t", 2, 1)
+		lost := map[int32]int{2: 0, 1: 1}[c.leader("t", 0).id]
+		c.expectCommand(0, fmt.Sprint("produce t --key-separator : --partition ", 1-lost))
+		require.NoError(c, c.nodes[2].stop())
+		began, gap := time.Now(), fmt.Sprintf("could not search t-%d: there is no leader", lost)
+		c.expectCommand(4, "key get t k --timeout 5s", `value="hello"`, gap)
+		require.Less(c, time.Since(began), 7*time.Second)
+		c.expectCommand(4, "key get t nobody --json", `"found": false`, `"complete": false`)
+		c.expectCommand(4, "consume t --table", `value="hello"`, gap)
+		var starting sync.WaitGroup
+		defer starting.Wait()
+		starting.Go(func() {
+			time.Sleep(3 * time.Second)
+			require.NoError(c, c.nodes[2].start())
+		})
+		c.expectCommand(3, "key get t nobody")
+	})
+}

@@ -282,6 +282,36 @@ test('the audit compares replicas', async () => {
   await shot('audit');
 });
 
+test('a key is looked up, and more partitions are confirmed before they split it', async () => {
+  const write = (partition, text) => cluster.command(`produce people --key-separator : --null - --partition ${partition}`, text);
+  const lookUp = (key) => fill('Key', key).then(() => press('Look up'));
+  await cluster.command('topic create people --partitions 1 --config cleanup.policy=compact');
+  await write(0, `${markup}:{"city":"Oslo"}\nbob:1\nbob:-\n`);
+  await visit('topic?name=people&tab=partitions');
+  await see(/^3$/, 'td[data-label=Records]');
+  await press('Add partitions');
+  await press('Add');
+  await see('tombstones no longer delete them', 'dialog');
+  await shot('risk');
+  await press('Change it anyway');
+  await see('Partition 1', 'td');
+  await write(1, `${markup}:-\n`);
+  await press('Look up key');
+  await lookUp('bob');
+  await see('The key is deleted', 'dialog');
+  await lookUp('nobody');
+  await see('No partition has this key', 'dialog');
+  await lookUp(markup);
+  await see(/several partitions.*tombstone.*"city": "Oslo"/s, 'dialog');
+  await shot('lookup');
+  await visit('audit');
+  await fill('Topic', 'people');
+  await press('Start audit');
+  await see('1 key of people in several partitions');
+  await shot('split-keys');
+  await cluster.command('topic delete people');
+});
+
 test('tiered storage shows where records are, and an outage of the store', async () => {
   await cluster.command('topic create archive --partitions 2 --config remote.storage.enable=true --config local.retention.ms=1');
   await cluster.command('produce archive --partition 0', lines(30, (i) => `cold-${i}`));

@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/internal/admin/schemas"
 	"github.com/kbroker/kbroker/internal/base/recordschema"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // MaxPartitions is the number of partitions that one query can cover.
@@ -108,10 +109,7 @@ func Read(ctx context.Context, c *admin.Client, q Query) (*Page, error) {
 	}
 	searching, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	var decoder *schemas.Decoder
-	if q.Registry != nil && !recordschema.Knows(q.Topic) {
-		decoder = q.Registry.NewDecoder(schemaTimeout, maxUnknownSchemas)
-	}
+	decoder := q.newDecoder()
 	var group errgroup.Group
 	group.SetLimit(parallelScans)
 	for _, s := range scans {
@@ -128,6 +126,20 @@ func Read(ctx context.Context, c *admin.Client, q Query) (*Page, error) {
 		return nil, err
 	}
 	return merge(&q, scans), nil
+}
+
+// newDecoder returns nil if the records are not decoded with a registry.
+func (q *Query) newDecoder() *schemas.Decoder {
+	if q.Registry == nil || recordschema.Knows(q.Topic) {
+		return nil
+	}
+	return q.Registry.NewDecoder(schemaTimeout, maxUnknownSchemas)
+}
+
+// Preview returns a committed record as a page would list it. registry may be nil.
+func Preview(ctx context.Context, topic string, partition int32, r *record.Record, registry *schemas.Client) Record {
+	q := &Query{Topic: topic, Registry: registry}
+	return (&scan{query: q, partition: partition, searching: ctx, schemas: q.newDecoder()}).keep(r, "")
 }
 
 // plan prepares a scan for each partition of a query.

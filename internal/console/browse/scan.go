@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// maxBatchBytes bounds a decompressed batch.
-	maxBatchBytes = 64 << 20
+	// MaxBatchBytes bounds a decompressed batch.
+	MaxBatchBytes = 64 << 20
 	// firstWindow is the number of offsets that a backward scan reads first. It is small, because records may be large.
 	firstWindow  = 8
 	windowGrowth = 4
@@ -50,7 +50,7 @@ func (s *scan) exhausted() bool {
 
 // run collects a page and one more record. The extra record tells the merge where the next page begins.
 func (s *scan) run(ctx context.Context) {
-	decoder := record.NewDecoder(maxBatchBytes)
+	decoder := record.NewDecoder(MaxBatchBytes)
 	defer decoder.Release()
 	window := int64(firstWindow)
 	for s.err == nil && !s.exhausted() && len(s.found) <= pageRecords && s.budget > 0 {

@@ -94,7 +94,7 @@ func TestWholeRecordHasBoundedHeaders(t *testing.T) {
 	}
 	batch, err := b.Finish()
 	require.NoError(t, err)
-	decoder := record.NewDecoder(maxBatchBytes)
+	decoder := record.NewDecoder(MaxBatchBytes)
 	defer decoder.Release()
 	var truncated []bool
 	for r, err := range batch.Records(decoder) {

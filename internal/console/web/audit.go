@@ -56,7 +56,7 @@ func (c *call) startAudit(ctx context.Context) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	partitions = slices.DeleteFunc(partitions, func(p audit.Partition) bool { return len(p.Replicas) < 2 })
+	partitions = slices.DeleteFunc(partitions, func(p audit.Partition) bool { return !p.Worthwhile() })
 	if !c.server.auditing.TryLock() {
 		return nil, failf(http.StatusConflict, "an audit is running on this node: wait for it, or run kbroker audit")
 	}
@@ -76,22 +76,21 @@ func (c *call) startAudit(ctx context.Context) (object, error) {
 func (j *auditJob) run(ctx context.Context, client *kgo.Client, partitions []audit.Partition) {
 	status, auditor := *j.status.Load(), &audit.Auditor{Client: client}
 	defer j.status.Store(&status)
-	for i := range partitions {
-		report, err := auditor.Audit(ctx, partitions[i])
-		switch {
-		case ctx.Err() != nil:
-			status.State = "stopped"
-			return
-		case err != nil:
-			status.State, status.Error = "failed", explain(err)
-			return
-		}
+	err := auditor.AuditAll(ctx, partitions, func(p *audit.Partition, report *audit.Report) error {
 		listed := min(len(report.Findings), maxDifferences-len(status.Differences))
 		report.Uncounted += len(report.Findings) - listed
 		report.Findings = report.Findings[:listed]
-		status.Add(&partitions[i], report)
+		status.Add(p, report)
 		status.Done++
 		j.status.Store(new(status))
+		return nil
+	})
+	switch {
+	case ctx.Err() != nil:
+		status.State = "stopped"
+	case err != nil:
+		status.State, status.Error = "failed", explain(err)
+	default:
+		status.State = "done"
 	}
-	status.State = "done"
 }

@@ -61,7 +61,7 @@ func (c *call) recordCall(rt route, err error) {
 	kind := auditlog.Change
 	switch {
 	case rt.level == levelWrite:
-	case rt.pattern == recordsRoute || rt.pattern == startAuditRoute: // the result of an audit shows keys
+	case rt.pattern == recordsRoute || rt.pattern == keyRoute || rt.pattern == startAuditRoute: // the result of an audit shows keys
 		kind = auditlog.Read
 	default:
 		return

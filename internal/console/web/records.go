@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/admin/schemas"
 	"github.com/kbroker/kbroker/internal/console/browse"
 )
 
@@ -42,16 +43,22 @@ func (c *call) records(ctx context.Context) (object, error) {
 	if invalid != nil {
 		return nil, invalid
 	}
-	if c.server.hasRegistry() {
-		var err error
-		q.Registry, err = c.registry()
-		c.optional("schemas", err)
-	}
+	q.Registry = c.optionalRegistry()
 	page, err := browse.Read(ctx, c.Client, q)
 	if err == nil {
 		c.details = object{"offsets": offsetsShown(page)}
 	}
 	return object{"page": page}, err
+}
+
+// optionalRegistry returns nil if records cannot be decoded.
+func (c *call) optionalRegistry() *schemas.Client {
+	if !c.server.hasRegistry() {
+		return nil
+	}
+	registry, err := c.registry()
+	c.optional("schemas", err)
+	return registry
 }
 
 // offsetsShown lists the records of a page by partition. The search text stays out of the audit log, like the records.

@@ -25,6 +25,7 @@ type route struct {
 // These routes read records.
 const (
 	recordsRoute    = "GET /api/records"
+	keyRoute        = "POST /api/topic/key"
 	startAuditRoute = "POST /api/audit/start"
 )
 
@@ -53,6 +54,8 @@ func routes() []route {
 		{"GET /api/group", levelMetadata, false, (*call).group},
 		{"GET /api/group/offsets-at", levelMetadata, false, (*call).offsetsAt},
 		{recordsRoute, levelRead, false, (*call).records},
+		{keyRoute, levelRead, false, (*call).lookUpKey},
+		{"POST /api/topic/risks", levelRead, false, (*call).topicRisks},
 		{"GET /api/audit", levelRead, false, (*call).auditStatus},
 		{startAuditRoute, levelRead, false, (*call).startAudit},
 		{"POST /api/audit/stop", levelRead, false, (*call).stopAudit},

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 const (
@@ -31,6 +33,8 @@ type session struct {
 	client *kgo.Client
 	cache  cache
 	audit  atomic.Pointer[auditJob]
+	// counters keeps its connections, or every refresh of a page would log in at every broker.
+	counters *admin.LookupBrokers
 	// verified is when a broker last accepted the login, in Unix milliseconds.
 	verified atomic.Int64
 
@@ -63,10 +67,12 @@ func (t *sessions) add(ctx context.Context, s *session) error {
 	}
 	s.ctx, s.end = context.WithTimeout(ctx, sessionLifetime)
 	s.idle = time.AfterFunc(sessionIdleTime, s.end)
+	s.counters = admin.New(s.client).LookupBrokers()
 	t.open = append(t.open, s)
 	t.running.Go(func() {
 		<-s.ctx.Done()
 		t.remove(s)
+		s.counters.Close()
 		s.client.Close()
 	})
 	return nil

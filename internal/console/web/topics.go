@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +19,8 @@ type topicRow struct {
 	Policy          string `json:"cleanupPolicy,omitempty"`
 	Offline         int    `json:"offline"`
 	UnderReplicated int    `json:"underReplicated"`
+	// Records is nil if a partition is not counted.
+	Records *admin.RecordCount `json:"records,omitempty"`
 	// Offsets counts those that are retained, and Written all that were ever assigned.
 	Offsets int64 `json:"offsets"`
 	Written int64 `json:"written"`
@@ -75,6 +78,26 @@ func (m *measures) describe(t *kadm.TopicDetail) (row topicRow, partitions []par
 	return row, partitions
 }
 
+// countTime is short, because a page asks again and the brokers go on where they have stopped.
+const countTime = 300 * time.Millisecond
+
+// countRecords fills in the records of topics and of their partitions. Large logs are read only for a single topic.
+func (c *call) countRecords(ctx context.Context, topics []topicRow, partitions [][]partitionRow) {
+	byID := map[string][]*admin.Partition{}
+	for i, t := range topics {
+		for j := range partitions[i] {
+			byID[t.ID] = append(byID[t.ID], &partitions[i][j].Partition)
+		}
+	}
+	c.CountRecords(ctx, c.session.counters, byID, admin.CountEffort{Time: countTime, Thorough: len(topics) == 1})
+	for i := range topics {
+		topics[i].Records = &admin.RecordCount{Exact: true}
+		for _, p := range partitions[i] {
+			topics[i].Records = topics[i].Records.Plus(p.Records)
+		}
+	}
+}
+
 // addKnown adds two numbers for which -1 means unknown.
 func addKnown(a, b int64) int64 {
 	if a < 0 || b < 0 {
@@ -92,11 +115,13 @@ func (c *call) topics(ctx context.Context) (object, error) {
 	names := topics.Names()
 	m, policies := c.measure(ctx, names, nil), c.cleanupPolicies(ctx, names)
 	tiered := c.tieredBytes(ctx)
+	var partitions [][]partitionRow
 	for _, t := range topics.Sorted() {
-		row, _ := m.describe(&t)
+		row, ofTopic := m.describe(&t)
 		row.Policy, row.TieredBytes = policies[t.Topic], tiered[t.Topic]
-		rows = append(rows, row)
+		rows, partitions = append(rows, row), append(partitions, ofTopic)
 	}
+	c.countRecords(ctx, rows, partitions)
 	return object{"topics": rows}, nil
 }
 
@@ -137,7 +162,9 @@ func (c *call) topic(ctx context.Context) (object, error) {
 	}
 	m := c.measure(ctx, []string{t.Topic}, kadm.TopicDetails{t.Topic: *t}.TopicsSet())
 	row, partitions := m.describe(t)
-	answer, rights := object{"topic": row, "partitions": partitions}, []string{}
+	rows := []topicRow{row}
+	c.countRecords(ctx, rows, [][]partitionRow{partitions})
+	answer, rights := object{"topic": rows[0], "partitions": partitions}, []string{}
 	for _, op := range t.AuthorizedOperations {
 		if rights = append(rights, op.String()); op == kadm.OpDescribeConfigs {
 			settings, err := c.settings(ctx)

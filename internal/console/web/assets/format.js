@@ -25,6 +25,16 @@ export const bytes = ifKnown((n) => {
   return `${(n / 1024 ** power).toFixed(power ? 1 : 0)} ${byteUnits[power]}`;
 });
 
+/**
+ * Shows the number of records of a topic or a partition, which may be an upper bound.
+ * @param {{records?: {count: number, exact: boolean}}} row
+ * @returns {string | HTMLElement}
+ */
+export function recordsOf({ records }) {
+  if (!records || records.exact) return count(records?.count);
+  return h('span', { title: 'Not all of the log has been counted' }, '≤ ', count(records.count));
+}
+
 /** Shows the size of topics. If that of some partitions is unknown, it shows the rest as a lower bound. */
 export function sizeOf(topics) {
   const total = sum(topics, 'bytes');

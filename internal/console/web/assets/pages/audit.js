@@ -3,7 +3,7 @@ import { toast } from '../dialog.js';
 import { h } from '../dom.js';
 import { count, exact, plural, sentence } from '../format.js';
 import { refresh } from '../route.js';
-import { number, table, text, wide } from '../table.js';
+import { number, plainTable, table, text, wide } from '../table.js';
 import { heading, input, meter, notice, partitionLink, section, tile, tiles, withValues } from '../widgets.js';
 
 export const sources = () => ({ audit: url('audit') });
@@ -20,6 +20,18 @@ const differenceColumns = [
 ];
 
 const unreadColumns = [partitionColumn, number('Broker', 'broker', exact), wide(text('Reason', 'reason'))];
+
+const splitColumns = [
+  wide(text('Example', subjectOf, (key) => h('code', key))),
+  text('Value in partition', (k) => k.values.join(', ')),
+  text('Tombstone in partition', (k) => k.tombstones.join(', ')),
+];
+
+/** @type {(split: {topic: string, keys: number, undeleted: number, examples: object[]}) => HTMLElement} */
+const splitKeys = ({ topic, keys, undeleted, examples }) => section(`${plural(keys, 'key')} of ${topic} in several partitions`,
+  notice('warn', `Deleted in one partition and still alive in another: ${count(undeleted)}. ` +
+    'Partitions were added, or producers partition differently. An old value needs a tombstone in its own partition.'),
+  plainTable(splitColumns, examples));
 
 export function view(data) {
   const audit = data.audit?.audit;
@@ -38,6 +50,7 @@ export function view(data) {
         tile('Records compared', count(audit.records), 'on all replicas'),
         tile('Differences', count(audit.differences.length), audit.notListed && `and ${count(audit.notListed)} not listed`)),
       audit.differences.length > 0 && section('Differences', table('differences', differenceColumns, audit.differences)),
+      audit.splitKeys?.map(splitKeys),
       audit.unread.length > 0 && section('Not compared', table('replicas', unreadColumns, audit.unread)),
     ],
   ];

@@ -123,7 +123,7 @@ function block(data) {
   return [h('pre', data.text ? indent(shown) : hexDump(shown)), shown.length < content.length && muted('Only the beginning is shown.')];
 }
 
-async function loadWhole(name, { partition, offset }) {
+export async function loadWhole(name, { partition, offset }) {
   const { page } = await request(recordsAddress({ name, partition, from: 'record', at: offset }));
   if (!page.records.length) throw new Error(page.covered[0].error ?? 'the record has been removed');
   if (page.records[0].truncated) throw new Error('the record has too many headers to show: read it with kbroker consume');
@@ -141,6 +141,22 @@ async function downloadPage(topic, records) {
   toast(`Saved ${plural(kept.length, 'record')}${omitted ? `, without ${omitted} of aborted transactions` : ''}.`);
 }
 
+/**
+ * @param {string} topic
+ * @param {object} r a whole record
+ * @returns {Array}
+ */
+export function recordDetails(topic, r) {
+  return [
+    h('p.muted', `Partition ${r.partition} · offset `, offsetLink({ topic, ...r }, r.offset), ` · ${localTime(r.timestamp)}`,
+      r.decoded && ` · decoded as ${r.decoded.type}`),
+    h('div', h('h3', 'Key'), schemaNote(r.keySchema), block(r.decoded?.key ?? r.keySchema?.json ?? r.key)),
+    h('div', h('h3', 'Value ', r.value && muted(bytes(r.value.size))), schemaNote(r.valueSchema),
+      block(r.decoded?.value ?? r.valueSchema?.json ?? r.value)),
+    r.headers.map((header) => h('div', h('h3', muted('Header '), headerName(header)), block(header.value))),
+  ];
+}
+
 async function showRecord(topic, listed, mayProduce) {
   const r = listed.truncated ? await loadWhole(topic, listed) : listed;
   const sendAgain = () => {
@@ -152,12 +168,7 @@ async function showRecord(topic, listed, mayProduce) {
       }));
   };
   const dialog = openDialog(`Record of ${topic}`, h('div.stack',
-    h('p.muted', `Partition ${r.partition} · offset `, offsetLink({ topic, ...r }, r.offset), ` · ${localTime(r.timestamp)}`,
-      r.decoded && ` · decoded as ${r.decoded.type}`),
-    h('div', h('h3', 'Key'), schemaNote(r.keySchema), block(r.decoded?.key ?? r.keySchema?.json ?? r.key)),
-    h('div', h('h3', 'Value ', r.value && muted(bytes(r.value.size))), schemaNote(r.valueSchema),
-      block(r.decoded?.value ?? r.valueSchema?.json ?? r.value)),
-    r.headers.map((header) => h('div', h('h3', muted('Header '), headerName(header)), block(header.value))),
+    recordDetails(topic, r),
     h('div.row',
       r.value && button('Download value', () => download(`${topic}-${r.partition}-${r.offset}`, toBytes(r.value))),
       mayProduce && button('Send again…', sendAgain))));

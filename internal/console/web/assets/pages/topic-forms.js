@@ -2,6 +2,7 @@ import { post, request, session, url } from '../api.js';
 import { encodeText } from '../data.js';
 import { ask } from '../dialog.js';
 import { h } from '../dom.js';
+import { sentence } from '../format.js';
 import { href } from '../route.js';
 import { checkbox, input, notice, pairs, select, textarea } from '../widgets.js';
 
@@ -26,14 +27,27 @@ export function createTopic() {
   });
 }
 
+/**
+ * Makes a change at once, or after another question if it would harm the topic's keys.
+ * @param {string} path
+ * @param {string} topic
+ * @param {object} change
+ * @param {string} done the message for the user
+ * @returns {Promise<string | undefined>}
+ */
+async function changeTopic(path, topic, change, done) {
+  const apply = () => post(path, topic, change).then(() => done);
+  const { risks } = await post('topic/risks', topic, change);
+  if (!risks.length) return apply();
+  ask(`Change ${topic}?`, risks.map((risk) => notice('warn', sentence(risk))), 'Change it anyway', apply, 'danger');
+  return undefined;
+}
+
 export function addPartitions({ topic, partitions }) {
   ask(`Add partitions to ${topic}`, [
     h('p', 'Keys will map to other partitions than before, and partitions cannot be removed again.'),
     input('New total', 'total', { type: 'number', required: true, min: partitions + 1, value: partitions + 1 }),
-  ], 'Add', async ({ total }) => {
-    await post('topic/partitions', topic, { partitions: Number(total) });
-    return `${topic} has ${total} partitions now.`;
-  });
+  ], 'Add', ({ total }) => changeTopic('topic/partitions', topic, { partitions: Number(total) }, `${topic} has ${total} partitions now.`));
 }
 
 export function editSetting(topic, { key, value, documentation }) {
@@ -41,10 +55,7 @@ export function editSetting(topic, { key, value, documentation }) {
     h('p.muted', documentation),
     input('Value', 'value', { value }),
     checkbox('Use the broker’s default instead', { name: 'inherit' }),
-  ], 'Save', async (values) => {
-    await post('topic/config', topic, { key, value: values.inherit ? null : values.value });
-    return `Saved ${key}.`;
-  });
+  ], 'Save', (values) => changeTopic('topic/config', topic, { key, value: values.inherit ? null : values.value }, `Saved ${key}.`));
 }
 
 /**
@@ -54,19 +65,22 @@ export function editSetting(topic, { key, value, documentation }) {
  * @param {string[]} subjects
  * @returns {HTMLElement | false}
  */
-function schemaFields(topic, label, subjects) {
+export function schemaFields(topic, label, subjects) {
   const part = label.toLowerCase();
   const offered = subjects.filter((s) => !s.endsWith(part === 'key' ? '-value' : '-key'));
   return offered.length > 0 && h('div.halves',
-    select(`${label} schema`, `${part}Subject`, [['', 'None: send the text as it is'], ...offered.map((s) => [s, s])], `${topic}-${part}`),
+    select(`${label} schema`, `${part}Subject`, [['', 'None: take the text as it is'], ...offered.map((s) => [s, s])], `${topic}-${part}`),
     input('Message type, for Protobuf', `${part}Message`, { placeholder: 'the first' }));
 }
 
 /** @type {(subject?: string, message?: string) => object | undefined} */
-const schemaChoice = (subject, message) => (subject ? { subject, message: message.trim() } : undefined);
+export const schemaChoice = (subject, message) => (subject ? { subject, message: message.trim() } : undefined);
+
+/** @type {(name: string) => Promise<{subjects?: string[], error?: Error}>} */
+export const subjectsOf = async (name) => (session.schemas ? request(url('topic/subjects', { name })).catch((error) => ({ error })) : {});
 
 export async function produce({ topic, partitions }) {
-  const { subjects = [], error } = session.schemas ? await request(url('topic/subjects', { name: topic })).catch((error) => ({ error })) : {};
+  const { subjects = [], error } = await subjectsOf(topic);
   ask(`Produce to ${topic}`, [
     error && notice('warn', `The topic’s schemas are unknown, so the text would be sent as it is: ${error.message}`),
     input('Key', 'key', { placeholder: 'null' }),

@@ -2,16 +2,17 @@ import { mayRead, mayWrite, url } from '../api.js';
 import { charts } from '../chart.js';
 import { deleteButton, readOnlyButton } from '../dialog.js';
 import { h } from '../dom.js';
-import { bytes, count, exact, known, muted, plural, rate, sizeOf, sum } from '../format.js';
+import { bytes, count, exact, known, muted, plural, rate, recordsOf, sizeOf, sum } from '../format.js';
 import { href } from '../route.js';
 import { number, table, text, wide } from '../table.js';
 import { badge, button, heading, link, rateTiles, tabs, tile, tiles } from '../widgets.js';
 import { compactionTab } from './compaction.js';
 import { columns as groupColumns } from './groups.js';
+import { lookUpKey } from './key.js';
 import { recordsAddress, recordsTab } from './records.js';
 import { tierTable } from './tier.js';
 import { addPartitions, editSetting, produce } from './topic-forms.js';
-import { stateBadge } from './topics.js';
+import { recordsColumn, stateBadge } from './topics.js';
 
 const tabOf = (params) => params.tab ?? (mayRead() ? 'records' : 'partitions');
 
@@ -49,12 +50,13 @@ export function view(data, params) {
   return [
     heading(name, [stateBadge(topic), policy && ` cleanup.policy=${policy}`],
       !mayWrite() && !topic.internal && readOnlyButton('Allow changes…'),
+      mayRead() && rights.includes('READ') && button('Look up key', () => lookUpKey(topic)),
       may('WRITE') && button('Produce', () => produce(topic), { class: 'primary' }),
       may('ALTER') && button('Add partitions', () => addPartitions(topic)),
       may('DELETE') && deleteButton('topic', name, 'All records of the topic are deleted on all brokers.')),
     tiles(
       tile('Partitions', count(topic.partitions), `${plural(topic.replicationFactor, 'replica')} each`),
-      tile('Offsets', count(topic.offsets), 'from start to end'),
+      tile('Records', recordsOf(topic), 'committed, with tombstones'),
       tile(tiers.length > 0 ? 'On disk' : 'Size', sizeOf([topic]), 'before replication'),
       tiers.length > 0 && tile('In the tier', bytes(sum(tiers, 'tieredBytes')), 'one shared copy'),
       rateTiles(history)),
@@ -75,6 +77,7 @@ const partitionColumns = (name) => [
     p.replicas.map((id) => [p.inSync.includes(id) ? badge('plain', id) : badge('warn', `${id} out of sync`), ' '])),
   number('Start', 'startOffset', exact),
   number('End', 'endOffset', exact),
+  recordsColumn,
   number('Records / s', 'rate', rate),
   number('Size', 'bytes', bytes),
 ];

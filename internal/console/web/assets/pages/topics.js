@@ -1,7 +1,7 @@
 import { mayWrite, url } from '../api.js';
 import { readOnlyButton } from '../dialog.js';
 import { h } from '../dom.js';
-import { count, inTier, plural, rate, sizeOf, sum } from '../format.js';
+import { count, inTier, plural, rate, recordsOf, sizeOf, sum } from '../format.js';
 import { number, table, text, wide } from '../table.js';
 import { badge, button, heading, link, toggle, topicLink } from '../widgets.js';
 import { createTopic } from './topic-forms.js';
@@ -13,12 +13,14 @@ export function stateBadge(t) {
   return t.underReplicated ? badge('warn', `${count(t.underReplicated)} under-replicated`) : badge('good', 'in sync');
 }
 
+export const recordsColumn = number('Records', (row) => row.records?.count, (_, row) => recordsOf(row));
+
 export const columns = [
   wide(text('Topic', 'topic', topicLink)),
   text('Cleanup', 'cleanupPolicy'),
   number('Partitions', 'partitions'),
   number('Replicas', 'replicationFactor'),
-  number('Offsets', 'offsets'),
+  recordsColumn,
   number('Records / s', 'rate', rate),
   number('Size', 'knownBytes', (_, t) => [sizeOf([t]), inTier([t]) && h('div.muted', inTier([t]))]),
   number('State', (t) => (t.offline ? 1 + t.offline : t.underReplicated / t.partitions), (_, t) => stateBadge(t)),

@@ -1,0 +1,55 @@
+import { post } from '../api.js';
+import { form, openDialog } from '../dialog.js';
+import { h, render } from '../dom.js';
+import { localTime, plural, sentence } from '../format.js';
+import { plainTable, text } from '../table.js';
+import { badge, input, notice, offsetLink, select } from '../widgets.js';
+import { loadWhole, recordDetails } from './records.js';
+import { schemaChoice, schemaFields, subjectsOf } from './topic-forms.js';
+
+/** @typedef {{partition: number, offset: number, timestampMs: number, tombstone: boolean}} Place */
+/** @typedef {{places: Place[], unsearched: {partition: number, reason: string}[], openTransactions: number[]}} Lookup */
+
+const formats = [['text', 'Text'], ['hex', 'Hexadecimal'], ['base64', 'Base64']];
+const maxListed = 10;
+
+/** @param {{topic: string}} row */
+export async function lookUpKey({ topic }) {
+  const { subjects = [], error } = await subjectsOf(topic);
+  const result = h('div.stack', { role: 'status', onclick: (event) => { if (event.target.closest('a')) dialog.close(); } });
+  const dialog = openDialog(`Look up a key in ${topic}`, h('div.stack', form([
+    error && notice('warn', `The topic’s schemas are unknown: ${error.message}`),
+    h('div.halves', input('Key', 'key'), select('Written as', 'format', formats)),
+    schemaFields(topic, 'Key', subjects),
+  ], 'Look up', async ({ key, format, keySubject, keyMessage }) => {
+    render(result);
+    const schema = format === 'text' ? schemaChoice(keySubject, keyMessage) : undefined;
+    const { lookup, record } = await post('topic/key', topic, { key, format, schema });
+    render(result, findings(topic, lookup, Boolean(record)),
+      record && recordDetails(topic, record.truncated ? await loadWhole(topic, record) : record));
+  }), result));
+}
+
+/**
+ * Says what the record alone does not show.
+ * @param {string} topic
+ * @param {Lookup} lookup
+ * @param {boolean} found
+ * @returns {(HTMLElement | false)[]}
+ */
+function findings(topic, { places, unsearched, openTransactions }, found) {
+  const where = new Set(places.map((p) => p.partition)).size > 1 ? 'partitions' : 'versions of its schema';
+  return [
+    unsearched.length > 0 && notice('bad', `${plural(unsearched.length, 'partition')} could not be searched, so the key may have a value there.`,
+      unsearched.slice(0, maxListed).map((gap) => h('p', sentence(`Partition ${gap.partition}: ${gap.reason}`)))),
+    !found && !unsearched.length && notice('plain', places.length ? 'The key is deleted.' : 'No partition has this key.'),
+    openTransactions.length > 0 && notice('plain', `An open transaction hides the last records of ${plural(openTransactions.length, 'partition')}.`),
+    found && places.length > 1 && notice('warn', `The key is in several ${where}, which compaction keeps apart. The latest value is shown.`),
+    places.length > Number(found) && plainTable([
+      text('Partition', 'partition'),
+      text('Offset', 'offset', (offset, p) => offsetLink({ topic, ...p }, offset)),
+      text('Local time', 'timestampMs', localTime),
+      text('Last record', 'tombstone', (tombstone) => badge('plain', tombstone ? 'tombstone' : 'value')),
+    ], places),
+  ];
+}

@@ -1,0 +1,84 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/keys"
+	"github.com/kbroker/kbroker/internal/console/browse"
+)
+
+// A lookup ends early enough to show what it has found.
+const (
+	lookupTimeout  = requestTimeout * 3 / 4
+	lookupPatience = 6 * time.Second
+)
+
+func (c *call) keyedTopic() *keys.Topic {
+	return &keys.Topic{Client: c.Client, Name: c.name, Patience: lookupPatience, MaxBatchBytes: browse.MaxBatchBytes}
+}
+
+// keyInput is a key as the user has typed it. It is sent in a body, because addresses end up in logs and histories.
+type keyInput struct {
+	Key string
+	// Format is text, hex or base64. With a schema, the key is JSON.
+	Format string
+	Schema *schemaChoice
+}
+
+// encodings returns the bytes of a key, in each version of its schema.
+func (c *call) encodings(ctx context.Context, in *keyInput) ([][]byte, error) {
+	if in.Schema != nil {
+		registry, err := c.registryFor(ctx, in.Schema.Subject)
+		if err != nil {
+			return nil, err
+		}
+		encoders, err := registry.NewKeyEncoders(ctx, in.Schema.Subject, 0, in.Schema.Message)
+		if err != nil {
+			return nil, registryError(err)
+		}
+		all, err := encoders.Encode([]byte(in.Key))
+		if err != nil {
+			return nil, quotesRecord{err}
+		}
+		return all, nil
+	}
+	key, err := keys.Parse(cmp.Or(in.Format, "text"), in.Key)
+	return [][]byte{key}, err
+}
+
+func (c *call) lookUpKey(ctx context.Context) (object, error) {
+	if c.name == "" {
+		return nil, errNoName
+	}
+	var in keyInput
+	if err := decode(c.request, &in); err != nil {
+		return nil, err
+	}
+	encodings, err := c.encodings(ctx, &in)
+	if err != nil {
+		return nil, err
+	}
+	searching, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	res, err := c.keyedTopic().Get(searching, encodings...)
+	if err != nil || res.Record == nil {
+		return object{"lookup": res, "record": nil}, err
+	}
+	c.details = object{"offsets": map[int32][]int64{res.At.Partition: {res.At.Offset}}}
+	return object{"lookup": res, "record": browse.Preview(ctx, c.name, res.At.Partition, res.Record, c.optionalRegistry())}, nil
+}
+
+// topicRisks returns the warnings about a new number of partitions or a changed config. It changes nothing.
+func (c *call) topicRisks(ctx context.Context) (object, error) {
+	var body struct {
+		propertyChange
+		Partitions int32
+	}
+	if _, err := c.topicToChange(ctx, &body); err != nil {
+		return nil, err
+	}
+	return object{"risks": append([]string{}, c.keyedTopic().Risks(ctx, body.Partitions, []admin.ConfigChange{body.operation()})...)}, nil
+}

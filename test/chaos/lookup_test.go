@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/keys"
 	"github.com/kbroker/kbroker/test/compat/kafka"
@@ -13,8 +15,13 @@ import (
 
 // checkLookups has the leaders search for a key that is often updated, a recent one and an old one. Each node picks others.
 func (t *topic) checkLookups(ctx context.Context, n *kafka.Node) error {
+	cl, err := t.c.newClient(kgo.ClientID("kbroker-cli")) // another client would be reported for its fetch in the middle of a log
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
 	for p, l := range t.ledgers {
-		searched := keys.Topic{Client: admin.New(t.c.client), Name: t.name, Partitions: []int32{int32(p)}, Patience: 10 * time.Second}
+		searched := keys.Topic{Client: admin.New(cl), Name: t.name, Partitions: []int32{int32(p)}, Patience: 10 * time.Second}
 		for _, key := range []string{fmt.Sprint("hot", n.ID), fmt.Sprint("k", t.batches-shortLife-int(n.ID)), fmt.Sprint("k", 4*n.ID)} {
 			res, err := searched.Get(ctx, []byte(key))
 			switch {

@@ -111,6 +111,12 @@ func (t *auditReport) add(p *audit.Partition, rep *audit.Report) string {
 }
 
 func describeSplitKeys(b *strings.Builder, s *audit.SplitKeys) {
+	if len(s.Unchecked) > 0 {
+		fmt.Fprintf(b, "%s: the keys of %s could not be compared with those of the others\n", s.Topic, output.Plural(len(s.Unchecked), "partition"))
+	}
+	if s.Keys == 0 {
+		return
+	}
 	fmt.Fprintf(b, "%s: %s in several partitions, %d of them deleted in one and still alive in another\n",
 		s.Topic, output.Plural(s.Keys, "key"), s.Undeleted)
 	for _, k := range s.Examples {
@@ -119,9 +125,6 @@ func describeSplitKeys(b *strings.Builder, s *audit.SplitKeys) {
 			fmt.Fprintf(b, "; tombstone in partition %s", output.JoinInts(k.Tombstones))
 		}
 		b.WriteByte('\n')
-	}
-	if len(s.Unchecked) > 0 {
-		fmt.Fprintf(b, "  there may be more: %s could not be read\n", output.Plural(len(s.Unchecked), "partition"))
 	}
 	fmt.Fprintln(b, "  partitions were added, or producers partition differently; an old value needs a tombstone in its own partition")
 }
@@ -196,8 +199,8 @@ func (t *auditReport) verdict() string {
 }
 
 func (t *auditReport) splitNote() string {
-	if len(t.SplitKeys) == 0 {
+	if !slices.ContainsFunc(t.SplitKeys, func(s *audit.SplitKeys) bool { return s.Keys > 0 }) {
 		return ""
 	}
-	return "; keys are in several partitions of " + output.Plural(len(t.SplitKeys), "topic")
+	return "; some keys are in several partitions"
 }

@@ -186,6 +186,8 @@ func TestLookupReportsWhatItFoundBesideALostPartition(t *testing.T) {
 		require.Less(c, time.Since(began), 7*time.Second)
 		c.expectCommand(4, "key get t nobody --json", `"found": false`, `"complete": false`)
 		c.expectCommand(4, "consume t --table", `value="hello"`, gap)
+		c.setTopicConfigs("t", "cleanup.policy=compact")
+		c.expectCommand(0, "audit", "the keys of 1 partition could not be compared")
 		var starting sync.WaitGroup
 		defer starting.Wait()
 		starting.Go(func() {

@@ -53,7 +53,7 @@ func TestTierDescribeSaysWhyRecordsStayOnDisk(t *testing.T) {
 		require.NotContains(r, r.expectCommand("topic describe plain", 0), "TIERED")
 
 		r.dropLocal()
-		r.expectCommand("topic describe t", 0, `LOCAL START +LOCAL +TIERED\n.* 13 +0 B +916 B\n`)
+		r.expectCommand("topic describe t", 0, `LOCAL START +LOCAL +TIERED +RECORDS\n.* 13 +0 B +916 B +13\n`)
 		r.setStoreAway(true)
 		r.configure(kmsg.ConfigResourceTypeTopic, "t", "local.retention.ms=1")
 		r.writePlain(5)

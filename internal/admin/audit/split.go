@@ -84,12 +84,15 @@ func (f *splitFinder) watch(w *work) (ended func()) {
 		} else {
 			f.unchecked = append(f.unchecked, w.p.ID)
 		}
+		if len(w.p.Replicas) == 1 { // no comparison of replicas is missing
+			clear(w.report.Unread)
+		}
 	}
 }
 
-// finish returns nil if no key is split, and prepares for the next topic.
+// finish returns nil if all partitions were read and no key is split. It prepares for the next topic.
 func (f *splitFinder) finish(topic string) (*SplitKeys, error) {
-	found := &SplitKeys{Topic: topic, Unchecked: f.unchecked}
+	found := &SplitKeys{Topic: topic, Examples: []SplitKey{}, Unchecked: f.unchecked}
 	counts := func(r *keytable.Row) bool {
 		start, read := f.starts[r.Partition]
 		return read && r.Offset >= start
@@ -101,7 +104,7 @@ func (f *splitFinder) finish(topic string) (*SplitKeys, error) {
 		return nil
 	})
 	clear(f.starts)
-	if f.unchecked = nil; found.Keys == 0 {
+	if f.unchecked = nil; found.Keys == 0 && len(found.Unchecked) == 0 {
 		found = nil
 	}
 	return found, errors.Join(err, f.table.Close())

@@ -16,7 +16,7 @@ type Summary struct {
 	Unread      []UnreadReplica `json:"unread"`
 	// Notes are differences that healthy replicas can have too.
 	Notes []Difference `json:"notes,omitempty"`
-	// SplitKeys lists the topics with keys in several partitions.
+	// SplitKeys lists the topics with keys in several partitions, and those that could not be checked for them.
 	SplitKeys []*SplitKeys `json:"splitKeys,omitempty"`
 }
 

@@ -50,7 +50,10 @@ export function view(data) {
         tile('Records compared', count(audit.records), 'on all replicas'),
         tile('Differences', count(audit.differences.length), audit.notListed && `and ${count(audit.notListed)} not listed`)),
       audit.differences.length > 0 && section('Differences', table('differences', differenceColumns, audit.differences)),
-      audit.splitKeys?.map(splitKeys),
+      audit.splitKeys?.map((split) => [
+        split.unchecked && notice('warn', `The keys of ${plural(split.unchecked.length, 'partition')} of ${split.topic} could not be checked.`),
+        split.keys > 0 && splitKeys(split),
+      ]),
       audit.unread.length > 0 && section('Not compared', table('replicas', unreadColumns, audit.unread)),
     ],
   ];

@@ -498,7 +498,7 @@ test('a user sees only what the ACLs allow', async () => {
   await see('1 topic with 3 partitions');
   await press('orders', 'link');
   await see('one more');
-  assert.equal(await page.locator('.heading button').count(), 0);
+  assert.deepEqual(await page.locator('.heading button').allTextContents(), ['Look up key']);
   await visit('topic?name=customers');
   await see('Your permissions do not allow this');
   await visit('schemas');

@@ -63,6 +63,21 @@ func (c *cluster) tableOf(topic *keys.Topic) map[string]string {
 	return table
 }
 
+// requireExactCount compares topic describe with a consumer, at a moment when compaction removes nothing.
+func (c *cluster) requireExactCount(topic *keys.Topic) {
+	consumed := func() (records int) {
+		_, err := topic.Table(c.Context(), func(int) { records++ }, func(*kgo.Record) error { return nil })
+		require.NoError(c, err)
+		return records
+	}
+	for {
+		if before, described := consumed(), c.expectCommand(0, "topic describe t"); before == consumed() {
+			require.Contains(c, described, fmt.Sprintf("1 replica, %d record", before))
+			return
+		}
+	}
+}
+
 func TestLookupTableAndCountAgreeWithWhatWasCommitted(t *testing.T) {
 	withKeyedTopic(t, func(c *cluster, topic *keys.Topic, tiered bool) {
 		r, committed := rand.New(rand.NewPCG(4, 3)), map[string]string{}
@@ -92,10 +107,7 @@ func TestLookupTableAndCountAgreeWithWhatWasCommitted(t *testing.T) {
 				maps.DeleteFunc(committed, func(_, value string) bool { return value == "" })
 			}
 			time.Sleep(time.Duration(300+r.IntN(9000)) * time.Millisecond)
-			records := 0
-			_, err := topic.Table(c.Context(), func(int) { records++ }, func(*kgo.Record) error { return nil })
-			require.NoError(c, err)
-			c.expectCommand(0, "topic describe t", fmt.Sprintf("1 replica, %d record", records))
+			c.requireExactCount(topic)
 		}
 		require.Equal(c, tiered, c.nodes[1].tierStatus("t").LocalStart > 0)
 	})

@@ -61,7 +61,7 @@ func adviseClient(r Reader, partitions string) ReaderAdvice {
 	switch r.State {
 	case ReaderReset:
 		a.Problem += ", and was told to start over."
-		a.Remedy = "Check that it has done so, perhaps under another id or address. A GlobalKTable needs a restart of its application."
+		a.Remedy = "Check that it has discarded its copy. A GlobalKTable needs a restart of its application."
 	case ReaderPossiblyMissed:
 		a.Problem += ", probably during a read from the beginning."
 		a.Remedy = "Nothing is needed unless it has resumed from state that is older than delete.retention.ms."

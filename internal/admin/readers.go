@@ -31,7 +31,7 @@ const (
 	ReaderHeld ReaderState = "held"
 	// ReaderPossiblyMissed means that some were removed, but the reader has probably not seen the values that they delete.
 	ReaderPossiblyMissed ReaderState = "possibly-missed"
-	// ReaderReset means that a client was told to start over, and has not come back at the log start under the same id and host.
+	// ReaderReset means that a client was told to start over.
 	ReaderReset ReaderState = "reset"
 )
 

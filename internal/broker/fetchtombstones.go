@@ -28,7 +28,8 @@ func (op *fetchOp) checkTombstones(r *replica, p *FetchPartition, res *FetchedPa
 	}
 	_, epochEnd := log.EpochEnd(removal.LeaderEpoch)
 	verdict := op.b.o.Clients.Judge(&r.consumers, &clients.Fetch{Client: op.req.Client, Partition: id, Offset: p.Offset, Arrival: arrival,
-		LogStart: res.Read.LogStartOffset, EpochEnd: epochEnd, Image: img, Config: cfg, NowMs: time.Now().UnixMilli()})
+		ReadCommitted: op.req.ReadCommitted, LogStart: res.Read.LogStartOffset, EpochEnd: epochEnd,
+		Image: img, Config: cfg, NowMs: time.Now().UnixMilli()})
 	if verdict == clients.Serve {
 		return
 	}

@@ -46,7 +46,7 @@ type Reader struct {
 	MissedMs, MissedFrom int64
 	// Grade is that of the miss. Releases up to 0.3.0 send none.
 	Grade reading.Grade
-	// Client is set instead of Group. RefusedMs is when it was told to start over, as long as it has not.
+	// Client is set instead of Group. RefusedMs is when it was told to start over.
 	Client    reading.Reader
 	RefusedMs int64
 }

@@ -69,11 +69,11 @@ func (r *readers) round() error {
 	}
 	r.table = tableCopy{}
 	return r.c.retry("the report of a client that keeps a deleted key", func(ctx context.Context) error {
-		out, err := r.c.command(ctx, "compaction", "acknowledge", readersTopic, "--client", tableClient)
-		if strings.Contains(out, "acknowledged 1 report") {
-			return nil
+		out, err := r.c.command(ctx, "compaction", "describe", readersTopic)
+		if err == nil && !strings.Contains(out, "so it may keep keys") { // an earlier reset is listed too
+			err = errors.New(out)
 		}
-		return cmp.Or(err, errors.New(out))
+		return err
 	})
 }
 

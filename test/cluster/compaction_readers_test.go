@@ -90,7 +90,7 @@ func TestReaderWithItsOwnOffsetIsReportedButAFirstReadIsNot(t *testing.T) {
 // Dynamic keys: compaction.coordination.reset.clients
 func TestReaderThatATopicNamesStartsOverOnce(t *testing.T) {
 	test := func(r *holdRig) {
-		r.configure(kmsg.ConfigResourceTypeBroker, "", "compaction.coordination.reset.clients=*-restore")
+		r.configure(kmsg.ConfigResourceTypeBroker, "", "compaction.coordination.reset.clients=*-restore,*-restore-consumer")
 		r.putAndWait(3*time.Minute, "k=v", "a=1", "b=1", "k", "c=1")
 		table, stubborn := ownReader{r, "table-restore"}, ownReader{r, "stubborn-restore"}
 		require.ErrorIs(r, table.fetch(3), kerr.OffsetOutOfRange)
@@ -102,7 +102,9 @@ func TestReaderThatATopicNamesStartsOverOnce(t *testing.T) {
 			require.ErrorIs(r, stubborn.fetch(3), kerr.OffsetOutOfRange)
 		}
 		require.NoError(r, stubborn.fetch(3))
-		r.requireReports("stubborn-restore missed and resumed")
+		time.Sleep(time.Minute)
+		require.NoError(r, ownReader{r, "at-least-once-restore-consumer"}.fetch(3))
+		r.requireReports("table-restore reset", "stubborn-restore missed and resumed", "at-least-once-restore-consumer missed and resumed")
 
 		r.putAndWait(3*time.Minute, "a", "d=1")
 		require.ErrorIs(r, table.fetch(5), kerr.OffsetOutOfRange, "it was away again")

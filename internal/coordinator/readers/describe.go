@@ -125,10 +125,13 @@ func (s *Service) reports(img *metadata.Image, n reading.Note, nowMs int64) bool
 	return owner == s.o.NodeID && !s.policy(img, n.Topic).ignores(n.Name)
 }
 
-// refusedMs returns when a client was told to start over, or 0 if it has done so or that is acknowledged.
+// refusedMs returns when a client was told to start over or did so, or 0 if that is acknowledged.
 func refusedMs(n reading.Note) int64 {
-	if n.Read.Stage == reading.Refused && n.Read.BeganMs > n.AcknowledgedMs {
+	switch {
+	case n.Read.Stage == reading.Refused && n.Read.BeganMs > n.AcknowledgedMs:
 		return n.Read.BeganMs
+	case n.Read.Stage == reading.Readmitted && n.Miss.Grade == reading.Possible:
+		return n.Miss.AtMs
 	}
 	return 0
 }

@@ -82,7 +82,7 @@ func (s *Service) notesChanged(d *metadata.Delta) {
 		if s.claim(n); !n.IsClient() || !s.reports(d.New, n, now.UnixMilli()) {
 			continue
 		}
-		if refusedMs(n) > refusedMs(old) {
+		if n.Read.Stage == reading.Refused && old.Read.Stage != reading.Refused {
 			s.missLog.Warn("a client has resumed below removed tombstones and is told to start over, because "+
 				metadata.ResetClientsKey+" names it", clientFields(d.New, n)...)
 		}

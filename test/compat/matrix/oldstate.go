@@ -29,15 +29,16 @@ func runOldState(ctx context.Context, j *job) ([]result, error) {
 	expect := func(application, kind, want string) func(context.Context) error {
 		args := slices.Concat([]string{"-Djava.io.tmpdir=" + j.dir}, java.Args[1:], []string{application, kind, j.dir, properties})
 		return func(ctx context.Context) error {
-			got, err := kafka.Output(kafka.Command(ctx, java.Path, args...), j.log)
-			if err == nil && strings.TrimSpace(got) != want {
+			out, err := kafka.Output(kafka.Command(ctx, java.Path, args...), j.log)
+			_, got, _ := strings.Cut(out, "\ntable: ")
+			if got, _, _ = strings.Cut(got, "\n"); err == nil && got != want {
 				err = fmt.Errorf("the table is %q, want %q", got, want)
 			}
 			return err
 		}
 	}
 	return runChecks(ctx, j, []check{
-		{"a KTable is rebuilt", expect("named-table", "KTable", "{a=1, b=1, c=1}")},
+		{"a KTable with exactly-once is rebuilt", expect("named-table", "KTable", "{a=1, b=1, c=1}")},
 		{"a GlobalKTable is rebuilt", expect("named-global", "GlobalKTable", "after a restart: {a=1, b=1, c=1}")},
 		{"an application that is not named keeps the key", expect("other", "KTable", "{a=1, b=1, c=1, deleted=1}")},
 	}), nil

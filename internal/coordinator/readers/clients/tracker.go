@@ -2,6 +2,7 @@ package clients
 
 import (
 	"cmp"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,8 +31,9 @@ type Client struct{ ID, Host, Port string }
 // Fetch is a client's read of a partition that has a Removal in Image.
 type Fetch struct {
 	Client
-	Partition model.PartitionID
-	Offset    int64
+	Partition     model.PartitionID
+	Offset        int64
+	ReadCommitted bool
 	// Arrival is false if the request has waited and is read again.
 	Arrival bool
 	// LogStart and EpochEnd describe the replica's log. The second is the end of the Removal's leader epoch, or negative.
@@ -39,6 +41,12 @@ type Fetch struct {
 	Image              *metadata.Image
 	Config             *config.Topic
 	NowMs              int64
+}
+
+// keepsStateAfterReset recognizes the restore consumer of Kafka Streams without exactly-once. After OFFSET_OUT_OF_RANGE it reads
+// the changelog again, but into the old store, so the deleted keys would stay.
+func (f *Fetch) keepsStateAfterReset() bool {
+	return !f.ReadCommitted && strings.HasSuffix(f.ID, "-restore-consumer")
 }
 
 // Verdict says how to answer a Fetch.
@@ -126,10 +134,11 @@ func (v *visit) watch() {
 func (v *visit) begin() Verdict {
 	refused := v.note.Read.Stage == reading.Refused
 	v.admit()    // C1
-	if refused { // the topic names the client because it discards its copy now
-		v.note, v.waitingSinceMs = v.note.Merge(reading.Note{AcknowledgedMs: v.note.Miss.AtMs}), 0
+	if refused { // the reset stays listed, because only the client knows whether it has discarded its copy
+		v.waitingSinceMs = 0
+		v.report(reading.Possible)
 	}
-	if refused || v.named && v.anyNamesake(func(n reading.Note, _ bool) bool { return n.Read.Stage == reading.Refused }) {
+	if v.named && v.anyNamesake(func(n reading.Note, _ bool) bool { return n.Read.Stage == reading.Refused }) {
 		v.outbox.Put(v.note)
 	} else {
 		v.outbox.put(v.note, v.NowMs+QuickRead.Milliseconds())
@@ -151,7 +160,7 @@ func (v *visit) admit() {
 func (v *visit) resume() Verdict {
 	read := v.note.Read
 	refused := read.Stage == reading.Refused
-	overtaken := !refused && v.Offset < read.Floor
+	futile := !refused && v.Offset < read.Floor || v.keepsStateAfterReset()
 	switch {
 	case !refused && v.released <= read.Floor:
 		// A follower may have served a value that the leader had compacted. Or two consumers have the same id and host.
@@ -166,9 +175,9 @@ func (v *visit) resume() Verdict {
 		return v.letPass(reading.Possible)
 	case !v.named:
 		return v.letPass(reading.Skipped)
-	case overtaken && v.mayHaveBegunElsewhere():
+	case futile && v.mayHaveBegunElsewhere():
 		return v.letPass(reading.Possible)
-	case overtaken: // C5
+	case futile: // C5
 		return v.letPass(reading.Stale)
 	}
 	return v.refuse()

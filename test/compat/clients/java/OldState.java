@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
@@ -41,10 +42,11 @@ public final class OldState {
     }
 
     public static void main(String[] args) throws Exception {
-        System.out.println(new OldState(args).run());
+        System.out.println("table: " + new OldState(args).run());
+        System.exit(0);
     }
 
-    private Map<String, String> run() throws Exception {
+    private String run() throws Exception {
         try (var admin = Admin.create(common); var producer = new KafkaProducer<>(common, new StringSerializer(), new StringSerializer())) {
             var input = new NewTopic(name, 1, (short) 1).configs(Map.of("cleanup.policy", global ? "compact" : "delete"));
             admin.createTopics(List.of(input)).all().get();
@@ -58,14 +60,13 @@ public final class OldState {
         runUntil("second", "c");
         awaitRemoval(new TopicPartition(global ? name : name + "-table-changelog", 0));
         try {
-            return runUntil("first", "c");
+            return runUntil("first", "c").toString();
         } catch (StreamsException e) {
             if (!global) {
                 throw e;
             }
             // Kafka Streams wipes a global store after OFFSET_OUT_OF_RANGE, and asks to be started again.
-            System.out.print("after a restart: ");
-            return runUntil("first", "c");
+            return "after a restart: " + runUntil("first", "c");
         }
     }
 
@@ -83,10 +84,19 @@ public final class OldState {
         properties.putAll(Map.of("application.id", name, "state.dir", directory.resolve(instance).toString(),
             "main.consumer.group.instance.id", "only", "commit.interval.ms", 100, "statestore.cache.max.bytes", 0,
             "default.key.serde", Serdes.StringSerde.class, "default.value.serde", Serdes.StringSerde.class));
+        // Without exactly-once, Kafka Streams restores a KTable into its old store.
+        properties.put("processing.guarantee", global ? "at_least_once" : "exactly_once_v2");
         var table = new TreeMap<String, String>();
-        try (var streams = new KafkaStreams(builder.build(), properties)) {
+        var streams = new KafkaStreams(builder.build(), properties);
+        try {
+            // In 4.4.0, start() returns although the global thread has died while it wiped its store.
+            var failure = new AtomicReference<Throwable>();
+            Thread.setDefaultUncaughtExceptionHandler((thread, e) -> failure.set(e));
             streams.start();
             await(() -> {
+                if (failure.get() != null) {
+                    throw new StreamsException(failure.get());
+                }
                 var query = StoreQueryParameters.fromNameAndType("table", QueryableStoreTypes.<String, String>keyValueStore());
                 table.clear();
                 try (var rows = streams.store(query).all()) {
@@ -96,6 +106,8 @@ public final class OldState {
                 }
                 return table.containsKey(key);
             });
+        } finally {
+            streams.close(Duration.ofSeconds(table.isEmpty() ? 2 : 60));
         }
         return table;
     }

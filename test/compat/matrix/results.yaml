@@ -202,6 +202,9 @@ schemas-python:
     passed: 18
   kbroker, secure:
     passed: 18
+streams-state:
+  kbroker:
+    passed: 3
 streams-tool:
   kbroker:
     passed: 4

@@ -179,8 +179,8 @@ MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',$(if $(QUICK),-quick
 bench: ## throughput, latency and footprint beside yardsticks measured in the same run: RUN='T1 |T2'
 	$(MEASURE)
 
-bench-kafka: ## mixed load beside Apache Kafka, about 15 minutes; QUICK=1 for its targets; single clients with RUN='T1 |T2'
-	$(MEASURE) -beside kafka $(if $(RUN),,-run mixed $(if $(QUICK),,-page docs/reference/performance.md))
+bench-kafka: ## mixed load and compaction beside Apache Kafka, about 30 minutes; QUICK=1 for its targets; single clients with RUN='T1 |T2'
+	$(MEASURE) -beside kafka $(if $(RUN),,$(if $(QUICK),-run mixed,-run 'mixed|compaction' -page docs/reference/performance.md))
 
 bench-cost: ## CPU time of produce and fetch beside an older build, about 5 minutes: OLD=path/to/kbroker
 	$(GO) run ./test/bench -beside '$(OLD)' -run '^cost'

@@ -57,6 +57,8 @@ var cases = []benchCase{
 	{"TLS produce and consume", encrypted},
 	{"T7 synced produce", syncedProduce},
 	compaction("plain", kgo.NoCompression()), compaction("zstd", kgo.ZstdCompression()),
+	{"T8 compaction of changes", compactionOfChanges},
+	{"T8 compaction, memory", compactionMemory},
 	{"T9 recovery", recovery},
 	{"T13 transactions", transactions},
 	{"T11-T12 start and memory", startEmpty},
@@ -103,6 +105,8 @@ var kafkaCases = []benchCase{
 	{"T15 death of a group member", memberDeath},
 	{"T11-T12 start and memory", startEmpty},
 	compaction("plain", kgo.NoCompression()), compaction("zstd", kgo.ZstdCompression()),
+	{"T8 compaction of changes", compactionOfChanges},
+	{"T8 compaction, memory", compactionMemory},
 	{"T10-T11 many partitions", startFull},
 	{"tier cold reads", coldInOrder},
 }

@@ -32,7 +32,7 @@ const (
 // the same files. Figures count uncompressed bytes.
 func compaction(name string, codec kgo.CompressionCodec) benchCase {
 	return benchCase{"T8 compaction, " + name, func(e *env) (rows, error) {
-		var speed, perCore series
+		var speed, perCore, cpu series
 		e.writes = compactBytes
 		err := e.inTurn(e.brokers(), func(k kind) error {
 			return e.withNewCluster(k, func(c *cluster) error {
@@ -54,6 +54,7 @@ func compaction(name string, codec kgo.CompressionCodec) benchCase {
 				}
 				s, err := e.compact(c, "measured", codec, beside)
 				speed.add(k, s.mbPerSecond())
+				cpu.add(k, s.cpuPerGB())
 				perCore.add(k, 1e3/s.cpuPerGB())
 				return err
 			}, "log.cleaner.backoff.ms=100")
@@ -62,11 +63,17 @@ func compaction(name string, codec kgo.CompressionCodec) benchCase {
 			return nil, err
 		}
 		what := fmt.Sprintf("clean %d MB of %d B records, %s", compactBytes/1_000_000, compactRecord, name)
-		out := rows{perCore.in(row{id: "T8", what: what, unit: "MB per CPU-s", target: 0.5})}
-		if e.beside == apacheKafka {
-			out = append(out, speed.in(row{id: "T8", what: what, unit: "MB/s", kafkaTarget: 4}))
+		if e.beside != apacheKafka {
+			return rows{perCore.in(row{id: "T8", what: what, unit: "MB per CPU-s", target: 0.5})}, nil
 		}
-		return out, nil
+		share := 0.3
+		if codec != kgo.NoCompression() { // both brokers spend most of their time in the codec
+			share = 0.5
+		}
+		return rows{
+			cpu.in(row{id: "T8", what: what, unit: "CPU-s/GB", lower: true, kafkaTarget: share}),
+			speed.in(row{id: "T8", what: what, unit: "MB/s", kafkaTarget: 4}),
+		}, nil
 	}}
 }
 
@@ -74,7 +81,7 @@ func compaction(name string, codec kgo.CompressionCodec) benchCase {
 func (e *env) compact(c *cluster, topic string, codec kgo.CompressionCodec, beside func(files segments, plain int64) error) (s sample, err error) {
 	c.topic = topic
 	policy, segment, never := "compact", "50000000", "1"
-	if err := c.createTopic(e.ctx, map[string]*string{"cleanup.policy": &policy, "segment.bytes": &segment, "min.cleanable.dirty.ratio": &never}, 1); err != nil {
+	if err := c.createTopic(e.ctx, map[string]*string{"cleanup.policy": &policy, "segment.bytes": &segment, dirtyRatio: &never}, 1); err != nil {
 		return s, err
 	}
 	if err := produceKeyed(e.ctx, c, codec, compactRecords); err != nil {
@@ -135,14 +142,20 @@ func produceKeyed(ctx context.Context, on *cluster, codec kgo.CompressionCodec, 
 	return errors.Join(c.Flush(ctx), failed)
 }
 
+const dirtyRatio = "min.cleanable.dirty.ratio"
+
 func allowCleaning(ctx context.Context, c *cluster) error {
+	return c.configure(ctx, dirtyRatio, "0.01")
+}
+
+// configure changes a config of the cluster's topic.
+func (c *cluster) configure(ctx context.Context, name, value string) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.leader.addr))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	ratio := "0.01"
-	resp, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "min.cleanable.dirty.ratio", Value: &ratio}}, c.topic)
+	resp, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: name, Value: &value}}, c.topic)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	onlyCells = flag.String("cells", "", "regular expression: only these cells of the mixed load, or these rows of the cost")
+	onlyCells = flag.String("cells", "", "regular expression: only these cells of the mixed load, rows of the cost, or changes to a compacted log")
 	quick     = flag.Bool("quick", false, "of the mixed load, only the cells with a target of their own and the extremes of the sweep, for a shorter time")
 )
 

@@ -6,6 +6,7 @@
 //	node/        run.js, the cases written once, and a module per client
 //	python/      the same in Python
 //	*/old*       drivers of old clients, whose cases are in ../matrix
+//	*/consume*   consumers that read the shapes of logs, as python/faust does
 //	*/schemas    drivers of the schema registry's serializers, likewise
 package clients
 

@@ -26,6 +26,8 @@ type client struct {
 	Runner string `yaml:"runner"`
 	// With are the runner's own settings: what to install, what to run.
 	With map[string]string `yaml:"with"`
+	// Readers are the cases of the runner "log shapes", by name.
+	Readers map[string]reader `yaml:"readers"`
 	// Config are broker settings that the client's cases need.
 	Config map[string]string `yaml:"config"`
 	// Nodes is the size of the cluster, 1 unless set.
@@ -77,6 +79,11 @@ func loadClients(b []byte) ([]client, error) {
 			return nil, fmt.Errorf("clients.yaml: %s: no runner is called %q", c.Name, c.Runner)
 		case c.Cases <= c.later():
 			return nil, fmt.Errorf("clients.yaml: %s: %d cases, of which %d join later", c.Name, c.Cases, c.later())
+		}
+		for name, r := range c.Readers {
+			if readerDrivers[r.Driver].drive == nil {
+				return nil, fmt.Errorf("clients.yaml: %s: %s: no driver is called %q", c.Name, name, r.Driver)
+			}
 		}
 		seen[c.Name] = true
 	}

@@ -53,7 +53,7 @@
   caveat: Its tests of transaction requests skip themselves on Kafka 3.0 and later.
   runner: go tests
   with:
-    module: github.com/segmentio/kafka-go@v0.4.51
+    module: &kafka-go github.com/segmentio/kafka-go@v0.4.51
     run: ^Test(Client|Conn|Reader|Writer|ConsumerGroup|Dialer|V1Batch|Batch|MessageSetReader|ReadPartitions|Issue|ErrorCannotConnect|CloseLeavesGroup|OffsetFetchRequest|AlterUserScram|DescribeUserScram|Rebalance|UnsupportedSASL)
     env: KAFKA_VERSION=4.0.0 KAFKA_SKIP_NETTEST=1
     edit: |
@@ -287,7 +287,7 @@
   about: Apache Kafka's Java clients 3.9.1
   product: Kafka's Java clients 3.9.1
   runner: java
-  with: {version: 3.9.1}
+  with: &java3 {version: 3.9.1}
   cases: 35
 
 - name: kafka-tools
@@ -366,7 +366,7 @@
   about: Telegraf 1.35.2, its consumer with default settings and its producer
   product: Telegraf 1.35.2
   runner: telegraf
-  with:
+  with: &telegraf
     module: github.com/influxdata/telegraf@v1.35.2
     package: cmd/telegraf
     tags: custom,inputs.kafka_consumer,inputs.file,outputs.kafka,outputs.file,parsers.influx,serializers.influx
@@ -465,6 +465,55 @@
   runner: old go
   with: {<<: *sarama, protocol: 0.11.0.0}
   secure: *plain
+  cases: 8
+
+# The logs of shapes.go. Each reader is a case.
+
+- name: shapes
+  about: The current clients and Faust 0.15.3, on logs that only kbroker produces
+  runner: log shapes
+  readers:
+    kgo: {driver: kgo}
+    kcat: {driver: kcat}
+    confluent-kafka: {driver: python, with: {client: confluent}}
+    kafka-python: {driver: python, with: {client: kafka_python}}
+    aiokafka: {driver: python, with: {client: aiokafka}}
+    faust: {driver: faust, prints: table}
+    kafkajs: {driver: node, with: {client: kafkajs}}
+    kafka-javascript: {driver: node, with: {client: confluent}}
+    java: {driver: java}
+    java-3.9: {driver: java, with: *java3}
+    kafka-go: {driver: go, with: {module: *kafka-go, package: driver, add: kafka-go-consumer.go.txt}, one isolation: true}
+    sarama: {driver: go, with: {<<: *sarama, protocol: 4.0.0}}
+    sarama-0.11: {driver: go, with: {<<: *sarama, protocol: 0.11.0.0}}
+  config: &shapes
+    log.cleaner.backoff.ms: "200"
+    log.initial.task.delay.ms: "0"
+    log.retention.check.interval.ms: "500"
+    remote.log.storage.system.enable: "true"
+    remote.log.manager.task.interval.ms: "200"
+    remote.log.backup.interval.ms: "1000"
+    remote.log.delete.grace.ms: "2000"
+    remote.log.delete.delay.ms: "3600000"
+  secure: &stored
+    never: its cases concern what is stored, not the connection
+  cases: 13
+
+- name: shapes-old
+  about: The old clients, on logs that only kbroker produces
+  runner: log shapes
+  readers:
+    telegraf: {driver: telegraf, with: *telegraf, one isolation: true, prints: values}
+    kafka-node: {driver: old node, with: {client: kafka-node}, one isolation: true}
+    kafkajs-1.0: {driver: old node, with: {client: kafkajs}, one isolation: true}
+    kafka-python-0.9: {driver: old python, with: {protocol: "0.9"}, one isolation: true}
+    kafka-python-0.10: {driver: old python, with: {protocol: 0.10.1}, one isolation: true}
+    librdkafka-1.7: {driver: old librdkafka, one isolation: true}
+    sarama-0.9: {driver: go, with: *sarama, one isolation: true}
+    sarama-0.10: {driver: go, with: {<<: *sarama, protocol: 0.10.2.0}, one isolation: true}
+  config: *shapes
+  legacy: true
+  secure: *stored
   cases: 8
 
 - name: schemas-python

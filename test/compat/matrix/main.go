@@ -17,8 +17,9 @@ import (
 )
 
 func main() {
-	if filepath.Base(os.Args[0]) == composeName {
-		if err := compose(os.Args[1:]); err != nil {
+	helpers := map[string]func(args []string) error{composeName: compose, kgoConsumerName: consumeWithKgo}
+	if helper := helpers[filepath.Base(os.Args[0])]; helper != nil {
+		if err := helper(os.Args[1:]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -75,7 +76,7 @@ func run(ctx context.Context, out io.Writer) error {
 		list = slices.DeleteFunc(list, func(c client) bool { return c.Legacy })
 	}
 	if f.software == string(kafka.ApacheKafka) {
-		list = slices.DeleteFunc(list, client.needsRegistry)
+		list = slices.DeleteFunc(list, func(c client) bool { return c.needsRegistry() || c.Readers != nil })
 	}
 	if f.secure {
 		list = slices.DeleteFunc(list, func(c client) bool { return c.Secure.Never != "" })

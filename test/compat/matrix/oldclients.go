@@ -87,6 +87,11 @@ func (o *oldClient) withConsumer(ctx context.Context, topic string, use func(*bu
 	if err != nil {
 		return err
 	}
+	return withLines(cmd, use)
+}
+
+// withLines runs a program while use reads its output.
+func withLines(cmd *exec.Cmd, use func(*bufio.Scanner) error) error {
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return err

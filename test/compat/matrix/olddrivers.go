@@ -69,8 +69,12 @@ func plainNodeModules(ctx context.Context, log io.Writer, list string) (string, 
 
 // driveOldNode has the setting client, the name of the package.
 func driveOldNode(ctx context.Context, j *job, modules string, args []string) (*exec.Cmd, error) {
+	return driveNodeScript(ctx, j, modules, "old/driver.js", args)
+}
+
+func driveNodeScript(ctx context.Context, j *job, modules, script string, args []string) (*exec.Cmd, error) {
 	src, err := sources(j, "node")
-	cmd := kafka.Command(ctx, "node", append([]string{filepath.Join(src, "old", "driver.js"), j.client.With["client"]}, args...)...)
+	cmd := kafka.Command(ctx, "node", append([]string{filepath.Join(src, script), j.client.With["client"]}, args...)...)
 	cmd.Env = append(os.Environ(), "NODE_PATH="+modules)
 	return cmd, err
 }
@@ -122,7 +126,7 @@ compression_codec = %d
 
 func driveTelegraf(ctx context.Context, j *job, program string, args []string) (*exec.Cmd, error) {
 	action, address, topic, option := args[0], args[1], args[2], args[3]
-	file := filepath.Join(j.dir, "telegraf.conf")
+	file := filepath.Join(j.dir, topic+".conf")
 	cmd := kafka.Command(ctx, program, "--config", file)
 	plugins := fmt.Sprintf(telegrafConsumer, address, topic, option)
 	if action == "produce" {

@@ -149,10 +149,14 @@ func compiledJavaWith(ctx context.Context, j *job, class, libs string) (*exec.Cm
 	if err != nil {
 		return nil, "", err
 	}
-	classpath := src + string(os.PathListSeparator) + filepath.Join(libs, "*")
+	classpath := javaClasspath(src, libs)
 	file := filepath.Join(src, class+".java")
 	err = kafka.Run(kafka.Command(ctx, "javac", append(lint.JavacFlags(file), "-cp", classpath, file)...), j.log)
 	return kafka.Java(ctx, classpath, class), src, err
+}
+
+func javaClasspath(src, libs string) string {
+	return src + string(os.PathListSeparator) + filepath.Join(libs, "*")
 }
 
 // sources copies a language's programs into the job's folder, once.

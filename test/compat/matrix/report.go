@@ -137,7 +137,9 @@ func details(clients []client, r results) []byte {
 	fmt.Fprintf(&b, "| client | brokers | cases | %s | kbroker |\n|---|--:|--:|---|---|\n", kafkaName)
 	for _, c := range clients {
 		onKafka := cell(r[c.Name], kafkaName, 0)
-		if c.Legacy {
+		if c.Readers != nil {
+			onKafka = "does not produce [these logs](log-shapes.md)"
+		} else if c.Legacy {
 			onKafka = "does not serve its [request versions](old-clients.md)"
 		} else if c.needsRegistry() {
 			onKafka = "has no schema registry"

@@ -86,6 +86,7 @@ const slowInstall = 10 * time.Second
 
 // install installs a client. The verdict records a failure.
 func (r *round) install(ctx context.Context, c client) *verdict {
+	maps.DeleteFunc(c.Readers, func(name string, _ reader) bool { return len(r.cases) > 0 && !slices.Contains(r.cases, name) })
 	v := &verdict{client: c}
 	var err error
 	if v.log, err = r.log(c); err != nil {

@@ -139,12 +139,16 @@ const caseLimit = 2 * time.Minute
 
 // runChecks runs cases one after the other.
 func runChecks(ctx context.Context, j *job, list []check) []result {
+	return runChecksWithin(ctx, j, caseLimit, list)
+}
+
+func runChecksWithin(ctx context.Context, j *job, limit time.Duration, list []check) []result {
 	var rs []result
 	for _, c := range list {
 		if j.leaves(c.name) {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, caseLimit)
+		limited, cancel := context.WithTimeout(ctx, limit)
 		begin := time.Now()
 		err := c.run(limited)
 		if limited.Err() != nil {

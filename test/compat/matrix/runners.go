@@ -40,6 +40,7 @@ func init() {
 		"old node":      oldRunner(oldNodeModules, driveOldNode),
 		"old go":        oldRunner(goProgram, driveGoProgram),
 		"telegraf":      oldRunner(goProgram, driveTelegraf),
+		"log shapes":    {install: installReaders, wants: withStore, run: runShapes},
 		"burrow":        {install: installed(burrowProgram), run: runBurrow},
 
 		"python serializers": serializerRunner(pythonSerializers, drivePythonSerializers),
@@ -61,8 +62,9 @@ func installed(find func(context.Context, client, io.Writer) (string, error)) fu
 	}
 }
 
-// installKafka installs the jars of Apache Kafka. The setting version selects a release other than the default.
-func installKafka(ctx context.Context, c client, _ io.Writer) error {
-	_, err := kafka.Install(ctx, cmp.Or(c.With["version"], kafka.DefaultVersion))
-	return err
+var installKafka = installed(kafkaLibs)
+
+// kafkaLibs installs the jars of Apache Kafka. The setting version selects a release other than the default.
+func kafkaLibs(ctx context.Context, c client, _ io.Writer) (string, error) {
+	return kafka.Install(ctx, cmp.Or(c.With["version"], kafka.DefaultVersion))
 }

@@ -11,7 +11,7 @@ const library = require(name);
 const ssl = login?.ssl;
 const sasl = login && { ...login.sasl, mechanism: 'plain' };
 const codec = ['none', 'gzip'].indexOf(option);
-const print = (message) => console.log(String(message.value));
+const print = (message) => console.log(String(message.value ?? ''));
 
 const kafkaNodeOptions = { kafkaHost: address, sslOptions: ssl, sasl };
 const kafkajs = () => new library.Kafka({ clientId: name, brokers: [address], ssl, sasl, logLevel: library.logLevel.NOTHING, connectionTimeout: 30_000 });

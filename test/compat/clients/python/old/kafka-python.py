@@ -17,4 +17,4 @@ if action == "produce":
         future.get()
 else:
     for message in KafkaConsumer(topic, group_id=option, auto_offset_reset="earliest", auto_commit_interval_ms=200, **settings):
-        print(message.value.decode(), flush=True)
+        print((message.value or b"").decode(), flush=True)

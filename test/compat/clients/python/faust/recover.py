@@ -26,4 +26,6 @@ async def recovered() -> None:
     print(",".join(sorted(value.decode() for value in table.values())), flush=True)
 
 
-faust.Worker(app, loglevel="warning", logfile=sys.stderr, quiet=True, redirect_stdouts=False).execute_from_commandline()
+worker = faust.Worker(app, loglevel="warning", logfile=sys.stderr, quiet=True, redirect_stdouts=False)
+worker.spinner = None
+worker.execute_from_commandline()

@@ -65,6 +65,8 @@ type Assessment struct {
 	CleanBytes, DirtyBytes int64
 	// Overdue is set when the oldest dirty record is older than max.compaction.lag.ms.
 	Overdue bool
+	// OverdueSince is when that began. It is zero if it is not known.
+	OverdueSince time.Time
 	// RecheckAt is when a record will pass min.compaction.lag.ms or max.compaction.lag.ms. It is zero if none will.
 	RecheckAt time.Time
 	// generation is the log's at the time. A truncation changes it and invalidates the assessment.
@@ -155,7 +157,9 @@ func AssessUploaded(l Log, cleanUpTo, tierEnd int64, now time.Time) (Assessment,
 		a.DirtyBytes = 0
 	}
 	if oldest >= 0 {
-		a.Overdue = now.Sub(time.UnixMilli(oldest)) > cfg.MaxCompactionLag
+		if a.Overdue = now.Sub(time.UnixMilli(oldest)) > cfg.MaxCompactionLag; a.Overdue {
+			a.OverdueSince = time.UnixMilli(oldest).Add(cfg.MaxCompactionLag)
+		}
 		if at := time.UnixMilli(oldest + 1).Add(cfg.MaxCompactionLag); !a.Overdue && cfg.MaxCompactionLag < math.MaxInt64 && (a.RecheckAt.IsZero() || at.Before(a.RecheckAt)) {
 			a.RecheckAt = at
 		}

@@ -45,4 +45,6 @@
 //	cleaner.C9  A Comparison removes a value only once it is saved outside the log, unless the log itself shows that it was superseded or aborted,
 //	    or retention has deleted it. It rewrites only the segments that change.
 //	cleaner.C10 A pass skips the segments that leave the start of the log while it runs, and finishes with the others.
+//	cleaner.C11 A pass reads a clean segment only if its key summary is unusable, has a key of the map, or lists something that may go. It leaves the
+//	    same records as one that reads everything.
 package cleaner

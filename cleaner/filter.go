@@ -40,8 +40,8 @@ type Kept struct {
 func NewFilter(o FilterOptions) *Filter {
 	c := &criteria{
 		config: func() *config.Topic { return o.Config }, decision: coord.Decision{Limits: o.Limits}, untimed: true,
-		from: o.From, end: min(o.End, o.From+maxOffsets), upTo: o.LastBatchEnd,
-		offsets: newOffsetMap(o.From, o.Keys, o.MapBytes, o.LoadFactor),
+		from: o.From, end: min(o.End, o.From+maxOffsets), upTo: o.LastBatchEnd, lastOffset: o.LastBatchEnd - 1,
+		offsets: newOffsetMap(o.From, o.Keys, o.MapBytes, o.LoadFactor, true),
 	}
 	return &Filter{sifting: sifting{criteria: c, worker: newWorker(), remains: &remains{}}}
 }
@@ -57,7 +57,7 @@ func (f *Filter) SetAborted(list []segment.Aborted) {
 // Map enters the keys of a batch. It returns false once the map takes no more, because it is full or has reached the end.
 func (f *Filter) Map(b record.Batch) (more bool, err error) {
 	f.mapped = f.mapped[:0]
-	if err := f.appendKeys(&f.mapped, f.worker, b); err != nil {
+	if _, err := f.appendKeys(&f.mapped, f.worker, b); err != nil {
 		return false, err
 	}
 	if at, full := f.offsets.insertAll(f.mapped); full {
@@ -78,7 +78,7 @@ func (f *Filter) Measure(b record.Batch, kept func(Kept)) (bytes int64, changed 
 	if b.BaseOffset() >= f.end {
 		return int64(len(b)), false, nil
 	}
-	f.kept, f.out = kept, nil
+	f.kept, f.out, f.fingerprints = kept, nil, f.fingerprints[:0]
 	defer func() { f.kept = nil }()
 	if b.IsControl() {
 		err := f.marker(b)
@@ -94,7 +94,7 @@ func (f *Filter) Measure(b record.Batch, kept func(Kept)) (bytes int64, changed 
 
 // Append appends what is left of a batch to dst, which is at most one batch.
 func (f *Filter) Append(dst []byte, b record.Batch) ([]byte, error) {
-	f.out, f.aborted = dst, f.aborted[:0]
+	f.out, f.aborted, f.fingerprints = dst, f.aborted[:0], f.fingerprints[:0]
 	err := f.batch(b)
 	return f.out, err
 }

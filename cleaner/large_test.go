@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/keysummary"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -28,7 +29,15 @@ func TestPassOverABatchLargerThanTheWindow(t *testing.T) {
 		l.put(0, batch...)
 		l.now = l.now.Add(time.Second)
 	}
+	l.cfg.SegmentBytes = 1 << 15
 	l.mustPass(everybody)
+
+	summary, err := keysummary.OpenSegment(l.log.Segments()[1])
+	require.NoError(t, err)
+	defer summary.Close()
+	blocks := 0
+	require.NoError(t, summary.Search(keysummary.NewQuery([]byte(huge)), func(keysummary.Block) bool { blocks++; return true }))
+	require.Equal(t, 1, blocks, "the summary does not depend on this process's digest of the key")
 
 	res, err := l.log.Read(partition.ReadRequest{MinOneBatch: true})
 	require.NoError(t, err)

@@ -6,6 +6,8 @@ import (
 	"math/bits"
 	"sync/atomic"
 
+	"github.com/kbroker/kbroker/internal/base/keysummary"
+	"github.com/kbroker/kbroker/internal/base/offheap"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -19,14 +21,24 @@ const (
 	maxOffsets = math.MaxUint32 - 1
 	// prefetchBatch is the number of slots that are loaded into the cache before use.
 	prefetchBatch = 128
+	// roomySlots is the size up to which a map is kept almost empty. Most lookups are for keys that it lacks, and those are slow
+	// in a full table.
+	roomySlots = 1 << 16
+	// maxAlike bounds the keys that are placed by one fingerprint. Keys that were chosen to share it would take quadratic time.
+	maxAlike = 4
 )
 
-// slot holds a 96-bit hash of a key. A collision is less likely than a disk error, and the random seeds prevent deliberate ones.
+// slot holds a 96-bit hash of a key: its fingerprint, and 56 bits with a random seed. A collision is less likely than a disk error, and
+// the seed prevents deliberate ones.
 type slot struct {
 	a uint64
 	b uint32
 	// next is the offset of the key's newest record + 1, from the map's base on; 0 for an empty slot.
 	next uint32
+}
+
+func (s *slot) fingerprint() keysummary.Fingerprint {
+	return keysummary.Fingerprint(s.a & (1<<keysummary.FingerprintBits - 1))
 }
 
 // offsetMap maps each key to its newest offset. It is a hash table with open addressing. Almost every access misses the cache, so keys are
@@ -36,7 +48,12 @@ type offsetMap struct {
 	base  int64 // no offset below it is entered
 	limit int   // keys it may hold
 	used  int
-	seeds [2]maphash.Seed
+	seed  maphash.Seed
+	// salt hides where a fingerprint is placed.
+	salt uint64
+	free func()
+	// query searches key summaries for the keys of the map.
+	query keysummary.Query
 	// newest is the set of offsets in the complete map. It saves a second hash lookup for the dirty records. It is nil if the offsets are
 	// too sparse for the memory budget.
 	newest *offsetSet
@@ -44,19 +61,25 @@ type offsetMap struct {
 	touched atomic.Uint64
 }
 
-// newOffsetMap returns a map for up to that many keys, or for as many as fit into maxBytes with the given load.
-func newOffsetMap(base, keys, maxBytes int64, load float64) *offsetMap {
+// newOffsetMap returns a map for up to that many keys, or for as many as fit into maxBytes with the given load. Unless it is on the heap,
+// the caller must free it.
+func newOffsetMap(base, keys, maxBytes int64, load float64, onHeap bool) *offsetMap {
 	load = min(max(load, 0.1), 0.95)
-	slots := max(min(int64(float64(keys)/load)+1, maxBytes/keyBytes), 16)
-	return &offsetMap{
-		slots: make([]slot, slots), base: base, limit: max(int(float64(slots)*load), 1),
-		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+	slots := max(min(max(int64(float64(keys)/load)+1, min(8*keys, roomySlots)), maxBytes/keyBytes), 16)
+	m := &offsetMap{base: base, limit: max(int(float64(slots)*load), 1), seed: maphash.MakeSeed()}
+	m.salt, m.query.Match = maphash.String(m.seed, "salt"), m.match
+	if onHeap {
+		m.slots, m.free = make([]slot, slots), func() {}
+	} else {
+		m.slots, m.free = offheap.Make[slot](int(slots))
 	}
+	return m
 }
 
 // key returns the hash of a key as a slot without an offset.
 func (m *offsetMap) key(key []byte) slot {
-	return slot{a: maphash.Bytes(m.seeds[0], key), b: uint32(maphash.Bytes(m.seeds[1], key))}
+	seeded := maphash.Bytes(m.seed, key)
+	return slot{a: seeded<<keysummary.FingerprintBits | uint64(keysummary.Of(key)), b: uint32(seeded >> 32)}
 }
 
 // entries appends a slot for each keyed record from the map's base up to end. It does not access the table.
@@ -84,6 +107,7 @@ func (m *offsetMap) insert(records []slot) int {
 				return i
 			}
 			m.used++
+			m.query.Buckets[records[i].fingerprint().Bucket()] = true
 		}
 		*s = records[i]
 	}
@@ -100,16 +124,16 @@ func (m *offsetMap) insertAll(records []slot) (end int64, full bool) {
 
 // supersedes reports whether the bitmap alone shows that every record of a batch has a newer one below end.
 func (m *offsetMap) supersedes(b record.Batch, end int64) bool {
-	return m.newest != nil && b.BaseOffset() >= m.base && b.NextOffset() <= end && !m.newest.hasAny(b.BaseOffset(), b.NextOffset())
+	return m.newest != nil && b.BaseOffset() >= m.base && b.NextOffset() <= end && m.newest.count(b.BaseOffset(), b.NextOffset()) == 0
 }
 
 // superseded appends, for each record of a batch, whether its key has a newer record below end. Records without a key, written before the
-// topic was compacted, count as superseded. keys is scratch memory.
+// topic was compacted, count as superseded. keys gets the hashes of the records if they were needed, and is emptied otherwise.
 func (m *offsetMap) superseded(dst []bool, keys *[]slot, b record.Batch, records []record.Outline, end int64) []bool {
+	*keys = (*keys)[:0]
 	if m.newest != nil && b.BaseOffset() >= m.base {
 		return m.newest.missing(dst, records, end)
 	}
-	*keys = (*keys)[:0]
 	for i := range records {
 		*keys = append(*keys, m.key(records[i].Key))
 	}
@@ -130,27 +154,64 @@ func (m *offsetMap) superseded(dst []bool, keys *[]slot, b record.Batch, records
 func (m *offsetMap) prefetch(keys []slot) {
 	sum := uint64(0)
 	for i := range keys {
-		sum += m.slots[m.home(&keys[i])].a
+		sum += m.slots[m.home(uint64(keys[i].fingerprint()))].a
 	}
 	m.touched.Store(sum)
 }
 
-// home is where the search for a key begins.
-func (m *offsetMap) home(key *slot) int {
-	hi, _ := bits.Mul64(key.a, uint64(len(m.slots)))
+// home is where the search for a hash begins.
+func (m *offsetMap) home(hash uint64) int {
+	hi, lo := bits.Mul64(hash^m.salt, m.salt|1)
+	hi, _ = bits.Mul64(hi^lo, uint64(len(m.slots)))
 	return int(hi)
 }
 
 // find returns the slot of a key, or the empty one where it belongs. There is always an empty one: see limit.
 func (m *offsetMap) find(key *slot) *slot {
-	for i := m.home(key); ; i++ {
+	for i, alike := m.home(uint64(key.fingerprint())), 0; ; i++ {
 		if i == len(m.slots) {
 			i = 0
 		}
-		if s := &m.slots[i]; s.next == 0 || s.a == key.a && s.b == key.b {
+		switch s := &m.slots[i]; {
+		case s.next == 0:
 			return s
+		case s.fingerprint() != key.fingerprint():
+		case s.a == key.a && s.b == key.b:
+			return s
+		default:
+			if alike++; alike == maxAlike {
+				i = m.home(uint64(key.b))
+			}
 		}
 	}
+}
+
+// match is keysummary.Query.Match. The first key with a fingerprint lies between its home and the next empty slot.
+func (m *offsetMap) match(keys []keysummary.Fingerprint, found func(int)) {
+	sum := uint64(0)
+	for k, key := range keys {
+		if k%prefetchBatch == 0 {
+			for _, ahead := range keys[k:min(k+prefetchBatch, len(keys))] {
+				sum += m.slots[m.home(uint64(ahead))].a
+			}
+		}
+		for i := m.home(uint64(key)); m.slots[i].next != 0; {
+			if m.slots[i].fingerprint() == key {
+				found(k)
+				break
+			}
+			if i++; i == len(m.slots) {
+				i = 0
+			}
+		}
+	}
+	m.touched.Store(sum)
+}
+
+// supersedesAny reports whether the bitmap alone shows that one of the records that were inserted for the offsets [from, end) has a
+// newer one.
+func (m *offsetMap) supersedesAny(from, end, inserted int64) bool {
+	return m.newest != nil && m.newest.count(max(from, m.base), end) < inserted
 }
 
 // listNewest builds the bitmap after the last insert. All offsets must be below end.
@@ -181,15 +242,13 @@ func (s *offsetSet) missing(dst []bool, records []record.Outline, end int64) []b
 	return dst
 }
 
-// hasAny reports whether an offset in a range is in the set.
-func (s *offsetSet) hasAny(from, end int64) bool {
-	for ; from < end; from++ {
-		at := uint64(from - s.base)
-		if word := s.bits[at/64] >> (at % 64); word == 0 {
-			from += 63 - int64(at%64) // nothing in the rest of the word
-		} else {
-			return int64(bits.TrailingZeros64(word)) < end-from
-		}
+// count returns how many offsets of a range are in the set.
+func (s *offsetSet) count(from, end int64) (n int64) {
+	for from < end {
+		at := from - s.base
+		width := min(64-at%64, end-from)
+		n += int64(bits.OnesCount64(s.bits[at/64] >> (at % 64) << (64 - width)))
+		from += width
 	}
-	return false
+	return n
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/keysummary"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -20,7 +21,7 @@ func TestOffsetMapAgainstAMap(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 300 {
 		base, keys, far := r.Int64N(1000), 1+r.IntN(40), r.IntN(3) == 0
-		m := newOffsetMap(base, 100, 1<<20, 0.9)
+		m := newOffsetMap(base, 100, 1<<20, 0.9, true)
 		newest := map[string]int64{}
 		var batches []record.Batch
 		offset := max(base-20, 0)
@@ -83,7 +84,7 @@ func each(t *testing.T, w *worker, batches []record.Batch, fn func(record.Batch,
 
 // A full map reports the first record that did not fit, and still updates known keys.
 func TestFullOffsetMapReportsWhereItStopped(t *testing.T) {
-	m := newOffsetMap(5, 1000, 32*keyBytes, 0.5)
+	m := newOffsetMap(5, 1000, 32*keyBytes, 0.5, true)
 	var entries []slot
 	for i := range 100 {
 		s := m.key(fmt.Append(nil, i/2))
@@ -92,4 +93,27 @@ func TestFullOffsetMapReportsWhereItStopped(t *testing.T) {
 	}
 	require.Equal(t, 32, m.insert(entries), "16 keys, two records of each")
 	require.Equal(t, 32, m.insert(entries[:32]))
+}
+
+func TestKeysWithOneFingerprintSpreadOverTheMap(t *testing.T) {
+	const keys, shared = 2000, 7
+	m := newOffsetMap(0, keys, 1<<20, 0.9, true)
+	for round := range 2 {
+		for i := range keys {
+			s := m.key(fmt.Append(nil, i))
+			s.a, s.next = s.a-uint64(s.fingerprint())+shared, uint32(round*keys+i+1)
+			m.insert([]slot{s})
+		}
+	}
+	require.Equal(t, keys, m.used)
+	used := 0
+	for _, s := range m.slots {
+		if used++; s.next == 0 {
+			used = 0
+		}
+		require.Less(t, used, 100, "consecutive slots")
+	}
+	var found []int
+	m.match([]keysummary.Fingerprint{shared - 1, shared}, func(i int) { found = append(found, i) })
+	require.Equal(t, []int{1}, found)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/base/keysummary"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -34,6 +35,9 @@ type Settings struct {
 	// SwapBytes is the size up to which the segments of several groups are replaced in one swap. The new segments of at most two swaps
 	// take disk space at a time. With 0, each group has a swap of its own.
 	SwapBytes int64
+	// ReadOnly makes the pass change no segment. It counts the tombstones and markers of the clean part, and writes the key summaries
+	// that are missing. Its Result has no progress.
+	ReadOnly bool
 }
 
 // Result is what a pass has done.
@@ -42,7 +46,7 @@ type Result struct {
 	coord.Progress
 	// Retained is what the pass has left in place.
 	Retained
-	// Keys counts the mapped keys. BytesRead and BytesWritten count log bytes, and Freed is the decrease in the log's size.
+	// Keys counts the mapped keys. BytesRead and BytesWritten count batches and key summaries, and Freed is the decrease in the log's size.
 	Keys, BytesRead, BytesWritten, Freed int64
 }
 
@@ -58,6 +62,11 @@ type pass struct {
 	skippedBelow int64
 	// segs are the log's segments when the pass began.
 	segs []*segment.Segment
+	// dirty describes those that were mapped.
+	dirty map[*segment.Segment]dirtiness
+	// segmentBytes is the size that new segments should have.
+	segmentBytes int64
+	summary      keysummary.Writer
 	// next is being written, and running is being swapped in. ended gets its result.
 	next, running swap
 	ended         chan error
@@ -68,10 +77,19 @@ type pass struct {
 // It blocks neither appends nor reads, and begins no swap after ctx has ended. seglog.ErrChanged means that the log was truncated or
 // that somebody else has replaced segments. Nothing is lost then, and the caller may try again.
 func Run(ctx context.Context, l Log, a Assessment, limits coord.Limits, now time.Time, s Settings) (Result, error) {
+	if s.ReadOnly {
+		a.End.Offset, limits = a.From, coord.Limits{}
+	}
 	p := &pass{Settings: s, log: l, generation: a.generation, segs: l.Segments(), pipeline: newPipeline(s.Helpers)}
 	p.criteria = criteria{config: l.Config, decision: coord.Decision{Limits: limits, NowMs: now.UnixMilli()},
-		from: a.From, end: a.End.Offset, upTo: a.End.Offset, keepTransactional: s.KeepTransactional}
-	defer p.close()
+		from: a.From, end: a.End.Offset, upTo: a.End.Offset, lastOffset: l.LastStableOffset() - 1,
+		keepTransactional: s.KeepTransactional, surveying: s.ReadOnly}
+	p.segmentBytes = segmentBytes(size(p.segs), l.Config().SegmentBytes)
+	defer func() {
+		if p.close(); p.offsets != nil {
+			p.offsets.free()
+		}
+	}()
 	sealed := p.segs[:len(p.segs)-1]
 	err := p.prepare(ctx, sealed)
 	if err == nil {
@@ -82,6 +100,8 @@ func Run(ctx context.Context, l Log, a Assessment, limits coord.Limits, now time
 	case err != nil && l.Generation() != p.generation,
 		l.Segments()[0].Base() < p.skippedBelow: // a skipped segment was only shortened, so its rest is not clean
 		err = errors.Join(err, seglog.ErrChanged)
+	case s.ReadOnly:
+		p.result.Progress = coord.Progress{}
 	case err == nil:
 		p.result.CleanUpTo = p.end
 	}
@@ -93,8 +113,13 @@ func (p *pass) gone(s *segment.Segment) bool {
 	if first := p.log.Segments()[0]; !s.Retired() || p.log.Generation() != p.generation || first.Base() <= s.Base() && !first.Retired() {
 		return false
 	}
-	p.skippedBelow = max(p.skippedBelow, nextBase(p.segs, firstReaching(p.segs, s.Base()), 0))
+	p.skippedBelow = max(p.skippedBelow, p.endOf(s))
 	return true
+}
+
+// endOf returns the base offset of the segment that followed s when the pass began.
+func (p *pass) endOf(s *segment.Segment) int64 {
+	return nextBase(p.segs, firstReaching(p.segs, s.Base()), p.end)
 }
 
 // prepare gathers what decides about records: aborted transactions, last batches of producers, the newest offset of each key.
@@ -111,14 +136,14 @@ func (p *pass) prepare(ctx context.Context, segs []*segment.Segment) (err error)
 		p.end = p.from + maxOffsets
 	}
 	dirty := segs[min(firstReaching(segs, p.from), len(segs)):]
-	if i := slices.IndexFunc(dirty, func(s *segment.Segment) bool { return s.Base() >= p.end }); i >= 0 {
+	if i := slices.IndexFunc(dirty, func(s *segment.Segment) bool { return max(s.Base(), p.from) >= p.end }); i >= 0 {
 		dirty = dirty[:i]
 	}
 	keys, err := p.maxKeys(dirty)
 	if err != nil {
 		return err
 	}
-	p.offsets = newOffsetMap(p.from, keys, p.MapBytes, p.LoadFactor)
+	p.offsets = newOffsetMap(p.from, keys, p.MapBytes, p.LoadFactor, false)
 	if err := p.mapKeys(ctx, dirty); err != nil {
 		return err
 	}
@@ -146,16 +171,19 @@ var errFull = errors.New("the map is full")
 
 // mapKeys inserts the keys of the dirty segments. Those that do not fit are left to the next pass.
 func (p *pass) mapKeys(ctx context.Context, dirty []*segment.Segment) error {
-	end := p.end
+	end, seen := p.end, dirtiness{}
+	p.dirty = make(map[*segment.Segment]dirtiness, len(dirty))
 	insert := func(x *piece) error {
 		if at, full := p.offsets.insertAll(x.keys); full {
 			end = at
 			return errFull
 		}
+		seen = dirtiness{seen.keys + int64(len(x.keys)), seen.newHeaders || x.newHeaders}
 		return nil
 	}
 	for i, s := range dirty {
-		switch err := p.run(dirty[i:i+1], p.reads(ctx), p.listKeys, insert); {
+		err := p.run(dirty[i:i+1], p.reads(ctx), p.listKeys, insert)
+		switch p.dirty[s], seen = seen, (dirtiness{}); {
 		case errors.Is(err, errFull):
 			p.end = end
 			return nil
@@ -174,19 +202,40 @@ func (p *pass) reads(ctx context.Context) func(n int) error {
 	}
 }
 
+// wrote counts and throttles the bytes written.
+func (p *pass) wrote(ctx context.Context, n int) error {
+	p.result.BytesWritten += int64(n)
+	return p.Throttle(ctx, n)
+}
+
 // listKeys hashes the keys of a piece for the map.
 func (p *pass) listKeys(w *worker, x *piece) error {
-	x.keys = x.keys[:0]
-	_, err := x.Each(func(b record.Batch, _ int64) error { return p.appendKeys(&x.keys, w, b) })
+	x.keys, x.newHeaders = x.keys[:0], false
+	_, err := x.Each(func(b record.Batch, _ int64) error {
+		newHeader, err := p.appendKeys(&x.keys, w, b)
+		x.newHeaders = x.newHeaders || newHeader
+		return err
+	})
 	return err
 }
 
-// appendKeys hashes the keys of a batch that belong in the map.
-func (c *criteria) appendKeys(keys *[]slot, w *worker, b record.Batch) error {
-	if b.NextOffset() <= c.from || b.BaseOffset() >= c.end || b.IsControl() || c.txns.contains(b) {
-		return nil
+// appendKeys hashes the keys of a batch that belong in the map. newHeader is as in dirtiness.
+func (c *criteria) appendKeys(keys *[]slot, w *worker, b record.Batch) (newHeader bool, err error) {
+	_, stamped := b.DeleteHorizon()
+	switch {
+	case b.NextOffset() <= c.from || b.BaseOffset() >= c.end:
+		return false, nil
+	case b.IsControl() || c.txns.contains(b):
+		return !stamped && b.Count() > 0, nil
 	}
-	return w.records.Scan(b, func(records []record.Outline) { *keys = c.offsets.entries(*keys, records, c.end) })
+	newHeader = b.IsTransactional() && !c.keepTransactional
+	err = w.records.Scan(b, func(records []record.Outline) {
+		*keys = c.offsets.entries(*keys, records, c.end)
+		for i := 0; i < len(records) && !stamped && !newHeader; i++ {
+			newHeader = records[i].Tombstone
+		}
+	})
+	return newHeader, err
 }
 
 // firstReaching is the index of the segment that holds an offset.
@@ -202,26 +251,6 @@ func firstReaching(segs []*segment.Segment, offset int64) int {
 
 // maxBatchBytes sets no limit: the cleaner must read every batch that was accepted, and it reads them as a stream.
 const maxBatchBytes = math.MaxInt
-
-// groups yields runs of segments that are merged into one. A segment's offsets must lie within math.MaxInt32 of its base. An empty segment
-// has none, so it always joins its predecessor.
-func (p *pass) groups(segs []*segment.Segment) func(yield func([]*segment.Segment) bool) {
-	return func(yield func([]*segment.Segment) bool) {
-		limit := int64(p.log.Config().SegmentBytes)
-		for len(segs) > 0 && segs[0].Base() < p.end {
-			n, size := 1, segs[0].Size()
-			for n < len(segs) && segs[n].Base() < p.end &&
-				(segs[n].Size() == 0 || size+segs[n].Size() <= limit && segs[0].FitsOffset(nextBase(segs, n, p.upTo))) {
-				size += segs[n].Size()
-				n++
-			}
-			if !yield(segs[:n:n]) {
-				return
-			}
-			segs = segs[n:]
-		}
-	}
-}
 
 // nextBase is the end of segment i, as far as it is known.
 func nextBase(segs []*segment.Segment, i int, end int64) int64 {

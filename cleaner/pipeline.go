@@ -33,7 +33,8 @@ type pipeline struct {
 // piece is a part of a segment, with the results of the work on it.
 type piece struct {
 	segment.Piece
-	keys []slot // to be inserted into the map
+	keys       []slot // to be inserted into the map
+	newHeaders bool   // see dirtiness
 	remains
 	err  error
 	done chan struct{} // of capacity 1
@@ -109,22 +110,42 @@ func (p *pipeline) segment(s *segment.Segment, read func(n int) error, use func(
 			}
 		}
 		x := p.idle[len(p.idle)-1]
-		if n := min(pieceBytes, s.Size()); int64(cap(x.buf)) < n {
-			x.buf = make([]byte, n)
-		}
-		if x.Piece, err = r.Next(x.buf); err != nil || len(x.Batches) == 0 {
-			return err
-		}
-		if n := cap(x.Batches); n > cap(x.buf) && n <= keptBytes {
-			x.buf = x.Batches[:0]
-		}
-		if err := read(len(x.Batches)); err != nil {
+		if err := x.fill(s, r, read); err != nil || len(x.Batches) == 0 {
 			return err
 		}
 		p.idle = p.idle[:len(p.idle)-1]
 		p.started = append(p.started, x)
 		p.queue <- x
 	}
+}
+
+// fill reads the next batches of a segment. There are none at its end.
+func (x *piece) fill(s *segment.Segment, r *segment.Reader, read func(n int) error) (err error) {
+	if n := min(pieceBytes, s.Size()); int64(cap(x.buf)) < n {
+		x.buf = make([]byte, n)
+	}
+	if x.Piece, err = r.Next(x.buf); err != nil || len(x.Batches) == 0 {
+		return err
+	}
+	if n := cap(x.Batches); n > cap(x.buf) && n <= keptBytes {
+		x.buf = x.Batches[:0]
+	}
+	return read(len(x.Batches))
+}
+
+// scan visits the batches from a position on, without helpers and without reading ahead. No piece may be in progress.
+func (p *pipeline) scan(s *segment.Segment, pos int64, read func(n int) error, visit func(record.Batch, int64) error) error {
+	r, err := s.Reader(pos)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for x := p.idle[len(p.idle)-1]; err == nil; _, err = x.Each(visit) {
+		if err := x.fill(s, r, read); err != nil || len(x.Batches) == 0 {
+			return err
+		}
+	}
+	return err
 }
 
 // useOldest uses the oldest piece, and works on others until that is ready.

@@ -12,7 +12,11 @@ type Retained struct {
 	Tombstones, Markers, Bytes int64
 	tombstones, markers        horizons
 	runs                       []coord.Run
+	dataEnd                    int64
 }
+
+// DataEnd returns the offset after the last record of the clean part that is no marker, or 0.
+func (h *Retained) DataEnd() int64 { return h.dataEnd }
 
 func (h *Retained) tombstone(offset, bytes, horizon int64) {
 	h.Tombstones++
@@ -21,8 +25,7 @@ func (h *Retained) tombstone(offset, bytes, horizon int64) {
 	h.runs = extendRuns(h.runs, coord.Run{End: offset + 1, DueMs: horizon})
 }
 
-// Runs lists the tombstones that a pass has left, as TombstoneRuns would. A Survey lists none. The caller must not change
-// the list.
+// Runs lists the tombstones that a pass has left, as TombstoneRuns would. The caller must not change the list.
 func (h *Retained) Runs() []coord.Run { return h.runs }
 
 // FirstTombstone returns an offset below which there is no tombstone. It returns false if there is none at all.
@@ -44,6 +47,7 @@ func (h *Retained) add(behind *Retained) {
 	h.Tombstones += behind.Tombstones
 	h.Markers += behind.Markers
 	h.Bytes += behind.Bytes
+	h.dataEnd = max(h.dataEnd, behind.dataEnd)
 	for _, x := range behind.tombstones {
 		h.tombstones.add(x.offset, x.horizon)
 	}
@@ -89,6 +93,9 @@ type horizons []struct{ offset, horizon int64 }
 
 // maxHorizons bounds the list. The pass that removes an earlier entry finds the omitted ones again.
 const maxHorizons = 8
+
+// omitsHorizons reports whether NextRemoval may be too late.
+func (h *Retained) omitsHorizons() bool { return max(len(h.tombstones), len(h.markers)) == maxHorizons }
 
 // add records a horizon. Offsets must ascend.
 func (h *horizons) add(offset, horizon int64) {

@@ -12,45 +12,58 @@ import (
 type replacement struct {
 	old, new []*segment.Segment
 	// changed is set if something differs from the old segments.
-	changed  bool
-	retained Retained
+	changed   bool
+	retained  Retained
+	summaries drafts
 }
 
 // rewrite writes what remains of a group. It leaves no file behind if it fails.
 func (p *pass) rewrite(ctx context.Context, old []*segment.Segment, sift func(*worker, *piece) error) (replacement, error) {
 	r, w := replacement{old: old, changed: len(old) > 1}, segwriter.New(p.log)
+	z := &summarizer{p: p}
+	if size(old) > 2*p.segmentBytes { // a smaller one would only lose a short end
+		w.SegmentBytes = p.segmentBytes
+	}
 	err := w.Begin(old[0].Base())
 	if err == nil {
-		err = p.run(old, p.reads(ctx), sift, func(x *piece) error { return p.write(ctx, &r, w, &x.remains) })
+		err = p.run(old, p.reads(ctx), sift, func(x *piece) error { return p.write(ctx, &r, w, z, &x.remains) })
 	}
 	if err == nil {
 		err = w.Finish(old[len(old)-1])
 	}
+	if err == nil {
+		err = z.finish(ctx, old[len(old)-1])
+	}
 	if err != nil {
+		z.discard()
 		return replacement{}, errors.Join(err, w.Discard())
 	}
-	r.new = w.Segments()
+	r.new, r.summaries = w.Segments(), z.done
 	return r, nil
 }
 
 // write appends what remains of a piece.
-func (p *pass) write(ctx context.Context, r *replacement, w *segwriter.Writer, x *remains) error {
+func (p *pass) write(ctx context.Context, r *replacement, w *segwriter.Writer, z *summarizer, x *remains) error {
 	r.changed = r.changed || x.changed
-	r.retained.add(&x.retained)
-	if x.transactional {
-		p.result.TxnFreeUpTo = min(p.result.TxnFreeUpTo, x.firstTransactional)
-	}
+	p.count(&r.retained, x)
 	if err := w.Write(x.out); err != nil || len(x.out) == 0 {
 		return err
 	}
+	z.add(w.Current(), x)
 	for _, a := range x.aborted {
 		w.Current().AddAborted(a)
 	}
-	if r.changed && p.GivingWay != nil {
+	if p.GivingWay != nil {
 		if err := w.Current().WriteBack(func(int) bool { return p.GivingWay() }); err != nil {
 			return err
 		}
 	}
-	p.result.BytesWritten += int64(len(x.out))
-	return p.Throttle(ctx, len(x.out))
+	return p.wrote(ctx, len(x.out))
+}
+
+// count adds what stays of a piece to the figures of its segment and of the pass.
+func (p *pass) count(retained *Retained, x *remains) {
+	if retained.add(&x.retained); x.transactional {
+		p.result.TxnFreeUpTo = min(p.result.TxnFreeUpTo, x.firstTransactional)
+	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/keysummary"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -16,13 +17,17 @@ type criteria struct {
 	from     int64
 	end      int64 // exclusive end of what is cleaned
 	upTo     int64 // the first uncleanable offset
-	offsets  *offsetMap
-	txns     abortedTxns
-	last     lastBatches
+	// lastOffset is that of the last record that consumers can read. It stays even without a key, as in Kafka.
+	lastOffset int64
+	offsets    *offsetMap
+	txns       abortedTxns
+	last       lastBatches
 	// keepTransactional is Settings.KeepTransactional.
 	keepTransactional bool
 	// untimed is set if the limits include the time for slow readers. Delete horizons are then neither set nor obeyed.
 	untimed bool
+	// surveying is Settings.ReadOnly.
+	surveying bool
 	// kept, unless it is nil, is told of each tombstone and marker that stays.
 	kept func(Kept)
 }
@@ -41,9 +46,12 @@ func (c *criteria) mayGo(b record.Batch, offset int64) bool {
 
 // remains are what is left of a piece of a log.
 type remains struct {
-	out      []byte
-	changed  bool // out differs from the input
-	retained Retained
+	out     []byte
+	changed bool // out differs from the input
+	notes
+	// fingerprints are those of the keys that stay below the end of the pass, and block has the offsets of their batches.
+	fingerprints []keysummary.Fingerprint
+	block        keysummary.Block
 	// aborted are the index entries of the markers in out.
 	aborted []segment.Aborted
 	// transactional is set if a cleaned data batch has kept its transactional bit. firstTransactional is the offset of the first one.
@@ -60,7 +68,7 @@ type sifting struct {
 
 // sift computes what remains of a piece.
 func (p *pass) sift(w *worker, x *piece) error {
-	x.remains = remains{out: x.out[:0], aborted: x.aborted[:0]}
+	x.remains = remains{out: x.out[:0], aborted: x.aborted[:0], fingerprints: x.fingerprints[:0]}
 	s := &sifting{&p.criteria, w, &x.remains}
 	_, err := x.Each(func(b record.Batch, _ int64) error { return s.batch(b) })
 	return err
@@ -78,13 +86,21 @@ func (w *sifting) batch(b record.Batch) error {
 	default:
 		err = w.data(b)
 		if w.keepTransactional && !w.transactional && len(w.out) > at && b.IsTransactional() {
-			w.transactional, w.firstTransactional = true, b.BaseOffset()
+			w.transactional, w.unsettled, w.firstTransactional = true, true, b.BaseOffset()
 		}
 	}
 	if err != nil {
 		return err
 	}
 	w.changed = w.changed || !bytes.Equal(w.out[at:], b)
+	if left := record.Batch(w.out[at:]); len(left) > 0 && b.BaseOffset() < w.end {
+		if w.block.To == 0 {
+			w.block.From = b.BaseOffset()
+		}
+		if w.block.To = b.NextOffset(); left.Count() == 0 {
+			w.emptyBytes += int64(len(left))
+		}
+	}
 	if b.IsControl() && len(w.out) > at { // an abort marker and its index entry are removed together
 		if a, aborted := w.txns.endedBy(b.ProducerID(), b.BaseOffset()); aborted && record.Batch(w.out[at:]).Count() > 0 {
 			w.aborted = append(w.aborted, a)
@@ -119,7 +135,7 @@ func (w *sifting) data(b record.Batch) error {
 
 // choose tells the rewriter which records of a data batch stay, and returns their number.
 func (w *sifting) choose(b record.Batch) (kept int32, options record.RewriteOptions, err error) {
-	if b.Count() == 0 || w.txns.contains(b) || w.offsets.supersedes(b, w.end) {
+	if b.Count() == 0 || w.txns.contains(b) || w.offsets.supersedes(b, w.end) && b.LastOffset() != w.lastOffset {
 		return 0, options, nil
 	}
 	horizon, stamped := b.DeleteHorizon()
@@ -132,6 +148,8 @@ func (w *sifting) choose(b record.Batch) (kept int32, options record.RewriteOpti
 		for i := range records {
 			r := &records[i]
 			switch {
+			case r.Key == nil && r.Offset == w.lastOffset:
+				w.unsettled = true
 			case w.superseded[i]:
 				continue
 			case !r.Tombstone || r.Offset >= w.end:
@@ -145,6 +163,14 @@ func (w *sifting) choose(b record.Batch) (kept int32, options record.RewriteOpti
 				}
 			}
 			w.records.Keep(r)
+			w.retained.dataEnd = r.Offset + 1
+			switch {
+			case r.Key == nil || r.Offset >= w.end:
+			case len(w.keys) > 0:
+				w.fingerprints = append(w.fingerprints, w.keys[i].fingerprint())
+			default:
+				w.fingerprints = append(w.fingerprints, keysummary.Of(r.Key))
+			}
 		}
 	})
 	return w.records.Kept(), record.RewriteOptions{
@@ -170,6 +196,10 @@ func (w *sifting) level(c record.Codec) int {
 
 // marker applies the rules for a marker, or for what an earlier pass has left of one.
 func (w *sifting) marker(b record.Batch) error {
+	if w.surveying && b.Count() == 0 { // an earlier pass has removed the marker
+		w.out = append(w.out, b...)
+		return nil
+	}
 	if w.mayGo(b, b.BaseOffset()) {
 		w.dropRecords(b)
 		return nil

@@ -25,27 +25,37 @@ func (s swap) segments() (old, new []*segment.Segment) {
 
 // replaceAll rewrites the segments and swaps them in, in offset order. An unchanged segment is not replaced.
 func (p *pass) replaceAll(ctx context.Context, segs []*segment.Segment) (err error) {
-	defer func() {
-		_, unused := p.next.segments()
-		err = errors.Join(err, p.endSwap(ctx), p.log.Discard(unused))
-	}()
-	for group := range p.groups(segs) {
+	defer func() { err = errors.Join(err, p.endSwap(ctx), p.discard(p.next)) }()
+	for _, group := range p.groups(segs) {
 		if old, _ := p.next.segments(); len(p.next) == maxSwapGroups || size(old)+size(group) > p.SwapBytes {
 			if err := p.beginSwap(ctx); err != nil {
 				return err
 			}
 		}
-		r, err := p.rewriteRest(ctx, group)
+		r, err := p.clean(ctx, group)
 		if err != nil {
 			return err
 		}
 		if p.result.add(&r.retained); r.changed {
 			p.next = append(p.next, r)
-		} else if err := errors.Join(p.log.Discard(r.new), p.beginSwap(ctx)); err != nil {
+		} else if err := errors.Join(p.discard(swap{r}), p.beginSwap(ctx)); err != nil {
 			return err
 		}
 	}
 	return p.beginSwap(ctx)
+}
+
+// clean rewrites a group, unless it is one segment that does not change.
+func (p *pass) clean(ctx context.Context, group []*segment.Segment) (replacement, error) {
+	if len(group) == 1 {
+		switch retained, err := p.skip(ctx, group[0]); {
+		case p.gone(group[0]):
+			return replacement{}, nil
+		case !errors.Is(err, errChanges):
+			return replacement{retained: retained}, err
+		}
+	}
+	return p.rewriteRest(ctx, group)
 }
 
 // rewriteRest rewrites the segments of a group that are still in the log. There may be none.
@@ -80,7 +90,7 @@ func (p *pass) endSwap(ctx context.Context) error {
 	}
 	err := <-p.ended
 	for errors.Is(err, seglog.ErrChanged) && p.gone(s[0].old[0]) {
-		if err = p.log.Discard(s[0].new); err != nil {
+		if err = p.discard(s[:1]); err != nil {
 			break
 		}
 		s[0], err = p.rewriteRest(ctx, s[0].old)
@@ -108,8 +118,20 @@ func (p *pass) settle(s swap, err error) error {
 	switch old, new := s.segments(); {
 	case err == nil:
 		p.result.Freed += size(old) - size(new)
+		for _, r := range s {
+			r.summaries.publish()
+		}
 	case !errors.Is(err, seglog.ErrInterrupted): // after an interruption, the next start needs them
-		err = errors.Join(err, p.log.Discard(new))
+		err = errors.Join(err, p.discard(s))
+	}
+	return err
+}
+
+// discard removes the files of replacements that do not enter the log.
+func (p *pass) discard(s swap) (err error) {
+	for _, r := range s {
+		r.summaries.discard()
+		err = errors.Join(err, p.log.Discard(r.new))
 	}
 	return err
 }

@@ -11,6 +11,9 @@ type Facts struct {
 	// Released is the offset below which the leader has released the tombstones, having waited for the consumer groups. It is NoHold
 	// if the topic needs no release.
 	Released int64
+	// End is the last stable offset. DataEnd is lower if it is known that only markers lie between them, and equal otherwise. The
+	// records before both stay: Kafka never compacts the end of a log, and clients wait for it.
+	End, DataEnd int64
 	// NowMs is the broker's time in Unix milliseconds. ClockTrusted is false if it may be far from that of the other brokers.
 	NowMs        int64
 	ClockTrusted bool
@@ -31,6 +34,9 @@ type Decision struct {
 	NowMs int64
 	// Copies are the offsets below which neither a replica nor the tier needs a record. Groups may still need it.
 	Copies Limits
+	// Last and LastData are the offsets from which a marker and a tombstone wait for the next record. That tombstone must not be
+	// released either.
+	Last, LastData int64
 	// Paused is set if no pass may run and nothing may be released. Both store times that other brokers act on.
 	Paused bool
 	tiered bool
@@ -38,13 +44,15 @@ type Decision struct {
 
 // Decide is the one place where replicas, tier, consumer groups and time are combined.
 func Decide(f Facts) Decision {
-	d := Decision{NowMs: f.NowMs, Copies: f.Replicas, Paused: !f.ClockTrusted, tiered: f.Tier != nil}
+	d := Decision{NowMs: f.NowMs, Copies: f.Replicas, Last: max(f.End-1, 0), LastData: max(f.DataEnd-1, 0),
+		Paused: !f.ClockTrusted, tiered: f.Tier != nil}
 	if d.tiered {
 		below := min(f.Tier.CleanUpTo, f.Tier.ExpiredBelow)
 		d.Copies = Limits{TombstonesBelow: below, MarkersBelow: below}
 	}
 	if !d.Paused {
 		d.Limits = GroupRules{}.Within(d.Copies, f.Released)
+		d.Limits = Limits{TombstonesBelow: min(d.TombstonesBelow, d.LastData), MarkersBelow: min(d.MarkersBelow, d.Last)}
 	}
 	return d
 }
@@ -77,6 +85,8 @@ const (
 	ForTier
 	// ForRelease means that the leader has not released it. That may wait for a group, a coordinator or the controller.
 	ForRelease
+	// ForNextRecord means that it is the last record of the log.
+	ForNextRecord
 )
 
 // WaitsFor returns the first thing that keeps a tombstone or a marker.
@@ -90,6 +100,8 @@ func (d *Decision) WaitsFor(c Candidate) Wait {
 		return Nothing
 	case c.Marker && c.Offset < d.MarkersBelow: // mutant: early-marker-removal
 		return Nothing
+	case c.Marker && c.Offset < d.Copies.MarkersBelow, !c.Marker && c.Offset >= d.LastData && c.Offset < d.Copies.TombstonesBelow:
+		return ForNextRecord
 	case !c.Marker && c.Offset < d.Copies.TombstonesBelow:
 		return ForRelease
 	case d.tiered:

@@ -17,13 +17,15 @@ func TestWhatATombstoneAndAMarkerWaitFor(t *testing.T) {
 		"too early":                {func(f *Facts) { f.NowMs-- }, ForHorizon, ForHorizon},
 		"a replica has the value":  {func(f *Facts) { f.Replicas.TombstonesBelow-- }, ForReplicas, Nothing},
 		"a transactional bit":      {func(f *Facts) { f.Replicas.MarkersBelow-- }, Nothing, ForReplicas},
+		"the last record":          {func(f *Facts) { f.End, f.DataEnd = 11, 11 }, ForNextRecord, ForNextRecord},
+		"only markers follow":      {func(f *Facts) { f.DataEnd-- }, ForNextRecord, Nothing},
 		"a group":                  {func(f *Facts) { f.Released-- }, ForRelease, Nothing},
 		"a tier and no replica":    {func(f *Facts) { f.Replicas, f.Tier = Limits{}, &TierFacts{11, 11} }, Nothing, Nothing},
 		"a tier of another log":    {func(f *Facts) { f.Tier = &TierFacts{10, 11} }, ForTier, ForTier},
 		"a tier with slow readers": {func(f *Facts) { f.Tier = &TierFacts{11, 10} }, ForTier, ForTier},
 		"a tier and a group":       {func(f *Facts) { f.Released, f.Tier = 10, &TierFacts{11, 11} }, ForRelease, Nothing},
 	} {
-		f := Facts{Replicas: Limits{11, 11}, Released: 11, NowMs: 500, ClockTrusted: true}
+		f := Facts{Replicas: Limits{11, 11}, Released: 11, End: 12, DataEnd: 12, NowMs: 500, ClockTrusted: true}
 		c.change(&f)
 		d := Decide(f)
 		ofPass := Decision{Limits: d.Limits, NowMs: d.NowMs}

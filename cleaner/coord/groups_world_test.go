@@ -111,7 +111,7 @@ func (w *groupWorld) released(img groupImage) int64 {
 func (w *groupWorld) compacted() int64 { return min(w.brokers[0].cleanUpTo, w.brokers[1].cleanUpTo) }
 
 func (w *groupWorld) clean(i int) {
-	d := Decide(Facts{Replicas: Limits{TombstonesBelow: w.compacted()}, Released: w.released(w.images[w.brokers[i].image]), ClockTrusted: true})
+	d := Decide(Facts{End: NoHold, DataEnd: NoHold, Replicas: Limits{TombstonesBelow: w.compacted()}, Released: w.released(w.images[w.brokers[i].image]), ClockTrusted: true})
 	var seen [2]bool
 	for at := len(w.log) - 1; at >= 0; at-- {
 		r := &w.log[at]

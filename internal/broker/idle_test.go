@@ -67,19 +67,20 @@ func TestIdleLogLosesTombstonesAndMarkersOnceEveryReplicaHasThem(t *testing.T) {
 				c.nodes[1].start()
 				time.Sleep(2 * time.Minute)
 				c.requireRecords("t", 2)
+				c.nodes[1].keyed("t", 0, "next", []byte("v"))
 				time.Sleep(20 * time.Minute)
-				c.requireRecords("t", 2)
+				c.requireRecords("t", 3)
 
 				c.nodes[2].start() // its active segment is all that holds the limits back
 				time.Sleep(2 * time.Minute)
-				c.requireRecords("t", 1)
+				c.requireRecords("t", 2)
 
-				c.reassign("t", 1, 2, 3) // the log now ends with an empty batch
+				c.reassign("t", 1, 2, 3)
 				time.Sleep(time.Minute)
 				require.Len(t, c.partition("t").ISR, 3)
 				for _, n := range c.nodes {
-					require.Equal(t, partition.Offsets{LastStable: 3, HighWatermark: 3, LogEnd: 3}, n.replica("t").log().Offsets())
-					require.Equal(t, map[string]string{"stays": "v"}, n.committed("t"))
+					require.Equal(t, partition.Offsets{LastStable: 4, HighWatermark: 4, LogEnd: 4}, n.replica("t").log().Offsets())
+					require.Equal(t, map[string]string{"stays": "v", "next": "v"}, n.committed("t"))
 				}
 			})
 		})

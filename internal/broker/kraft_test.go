@@ -101,8 +101,9 @@ func TestKafkaFollowerJoinsTheISRAndGetsNoPrivateRequest(t *testing.T) {
 		c.awaitISR("plain", 2)
 
 		c.nodes[1].keyed("t", 0, "deleted", nil)
+		c.nodes[1].keyed("t", 0, "next", []byte("v"))
 		time.Sleep(2 * time.Minute)
-		require.EqualValues(t, 1, c.nodes[1].cleanUpTo("t"))
+		require.EqualValues(t, 2, c.nodes[1].cleanUpTo("t"))
 		require.Zero(t, c.exchanges.Load())
 		require.Zero(t, c.nodes[1].limits("t"))
 
@@ -129,6 +130,7 @@ func TestReplicaThatMissedATombstoneForgetsTheKey(t *testing.T) {
 				away.start()
 				c.awaitISR("t", 2)
 				leader.keyed("t", 0, "deleted", nil)
+				leader.keyed("t", 0, "next", []byte("v"))
 				c.await("the tombstone goes", func() bool { return !leader.holds("t", "deleted") })
 				away.shutDown(true)
 				if away.fs = backup; handOver {
@@ -143,7 +145,7 @@ func TestReplicaThatMissedATombstoneForgetsTheKey(t *testing.T) {
 				for range 3 {
 					leader.keyed("t", 0, "superseded", []byte("v"))
 				}
-				c.await("another gap", func() bool { return leader.cleanUpTo("t") >= 5 })
+				c.await("another gap", func() bool { return leader.cleanUpTo("t") >= 6 })
 				away.start()
 				c.awaitISR("t", 2)
 				require.Equal(t, map[bool]int{false: 2, true: 1}[handOver], c.logs.FilterMessageSnippet("log was verified").Len())
@@ -192,8 +194,9 @@ func TestTransactionalBitsStayUntilTheHandover(t *testing.T) {
 		n.transactional("t", 7)
 		errs := n.b.WriteMarkers(t.Context(), []MarkerRequest{{Marker: model.Marker{ProducerID: 7, Commit: true}, Partitions: []model.TopicPartition{{Topic: "t"}}}})
 		require.NoError(t, errs[0][0])
+		n.keyed("t", 0, "next", []byte("v"))
 		time.Sleep(2 * time.Minute)
-		require.Equal(t, coord.Limits{TombstonesBelow: 3, MarkersBelow: 1}, n.limits("t"))
+		require.Equal(t, coord.Limits{TombstonesBelow: 4, MarkersBelow: 1}, n.limits("t"))
 		require.EqualValues(t, 1, n.metric("kbroker_compaction_held", "markers"))
 		c.handOver()
 		c.await("the marker goes without a write", func() bool { return n.metric("kbroker_compaction_held", "markers") == 0 })

@@ -190,6 +190,7 @@ func TestRevertedReplicaWithAllRecordsIsCompactedAtOnce(t *testing.T) {
 		c.createTopic("t", []int32{1, 2}, "cleanup.policy", "compact", "delete.retention.ms", "10000")
 		c.nodes[1].keyed("t", 0, "alice", []byte("secret"))
 		c.nodes[1].keyed("t", 0, "alice", nil)
+		c.nodes[1].keyed("t", 0, "next", []byte("v"))
 		n, was := c.nodes[2], c.partition("t").Incarnations
 		snapshot := n.snapshot()
 		time.Sleep(5 * time.Minute)

@@ -160,7 +160,11 @@ func (f *folder) leaving(base int64, p *plan) []string {
 }
 
 // markDeleted renames the existing files of a segment with the given suffixes to .deleted, and returns the new paths.
+// The key summary always goes.
 func (f *folder) markDeleted(base int64, suffixes ...string) (pendingDelete []string) {
+	if f.err == nil {
+		pendingDelete, f.err = f.l.dropKeySummary(base)
+	}
 	for _, suffix := range suffixes {
 		name := segment.FileName(base, suffix)
 		if f.rename(name, name+segment.DeletedSuffix) {

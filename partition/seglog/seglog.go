@@ -122,7 +122,9 @@ func (l *Log) removeLeftovers(files []string) (found, error) {
 			if name == ManifestFile || name == VerificationFile {
 				continue
 			}
-			if _, ok := ParseSummary(name); ok {
+			if base, ok := parseKeySummary(name); ok {
+				indexes[base] = append(indexes[base], name)
+			} else if _, ok := ParseSummary(name); ok {
 				f.others = append(f.others, name)
 			} else if err := l.remove(l.path(name)); err != nil {
 				return f, err
@@ -363,6 +365,10 @@ func (l *Log) TruncateTo(offset int64) (paths []string, err error) {
 		}
 	}
 	active := l.Active()
+	summary, err := l.dropKeySummary(active.Base())
+	if paths = append(paths, summary...); err != nil {
+		return paths, err
+	}
 	if err := active.Activate(); err != nil {
 		if !errors.Is(err, segment.ErrIndex) {
 			return paths, err

@@ -23,6 +23,9 @@ const (
 	OffsetSuffix  = ".index"
 	TimeSuffix    = ".timeindex"
 	AbortedSuffix = ".txnindex"
+	// KeysSuffix is that of the cleaner's key summary. Apache Kafka and earlier releases would not keep it up to date, and this
+	// ending makes them remove it.
+	KeysSuffix = ".keys" + DeletedSuffix
 )
 
 // Suffixes of files that are not, or not yet, part of the log.
@@ -187,6 +190,11 @@ func (s *Segment) Size() int64 { return s.size.Load() }
 
 // LogPath names the log file in messages.
 func (s *Segment) LogPath() string { return s.log.path() }
+
+// KeySummary locates the key summary that the segment may have once it is part of the log.
+func (s *Segment) KeySummary() (fsys vfs.FS, path string) {
+	return s.in.FS, filepath.Join(s.in.Dir, FileName(s.base, KeysSuffix))
+}
 
 // MaxTime is the largest time of the segment's records in ms and the last offset of the batch that holds it; -1 and the
 // base offset when there is none.

@@ -31,6 +31,14 @@ const (
 // keySalt keeps clients from computing the digest of a long key and sending that as a short key.
 var keySalt = []byte(rand.Text())
 
+// digestPrefix tells a digest from a short key.
+var digestPrefix = rand.Text()
+
+// IsLongKey reports whether an Outline replaces a key by a digest, or whether this is such a digest.
+func IsLongKey(key []byte) bool {
+	return len(key) > maxPlainKey || len(key) == len(digestPrefix)+sha256.Size && string(key[:len(digestPrefix)]) == digestPrefix
+}
+
 func newKeyDigest() hash.Hash {
 	digest := sha256.New()
 	digest.Write(keySalt)
@@ -48,7 +56,7 @@ func outlineKey(buf []byte, h *hop) []byte {
 	}
 	digest := newKeyDigest()
 	digest.Write(key)
-	return digest.Sum(nil)
+	return digest.Sum([]byte(digestPrefix))
 }
 
 // Outlines passes the outlines of the records to visit, in order and in chunks, until visit returns false. A chunk is only

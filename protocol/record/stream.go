@@ -211,7 +211,7 @@ func (s *stream) readKey(n int) []byte {
 	if n > maxPlainKey {
 		digest := newKeyDigest()
 		s.copyTo(digest, n)
-		return digest.Sum(nil)
+		return digest.Sum([]byte(digestPrefix))
 	}
 	key := appender{[]byte{}} // an empty key is not nil
 	s.copyTo(&key, n)

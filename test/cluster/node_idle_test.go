@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin/audit"
 )
 
-// An idle log loses even its last record if that is a tombstone. Consumers and the audit must still reach the log end.
+// An idle log keeps its last record, even if that is a tombstone, because clients wait for it.
 func TestReadersReachTheEndOfACompactedIdleLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, []string{combined, combined, combined}, append(rare, "log.cleaner.delete.retention.ms=1000")...)
@@ -20,12 +20,12 @@ func TestReadersReachTheEndOfACompactedIdleLog(t *testing.T) {
 		c.compacted("t")
 		cl := c.client(kgo.DefaultProduceTopic("t"))
 		defer cl.Close()
-		for _, text := range []string{"a=1", "b=1", "b"} {
+		for _, text := range []string{"a=1", "b=1", "c", "b"} {
 			require.NoError(t, cl.ProduceSync(t.Context(), recordOf(text)).FirstErr())
 		}
 		time.Sleep(time.Minute)
 		for _, n := range c.running() {
-			require.Equal(t, []string{"0 a=1"}, c.serves(n, "t", kgo.ReadCommitted()).records, "node %d", n.id)
+			require.Equal(t, []string{"0 a=1", "3 b"}, c.serves(n, "t", kgo.ReadCommitted()).records, "node %d", n.id)
 		}
 		partitions, err := audit.Partitions(t.Context(), kadm.NewClient(cl), "t")
 		require.NoError(t, err)

@@ -14,14 +14,14 @@ func deleteKeyWhileReplicaIsAway(s *shell) {
 	const topics = kbroker + "kafka-topics --bootstrap-server localhost:19092 --create --config cleanup.policy=compact " +
 		"--config delete.retention.ms=500 --config segment.ms=500 --config max.compaction.lag.ms=1000 "
 	write := func(topic, value string) {
-		s.run(`echo '{"key":"k","value":` + value + `}' | ` + kbroker + "produce --format json " + topic)
+		s.run(`printf '%s\n' '{"key":"k","value":` + value + `}' '{"key":"last","value":"v"}' | ` + kbroker + "produce --format json " + topic)
 	}
 	await := func(topic, want string) {
 		s.t.Helper()
 		eventually(s.t, func(c *assert.CollectT) {
 			out, err := s.try(kbroker + "consume --until end --format '%k=%v ' " + topic + " 2>/dev/null")
 			require.NoError(c, err)
-			require.Equal(c, want, strings.TrimSpace(out), topic)
+			require.Equal(c, strings.TrimSpace(want+" last=v"), strings.TrimSpace(out), topic)
 		})
 	}
 	s.run(kbroker+"config alter broker default --set log.cleaner.backoff.ms=200",

@@ -96,7 +96,7 @@ func difference(got, want map[string]consumed) string {
 }
 
 // garbage names a replica that still holds a tombstone, a marker or an overwritten record, or returns "". Coordination may
-// delay their removal while a replica is away, but not once all are back.
+// delay their removal while a replica is away, but not once all are back. Only the end of the log stays.
 func (w *world) garbage() string {
 	for _, l := range w.ledgers {
 		if !l.compacted {
@@ -104,7 +104,14 @@ func (w *world) garbage() string {
 		}
 		for _, id := range w.image.Partition(l.tp).Replicas {
 			s := w.node(id).scan(l.tp)
-			if dead := len(s.records) - len(s.latest()); dead+s.markers > 0 {
+			dead := len(s.records) - len(s.latest())
+			if n := len(s.records); n > 0 && s.records[n-1].tombstone {
+				dead--
+			}
+			if s.markers > 0 && s.markersTo == s.to {
+				s.markers--
+			}
+			if dead+s.markers > 0 {
 				return fmt.Sprintf("%s on node %d still holds %d tombstones or overwritten records and %d markers", l.tp, id, dead, s.markers)
 			}
 		}

@@ -59,6 +59,8 @@ type span struct {
 	from, to int64
 	records  []consumed
 	markers  int
+	// markersTo is the offset after the last marker.
+	markersTo int64
 }
 
 // add consumes batches the way the Java client does: it drops a transactional batch from the first offset of an aborted
@@ -83,7 +85,7 @@ func (s *span) add(batches []byte, aborted []kmsg.FetchResponseTopicPartitionAbo
 			err = fmt.Errorf("a batch that ends at offset %d follows offset %d", b.LastOffset(), s.to-1)
 		case b.Count() == 0:
 		case b.IsControl():
-			s.markers++
+			s.markers, s.markersTo = s.markers+1, b.NextOffset()
 			var commit bool
 			if commit, _, _, err = record.ParseEndTxnMarker(b); !commit {
 				delete(aborting, b.ProducerID())

@@ -7,7 +7,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/protocol/record"
 )
+
 
 // Fingerprint is a hash of a key that is the same in all processes. Keys can be chosen to collide, so it never proves that
 // two of them are equal.
@@ -16,8 +18,13 @@ type Fingerprint uint64
 // FingerprintBits is the number of low bits that a Fingerprint uses.
 const FingerprintBits = 40
 
-// Of returns the fingerprint of a key.
-func Of(key []byte) Fingerprint { return Fingerprint(xxhash.Sum64(key) >> (64 - FingerprintBits)) }
+// Of returns the fingerprint of a key, or of the key of a record.Outline.
+func Of(key []byte) Fingerprint {
+	if record.IsLongKey(key) { // the cleaner sees only a digest, which the next process would not recognize
+		return 0
+	}
+	return Fingerprint(xxhash.Sum64(key) >> (64 - FingerprintBits))
+}
 
 // Bucket returns the part of each table that has the fingerprint.
 func (f Fingerprint) Bucket() uint8 { return uint8(f >> 32) }

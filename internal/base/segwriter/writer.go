@@ -1,12 +1,14 @@
 package segwriter
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
+
 
 // Log is the log that the segments are for.
 type Log interface {
@@ -19,6 +21,8 @@ type Log interface {
 type Writer struct {
 	// BeforeWrite, if set, may delay or refuse each write of n bytes.
 	BeforeWrite func(n int) error
+	// SegmentBytes replaces segment.bytes, unless it is 0.
+	SegmentBytes int64
 
 	log      Log
 	segs     []*segment.Segment
@@ -77,7 +81,7 @@ func (w *Writer) Write(batches []byte) error {
 
 func (w *Writer) rollIfFull(batches []byte) error {
 	cfg, s, first := w.log.Config(), w.Current(), record.Batch(batches)
-	full := w.Pos() > 0 && (w.Pos()+int64(len(batches)) > int64(cfg.SegmentBytes) || s.IndexFull(cfg.SegmentIndexBytes))
+	full := w.Pos() > 0 && (w.Pos()+int64(len(batches)) > cmp.Or(w.SegmentBytes, int64(cfg.SegmentBytes)) || s.IndexFull(cfg.SegmentIndexBytes))
 	if first.BaseOffset() > s.Base() && (full || !s.FitsOffset(first.LastOffset())) {
 		return w.Begin(first.BaseOffset())
 	}

@@ -74,6 +74,7 @@ type Compactor struct {
 	takeoverThrottle cleaner.Throttle
 
 	passes, freedBytes              atomic.Int64
+	readBytes, writtenBytes         atomic.Int64
 	tierReadBytes, tierWrittenBytes atomic.Int64
 }
 

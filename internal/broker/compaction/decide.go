@@ -48,10 +48,14 @@ func (r *Replica) decideUnreleased(now time.Time) decision { return r.decideWith
 
 func (r *Replica) decideWith(now time.Time, released int64) decision {
 	d := decision{premises: r.premises()}
-	f := coord.Facts{Released: released, NowMs: now.UnixMilli(), ClockTrusted: r.c.o.ClockTrusted(now)}
+	f := coord.Facts{Released: released, End: r.log.Partition().LastStableOffset(), NowMs: now.UnixMilli(), ClockTrusted: r.c.o.ClockTrusted(now)}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	d.progress, f.Replicas = r.mu.machine.Progress(), r.mu.machine.Limits()
+	f.DataEnd = f.End
+	if own := r.local.Load(); own != nil && own.retained.DataEnd() > 0 && d.progress.CleanUpTo >= f.End {
+		f.DataEnd = min(f.End, own.retained.DataEnd())
+	}
 	if t := d.tier; t != nil {
 		d.manifest = t.Current()
 		f.Tier = &coord.TierFacts{CleanUpTo: t.diskTargetLocked()}

@@ -43,7 +43,7 @@ func (r *Replica) addNextRelease(p *plan) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.mu.release
-	if s == nil || s.waits() || s.first >= s.compactedBelow {
+	if s == nil || s.waits() || s.first >= s.limit() {
 		return
 	}
 	if ms, ok := coord.NextDue(s.runs, p.NowMs); ok {

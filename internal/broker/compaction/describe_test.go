@@ -10,7 +10,7 @@ import (
 func TestNextPassIsShownBeforeTheTombstoneIsReleased(t *testing.T) {
 	withLog(t, nil, func(t *testing.T, l *fakeLog) {
 		l.upgrade()
-		l.write(time.Now(), nil)
+		l.deleteKey()
 		require.EqualValues(t, 1, l.tombstonesAfter(day+time.Hour))
 		s := l.replica.c.States(nil)[0]
 		require.Equal(t, "delete horizon", s.NextReason)

@@ -38,6 +38,10 @@ type inventory struct {
 	listed bool
 }
 
+func inventoryOf(res *cleaner.Result) inventory {
+	return inventory{retained: res.Retained, surveyed: true, runs: res.Runs(), listed: true}
+}
+
 // disk allocates the target on first use. Most topics are not compacted and never need it.
 func (r *Replica) disk() *disk {
 	if r.local.Load() == nil {
@@ -120,11 +124,11 @@ func (d *disk) Seal() (int64, error) { return d.r.log.Roll() }
 func (d *disk) Pass(ctx context.Context, p *plan) error {
 	switch p.due {
 	case notSurveyed:
-		retained, err := cleaner.Survey(d.r.log.Partition(), p.progress.CleanUpTo)
+		res, err := d.run(ctx, p)
 		if err != nil {
 			return err
 		}
-		return d.record(ctx, func() { d.inventory = inventory{retained: retained, surveyed: true} })
+		return d.record(ctx, func() { d.inventory = inventoryOf(&res) })
 	case notListed:
 		return d.listTombstones(ctx)
 	default:
@@ -147,10 +151,10 @@ func (d *disk) clean(ctx context.Context, p *plan) error {
 	if err != nil {
 		return err
 	}
-	res, err := cleaner.Run(ctx, log.By(removal.Compaction()), p.Assessment, p.Limits, p.now, d.settings(p))
+	res, err := d.run(ctx, p)
 	if err == nil {
 		err = d.record(ctx, func() {
-			d.inventory = inventory{retained: res.Retained, surveyed: true, runs: res.Runs(), listed: true}
+			d.inventory = inventoryOf(&res)
 			r.mu.machine.Compacted(res.Progress)
 			r.saveProgressLocked()
 		})
@@ -159,11 +163,18 @@ func (d *disk) clean(ctx context.Context, p *plan) error {
 	return d.passEnded(p, "log", res.BytesRead, res.BytesWritten, res.Freed, err)
 }
 
+func (d *disk) run(ctx context.Context, p *plan) (cleaner.Result, error) {
+	res, err := cleaner.Run(ctx, d.r.log.Partition().By(removal.Compaction()), p.Assessment, p.Limits, p.now, d.settings(p))
+	d.r.c.readBytes.Add(res.BytesRead)
+	d.r.c.writtenBytes.Add(res.BytesWritten)
+	return res, err
+}
+
 // settings end a pass before its copies take the space that others need.
 func (d *disk) settings(p *plan) cleaner.Settings {
 	c, log, wait := d.r.c, d.r.log, d.r.throttleFor(p.progress)
 	s := cleaner.Settings{
-		SwapBytes: maxSwapBytes, KeepTransactional: !c.o.Image().Policy().ClearTransactional,
+		SwapBytes: maxSwapBytes, KeepTransactional: !c.o.Image().Policy().ClearTransactional, ReadOnly: p.due == notSurveyed,
 		GivingWay: func() bool { return c.o.Background.Holding(time.Now()) },
 		Throttle: d.guard(p, func(ctx context.Context, n int) error {
 			if err := log.Admit(logdir.Compact, n); err != nil { // the next write will be about as large

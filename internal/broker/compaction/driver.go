@@ -48,6 +48,9 @@ type driver struct {
 type history struct {
 	lastPass time.Time
 	idle     idleState
+	// dirtyRatio and overdueSince are those of the last check.
+	dirtyRatio   float64
+	overdueSince time.Time
 	// failures counts consecutive failures, and failure describes the last one.
 	failures int
 	failure  string
@@ -80,20 +83,25 @@ func (r *Replica) examine(now time.Time) {
 		return
 	}
 	if o, known := r.tombstones(); known {
+		o.last = d.LastData
 		r.offerTombstones(o, now)
 	}
 	wakeAt := r.disk().examine(d, now)
 	if d.tier != nil {
 		r.requestFloor()
-		wakeAt = cmp.Or(wakeAt, d.tier.examine(d, now))
+		wakeAt = earlier(wakeAt, d.tier.examine(d, now))
 	}
 	r.wakeAt.Store(wakeAt)
 	r.Committed() // the offset may have been reached meanwhile
 }
 
+// earlier combines two values of plan.wakeAt.
+func earlier(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
+
 // examine returns plan.wakeAt.
 func (d *driver) examine(decided decision, now time.Time) (wakeAt int64) {
 	p, err := d.plan(decided, now)
+	d.locked(func() { d.dirtyRatio, d.overdueSince = p.Ratio(), p.OverdueSince })
 	// Only a worker counts an error, since another job may have caused it. It also clears a failure whose work is no longer needed.
 	if p.due != nothing || err != nil || p.failures > 0 && !p.retryAt.After(now) && d.Active() {
 		d.queue.AddRanked(d, p.rank())
@@ -145,6 +153,9 @@ func (d *driver) execute(ctx context.Context) error {
 		err = d.seal(ctx, now)
 	case idleLog:
 		err = d.searchIdleLog(ctx, p)
+	case deleteHorizon: // compacting the dirty part too would set the next horizon, and so on for ever
+		p.End.Offset = p.From
+		err = d.Pass(ctx, p)
 	default:
 		err = d.Pass(ctx, p)
 	}

@@ -62,8 +62,8 @@ func (p *plan) addIdleWork(log *partition.Partition, backoff time.Duration) erro
 	if tail.Written.IsZero() {
 		tail = p.remoteTail
 	}
-	if !searched {
-		p.add(idleLog, later(tail.Newest.Add(cfg.DeleteRetention), tail.Written.Add(max(backoff, quietFactor*s.passTook))))
+	if !searched { // records with old timestamps cause at most one roll per delete.retention.ms
+		p.add(idleLog, later(later(tail.Newest, s.lastRoll).Add(cfg.DeleteRetention), tail.Written.Add(max(backoff, quietFactor*s.passTook))))
 	}
 	return err
 }

@@ -82,8 +82,18 @@ func withLog(t *testing.T, settings []string, fn func(*testing.T, *fakeLog)) {
 
 // write appends a compressed record. A nil value is a tombstone.
 func (l *fakeLog) write(timestamp time.Time, value []byte) {
-	b := record.NewBuilder(record.Options{Codec: record.Snappy})
-	b.Add(timestamp.UnixMilli(), []byte("k"), value)
+	l.writeKey(record.Options{Codec: record.Snappy}, timestamp, "k", value)
+}
+
+// deleteKey writes a tombstone that is not the last record.
+func (l *fakeLog) deleteKey() {
+	l.write(time.Now(), nil)
+	l.writeKey(record.Options{}, time.Now(), "next", []byte("v"))
+}
+
+func (l *fakeLog) writeKey(o record.Options, timestamp time.Time, key string, value []byte) {
+	b := record.NewBuilder(o)
+	b.Add(timestamp.UnixMilli(), []byte(key), value)
 	batch, err := b.Finish()
 	require.NoError(l.t, err)
 	_, err = l.p.AppendAsLeader(batch, 0, partition.AppendOptions{ProduceVersion: 9, OnlyReplica: true})
@@ -104,7 +114,7 @@ func TestIdleLogRollsOnlyForATombstoneAndThenCostsNothing(t *testing.T) {
 			time.Sleep(3 * day)
 			require.Equal(t, uses, l.uses.Load())
 		}
-		require.EqualValues(t, record.HeaderSize, l.p.Size(), "one empty batch marks the log end")
+		require.EqualValues(t, 1, l.tombstonesAfter(0), "the last record stays")
 	})
 }
 
@@ -172,5 +182,53 @@ func TestBusyLogIsLeftAloneUntilTheNextCheck(t *testing.T) {
 		l.replica.Check()
 		time.Sleep(time.Second)
 		require.EqualValues(t, 1, l.compacted.Load())
+	})
+}
+
+func TestLastTombstoneAndItsMarkerStayUntilARecordFollows(t *testing.T) {
+	for markers := range int64(2) {
+		withLog(t, nil, func(t *testing.T, l *fakeLog) {
+			l.upgrade()
+			l.write(time.Now(), nil)
+			l.writeKey(record.Options{Idempotent: true, Transactional: markers > 0, ProducerID: 1}, time.Now(), "last", nil)
+			for range markers {
+				_, err := l.p.AppendMarker(model.Marker{ProducerID: 1, Commit: true}, 0)
+				require.NoError(t, err)
+				l.p.SetHighWatermark(l.p.LogEndOffset())
+			}
+			stateAfter := func(d time.Duration) []int64 {
+				time.Sleep(d)
+				s := l.replica.c.States(nil)[0]
+				return []int64{s.Tombstones, s.Markers, s.Release.SafeFrom, s.HeldSince}
+			}
+			require.Equal(t, []int64{1, markers, 1, -1}, stateAfter(5*day))
+			require.EqualValues(t, 2, l.replica.c.passes.Load())
+			l.write(time.Now(), []byte("v"))
+			require.Equal(t, []int64{0, 0, 2, -1}, stateAfter(time.Minute))
+		})
+	}
+}
+
+func TestRemovingATombstoneCompactsNothingElse(t *testing.T) {
+	withLog(t, []string{"log.cleaner.min.cleanable.ratio=1", "log.roll.ms=1000"}, func(t *testing.T, l *fakeLog) {
+		l.deleteKey()
+		require.EqualValues(t, 1, l.tombstonesAfter(day+time.Hour))
+		for range 10 {
+			l.deleteKey()
+			time.Sleep(day / 2)
+		}
+		require.Equal(t, []int64{0, 2, 2}, []int64{l.tombstonesAfter(0), l.compacted.Load(), l.replica.c.passes.Load()})
+	})
+}
+
+func TestOldTombstonesRollOncePerDeleteRetention(t *testing.T) {
+	withLog(t, nil, func(t *testing.T, l *fakeLog) {
+		for range 5 {
+			l.write(time.Now().Add(-2*day), nil)
+			time.Sleep(time.Minute)
+		}
+		require.EqualValues(t, 1, l.rolls.Load())
+		time.Sleep(day)
+		require.EqualValues(t, 5, l.compacted.Load())
 	})
 }

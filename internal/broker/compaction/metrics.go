@@ -16,13 +16,19 @@ var (
 	descRetainedBytes = prometheus.NewDesc("kbroker_compaction_held_bytes", "Size of the tombstones and transaction markers in the compacted part of a topic's logs on this broker.", []string{"topic"}, nil)
 	descBlocked       = prometheus.NewDesc("kbroker_compaction_waits_for_broker", "Partitions led here where a tombstone or marker is due for removal, but waits for a broker that has not compacted as far.", []string{"broker"}, nil)
 	descUncleanable   = prometheus.NewDesc("kbroker_compaction_uncleanable_partitions", "Logs whose last compaction failed.", nil, nil)
+	descRead          = prometheus.NewDesc("kbroker_compaction_read_bytes_total", "Bytes of records and key summaries that passes have read from the disks.", nil, nil)
+	descWritten       = prometheus.NewDesc("kbroker_compaction_written_bytes_total", "Bytes of records and key summaries that passes have written to the disks.", nil, nil)
+	descDirty         = prometheus.NewDesc("kbroker_compaction_max_dirty_percent", "Highest share of a log's cleanable bytes that is not compacted yet.", nil, nil)
+	descCleanTime     = prometheus.NewDesc("kbroker_compaction_max_clean_time_seconds", "Longest time that the last pass over a log has taken.", nil, nil)
+	descDelay         = prometheus.NewDesc("kbroker_compaction_max_delay_seconds", "Longest time by which a log that waits for a pass has exceeded max.compaction.lag.ms.", nil, nil)
 	descTierRead      = prometheus.NewDesc("kbroker_compaction_tier_read_bytes_total", "Bytes that compaction has read from tiered storage.", nil, nil)
 	descTierWritten   = prometheus.NewDesc("kbroker_compaction_tier_written_bytes_total", "Bytes that compaction has written to tiered storage.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (c *Compactor) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descPasses, descFreed, descRetained, descRetainedBytes, descBlocked, descUncleanable, descTierRead, descTierWritten} {
+	for _, d := range []*prometheus.Desc{descPasses, descFreed, descRetained, descRetainedBytes, descBlocked, descUncleanable, descTierRead, descTierWritten,
+		descRead, descWritten, descDirty, descCleanTime, descDelay} {
 		ch <- d
 	}
 	ch <- descGroupWaits
@@ -70,4 +76,29 @@ func (c *Compactor) Collect(ch chan<- prometheus.Metric) {
 	gauge(descGroupWaits, int64(byGroups.partitions), "group")
 	gauge(descGroupWaits, int64(byObstacles.partitions), "unreachable")
 	gauge(descUncleanable, uncleanable)
+	ch <- prometheus.MustNewConstMetric(descRead, prometheus.CounterValue, float64(c.readBytes.Load()))
+	ch <- prometheus.MustNewConstMetric(descWritten, prometheus.CounterValue, float64(c.writtenBytes.Load()))
+	c.collectMaxima(ch, now)
+}
+
+// collectMaxima reports the three gauges of Kafka's cleaner, over disks and tiers.
+func (c *Compactor) collectMaxima(ch chan<- prometheus.Metric, now time.Time) {
+	var ratio float64
+	var took, delay time.Duration
+	add := func(d *driver) {
+		d.locked(func() {
+			if ratio, took = max(ratio, d.dirtyRatio), max(took, d.idle.passTook); !d.overdueSince.IsZero() {
+				delay = max(delay, now.Sub(d.overdueSince))
+			}
+		})
+	}
+	for r := range c.compactedReplicas {
+		add(&r.disk().driver)
+		if t := r.tier.Load(); t != nil {
+			add(&t.driver)
+		}
+	}
+	ch <- prometheus.MustNewConstMetric(descDirty, prometheus.GaugeValue, 100*ratio)
+	ch <- prometheus.MustNewConstMetric(descCleanTime, prometheus.GaugeValue, took.Seconds())
+	ch <- prometheus.MustNewConstMetric(descDelay, prometheus.GaugeValue, delay.Seconds())
 }

@@ -102,6 +102,9 @@ func (d *driver) plan(decided decision, now time.Time) (*plan, error) {
 	if p.retains && !p.nextExpiry.IsZero() {
 		p.add(deleteHorizon, p.nextExpiry)
 	}
+	if p.retains && p.From > p.Last { // the next record may let the last one go
+		p.wakeAt = earlier(p.wakeAt, p.Last+2)
+	}
 	if err != nil || p.passive {
 		return p, err
 	}

@@ -16,7 +16,12 @@ type offer struct {
 	first int64
 	// cleanUpTo is its end. Below compactedBelow, every copy of the partition is compacted.
 	cleanUpTo, compactedBelow int64
+	// last is coord.Decision.LastData.
+	last int64
 }
+
+// limit is the offset below which only time and the groups keep a tombstone.
+func (o *offer) limit() int64 { return min(o.compactedBelow, o.last) }
 
 // release is what the leader of one epoch knows about releasing a partition's tombstones. Its methods do no I/O, and
 // Replica.mu guards it.
@@ -117,12 +122,12 @@ func (s *release) due(f *facts) (free, wanted int64) {
 		free = s.baseline(f)
 		return free, free
 	}
-	wanted = s.dueEnd(f, s.compactedBelow, f.now.UnixMilli(), &s.byReplicas)
+	wanted = s.dueEnd(f, s.limit(), f.now.UnixMilli(), &s.byReplicas)
 	switch {
 	case len(f.cfg.HeldGroups) == 0:
 		return wanted, wanted
 	case f.cfg.HoldTimeout >= 0:
-		return s.dueEnd(f, s.compactedBelow, f.now.UnixMilli()-f.cfg.HoldTimeout.Milliseconds(), &s.byReplicas), wanted
+		return s.dueEnd(f, s.limit(), f.now.UnixMilli()-f.cfg.HoldTimeout.Milliseconds(), &s.byReplicas), wanted
 	}
 	return f.floor(), wanted
 }

@@ -14,7 +14,7 @@ import (
 // twoRuns has tombstones from offset 10 on that were compacted at time 100, and are due at 1100 and 2100.
 func twoRuns(nowMs int64) (*release, *facts) {
 	s := &release{}
-	s.accept(offer{runs: []coord.Run{{End: 20, DueMs: 1100}, {End: 30, DueMs: 2100}}, first: 10, cleanUpTo: 40, compactedBelow: 40}, 0, time.UnixMilli(100))
+	s.accept(offer{runs: []coord.Run{{End: 20, DueMs: 1100}, {End: 30, DueMs: 2100}}, first: 10, cleanUpTo: 40, compactedBelow: 40, last: 39}, 0, time.UnixMilli(100))
 	return s, &facts{cfg: &config.Topic{DeleteRetention: time.Second, HoldTimeout: -1}, interval: 50 * time.Millisecond, now: time.UnixMilli(nowMs)}
 }
 

@@ -59,7 +59,7 @@ func (l *fakeLog) tombstonesAfter(d time.Duration) int64 {
 func TestTombstoneFromBeforeTheUpgradeWaitsForTheControllerAndThenCostsNothing(t *testing.T) {
 	withLog(t, nil, func(t *testing.T, l *fakeLog) {
 		l.write(time.Now(), []byte("v"))
-		l.write(time.Now(), nil)
+		l.deleteKey()
 		require.EqualValues(t, 1, l.tombstonesAfter(day+time.Hour))
 		require.Nil(t, l.replica.releaseState(time.Now()))
 		l.upgrade()
@@ -96,7 +96,7 @@ func TestFollowerDropsATombstoneThatTheLeaderHasSuperseded(t *testing.T) {
 func TestWrongClockNeitherSetsNorObeysADeleteHorizon(t *testing.T) {
 	withLog(t, nil, func(t *testing.T, l *fakeLog) {
 		l.upgrade()
-		l.write(time.Now(), nil)
+		l.deleteKey()
 		l.wrongClock.Store(true)
 		time.Sleep(day + time.Hour)
 		require.Zero(t, l.compacted.Load())

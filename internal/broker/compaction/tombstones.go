@@ -74,13 +74,13 @@ func (r *Replica) addReleaseWork(p *plan, h *inventory) {
 	}
 	// A leader that has compacted further does not release a tombstone that it has dropped for a newer value. This log has
 	// to compact as far.
-	at, ok := h.retained.NextRemoval(coord.Limits{TombstonesBelow: p.Copies.TombstonesBelow})
+	at, ok := h.retained.NextRemoval(coord.Limits{TombstonesBelow: min(p.Copies.TombstonesBelow, p.LastData)})
 	if rec := img.Removal(r.id()); ok && (rec == nil || len(rec.Upcoming) == 0) && max(p.From, p.idle.cleanTo) < log.LogEndOffset() {
 		p.add(superseded, later(at, p.idle.lastRoll).Add(max(log.Config().DeleteRetention, minRetry)).Add(r.c.o.Config().Cleaner.Backoff))
 	}
 }
 
-// listTombstones reads what a release needs and no pass has told: all runs after a restart, or else a part of one.
+// listTombstones reads what a release needs and no pass has told: all runs after a truncation, or else a part of one.
 func (d *disk) listTombstones(ctx context.Context) error {
 	r := d.r
 	r.mu.Lock()

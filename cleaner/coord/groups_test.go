@@ -56,8 +56,7 @@ func (w *groupWorld) play() map[string]bool {
 		c, img := w.groups[j].committed, w.newest()
 		missed := w.rules.Judge(c.reading, c.offset, img.Removed).MissedMs != 0
 		note(staleCopy, c.values != values && !w.groups[j].unprotected)
-		// The metadata keep the time of the last release only. docs/understand/guarantees.md states the miss that this can hide.
-		note(silentMiss, c.values != values && !missed && (c.blindTo == 0 || c.blindTo == img.releases))
+		note(silentMiss, c.values != values && !missed)
 		note(falseAlarm, missed && c.began > img.ReleasedMs)
 	}
 	w.settle()
@@ -133,4 +132,13 @@ func TestCoarseRunsNeverWarnTooLate(t *testing.T) {
 			require.True(t, unread == warned && shown <= exact, "%v from %d", runs, from)
 		}
 	}
+}
+
+// G12
+func TestLateCommitIsNotHiddenByALaterRelease(t *testing.T) {
+	var rules GroupRules
+	r := rules.Committed(Reading{}, Commit{From: 5, To: 30, NowMs: 200, Late: true, Graded: true}, Removed{Below: 2, ReleasedMs: 50})
+	require.Zero(t, rules.Judge(r, 30, Removed{Below: 20, ReleasedMs: 300, ExposedMs: 90, PreviousMs: 50}).MissedMs)
+	r = rules.Judge(r, 30, Removed{Below: 20, ReleasedMs: 300, ExposedMs: 90, PreviousMs: 100})
+	require.Equal(t, []any{int64(5), true}, []any{r.MissedFrom, r.Doubtful})
 }

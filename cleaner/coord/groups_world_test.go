@@ -37,7 +37,6 @@ type groupImage struct {
 	held                 [2]bool
 	basis                uint64
 	coordinatorElections int
-	releases             int
 	Removed
 }
 
@@ -56,8 +55,6 @@ type groupCopy struct {
 	offset  int64
 	reading Reading
 	began   int64
-	// blindTo is the first release that a coordinator did not know of when it took a commit, or 0.
-	blindTo int
 }
 
 type modelGroup struct {
@@ -176,14 +173,15 @@ func (w *groupWorld) conclude(i int) {
 	if b.inquiry = nil; !ok || below <= w.released(b.askedWith) {
 		return
 	}
-	proposed, gone, hold := Release{below, b.askedWith.epoch, b.askedWith.basis}, Removed{below, w.now, b.askedAt}, b.hold
+	proposed, gone, hold := Release{below, b.askedWith.epoch, b.askedWith.basis}, Removed{Below: below, ReleasedMs: w.now, ExposedMs: b.askedAt}, b.hold
 	w.send(func() {
 		img := w.newest()
 		if w.rules.Admit(proposed, Release{img.Below, img.releaseEpoch, img.basis}, img.epoch) != nil {
 			hold.Outdate()
 		} else if below != img.Below || proposed.LeaderEpoch != img.releaseEpoch {
 			w.change(func(img *groupImage) {
-				img.Removed, img.releaseEpoch, img.releases = gone, proposed.LeaderEpoch, img.releases+1
+				gone.PreviousMs = img.ReleasedMs
+				img.Removed, img.releaseEpoch = gone, proposed.LeaderEpoch
 			})
 			for j := range w.groups {
 				w.groups[j].unprotected = w.groups[j].unprotected || !img.held[j]
@@ -215,10 +213,8 @@ func (w *groupWorld) move(j int, to int64) {
 	if c.offset < 0 {
 		c.began = w.now
 	}
-	if c.blindTo == 0 && known.releases < w.newest().releases {
-		c.blindTo = known.releases + 1
-	}
-	c.reading = w.rules.Committed(c.reading, Commit{From: c.offset, To: to, NowMs: w.now, Late: true}, known.Removed)
+	commit := Commit{From: c.offset, To: to, NowMs: w.now, Late: true, Graded: true, CompactedBelow: w.brokers[known.leader].cleanUpTo}
+	c.reading = w.rules.Committed(c.reading, commit, known.Removed)
 	c.offset = to
 	g.next, g.inTransaction = &c, w.rng.IntN(2) == 0
 }

@@ -5,6 +5,8 @@ type Removed struct {
 	Below, ReleasedMs int64
 	// ExposedMs is the time after which a group that begins to read cannot see a value that those tombstones delete.
 	ExposedMs int64
+	// PreviousMs is the time of the release before this one, or 0.
+	PreviousMs int64
 }
 
 // Reading is what a coordinator stores beside a group's offset to know whether the group has missed tombstones. It is
@@ -19,6 +21,12 @@ type Reading struct {
 	// LateMs is when the group last advanced over tombstones that were overdue, but not known to be released. LateFrom is
 	// where it stood the first time.
 	LateMs, LateFrom int64
+	// Floor is the offset after the last tombstone that was compacted when the group began or rewound, while it is below that.
+	Floor int64
+	// RewoundMs is when the group went back from the offset RewoundFrom, while it is below that.
+	RewoundMs, RewoundFrom int64
+	// Doubtful is set if every miss may have been harmless. Resumed is set once the group has advanced after one that was not.
+	Doubtful, Resumed bool
 }
 
 // Judge compares a group that stands at an offset with a release. Doing so again changes nothing, so the result need
@@ -27,8 +35,11 @@ func (g GroupRules) Judge(r Reading, offset int64, gone Removed) Reading {
 	if offset <= 0 || gone.ReleasedMs == r.CheckedMs { // a group at offset 0 has applied nothing
 		return r
 	}
-	if r.LateMs != 0 && r.LateMs >= gone.ReleasedMs { // mutant: G12
-		offset = min(offset, r.LateFrom)
+	sure := max(offset, r.Floor) < gone.Below
+	// A release that the group was never compared with may have come before its late commit.
+	overlooked := gone.PreviousMs != 0 && gone.PreviousMs != r.CheckedMs
+	if r.LateMs != 0 && (r.LateMs >= gone.ReleasedMs || overlooked) { // mutant: G12
+		offset, r.CheckedMs = min(offset, r.LateFrom), gone.ReleasedMs
 	} else {
 		r.LateMs, r.LateFrom = 0, 0
 	}
@@ -36,13 +47,41 @@ func (g GroupRules) Judge(r Reading, offset int64, gone Removed) Reading {
 		return r
 	}
 	r.CheckedMs = gone.ReleasedMs
+	if r.LateMs == 0 && gone.Below <= r.RewoundFrom && r.RewoundMs >= gone.ExposedMs { // it has applied them, and their values were gone
+		return r
+	}
 	if r.BeganMs < gone.ExposedMs { // mutant: G11
-		if r.MissedMs == 0 {
-			r.MissedFrom = offset
-		}
-		r.MissedMs = gone.ReleasedMs
+		r.miss(offset, gone.ReleasedMs, sure)
 	}
 	return r
+}
+
+// miss records a miss. A doubtful one adds nothing to a sure one.
+func (r *Reading) miss(offset, atMs int64, sure bool) {
+	if r.MissedMs == 0 || r.Doubtful && sure {
+		r.MissedFrom, r.Doubtful = offset, !sure
+	}
+	if sure || r.Doubtful {
+		r.MissedMs = atMs
+	}
+}
+
+// move records where a commit goes. A group that rewinds instead of resuming after a miss is probably filling an empty copy.
+func (r *Reading) move(c Commit) {
+	switch {
+	case c.To > c.From:
+		r.Resumed = r.MissedMs != 0 && !r.Doubtful
+		if c.Late {
+			if r.LateMs == 0 || c.From < r.LateFrom {
+				r.LateFrom = c.From
+			}
+			r.LateMs = c.NowMs
+		}
+	case c.To < c.From && c.Graded:
+		if r.Floor, r.Doubtful = c.CompactedBelow, r.MissedMs != 0 && !r.Resumed; r.RewoundMs == 0 {
+			r.RewoundMs, r.RewoundFrom = c.NowMs, c.From
+		}
+	}
 }
 
 // Commit is a group's move from one offset to another. A negative offset is none.
@@ -51,6 +90,10 @@ type Commit struct {
 	// Late is set if a tombstone at or above From is past the group's deadline. It may be gone by a release that the
 	// coordinator has not heard of yet (G12).
 	Late bool
+	// Graded is set if the fields of a Reading from Floor on can be stored. CompactedBelow is the offset after the last tombstone
+	// that the leader has compacted.
+	Graded         bool
+	CompactedBelow int64
 }
 
 // Committed returns the Reading to store with a new offset (G10). A group that returns to offset 0 starts afresh.
@@ -59,15 +102,19 @@ func (g GroupRules) Committed(r Reading, c Commit, gone Removed) Reading {
 	case c.To <= 0: // mutant: G10
 		return Reading{}
 	case c.From <= 0:
-		r = Reading{BeganMs: c.NowMs}
+		r = Reading{BeganMs: c.NowMs, Floor: c.CompactedBelow}
 	default:
 		r = g.Judge(r, c.From, gone)
-		if c.Late && c.To > c.From {
-			if r.LateMs == 0 {
-				r.LateFrom = c.From
-			}
-			r.LateMs = c.NowMs
-		}
+		r.move(c)
+	}
+	if !c.Graded {
+		r.Floor, r.Doubtful, r.Resumed = 0, false, false
+	}
+	if c.To >= r.Floor {
+		r.Floor = 0
+	}
+	if c.To >= r.RewoundFrom {
+		r.RewoundMs, r.RewoundFrom = 0, 0
 	}
 	if r.CheckedMs = 0; c.To < gone.Below || r.LateMs != 0 {
 		r.CheckedMs = gone.ReleasedMs

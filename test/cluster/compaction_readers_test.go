@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -212,5 +213,31 @@ func TestOwnTopicConfigsAreReadOnlyForToolsThatCopyThem(t *testing.T) {
 		}
 		require.Equal(r, own, readOnly)
 		require.NotRegexp(r, `"readOnly": *true`, r.expectCommand(0, "config describe topic t --json", metadata.HeldGroupsKey))
+	})
+}
+
+func TestReaderWhoseCopyIsRightPagesNobody(t *testing.T) {
+	withHolds(t, 1, func(r *holdRig) {
+		r.putAndWait(0, "k=v", "a=1", "b=1")
+		r.commit("rebuilt", 3)
+		r.commit("wrong", 3)
+		r.putAndWait(untilCompacted, "k", "c=1")
+		r.commit("slow", 2)
+		r.commit("cache", 5)
+		time.Sleep(10 * time.Second)
+		r.commit("cache", 2)
+		time.Sleep(untilRemoved)
+		r.commit("rebuilt", 2)
+		for _, group := range []string{"slow", "cache", "rebuilt", "wrong"} {
+			r.commit(group, 5)
+		}
+		r.commit("wrong", 2)
+		r.crash(r.nodes[1])
+		r.requireReports("slow possibly-missed", "rebuilt possibly-missed", "wrong missed and resumed")
+		require.Equal(r, 1, strings.Count(r.expectCommand(0, "health"), "has missed tombstones"))
+
+		r.putAndWait(untilRemoved, "a", "d=1")
+		r.commit("slow", 7)
+		r.requireReports("slow missed and resumed", "cache missed", "rebuilt missed", "wrong missed and resumed")
 	})
 }

@@ -37,7 +37,7 @@ func (t *Tracker) MayExpire(img *metadata.Image, p Position) bool {
 // keepsOffset reports whether a hold needs an offset. Coordinators do not know of tombstones that are not compacted yet, so a named
 // group keeps its offset without any. That does not go for '*', under which no offset would ever expire.
 func (p policy) keepsOffset(at *Position, removal *metadata.Removal) bool {
-	if overrun := at.Offset < removal.Below && (p.timeout >= 0 || at.Reading.MissedMs != 0); overrun || !p.holds(at.Group) {
+	if overrun := at.Offset < removal.Below && (p.timeout >= 0 || at.miss().Grade > reading.Possible); overrun || !p.holds(at.Group) {
 		return false
 	}
 	named := slices.DeleteFunc(slices.Clone(p.groups), func(pattern string) bool { return pattern == "*" })

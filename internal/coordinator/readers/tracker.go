@@ -38,7 +38,9 @@ func (p *Position) miss() reading.Miss {
 	switch {
 	case m.AtMs == 0:
 		m.Grade = reading.None
-	case p.Offset > m.Offset:
+	case p.Reading.Doubtful:
+		m.Grade = reading.Possible
+	case p.Reading.Resumed || p.Offset > m.Offset: // the flag needs LevelReaderNotes
 		m.Grade = reading.Stale
 	}
 	return m
@@ -48,7 +50,7 @@ func (p *Position) miss() reading.Miss {
 func compare(img *metadata.Image, p *Position, removal *metadata.Removal) coord.Reading {
 	forgive := func(r coord.Reading) coord.Reading {
 		if r.MissedMs != 0 && r.MissedMs <= img.ReaderNote(p.noteKey()).AcknowledgedMs {
-			r.MissedMs, r.MissedFrom = 0, 0
+			r.MissedMs, r.MissedFrom, r.Doubtful, r.Resumed = 0, 0, false, false
 		}
 		return r
 	}
@@ -136,13 +138,14 @@ func (t *Tracker) Commit(img *metadata.Image, removal *metadata.Removal, from *P
 		}
 		return from.Reading
 	}
-	c := coord.Commit{From: from.Offset, To: to, NowMs: now.UnixMilli()}
+	c := coord.Commit{From: from.Offset, To: to, NowMs: now.UnixMilli(),
+		Graded: img.KeepsReaderNotes(), CompactedBelow: removal.CompactedBelow()}
 	if due, ok := coord.FirstDue(removal.Upcoming, from.Offset); ok && due <= c.NowMs {
 		deadline := t.policy(img, from.Topic).deadline(from, removal.Upcoming)
 		c.Late = deadline != 0 && deadline <= c.NowMs
 	}
 	next := rules.Committed(compare(img, from, removal), c, removed(removal))
-	if to >= removal.Below && len(coord.Above(removal.Upcoming, to)) == 0 {
+	if to >= c.CompactedBelow {
 		next.BeganMs = 0 // the tombstones ahead are not compacted yet, so the group is no newcomer to any of them
 	}
 	t.noteMiss(from, next)
@@ -158,11 +161,11 @@ func (t *Tracker) policy(img *metadata.Image, topic model.UUID) *policy {
 }
 
 func removed(r *metadata.Removal) coord.Removed {
-	return coord.Removed{Below: r.Below, ReleasedMs: r.ReleasedMs, ExposedMs: r.ExposedMs}
+	return coord.Removed{Below: r.Below, ReleasedMs: r.ReleasedMs, ExposedMs: r.ExposedMs, PreviousMs: r.PreviousMs}
 }
 
 func (t *Tracker) noteMiss(p *Position, next coord.Reading) {
-	if p.Reading.MissedMs == 0 && next.MissedMs != 0 {
+	if (p.Reading.MissedMs == 0 || p.Reading.Doubtful) && next.MissedMs != 0 && !next.Doubtful {
 		t.service.noteMiss(p.Key)
 	}
 }

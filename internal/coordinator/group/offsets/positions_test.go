@@ -18,7 +18,8 @@ func TestReadingIsStoredInEveryVersionAndOtherDecodersSkipIt(t *testing.T) {
 		var without, with kmsg.OffsetCommitValue
 		plain := v.Record(Key{}, kind.ValueVersions{Offset: version}).Value
 		require.NoError(t, without.ReadFrom(plain))
-		v.Reading = &coord.Reading{BeganMs: 1 << 62, CheckedMs: 2, MissedMs: 3, MissedFrom: 4, LateMs: 5, LateFrom: 6}
+		v.Reading = &coord.Reading{BeganMs: 1 << 62, CheckedMs: 2, MissedMs: 3, MissedFrom: 4, LateMs: 5, LateFrom: 6,
+			Floor: 7, RewoundMs: 8, RewoundFrom: 9, Doubtful: version == 3, Resumed: version == 4}
 		value := v.Record(Key{}, kind.ValueVersions{Offset: version}).Value
 		require.NoError(t, with.ReadFrom(value))
 		with.UnknownTags = kmsg.Tags{}

@@ -1,12 +1,15 @@
 package broker
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"sort"
 	"weak"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/keysummary"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/lookup"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -83,6 +86,15 @@ func (l lookupLog) ExtentAt(offset int64) (lookup.Extent, error) {
 	x := lookup.Extent{ID: id, From: s.Base(), To: end, Bytes: s.Size(), Records: end - s.Base()}
 	// Only its batches tell whether a segment has transactions, unless the cluster has never had one.
 	x.Plain = id.holes == 0 && x.From >= log.GapsBelow() && l.r.b.Image().Topic(model.TransactionStateTopic) == nil
+	if id.holes == 0 && next < len(segments) { // a hole may stand for a lost segment, of which the summary says nothing
+		x.WithSummary = func(_ context.Context, use func(*keysummary.Summary) error) error {
+			f, err := keysummary.OpenSegment(s)
+			if err != nil {
+				return err
+			}
+			return errors.Join(use(f.Summary), f.Close())
+		}
+	}
 	return x, nil
 }
 

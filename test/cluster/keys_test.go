@@ -121,6 +121,7 @@ func TestASlowLookupFindsAKeyThatMovesPastItsEnd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withKeyedTopic(t, func(c *cluster, topic *keys.Topic, _ bool) {
+				c.setTopicConfigs("t", "min.compaction.lag.ms=5000") // key summaries would make the search too fast
 				c.fillTier("t", 0, 12)
 				c.putAndWait(0, "k=old")
 				c.fillTier("t", 12, 24)
@@ -142,6 +143,36 @@ func TestASlowLookupFindsAKeyThatMovesPastItsEnd(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLookupReadsLittleOfACompactedLog(t *testing.T) {
+	const records, logBytes = 16_000, 16_000_000
+	withKeyedTopic(t, func(c *cluster, topic *keys.Topic, tiered bool) {
+		c.setTopicConfigs("t", "segment.bytes=6000000", "min.compaction.lag.ms=5000")
+		producer := c.tierProducer(kgo.DefaultProduceTopic("t"), kgo.ProducerBatchMaxBytes(16<<10))
+		defer producer.Close()
+		var all []*kgo.Record
+		for i := range records + 100 {
+			all = append(all, recordOf(fmt.Sprintf("%d=%1000d", i%records, i)))
+		}
+		require.NoError(c, producer.ProduceSync(c.Context(), all...).FirstErr())
+		cost := func(key string, offset int64) int64 {
+			res, err := topic.Get(c.Context(), []byte(key))
+			require.NoError(c, err)
+			require.Empty(c, res.Gaps)
+			require.Equal(c, offset, res.At.Offset)
+			return res.BytesRead
+		}
+		require.InEpsilon(c, logBytes, cost("nobody", 0), 0.1, "before compaction")
+		time.Sleep(time.Minute)
+		c.expectCommand(0, "topic describe t", "replica, 16000 records")
+		if tiered {
+			return
+		}
+		for key, offset := range map[string]int64{"nobody": 0, "5": records + 5, "100": 100, "9000": 9000} {
+			require.Less(c, cost(key, offset), int64(logBytes*3/100), key)
+		}
+	})
 }
 
 func TestLocateTakesMoreKeysThanOneRequest(t *testing.T) {

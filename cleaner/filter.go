@@ -1,8 +1,11 @@
 package cleaner
 
 import (
+	"slices"
+
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/keysummary"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -19,6 +22,8 @@ type FilterOptions struct {
 	Limits coord.Limits
 	// LastBatchEnd is the offset after the last batch. The header of that batch stays.
 	LastBatchEnd int64
+	// OffHeap lets a large map lie outside the Go heap. The caller must then call Close.
+	OffHeap bool
 }
 
 // Filter is a pass over batches that the caller reads and stores. It applies the rules of Run, except that it knows no
@@ -28,6 +33,7 @@ type FilterOptions struct {
 type Filter struct {
 	sifting
 	mapped []slot
+	left   []Kept
 }
 
 // Kept describes a tombstone or a marker that stays.
@@ -41,9 +47,37 @@ func NewFilter(o FilterOptions) *Filter {
 	c := &criteria{
 		config: func() *config.Topic { return o.Config }, decision: coord.Decision{Limits: o.Limits}, untimed: true,
 		from: o.From, end: min(o.End, o.From+maxOffsets), upTo: o.LastBatchEnd, lastOffset: o.LastBatchEnd - 1,
-		offsets: newOffsetMap(o.From, o.Keys, o.MapBytes, o.LoadFactor, true),
+		offsets: newOffsetMap(o.From, o.Keys, o.MapBytes, o.LoadFactor, !o.OffHeap),
 	}
-	return &Filter{sifting: sifting{criteria: c, worker: newWorker(), remains: &remains{}}}
+	f := &Filter{sifting: sifting{criteria: c, worker: newWorker(), remains: &remains{}}}
+	c.kept = func(k Kept) { f.left = append(f.left, k) }
+	return f
+}
+
+// Close frees the map. The Filter must not be used afterwards.
+func (f *Filter) Close() { f.offsets.free() }
+
+// Query returns the keys of the map, for searches in key summaries. Call it after EndMap.
+func (f *Filter) Query() *keysummary.Query { return &f.offsets.query }
+
+// Left describes what stays of a batch below the end of the pass.
+type Left struct {
+	Keys []keysummary.Fingerprint
+	Kept []Kept
+	// DataEnd is the offset after its last record that is no marker, or 0.
+	DataEnd int64
+	// Unsettled is set if it has a record without a key, which a later pass removes.
+	Unsettled bool
+}
+
+// Left is about the batch of the last call of Measure or Append, and is valid until the next.
+func (f *Filter) Left() Left {
+	return Left{Keys: f.fingerprints, Kept: f.left, DataEnd: min(f.retained.dataEnd, f.end), Unsettled: f.unsettled}
+}
+
+func (f *Filter) beginBatch(dst []byte) {
+	f.out, f.aborted, f.fingerprints, f.left = dst, f.aborted[:0], f.fingerprints[:0], f.left[:0]
+	f.retained.dataEnd, f.unsettled = 0, false
 }
 
 // SetAborted replaces the aborted transactions. They must include those of the next batches, and be in offset order.
@@ -72,17 +106,22 @@ func (f *Filter) EndMap() (end int64) {
 	return f.end
 }
 
-// Measure estimates the size that Append would leave of a batch, without compressing anything, and tells kept of its
+// Measure estimates the size that Append would leave of a batch, without compressing anything, and tells kept, unless it is nil, of its
 // tombstones and markers that stay. changed is set if a record or a transactional bit has to go.
 func (f *Filter) Measure(b record.Batch, kept func(Kept)) (bytes int64, changed bool, err error) {
-	if b.BaseOffset() >= f.end {
+	if f.beginBatch(nil); b.BaseOffset() >= f.end {
 		return int64(len(b)), false, nil
 	}
-	f.kept, f.out, f.fingerprints = kept, nil, f.fingerprints[:0]
-	defer func() { f.kept = nil }()
+	if kept != nil {
+		defer func() {
+			for _, k := range f.left {
+				kept(k)
+			}
+		}()
+	}
 	if b.IsControl() {
 		err := f.marker(b)
-		return int64(len(f.out)), b.Count() > 0 && len(f.out) != len(b), err
+		return int64(len(f.out)), !slices.Equal(f.out, b), err
 	}
 	records, _, err := f.choose(b)
 	if records == 0 {
@@ -94,7 +133,7 @@ func (f *Filter) Measure(b record.Batch, kept func(Kept)) (bytes int64, changed 
 
 // Append appends what is left of a batch to dst, which is at most one batch.
 func (f *Filter) Append(dst []byte, b record.Batch) ([]byte, error) {
-	f.out, f.aborted, f.fingerprints = dst, f.aborted[:0], f.fingerprints[:0]
+	f.beginBatch(dst)
 	err := f.batch(b)
 	return f.out, err
 }

@@ -112,10 +112,15 @@ func (w *sifting) batch(b record.Batch) error {
 // mustStay reports whether a batch's header must survive even if all its records are removed.
 func (w *sifting) mustStay(b record.Batch) bool { return w.last.needs(b) || b.NextOffset() == w.upTo }
 
-// dropRecords drops a batch, but keeps an empty one in its place if it must stay.
+// dropRecords drops a batch, but keeps an empty one in its place if it must stay. An empty control batch would say nothing about
+// its producer, and aiokafka and kafka-python fail on it. It is left only beside Apache Kafka's replicas, which leave it too.
 func (w *sifting) dropRecords(b record.Batch) {
-	if w.mustStay(b) {
-		w.out = record.AppendRemnant(w.out, b, !b.IsControl() && !w.keepTransactional)
+	switch {
+	case !w.mustStay(b):
+	case !b.IsControl() || w.keepTransactional:
+		w.out = record.AppendRemnant(w.out, b, !w.keepTransactional)
+	case b.NextOffset() == w.upTo:
+		w.out = record.AppendPlaceholder(w.out, b)
 	}
 }
 
@@ -197,7 +202,7 @@ func (w *sifting) level(c record.Codec) int {
 // marker applies the rules for a marker, or for what an earlier pass has left of one.
 func (w *sifting) marker(b record.Batch) error {
 	if w.surveying && b.Count() == 0 { // an earlier pass has removed the marker
-		w.out = append(w.out, b...)
+		w.out, w.unsettled = append(w.out, b...), true
 		return nil
 	}
 	if w.mayGo(b, b.BaseOffset()) {

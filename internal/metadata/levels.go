@@ -24,6 +24,8 @@ const (
 	LevelLogIntegrity int16 = 4
 	// LevelTierLineage adds to tiered storage what the rebuild of a manifest and the choice of safe offsets rely on.
 	LevelTierLineage int16 = 4
+	// LevelTierSummaries adds key summaries to tiered storage, and the end of the compacted records to its manifests.
+	LevelTierSummaries int16 = 4
 	// LevelReaderNotes adds the notes about the readers of compacted partitions, and the grades of their misses.
 	LevelReaderNotes int16 = 4
 	// LatestLevel is the highest level that this binary supports.

@@ -30,15 +30,19 @@ func (p *Partition) deleteDoomed(t *term) error {
 	var due []manifest.Doomed
 	var keys []string
 	grace := p.m.o.Config().Grace
+	compacted := m.Compaction.CleanUpTo > 0 || p.replica.Log().Config().CleanupCompact
 	p.mu.Lock()
 	for _, d := range m.Doomed {
 		at := time.UnixMilli(d.Since).Add(grace)
-		if at.After(now) || len(due) == objectstore.MaxPage {
+		if at.After(now) || len(keys)+2 > objectstore.MaxPage {
 			p.m.rounds.AddAt(p, at)
 			break
 		}
 		if !t.deleted[d.ID] {
 			due, keys = append(due, d), append(keys, d.Key(p.id))
+			if compacted && !d.Page && d.Bytes >= manifest.MinSummarizedBytes {
+				keys = append(keys, d.SummaryKey(p.id))
+			}
 		}
 	}
 	p.mu.Unlock()
@@ -104,6 +108,11 @@ func (p *Partition) sweep(t *term) error {
 		return err
 	}
 	var keys []string
+	for _, id := range remains.Summarized {
+		if isOrphan(id) {
+			keys = append(keys, id.SummaryKey(p.id))
+		}
+	}
 	for _, id := range slices.SortedFunc(maps.Keys(remains.Listing), manifest.ID.Compare) {
 		if !isOrphan(id) {
 			continue

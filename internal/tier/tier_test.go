@@ -224,10 +224,11 @@ func TestSweepSparesObjectsThatAreStillToBeSwappedIn(t *testing.T) {
 			ids[i], err = r.NewID(r.Context(), 0)
 			require.NoError(t, err)
 			require.NoError(t, r.Put(r.Context(), ids[i], objectstore.Bytes([]byte("x"))))
+			require.NoError(t, bucket.PutSummary(r.Context(), r.bucket, testID, ids[i], []byte("x")))
 		}
 		r.Abandon(ids[0])
 		settle()
-		require.Equal(t, []string{ids[1].Key(testID)}, r.garbage())
+		require.Equal(t, []string{ids[1].Key(testID), ids[1].SummaryKey(testID)}, r.garbage())
 	})
 }
 

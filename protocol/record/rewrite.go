@@ -231,3 +231,13 @@ func AppendRemnant(dst []byte, b Batch, clearTransactional bool) []byte {
 	r.sum()
 	return dst
 }
+
+// AppendPlaceholder appends an ordinary batch without records and without a producer, which has the offsets, the leader epoch
+// and the largest timestamp of b.
+func AppendPlaceholder(dst []byte, b Batch) []byte {
+	return append(dst, seal(make([]byte, HeaderSize), Header{
+		BaseOffset: b.BaseOffset(), LastOffsetDelta: b.LastOffsetDelta(), LeaderEpoch: b.LeaderEpoch(),
+		BaseTimestamp: model.NoTimestamp, MaxTimestamp: b.MaxTimestamp(),
+		ProducerID: model.NoProducerID, ProducerEpoch: model.NoProducerEpoch, BaseSequence: model.NoSequence,
+	})...)
+}

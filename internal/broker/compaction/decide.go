@@ -58,6 +58,9 @@ func (r *Replica) decideWith(now time.Time, released int64) decision {
 	}
 	if t := d.tier; t != nil {
 		d.manifest = t.Current()
+		if c := compactionOf(d.manifest); c.DataEnd > 0 && c.CleanUpTo >= f.End {
+			f.DataEnd = min(f.End, c.DataEnd)
+		}
 		f.Tier = &coord.TierFacts{CleanUpTo: t.diskTargetLocked()}
 		f.Tier.ExpiredBelow, d.nextExpiry = compactionOf(d.manifest).Expired(d.delays, now)
 		t.wantedFloor = min(f.Tier.CleanUpTo, f.Tier.ExpiredBelow)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/cleaner"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/sift"
 )
@@ -82,5 +83,9 @@ func (t *tiered) rewrite(ctx context.Context, p *plan) (sift.Result, error) {
 	c := t.r.c
 	o := sift.Options{Config: t.r.log.Partition().Config(), UpTo: p.End.Offset, Limits: p.Limits, Delays: p.delays, Throttle: t.guard(p, c.pace())}
 	o.MapBytes, o.LoadFactor = c.mapSize()
+	o.Summaries = c.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierSummaries
+	if p.due == deleteHorizon { // only the objects that lose a tombstone or a marker are read
+		o.UpTo = p.From
+	}
 	return sift.Run(ctx, t, p.manifest, o)
 }

@@ -29,6 +29,7 @@ func TestRightsOfTierOperations(t *testing.T) {
 	want := map[string]string{
 		"describe": "DESCRIBE CLUSTER else CLUSTER_AUTHORIZATION_FAILED, (DESCRIBE TOPIC)",
 		"check":    alter, "verify": alter, "find-unused": alter, "rewrite-manifest": alter,
+		"give-up": alter, "inspect-standing": alter, "take-partition": alter,
 		"report-damage": alter + ", DESCRIBE TOPIC else TOPIC_AUTHORIZATION_FAILED",
 	}
 	for operation := range w.Tier {

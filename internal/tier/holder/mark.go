@@ -18,7 +18,7 @@ const maxWitnessTopics = 20
 
 // markContent never repeats, so that each write gives the mark a new version.
 func markContent() objectstore.Body {
-	return objectstore.Bytes(fmt.Appendf(nil, "A kbroker cluster keeps its tiered storage here. Do not delete this object.\n%s\n", model.NewUUID()))
+	return objectstore.Bytes(fmt.Appendf(nil, "This is the tiered storage of a cluster that runs kbroker. Do not delete this object.\n%s\n", model.NewUUID()))
 }
 
 // findMark returns the key of an object which shows that the store is the cluster's. That is the mark, which is written again if

@@ -161,9 +161,10 @@ func (in *inspector) list(ctx context.Context, t *target) (*listing, error) {
 	l := &listing{sizes: rebuild.Listing{}}
 	return l, objectstore.Walk(ctx, in.Store, objectstore.Query{Prefix: manifest.Prefix(t.id)}, func(page objectstore.Page) error {
 		for _, o := range page.Objects {
+			_, isSummary := manifest.ParseSummaryName(strings.TrimPrefix(o.Key, manifest.Prefix(t.id)))
 			if id, ok := t.parseKey(o.Key); ok {
 				l.sizes[id] = o.Size
-			} else if o.Key != manifest.Key(t.id) && o.Key != manifest.StartKey(t.id) {
+			} else if !isSummary && o.Key != manifest.Key(t.id) && o.Key != manifest.StartKey(t.id) {
 				l.foreign.Add(t.finding(tierapi.Foreign, o.Key, fmt.Sprintf("%d bytes that kbroker did not write", o.Size)))
 			}
 		}

@@ -129,15 +129,17 @@ func compactionLayout(c *flex.Codec, compaction *rules.Compaction) {
 		c.Int64(&s.First)
 		c.Int64(&s.Last)
 	})
-	for _, spans := range []*rules.Spans{&compaction.Tombstones, &compaction.Markers} {
-		flex.Array(c, spans, func(c *flex.Codec, s *rules.Span) {
-			c.Int64(&s.First)
-			c.Int64(&s.Last)
-			c.Int64(&s.Count)
-			c.Int64(&s.Bytes)
-		})
-	}
-	c.End()
+	flex.Array(c, &compaction.Tombstones, SpanLayout)
+	flex.Array(c, &compaction.Markers, SpanLayout)
+	c.End(flex.Tag{Present: compaction.DataEnd > 0, Layout: func(c *flex.Codec) { c.Int64(&compaction.DataEnd) }})
+}
+
+// SpanLayout is the format of a span.
+func SpanLayout(c *flex.Codec, s *rules.Span) {
+	c.Int64(&s.First)
+	c.Int64(&s.Last)
+	c.Int64(&s.Count)
+	c.Int64(&s.Bytes)
 }
 
 func claimLayout(c *flex.Codec, claim *Claim) {

@@ -31,6 +31,8 @@ type Remains struct {
 	Stored  bucket.Stored
 	Damage  error
 	Listing Listing
+	// Summarized are the objects whose key summaries are listed.
+	Summarized []manifest.ID
 	// hasStart is set if the copy of the log start is listed.
 	hasStart bool
 	store    objectstore.Store
@@ -43,6 +45,8 @@ func List(ctx context.Context, s objectstore.Store, p model.PartitionID) (*Remai
 		for _, o := range page.Objects {
 			if id, ok := manifest.ParseID(strings.TrimPrefix(o.Key, prefix)); ok {
 				r.Listing[id] = o.Size
+			} else if id, ok := manifest.ParseSummaryName(strings.TrimPrefix(o.Key, prefix)); ok {
+				r.Summarized = append(r.Summarized, id)
 			}
 			r.hasStart = r.hasStart || o.Key == manifest.StartKey(p)
 		}

@@ -11,6 +11,8 @@ import (
 type Compaction struct {
 	// CleanUpTo is the offset below which the tier has each key at most once, no aborted data and no transactional bit.
 	CleanUpTo int64
+	// DataEnd is the offset after the last record below CleanUpTo that is no marker, as the last sift found it. It is 0 if unknown.
+	DataEnd int64
 	// Sifts say when CleanUpTo has moved, oldest first. The last one reaches CleanUpTo.
 	Sifts []Sift
 	// Tombstones and Markers say where the tier still has such records below CleanUpTo.
@@ -45,17 +47,18 @@ func (s Spans) Total() (count, bytes int64) {
 // AnyBelow reports whether a record lies below an offset.
 func (s Spans) AnyBelow(offset int64) bool { return len(s) > 0 && s[0].First < offset }
 
-// Bounded returns at most maxSpans spans. It merges the neighbors that cover the fewest offsets together.
+// Bounded returns at most maxSpans spans. It merges the neighbors that cover the fewest offsets together. The last span
+// stays as it is, because it may be the record that ends the log.
 func (s Spans) Bounded() Spans {
 	for len(s) > 2*maxSpans { // halve a long list first, because the search below is quadratic
 		var halved Spans
-		for pair := range slices.Chunk(s, 2) {
+		for pair := range slices.Chunk(s[:len(s)-1], 2) {
 			halved = append(halved, merged(pair))
 		}
-		s = halved
+		s = append(halved, s[len(s)-1])
 	}
 	for len(s) > maxSpans {
-		i := cheapest(len(s)-1, func(i int) int64 { return s[i+1].Last - s[i].First })
+		i := cheapest(len(s)-2, func(i int) int64 { return s[i+1].Last - s[i].First })
 		s = slices.Concat(s[:i], Spans{merged(s[i : i+2])}, s[i+2:])
 	}
 	return s

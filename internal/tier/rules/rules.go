@@ -40,7 +40,7 @@ func (c Compaction) Sifted(upTo int64, d Delays, now time.Time) Compaction {
 			return sifts[i+1].Last - sifts[i].First
 		}))
 	}
-	c.CleanUpTo, c.Sifts = upTo, sifts
+	c.CleanUpTo, c.DataEnd, c.Sifts = upTo, 0, sifts
 	return c
 }
 

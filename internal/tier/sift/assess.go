@@ -39,6 +39,9 @@ func Assess(m *manifest.Manifest, cfg *config.Topic, now time.Time) cleaner.Asse
 	}
 	at := time.UnixMilli(oldest).Add(cfg.MaxCompactionLag)
 	a.Overdue = !at.After(now)
+	if certain := time.UnixMilli(dirty[0].Newest()).Add(cfg.MaxCompactionLag); !certain.After(now) {
+		a.OverdueSince = certain
+	}
 	if !a.Overdue && (a.RecheckAt.IsZero() || at.Before(a.RecheckAt)) {
 		a.RecheckAt = at
 	}

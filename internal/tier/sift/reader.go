@@ -30,6 +30,13 @@ type reader struct {
 func (r *reader) read(ctx context.Context, o *manifest.Object, from int64, begin func(*object.Footer, []byte),
 	visit func(record.Batch) (more bool, err error),
 ) error {
+	return r.readBetween(ctx, o, from, o.End, begin, visit)
+}
+
+// readBetween is read that ends with the block which reaches to.
+func (r *reader) readBetween(ctx context.Context, o *manifest.Object, from, to int64, begin func(*object.Footer, []byte),
+	visit func(record.Batch) (more bool, err error),
+) error {
 	store, err := r.tier.Store()
 	if err != nil {
 		return err
@@ -39,9 +46,10 @@ func (r *reader) read(ctx context.Context, o *manifest.Object, from int64, begin
 		return r.failed(o, err)
 	}
 	begin(footer, snapshot)
-	for first := footer.Find(from); first < len(footer.Blocks); {
+	limit := min(footer.Find(to-1)+1, len(footer.Blocks))
+	for first := footer.Find(from); first < limit; {
 		end, size := first+1, footer.Blocks[first].Bytes
-		for ; end < len(footer.Blocks) && size+footer.Blocks[end].Bytes <= rangeBytes; end++ {
+		for ; end < limit && size+footer.Blocks[end].Bytes <= rangeBytes; end++ {
 			size += footer.Blocks[end].Bytes
 		}
 		if int64(cap(r.buffer)) < size {

@@ -30,6 +30,7 @@ func (s *sift) rewrite(ctx context.Context, g group) error {
 	before, remains := g.sizes()
 	remains = min(remains, s.ObjectBytes)
 	s.out = slices.Grow(s.out[:0], int(remains+remains/16))
+	s.describer.begin(true)
 	err := w.write(ctx, g)
 	if err == nil {
 		old := make([]manifest.ID, len(g))
@@ -94,6 +95,7 @@ func (w *rewriting) add(ctx context.Context, b record.Batch) (err error) {
 		}
 		w.out, at = append(w.out, left...), 0
 	}
+	w.describer.add(w.out[at:])
 	return w.builder.Add(w.out[at:])
 }
 
@@ -115,6 +117,10 @@ func (w *rewriting) close(ctx context.Context, end int64, snapshot []byte) error
 	if err := w.readBack(ctx, &entry); err != nil {
 		return err
 	}
+	if err := w.describer.finish(ctx, &entry); err != nil {
+		return err
+	}
+	w.describer.begin(true)
 	w.written = append(w.written, entry)
 	w.result.BytesWritten += entry.DataBytes
 	w.builder, w.out, w.next.ID = object.Builder{}, w.out[:0], manifest.ID{Base: end}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -22,9 +21,12 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// DefaultObjectBytes is the size at which a new object is closed. Small objects cost little to rewrite for one dead
+// DefaultObjectBytes is the largest size at which a new object is closed. Small objects cost little to rewrite for one dead
 // record, and they are built in memory, so a sift also works on a full disk.
 const DefaultObjectBytes = 64 << 20
+
+// objectsPerTier is the number of objects that a sift aims at. Fewer would make each change more expensive.
+const objectsPerTier = 32
 
 // Tier is the tier of one partition on its leader. *tier.Partition is one.
 type Tier interface {
@@ -58,14 +60,16 @@ type Options struct {
 	// MapBytes and LoadFactor bound the map of keys. If it becomes full, the sift ends below UpTo.
 	MapBytes   int64
 	LoadFactor float64
-	// ObjectBytes replaces DefaultObjectBytes if it is positive.
+	// Summaries is set if the cluster's feature level allows key summaries and rules.Compaction.DataEnd.
+	Summaries bool
+	// ObjectBytes is the size at which a new object is closed. If it is 0, it follows from the size of the tier.
 	ObjectBytes int64
 	Throttle    Throttle
 }
 
 // Result is what a sift has done, also if it has failed.
 type Result struct {
-	// BytesRead and BytesWritten count batches, and Freed is by how much they have shrunk the tier.
+	// BytesRead and BytesWritten count batches and key summaries. Freed is by how much the batches have shrunk.
 	BytesRead, BytesWritten, Freed int64
 }
 
@@ -83,6 +87,8 @@ type sift struct {
 	// done has the objects that need no more work (sift.F2).
 	done                map[manifest.ID]bool
 	tombstones, markers tally
+	dataEnd             int64
+	describer           describer
 	// out holds the batches of the object that is being built.
 	out    []byte
 	result Result
@@ -91,7 +97,13 @@ type sift struct {
 // Run sifts the tier that m describes. manifest.ErrStale means that its objects have changed meanwhile. Nothing is lost
 // then, and the caller may try again.
 func Run(ctx context.Context, t Tier, m *manifest.Manifest, o Options) (Result, error) {
+	o.ObjectBytes = cmp.Or(o.ObjectBytes, max(smallBytes, min(m.DataBytes()/objectsPerTier, int64(o.Config.SegmentBytes), DefaultObjectBytes)))
 	s := newSift(t, m, o)
+	defer func() {
+		if s.filter != nil {
+			s.filter.Close()
+		}
+	}()
 	err := s.run(ctx)
 	s.result.BytesRead = s.bytes
 	return s.result, err
@@ -99,7 +111,9 @@ func Run(ctx context.Context, t Tier, m *manifest.Manifest, o Options) (Result, 
 
 func newSift(t Tier, m *manifest.Manifest, o Options) *sift {
 	o.ObjectBytes = cmp.Or(o.ObjectBytes, DefaultObjectBytes)
-	return &sift{Options: o, reader: reader{tier: t, throttle: o.Throttle}, start: m, done: map[manifest.ID]bool{}}
+	s := &sift{Options: o, reader: reader{tier: t, throttle: o.Throttle}, start: m, done: map[manifest.ID]bool{}}
+	s.describer.s = s
+	return s
 }
 
 func (s *sift) run(ctx context.Context) error {
@@ -126,7 +140,7 @@ func (s *sift) mapKeys(ctx context.Context) error {
 	m := s.start
 	o := cleaner.FilterOptions{
 		Config: s.Config, From: firstDirty(m), End: min(s.UpTo, m.End), MapBytes: s.MapBytes, LoadFactor: s.LoadFactor,
-		Limits: s.Limits,
+		Limits: s.Limits, OffHeap: true,
 	}
 	var dirty []manifest.Object
 	if s.full = o.End > o.From; s.full {
@@ -185,44 +199,6 @@ func (s *sift) setAborted(f *object.Footer, _ []byte) {
 	s.filter.SetAborted(list)
 }
 
-// measure reads the objects that may change, and counts the tombstones and markers that stay in them.
-func (s *sift) measure(ctx context.Context) (sources []source, err error) {
-	c := s.start.Compaction
-	s.tombstones, s.markers = tally{below: math.MaxInt64}, tally{below: math.MaxInt64}
-	if !s.full {
-		s.tombstones, s.markers = recount(c.Tombstones, s.Limits.TombstonesBelow), recount(c.Markers, s.Limits.MarkersBelow)
-	}
-	for i := range s.start.Objects {
-		src := source{Object: &s.start.Objects[i]}
-		if src.Base >= s.end {
-			break
-		}
-		if s.expired(src) || !s.full && !s.tombstones.covers(src.Object) && !s.markers.covers(src.Object) {
-			continue
-		}
-		kept := func(k cleaner.Kept) {
-			src.temporary = true
-			if k.Marker {
-				s.markers.add(k, src.Base, c.Sifts)
-			} else {
-				s.tombstones.add(k, src.Base, c.Sifts)
-			}
-		}
-		err := s.read(ctx, src.Object, s.start.LogStart, s.setAborted, func(b record.Batch) (bool, error) {
-			bytes, changed, err := s.filter.Measure(b, kept)
-			src.remains += bytes
-			src.changed = src.changed || changed
-			return true, err
-		})
-		if err != nil && !s.expired(src) {
-			return nil, err
-		}
-		s.done[src.ID] = !src.changed
-		sources = append(sources, src)
-	}
-	return sources, nil
-}
-
 // expired reports whether retention or DeleteRecords has removed an object since the sift began. The sift goes on with
 // the others, as a pass over a disk does (cleaner.C10).
 func (s *sift) expired(src source) bool { return src.End <= s.tier.Current().LogStart }
@@ -239,6 +215,9 @@ func (s *sift) finish(m *manifest.Manifest) error {
 			}
 		}
 		m.Compaction = m.Compaction.Sifted(s.end, s.Delays, time.Now())
+		if s.Summaries {
+			m.Compaction.DataEnd = s.dataEnd
+		}
 	}
 	m.Compaction.Tombstones, m.Compaction.Markers = s.tombstones.result(), s.markers.result()
 	return nil

@@ -34,7 +34,7 @@ func TestTombstonesAndMarkersGoOnlyBelowTheLimits(t *testing.T) {
 	assert.Equal(t, "c=1 a d=1 b", l.show())
 	c := l.stored.Compaction
 	assert.EqualValues(t, 9, c.CleanUpTo)
-	assert.Equal(t, rules.Spans{{First: 3, Last: 8, Count: 2, Bytes: c.Tombstones[0].Bytes}}, c.Tombstones)
+	assert.Equal(t, rules.Spans{{First: 3, Last: 3, Count: 1, Bytes: 8}, {First: 8, Last: 8, Count: 1, Bytes: 8}}, c.Tombstones)
 	assert.Equal(t, rules.Spans{{First: 6, Last: 7, Count: 2, Bytes: 156}}, c.Markers)
 	require.Len(t, l.stored.Objects, 2, "the first has no tombstone, so the removal will not rewrite it")
 	assert.Equal(t, manifest.HasMarkers, l.stored.Objects[1].Flags, "no transactional bit is left")
@@ -253,6 +253,8 @@ func TestAssess(t *testing.T) {
 	assert.Equal(t, now.Add(time.Minute), a.RecheckAt)
 	a = Assess(m, &l.config, a.RecheckAt)
 	assert.True(t, a.Due(&l.config))
+	assert.Zero(t, a.OverdueSince, "only the time of the clean object has passed")
+	assert.Equal(t, now.Add(61*time.Minute), Assess(m, &l.config, now.Add(2*time.Hour)).OverdueSince)
 }
 
 func TestSearchForTombstones(t *testing.T) {
@@ -293,7 +295,7 @@ func amplification(t testing.TB, key func() uint64, objects, batches int) (ratio
 		uploaded += l.upload(math.MaxInt)
 		before := l.store.Counts().BytesPut
 		if a := Assess(l.Current(), &l.config, time.Now()); a.Due(&l.config) {
-			o := l.options()
+			o := l.summarizing()
 			o.ObjectBytes = 4 * l.stored.Objects[len(l.stored.Objects)-1].DataBytes
 			l.sift(o)
 			l.remove(l.stored.End, 0)
@@ -322,5 +324,23 @@ func BenchmarkSift(b *testing.B) {
 				require.LessOrEqual(b, ratio, 2.0)
 			}
 		})
+	}
+}
+
+// aiokafka and kafka-python fail on a control batch without a record.
+func TestALastMarkerLeavesAnOrdinaryEmptyBatch(t *testing.T) {
+	for _, emptiedBefore := range []bool{false, true} {
+		l := newLab(t)
+		l.put(1, "a=1")
+		if l.endTransaction(1, true); emptiedBefore {
+			l.log[1] = record.AppendRemnant(nil, l.log[1], false)
+		}
+		l.upload(math.MaxInt)
+		l.sift(l.options())
+		l.remove(2, 2)
+		l.check()
+		var last record.Batch
+		l.each(func(b record.Batch, _ *object.Footer) { last = append(last[:0], b...) })
+		assert.Equal(t, []int64{1, 0, 0, -1}, []int64{last.BaseOffset(), int64(last.Count()), int64(last.Attributes()), last.ProducerID()})
 	}
 }

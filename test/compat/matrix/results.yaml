@@ -202,6 +202,12 @@ schemas-python:
     passed: 18
   kbroker, secure:
     passed: 18
+shapes:
+  kbroker:
+    passed: 13
+shapes-old:
+  kbroker:
+    passed: 8
 streams-state:
   kbroker:
     passed: 3

@@ -102,6 +102,9 @@ func logBeans() []bean {
 		{"kafka.log.LogFlushStats.LogFlushRateAndTimeMs", "kbroker_log_sync_seconds", timer},
 		{"kafka.log.LogManager.OfflineLogDirectoryCount", "kbroker_log_dir_offline", total},
 		{"kafka.log.LogCleanerManager.uncleanable-partitions-count", "kbroker_compaction_uncleanable_partitions", same},
+		{"kafka.log.LogCleanerManager.max-dirty-percent", "kbroker_compaction_max_dirty_percent", same},
+		{"kafka.log.LogCleaner.max-clean-time-secs", "kbroker_compaction_max_clean_time_seconds", same},
+		{"kafka.log.LogCleaner.max-compaction-delay-secs", "kbroker_compaction_max_delay_seconds", same},
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/keysummary"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/lookup"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -121,5 +122,14 @@ func (l lookupLog) objectAt(offset int64) (lookup.Extent, error) {
 	x := lookup.Extent{ID: o.ID, From: o.Base, To: o.End, Bytes: o.DataBytes, Records: o.Records, Remote: true}
 	// The first batch of the first object may begin below it.
 	x.Plain = o.Flags&(manifest.HasMarkers|manifest.HasTransactions) == 0 && o.Records <= o.End-o.Base
+	if m.MayHaveSummary(&o) {
+		x.WithSummary = func(ctx context.Context, use func(*keysummary.Summary) error) error {
+			s, err := bucket.OpenSummary(ctx, l.r.b.o.TierStore, m.Partition, &o)
+			if err != nil {
+				return err
+			}
+			return use(s.Summary)
+		}
+	}
 	return x, nil
 }

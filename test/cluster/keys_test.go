@@ -167,7 +167,10 @@ func TestLookupReadsLittleOfACompactedLog(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.expectCommand(0, "topic describe t", "replica, 16000 records")
 		if tiered {
-			return
+			c.awaitLocalStart("t", records+100, c.nodes[1])
+			before := c.nodes[1].store.Counts().BytesGot
+			cost("nobody", 0)
+			require.Less(c, c.nodes[1].store.Counts().BytesGot-before, int64(logBytes/100))
 		}
 		for key, offset := range map[string]int64{"nobody": 0, "5": records + 5, "100": 100, "9000": 9000} {
 			require.Less(c, cost(key, offset), int64(logBytes*3/100), key)

@@ -21,7 +21,8 @@
 //	data                              a record stays if it is the newest of its key, and not an expired tombstone;
 //	                                  the transactional bit is cleared: it is decided and needs no marker any more
 //	                                  (not with Settings.KeepTransactional)
-//	marker                            gets a delete horizon at first; goes when it has expired, with its index entry
+//	marker                            gets a delete horizon at first; goes when it has expired, with its index entry;
+//	                                  at the end of a pass an empty data batch takes its place
 //	the last batch of a producer,     stays without records, so that its sequence, and the end of the log, are not forgotten
 //	or of the log
 //

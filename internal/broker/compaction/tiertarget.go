@@ -84,8 +84,5 @@ func (t *tiered) rewrite(ctx context.Context, p *plan) (sift.Result, error) {
 	o := sift.Options{Config: t.r.log.Partition().Config(), UpTo: p.End.Offset, Limits: p.Limits, Delays: p.delays, Throttle: t.guard(p, c.pace())}
 	o.MapBytes, o.LoadFactor = c.mapSize()
 	o.Summaries = c.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierSummaries
-	if p.due == deleteHorizon { // only the objects that lose a tombstone or a marker are read
-		o.UpTo = p.From
-	}
 	return sift.Run(ctx, t, p.manifest, o)
 }

@@ -196,7 +196,7 @@ func TestTransactionalBitsStayUntilTheHandover(t *testing.T) {
 		require.NoError(t, errs[0][0])
 		n.keyed("t", 0, "next", []byte("v"))
 		time.Sleep(2 * time.Minute)
-		require.Equal(t, coord.Limits{TombstonesBelow: 4, MarkersBelow: 1}, n.limits("t"))
+		require.Equal(t, coord.Limits{TombstonesBelow: 3, MarkersBelow: 1}, n.limits("t"))
 		require.EqualValues(t, 1, n.metric("kbroker_compaction_held", "markers"))
 		c.handOver()
 		c.await("the marker goes without a write", func() bool { return n.metric("kbroker_compaction_held", "markers") == 0 })

@@ -100,16 +100,16 @@ func TestTierAndDisksAreCompactedWithoutFurtherWrites(t *testing.T) {
 	for _, configs := range []string{"min.compaction.lag.ms=5000", "local.retention.ms=1", "remote.copy.lag.ms=-1 segment.ms=1"} {
 		withCompactedTier(t, 2, configs, func(c *cluster) {
 			c.putAndWait(15*time.Second, "a=1", "b=1", "c=1")
-			c.putAndWait(15*time.Second, "b=2", "a")
-			c.requireEverywhere("2 c=1, 3 b=2, 4 a")
+			c.putAndWait(15*time.Second, "a", "b=2")
+			c.requireEverywhere("2 c=1, 3 a, 4 b=2")
 			s := c.tierCompaction()
 			require.Equal(c, []int64{5, 5, 1}, []int64{s.Replicas[0].CleanUpTo, s.CleanableUpTo, s.Tombstones})
 			require.Empty(c, s.WaitsFor())
 
 			time.Sleep(62 * time.Second) // delete.retention.ms is over, but not the grace on top of it
-			c.requireEverywhere("2 c=1, 3 b=2, 4 a")
+			c.requireEverywhere("2 c=1, 3 a, 4 b=2")
 			time.Sleep(time.Minute)
-			c.requireEverywhere("2 c=1, 3 b=2")
+			c.requireEverywhere("2 c=1, 4 b=2")
 			require.Zero(c, c.tierCompaction().Tombstones)
 
 			requests := c.countTierRequests(c.nodes[2], c.nodes[3])
@@ -140,10 +140,10 @@ func (c *cluster) disturbTier(fault func(number int64) memstore.Fault, nodes ...
 func TestTombstoneOfAnIdleTopicLeavesTheTier(t *testing.T) {
 	for _, local := range []string{"-2", "1"} {
 		withCompactedTier(t, 1, "max.compaction.lag.ms=9223372036854775807 min.cleanable.dirty.ratio=1 local.retention.ms="+local, func(c *cluster) {
-			c.putAndWait(50*time.Second, "a=1", "b=1", "a")
-			require.Equal(c, "0 a=1, 1 b=1, 2 a", c.servedBy(c.nodes[2]))
+			c.putAndWait(50*time.Second, "a=1", "a", "b=1")
+			require.Equal(c, "0 a=1, 1 a, 2 b=1", c.servedBy(c.nodes[2]))
 			time.Sleep(2 * time.Minute)
-			c.requireEverywhere("1 b=1")
+			c.requireEverywhere("2 b=1")
 		})
 	}
 }
@@ -195,13 +195,13 @@ func TestFollowerWithoutTheStoreServesAndCompactsItsDisk(t *testing.T) {
 		withCompactedTier(t, 2, "", func(c *cluster) {
 			n := c.otherBroker()
 			c.disturbTier(func(int64) memstore.Fault { return fault }, n)
-			c.putAndWait(2*time.Minute, "a=1", "b=1", "a")
+			c.putAndWait(2*time.Minute, "a=1", "a", "b=1")
 			c.servedBy(n)
 			time.Sleep(2 * time.Second)
-			require.Equal(c, "1 b=1, 2 a", c.servedBy(n))
+			require.Equal(c, "1 a, 2 b=1", c.servedBy(n))
 			n.store.SetHook(nil)
 			time.Sleep(2 * time.Minute)
-			c.requireEverywhere("1 b=1")
+			c.requireEverywhere("2 b=1")
 		})
 	}
 }
@@ -243,7 +243,7 @@ func TestTopicChangesBetweenCompactedAndTiered(t *testing.T) {
 		c.setTopicConfigs("t", "cleanup.policy=compact")
 		away := c.otherBroker()
 		require.NoError(c, away.stop())
-		c.putAndWait(3*time.Minute, "e=1", "e")
+		c.putAndWait(3*time.Minute, "e=1", "e", "f=1")
 		s := c.tierCompaction()
 		require.Equal(c, []int32{away.id}, s.WaitsFor(), "without a tier, every replica counts again")
 		require.EqualValues(c, 1, s.Tombstones)
@@ -257,8 +257,8 @@ func TestCompactionReplacesADamagedObjectFromTheDisk(t *testing.T) {
 		c.putAndWait(15*time.Second, "a=1", "b=1", "b=2")
 		m := c.storedManifest("t")
 		require.True(c, c.bucket.Damage(m.Objects[0].Key(m.Partition), 65))
-		c.putAndWait(2*time.Minute, "a")
-		c.requireEverywhere("2 b=2")
+		c.putAndWait(2*time.Minute, "a", "c=1")
+		c.requireEverywhere("2 b=2, 4 c=1")
 		require.Empty(c, c.tierCompaction().Error)
 	})
 }

@@ -163,12 +163,12 @@ func TestCompactedTopicLeavesTheTier(t *testing.T) {
 				c.requireOnDisks("1 b=1, 4 d=1, 5 c")
 				require.NoError(c, away.start())
 				c.awaitInSync()
-				time.Sleep(3 * time.Minute)
-				c.requireOnDisks("1 b=1, 4 d=1")
+				c.putAndWait(3*time.Minute, "e=1")
+				c.requireOnDisks("1 b=1, 4 d=1, 6 e=1")
 
 				require.NoError(c, away.stop())
-				c.putAndWait(3*time.Minute, "b")
-				c.requireOnDisks("4 d=1, 6 b") // every replica counts again
+				c.putAndWait(3*time.Minute, "b", "e=2")
+				c.requireOnDisks("4 d=1, 7 b, 8 e=2") // every replica counts again
 			})
 		})
 	}

@@ -104,14 +104,10 @@ func (w *world) garbage() string {
 		}
 		for _, id := range w.image.Partition(l.tp).Replicas {
 			s := w.node(id).scan(l.tp)
-			dead := len(s.records) - len(s.latest())
-			if n := len(s.records); n > 0 && s.records[n-1].tombstone {
-				dead--
-			}
 			if s.markers > 0 && s.markersTo == s.to {
 				s.markers--
 			}
-			if dead+s.markers > 0 {
+			if dead := s.dead(); dead+s.markers > 0 {
 				return fmt.Sprintf("%s on node %d still holds %d tombstones or overwritten records and %d markers", l.tp, id, dead, s.markers)
 			}
 		}

@@ -147,7 +147,7 @@ func (d *drill) absentFromTier() {
 	d.do("table producer", write)
 	d.await("the tombstones have left the tier", func() bool {
 		s := d.archiveOf(d.tp).content()
-		return s.to == int64(len(l.writes)) && len(s.records) == len(s.latest())
+		return s.to == int64(len(l.writes)) && s.dead() == 0
 	})
 	d.wait(d.between(0, 3*time.Second))
 }

@@ -171,3 +171,12 @@ func (r consumed) String() string {
 	}
 	return fmt.Sprintf("%q=%q@%d", r.key, r.value, r.offset)
 }
+
+// dead counts the overwritten records and the tombstones, except for a last one, which waits for the next record.
+func (s *span) dead() int {
+	n := len(s.records)
+	if n > 0 && s.records[n-1].tombstone {
+		n--
+	}
+	return n - len(s.latest())
+}

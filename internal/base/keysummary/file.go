@@ -3,6 +3,7 @@ package keysummary
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
@@ -10,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
+
 
 // File is the open summary of a segment.
 type File struct {
@@ -64,6 +66,7 @@ func SourceOf(s *segment.Segment) ([]byte, error) {
 		err = s.Last(func(h record.Header) { last = h })
 	}
 	return flex.Append(nil, func(c *flex.Codec) {
+		c.String(new(filepath.Base(filepath.Dir(s.LogPath()))))
 		c.Int64(new(s.Size()))
 		for _, h := range []record.Header{first.Header, last} {
 			c.Int64(&h.BaseOffset)

@@ -52,15 +52,9 @@ func (r *Replica) decideWith(now time.Time, released int64) decision {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	d.progress, f.Replicas = r.mu.machine.Progress(), r.mu.machine.Limits()
-	f.DataEnd = f.End
-	if own := r.local.Load(); own != nil && own.retained.DataEnd() > 0 && d.progress.CleanUpTo >= f.End {
-		f.DataEnd = min(f.End, own.retained.DataEnd())
-	}
+	f.DataEnd = r.dataEndLocked(f.End)
 	if t := d.tier; t != nil {
 		d.manifest = t.Current()
-		if c := compactionOf(d.manifest); c.DataEnd > 0 && c.CleanUpTo >= f.End {
-			f.DataEnd = min(f.End, c.DataEnd)
-		}
 		f.Tier = &coord.TierFacts{CleanUpTo: t.diskTargetLocked()}
 		f.Tier.ExpiredBelow, d.nextExpiry = compactionOf(d.manifest).Expired(d.delays, now)
 		t.wantedFloor = min(f.Tier.CleanUpTo, f.Tier.ExpiredBelow)

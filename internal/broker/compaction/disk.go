@@ -26,6 +26,8 @@ type disk struct {
 	driver
 	inventory
 	confirmed confirmation
+	// followed is the last end of the clean part after which a committed record was found.
+	followed cleanEnd
 }
 
 // inventory describes the tombstones and markers in the clean part of a log.

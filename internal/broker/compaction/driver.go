@@ -77,7 +77,12 @@ func (r *Replica) examine(now time.Time) {
 		r.examineUncompacted(now)
 		return
 	}
+	stable := r.log.Partition().LastStableOffset()
+	r.findNextRecord()
 	d := r.decide(now)
+	if d.LastData < d.Last && d.Last >= stable { // the search may have missed the newest records
+		r.Grown()
+	}
 	if d.Paused {
 		r.c.clockDistrusted.Wake()
 		return

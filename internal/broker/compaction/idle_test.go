@@ -203,7 +203,14 @@ func TestLastTombstoneAndItsMarkerStayUntilARecordFollows(t *testing.T) {
 			}
 			require.Equal(t, []int64{1, markers, 1, -1}, stateAfter(5*day))
 			require.EqualValues(t, 2, l.replica.c.passes.Load())
-			l.write(time.Now(), []byte("v"))
+			for id, commit := range []bool{false, true} {
+				require.EqualValues(t, 1, stateAfter(time.Minute)[0], "nothing has been committed since")
+				l.writeKey(record.Options{Idempotent: true, Transactional: true, ProducerID: int64(2 + id)}, time.Now(), "k", []byte("v"))
+				_, err := l.p.AppendMarker(model.Marker{ProducerID: int64(2 + id), Commit: commit}, 0)
+				require.NoError(t, err)
+				l.p.SetHighWatermark(l.p.LogEndOffset())
+				l.replica.Committed()
+			}
 			require.Equal(t, []int64{0, 0, 2, -1}, stateAfter(time.Minute))
 		})
 	}

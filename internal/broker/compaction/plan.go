@@ -102,7 +102,7 @@ func (d *driver) plan(decided decision, now time.Time) (*plan, error) {
 	if p.retains && !p.nextExpiry.IsZero() {
 		p.add(deleteHorizon, p.nextExpiry)
 	}
-	if p.retains && p.From > p.Last { // the next record may let the last one go
+	if p.retains && p.From > p.LastData { // the next record may let the last one go
 		p.wakeAt = earlier(p.wakeAt, p.Last+2)
 	}
 	if err != nil || p.passive {

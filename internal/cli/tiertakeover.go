@@ -70,6 +70,12 @@ func showTakeover(r *command.Remote, taken []admin.TakenPartition, a admin.TierT
 		case p.TierEnd > p.LogEnd:
 			note = "continues at the end of the tier"
 		}
+		if p.Rebuilt {
+			r.Warnf("the manifest of %s-%d is rebuilt from its objects", p.Topic, p.Partition.Partition)
+		}
+		if p.Holes > 0 {
+			r.Warnf("objects of %s-%d are missing; after the takeover, run kbroker tier check %[1]s", p.Topic, p.Partition.Partition)
+		}
 		count++
 		tab.Row(p.Topic, p.Partition.Partition, p.Owner, p.LogEnd, p.TierEnd, note)
 	}

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
@@ -79,15 +80,19 @@ func (p *Partition) compareWithObjects(t *term) error {
 	if p.replica.Log().LogEndOffset() > 0 {
 		return nil
 	}
-	return p.rebuildIf(t.ctx, t, func(r *rebuild.Remains) (continued bool, err error) {
-		if r.Damage != nil {
-			return false, fmt.Errorf("%w: %w", manifest.ErrInvalid, r.Damage)
-		}
-		for id := range r.Listing {
-			continued = continued || id.Claim == r.Stored.Claim.Number && id.Base >= r.Stored.End
-		}
-		return continued, r.Listing.CheckCurrent(t.ctx, p.m.o.Store, r.Stored.Manifest)
-	})
+	return p.rebuildIf(t.ctx, t, func(r *rebuild.Remains) (bool, error) { return r.Continued(), r.Check(t.ctx) })
+}
+
+// mayBeginTier keeps a copy from writing a first manifest over the objects of its original, which its log may know nothing of.
+func (p *Partition) mayBeginTier(ctx context.Context) error {
+	if p.m.cluster().Access == metadata.TierOwned {
+		return nil
+	}
+	remains, err := rebuild.Survey(ctx, p.m.o.Store, p.id)
+	if err != nil {
+		return err
+	}
+	return remains.Check(ctx)
 }
 
 func (p *Partition) rebuildIf(ctx context.Context, t *term, needed func(*rebuild.Remains) (bool, error)) error {
@@ -102,7 +107,7 @@ func (p *Partition) rebuildIf(ctx context.Context, t *term, needed func(*rebuild
 	if err := cmp.Or(p.refusal(remains.Stored.Manifest, seglog.TierMark{}), t.deposedBy(remains.Stored.Manifest)); err != nil {
 		return err
 	}
-	if p.m.cluster().Borrows(remains.Stored.Owner) {
+	if p.m.cluster().Borrows(remains.Stored.Owner) { // The takeover rebuilds it.
 		return errBorrowed
 	}
 	if !remains.Stored.Exists() && p.fenced.Load() {
@@ -119,24 +124,46 @@ func (p *Partition) rebuildIf(ctx context.Context, t *term, needed func(*rebuild
 	if _, err := p.writeClaimInTurn(ctx, t, &loaded{Stored: bucket.Stored{Manifest: r.Manifest, Version: remains.Stored.Version}}); err != nil {
 		return err
 	}
+	p.reportRebuilt(&r)
+	return nil
+}
+
+func (p *Partition) reportRebuilt(r *rebuild.Result) {
 	p.m.o.Logger.Warn("the manifest was rebuilt from the objects", zap.Stringer("partition", p.name), zap.Int64("log_start_offset", r.LogStart),
 		zap.Int64("end_offset", r.End), zap.Int("adopted", len(r.Adopted)), zap.Int("holes", len(r.Holes)), zap.Int("unexplained", len(r.Unexplained)))
 	for _, hole := range r.Holes {
 		p.ReportDamage(hole.ID, fmt.Errorf("no object has the offsets %d to %d", hole.Base, hole.End-1))
 	}
-	return nil
 }
 
-// rebuilt returns the manifest that the remains imply together with what the replica knows, if this leader may write it.
-func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remains) (rebuild.Result, error) {
+// rebuildFrom returns the manifest that the remains imply together with what the replica knows.
+func (p *Partition) rebuildFrom(ctx context.Context, remains *rebuild.Remains, start int64, fits func(*rebuild.Found) bool) (rebuild.Result, error) {
 	log, mark := p.replica.Log(), p.beforeRequest().mark
-	in := rebuild.Input{Base: remains.Stored.Manifest, End: mark.End, ExactStart: log.LogEndOffset() > 0}
-	in.LogStart, _ = p.replica.ConfirmedLogStart()
+	in := rebuild.Input{Base: remains.Stored.Manifest, LogStart: start, End: mark.End, ExactStart: log.LogEndOffset() > 0}
 	if l := p.loaded.Load(); l != nil && l.Generation >= in.Base.Generation {
 		in.Base = l.Manifest
 	}
+	r, err := remains.Rebuild(ctx, in, fits)
+	if err != nil {
+		return r, err
+	}
+	r.Generation = max(r.Generation, mark.Generation)
+	if n := len(r.Holes); n > 0 && r.Holes[n-1].End == r.End { // No footer has the last epochs.
+		for _, e := range log.EpochsBelow(r.End) {
+			if e.Start >= r.Holes[0].Base {
+				r.SetEpochs(append(r.Epochs, manifest.Epoch(e)))
+			}
+		}
+	}
+	return r, nil
+}
+
+// rebuilt is rebuildFrom for the leader's own tier. It fails if this leader may not write the result.
+func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remains) (rebuild.Result, error) {
+	log, mark := p.replica.Log(), p.beforeRequest().mark
+	start, _ := p.replica.ConfirmedLogStart()
 	// The upload of a leader that an unclean election has deposed must not displace the records of its successor.
-	r, err := remains.Rebuild(ctx, in, func(f *rebuild.Found) bool {
+	r, err := p.rebuildFrom(ctx, remains, start, func(f *rebuild.Found) bool {
 		return f.End <= mark.End || len(f.Epochs) == 0 || log.EpochAt(min(f.LastOffset, log.LogEndOffset()-1)) <= f.LastEpoch()
 	})
 	if err != nil {
@@ -146,14 +173,7 @@ func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remai
 		return r, fmt.Errorf("%w: the tier has reached leader epoch %d, and this is epoch %d; another cluster may have restored the partition",
 			ErrNotLeader, r.Claim.LeaderEpoch, t.epoch)
 	}
-	r.Owner, r.Generation = p.m.o.Store.Owner(), max(r.Generation, mark.Generation)
-	if n := len(r.Holes); n > 0 && r.Holes[n-1].End == r.End { // No footer has the last epochs.
-		for _, e := range log.EpochsBelow(r.End) {
-			if e.Start >= r.Holes[0].Base {
-				r.SetEpochs(append(r.Epochs, manifest.Epoch(e)))
-			}
-		}
-	}
+	r.Owner = p.m.o.Store.Owner()
 	if t.recovering.Load() {
 		return r, t.ctx.Err()
 	}

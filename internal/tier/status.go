@@ -111,7 +111,7 @@ const giveUpTier = "take the topic out of the tier with kbroker tier leave TOPIC
 	"for good, add --discard: it keeps what the disks have, and first lists the offsets that would go"
 
 const repairManifest = "Unless another cluster has restored the topic, run kbroker tier check TOPIC --rewrite-manifests, which " +
-	"rebuilds the manifest from the objects"
+	"rebuilds the manifest from the objects. In a copy whose original is gone, kbroker tier take-over does that"
 
 var (
 	troubleRecovery = &trouble{

@@ -148,6 +148,9 @@ func (p *Partition) claimInTurn(ctx context.Context, t *term) (l *loaded, err er
 func (p *Partition) writeClaimInTurn(ctx context.Context, t *term, l *loaded) (*loaded, error) {
 	next := l.Clone()
 	if !l.Exists() {
+		if err := p.mayBeginTier(ctx); err != nil {
+			return nil, err
+		}
 		next.Owner = p.m.o.Store.Owner()
 		start, _ := p.replica.ConfirmedLogStart()
 		next.StartAt(start, 0)

@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/rebuild"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -42,6 +43,8 @@ type takeover struct {
 	*Partition
 	t      *term
 	stored bucket.Stored
+	// repair is set if stored is not what the store has, but what the objects imply.
+	repair *rebuild.Result
 	// conflicting are the objects from the first one on that contradicts the log.
 	conflicting []manifest.Object
 }
@@ -72,21 +75,46 @@ func (p *Partition) TakeOver(ctx context.Context, keep tierapi.Keep, dryRun bool
 	return found, err
 }
 
-func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) {
-	log, seen := x.replica.Log(), x.beforeRequest().mark
-	if x.stored, err = bucket.Load(ctx, x.m.o.Store, x.id, nil); err != nil {
-		return s, err
+// load reads the manifest, and reports whether the tier has to be taken over. In that case it rebuilds one that lacks objects,
+// because after the next claim they would look like the uploads of a deposed leader.
+func (x *takeover) load(ctx context.Context) (foreign bool, err error) {
+	seen, cluster := x.beforeRequest().mark, x.m.cluster()
+	remains, err := rebuild.Survey(ctx, x.m.o.Store, x.id)
+	if err != nil {
+		return false, err
 	}
+	x.stored = remains.Stored
 	m := x.stored.Manifest
-	if err := x.outdated(m, seen); err != nil {
+	// A copy also writes a manifest that does not exist, because the original may be about to.
+	foreign = m.Exists() && m.Owner != cluster.Owner || x.t.claimedByCopy(m) || !m.Exists() && cluster.Access != metadata.TierOwned
+	err = cmp.Or(x.outdated(m, seen), remains.Check(ctx))
+	lacking := errors.Is(err, ErrRolledBack) || errors.Is(err, manifest.ErrInvalid) || err == nil && remains.Continued()
+	if nothingLeft := !m.Exists() && remains.Damage == nil; !foreign || !lacking || nothingLeft {
+		return foreign, err
+	}
+	start, _ := x.replica.ConfirmedLogStart()
+	r, err := x.rebuildFrom(ctx, remains, min(start, seen.End), nil) // above that, the log may have had other records
+	if err != nil {
+		return true, err
+	}
+	r.Owner = cmp.Or(m.Owner, r.Owner, cluster.Origin)
+	x.stored.Manifest, x.repair = r.Manifest, &r
+	return true, nil
+}
+
+func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) {
+	foreign, err := x.load(ctx)
+	if err != nil {
 		return s, err
 	}
-	s = tierapi.Standing{TierEnd: m.End, LogEnd: log.LogEndOffset()}
-	if m.Exists() && m.Owner != x.m.cluster().Owner {
+	log, m := x.replica.Log(), x.stored.Manifest
+	s = tierapi.Standing{Needed: foreign, TierEnd: m.End, LogEnd: log.LogEndOffset()}
+	if !m.Owner.IsZero() && m.Owner != x.m.cluster().Owner {
 		s.Owner = m.Owner.String()
 	}
-	// A copy also writes a manifest that does not exist, because the original may be about to.
-	s.Needed = s.Owner != "" || x.t.claimedByCopy(m) || !m.Exists() && x.m.cluster().Access != metadata.TierOwned
+	if x.repair != nil {
+		s.Rebuilt, s.Holes = true, len(x.repair.Holes)
+	}
 	conflict := cmp.Or(x.verifiedConflict(), x.conflict(ctx, x.t, m))
 	if mark, _ := log.TierMark(); conflict == nil && s.Needed && max(mark.End, log.LocalStart()) < s.LogEnd && s.LogEnd <= m.LogStart {
 		conflict = fmt.Errorf("%w: it begins at offset %d, above the whole log", ErrConflict, m.LogStart)
@@ -110,9 +138,12 @@ func (x *takeover) findConflicting(ctx context.Context) (obstacle string, err er
 		if err == nil {
 			err = x.newComparison(&rest[0], footer).run(ctx, rest[0].Base, rest[0].End)
 		}
-		if errors.Is(err, ErrConflict) {
+		switch {
+		case errors.Is(err, ErrConflict):
 			x.conflicting = rest
-		} else if err != nil {
+		case bucket.Damaged(err):
+			return fmt.Sprintf("the object %s is missing or damaged", rest[0].ID), nil
+		case err != nil:
 			return "", err
 		}
 	}
@@ -158,6 +189,9 @@ func (x *takeover) run(ctx context.Context, conflict bool, keep tierapi.Keep) er
 	}
 	x.t.behind.Store(next.End > x.replica.Log().LogEndOffset())
 	_, err := x.adoptInTurn(x.stored, before)
+	if x.repair != nil {
+		x.reportRebuilt(x.repair)
+	}
 	return err
 }
 

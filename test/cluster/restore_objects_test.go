@@ -313,3 +313,34 @@ func TestRestoreOfATierThatOnlyItsObjectsShow(t *testing.T) {
 		require.Equal(t, []string{"0 a=1"}, b.committedRecords("events"))
 	})
 }
+
+func TestCopyLosesNothingToABadManifest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newFullCluster(t, memstore.New(), 1)
+		defer a.close()
+		early, restore := a.fillEventsAndState(1), "tier restore --all --from "+a.storeOwner().String()
+		for name, spoil := range spoiledManifests {
+			for _, spoiledFirst := range []bool{true, false} {
+				t.Log(name, spoiledFirst)
+				b := newFullCluster(t, a.bucket.Clone(), 1)
+				defer b.close()
+				if !spoiledFirst {
+					b.expectCommand(0, restore+" --read-only")
+					b.requireEventsAndState()
+				}
+				for _, m := range early {
+					spoil(t, b.bucket, m)
+				}
+				if spoiledFirst {
+					b.expectCommand(1, restore+" --read-only", "events-0 needs a repair", "state-0 needs a repair")
+					b.expectCommand(0, "tier take-over")
+					b.expectCommand(0, restore)
+				} else {
+					b.expectCommand(0, "tier take-over", "events-0 is rebuilt", "state-0 is rebuilt")
+				}
+				b.requireGoesOn()
+				b.close()
+			}
+		}
+	})
+}

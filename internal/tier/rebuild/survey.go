@@ -90,19 +90,50 @@ func Survey(ctx context.Context, s objectstore.Store, p model.PartitionID) (*Rem
 
 // CheckCurrent returns a manifest.ErrInvalid if an object shows a later manifest than m, which was read after the listing.
 func (l Listing) CheckCurrent(ctx context.Context, s objectstore.Store, m *manifest.Manifest) error {
+	named := m.Names()
 	for _, id := range slices.SortedFunc(maps.Keys(l), manifest.ID.Compare) {
-		if id.Page || id.Claim < m.Claim.Number || id.Claim == m.Claim.Number && id.Base <= m.End {
+		if id.Page || id.Claim < m.Claim.Number || named[id] {
 			continue
 		}
 		switch f, err := Identify(ctx, s, m.Partition, id, l[id]); {
 		case bucket.Damaged(err):
 		case err != nil:
 			return err
-		case id.Claim > m.Claim.Number || f.Lineage == nil || f.Lineage.End > m.End: // Otherwise the log start had passed the end.
+		case f.follows(m):
 			return fmt.Errorf("%w: %s is older than the object %s", manifest.ErrInvalid, manifest.Key(m.Partition), id)
 		}
 	}
 	return nil
+}
+
+// follows reports whether an object of m's claim or a later one was written under a later manifest. Its base says little:
+// compaction may have merged the later uploads into an object that begins below the end, and the log start may have passed the end.
+func (f *Found) follows(m *manifest.Manifest) bool {
+	switch {
+	case f.Claim > m.Claim.Number:
+		return true
+	case f.Lineage != nil:
+		return f.Lineage.End > m.End
+	}
+	return f.Base > m.End
+}
+
+// Check returns a manifest.ErrInvalid if the stored manifest is lost, damaged or older than an object.
+func (r *Remains) Check(ctx context.Context) error {
+	if r.Damage != nil {
+		return fmt.Errorf("%w: %w", manifest.ErrInvalid, r.Damage)
+	}
+	return r.Listing.CheckCurrent(ctx, r.store, r.Stored.Manifest)
+}
+
+// Continued reports whether an upload follows the end of the stored manifest. A crash leaves that, and so does the loss of one write.
+func (r *Remains) Continued() bool {
+	for id := range r.Listing {
+		if id.Claim == r.Stored.Claim.Number && id.Base >= r.Stored.End {
+			return true
+		}
+	}
+	return false
 }
 
 // readRoot keeps the owner, the claim and the bounds of a manifest that has lost only pages.

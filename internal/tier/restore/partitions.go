@@ -34,6 +34,8 @@ type partition struct {
 	stored  bucket.Stored
 	damage  error
 	rebuilt *rebuild.Result
+	// outdated is set with damage, and if the objects prove that there was a later manifest than stored.
+	outdated bool
 	// holes are the entries without an object. incomplete stays set when those at the end are removed.
 	holes      []manifest.Object
 	incomplete bool
@@ -50,8 +52,8 @@ func (j *job) loadPartitions(ctx context.Context, t *topic) ([]*partition, error
 		if err := j.mayTake(p.stored.Manifest); err != nil {
 			return nil, err
 		}
-		if j.args.ReadOnly && (p.damage != nil || p.incomplete) {
-			return nil, fmt.Errorf("%s needs a repair, which a read-only restore cannot make; run kbroker tier check on the original", p.name)
+		if err := j.mayKeepManifest(t, p); err != nil {
+			return nil, err
 		}
 		if j.args.ReadOnly { // Its leader reads the manifest that the store has.
 			p.Stored, p.rebuilt = p.stored, nil
@@ -77,6 +79,21 @@ func (j *job) loadPartitions(ctx context.Context, t *topic) ([]*partition, error
 		j.accept(partitions[i])
 	}
 	return partitions, nil
+}
+
+// mayKeepManifest checks the stored manifest for the restores that do not rebuild it: a read-only one, and one of a topic that exists.
+func (j *job) mayKeepManifest(t *topic, p *partition) error {
+	longer := p.End > p.stored.End
+	switch {
+	case j.args.ReadOnly && (p.outdated || p.incomplete):
+		return fmt.Errorf("%s needs a repair, which a read-only restore cannot make; run kbroker tier check on the original. "+
+			"If that is gone, run kbroker tier take-over, and restore without --read-only", p.name)
+	case j.args.ReadOnly && longer: // The original may be about to add them.
+		j.warn("the manifest of %s does not have the uploaded offsets %d to %d yet; kbroker tier take-over adds them", p.name, p.stored.End, p.End-1)
+	case t.existing != nil && p.stored.Exists() && p.stored.Owner != j.owner && (p.outdated || longer):
+		return fmt.Errorf("the manifest of %s lacks some of its objects; run kbroker tier take-over %s, which rebuilds it", p.name, t.existing.Name)
+	}
+	return nil
 }
 
 // surveyPartitions sets t.reach. It includes the partitions that were added after the backup.
@@ -118,6 +135,10 @@ func (j *job) surveyPartition(ctx context.Context, p *partition) error {
 	}
 	if p.Stored, p.stored, p.damage = remains.Stored, remains.Stored, remains.Damage; p.Deleted {
 		return errErased
+	}
+	err = remains.Check(ctx)
+	if p.outdated = errors.Is(err, manifest.ErrInvalid); err != nil && !p.outdated {
+		return err
 	}
 	for _, o := range slices.Backward(p.Objects) { // The last footer decides the open transactions, so without it the object is lost.
 		if remains.Listing.Has(&o) && !bucket.Damaged(rebuild.Confirm(func() error {

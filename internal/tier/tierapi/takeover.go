@@ -48,6 +48,9 @@ type Standing struct {
 	Owner   string `json:"owner,omitempty"`
 	LogEnd  int64  `json:"logEndOffset"`
 	TierEnd int64  `json:"tierEndOffset"`
+	// Rebuilt is set if the manifest is lost, damaged or outdated, so that the objects decide. Holes counts the ranges that none has.
+	Rebuilt bool `json:"rebuilt,omitempty"`
+	Holes   int  `json:"holes,omitempty"`
 	// Conflict says where the two differ, if they do. LogCannotStay then says why KeepLog is impossible, if it is.
 	Conflict      string `json:"conflict,omitempty"`
 	LogCannotStay string `json:"logCannotStay,omitempty"`

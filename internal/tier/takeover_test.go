@@ -1,0 +1,71 @@
+package tier
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+func (r *rig) beginTakeover() {
+	r.m.o.Cluster = func() metadata.TierStore {
+		return metadata.TierStore{Owner: model.UUID{3}, Origin: testOwner, Access: metadata.TierTakingOver}
+	}
+}
+
+func TestTakeoverKeepsTheObjectsThatTheManifestLacks(t *testing.T) {
+	for name, spoil := range map[string]func(*rig, []*manifest.Manifest){
+		"lost":                func(r *rig, _ []*manifest.Manifest) { r.remove(manifest.Key(testID)) },
+		"damaged":             func(r *rig, _ []*manifest.Manifest) { r.overwrite([]byte("x")) },
+		"older than the copy": func(r *rig, versions []*manifest.Manifest) { r.overwrite(versions[0].Encode()) },
+		"as old as the copy":  func(r *rig, versions []*manifest.Manifest) { r.overwrite(versions[1].Encode()) },
+		"one upload behind":   func(r *rig, versions []*manifest.Manifest) { r.overwrite(versions[2].Encode()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, "", func(original *rig) {
+				var versions []*manifest.Manifest
+				upload := func() {
+					for range 2 {
+						original.write(1)
+						versions = append(versions, original.stored())
+					}
+				}
+				original.elect(Leadership{})
+				upload()
+				r := original.twin("")
+				defer r.stop()
+				upload()
+				original.Follow()
+				spoil(r, versions)
+				r.beginTakeover()
+				r.elect(Leadership{Epoch: 1})
+				found, err := r.TakeOver(r.Context(), "", false)
+				require.NoError(r.T, err)
+				require.EqualValues(r.T, 8, found.TierEnd)
+				r.elect(Leadership{Epoch: 3, Recovering: true})
+				r.write(1)
+				r.requireWhole(10)
+			})
+		})
+	}
+}
+
+func TestCopyBeginsNoTierOverTheObjectsOfItsOriginal(t *testing.T) {
+	run(t, "", func(original *rig) {
+		r := original.twin("")
+		defer r.stop()
+		original.elect(Leadership{})
+		original.write(2)
+		original.Follow()
+		r.remove(manifest.Key(testID))
+		r.beginTakeover()
+		r.elect(Leadership{Epoch: 1})
+		r.write(1)
+		require.False(r.T, r.stored().Exists())
+		_, err := r.TakeOver(r.Context(), "", false)
+		require.ErrorContains(r.T, err, "--keep tier sets the log aside")
+	})
+}

@@ -43,6 +43,19 @@ func (p *Partition) ReportDamage(id manifest.ID, cause error) {
 	}
 }
 
+// reportPlaceholders keeps the holes of a rebuilt manifest known after a restart or an election, even if nobody reads there.
+func (p *Partition) reportPlaceholders(m *manifest.Manifest) {
+	for i := range m.Objects {
+		if o := &m.Objects[i]; o.IsPlaceholder() {
+			p.reportHole(o)
+		}
+	}
+}
+
+func (p *Partition) reportHole(o *manifest.Object) {
+	p.ReportDamage(o.ID, fmt.Errorf("no object has the offsets %d to %d", o.Base, o.End-1))
+}
+
 func (p *Partition) suspectIndexLocked(id manifest.ID) int {
 	return slices.IndexFunc(p.mu.suspects, func(s suspect) bool { return s.id == id })
 }

@@ -125,7 +125,7 @@ func lastStep(objects []manifest.Object, cfg *config.Topic, restoredAt int64) (f
 func (p *Partition) readObject(ctx context.Context, owner Downloader, o *manifest.Object, d *partition.Download,
 	visit func(record.Batch, bool) error,
 ) error {
-	if o.DataBytes == 0 {
+	if o.Empty() {
 		return nil
 	}
 	footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)

@@ -168,6 +168,7 @@ func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded
 	p.fenced.Store(false)
 	p.loaded.Store(l)
 	if changed {
+		p.reportPlaceholders(l.Manifest)
 		p.replica.ManifestChanged()
 		p.Wake()
 	}

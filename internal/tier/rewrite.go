@@ -132,7 +132,7 @@ func (p *Partition) reportRebuilt(r *rebuild.Result) {
 	p.m.o.Logger.Warn("the manifest was rebuilt from the objects", zap.Stringer("partition", p.name), zap.Int64("log_start_offset", r.LogStart),
 		zap.Int64("end_offset", r.End), zap.Int("adopted", len(r.Adopted)), zap.Int("holes", len(r.Holes)), zap.Int("unexplained", len(r.Unexplained)))
 	for _, hole := range r.Holes {
-		p.ReportDamage(hole.ID, fmt.Errorf("no object has the offsets %d to %d", hole.Base, hole.End-1))
+		p.reportHole(&hole)
 	}
 }
 

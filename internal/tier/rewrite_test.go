@@ -1,8 +1,10 @@
 package tier
 
 import (
+	"context"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -145,3 +147,31 @@ func TestGivingUpKeepsTheIntactBlocks(t *testing.T) {
 		require.Equal(t, []int64{0, 1, 4, 5}, offsets)
 	})
 }
+
+func TestHoleIsReportedAfterARestartAndStopsADownload(t *testing.T) {
+	run(t, "local.retention.bytes=1", func(old *rig) {
+		old.elect(Leadership{})
+		old.write(4)
+		settle()
+		old.Follow()
+		old.remove(old.stored().Objects[1].Key(testID))
+		old.remove(manifest.Key(testID))
+		rebuilder := old.twin("")
+		defer rebuilder.stop()
+		rebuilder.elect(Leadership{Epoch: 1})
+		require.NoError(t, rebuilder.RewriteManifest(old.Context()))
+		rebuilder.Follow()
+		r := rebuilder.twin("")
+		defer r.stop()
+		r.elect(Leadership{Epoch: 2})
+		settle()
+		assert.Contains(t, r.problem(), "--give-up-missing")
+		require.ErrorIs(t, r.Download(r.Context(), unhindered{}), objectstore.ErrNotFound)
+	})
+}
+
+type unhindered struct{}
+
+func (unhindered) Pace(context.Context, int) error { return nil }
+func (unhindered) Room(int) error                  { return nil }
+func (unhindered) BeforeCommit(int64) error        { return nil }

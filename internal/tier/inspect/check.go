@@ -111,7 +111,7 @@ func (in *inspector) compare(ctx context.Context, t *target) (c tierapi.Checked,
 		c.Objects, c.Bytes = c.Objects+1, c.Bytes+o.Size()
 		size, exists := listed.sizes[o.ID]
 		switch _, live := after.Find(o.ID); {
-		case live && o.Flags&manifest.Placeholder != 0:
+		case live && o.IsPlaceholder():
 			c.Add(t.damage(tierapi.Missing, o, "no object had these offsets when the manifest was rebuilt; if one is put back, use --rewrite-manifests"))
 		case live && !exists:
 			c.Add(t.damage(tierapi.Missing, o, "the store does not list it"))

@@ -94,6 +94,12 @@ const (
 	GivenUp
 )
 
+// IsPlaceholder reports whether the entry has that flag. Its sizes and counts are then unknown, although they are zero.
+func (o *Object) IsPlaceholder() bool { return o.Flags&Placeholder != 0 }
+
+// Empty reports whether the range is known to have no batch, so that a reader may skip it.
+func (o *Object) Empty() bool { return o.DataBytes == 0 && !o.IsPlaceholder() }
+
 // Size returns the number of bytes of the whole object.
 func (o *Object) Size() int64 { return o.SnapshotAt() + int64(o.SnapshotBytes) }
 

@@ -33,7 +33,7 @@ func LineageOf(m *manifest.Manifest, base int64) *Lineage {
 // Extents returns the live objects that begin below an offset, without placeholders.
 func Extents(m *manifest.Manifest, below int64) (extents []Extent) {
 	for i := 0; i < len(m.Objects) && m.Objects[i].Base < below; i++ {
-		if o := &m.Objects[i]; o.Flags&manifest.Placeholder == 0 {
+		if o := &m.Objects[i]; !o.IsPlaceholder() {
 			extents = append(extents, Extent{o.ID, o.End})
 		}
 	}

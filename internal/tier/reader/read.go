@@ -50,7 +50,7 @@ func (r *Reader) Read(src Source, req Request) (Result, error) {
 		if base := rest[0].Base; base > req.Offset && base >= min(req.LocalFrom, req.Below) {
 			return Result{Next: base}, nil
 		}
-		if rest[0].DataBytes == 0 {
+		if rest[0].Empty() {
 			continue
 		}
 		c := &cursor{r: r, src: src, m: m, objects: rest, localFrom: req.LocalFrom}

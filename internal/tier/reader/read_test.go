@@ -392,3 +392,23 @@ func TestTheManifestAnswersMostSearches(t *testing.T) {
 		}
 	})
 }
+
+func TestAPlaceholderIsNoGap(t *testing.T) {
+	run(t, roomy, func(g *rig) {
+		s := g.newSource(0)
+		s.uploadEven(10, 100, 0)
+		s.uploadEven(10, 100, 0)
+		s.change(func(m *manifest.Manifest) {
+			m.Objects[0] = manifest.Object{ID: manifest.ID{Claim: 1001}, End: 10, FooterBytes: 1, Flags: manifest.Placeholder, MaxTime: -1, Written: 19}
+		})
+		if got, _, err := s.fetch(s.request(0, mib)); !errors.Is(err, ErrUnavailable) {
+			t.Errorf("a read: %v, %v", got, err)
+		}
+		if found, _, err := g.FindTime(s, &TimeSearch{Time: 5, Below: 20}); err == nil {
+			t.Errorf("a search by time: %v", found)
+		}
+		if got := s.consume(10, mib); len(got) != 10 {
+			t.Errorf("after the hole: %v", got)
+		}
+	})
+}

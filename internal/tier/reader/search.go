@@ -31,7 +31,7 @@ func (r *Reader) FindTime(src Source, s *TimeSearch) (found partition.TimedOffse
 		return found, false, err
 	}
 	for rest := m.From(s.From); len(rest) > 0 && rest[0].Base < s.Below; rest = rest[1:] {
-		if rest[0].MaxTime >= s.Time {
+		if o := &rest[0]; o.MaxTime >= s.Time || o.IsPlaceholder() && o.Newest() >= s.Time {
 			c := &cursor{r: r, src: src, m: m, objects: rest}
 			if found, ok, err = c.findTime(s); ok || err != nil {
 				return found, ok && found.Offset < s.Below, err

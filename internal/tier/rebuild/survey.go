@@ -235,7 +235,7 @@ func (r *Remains) attempt(ctx context.Context, in Input, fits func(*Found) bool)
 // identifyAll reads the footers of the objects that base does not name. Of the lists of clean objects it keeps only the newest.
 func (r *Remains) identifyAll(ctx context.Context, base *manifest.Manifest) (found []Found, err error) {
 	named := base.Names()
-	if slices.ContainsFunc(base.Objects, func(o manifest.Object) bool { return o.Flags&manifest.Placeholder != 0 }) {
+	if slices.ContainsFunc(base.Objects, func(o manifest.Object) bool { return o.IsPlaceholder() }) {
 		for _, o := range base.Objects { // Only their lineages can tell whether an object that fits the hole had been replaced.
 			delete(named, o.ID)
 		}

@@ -174,7 +174,7 @@ func (s *sift) mapKeys(ctx context.Context) error {
 // would never reach the end.
 func (s *sift) lastBatchEnd(ctx context.Context) (int64, error) {
 	for i, o := range slices.Backward(s.start.Objects) {
-		if o.DataBytes == 0 {
+		if o.Empty() {
 			continue
 		}
 		store, err := s.tier.Store()

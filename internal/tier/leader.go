@@ -160,6 +160,9 @@ func (p *Partition) checkedManifest(t *term) (*loaded, error) {
 	if err == nil {
 		err = p.mayWrite(t, l)
 	}
+	if err == nil {
+		err = p.checkListing(t, l.Manifest)
+	}
 	if !storeIsAway(err) || time.Since(t.began) >= maxHoldInOutage {
 		t.held.Store(false)
 	}

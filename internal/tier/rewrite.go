@@ -74,13 +74,45 @@ func (p *Partition) RewriteManifest(ctx context.Context) error {
 	return p.rebuildIf(ctx, t, func(*rebuild.Remains) (bool, error) { return true, nil })
 }
 
-// compareWithObjects keeps a leader with an empty log, which cannot know better, from continuing a manifest that is lost or outdated.
-// It adopts the objects that begin at the end, because a crash during an upload leaves the same.
+// compareWithObjects keeps a recovering leader, whose mark may be lost or old, from continuing a manifest that is lost or outdated.
+// With an empty log it adopts the objects that begin at the end, because a crash during an upload leaves the same.
 func (p *Partition) compareWithObjects(t *term) error {
 	if p.replica.Log().LogEndOffset() > 0 {
-		return nil
+		l, err := p.reload(t.ctx)
+		if err != nil || l.borrowed {
+			return err
+		}
+		return p.checkListing(t, l.Manifest)
 	}
 	return p.rebuildIf(t.ctx, t, func(r *rebuild.Remains) (bool, error) { return r.Continued(), r.Check(t.ctx) })
+}
+
+var errObjectsAhead = errors.New("the store has records that neither the manifest nor the log has")
+
+// checkListing looks once after a start for objects that show the manifest as outdated. The mark cannot, if the disk was put back
+// too. The leader would then use their offsets, leader epochs and names again, and its sweep would delete them as its own.
+func (p *Partition) checkListing(t *term, m *manifest.Manifest) error {
+	if p.listed.Load() || p.isNew(t.epoch) {
+		p.listed.Store(true)
+		return nil
+	}
+	remains, err := rebuild.List(t.ctx, p.m.o.Store, p.id)
+	if err != nil {
+		return err
+	}
+	if !t.recovering.Load() { // After a clean election, the log has all that an earlier leader can have uploaded.
+		end, err := remains.Listing.Reach(t.ctx, p.m.o.Store, m)
+		if err != nil {
+			return err
+		}
+		ahead := end > max(m.End, t.ownFrom.Load())
+		if t.behind.Store(ahead); ahead {
+			return fmt.Errorf("%w, up to offset %d", errObjectsAhead, end-1)
+		}
+	}
+	err = remains.Listing.CheckCurrent(t.ctx, p.m.o.Store, m)
+	p.listed.Store(err == nil)
+	return err
 }
 
 // mayBeginTier keeps a copy from writing a first manifest over the objects of its original, which its log may know nothing of.

@@ -71,9 +71,11 @@ func (p *Partition) HoldsWrites() bool {
 
 // mayComeFromBackup is false once the log has been compared with the tier, or has grown under a leader that has done that.
 func (p *Partition) mayComeFromBackup(l Leadership) bool {
-	isNew := l.Epoch == 0 && p.endAtOpen == 0
-	return p.m.o.Store != nil && !isNew && !l.Recovering && !p.compared.Load() && p.replica.Log().LogEndOffset() <= p.endAtOpen
+	compared := p.compared.Load() && p.listed.Load()
+	return p.m.o.Store != nil && !p.isNew(l.Epoch) && !l.Recovering && !compared && p.replica.Log().LogEndOffset() <= p.endAtOpen
 }
+
+func (p *Partition) isNew(leaderEpoch int32) bool { return leaderEpoch == 0 && p.endAtOpen == 0 }
 
 // borrows reports whether the tier is another cluster's, so that it may have other records than the disk from the local start on.
 func (p *Partition) borrows() bool {

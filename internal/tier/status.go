@@ -111,7 +111,7 @@ const giveUpTier = "take the topic out of the tier with kbroker tier leave TOPIC
 	"for good, add --discard: it keeps what the disks have, and first lists the offsets that would go"
 
 const repairManifest = "Unless another cluster has restored the topic, run kbroker tier check TOPIC --rewrite-manifests, which " +
-	"rebuilds the manifest from the objects. In a copy whose original is gone, kbroker tier take-over does that"
+	"rebuilds the manifest from the objects. In a cluster that comes from a backup and replaces its original, run kbroker tier take-over"
 
 var (
 	troubleRecovery = &trouble{
@@ -134,6 +134,10 @@ var (
 	troubleBehind = &trouble{
 		effect: "takes no writes until its log continues at the end of the tier",
 		remedy: "That needs the store and the controller, and no other action",
+	}
+	troubleObjectsAhead = &trouble{
+		effect: troubleBehind.effect,
+		remedy: "If its disks come from a backup, run kbroker tier take-over, which rebuilds the manifest from the objects",
 	}
 	troubleOvertaken = &trouble{
 		effect: "may lack keys that the original has written again",
@@ -158,7 +162,7 @@ var (
 	}
 	troubles = []*trouble{
 		troubleRecovery, troubleRecoveryManifest, troubleTaken, troubleManifest, troubleMismatch, troubleDamage, troubleFailing,
-		troubleClaimed, troubleConflict, troubleOvertaken, troubleDeleted, troubleBehind,
+		troubleClaimed, troubleConflict, troubleOvertaken, troubleDeleted, troubleBehind, troubleObjectsAhead,
 	}
 )
 
@@ -220,6 +224,8 @@ func (p *Partition) troubles(now time.Time, report func(*trouble, error)) {
 		report(troubleConflict, f.err)
 	case errors.Is(f.err, ErrDeleted):
 		report(troubleDeleted, f.err)
+	case errors.Is(f.err, errObjectsAhead):
+		report(troubleObjectsAhead, f.err)
 	case t != nil && t.behind.Load():
 		report(troubleBehind, f.err)
 	case badManifest && recovering:

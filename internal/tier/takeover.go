@@ -75,7 +75,7 @@ func (p *Partition) TakeOver(ctx context.Context, keep tierapi.Keep, dryRun bool
 	return found, err
 }
 
-// load reads the manifest, and reports whether the tier has to be taken over. In that case it rebuilds one that lacks objects,
+// load reads the manifest, and reports whether the tier has to be taken over. It rebuilds one that lacks objects,
 // because after the next claim they would look like the uploads of a deposed leader.
 func (x *takeover) load(ctx context.Context) (foreign bool, err error) {
 	seen, cluster := x.beforeRequest().mark, x.m.cluster()
@@ -88,18 +88,29 @@ func (x *takeover) load(ctx context.Context) (foreign bool, err error) {
 	// A copy also writes a manifest that does not exist, because the original may be about to.
 	foreign = m.Exists() && m.Owner != cluster.Owner || x.t.claimedByCopy(m) || !m.Exists() && cluster.Access != metadata.TierOwned
 	err = cmp.Or(x.outdated(m, seen), remains.Check(ctx))
-	lacking := errors.Is(err, ErrRolledBack) || errors.Is(err, manifest.ErrInvalid) || err == nil && remains.Continued()
-	if nothingLeft := !m.Exists() && remains.Damage == nil; !foreign || !lacking || nothingLeft {
+	lacking := errors.Is(err, ErrRolledBack) || errors.Is(err, manifest.ErrInvalid) ||
+		err == nil && remains.Continued() && (foreign || x.t.behind.Load())
+	if nothingLeft := !m.Exists() && remains.Damage == nil; !lacking || nothingLeft {
 		return foreign, err
 	}
+	return true, x.repairManifest(ctx, remains, foreign)
+}
+
+func (x *takeover) repairManifest(ctx context.Context, remains *rebuild.Remains, foreign bool) error {
+	seen, cluster := x.beforeRequest().mark, x.m.cluster()
 	start, _ := x.replica.ConfirmedLogStart()
 	r, err := x.rebuildFrom(ctx, remains, min(start, seen.End), nil) // above that, the log may have had other records
 	if err != nil {
-		return true, err
+		return err
 	}
-	r.Owner = cmp.Or(m.Owner, r.Owner, cluster.Origin)
+	if !foreign && (x.fenced.Load() || x.t.claimedByCopy(r.Manifest)) { // nobody could look for its signs of life
+		return fmt.Errorf("%w, and the manifest that names it is lost; run kbroker tier check %s --rewrite-manifests there", ErrTaken, x.name.Topic)
+	}
+	if r.Owner = cluster.Owner; foreign {
+		r.Owner = cmp.Or(remains.Stored.Owner, cluster.Origin)
+	}
 	x.stored.Manifest, x.repair = r.Manifest, &r
-	return true, nil
+	return nil
 }
 
 func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) {

@@ -69,3 +69,34 @@ func TestCopyBeginsNoTierOverTheObjectsOfItsOriginal(t *testing.T) {
 		require.ErrorContains(r.T, err, "--keep tier sets the log aside")
 	})
 }
+
+func TestLogFromABackupDoesNotContinueAnOutdatedManifest(t *testing.T) {
+	for _, c := range []struct {
+		kept       int // how many of the two later uploads the backup and the manifest have
+		recovering bool
+	}{{0, false}, {0, true}, {1, false}} {
+		run(t, "", func(original *rig) {
+			original.elect(Leadership{})
+			original.write(1)
+			original.elect(Leadership{Epoch: 1})
+			original.write(c.kept)
+			r, early := original.twin(""), original.stored()
+			defer r.stop()
+			original.write(2 - c.kept)
+			original.Follow()
+			r.overwrite(early.Encode())
+			r.m.o.Cluster = func() metadata.TierStore { return metadata.TierStore{Owner: testOwner} }
+			r.elect(Leadership{Epoch: 1, Recovering: c.recovering})
+			settle()
+			require.True(r.T, r.HoldsWrites() || r.term.Load().recovering.Load(), c)
+			require.Contains(r.T, r.problem(), "kbroker tier take-over")
+			_, err := r.TakeOver(r.Context(), "", false)
+			require.NoError(r.T, err)
+			r.elect(Leadership{Epoch: 3, Recovering: true})
+			r.write(1)
+			settle()
+			require.Empty(r.T, r.problem())
+			r.requireWhole(8)
+		})
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/tier/holder"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
 func TestCopyInADrillChangesNothingInTheStore(t *testing.T) {
@@ -210,4 +211,32 @@ func TestLostMarkOfTheStoreIsWrittenAgain(t *testing.T) {
 		s.write(1)
 		s.settle()
 	})
+}
+
+func TestCopyOfDisksAndManifestsContinuesAboveTheObjects(t *testing.T) {
+	for _, inPlace := range []bool{true, false} {
+		runStory(t, func(t *testing.T, original *story) {
+			keys := []string{manifest.Key(original.storedManifest("events").Partition), manifest.Key(original.storedManifest("state").Partition)}
+			restored := original.backUp()
+			defer restored.close()
+			early := original.bucket.Clone()
+			original.write(1)
+			original.settle()
+			original.close()
+			for _, key := range keys {
+				putInto(t, original.bucket, key, early.Content(key))
+			}
+			if inPlace {
+				restored.startAll()
+				restored.awaitInSync()
+			} else {
+				restored.recoverNodes(1, 2, 3)
+			}
+			restored.awaitHealthSays("kbroker tier take-over")
+			restored.expectCommand(0, "tier take-over", "events-0 is rebuilt", "state-0 is rebuilt")
+			restored.rounds = original.rounds
+			restored.write(2)
+			restored.settle()
+		})
+	}
 }

@@ -90,17 +90,36 @@ func Survey(ctx context.Context, s objectstore.Store, p model.PartitionID) (*Rem
 
 // CheckCurrent returns a manifest.ErrInvalid if an object shows a later manifest than m, which was read after the listing.
 func (l Listing) CheckCurrent(ctx context.Context, s objectstore.Store, m *manifest.Manifest) error {
+	return l.visitLater(ctx, s, m, func(f *Found) error {
+		if f.follows(m) {
+			return fmt.Errorf("%w: %s is older than the object %s", manifest.ErrInvalid, manifest.Key(m.Partition), f.ID)
+		}
+		return nil
+	})
+}
+
+// Reach returns the highest end of the objects that may have been written after m, or 0.
+func (l Listing) Reach(ctx context.Context, s objectstore.Store, m *manifest.Manifest) (end int64, err error) {
+	err = l.visitLater(ctx, s, m, func(f *Found) error {
+		end = max(end, f.End)
+		return nil
+	})
+	return end, err
+}
+
+// visitLater visits the objects with an intact footer that m does not name, and that have its claim or a later one.
+func (l Listing) visitLater(ctx context.Context, s objectstore.Store, m *manifest.Manifest, visit func(*Found) error) error {
 	named := m.Names()
 	for _, id := range slices.SortedFunc(maps.Keys(l), manifest.ID.Compare) {
 		if id.Page || id.Claim < m.Claim.Number || named[id] {
 			continue
 		}
-		switch f, err := Identify(ctx, s, m.Partition, id, l[id]); {
-		case bucket.Damaged(err):
-		case err != nil:
+		f, err := Identify(ctx, s, m.Partition, id, l[id])
+		if err == nil {
+			err = visit(&f)
+		}
+		if err != nil && !bucket.Damaged(err) {
 			return err
-		case f.follows(m):
-			return fmt.Errorf("%w: %s is older than the object %s", manifest.ErrInvalid, manifest.Key(m.Partition), id)
 		}
 	}
 	return nil

@@ -121,7 +121,10 @@ func (l lookupLog) objectAt(offset int64) (lookup.Extent, error) {
 	o := objects[0]
 	x := lookup.Extent{ID: o.ID, From: o.Base, To: o.End, Bytes: o.DataBytes, Records: o.Records, Remote: true}
 	// The first batch of the first object may begin below it.
-	x.Plain = o.Flags&(manifest.HasMarkers|manifest.HasTransactions|manifest.Placeholder) == 0 && o.Records <= o.End-o.Base
+	x.Plain = o.Flags&(manifest.HasMarkers|manifest.HasTransactions) == 0 && o.Records <= o.End-o.Base
+	if o.IsPlaceholder() {
+		x.Plain, x.Records = false, o.End-o.Base
+	}
 	if m.MayHaveSummary(&o) {
 		x.WithSummary = func(ctx context.Context, use func(*keysummary.Summary) error) error {
 			s, err := bucket.OpenSummary(ctx, l.r.b.o.TierStore, m.Partition, &o)

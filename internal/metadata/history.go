@@ -63,3 +63,10 @@ func (img *Image) HistoryID() HistoryID {
 
 // Contradicts reports whether both ids are known and name different logs.
 func (h HistoryID) Contradicts(other HistoryID) bool { return h != 0 && other != 0 && h != other }
+
+// foundingEntries is more than an empty voter commits by itself, which is one entry for each voter. It would ignore a snapshot
+// that ends within those, and never match the founder's log.
+const foundingEntries = 100
+
+// RecoveredOffset returns the offset at which the log of a recovered cluster begins.
+func RecoveredOffset(sourceOffset int64) int64 { return max(foundingEntries, sourceOffset) + 1 }

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // A voter with a new log cannot tell a new cluster from a lost disk. It may have voted and acknowledged entries before, and raft
@@ -153,7 +154,7 @@ func (q *Quorum) answerRollCall(to, number uint64) {
 // beginsRecoveredCluster reports whether this log is still what Seed has written for a recovery, and no term has followed.
 func (q *Quorum) beginsRecoveredCluster() bool {
 	h, end := q.Image().History(), q.loop.storage.end()
-	isSeed := len(h.Ancestors) > 0 && end.index == uint64(max(0, h.SourceOffset)+1)
+	isSeed := len(h.Ancestors) > 0 && end.index == uint64(metadata.RecoveredOffset(h.SourceOffset))
 	return isSeed && q.loop.node.BasicStatus().GetTerm() == end.term
 }
 

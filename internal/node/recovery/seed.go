@@ -23,10 +23,6 @@ const (
 	maxPartitions = 1 << 20
 )
 
-// foundingEntries is more than an empty voter commits by itself, which is one entry for each voter. It would ignore a snapshot
-// that ends within those, and never match the founder's log.
-const foundingEntries = 100
-
 // SeedOptions are the inputs of Seed.
 type SeedOptions struct {
 	// Old is the newest image that has survived. It may be empty. OldClusterID is its cluster in either case.
@@ -82,7 +78,7 @@ func Seed(o SeedOptions) (*metadata.Image, Outcome, error) {
 	if err != nil {
 		return nil, Outcome{}, fmt.Errorf("make the metadata of the recovered cluster: %w", err)
 	}
-	b.SetPosition(max(foundingEntries, s.Old.Offset())+1, max(1, s.Old.Epoch())+1)
+	b.SetPosition(metadata.RecoveredOffset(s.Old.Offset()), max(1, s.Old.Epoch())+1)
 	img, _ := b.Build()
 	slices.SortFunc(s.Lost, model.TopicPartition.Compare)
 	return img, s.Outcome, nil

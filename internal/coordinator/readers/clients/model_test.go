@@ -345,3 +345,21 @@ func TestQuickReadsCostNoRecordAndBoundedMemory(t *testing.T) {
 	b.Forget(&b.Partition)
 	require.Zero(t, b.remembered.Load())
 }
+
+func TestElectionDoesNotExcuseAKnownReadThatIsTooSlow(t *testing.T) {
+	w := newWorld(t, 1, false, "slow")
+	for round := range 2 {
+		for range 10 {
+			w.write(0)
+		}
+		w.clean(0)
+		if w.clean(1); round == 0 {
+			w.fetch(w.consumers[0])
+		}
+	}
+	w.pass(retentionMs)
+	w.release(0)
+	w.elect(1)
+	w.pass(stepMs)
+	require.Equal(t, reading.Skipped, w.note(w.consumers[0]).Miss.Grade)
+}

@@ -228,8 +228,8 @@ func (v *visit) report(grade reading.Grade) {
 // mayHaveBegunElsewhere reports whether the client could be in a read that a failed broker has not written down, or that it began
 // under another address.
 func (v *visit) mayHaveBegunElsewhere() bool {
-	released := v.released
-	return v.NowMs < v.partition.strangersUntilMs.Load() || v.anyNamesake(func(n reading.Note, finished bool) bool {
+	released, inKnownRead := v.released, v.Offset < v.note.Read.Floor
+	return v.NowMs < v.partition.strangersUntilMs.Load() && !inKnownRead || v.anyNamesake(func(n reading.Note, finished bool) bool {
 		return !finished && n.Read.Floor >= released && n.Read.Stage != reading.Refused && n.Miss.Grade < reading.Skipped
 	})
 }

@@ -16,8 +16,6 @@ import (
 	"github.com/kbroker/kbroker/test/requestgen/overlong"
 )
 
-
-
 // fillRandomly sets every part of v, tags and null values included.
 func fillRandomly(r *rand.Rand, v reflect.Value) {
 	switch t := v.Type(); {

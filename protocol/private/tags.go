@@ -17,7 +17,7 @@ func tagReader(tags *kmsg.Tags, tag uint32) *kbin.Reader {
 }
 
 // peekTag is tagReader for the tags that come next in a private message. It does not consume them.
-func (r *reader) peekTag(tag uint32) *kbin.Reader {
+func (r *reader) peekTag(tag uint32) *kbin.Reader { //nolint:unparam // each message numbers its own tags
 	tags := r.Reader
 	for range min(tags.Uvarint(), maxTags) {
 		if t, value := tags.Uvarint(), tags.Span(int(tags.Uvarint())); t == tag {

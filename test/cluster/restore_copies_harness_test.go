@@ -42,7 +42,7 @@ func runStoryOn(t *testing.T, roles []string, test func(*testing.T, *story)) {
 		s.createTiered("events", int16(len(roles)), uploadSoon, "local.retention.ms=1000")
 		s.createTiered("state", int16(len(roles)), uploadSoon, "local.retention.ms=1000", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01")
 		s.createTopic("plain", 1, 3)
-		s.schema = int(s.nodes[1].registry().register("s", 1))
+		s.schema = s.nodes[1].registry().register("s", 1)
 		s.setTopicConfigs(model.SchemasTopic, uploadSoon)
 		s.write(0)
 		s.commitOffset("g", "events", 1)

@@ -12,7 +12,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-
 // File is the open summary of a segment.
 type File struct {
 	*Summary

@@ -10,7 +10,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-
 // Fingerprint is a hash of a key that is the same in all processes. Keys can be chosen to collide, so it never proves that
 // two of them are equal.
 type Fingerprint uint64

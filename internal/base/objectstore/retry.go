@@ -222,7 +222,7 @@ func (d *resuming) resume(cause error) error {
 
 func (d *resuming) Close() error {
 	if d.failed != nil {
-		return nil
+		return nil //nolint:nilerr // the source is closed, and Read has reported why
 	}
 	d.failed = io.ErrClosedPipe
 	return d.source.Close()

@@ -21,7 +21,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/memnet"
 )
 
-
 const address = "server:1"
 
 // node is a fake peer whose responses the test chooses.

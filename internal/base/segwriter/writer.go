@@ -9,7 +9,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-
 // Log is the log that the segments are for.
 type Log interface {
 	Config() *config.Topic

@@ -65,6 +65,10 @@ func (p *Partition) downloadStep(ctx context.Context, owner Downloader, logStart
 			return err
 		}
 	}
+	if err := p.overtaken(); err != nil {
+		return fmt.Errorf("the download may lack keys, because %w. If the original is gone for good, run kbroker tier take-over; "+
+			"otherwise use --cancel, and make a new copy", err)
+	}
 	objects := objectsBetween(l.Manifest, logStart, to)
 	if len(objects) == 0 || l.End < to || l.LogStart >= to || !sameHistory(log, l.Manifest, to) {
 		return fmt.Errorf("%w: the disk begins at offset %d, and the tier has the offsets from %d up to %d", ErrDiverged, to, l.LogStart, l.End)

@@ -47,7 +47,10 @@ func tierLeave(o command.Options) *cobra.Command {
 		}
 		defer cl.Close()
 		l.client, l.topic = l.AdminClient(cl), args[0]
-		switch err = l.describe(ctx); {
+		if err = l.describe(ctx); err == nil && l.state.Tiered && !*cancel {
+			l.Warnf("take a new backup of the disks afterwards: earlier ones need the tier, and remote.log.delete.delay.ms does not keep it")
+		}
+		switch {
 		case err != nil || !l.state.Tiered:
 		case *cancel:
 			err = l.change(ctx, "", func() bool { return !l.state.Leaving })

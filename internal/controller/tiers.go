@@ -195,7 +195,7 @@ func (v *view) advanceTierDeletions(report *private.TierReport) (records []metad
 			next.Phase, next.Due = metadata.TierDeleting, now
 		case d.Phase == metadata.TierDeleting && fenced[d.ID]:
 			next.Phase, next.Due = metadata.TierFenced, now+metadata.TierFenceTime.Milliseconds()
-		case d.Phase == metadata.TierFenced && erased[d.ID]:
+		case d.Phase != metadata.TierKept && erased[d.ID]: // a deletion that the store shows as canceled leaves no fences
 			records = append(records, &metadata.TierDeletedRecord{ID: d.ID})
 		}
 		if next != *d {

@@ -5,7 +5,7 @@
 // not finish. The broker replaces each partition's manifest by a fence, deletes all other objects, and says so in its
 // heartbeats. The fences go a week later.
 //
-// eraser.go decides what is due, and partition.go does the work for one partition.
+// eraser.go decides what is due, cancel.go whether it still holds, and partition.go does the work for one partition.
 //
 // Invariants:
 //
@@ -13,6 +13,7 @@
 //	erase.E2  A partition's objects are deleted only after its fence was written or read, so no leader can add one to a manifest.
 //	erase.E3  A partition whose manifest has another owner, or cannot be read, is left alone.
 //	erase.E4  Every step may be repeated, also by several brokers at once.
+//	erase.E5  A deletion that a restore has canceled in the store deletes nothing, and is reported as finished.
 //
 // Eraser.mu is a leaf, and is not held during a request.
 package erase

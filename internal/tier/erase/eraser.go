@@ -78,6 +78,8 @@ type progress struct {
 	// finished tells which partitions are done. Only the loop uses it.
 	finished []bool
 	done     bool
+	// canceled is set with done if the tier stays.
+	canceled bool
 	// err is the last failure, which is repeated at retry.
 	err          error
 	failingSince time.Time
@@ -174,6 +176,12 @@ func (e *Eraser) round(ctx context.Context) time.Duration {
 // work takes a step for the partitions that are left, and notes the result in p.
 func (e *Eraser) work(ctx context.Context, d *metadata.TierDeletion, s step, p *progress) {
 	err := e.visitPartitions(ctx, d, s, p)
+	if errors.Is(err, errCanceled) {
+		p.done, p.canceled, p.err = true, true, nil
+		e.o.Logger.Warn("the tier of a deleted topic stays, because the store shows that the deletion was undone; "+
+			"bring the topic back with kbroker tier restore, or delete the objects by hand", zap.String("topic", d.Topic), zap.Stringer("tier", d.ID))
+		return
+	}
 	if err == nil {
 		p.done, p.err = true, nil
 		if s == fenceAndSweep {
@@ -192,6 +200,9 @@ func (e *Eraser) work(ctx context.Context, d *metadata.TierDeletion, s step, p *
 // visitPartitions goes on behind a partition whose manifest is damaged, and stops at any other error.
 func (e *Eraser) visitPartitions(ctx context.Context, d *metadata.TierDeletion, s step, p *progress) error {
 	store, owner, err := e.o.Open()
+	if err == nil && s == fenceAndSweep {
+		err = confirm(ctx, store, owner, d)
+	}
 	if err != nil {
 		return err
 	}
@@ -253,15 +264,15 @@ func (e *Eraser) forget(img *metadata.Image) {
 	})
 }
 
-// Done returns the tiers of which only the fences are left, and those of which nothing is, until the metadata say so too.
+// Done returns the tiers of which only the fences are left, and those with nothing to delete, until the metadata say so too.
 func (e *Eraser) Done() (fenced, erased []model.UUID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for t, p := range e.mu.tasks {
 		switch {
-		case p.done && t.step == fenceAndSweep:
+		case p.done && t.step == fenceAndSweep && !p.canceled:
 			fenced = append(fenced, t.tier)
-		case p.done && t.step == removeFences:
+		case p.done && t.step == removeFences, p.canceled:
 			erased = append(erased, t.tier)
 		}
 	}

@@ -247,3 +247,15 @@ func TestDamagedManifestIsReportedAndNotGuessedAt(t *testing.T) {
 		require.Empty(r, e.Problems())
 	})
 }
+
+func TestCanceledDeletionDeletesNothing(t *testing.T) {
+	inRig(t, func(r *rig) {
+		e, _ := r.start(1)
+		before := r.keys()
+		r.enter(metadata.TierKept, time.Minute)
+		require.NoError(r, Cancel(r.Context(), r.store, owner, r.image.Load().TierDeletion(tierID)))
+		r.enter(metadata.TierDeleting, 0)
+		require.Equal(r, before, r.keys())
+		require.Equal(r, "0 fenced, 1 erased", reported(e))
+	})
+}

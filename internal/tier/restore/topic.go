@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
+	"github.com/kbroker/kbroker/internal/tier/erase"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -40,6 +41,8 @@ func (j *job) restoreTopic(ctx context.Context, src *source, t *topic, defaults 
 		j.warn("topic %s is left out: %v", t.Name, err)
 		return nil
 	case err != nil:
+	case t.existing != nil && result.Tiered && t.existing.TierID != t.TierID:
+		err = detachedTierError(t.existing)
 	case t.existing != nil:
 		result.Name, t.newID = t.existing.Name, t.existing.ID
 		err = j.resumeTopic(ctx, t, partitions)
@@ -118,6 +121,18 @@ func (j *job) createTopic(ctx context.Context, src *source, t *topic, partitions
 	for i, p := range partitions {
 		req.Topic.LeaderEpochs[i] = p.Claim.LeaderEpoch + 1
 	}
+	return j.commitTopic(ctx, req)
+}
+
+// commitTopic creates the topic. If that cancels a deletion, the store learns it first (erase.E5).
+func (j *job) commitTopic(ctx context.Context, req *private.RestoreMetadataRequest) error {
+	img := j.o.Image()
+	d := img.TierDeletion(req.Topic.TierID)
+	if d != nil && d.Phase == metadata.TierKept && img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierAccess {
+		if err := erase.Cancel(ctx, j.store, j.owner, d); err != nil {
+			return err
+		}
+	}
 	req.ValidateOnly = false
 	_, err := j.askController(ctx, req)
 	return withRemedy(err)
@@ -131,6 +146,17 @@ func withRemedy(err error) error {
 		return refuse("%s Start more brokers, or use --replication-factor.", *protocol.MessageOf(err))
 	}
 	return err
+}
+
+// detachedTierError explains a tier that has the id of a topic which does not use it. No other topic may get that tier, because a backup
+// would file the offsets of both under that id.
+func detachedTierError(t *metadata.Topic) error {
+	if t.EverTiered {
+		return errors.New("it has left that tier; to get the tier's records, restore it into another cluster")
+	}
+	return fmt.Errorf("this cluster has it as it was before it was tiered; to continue its tier, run kbroker config alter topic %s "+
+		"--set %s=true, and then kbroker tier take-over %[1]s. Check its retention first, which then applies to the tier",
+		t.Name, config.TopicTierKey)
 }
 
 // resumeTopic deals with a topic that this cluster has. Either an earlier restore has created it, or kbroker recover has
@@ -148,7 +174,7 @@ func (j *job) resumeTopic(ctx context.Context, t *topic, partitions []*partition
 			p.Manifest = j.fenced(p.Manifest, t.Name)
 			continue
 		}
-		if state := t.existing.Partition(int32(i)); state == nil || state.LeaderEpoch < p.Claim.LeaderEpoch || t.existing.TierID != t.TierID {
+		if state := t.existing.Partition(int32(i)); state == nil || state.LeaderEpoch < p.Claim.LeaderEpoch {
 			return fmt.Errorf("this cluster has an older state of it than the cluster %s; take it back with kbroker tier take-over", p.Owner)
 		}
 		foreign = append(foreign, p)

@@ -153,6 +153,9 @@ func (p *Partition) checkedManifest(t *term) (*loaded, error) {
 		p.refresh.Store(true)
 	}
 	err := p.reloadIfAsked(t.ctx)
+	if (unreadable(err) || errors.Is(err, ErrRolledBack)) && !p.m.cluster().ReadOnly() {
+		err = p.holdWithoutManifest(t, err)
+	}
 	l := p.loaded.Load()
 	if err == nil && l != nil {
 		err = p.checkStanding(t, l)

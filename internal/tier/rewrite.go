@@ -115,6 +115,25 @@ func (p *Partition) checkListing(t *term, m *manifest.Manifest) error {
 	return err
 }
 
+// holdWithoutManifest takes the place of checkListing if the manifest cannot be used. A leader whose log has all takes writes.
+func (p *Partition) holdWithoutManifest(t *term, cause error) error {
+	if t.held.Load() {
+		remains, err := rebuild.List(t.ctx, p.m.o.Store, p.id)
+		if err != nil {
+			return errors.Join(cause, err)
+		}
+		end, err := remains.Listing.LastEnd(t.ctx, p.m.o.Store, p.id)
+		if err != nil {
+			return errors.Join(cause, err)
+		}
+		t.behind.Store(end > t.ownFrom.Load())
+	}
+	if t.behind.Load() {
+		return fmt.Errorf("%w: %w", errObjectsAhead, cause)
+	}
+	return cause
+}
+
 // mayBeginTier keeps a copy from writing a first manifest over the objects of its original, which its log may know nothing of.
 func (p *Partition) mayBeginTier(ctx context.Context) error {
 	if p.m.cluster().Access == metadata.TierOwned {

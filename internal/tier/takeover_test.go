@@ -74,7 +74,8 @@ func TestLogFromABackupDoesNotContinueAnOutdatedManifest(t *testing.T) {
 	for _, c := range []struct {
 		kept       int // how many of the two later uploads the backup and the manifest have
 		recovering bool
-	}{{0, false}, {0, true}, {1, false}} {
+		lost       bool
+	}{{}, {recovering: true}, {kept: 1}, {lost: true}} {
 		run(t, "", func(original *rig) {
 			original.elect(Leadership{})
 			original.write(1)
@@ -84,7 +85,9 @@ func TestLogFromABackupDoesNotContinueAnOutdatedManifest(t *testing.T) {
 			defer r.stop()
 			original.write(2 - c.kept)
 			original.Follow()
-			r.overwrite(early.Encode())
+			if r.overwrite(early.Encode()); c.lost {
+				r.remove(manifest.Key(testID))
+			}
 			r.m.o.Cluster = func() metadata.TierStore { return metadata.TierStore{Owner: testOwner} }
 			r.elect(Leadership{Epoch: 1, Recovering: c.recovering})
 			settle()

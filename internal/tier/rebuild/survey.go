@@ -107,6 +107,24 @@ func (l Listing) Reach(ctx context.Context, s objectstore.Store, m *manifest.Man
 	return end, err
 }
 
+// LastEnd returns the end of the tier according to the object that was written last, or 0 if that is damaged.
+func (l Listing) LastEnd(ctx context.Context, s objectstore.Store, p model.PartitionID) (int64, error) {
+	var last manifest.ID
+	for id := range l {
+		if !id.Page && id.Serial() > last.Serial() {
+			last = id
+		}
+	}
+	switch f, err := Identify(ctx, s, p, last, l[last]); {
+	case bucket.Damaged(err):
+		return 0, nil
+	case f.Lineage != nil:
+		return max(f.End, f.Lineage.End), err
+	default:
+		return f.End, err
+	}
+}
+
 // visitLater visits the objects with an intact footer that m does not name, and that have its claim or a later one.
 func (l Listing) visitLater(ctx context.Context, s objectstore.Store, m *manifest.Manifest, visit func(*Found) error) error {
 	named := m.Names()

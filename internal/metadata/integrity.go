@@ -9,8 +9,9 @@ import (
 // Both kinds need LevelLogIntegrity.
 const (
 	// kindIntegrityChange is a PartitionChangeRecord that sets Integrity.
-	kindIntegrityChange recordKind = 37
-	kindIntegrity       recordKind = 38
+	kindIntegrityChange    recordKind = 37
+	kindIntegrity          recordKind = 38
+	kindIntegrityPartition recordKind = 39
 )
 
 // Replica is one incarnation of a broker's replica of a partition.
@@ -123,4 +124,12 @@ func (p *Partition) setIntegrity(i *Integrity) {
 	if p.Integrity = i; i.Equal(nil) {
 		p.Integrity = nil
 	}
+}
+
+// kind tells an earlier release that the record is too new for it. It would take an unknown flag for damage.
+func (r *PartitionRecord) kind() recordKind {
+	if r.State.Integrity != nil {
+		return kindIntegrityPartition
+	}
+	return kindPartition
 }

@@ -142,7 +142,6 @@ func (*BrokerChangeRecord) kind() recordKind     { return kindBrokerChange }
 func (*BrokerAwayRecord) kind() recordKind       { return kindBrokerAway }
 func (*UnregisterBrokerRecord) kind() recordKind { return kindUnregisterBroker }
 func (*TopicRecord) kind() recordKind            { return kindTopic }
-func (*PartitionRecord) kind() recordKind        { return kindPartition }
 func (*RemoveTopicRecord) kind() recordKind      { return kindRemoveTopic }
 func (*ConfigRecord) kind() recordKind           { return kindConfig }
 func (*ProducerIDsRecord) kind() recordKind      { return kindProducerIDs }
@@ -237,6 +236,8 @@ func newPartitionRecord(k recordKind) Record {
 		return &PartitionChangeRecord{Leader: NoLeaderChange, FormerISR: &FormerISR{}}
 	case kindIntegrityChange:
 		return &PartitionChangeRecord{Leader: NoLeaderChange, Integrity: &Integrity{}}
+	case kindIntegrityPartition:
+		return &PartitionRecord{State: Partition{Integrity: &Integrity{}}}
 	case kindIntegrity:
 		return &IntegrityRecord{}
 	default:

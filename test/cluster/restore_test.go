@@ -376,7 +376,7 @@ func TestRestoreTakesOverTheTierOfATopicThatExists(t *testing.T) {
 		c.appendRecords("events", "a=1")
 		c.awaitLocalStart("events", 1, c.nodes[1])
 		m := c.storedManifest("events")
-		m.Owner = model.NewUUID()
+		m.Owner, m.Claim.Number = model.NewUUID(), m.Claim.Number+1
 		for key, content := range map[string][]byte{manifest.Key(m.Partition): m.Encode(), holder.MarkKey(m.Owner): {1}} {
 			_, err := c.bucket.Put(t.Context(), key, objectstore.Bytes(content), objectstore.Condition{})
 			require.NoError(t, err)

@@ -64,8 +64,8 @@ func (c *cluster) playTierHistory(r *rand.Rand) {
 			require.Equal(c, want, s.values, "round %d, broker %d", round, n.id)
 		}
 	}
-	time.Sleep(3 * time.Minute)
-	require.Len(c, c.serves(c.leader("t", 0), "t", kgo.ReadUncommitted()).records, len(want))
+	c.putAndWait(3*time.Minute, "last=1")
+	require.Len(c, c.serves(c.leader("t", 0), "t", kgo.ReadUncommitted()).records, len(want)+1)
 	c.requireEverywhere(c.inBucket("t"))
 }
 

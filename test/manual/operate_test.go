@@ -46,6 +46,7 @@ func checkCompaction(t *testing.T, m *Machine) {
 	m.Run("echo 7=active | kbroker produce customers --key-separator = && " + consume)
 	page.Run("When a reader misses tombstones", m)
 	require.Contains(t, m.Run(consume), "active")
+	require.Contains(t, page.Run("When a reader misses tombstones", m), "acknowledged")
 	require.Regexp(t, "WAITS FOR.*SAFE FROM", Open(t, "understand/compaction.md").Run("Why a tombstone is still there", m))
 }
 

@@ -49,7 +49,7 @@ func TestStartPages(t *testing.T) {
 	records := Open(t, "start/records.md")
 	records.Run("Produce", m)
 	require.Contains(t, records.Run("Consume", m), ` c {"n":3}`)
-	require.Contains(t, records.Run("Look up keys", m), `{"n":3}`)
+	require.Contains(t, records.Run("Look up keys", m), `key="a" value="1"`)
 	records.Run("Copy a topic", m)
 	for _, topic := range []string{"backup", "restored"} {
 		require.Equal(t, "1003", strings.TrimSpace(m.Run("kbroker consume "+topic+" --until end | wc -l")), topic)

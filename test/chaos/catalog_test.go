@@ -89,9 +89,17 @@ type groups struct {
 	admin *kadm.Client
 }
 
+// topicOf mixes commits that have to be synced with those that do not. Neither topic is ever recreated.
+func (groups) topicOf(item int) string {
+	if item%3 == 0 {
+		return "synced-tiered"
+	}
+	return "plain"
+}
+
 func (g groups) add(ctx context.Context, item int) (int64, error) {
 	var offsets kadm.Offsets
-	offsets.AddOffset("plain", 0, int64(item), -1)
+	offsets.AddOffset(g.topicOf(item), 0, int64(item), -1)
 	return int64(item), g.admin.CommitAllOffsets(ctx, itemName(item), offsets)
 }
 
@@ -121,7 +129,7 @@ func (g groups) list(ctx context.Context, _ *kafka.Node, expected []int) (map[in
 			if err := errors.Join(group.Err, group.Fetched.Error()); err != nil {
 				return nil, err
 			}
-			values[itemOf(name)] = group.Fetched["plain"][0].At
+			values[itemOf(name)] = group.Fetched[g.topicOf(itemOf(name))][0].At
 		}
 	}
 	return values, nil

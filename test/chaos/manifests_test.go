@@ -20,7 +20,7 @@ func (c *chaos) loseManifests(n *kafka.Node) {
 	}
 	c.perhapsCrash(n)
 	c.await("the rebuild of the manifests", func(ctx context.Context) error {
-		out, err := c.command(ctx, "tier", "check", "tiered", "tiered-compacted", "_schemas", "--rewrite-manifests", "--verify")
+		out, err := c.command(ctx, "tier", "check", "tiered", "tiered-compacted", "synced-tiered", "_schemas", "--rewrite-manifests", "--verify")
 		c.notef("  %s", out)
 		return err
 	})

@@ -35,6 +35,8 @@ var topicMistakes = map[string][]mistake{
 	"compacted":        {{setting: "cleanup.policy=delete"}, {setting: "min.compaction.lag.ms=3600000"}},
 	"tiered":           {{setting: "local.retention.ms=1"}, {setting: "remote.upload.interval.ms=1000"}},
 	"tiered-compacted": {{setting: "local.retention.ms=1"}, {setting: "min.compaction.lag.ms=3600000"}},
+	"synced-compacted": {{setting: "flush.messages=1000"}, {setting: "cleanup.policy=delete"}},
+	"synced-tiered":    {{setting: "local.retention.ms=1"}, {setting: "segment.ms=200"}},
 }
 
 // slowCleaner stands in for large logs: a pass begins on each, and does not end.

@@ -37,6 +37,7 @@ type topicKind struct {
 const (
 	compacted = "cleanup.policy=compact "
 	tiered    = "remote.storage.enable=true local.retention.ms=2000 "
+	synced    = "flush.messages=1 "
 	// archiveAge is more than the default retention, and less than that of nodeSettings.
 	archiveAge = 10 * 24 * time.Hour
 	// maxRecordBytes is more than a record takes in a batch of its own.
@@ -55,6 +56,8 @@ var topicKinds = []topicKind{
 	{name: "compacted", partitions: 2, configs: compacted, policy: policy{compact: true}, transactional: true},
 	{name: "tiered", partitions: 1, configs: tiered, transactional: true, consumed: true},
 	{name: "tiered-compacted", partitions: 1, configs: tiered + compacted, policy: policy{compact: true}},
+	{name: "synced-compacted", partitions: 2, configs: synced + compacted, policy: policy{compact: true}, transactional: true},
+	{name: "synced-tiered", partitions: 1, configs: synced + tiered, consumed: true},
 }
 
 // topic is the workload of one topicKind.

@@ -209,7 +209,7 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 		runtime.MemProfileRate = 0 // nobody can read the samples, and their table takes over a megabyte
 	}
 	executable, _ := os.Executable() // without it the banner uses the plain name
-	n, err := node.Start(ctx, node.Options{
+	wait, err := node.Serve(ctx, node.Options{
 		Config: cfg, FS: vfs.OS{}, Listen: net.Listen, Logger: log,
 		Banner: out, Command: shellCommand(executable), Version: command.BuildVersion(version).Version,
 	})
@@ -220,13 +220,7 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	for _, w := range advertisedWarnings(ctx, cfg) {
 		log.Warn(w)
 	}
-	var failure error
-	select {
-	case <-ctx.Done():
-	case failure = <-n.Failed():
-		log.Error("a component failed; stopping", zap.Error(failure))
-	}
-	return errors.Join(failure, n.Stop())
+	return wait()
 }
 
 // lookupTimeout bounds the look-up of all advertised names.

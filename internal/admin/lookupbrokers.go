@@ -14,13 +14,15 @@ import (
 // LookupBrokers sends the private requests FindKeys and CountRecords. It is safe for concurrent use.
 type LookupBrokers struct {
 	pool *peer.Pool
+
+	mu sync.Mutex
 	// serving has the addresses of the brokers that know these requests. The others are asked again, since they may be upgraded.
-	serving sync.Map
+	serving map[string]bool
 }
 
 // LookupBrokers connects on demand, as the same user. The caller closes the result.
 func (c *Client) LookupBrokers() *LookupBrokers {
-	return &LookupBrokers{pool: peer.NewPool(peerOptions(c.Kgo))}
+	return &LookupBrokers{pool: peer.NewPool(peerOptions(c.Kgo)), serving: map[string]bool{}}
 }
 
 // Close closes the connections.
@@ -29,15 +31,20 @@ func (l *LookupBrokers) Close() { l.pool.Close() }
 // Ask returns peer.ErrUnsupported for Apache Kafka and for earlier releases, which do not get the request.
 func (l *LookupBrokers) Ask(ctx context.Context, b kadm.BrokerDetail, req kmsg.Request) (resp kmsg.Response, err error) {
 	address := brokerAddress(b)
-	if _, known := l.serving.Load(address); known {
+	l.mu.Lock()
+	known := l.serving[address]
+	l.mu.Unlock()
+	if known {
 		resp, err = l.pool.Do(ctx, address, req)
 	} else {
 		resp, err = l.pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelLogIntegrity, req)
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if err == nil {
-		l.serving.Store(address, true)
+		l.serving[address] = true
 	} else {
-		l.serving.Delete(address) // it may come back as another release
+		delete(l.serving, address) // it may come back as another release
 	}
 	return resp, err
 }

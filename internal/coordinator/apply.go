@@ -12,7 +12,7 @@ import (
 
 // apply appends and replays what an operation, a timer or a Then has returned, and answers the operation when that is
 // committed. done may be nil.
-func (p *part[S]) apply(ctx context.Context, now time.Time, r Result, done func(error)) {
+func (p *part) apply(ctx context.Context, now time.Time, r Result, done func(error)) {
 	if done != nil && p.mustWait(&r) && len(p.deferred) >= maxUncommitted {
 		p.warn(msgOverloaded, errBacklog(p.tp))
 		p.finish(ctx, now, r.Then, done, errBacklog(p.tp))
@@ -36,12 +36,12 @@ func (p *part[S]) apply(ctx context.Context, now time.Time, r Result, done func(
 }
 
 // mustWait reports whether the answer to r has to wait for the high watermark (coordinator.C3).
-func (p *part[S]) mustWait(r *Result) bool {
+func (p *part) mustWait(r *Result) bool {
 	return len(r.Records) > 0 || !r.SkipCommitWait && !r.SkipLeaderCheck && p.written > p.committed
 }
 
 // await defers the answer until everything that was appended so far is committed.
-func (p *part[S]) await(ctx context.Context, now time.Time, r Result, done func(error)) {
+func (p *part) await(ctx context.Context, now time.Time, r Result, done func(error)) {
 	if r.Then == nil && done == nil {
 		return
 	}
@@ -58,7 +58,7 @@ func (p *part[S]) await(ctx context.Context, now time.Time, r Result, done func(
 }
 
 // finish reports the outcome of an operation. The Result of then is applied first, but the answer does not wait for its commit.
-func (p *part[S]) finish(ctx context.Context, now time.Time, then func(time.Time, error) Result, done func(error), err error) {
+func (p *part) finish(ctx context.Context, now time.Time, then func(time.Time, error) Result, done func(error), err error) {
 	if then != nil && p.status() == statusActive {
 		p.apply(ctx, now, then(now, err), nil)
 	}
@@ -68,7 +68,7 @@ func (p *part[S]) finish(ctx context.Context, now time.Time, then func(time.Time
 }
 
 // appendRecords appends and replays the records of a result, in as many batches as it allows.
-func (p *part[S]) appendRecords(ctx context.Context, now time.Time, r *Result) error {
+func (p *part) appendRecords(ctx context.Context, now time.Time, r *Result) error {
 	for _, rec := range r.Records {
 		if rec.Key == nil { // which is how kmsg encodes a string that is too long
 			return fmt.Errorf("%s: the key of the record cannot be encoded: %w", p.tp, kerr.InvalidRequest)
@@ -91,7 +91,7 @@ func (p *part[S]) appendRecords(ctx context.Context, now time.Time, r *Result) e
 	return nil
 }
 
-func (p *part[S]) appendBatch(ctx context.Context, now time.Time, r *Result, recs []Record, limit int) error {
+func (p *part) appendBatch(ctx context.Context, now time.Time, r *Result, recs []Record, limit int) error {
 	batch, err := buildBatch(recs, r.Transaction, p.rt.opts.Codec, now.UnixMilli(), limit)
 	if err != nil {
 		return fmt.Errorf("append to %s: %w", p.tp, err)
@@ -118,14 +118,14 @@ func (p *part[S]) appendBatch(ctx context.Context, now time.Time, r *Result, rec
 }
 
 // reload drops state that no longer matches the log and schedules a new load.
-func (p *part[S]) reload(err error) error {
+func (p *part) reload(err error) error {
 	p.logger().Error("a coordinator partition's state is not what its log says, it is loaded anew", errField(err))
 	p.unload(statusFailed)
 	p.runtimeTimers.Set(&p.retryTimer, time.Now().Add(minLoadRetry))
 	return fmt.Errorf("%w: %w", err, errNotCoordinator(p.tp))
 }
 
-func (p *part[S]) applyMarker(ctx context.Context, now time.Time, m model.Marker, done func(error)) {
+func (p *part) applyMarker(ctx context.Context, now time.Time, m model.Marker, done func(error)) {
 	if len(p.deferred) >= maxUncommitted {
 		done(errBacklog(p.tp))
 		return

@@ -31,7 +31,7 @@ func (s checkedShard) Replay(at Position, r Record) error {
 }
 
 // CheckExternal implements Owner.
-func (rt *Runtime[S]) CheckExternal(batches []byte) error {
+func (rt *engine) CheckExternal(batches []byte) error {
 	scratch := rt.opts.NewShard(scratchPartition, &Timers{})
 	defer scratch.Unloaded()
 	if _, err := replayBatches(checkedShard{scratch}, batches, math.MinInt64); err != nil {
@@ -41,7 +41,7 @@ func (rt *Runtime[S]) CheckExternal(batches []byte) error {
 }
 
 // Reload implements Owner.
-func (rt *Runtime[S]) Reload(partition int32) {
+func (rt *engine) Reload(partition int32) {
 	if p := rt.part(partition); p != nil {
 		p.update(func() { p.mu.stale, p.mu.changed = true, true })
 	}

@@ -21,7 +21,7 @@ func ImageChanged[D any, S ImageObserver[D]](rt *Runtime[S], d D) {
 
 // HighWatermark returns the offset below which a partition's records are known to be committed. It covers every write that
 // this shard has acknowledged. Only operations, timers and replays of that shard may call it.
-func (rt *Runtime[S]) HighWatermark(partition int32) int64 {
+func (rt *engine) HighWatermark(partition int32) int64 {
 	if partition == scratchPartition {
 		return 0
 	}

@@ -33,7 +33,7 @@ type LoadFailure struct {
 	Err       error
 }
 
-func (p *part[S]) startLoad(ctx context.Context, now time.Time) {
+func (p *part) startLoad(ctx context.Context, now time.Time) {
 	p.timers = &Timers{}
 	p.shard = p.rt.opts.NewShard(p.tp.Partition, p.timers)
 	p.load = load{began: now, at: -1}
@@ -43,7 +43,7 @@ func (p *part[S]) startLoad(ctx context.Context, now time.Time) {
 }
 
 // loadStep replays a bounded piece of the log, so that other partitions get their turn in between.
-func (p *part[S]) loadStep(ctx context.Context, now time.Time) {
+func (p *part) loadStep(ctx context.Context, now time.Time) {
 	l := &p.load
 	if l.waiting {
 		return
@@ -76,7 +76,7 @@ func (p *part[S]) loadStep(ctx context.Context, now time.Time) {
 
 // finishLoad activates the partition. If the log hides its uncommitted tail, it first waits for that: a new leader will commit
 // everything above its high watermark.
-func (p *part[S]) finishLoad(ctx context.Context, now time.Time) {
+func (p *part) finishLoad(ctx context.Context, now time.Time) {
 	l := &p.load
 	if l.at < l.end && !l.waited {
 		l.waiting, l.waited = true, true
@@ -107,7 +107,7 @@ func (p *part[S]) finishLoad(ctx context.Context, now time.Time) {
 	p.apply(ctx, now, p.shard.Loaded(now), nil)
 }
 
-func (p *part[S]) loadFailed(now time.Time, err error) {
+func (p *part) loadFailed(now time.Time, err error) {
 	p.backoff = loop.Backoff(p.backoff, minLoadRetry, maxLoadRetry)
 	p.logger().Error("a coordinator partition cannot be loaded", epochField(p.epoch), zap.Int64("offset", p.load.at),
 		zap.Duration("retry_in", p.backoff), errField(fmt.Errorf("load %s: %w", p.tp, err)))
@@ -116,14 +116,14 @@ func (p *part[S]) loadFailed(now time.Time, err error) {
 	p.runtimeTimers.Set(&p.retryTimer, now.Add(p.backoff))
 }
 
-func (p *part[S]) logger() *zap.Logger {
+func (p *part) logger() *zap.Logger {
 	return p.rt.opts.Logger.With(zap.String("topic", p.tp.Topic), zap.Int32("partition", p.tp.Partition))
 }
 
 const msgOverloaded = "a coordinator partition is overloaded and refuses requests"
 
 // warn logs a cause that clients see only as a generic error code. It is rate-limited, because clients retry.
-func (p *part[S]) warn(msg string, err error) {
+func (p *part) warn(msg string, err error) {
 	p.rt.limitedLog.Warn(msg, zap.String("topic", p.tp.Topic), zap.Int32("partition", p.tp.Partition), errField(err))
 }
 

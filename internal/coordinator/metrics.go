@@ -22,7 +22,7 @@ type Stats struct {
 func (s Stats) Complete() bool { return s.Loading+s.Failed == 0 }
 
 // Stats returns a snapshot. It does not wait for any operation.
-func (rt *Runtime[S]) Stats() Stats {
+func (rt *engine) Stats() Stats {
 	s := Stats{QueueLimit: maxQueued, UncommittedLimit: maxUncommitted}
 	for _, partition := range rt.expected() {
 		switch p := rt.part(partition); {

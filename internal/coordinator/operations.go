@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,8 +15,8 @@ import (
 )
 
 // operation is a unit of work for a shard. Exactly one of run and fail is called, and it delivers the answer.
-type operation[S Shard] struct {
-	run  func(ctx context.Context, p *part[S], now time.Time)
+type operation struct {
+	run  func(ctx context.Context, p *part, now time.Time)
 	fail func(error)
 }
 
@@ -23,9 +24,9 @@ type operation[S Shard] struct {
 // run and its Result is committed (coordinator.C3). fn does not run if the partition is not led by this broker, is loading, or has a full queue.
 // Submit makes no leadership check: see ConfirmLeader.
 func (rt *Runtime[S]) Submit(partition int32, fn func(s S, now time.Time) Result, done func(error)) {
-	rt.enqueue(partition, operation[S]{
-		run: func(ctx context.Context, p *part[S], now time.Time) {
-			p.apply(ctx, now, fn(p.shard, now), done)
+	rt.enqueue(partition, operation{
+		run: func(ctx context.Context, p *part, now time.Time) {
+			p.apply(ctx, now, fn(p.shard.(S), now), done)
 		},
 		fail: done,
 	})
@@ -35,22 +36,22 @@ func (rt *Runtime[S]) Submit(partition int32, fn func(s S, now time.Time) Result
 // not lead the partition. Post is for rare notifications: beyond maxPosted they are dropped and an error is logged.
 func (rt *Runtime[S]) Post(partition int32, fn func(s S, now time.Time) Result) {
 	if p := rt.part(partition); p != nil {
-		p.post(fn)
+		p.post(func(s Shard, now time.Time) Result { return fn(s.(S), now) })
 	}
 }
 
 // WriteMarker ends a producer's transaction in a partition: the marker is appended and then replayed. done is called as
 // for Submit.
-func (rt *Runtime[S]) WriteMarker(partition int32, m model.Marker, done func(error)) {
-	rt.enqueue(partition, operation[S]{
-		run: func(ctx context.Context, p *part[S], now time.Time) {
+func (rt *engine) WriteMarker(partition int32, m model.Marker, done func(error)) {
+	rt.enqueue(partition, operation{
+		run: func(ctx context.Context, p *part, now time.Time) {
 			p.applyMarker(ctx, now, m, done)
 		},
 		fail: done,
 	})
 }
 
-func (rt *Runtime[S]) enqueue(partition int32, op operation[S]) {
+func (rt *engine) enqueue(partition int32, op operation) {
 	p := rt.part(partition)
 	if p == nil {
 		op.fail(errNotCoordinator(model.TopicPartition{Topic: rt.opts.Topic, Partition: partition}))
@@ -61,9 +62,8 @@ func (rt *Runtime[S]) enqueue(partition int32, op operation[S]) {
 	}
 }
 
-// answer collects the outcome of an operation from its steps: the operation itself and, if needed, the leadership check.
-type answer[T any] struct {
-	value T
+// outcome collects the errors of an operation from its steps: the operation itself and, if needed, the leadership check.
+type outcome struct {
 	// Each error is written by one step and read after done is closed.
 	refusal, logErr, leaderErr error
 
@@ -71,10 +71,26 @@ type answer[T any] struct {
 	done  chan struct{}
 }
 
-func (a *answer[T]) finishStep() {
-	if a.steps.Add(-1) == 0 {
-		close(a.done)
+func (o *outcome) finishStep() {
+	if o.steps.Add(-1) == 0 {
+		close(o.done)
 	}
+}
+
+// wait returns the error that leaves the operation without a value, if there is one.
+func (o *outcome) wait(ctx context.Context, loops *loop.Group) error {
+	for o.steps.Load() > 0 {
+		if !loops.Sleep(ctx, loop.Forever, o.done) {
+			return ctx.Err()
+		}
+	}
+	return cmp.Or(o.leaderErr, o.refusal)
+}
+
+// answer lets a value share an allocation with its outcome.
+type answer[T any] struct {
+	value   T
+	outcome outcome
 }
 
 // Pending is an operation that has been started.
@@ -86,20 +102,11 @@ type Pending[T any] struct {
 // Wait returns the outcome of the operation. With REQUEST_TIMED_OUT it also returns the value, which may rest on uncommitted
 // records. If ctx ends first, Wait returns the error of ctx and the operation continues.
 func (p Pending[T]) Wait(ctx context.Context) (T, error) {
-	var none T
-	a := p.answer
-	for a.steps.Load() > 0 {
-		if !p.loops.Sleep(ctx, loop.Forever, a.done) {
-			return none, ctx.Err()
-		}
+	if err := p.answer.outcome.wait(ctx, p.loops); err != nil {
+		var none T
+		return none, err
 	}
-	switch {
-	case a.leaderErr != nil:
-		return none, a.leaderErr
-	case a.refusal != nil:
-		return none, a.refusal
-	}
-	return a.value, a.logErr
+	return p.answer.value, p.answer.outcome.logErr
 }
 
 // Start runs fn on the shard of a partition. The value is available once the Result is committed (coordinator.C3).
@@ -107,37 +114,49 @@ func (p Pending[T]) Wait(ctx context.Context) (T, error) {
 // An error from fn refuses the request. Nothing is written then, and only the SkipLeaderCheck field of the Result counts. A refusal and
 // a Result without records wait for the leadership check; they become NOT_COORDINATOR if it fails (coordinator.C8).
 func Start[S Shard, T any](rt *Runtime[S], partition int32, fn func(s S, now time.Time) (Result, T, error)) Pending[T] {
-	a := &answer[T]{done: make(chan struct{})}
-	a.steps.Store(1)
+	a := &answer[T]{}
+	rt.start(partition, &a.outcome, func(s Shard, now time.Time) (res Result, refusal error) {
+		res, a.value, refusal = fn(s.(S), now)
+		return res, refusal
+	})
+	return Pending[T]{a, &rt.loops}
+}
+
+func (rt *engine) start(partition int32, o *outcome, fn func(Shard, time.Time) (Result, error)) {
+	o.done = make(chan struct{})
+	o.steps.Store(1)
 	done := func(err error) {
-		a.logErr = err
-		a.finishStep()
+		o.logErr = err
+		o.finishStep()
 	}
-	run := func(ctx context.Context, p *part[S], now time.Time) {
+	run := func(ctx context.Context, p *part, now time.Time) {
 		var res Result
-		if res, a.value, a.refusal = fn(p.shard, now); a.refusal != nil {
+		if res, o.refusal = fn(p.shard, now); o.refusal != nil {
 			res = Result{SkipCommitWait: true, SkipLeaderCheck: res.SkipLeaderCheck}
 		}
 		if len(res.Records) == 0 && !res.SkipLeaderCheck { // mutant: stale-coordinator
-			a.steps.Add(1)
+			o.steps.Add(1)
 			rt.opts.Log.ConfirmLeader(p.tp, p.epoch, func(err error) {
 				if err != nil {
-					a.leaderErr = errUnconfirmed(p.tp, err)
+					o.leaderErr = errUnconfirmed(p.tp, err)
 				}
-				a.finishStep()
+				o.finishStep()
 			})
 		}
 		p.apply(ctx, now, res, done)
 	}
-	rt.enqueue(partition, operation[S]{run: run, fail: done})
-	return Pending[T]{a, &rt.loops}
+	rt.enqueue(partition, operation{run: run, fail: done})
 }
 
 // ConfirmLeader returns nil if the shard of a partition was current when the call began (coordinator.C8). Call it before Submit when the shard
 // answers the request itself, because the runtime cannot delay such an answer.
-func (rt *Runtime[S]) ConfirmLeader(ctx context.Context, partition int32) error {
-	_, err := Peek(ctx, rt, partition, func(S, time.Time) struct{} { return struct{}{} })
-	return err
+func (rt *engine) ConfirmLeader(ctx context.Context, partition int32) error {
+	var o outcome
+	rt.start(partition, &o, func(Shard, time.Time) (Result, error) { return Result{SkipCommitWait: true}, nil })
+	if err := o.wait(ctx, &rt.loops); err != nil {
+		return err
+	}
+	return o.logErr
 }
 
 // Write runs fn as Start does and waits for the outcome.
@@ -177,7 +196,7 @@ func PeekAll[S Shard, T any](ctx context.Context, rt *Runtime[S], fn func(s S, n
 
 // missing returns the error of a list that lacks a partition, or nil if another broker lists that partition. Clients do not
 // repeat a list after NOT_COORDINATOR, so that error is replaced.
-func (rt *Runtime[S]) missing(partition int32, err error) error {
+func (rt *engine) missing(partition int32, err error) error {
 	tp, p := model.TopicPartition{Topic: rt.opts.Topic, Partition: partition}, rt.part(partition)
 	switch {
 	case p != nil && p.failure.Load() != nil:

@@ -50,8 +50,8 @@ type Options[S Shard] struct {
 	Scheduler loop.Scheduler
 }
 
-// EnsureDefaults sets unset fields to their defaults.
-func (o *Options[S]) EnsureDefaults() {
+// setDefaults sets unset fields to their defaults.
+func setDefaults(o *Options[Shard]) {
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
 	}
@@ -69,8 +69,8 @@ func (o *Options[S]) EnsureDefaults() {
 	}
 }
 
-// Validate returns all problems with the options, joined into one error.
-func (o *Options[S]) Validate() error {
+// validate returns all problems with the options, joined into one error.
+func validate(o *Options[Shard]) error {
 	var errs []error
 	if o.Topic == "" {
 		errs = append(errs, errors.New("coordinator runtime: no topic"))

@@ -28,8 +28,8 @@ type role struct {
 }
 
 // part is one partition of the topic: its shard and everything that waits for it.
-type part[S Shard] struct {
-	rt *Runtime[S]
+type part struct {
+	rt *engine
 	tp model.TopicPartition
 
 	mu struct {
@@ -37,8 +37,8 @@ type part[S Shard] struct {
 		// queued is set while the partition is in the ready list or a worker has it (coordinator.C1).
 		queued bool
 		closed bool
-		ops    []operation[S]
-		posts  []func(S, time.Time) Result
+		ops    []operation
+		posts  []func(Shard, time.Time) Result
 		// want is the newest role. changed is set until a worker has seen it.
 		want    role
 		changed bool
@@ -63,7 +63,7 @@ type part[S Shard] struct {
 
 	// The remaining fields belong to the worker that runs the partition.
 
-	shard         S
+	shard         Shard
 	timers        *Timers // the shard's
 	runtimeTimers Timers  // commitTimer and retryTimer; see runRuntimeTimers
 	epoch         int32   // leader epoch of the state, or the newest known one
@@ -76,7 +76,7 @@ type part[S Shard] struct {
 	retryTimer         Timer
 	backoff            time.Duration
 
-	alarm   Timer     // guarded by the lock of Runtime.alarms
+	alarm   Timer     // guarded by the lock of engine.alarms
 	alarmAt time.Time // zero when the alarm is not set
 }
 
@@ -88,8 +88,8 @@ type deferred struct {
 	done     func(error)
 }
 
-func newPart[S Shard](rt *Runtime[S], partition int32) *part[S] {
-	p := &part[S]{rt: rt, tp: model.TopicPartition{Topic: rt.opts.Topic, Partition: partition}, epoch: model.NoEpoch}
+func newPart(rt *engine, partition int32) *part {
+	p := &part{rt: rt, tp: model.TopicPartition{Topic: rt.opts.Topic, Partition: partition}, epoch: model.NoEpoch}
 	p.mu.want.epoch, p.mu.lost = model.NoEpoch, model.NoEpoch
 	p.alarm.Fire = func(time.Time) Result {
 		p.update(func() { p.mu.due = true })
@@ -98,10 +98,10 @@ func newPart[S Shard](rt *Runtime[S], partition int32) *part[S] {
 	return p
 }
 
-func (p *part[S]) status() status { return status(p.state.Load()) }
+func (p *part) status() status { return status(p.state.Load()) }
 
 // update runs change under the lock and schedules the partition for a worker.
-func (p *part[S]) update(change func()) {
+func (p *part) update(change func()) {
 	p.mu.Lock()
 	change()
 	schedule := !p.mu.queued && !p.mu.closed
@@ -114,7 +114,7 @@ func (p *part[S]) update(change func()) {
 	}
 }
 
-func (p *part[S]) enqueue(op operation[S]) (err error) {
+func (p *part) enqueue(op operation) (err error) {
 	full := false
 	p.update(func() {
 		switch {
@@ -132,7 +132,7 @@ func (p *part[S]) enqueue(op operation[S]) (err error) {
 	return err
 }
 
-func (p *part[S]) post(fn func(S, time.Time) Result) {
+func (p *part) post(fn func(Shard, time.Time) Result) {
 	dropped := false
 	p.update(func() {
 		if dropped = len(p.mu.posts) >= maxPosted; !dropped {
@@ -144,7 +144,7 @@ func (p *part[S]) post(fn func(S, time.Time) Result) {
 	}
 }
 
-func (p *part[S]) roleChanged(r role) {
+func (p *part) roleChanged(r role) {
 	p.update(func() {
 		switch {
 		case r.deleted:
@@ -159,7 +159,7 @@ func (p *part[S]) roleChanged(r role) {
 }
 
 // watchCommit asks the log to report when everything below upTo is committed.
-func (p *part[S]) watchCommit(upTo int64) {
+func (p *part) watchCommit(upTo int64) {
 	generation, epoch := p.generation, p.epoch
 	p.rt.opts.Log.OnCommitted(p.tp, epoch, upTo, func(err error) {
 		p.update(func() {
@@ -177,7 +177,7 @@ func (p *part[S]) watchCommit(upTo int64) {
 }
 
 // turn does a bounded amount of the partition's work. Only the worker that runs the partition calls it.
-func (p *part[S]) turn(ctx context.Context, now time.Time) {
+func (p *part) turn(ctx context.Context, now time.Time) {
 	p.applyRole(ctx, now)
 	p.applyCommits(ctx, now)
 	p.runRuntimeTimers(ctx, now)
@@ -193,7 +193,7 @@ func (p *part[S]) turn(ctx context.Context, now time.Time) {
 }
 
 // endTurn releases the partition. If work remains, the partition goes to the end of the ready list.
-func (p *part[S]) endTurn() {
+func (p *part) endTurn() {
 	busy := p.status() == statusLoading && !p.load.waiting || p.anyDue(time.Now())
 	p.mu.Lock()
 	posts := len(p.mu.posts) > 0 && p.status() == statusActive
@@ -205,7 +205,7 @@ func (p *part[S]) endTurn() {
 	}
 }
 
-func (p *part[S]) applyRole(ctx context.Context, now time.Time) {
+func (p *part) applyRole(ctx context.Context, now time.Time) {
 	p.mu.Lock()
 	want, changed, stale := p.mu.want, p.mu.changed, p.mu.stale
 	p.mu.changed, p.mu.stale, p.mu.want.deleted = false, false, false
@@ -236,7 +236,7 @@ func (p *part[S]) applyRole(ctx context.Context, now time.Time) {
 
 // becomeLeader starts leading in a newer epoch. If the epochs are consecutive, no other broker can have led in between, so the state
 // is kept (coordinator.C5).
-func (p *part[S]) becomeLeader(ctx context.Context, now time.Time, epoch int32) {
+func (p *part) becomeLeader(ctx context.Context, now time.Time, epoch int32) {
 	if p.status() == statusActive && epoch == p.epoch+1 {
 		p.epoch = epoch
 		if p.committed < p.written {
@@ -251,7 +251,7 @@ func (p *part[S]) becomeLeader(ctx context.Context, now time.Time, epoch int32) 
 
 // applyCommits answers the operations that the log has committed. Operations of an older epoch keep waiting: the log is the same, and
 // the newer epoch commits them (coordinator.C5).
-func (p *part[S]) applyCommits(ctx context.Context, now time.Time) {
+func (p *part) applyCommits(ctx context.Context, now time.Time) {
 	p.mu.Lock()
 	logChanged, committed, lost, lostErr := p.mu.logChanged, p.mu.committed, p.mu.lost, p.mu.lostErr
 	p.mu.logChanged, p.mu.lost, p.mu.lostErr = false, model.NoEpoch, nil
@@ -272,7 +272,7 @@ func (p *part[S]) applyCommits(ctx context.Context, now time.Time) {
 }
 
 // release answers deferred operations from the front for as long as which returns true.
-func (p *part[S]) release(ctx context.Context, now time.Time, which func(*deferred) (bool, error)) {
+func (p *part) release(ctx context.Context, now time.Time, which func(*deferred) (bool, error)) {
 	for len(p.deferred) > 0 {
 		ready, err := which(&p.deferred[0])
 		if !ready {
@@ -288,7 +288,7 @@ func (p *part[S]) release(ctx context.Context, now time.Time, which func(*deferr
 }
 
 // runRuntimeTimers handles commit timeouts and load retries that are due.
-func (p *part[S]) runRuntimeTimers(ctx context.Context, now time.Time) {
+func (p *part) runRuntimeTimers(ctx context.Context, now time.Time) {
 	p.mu.Lock()
 	if p.mu.due {
 		p.mu.due, p.alarmAt = false, time.Time{}
@@ -305,7 +305,7 @@ func (p *part[S]) runRuntimeTimers(ctx context.Context, now time.Time) {
 
 // runShardTimers fires the shard's due timers. Queued operations run first: a heartbeat that waited behind a slow disk arrived in time
 // and must keep its session. Other partitions wait for at most one full queue.
-func (p *part[S]) runShardTimers(ctx context.Context) {
+func (p *part) runShardTimers(ctx context.Context) {
 	for n := 0; n < maxQueued && p.anyDue(time.Now()) && p.runOps(ctx); n += maxTurn {
 		p.applyCommits(ctx, time.Now()) // keeps committed operations from counting against maxUncommitted
 	}
@@ -320,7 +320,7 @@ func (p *part[S]) runShardTimers(ctx context.Context) {
 }
 
 // expire fails the operations that have waited too long for their records to be committed.
-func (p *part[S]) expire(ctx context.Context, now time.Time) {
+func (p *part) expire(ctx context.Context, now time.Time) {
 	if len(p.deferred) > 0 && !p.deferred[0].deadline.After(now) {
 		p.warn("a coordinator's records are not replicated in time; check the partition's followers", errCommitTimeout(p.tp, p.deferred[0].upTo))
 	}
@@ -331,7 +331,7 @@ func (p *part[S]) expire(ctx context.Context, now time.Time) {
 }
 
 // runPosts runs the functions passed to Post. They wait until a load has succeeded.
-func (p *part[S]) runPosts(ctx context.Context, now time.Time) {
+func (p *part) runPosts(ctx context.Context, now time.Time) {
 	if s := p.status(); s == statusLoading || s == statusFailed {
 		return
 	}
@@ -348,7 +348,7 @@ func (p *part[S]) runPosts(ctx context.Context, now time.Time) {
 
 // runOps runs up to maxTurn operations and reports whether there were any. It reads the clock for each, because the previous one may
 // have been slow.
-func (p *part[S]) runOps(ctx context.Context) bool {
+func (p *part) runOps(ctx context.Context) bool {
 	p.mu.Lock()
 	n := min(len(p.mu.ops), maxTurn)
 	ops := p.mu.ops[:n:n]
@@ -369,7 +369,7 @@ func (p *part[S]) runOps(ctx context.Context) bool {
 	return n > 0
 }
 
-func (p *part[S]) anyDue(now time.Time) bool {
+func (p *part) anyDue(now time.Time) bool {
 	if p.status() != statusActive {
 		return false
 	}
@@ -379,7 +379,7 @@ func (p *part[S]) anyDue(now time.Time) bool {
 
 // setAlarm arranges for a worker to run when the next timer is due. An alarm that is set too early stays as it is: most timers are
 // postponed repeatedly and never fire.
-func (p *part[S]) setAlarm() {
+func (p *part) setAlarm() {
 	at, ok := p.runtimeTimers.Next()
 	if p.timers != nil && p.status() == statusActive {
 		if t, set := p.timers.Next(); set && (!ok || t.Before(at)) {
@@ -394,7 +394,7 @@ func (p *part[S]) setAlarm() {
 }
 
 // unload drops the state and everything that waits for it.
-func (p *part[S]) unload(to status) {
+func (p *part) unload(to status) {
 	from := p.status()
 	p.state.Store(int32(to))
 	p.mu.Lock()
@@ -407,8 +407,7 @@ func (p *part[S]) unload(to status) {
 	if from == statusLoading || from == statusActive {
 		p.shard.Unloaded()
 	}
-	var none S
-	p.shard, p.timers, p.load = none, nil, load{}
+	p.shard, p.timers, p.load = nil, nil, load{}
 	ds := p.deferred
 	p.deferred = nil
 	p.uncommitted.Store(0)
@@ -420,7 +419,7 @@ func (p *part[S]) unload(to status) {
 }
 
 // close shuts the partition down. The workers have stopped by then.
-func (p *part[S]) close() {
+func (p *part) close() {
 	p.mu.Lock()
 	p.mu.closed = true
 	ops := p.mu.ops

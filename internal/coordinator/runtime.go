@@ -15,17 +15,20 @@ import (
 )
 
 // Runtime runs the shards of the partitions that this broker leads. Safe for concurrent use.
-type Runtime[S Shard] struct {
-	opts       Options[S]
+type Runtime[S Shard] struct{ *engine }
+
+// engine is all of a Runtime that does not depend on the type of its shards, so that it is compiled only once.
+type engine struct {
+	opts       Options[Shard]
 	loops      loop.Group
 	alarms     alarms
 	limitedLog *zap.Logger
 
 	mu struct {
 		sync.Mutex
-		parts map[int32]*part[S]
+		parts map[int32]*part
 		// ready lists the partitions that have work, oldest first and each at most once.
-		ready   []*part[S]
+		ready   []*part
 		running bool
 		closed  bool
 	}
@@ -35,12 +38,27 @@ type Runtime[S Shard] struct {
 
 // New returns a runtime without partitions. Operations wait until Run is called.
 func New[S Shard](o Options[S]) (*Runtime[S], error) {
-	o.EnsureDefaults()
-	if err := o.Validate(); err != nil {
+	untyped := Options[Shard]{
+		Topic: o.Topic, Log: o.Log, Led: o.Led, Logger: o.Logger, Workers: o.Workers,
+		CommitTimeout: o.CommitTimeout, LoadBytes: o.LoadBytes, Codec: o.Codec, Scheduler: o.Scheduler,
+	}
+	if o.NewShard != nil {
+		untyped.NewShard = func(partition int32, timers *Timers) Shard { return o.NewShard(partition, timers) }
+	}
+	rt, err := newEngine(untyped)
+	if err != nil {
 		return nil, err
 	}
-	rt := &Runtime[S]{opts: o, loops: loop.Group{Scheduler: o.Scheduler}, wake: make(loop.Hint, o.Workers)}
-	rt.mu.parts = map[int32]*part[S]{}
+	return &Runtime[S]{rt}, nil
+}
+
+func newEngine(o Options[Shard]) (*engine, error) {
+	setDefaults(&o)
+	if err := validate(&o); err != nil {
+		return nil, err
+	}
+	rt := &engine{opts: o, loops: loop.Group{Scheduler: o.Scheduler}, wake: make(loop.Hint, o.Workers)}
+	rt.mu.parts = map[int32]*part{}
 	rt.alarms.changed = loop.NewHint()
 	rt.limitedLog = logging.Limit(o.Logger, time.Minute, 3)
 	o.Log.SetOwner(o.Topic, rt)
@@ -49,7 +67,7 @@ func New[S Shard](o Options[S]) (*Runtime[S], error) {
 
 // Run processes operations until ctx ends. It may be called once. When it returns, every operation has been answered or waits only for
 // Log.ConfirmLeader, every shard is unloaded, and no goroutine is left.
-func (rt *Runtime[S]) Run(ctx context.Context) error {
+func (rt *engine) Run(ctx context.Context) error {
 	rt.mu.Lock()
 	again := rt.mu.running
 	rt.mu.running = true
@@ -71,7 +89,7 @@ func (rt *Runtime[S]) Run(ctx context.Context) error {
 	return nil
 }
 
-func (rt *Runtime[S]) work(ctx context.Context) {
+func (rt *engine) work(ctx context.Context) {
 	for ctx.Err() == nil {
 		if p := rt.nextReady(); p != nil {
 			p.turn(ctx, time.Now())
@@ -82,7 +100,7 @@ func (rt *Runtime[S]) work(ctx context.Context) {
 }
 
 // nextReady removes the first partition from the ready list. It returns nil if the list is empty.
-func (rt *Runtime[S]) nextReady() *part[S] {
+func (rt *engine) nextReady() *part {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if len(rt.mu.ready) == 0 {
@@ -95,7 +113,7 @@ func (rt *Runtime[S]) nextReady() *part[S] {
 }
 
 // schedule appends a partition to the ready list. The caller ensures that it is not there already.
-func (rt *Runtime[S]) schedule(p *part[S]) {
+func (rt *engine) schedule(p *part) {
 	rt.mu.Lock()
 	rt.mu.ready = append(rt.mu.ready, p)
 	rt.mu.Unlock()
@@ -104,7 +122,7 @@ func (rt *Runtime[S]) schedule(p *part[S]) {
 
 // Elected reports that this broker leads a partition in the given leader epoch. An epoch older than the newest known one is ignored.
 // It does not block.
-func (rt *Runtime[S]) Elected(partition, leaderEpoch int32) {
+func (rt *engine) Elected(partition, leaderEpoch int32) {
 	rt.mu.Lock()
 	p := rt.mu.parts[partition]
 	if p == nil && !rt.mu.closed {
@@ -119,7 +137,7 @@ func (rt *Runtime[S]) Elected(partition, leaderEpoch int32) {
 
 // Resigned reports that this broker does not lead a partition in the given leader epoch. Epoch -1 means that the partition was
 // deleted. It does not block.
-func (rt *Runtime[S]) Resigned(partition, leaderEpoch int32) {
+func (rt *engine) Resigned(partition, leaderEpoch int32) {
 	if p := rt.part(partition); p != nil {
 		p.roleChanged(role{epoch: leaderEpoch, deleted: leaderEpoch == model.NoEpoch})
 	}
@@ -127,28 +145,28 @@ func (rt *Runtime[S]) Resigned(partition, leaderEpoch int32) {
 
 // LeaderEpoch returns the epoch in which this broker leads a partition. Only operations, timers and replays of that partition's shard
 // may call it.
-func (rt *Runtime[S]) LeaderEpoch(partition int32) int32 { return rt.part(partition).epoch }
+func (rt *engine) LeaderEpoch(partition int32) int32 { return rt.part(partition).epoch }
 
-func (rt *Runtime[S]) part(partition int32) *part[S] {
+func (rt *engine) part(partition int32) *part {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	return rt.mu.parts[partition]
 }
 
 // all returns the partitions in order.
-func (rt *Runtime[S]) all() []*part[S] {
+func (rt *engine) all() []*part {
 	rt.mu.Lock()
-	ps := make([]*part[S], 0, len(rt.mu.parts))
+	ps := make([]*part, 0, len(rt.mu.parts))
 	for _, p := range rt.mu.parts {
 		ps = append(ps, p)
 	}
 	rt.mu.Unlock()
-	slices.SortFunc(ps, func(a, b *part[S]) int { return int(a.tp.Partition - b.tp.Partition) })
+	slices.SortFunc(ps, func(a, b *part) int { return int(a.tp.Partition - b.tp.Partition) })
 	return ps
 }
 
 // Partitions returns the partitions that this broker leads, loaded or not, in order.
-func (rt *Runtime[S]) Partitions() []int32 {
+func (rt *engine) Partitions() []int32 {
 	var out []int32
 	for _, p := range rt.all() {
 		if p.status() != statusIdle {
@@ -159,7 +177,7 @@ func (rt *Runtime[S]) Partitions() []int32 {
 }
 
 // expected returns Partitions and those whose election has not arrived yet, in order.
-func (rt *Runtime[S]) expected() []int32 {
+func (rt *engine) expected() []int32 {
 	partitions := append(rt.Partitions(), rt.opts.Led()...)
 	slices.Sort(partitions)
 	return slices.Compact(partitions)

@@ -13,7 +13,7 @@ import (
 // not be used again once its map is published.
 type sortedMap[K, V any] struct {
 	tree  any
-	ops   *treeOps[mapEntry[K, V]]
+	ops   *treeOps[mapEntry[K]]
 	owner *editToken
 }
 
@@ -44,9 +44,10 @@ func newTreeOps[E any]() *treeOps[E] {
 	}
 }
 
-type mapEntry[K, V any] struct {
+// mapEntry has an untyped value, so that maps with one type of key share the compiled code of their tree.
+type mapEntry[K any] struct {
 	key   K
-	value V
+	value any
 }
 
 // editToken identifies one batch of edits. It has a size so that no two live tokens share an address.
@@ -56,9 +57,9 @@ type editToken struct{ _ byte }
 const treeDegree = 16
 
 func newSortedMap[K, V any](cmp func(a, b K) int) sortedMap[K, V] {
-	less := func(a, b mapEntry[K, V]) bool { return cmp(a.key, b.key) < 0 }
+	less := func(a, b mapEntry[K]) bool { return cmp(a.key, b.key) < 0 }
 	tree := btree.NewBTreeGOptions(less, btree.Options{Degree: treeDegree, NoLocks: true})
-	return sortedMap[K, V]{tree: tree, ops: newTreeOps[mapEntry[K, V]]()}
+	return sortedMap[K, V]{tree: tree, ops: newTreeOps[mapEntry[K]]()}
 }
 
 func mapLen[K, V any](m sortedMap[K, V]) int {
@@ -72,20 +73,21 @@ func mapGet[K, V any](m sortedMap[K, V], key K) (v V, ok bool) {
 	if m.tree == nil {
 		return v, false
 	}
-	e, ok := m.ops.get(m.tree, mapEntry[K, V]{key: key})
-	return e.value, ok
+	e, ok := m.ops.get(m.tree, mapEntry[K]{key: key})
+	v, _ = e.value.(V)
+	return v, ok
 }
 
 // mapFrom iterates in order over the entries with keys at or above start; over all when start is nil.
 func mapFrom[K, V any](m sortedMap[K, V], start *K) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		visit := func(e mapEntry[K, V]) bool { return yield(e.key, e.value) }
+		visit := func(e mapEntry[K]) bool { return yield(e.key, e.value.(V)) }
 		switch {
 		case m.tree == nil:
 		case start == nil:
 			m.ops.scan(m.tree, visit)
 		default:
-			m.ops.ascend(m.tree, mapEntry[K, V]{key: *start}, visit)
+			m.ops.ascend(m.tree, mapEntry[K]{key: *start}, visit)
 		}
 	}
 }
@@ -93,14 +95,14 @@ func mapFrom[K, V any](m sortedMap[K, V], start *K) iter.Seq2[K, V] {
 // mapPut sets key to v.
 func mapPut[K, V any](m sortedMap[K, V], t *editToken, key K, v V) sortedMap[K, V] {
 	m = mapEditable(m, t)
-	m.ops.set(m.tree, mapEntry[K, V]{key, v})
+	m.ops.set(m.tree, mapEntry[K]{key, v})
 	return m
 }
 
 // mapRemove deletes key; a missing one changes nothing.
 func mapRemove[K, V any](m sortedMap[K, V], t *editToken, key K) sortedMap[K, V] {
 	m = mapEditable(m, t)
-	m.ops.delete(m.tree, mapEntry[K, V]{key: key})
+	m.ops.delete(m.tree, mapEntry[K]{key: key})
 	return m
 }
 

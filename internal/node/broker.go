@@ -78,7 +78,7 @@ func (n *Node) monitorBroker() {
 	n.problems.Add(n.readers.Problems)
 	leaders := monitoring.Leaders{NodeID: id, Local: n.broker, Send: n.links.Do}
 	n.o.Registry.MustRegister(n.broker, n.shares, coordinators,
-		monitoring.Groups{Coordinator: n.groups}, monitoring.Transactions{Coordinator: n.txns},
+		monitoring.Groups{Stats: n.groups.Stats}, monitoring.Transactions{Stats: n.txns.Stats},
 		monitoring.Queues{Controller: n.controller, Quorum: n.quorum, Coordinators: coordinators.All},
 		monitoring.Tombstones{Readers: n.readers.Describe},
 		&monitoring.Lag{Commits: n.groups.AllCommits, HighWatermarks: leaders.HighWatermarks})

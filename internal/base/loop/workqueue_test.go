@@ -20,7 +20,7 @@ func runsOf(t *testing.T, o WorkOptions[string], before func(*WorkQueue[string])
 		var g Group
 		var q *WorkQueue[string]
 		o.Run = func(_ context.Context, key string) {
-			runs = append(runs, fmt.Sprint(key, "@", time.Since(q.began)))
+			runs = append(runs, fmt.Sprint(key, "@", time.Since(q.keys.began)))
 			if time.Sleep(time.Second); after != nil {
 				after(q, len(runs))
 			}
@@ -126,7 +126,7 @@ func TestNoRequestIsLostAndNoKeyRunsTwiceAtATime(t *testing.T) {
 			time.Sleep(time.Second)
 			synctest.Wait()
 			require.Empty(t, owed)
-			require.Empty(t, q.mu.items)
+			require.Empty(t, q.keys.mu.items)
 		}
 		require.Equal(t, 3, most)
 	})

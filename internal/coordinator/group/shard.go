@@ -22,9 +22,9 @@ type shard struct {
 	stats    *counters
 	offsets  *offsets.Store
 	classic  *classic.Groups
-	consumer *consumer.Groups
-	streams  *streams.Groups
-	share    *share.Groups
+	consumer consumer.Service
+	streams  streams.Service
+	share    share.Service
 	// kinds lists all kinds of groups.
 	kinds  []kind.Groups
 	expiry coordinator.Timer

@@ -18,8 +18,10 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
+	"github.com/kbroker/kbroker/internal/coordinator/group/consumer"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
+	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
 )
 
 const (
@@ -138,14 +140,14 @@ func (w *world) failOver() {
 func (s *shard) dumpModern() string {
 	state := []any{s.dumpOffsets("g")}
 	if described, ok := s.consumer.Describe("g"); ok {
-		g := s.consumer.Table["g"]
+		g := s.consumer.(*consumer.Groups).Table["g"]
 		state = append(state, described, g.Members, g.Tombstones(), g.Subscribes("t"), g.Subscribes("u"), g.Subscribes("v"))
 	}
 	if described, ok := s.streams.Describe("g", false); ok {
 		for i := range described.Members {
 			described.Members[i].TaskEndOffsets = nil // Reported offsets are not replicated.
 		}
-		state = append(state, described, s.streams.Table["g"].Members)
+		state = append(state, described, s.streams.(*streams.Groups).Table["g"].Members)
 	}
 	out, err := json.Marshal(state)
 	if err != nil {
@@ -155,7 +157,7 @@ func (s *shard) dumpModern() string {
 }
 
 func (w *world) isMember(id string) bool {
-	if g := w.shard.consumer.Table["g"]; g != nil {
+	if g := w.shard.consumer.(*consumer.Groups).Table["g"]; g != nil {
 		return g.Members[id] != nil
 	}
 	g := w.shard.classic.Snapshot("g")

@@ -200,7 +200,7 @@ func (w *world) measure(m *streams.Measurement) {
 func (w *world) taskHolders() map[string]string {
 	holders := map[string]string{}
 	for _, c := range w.clients {
-		if g := w.shard.streams.Table["g"]; g == nil || g.Members[c.id] == nil || c.epoch <= 0 {
+		if g := w.shard.streams.(*streams.Groups).Table["g"]; g == nil || g.Members[c.id] == nil || c.epoch <= 0 {
 			continue
 		}
 		for place, tasks := range map[string][]kmsg.TaskIDs{" active": c.thread.owned[0], " in " + c.thread.process: slices.Concat(c.thread.owned[:]...)} {

@@ -32,14 +32,14 @@ var (
 )
 
 // Groups shows the group coordinator's own numbers.
-type Groups struct{ Coordinator *group.Coordinator }
+type Groups struct{ Stats func() group.Stats }
 
 // Describe implements prometheus.Collector.
 func (Groups) Describe(ch chan<- *prometheus.Desc) { groupFamily.describe(ch) }
 
 // Collect implements prometheus.Collector.
 func (g Groups) Collect(ch chan<- prometheus.Metric) {
-	s := g.Coordinator.Stats()
+	s := g.Stats()
 	gauge := func(d *prometheus.Desc, v int64, labels ...string) {
 		if s.Runtime.Complete() { // a partial count would look as if groups had vanished
 			scrape(ch).gauge(d, v, labels...)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 const (
@@ -17,10 +18,16 @@ const (
 	listOffsetsVersion = 7
 )
 
+// LocalBroker is what Leaders needs of this node's broker.
+type LocalBroker interface {
+	Image() *metadata.Image
+	ListOffsets(context.Context, broker.ListOffsetsRequest) []broker.ListedOffset
+}
+
 // Leaders asks the leaders of partitions for their high watermarks. It is safe for concurrent use.
 type Leaders struct {
 	NodeID int32
-	Local  *broker.Broker
+	Local  LocalBroker
 	// Send carries a request to another broker, and returns when ctx ends.
 	Send func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
 }

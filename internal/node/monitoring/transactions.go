@@ -19,14 +19,14 @@ var (
 )
 
 // Transactions shows the transaction coordinator's own numbers.
-type Transactions struct{ Coordinator *txncoord.Coordinator }
+type Transactions struct{ Stats func() txncoord.Stats }
 
 // Describe implements prometheus.Collector.
 func (Transactions) Describe(ch chan<- *prometheus.Desc) { transactionFamily.describe(ch) }
 
 // Collect implements prometheus.Collector.
 func (t Transactions) Collect(ch chan<- prometheus.Metric) {
-	s := t.Coordinator.Stats()
+	s := t.Stats()
 	for state, n := range s.IDs {
 		if s.Runtime.Complete() { // a partial count would look as if ids had vanished
 			scrape(ch).gauge(descTransactions, n, state.String())

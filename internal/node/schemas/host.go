@@ -7,25 +7,39 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
-	"github.com/kbroker/kbroker/internal/coordinator/group"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/node/links"
 	"github.com/kbroker/kbroker/internal/schema/registry"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
+// Broker is what a Host needs of this node's broker.
+type Broker interface {
+	Image() *metadata.Image
+	Fetch(context.Context, broker.FetchRequest, func([]broker.FetchedPartition))
+	ListOffsets(context.Context, broker.ListOffsetsRequest) []broker.ListedOffset
+}
+
+// Groups is what a Host needs of this node's group coordinator.
+type Groups interface {
+	PartitionFor(group string) int32
+	DescribeGroups(context.Context, identity.Caller, *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse
+}
+
 // HostOptions configures a Host. All fields are required.
 type HostOptions struct {
-	// Registry configures the registry; the Host sets its Applied, Log and Cluster.
+	// Registry configures the registry; the Host sets its Applied and Cluster.
 	Registry registry.Options
-	Broker   *broker.Broker
-	Groups   *group.Coordinator
+	Broker   Broker
+	Groups   Groups
 	Links    *links.Links
 	// Subscribe passes on the changes of the metadata, and Run starts a loop that ends with the node.
 	Subscribe func(quorum.Subscriber)
@@ -52,7 +66,7 @@ func (h *Host) start() (*registry.Registry, error) {
 	// A pool of its own keeps changes that wait for their turn from holding the connections of transactions.
 	peers := peer.NewPool(h.o.Links.ToBrokers())
 	o := h.o.Registry
-	o.Applied, o.Log, o.Cluster = h.o.Broker.Image, h.o.Broker.CoordinatorLog(), cluster{h, peers}
+	o.Applied, o.Cluster = h.o.Broker.Image, cluster{h, peers}
 	r, err := registry.New(o)
 	if err != nil {
 		return nil, err

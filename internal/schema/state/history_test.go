@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -145,7 +146,7 @@ func (h *history) answers(s *State) string {
 	require.Nil(h, view.Conflicts())
 	require.Nil(h, s.Unreadable())
 	require.NoError(h, json.NewEncoder(&b).Encode([]any{
-		s.Contexts(), s.configs.Keys(), s.configs.Values(), s.modes.Keys(), s.modes.Values(), s.Bytes(),
+		s.Contexts(), maps.Collect(s.configs.Scan), maps.Collect(s.modes.Scan), s.Bytes(),
 	}))
 	return b.String()
 }

@@ -43,7 +43,7 @@ type subscription struct {
 type Groups struct{ *modern.Groups[*group] }
 
 // New returns an empty set of groups.
-func New(env *kind.Env, stats *modern.Stats) *Groups {
+func New(env *kind.Env, stats *modern.Stats) Service {
 	return &Groups{modern.NewGroups(env, stats, &schema.Types, newGroup)}
 }
 

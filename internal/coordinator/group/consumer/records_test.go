@@ -20,7 +20,7 @@ import (
 func TestRecordsAreKafkasByteForByte(t *testing.T) {
 	log, err := os.ReadFile("../testdata/kafka-4.4.0-consumer-groups.log")
 	require.NoError(t, err)
-	groups, seen := New(&kind.Env{}, &modern.Stats{}), map[int16]bool{}
+	groups, seen := New(&kind.Env{}, &modern.Stats{}).(*Groups), map[int16]bool{}
 	for _, r := range coordtest.Records(t, log) {
 		key := kbin.Reader{Src: r.Key}
 		recordType, id, name := key.Int16(), key.String(), key.String()

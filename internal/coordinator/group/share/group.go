@@ -30,7 +30,7 @@ type Groups struct {
 }
 
 // New returns an empty set of groups.
-func New(env *kind.Env, stats *modern.Stats) *Groups {
+func New(env *kind.Env, stats *modern.Stats) Service {
 	return &Groups{modern.NewGroups(env, stats, &schema.Types, newGroup), map[string]*Job{}}
 }
 

@@ -67,7 +67,7 @@ func (h *history) addPartition(name string) {
 
 func (h *history) load() {
 	h.groups = New(&kind.Env{Timers: &coordinator.Timers{}, Logger: zap.NewNop(), Config: func() *config.Config { return h.cfg },
-		Image: func() *metadata.Image { return h.image }, HighWatermark: func() int64 { return math.MaxInt64 }}, &modern.Stats{})
+		Image: func() *metadata.Image { return h.image }, HighWatermark: func() int64 { return math.MaxInt64 }}, &modern.Stats{}).(*Groups)
 	h.replay(h.log)
 	h.groups.Loaded(h.now)
 }

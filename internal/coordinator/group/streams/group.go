@@ -99,7 +99,7 @@ type Groups struct {
 }
 
 // New returns an empty set of groups.
-func New(env *kind.Env, stats *modern.Stats) *Groups {
+func New(env *kind.Env, stats *modern.Stats) Service {
 	s := &Groups{}
 	s.Groups = modern.NewGroups(env, stats, &schema.Types, func(host *modern.Host, id string) *group {
 		g := s.founded

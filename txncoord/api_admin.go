@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
@@ -72,7 +73,7 @@ func (f *filter) matches(e *entry, now time.Time) bool {
 func (c *Coordinator) ListTransactions(ctx context.Context, q *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	resp.Version = q.Version
-	f := filter{ids: slices.Sorted(slices.Values(q.ProducerIDFilters)), longer: -1}
+	f := filter{ids: lists.Sorted(q.ProducerIDFilters), longer: -1}
 	for _, name := range q.StateFilters {
 		if st, ok := stateNamed(name); !ok {
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, name)
@@ -122,7 +123,7 @@ func (s *Shard) list(now time.Time, f *filter) []kmsg.ListTransactionsResponseTr
 		st.TransactionalID, st.ProducerID, st.TransactionState = e.id, e.producer.ID, e.state.String()
 		out = append(out, st)
 	}
-	slices.SortFunc(out, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
+	lists.SortFunc(out, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
 		return cmp.Or(strings.Compare(a.TransactionalID, b.TransactionalID), cmp.Compare(a.ProducerID, b.ProducerID))
 	})
 	return out

@@ -2,14 +2,13 @@ package txncoord
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/protocol"
@@ -217,7 +216,7 @@ func (s *Shard) resumeDeliveries(left map[string]coordinator.Producer) func(time
 		if err != nil {
 			return coordinator.Result{Then: s.resumeDeliveries(left)}
 		}
-		for _, id := range slices.Sorted(maps.Keys(left)) {
+		for _, id := range lists.SortedKeys(left) {
 			if e := s.ids[id]; e != nil && e.producer == left[id] {
 				s.deliver(e)
 			}
@@ -329,7 +328,7 @@ func (s *Shard) expire(now time.Time) coordinator.Result {
 				s.expiring = append(s.expiring, id)
 			}
 		}
-		slices.Sort(s.expiring)
+		lists.Sort(s.expiring)
 	}
 	r := coordinator.Result{Split: true}
 	n := min(len(s.expiring), maxExpired)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
@@ -198,7 +199,7 @@ func sortedACLs(acls []ACL) []ACL {
 	key := func(a *ACL) [7]string {
 		return [...]string{a.Principal, a.ResourceType, a.ResourceName, a.PatternType, a.Permission, a.Operation, a.Host}
 	}
-	slices.SortFunc(acls, func(a, b ACL) int {
+	lists.SortFunc(acls, func(a, b ACL) int {
 		x, y := key(&a), key(&b)
 		return slices.Compare(x[:], y[:])
 	})

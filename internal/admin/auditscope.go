@@ -2,9 +2,9 @@ package admin
 
 import (
 	"context"
-	"slices"
 
 	"github.com/kbroker/kbroker/internal/admin/audit"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // AuditScope returns the partitions that an audit of some topics reads, or else those of all compacted topics. Internal
@@ -16,6 +16,6 @@ func (c *Client) AuditScope(ctx context.Context, topics ...string) ([]audit.Part
 		}
 	}
 	partitions, err := audit.Partitions(ctx, c.Kadm, topics...)
-	slices.SortStableFunc(partitions, func(a, b audit.Partition) int { return CompareTopics(a.Topic, b.Topic) })
+	lists.SortStableFunc(partitions, func(a, b audit.Partition) int { return CompareTopics(a.Topic, b.Topic) })
 	return partitions, err
 }

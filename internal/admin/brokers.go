@@ -75,7 +75,7 @@ func (c *Client) Placements(ctx context.Context) ([]Placement, error) {
 				p.Replicas, p.ISR})
 		}
 	}
-	slices.SortFunc(out, func(a, b Placement) int { return a.Compare(b.TopicPartition) })
+	lists.SortFunc(out, func(a, b Placement) int { return a.Compare(b.TopicPartition) })
 	return out, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -87,7 +88,7 @@ func (c *Client) Compaction(ctx context.Context, names ...string) ([]Compaction,
 			out = append(out, compactionOf(&states[i][j], nameOf, b.NodeID))
 		}
 	}
-	slices.SortFunc(out, func(a, b Compaction) int {
+	lists.SortFunc(out, func(a, b Compaction) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return out, nil

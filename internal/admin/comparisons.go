@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -22,7 +23,7 @@ func (c *Client) expectComparisons(ctx context.Context, moves []balancer.Move) {
 	for i := range moves {
 		brokers = append(brokers, moves[i].Added()...)
 	}
-	slices.Sort(brokers)
+	lists.Sort(brokers)
 	described := c.describeDirs(ctx, slices.Compact(brokers), nil)
 	var topics []string
 	for i := range moves {
@@ -46,7 +47,7 @@ func (c *Client) compactedAmong(ctx context.Context, topics []string) map[string
 	if len(topics) == 0 {
 		return nil
 	}
-	slices.Sort(topics)
+	lists.Sort(topics)
 	configs, err := c.Kadm.DescribeTopicConfigs(ctx, slices.Compact(topics)...)
 	if err != nil {
 		c.warnf("the estimate leaves out that compacted topics are read twice: %v", err)
@@ -70,7 +71,7 @@ func (c *Client) addComparisons(ctx context.Context, moving []Reassignment, size
 		brokers, byName[m.Key()] = append(brokers, m.Adding...), m
 		partitions.Add(m.Topic, m.Partition)
 	}
-	slices.Sort(brokers)
+	lists.Sort(brokers)
 	add := func(broker int32, topic string, p *kmsg.DescribeLogDirsResponseDirTopicPartition) {
 		m := byName[model.TopicPartition{Topic: topic, Partition: p.Partition}]
 		if m == nil || !slices.Contains(m.Adding, broker) {

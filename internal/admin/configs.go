@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // ConfigEntry is a property of a topic, a broker or another resource.
@@ -62,7 +63,7 @@ func (c *Client) Config(
 		return nil, err
 	}
 	entries := append([]ConfigEntry{}, found[name]...)
-	slices.SortFunc(entries, func(a, b ConfigEntry) int { return strings.Compare(a.Name, b.Name) })
+	lists.SortFunc(entries, func(a, b ConfigEntry) int { return strings.Compare(a.Name, b.Name) })
 	return entries, nil
 }
 
@@ -118,7 +119,7 @@ func (c *Client) ConfigResources(ctx context.Context, kind kmsg.ConfigResourceTy
 	for _, r := range resp.ConfigResources {
 		names = append(names, r.Name)
 	}
-	slices.Sort(names)
+	lists.Sort(names)
 	return slices.Compact(names), refusedCode("config resources", resp.ErrorCode, nil)
 }
 

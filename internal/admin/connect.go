@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // ProbeSeeds sends a request to all bootstrap addresses of a client at once, because the client tries them in order and
@@ -122,6 +124,6 @@ func (c *Client) Nodes(ctx context.Context, includeFenced bool) (*kmsg.DescribeC
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(resp.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	lists.SortFunc(resp.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return resp, refusedCode("cluster", resp.ErrorCode, resp.ErrorMessage)
 }

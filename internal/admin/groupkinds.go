@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // groupKinds describe the groups of the protocols after the classic one. Each returns those of the names that are of its kind,
@@ -97,11 +98,11 @@ func consumerGroup(g *kadm.DescribedConsumerGroup) *Group {
 }
 
 func partitionLists(set kadm.TopicsSet) map[string][]int32 {
-	lists := map[string][]int32{}
+	byTopic := map[string][]int32{}
 	for t, partitions := range set {
 		if t != "" { // A broker may omit the name of a topic that it is deleting.
-			lists[t] = slices.Sorted(maps.Keys(partitions))
+			byTopic[t] = lists.SortedKeys(partitions)
 		}
 	}
-	return lists
+	return byTopic
 }

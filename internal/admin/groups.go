@@ -161,7 +161,7 @@ func (g *Group) listPartitions(committed kadm.OffsetResponses) {
 		}
 	}
 	g.Partitions = []GroupOffset{}
-	for _, tp := range slices.SortedFunc(maps.Keys(readBy), model.TopicPartition.Compare) {
+	for _, tp := range lists.SortedFunc(maps.Keys(readBy), model.TopicPartition.Compare) {
 		o := GroupOffset{Topic: tp.Topic, Partition: tp.Partition, Committed: -1, Lag: -1, Member: readBy[tp]}
 		if at, ok := committed.Lookup(tp.Topic, tp.Partition); ok && at.Err == nil {
 			o.Committed = at.At

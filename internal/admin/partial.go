@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -140,7 +139,7 @@ func (g gaps) add(topic string, partition int32, reason error) {
 func failedOffsets(listed kadm.ListedOffsets) gaps {
 	g := gaps{}
 	for _, topic := range lists.SortedKeys(listed) {
-		for _, p := range slices.Sorted(maps.Keys(listed[topic])) {
+		for _, p := range lists.SortedKeys(listed[topic]) {
 			if p >= 0 { // kadm files an unknown topic under partition -1
 				g.add(topic, p, listed[topic][p].Err)
 			}

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // TopicPartitions is the part of a list of partitions that belongs to one topic.
@@ -26,8 +27,8 @@ func GroupByTopic(names []string) []TopicPartitions {
 		}
 	}
 	groups := []TopicPartitions{}
-	for _, topic := range slices.SortedFunc(maps.Keys(byTopic), CompareTopics) {
-		slices.Sort(byTopic[topic])
+	for _, topic := range lists.SortedFunc(maps.Keys(byTopic), CompareTopics) {
+		lists.Sort(byTopic[topic])
 		groups = append(groups, TopicPartitions{topic, internalRank(topic) > 0, byTopic[topic]})
 	}
 	return groups

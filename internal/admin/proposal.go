@@ -175,7 +175,7 @@ func (s *survey) hiddenReplicas(brokers []int32) (names []string) {
 			names = append(names, tp.String())
 		}
 	}
-	slices.Sort(names)
+	lists.Sort(names)
 	return names
 }
 
@@ -196,7 +196,7 @@ func (s *survey) joinMoving(moves []balancer.Move, drain []int32) []balancer.Mov
 			moves = append(moves, m)
 		}
 	}
-	slices.SortFunc(moves, func(a, b balancer.Move) int { return a.Key().Compare(b.Key()) })
+	lists.SortFunc(moves, func(a, b balancer.Move) int { return a.Key().Compare(b.Key()) })
 	return moves
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -165,7 +166,7 @@ func membersOf(states []replicaState, role string, leader *replicaState) []Quoru
 		}
 		members = append(members, m)
 	}
-	slices.SortStableFunc(members, func(a, b QuorumMember) int { return cmp.Compare(a.ID, b.ID) })
+	lists.SortStableFunc(members, func(a, b QuorumMember) int { return cmp.Compare(a.ID, b.ID) })
 	return members
 }
 

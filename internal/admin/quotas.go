@@ -32,7 +32,7 @@ func (e QuotaEntity) String() string {
 // components puts the user first. It keeps unknown types, so that the broker refuses them and no wider entity is changed.
 func (e QuotaEntity) components() []kmsg.AlterClientQuotasRequestEntryEntity {
 	types := lists.SortedKeys(e)
-	slices.SortStableFunc(types, func(a, b string) int {
+	lists.SortStableFunc(types, func(a, b string) int {
 		return slices.Index(quota.Types(), a) - slices.Index(quota.Types(), b)
 	})
 	var out []kmsg.AlterClientQuotasRequestEntryEntity
@@ -86,7 +86,7 @@ func (c *Client) Quotas(ctx context.Context, filter QuotaEntity, strict bool) ([
 		}
 		list = append(list, q)
 	}
-	slices.SortFunc(list, func(a, b EntityQuotas) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
+	lists.SortFunc(list, func(a, b EntityQuotas) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
 	return list, refusedCode("quotas", resp.ErrorCode, resp.ErrorMessage)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/base/reading"
@@ -75,7 +76,7 @@ type UnreadTombstones struct {
 
 func unreadTombstonesOf(readers []Reader, complete bool) *UnreadTombstones {
 	readers = append([]Reader{}, readers...)
-	slices.SortFunc(readers, func(a, b Reader) int {
+	lists.SortFunc(readers, func(a, b Reader) int {
 		return cmp.Or(cmp.Compare(b.State.urgency(), a.State.urgency()), cmp.Compare(a.Group, b.Group),
 			cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})

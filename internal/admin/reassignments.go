@@ -71,7 +71,7 @@ func (c *Client) ListReassignments(ctx context.Context) ([]Reassignment, error) 
 			})
 		}
 	}
-	slices.SortFunc(moving, func(a, b Reassignment) int { return a.Key().Compare(b.Key()) })
+	lists.SortFunc(moving, func(a, b Reassignment) int { return a.Key().Compare(b.Key()) })
 	return moving, refusedCode("reassignments", resp.ErrorCode, resp.ErrorMessage)
 }
 

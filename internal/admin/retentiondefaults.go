@@ -49,7 +49,7 @@ func compareRetention(brokers kadm.ResourceConfigs) (findings []Finding) {
 		}
 		var groups []string
 		for _, value := range lists.SortedKeys(byValue) {
-			slices.Sort(byValue[value])
+			lists.Sort(byValue[value])
 			groups = append(groups, fmt.Sprintf("%s on %v", value, byValue[value]))
 		}
 		findings = append(findings, Finding{SeverityWarning, "config", fmt.Sprintf("the brokers differ in %s (%s), so a change "+

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -241,7 +242,7 @@ func (s *scrub) report(brokers []Broker, errs []error) *ScrubReport {
 			r.Findings, r.Intact = append(r.Findings, found), r.Intact && !found.Left()
 		}
 	}
-	slices.SortStableFunc(r.Findings, func(a, b ScrubFinding) int {
+	lists.SortStableFunc(r.Findings, func(a, b ScrubFinding) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.FirstOffset, b.FirstOffset))
 	})
 	return r

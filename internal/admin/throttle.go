@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -58,7 +58,7 @@ func (t throttledReplicas) isPermanent(l throttleList) bool { return slices.Cont
 
 // replicasOf lists the replicas that send and receive the copies of moves.
 func replicasOf(moves []balancer.Move) throttledReplicas {
-	lists := throttledReplicas{}
+	throttled := throttledReplicas{}
 	for _, m := range moves {
 		if len(m.Added()) == 0 {
 			continue
@@ -66,18 +66,18 @@ func replicasOf(moves []balancer.Move) throttledReplicas {
 		for l, brokers := range map[throttleList][]int32{{m.Topic, leaderReplicasKey}: m.From,
 			{m.Topic, followerReplicasKey}: m.Added()} {
 			for _, id := range brokers {
-				lists[l] = append(lists[l], fmt.Sprintf("%d:%d", m.Partition, id))
+				throttled[l] = append(throttled[l], fmt.Sprintf("%d:%d", m.Partition, id))
 			}
 		}
 	}
-	return lists
+	return throttled
 }
 
 // fit makes every list short enough for a config value, and returns the topics whose list of senders it had to shorten. A move
 // stays throttled as long as its receiver is listed, so a list of receivers that does not fit is an error.
 func (t throttledReplicas) fit() (shortened []string, err error) {
 	for l, entries := range t {
-		entries = slices.Compact(slices.Sorted(slices.Values(entries)))
+		entries = slices.Compact(lists.Sorted(entries))
 		fitting, size := 0, -1 // the first entry has no comma
 		for ; fitting < len(entries) && size+1+len(entries[fitting]) <= protocol.MaxStringBytes; fitting++ {
 			size += 1 + len(entries[fitting])
@@ -91,13 +91,13 @@ func (t throttledReplicas) fit() (shortened []string, err error) {
 			t[l], shortened = entries[:fitting], append(shortened, l.topic)
 		}
 	}
-	slices.Sort(shortened)
+	lists.Sort(shortened)
 	return shortened, nil
 }
 
 // readThrottledReplicas returns the lists that are not empty.
 func (c *Client) readThrottledReplicas(ctx context.Context, cluster *Cluster) (throttledReplicas, error) {
-	lists, req := throttledReplicas{}, kmsg.NewPtrDescribeConfigsRequest()
+	throttled, req := throttledReplicas{}, kmsg.NewPtrDescribeConfigsRequest()
 	for _, p := range cluster.Partitions {
 		if p.Partition == 0 {
 			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
@@ -107,7 +107,7 @@ func (c *Client) readThrottledReplicas(ctx context.Context, cluster *Cluster) (t
 		}
 	}
 	if len(req.Resources) == 0 {
-		return lists, nil
+		return throttled, nil
 	}
 	resp, err := req.RequestWith(ctx, c.Kgo)
 	if err != nil {
@@ -120,21 +120,21 @@ func (c *Client) readThrottledReplicas(ctx context.Context, cluster *Cluster) (t
 				if strings.HasSuffix(value, protocol.TruncationMark) { // the next write replaces a list that is too long to read
 					entries = entries[:len(entries)-1]
 				}
-				lists[throttleList{r.ResourceName, setting.Name}] = entries
+				throttled[throttleList{r.ResourceName, setting.Name}] = entries
 			}
 		}
 	}
-	return lists, nil
+	return throttled, nil
 }
 
-func (c *Client) writeThrottledReplicas(ctx context.Context, lists throttledReplicas) error {
+func (c *Client) writeThrottledReplicas(ctx context.Context, throttled throttledReplicas) error {
 	ops := map[string][]ConfigChange{}
-	for l, entries := range lists {
+	for l, entries := range throttled {
 		ops[l.topic] = append(ops[l.topic],
-			setOrDelete(l.key, strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ",")))
+			setOrDelete(l.key, strings.Join(slices.Compact(lists.Sorted(entries)), ",")))
 	}
 	var resources []configResource
-	for _, topic := range slices.Sorted(maps.Keys(ops)) {
+	for _, topic := range lists.SortedKeys(ops) {
 		resources = append(resources,
 			configResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: ops[topic]})
 	}
@@ -167,15 +167,15 @@ func (c *Client) writeRate(ctx context.Context, brokers []int32, rate string, ke
 }
 
 // fitAndWrite stores lists that may be too long for a config value.
-func (c *Client) fitAndWrite(ctx context.Context, lists throttledReplicas) error {
-	shortened, err := lists.fit()
+func (c *Client) fitAndWrite(ctx context.Context, throttled throttledReplicas) error {
+	shortened, err := throttled.fit()
 	if err != nil {
 		return err
 	}
 	for _, topic := range shortened {
 		c.warnf("so many partitions of topic %s move that some are throttled only at the brokers that receive them", topic)
 	}
-	return c.writeThrottledReplicas(ctx, lists)
+	return c.writeThrottledReplicas(ctx, throttled)
 }
 
 // ReplaceThrottle is Throttle as kafka-reassign-partitions does it: the moves replace the lists of their topics, and only the
@@ -199,18 +199,18 @@ func (c *Client) RemoveThrottleRates(ctx context.Context, brokers []int32) error
 
 // RemoveThrottleLists deletes the lists of topics, whether replicas still move or not.
 func (c *Client) RemoveThrottleLists(ctx context.Context, topics []string) error {
-	lists := throttledReplicas{}
+	throttled := throttledReplicas{}
 	for _, topic := range topics {
-		lists[throttleList{topic, leaderReplicasKey}], lists[throttleList{topic, followerReplicasKey}] = nil, nil
+		throttled[throttleList{topic, leaderReplicasKey}], throttled[throttleList{topic, followerReplicasKey}] = nil, nil
 	}
-	return c.writeThrottledReplicas(ctx, lists)
+	return c.writeThrottledReplicas(ctx, throttled)
 }
 
 // Throttle limits the copies of moves to rate bytes per second into and out of each broker. All throttled moves share that rate.
 // With 0 the moves are not throttled, but a rate that is in force stays.
 func (c *Client) Throttle(ctx context.Context, moves []balancer.Move, rate int64) error {
-	lists := replicasOf(moves)
-	if len(lists) == 0 || rate == 0 {
+	throttled := replicasOf(moves)
+	if len(throttled) == 0 || rate == 0 {
 		return nil
 	}
 	cluster, err := c.Cluster(ctx)
@@ -225,12 +225,12 @@ func (c *Client) Throttle(ctx context.Context, moves []balancer.Move, rate int64
 	for l, entries := range present {
 		if present.isPermanent(l) {
 			permanent = max(permanent, l.topic)
-			delete(lists, l)
-		} else if lists[l] != nil {
-			lists[l] = append(lists[l], entries...)
+			delete(throttled, l)
+		} else if throttled[l] != nil {
+			throttled[l] = append(throttled[l], entries...)
 		}
 	}
-	if err := c.fitAndWrite(ctx, lists); err != nil {
+	if err := c.fitAndWrite(ctx, throttled); err != nil {
 		return err
 	}
 	if permanent != "" {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
 )
 
@@ -130,11 +131,11 @@ func (c *Client) CheckTier(ctx context.Context, o TierCheckOptions) (*TierCheckR
 	for reason, names := range unchecked {
 		r.Errors = append(r.Errors, fmt.Sprintf("%s could not be checked: %s", AbridgePartitions(names), reason))
 	}
-	slices.Sort(r.Errors)
+	lists.Sort(r.Errors)
 	if len(o.Topics) == 0 {
 		k.findUnused(ctx, r)
 	}
-	slices.SortFunc(k.givenUp, func(a, b tierapi.Finding) int { return strings.Compare(a.Key, b.Key) })
+	lists.SortFunc(k.givenUp, func(a, b tierapi.Finding) int { return strings.Compare(a.Key, b.Key) })
 	r.Rewritten, r.GivenUp = int(k.rewritten.Load()), k.givenUp
 	r.Intact = len(r.Errors) == 0 && r.Harmful() == 0
 	return r, ctx.Err()

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -64,7 +63,7 @@ func (c *Client) CreateTopics(ctx context.Context, spec NewTopic, names ...strin
 			refused[t.Topic] = refusedCode("topic "+t.Topic, t.ErrorCode, t.ErrorMessage)
 		}
 	}
-	slices.SortFunc(created, func(a, b CreatedTopic) int { return strings.Compare(a.Topic, b.Topic) })
+	lists.SortFunc(created, func(a, b CreatedTopic) int { return strings.Compare(a.Topic, b.Topic) })
 	return created, refused.Err()
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
@@ -24,7 +25,7 @@ type Credential struct {
 // Credentials returns the credentials of the named users, or of all users without names.
 func (c *Client) Credentials(ctx context.Context, names ...string) ([]Credential, error) {
 	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+	for _, name := range slices.Compact(lists.Sorted(names)) {
 		req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
 	}
 	resp, err := req.RequestWith(ctx, c.Target())
@@ -47,7 +48,7 @@ func (c *Client) Credentials(ctx context.Context, names ...string) ([]Credential
 			credentials = append(credentials, Credential{u.User, scram.Mechanism(info.Mechanism).String(), info.Iterations})
 		}
 	}
-	slices.SortStableFunc(credentials, func(a, b Credential) int { return cmp.Compare(a.User, b.User) })
+	lists.SortStableFunc(credentials, func(a, b Credential) int { return cmp.Compare(a.User, b.User) })
 	return credentials, nil
 }
 

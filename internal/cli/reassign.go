@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -107,7 +107,7 @@ func reassignStatus(o command.Options) *cobra.Command {
 			case len(moving) == 0:
 				return output.Say(r.Err, "no partition is moving")
 			}
-			slices.SortStableFunc(moving, func(a, b admin.Reassignment) int { return admin.CompareTopics(a.Topic, b.Topic) })
+			lists.SortStableFunc(moving, func(a, b admin.Reassignment) int { return admin.CompareTopics(a.Topic, b.Topic) })
 			tab := output.NewTable(r.Out, "PARTITION", "TARGET", "ADDING", "REMOVING", "COPIED", "OF", "PROGRESS")
 			for _, m := range moving {
 				progress := fmt.Sprint(100*(m.CopiedBytes+m.ComparedBytes)/max(1, m.Bytes+m.CompareBytes), "%")

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -263,7 +264,7 @@ func (v *view) checkReplicas(replicas []int32) error {
 	if len(replicas) == 0 {
 		return bad("The manual partition assignment includes an empty replica list.")
 	}
-	sorted := slices.Sorted(slices.Values(replicas))
+	sorted := lists.Sorted(replicas)
 	for i, b := range sorted {
 		if v.img.Broker(b) == nil {
 			return bad("The manual partition assignment includes broker %d, but no such broker is registered.", b)

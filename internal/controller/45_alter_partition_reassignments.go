@@ -83,10 +83,10 @@ func (v *view) reassign(topic string, index int32, target []int32, mayResize boo
 	dropped := c.superseded(target)
 	c.isr = lists.Without(p.ISR, dropped)
 	c.removing = lists.Without(p.Replicas, slices.Concat(target, dropped))
-	slices.Sort(c.removing)
+	lists.Sort(c.removing)
 	// A replica that was being added and is still wanted stays in Adding, so that a cancel restores the original assignment.
 	c.adding = keepOnly(target, append(lists.Without(target, p.Replicas), p.Adding...))
-	slices.Sort(c.adding)
+	lists.Sort(c.adding)
 	c.replicas = slices.Concat(target, c.removing)
 	return c.record(), nil
 }

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // registerBroker answers BrokerRegistration (key 62), the first request of a broker's process. The broker is fenced until
@@ -55,7 +57,7 @@ func registrationOf(req *kmsg.BrokerRegistrationRequest) *metadata.RegisterBroke
 	for _, d := range req.LogDirs {
 		r.LogDirs = append(r.LogDirs, d)
 	}
-	slices.SortFunc(r.LogDirs, func(a, b model.UUID) int { return slices.Compare(a[:], b[:]) })
+	lists.SortFunc(r.LogDirs, func(a, b model.UUID) int { return slices.Compare(a[:], b[:]) })
 	return r
 }
 

@@ -2,17 +2,18 @@ package controller
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // AlterConfigs and IncrementalAlterConfigs share this code.
@@ -28,13 +29,13 @@ func joined(names []string) string { return strings.Join(names, ",") }
 // configChanges returns the records that turn one set of overrides into another, sorted by key.
 func configChanges(res metadata.ConfigResource, from, to map[string]string) []metadata.Record {
 	var records []metadata.Record
-	for _, k := range slices.Sorted(maps.Keys(to)) {
+	for _, k := range lists.SortedKeys(to) {
 		value := to[k]
 		if old, ok := from[k]; !ok || old != value {
 			records = append(records, &metadata.ConfigRecord{Resource: res, Key: k, Value: &value})
 		}
 	}
-	for _, k := range slices.Sorted(maps.Keys(from)) {
+	for _, k := range lists.SortedKeys(from) {
 		if _, ok := to[k]; !ok {
 			records = append(records, &metadata.ConfigRecord{Resource: res, Key: k})
 		}

@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -167,7 +167,7 @@ func (v *view) surveyWaits() (waits []wait) {
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(byBroker)) {
+	for _, id := range lists.SortedKeys(byBroker) {
 		waits = append(waits, *byBroker[id])
 	}
 	return waits

@@ -6,6 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -143,7 +144,7 @@ func (v *view) confirmUnreachable(id int32, reports []report, needed int) time.T
 	if len(times) < needed {
 		return time.Time{}
 	}
-	slices.SortFunc(times, time.Time.Compare)
+	lists.SortFunc(times, time.Time.Compare)
 	return times[needed-1]
 }
 

@@ -2,7 +2,6 @@ package controller
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -51,7 +50,7 @@ func checkCleanupPolicy(topic string, current, next map[string]string) error {
 	if topic == model.ShareGroupStateTopic {
 		advice = "Superseded records are deleted automatically."
 	}
-	for _, key := range slices.Sorted(maps.Keys(required)) {
+	for _, key := range lists.SortedKeys(required) {
 		was, had := current[key]
 		if value, has := next[key]; (had != has || was != value) && strings.TrimSpace(value) != required[key] {
 			return refuse(kerr.InvalidConfig, "The internal topic %s must keep %s=%s, because a coordinator loads its state from it. %s", topic, key, required[key], advice)
@@ -204,7 +203,7 @@ func (v *view) growthTargets(t *metadata.Topic, plan growthPlan) (targets [][]in
 			hosted[best.ID]++
 		}
 		led[target[0]]--
-		slices.SortStableFunc(target, func(a, b int32) int { return led[a] - led[b] })
+		lists.SortStableFunc(target, func(a, b int32) int { return led[a] - led[b] })
 		led[target[0]]++
 		targets = append(targets, target)
 	}

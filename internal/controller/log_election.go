@@ -179,7 +179,7 @@ func (c *partitionChange) byRecency() []int32 {
 	known := c.lastInSync()
 	known = append(known, lists.Without(c.formerInSync(), known)...)
 	others := lists.Without(c.replicas, known)
-	slices.SortStableFunc(others, func(a, b int32) int {
+	lists.SortStableFunc(others, func(a, b int32) int {
 		return cmp.Or(compareLogEnds(c.logEnd(b), c.logEnd(a)), cmp.Compare(c.incarnationOf(a), c.incarnationOf(b)))
 	})
 	return append(known, others...)

@@ -2,10 +2,10 @@ package controller
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -129,7 +129,7 @@ func (t *noteTable) survey(first reading.Key, inside func(reading.Note) bool) *n
 			room.spare = append(room.spare, n)
 		}
 	}
-	slices.SortFunc(room.spare, func(a, b reading.Note) int {
+	lists.SortFunc(room.spare, func(a, b reading.Note) int {
 		return cmp.Or(cmp.Compare(t.worth(a), t.worth(b)), cmp.Compare(a.ChangedMs(), b.ChangedMs()))
 	})
 	return room

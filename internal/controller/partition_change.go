@@ -160,7 +160,7 @@ func (c *partitionChange) targetELR() {
 		return
 	}
 	candidates := append(slices.Clone(c.old.ELR), c.old.ISR...)
-	slices.Sort(candidates)
+	lists.Sort(candidates)
 	candidates = slices.Compact(candidates)
 	candidates = keepOnly(lists.Without(candidates, c.isr), c.replicas)
 	c.newELR = lists.Without(candidates, c.lost)

@@ -4,8 +4,10 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // placer spreads replicas over racks and brokers the way Kafka does:
@@ -59,7 +61,7 @@ func newPlacer(img *metadata.Image, rng *rand.Rand, excluded ...int32) *placer {
 			p.alive++
 		}
 	}
-	slices.Sort(names)
+	lists.Sort(names)
 	for _, n := range names {
 		r := byName[n]
 		r.leads = rng.IntN(max(1, len(r.alive)))

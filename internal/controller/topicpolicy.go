@@ -2,15 +2,14 @@ package controller
 
 import (
 	"cmp"
-	"maps"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -93,7 +92,7 @@ func (v *view) checkConfigPolicy(res metadata.ConfigResource, current, next map[
 
 // checkPolicyScope refuses a rule for one node, which would hold only while that node is the active controller.
 func checkPolicyScope(broker string, current, next map[string]string) error {
-	for _, key := range slices.Sorted(maps.Keys(next)) {
+	for _, key := range lists.SortedKeys(next) {
 		if was, had := current[key]; broker != "" && strings.HasPrefix(key, "topic.policy.") && (!had || was != next[key]) {
 			return refuse(kerr.InvalidRequest, "%s cannot be set for one broker, because the policy must not depend on which "+
 				"controller is active. Set it as a default of all brokers.", key)

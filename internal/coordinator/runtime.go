@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -161,7 +162,7 @@ func (rt *engine) all() []*part {
 		ps = append(ps, p)
 	}
 	rt.mu.Unlock()
-	slices.SortFunc(ps, func(a, b *part) int { return int(a.tp.Partition - b.tp.Partition) })
+	lists.SortFunc(ps, func(a, b *part) int { return int(a.tp.Partition - b.tp.Partition) })
 	return ps
 }
 
@@ -179,6 +180,6 @@ func (rt *engine) Partitions() []int32 {
 // expected returns Partitions and those whose election has not arrived yet, in order.
 func (rt *engine) expected() []int32 {
 	partitions := append(rt.Partitions(), rt.opts.Led()...)
-	slices.Sort(partitions)
+	lists.Sort(partitions)
 	return slices.Compact(partitions)
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
 )
@@ -140,7 +141,7 @@ func (b *Builder) Build() (*Image, *Delta) {
 		if e.old == nil && e.topic == nil {
 			continue // created and deleted in this very batch
 		}
-		slices.Sort(e.changed)
+		lists.Sort(e.changed)
 		t := TopicDelta{Old: e.old, New: e.topic, Partitions: slices.Compact(e.changed)}
 		if e.topic == nil {
 			t.Partitions = nil
@@ -151,16 +152,16 @@ func (b *Builder) Build() (*Image, *Delta) {
 	for res := range b.configs {
 		d.Configs = append(d.Configs, res)
 	}
-	slices.SortFunc(d.Configs, ConfigResource.Compare)
-	slices.Sort(b.brokers)
+	lists.SortFunc(d.Configs, ConfigResource.Compare)
+	lists.Sort(b.brokers)
 	d.Brokers = slices.DeleteFunc(slices.Compact(b.brokers), func(id int32) bool {
 		return b.oldImage.Broker(id) == nil && img.Broker(id) == nil // as in a snapshot
 	})
-	slices.Sort(b.features)
+	lists.Sort(b.features)
 	d.Features = slices.Compact(b.features)
-	slices.SortFunc(b.removals, model.PartitionID.Compare)
+	lists.SortFunc(b.removals, model.PartitionID.Compare)
 	d.Removals = slices.Compact(b.removals)
-	slices.SortFunc(b.readerNotes, reading.Key.Compare)
+	lists.SortFunc(b.readerNotes, reading.Key.Compare)
 	d.ReaderNotes = slices.Compact(b.readerNotes)
 	return &img, d
 }

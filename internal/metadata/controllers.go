@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -106,7 +107,7 @@ func (b *Builder) controller(r *ControllerRecord) error {
 	}
 	b.dropController(m.Member)
 	b.next.controllers = append(b.next.controllers, &m)
-	slices.SortFunc(b.next.controllers, compareControllers)
+	lists.SortFunc(b.next.controllers, compareControllers)
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
@@ -121,7 +122,7 @@ func (r *SCRAMCredentialRecord) applyCredential(b *Builder) error {
 		return mismatch("credential of user %q for SCRAM mechanism %d", u.Name, u.Mechanism)
 	}
 	credentials := append(b.otherCredentials(u.Name, u.Mechanism), u)
-	slices.SortFunc(credentials, func(x, y scram.User) int { return cmp.Compare(x.Mechanism, y.Mechanism) })
+	lists.SortFunc(credentials, func(x, y scram.User) int { return cmp.Compare(x.Mechanism, y.Mechanism) })
 	b.next.scramUsers = mapPut(b.next.scramUsers, b.token, u.Name, credentials)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
 )
@@ -141,7 +142,7 @@ func (d *Delta) diffRest(from, to *Image) {
 			d.Brokers = append(d.Brokers, b.ID)
 		}
 	}
-	slices.Sort(d.Brokers)
+	lists.Sort(d.Brokers)
 	for _, side := range []*Image{from, to} {
 		for res, kv := range side.Configs() {
 			if !maps.Equal(from.Config(res.Type, res.Name), to.Config(res.Type, res.Name)) && (side == from || len(kv) > 0) {
@@ -154,15 +155,15 @@ func (d *Delta) diffRest(from, to *Image) {
 			}
 		}
 	}
-	slices.SortFunc(d.Configs, ConfigResource.Compare)
+	lists.SortFunc(d.Configs, ConfigResource.Compare)
 	d.Configs = slices.Compact(d.Configs)
-	slices.Sort(d.Features)
+	lists.Sort(d.Features)
 	d.Features = slices.Compact(d.Features)
 }
 
 // sortTopics orders by name, a deleted topic before its namesake.
 func sortTopics(ts []TopicDelta) {
-	slices.SortFunc(ts, func(a, b TopicDelta) int {
+	lists.SortFunc(ts, func(a, b TopicDelta) int {
 		if c := strings.Compare(a.Topic().Name, b.Topic().Name); c != 0 {
 			return c
 		}
@@ -185,6 +186,6 @@ func union[T comparable](a, b []T, cmp func(x, y T) int) []T {
 		return a
 	}
 	u := append(slices.Clone(a), b...)
-	slices.SortFunc(u, cmp)
+	lists.SortFunc(u, cmp)
 	return slices.Compact(u)
 }

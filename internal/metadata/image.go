@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
@@ -204,7 +204,7 @@ func (img *Image) Feature(name string) int16 { return img.features[name] }
 // Features iterates over the finalized features with a level above 0, by name.
 func (img *Image) Features() iter.Seq2[string, int16] {
 	return func(yield func(string, int16) bool) {
-		for _, name := range slices.Sorted(maps.Keys(img.features)) {
+		for _, name := range lists.SortedKeys(img.features) {
 			if !yield(name, img.features[name]) {
 				return
 			}
@@ -265,7 +265,7 @@ func (img *Image) yieldCluster(yield func(Record) bool) bool {
 	for id, last := range img.departed {
 		registrations = append(registrations, &Broker{ID: id, Epoch: last.epoch, Incarnation: last.incarnation})
 	}
-	slices.SortFunc(registrations, func(a, b *Broker) int { return cmp.Compare(a.Epoch, b.Epoch) })
+	lists.SortFunc(registrations, func(a, b *Broker) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	for _, b := range registrations {
 		r := &RegisterBrokerRecord{
 			ID: b.ID, Epoch: b.Epoch, Incarnation: b.Incarnation, Rack: b.Rack, Listeners: b.Listeners, Features: b.Features,
@@ -309,7 +309,7 @@ func (img *Image) yieldTopics(yield func(Record) bool) bool {
 
 func (img *Image) yieldConfigs(yield func(Record) bool) bool {
 	for res, kv := range img.Configs() {
-		for _, k := range slices.Sorted(maps.Keys(kv)) {
+		for _, k := range lists.SortedKeys(kv) {
 			v := kv[k]
 			if !yield(&ConfigRecord{Resource: res, Key: k, Value: &v}) {
 				return false

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -170,7 +171,7 @@ func (t *listedTopic) firstIncarnation() int64 {
 
 // flushNamesakes creates the topics of one name, oldest first, as the log has done.
 func (p *Replayer) flushNamesakes() error {
-	slices.SortStableFunc(p.namesakes, func(a, b *listedTopic) int { return cmp.Compare(a.firstIncarnation(), b.firstIncarnation()) })
+	lists.SortStableFunc(p.namesakes, func(a, b *listedTopic) int { return cmp.Compare(a.firstIncarnation(), b.firstIncarnation()) })
 	for _, t := range p.namesakes {
 		if err := p.createTopic(t.TopicRecord); err != nil {
 			return err

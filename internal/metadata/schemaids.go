@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // FeatureSchemaRegistry is listed in the registration of a broker that serves the schema registry. It is never finalized.
@@ -62,7 +64,7 @@ func (img *Image) HighestSchemaID(context string) int32 {
 // SchemaIDs iterates over the highest id of each context, by name. It includes AllSchemaContexts if that has one.
 func (img *Image) SchemaIDs() iter.Seq2[string, int32] {
 	return func(yield func(string, int32) bool) {
-		for _, context := range slices.Sorted(maps.Keys(img.schemaIDs)) {
+		for _, context := range lists.SortedKeys(img.schemaIDs) {
 			if !yield(context, img.schemaIDs[context]) {
 				return
 			}

@@ -1,10 +1,9 @@
 package node
 
 import (
-	"slices"
-
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/logging"
 )
 
@@ -26,7 +25,7 @@ func leveledLogger(o Options) *zap.Logger {
 		}
 	}
 	if len(unknown) > 0 {
-		slices.Sort(unknown)
+		lists.Sort(unknown)
 		log.Info("logging.levels names loggers that kbroker does not have", zap.Strings("loggers", unknown))
 	}
 	levels.Change(changes)

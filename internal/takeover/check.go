@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 )
@@ -107,7 +108,7 @@ func release(s admin.Software) string {
 
 func (s *Survey) checkVersions(r *Report) {
 	facts := kraft.Facts{Features: map[string]int16{}, Configs: s.dynamic}
-	for _, id := range slices.Sorted(maps.Keys(s.software)) {
+	for _, id := range lists.SortedKeys(s.software) {
 		software, subject := s.software[id], fmt.Sprint("broker ", id)
 		maps.Copy(facts.Features, software.Finalized)
 		switch level := software.Supported[metadata.FeatureMetadataVersion]; {
@@ -139,7 +140,7 @@ func (s *Survey) checkRedundancy(r *Report) {
 	}
 	warn := func(topics map[string]bool, reason, remedy string) {
 		if len(topics) > 0 {
-			r.Warn("topic "+admin.Abridge(slices.Sorted(maps.Keys(topics))), reason, remedy)
+			r.Warn("topic "+admin.Abridge(lists.SortedKeys(topics)), reason, remedy)
 		}
 	}
 	if len(s.health.Brokers) == 1 {

@@ -3,7 +3,6 @@ package takeover
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -20,14 +20,14 @@ const topicsPerRequest = 2000
 // ReadSettings adds the settings of brokers and topics, which Check needs.
 func (s *Survey) ReadSettings(ctx context.Context, a *admin.Client) {
 	s.static, s.dynamic, s.minISR = map[int32]map[string]string{}, map[metadata.ConfigResource]map[string]string{}, map[string]int{}
-	for _, id := range slices.Sorted(maps.Keys(s.software)) {
+	for _, id := range lists.SortedKeys(s.software) {
 		described, err := describe(ctx, a, kmsg.ConfigResourceTypeBroker, fmt.Sprint(id))
 		s.note(fmt.Sprint("the settings of broker ", id), err)
 		for _, r := range described {
 			s.addBroker(id, r.Configs)
 		}
 	}
-	for names := range slices.Chunk(slices.Sorted(maps.Keys(s.partitionCounts())), topicsPerRequest) {
+	for names := range slices.Chunk(lists.SortedKeys(s.partitionCounts()), topicsPerRequest) {
 		described, err := describe(ctx, a, kmsg.ConfigResourceTypeTopic, names...)
 		if s.note("the settings of the topics", err); err != nil {
 			return

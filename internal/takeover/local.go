@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -61,7 +62,7 @@ func (s *Survey) ReadLocalNode(o config.Options, credentials func(cfg, effective
 	if n.config.Node.Broker {
 		paths = append(paths, n.config.Node.LogDirs...)
 	}
-	slices.Sort(paths)
+	lists.Sort(paths)
 	for _, path := range slices.Compact(paths) {
 		const readWriteSearch = 0o7
 		d := localDir{path: path, err: cmp.Or(syscall.Access(path, readWriteSearch), logdir.CheckUser(vfs.OS{}, path))}

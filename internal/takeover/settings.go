@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/auth"
@@ -21,13 +21,13 @@ const changeSetting = "change the setting before kbroker starts on that node"
 // checkBrokerSettings loads the settings of every Kafka broker as kbroker would at its start. The local node's file replaces what
 // its broker has told, because the operator may have repaired it since Kafka started.
 func (s *Survey) checkBrokerSettings(r *Report, local *LocalNode) {
-	for _, id := range slices.Sorted(maps.Keys(s.static)) {
+	for _, id := range lists.SortedKeys(s.static) {
 		if !s.software[id].Kafka || local != nil && local.config != nil && local.config.Node.ID == id {
 			continue
 		}
 		subject := fmt.Sprint("broker ", id)
 		var o config.Options
-		for _, key := range slices.Sorted(maps.Keys(s.static[id])) {
+		for _, key := range lists.SortedKeys(s.static[id]) {
 			value := s.static[id][key]
 			if err := cmp.Or(auth.CheckClass(key, value), tlsconfig.CheckClass(key, value)); err != nil {
 				r.refuseFor(subject, err.Error(), changeSetting)
@@ -106,7 +106,7 @@ func (s *Survey) checkInternalTopics(r *Report) {
 		for _, settings := range s.static {
 			counts = append(counts, cmp.Or(strings.TrimSpace(settings[key]), brokerDefault(key)))
 		}
-		slices.Sort(counts)
+		lists.Sort(counts)
 		counts = slices.Compact(counts)
 		configured := key + " is " + strings.Join(counts, " or ")
 		switch n := actual[topic]; {

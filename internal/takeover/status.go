@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -209,7 +210,7 @@ func (s *Survey) brokerSteps() []Step {
 		}
 		return b.Replicas
 	}
-	slices.SortStableFunc(left, func(a, b Broker) int { return cmp.Compare(weight(a), weight(b)) })
+	lists.SortStableFunc(left, func(a, b Broker) int { return cmp.Compare(weight(a), weight(b)) })
 	const start = "kbroker --config server.properties"
 	steps := []Step{}
 	for _, b := range left {

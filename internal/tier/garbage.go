@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -113,7 +113,7 @@ func (p *Partition) sweep(t *term) error {
 			keys = append(keys, id.SummaryKey(p.id))
 		}
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(remains.Listing), manifest.ID.Compare) {
+	for _, id := range lists.SortedFunc(maps.Keys(remains.Listing), manifest.ID.Compare) {
 		if !isOrphan(id) {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -37,7 +38,7 @@ type Entry struct {
 func (c *Chunk) Entries() iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		waiting := slices.Clone(c.Aborted)
-		slices.SortStableFunc(waiting, func(a, b Aborted) int { return cmp.Compare(a.First, b.First) })
+		lists.SortStableFunc(waiting, func(a, b Aborted) int { return cmp.Compare(a.First, b.First) })
 		void := map[int64]int64{} // producer -> first offset of its aborted transaction
 		for _, b := range c.Batches {
 			for len(waiting) > 0 && waiting[0].First <= b.LastOffset() {

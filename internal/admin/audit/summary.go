@@ -1,9 +1,9 @@
 package audit
 
 import (
-	"maps"
-	"slices"
 	"unicode/utf8"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // Summary is the result of auditing several partitions. Its JSON field names are released.
@@ -66,7 +66,7 @@ func (t *Summary) Add(p *Partition, rep *Report) {
 	for i := range rep.Notes {
 		t.Notes = append(t.Notes, differenceOf(p, &rep.Notes[i]))
 	}
-	for _, broker := range slices.Sorted(maps.Keys(rep.Unread)) {
+	for _, broker := range lists.SortedKeys(rep.Unread) {
 		t.Unread = append(t.Unread, UnreadReplica{p.Topic, p.ID, broker, rep.Unread[broker].Error()})
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"io"
 	"os"
 	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // id stands for a key: 128 bits, so that among billions of keys no two share one.
@@ -101,7 +103,7 @@ func (t *table) makeRoom() error {
 // sort moves the rows to the front, in order. The table takes no more rows until it is cleared.
 func (t *table) sort() []row {
 	rows := slices.DeleteFunc(t.slots, func(r row) bool { return r.next == 0 })
-	slices.SortFunc(rows, func(a, b row) int { return a.compare(b.id) })
+	lists.SortFunc(rows, func(a, b row) int { return a.compare(b.id) })
 	return rows
 }
 

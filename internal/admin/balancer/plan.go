@@ -3,6 +3,7 @@ package balancer
 import (
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -117,7 +118,7 @@ func Plan(c Cluster, o Options) (moves []Move, stuck []model.TopicPartition) {
 				Bytes: p.Bytes, Rate: p.Rate, Reason: p.reason})
 		}
 	}
-	slices.SortFunc(moves, func(a, b Move) int { return a.Key().Compare(b.Key()) })
-	slices.SortFunc(stuck, model.TopicPartition.Compare)
+	lists.SortFunc(moves, func(a, b Move) int { return a.Key().Compare(b.Key()) })
+	lists.SortFunc(stuck, model.TopicPartition.Compare)
 	return moves, stuck
 }

@@ -3,6 +3,8 @@ package balancer
 import (
 	"cmp"
 	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // broker is a Broker under the plan so far.
@@ -93,8 +95,8 @@ func newSearch(c Cluster, o Options) *search {
 			s.movable = append(s.movable, p)
 		}
 	}
-	slices.SortFunc(s.open, func(a, b *broker) int { return cmp.Compare(a.ID, b.ID) })
-	slices.SortFunc(s.movable, func(a, b *partition) int {
+	lists.SortFunc(s.open, func(a, b *broker) int { return cmp.Compare(a.ID, b.ID) })
+	lists.SortFunc(s.movable, func(a, b *partition) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(b.Rate, a.Rate), a.Compare(b.TopicPartition))
 	})
 	s.rescale()

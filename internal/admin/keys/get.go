@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/internal/admin/keytable"
@@ -103,7 +102,7 @@ func (t *Topic) Get(ctx context.Context, encodings ...[]byte) (res *Result, err 
 			res.Unstable = append(res.Unstable, p)
 		}
 	}
-	slices.SortFunc(res.Places, func(a, b Place) int {
+	lists.SortFunc(res.Places, func(a, b Place) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
 	})
 	res.BytesRead = q.bytesRead.Load()

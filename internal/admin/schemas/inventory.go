@@ -151,7 +151,7 @@ func (e endpoint) inventory(ctx context.Context, other inventory) (inventory, er
 	if err != nil {
 		return nil, err
 	}
-	names = slices.Compact(slices.Sorted(slices.Values(append(names, lists.SortedKeys(other)...))))
+	names = slices.Compact(lists.Sorted(append(names, lists.SortedKeys(other)...)))
 	scopes := make([]scope, len(names))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallelReads)
@@ -190,7 +190,7 @@ func (e endpoint) readScope(ctx context.Context, name string, s *scope) error {
 	var all, live []int
 	err := cmp.Or(e.getOptional(ctx, scopePath("/mode", name), &mode),
 		e.getOptional(ctx, versionsPath(name), &all, sr.ShowDeleted), e.getOptional(ctx, versionsPath(name), &live))
-	s.mode, all = mode.Mode, slices.Compact(slices.Sorted(slices.Values(append(all, live...))))
+	s.mode, all = mode.Mode, slices.Compact(lists.Sorted(append(all, live...)))
 	for i := 0; i < len(all) && err == nil; i++ {
 		v := &storedVersion{subject: name, Version: all[i], deleted: !slices.Contains(live, all[i])}
 		err = e.do(ctx, http.MethodGet, v.path(), nil, v, sr.ShowDeleted)

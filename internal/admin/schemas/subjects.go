@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/format"
 )
 
@@ -64,7 +65,7 @@ func (c *Client) Subjects(ctx context.Context, deleted bool) ([]string, error) {
 		ctx = sr.WithParams(ctx, sr.ShowDeleted)
 	}
 	names, err := c.api.Subjects(ctx)
-	slices.Sort(names)
+	lists.Sort(names)
 	return names, explain(err)
 }
 
@@ -95,7 +96,7 @@ func (c *Client) Summaries(ctx context.Context, subjects []string) ([]Version, e
 // Versions returns the versions of a subject in ascending order.
 func (c *Client) Versions(ctx context.Context, subject string) ([]int, error) {
 	versions, err := c.api.SubjectVersions(ctx, subject)
-	slices.Sort(versions)
+	lists.Sort(versions)
 	return versions, explain(err)
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -72,7 +73,7 @@ func (d *Dir) count(ctx context.Context, c *strayCount, find func(sizes map[stri
 			tp, _, _ := parseName(name)
 			total.Bytes, total.Partitions = total.Bytes+size, append(total.Partitions, tp)
 		}
-		slices.SortFunc(total.Partitions, model.TopicPartition.Compare)
+		lists.SortFunc(total.Partitions, model.TopicPartition.Compare)
 		total.Partitions = slices.Compact(total.Partitions)
 		c.total.Store(&total)
 		var again <-chan time.Time

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -109,7 +110,7 @@ type orphanFolder struct {
 // plan decides about the folders of the family on one broker.
 func (f *family) plan(broker int32, folders []*folder) plan {
 	folders = slices.Clone(folders)
-	slices.SortStableFunc(folders, func(a, b *folder) int { return cmp.Or(cmp.Compare(a.epoch, b.epoch), cmp.Compare(a.bytes, b.bytes)) })
+	lists.SortStableFunc(folders, func(a, b *folder) int { return cmp.Or(cmp.Compare(a.epoch, b.epoch), cmp.Compare(a.bytes, b.bytes)) })
 	type key struct {
 		id        model.UUID
 		partition int32

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -212,7 +213,7 @@ func (r *Repair) Commit() error {
 			return err
 		}
 	}
-	slices.Sort(r.done)
+	lists.Sort(r.done)
 	text := strings.Join(slices.Compact(r.done), "\n") + "\n"
 	for _, d := range r.o.Dirs {
 		if err := vfs.WriteFileAtomic(d.FS(), filepath.Join(d.Path(), doneFile), []byte(text)); err != nil {

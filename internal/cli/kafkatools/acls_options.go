@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,7 +50,7 @@ func formatEntries(entries []aclEntry) lines {
 type aclSet map[aclResource][]aclEntry
 
 func (a aclSet) resources() []aclResource {
-	return slices.SortedFunc(maps.Keys(a), func(x, y aclResource) int {
+	return lists.SortedFunc(maps.Keys(a), func(x, y aclResource) int {
 		return cmp.Or(cmp.Compare(x.kind, y.kind), cmp.Compare(x.name, y.name), cmp.Compare(x.pattern, y.pattern))
 	})
 }

@@ -290,7 +290,7 @@ func describeResources(s *session, e entity) error {
 		} else {
 			s.printf("%s configs for %s %s are:", scope, e.singular(), name)
 		}
-		slices.SortFunc(entries[name], func(a, b admin.ConfigEntry) int { return strings.Compare(a.Name, b.Name) })
+		lists.SortFunc(entries[name], func(a, b admin.ConfigEntry) int { return strings.Compare(a.Name, b.Name) })
 		for _, c := range entries[name] {
 			if s.has("all") || name == "" || c.Source == e.source {
 				s.printf("  %s=%s sensitive=%t synonyms={%s}", c.Name, valueOr(c.Value, "null"), c.Sensitive,

@@ -3,7 +3,6 @@ package kafkatools
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -157,7 +156,7 @@ func printShareMembers(s *session, g *admin.Group) {
 		s.errorf("\nShare group '%s' has no active members.", g.Group)
 		return
 	}
-	slices.SortFunc(g.Members, func(a, b admin.GroupMember) int { return strings.Compare(a.Member, b.Member) })
+	lists.SortFunc(g.Members, func(a, b admin.GroupMember) int { return strings.Compare(a.Member, b.Member) })
 	s.printf("")
 	s.table([]column{
 		{"GROUP", 15, false}, {"CONSUMER-ID", 15, false}, {"HOST", 15, false}, {"CLIENT-ID", 15, false}, {"#PARTITIONS", 12, false},

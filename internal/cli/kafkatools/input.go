@@ -106,7 +106,7 @@ func readPartitionsFile(path string) (*partitionsFile, error) {
 	if twice := duplicates(mapped(f.Partitions, partitionEntry.key)); len(twice) > 0 {
 		return nil, throw(commandFailed, "%s contains duplicate topic partitions: %s", path, joined(twice, ","))
 	}
-	slices.SortFunc(f.Partitions, func(a, b partitionEntry) int { return a.key().Compare(b.key()) })
+	lists.SortFunc(f.Partitions, func(a, b partitionEntry) int { return a.key().Compare(b.key()) })
 	return f, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -17,7 +18,7 @@ func partitionOf(topic string, partition int32) topicPartition {
 }
 
 func sortedPartitions[V any](m map[topicPartition]V) []topicPartition {
-	return slices.SortedFunc(maps.Keys(m), topicPartition.Compare)
+	return lists.SortedFunc(maps.Keys(m), topicPartition.Compare)
 }
 
 // flatten returns the sorted partitions of lists by topic.
@@ -27,12 +28,12 @@ func flatten(byTopic map[string][]int32) (partitions []topicPartition) {
 			partitions = append(partitions, partitionOf(topic, n))
 		}
 	}
-	slices.SortFunc(partitions, topicPartition.Compare)
+	lists.SortFunc(partitions, topicPartition.Compare)
 	return partitions
 }
 
 func sortedSet[T cmp.Ordered](list []T) []T {
-	return slices.Compact(slices.Sorted(slices.Values(list)))
+	return slices.Compact(lists.Sorted(list))
 }
 
 func mapped[T, U any](list []T, f func(T) U) []U {

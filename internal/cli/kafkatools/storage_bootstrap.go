@@ -1,13 +1,13 @@
 package kafkatools
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -18,7 +18,7 @@ import (
 // options before it writes.
 func formatController(s *session, cfg *config.Config, levels map[string]int16) (founds bool, err error) {
 	n, b := &cfg.Node, quorum.Bootstrap{Standalone: s.has("standalone")}
-	for _, name := range slices.Sorted(maps.Keys(levels)) {
+	for _, name := range lists.SortedKeys(levels) {
 		b.Records = append(b.Records, &metadata.FeatureRecord{Name: name, Level: levels[name]})
 	}
 	if release, chosen := levels[metadata.FeatureMetadataVersion]; chosen && release < metadata.VersionSCRAM && s.has("add-scram") {

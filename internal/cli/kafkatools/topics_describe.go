@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -85,7 +84,7 @@ func printTopic(
 // formatOverrides lists the settings that are not defaults. Scripts compare the whole text, so the order is Kafka's.
 func formatOverrides(configs []admin.ConfigEntry) string {
 	overrides := filter(configs, func(c admin.ConfigEntry) bool { return c.Source != kmsg.ConfigSourceDefaultConfig })
-	slices.SortStableFunc(overrides, func(a, b admin.ConfigEntry) int { return cmp.Compare(javaBucket(a.Name), javaBucket(b.Name)) })
+	lists.SortStableFunc(overrides, func(a, b admin.ConfigEntry) int { return cmp.Compare(javaBucket(a.Name), javaBucket(b.Name)) })
 	return strings.Join(mapped(overrides, func(c admin.ConfigEntry) string { return c.Name + "=" + valueOr(c.Value, "null") }), ",")
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/process"
 )
@@ -79,7 +80,7 @@ func (l localCluster) nodes() ([]*localNode, error) {
 	if len(nodes) == 0 {
 		return nil, fmt.Errorf("there is no cluster in %s; kbroker cluster start%s makes one", l.dir, l.flag())
 	}
-	slices.SortFunc(nodes, func(a, b *localNode) int { return a.id - b.id })
+	lists.SortFunc(nodes, func(a, b *localNode) int { return a.id - b.id })
 	return nodes, nil
 }
 

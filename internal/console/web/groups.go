@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // groupRow sums up a group. Unknown numbers are -1.
@@ -39,7 +40,7 @@ func (c *call) groups(ctx context.Context) (object, error) {
 	for i, g := range listed {
 		rows[i], byName[g.Group] = groupRow{g, -1, -1, map[string]int64{}}, &rows[i]
 	}
-	described, err := c.DescribeGroups(ctx, slices.Sorted(maps.Keys(byName))...)
+	described, err := c.DescribeGroups(ctx, lists.SortedKeys(byName)...)
 	c.optional("members and lag", err)
 	for _, g := range described {
 		row := byName[g.Group]

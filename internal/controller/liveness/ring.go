@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -32,7 +33,7 @@ func Neighbors(brokers iter.Seq[*metadata.Broker], self int32) []Target {
 			racks[b.Rack]++
 		}
 	}
-	slices.SortFunc(ring, func(a, b place) int { return cmp.Or(cmp.Compare(a.inRack, b.inRack), cmp.Compare(a.Rack, b.Rack)) })
+	lists.SortFunc(ring, func(a, b place) int { return cmp.Or(cmp.Compare(a.inRack, b.inRack), cmp.Compare(a.Rack, b.Rack)) })
 	own := slices.IndexFunc(ring, func(p place) bool { return p.ID == self })
 	if own < 0 {
 		return nil

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -80,12 +81,12 @@ func (q *Quorum) create(w *wal, blank bool) (*replayed, error) {
 		begin.hard = &pb.HardState{Term: new(uint64(1)), Vote: new(uint64), Commit: &index}
 		return nil
 	}
-	for _, n := range slices.Sorted(slices.Values(q.opts.Voters)) {
+	for _, n := range lists.Sorted(q.opts.Voters) {
 		if err := first(model.NewMemberID(n, 0)); err != nil {
 			return nil, err
 		}
 	}
-	founders := slices.SortedFunc(slices.Values(q.opts.Founders), func(a, b metadata.Controller) int { return cmp.Compare(a.Member, b.Member) })
+	founders := lists.SortedFunc(slices.Values(q.opts.Founders), func(a, b metadata.Controller) int { return cmp.Compare(a.Member, b.Member) })
 	if q.opts.Founder != nil {
 		founders = []metadata.Controller{*q.opts.Founder}
 		founders[0].Member = w.member
@@ -168,6 +169,6 @@ func nodesOf(ids []uint64) []int32 {
 	for i, id := range ids {
 		nodes[i] = nodeOf(id)
 	}
-	slices.Sort(nodes)
+	lists.Sort(nodes)
 	return nodes
 }

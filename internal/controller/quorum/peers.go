@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
-	"github.com/kbroker/kbroker/internal/base/model"
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
 // followerContact remembers when a follower was last seen.
@@ -179,7 +180,7 @@ func (q *Quorum) describe() Description {
 		}
 	}
 	byID := func(a, b Replica) int { return cmp.Compare(a.ID, b.ID) }
-	slices.SortFunc(d.Voters, byID)
-	slices.SortFunc(d.Observers, byID)
+	lists.SortFunc(d.Voters, byID)
+	lists.SortFunc(d.Observers, byID)
 	return d
 }

@@ -3,11 +3,11 @@ package quorum
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -26,7 +26,7 @@ func Seed(fsys vfs.FS, dir string, self model.MemberID, staticVoters []int32, im
 		}
 	}
 	if len(img.Controllers()) == 0 {
-		for _, id := range slices.Sorted(slices.Values(staticVoters)) {
+		for _, id := range lists.Sorted(staticVoters) {
 			conf.Voters = append(conf.Voters, uint64(model.NewMemberID(id, 0)))
 		}
 	}

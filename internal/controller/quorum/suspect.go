@@ -6,6 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
@@ -35,7 +36,7 @@ func (q *Quorum) SuspectLeader(epoch int32) { q.post(func() { q.planElection(uin
 
 func (q *Quorum) planElection(term uint64) {
 	l := &q.loop
-	others := slices.DeleteFunc(slices.Sorted(slices.Values(l.conf.GetVoters())), func(id uint64) bool { return id == l.soft.Lead })
+	others := slices.DeleteFunc(lists.Sorted(l.conf.GetVoters()), func(id uint64) bool { return id == l.soft.Lead })
 	rank := slices.Index(others, uint64(q.self))
 	if term != l.hard.GetTerm() || rank < 0 {
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
@@ -110,7 +111,7 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, _ identity.Caller, req *
 
 func deleteErrors(ids []string, err *kerr.Error) []kmsg.DeleteGroupsResponseGroup {
 	out := make([]kmsg.DeleteGroupsResponseGroup, 0, len(ids))
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+	for _, id := range slices.Compact(lists.Sorted(ids)) {
 		out = append(out, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: err.Code})
 	}
 	return out

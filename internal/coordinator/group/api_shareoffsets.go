@@ -39,7 +39,7 @@ func (c *Coordinator) DescribeShareGroupOffsets(ctx context.Context, req kmsg.De
 	var names []model.TopicPartition
 	var results []*result
 	for _, name := range lists.SortedKeys(wanted) {
-		indexes := slices.Compact(slices.Sorted(slices.Values(wanted[name])))
+		indexes := slices.Compact(lists.Sorted(wanted[name]))
 		t := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: name, TopicID: c.topicID(name), Partitions: make([]result, len(indexes))}
 		for i, index := range indexes {
 			t.Partitions[i] = result{Partition: index, StartOffset: model.NoOffset, Lag: -1}

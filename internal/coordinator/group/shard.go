@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/classic"
 	"github.com/kbroker/kbroker/internal/coordinator/group/consumer"
@@ -63,7 +64,7 @@ func (s *shard) groupIDs() (ids []string) {
 			ids = append(ids, id)
 		}
 	}
-	slices.Sort(ids)
+	lists.Sort(ids)
 	return ids
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/coordinator"
@@ -31,7 +32,7 @@ func (s *Service) Describe(ctx context.Context, req *private.DescribeReadersRequ
 	for _, id := range req.TopicIDs {
 		topics[id] = true
 	}
-	groups, held := slices.Sorted(slices.Values(req.Groups)), s.heldGroups(img, topics)
+	groups, held := lists.Sorted(req.Groups), s.heldGroups(img, topics)
 	for _, name := range coordinatorTopics {
 		found, err := s.coordinators[name].list(ctx, func(t *Tracker) []private.Reader {
 			return append(t.describe(topics, groups), t.describeBeginners(img, held, groups)...)
@@ -42,7 +43,7 @@ func (s *Service) Describe(ctx context.Context, req *private.DescribeReadersRequ
 		out, incomplete = append(out, slices.Concat(found...)...), cmp.Or(incomplete, err)
 	}
 	out = s.addNotes(out, img, topics, groups, req.Clients)
-	slices.SortFunc(out, func(a, b private.Reader) int {
+	lists.SortFunc(out, func(a, b private.Reader) int {
 		return cmp.Or(cmp.Compare(urgency(&a), urgency(&b)), strings.Compare(a.Who().Name, b.Who().Name), strings.Compare(a.Topic, b.Topic),
 			cmp.Compare(a.Partition, b.Partition), strings.Compare(a.Client.Host, b.Client.Host))
 	})

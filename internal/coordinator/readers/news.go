@@ -107,7 +107,7 @@ func (s *Service) Run(ctx context.Context) error {
 // sendMoves returns the partitions whose leaders were not told. One without a leader is dropped, because a new leader asks.
 func (s *Service) sendMoves(ctx context.Context, moved map[model.PartitionID]struct{}) (untold []model.PartitionID) {
 	img, byLeader := s.o.Image(), map[int32][]model.PartitionID{}
-	for _, id := range slices.SortedFunc(maps.Keys(moved), model.PartitionID.Compare) {
+	for _, id := range lists.SortedFunc(maps.Keys(moved), model.PartitionID.Compare) {
 		if p := partitionOf(img, id); p != nil && p.Leader >= 0 {
 			byLeader[p.Leader] = append(byLeader[p.Leader], id)
 		}
@@ -125,7 +125,7 @@ func (s *Service) sendMoves(ctx context.Context, moved map[model.PartitionID]str
 
 // logMisses writes one line for each group and topic.
 func (s *Service) logMisses(missed map[Key]struct{}) {
-	keys := slices.SortedFunc(maps.Keys(missed), func(a, b Key) int {
+	keys := lists.SortedFunc(maps.Keys(missed), func(a, b Key) int {
 		return cmp.Or(strings.Compare(a.Group, b.Group), a.Compare(b.PartitionID))
 	})
 	for len(keys) > 0 {

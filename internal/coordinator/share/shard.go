@@ -3,7 +3,6 @@ package share
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/readers"
@@ -180,7 +180,7 @@ func (s *shard) refresh(now time.Time) (records []coordinator.Record) {
 			records = append(records, renewed.nextSnapshot(now, key))
 		}
 	}
-	slices.SortFunc(records, func(a, b coordinator.Record) int { return bytes.Compare(a.Key, b.Key) })
+	lists.SortFunc(records, func(a, b coordinator.Record) int { return bytes.Compare(a.Key, b.Key) })
 	return records
 }
 

@@ -3,6 +3,8 @@ package clocks
 import (
 	"slices"
 	"time"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 const (
@@ -80,7 +82,7 @@ func (s *state) lead(own reading) time.Duration {
 	for i, a := range s.answers {
 		leads[i] = own.offset - a.offset
 	}
-	slices.Sort(leads)
+	lists.Sort(leads)
 	low, high := leads[(len(leads)-1)/2], leads[len(leads)/2]
 	if low.Abs() < high.Abs() { // one wrong clock among three must not show in the other two
 		return low

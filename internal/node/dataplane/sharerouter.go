@@ -3,14 +3,13 @@ package dataplane
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
@@ -115,7 +114,7 @@ func (r *shareRouter) EndOffsets(ctx context.Context, partitions []model.TopicPa
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(remote)) {
+	for _, id := range lists.SortedKeys(remote) {
 		answer, err := r.send(ctx, id, &kmsg.ListOffsetsRequest{Version: 2, ReplicaID: model.NoLeader, Topics: remote[id]})
 		if err != nil {
 			continue

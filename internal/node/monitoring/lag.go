@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator/group/offsets"
 )
@@ -49,7 +49,7 @@ func (l *Lag) Collect(ch chan<- prometheus.Metric) {
 	defer cancel()
 	commits := l.Commits(ctx)
 	// A fixed order keeps the same series within the bound from scrape to scrape.
-	slices.SortFunc(commits, func(a, b offsets.TopicCommits) int {
+	lists.SortFunc(commits, func(a, b offsets.TopicCommits) int {
 		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Topic, b.Topic))
 	})
 	var unavailable, overLimit int

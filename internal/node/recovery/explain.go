@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -124,10 +125,10 @@ func risks(self int32, c *Contents) (list []risk) {
 			var text string
 			switch {
 			case !held[tp] || !p.HasReplica(self):
-				text = fmt.Sprintf("All records, unless one of brokers %v is recovered with them", slices.Sorted(slices.Values(p.Replicas)))
+				text = fmt.Sprintf("All records, unless one of brokers %v is recovered with them", lists.Sorted(p.Replicas))
 			case len(inSync) > 0 && !slices.Contains(inSync, self):
 				text = fmt.Sprintf("The newest records (this replica was not in sync), unless one of brokers %v is recovered",
-					slices.Sorted(slices.Values(inSync)))
+					lists.Sorted(inSync))
 			default:
 				continue
 			}

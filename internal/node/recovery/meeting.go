@@ -3,11 +3,11 @@ package recovery
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -213,7 +213,7 @@ func (m *Meeting) collect(answers []Answer, now time.Time) Step {
 		}
 	}
 	var reports []*private.RecoveryRequest
-	for _, id := range slices.Sorted(maps.Keys(m.reports)) {
+	for _, id := range lists.SortedKeys(m.reports) {
 		if newer(m.reports[id].From, m.own.From) {
 			return Step{Obstacle: fmt.Sprintf("controller %d has newer metadata: name it in the configuration of this node", id)}
 		}

@@ -3,10 +3,10 @@ package recovery
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
@@ -80,7 +80,7 @@ func Seed(o SeedOptions) (*metadata.Image, Outcome, error) {
 	}
 	b.SetPosition(metadata.RecoveredOffset(s.Old.Offset()), max(1, s.Old.Epoch())+1)
 	img, _ := b.Build()
-	slices.SortFunc(s.Lost, model.TopicPartition.Compare)
+	lists.SortFunc(s.Lost, model.TopicPartition.Compare)
 	return img, s.Outcome, nil
 }
 
@@ -214,7 +214,7 @@ func (s *seeder) adoptedRecords() (records []metadata.Record) {
 			records = append(records, s.addPartitions(t.Name, t.ID, int32(len(t.Partitions)))...)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.adopted)) {
+	for _, name := range lists.SortedKeys(s.adopted) {
 		id := s.adopted[name].TopicID
 		// The topic's configuration is lost, and a default must not delete its records.
 		records = append(append(records, &metadata.TopicRecord{Name: name, ID: id}), metadata.UnlimitedRetention(name)...)

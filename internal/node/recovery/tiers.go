@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/kbroker/kbroker/config"
@@ -49,7 +48,7 @@ func (s *seeder) tierRecords() (records []metadata.Record) {
 // unrecordedTier returns the tier that a topic's logs belong to, unless the old image has it or has given it up.
 func (s *seeder) unrecordedTier(t *metadata.Topic) (tier model.UUID) {
 	partitions := s.logs[t.ID]
-	for _, index := range slices.Sorted(maps.Keys(partitions)) {
+	for _, index := range lists.SortedKeys(partitions) {
 		for _, l := range partitions[index] {
 			deletion := s.Old.TierDeletion(l.TierID)
 			switch {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
 )
 
@@ -130,7 +131,7 @@ func (p *printer) aliases(out *jsontree.Value, aliases []string) {
 		return
 	}
 	if p.sorted {
-		aliases = slices.Sorted(slices.Values(aliases))
+		aliases = lists.Sorted(aliases)
 	}
 	list := &jsontree.Value{Kind: jsontree.Array}
 	for _, alias := range aliases {
@@ -154,7 +155,7 @@ func (p *printer) typeProperties(out *jsontree.Value, n *node) {
 func (p *printer) properties(out, definition *jsontree.Value, reserved ...string) {
 	names := definition.Names
 	if p.sorted {
-		names = slices.Sorted(slices.Values(names))
+		names = lists.Sorted(names)
 	}
 	for _, name := range names {
 		if !slices.Contains(reserved, name) {

@@ -3,8 +3,9 @@ package jsonschema
 import (
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // classify numbers the nodes below the roots from 1, so that nodes with one number say the same, wherever they stand.
@@ -95,7 +96,7 @@ func (n *node) signature() []byte {
 	if k.pattern != nil {
 		out = fmt.Appendf(out, "%q", k.pattern.text)
 	}
-	out = fmt.Appendf(out, " %q %q %q %q", slices.Sorted(maps.Keys(k.valueKeys)), k.required, k.names, patterns)
+	out = fmt.Appendf(out, " %q %q %q %q", lists.SortedKeys(k.valueKeys), k.required, k.names, patterns)
 	return fmt.Appendln(out, uint8(k.kinds), k.valueKeys != nil, k.minimum, k.maximum, bound{value: k.multipleOf},
 		k.length, k.itemCount, len(k.prefix), k.unique, k.containsCount, k.containsEvaluates, k.propertyCount,
 		k.rest != nil, k.contains != nil, k.additional != nil, k.propertyNames != nil)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
@@ -144,7 +145,7 @@ func (c *checker) compareObjects(w facts, limits, r *keywords) []source.Reason {
 		}
 	}
 	names := slices.Concat(limits.names, r.names)
-	slices.Sort(names)
+	lists.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if len(reasons) < source.MaxReasons && c.err == nil {
 			reasons = source.Add(reasons, "."+name, c.compareProperty(w, r, name))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
 )
 
@@ -127,7 +128,7 @@ func (c *checker) cases(w facts, position int) iter.Seq[facts] {
 func (c *checker) goalKey(w facts, class int) string {
 	c.spend(10 + len(w.classes))
 	key := binary.AppendVarint(strconv.AppendBool([]byte{byte(w.kinds)}, c.lenient), int64(class))
-	for _, class := range slices.Sorted(maps.Keys(w.classes)) {
+	for _, class := range lists.SortedKeys(w.classes) {
 		key = binary.AppendVarint(key, int64(class))
 	}
 	key = append(key, 0)
@@ -188,7 +189,7 @@ func (c *checker) limits(w facts) *keywords {
 			all.propertyCount.max = min(all.propertyCount.max, len(k.names))
 		}
 	}
-	slices.Sort(all.required)
+	lists.Sort(all.required)
 	all.required = slices.Compact(all.required)
 	all.propertyCount.min = max(all.propertyCount.min, len(all.required))
 	if w.kinds == kindInteger {
@@ -272,7 +273,7 @@ func (c *checker) approximate(n *node, certain bool) *node {
 			out.exempt(part.keywords, certain)
 		}
 	}
-	out.names = slices.Sorted(maps.Keys(out.properties))
+	out.names = lists.SortedKeys(out.properties)
 	result := &node{op: opKeywords, keywords: out}
 	c.approximations[approximation{n, certain}] = result
 	return result

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
@@ -159,14 +160,14 @@ func (o object) objectKeywords(k *keywords) {
 		k.required = o.names("required", required)
 	}
 	if properties := o.get("properties", draft4, jsontree.Object, "an object"); properties != nil {
-		k.names = slices.Sorted(slices.Values(properties.Names))
+		k.names = lists.Sorted(properties.Names)
 		k.properties = make(map[string]*node, len(k.names))
 		for i, name := range properties.Names {
 			k.properties[name] = o.below("properties/"+name, properties.Items[i])
 		}
 	}
 	if patterns := o.get("patternProperties", draft4, jsontree.Object, "an object"); patterns != nil {
-		for _, text := range slices.Sorted(slices.Values(patterns.Names)) {
+		for _, text := range lists.Sorted(patterns.Names) {
 			k.patterns = append(k.patterns, patternProperty{o.pattern(text), o.below("patternProperties/"+text, patterns.Get(text))})
 		}
 	}
@@ -183,6 +184,6 @@ func (o object) names(keyword string, list *jsontree.Value) (names []string) {
 			o.tolerate(o.at, "%q must list property names, not %s", keyword, v.Brief())
 		}
 	}
-	slices.Sort(names)
+	lists.Sort(names)
 	return slices.Compact(names)
 }

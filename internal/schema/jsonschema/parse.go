@@ -6,6 +6,7 @@ import (
 	"slices"
 	"unicode"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
 	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
@@ -278,7 +279,7 @@ func (o object) dependencies(keyword string) (conditions []*node) {
 		k.required = names
 		return &node{op: opKeywords, keywords: k}
 	}
-	for _, name := range slices.Sorted(slices.Values(all.Names)) {
+	for _, name := range lists.Sorted(all.Names) {
 		var then *node
 		if v := all.Get(name); v.Is(jsontree.Array) {
 			then = requiring(o.names(keyword, v))

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
@@ -318,7 +319,7 @@ func (v *Value) Rewrite(sorted bool, number func(string) string) *Value {
 	case v.Kind == Object:
 		names := v.Names
 		if sorted {
-			names = slices.Sorted(slices.Values(names))
+			names = lists.Sorted(names)
 		}
 		for _, name := range names {
 			out.Set(name, v.Get(name).Rewrite(sorted, number))

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/source"
 )
@@ -138,7 +139,7 @@ func (s *Schema) withSortedImports() string {
 		return s.qualified
 	}
 	sorted := proto.CloneOf(s.proto)
-	slices.Sort(sorted.Dependency)
+	lists.Sort(sorted.Dependency)
 	for _, positions := range [][]int32{sorted.PublicDependency, sorted.WeakDependency} {
 		for i, position := range positions {
 			positions[i] = int32(slices.Index(sorted.Dependency, s.proto.Dependency[position]))

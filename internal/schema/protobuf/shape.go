@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 type digest = [sha256.Size]byte
@@ -92,11 +93,11 @@ func looksLikeEntry(message *descriptorpb.DescriptorProto) bool {
 }
 
 func sortByName[T interface{ GetName() string }](list []T) {
-	slices.SortFunc(list, func(a, b T) int { return strings.Compare(a.GetName(), b.GetName()) })
+	lists.SortFunc(list, func(a, b T) int { return strings.Compare(a.GetName(), b.GetName()) })
 }
 
 func sortByStart[T interface{ GetStart() int32 }](ranges []T) {
-	slices.SortFunc(ranges, func(a, b T) int { return cmp.Compare(a.GetStart(), b.GetStart()) })
+	lists.SortFunc(ranges, func(a, b T) int { return cmp.Compare(a.GetStart(), b.GetStart()) })
 }
 
 // sortFile orders all but the content of the messages. The result is only hashed, and need not be a valid descriptor.
@@ -105,7 +106,7 @@ func sortFile(file *descriptorpb.FileDescriptorProto) {
 		file.Dependency[i] = "public " + file.Dependency[i]
 	}
 	file.PublicDependency, file.WeakDependency, file.Syntax = nil, nil, new(cmp.Or(file.GetSyntax(), "proto2"))
-	slices.Sort(file.Dependency)
+	lists.Sort(file.Dependency)
 	sortByName(file.Extension)
 	sortByName(file.Service)
 	for _, service := range file.Service {
@@ -116,7 +117,7 @@ func sortFile(file *descriptorpb.FileDescriptorProto) {
 		for _, enum := range enums {
 			sortByName(enum.Value[1:]) // the first is the default
 			sortByStart(enum.ReservedRange)
-			slices.Sort(enum.ReservedName)
+			lists.Sort(enum.ReservedName)
 		}
 	})
 }
@@ -131,12 +132,12 @@ func sortMessage(message *descriptorpb.DescriptorProto) {
 		}
 		return ""
 	}
-	slices.SortStableFunc(message.NestedType, func(a, b *descriptorpb.DescriptorProto) int { return strings.Compare(entryName(a), entryName(b)) })
+	lists.SortStableFunc(message.NestedType, func(a, b *descriptorpb.DescriptorProto) int { return strings.Compare(entryName(a), entryName(b)) })
 	sortByName(message.Field)
 	sortByName(message.Extension)
 	sortByStart(message.ExtensionRange)
 	sortByStart(message.ReservedRange)
-	slices.Sort(message.ReservedName)
+	lists.Sort(message.ReservedName)
 	for _, field := range message.Field {
 		if field.GetJsonName() == defaultJSONName(field.GetName()) {
 			field.JsonName = nil

@@ -59,7 +59,7 @@ func hashContract(h io.Writer, metadata, rules json.RawMessage) {
 	if metadata == nil && rules == nil {
 		return
 	}
-	writeSet := func(set []string) { writeAll(h, slices.Compact(slices.Sorted(slices.Values(set)))...) }
+	writeSet := func(set []string) { writeAll(h, slices.Compact(lists.Sorted(set))...) }
 	writeMap := func(m map[string]string) {
 		for _, key := range lists.SortedKeys(m) {
 			writeAll(h, key, m[key])

@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // AllSubjects is the prefix that matches every subject of every context.
@@ -109,7 +111,7 @@ func (v View) ReferencedBy(name string, number int32) (ids []int32, err error) {
 			ids = append(ids, from.ID)
 		}
 	}
-	slices.Sort(ids)
+	lists.Sort(ids)
 	return slices.Compact(ids), nil
 }
 
@@ -217,7 +219,7 @@ func (v View) IDsOfGUID(guid GUID) ([]*Version, error) {
 		return nil, err
 	}
 	found := v.readableOf(v.versionsOfGUID(guid), LiveOrDeleted)
-	slices.SortFunc(found, func(a, b *Version) int {
+	lists.SortFunc(found, func(a, b *Version) int {
 		return cmp.Or(strings.Compare(a.Context(), b.Context()), cmp.Compare(a.ID, b.ID))
 	})
 	return slices.CompactFunc(found, func(a, b *Version) bool { return compareIDs(a, b) == 0 }), nil
@@ -231,7 +233,7 @@ func (s *State) Contexts() []string {
 			names = append(names, context)
 		}
 	}
-	slices.Sort(names)
+	lists.Sort(names)
 	return slices.Compact(names)
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/format"
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
 )
@@ -384,7 +385,7 @@ func (v View) planVersion(ctx context.Context, c *candidate, number int32) (*Pla
 		return nil, Errorf(TooLarge, "The canonical form of the schema has %d bytes, more than the limit of %d.", len(c.Text), format.MaxBytes)
 	}
 	if c.options.Normalize {
-		c.References = slices.SortedFunc(slices.Values(c.References), compareReferences)
+		c.References = lists.SortedFunc(slices.Values(c.References), compareReferences)
 	}
 	c.GUID = c.computeGUID()
 	version := &Version{Subject: c.subject, Number: number, Schema: c.Schema}

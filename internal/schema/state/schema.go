@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/schema/format"
 	"github.com/kbroker/kbroker/internal/schema/memory"
 )
@@ -123,8 +124,8 @@ func sameReferences(context string, a, b []format.Reference) bool {
 		return false
 	}
 	a, b = QualifyReferences(context, a), QualifyReferences(context, b)
-	slices.SortFunc(a, compareReferences)
-	slices.SortFunc(b, compareReferences)
+	lists.SortFunc(a, compareReferences)
+	lists.SortFunc(b, compareReferences)
 	return slices.Equal(a, b)
 }
 

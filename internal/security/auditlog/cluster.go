@@ -4,12 +4,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
@@ -68,7 +68,7 @@ func quotaEntity[E kmsg.AlterClientQuotasRequestEntryEntity | kmsg.AlterClientQu
 		}
 		parts = append(parts, part.Type+"="+name)
 	}
-	slices.Sort(parts)
+	lists.Sort(parts)
 	return strings.Join(parts, ",")
 }
 

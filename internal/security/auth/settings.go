@@ -2,7 +2,6 @@ package auth
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 const (
@@ -113,7 +113,7 @@ func (s settings) class(key string) string {
 
 // checkClasses enforces auth.U1.
 func (s settings) checkClasses(builtIn map[string][]string) error {
-	for _, key := range slices.Sorted(maps.Keys(builtIn)) {
+	for _, key := range lists.SortedKeys(builtIn) {
 		if class := s.class(key); class != "" && !slices.Contains(builtIn[key], class) {
 			return fmt.Errorf("%s is not supported here: kbroker cannot run the Java class %s; remove the key or name one of Kafka's %s",
 				s.name(key), s.text(key), strings.Join(builtIn[key], ", "))

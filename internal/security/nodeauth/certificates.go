@@ -3,7 +3,6 @@ package nodeauth
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
@@ -108,7 +108,7 @@ func (c *Certificates) Run(ctx context.Context) {
 // refuse it.
 func (c *Certificates) checkOwnRevocation(ctx context.Context) {
 	found := listenersByText{}
-	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
+	for _, listener := range lists.SortedKeys(c.byListener) {
 		if err := c.byListener[listener].CheckOwnRevocation(ctx); err != nil {
 			found.add(listener, "peers refuse the node's own key store: "+err.Error()+"; replace the key store")
 		}
@@ -128,7 +128,7 @@ type listenersByText map[string][]string
 func (l listenersByText) add(listener, text string) { l[text] = append(l[text], listener) }
 
 func (l listenersByText) problems(node int32) (problems []model.Problem) {
-	for _, text := range slices.Sorted(maps.Keys(l)) {
+	for _, text := range lists.SortedKeys(l) {
 		noun := "listener"
 		if len(l[text]) > 1 {
 			noun = "listeners"
@@ -158,7 +158,7 @@ func (c *Certificates) Adopt(source func() *config.Config) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	cfg := source()
-	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
+	for _, listener := range lists.SortedKeys(c.byListener) {
 		keys := cfg.DynamicStoreKeys(listener)
 		if len(keys) == 0 {
 			continue
@@ -193,7 +193,7 @@ func (c *Certificates) Reload() {
 	cfg := c.mu.config()
 	var stale []model.Problem
 	incomplete := listenersByText{}
-	for _, listener := range slices.Sorted(maps.Keys(c.byListener)) {
+	for _, listener := range lists.SortedKeys(c.byListener) {
 		e := c.byListener[listener]
 		err := c.apply(cfg, listener, e.Reload)
 		warnings := e.Warnings(advertisedHost(&cfg.Node, listener))

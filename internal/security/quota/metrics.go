@@ -2,12 +2,12 @@ package quota
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -72,7 +72,7 @@ func (m *Manager) mostThrottled(now time.Time) (rows []metricRow, total int) {
 		}
 		sh.Unlock()
 		if len(rows) > maxReported {
-			slices.SortFunc(rows, func(a, b metricRow) int {
+			lists.SortFunc(rows, func(a, b metricRow) int {
 				return cmp.Or(cmp.Compare(b.throttleSeconds, a.throttleSeconds), cmp.Compare(b.used/b.limit, a.used/a.limit))
 			})
 			rows = rows[:maxReported]

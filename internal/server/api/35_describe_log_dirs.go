@@ -3,11 +3,11 @@ package api
 import (
 	"context"
 	"path/filepath"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/protocol"
@@ -69,7 +69,7 @@ func logDirFilter(q *kmsg.DescribeLogDirsRequest) func(model.TopicPartition) boo
 }
 
 func logDirTopics(replicas []logstore.ReplicaInfo) []kmsg.DescribeLogDirsResponseDirTopic {
-	slices.SortFunc(replicas, func(a, b logstore.ReplicaInfo) int { return a.Compare(b.TopicPartition) })
+	lists.SortFunc(replicas, func(a, b logstore.ReplicaInfo) int { return a.Compare(b.TopicPartition) })
 	var topics []kmsg.DescribeLogDirsResponseDirTopic
 	for _, rep := range replicas {
 		if n := len(topics); n == 0 || topics[n-1].Topic != rep.Topic {

@@ -2,12 +2,11 @@ package api
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 	"github.com/kbroker/kbroker/protocol"
 )
@@ -38,7 +37,7 @@ func (s *Service) describeUserSCRAMCredentials(_ context.Context, r *Request, q 
 			times[user] = 1
 		}
 	}
-	for _, user := range slices.Sorted(maps.Keys(times)) {
+	for _, user := range lists.SortedKeys(times) {
 		resp.Results = append(resp.Results, describeSCRAMUser(user, img.SCRAMUser(user), times[user] > 1))
 	}
 	return resp

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -29,7 +30,7 @@ func (s *Service) alterUserSCRAMCredentials(ctx context.Context, r *Request, q *
 	for i := range q.Upsertions {
 		users = append(users, q.Upsertions[i].Name)
 	}
-	slices.Sort(users)
+	lists.Sort(users)
 	resp = kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	code, message := protocol.CodeOf(err), protocol.MessageOf(err)
 	for _, user := range slices.Compact(users) {

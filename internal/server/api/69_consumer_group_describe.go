@@ -2,11 +2,11 @@ package api
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // ConsumerGroupDescribe (key 69) describes consumer groups (KIP-848).
@@ -67,5 +67,5 @@ func assignedTopics(g *kmsg.ConsumerGroupDescribeResponseGroup) []string {
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(topics))
+	return lists.SortedKeys(topics)
 }

@@ -2,12 +2,12 @@ package api
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -96,7 +96,7 @@ func (p *topicPager) topicsFrom(q *kmsg.DescribeTopicPartitionsRequest, start st
 		}
 		return all
 	}
-	sorted := slices.Sorted(maps.Keys(requestedTopics(q)))
+	sorted := lists.SortedKeys(requestedTopics(q))
 	at, _ := slices.BinarySearch(sorted, start)
 	return sorted[at:]
 }

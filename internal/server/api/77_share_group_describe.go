@@ -2,12 +2,12 @@ package api
 
 import (
 	"context"
-	"maps"
 	"math"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // ShareGroupDescribe (key 77) describes share groups (KIP-932).
@@ -31,7 +31,7 @@ func (s *Service) shareGroupDescribe(ctx context.Context, r *Request, q *kmsg.Sh
 				topics[t.Topic] = true
 			}
 		}
-		if !s.mayDescribeTopics(r, slices.Sorted(maps.Keys(topics))) {
+		if !s.mayDescribeTopics(r, lists.SortedKeys(topics)) {
 			refuse(g.GroupID, kerr.TopicAuthorizationFailed, new(hiddenTopicsMessage))
 			continue
 		}

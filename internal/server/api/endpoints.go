@@ -2,11 +2,10 @@ package api
 
 import (
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -89,7 +88,7 @@ func (h *leaderHints) brokers() []endpoint {
 		return nil
 	}
 	var out []endpoint
-	for _, id := range slices.Sorted(maps.Keys(h.found)) {
+	for _, id := range lists.SortedKeys(h.found) {
 		out = append(out, h.found[id])
 	}
 	return out

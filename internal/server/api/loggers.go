@@ -1,7 +1,6 @@
 package api
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/logging"
 )
 
@@ -18,7 +18,7 @@ import (
 
 func (s *Service) loggerEntries() (entries []config.Entry) {
 	levels := s.levels.All()
-	for _, name := range slices.Sorted(maps.Keys(levels)) {
+	for _, name := range lists.SortedKeys(levels) {
 		entries = append(entries, config.Entry{
 			Name: name, Value: text(string(levels[name])), Source: kmsg.ConfigSourceDynamicBrokerLoggerConfig,
 		})

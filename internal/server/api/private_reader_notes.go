@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -41,7 +42,7 @@ func (s *Service) acknowledgeMisses(
 	if !s.mayTopic(r, kmsg.ACLOperationAlterConfigs, q.Topic) {
 		return &private.AcknowledgeMissesResponse{ErrorCode: kerr.TopicAuthorizationFailed.Code}
 	}
-	groups, clients := slices.Sorted(slices.Values(q.Groups)), slices.Sorted(slices.Values(q.Clients))
+	groups, clients := lists.Sorted(q.Groups), lists.Sorted(q.Clients)
 	n, err := s.Readers.Acknowledge(ctx, q.Topic, func(g *private.Reader) bool {
 		names := groups
 		if g.Client.IsClient() {

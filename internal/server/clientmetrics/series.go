@@ -1,9 +1,10 @@
 package clientmetrics
 
 import (
-	"maps"
 	"slices"
 	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 const (
@@ -86,7 +87,7 @@ func (p *point) series() series {
 			labels[labelName(a.key)] = strings.ToValidUTF8(a.value, "?")
 		}
 	}
-	s.labels = slices.Sorted(maps.Keys(labels))
+	s.labels = lists.SortedKeys(labels)
 	for _, name := range s.labels {
 		s.texts = append(s.texts, labels[name])
 	}

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -97,7 +98,7 @@ func (r *Receiver) Subscription(img *metadata.Image, c *Client) Subscription {
 	if out.Interval == 0 {
 		out.Interval = idleInterval
 	}
-	slices.Sort(out.Prefixes)
+	lists.Sort(out.Prefixes)
 	out.Prefixes = slices.Compact(out.Prefixes)
 	if slices.Contains(out.Prefixes, allMetrics) {
 		out.Prefixes = []string{allMetrics}

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -51,7 +52,7 @@ func Open(fsys vfs.FS, node *config.Node, log *zap.Logger) (*Successor, error) {
 	for _, v := range Voters(node, state.Voters()) {
 		s.addresses = append(s.addresses, v.Address)
 	}
-	slices.Sort(s.addresses)
+	lists.Sort(s.addresses)
 	s.image, s.addresses = state.Image(), slices.Compact(s.addresses)
 	return s, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -38,7 +39,7 @@ func sortedIDs(voters []private.HandoverController) (ids []int32) {
 	for _, v := range voters {
 		ids = append(ids, v.ID)
 	}
-	slices.Sort(ids)
+	lists.Sort(ids)
 	return ids
 }
 
@@ -56,7 +57,7 @@ func electorate(node *config.Node, directory model.UUID, log *kraft.State, state
 	for _, v := range state.Voters {
 		used = append(used, v.ID)
 	}
-	if slices.Sort(used); used == nil {
+	if lists.Sort(used); used == nil {
 		used = log.Electorate()
 	}
 	if used != nil && !slices.Equal(used, ids) || !slices.Contains(ids, node.ID) {

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -37,11 +38,11 @@ func (s *State) Marshal() []byte {
 	saved := savedState{
 		Position: s.settled, ImageOffset: s.image.Offset(), ImageEpoch: s.image.Epoch(), Image: metadata.AppendBatch(nil, slices.Collect(s.image.Records())),
 		Controllers: s.Controllers(), Voters: s.voters, Electorate: s.electorate, ZKMigration: s.zkMigration,
-		Unfiltered: slices.SortedFunc(maps.Values(s.unfiltered), func(a, b eligible) int {
+		Unfiltered: lists.SortedFunc(maps.Values(s.unfiltered), func(a, b eligible) int {
 			return cmp.Or(compareIDs(a.TopicID, b.TopicID), cmp.Compare(a.Index, b.Index))
 		}),
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(s.acls), compareIDs) {
+	for _, id := range lists.SortedFunc(maps.Keys(s.acls), compareIDs) {
 		saved.ACLs = append(saved.ACLs, *s.acls[id])
 	}
 	data := savedSchema.encode([]byte{crc32.Size: savedVersion}, reflect.ValueOf(&saved).Elem(), savedVersion)

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -69,7 +69,7 @@ func Obstacles(f Facts) []Obstacle {
 		})
 	}
 	defaults := config.Default()
-	for _, resource := range slices.SortedFunc(maps.Keys(f.Configs), metadata.ConfigResource.Compare) {
+	for _, resource := range lists.SortedFunc(maps.Keys(f.Configs), metadata.ConfigResource.Compare) {
 		switch resource.Type {
 		case metadata.ResourceTopic:
 			found = append(found, topicObstacles(defaults, resource.Name, f.Configs[resource])...)
@@ -89,7 +89,7 @@ func featureObstacles(levels map[string]int16) (found []Obstacle) {
 			"upgrade Kafka to 3.9 or later and run 'kafka-features.sh upgrade --metadata 3.9'",
 		})
 	}
-	for _, name := range slices.Sorted(maps.Keys(levels)) {
+	for _, name := range lists.SortedKeys(levels) {
 		spec, _ := metadata.SupportedFeature(name)
 		remedy := fmt.Sprintf("use a newer kbroker, or run 'kafka-features.sh downgrade --feature %s=%d'", name, spec.Max)
 		if name == metadata.FeatureMetadataVersion {
@@ -121,7 +121,7 @@ func topicObstacles(defaults *config.Config, topic string, overrides map[string]
 // unusableKeys returns overrides of a topic without which the rest is valid.
 func unusableKeys(defaults *config.Config, overrides map[string]string) (keys []string) {
 	usable := map[string]string{}
-	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+	for _, key := range lists.SortedKeys(overrides) {
 		usable[key] = overrides[key]
 		if _, err := defaults.StoredTopic(usable); err != nil {
 			delete(usable, key)
@@ -137,7 +137,7 @@ func BrokerObstacles(broker string, overrides map[string]string) (found []Obstac
 	if broker == "" {
 		subject, entity = "all brokers", "--broker-defaults"
 	}
-	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+	for _, key := range lists.SortedKeys(overrides) {
 		one := map[string]string{key: overrides[key]}
 		if err := cmp.Or(config.CheckTakesEffect(one), config.CheckReferences(one)); err != nil {
 			found = append(found, Obstacle{subject, err.Error(), deleteConfig(entity, key)})

@@ -2,9 +2,8 @@ package kraft
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -69,7 +68,7 @@ func (s *State) Electorate() []int32 { return s.electorate }
 
 // Controllers returns the registered controllers by id. They include those that have stopped or do not vote.
 func (s *State) Controllers() (controllers []RegisterController) {
-	for _, id := range slices.Sorted(maps.Keys(s.controllers)) {
+	for _, id := range lists.SortedKeys(s.controllers) {
 		controllers = append(controllers, *s.controllers[id])
 	}
 	return controllers

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -81,7 +82,7 @@ func (t *translator) translate(r Record) error {
 		return t.emit(&metadata.ProducerIDsRecord{BrokerID: r.BrokerID, BrokerEpoch: r.BrokerEpoch, Next: r.NextProducerID})
 	case *LeaderChange:
 		t.electorate = convert(r.Voters, func(v VoterKey) int32 { return v.ID })
-		slices.Sort(t.electorate)
+		lists.Sort(t.electorate)
 	case *Voters:
 		t.voters = r.Voters
 	case *RegisterController:
@@ -109,8 +110,8 @@ func (t *translator) registerBroker(r *RegisterBroker) error {
 		out.Rack = *r.Rack
 	}
 	// Kafka's snapshots list both in another order than its log does (kraft.K4).
-	slices.SortFunc(out.Listeners, func(a, b metadata.Listener) int { return strings.Compare(a.Name, b.Name) })
-	slices.SortFunc(out.Features, func(a, b metadata.FeatureRange) int { return strings.Compare(a.Name, b.Name) })
+	lists.SortFunc(out.Listeners, func(a, b metadata.Listener) int { return strings.Compare(a.Name, b.Name) })
+	lists.SortFunc(out.Features, func(a, b metadata.FeatureRange) int { return strings.Compare(a.Name, b.Name) })
 	return t.builder().PutBroker(out)
 }
 
@@ -124,7 +125,7 @@ func flagChange(flag int8) *bool {
 func compareIDs(a, b model.UUID) int { return bytes.Compare(a[:], b[:]) }
 
 func sortedIDs(ids []model.UUID) []model.UUID {
-	return slices.SortedFunc(slices.Values(ids), compareIDs)
+	return lists.SortedFunc(slices.Values(ids), compareIDs)
 }
 
 // convert maps a slice. Nil stays nil.

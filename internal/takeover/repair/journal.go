@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -52,9 +53,9 @@ func (rp *Repairer) readJournal(ctx context.Context) ([]Repair, error) {
 
 // valid reports whether a plan can have made these steps. Any client with permissions on the group can write to the journal.
 func (s *Steps) valid() bool {
-	all := slices.Sorted(slices.Values(slices.Concat(s.Replicas, s.Spare)))
+	all := lists.Sorted(slices.Concat(s.Replicas, s.Spare))
 	return len(s.Replicas) >= 2 && len(s.Spare) <= 1 &&
-		slices.Equal(all, slices.Sorted(slices.Values(s.working()))) && len(slices.Compact(all)) == len(all)
+		slices.Equal(all, lists.Sorted(s.working())) && len(slices.Compact(all)) == len(all)
 }
 
 // writeJournal stores the state of a repair. It retries, because the repair may just have moved the journal's coordinator.

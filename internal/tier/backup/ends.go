@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
@@ -36,7 +37,7 @@ func (v *Copy) endsLayout(c *flex.Codec) {
 		v.Ends = &Ends{ByTier: map[model.UUID][]int64{}}
 	}
 	c.Int64(&v.Ends.Time)
-	tiers := slices.SortedFunc(maps.Keys(v.Ends.ByTier), func(a, b model.UUID) int { return bytes.Compare(a[:], b[:]) })
+	tiers := lists.SortedFunc(maps.Keys(v.Ends.ByTier), func(a, b model.UUID) int { return bytes.Compare(a[:], b[:]) })
 	flex.Array(c, &tiers, func(c *flex.Codec, tier *model.UUID) {
 		c.UUID(tier)
 		ends := v.Ends.ByTier[*tier]

@@ -3,9 +3,9 @@ package backup
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -58,7 +58,7 @@ func (offsets Offsets) Encode() []byte {
 	if len(offsets) == 0 {
 		return nil
 	}
-	slices.SortFunc(offsets, func(a, b coordinator.GroupOffset) int {
+	lists.SortFunc(offsets, func(a, b coordinator.GroupOffset) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), a.Compare(b.PartitionID))
 	})
 	var topics []topicOffsets

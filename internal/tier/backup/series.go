@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/holder"
@@ -92,7 +93,7 @@ func Open(ctx context.Context, store objectstore.Store, prefix string) (*Series,
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", prefix, err)
 	}
-	slices.Sort(s.numbers) // Some stores list in no order.
+	lists.Sort(s.numbers) // Some stores list in no order.
 	for _, n := range slices.Backward(s.numbers) {
 		if s.Newest, err = s.read(ctx, n); err == nil {
 			break

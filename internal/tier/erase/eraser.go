@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
@@ -277,8 +278,8 @@ func (e *Eraser) Done() (fenced, erased []model.UUID) {
 		}
 	}
 	byBytes := func(a, b model.UUID) int { return slices.Compare(a[:], b[:]) }
-	slices.SortFunc(fenced, byBytes)
-	slices.SortFunc(erased, byBytes)
+	lists.SortFunc(fenced, byBytes)
+	lists.SortFunc(erased, byBytes)
 	return fenced, erased
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
@@ -121,7 +122,7 @@ func (in *inspector) compare(ctx context.Context, t *target) (c tierapi.Checked,
 	}
 	named := before.Names()
 	maps.Copy(named, after.Names())
-	for _, id := range slices.SortedFunc(maps.Keys(listed.sizes), manifest.ID.Compare) {
+	for _, id := range lists.SortedFunc(maps.Keys(listed.sizes), manifest.ID.Compare) {
 		switch {
 		case named[id]:
 		case id.Claim < before.Claim.Number:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -17,7 +18,7 @@ func (in *inspector) describe(_ context.Context, who tierapi.Caller, a tierapi.D
 	if in.Store != nil {
 		d.Store.Location, d.Store.Error = in.Store.Status()
 	}
-	slices.Sort(a.Topics)
+	lists.Sort(a.Topics)
 	selected := func(topic string) bool {
 		_, named := slices.BinarySearch(a.Topics, topic)
 		return (named || len(a.Topics) == 0) && who.MaySee(topic)

@@ -1,6 +1,10 @@
 package rebuild
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
+)
 
 // link is the first step of the best chain from an offset to the end of the tier.
 type link struct {
@@ -21,7 +25,7 @@ func chain(candidates []*Found, start, end int64) (chosen []*Found) {
 			bounds, beginning[from] = append(bounds, from, c.End), append(beginning[from], c)
 		}
 	}
-	slices.Sort(bounds)
+	lists.Sort(bounds)
 	bounds = slices.Compact(bounds)
 	best := &link{from: end}
 	links := map[int64]*link{end: best}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 )
@@ -104,8 +105,8 @@ func (e *evidence) candidates(in Input) (all []*Found) {
 		}
 	}
 	uploads := slices.DeleteFunc(slices.Clone(all), func(f *Found) bool { return f.SnapshotBytes == 0 || f.Lineage != nil })
-	slices.SortFunc(uploads, func(a, b *Found) int { return cmp.Compare(a.End, b.End) })
+	lists.SortFunc(uploads, func(a, b *Found) int { return cmp.Compare(a.End, b.End) })
 	all = slices.DeleteFunc(all, func(f *Found) bool { return f.Damaged || e.replaced(&f.Object) || e.deposed(&f.Object, uploads) })
-	slices.SortFunc(all, func(a, b *Found) int { return a.Compare(b.ID) })
+	lists.SortFunc(all, func(a, b *Found) int { return a.Compare(b.ID) })
 	return all
 }

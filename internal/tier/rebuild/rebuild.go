@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/internal/tier/rules"
@@ -150,7 +151,7 @@ func (r *Result) account(in Input) {
 			r.Unexplained = append(r.Unexplained, id)
 		}
 	}
-	slices.SortFunc(r.Unexplained, manifest.ID.Compare)
+	lists.SortFunc(r.Unexplained, manifest.ID.Compare)
 }
 
 // covers reports whether the offsets from from up to to are in objects that exist, or below the log start.

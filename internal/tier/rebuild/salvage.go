@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -51,7 +52,7 @@ func Salvage(ctx context.Context, store objectstore.Store, m *manifest.Manifest,
 		}
 		s.next.Aborted = previous.Aborted
 	}
-	slices.SortFunc(s.next.Aborted, func(a, b object.Aborted) int { return cmp.Compare(a.LastOffset, b.LastOffset) })
+	lists.SortFunc(s.next.Aborted, func(a, b object.Aborted) int { return cmp.Compare(a.LastOffset, b.LastOffset) })
 	for i := 0; i < len(footer.Blocks) && footer.Blocks[i].Base < end; i++ {
 		var block []byte
 		err := Confirm(func() error {

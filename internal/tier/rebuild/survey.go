@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
@@ -128,7 +129,7 @@ func (l Listing) LastEnd(ctx context.Context, s objectstore.Store, p model.Parti
 // visitLater visits the objects with an intact footer that m does not name, and that have its claim or a later one.
 func (l Listing) visitLater(ctx context.Context, s objectstore.Store, m *manifest.Manifest, visit func(*Found) error) error {
 	named := m.Names()
-	for _, id := range slices.SortedFunc(maps.Keys(l), manifest.ID.Compare) {
+	for _, id := range lists.SortedFunc(maps.Keys(l), manifest.ID.Compare) {
 		if id.Page || id.Claim < m.Claim.Number || named[id] {
 			continue
 		}
@@ -277,7 +278,7 @@ func (r *Remains) identifyAll(ctx context.Context, base *manifest.Manifest) (fou
 			delete(named, o.ID)
 		}
 	}
-	ids := slices.DeleteFunc(slices.SortedFunc(maps.Keys(r.Listing), manifest.ID.Compare), func(id manifest.ID) bool { return id.Page || named[id] })
+	ids := slices.DeleteFunc(lists.SortedFunc(maps.Keys(r.Listing), manifest.ID.Compare), func(id manifest.ID) bool { return id.Page || named[id] })
 	var mu sync.Mutex
 	witness := &object.Lineage{}
 	read := func(ids []manifest.ID) error {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
@@ -52,11 +53,11 @@ func (j *job) run(ctx context.Context) error {
 		DryRun: j.args.DryRun, Topics: []tierapi.RestoredTopic{}, Groups: []tierapi.RestoredGroup{}, Warnings: []string{}, Failures: []string{},
 	}
 	err := j.steps(ctx)
-	slices.SortFunc(r.Topics, func(a, b tierapi.RestoredTopic) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(r.Groups, func(a, b tierapi.RestoredGroup) int { return cmp.Compare(a.Name, b.Name) })
-	slices.Sort(r.Warnings)
+	lists.SortFunc(r.Topics, func(a, b tierapi.RestoredTopic) int { return cmp.Compare(a.Name, b.Name) })
+	lists.SortFunc(r.Groups, func(a, b tierapi.RestoredGroup) int { return cmp.Compare(a.Name, b.Name) })
+	lists.Sort(r.Warnings)
 	r.Warnings = slices.Compact(r.Warnings)
-	slices.Sort(r.Failures)
+	lists.Sort(r.Failures)
 	if err != nil {
 		j.audit("backup", j.args.From, auditlog.Details{}, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
@@ -88,7 +89,7 @@ func urgency(record metadata.Record) int {
 
 // addRecords returns the records that the controller has added.
 func (j *job) addRecords(ctx context.Context, records []metadata.Record) (added []metadata.Record, err error) {
-	slices.SortStableFunc(records, func(a, b metadata.Record) int { return cmp.Compare(urgency(b), urgency(a)) })
+	lists.SortStableFunc(records, func(a, b metadata.Record) int { return cmp.Compare(urgency(b), urgency(a)) })
 	for chunk := range slices.Chunk(records, private.MaxRestoredRecords) {
 		resp, err := j.askController(ctx, &private.RestoreMetadataRequest{ValidateOnly: j.args.DryRun, Records: metadata.AppendBatch(nil, chunk)})
 		if err != nil {

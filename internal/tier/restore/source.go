@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -120,14 +121,14 @@ func (s *Service) backups(ctx context.Context, who tierapi.Caller, _ struct{}) (
 	for _, src := range sources {
 		list.Backups = append(list.Backups, src.describe(own))
 	}
-	slices.SortStableFunc(list.Backups, func(a, b tierapi.Backup) int { return b.Saved.Compare(a.Saved) })
+	lists.SortStableFunc(list.Backups, func(a, b tierapi.Backup) int { return b.Saved.Compare(a.Saved) })
 	for d := range s.o.Image().TierDeletions() {
 		if d.Phase == metadata.TierKept && who.MaySee(d.Topic) {
 			list.DeletedTopics = append(list.DeletedTopics,
 				tierapi.DeletedTopic{Name: d.Topic, TierID: d.ID.String(), KeptUntil: time.UnixMilli(d.Due).UTC()})
 		}
 	}
-	slices.SortFunc(list.DeletedTopics, func(a, b tierapi.DeletedTopic) int {
+	lists.SortFunc(list.DeletedTopics, func(a, b tierapi.DeletedTopic) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), a.KeptUntil.Compare(b.KeptUntil))
 	})
 	return list, nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
@@ -82,7 +83,7 @@ func numbersIn(names []string) (numbers []uint64) {
 			numbers = append(numbers, n)
 		}
 	}
-	slices.Sort(numbers)
+	lists.Sort(numbers)
 	return numbers
 }
 

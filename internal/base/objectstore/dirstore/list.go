@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 )
 
@@ -42,7 +43,7 @@ func (l *listing) walk(prefix string) error {
 			entries = append(entries, prefix+name, prefix+name+"/")
 		}
 	}
-	slices.Sort(entries)
+	lists.Sort(entries)
 	for _, entry := range entries {
 		holdsCursor := !l.query.Shallow && strings.HasSuffix(entry, "/") && strings.HasPrefix(l.query.Cursor, entry)
 		if entry <= l.query.Cursor && !holdsCursor {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
@@ -189,7 +190,7 @@ func (s *Groups) Leave(now time.Time, req *kmsg.LeaveGroupRequest) (coordinator.
 		}
 		resp.Members = append(resp.Members, answer)
 	}
-	slices.SortFunc(leaving, func(a, b *member) int { return strings.Compare(a.ID, b.ID) })
+	lists.SortFunc(leaving, func(a, b *member) int { return strings.Compare(a.ID, b.ID) })
 	r, _ := g.Change(now, func() error {
 		if len(leaving) > 0 {
 			g.Remove(now, slices.Compact(leaving)...)

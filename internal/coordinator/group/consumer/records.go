@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/lists"
@@ -105,7 +104,7 @@ func (g *group) Apply(recordType int16, name string, value []byte) (err error) {
 	case regexRecord:
 		var v regexValue
 		err = coordinator.DecodeValue(value, v.layout)
-		slices.Sort(v.topics)
+		lists.Sort(v.topics)
 		before, wasResolved := g.matches[name]
 		g.setMatches(name, v.topics, value != nil)
 		g.OnUndo(func() { g.setMatches(name, before, wasResolved) })
@@ -137,7 +136,7 @@ func (g *group) BumpEpoch() {
 			unused = append(unused, regex)
 		}
 	}
-	slices.Sort(unused)
+	lists.Sort(unused)
 	for _, regex := range unused {
 		g.Write(regexRecord, regex, nil)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator/group/assignor"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -47,7 +48,7 @@ func (g *group) updateTarget(now time.Time) {
 		return
 	}
 	// Static members are ordered by instance id, so that they keep their ranges when they return.
-	members := slices.SortedFunc(maps.Values(g.Members), func(a, b *member) int {
+	members := lists.SortedFunc(maps.Values(g.Members), func(a, b *member) int {
 		return cmp.Or(strings.Compare(cmp.Or(a.InstanceID, a.ID), cmp.Or(b.InstanceID, b.ID)), strings.Compare(a.ID, b.ID))
 	})
 	assign := assignor.Uniform
@@ -78,7 +79,7 @@ func (g *group) assignorInput(members []*member) *assignor.Group {
 
 func (g *group) existingTopics(img *metadata.Image, sub subscription) (topics []assignor.Topic) {
 	names := slices.Concat(g.names[sub.names].List, g.matches[sub.regex])
-	slices.Sort(names)
+	lists.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if t := img.Topic(name); t != nil {
 			topics = append(topics, assignor.Topic{ID: t.ID, Partitions: int32(len(t.Partitions))})

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -115,7 +116,7 @@ func (g *Group[U, D]) Holders(u U) []*Member[U, D] { return g.holders[u] }
 
 // SortedMembers returns the members in the order of their ids.
 func (g *Group[U, D]) SortedMembers() []*Member[U, D] {
-	return slices.SortedFunc(maps.Values(g.Members), func(a, b *Member[U, D]) int { return strings.Compare(a.ID, b.ID) })
+	return lists.SortedFunc(maps.Values(g.Members), func(a, b *Member[U, D]) int { return strings.Compare(a.ID, b.ID) })
 }
 
 // Overrides returns the group's own configs, or nil.

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // NameSet is an interned, sorted set of topic names. All members that subscribe to the same names share one copy.
@@ -18,7 +19,7 @@ func NewNameSet(names []string) NameSet {
 		return NameSet{}
 	}
 	var b []byte
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+	for _, name := range slices.Compact(lists.Sorted(names)) {
 		b = flex.AppendString(b, name)
 	}
 	return NameSet{unique.Make(string(b))}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
@@ -112,7 +113,7 @@ func (v *view) all(img *metadata.Image) (out []kmsg.OffsetFetchRequestGroupTopic
 	for e := range v.store.Entries(v.group) {
 		keys = append(keys, e.Key)
 	}
-	slices.SortFunc(keys, Key.compare)
+	lists.SortFunc(keys, Key.compare)
 	for _, k := range slices.Compact(keys) {
 		current := img.Topic(k.Topic)
 		if v.get(k, current) == nil {

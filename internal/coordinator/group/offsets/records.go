@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
@@ -187,7 +188,7 @@ func (v *decoded) readTags(in kbin.Reader, version int16) error {
 
 // tombstones deletes each key once, in order (group.G5).
 func tombstones(keys []Key) []coordinator.Record {
-	slices.SortFunc(keys, Key.compare)
+	lists.SortFunc(keys, Key.compare)
 	var out []coordinator.Record
 	for _, k := range slices.Compact(keys) {
 		out = append(out, k.Tombstone())

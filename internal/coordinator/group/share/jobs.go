@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/share/sharestate"
@@ -140,7 +141,7 @@ func (s *Groups) Finish(now time.Time, job *Job, answers []sharestate.Entry) (co
 		case job.Op == sharestate.Delete:
 			delete(states, id)
 		default:
-			slices.Sort(indexes)
+			lists.Sort(indexes)
 			t.initializing = slices.DeleteFunc(t.initializing, func(i int32) bool { return contains(indexes, i) })
 			t.initialized = append(t.initialized, indexes...)
 			states[id] = t

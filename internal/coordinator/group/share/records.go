@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
@@ -60,7 +61,7 @@ type topicStates map[model.UUID]topicState
 
 // ids returns the topics in the order of their names.
 func (s topicStates) ids() []model.UUID {
-	return slices.SortedFunc(maps.Keys(s), func(a, b model.UUID) int {
+	return lists.SortedFunc(maps.Keys(s), func(a, b model.UUID) int {
 		return cmp.Or(strings.Compare(s[a].name, s[b].name), bytes.Compare(a[:], b[:]))
 	})
 }
@@ -79,9 +80,9 @@ func (s topicStates) layout(c *flex.Codec) {
 		})
 	}
 	partitions := func(indexes *[]int32) {
-		*indexes = slices.Compact(slices.Sorted(slices.Values(*indexes)))
+		*indexes = slices.Compact(lists.Sorted(*indexes))
 		flex.Array(c, indexes, (*flex.Codec).Int32)
-		slices.Sort(*indexes)
+		lists.Sort(*indexes)
 	}
 	list(func(t topicState) bool { return len(t.initializing) > 0 }, func(t *topicState) { partitions(&t.initializing) })
 	list(func(t topicState) bool { return len(t.initialized) > 0 }, func(t *topicState) { partitions(&t.initialized) })

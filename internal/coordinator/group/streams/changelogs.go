@@ -1,10 +1,9 @@
 package streams
 
 import (
-	"maps"
-	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/assignor"
@@ -44,7 +43,7 @@ func (m *Measurement) Run(endOffsets func([]model.TopicPartition) map[model.Topi
 		}
 	}
 	var partitions []model.TopicPartition
-	for _, name := range slices.Sorted(maps.Keys(topics)) {
+	for _, name := range lists.SortedKeys(topics) {
 		for index := range m.plan.partitions[name] {
 			partitions = append(partitions, model.TopicPartition{Topic: name, Partition: index})
 		}

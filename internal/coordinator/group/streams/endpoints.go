@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
 
@@ -29,7 +30,7 @@ func (g *group) addEndpoints(h *Heartbeat, self *member, resp *kmsg.StreamsGroup
 			serving = append(serving, m)
 		}
 	}
-	if slices.SortFunc(serving, func(a, b *member) int { return strings.Compare(a.ID, b.ID) }); self.Details.endpoint.set {
+	if lists.SortFunc(serving, func(a, b *member) int { return strings.Compare(a.ID, b.ID) }); self.Details.endpoint.set {
 		serving = append(serving, self)
 	}
 	for _, m := range serving {

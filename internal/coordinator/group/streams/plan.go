@@ -110,7 +110,7 @@ func (p *plan) sizeInputs(existing func(topic string) int32) (missing []string) 
 			missing = append(missing, name)
 		}
 	}
-	slices.SortStableFunc(fixed, func(a, b string) int { return cmp.Compare(p.partitions[a], p.partitions[b]) })
+	lists.SortStableFunc(fixed, func(a, b string) int { return cmp.Compare(p.partitions[a], p.partitions[b]) })
 	visited := map[*subtopology]bool{}
 	for stack := fixed; len(stack) > 0; {
 		name := stack[len(stack)-1]
@@ -135,7 +135,7 @@ func (p *plan) copartition() *status {
 	for i := range p.Subtopologies {
 		for _, g := range p.Subtopologies[i].CopartitionGroups {
 			names := copartitioned(&p.Subtopologies[i], g)
-			fixed := slices.DeleteFunc(slices.Sorted(slices.Values(names)), p.isFlexible)
+			fixed := slices.DeleteFunc(lists.Sorted(names), p.isFlexible)
 			count := cmp.Or(p.largest(fixed), p.largest(names))
 			if slices.ContainsFunc(fixed, func(name string) bool { return p.partitions[name] != count }) {
 				for j, name := range fixed {

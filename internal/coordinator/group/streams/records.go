@@ -1,7 +1,6 @@
 package streams
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 )
@@ -51,7 +51,7 @@ func pairLayout(c *flex.Codec, p *pair) {
 type pairs string
 
 func newPairs(list []pair) pairs {
-	slices.SortStableFunc(list, func(a, b pair) int { return strings.Compare(a.Key, b.Key) })
+	lists.SortStableFunc(list, func(a, b pair) int { return strings.Compare(a.Key, b.Key) })
 	var b []byte
 	for _, p := range list {
 		b = flex.AppendString(flex.AppendString(b, p.Key), p.Value)

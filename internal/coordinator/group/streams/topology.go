@@ -42,7 +42,7 @@ func (t *topology) entries() int {
 }
 
 func (t *topology) sort() {
-	slices.SortStableFunc(t.Subtopologies, func(a, b subtopology) int { return strings.Compare(a.SubtopologyID, b.SubtopologyID) })
+	lists.SortStableFunc(t.Subtopologies, func(a, b subtopology) int { return strings.Compare(a.SubtopologyID, b.SubtopologyID) })
 }
 
 // Topics returns every topic that a topology names, once and in order. The topology may be nil.
@@ -54,7 +54,7 @@ func Topics(t *kmsg.StreamsGroupHeartbeatRequestTopology) (names []string) {
 		s := &t.Subtopologies[i]
 		names = append(names, slices.Concat(inputTopics(s), s.RepartitionSinkTopics, TopicNames(s.StateChangelogTopics))...)
 	}
-	slices.Sort(names)
+	lists.Sort(names)
 	return slices.Compact(names)
 }
 

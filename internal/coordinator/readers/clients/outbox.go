@@ -1,9 +1,9 @@
 package clients
 
 import (
-	"slices"
 	"sync"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/reading"
 )
 
@@ -61,6 +61,6 @@ func (o *Outbox) Take(nowMs int64) (due []reading.Note, more, overflowed bool) {
 	}
 	more, overflowed, o.overflowed = len(o.notes) > 0, o.overflowed, false
 	o.mu.Unlock()
-	slices.SortFunc(due, func(a, b reading.Note) int { return a.Compare(b.Key) })
+	lists.SortFunc(due, func(a, b reading.Note) int { return a.Compare(b.Key) })
 	return due, more, overflowed
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/security/auth"
 	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
 )
@@ -55,7 +55,7 @@ func Options(properties map[string]string, dial DialFunc) (opts []kgo.Opt, err e
 // ignoring them would end in a failed connection with no hint of the cause.
 func checkSecurityKeys(properties map[string]string) error {
 	clientOnly := []string{"security.protocol", "sasl.mechanism", "sasl.oauthbearer.header.urlencode"}
-	for _, key := range slices.Sorted(maps.Keys(properties)) {
+	for _, key := range lists.SortedKeys(properties) {
 		family, _, _ := strings.Cut(key, ".")
 		known := slices.Contains(clientOnly, key) || config.LookupKey(config.ResourceBroker, key) != nil
 		if !known && slices.Contains([]string{"security", "sasl", "ssl"}, family) {

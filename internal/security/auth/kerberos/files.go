@@ -14,6 +14,8 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // recovered turns a panic into an error about the thing being read (kerberos.K3). Call it with defer.
@@ -128,7 +130,7 @@ func OpenKeytab(path, principal, defaultRealm string) (Keytab, error) {
 		found = append(found, fullName(e.Principal.Components, e.Principal.Realm))
 	}
 	if !slices.Contains(found, k.principal()) {
-		slices.Sort(found)
+		lists.Sort(found)
 		return k, fmt.Errorf("keytab %s has no key of %s: set principal to one of %v", path, k.principal(), slices.Compact(found))
 	}
 	return k, nil

@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/security/auth/revocation"
 )
 
@@ -91,7 +91,7 @@ func (r *revocations) reload(trusted []*x509.Certificate) (changed bool, err err
 		return false, nil
 	}
 	var all []*revocation.List
-	for _, path := range slices.Sorted(maps.Keys(contents)) { // the same files must give the same error
+	for _, path := range lists.SortedKeys(contents) { // the same files must give the same error
 		lists, err := revocation.ParseLists(contents[path])
 		if err != nil {
 			return false, fmt.Errorf("ssl.crl.location %s: %w", path, err)

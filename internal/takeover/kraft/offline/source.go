@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
@@ -55,7 +56,7 @@ func (n *node) staticVoters() (ids []int32) {
 	for _, v := range n.Voters {
 		ids = append(ids, v.ID)
 	}
-	slices.Sort(ids)
+	lists.Sort(ids)
 	return ids
 }
 

@@ -153,6 +153,11 @@ chaos: ## three real nodes with all features, through faults and operators' mist
 	$(GO) test -v -count=1 -timeout 0 -parallel $(or $(PARALLEL),4) -run '^TestClusterUnderChaos$$' ./test/chaos -chaos.seed $(or $(SEED),1) -chaos.seeds $(SEEDS) \
 	  -chaos.actions $(or $(ACTIONS),9) -chaos.only '$(RUN)' $(if $(filter file,$(origin T)),,-chaos.for $(T)) $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
+.PHONY: powercut
+powercut: ## power cuts of one node and of three on loop devices; needs Linux and root: SHORT=1 CUTS=100 RUN=one-node KBROKER=binary
+	$(GO) test -v -count=1 -timeout 0 -parallel 2 -run '^TestPowerCuts$$/$(RUN)' ./test/powercut -powercut -powercut.cuts $(or $(CUTS),$(if $(SHORT),2,30)) \
+	  $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+
 upgrade: ## upgrades from each release, which is built from git history: RUN=Rolling KBROKER=binary; SHORT=1 leaves out 10,000 topics, and rolls only the first and the last release
 	$(GO) test -tags upgrade -v -count=1 -timeout 45m $(if $(SHORT),-skip 'TenThousandTopics|Rolling/10da8db') $(if $(RUN),-run '$(RUN)') ./test/upgrade $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 

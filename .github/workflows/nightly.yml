@@ -19,6 +19,7 @@ jobs:
           - sim SEEDS=5000
           - audit-histories
           - eos
+          - powercut
           - isolation
           - upgrade
           - takeover

@@ -1,0 +1,160 @@
+package powercut
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/loopdisk"
+)
+
+var (
+	enabled  = flag.Bool("powercut", false, "run the test, which mounts loop devices")
+	cutCount = flag.Int("powercut.cuts", 30, "how often the power fails under load")
+	override = flag.String("powercut.set", "", "further properties of the nodes, as key=value with spaces between them")
+	binary   = flag.String("kbroker", "", "the binary to test; by default this tree is built")
+)
+
+// errSkipped is the reason why the test cannot run, or nil.
+var errSkipped = errors.New("make powercut runs this test")
+
+func TestMain(m *testing.M) {
+	if flag.Parse(); *enabled {
+		errSkipped = loopdisk.Isolate()
+	}
+	m.Run()
+}
+
+// step is something that a client does. Each start of the nodes brings new clients.
+type step func(context.Context, *kgo.Client) error
+
+// workload is a client with its own topic, and with a record of what the cluster has acknowledged. It has a round or a last step.
+type workload struct {
+	topic   *topic
+	options []kgo.Opt
+	// round is repeated until the cut interrupts it.
+	round step
+	// last ends just before the cut, so that no later write of the client can make up for a missing sync.
+	last step
+	// check runs after the restart.
+	check step
+}
+
+func TestPowerCuts(t *testing.T) {
+	if errSkipped != nil {
+		t.Skip("no power was cut:", errSkipped)
+	}
+	workspace, err := kafka.NewWorkspace()
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, workspace.Close()) })
+	if err := loopdisk.Available(workspace.Dir()); err != nil {
+		t.Skip("no power was cut, because this machine cannot mount ext4 on a loop device:", err)
+	}
+	for name, nodes := range map[string]int{"one-node": 1, "three-nodes": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			newCluster(t, workspace, nodes).survivePowerCuts()
+		})
+	}
+}
+
+func (c *cluster) survivePowerCuts() {
+	unsynced := &control{topic: c.newTopic("unsynced", 1, fmt.Sprint("flush.messages=", math.MaxInt64))}
+	workloads := append(c.recordWorkloads(), unsynced.workload(), c.commits(), c.memberCommits(), c.shareGroup())
+	workloads = append(workloads, c.transactionWorkloads()...)
+	c.start()
+	c.each(workloads, "at the start", func(w workload) step { return w.topic.create })
+	for cut := 1; cut <= *cutCount; cut++ {
+		rounds := c.cutUnderLoad(workloads)
+		what := fmt.Sprint("cut ", cut)
+		if cut%3 == 1 {
+			what += " and another during the start"
+			c.launch()
+			time.Sleep(rand.N(time.Second >> rand.N(5)))
+			c.cutPower()
+		}
+		if cut%2 == 0 && len(c.disks) > 1 {
+			node := rand.N(len(c.disks))
+			what += fmt.Sprintf(" and the loss of node %d's replicas", node+1)
+			c.loseReplicas(node)
+		}
+		c.start()
+		c.each(workloads, "after "+what, func(w workload) step { return w.check })
+		c.t.Logf("%s: %d rounds of the clients are kept; the unsynced topic has lost %d records so far", what, rounds, unsynced.lost)
+	}
+	require.Positive(c.t, unsynced.lost, "the unsynced topic has lost nothing, so the cuts prove nothing")
+}
+
+// each takes one step of all workloads at once. If any fail, it reports them all and ends the test.
+func (c *cluster) each(workloads []workload, when string, choose func(workload) step) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	defer cancel()
+	var running sync.WaitGroup
+	for _, w := range workloads {
+		if do := choose(w); do != nil {
+			running.Go(func() {
+				if err := do(ctx, c.connect(ctx, w.options...)); err != nil {
+					c.t.Errorf("%s, %s: %s", w.topic.name, when, err)
+				}
+			})
+		}
+	}
+	if running.Wait(); c.t.Failed() {
+		c.t.FailNow()
+	}
+}
+
+// cutUnderLoad cuts the power once every workload has had something acknowledged, and returns the number of finished rounds.
+func (c *cluster) cutUnderLoad(workloads []workload) int64 {
+	const minRounds = 4
+	var (
+		running, warmingUp sync.WaitGroup
+		rounds             atomic.Int64
+		cut                atomic.Bool
+	)
+	ctx, cancel := context.WithTimeout(c.t.Context(), 2*patience)
+	defer func() {
+		cut.Store(true)
+		cancel()
+		running.Wait()
+	}()
+	for _, w := range workloads {
+		if w.round == nil {
+			continue
+		}
+		warmingUp.Add(1)
+		running.Go(func() {
+			cl, warm := c.connect(ctx, w.options...), sync.OnceFunc(warmingUp.Done)
+			defer warm()
+			for n := 1; !cut.Load(); n++ {
+				if err := w.round(ctx, cl); err != nil {
+					if !cut.Load() {
+						c.t.Errorf("%s, under load: %s", w.topic.name, err)
+					}
+					return
+				}
+				if rounds.Add(1); n == minRounds {
+					warm()
+				}
+				time.Sleep(rand.N(20 * time.Millisecond))
+			}
+		})
+	}
+	warmingUp.Wait()
+	time.Sleep(rand.N(2 * time.Second))
+	c.each(workloads, "before a cut", func(w workload) step { return w.last })
+	cut.Store(true)
+	c.cutPower()
+	return rounds.Load()
+}

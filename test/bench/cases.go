@@ -39,6 +39,8 @@ type env struct {
 	writes int64
 	// nodes is the size of the clusters that pair starts, 1 when it is 0.
 	nodes int
+	// loopDevices is set if the synced case can give each node its own.
+	loopDevices bool
 }
 
 type benchCase struct {
@@ -240,7 +242,7 @@ func (s *series) add(k kind, v float64) {
 
 // in completes a row with the medians.
 func (s *series) in(r row) row {
-	r.kbroker, r.yardstick = median(s.ours), median(s.theirs)
+	r.kbroker, r.yardstick, r.rounds = median(s.ours), median(s.theirs), *s
 	return r
 }
 

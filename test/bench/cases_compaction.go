@@ -34,16 +34,13 @@ func compaction(name string, codec kgo.CompressionCodec) benchCase {
 	return benchCase{"T8 compaction, " + name, func(e *env) (rows, error) {
 		var speed, perCore, cpu series
 		e.writes = compactBytes
-		err := e.inTurn(e.brokers(), func(k kind) error {
-			return e.withNewCluster(k, func(c *cluster) error {
-				if err := c.start(e.ctx); err != nil {
+		err := e.withBothClusters(func(both map[kind]*cluster) error {
+			if c := both[apacheKafka]; c != nil { // warm up the JIT compiler
+				if _, err := e.compact(c, "warm-up", codec, nil); err != nil {
 					return err
 				}
-				if k == apacheKafka { // warm up the JIT compiler
-					if _, err := e.compact(c, "warm-up", codec, nil); err != nil {
-						return err
-					}
-				}
+			}
+			return e.inTurn(e.brokers(), func(k kind) error {
 				var beside func(segments, int64) error
 				if e.beside == prototypes {
 					beside = func(files segments, plain int64) error {
@@ -52,13 +49,13 @@ func compaction(name string, codec kgo.CompressionCodec) benchCase {
 						return err
 					}
 				}
-				s, err := e.compact(c, "measured", codec, beside)
+				s, err := e.compact(both[k], fmt.Sprint("measured-", len(cpu.ours)+len(cpu.theirs)), codec, beside)
 				speed.add(k, s.mbPerSecond())
 				cpu.add(k, s.cpuPerGB())
 				perCore.add(k, 1e3/s.cpuPerGB())
-				return err
-			}, "log.cleaner.backoff.ms=100")
-		})
+				return errors.Join(err, both[k].deleteTopic(e.ctx))
+			})
+		}, "log.cleaner.backoff.ms=100", fastDeletion)
 		if err != nil {
 			return nil, err
 		}

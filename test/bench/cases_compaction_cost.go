@@ -22,6 +22,10 @@ type logChange struct {
 	read, written row
 }
 
+func (c logChange) title() string {
+	return fmt.Sprintf("%s in a log of %d MB", c.name, c.log.keys/1000)
+}
+
 func logChanges() []logChange {
 	large := logLayout{keys: 208_000, valueBytes: kilobyteValue}
 	// The removal of that tombstone must not begin a chain of passes, each of which sets the next delete horizon.
@@ -49,16 +53,19 @@ func logChanges() []logChange {
 var cleanerSettings = []string{"log.cleaner.backoff.ms=500", "log.segment.delete.delay.ms=1000"}
 
 // compactionOfChanges counts the bytes that a broker reads and writes for each change. The kernel counts them by process, so
-// every change gets its own brokers. They are prepared one at a time, and then wait side by side.
+// every change and round gets its own brokers. They are prepared one at a time, and then wait side by side.
 func compactionOfChanges(e *env) (out rows, err error) {
 	match, err := regexp.Compile(*onlyCells)
 	if err != nil {
 		return nil, fmt.Errorf("-cells: %w", err)
 	}
-	changes := slices.DeleteFunc(logChanges(), func(c logChange) bool { return !match.MatchString(c.name) })
+	changes := slices.DeleteFunc(logChanges(), func(c logChange) bool { return !match.MatchString(c.name) || leftOut(c.title()) })
 	read, written := make([]series, len(changes)), make([]series, len(changes))
 	var running errgroup.Group
-	for i, change := range changes {
+	var adding sync.Mutex
+	for turn := range e.rounds * len(changes) {
+		i := turn % len(changes)
+		change := changes[i]
 		for _, k := range e.brokers() {
 			prepared := make(chan struct{})
 			next := sync.OnceFunc(func() { close(prepared) })
@@ -68,6 +75,8 @@ func compactionOfChanges(e *env) (out rows, err error) {
 				if err != nil {
 					return fmt.Errorf("%s, %s: %w", k, change.name, err)
 				}
+				adding.Lock()
+				defer adding.Unlock()
 				read[i].add(k, float64(cost.read)/1e6)
 				written[i].add(k, float64(cost.written)/1e6)
 				return nil
@@ -78,7 +87,7 @@ func compactionOfChanges(e *env) (out rows, err error) {
 	err = running.Wait()
 	for i, change := range changes {
 		named := func(r row, verb string) row {
-			r.id, r.what, r.unit, r.lower = "T8", fmt.Sprintf("%s in a log of %d MB: %s", change.name, change.log.keys/1000, verb), "MB", true
+			r.id, r.what, r.unit, r.lower = "T8", change.title()+": "+verb, "MB", true
 			return r
 		}
 		out = append(out, read[i].in(named(change.read, "read")), written[i].in(named(change.written, "written")))

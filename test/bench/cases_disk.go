@@ -34,47 +34,54 @@ func produceTimed(addr, topic string, records []byte, count int) ([]time.Duratio
 	return steps, nil
 }
 
-// syncedProduce compares a topic that syncs every message with a loop that writes and syncs the same batches.
+// syncedProduce compares a topic that syncs every message with one on another kbroker, or else with a loop that writes and syncs the
+// same batches.
 func syncedProduce(e *env) (rows, error) {
 	const count = 400
-	one := "1"
-	topic := map[string]*string{"flush.messages": &one}
-	small, large := batch(16<<10, 1000), batch(largeBatch, 1000)
-	var mbOurs, mbRaw, p50Ours, p50Raw []float64
-	for range e.rounds {
-		err := e.withCluster(kbrokers, topic, func(c *cluster) error {
-			b := c.leader
-			begin := time.Now()
-			n, err := produceRaw(b.addr, c.topic, large, count, 4)
+	small, large := batch(smallBatch, 1000), batch(largeBatch, 1000)
+	var bulk, parallel, p50 series
+	since := func(begin time.Time, bytes int) float64 { return float64(bytes) / 1e6 / time.Since(begin).Seconds() }
+	measure := func(k kind, writeLarge func() error, writeSmall func() ([]time.Duration, error)) error {
+		begin := time.Now()
+		if err := writeLarge(); err != nil {
+			return err
+		}
+		bulk.add(k, since(begin, count*len(large)))
+		steps, err := writeSmall()
+		if err == nil {
+			p50.add(k, milliseconds(percentile(steps, 0.5)))
+		}
+		return err
+	}
+	err := e.inTurn([]kind{kbrokers, e.beside}, func(k kind) error {
+		if k == prototypes {
+			return measure(k, func() error { _, err := writeAndSync(e.dir, large, count); return err },
+				func() ([]time.Duration, error) { return writeAndSync(e.dir, small, count) })
+		}
+		return e.withCluster(k, map[string]*string{"flush.messages": new("1")}, func(c *cluster) error {
+			err := measure(k, func() error { _, err := produceRaw(c.leader.addr, c.topic, large, count, 4); return err },
+				func() ([]time.Duration, error) { return produceTimed(c.leader.addr, c.topic, small, count) })
 			if err != nil {
 				return err
 			}
-			mbOurs = append(mbOurs, float64(n)/1e6/time.Since(begin).Seconds())
-			steps, err := produceTimed(b.addr, c.topic, small, count)
-			if err == nil {
-				p50Ours = append(p50Ours, percentile(steps, 0.5).Seconds()*1e3)
-			}
+			begin := time.Now()
+			err = c.produceInParallel(small, 4*count)
+			parallel.add(k, since(begin, smallConnections*4*count*len(small)))
 			return err
 		})
-		if err != nil {
-			return nil, err
-		}
-		begin := time.Now()
-		if _, err := writeAndSync(e.dir, large, count); err != nil {
-			return nil, err
-		}
-		mbRaw = append(mbRaw, count*largeBatch/1e6/time.Since(begin).Seconds())
-		steps, err := writeAndSync(e.dir, small, count)
-		if err != nil {
-			return nil, err
-		}
-		p50Raw = append(p50Raw, percentile(steps, 0.5).Seconds()*1e3)
+	})
+	const what, loop = "acks=all, flush.messages=1, ", "write+fdatasync loop"
+	out := rows{
+		bulk.in(row{id: "T7", what: what + "1 MB batches", unit: "MB/s", yardstickName: loop, target: 0.5}),
+		p50.in(row{id: "T7", what: what + "16 KB batches, p50", unit: "ms", yardstickName: loop, lower: true, target: 4}),
+		parallel.in(row{id: "T7", what: what + "16 KB batches on 8 connections", unit: "MB/s"}),
 	}
-	const loop = "write+fdatasync loop"
-	return rows{
-		{id: "T7", what: "acks=all, flush.messages=1, 1 MB batches", kbroker: median(mbOurs), yardstick: median(mbRaw), unit: "MB/s", yardstickName: loop, target: 0.5},
-		{id: "T7", what: "acks=all, flush.messages=1, 16 KB batches, p50", kbroker: median(p50Ours), yardstick: median(p50Raw), unit: "ms", yardstickName: loop, lower: true, target: 4},
-	}, nil
+	if e.beside == baselines {
+		for i := range out {
+			out[i].yardstickName, out[i].target = "", 1
+		}
+	}
+	return out, err
 }
 
 // recovery kills a broker and times the start that has to scan its log, beside a loop that reads and sums the files.

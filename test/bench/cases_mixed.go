@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	onlyCells = flag.String("cells", "", "regular expression: only these cells of the mixed load, rows of the cost, or changes to a compacted log")
+	onlyCells = flag.String("cells", "", "regular expression: only these cells of the mixed or the synced load, rows of the cost, or changes to a compacted log")
 	quick     = flag.Bool("quick", false, "of the mixed load, only the cells with a target of their own and the extremes of the sweep, for a shorter time")
 )
 
@@ -127,12 +127,14 @@ func (e *env) mixed(nodes int, cells []cell) (out rows, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("-cells: %w", err)
 	}
-	cells = slices.DeleteFunc(cells, func(c cell) bool { return !match.MatchString(c.name) || *quick && !c.quick })
+	cells = slices.DeleteFunc(cells, func(c cell) bool { return !match.MatchString(c.name) || *quick && !c.quick || leftOut(c.name) })
 	if len(cells) == 0 {
 		return nil, nil
 	}
 	e.nodes = nodes
-	e.once()
+	if *quick {
+		e.once()
+	}
 	client, err := e.addTLSListener()
 	if err != nil {
 		return nil, err

@@ -3,14 +3,14 @@
 // are the ratios and the processor seconds per gigabyte. Every case is run several times, kbroker and yardstick in turn, and
 // the median stands in the table.
 //
-//	make bench-kafka                                         the mixed load and its sweep, beside Apache Kafka
-//	make bench-kafka QUICK=1                                 only their cells with targets and extremes
+//	make bench-kafka                                         the mixed load, synced writes and compaction, beside Apache Kafka
+//	make bench-kafka QUICK=1                                 only the mixed cells with targets and extremes
 //	make bench-kafka RUN=T1                                  the cases whose name matches
 //	make bench                                               beside the prototype
 //	make bench-cost OLD=./old-kbroker                        what produce and fetch cost beside another build
 //	go run ./test/bench -beside ./old-kbroker -run mixed     any other case beside it
 //	-cells 'groups|linger'                                   only these cells of the mixed load
-//	-page docs/reference/performance.md                      writes that page and results.json from a whole mixed load
+//	-page docs/reference/performance.md                      writes that page and results.json from three rounds or more
 //
 // It starts the processes that it measures, on ports of the kernel's choice and in a temporary directory, and ends them.
 //
@@ -40,6 +40,7 @@ import (
 
 	"github.com/kbroker/kbroker/test/bench/prototype"
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/loopdisk"
 )
 
 func main() {
@@ -63,8 +64,9 @@ func main() {
 		return nil
 	})
 	flag.StringVar(&o.profiles, "profiles", "", "directory for CPU and heap profiles of kbroker under each load; the figures are a little worse with them")
-	flag.StringVar(&o.page, "page", "", "the performance page to write, together with "+resultsFile+"; needs -beside kafka and a whole mixed load")
+	flag.StringVar(&o.page, "page", "", "the performance page to write, together with "+resultsFile+"; needs -beside kafka and three rounds of all its rows")
 	flag.Parse()
+	o.isolated = *useLoopDevices && loopdisk.Isolate() == nil
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	exit(run(ctx, o))
@@ -75,6 +77,8 @@ type options struct {
 	rounds                                     int
 	scale                                      float64
 	settings                                   []string
+	// isolated is set if the process has its own mount namespace.
+	isolated bool
 }
 
 // command returns the command line that repeats the run.
@@ -91,6 +95,12 @@ func (o *options) command() string {
 	}
 	if *quick {
 		c += " -quick"
+	}
+	if *onlyShown {
+		c += " -shown"
+	}
+	if !*useLoopDevices {
+		c += " -loop=false"
 	}
 	if *onlyWhile != "" {
 		c += fmt.Sprintf(" -while %q", *onlyWhile)
@@ -152,8 +162,8 @@ func run(ctx context.Context, o options) (err error) {
 	if !(o.scale > 0) {
 		return fmt.Errorf("-scale: %g is not above 0", o.scale)
 	}
-	if o.page != "" && (o.beside != "kafka" || *quick || o.scale != 1) {
-		return errors.New("-page needs -beside kafka, without -quick and -scale")
+	if o.page != "" && (o.beside != "kafka" || *quick || o.scale != 1 || o.rounds < pageRounds) {
+		return errors.New("-page needs -beside kafka and three rounds, without -quick and -scale")
 	}
 	if err := useTempDir(o.dir); err != nil {
 		return err
@@ -175,21 +185,28 @@ func run(ctx context.Context, o options) (err error) {
 	if shared.cache, err = newWarmCache(w.Dir()); err != nil {
 		return err
 	}
-	list := cases
+	shared.loopDevices = o.isolated && loopdisk.Available(w.Dir()) == nil
+	stored := results{Command: o.command(), Machine: machine(), Kafka: string(apacheKafka), LoopDevices: shared.loopDevices}
+	if o.page != "" {
+		if stored.Kbroker, err = identify(ctx, shared.binary, o.binary == ""); err != nil {
+			return err
+		}
+	}
+	list := slices.Concat(syncedCases, cases)
 	switch o.beside {
 	case "prototype":
 	case "kafka":
-		shared.beside, shared.standing, list = apacheKafka, &standing{}, slices.Concat(mixedCases, kafkaCases)
+		shared.beside, shared.standing, list = apacheKafka, &standing{}, slices.Concat(syncedCases, mixedCases, kafkaCases)
 		defer func() { err = errors.Join(err, shared.standing.stop()) }()
 	default:
-		shared.beside, list = baselines, slices.Concat([]benchCase{{"cost of produce and fetch", costBeside}}, mixedCases, cases)
+		shared.beside, list = baselines, slices.Concat([]benchCase{{"cost of produce and fetch", costBeside}}, mixedCases, list)
 		if shared.baseline, err = o.baseline(); err != nil {
 			return err
 		}
 	}
 	table, err := shared.runAll(list, match)
 	if o.page != "" && err == nil {
-		err = table.results(o.command()).write(resultsFile, o.page)
+		err = stored.with(table).write(resultsFile, o.page)
 	}
 	return errors.Join(table.print(os.Stdout), err)
 }

@@ -19,6 +19,8 @@ type mix struct {
 	partitions                int
 	linger                    time.Duration
 	codec                     kgo.CompressionCodec
+	// synced gives the writers' topics flush.messages=1 when they are created.
+	synced bool
 
 	// groups is the number of consumer groups that tail all partitions, each with one member and minBytes.
 	groups   int

@@ -40,14 +40,14 @@ func dueOf(value []byte) time.Duration { return time.Duration(binary.BigEndian.U
 // uncounted is the due time of records that only add to the load.
 const uncounted = -1
 
-func (r *mixRun) writerOptions() []kgo.Opt {
-	return []kgo.Opt{kgo.ProducerLinger(r.linger), kgo.ProducerBatchCompression(r.codec), kgo.RecordPartitioner(kgo.ManualPartitioner())}
+func (m mix) writerOptions() []kgo.Opt {
+	return []kgo.Opt{kgo.ProducerLinger(m.linger), kgo.ProducerBatchCompression(m.codec), kgo.RecordPartitioner(kgo.ManualPartitioner())}
 }
 
 // newRecord returns a record for a random partition.
-func (r *mixRun) newRecord(due time.Duration) *kgo.Record {
-	p := rand.IntN(r.partitions)
-	return &kgo.Record{Topic: r.topic(p / maxTopicPartitions), Partition: int32(p % maxTopicPartitions), Value: newValue(r.recordSize, due)}
+func (m mix) newRecord(due time.Duration) *kgo.Record {
+	p := rand.IntN(m.partitions)
+	return &kgo.Record{Topic: m.topic(p / maxTopicPartitions), Partition: int32(p % maxTopicPartitions), Value: newValue(m.recordSize, due)}
 }
 
 // failOn ends the run if a record could not be written.

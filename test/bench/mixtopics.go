@@ -64,8 +64,12 @@ func (m mix) backlogTopic() string { return fmt.Sprint("mixed-backlog-", m.segme
 
 // prepareTopics creates what a mix needs and the cluster lacks, and finds the ends of the writers' partitions.
 func (e *env) prepareTopics(c *mixCluster, m mix) error {
+	configs := map[string]*string{}
+	if m.synced {
+		configs["flush.messages"] = new("1")
+	}
 	for _, name := range m.topics() {
-		if _, err := e.ensureTopic(c, name, min(m.partitions, maxTopicPartitions), nil); err != nil {
+		if _, err := e.ensureTopic(c, name, min(m.partitions, maxTopicPartitions), configs); err != nil {
 			return err
 		}
 	}

@@ -2,44 +2,17 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
+	"flag"
 	"fmt"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 )
 
 //go:generate go test . -run PerformancePage -rewrite
 
-// resultsFile holds all rows of the run that the performance page shows. The path is relative to the module.
-const resultsFile = "test/bench/results.json"
+var onlyShown = flag.Bool("shown", false, "leave out the cells that are in no table of the performance page")
 
-// results is one run of the mixed load against kbroker and Apache Kafka.
-type results struct {
-	Command string   `json:"command"`
-	Machine string   `json:"machine"`
-	Kafka   string   `json:"kafka"`
-	Rows    []result `json:"rows"`
-}
-
-type result struct {
-	What    string  `json:"what"`
-	Unit    string  `json:"unit"`
-	Kbroker float64 `json:"kbroker"`
-	Kafka   float64 `json:"kafka"`
-}
-
-// lead is the factor by which kbroker is better. Below 1, Kafka is better.
-func (r result) lead() float64 {
-	if r.Unit == "MB/s" {
-		return r.Kbroker / r.Kafka
-	}
-	return r.Kafka / r.Kbroker
-}
-
-// shown lists the rows of the page. It is fixed, so that a run cannot choose its best figures.
+// shown lists the rows of the mixed load on the page. The lists are fixed, so that a run cannot choose its best figures.
 var shown = []string{
 	"one node, tailing: CPU for each record",
 	"one node, tailing: write, p99",
@@ -58,21 +31,48 @@ var shown = []string{
 	"three nodes, everything, TLS: CPU for each record",
 }
 
-// unequalWork matches the remark that measureCell adds when a backfill did not reach its rate.
-var unequalWork = regexp.MustCompile(` \(unequal work: .*\)`)
+var shownSynced = []string{
+	syncedCell("one node", fewPartitions), syncedCell("one node", manyPartitions), syncedCell("three nodes", fewPartitions),
+}
+
+var shownCompaction = []string{
+	"clean 550 MB of 110 B records, plain",
+	"clean 550 MB of 110 B records, zstd",
+	"one deleted key in a log of 1000 MB: read",
+	"one deleted key in a log of 1000 MB: written",
+	"a trickle of recent keys in a log of 208 MB: written",
+	"a trickle of random keys in a log of 208 MB: written",
+}
+
+func allShown() []string {
+	names := slices.Concat(shown, shownCompaction)
+	for _, cell := range shownSynced {
+		for _, m := range syncedMeasures {
+			names = append(names, m.rowName(cell, false), m.rowName(cell, true))
+		}
+	}
+	return names
+}
+
+// leftOut reports whether -shown excludes a cell.
+func leftOut(cell string) bool {
+	return *onlyShown && !slices.ContainsFunc(allShown(), func(name string) bool { return strings.HasPrefix(name, cell+": ") })
+}
 
 // readable turns the name of a row into the words of the page.
 var readable = strings.NewReplacer(
 	"one node", "One node", "three nodes", "Three nodes", "tailing and", "base load and", "tailing", "base load",
 	"everything", "full mix", "CPU for each record", "CPU time per record", ": backfill", ": backfill throughput",
 	"write, p99", "p99 produce latency", "write to read, p99", "p99 end-to-end latency",
+	"clean 550", "First pass over 550", "records, plain", "records: CPU time", "records, zstd", "records with zstd: CPU time",
+	"one deleted", "One deleted", "a trickle", "A trickle",
 )
 
 // describe returns the workload of a row and what was measured.
 func (r result) describe() (workload, measure string) {
 	name := readable.Replace(r.What)
-	if !strings.HasPrefix(name, "One node") && !strings.HasPrefix(name, "Three nodes") {
-		name = "One node, base load with " + name // a row of the sweep
+	if r.Case == sweepID {
+		name = "One node, base load with " + name
 	}
 	at := strings.LastIndex(name, ": ")
 	return name[:at], name[at+2:]
@@ -88,8 +88,11 @@ const method = `
   compacted topic.
 - Three nodes use a replication factor of 3. CPU time is that of all brokers, divided by the 20 producers' records.
 
-The two brokers take turns with the same configuration. Each case runs once for seven seconds, after Kafka has warmed up
+The two brokers take turns with the same configuration. A round of these loads takes seven seconds, after Kafka has warmed up
 for a minute with the JVM flags of its start script. The clients are franz-go.
+
+A figure is the median of the rounds. It has two significant digits, or one where the rounds spread by two units of the
+first. "Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
 
 **All brokers and clients share one machine.** When three nodes saturate its cores, requests queue up, so the gaps in
 latency and throughput on three nodes are probably much larger than on separate machines. Absolute figures vary
@@ -98,51 +101,75 @@ between runs, so compare only within a row.
 [All rows of this run](../../` + resultsFile + `) are stored with the [benchmarks](../internals/benchmarks.md).
 `
 
-// page returns docs/reference/performance.md. It fails if the run lacks one of its rows.
-func (run results) page() (string, error) {
+const syncedIntroduction = `
+## Synced writes
+
+Ten producers send 20,000 keyed records of 200 bytes per second for ten seconds (linger.ms=5, acks=all). **Only the synced
+column survives a power failure**: its topics have flush.messages=1. Bytes and flushes are those of all nodes' devices.
+%s
+
+| Cluster | Measure | kbroker, unsynced | kbroker, synced | Kafka, unsynced |
+|---|---|--:|--:|--:|
+`
+
+const compactionIntroduction = `
+## Compaction
+
+The deleted key and the trickles change a log that was compacted before. The key's log has segments of 4 MB. A trickle is 640
+records in 150 seconds, with a max.compaction.lag.ms of 20 seconds. The bytes are those of the broker's read and write calls.
+
+`
+
+// page returns docs/reference/performance.md.
+func (run results) page() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Performance\n\nThis is one run of kbroker compared with %s, on %s.\n", run.Kafka, run.Machine)
-	fmt.Fprintf(&b, "`make bench-kafka` repeats it and rewrites this page. The exact command was\n`%s`.\n\n", run.Command)
-	b.WriteString("| Workload | Measure | kbroker | Kafka | Better by |\n|---|---|--:|--:|--:|\n")
-	for _, name := range shown {
-		i := slices.IndexFunc(run.Rows, func(r result) bool { return unequalWork.ReplaceAllString(r.What, "") == name })
-		if i < 0 {
-			return "", fmt.Errorf("the page needs a whole run of the mixed load, and this one lacks %q", name)
-		}
-		r := run.Rows[i]
-		workload, measure := r.describe()
-		fmt.Fprintf(&b, "| %s | %s | %s %s | %s %[4]s | %.1[6]f× |\n", workload, measure, figure(r.Kbroker), r.Unit, figure(r.Kafka), r.lead())
-	}
-	fmt.Fprintf(&b, "\n## Where the lead is small\n\nOf all %d rows of the run, these are the closest:\n\n", len(run.Rows))
-	closest := slices.SortedStableFunc(slices.Values(run.Rows), func(a, b result) int { return cmp.Compare(a.lead(), b.lead()) })
+	fmt.Fprintf(&b, "# Performance\n\nThis is one run of %s compared with %s, on %s.\n", run.Kbroker, run.Kafka, run.Machine)
+	fmt.Fprintf(&b, "`make bench-kafka` repeats it and rewrites this page. The exact command, with the number of rounds, was\n`%s`.\n\n", run.Command)
+	b.WriteString(comparison("", run.find(shown...)))
+	closest := slices.DeleteFunc(slices.Clone(run.Rows), func(r result) bool { return r.Case != mixedID && r.Case != sweepID })
+	slices.SortStableFunc(closest, func(a, b result) int { return cmp.Compare(median(a.leads()), median(b.leads())) })
+	fmt.Fprintf(&b, "\n## Where the lead is small\n\nOf all %d rows that the run has for these loads, these are the closest:\n\n", len(closest))
 	for _, r := range closest[:4] {
 		workload, measure := r.describe()
-		fmt.Fprintf(&b, "- %s: %s is %s %s, compared with %s %[4]s for Kafka.\n", workload, measure, figure(r.Kbroker), r.Unit, figure(r.Kafka))
+		fmt.Fprintf(&b, "- %s: %s is %s, compared with %s for Kafka.\n", workload, measure, r.ours(), r.theirs())
 	}
-	b.WriteString("\nDo not expect more throughput from a client that is itself the bottleneck.\n" + method)
-	return b.String(), nil
+	b.WriteString("\nDo not expect more throughput from a client that is itself the bottleneck.\n")
+	return b.String() + run.syncedSection() + comparison(compactionIntroduction, run.find(shownCompaction...)) + method
 }
 
-// results keeps the rows that compare both brokers. The worst row of the sweep only repeats another one.
-func (rs rows) results(command string) results {
-	run := results{Command: command, Machine: machine(), Kafka: string(apacheKafka)}
-	for _, r := range rs {
-		if (r.id == mixedID || r.id == sweepID) && r.yardstick != 0 && !strings.HasPrefix(r.what, "the worst of") {
-			run.Rows = append(run.Rows, result{r.what, r.unit, r.kbroker, r.yardstick})
+func (r result) ours() string   { return strings.TrimSpace(supported(r.Kbroker) + " " + r.Unit) }
+func (r result) theirs() string { return strings.TrimSpace(supported(r.Kafka) + " " + r.Unit) }
+
+// section is empty without lines.
+func section(head string, lines []string) string {
+	if len(lines) == 0 {
+		return ""
+	}
+	return head + "| " + strings.Join(lines, " |\n| ") + " |\n"
+}
+
+func comparison(introduction string, found []result) string {
+	var lines []string
+	for _, r := range found {
+		workload, measure := r.describe()
+		factors := slices.Compact([]string{withDigits(slices.Min(r.leads()), 2), withDigits(slices.Max(r.leads()), 2)})
+		lines = append(lines, strings.Join([]string{workload, measure, r.ours(), r.theirs(), strings.Join(factors, "–") + "×"}, " | "))
+	}
+	return section(introduction+"| Workload | Measure | kbroker | Kafka | Better by |\n|---|---|--:|--:|--:|\n", lines)
+}
+
+func (run results) syncedSection() string {
+	var lines []string
+	for _, cell := range shownSynced {
+		for _, m := range syncedMeasures {
+			if both := run.find(m.rowName(cell, false), m.rowName(cell, true)); len(both) == 2 {
+				lines = append(lines, strings.Join([]string{readable.Replace(cell), m.title, both[0].ours(), both[1].ours(), both[1].theirs()}, " | "))
+			}
 		}
 	}
-	return run
-}
-
-// write stores the results and the page that is made from them. It changes neither if the run is incomplete.
-func (run results) write(resultsPath, pagePath string) error {
-	page, err := run.page()
-	if err != nil {
-		return err
+	disks := "All nodes share the machine's disk."
+	if run.LoopDevices {
+		disks = "Each node has ext4 on a loop device."
 	}
-	text, err := json.MarshalIndent(run, "", "\t")
-	if err != nil {
-		return err
-	}
-	return errors.Join(os.WriteFile(resultsPath, append(text, '\n'), 0o644), os.WriteFile(pagePath, []byte(page), 0o644))
+	return section(fmt.Sprintf(syncedIntroduction, disks), lines)
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -48,9 +49,11 @@ func (b *broker) profiled() error {
 	return nil
 }
 
+var profileSeconds = flag.Int("profile-seconds", 2, "the length of each CPU profile")
+
 // profile writes a CPU profile of the broker to a file, and a heap profile beside it.
 func (b *broker) profile(ctx context.Context, path string) error {
-	return errors.Join(b.saveProfile(ctx, "profile?seconds=2", path), b.saveProfile(ctx, "heap", path+".heap"))
+	return errors.Join(b.saveProfile(ctx, fmt.Sprint("profile?seconds=", *profileSeconds), path), b.saveProfile(ctx, "heap", path+".heap"))
 }
 
 func (b *broker) saveProfile(ctx context.Context, which, path string) error {

@@ -26,6 +26,8 @@ type row struct {
 	limit float64
 	// none is set if the figure must be 0.
 	none bool
+	// rounds has the figures of which kbroker and yardstick are the medians.
+	rounds series
 }
 
 type rows []row

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -147,9 +148,13 @@ func (j *topicCopy) prepareTarget(ctx context.Context, a *admin.Client, source a
 	if err != nil {
 		return err
 	}
-	switch target := topics[0]; {
-	case target.Topic == source.Topic && target.ID == source.ID:
-		return command.Usagef("source and target are the same topic; --to-profile or --to-bootstrap names another cluster")
+	target := topics[0]
+	if target.Topic == source.Topic && target.ID == source.ID {
+		if err := j.requireOtherCluster(ctx, a); err != nil {
+			return err
+		}
+	}
+	switch {
 	case !j.repartition && len(target.Partitions) != len(source.Partitions):
 		return fmt.Errorf("the source has %s and the target has %d; --repartition chooses partitions by key",
 			output.Plural(len(source.Partitions), "partition"), len(target.Partitions))
@@ -163,6 +168,33 @@ func (j *topicCopy) prepareTarget(ctx context.Context, a *admin.Client, source a
 		j.to.Warnf("the records lose their times, because %s has %s=LogAppendTime", j.target, timestampTypeKey)
 	}
 	return nil
+}
+
+// requireOtherCluster tells a topic from its restored copy, which has the same topic id.
+func (j *topicCopy) requireOtherCluster(ctx context.Context, target *admin.Client) error {
+	to, err := target.Kadm.Metadata(ctx, j.target)
+	if err != nil {
+		return err
+	}
+	return j.from.Ask(ctx, func(ctx context.Context, source *admin.Client) error {
+		from, err := source.Kadm.Metadata(ctx, j.source)
+		if err == nil && sameCluster(from, to, j.source) {
+			return command.Usagef("source and target are the same topic; --to-profile or --to-bootstrap names another cluster")
+		}
+		return err
+	})
+}
+
+// sameCluster compares two answers about a topic. A restored cluster may have the id of its original, but it has other addresses and
+// has raised the leader epochs. Addresses alone prove nothing, because each listener has its own.
+func sameCluster(a, b kadm.Metadata, topic string) bool {
+	sharedAddress := slices.ContainsFunc(a.Brokers, func(x kadm.BrokerDetail) bool {
+		return slices.ContainsFunc(b.Brokers, func(y kadm.BrokerDetail) bool { return x.Host == y.Host && x.Port == y.Port })
+	})
+	sameEpochs := maps.EqualFunc(a.Topics[topic].Partitions, b.Topics[topic].Partitions, func(x, y kadm.PartitionDetail) bool {
+		return x.LeaderEpoch == y.LeaderEpoch
+	})
+	return a.Cluster == b.Cluster && (sharedAddress || sameEpochs)
 }
 
 // createTarget leaves out the settings about replicas, which depend on the cluster, and those that would replace or refuse

@@ -121,7 +121,8 @@ var (
 	troubleTaken = &trouble{
 		effect: "refuses writes and cannot read the tier",
 		remedy: "Stop that cluster and take the tier back with kbroker tier take-over. Or move the clients there, and copy the " +
-			"records that only this cluster has before you delete the topic here",
+			"records that only this cluster has before you delete the topic here: run kbroker copy --append for each --partition, " +
+			"with the END that the restore has printed as --offset",
 	}
 	troubleClaimed = &trouble{
 		effect: troubleMismatch.effect,

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"strings"
@@ -43,7 +44,7 @@ func (c *cluster) commandLine(line string) (code int, output string) {
 	}
 	root := &cobra.Command{Use: "kbroker"}
 	cli.AddTo(root, command.Options{In: strings.NewReader("k:hello\n"), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)}})
-	root.SetArgs(append(strings.Fields(line), "--bootstrap", hostOf(3)+","+hostOf(1)))
+	root.SetArgs(append(strings.Fields(line), "--bootstrap", cmp.Or(c.bootstrap, hostOf(3)+","+hostOf(1))))
 	ctx, cancel := context.WithTimeout(c.Context(), time.Hour) // a command that waits in vain fails its test
 	defer cancel()
 	code = command.Report(&out, root.ExecuteContext(ctx))

@@ -37,6 +37,8 @@ type cluster struct {
 	nodes         map[int32]*clusterNode
 	clientOptions []kgo.Opt      // for every client
 	ghosts        sync.WaitGroup // killed nodes, whose goroutines still have to end
+	// bootstrap is where commands connect, if not to the nodes 3 and 1.
+	bootstrap string
 	// bucket is nil without tiered storage.
 	bucket *memstore.Store
 }

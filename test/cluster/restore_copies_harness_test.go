@@ -73,7 +73,7 @@ func (s *story) settle() {
 	s.Helper()
 	s.awaitInSync()
 	for _, topic := range tieredOfStory {
-		for _, n := range s.running() {
+		for _, n := range s.replicasOf(topic) {
 			n.awaitTier(topic, "an empty disk", func(st tier.Status) bool {
 				return st.LocalStart == st.LogEnd && st.LogEnd == s.storedManifest(topic).End
 			})
@@ -95,14 +95,24 @@ func (s *story) check() {
 	}
 	state := maps.Clone(want)
 	state["last"] = fmt.Sprint(s.rounds[len(s.rounds)-1])
-	for _, n := range s.running() {
+	for _, n := range s.replicasOf("events") {
 		events := s.serves(n, "events", kgo.ReadCommitted())
 		require.Equal(s, want, events.values, "node %d", n.id)
 		require.Len(s, events.records, 3*len(want), "a record and two markers for each round")
+	}
+	for _, n := range s.replicasOf("state") {
 		require.Equal(s, state, s.serves(n, "state", kgo.ReadCommitted()).values, "node %d", n.id)
 	}
 	require.EqualValues(s, 1, s.committedOffset("g", "events").At)
 	require.EqualValues(s, s.schema, s.running()[0].registry().register("s", 1))
+}
+
+// replicasOf returns the nodes to which partition 0 is assigned.
+func (s *story) replicasOf(topic string) (nodes []*clusterNode) {
+	for _, id := range s.running()[0].node.Parts().Metadata.Image().Topic(topic).Partitions[0].Replicas {
+		nodes = append(nodes, s.nodes[id])
+	}
+	return nodes
 }
 
 func (s *story) startAll() { s.each(func(n *clusterNode) error { return n.start() }) }

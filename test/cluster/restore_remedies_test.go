@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
@@ -77,10 +78,14 @@ var remediesWithAllFeatures = map[string]func(*story){
 	},
 }
 
-func TestRemediesWithAllFeaturesLoseNothing(t *testing.T) {
-	for name, follow := range remediesWithAllFeatures {
+func TestRemediesWithAllFeaturesLoseNothing(t *testing.T) { followEach(t, remediesWithAllFeatures) }
+
+// followEach gives each remedy a cluster of its own, in which node 4 is no controller. Afterwards it writes, and checks all records.
+func followEach(t *testing.T, remedies map[string]func(*story)) {
+	for name, follow := range remedies {
 		t.Run(name, func(t *testing.T) {
 			runStoryOn(t, withOneBroker, func(_ *testing.T, s *story) {
+				s.clientOptions = []kgo.Opt{kgo.SeedBrokers(hostOf(1) + ":9092")} // A client may give up if its seed is down.
 				s.write(1)
 				follow(s)
 				s.write(3)

@@ -1,0 +1,168 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/node"
+	"github.com/kbroker/kbroker/internal/tier/backup"
+	"github.com/kbroker/kbroker/internal/tier/holder"
+)
+
+// neighbor is a replacement on the same network, so that one command can reach both clusters. It has the same cluster id.
+func (s *story) neighbor() *story {
+	c := &cluster{T: s.T, net: s.net, log: s.log, settings: s.settings, bucket: s.bucket, bootstrap: hostOf(11), nodes: map[int32]*clusterNode{}}
+	for id := int32(11); id <= 13; id++ {
+		c.nodes[id] = &clusterNode{c: c, id: id, roles: combined, disk: memfs.New()}
+	}
+	other := &story{c, s.rounds, s.schema}
+	other.each(func(n *clusterNode) error {
+		o, err := n.options()
+		if err == nil {
+			o.Config.Node.ClusterID = s.nodes[1].node.Parts().Metadata.Image().ClusterID()
+			n.node, err = node.Start(s.Context(), o)
+		}
+		return err
+	})
+	other.expectCommand(0, "health --wait 1m")
+	return other
+}
+
+func TestRemedyOfAFencedClusterThatCopiesAndDeletes(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		other := original.neighbor()
+		defer other.close()
+		original.setStoreAway(true)
+		original.write(1)
+		other.expectCommand(0, "tier restore --all --from "+original.storeOwner().String(), "events 0 0 4", "state 0 0 4")
+		other.write(2)
+		other.settle()
+		original.setStoreAway(false)
+		original.requireFenced("events")
+		original.expectCommand(1, "health", "before you delete the topic here", "kbroker copy", "the END that the restore has printed")
+
+		original.expectCommand(2, "copy events events --append --to-bootstrap "+hostOf(2), "the same topic")
+		original.onTiered("copy TOPIC TOPIC --partition 0 --offset 4 --append --to-bootstrap " + other.bootstrap)
+		original.onTiered("topic delete TOPIC")
+		time.Sleep(15 * time.Second)
+		other.crashAll() // It empties the caches.
+		other.expectCommand(0, "health --wait 1m")
+		other.expectCommand(0, "tier check --verify")
+		want := map[string]string{"k0": "0", "k1": "1", "k2": "2"}
+		require.Equal(t, want, other.serves(other.leader("events", 0), "events", kgo.ReadCommitted()).values)
+		want["last"] = "1"
+		require.Equal(t, want, other.serves(other.leader("state", 0), "state", kgo.ReadCommitted()).values)
+	})
+}
+
+func TestRemedyOfAFencedClusterThatWantsItsTierBack(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		other := original.replacement()
+		defer other.close()
+		other.restore("--all --force --from " + original.storeOwner().String())
+		original.requireFenced("events")
+		other.write(1)
+		other.settle()
+		early := other.storedManifest("events")
+		spoiledManifests["lost"](t, other.bucket, early)
+		other.follow(original.expectCommand(1, "tier take-over events"), `tier check events --rewrite-manifests`)
+		other.write(2)
+		other.settle()
+
+		from := other.loseAfterBackup()
+		spoiledManifests["rolled back"](t, other.bucket, early)
+		original.follow(original.expectCommand(1, "tier restore events"+from, "lacks some of its objects"), `tier take-over events`)
+		original.follow(original.expectCommand(1, "tier restore state"+from, "an older state of it"), `tier take-over`)
+		original.rounds = other.rounds
+		original.write(3)
+		original.settle()
+	})
+}
+
+// The tiers that a copy has left are still the original's, whatever the copy does after its takeover.
+func TestRemedyOfACopyThatLeavesAndThenTakesOver(t *testing.T) {
+	runStory(t, func(_ *testing.T, original *story) {
+		s := original.backUp()
+		defer s.close()
+		s.recoverNodes(1, 2, 3)
+		s.write(10)
+		s.onTiered("tier leave TOPIC", leftTheTier)
+		original.write(1)
+		original.settle()
+		from := original.loseAfterBackup()
+		s.expectCommand(0, "tier take-over")
+		s.onTiered(tierAgain)
+		s.write(11)
+		s.settle()
+		s.expectCommand(1, "tier restore events --as old"+from, "restore it into another cluster")
+		successor := s.loseAfterBackup()
+
+		third := original.replacement()
+		defer third.close()
+		third.restore("events state" + from)
+		third.expectCommand(1, "tier restore _schemas"+from, "belongs to another cluster")
+		third.restore("_schemas" + successor)
+		third.check()
+	})
+}
+
+func TestRemedyOfADownloadThatTheOriginalHasOvertaken(t *testing.T) {
+	runStory(t, func(_ *testing.T, original *story) {
+		s := original.backUp()
+		defer s.close()
+		s.recoverNodes(1, 2, 3)
+		s.check()
+		original.write(1, 2)
+		original.settle()
+		s.expectCommand(0, "tier leave state --no-wait")
+		time.Sleep(5 * time.Second)
+		s.expectCommand(0, "tier leave state --no-wait", "the download may lack keys", "kbroker tier take-over", "--cancel")
+		s.expectCommand(0, "tier leave state --cancel", "stays in tiered storage")
+		original.check()
+
+		s.expectCommand(0, "tier leave state --no-wait")
+		original.loseAfterBackup()
+		s.expectCommand(0, "tier take-over")
+		s.expectCommand(0, "tier leave state", leftTheTier)
+		s.rounds = original.rounds
+		s.check()
+	})
+}
+
+// The newest backup is damaged, a topic is younger than all backups, and the new cluster is smaller.
+func TestRemedyOfEachMessageOfARestore(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		owner := original.storeOwner()
+		for _, days := range []string{"3d", "4d"} {
+			original.expectCommand(0, "config alter broker default --set remote.log.delete.delay.ms="+days)
+			time.Sleep(3 * time.Second)
+		}
+		original.expectCommand(0, "config alter broker default --set remote.log.backup.interval.ms=-1")
+		original.createTiered("young", 3, uploadSoon)
+		original.uploadEach("young", "a=1")
+		from := original.loseAfterBackup()
+		copies := original.bucket.Keys(backup.MetadataPrefix(owner))
+		require.True(t, original.bucket.Damage(copies[len(copies)-1], 30))
+
+		s := original.replacement()
+		defer s.close()
+		s.expectCommand(0, "broker cordon 2")
+		s.expectCommand(0, "config alter broker default --set remote.log.delete.delay.ms=1d")
+		s.expectCommand(1, "tier restore events"+from, "--replication-factor")
+		s.expectCommand(1, "tier restore --all --replication-factor 2"+from, "cannot restore the offsets", "is used instead",
+			"young is not in the saved metadata", "has another value")
+		s.expectCommand(0, "broker uncordon 2")
+		s.restore("--all --replication-factor 2" + from)
+		s.settle()
+
+		require.NoError(t, s.bucket.Delete(t.Context(), s.bucket.Keys(holder.ClusterPrefix(owner))))
+		s.crashAll()
+		s.write(1)
+		s.settle()
+		require.Equal(t, []string{"0 a=1"}, s.committedRecords("young"))
+	})
+}

@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/node/recovery"
+)
+
+func TestRemediesForTheQuorum(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		"voters are replaced":     replaceVoters,
+		"a damaged metadata log":  repairMetadataLogs,
+		"no replacements":         goOnWithOneNode,
+		"two clusters":            giveUpTheSecondCluster,
+		"a node at a new address": moveABroker,
+	})
+}
+
+func replaceVoters(s *story) {
+	s.follow(s.expectCommand(1, "quorum remove 2"), `feature upgrade kraft.version=1`)
+	s.settings = append(slices.Clone(s.settings), "controller.quorum.voters=", "controller.quorum.bootstrap.servers="+hostOf(1)+":9093")
+	s.restartWith(s.nodes[2], memfs.New())
+	s.follow(s.expectCommand(1, "quorum add 2"), `quorum remove \d`)
+	s.expectCommand(0, "quorum add 2")
+	s.awaitVoters(1, 2, 3)
+	s.check()
+
+	s.loseBroker(2)
+	delete(s.nodes, 2)
+	s.follow(s.expectCommand(1, "health"), `quorum remove \d`)
+	s.enter(5)
+	health := s.expectCommand(1, "health", "add a third with kbroker quorum add")
+	s.expectCommand(0, "quorum add 5")
+	s.follow(health, `broker drain \d`)
+	s.follow(health, `broker remove \d`)
+	s.awaitVoters(1, 3, 5)
+	s.expectCommand(0, "health --wait 1m")
+}
+
+// One damaged log is repaired from the others. If all are damaged, the topics are rebuilt from their logs.
+func repairMetadataLogs(s *story) {
+	require.NoError(s, s.nodes[2].stop())
+	damageMetadata(s.T, s.nodes[2].disk)
+	require.NoError(s, s.nodes[2].start())
+	s.check()
+
+	s.close()
+	for id := range int32(3) {
+		damageMetadata(s.T, s.nodes[id+1].disk)
+	}
+	s.recoverNodes(1, 2, 3, 4)
+	s.setTopicConfigs("events", uploadSoon, dropSoon)
+	s.setTopicConfigs("state", uploadSoon, dropSoon, "cleanup.policy=compact")
+	s.expectCommand(0, "tier take-over")
+}
+
+func goOnWithOneNode(s *story) {
+	s.expectCommand(0, "broker cordon 4")
+	s.onTiered("reassign start TOPIC:0=1,2,3")
+	s.expectCommand(0, "broker drain 4")
+	for _, n := range s.running() {
+		n.kill(1, 100)
+	}
+	s.nodes, s.bootstrap = map[int32]*clusterNode{1: s.nodes[1]}, hostOf(1)
+	o, err := s.nodes[1].options()
+	require.NoError(s, err)
+	_, err = mark(o)
+	require.NoError(s, err)
+	s.startAll()
+	s.expectCommand(0, "config alter broker default --set min.insync.replicas=1")
+	s.expectCommand(1, "health", "2 below min.insync.replicas, where writes with acks=all fail: _schemas-0, __transaction_state-0")
+	for _, topic := range []string{"_schemas", "__transaction_state"} {
+		s.expectCommand(0, "topic alter "+topic+" --config min.insync.replicas=1")
+	}
+	s.expectCommand(0, "tier take-over")
+	s.write(2)
+	require.Greater(s, s.nodes[1].registry().register("other", 2), s.schema)
+	for topic := range s.nodes[1].node.Parts().Metadata.Image().AllTopics() { // The checks wait for all replicas.
+		s.expectCommand(0, "reassign start "+topic.Name+":0=1")
+	}
+}
+
+// The second cluster has the same store, and must leave the tier of the first alone.
+func giveUpTheSecondCluster(s *story) {
+	s.close()
+	s.each(func(n *clusterNode) error {
+		if n.id != 2 && n.id != 3 {
+			return nil
+		}
+		n.disk = memfs.New()
+		return n.start()
+	})
+	time.Sleep(10 * time.Second)
+	require.ErrorContains(s, s.nodes[1].start(), "INCONSISTENT_CLUSTER_ID")
+	s.close()
+	s.nodes[2].disk, s.nodes[3].disk = memfs.New(), memfs.New()
+	s.recoverNodes(1, 4)
+	s.expectCommand(0, "tier take-over")
+}
+
+// The broker first moves with its disk, and then back with an older copy of it.
+func moveABroker(s *story) {
+	n := s.nodes[4]
+	elsewhere := &site{cluster: s.cluster, subnet: 10, controllers: []int32{1, 2, 3}, hosts: map[int32]string{4: "127.0.11.4"}}
+	require.NoError(s, n.stop())
+	require.NoError(s, elsewhere.start(4))
+	s.check()
+	copied := n.disk.CrashClone(1, 100)
+	require.NoError(s, n.stop())
+	require.NoError(s, elsewhere.start(4))
+	s.write(2)
+	require.NoError(s, n.stop())
+
+	n.disk = copied
+	require.ErrorContains(s, n.start(), "--moved")
+	o, err := n.options()
+	require.NoError(s, err)
+	d, err := recovery.Hold(o.FS, &o.Config.Node)
+	require.NoError(s, err)
+	require.NoError(s, d.DeclareMoved())
+	require.NoError(s, d.Release())
+	require.NoError(s, n.start())
+}

@@ -1,0 +1,225 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+func TestRemediesForReplicas(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		"scrub":                       scrubAndAcceptLoss,
+		"a lost marker":               abortWhatHasLostItsMarker,
+		"an unclean election":         electAnOutdatedReplica,
+		"the only replica is lost":    replaceTheOnlyReplica,
+		"a stray above the tier":      func(s *story) { putStraysBack(s, false) },
+		"a stray below the tier":      func(s *story) { putStraysBack(s, true) },
+		"a leader that lacks records": startTheReplicasThatWereInSync,
+		"drain, remove and uncordon":  drainALostBroker,
+	})
+}
+
+// onTiered runs a command that must succeed for each tiered topic, which takes the place of TOPIC.
+func (s *story) onTiered(line string, want ...string) {
+	s.Helper()
+	for _, topic := range tieredOfStory {
+		s.expectCommand(0, strings.ReplaceAll(line, "TOPIC", topic), want...)
+	}
+}
+
+// assignTo moves the tiered topics to some brokers, of which the first leads and is enough for a write.
+func (s *story) assignTo(brokers string) {
+	s.Helper()
+	s.onTiered("topic alter TOPIC --config min.insync.replicas=1")
+	s.onTiered("reassign start TOPIC:0=" + brokers)
+	s.onTiered("leader elect TOPIC")
+}
+
+// doomedKey is the key of records that a test gives up. It belongs to no round, so story.check fails while one is served.
+const doomedKey = "doomed"
+
+func (s *story) writeDoomed() {
+	s.Helper()
+	for _, topic := range tieredOfStory {
+		s.appendRecords(topic, doomedKey+"=1")
+	}
+}
+
+// pathsIn returns the entries of a directory whose names have a suffix.
+func (n *clusterNode) pathsIn(dir, suffix string) (paths []string) {
+	names, err := vfs.ReadNames(n.disk, dir)
+	require.NoError(n.c, err)
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		if strings.HasSuffix(name, suffix) {
+			paths = append(paths, dir+"/"+name)
+		}
+	}
+	return paths
+}
+
+// damageBatches flips a bit in some batches of a topic. There must be one.
+func (n *clusterNode) damageBatches(topic string, chosen func(record.Batch) bool) {
+	n.c.Helper()
+	count := 0
+	for _, path := range n.pathsIn("/data/"+topic+"-0", ".log") {
+		for b, err := range record.Split(n.file(path)) {
+			if require.NoError(n.c, err); chosen(b) {
+				n.flipBit(path, b.BaseOffset())
+				count++
+			}
+		}
+	}
+	require.Positive(n.c, count, "batches of %s on node %d", topic, n.id)
+}
+
+func containing(text string) func(record.Batch) bool {
+	return func(b record.Batch) bool { return bytes.Contains(b, []byte(text)) }
+}
+
+// Before their upload, one batch is damaged on the leader, and two on all replicas. One of those is the last of the log.
+func scrubAndAcceptLoss(s *story) {
+	s.setStoreAway(true)
+	s.writeDoomed()
+	s.write(222)
+	s.writeDoomed()
+	for _, topic := range tieredOfStory {
+		s.leader(topic, 0).damageBatches(topic, containing("k222"))
+		for _, n := range s.running() {
+			n.damageBatches(topic, containing(doomedKey))
+		}
+	}
+	s.setStoreAway(false)
+	time.Sleep(10 * time.Second)
+	s.expectCommand(1, "scrub", "lost", "--accept-loss")
+	for range tieredOfStory {
+		s.follow(s.expectCommand(1, "health"), `scrub \w+ --accept-loss`, "given up")
+	}
+	s.expectCommand(1, "health", "were given up")
+	time.Sleep(10 * time.Second)
+	s.check()
+}
+
+// The producer writes nothing after the lost marker, so its transaction stays open until the operator ends it.
+func abortWhatHasLostItsMarker(s *story) {
+	s.setStoreAway(true)
+	s.write(2)
+	for _, n := range s.running() {
+		n.damageBatches("events", func(b record.Batch) bool { return b.BaseOffset() == 11 })
+	}
+	s.expectCommand(0, "scrub events --accept-loss", "11-11 given up")
+	s.setStoreAway(false)
+	time.Sleep(10 * time.Second)
+	s.follow(s.expectCommand(0, "transaction hanging --older-than 0"), `transaction abort .* --start-offset 10`)
+}
+
+// Broker 3 misses a round that is uploaded, and a record that is not. Only that record is lost.
+func electAnOutdatedReplica(s *story) {
+	s.assignTo("4,3")
+	require.NoError(s, s.nodes[3].stop())
+	s.write(2)
+	time.Sleep(10 * time.Second)
+	s.setStoreAway(true)
+	s.writeDoomed()
+	s.loseBroker(4)
+	s.setStoreAway(false)
+	require.NoError(s, s.nodes[3].start())
+	s.awaitHealthSays("--unclean")
+	s.onTiered("leader elect TOPIC:0 --unclean")
+	s.write(4)
+	require.NoError(s, s.nodes[4].start())
+}
+
+func replaceTheOnlyReplica(s *story) {
+	s.assignTo("4")
+	s.settle()
+	s.loseBroker(4)
+	s.onTiered("reassign start TOPIC:0=2 --detach")
+	s.onTiered("leader elect TOPIC:0 --unclean")
+	s.expectCommand(0, "reassign wait")
+	s.expectCommand(0, "broker drain 4")
+	s.expectCommand(0, "broker remove 4")
+	delete(s.nodes, 4)
+}
+
+// The strays of broker 4 have the only copy of a round, unless the tier has overtaken them.
+func putStraysBack(s *story, overtaken bool) {
+	n := s.nodes[4]
+	s.assignTo("3,4")
+	s.setStoreAway(true)
+	s.write(2)
+	require.NoError(s, n.stop())
+	s.onTiered("reassign start TOPIC:0=3")
+	if overtaken {
+		s.setStoreAway(false)
+		s.write(4)
+		s.awaitUploaded("events", 16)
+		s.awaitUploaded("state", 16)
+	}
+	s.admin(func(ctx context.Context, a *kadm.Client) { // The command refuses a broker that is down.
+		resp, err := a.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"events": {0: {3, 4}}, "state": {0: {3, 4}}})
+		require.NoError(s, err)
+		require.NoError(s, resp.Error())
+	})
+	s.loseBroker(3)
+	s.setStoreAway(false)
+	require.NoError(s, n.start())
+	s.awaitHealthSays("may hold the only copy")
+
+	require.NoError(s, n.stop())
+	strays := n.pathsIn("/data", "-stray")
+	require.Len(s, strays, len(tieredOfStory))
+	for i, stray := range strays {
+		dir, _, _ := strings.Cut(stray, ".")
+		require.NoError(s, n.disk.Rename(dir, fmt.Sprint("/replaced-", i)))
+		require.NoError(s, n.disk.Rename(stray, dir))
+	}
+	require.NoError(s, n.disk.Remove("/data/.kafka_cleanshutdown"))
+	require.NoError(s, n.start())
+	s.onTiered("leader elect TOPIC:0 --unclean")
+	s.nodes[3].disk = memfs.New()
+	require.NoError(s, s.nodes[3].start())
+}
+
+func startTheReplicasThatWereInSync(s *story) {
+	n := s.nodes[4]
+	s.assignTo("4,3")
+	s.onTiered("topic alter TOPIC --config min.insync.replicas=2")
+	s.setStoreAway(true)
+	s.write(2)
+	require.NoError(s, s.nodes[3].stop())
+	require.NoError(s, n.stop())
+	// One log knows what it lacks. The other has lost that knowledge too.
+	for _, path := range append(n.pathsIn("/data/state-0", ".log"), n.pathsIn("/data/events-0", "")...) {
+		if !strings.HasSuffix(path, "partition.metadata") {
+			require.NoError(s, n.disk.Remove(path))
+		}
+	}
+	s.setStoreAway(false)
+	require.NoError(s, n.start())
+	time.Sleep(10 * time.Second)
+	s.expectCommand(1, "health", "broker 3 may have the records")
+	require.NoError(s, s.nodes[3].start())
+}
+
+func drainALostBroker(s *story) {
+	s.assignTo("4,3")
+	s.loseBroker(4)
+	health := s.expectCommand(1, "health")
+	s.follow(health, `broker drain \d`)
+	s.follow(health, `broker remove \d`)
+	s.check()
+	require.NoError(s, s.nodes[4].start())
+	s.follow(s.expectCommand(0, "health"), `broker uncordon \d`)
+	s.assignTo("4,3")
+}

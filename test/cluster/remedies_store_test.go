@@ -1,0 +1,201 @@
+package cluster
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+func TestRemediesForTheStore(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		"a deleted topic":                 restoreDeletedTopics,
+		"bad manifests":                   rewriteBadManifests,
+		"a follower has the lost object":  electTheReplicaWithTheRecords,
+		"a hole is given up":              giveUpAHole,
+		"a download meets a hole":         putBackWhatADownloadLacks,
+		"a move to an empty store":        func(s *story) { moveToAnEmptyStore(s, "") },
+		"a long outage":                   endALongOutage,
+		"a lost store":                    discardALostStore,
+		"a deleted tier is put back":      putADeletedTierBack,
+		"a deleted tier is left for good": discardADeletedTier,
+	})
+}
+
+const (
+	giveUpMissing = "tier check events state --verify --give-up-missing"
+	tierAgain     = "topic alter TOPIC --config remote.storage.enable=true --config " + dropSoon + " --config " + uploadSoon
+)
+
+// loseObjectsWith deletes the live objects of the tiered topics that contain a text. It returns a store that has them.
+func (s *story) loseObjectsWith(text string) *memstore.Store {
+	s.Helper()
+	lost := memstore.New()
+	for _, topic := range tieredOfStory {
+		m := s.storedManifest(topic)
+		for _, o := range m.Objects {
+			if content := s.bucket.Content(o.Key(m.Partition)); bytes.Contains(content, []byte(text)) {
+				putInto(s.T, lost, o.Key(m.Partition), content)
+			}
+		}
+	}
+	require.Len(s, lost.Keys(""), len(tieredOfStory))
+	require.NoError(s, s.bucket.Delete(s.Context(), lost.Keys("")))
+	return lost
+}
+
+func (s *story) putBack(saved *memstore.Store) {
+	for _, key := range saved.Keys(manifest.TopicsPrefix) {
+		putInto(s.T, s.bucket, key, saved.Content(key))
+	}
+}
+
+// keepOnDisks brings all records back to the disks, and uploads them to a new tier.
+func (s *story) keepOnDisks() {
+	s.onTiered("tier leave TOPIC")
+	s.onTiered("topic alter TOPIC --config remote.storage.enable=true --config local.retention.ms=-2 --config " + uploadSoon)
+	for _, topic := range tieredOfStory {
+		s.awaitUploaded(topic, 8)
+	}
+}
+
+func restoreDeletedTopics(s *story) {
+	s.expectCommand(0, "config alter broker default --set remote.log.delete.delay.ms=3d")
+	s.settle()
+	s.onTiered("topic delete TOPIC")
+	s.expectCommand(0, "tier backups", tieredOfStory...)
+	s.onTiered("tier restore TOPIC")
+}
+
+func rewriteBadManifests(s *story) {
+	early := []*manifest.Manifest{s.storedManifest("events"), s.storedManifest("state")}
+	s.settle()
+	for _, how := range []string{"lost", "damaged", "rolled back"} {
+		for _, m := range early {
+			spoiledManifests[how](s.T, s.bucket, m)
+		}
+		s.crashAll()
+		s.awaitHealthSays("kbroker tier check TOPIC --rewrite-manifests")
+		time.Sleep(5 * time.Second) // Both partitions have a leader by then.
+		s.onTiered("tier check TOPIC --rewrite-manifests", "1 manifest rewritten")
+		s.check()
+	}
+}
+
+// Broker 4 cannot verify the upload, so it keeps its segments.
+func electTheReplicaWithTheRecords(s *story) {
+	s.assignTo("3,4")
+	s.settle()
+	s.setTopicConfigs("state", "min.compaction.lag.ms=3600000")
+	s.nodes[4].store.SetAway(true)
+	s.write(222)
+	for _, topic := range tieredOfStory {
+		s.awaitLocalStart(topic, 12, s.nodes[3])
+	}
+	s.loseObjectsWith("k222")
+	s.nodes[4].store.SetAway(false)
+	s.expectCommand(1, giveUpMissing, "broker 4 has more of the records; make it the leader")
+	require.NoError(s, s.nodes[4].stop())
+	s.expectCommand(1, giveUpMissing, "broker 4 may have the records; start it")
+	require.NoError(s, s.nodes[4].start())
+	s.awaitInSync()
+	s.assignTo("4,3")
+	s.setTopicConfigs("state", "min.compaction.lag.ms=0")
+}
+
+// Compaction stops at the hole, and goes on once that is given up.
+func giveUpAHole(s *story) {
+	s.settle()
+	s.setTopicConfigs("state", "min.compaction.lag.ms=3600000")
+	s.writeDoomed()
+	time.Sleep(10 * time.Second)
+	s.loseObjectsWith(doomedKey)
+	s.setTopicConfigs("state", "min.compaction.lag.ms=0")
+	s.write(2)
+	s.awaitHealthSays("--give-up-missing")
+	require.NoError(s, s.nodes[4].stop())
+	s.expectCommand(1, giveUpMissing, "remove it from the replicas")
+	s.assignTo("1,2,3")
+	s.expectCommand(0, giveUpMissing, "between the offsets 8 and 8", "on a compacted topic")
+	require.NoError(s, s.nodes[4].start())
+	s.await("compaction", func() bool { return s.storedManifest("state").Compaction.CleanUpTo == 13 })
+	s.expectCommand(0, "health --wait 1m")
+}
+
+func putBackWhatADownloadLacks(s *story) {
+	s.write(222)
+	s.settle()
+	lost := s.loseObjectsWith("k222")
+	s.onTiered("tier leave TOPIC --no-wait")
+	time.Sleep(10 * time.Second)
+	s.onTiered("tier leave TOPIC --no-wait", "kbroker tier check --verify")
+	s.expectCommand(1, "tier check --verify", "missing")
+	s.putBack(lost)
+	s.onTiered("tier leave TOPIC", leftTheTier)
+	s.check()
+	s.onTiered(tierAgain)
+}
+
+func moveToAnEmptyStore(s *story, flags string) {
+	s.onTiered("tier leave TOPIC"+flags, leftTheTier)
+	s.expectCommand(0, "tier leave "+model.SchemasTopic+flags, leftTheTier)
+	s.check()
+	s.close()
+	s.bucket, s.settings = memstore.New(), append(slices.Clone(s.settings), "remote.log.storage.url=file:///other")
+	s.startAll()
+	s.expectCommand(0, "health --wait 1m")
+	s.onTiered(tierAgain)
+}
+
+func endALongOutage(s *story) {
+	s.setStoreAway(true)
+	s.write(2)
+	s.awaitHealthSays("Fix the cause; kbroker tier describe")
+	s.onTiered("tier describe TOPIC", "the store is unavailable")
+	s.setStoreAway(false)
+}
+
+func discardALostStore(s *story) {
+	s.keepOnDisks()
+	s.close()
+	s.bucket = memstore.New()
+	s.startAll()
+	s.awaitInSync()
+	s.awaitHealthSays("first run kbroker tier leave")
+	moveToAnEmptyStore(s, " --discard --accept-loss")
+}
+
+// undoDeletion deletes the tiered topics with their objects, and restores the disks from before. It returns the store of that time.
+func (s *story) undoDeletion() *memstore.Store {
+	restored := s.backUp()
+	s.check()
+	saved := s.bucket.Clone()
+	for _, topic := range tieredOfStory {
+		id := s.storedManifest(topic).Partition.Topic
+		s.expectCommand(0, "topic delete "+topic)
+		s.awaitOnlyFence(id)
+	}
+	s.close()
+	for id, n := range s.nodes {
+		n.disk = restored.nodes[id].disk
+	}
+	s.startAll()
+	s.awaitHealthSays("Put the objects back into the store, or take the topic out of the tier")
+	return saved
+}
+
+func putADeletedTierBack(s *story) { s.putBack(s.undoDeletion()) }
+
+func discardADeletedTier(s *story) {
+	s.keepOnDisks()
+	s.undoDeletion()
+	s.onTiered("tier leave TOPIC --discard --accept-loss", leftTheTier)
+	s.check()
+	s.onTiered(tierAgain)
+}

@@ -166,6 +166,8 @@ type Cleaner struct {
 	CoordinationInterval time.Duration `key:"compaction.coordination.interval.ms"`
 	// ReplicaTimeout is how long an unreachable replica may hold removal back before it has to be rebuilt; negative: for ever.
 	ReplicaTimeout time.Duration `key:"compaction.coordination.replica.timeout.ms"`
+	// WipedBrokers are the ids of the removed brokers that no erasure waits for.
+	WipedBrokers []string `key:"erasure.wiped.brokers"`
 }
 
 // Replication configures followers and leaders of partitions.

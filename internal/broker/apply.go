@@ -215,6 +215,7 @@ func (b *Broker) openAssigned(d *metadata.Delta) int {
 func (r *replica) prepare(img *metadata.Image) {
 	if r.log() != nil {
 		r.compaction = r.b.compactor.NewReplica(r.stored, r.stored.CompactedOffset())
+		r.noteRefill()
 		r.setTier(img.TopicByID(r.stored.TopicID()).TierID)
 		if r.electableThoughEmpty(img) {
 			r.role.change(following, refilling)

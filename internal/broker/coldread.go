@@ -35,7 +35,7 @@ func (b *Broker) newColdReader() *reader.Reader {
 		fsys, path = b.o.CacheFS, filepath.Join(own, fmt.Sprint("kbroker-cache-", b.o.NodeID))
 	}
 	return reader.New(reader.Options{
-		NodeID: b.o.NodeID, Store: b.o.TierStore, FS: fsys, Dir: path, KeepFree: b.keptFromCache,
+		NodeID: b.o.NodeID, Store: b.o.TierStore, FS: fsys, Dir: path, KeepFree: b.keptFromCache, Live: b.objectIsLive,
 		Logger: b.log.Named("tier"), Background: b.background, Scheduler: b.o.Scheduler,
 		Limits: func() reader.Limits {
 			t := &b.Config().Tier

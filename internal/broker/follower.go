@@ -68,6 +68,7 @@ func (r *replica) WhileFollowing(leaderEpoch int32, fn func(*partition.Partition
 // LogChanged implements replication.Follower. The next fetch acknowledges the appended records to the leader, so a sync that flush.messages
 // requires happens here.
 func (r *replica) LogChanged(m replication.LogChange) {
+	r.noteFetched(m.CatchUpTo)
 	if m.HighWatermark {
 		r.stored.HighWatermarkChanged()
 		r.compaction.Committed()

@@ -221,6 +221,7 @@ func (j *repair) run(ctx context.Context) error {
 func (j *repair) store(ctx context.Context) error {
 	r := j.r
 	r.compaction.Repairing(j.hole.From) // mutant: stale-progress
+	r.noteRefill()
 	err := r.stored.SyncCompactedOffset()
 	if err == nil && j.firstHeld < j.hole.To {
 		err = j.replace(ctx)

@@ -41,6 +41,7 @@ type replica struct {
 	// catchUpTo is replication.LogChange.CatchUpTo of the last change.
 	catchUpTo atomic.Int64
 	reads     readWatch
+	erasure   erasureState
 	// consumers are the clients that read a compacted log from its start.
 	consumers clients.Partition
 	// throttled is nil until the topic has a list of throttled replicas (throttle.go).

@@ -148,6 +148,7 @@ func (d downloader) Room(n int) error {
 // BeforeCommit has the new segments compacted like a repair's. Their tombstones have no delete horizon yet.
 func (d downloader) BeforeCommit(from int64) error {
 	d.r.compaction.Repairing(from)
+	d.r.noteRefill()
 	return d.r.stored.SyncCompactedOffset()
 }
 

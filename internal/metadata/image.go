@@ -167,6 +167,9 @@ func (img *Image) LastIncarnation(id int32) model.UUID {
 	return img.departed[id].incarnation
 }
 
+// DepartedBrokers returns the ids of the brokers that were unregistered and have not returned, in order.
+func (img *Image) DepartedBrokers() []int32 { return lists.SortedKeys(img.departed) }
+
 // departure is what remains of the registration of an unregistered broker.
 type departure struct {
 	epoch       int64

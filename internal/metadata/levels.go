@@ -28,6 +28,8 @@ const (
 	LevelTierSummaries int16 = 4
 	// LevelReaderNotes adds the notes about the readers of compacted partitions, and the grades of their misses.
 	LevelReaderNotes int16 = 4
+	// LevelErasure adds the request DescribeErasure between brokers, and the file with the erasure times.
+	LevelErasure int16 = 4
 	// LatestLevel is the highest level that this binary supports.
 	LatestLevel int16 = 4
 )

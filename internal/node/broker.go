@@ -5,6 +5,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/broker/erasure"
 	"github.com/kbroker/kbroker/internal/broker/registration"
 	"github.com/kbroker/kbroker/internal/broker/salvage"
 	"github.com/kbroker/kbroker/internal/controller/membership"
@@ -44,8 +45,11 @@ func (n *Node) startBroker() error {
 	n.problems.Add(n.broker.DisputeProblems)
 	n.problems.Add(n.broker.CompactionProblems)
 	n.problems.Add(n.broker.ColdReadProblems)
+	n.erasure = erasure.New(erasure.Options{NodeID: id, Host: n.broker, Send: n.links.Do, Dirs: n.disks.Logs, Logger: n.log.Named("cleaner")})
+	n.problems.Add(n.erasure.Problems)
 	plane.Start()
 	n.monitorBroker()
+	n.spawn(n.erasure.Run)
 	n.run("share coordinator", n.shareStates.Run)
 	n.run("share sessions", n.shares.Run)
 	n.run("readers of tombstones", n.readers.Run)
@@ -77,7 +81,7 @@ func (n *Node) monitorBroker() {
 	n.problems.Add(n.groups.Problems)
 	n.problems.Add(n.readers.Problems)
 	leaders := monitoring.Leaders{NodeID: id, Local: n.broker, Send: n.links.Do}
-	n.o.Registry.MustRegister(n.broker, n.shares, coordinators,
+	n.o.Registry.MustRegister(n.broker, n.shares, n.erasure, coordinators,
 		monitoring.Groups{Stats: n.groups.Stats}, monitoring.Transactions{Stats: n.txns.Stats},
 		monitoring.Queues{Controller: n.controller, Quorum: n.quorum, Coordinators: coordinators.All},
 		monitoring.Tombstones{Readers: n.readers.Describe},

@@ -26,6 +26,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/broker/erasure"
 	"github.com/kbroker/kbroker/internal/broker/firststart"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
 	"github.com/kbroker/kbroker/internal/console"
@@ -133,6 +134,7 @@ type Node struct {
 	txns        *txncoord.Coordinator
 	shares      *sharefetch.Manager
 	readers     *readers.Service
+	erasure     *erasure.Service
 	shareStates *share.Coordinator
 	server      *server.Server
 

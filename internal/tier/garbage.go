@@ -33,7 +33,7 @@ func (p *Partition) deleteDoomed(t *term) error {
 	compacted := m.Compaction.CleanUpTo > 0 || p.replica.Log().Config().CleanupCompact
 	p.mu.Lock()
 	for _, d := range m.Doomed {
-		at := time.UnixMilli(d.Since).Add(grace)
+		at := t.deletionTime(d, grace)
 		if at.After(now) || len(keys)+2 > objectstore.MaxPage {
 			p.m.rounds.AddAt(p, at)
 			break

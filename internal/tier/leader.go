@@ -29,6 +29,8 @@ type term struct {
 	startIsUrgent atomic.Bool
 	// recordedStart is the log start that this term has stored outside the manifest.
 	recordedStart atomic.Int64
+	// hurriedAt is when somebody last waited for an erasure, in Unix milliseconds (leftovers.go).
+	hurriedAt atomic.Int64
 
 	// The partition's turn guards these fields. claim is 0 until the tier is claimed.
 	claim, sequence uint32

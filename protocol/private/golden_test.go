@@ -94,6 +94,8 @@ func examples() []message {
 			Rest: SearchRange{From: 5, Below: 8, SkipFrom: 6, SkipTo: 7}, Hits: []KeyHit{{Key: 1, Offset: 6, Timestamp: 4, Tombstone: true}}},
 		&CountRecordsRequest{MaxWaitMillis: 1, Thorough: true, Partitions: []model.PartitionID{{Topic: model.UUID{2}, Partition: 3}}},
 		&CountRecordsResponse{Counts: []RecordCount{{ErrorCode: 6, Records: 1, Exact: true}}},
+		&DescribeErasureRequest{OwnCopies: true, Query: []byte("{}")},
+		&DescribeErasureResponse{ErrorCode: 42, ErrorMessage: new("no"), Result: []byte("[]")},
 		&DescribeHandoverRequest{},
 		&DescribeHandoverResponse{ErrorCode: 31, Switched: true, Split: true, Obstacle: "why", Controllers: []HandoverController{{ID: 1, Address: "h:1", State: ControllerDown}}},
 		&DescribeProblemsRequest{AskControllers: true, Except: []int32{1, 2}},

@@ -34,9 +34,10 @@ const (
 	KeyAcknowledgeMisses  = FirstKey + 19
 	KeyFindKeys           = FirstKey + 20
 	KeyCountRecords       = FirstKey + 21
+	KeyDescribeErasure    = FirstKey + 22
 
 	// KeysEnd is one more than the last private key.
-	KeysEnd = FirstKey + 22
+	KeysEnd = FirstKey + 23
 )
 
 // New returns an empty request for a private key, and nil for any other key.
@@ -50,6 +51,8 @@ func New(key int16) kmsg.Request {
 		return &OffsetExchangeRequest{}
 	case KeyDescribeCompaction:
 		return &DescribeCompactionRequest{}
+	case KeyDescribeErasure:
+		return &DescribeErasureRequest{}
 	case KeySchemaRegistry:
 		return &SchemaRegistryRequest{}
 	case KeySchemaIDs:
@@ -100,6 +103,8 @@ func Name(key int16) string {
 		return "OffsetExchange"
 	case KeyDescribeCompaction:
 		return "DescribeCompaction"
+	case KeyDescribeErasure:
+		return "DescribeErasure"
 	case KeySchemaRegistry:
 		return "SchemaRegistry"
 	case KeySchemaIDs:

@@ -37,6 +37,8 @@ type Backends struct {
 	Data broker.DataPlane
 	// Lookup searches those partitions. It is nil on the listeners of controllers.
 	Lookup *lookup.Service
+	// Erasure answers DescribeErasure on the listeners of brokers. may tells the caller's permissions on topics.
+	Erasure func(ctx context.Context, ownCopies bool, query []byte, may func(kmsg.ACLOperation, string) bool) ([]byte, error)
 	// Cluster provides the metadata image and this node's configuration.
 	Cluster Cluster
 	// Controller is the active controller, on this node or another.

@@ -49,6 +49,9 @@ func newWorld(t testing.TB, overrides ...string) *world {
 	w := &world{image: metadata.Empty(), config: cfg, leader: 1, denied: map[string]bool{}, canned: map[string]string{}}
 	w.Service = NewService(AtBrokers, Backends{
 		NodeID: 1, Data: fakeData{w}, Cluster: w.cluster(), Controller: fakeController{w}, Groups: fakeGroups{w}, Handover: fakeHandover{},
+		Erasure: func(context.Context, bool, []byte, func(kmsg.ACLOperation, string) bool) ([]byte, error) {
+			return nil, nil
+		},
 		Lookup:      lookup.New(func(model.PartitionID, int32) (lookup.Log, error) { return nil, kerr.NotLeaderForPartition }),
 		Readers:     fakeReaders{{Group: "g", Topic: "t"}},
 		Problems:    noProblems{},

@@ -118,6 +118,7 @@ func laterAPIs() []API {
 		schemaIDsAPI(),
 		offsetExchangeAPI(),
 		describeCompactionAPI(),
+		describeErasureAPI(),
 		groupHoldsAPI(),
 		releaseTombstonesAPI(),
 		noteReadersAPI(),

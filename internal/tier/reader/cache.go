@@ -23,7 +23,9 @@ const (
 	protectedFor = 2 * time.Second
 	// abandonedAfter is the time without a read after which a chunk no longer counts as awaited.
 	abandonedAfter = time.Minute
-	// maxAge is how long anything stays cached, so that the records of a deleted topic do not remain on this disk.
+	// sweepEvery is how often all chunks and objects are looked at.
+	sweepEvery = abandonedAfter / 4
+	// maxAge is how long anything stays cached.
 	maxAge = time.Hour
 	// diskRetry is how long the cache stays in memory after its disk has failed.
 	diskRetry = time.Minute
@@ -71,6 +73,8 @@ type cache struct {
 	trash []string
 	files int64
 	swept time.Time
+	// unremoved has the tier ID of each evicted file that may still exist.
+	unremoved map[string]model.UUID
 }
 
 // object returns the state of an object, and counts it as used.
@@ -89,14 +93,19 @@ func (c *cache) object(p model.PartitionID, entry *manifest.Object, now time.Tim
 
 // forget drops an object without jobs, with its chunks.
 func (c *cache) forget(o *cachedObject) {
+	c.evictChunks(o)
+	c.byUse.Remove(o.place)
+	c.footerBytes -= o.memory()
+	delete(c.objects, o.key)
+}
+
+// evictChunks drops the records of an object without jobs.
+func (c *cache) evictChunks(o *cachedObject) {
 	for i := range o.blocks {
 		if ch := o.blocks[i].chunk; ch != nil {
 			c.evict(ch)
 		}
 	}
-	c.byUse.Remove(o.place)
-	c.footerBytes -= o.memory()
-	delete(c.objects, o.key)
 }
 
 // trimObjects forgets the objects that are too old, or for which there is no memory.
@@ -190,6 +199,7 @@ func (c *cache) evict(ch *chunk) {
 	}
 	if ch.path != "" {
 		c.trash = append(c.trash, ch.path)
+		c.unremoved[ch.path] = ch.object.key.partition.Topic
 	}
 }
 
@@ -252,7 +262,7 @@ func (c *cache) eachChunk(visit func(*chunk)) {
 // sweep applies the limits on age. It looks at every chunk, so it does that only a few times a minute.
 func (c *cache) sweep(footerLimit int64, now time.Time) {
 	c.trimObjects(footerLimit, now)
-	if now.Sub(c.swept) < abandonedAfter/4 {
+	if now.Sub(c.swept) < sweepEvery {
 		return
 	}
 	c.swept = now

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"time"
 
@@ -147,6 +146,10 @@ func (r *Reader) dispatch(ctx context.Context) time.Duration {
 	if idle {
 		return loop.Forever
 	}
+	if time.Since(r.evictedReplaced) >= sweepEvery {
+		r.evictedReplaced = time.Now()
+		r.evictReplaced()
+	}
 	limits := r.o.Limits()
 	room, err := r.room()
 
@@ -162,9 +165,7 @@ func (r *Reader) dispatch(ctx context.Context) time.Duration {
 	r.mu.Unlock()
 
 	for _, path := range todo.trash {
-		if err := r.o.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			r.log.Warn("a file of the cache of tiered storage cannot be removed", zap.Error(err))
-		}
+		r.removeFile(path)
 	}
 	for _, j := range todo.start {
 		r.workers.Go("download from the tier", func() { r.attempt(ctx, j) })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/throttle"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -57,7 +58,7 @@ type Limits struct {
 	BytesPerSecond int64
 }
 
-// Options are the dependencies of a Reader. All but Background and Scheduler are required.
+// Options are the dependencies of a Reader. All but Live, Background and Scheduler are required.
 type Options struct {
 	NodeID int32
 	Store  objectstore.Store
@@ -68,6 +69,8 @@ type Options struct {
 	KeepFree func() int64
 	Limits   func() Limits
 	Logger   *zap.Logger
+	// Live reports whether a replica on this broker has the object in its manifest. The others are evicted.
+	Live func(model.PartitionID, manifest.ID) bool
 	// Background says when reading ahead should give way to producers.
 	Background *throttle.Background
 	// Scheduler is nil in production.
@@ -84,6 +87,8 @@ type Reader struct {
 	workers loop.Group
 	pace    throttle.Pace
 	stats   stats
+	// evictedReplaced belongs to the dispatcher.
+	evictedReplaced time.Time
 
 	mu sync.Mutex
 	// mu guards the following fields, and everything that they point to unless noted.
@@ -91,6 +96,8 @@ type Reader struct {
 	jobs  jobs
 	// rate is Limits.BytesPerSecond as the dispatcher saw it last.
 	rate int64
+	// notEmptied is set while the directory may have the files of an earlier process.
+	notEmptied error
 }
 
 // New returns a Reader with an empty cache. Its downloads begin with Run.
@@ -98,6 +105,7 @@ func New(o Options) *Reader {
 	r := &Reader{o: o, log: logging.Limit(o.Logger, time.Minute, 3), work: loop.NewHint()}
 	r.workers.Scheduler = o.Scheduler
 	r.cache.objects = map[objectKey]*cachedObject{}
+	r.cache.unremoved, r.notEmptied = map[string]model.UUID{}, errors.New("that is still under way")
 	r.cache.capacity = min(o.Limits().CacheBytes, memoryBytes)
 	r.jobs.manifests, r.jobs.failing = map[Source]*job{}, map[*job]struct{}{}
 	r.stats.durations = newDurations()
@@ -114,7 +122,11 @@ func (r *Reader) Run(ctx context.Context) {
 }
 
 func (r *Reader) removeDir() {
-	if err := r.o.FS.RemoveAll(r.o.Dir); err != nil {
+	err := r.o.FS.RemoveAll(r.o.Dir)
+	r.mu.Lock()
+	r.notEmptied = err
+	r.mu.Unlock()
+	if err != nil {
 		r.log.Warn("the cache of tiered storage cannot be emptied", zap.String("dir", r.o.Dir), zap.Error(err))
 	}
 }

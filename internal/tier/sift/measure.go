@@ -94,14 +94,18 @@ func (s *sift) readThrough(ctx context.Context, src *source) (notes, error) {
 	d := &s.describer
 	d.begin(src.WorthSummary() && src.Base >= s.start.LogStart)
 	src.remains = 0
+	unread := src.DataBytes
 	err := s.read(ctx, src.Object, s.start.LogStart, s.setAborted, func(b record.Batch) (bool, error) {
 		bytes, changed, err := s.filter.Measure(b, nil)
 		if src.remains += bytes; changed {
 			src.changed, d.summarizing = true, false
 		}
 		d.add(b)
+		unread -= int64(len(b))
 		return true, err
 	})
+	// The batches below the log start are not sifted, so a deleted value would stay in them.
+	src.changed = src.changed || src.Base < s.start.LogStart && unread > 0
 	if err == nil {
 		err = d.finish(ctx, src.Object)
 	}

@@ -24,6 +24,8 @@ const (
 	// abandonedAfter is the time without a write after which something in .staging counts as left by a crash. A mistake
 	// only fails the write that it belongs to.
 	abandonedAfter = time.Hour
+	// abandonedInHurry replaces it while somebody waits for an erasure.
+	abandonedInHurry = time.Minute
 )
 
 func (s *Store) put(ctx context.Context, key string, body objectstore.Body, cond objectstore.Condition) (objectstore.Version, error) {
@@ -269,15 +271,25 @@ func (s *Store) removeAbandoned() {
 	if now.Sub(time.Unix(last, 0)) < abandonedAfter || !s.cleaned.CompareAndSwap(last, now.Unix()) {
 		return
 	}
-	names, _ := s.names(s.staging())
+	_, _ = s.Unfinished(false)
+}
+
+// Unfinished removes what crashes have left in .staging, and returns the paths of what is still there.
+func (s *Store) Unfinished(hurry bool) (left []string, err error) {
+	patience := abandonedAfter
+	if hurry {
+		patience = abandonedInHurry
+	}
+	names, err := s.names(s.staging())
 	for _, name := range names {
 		dir := filepath.Join(s.staging(), name)
 		info, err := s.fs.Stat(filepath.Join(dir, name))
 		if err != nil {
 			info, err = s.fs.Stat(dir)
 		}
-		if err == nil && now.Sub(info.ModTime()) >= abandonedAfter {
-			_ = s.discard(dir)
+		if err != nil || time.Since(info.ModTime()) < patience || s.discard(dir) != nil {
+			left = append(left, dir)
 		}
 	}
+	return left, err
 }

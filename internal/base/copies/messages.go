@@ -1,0 +1,54 @@
+package copies
+
+import "time"
+
+// Query is the document in a DescribeErasure request.
+type Query struct {
+	// Topics are names. A client that names none gets the last known state of all compacted topics.
+	Topics []string `json:"topics,omitempty"`
+	// Below has an offset for some partitions of the only topic. Status.Done and the obstacles then refer to the records below those.
+	Below map[int32]int64 `json:"below,omitempty"`
+	// Hurry removes replaced files and objects before their delays have passed.
+	Hurry bool `json:"hurry,omitempty"`
+}
+
+// Status is the erasure of one topic. A client gets a list of them.
+type Status struct {
+	Topic string `json:"topic"`
+	// Time is the erasure time. It is zero while none is known.
+	Time time.Time `json:"time,omitzero"`
+	// Deadline is how long an erasure may take, or 0 if the topic's configs set no limit. Overdue is by how much that is exceeded.
+	Deadline time.Duration `json:"deadline,omitempty"`
+	Overdue  time.Duration `json:"overdue,omitempty"`
+	// Done is set if nothing is in the way.
+	Done bool `json:"done,omitempty"`
+	// Brokers have answered.
+	Brokers []int32 `json:"brokers,omitempty"`
+	// Obstacles begin with those that need an operator. More counts those that are left out.
+	Obstacles []Obstacle `json:"obstacles,omitempty"`
+	More      int        `json:"more,omitempty"`
+}
+
+// Report is what one broker holds of one topic. Another broker gets a list of them, in the order of Query.Topics.
+type Report struct {
+	// Layout is a hash of the topic's replicas, leaders and tier as the broker knows them, or 0 if they have changed during the search.
+	Layout uint64 `json:"layout"`
+	Logs   []Log  `json:"logs,omitempty"`
+	// Obstacles hold for all offsets.
+	Obstacles []Obstacle `json:"obstacles,omitempty"`
+}
+
+// Log describes a replica, or the tier of a partition.
+type Log struct {
+	Partition int32 `json:"p"`
+	Tier      bool  `json:"tier,omitempty"`
+	// End is the log end of a replica, or -1 if that is not known.
+	End int64 `json:"end,omitempty"`
+	// Clean is how far it is compacted. That counts only once it has reached Needs.
+	Clean int64 `json:"clean,omitempty"`
+	Needs int64 `json:"needs,omitempty"`
+	// Erased is the offset below which every record has taken the older values of its key out of all files or objects.
+	Erased int64 `json:"erased,omitempty"`
+	// Obstacle is what keeps Erased back, unless that is only compaction.
+	Obstacle *Obstacle `json:"obstacle,omitempty"`
+}

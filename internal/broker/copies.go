@@ -1,0 +1,130 @@
+package broker
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/erasure"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+// erasureState is what a replica knows about the deleted values in its files.
+type erasureState struct {
+	// needs is erasure.Log.Needs. fetchedTo is the log end after the last fetch.
+	needs, fetchedTo atomic.Int64
+	// refills counts the times that older records were copied into the log.
+	refills atomic.Int64
+	// memo is nil until the first search. Searches take turns.
+	memo *struct{ disk, tier erasure.Memo }
+}
+
+// noteFetched follows a fetch. Only records that were committed before they were fetched can come from a compacted segment.
+func (r *replica) noteFetched(catchUpTo int64) {
+	o := r.log().Offsets()
+	if before := r.erasure.fetchedTo.Swap(o.LogEnd); o.HighWatermark > before {
+		r.erasure.needs.Store(max(r.erasure.needs.Load(), o.HighWatermark, catchUpTo))
+	}
+}
+
+// noteRefill says that the log may have records from a compacted copy, as at its opening and in a repair or a download.
+func (r *replica) noteRefill() {
+	r.erasure.needs.Store(max(r.erasure.needs.Load(), r.log().LogEndOffset()))
+	r.erasure.refills.Add(1)
+}
+
+// LogsOf implements erasure.Host.
+func (b *Broker) LogsOf(id model.PartitionID) ([]erasure.Log, error) {
+	r, err := b.lookup(TopicRef{ID: id.Topic}, id.Partition)
+	if err != nil {
+		return nil, err
+	}
+	log, state, s := r.log(), r.partitionState(), &r.erasure
+	if err := log.Err(); err != nil {
+		return nil, err
+	}
+	if s.memo == nil {
+		s.memo = &struct{ disk, tier erasure.Memo }{}
+	}
+	disk := erasure.Log{Memo: &s.memo.disk, Version: s.refills.Load() + int64(log.Generation()), Leftovers: r.stored.Leftovers}
+	progress, _ := r.compaction.Offsets()
+	disk.Clean, disk.End = max(progress.CleanUpTo, log.FirstSegmentBase()), log.LogEndOffset()
+	disk.Needs = min(s.needs.Load(), disk.End)
+	if !slices.Contains(state.ISR, b.o.NodeID) {
+		disk.Obstacle = &copies.Obstacle{Kind: copies.KindReplica, What: "the replica is not in sync", Remedy: "let it catch up, or move it away"}
+	}
+	t := r.tier.Load()
+	if t == nil {
+		return []erasure.Log{disk}, nil
+	}
+	// A follower with an older manifest takes replaced objects for live ones, and may have them in its cache.
+	if m := t.Current(); m != nil && len(m.Objects) > 0 && state.Leader != b.o.NodeID && cleanInTier(m) < disk.Clean {
+		if m.End < disk.Clean || cleanInTier(m) < progress.CleanUpTo {
+			t.Refresh()
+		}
+		disk.Clean = cleanInTier(m)
+	}
+	if state.Leader != b.o.NodeID {
+		return []erasure.Log{disk}, nil
+	}
+	remote := erasure.Log{Log: copies.Log{Tier: true}, Memo: &s.memo.tier, Version: int64(state.LeaderEpoch), Leftovers: t.Leftovers}
+	if m := t.Writable(); m == nil {
+		remote.Obstacle = &copies.Obstacle{Kind: copies.KindTier, What: "the leader cannot use the tier", Remedy: "see kbroker tier describe"}
+	} else if remote.Clean, remote.Needs = cleanInTier(m), m.WholeFrom; len(m.Objects) == 0 {
+		remote.Clean = max(remote.Clean, log.FirstSegmentBase())
+	}
+	return []erasure.Log{disk, remote}, nil
+}
+
+func cleanInTier(m *manifest.Manifest) int64 {
+	if len(m.Objects) == 0 {
+		return m.End
+	}
+	return max(m.Compaction.CleanUpTo, m.Objects[0].Base)
+}
+
+// LooseCopies implements erasure.Host.
+func (b *Broker) LooseCopies() []copies.Loose {
+	if b.cold == nil {
+		return b.store.LooseCopies("")
+	}
+	left, err := b.cold.DropReplaced()
+	cached := copies.Loose{Obstacle: copies.Obstacle{Kind: copies.KindCache, What: b.cold.Dir() + " has records of replaced objects",
+		Remedy: "they go when their download ends; if that lasts, check the disk"}}
+	if err != nil {
+		cached.What, cached.Remedy = fmt.Sprintf("%s was not emptied at the start: %v", b.cold.Dir(), err), "check the disk, and restart the broker"
+	}
+	img, former := b.Image(), false
+	for id := range left {
+		former = former || img.TopicByID(id) == nil
+	}
+	cached.Of = func(_ string, id model.UUID) bool {
+		t := img.TopicByID(id)
+		return t != nil && t.EverTiered && (err != nil || former || left[id])
+	}
+	return append(b.store.LooseCopies(b.cold.Dir()), cached)
+}
+
+// objectIsLive implements reader.Options.Live.
+func (b *Broker) objectIsLive(p model.PartitionID, id manifest.ID) (live bool) {
+	img := b.Image()
+	topic := img.TopicByID(p.Topic)
+	if topic == nil { // it is not the topic's first tier
+		for t := range img.AllTopics() {
+			if t.TierID == p.Topic {
+				topic = t
+			}
+		}
+	}
+	if topic == nil {
+		return false
+	}
+	if t, err := b.Tier(model.PartitionID{Topic: topic.ID, Partition: p.Partition}); err == nil && t.ID() == p {
+		if m := t.Current(); m != nil {
+			_, live = m.Find(id)
+		}
+	}
+	return live
+}

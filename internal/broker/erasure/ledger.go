@@ -1,0 +1,109 @@
+package erasure
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// maxMarks bounds the marks that wait for one topic.
+const maxMarks = 32
+
+// mark says that all records that were committed before a time lie below some offsets, one for each partition (erasure.E4).
+type mark struct {
+	Time time.Time `json:"time"`
+	Ends []int64   `json:"ends"`
+	// since is when the wait for these offsets began.
+	since time.Time
+}
+
+// ledger is the history of one topic. Its exported fields outlast a restart.
+type ledger struct {
+	// Proven is the newest mark that was shown to be erased, in the replicas with incarnations below Incarnations.
+	Proven       mark  `json:"proven,omitzero"`
+	Incarnations int64 `json:"incarnations,omitempty"`
+	// Refuted is set if a copy has turned up since that may be older.
+	Refuted bool `json:"refuted,omitempty"`
+	// Since is when the oldest wait began that is not over, or zero.
+	Since time.Time `json:"since,omitzero"`
+
+	// checked is set once this process has compared Proven with all replicas.
+	checked bool
+	// waiting are the marks after Proven, oldest first.
+	waiting []mark
+}
+
+// time returns the erasure time, or zero.
+func (l *ledger) time() time.Time {
+	if l.Refuted || !l.checked {
+		return time.Time{}
+	}
+	return l.Proven.Time
+}
+
+// observe adds the log ends of a survey, and looks for what contradicts the erasure time.
+func (l *ledger) observe(v *survey, img *metadata.Image) {
+	ends, complete := v.ends(img)
+	l.checked, l.Refuted = l.checked || complete, l.Refuted || l.contradicts(v)
+	if l.Since.IsZero() {
+		l.Since = v.began
+	}
+	if !complete || v.began.IsZero() {
+		return
+	}
+	if n := len(l.waiting); n > 0 && slices.Equal(l.waiting[n-1].Ends, ends) {
+		l.waiting[n-1].Time = v.began
+		return
+	}
+	if l.waiting = append(l.waiting, mark{Time: v.began, Ends: ends, since: v.began}); len(l.waiting) > maxMarks {
+		gap := func(i int) time.Duration { return l.waiting[i+1].Time.Sub(l.waiting[i-1].Time) }
+		drop := 1
+		for i := 2; i < maxMarks; i++ {
+			if gap(i) < gap(drop) {
+				drop = i
+			}
+		}
+		l.waiting = slices.Delete(l.waiting, drop, drop+1)
+	}
+}
+
+// contradicts reports a copy of unknown age, or a replica that has gone back, as on a disk from a snapshot.
+func (l *ledger) contradicts(v *survey) bool {
+	return slices.ContainsFunc(v.general, func(o copies.Obstacle) bool { return o.Kind == copies.KindKept }) ||
+		slices.ContainsFunc(v.logs, func(h heldLog) bool {
+			return !h.Tier && h.End >= 0 && int(h.Partition) < len(l.Proven.Ends) && h.Clean < l.Proven.Ends[h.Partition] &&
+				v.topic.Partitions[h.Partition].Incarnation(h.broker) < l.Incarnations
+		})
+}
+
+// shownBy returns the index of the newest waiting mark that both surveys show to be erased, or -1.
+func (l *ledger) shownBy(first, second *survey) int {
+	for i, m := range slices.Backward(l.waiting) {
+		if first.shows(m.Ends) && second.shows(m.Ends) {
+			return i
+		}
+	}
+	return -1
+}
+
+// needsSecond reports whether a survey shows more than was proven before (erasure.E3). That of an idle topic does not.
+func (l *ledger) needsSecond(v *survey) bool {
+	if i := l.shownBy(v, v); i >= 0 {
+		return l.Refuted || !slices.Equal(l.waiting[i].Ends, l.Proven.Ends)
+	}
+	return false
+}
+
+// prove moves the erasure time as far as two surveys allow.
+func (l *ledger) prove(first, second *survey, img *metadata.Image) {
+	i := l.shownBy(first, second)
+	if i < 0 {
+		return
+	}
+	l.Proven, l.Incarnations, l.Refuted, l.Since = l.waiting[i], img.NextIncarnation(), false, time.Time{}
+	if l.waiting = slices.Delete(l.waiting, 0, i+1); len(l.waiting) > 0 {
+		l.Since = l.waiting[0].since
+	}
+}

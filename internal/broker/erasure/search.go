@@ -1,0 +1,241 @@
+package erasure
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"hash/fnv"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+const (
+	// searchTime is how long one search goes on listing directories and the store. The next one continues.
+	searchTime = 4 * time.Second
+	// searchWorkers is the number of listings at a time.
+	searchWorkers = 16
+)
+
+// Host is the broker whose copies are searched.
+type Host interface {
+	// Image returns the metadata that the broker has applied.
+	Image() *metadata.Image
+	Config() *config.Config
+	ClockTrusted(now time.Time) bool
+	// LogsOf returns the replica of a partition, and its tier if this broker leads it. It does no I/O.
+	LogsOf(model.PartitionID) ([]Log, error)
+	// LooseCopies lists all other places that may hold deleted values.
+	LooseCopies() []copies.Loose
+}
+
+// Log is a replica's disk, or a tier.
+type Log struct {
+	// Log lacks Partition and Erased. Needs is above the records that were copied from a compacted log. Such a copy may have skipped a
+	// tombstone in favor of a later record, and then only that record removes the value.
+	copies.Log
+	// Version changes when records may have come back.
+	Version int64
+	// Leftovers lists what has records of the log and is not part of it.
+	Leftovers func(ctx context.Context, hurry bool) ([]copies.Leftover, error)
+	Memo      *Memo
+}
+
+// Memo is what one search of a log leaves for the next. The zero value knows nothing.
+type Memo struct {
+	version, erased int64
+	// awaited are the leftovers that remain of those from when the log was clean up to next. A busy log always has some newer ones.
+	next    int64
+	awaited []copies.Leftover
+}
+
+// needsListing reports whether a listing could raise the erased offset.
+func (l *Log) needsListing(hurry bool) bool {
+	m, now := l.Memo, time.Now()
+	if m.version != l.Version || l.Clean < m.next {
+		*m = Memo{version: l.Version}
+	}
+	return l.Obstacle == nil && l.Clean >= l.Needs && l.Clean > m.erased &&
+		(hurry || !slices.ContainsFunc(m.awaited, func(a copies.Leftover) bool { return a.Until.After(now) }))
+}
+
+// advance takes a listing that began when the log was clean up to an offset (erasure.E2).
+func (m *Memo) advance(clean int64, found []copies.Leftover) {
+	awaited := make(map[string]bool, len(m.awaited))
+	for _, a := range m.awaited {
+		awaited[a.ID] = true
+	}
+	if m.awaited = slices.DeleteFunc(slices.Clone(found), func(f copies.Leftover) bool { return !awaited[f.ID] }); len(m.awaited) > 0 {
+		return
+	}
+	if m.erased, m.next, m.awaited = m.next, clean, found; len(found) == 0 || m.erased == clean {
+		m.erased, m.awaited = clean, nil
+	}
+}
+
+func (l *Log) report() copies.Log {
+	r, m := l.Log, l.Memo
+	if r.Erased = m.erased; r.Obstacle == nil && len(m.awaited) > 0 {
+		kept := slices.IndexFunc(m.awaited, func(a copies.Leftover) bool { return a.Kind == copies.KindKept })
+		r.Obstacle = new(m.awaited[max(kept, 0)].Obstacle)
+	}
+	if r.Needs <= r.Clean {
+		r.Needs = 0
+	}
+	return r
+}
+
+// turn is a lock whose waiters can give up. Its capacity is 1.
+type turn chan struct{}
+
+func (t turn) take(ctx context.Context) error {
+	select {
+	case t <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (t turn) end() { <-t }
+
+// searcher finds the copies on one broker.
+type searcher struct {
+	id   int32
+	host Host
+	// turn guards all memos and listed, which counts the listings so that the next search can begin with other logs.
+	turn   turn
+	listed int
+}
+
+var errSlow = errors.New("its disks or the store are too slow for the search")
+
+// search returns a report for each topic. A disk that hangs holds up one goroutine, and no caller.
+func (s *searcher) search(ctx context.Context, q copies.Query) ([]copies.Report, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*searchTime)
+	defer cancel()
+	if s.turn.take(ctx) != nil {
+		return nil, errSlow
+	}
+	done := make(chan []copies.Report, 1)
+	go func() {
+		defer s.turn.end()
+		done <- s.searchInTurn(ctx, q)
+	}()
+	select {
+	case reports := <-done:
+		return reports, nil
+	case <-ctx.Done():
+		return nil, errSlow
+	}
+}
+
+func (s *searcher) searchInTurn(ctx context.Context, q copies.Query) []copies.Report {
+	img, logs := s.host.Image(), make([][]Log, len(q.Topics))
+	var due []*Log
+	for i, name := range q.Topics {
+		logs[i] = s.logsOf(img.Topic(name))
+		for j := range logs[i] {
+			if l := &logs[i][j]; l.needsListing(q.Hurry) {
+				due = append(due, l)
+			}
+		}
+	}
+	s.list(ctx, due, q.Hurry)
+	// These come last, because a log may become a loose copy meanwhile.
+	loose, reports := s.host.LooseCopies(), make([]copies.Report, len(q.Topics))
+	for i, name := range q.Topics {
+		t, r := img.Topic(name), &reports[i]
+		if t == nil || layoutOf(t) != layoutOf(s.host.Image().Topic(name)) {
+			continue
+		}
+		r.Layout = layoutOf(t)
+		for j := range logs[i] {
+			r.Logs = append(r.Logs, logs[i][j].report())
+		}
+		for _, c := range loose {
+			if c.Of(t.Name, t.ID) {
+				r.Obstacles = append(r.Obstacles, c.Obstacle)
+			}
+		}
+		r.Obstacles, _ = mostUrgent(r.Obstacles)
+	}
+	return reports
+}
+
+func (s *searcher) logsOf(t *metadata.Topic) (all []Log) {
+	for i := int32(0); t != nil && int(i) < len(t.Partitions); i++ {
+		if !t.Partitions[i].HasReplica(s.id) {
+			continue
+		}
+		logs, err := s.host.LogsOf(model.PartitionID{Topic: t.ID, Partition: i})
+		if err != nil {
+			logs = []Log{{Memo: &Memo{}, Log: copies.Log{End: model.NoOffset, Obstacle: &copies.Obstacle{
+				Kind: copies.KindReplica, What: "the replica is offline: " + err.Error(), Remedy: seeHealth}}}}
+		}
+		for _, l := range logs {
+			l.Partition = i
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+const seeHealth = "if that lasts, see kbroker health"
+
+// list advances the memos of as many logs as it has time for.
+func (s *searcher) list(ctx context.Context, logs []*Log, hurry bool) {
+	var workers sync.WaitGroup
+	var taken atomic.Int64
+	began := time.Now()
+	for range min(searchWorkers, len(logs)) {
+		workers.Go(func() {
+			for time.Since(began) < searchTime && ctx.Err() == nil {
+				n := int(taken.Add(1))
+				if n > len(logs) {
+					return
+				}
+				logs[(s.listed+n)%len(logs)].list(ctx, hurry)
+			}
+		})
+	}
+	workers.Wait()
+	s.listed += int(taken.Load())
+}
+
+// list has a timeout of its own, so that a store that is away does not fail the search of the other topics.
+func (l *Log) list(ctx context.Context, hurry bool) {
+	ctx, cancel := context.WithTimeout(ctx, searchTime*3/2)
+	defer cancel()
+	switch found, err := l.Leftovers(ctx, hurry); {
+	case err == nil:
+		l.Memo.advance(l.Clean, found)
+	case l.Tier:
+		l.Obstacle = &copies.Obstacle{Kind: copies.KindTier, What: "the tier cannot be listed: " + err.Error(), Remedy: seeHealth}
+	default:
+		l.Obstacle = &copies.Obstacle{Kind: copies.KindReplica, What: "the replica's files cannot be listed: " + err.Error(), Remedy: seeHealth}
+	}
+}
+
+// layoutOf hashes what decides who holds and writes copies of a topic. It is 0 only for nil.
+func layoutOf(t *metadata.Topic) uint64 {
+	if t == nil {
+		return 0
+	}
+	b := slices.Concat(t.ID[:], t.TierID[:])
+	for _, p := range t.Partitions {
+		b = binary.AppendVarint(binary.AppendVarint(b, int64(p.LeaderEpoch)), int64(len(p.Replicas)))
+		for i, id := range p.Replicas {
+			b = binary.AppendVarint(binary.AppendVarint(b, int64(id)), p.Incarnations[i])
+		}
+	}
+	h := fnv.New64a()
+	_, _ = h.Write(b)
+	return h.Sum64() | 1
+}

@@ -1,0 +1,317 @@
+package erasure
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+const (
+	// A topic is surveyed ten times within its deadline, but at least once in maxInterval. tick is the precision of that.
+	tick        = time.Minute
+	maxInterval = 10 * time.Minute
+	// minAllowance is the least that a deadline allows for the passes and the surveys.
+	minAllowance = 10 * time.Minute
+	// longestDelay keeps a deadline from overflowing. A longer one is no limit.
+	longestDelay = 25 * 365 * 24 * time.Hour
+	// batchPartitions is the number of partitions from which a request takes no further topic.
+	batchPartitions = 20_000
+	maxQueryBytes   = 8 << 20
+)
+
+// Options are the dependencies of a Service. All are required.
+type Options struct {
+	NodeID int32
+	Host   Host
+	// Send takes a request to another broker.
+	Send func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
+	// Dirs are the log directories. The first that works keeps the erasure times.
+	Dirs   []*logdir.Dir
+	Logger *zap.Logger
+}
+
+// Service searches one broker, and watches its share of the compacted topics. It is safe for concurrent use.
+type Service struct {
+	o        Options
+	searcher searcher
+	// surveying is held from the first request of a survey until its result is recorded.
+	surveying turn
+	// saved is what the file holds. Only Run uses it.
+	saved map[model.UUID]ledger
+
+	mu      sync.Mutex
+	watched map[model.UUID]*watch
+}
+
+// watch is the state of one topic.
+type watch struct {
+	ledger
+	// last is the result of the last survey, which ended at surveyed. It has no times.
+	last     copies.Status
+	surveyed time.Time
+}
+
+// New returns a Service that continues from the saved erasure times.
+func New(o Options) *Service {
+	s := &Service{o: o, surveying: make(turn, 1), watched: map[model.UUID]*watch{}}
+	s.searcher = searcher{id: o.NodeID, host: o.Host, turn: make(turn, 1)}
+	s.load()
+	return s
+}
+
+// Run surveys the topics until ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	var img *metadata.Image
+	var topics []*metadata.Topic
+	for loop.Sleep(ctx, tick, nil) {
+		newest := s.o.Host.Image()
+		if supported(newest) != nil {
+			continue
+		}
+		if newest != img {
+			img, topics = newest, s.share(newest, nil)
+		}
+		s.keepOnly(topics)
+		due := s.filter(topics, func(w *watch) bool {
+			interval := maxInterval
+			if d := w.last.Deadline; d > 0 {
+				interval = min(interval, d/10)
+			}
+			return time.Since(w.surveyed) > interval-tick
+		})
+		if s.refresh(ctx, img, due) == nil {
+			s.save()
+		}
+	}
+	s.save()
+}
+
+func supported(img *metadata.Image) error {
+	if img.UnderKRaft() {
+		return fmt.Errorf("erasure times need kbroker's controllers; finish the takeover: %w", kerr.UnsupportedVersion)
+	}
+	if err := img.RequireLevel(metadata.LevelErasure, "erasure times"); err != nil {
+		return fmt.Errorf("%w: %w", err, kerr.UnsupportedVersion)
+	}
+	return nil
+}
+
+// share returns the compacted topics that this broker watches, among the named ones or else among all of users.
+func (s *Service) share(img *metadata.Image, names []string) (topics []*metadata.Topic) {
+	consider := func(t *metadata.Topic) {
+		if t == nil || !s.watches(img, t.ID) {
+			return
+		}
+		if _, compacted := s.deadline(img, t); compacted {
+			topics = append(topics, t)
+		}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		consider(img.Topic(name))
+	}
+	if len(names) == 0 {
+		for t := range img.AllTopics() {
+			if !model.IsInternalTopic(t.Name) {
+				consider(t)
+			}
+		}
+	}
+	return topics
+}
+
+// watches reports whether this is the running broker with the highest hash for a topic. So a topic returns to the broker that has its
+// history. It does no harm if two brokers watch it for a moment.
+func (s *Service) watches(img *metadata.Image, topic model.UUID) bool {
+	score := func(broker int32) uint64 {
+		sum := sha256.Sum256(binary.BigEndian.AppendUint32(topic[:], uint32(broker)))
+		return binary.BigEndian.Uint64(sum[:])
+	}
+	own := score(s.o.NodeID)
+	for b := range img.Brokers() {
+		if !b.Fenced && score(b.ID) > own {
+			return false
+		}
+	}
+	return true
+}
+
+// deadline returns how long a topic's configs allow a deleted value to stay, or 0 if they set no limit.
+func (s *Service) deadline(img *metadata.Image, t *metadata.Topic) (d time.Duration, compacted bool) {
+	broker := s.o.Host.Config()
+	cfg, err := broker.StoredTopic(img.Config(metadata.ResourceTopic, t.Name))
+	if err != nil || !cfg.CleanupCompact {
+		return 0, false
+	}
+	delay := cfg.FileDeleteDelay
+	if t.Tiered() {
+		delay = max(delay, broker.Tier.Grace)
+	}
+	if max(cfg.MaxCompactionLag, cfg.MinCompactionLag, delay) > longestDelay {
+		return 0, true
+	}
+	d = cfg.MaxCompactionLag + cfg.MinCompactionLag + 2*delay // a memo may still wait for the leftovers of an earlier pass
+	return d + max(minAllowance, d/10), true
+}
+
+func (s *Service) keepOnly(topics []*metadata.Topic) {
+	keep := make(map[model.UUID]bool, len(topics))
+	for _, t := range topics {
+		keep[t.ID] = true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.watched, func(id model.UUID, _ *watch) bool { return !keep[id] })
+}
+
+// update calls fn with the state of a topic, under the lock.
+func (s *Service) update(t *metadata.Topic, fn func(*watch)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.watched[t.ID] == nil {
+		s.watched[t.ID] = &watch{}
+	}
+	fn(s.watched[t.ID])
+}
+
+func (s *Service) filter(topics []*metadata.Topic, wanted func(*watch) bool) []*metadata.Topic {
+	return slices.DeleteFunc(slices.Clone(topics), func(t *metadata.Topic) (drop bool) {
+		s.update(t, func(w *watch) { drop = !wanted(w) })
+		return drop
+	})
+}
+
+// refresh surveys topics in batches.
+func (s *Service) refresh(ctx context.Context, img *metadata.Image, topics []*metadata.Topic) error {
+	for len(topics) > 0 {
+		n := 0
+		for partitions := 0; n < len(topics) && partitions < batchPartitions; n++ {
+			partitions += len(topics[n].Partitions)
+		}
+		if _, err := s.survey(ctx, img, topics[:n], nil, false); err != nil {
+			return err
+		}
+		topics = topics[n:]
+	}
+	return nil
+}
+
+// survey records what the brokers hold of some topics. If there are offsets, it also returns what is in their way in the only topic.
+func (s *Service) survey(ctx context.Context, img *metadata.Image, topics []*metadata.Topic, below []int64, hurry bool) (status copies.Status, err error) {
+	if err := s.surveying.take(ctx); err != nil {
+		return status, err
+	}
+	defer s.surveying.end()
+	first := s.ask(ctx, img, topics, hurry)
+	second, again := first, below != nil && first[0].shows(below)
+	for i, t := range topics {
+		s.update(t, func(w *watch) {
+			w.observe(first[i], img)
+			again = again || w.needsSecond(first[i])
+		})
+	}
+	if again {
+		second = s.ask(ctx, img, topics, hurry)
+	}
+	if err := ctx.Err(); err != nil {
+		return status, err
+	}
+	for i, t := range topics {
+		ends, _ := first[i].ends(img)
+		last := statusOf(first[i], second[i], ends)
+		last.Deadline, _ = s.deadline(img, t)
+		s.update(t, func(w *watch) {
+			w.prove(first[i], second[i], img)
+			w.last, w.surveyed = last, time.Now()
+		})
+	}
+	if below != nil {
+		status = statusOf(first[0], second[0], below)
+	}
+	return status, nil
+}
+
+func statusOf(first, second *survey, below []int64) copies.Status {
+	if first.shows(below) {
+		return second.status(below)
+	}
+	return first.status(below)
+}
+
+// withTimes completes a status.
+func (w *watch) withTimes(s copies.Status) copies.Status {
+	s.Time, s.Deadline = w.time(), w.last.Deadline
+	if s.Deadline > 0 && !w.Since.IsZero() {
+		s.Overdue = max(0, w.surveyed.Sub(w.Since)-s.Deadline)
+	}
+	return s
+}
+
+// Answer serves a DescribeErasure request. may tells the caller's permissions on topics.
+func (s *Service) Answer(ctx context.Context, ownCopies bool, query []byte, may func(kmsg.ACLOperation, string) bool) ([]byte, error) {
+	var q copies.Query
+	if len(query) > maxQueryBytes || json.Unmarshal(query, &q) != nil || len(q.Below) > 0 && len(q.Topics) != 1 ||
+		ownCopies && len(slices.Compact(slices.Sorted(slices.Values(q.Topics)))) < len(q.Topics) {
+		return nil, fmt.Errorf("the query is malformed or too large: %w", kerr.InvalidRequest)
+	}
+	var result any
+	var err error
+	if ownCopies {
+		result, err = s.searcher.search(ctx, q)
+	} else {
+		q.Hurry = q.Hurry && len(q.Below) > 0 && may(kmsg.ACLOperationAlter, q.Topics[0])
+		result, err = s.describe(ctx, q, func(t *metadata.Topic) bool { return !may(kmsg.ACLOperationDescribe, t.Name) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(result)
+}
+
+func (s *Service) describe(ctx context.Context, q copies.Query, hidden func(*metadata.Topic) bool) (all []copies.Status, err error) {
+	img := s.o.Host.Image()
+	if err := supported(img); err != nil {
+		return nil, err
+	}
+	topics := slices.DeleteFunc(s.share(img, q.Topics), hidden)
+	if len(q.Below) > 0 && len(topics) > 0 {
+		return s.describeOffsets(ctx, img, topics[0], q)
+	}
+	err = s.refresh(ctx, img, s.filter(topics, func(w *watch) bool { return len(q.Topics) > 0 || w.surveyed.IsZero() }))
+	for _, t := range topics {
+		s.update(t, func(w *watch) {
+			if !w.surveyed.IsZero() {
+				all = append(all, w.withTimes(w.last))
+			}
+		})
+	}
+	return all, err
+}
+
+func (s *Service) describeOffsets(ctx context.Context, img *metadata.Image, t *metadata.Topic, q copies.Query) ([]copies.Status, error) {
+	below := make([]int64, len(t.Partitions))
+	for p, offset := range q.Below {
+		if t.Partition(p) == nil {
+			return nil, fmt.Errorf("%s has no partition %d: %w", t.Name, p, kerr.UnknownTopicOrPartition)
+		}
+		below[p] = offset
+	}
+	status, err := s.survey(ctx, img, []*metadata.Topic{t}, below, q.Hurry)
+	s.update(t, func(w *watch) { status = w.withTimes(status) })
+	return []copies.Status{status}, err
+}

@@ -1,0 +1,91 @@
+package logstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/partition/segment"
+)
+
+// The erasure time rests on the two lists of this file. Whatever writes records to another place must add it to them.
+
+// Leftovers lists the files that have records of an open log and are not its segments. With hurry, it first removes those that only
+// wait for a delay.
+func (l *Log) Leftovers(ctx context.Context, hurry bool) (found []copies.Leftover, err error) {
+	err = l.Do(ctx, Upkeep, func(context.Context) error {
+		if hurry {
+			l.Partition().RemoveDropped()
+		}
+		found, err = l.leftoversInFolder()
+		return err
+	})
+	return found, err
+}
+
+// LooseCopies lists what may hold records in the log directories and belongs to no open log. cache is the path of the tier's cache,
+// which reports for itself.
+func (s *Store) LooseCopies(cache string) (found []copies.Loose) {
+	for _, d := range s.dirs {
+		inUse := map[string]bool{logdir.TierCacheFolder: cache == filepath.Join(d.Path(), logdir.TierCacheFolder)}
+		for _, l := range s.openLogsIn(d) {
+			inUse[l.name.String()] = true
+		}
+		loose, err := d.LooseCopies(inUse)
+		if found = append(found, loose...); err != nil {
+			found = append(found, copies.Loose{Of: copies.AnyTopic, Obstacle: copies.Obstacle{
+				Kind: copies.KindReplica, What: fmt.Sprintf("the log directory %s cannot be searched: %v", d.Path(), err),
+				Remedy: "repair the disk, or wipe it and take it out of log.dirs, and restart the broker", NeedsOperator: d.offline(),
+			}})
+		}
+	}
+	return found
+}
+
+// recordFile matches the files of a partition that have records, in any state.
+var recordFile = regexp.MustCompile(`^\d{20}\.(log|damaged)`)
+
+func (l *Log) leftoversInFolder() (found []copies.Leftover, err error) {
+	p, fsys := l.Partition(), l.dir().FS()
+	entries, err := fsys.ReadDir(p.Dir())
+	if err != nil {
+		return nil, err
+	}
+	live := map[string]bool{}
+	for _, s := range p.Segments() {
+		live[filepath.Base(s.LogPath())] = true
+	}
+	for _, e := range entries {
+		stem := recordFile.FindString(e.Name())
+		if stem == "" || live[e.Name()] {
+			continue
+		}
+		switch info, err := e.Info(); {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return nil, err
+		case info.Size() > 0:
+			found = append(found, leftoverFile(filepath.Join(p.Dir(), e.Name()), stem, info))
+		}
+	}
+	return found, fsys.SyncDir(p.Dir()) // or a power loss could bring back what is not listed
+}
+
+func leftoverFile(path, stem string, info fs.FileInfo) copies.Leftover {
+	switch {
+	case !strings.HasSuffix(stem, segment.LogSuffix):
+		return copies.Leftover{ID: path, Obstacle: copies.Obstacle{Kind: copies.KindKept, What: path + " has the bytes of damaged records",
+			Remedy: "it goes once the log is repaired; see kbroker scrub"}}
+	case strings.HasSuffix(path, segment.CleanedSuffix):
+		return copies.Leftover{ID: path, Obstacle: copies.Obstacle{Kind: copies.KindFile, What: path + " is a segment that is being rewritten",
+			Remedy: "it goes when that work ends, or when the broker restarts"}}
+	}
+	// Every pass may leave another file of that name.
+	return copies.Leftover{ID: fmt.Sprint(stem, "/", info.Size(), info.ModTime().UnixNano()), Obstacle: logdir.AwaitsRemoval(path)}
+}

@@ -1,0 +1,24 @@
+package holder
+
+import (
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/objectstore/dirstore"
+)
+
+// Unfinished lists the writes and deletions that a file:// store has begun, of any topic. A crash leaves them behind.
+func (h *Holder) Unfinished(hurry bool) (found []copies.Leftover, err error) {
+	u, err := config.ParseStoreURL(h.o.Config.Tier.URL)
+	if err != nil || h.o.Store != nil || u.Scheme != "file" {
+		return nil, err
+	}
+	if h.o.Image().TierStore().ReadOnly() {
+		return nil, ErrReadOnly
+	}
+	paths, err := dirstore.New(h.o.FS, u.Path).Unfinished(hurry)
+	for _, path := range paths {
+		found = append(found, copies.Leftover{ID: path, Obstacle: copies.Obstacle{Kind: copies.KindTier,
+			What: path + " is an unfinished write or deletion in the store", Remedy: "it goes within an hour"}})
+	}
+	return found, err
+}

@@ -264,6 +264,14 @@ groups:
           summary: "{{ $labels.instance }} cannot compact {{ $value }} logs."
           description: They grow until the cause is gone. Read the node's log.
 
+      - alert: KbrokerErasureOverdue
+        expr: max by (job, topic) (kbroker_compaction_erasure_overdue_seconds) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Deleted values of {{ $labels.topic }} may have outlived max.compaction.lag.ms."
+          description: kbroker compaction describe names the copy that is in the way, and the remedy.
+
       - alert: KbrokerTombstonesHeldBack
         expr: sum by (job, broker) (kbroker_compaction_waits_for_broker) > 0
         for: 6h

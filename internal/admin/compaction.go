@@ -50,6 +50,8 @@ type Compaction struct {
 	Obstacle string `json:"obstacle,omitempty"`
 	// Unread is set by UnreadTombstones.Distribute.
 	Unread *UnreadTombstones `json:"unreadTombstones,omitempty"`
+	// Erasure is that of the whole topic. AddErasures sets it.
+	Erasure *Erasure `json:"erasure,omitempty"`
 }
 
 // CompactionReplica is how far one replica has compacted. The leader comes first in a list.

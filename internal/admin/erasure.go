@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -52,13 +54,13 @@ func (c *Client) Erased(ctx context.Context, topic string, below map[int32]int64
 	}
 	all, err := c.erasures(ctx, copies.Query{Topics: []string{topic}, Below: below, Hurry: true})
 	if err != nil || len(all) == 0 {
-		return UnknownErasure(topic), err
+		return unknownErasure(topic), err
 	}
 	return all[0], nil
 }
 
-// UnknownErasure stands for a topic that no broker has answered for.
-func UnknownErasure(topic string) Erasure {
+// unknownErasure stands for a topic that no broker has answered for.
+func unknownErasure(topic string) Erasure {
 	return Erasure{Topic: topic, Brokers: []int32{}, Obstacles: []ErasureObstacle{{Kind: copies.KindBroker, Broker: copies.None, Partition: copies.None,
 		What: "the broker that watches the topic has not answered", Remedy: "if that lasts, see kbroker health"}}}
 }
@@ -67,6 +69,34 @@ func UnknownErasure(topic string) Erasure {
 // that are not compacted, and those whose broker does not answer.
 func (c *Client) Erasures(ctx context.Context, names ...string) ([]Erasure, error) {
 	return c.erasures(ctx, copies.Query{Topics: names})
+}
+
+// AddErasures sets Erasure in the first partition of each topic, and returns those. partitions is the result of Compaction for the
+// names. A cluster that cannot tell erasure times gets none.
+func (c *Client) AddErasures(ctx context.Context, partitions []Compaction, names ...string) (added []Erasure) {
+	if deadline, ok := ctx.Deadline(); ok { // a broker that hangs must leave time to show the rest
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
+		defer cancel()
+	}
+	all, err := c.Erasures(ctx, names...)
+	if errors.Is(err, ErrNoErasure) {
+		return nil
+	}
+	for i := range partitions {
+		topic := partitions[i].Topic
+		if topic == "" || i > 0 && partitions[i-1].Topic == topic || len(names) == 0 && model.IsInternalTopic(topic) {
+			continue
+		}
+		e := unknownErasure(topic)
+		if at, found := slices.BinarySearchFunc(all, topic, func(e Erasure, name string) int { return cmp.Compare(e.Topic, name) }); found {
+			e = all[at]
+		} else if err != nil {
+			e.Obstacles[0].What += ": " + err.Error()
+		}
+		partitions[i].Erasure, added = &e, append(added, e)
+	}
+	return added
 }
 
 func (c *Client) erasures(ctx context.Context, q copies.Query) (all []Erasure, err error) {
@@ -108,7 +138,7 @@ func (c *Client) erasures(ctx context.Context, q copies.Query) (all []Erasure, e
 	if !answered {
 		return nil, err
 	}
-	slices.SortFunc(all, func(a, b Erasure) int { return cmp.Compare(a.Topic, b.Topic) })
+	lists.SortFunc(all, func(a, b Erasure) int { return cmp.Compare(a.Topic, b.Topic) })
 	return all, nil
 }
 

@@ -27,7 +27,7 @@ func compactionCommand(o command.Options) *cobra.Command {
 func compactionDescribe(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "describe [TOPIC...]", Short: "Show how far each partition is compacted, which tombstones and markers " +
-			"remain, whom they wait for, and which groups and clients miss them",
+			"remain, whom they wait for, which groups and clients miss them, and the erasure time",
 		Args: command.Args(0, -1, "names of topics, or none for all"),
 	}
 	r := o.Remote(c)
@@ -38,6 +38,7 @@ func compactionDescribe(o command.Options) *cobra.Command {
 				return err
 			}
 			unread := a.UnreadInTopics(ctx, names...)
+			erasures := a.AddErasures(ctx, out, names...)
 			if r.JSON {
 				unread.Distribute(out)
 				return output.WriteJSON(r.Out, out)
@@ -54,7 +55,7 @@ func compactionDescribe(o command.Options) *cobra.Command {
 				r.Warnf("not shown: the groups that miss tombstones, which the cluster tracks from %s %d on",
 					metadata.FeatureKbrokerVersion, metadata.LevelGroupHolds)
 			}
-			return errors.Join(showCompaction(r, out), showObstacles(r, out), showUnread(r.Out, unread))
+			return errors.Join(showCompaction(r, out), showObstacles(r, out), showErasures(r.Out, erasures), showUnread(r.Out, unread))
 		})
 	}
 	return c

@@ -3,10 +3,10 @@ package tier
 import (
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
 )
@@ -47,7 +47,7 @@ func (p *Partition) Leftovers(ctx context.Context, hurry bool) (found []copies.L
 		grace = 0
 		defer p.Wake()
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(remains.Listing), manifest.ID.Compare) {
+	for _, id := range lists.SortedFunc(maps.Keys(remains.Listing), manifest.ID.Compare) {
 		if _, live := m.Find(id); live || id.Page {
 			continue
 		}

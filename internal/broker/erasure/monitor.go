@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -32,7 +33,7 @@ func (s *Service) statuses() (all []copies.Status) {
 			all = append(all, w.withTimes(w.last))
 		}
 	}
-	slices.SortFunc(all, func(a, b copies.Status) int { return cmp.Compare(a.Topic, b.Topic) })
+	lists.SortFunc(all, func(a, b copies.Status) int { return cmp.Compare(a.Topic, b.Topic) })
 	return all
 }
 

@@ -51,8 +51,8 @@ func (s *Service) load() {
 	}
 }
 
-// save writes the file if an offset or a wait has changed. The time of an idle topic is saved once a day.
-func (s *Service) save() {
+// save writes the file if an offset or a wait has changed. A later time for the same offsets waits until it gains so much.
+func (s *Service) save(gain time.Duration) {
 	ledgers := map[model.UUID]ledger{}
 	s.mu.Lock()
 	for id, w := range s.watched {
@@ -61,7 +61,7 @@ func (s *Service) save() {
 	s.mu.Unlock()
 	if maps.EqualFunc(ledgers, s.saved, func(a, b ledger) bool {
 		return a.Refuted == b.Refuted && a.Since.Equal(b.Since) && slices.Equal(a.Proven.Ends, b.Proven.Ends) &&
-			a.Proven.Time.Sub(b.Proven.Time) < 24*time.Hour
+			a.Proven.Time.Sub(b.Proven.Time) <= gain
 	}) {
 		return
 	}

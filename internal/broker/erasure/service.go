@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -96,10 +97,10 @@ func (s *Service) Run(ctx context.Context) {
 			return time.Since(w.surveyed) > interval-tick
 		})
 		if s.refresh(ctx, img, due) == nil {
-			s.save()
+			s.save(24 * time.Hour)
 		}
 	}
-	s.save()
+	s.save(0)
 }
 
 func supported(img *metadata.Image) error {
@@ -122,7 +123,7 @@ func (s *Service) share(img *metadata.Image, names []string) (topics []*metadata
 			topics = append(topics, t)
 		}
 	}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+	for _, name := range slices.Compact(lists.Sorted(names)) {
 		consider(img.Topic(name))
 	}
 	if len(names) == 0 {
@@ -266,7 +267,7 @@ func (w *watch) withTimes(s copies.Status) copies.Status {
 func (s *Service) Answer(ctx context.Context, ownCopies bool, query []byte, may func(kmsg.ACLOperation, string) bool) ([]byte, error) {
 	var q copies.Query
 	if len(query) > maxQueryBytes || json.Unmarshal(query, &q) != nil || len(q.Below) > 0 && len(q.Topics) != 1 ||
-		ownCopies && len(slices.Compact(slices.Sorted(slices.Values(q.Topics)))) < len(q.Topics) {
+		ownCopies && len(slices.Compact(lists.Sorted(q.Topics))) < len(q.Topics) {
 		return nil, fmt.Errorf("the query is malformed or too large: %w", kerr.InvalidRequest)
 	}
 	var result any

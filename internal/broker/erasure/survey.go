@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -221,7 +222,7 @@ func mostUrgent(all []copies.Obstacle) (named []copies.Obstacle, more int) {
 		}
 		return slices.Index(order, o.Kind)
 	}
-	slices.SortStableFunc(all, func(a, b copies.Obstacle) int { return cmp.Compare(rank(a), rank(b)) })
+	lists.SortStableFunc(all, func(a, b copies.Obstacle) int { return cmp.Compare(rank(a), rank(b)) })
 	n := min(len(all), maxObstacles)
 	return slices.Clone(all[:n]), len(all) - n
 }

@@ -69,5 +69,7 @@ func (c *call) compaction(ctx context.Context) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return object{"partitions": partitions, "unreadTombstones": c.UnreadInTopics(ctx)}, nil
+	unread := c.UnreadInTopics(ctx)
+	c.AddErasures(ctx, partitions)
+	return object{"partitions": partitions, "unreadTombstones": unread}, nil
 }

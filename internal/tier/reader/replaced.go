@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -21,7 +22,7 @@ func (r *Reader) DropReplaced() (left map[model.UUID]bool, err error) {
 	r.mu.Lock()
 	unremoved, err := maps.Clone(r.cache.unremoved), r.notEmptied
 	r.mu.Unlock()
-	for _, path := range slices.Sorted(maps.Keys(unremoved)) {
+	for _, path := range lists.SortedKeys(unremoved) {
 		if !r.removeFile(path) {
 			left[unremoved[path]] = true
 		}

@@ -337,6 +337,16 @@ tests:
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
 
+  - name: KbrokerErasureOverdue
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_compaction_erasure_overdue_seconds{job="bad", topic="t"}', values: 0+60x90}
+      - {series: 'kbroker_compaction_erasure_overdue_seconds{job="good", topic="t"}', values: 0x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerErasureOverdue", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
   - name: KbrokerTombstonesHeldBack
     interval: 1m
     input_series:

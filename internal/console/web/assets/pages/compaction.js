@@ -4,6 +4,7 @@ import { h } from '../dom.js';
 import { ago, bytes, count, exact, known, muted, plural, sentence, sum } from '../format.js';
 import { number, plainTable, table, text, wide } from '../table.js';
 import { badge, button, heading, link, meter, notice, section, tile, tiles, toggle } from '../widgets.js';
+import { erasureSection } from './erasuretime.js';
 import { unreadSection } from './tombstones.js';
 
 export const sources = () => ({ compaction: url('compaction') });
@@ -33,13 +34,14 @@ export function view({ compaction }, params) {
     unreadSection(compaction?.unreadTombstones, compaction?.at),
     section('Compacted partitions',
       partitionTable(compaction, (p) => params.internal || isHeld(p) || p.error || !p.topic.startsWith('__'), toggle('Internal topics', 'internal'))),
+    erasureSection(compaction),
   ];
 }
 
 /** Shows the part of an answer that concerns one topic. */
 export function compactionTab(answer, topic) {
   const include = (entry) => entry.topic === topic;
-  return [partitionTable(answer, include), unreadSection(answer?.unreadTombstones, answer?.at, include)];
+  return [partitionTable(answer, include), unreadSection(answer?.unreadTombstones, answer?.at, include), erasureSection(answer, include)];
 }
 
 /** Groups held partitions by the brokers that they wait for. */

@@ -156,7 +156,16 @@ const (
 	reference = "../../../../docs/reference/"
 	pageHead  = "# Metrics under Kafka's names\n\n" +
 		"With `http.metrics.jmx.names`, `/metrics` also serves these metrics under the names of Prometheus's JMX exporter.\n" +
-		"[Monitoring](../operate/monitoring.md#coming-from-kafkas-metrics) says how they differ from Kafka's. `make generate` builds this page.\n\n" +
+		"[Monitoring](../operate/monitoring.md#coming-from-kafkas-metrics) explains its values. `make generate` builds this page.\n\n" +
+		"They differ from Kafka's in these ways:\n\n" +
+		"- There are no series for the JVM, thread pools or request queues. Watch `process_cpu_seconds_total` and\n" +
+		"  `kbroker_queue_depth` instead.\n" +
+		"- Only the active controller reports counts of the whole cluster. Only leaders report a log's offsets. Groups are classic\n" +
+		"  groups.\n" +
+		"- Quantiles are estimated from buckets over the last one to two minutes. `LocalTimeMs` and `RemoteTimeMs` exist for Produce\n" +
+		"  and Fetch; the latter includes sending.\n" +
+		"- `kafka_cluster_partition_*` names only under-replicated partitions, and counts the rest in a series without labels.\n" +
+		"- Failed requests have no `topic`. `TotalFetchRequestsPerSec` counts only fetches that brought a consumer records.\n\n" +
 		"| `exporter` | `confluent`, if it differs | from |\n|---|---|---|\n"
 )
 

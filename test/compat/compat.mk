@@ -25,5 +25,5 @@ record: ## ask Apache Kafka again for the answers that tests compare with; read 
 	$(ANSWERS) -software=kafka -rewrite
 
 .PHONY: compat-kafka
-compat-kafka: ## Apache Kafka's own integration tests against kbroker; needs Java and Maven: SHORT=1 RUN=Authorizer LOGS=dir
-	$(GO) run ./test/compat/junit $(if $(SHORT),-short) $(if $(RUN),-run '$(RUN)') $(if $(METHODS),-methods '$(METHODS)') $(if $(LOGS),-logs $(LOGS))
+compat-kafka: ## Apache Kafka's own integration tests against kbroker; needs Java and Maven: SHORT=1 RUN=Authorizer LOGS=dir LEFT_OUT=1
+	$(GO) run ./test/compat/junit $(if $(SHORT),-short) $(if $(LEFT_OUT),-left-out) $(if $(RUN),-run '$(RUN)') $(if $(METHODS),-methods '$(METHODS)') $(if $(LOGS),-logs $(LOGS))

@@ -6,6 +6,7 @@
 //	make compat-kafka RUN=Authorizer        the classes whose name matches
 //	make compat-kafka RUN=Topic METHODS=test.*Delete.*
 //	make compat-kafka LOGS=dir              keeps the trace, the properties and the nodes' logs of each failed case
+//	make compat-kafka LEFT_OUT=1            runs nothing, and counts the methods that are left out, by cause and class
 //
 // suites.txt lists the classes. differences.txt lists the cases that fail by intention, each with its reason; any other
 // failure fails the command. A case is "not runnable" if it needs what only Kafka's own broker has, such as its Java objects or

@@ -17,7 +17,7 @@ import (
 
 type options struct {
 	match, methods, binary, logs, suites string
-	short                                bool
+	short, leftOut                       bool
 	lanes                                int
 	caseLimit                            time.Duration
 }
@@ -31,6 +31,7 @@ func main() {
 	flag.StringVar(&o.methods, "methods", "", "regular expression: only the methods whose whole name matches")
 	flag.StringVar(&o.suites, "suites", "", "file that takes the place of suites.txt")
 	flag.BoolVar(&o.short, "short", false, "only the cases that are marked short")
+	flag.BoolVar(&o.leftOut, "left-out", false, "run nothing, and count the methods that the suites leave out")
 	flag.StringVar(&o.binary, "kbroker", "", "binary to test (default: built from this tree)")
 	flag.StringVar(&o.logs, "logs", "", "directory in which the results and the files of failed cases are kept")
 	flag.IntVar(&o.lanes, "lanes", 2*runtime.NumCPU(), "classes that run at the same time")
@@ -64,6 +65,9 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 	r, err := newRunner(w, o)
 	if err != nil {
 		return err
+	}
+	if o.leftOut {
+		return r.census(ctx, suites, out)
 	}
 	var all []result
 	for _, s := range suites {
@@ -106,7 +110,7 @@ func selectedSuites(o options) ([]suite, error) {
 
 func newRunner(w *kafka.Workspace, o options) (*runner, error) {
 	var err error
-	if o.binary == "" {
+	if o.binary == "" && !o.leftOut {
 		o.binary, err = w.Broker("")
 	} else {
 		o.binary, err = filepath.Abs(o.binary)

@@ -26,7 +26,19 @@ software, check the [differences from Kafka](../understand/differences.md).
 ` + "`make compat-kafka`" + ` runs Apache Kafka's integration tests for the broker, tools, security, clients, Connect and
 Streams with kbroker in place of Kafka's nodes. It takes about 35 minutes of CPU time. 2,313 cases pass, and 51 fail
 because of [intended differences](../../test/compat/junit/differences.txt). Another 68 need Kafka's internals, such
-as its Java objects or plug-ins. The [list of classes](../../test/compat/junit/suites.txt) says what is left out.
+as its Java objects or plug-ins.
+
+A test method has one or more cases. The published jars have 2,167 methods that appear to need a cluster, and 1,678 of them are run.
+` + "`make compat-kafka LEFT_OUT=1`" + ` lists the others by class:
+
+| Methods | Why they are left out |
+|---|---|
+| 15 | Kafka marks them as flaky. |
+| 11 | The [list of classes](../../test/compat/junit/suites.txt) excludes them, mostly because they depend on timing or read a log of the JVM. |
+| 72 | Their classes test the insides of Connect or Streams, or need a setup that these clusters lack. The list names them. |
+| 391 | Their classes are not in the list, so nothing is known about them. Among them are tests of Kafka's tiered storage, quotas, authorizer, dynamic configuration and failed disks, and more variants of TLS and SASL. |
+
+Another 17 classes are not counted, because they need jars that are not published or not installed.
 `
 
 // overview is docs/reference/compatibility.md. It has one row for each product, however many suites test it.

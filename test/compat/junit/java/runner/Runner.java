@@ -23,7 +23,7 @@ import org.junit.platform.launcher.core.LauncherFactory;
 public final class Runner {
     /** These classes start a cluster without an annotation or a base class that says so. */
     private static final String START_THEIR_OWN =
-        ".*(KRaftCluster|ReconfigurableQuorumIntegration|\\.(streams|connect)\\.(integration|processor)\\..*)Test";
+        ".*(KRaftCluster|ReconfigurableQuorumIntegration|\\.(streams|connect)\\.(integration\\..*|processor\\..*Integration))Test";
 
     private Runner() {
     }
@@ -91,12 +91,12 @@ public final class Runner {
             && !hasAnnotation(method, "Flaky");
     }
 
-    private static boolean hasAnnotation(MethodSource method, String pattern) {
+    static boolean hasAnnotation(MethodSource method, String pattern) {
         return Arrays.stream(method.getJavaMethod().getAnnotations()).anyMatch(a -> a.annotationType().getSimpleName().matches(pattern));
     }
 
     /** A method without a cluster tests only Kafka's code, so it must not count as passed. */
-    private static boolean needsCluster(MethodSource method) {
+    static boolean needsCluster(MethodSource method) {
         for (Class<?> type = method.getJavaClass(); type != null; type = type.getSuperclass()) {
             if (type.getName().endsWith("QuorumTestHarness")) {
                 return true;

@@ -37,6 +37,7 @@ func TestTheProgramIsWellTypedOnEverySystem(t *testing.T) {
 				checked[p.ImportPath], _ = config.Check(p.ImportPath, files, p.parse(t, files), nil) // Error has reported it
 			}
 			require.Contains(t, checked, modulePath+"internal/node")
+			checkGenerics(t, checked[modulePath+"internal/node"])
 		})
 	}
 }

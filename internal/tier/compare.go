@@ -43,17 +43,33 @@ func visitLocal(log *partition.Partition, from, to int64, visit func(record.Batc
 		} else if err != nil {
 			return err
 		}
-		for b, err := range record.Split(batches) {
-			if err == nil {
-				err = visit(b)
-			}
-			if err != nil {
-				return err
-			}
+		if err := visitBatches(batches, visit); err != nil {
+			return err
 		}
 		from = next
 	}
 	return nil
+}
+
+func visitBatches(batches []byte, visit func(record.Batch) error) error {
+	for b, err := range record.Split(batches) {
+		if err == nil {
+			err = visit(b)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checksumLocal returns the checksum and the size that a range of the disk would have as a block.
+func checksumLocal(ctx context.Context, log *partition.Partition, from, to int64) (crc uint32, size int64, err error) {
+	err = visitLocal(log, from, to, func(own record.Batch) error {
+		crc, size = crc32.Update(crc, castagnoli, own), size+int64(len(own))
+		return ctx.Err()
+	})
+	return crc, size, err
 }
 
 // comparison compares the disk with one object.
@@ -80,12 +96,7 @@ func (c *comparison) run(ctx context.Context, from, to int64) error {
 		if first >= end {
 			continue
 		}
-		var crc uint32
-		var size int64
-		err := visitLocal(c.log, first, end, func(own record.Batch) error {
-			crc, size = crc32.Update(crc, castagnoli, own), size+int64(len(own))
-			return ctx.Err()
-		})
+		crc, size, err := checksumLocal(ctx, c.log, first, end)
 		if err != nil {
 			return err
 		}
@@ -130,12 +141,18 @@ func (c *comparison) compareBatches(block []byte, from, to int64) (common bool, 
 
 // sameBatch reports whether compaction can have made two batches of one.
 func sameBatch(a, b record.Batch, decoder *record.Decoder) bool {
+	same, _ := matchBatches(a, b, decoder)
+	return same
+}
+
+// matchBatches is sameBatch, and also reports whether more than the headers shows it.
+func matchBatches(a, b record.Batch, decoder *record.Decoder) (same, proven bool) {
 	switch {
 	case bytes.Equal(a, b):
-		return true
+		return true, true
 	case a.BaseOffset() != b.BaseOffset(), a.LastOffset() != b.LastOffset(), a.LeaderEpoch() != b.LeaderEpoch(),
 		a.ProducerID() != b.ProducerID(), a.BaseSequence() != b.BaseSequence():
-		return false
+		return false, false
 	}
 	sum := func(r record.Record) [3]int64 {
 		return [3]int64{r.Timestamp, int64(crc32.Checksum(r.Key, castagnoli)), int64(crc32.Checksum(r.Value, castagnoli))}
@@ -147,11 +164,13 @@ func sameBatch(a, b record.Batch, decoder *record.Decoder) bool {
 		}
 	}
 	for r, err := range b.Records(decoder) {
-		if want, both := sums[r.Offset]; err == nil && both && want != sum(r) {
-			return false
+		if want, both := sums[r.Offset]; err == nil && both {
+			if proven = want == sum(r); !proven {
+				return false, false
+			}
 		}
 	}
-	return true
+	return true, proven
 }
 
 // compareLast compares the last block that the disk and the tier share. A damaged object shows nothing.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -154,16 +155,20 @@ func (p *Partition) Doubt(ctx context.Context, m *manifest.Manifest, listing reb
 	// A rebuilt manifest lacks the epochs whose batches compaction has removed.
 	own, known := f.LastEpoch(), max(m.EpochAt(f.LastOffset), log.EpochAt(f.LastOffset))
 	if own >= 0 && own < known || own > known && f.LastOffset >= m.Compaction.CleanUpTo {
-		return fmt.Sprintf("its offsets %d to %d were given to other records, after an unclean election or a restore", f.Base, f.LastOffset), nil
+		return givenToOthers(&f), nil
 	}
+	if p.lacksAny(listing, objectsBetween(m, f.Base, f.End)) {
+		return fmt.Sprintf("the tier lacks some of its offsets %d to %d", f.Base, f.LastOffset), nil
+	}
+	return p.doubtBatches(ctx, m, &f)
+}
+
+func (p *Partition) lacksAny(listing rebuild.Listing, live []manifest.Object) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for rest := m.From(f.Base); len(rest) > 0 && rest[0].Base < f.End; rest = rest[1:] {
-		if o := &rest[0]; !listing.Has(o) || o.Flags&manifest.GivenUp != 0 || p.suspectIndexLocked(o.ID) >= 0 {
-			return fmt.Sprintf("the tier lacks some of its offsets %d to %d", f.Base, f.LastOffset), nil
-		}
-	}
-	return "", nil
+	return slices.ContainsFunc(live, func(o manifest.Object) bool {
+		return !listing.Has(&o) || o.Flags&manifest.GivenUp != 0 || p.suspectIndexLocked(o.ID) >= 0
+	})
 }
 
 // orphanTest returns the manifest, and a test that stays right whatever is written afterwards, and by whom (manifest.M4).

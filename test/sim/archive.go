@@ -190,16 +190,29 @@ func (a *archive) leftover() string {
 	return ""
 }
 
-// mayBeOnlyCopy reports whether an object has an unreadable footer, or records whose offsets a later leader has given to others.
+// mayBeOnlyCopy reports whether an object has records that the partition has lost, or of which no leader can tell that any more.
+// This store damages nothing, so an unreadable footer is no reason.
 func (a *archive) mayBeOnlyCopy(id manifest.ID) bool {
-	content := a.w.store.bucket.Content(id.Key(a.id))
-	if content == nil || id.Page {
+	content, m := a.w.store.bucket.Content(id.Key(a.id)), a.manifest
+	o, f, err := object.Identify(a.id, id, int64(len(content)), content)
+	if err != nil {
 		return false
 	}
-	_, f, err := object.Identify(a.id, id, int64(len(content)), content)
-	if err != nil || len(f.Epochs) == 0 {
-		return err != nil
+	var lastData record.Batch
+	for b, err := range record.Split(content[:o.DataBytes]) {
+		if err != nil || b.NextOffset() <= m.LogStart {
+			continue
+		}
+		if a.w.scenario.lossy && b.LeaderEpoch() != m.EpochAt(b.LastOffset()) && !bytes.Equal(b, a.batches[b.BaseOffset()]) {
+			return true
+		}
+		if !b.IsControl() && b.Count() > 0 {
+			lastData = b
+		}
 	}
-	last := f.Blocks[len(f.Blocks)-1].End - 1
-	return last >= a.manifest.LogStart && f.Epochs[len(f.Epochs)-1].Epoch != a.manifest.EpochAt(last)
+	// Once compaction has removed its last records, an earlier leader's upload looks like one from before a restore.
+	upload := id.Claim < m.Claim.Number && (f.Lineage == nil || f.Lineage.End < o.End) &&
+		!slices.ContainsFunc(m.From(o.End-1), func(live manifest.Object) bool { return live.Claim == id.Claim })
+	return a.compacted && upload && lastData != nil && lastData.BaseOffset() < m.Compaction.CleanUpTo &&
+		!slices.ContainsFunc(a.content().records, func(r consumed) bool { return r.offset >= lastData.BaseOffset() && r.offset < o.End })
 }

@@ -2,6 +2,7 @@ package rebuild
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -50,6 +51,10 @@ func TestWhichObjectsAreChosen(t *testing.T) {
 		in.Found[len(in.Found)-1].Lineage = c.ofLast
 		r := Rebuild(in)
 		require.NoError(t, r.Check(), name)
+		for seed := range uint64(20) { // The footers are read in parallel.
+			rand.New(rand.NewPCG(seed, 0)).Shuffle(len(in.Found), func(i, j int) { in.Found[i], in.Found[j] = in.Found[j], in.Found[i] })
+			require.Equal(t, r, Rebuild(in), name)
+		}
 		var got []string
 		for _, o := range r.Objects {
 			what := fmt.Sprint(o.Claim, ".", o.Sequence)

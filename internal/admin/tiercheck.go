@@ -280,6 +280,7 @@ func (k *tierCheck) giveUp(ctx context.Context, leader kadm.BrokerDetail, p *Tie
 		k.mu.Lock()
 		k.givenUp = append(k.givenUp, f)
 		k.mu.Unlock()
+		k.reportDamage(ctx, p, []tierapi.Finding{f}) // The followers then read the new manifest, and forget the damage.
 	}
 	return rest
 }

@@ -31,6 +31,9 @@ func (b *Broker) reelect(ctx context.Context, tp model.TopicPartition, e tier.Re
 	if p == nil || p.Leader != b.o.NodeID || p.LeaderEpoch != e.Epoch || b.o.ProposeRecord == nil {
 		return tier.ErrNotLeader
 	}
+	if img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelTierAccess {
+		return tier.ErrLevel
+	}
 	want := metadata.Partition{Leader: p.Leader, LeaderEpoch: e.Wanted, PartitionEpoch: p.PartitionEpoch, Recovering: e.Recovering}
 	if !e.RenewFollowers {
 		want.Replicas, want.Directories, want.Incarnations = p.Replicas, p.Directories, p.Incarnations
@@ -160,7 +163,10 @@ func (t tieredReplica) RequestFlush() { t.r.stored.RequestFlush() }
 func (t tieredReplica) CompactedOffset() int64 { return t.r.stored.CompactedOffset() }
 
 // ManifestChanged implements tier.Replica.
-func (t tieredReplica) ManifestChanged() { t.r.compaction.Check() }
+func (t tieredReplica) ManifestChanged() {
+	t.r.compaction.Check()
+	t.r.checkLeaving() // The object at which a download has stopped may be replaced.
+}
 
 // Change implements tier.Replica.
 func (t tieredReplica) Change(fn func(*partition.Partition) error) error {

@@ -7,9 +7,6 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// maxEpochSteps bounds how far a leader epoch rises below metadata.LevelTierAccess, where each step takes a record.
-const maxEpochSteps = 10_000
-
 // setTierAccess makes the cluster a copy that only reads its store, or takes a step back from that.
 func (v *view) setTierAccess(r *metadata.TierAccessRecord) ([]metadata.Record, error) {
 	if err := v.img.RequireLevel(metadata.LevelTierAccess, "Read-only restores"); err != nil {
@@ -30,6 +27,9 @@ func (v *view) setTierAccess(r *metadata.TierAccessRecord) ([]metadata.Record, e
 // Leader and PartitionEpoch must be the present ones, which a deposed leader does not know. With Recovering, the leader continues
 // the tier as after an unclean election, and those that Replicas leaves out set their logs aside.
 func (v *view) reelect(r *metadata.PartitionRecord) ([]metadata.Record, error) {
+	if err := v.img.RequireLevel(metadata.LevelTierAccess, "Tiers that are ahead of the cluster"); err != nil {
+		return nil, refuse(kerr.InvalidRequest, "%v", err)
+	}
 	t, want := v.img.TopicByID(r.TopicID), &r.State
 	if t == nil || !t.Tiered() || t.Partition(r.Index) == nil {
 		return nil, refuse(kerr.InvalidRequest, "The partition does not exist or is not tiered.")
@@ -47,16 +47,5 @@ func (v *view) reelect(r *metadata.PartitionRecord) ([]metadata.Record, error) {
 			records = append(records, change)
 		}
 	}
-	err := v.img.RequireLevel(metadata.LevelTierAccess, "Tiers with the leader epochs of another cluster")
-	if err == nil {
-		return append(records, &metadata.LeaderEpochRecord{TopicID: t.ID, Index: r.Index, LeaderEpoch: want.LeaderEpoch}), nil
-	}
-	steps := want.LeaderEpoch - c.old.LeaderEpoch
-	if steps > maxEpochSteps {
-		return nil, refuse(kerr.InvalidRequest, "%v", err)
-	}
-	for range steps {
-		records = append(records, &metadata.PartitionChangeRecord{TopicID: t.ID, Index: r.Index, Leader: want.Leader})
-	}
-	return records, nil
+	return append(records, &metadata.LeaderEpochRecord{TopicID: t.ID, Index: r.Index, LeaderEpoch: want.LeaderEpoch}), nil
 }

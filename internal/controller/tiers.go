@@ -97,7 +97,11 @@ func (v *view) switchTier(res metadata.ConfigResource, current, next map[string]
 	t := v.img.Topic(res.Name)
 	switch {
 	case t.Tiered():
-		return append([]metadata.Record{&metadata.TopicTierRecord{TopicID: t.ID}}, v.deleteTier(t, 0)...)
+		delay := v.cfg.Tier.DeleteDelay // Earlier backups of the disks need the tier.
+		if v.img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelTierAccess {
+			delay = 0 // Release 0.3.0 takes every kept tier for that of a deleted topic, and would save the topic twice.
+		}
+		return append([]metadata.Record{&metadata.TopicTierRecord{TopicID: t.ID}}, v.deleteTier(t, delay)...)
 	case !config.AsksForTier(next):
 		return nil
 	case t.EverTiered:

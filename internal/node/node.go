@@ -57,6 +57,7 @@ import (
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 	"github.com/kbroker/kbroker/internal/takeover/live"
 	"github.com/kbroker/kbroker/internal/tier/holder"
+	"github.com/kbroker/kbroker/internal/tier/restore"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/txncoord"
 )
@@ -110,8 +111,9 @@ type Node struct {
 	auditLog     *auditlog.Log
 	quotas       *quota.Manager
 
-	// tierStore is nil unless the node is a broker with tiered storage.
+	// tierStore and rollback are nil unless the node is a broker with tiered storage.
 	tierStore *holder.Holder
+	rollback  *restore.RollbackCheck
 
 	links    *links.Links
 	clock    *clocks.Guard
@@ -259,6 +261,7 @@ func (n *Node) start(ctx context.Context) error {
 			n.openTierStore,
 			n.startBroker,
 			n.reportTierStore,
+			func() error { n.rollback.Await(ctx); return nil },
 			func() error { return n.register(ctx) },
 			n.startServer)
 	}

@@ -19,11 +19,12 @@ func (n *Node) startBackup() *restore.Service {
 	writer := backup.NewWriter(backup.Options{
 		NodeID: n.o.Config.Node.ID, Open: n.tierStore.Open, Config: n.settings.Current, Image: n.image,
 		Groups: n.groups, Shares: n.shareStates, Bounds: n.broker.CoordinatorLog().Bounds, LogEnds: n.askLogEnds, Logger: log,
+		BeforeMetadata: n.rollback.BeforeBackup,
 	})
 	restores := restore.New(restore.Options{
 		Open: n.tierStore.Open, Config: n.settings.Current, Image: n.image, DeletedTopics: writer.DeletedTopics,
 		Groups: n.groups, Controller: n.links.Router.Send, Broker: n.links.Do, Audit: n.auditLog, Logger: log,
-		AwaitWritable: n.tierStore.AwaitWritable,
+		AwaitWritable: n.tierStore.AwaitWritable, Rollback: n.rollback,
 		OffsetsTopic: func() kmsg.CreateTopicsRequestTopic {
 			return api.NewTopic(n.settings.Current(), model.GroupMetadataTopic)
 		},

@@ -7,10 +7,11 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/erase"
 	"github.com/kbroker/kbroker/internal/tier/holder"
+	"github.com/kbroker/kbroker/internal/tier/restore"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// openTierStore begins to check the object store, if the broker has one. The start does not wait for the store.
+// openTierStore begins to check the object store, if the broker has one. The broker also starts if the store is away.
 func (n *Node) openTierStore() error {
 	c := n.o.Config
 	if !c.Tier.Enabled() {
@@ -23,7 +24,12 @@ func (n *Node) openTierStore() error {
 	n.problems.Add(n.tierStore.Problems)
 	n.o.Registry.MustRegister(n.tierStore)
 	n.metadata.Subscribe(func(*metadata.Image, *metadata.Delta) { n.tierStore.MetadataChanged() })
+	n.rollback = restore.NewRollbackCheck(restore.RollbackOptions{
+		Store: n.tierStore, Config: n.settings.Current, Image: n.image, Controller: n.links.Router.Send, Logger: n.log.Named("tier"),
+	})
+	n.problems.Add(n.rollback.Problems)
 	n.spawn(n.tierStore.Run)
+	n.spawn(n.rollback.Run)
 	return nil
 }
 

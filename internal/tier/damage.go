@@ -60,6 +60,16 @@ func (p *Partition) suspectIndexLocked(id manifest.ID) int {
 	return slices.IndexFunc(p.mu.suspects, func(s suspect) bool { return s.id == id })
 }
 
+// replaced reports whether an object is known to be no longer live.
+func (p *Partition) replaced(id manifest.ID) bool {
+	m := p.Current()
+	if m == nil {
+		return false
+	}
+	_, live := m.Find(id)
+	return !live
+}
+
 func (p *Partition) hasSuspects() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,7 +12,8 @@
 //	retention.go  the log start; local.go the local start; garbage.go the deletion of objects
 //	recover.go    a leader that may lack what the tier holds; history.go compares a log with the tier
 //	standing.go   a tier that is ahead of the cluster, or another cluster's; takeover.go makes it this one's
-//	compare.go    whether the tier has the very batches of a disk
+//	compare.go    whether the tier has the very batches of a disk; orphan.go whether the partition has those of an object
+//	borrowed.go   whether the manifest that a copy reads is outdated
 //	damage.go     damaged objects; verify.go looks for them before a drop
 //	download.go   the way back to the disk, for a topic that leaves the tier
 //	rewrite.go    a damaged or missing manifest; lineage.go prepares for that; giveup.go a lost object

@@ -47,7 +47,10 @@ func (p *Partition) Download(ctx context.Context, owner Downloader) error {
 			return ctx.Err()
 		}
 		p.mu.Lock()
-		if p.mu.download = err; err == nil { // if the topic stays in the tier after all, a drop needs its proof again
+		if !bucket.Damaged(err) {
+			p.mu.unreadable = nil
+		}
+		if p.mu.download.note(err, time.Now(), minRetry); err == nil { // if the topic stays in the tier after all, a drop needs its proof again
 			p.mu.verification.doneTo, p.mu.dropThrough = 0, 0
 		}
 		p.mu.Unlock()
@@ -92,6 +95,9 @@ func (p *Partition) downloadStep(ctx context.Context, owner Downloader, logStart
 	d.Read = func(visit func(record.Batch, bool) error) (err error) {
 		for i := first; i < len(objects) && err == nil; i++ {
 			if err = p.readObject(ctx, owner, &objects[i], &d, visit); bucket.Damaged(err) {
+				p.mu.Lock()
+				p.mu.unreadable = new(objects[i].ID)
+				p.mu.Unlock()
 				p.ReportDamage(objects[i].ID, err)
 				p.Refresh() // it may only have been replaced
 				err = fmt.Errorf("%w; kbroker tier check --verify has it repaired, or says what to do", err)
@@ -138,15 +144,7 @@ func (p *Partition) readObject(ctx context.Context, owner Downloader, o *manifes
 	}
 	aborted := newAbortedBatches(footer)
 	split := func(block []byte) error {
-		for b, err := range record.Split(block) {
-			if err == nil {
-				err = visit(b, aborted.has(b))
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+		return visitBatches(block, func(b record.Batch) error { return visit(b, aborted.has(b)) })
 	}
 	blocks := footer.Blocks[:min(footer.Find(d.To-1)+1, len(footer.Blocks))]
 	for end := footer.Find(d.From); end < len(blocks) && err == nil; {
@@ -178,6 +176,14 @@ func (a abortedBatches) has(b record.Batch) bool {
 	return i < len(list) && list[i].FirstOffset <= at
 }
 
+// downloadFailureLocked forgets a failure whose cause is gone, because the next attempt may be far off or take long.
+func (p *Partition) downloadFailureLocked() failure {
+	if !p.replica.Log().Config().Tier.Leaving() || p.mu.unreadable != nil && p.replaced(*p.mu.unreadable) {
+		p.mu.download, p.mu.unreadable = failure{}, nil
+	}
+	return p.mu.download
+}
+
 // DownloadStatus describes a replica of a topic that is leaving the tier.
 type DownloadStatus struct {
 	// Bytes is the size of the objects that the disk lacks, or -1 if that is unknown.
@@ -194,7 +200,7 @@ func (p *Partition) DownloadStatus() (s DownloadStatus, leaving bool) {
 	}
 	mark, _ := log.TierMark()
 	p.mu.Lock()
-	download, upkeep := p.mu.download, p.mu.upkeep.err
+	download, upkeep := p.downloadFailureLocked().err, p.mu.upkeep.err
 	p.mu.Unlock()
 	switch t, missing := p.term.Load(), log.LocalStart() > log.LogStartOffset(); {
 	case missing:

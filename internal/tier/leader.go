@@ -37,9 +37,10 @@ type term struct {
 	// unsettled is set while a write of the manifest may still arrive (bucket.K3).
 	unsettled bool
 
-	// schedule belongs to the rounds, and so does the time of the last watchManifest.
+	// schedule belongs to the rounds, and so do the time of the last watchManifest and the survey.
 	schedule schedule
 	watched  time.Time
+	survey   borrowedSurvey
 
 	// Partition.mu guards the following fields.
 	// pending are the names that were handed out, and are neither in the manifest nor abandoned.
@@ -58,6 +59,8 @@ type term struct {
 	// copyAsked is when a new replica last made the leader upload everything, up to copyUpTo.
 	copyAsked time.Time
 	copyUpTo  int64
+	// outdated says why the manifest of a borrowed tier lacks objects.
+	outdated error
 }
 
 // Leadership describes the election of a replica.
@@ -138,7 +141,7 @@ func (p *Partition) lead(t *term) error {
 	p.watchManifest(t)
 	l, err := p.checkedManifest(t)
 	if errors.Is(err, errBorrowed) {
-		return p.readAlong(l)
+		return errors.Join(p.readAlong(l), p.surveyBorrowed(t))
 	}
 	if err != nil {
 		return err

@@ -87,8 +87,9 @@ type Partition struct {
 		poll           poll
 		// dropThrough is the end of damage on the disk that no other replica has repaired.
 		dropThrough int64
-		// download is why the last step of a download has failed.
-		download error
+		// download is why the last step of a download has failed. unreadable is the object that has caused it, if any.
+		download   failure
+		unreadable *manifest.ID
 		// lastRead is the object that a verification has read last, at lastReadAt.
 		lastRead   manifest.ID
 		lastReadAt time.Time

@@ -2,6 +2,7 @@ package tier
 
 import (
 	"context"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -11,6 +12,8 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/object"
+	"github.com/kbroker/kbroker/internal/tier/rebuild"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -167,6 +170,57 @@ func TestHoleIsReportedAfterARestartAndStopsADownload(t *testing.T) {
 		settle()
 		assert.Contains(t, r.problem(), "--give-up-missing")
 		require.ErrorIs(t, r.Download(r.Context(), unhindered{}), objectstore.ErrNotFound)
+	})
+}
+
+func TestStalledDownloadIsReportedUntilItsObjectIsGivenUp(t *testing.T) {
+	run(t, "local.retention.bytes=1", func(r *rig) {
+		r.elect(Leadership{})
+		r.write(3)
+		settle()
+		lost := r.stored().Objects[0]
+		r.remove(lost.Key(testID))
+		r.configure("remote.log.leave=download")
+		require.ErrorIs(r.T, r.Download(r.Context(), unhindered{}), objectstore.ErrNotFound)
+		settle()
+		assert.Contains(r.T, r.problem(), "cannot download the tier")
+		require.NoError(r.T, r.GiveUp(r.Context(), lost.ID))
+		status, _ := r.DownloadStatus()
+		require.NoError(r.T, status.Obstacle)
+		require.Empty(r.T, r.problem())
+	})
+}
+
+// shuffledStore lists in no order, as a directory bucket of S3 does.
+type shuffledStore struct {
+	objectstore.Store
+	random *rand.Rand
+}
+
+func (s shuffledStore) List(ctx context.Context, q objectstore.Query) (objectstore.Page, error) {
+	page, err := s.Store.List(ctx, q)
+	s.random.Shuffle(len(page.Objects), func(i, j int) { page.Objects[i], page.Objects[j] = page.Objects[j], page.Objects[i] })
+	return page, err
+}
+
+func TestRebuildDoesNotDependOnTheOrderOfTheListing(t *testing.T) {
+	run(t, "", func(r *rig) {
+		for epoch := range int32(3) {
+			r.elect(Leadership{Epoch: epoch})
+			r.write(7)
+			r.empty(r.stored().Objects[7*epoch+1]) // The replaced object is still listed.
+		}
+		r.Follow()
+		want := r.stored()
+		r.remove(manifest.Key(testID))
+		for seed := range uint64(10) {
+			remains, err := rebuild.Survey(r.Context(), shuffledStore{r.bucket, rand.New(rand.NewPCG(seed, 0))}, testID)
+			require.NoError(r.T, err)
+			got, err := remains.Rebuild(r.Context(), rebuild.Input{Base: remains.Stored.Manifest}, nil)
+			require.NoError(r.T, err)
+			require.Equal(r.T, object.Extents(want, want.End), object.Extents(got.Manifest, got.End))
+			require.Equal(r.T, want.Epochs, got.Epochs)
+		}
 	})
 }
 

@@ -26,6 +26,9 @@ const (
 )
 
 var (
+	// ErrLevel is the error of Options.Reelect while the cluster may not send that request.
+	ErrLevel = errors.New("that needs kbroker.version 4, which kbroker feature upgrade sets")
+
 	errBorrowed = errors.New("the tier is only read until kbroker tier take-over")
 	// errClaimedByCopy is left by a recovery of release 0.3.0, whose cluster kept the owner id.
 	errClaimedByCopy = errors.New("a recovered or restored copy of this cluster has claimed the tier")

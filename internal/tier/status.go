@@ -107,8 +107,9 @@ type trouble struct {
 	warning        bool
 }
 
-const giveUpTier = "take the topic out of the tier with kbroker tier leave TOPIC, which loses nothing. If the store's copy is gone " +
-	"for good, add --discard: it keeps what the disks have, and first lists the offsets that would go"
+const giveUpTier = "take the topic out of the tier with kbroker tier leave TOPIC, which downloads it first. If the store's copy is gone " +
+	"for good, add --discard: it keeps what the disks have, and first lists the offsets that would go. Then back up the disks again, " +
+	"because earlier backups need the tier, which is deleted after remote.log.delete.delay.ms"
 
 const repairManifest = "Unless another cluster has restored the topic, run kbroker tier check TOPIC --rewrite-manifests, which " +
 	"rebuilds the manifest from the objects. In a cluster that comes from a backup and replaces its original, run kbroker tier take-over"
@@ -161,9 +162,23 @@ var (
 		effect: "cannot keep the tier up to date, so its disk fills",
 		remedy: "Fix the cause; kbroker tier describe shows each partition", warning: true,
 	}
+	troubleLevel = &trouble{
+		effect: "cannot continue a tier that is ahead of the cluster, and takes no writes if its log is shorter",
+		remedy: "Upgrade all nodes, and run kbroker feature upgrade",
+	}
+	troubleOutdated = &trouble{
+		effect: "reads an outdated manifest, so this copy may lack records that the store has",
+		remedy: "If the original is gone for good, run kbroker tier take-over, which rebuilds the manifest. Otherwise run " +
+			"kbroker tier check TOPIC --rewrite-manifests there, and make a new copy", warning: true,
+	}
+	troubleDownload = &trouble{
+		effect: "cannot download the tier that the topic is leaving",
+		remedy: "Fix the cause, or keep the tier with kbroker tier leave TOPIC --cancel", warning: true,
+	}
 	troubles = []*trouble{
 		troubleRecovery, troubleRecoveryManifest, troubleTaken, troubleManifest, troubleMismatch, troubleDamage, troubleFailing,
 		troubleClaimed, troubleConflict, troubleOvertaken, troubleDeleted, troubleBehind, troubleObjectsAhead,
+		troubleLevel, troubleOutdated, troubleDownload,
 	}
 )
 
@@ -205,12 +220,18 @@ func (p *Partition) troubles(now time.Time, report func(*trouble, error)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range p.mu.suspects {
-		if s.confirmed != nil {
+		if s.confirmed != nil && !p.replaced(s.id) {
 			report(troubleDamage, s.confirmed)
 			break
 		}
 	}
+	if f := p.downloadFailureLocked(); f.err != nil && now.Sub(f.since) >= reportAfter {
+		report(troubleDownload, f.err)
+	}
 	f, t := p.mu.upkeep, p.term.Load()
+	if t != nil && t.outdated != nil && p.borrows() {
+		report(troubleOutdated, t.outdated)
+	}
 	if f.err == nil {
 		f = p.mu.upload
 	}
@@ -227,6 +248,8 @@ func (p *Partition) troubles(now time.Time, report func(*trouble, error)) {
 		report(troubleDeleted, f.err)
 	case errors.Is(f.err, errObjectsAhead):
 		report(troubleObjectsAhead, f.err)
+	case errors.Is(f.err, ErrLevel) && lasts >= reportRecoveryAfter: // A deposed leader has heard of its successor by then.
+		report(troubleLevel, f.err)
 	case t != nil && t.behind.Load():
 		report(troubleBehind, f.err)
 	case badManifest && recovering:

@@ -183,6 +183,9 @@ func (x *takeover) run(ctx context.Context, conflict bool, keep tierapi.Keep) er
 	if !yields && next.End <= x.replica.Log().LogEndOffset() { // the producers at the end are this cluster's
 		next.Restored = manifest.Restore{}
 	}
+	if next.Restored.From == next.Owner { // It would look like a deletion that this cluster has undone (erase.E5).
+		next.Restored.From = model.UUID{}
+	}
 	before := x.beforeRequest()
 	x.compared.Store(false)
 	x.t.checked.Store(false)

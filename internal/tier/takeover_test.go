@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -100,6 +101,32 @@ func TestLogFromABackupDoesNotContinueAnOutdatedManifest(t *testing.T) {
 			settle()
 			require.Empty(r.T, r.problem())
 			r.requireWhole(8)
+		})
+	}
+}
+
+func TestCopyReportsAnOutdatedManifest(t *testing.T) {
+	for lacking := range 3 {
+		run(t, "", func(original *rig) {
+			original.elect(Leadership{})
+			original.write(1)
+			r, early := original.twin(""), original.stored()
+			defer r.stop()
+			original.write(lacking)
+			original.Follow()
+			r.overwrite(early.Encode())
+			r.m.o.Cluster = func() metadata.TierStore {
+				return metadata.TierStore{Owner: model.UUID{3}, Origin: testOwner, Access: metadata.TierReadOnly}
+			}
+			r.elect(Leadership{Epoch: 1})
+			settle()
+			require.Equal(r.T, lacking > 0, strings.Contains(r.problem(), "reads an outdated manifest"), r.problem())
+			r.beginTakeover()
+			_, err := r.TakeOver(r.Context(), "", false)
+			require.NoError(r.T, err)
+			r.elect(Leadership{Epoch: 3, Recovering: true})
+			require.Empty(r.T, r.problem())
+			r.requireWhole(int64(2 + 2*lacking))
 		})
 	}
 }

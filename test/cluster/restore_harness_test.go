@@ -100,9 +100,9 @@ func (c *cluster) restore(arguments string) (report tierapi.RestoreReport) {
 
 func (c *cluster) awaitHealthSays(text string) {
 	c.Helper()
-	c.await(text, func() bool {
+	var output string
+	for deadline := time.Now().Add(15 * time.Minute); !strings.Contains(output, text); _, output = c.commandLine("health") {
+		require.True(c, time.Now().Before(deadline), "health does not say %q:\n%s", text, output)
 		time.Sleep(time.Second)
-		_, output := c.commandLine("health")
-		return strings.Contains(output, text)
-	})
+	}
 }

@@ -90,7 +90,7 @@ func TestTiersThatARestoreOfTheReleaseHasTakenAreTakenBack(t *testing.T) {
 	c.awaitOutput("health", "take the tier back with kbroker tier take-over")
 	c.awaitOutput("tier take-over", "took over 2 partitions")
 	c.extendTier("here", "a", "b", "c")
-	c.awaitOutput("health", "kbroker feature upgrade'")
+	c.awaitOutput("health", "that needs kbroker.version 4")
 	_, err := c.try(current, "feature upgrade")
 	require.NoError(t, err)
 	c.extendTier("there", "a", "b", "c")
@@ -112,7 +112,8 @@ func TestTiersSurviveTheRestoreOfABackupOfTheRelease(t *testing.T) {
 	c.stop(n)
 	require.NoError(t, errors.Join(os.RemoveAll(n.LogDir()), os.CopyFS(n.LogDir(), os.DirFS(backup))))
 	c.start(current, n)
+	c.awaitOutput("health", "that needs kbroker.version 4") // The release has no message that asks for a later leader epoch.
+	_, err := c.try(current, "feature upgrade")
+	require.NoError(t, err)
 	c.extendTier("t", "a", "b", "c")
-	c.restart(third.binary) // the feature level has stayed
-	c.extendTier("t", "a", "b", "c", "d")
 }

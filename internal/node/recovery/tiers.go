@@ -56,6 +56,7 @@ func (s *seeder) unrecordedTier(t *metadata.Topic) (tier model.UUID) {
 			case l.TierID == t.TierID:
 				return model.UUID{}
 			case deletion != nil && deletion.Phase != metadata.TierKept:
+			case deletion != nil && deletion.TopicID == t.ID && t.EverTiered: // the topic has left it
 			case l.TierID == t.ID && t.EverTiered: // the topic's first tier, which was turned off
 			case tier.IsZero() || tier == t.ID: // a later tier has another id than its topic
 				tier = l.TierID

@@ -165,6 +165,9 @@ func (s *Service) authorizeProduce(r *Request, img *metadata.Image, t *kmsg.Prod
 	if !s.mayTopic(r, kmsg.ACLOperationWrite, name) {
 		return kerr.TopicAuthorizationFailed
 	}
+	if s.RefuseWrites != nil {
+		return s.RefuseWrites(img, name)
+	}
 	return nil
 }
 

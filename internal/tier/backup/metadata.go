@@ -64,14 +64,21 @@ func metadataOf(img *metadata.Image, cfg *config.Config, earlier []Topic) *Metad
 		}
 	}
 	byID := make(map[model.UUID]*Topic, len(earlier))
+	undoneBy := map[model.UUID]*Topic{}
 	for i := range earlier {
-		if t := &earlier[i]; byID[t.ID] == nil {
+		t := &earlier[i]
+		if byID[t.ID] == nil {
 			byID[t.ID] = t
+		}
+		if d := img.TierDeletion(t.TierID); d != nil && t.Undoes(img.TierStore().Owner, d) {
+			undoneBy[d.ID] = t
 		}
 	}
 	for d := range img.TierDeletions() {
 		m.DeletedTiers = append(m.DeletedTiers, d.ID)
-		if t := byID[d.TopicID]; t != nil && d.Phase == metadata.TierKept { // backup.BK4
+		if t := undoneBy[d.ID]; t != nil { // It is what stops that deletion (erase.E5).
+			m.Topics = append(m.Topics, *t)
+		} else if t := byID[d.TopicID]; t != nil && Restorable(img, d) { // backup.BK4
 			t.TierID, t.Partitions = d.ID, d.Partitions
 			m.Topics = append(m.Topics, *t)
 		}

@@ -24,7 +24,7 @@ func offsetsOf(img *metadata.Image, current, previous Offsets) (saved Offsets) {
 		}
 	}
 	for _, o := range previous {
-		if d := img.TierDeletion(o.Topic); d != nil && d.Phase == metadata.TierKept { // backup.BK4
+		if Restorable(img, img.TierDeletion(o.Topic)) { // backup.BK4
 			saved = append(saved, o)
 		}
 	}

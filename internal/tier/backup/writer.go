@@ -49,7 +49,9 @@ type Options struct {
 	Bounds func(model.TopicPartition) (logStart, highWatermark, logEnd int64, err error)
 	// LogEnds sends tierapi.LogEnds to a broker.
 	LogEnds func(ctx context.Context, broker int32) ([]tierapi.TopicEnds, error)
-	Logger  *zap.Logger
+	// BeforeMetadata must succeed before the metadata are saved. It may be nil.
+	BeforeMetadata func(context.Context) error
+	Logger         *zap.Logger
 }
 
 // Writer saves the offsets that one broker coordinates. On the serving broker with the lowest id it saves the metadata too.
@@ -233,7 +235,12 @@ func (w *Writer) metadataTasks(ctx context.Context, img *metadata.Image) []task 
 	if savesEnds(img) {
 		leaders = w.askLeaders(ctx, img)
 	}
-	content := func(_ context.Context, previous Copy) ([]byte, error) {
+	content := func(ctx context.Context, previous Copy) ([]byte, error) {
+		if w.o.BeforeMetadata != nil {
+			if err := w.o.BeforeMetadata(ctx); err != nil {
+				return nil, err
+			}
+		}
 		// A broker that is cut off from the controllers does not know that another one has taken its place. A copy from
 		// before its start may be ahead because the metadata log was put back.
 		if previous.ClusterID == img.ClusterID() && previous.MetadataOffset > img.Offset() && previous.Written >= w.started.UnixMilli() {

@@ -8,6 +8,8 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/tier/backup"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/holder"
 )
 
@@ -30,6 +32,9 @@ func Cancel(ctx context.Context, store objectstore.Store, owner model.UUID, d *m
 
 // confirm returns errCanceled if a deletion no longer holds (erase.E5). Otherwise it removes the notes on the tier's earlier ones.
 func confirm(ctx context.Context, store objectstore.Store, owner model.UUID, d *metadata.TierDeletion) error {
+	if err := confirmWithoutNotes(ctx, store, owner, d); err != nil {
+		return err
+	}
 	var keys []string
 	err := objectstore.Walk(ctx, store, objectstore.Query{Prefix: cancellationPrefix(owner, d.ID)}, func(page objectstore.Page) error {
 		for _, o := range page.Objects {
@@ -44,4 +49,29 @@ func confirm(ctx context.Context, store objectstore.Store, owner model.UUID, d *
 		return errCanceled
 	}
 	return store.Delete(ctx, keys)
+}
+
+// confirmWithoutNotes looks for the traces of a restore below metadata.LevelTierAccess, which writes no note.
+func confirmWithoutNotes(ctx context.Context, store objectstore.Store, owner model.UUID, d *metadata.TierDeletion) error {
+	partitions := make([]int32, d.Partitions)
+	for i := range partitions {
+		partitions[i] = int32(i)
+	}
+	m, err := bucket.LoadFirst(ctx, store, d.ID, partitions)
+	if err != nil || m == nil || m.Owner != owner || m.Restored.From != owner {
+		return err
+	}
+	// A topic that has its tier's id has never been restored here. The claim of a leader shows that the restore was completed.
+	if d.TopicID == d.ID && m.Claim.Broker != model.NoLeader {
+		return errCanceled
+	}
+	series, err := backup.Open(ctx, store, backup.MetadataPrefix(owner))
+	if err != nil {
+		return err
+	}
+	saved, err := backup.ParseMetadata(series.Newest.Content)
+	if err == nil && slices.ContainsFunc(saved.Topics, func(t backup.Topic) bool { return t.Undoes(owner, d) }) {
+		return errCanceled
+	}
+	return err
 }

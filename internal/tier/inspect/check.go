@@ -221,6 +221,7 @@ func (in *inspector) reportDamage(_ context.Context, who tierapi.Caller, d tiera
 			t.replica.ReportDamage(id, fmt.Errorf("kbroker tier check could not read %s", key))
 		}
 	}
+	t.replica.Refresh() // An object that was reported before may just have been given up.
 	return none, nil
 }
 

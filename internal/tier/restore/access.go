@@ -151,20 +151,32 @@ func (s *Service) beginTakeover(ctx context.Context, who tierapi.Caller, a tiera
 
 var errLeft = errors.New("a partition is still another cluster's")
 
-// endTakeover serves tierapi.EndTakeover.
-func (s *Service) endTakeover(ctx context.Context, _ tierapi.Caller, a tierapi.Takeover) (none struct{}, err error) {
-	if err := s.o.AwaitWritable(ctx); err != nil {
+// endTakeover serves tierapi.EndTakeover. It fails if a topic is left that the client cannot know to have a tier.
+func (s *Service) endTakeover(ctx context.Context, who tierapi.Caller, a tierapi.Takeover) (none struct{}, err error) {
+	if err := s.completeTakeover(ctx, a); err != nil {
 		return none, err
+	}
+	for t := range s.o.Image().AllTopics() {
+		if s.o.Rollback.Refusal(s.o.Image(), t.Name) != nil && who.MaySee(t.Name) {
+			return none, refuse("topic %s is left: %v", t.Name, detachedTierError(t))
+		}
+	}
+	return none, nil
+}
+
+func (s *Service) completeTakeover(ctx context.Context, a tierapi.Takeover) error {
+	if err := s.o.AwaitWritable(ctx); err != nil {
+		return err
 	}
 	img := s.o.Image()
 	store, own, err := s.o.Open()
 	owners, invalid := formerOwners(img.TierStore(), a)
 	if err := cmp.Or(err, invalid); err != nil {
-		return none, err
+		return err
 	}
 	err = inParallel(ctx, owners, func(ctx context.Context, owner model.UUID) error { return holder.Notify(ctx, store, owner) })
 	if err != nil || img.TierStore().Access == metadata.TierOwned {
-		return none, err
+		return err
 	}
 	// The client may have named only some topics, or not see all.
 	err = inParallel(ctx, tieredPartitions(img), func(ctx context.Context, id model.PartitionID) error {
@@ -176,9 +188,9 @@ func (s *Service) endTakeover(ctx context.Context, _ tierapi.Caller, a tierapi.T
 	})
 	switch {
 	case errors.Is(err, errLeft):
-		return none, nil
+		return nil
 	case err != nil:
-		return none, err
+		return err
 	}
-	return none, s.setAccess(ctx, &metadata.TierAccessRecord{Access: metadata.TierOwned}, false)
+	return s.setAccess(ctx, &metadata.TierAccessRecord{Access: metadata.TierOwned}, false)
 }

@@ -3,7 +3,6 @@ package restore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/backup"
-	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -117,7 +115,7 @@ func (j *job) savedTopics(img *metadata.Image, src *source) (topics []*topic) {
 	}
 	clear(src.deleted)
 	for d := range img.TierDeletions() {
-		if src.deleted[d.ID] = true; d.Phase == metadata.TierKept {
+		if src.deleted[d.ID] = true; backup.Restorable(img, d) {
 			t, known := saved[d.TopicID]
 			t.Name, t.ID, t.TierID, t.Partitions = d.Topic, d.TopicID, d.ID, d.Partitions
 			topics = append(topics, &topic{Topic: t, unsaved: !known})
@@ -173,22 +171,14 @@ func (j *job) withUnsaved(ctx context.Context, src *source, topics []*topic) ([]
 
 // identify gives a topic the name in its manifests, if they belong to the backup's cluster.
 func (j *job) identify(ctx context.Context, t *topic) error {
-	indexes, err := j.storedPartitions(ctx, t.TierID)
-	if err != nil {
+	switch m, err := firstManifest(ctx, j.store, t.TierID); {
+	case err != nil:
 		return err
-	}
-	for _, index := range indexes {
-		m, err := bucket.Load(ctx, j.store, model.PartitionID{Topic: t.TierID, Partition: index}, nil)
-		switch {
-		case errors.Is(err, manifest.ErrInvalid), errors.Is(err, manifest.ErrFormat), errors.Is(err, objectstore.ErrNotFound):
-		case err != nil:
-			return err
-		case m.Exists():
-			if !m.Deleted && (m.Owner == j.from || m.Restored.From == j.from) {
-				t.Name, t.written = m.Topic, m.Written
-			}
-			return nil
+	case m != nil:
+		if !m.Deleted && (m.Owner == j.from || m.Restored.From == j.from) {
+			t.Name, t.written = m.Topic, m.Written
 		}
+		return nil
 	}
 	page, err := j.store.List(ctx, objectstore.Query{Prefix: manifest.TopicPrefix(t.TierID), Limit: 1})
 	if len(page.Objects) > 0 && slices.Contains(j.args.Topics, t.TierID.String()) {

@@ -7,6 +7,7 @@
 //	takeover.go  makes a partition's manifest this cluster's, and ends its open transactions
 //	topic.go     has the controller create the topic, whose leaders then continue the tier
 //	offsets.go   gives the groups their offsets, and rewind.go chooses which
+//	rollback.go  finds the schema ids and the tiers that disks from a backup do not know
 //
 // Invariants:
 //

@@ -37,6 +37,8 @@ type Options struct {
 	Open func() (objectstore.Store, model.UUID, error)
 	// AwaitWritable is that of the holder.
 	AwaitWritable func(context.Context) error
+	// Rollback is nil on a broker without a store.
+	Rollback *RollbackCheck
 	// Config returns the configuration in force, and Image the newest metadata.
 	Config func() *config.Config
 	Image  func() *metadata.Image

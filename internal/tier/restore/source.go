@@ -12,7 +12,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/backup"
 	"github.com/kbroker/kbroker/internal/tier/holder"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
@@ -122,8 +121,9 @@ func (s *Service) backups(ctx context.Context, who tierapi.Caller, _ struct{}) (
 		list.Backups = append(list.Backups, src.describe(own))
 	}
 	lists.SortStableFunc(list.Backups, func(a, b tierapi.Backup) int { return b.Saved.Compare(a.Saved) })
-	for d := range s.o.Image().TierDeletions() {
-		if d.Phase == metadata.TierKept && who.MaySee(d.Topic) {
+	img := s.o.Image()
+	for d := range img.TierDeletions() {
+		if backup.Restorable(img, d) && who.MaySee(d.Topic) {
 			list.DeletedTopics = append(list.DeletedTopics,
 				tierapi.DeletedTopic{Name: d.Topic, TierID: d.ID.String(), KeptUntil: time.UnixMilli(d.Due).UTC()})
 		}

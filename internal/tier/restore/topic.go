@@ -3,7 +3,6 @@ package restore
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
+	"github.com/kbroker/kbroker/internal/tier/backup"
 	"github.com/kbroker/kbroker/internal/tier/erase"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
 	"github.com/kbroker/kbroker/protocol"
@@ -27,9 +27,7 @@ func (j *job) newID(t *topic) model.UUID {
 	if !t.TierID.IsZero() && j.from != j.owner {
 		return t.ID
 	}
-	sum := sha256.Sum256(slices.Concat(j.owner[:], t.ID[:]))
-	sum[0] &= 0x7f // Its text must not begin with a dash.
-	return model.UUID(sum[:16])
+	return backup.RestoredID(j.owner, t.ID)
 }
 
 // restoreTopic sets t.ends if it succeeds. defaults are the configs that the topic cannot inherit in this cluster.

@@ -108,7 +108,9 @@ func Assess(l Log, cleanUpTo int64, now time.Time) (Assessment, error) {
 func AssessUploaded(l Log, cleanUpTo, tierEnd int64, now time.Time) (Assessment, error) {
 	generation := l.Generation()
 	segs, cfg := l.Segments(), l.Config()
-	a := Assessment{generation: generation, From: max(cleanUpTo, l.LogStartOffset()), End: Uncleanable{segs[len(segs)-1].Base(), ActiveSegment}}
+	// The records below the log start are still in the first segment, and a tombstone among them must remove its value too.
+	start := min(l.LogStartOffset(), segs[0].Base())
+	a := Assessment{generation: generation, From: max(cleanUpTo, start), End: Uncleanable{segs[len(segs)-1].Base(), ActiveSegment}}
 	if o := l.LastStableOffset(); o < a.End.Offset {
 		a.End = Uncleanable{o, OpenTransaction}
 		if o == l.HighWatermark() {
@@ -130,7 +132,7 @@ func AssessUploaded(l Log, cleanUpTo, tierEnd int64, now time.Time) (Assessment,
 		if s.Base() >= a.End.Offset {
 			break
 		}
-		newest, _, err := s.MaxTime()
+		first, newest, err := lagTimes(segs, i, cfg)
 		if s.Retired() { // retention has dropped it meanwhile
 			continue
 		}
@@ -143,12 +145,7 @@ func AssessUploaded(l Log, cleanUpTo, tierEnd int64, now time.Time) (Assessment,
 			}
 			break
 		}
-		a.DirtyBytes += s.Size()
-		if first, err := s.FirstTime(); s.Retired() {
-			continue
-		} else if err != nil {
-			return a, err
-		} else if oldest < 0 || first < oldest {
+		if a.DirtyBytes += s.Size(); first >= 0 && (oldest < 0 || first < oldest) {
 			oldest = first
 		}
 	}
@@ -157,7 +154,7 @@ func AssessUploaded(l Log, cleanUpTo, tierEnd int64, now time.Time) (Assessment,
 		a.DirtyBytes = 0
 	}
 	if oldest >= 0 {
-		if a.Overdue = now.Sub(time.UnixMilli(oldest)) > cfg.MaxCompactionLag; a.Overdue {
+		if a.Overdue = now.Sub(time.UnixMilli(oldest)) > cfg.MaxCompactionLag; a.Overdue && oldest > 0 {
 			a.OverdueSince = time.UnixMilli(oldest).Add(cfg.MaxCompactionLag)
 		}
 		if at := time.UnixMilli(oldest + 1).Add(cfg.MaxCompactionLag); !a.Overdue && cfg.MaxCompactionLag < math.MaxInt64 && (a.RecheckAt.IsZero() || at.Before(a.RecheckAt)) {
@@ -165,4 +162,14 @@ func AssessUploaded(l Log, cleanUpTo, tierEnd int64, now time.Time) (Assessment,
 		}
 	}
 	return a, nil
+}
+
+// lagTimes returns the LagTimes of segment i in Unix milliseconds, or -1 if no lag applies.
+func lagTimes(segs []*segment.Segment, i int, cfg *config.Topic) (first, newest int64, err error) {
+	if segs[i].Size() == 0 || cfg.MinCompactionLag == 0 && cfg.MaxCompactionLag == math.MaxInt64 {
+		_, _, err = segs[i].MaxTime()
+		return -1, -1, err
+	}
+	from, to, err := segs[i].LagTimes(segs[:i])
+	return from.UnixMilli(), to.UnixMilli(), err
 }

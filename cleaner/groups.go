@@ -3,6 +3,7 @@ package cleaner
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/kbroker/kbroker/partition/segment"
 )
@@ -39,13 +40,19 @@ func (p *pass) mergeable(segs []*segment.Segment) (n int) {
 		return 1
 	}
 	cfg, bytes, oldest, newest := p.config(), int64(0), int64(math.MaxInt64), int64(0)
+	var untimed *segment.Segment
 	for ; n < len(segs) && segs[n].Base() < p.end; n++ {
 		s := segs[n]
 		fits := bytes+s.Size() <= p.segmentBytes && segs[0].FitsOffset(nextBase(segs, n, p.upTo))
 		if cfg.CleanupDelete && cfg.Retention >= 0 {
 			first, _ := s.FirstTime() // reading the segment reports the error
 			last, _, _ := s.MaxTime()
-			if first >= 0 {
+			if untimed != nil && !samePeriod(untimed, s, cfg.Retention/retentionShare) {
+				break
+			}
+			if first < 0 && s.Size() > 0 {
+				untimed = s
+			} else if first >= 0 {
 				oldest, newest = min(oldest, first), max(newest, last)
 			}
 			fits = fits && (bytes == 0 || newest-oldest <= cfg.Retention.Milliseconds()/retentionShare)
@@ -55,6 +62,14 @@ func (p *pass) mergeable(segs []*segment.Segment) (n int) {
 		}
 	}
 	return n
+}
+
+// samePeriod is for records without timestamps, which expire by the last write of their segment. A merge moves that forward, so the
+// periods are fixed: a limit on the distance would let each pass move it further.
+func samePeriod(a, b *segment.Segment, period time.Duration) bool {
+	first, firstErr := a.ModTime()
+	second, secondErr := b.ModTime()
+	return firstErr == nil && secondErr == nil && first.Truncate(period).Equal(second.Truncate(period))
 }
 
 // appendWorthwhile leaves a segment by itself if it is larger than all the others together. So a merge at least doubles the size,

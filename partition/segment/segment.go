@@ -78,11 +78,13 @@ type Segment struct {
 	maxTime       atomic.Int64 // the largest time of all batches, -1 for none
 	maxTimeOffset atomic.Int64 // last offset of the batch that holds it
 	firstTime     atomic.Int64 // of the first batch, -1 for none
-	timesKnown    atomic.Bool  // the three above are valid
-	unsynced      atomic.Bool  // index files were written and not synced
-	syncing       sync.Mutex   // held while the index files are synced
-	synced        atomic.Int32 // the size at the last sync; it only paces the next one
-	torn          atomic.Bool  // a failed write may have left bytes behind size
+	// begun is the time of the first append in Unix ms, or 0 if it is not known.
+	begun      atomic.Int64
+	timesKnown atomic.Bool  // the three above are valid
+	unsynced   atomic.Bool  // index files were written and not synced
+	syncing    sync.Mutex   // held while the index files are synced
+	synced     atomic.Int32 // the size at the last sync; it only paces the next one
+	torn       atomic.Bool  // a failed write may have left bytes behind size
 	// abortedCount is one more than the number of entries in the transaction index file, or 0 until that was verified.
 	abortedCount atomic.Int32
 	abortedSum   atomic.Uint64 // of that file, with sumKnown; 0 if unknown
@@ -220,6 +222,7 @@ func (s *Segment) ModTime() (time.Time, error) {
 
 // SetModTime sets what ModTime returns, for a segment that takes the place of an older one.
 func (s *Segment) SetModTime(t time.Time) error {
+	s.begun.Store(0)
 	return s.byName(LogSuffix, func(path string) error { return s.in.FS.Chtimes(path, t) })
 }
 
@@ -241,6 +244,9 @@ func (s *Segment) IndexFull(maxBytes int32) bool {
 // Append writes whole batches with a single write and indexes them. They become visible only when all are written. A
 // failed write may leave a torn tail after Size. It is truncated at once or, if that fails too, before the next write.
 func (s *Segment) Append(batches []byte, indexInterval int32) error {
+	if s.Size() == 0 {
+		s.begun.Store(time.Now().UnixMilli())
+	}
 	f, err := s.log.acquire()
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ func (c *Compactor) States(topics []model.UUID) (out []private.CompactionState) 
 			shown = &d.tier.driver
 		}
 		if p, err := shown.plan(d, now); err == nil {
-			s.CleanableUpTo, s.Reason = p.End.Offset, p.End.Why.String()
+			s.CleanableUpTo, s.Reason = p.End.Offset, p.bound(r.log.Partition()).String()
 			r.addNextRelease(p)
 			s.NextPass, s.NextReason = p.nextPass()
 		}

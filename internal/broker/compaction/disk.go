@@ -92,7 +92,7 @@ func (d *disk) Assess(p *plan) (err error) {
 // is about to leave the tier, and after the grace its readers are sent to the store (T10).
 func followTier(p *plan, log *partition.Partition, upTo int64) (err error) {
 	p.passive = true
-	p.Assessment, err = cleaner.AssessUploaded(withoutLag{log}, max(p.progress.CleanUpTo, log.LocalStart()), upTo, p.now)
+	p.Assessment, err = cleaner.AssessUploaded(withoutLag{log}, max(p.progress.CleanUpTo, log.FirstSegmentBase()), upTo, p.now)
 	switch {
 	case p.From >= upTo:
 	case log.LastStableOffset() < upTo:

@@ -22,6 +22,7 @@
 //	compaction.K7  From feature level 3 on, a tombstone of a user's topic is removed only below the release in the metadata (release.go).
 //	compaction.K8  A pass ends when a setting changes that decides what it removes. None runs while the broker's clock is not trusted.
 //	compaction.K9  From feature level 4 on, a broker's own default never makes a follower compact what its leader does not (policy.go).
+//	compaction.K10 A client's request changes when a log is rolled and gets a pass, and never what a pass removes (force.go).
 //
 // Lock order: Replica.mu, exchange.mu, releaser.mu and brokerQueue.mu are leaf locks, and none is held during I/O. A caller may hold any
 // lock of its own around the methods of Replica.

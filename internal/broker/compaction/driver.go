@@ -154,7 +154,7 @@ func (d *driver) execute(ctx context.Context) error {
 	}
 	switch p.due {
 	case nothing:
-	case maxLag, superseded:
+	case maxLag, superseded, forcedRoll:
 		err = d.seal(ctx, now)
 	case idleLog:
 		err = d.searchIdleLog(ctx, p)

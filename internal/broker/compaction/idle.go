@@ -12,7 +12,7 @@ import (
 // A pass never touches the active segment, and the dirty ratio of a log without writes never grows. Two rules keep the newest records
 // from waiting for the next write. Each replica applies them to its own log, or the leader to the tier:
 //
-//	maxLag   the first record that is not sealed is older than max.compaction.lag.ms
+//	maxLag   the first record that is not sealed is older than max.compaction.lag.ms, less min.compaction.lag.ms
 //	idleLog  the newest record is older than delete.retention.ms, and the dirty part holds a tombstone or a marker
 //
 // Both seal the log and force a pass up to there. The second rule also frees the limits: a replica blocks a removal on the
@@ -23,19 +23,25 @@ type idleState struct {
 	// searchedTo is the end of what needs no search for tombstones and markers.
 	searchedTo int64
 	// cleanTo is the offset up to which passes run regardless of the dirty ratio.
-	cleanTo  int64
+	cleanTo int64
+	// forcedTo is the offset up to which clients have asked for compaction.
+	forcedTo int64
 	lastRoll time.Time
 	// passTook is the duration of the last pass.
 	passTook time.Duration
 }
 
 func (s *idleState) truncate(end int64) {
-	s.searchedTo, s.cleanTo = min(s.searchedTo, end), min(s.cleanTo, end)
+	s.searchedTo, s.cleanTo, s.forcedTo = min(s.searchedTo, end), min(s.cleanTo, end), min(s.forcedTo, end)
 }
 
 // quietFactor is the shortest pause in writes that counts as idle, as a multiple of the last pass's duration. It keeps a large log with
 // rare writes and a short delete.retention.ms from occupying the cleaner.
 const quietFactor = 10
+
+// rollsPerLag bounds the segments that are rolled for a lag. A segment waits until its newest record has passed the minimum lag, so
+// it may span only the difference of the two lags. If they are equal, compaction is late by this share.
+const rollsPerLag = 10
 
 // addIdleWork applies the two rules. backoff is log.cleaner.backoff.ms.
 func (p *plan) addIdleWork(log *partition.Partition, backoff time.Duration) error {
@@ -56,8 +62,8 @@ func (p *plan) addIdleWork(log *partition.Partition, backoff time.Duration) erro
 	}
 	tail, err := log.TailTimes()
 	if err == nil && lagApplies { // records with old timestamps cause at most one roll per lag
-		tail.First, err = firstTime(log, p.unsealedFrom, tail.First)
-		p.add(maxLag, later(tail.First, s.lastRoll).Add(cfg.MaxCompactionLag))
+		tail.First, err = firstTime(log, p.unsealedFrom)
+		p.add(maxLag, later(tail.First, s.lastRoll).Add(max(cfg.MaxCompactionLag-cfg.MinCompactionLag, cfg.MaxCompactionLag/rollsPerLag)))
 	}
 	if tail.Written.IsZero() {
 		tail = p.remoteTail
@@ -68,21 +74,15 @@ func (p *plan) addIdleWork(log *partition.Partition, backoff time.Duration) erro
 	return err
 }
 
-// firstTime returns the first timestamp of the segment that holds an offset, but none after latest. That is the active segment, unless
-// remote.copy.lag.* holds uploads back.
-func firstTime(log *partition.Partition, offset int64, latest time.Time) (time.Time, error) {
-	segs := log.Segments()
-	for len(segs) > 1 && segs[1].Base() <= offset {
-		segs = segs[1:]
+// firstTime returns when the lag of the segment that holds an offset began. That is the active segment, unless remote.copy.lag.* holds
+// uploads back.
+func firstTime(log *partition.Partition, offset int64) (time.Time, error) {
+	segs, i := log.Segments(), 0
+	for i+1 < len(segs) && segs[i+1].Base() <= offset {
+		i++
 	}
-	if len(segs) == 1 {
-		return latest, nil
-	}
-	ms, err := segs[0].FirstTime()
-	if ms < 0 || ms > latest.UnixMilli() {
-		return latest, err
-	}
-	return time.UnixMilli(ms), err
+	first, _, err := segs[i].LagTimes(segs[:i])
+	return first, err
 }
 
 func later(a, b time.Time) time.Time {

@@ -35,10 +35,13 @@ const (
 	superseded
 	// smallObjects: the tier of a topic that is not compacted has objects to merge (tiermerge.go).
 	smallObjects
+	// forcedRoll and forcedPass: a client has asked for compaction (force.go). They come last, so that it cannot starve other logs.
+	forcedRoll
+	forcedPass
 )
 
 var reasonNames = [...]string{"nothing to do", "dirty ratio", "max.compaction.lag.ms", "rolled segment", "delete horizon", "survey", "idle log", "takeover",
-	"search for tombstones", "superseded tombstone", "small objects"}
+	"search for tombstones", "superseded tombstone", "small objects", "request", "request"}
 
 // String returns the text that kbroker compaction describe shows.
 func (r reason) String() string { return reasonNames[r] }
@@ -114,5 +117,19 @@ func (d *driver) plan(decided decision, now time.Time) (*plan, error) {
 	if p.Due(log.Config()) {
 		p.add(dirtyRatio, p.notBefore)
 	}
-	return p, p.addIdleWork(log, d.r.c.o.Config().Cleaner.Backoff)
+	err = p.addIdleWork(log, d.r.c.o.Config().Cleaner.Backoff)
+	p.addForcedWork(log)
+	return p, err
+}
+
+// bound returns why a pass cannot go further. That is an open transaction if a roll or an upload would not help.
+func (p *plan) bound(log *partition.Partition) cleaner.Why {
+	o, why := log.Offsets(), p.End.Why
+	if o.LastStable == o.HighWatermark || why != cleaner.ActiveSegment && why != cleaner.NotUploaded {
+		return why
+	}
+	if next, sealed := log.NextSegment(p.End.Offset); o.LastStable <= p.End.Offset || sealed && o.LastStable < next {
+		return cleaner.OpenTransaction
+	}
+	return why
 }

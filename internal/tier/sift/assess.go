@@ -23,7 +23,7 @@ func Assess(m *manifest.Manifest, cfg *config.Topic, now time.Time) cleaner.Asse
 	}
 	for i := range dirty {
 		o := &dirty[i]
-		if at := time.UnixMilli(o.Newest()).Add(cfg.MinCompactionLag); cfg.MinCompactionLag > 0 && at.After(now) {
+		if at := time.UnixMilli(lagTime(o)).Add(cfg.MinCompactionLag); cfg.MinCompactionLag > 0 && at.After(now) {
 			a.End, a.RecheckAt = cleaner.Uncleanable{Offset: max(o.Base, a.From), Why: cleaner.TooYoung}, at
 			break
 		}
@@ -35,17 +35,25 @@ func Assess(m *manifest.Manifest, cfg *config.Topic, now time.Time) cleaner.Asse
 	// A manifest has the newest time of each object. The oldest dirty record is no older than the objects before it.
 	oldest := int64(0)
 	if len(clean) > 0 {
-		oldest = min(clean[len(clean)-1].Newest(), dirty[0].Newest())
+		oldest = min(lagTime(&clean[len(clean)-1]), lagTime(&dirty[0]))
 	}
 	at := time.UnixMilli(oldest).Add(cfg.MaxCompactionLag)
 	a.Overdue = !at.After(now)
-	if certain := time.UnixMilli(dirty[0].Newest()).Add(cfg.MaxCompactionLag); !certain.After(now) {
+	if certain := time.UnixMilli(lagTime(&dirty[0])).Add(cfg.MaxCompactionLag); !certain.After(now) {
 		a.OverdueSince = certain
 	}
 	if !a.Overdue && (a.RecheckAt.IsZero() || at.Before(a.RecheckAt)) {
 		a.RecheckAt = at
 	}
 	return a
+}
+
+// lagTime returns the time from which the lags of an object's newest record count. No timestamp puts that after the append.
+func lagTime(o *manifest.Object) int64 {
+	if o.Written > 0 {
+		return min(o.Newest(), o.Written)
+	}
+	return o.Newest()
 }
 
 func firstDirty(m *manifest.Manifest) int64 { return max(m.Compaction.CleanUpTo, m.LogStart) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
@@ -35,12 +36,18 @@ func (g group) deadRatio() float64 {
 
 // groups returns what has to be rewritten, the worst dead ratio first. Neighbors are merged up to objectBytes.
 // Objects that are final are not merged with a later one that will be rewritten again.
-func groups(sources []source, objectBytes int64) (out []group) {
+func groups(sources []source, objectBytes int64, cfg *config.Topic) (out []group) {
 	for len(sources) > 0 {
 		n, size, temporary := 1, sources[0].remains, sources[0].temporary
+		oldest := sources[0]
 		for ; n < len(sources) && sources[n].Base == sources[n-1].End; n++ {
 			next := sources[n]
 			if next.remains > 0 && size > 0 && (size+next.remains > objectBytes || next.temporary && !temporary) {
+				break
+			}
+			if size == 0 {
+				oldest = next
+			} else if postpones(next, oldest, cfg) {
 				break
 			}
 			size, temporary = size+next.remains, temporary || next.temporary
@@ -50,6 +57,16 @@ func groups(sources []source, objectBytes int64) (out []group) {
 	}
 	slices.SortStableFunc(out, func(a, b group) int { return cmp.Compare(b.deadRatio(), a.deadRatio()) })
 	return out
+}
+
+// postpones reports whether a merge with next would keep an older object past its retention. The periods are fixed, as in class.
+// An object of which nothing remains still passes on the time of its last write, by which records without timestamps expire.
+func postpones(next, older source, cfg *config.Topic) bool {
+	if !cfg.CleanupDelete || cfg.Retention < 0 {
+		return false
+	}
+	period := max(1, cfg.Retention.Milliseconds()/retentionShares)
+	return next.remains > 0 && next.Newest()/period > older.Newest()/period || older.MaxTime < 0 && next.Written/period > older.Written/period
 }
 
 // appendWorthwhile leaves out an object that need not change and is larger than all the others together. So a merge at

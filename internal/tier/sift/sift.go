@@ -124,7 +124,7 @@ func (s *sift) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, g := range groups(sources, s.ObjectBytes) {
+	for _, g := range groups(sources, s.ObjectBytes, s.Config) {
 		if err := lists.UseRest(g, s.expired, func(rest []source) error { return s.rewrite(ctx, rest) }); err != nil {
 			return err
 		}

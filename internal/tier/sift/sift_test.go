@@ -344,3 +344,34 @@ func TestALastMarkerLeavesAnOrdinaryEmptyBatch(t *testing.T) {
 		assert.Equal(t, []int64{1, 0, 0, -1}, []int64{last.BaseOffset(), int64(last.Count()), int64(last.Attributes()), last.ProducerID()})
 	}
 }
+
+func TestFutureTimestampsPostponeNoSift(t *testing.T) {
+	cfg, now := &newLab(t).config, time.Now()
+	cfg.MinCompactionLag, cfg.MaxCompactionLag = time.Minute, time.Minute
+	m := &manifest.Manifest{End: 2}
+	m.Compaction.CleanUpTo = 1
+	for i := range int64(2) {
+		m.Objects = append(m.Objects, manifest.Object{ID: manifest.ID{Base: i}, End: i + 1, DataBytes: 1, MaxTime: now.Add(time.Hour).UnixMilli(), Written: now.UnixMilli()})
+	}
+	assert.Equal(t, cleaner.TooYoung, Assess(m, cfg, now).End.Why)
+	assert.True(t, Assess(m, cfg, now.Add(time.Minute)).Overdue)
+}
+
+func TestSiftsDoNotPostponeRetention(t *testing.T) {
+	cfg := &newLab(t).config
+	cfg.Retention = 10 * time.Second
+	for _, timed := range []bool{true, false} {
+		var sources []source
+		for i := range int64(6) {
+			o := &manifest.Object{ID: manifest.ID{Base: i}, End: i + 1, MaxTime: -1, Written: 500 * i}
+			if timed {
+				o.MaxTime = o.Written
+			}
+			sources = append(sources, source{Object: o, remains: 1, changed: true})
+		}
+		for expires, want := range map[bool]int{true: 3, false: 1} {
+			cfg.CleanupDelete = expires
+			assert.Len(t, groups(sources, 100, cfg), want)
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package segment
+
+import (
+	"errors"
+	"io/fs"
+	"time"
+)
+
+// clockSlackMs is how far a timestamp may lie after the write of its file before it counts as one from the future.
+const clockSlackMs = 1000
+
+// LagTimes returns the times from which the compaction lags of the first and the newest record count. Those are their timestamps,
+// unless the append was earlier, so that a producer cannot postpone compaction. before are the log's earlier segments.
+//
+// No file has the time of the first append. After a restart, the last write of the previous segment stands for it, which errs on
+// the early side. Without that segment, the timestamp counts if the others are plausible, and otherwise first is the Unix epoch.
+func (s *Segment) LagTimes(before []*Segment) (first, newest time.Time, err error) {
+	firstMs, firstErr := s.FirstTime()
+	newestMs, _, newestErr := s.MaxTime()
+	written, statErr := s.lastWrite()
+	begun := s.begun.Load()
+	switch {
+	case begun > 0:
+	case len(before) > 0:
+		begun, err = before[len(before)-1].lastWrite()
+	case firstMs >= 0 && newestMs <= written+clockSlackMs:
+		begun = firstMs
+	}
+	return notAfter(firstMs, min(begun, written)), notAfter(newestMs, written), errors.Join(err, firstErr, newestErr, statErr)
+}
+
+// lastWrite returns the present time for a segment that is leaving its log.
+func (s *Segment) lastWrite() (ms int64, err error) {
+	written, err := s.ModTime()
+	if errors.Is(err, fs.ErrNotExist) {
+		return time.Now().UnixMilli(), nil
+	}
+	return written.UnixMilli(), err
+}
+
+func notAfter(timestamp, appended int64) time.Time {
+	if timestamp < 0 {
+		return time.UnixMilli(appended)
+	}
+	return time.UnixMilli(min(timestamp, appended))
+}

@@ -287,17 +287,30 @@ func (j *repair) reportLoss() {
 	}
 }
 
-// giveUp turns what is left of the hole into a gap, as compaction leaves one.
+// giveUp turns what is left of the hole into a gap, as compaction leaves one, with the markers that transactions need.
 func (j *repair) giveUp(ctx context.Context) error {
-	nothing := func(_ context.Context, _, to int64) ([]byte, int64, error) { return nil, to, nil }
 	for _, rest := range j.r.log().Damage() {
 		if rest.From < j.hole.From || rest.To > j.hole.To {
 			continue
 		}
-		if err := j.rewrite(ctx, rest, nothing, true); err != nil {
+		markers, err := j.r.log().LostMarkers(rest)
+		if markers.Open && j.r.partitionState().Leader != j.r.b.o.NodeID { // The followers copy its markers, so all agree.
+			err = errors.New("a transaction is open there, so the leader must give them up first")
+		}
+		if err != nil {
+			j.missing = err
+			break
+		}
+		source := func(_ context.Context, _, to int64) ([]byte, int64, error) { return markers.Batches, to, nil }
+		if err := j.rewrite(ctx, rest, source, true); err != nil {
 			return err
 		}
 		j.givenUp.add(rest.From, rest.To)
+		for _, txn := range markers.Presumed {
+			j.givenUp.from = min(j.givenUp.from, txn.FirstOffset)
+			j.r.b.log.Error("a transaction may have lost its marker, so its records before the damage count as aborted; read_uncommitted shows them",
+				append(damageFields(j.r, rest), zap.Int64("producer_id", txn.ProducerID), zap.Int64("transaction_offset", txn.FirstOffset))...)
+		}
 	}
 	return nil
 }

@@ -119,6 +119,13 @@ func (s *Segment) entryFrom(pos int64) (e offsetEntry, ok bool, err error) {
 	return e, ok && int64(e.pos) >= pos, err
 }
 
+// IndexedInside reports whether the offset index names a batch of a hole, which means that the indexes are older than the damage.
+func (s *Segment) IndexedInside(h Hole) (bool, error) {
+	e, ok, err := s.entryFrom(h.Pos)
+	offset := s.base + int64(e.rel)
+	return ok && int64(e.pos) < h.End && h.From <= offset && offset < h.To, err
+}
+
 // withIndexes runs fn with the index files of a sealed segment. Files that are missing count as empty: a search then
 // begins at the start of the segment.
 func (s *Segment) withIndexes(fn func(offsets, times table) error) error {
@@ -142,6 +149,9 @@ func (s *Segment) useIndexes(fn func(offsets, times table) error) error {
 		s.idx.files = files
 	}
 	files := s.idx.files
+	if s.Retired() { // Retire may have come first, and nobody else would close them.
+		s.dropFilesLocked()
+	}
 	s.idx.Unlock()
 	if !files.present {
 		return fn(fileTable{}, fileTable{})

@@ -348,3 +348,15 @@ func FuzzScan(f *testing.F) {
 		_, _, _ = s.FindTime(3)
 	})
 }
+
+func TestALateLookupLeavesNoFileOfARetiredSegmentOpen(t *testing.T) {
+	fsys := memory(t)
+	s, err := Create(&Folder{FS: fsys, Dir: "/s", Cache: NewCache(4)}, 0)
+	require.NoError(t, err)
+	fill(t, s, 0, 40)
+	require.NoError(t, s.Seal())
+	s.Retire()
+	_, _, err = s.floor(30)
+	require.NoError(t, err)
+	require.Empty(t, fsys.OpenFiles())
+}

@@ -3,7 +3,9 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
@@ -20,7 +23,7 @@ import (
 func TestRemediesForReplicas(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"scrub":                       scrubAndAcceptLoss,
-		"a lost marker":               abortWhatHasLostItsMarker,
+		"a lost marker":               giveUpMarkers,
 		"an unclean election":         electAnOutdatedReplica,
 		"the only replica is lost":    replaceTheOnlyReplica,
 		"a stray above the tier":      func(s *story) { putStraysBack(s, false) },
@@ -110,17 +113,45 @@ func scrubAndAcceptLoss(s *story) {
 	s.check()
 }
 
-// The producer writes nothing after the lost marker, so its transaction stays open until the operator ends it.
-func abortWhatHasLostItsMarker(s *story) {
+// The markers are a commit before an abort, an abort before a commit, and the last batch.
+func giveUpMarkers(s *story) {
+	s.settle()
 	s.setStoreAway(true)
-	s.write(2)
+	s.write(2, 4)
 	for _, n := range s.running() {
-		n.damageBatches("events", func(b record.Batch) bool { return b.BaseOffset() == 11 })
+		n.damageBatches("events", func(b record.Batch) bool { return slices.Contains([]int64{9, 11, 15}, b.BaseOffset()) })
 	}
 	s.expectCommand(0, "scrub events --accept-loss", "11-11 given up")
 	s.setStoreAway(false)
-	time.Sleep(10 * time.Second)
-	s.follow(s.expectCommand(0, "transaction hanging --older-than 0"), `transaction abort .* --start-offset 10`)
+	s.check()
+}
+
+// Nothing is left of a commit marker. All replicas abort its transaction, and the report includes that.
+func TestRemedyForAMarkerThatHasLeftNoTrace(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		s.setStoreAway(true)
+		x := s.txn("events")
+		defer x.cl.Close()
+		for _, r := range []string{"unknown=1", "kept=1"} {
+			x.write(r)
+			x.end(kgo.TryCommit)
+		}
+		time.Sleep(3 * time.Second)
+		for _, n := range s.running() {
+			const path = "/data/events-0/00000000000000000004.log"
+			first, err := record.ParseBatch(n.file(path))
+			require.NoError(t, err)
+			f, err := n.disk.Open(path, os.O_RDWR, 0)
+			require.NoError(t, err)
+			_, err = f.WriteAt(make([]byte, record.HeaderSize), int64(len(first)))
+			require.NoError(t, errors.Join(err, f.Close()))
+		}
+		s.expectCommand(0, "scrub events --accept-loss", "5-5 given up")
+		s.expectCommand(1, "health", "(offsets 4 to 5)")
+		for _, n := range s.running() {
+			require.Equal(t, []string{"5 ABORT", "6 kept=1", "7 COMMIT"}, s.servesFrom(n, "events", kgo.ReadCommitted(), 4).records)
+		}
+	})
 }
 
 // Broker 3 misses a round that is uploaded, and a record that is not. Only that record is lost.

@@ -1,0 +1,213 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/kbroker/kbroker/partition/producer"
+	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// LostMarkers is what must take the place of damage that is given up. A transaction that has lost its marker would otherwise get
+// the outcome of its producer's next one.
+type LostMarkers struct {
+	// Open is set if a transaction is open where the damage begins. Replicas may then come to different results.
+	Open bool
+	// Batches has the markers, with offsets inside the damage.
+	Batches []byte
+	// Presumed has the transactions that count as aborted because nothing shows how they have ended.
+	Presumed []AbortedTxn
+}
+
+// LostMarkers works out the markers for an entry of Damage. It changes nothing. Open is valid with an error too.
+func (p *Partition) LostMarkers(d Damage) (LostMarkers, error) {
+	open, err := p.openAt(d.From)
+	if err != nil || len(open) == 0 {
+		return LostMarkers{}, err
+	}
+	m := &markerSearch{p: p, d: d, s: p.log.From(d.From)[0], placed: map[int64]record.Batch{}}
+	if err := m.run(open); err != nil {
+		return LostMarkers{Open: true}, err
+	}
+	result := LostMarkers{Open: true, Presumed: m.presumed}
+	for _, at := range slices.Sorted(maps.Keys(m.placed)) {
+		b := m.placed[at]
+		b.SetBaseOffset(at)
+		b.SetLeaderEpoch(p.EpochAt(at))
+		result.Batches = append(result.Batches, b...)
+	}
+	return result, nil
+}
+
+// openAt returns the producers whose transactions are open at an offset.
+func (p *Partition) openAt(offset int64) (open []producer.Info, err error) {
+	producers, err := p.producersAt(offset)
+	if err != nil {
+		return nil, err
+	}
+	err = p.correctOpenTxns(producers)
+	for txn := range producers.All() {
+		if 0 <= txn.TxnFirstOffset && txn.TxnFirstOffset < offset {
+			open = append(open, txn)
+		}
+	}
+	return open, err
+}
+
+// markerSearch is one call of LostMarkers.
+type markerSearch struct {
+	p *Partition
+	d Damage
+	s *segment.Segment
+	// aborted is the transaction index of s. complete is set if that was written while the lost batches were intact. One that was
+	// rebuilt since lacks their markers, so its silence proves no commit.
+	aborted  []segment.Aborted
+	complete bool
+
+	// placed has the markers by offset, and unplaced those whose offset is unknown.
+	placed   map[int64]record.Batch
+	unplaced []record.Batch
+	presumed []AbortedTxn
+}
+
+func (m *markerSearch) run(open []producer.Info) error {
+	holes := m.s.Holes()
+	i := slices.IndexFunc(holes, func(h segment.Hole) bool { return h.From <= m.d.From && h.To == m.d.To })
+	if i < 0 {
+		return seglog.ErrChanged
+	}
+	if found, ok := m.p.markersInBadBytes(m.s, holes[i]); ok {
+		maps.DeleteFunc(found, func(at int64, _ record.Batch) bool { return at < m.d.From })
+		m.placed = found
+		return nil
+	}
+	m.p.checks.rebuilding.Lock()
+	defer m.p.checks.rebuilding.Unlock()
+	if err := m.loadIndex(holes[i]); err != nil {
+		return err
+	}
+	for _, txn := range open {
+		if err := m.decide(txn); err != nil {
+			return err
+		}
+	}
+	for at := m.d.From; at < m.d.To && len(m.unplaced) > 0; at++ {
+		if m.placed[at] == nil {
+			m.placed[at], m.unplaced = m.unplaced[0], m.unplaced[1:]
+		}
+	}
+	if len(m.unplaced) > 0 {
+		return fmt.Errorf("nothing shows which of %d open transactions have ended there, and the offsets are too few to abort them all; "+
+			"copy what you need, and delete the records before offset %d", len(open), m.d.To)
+	}
+	return nil
+}
+
+func (m *markerSearch) lost(offset int64) bool { return m.d.From <= offset && offset < m.d.To }
+
+func (m *markerSearch) loadIndex(h segment.Hole) (err error) {
+	if m.aborted, err = m.s.Aborted(); errors.Is(err, segment.ErrIndex) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	m.complete, err = m.s.IndexedInside(h)
+	m.complete = m.complete || slices.ContainsFunc(m.aborted, func(a segment.Aborted) bool { return m.lost(a.LastOffset) })
+	return err
+}
+
+// decide adds the marker that a transaction needs, if any.
+func (m *markerSearch) decide(txn producer.Info) error {
+	if earlier := m.p.damageIn(txn.TxnFirstOffset, m.d.From); len(earlier) > 0 {
+		return fmt.Errorf("a transaction also runs through the damage at offset %d, which must be repaired or given up first", earlier[0].From)
+	}
+	marker := func(commit bool) record.Batch {
+		return record.EndTxnMarker(txn.ProducerID, txn.Epoch, max(txn.CoordinatorEpoch, 0), commit, txn.LastTimestamp)
+	}
+	abort, indexed := nextAbort(m.aborted, txn, m.d.From)
+	if indexed && m.lost(abort.LastOffset) { // If that one began in the damage, this one has ended before it, and not by an abort.
+		m.placed[abort.LastOffset] = marker(m.lost(abort.FirstOffset))
+		return nil
+	}
+	next, err := m.p.sequelOf(txn, m.d)
+	switch {
+	case err != nil || next.continues:
+	case next.separate && (m.complete || next.in == m.s):
+		m.unplaced = append(m.unplaced, marker(true))
+	case !m.complete:
+		if m.presumed = append(m.presumed, AbortedTxn{txn.ProducerID, txn.TxnFirstOffset}); !next.aborts {
+			m.unplaced = append(m.unplaced, marker(false))
+		}
+	}
+	return err
+}
+
+// nextAbort returns the producer's first entry whose marker is not below an offset.
+func nextAbort(index []segment.Aborted, txn producer.Info, from int64) (segment.Aborted, bool) {
+	for _, a := range index {
+		if a.ProducerID == txn.ProducerID && a.LastOffset >= from {
+			return a, true
+		}
+	}
+	return segment.Aborted{}, false
+}
+
+// sequel is what the log behind some damage says about a transaction that runs into it.
+type sequel struct {
+	// in has the producer's next marker, unless the log's end or more damage comes first. aborts is the kind of that marker.
+	in     *segment.Segment
+	aborts bool
+	// continues proves that the damage has no marker of the producer, and separate that it has one.
+	continues, separate bool
+}
+
+func (p *Partition) sequelOf(txn producer.Info, d Damage) (q sequel, err error) {
+	p.mu.Lock()
+	now, known := p.mu.producers.Get(txn.ProducerID)
+	end := p.LogEndOffset()
+	p.mu.Unlock()
+	later := p.damageIn(d.To, end)
+	if len(later) > 0 {
+		end = later[0].From
+	}
+	var found segment.Found
+	sameEpoch, otherEpoch := false, false
+	for _, s := range p.log.From(d.To) {
+		if q.in != nil || err != nil || s.Base() >= end {
+			break
+		}
+		err = s.Headers(0, func(f segment.Found) bool {
+			switch h := &f.Header; {
+			case h.ProducerID != txn.ProducerID || h.BaseOffset < d.To || h.BaseOffset >= end:
+			case h.IsControl():
+				q.in, found = s, f
+			case h.ProducerEpoch == txn.Epoch:
+				sameEpoch = true
+			default:
+				otherEpoch = true
+			}
+			return q.in == nil
+		})
+	}
+	if err != nil || q.in == nil {
+		q.separate = len(later) == 0 && (otherEpoch || !known || now.TxnFirstOffset < 0 || now.TxnFirstOffset >= d.From)
+		return q, err
+	}
+	b, err := q.in.ReadBatch(found, nil)
+	if err != nil {
+		return q, err
+	}
+	marker, ok, err := markerBatch(b)
+	if !ok || marker.Commit { // Only transaction version 2 commits with the next epoch, and there each transaction has its own.
+		q.continues = ok && sameEpoch && !otherEpoch && marker.ProducerEpoch == txn.Epoch+1
+		return q, err
+	}
+	index, err := q.in.Aborted()
+	abort, indexed := nextAbort(index, txn, d.To)
+	q.aborts, q.separate = true, !indexed || abort.FirstOffset >= d.From
+	return q, err
+}

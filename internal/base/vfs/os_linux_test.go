@@ -101,6 +101,19 @@ func TestReserveAllocatesAheadOfLargeAppendsOnly(t *testing.T) {
 	}
 }
 
+func TestReserveExactlyTakesOnlyTheSpaceOfTheWrite(t *testing.T) {
+	raw, err := os.Create(filepath.Join(t.TempDir(), "cache"))
+	require.NoError(t, err)
+	defer raw.Close()
+	ReserveExactly(osFile{raw}, 1<<20, 1<<19)
+	var st unix.Stat_t
+	require.NoError(t, unix.Fstat(int(raw.Fd()), &st))
+	require.Zero(t, st.Size, "readers go by the length")
+	if onExt4(raw) {
+		require.InDelta(t, 1<<19, st.Blocks*512, 64<<10)
+	}
+}
+
 func TestReleaseReserveChangesNothingButTheBlocks(t *testing.T) {
 	const size = 64 << 20
 	name, past := filepath.Join(t.TempDir(), "log"), time.Unix(1_600_000_000, 0)

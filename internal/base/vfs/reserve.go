@@ -26,6 +26,14 @@ func Reserve(f File, pos int64, n int) {
 	}
 }
 
+// ReserveExactly precedes a write of n bytes at pos to a short-lived file. It saves the same work as Reserve, but takes no more space
+// than the write does.
+func ReserveExactly(f File, pos int64, n int) {
+	if raw := f.OSFile(); raw != nil && n >= reservedAppend {
+		allocate(raw, pos, int64(n))
+	}
+}
+
 // MayHaveReserve reports whether Reserve can have allocated blocks behind the end of a file of that size.
 func MayHaveReserve(size int64) bool { return size >= reserveShare*minReserveStep }
 

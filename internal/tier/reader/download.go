@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/object"
 )
@@ -135,6 +136,7 @@ func (r *Reader) fill(j *job, verified func(keep func(block []byte) error) error
 		if err != nil {
 			return fmt.Errorf("%w: %s at position %d: %s", object.ErrDamaged, j.object.entry.ID, pos, err.Error())
 		}
+		vfs.ReserveExactly(f, pos-j.chunk.pos, len(block))
 		if _, err := f.WriteAt(block, pos-j.chunk.pos); err != nil {
 			return cacheError(err)
 		}

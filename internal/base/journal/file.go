@@ -1,0 +1,111 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/kbroker/kbroker/internal/base/vfs"
+)
+
+const fileFormat = namePrefix + "%010d-%016x.wal"
+
+// File names one file of a journal.
+type File struct {
+	fs           vfs.FS
+	dir          string
+	number, salt uint64
+}
+
+// NewFile chooses a name, and creates nothing. The numbers must increase.
+func NewFile(fsys vfs.FS, dir string, number uint64) File { return File{fsys, dir, number, random()} }
+
+// List returns the journal files of a log directory, oldest first.
+func List(fsys vfs.FS, dir string) (files []File, err error) {
+	names, err := vfs.ReadNames(fsys, dir)
+	for _, name := range names {
+		if !strings.HasPrefix(name, namePrefix) {
+			continue
+		}
+		f := File{fs: fsys, dir: dir}
+		if _, err := fmt.Sscanf(name, fileFormat, &f.number, &f.salt); err == nil && filepath.Base(f.Path()) == name {
+			files = append(files, f)
+		}
+	}
+	return files, err
+}
+
+// Path returns the path of the file.
+func (f File) Path() string { return filepath.Join(f.dir, fmt.Sprintf(fileFormat, f.number, f.salt)) }
+
+// Remove durably removes files. A missing one is no error.
+func Remove(files ...File) error {
+	for _, f := range files {
+		if err := f.fs.Remove(f.Path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if err := f.fs.SyncDir(f.dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Writer appends groups to a new file. It is not safe for concurrent use.
+type Writer struct {
+	f    vfs.File
+	salt uint64
+	// end is where the next group goes. From there to size the file has zeros.
+	end, size int64
+}
+
+// Create durably creates the file.
+func (f File) Create() (*Writer, error) {
+	file, err := f.fs.Open(f.Path(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.fs.SyncDir(f.dir); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &Writer{f: file, salt: f.salt}, nil
+}
+
+// maxAhead is the most that a file is extended by, in bytes. Acknowledgements wait for that write too.
+const maxAhead = 512 << 10
+
+var zeros [maxAhead]byte
+
+// Growth returns by how many bytes Append would extend the file. A sync that changes the length also waits for the file system's own
+// journal, so zeros are written ahead of small groups. Their amount follows the size, which keeps a rarely used file small.
+func (w *Writer) Growth(g *Group) int64 {
+	n := int64(padded(len(g.buf) + 1))
+	growth := max(0, w.end+n-w.size)
+	if growth > 0 && n <= MaxEntry {
+		growth += min(w.size, maxAhead)
+	}
+	return growth
+}
+
+// Append writes and syncs a group that has entries, and empties it. After an error only Close may follow (journal.J4).
+func (w *Writer) Append(g *Group) error {
+	defer g.Reset()
+	size := w.size + w.Growth(g)
+	n, err := w.f.WriteAt(g.finish(w.salt), w.end)
+	if w.end += int64(n); err == nil && size > max(w.size, w.end) {
+		_, err = w.f.WriteAt(zeros[:size-w.end], w.end)
+	}
+	if w.size = size; err != nil {
+		return err
+	}
+	return w.f.Sync()
+}
+
+// Size returns the length of the file.
+func (w *Writer) Size() int64 { return w.size }
+
+// Close cannot fail in a way that matters, because every Append has synced.
+func (w *Writer) Close() { _ = w.f.Close() }

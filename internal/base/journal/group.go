@@ -1,0 +1,101 @@
+package journal
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+)
+
+// docs/internals/journal.md describes the format. These sizes are in bytes.
+const (
+	// MaxEntry is the most data in one entry. For more, a sync of the segment costs less than writing it twice.
+	MaxEntry = 64 << 10
+
+	maxGroup    = 1 << 20
+	blockSize   = 4 << 10
+	groupHeader = 20
+	entryHeader = 24
+)
+
+// endByte ends a group. It is not zero, so that a short write can be told from damage.
+const endByte = 0xff
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Range is a range of bytes in a log.
+type Range struct {
+	ID ID
+	// Segment is the base offset of the segment, and Pos the position in its log file.
+	Segment, Pos int64
+	Len          int
+}
+
+// Group collects the entries of one sync. The zero value is empty.
+type Group struct{ buf []byte }
+
+// Full reports whether another entry might not fit.
+func (g *Group) Full() bool { return len(g.buf)+entryHeader+MaxEntry >= maxGroup }
+
+// Reset empties the group and keeps its memory.
+func (g *Group) Reset() { g.buf = g.buf[:0] }
+
+// Add adds an entry whose data read fills in. After an error the group is unchanged.
+func (g *Group) Add(r Range, read func(data []byte) error) error {
+	at := max(len(g.buf), groupHeader)
+	end := at + entryHeader + r.Len
+	buf := slices.Grow(g.buf, end-len(g.buf))[:end]
+	if err := read(buf[at+entryHeader:]); err != nil {
+		return err
+	}
+	binary.BigEndian.PutUint64(buf[at:], uint64(r.ID))
+	binary.BigEndian.PutUint64(buf[at+8:], uint64(r.Segment))
+	binary.BigEndian.PutUint32(buf[at+16:], uint32(r.Pos))
+	binary.BigEndian.PutUint32(buf[at+20:], uint32(r.Len))
+	g.buf = buf
+	return nil
+}
+
+// finish returns the blocks of a group that has entries.
+func (g *Group) finish(salt uint64) []byte {
+	g.buf = append(g.buf, endByte)
+	binary.BigEndian.PutUint64(g.buf, salt)
+	binary.BigEndian.PutUint32(g.buf[12:], uint32(len(g.buf)))
+	binary.BigEndian.PutUint32(g.buf[16:], ^uint32(len(g.buf))) // a damaged length would otherwise look like a torn write
+	binary.BigEndian.PutUint32(g.buf[8:], crc32.Checksum(g.buf[12:], castagnoli))
+	g.buf = append(g.buf, zeros[:padded(len(g.buf))-len(g.buf)]...)
+	return g.buf
+}
+
+func padded(n int) int { return (n + blockSize - 1) / blockSize * blockSize }
+
+// groupLength returns the length that a header states, or 0 if b begins with none. Producers do not know the salt, so the contents of
+// a record are never taken for a header.
+func groupLength(b []byte, salt uint64) int {
+	if len(b) < groupHeader || binary.BigEndian.Uint64(b) != salt {
+		return 0
+	}
+	if n := binary.BigEndian.Uint32(b[12:]); n > groupHeader && n <= maxGroup && ^n == binary.BigEndian.Uint32(b[16:]) {
+		return int(n)
+	}
+	return 0
+}
+
+// visitGroup calls visit for the entries of a group, and reports whether the group is intact.
+func visitGroup(group []byte, visit func(Range, []byte)) bool {
+	if crc32.Checksum(group[12:], castagnoli) != binary.BigEndian.Uint32(group[8:]) {
+		return false
+	}
+	rest := group[groupHeader : len(group)-1]
+	for len(rest) >= entryHeader {
+		r := Range{
+			ID: ID(binary.BigEndian.Uint64(rest)), Segment: int64(binary.BigEndian.Uint64(rest[8:])),
+			Pos: int64(binary.BigEndian.Uint32(rest[16:])), Len: int(binary.BigEndian.Uint32(rest[20:])),
+		}
+		if rest = rest[entryHeader:]; r.Len > len(rest) || r.Segment < 0 {
+			return false
+		}
+		visit(r, rest[:r.Len])
+		rest = rest[r.Len:]
+	}
+	return len(rest) == 0
+}

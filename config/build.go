@@ -3,6 +3,7 @@ package config
 import (
 	"maps"
 	"math"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -27,6 +28,7 @@ func (l *loader) build() *Config {
 		return nil
 	}
 	c.clampExtremes()
+	c.scaleToCores(runtime.GOMAXPROCS(0))
 	t, err := c.buildTopic(nil)
 	if err != nil {
 		l.problem("", err.Error(), "")

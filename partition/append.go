@@ -103,6 +103,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	if b.HasProducerID() {
 		p.mu.producers.Append(&pb)
 	}
+	p.journal.noteBatch(b)
 	p.publishEndLocked(b.NextOffset(), o.OnlyReplica)
 	res.Committed = o.OnlyReplica
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = base, b.LastOffset(), bounds.LogStart
@@ -164,6 +165,7 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 		return res, err
 	}
 	applyMarker(&p.mu.producers, &pm, p.log.Active())
+	p.journal.noteBatch(b)
 	p.publishEndLocked(b.NextOffset(), false)
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = b.BaseOffset(), b.LastOffset(), p.LogStartOffset()
 	return res, nil

@@ -80,6 +80,9 @@ func (p *Partition) Close() error {
 			return fmt.Errorf("close %s: %w", p.tp, err)
 		}
 	}
+	if p.journal.id != 0 {
+		_ = p.removeJournalID(p.journal.id) // otherwise the next Open does it
+	}
 	unlisted := !p.manifest.tried.Load() && p.log.Size() > 0
 	if p.mu.dirty && p.manifest.tried.Load() || unlisted || p.checks.manifestDue.Load() {
 		p.manifest.overwrite(p.describeLocked(p.RecoveryPoint()))

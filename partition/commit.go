@@ -66,6 +66,11 @@ func (c *change) removes(o Offsets, local int64) []removal.Records {
 	}
 }
 
+// rewrites reports whether the change may give a position in a segment file other contents than it has had (partition.P14).
+func (c *change) rewrites(o Offsets) bool {
+	return c.truncateTo != nil && *c.truncateTo < o.LogEnd || c.restart != nil || c.swap != nil || c.download != nil || c.logStart < o.LogStart
+}
+
 // commit is the only way in which records leave an open log, or its starts, its mark or its sealed segments change (partition.P12).
 // describe runs while no other change can, so what it has checked still holds when the change is made.
 func (p *Partition) commit(by removal.Authority, describe func(*change) error) error {
@@ -86,6 +91,11 @@ func (p *Partition) commit(by removal.Authority, describe func(*change) error) e
 	w := committer{p, c}
 	if err := w.authorize(by); err != nil {
 		return err
+	}
+	if c.rewrites(p.Offsets()) {
+		if err := p.detach(); err != nil {
+			return err
+		}
 	}
 	switch {
 	case c.truncateTo != nil:

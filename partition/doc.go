@@ -15,6 +15,7 @@
 //	OFFSET.damaged              the bad bytes of a hole whose segment has been rewritten
 //	OFFSET.snapshot             the producers as they were at OFFSET: at each segment's base and at a clean stop
 //	tiered-ID-S-L-F-G-E.log     empty; its name says which part of the log is in tiered storage (seglog.TierMark)
+//	journal-ID.id               empty; the entries with this ID in the log directory's journal belong to this log
 //	restart.plan                a restart at the end of the tier, while it is carried out
 //
 // In a tiered log the disk begins at LocalStart, which may lie above the log start. Reads, checks and repairs cover
@@ -44,4 +45,6 @@
 //	    and that its authority covers every committed record that would go. Others stay, or are set aside before a truncation.
 //	partition.P13 All files are reached through one handle. Abandon revokes it, so no job of this log can touch a later log
 //	    with the same path.
+//	partition.P14 While the log has a journal ID, its segments only grow or are deleted. Before any other change, commit syncs them and
+//	    durably removes the ID file. So a replay brings nothing back that was truncated or compacted.
 package partition

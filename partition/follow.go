@@ -166,6 +166,7 @@ func (p *Partition) followLocked(r *run, cfg *config.Topic, res *AppendResult) e
 		if err != nil {
 			return p.fail(err)
 		}
+		p.journal.noteBatch(b)
 		rest = rest[len(b):]
 	}
 	p.publishEndLocked(r.end, false)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
@@ -111,6 +112,11 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
 	p.mu.epochsFrom = math.MaxInt64
 	p.snapshots.find(others)
+	for _, id := range journal.FindIDs(others) { // the owner has replayed their entries, and syncRecovered follows
+		if err := p.removeJournalID(id); err != nil {
+			return nil, err
+		}
+	}
 	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
 	summary, hasSummary, err := p.manifest.findSummary(others)
 	if err = errors.Join(err, p.manifest.findMark(others, m)); err != nil {
@@ -172,6 +178,9 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 		p.recovery.Store(end)
 	} else {
 		p.recovery.Store(min(max(p.RecoveryPoint(), p.FirstSegmentBase()), end))
+	}
+	if active.Provisional() { // recovery has not made the log durable, and a retry of any batch counts as a duplicate
+		p.journal.txnEnd.Store(end)
 	}
 	if p.mu.epochs.TruncateFromEnd(end) {
 		p.mu.epochsUnsaved = true

@@ -42,6 +42,7 @@ type Partition struct {
 	snapshots snapshotFiles
 
 	recovery atomic.Int64 // recovery point: synced below
+	journal  journalState
 
 	checks checks
 
@@ -239,10 +240,11 @@ func (p *Partition) flush() (done bool, err error) {
 	if err := p.Err(); err != nil {
 		return false, err
 	}
-	generation := p.log.Generation()
-	end := p.LogEndOffset() // read before the sync, which need not cover later appends
-	from := p.recovery.Load()
+	generation, point := p.log.Generation(), p.journal.point.Load()
+	b := p.bounds.Load() // read before the sync, which need not cover later appends
+	from, end := p.recovery.Load(), b.LogEnd
 	if end <= from {
+		p.journal.advance(point, b)
 		return true, nil
 	}
 	err = p.log.Sync(from)
@@ -269,6 +271,7 @@ func (p *Partition) flush() (done bool, err error) {
 	}
 	p.mu.flushed = time.Now()
 	p.recovery.Store(max(end, p.recovery.Load()))
+	p.journal.advance(point, b)
 	return true, nil
 }
 
@@ -295,9 +298,9 @@ func (p *Partition) collectUpkeep(now time.Time) (pendingDelete []string, flushD
 	}
 	pendingDelete = p.mu.pendingDelete.popDue(now)
 	interval := p.cfg.Load().FlushInterval
-	unflushed := interval != math.MaxInt64 && p.recovery.Load() < p.LogEndOffset()
+	unflushed := interval != math.MaxInt64 && p.Durability().End() < p.LogEndOffset()
 	p.mu.upkeep = unflushed || len(p.mu.pendingDelete.all()) > 0
-	return pendingDelete, unflushed && now.Sub(p.mu.flushed) >= interval, p.mu.upkeep
+	return pendingDelete, unflushed && now.Sub(p.lastSyncLocked()) >= interval, p.mu.upkeep
 }
 
 func (p *Partition) needsUpkeepLocked() {

@@ -30,4 +30,5 @@
 //	    own log there (check.go). It deletes them only after an unclean election or below a confirmed log start, and else sets them aside.
 //	replication.F12 A repair takes only verified records, from the present incarnation of a replica whose log agrees with the damaged one (repair.go).
 //	replication.F13 A follower skips offsets in a tier only with the leader's epochs and producers at the offset where it goes on (restart.go).
+//	replication.F14 A request reports only a log end that is as durable as its topic requires (sync.go).
 package replication

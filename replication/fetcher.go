@@ -42,6 +42,7 @@ type fetcher struct {
 	first     int         // where the next full request begins
 	changed   []*followed // the next incremental request must include these
 	paused    []*followed
+	unsynced  []*followed // these need a sync before the next request
 	session   session
 	tags      incarnationTags
 	backoff   time.Duration // after a failure of the whole request
@@ -147,6 +148,7 @@ func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 		now := time.Now()
 		f.resumeDue(now)
 		f.collectTrims()
+		f.syncAppends(ctx)
 		f.syncLogStarts()
 		f.startTrims()
 		if len(f.active) == 0 {
@@ -239,6 +241,7 @@ func (f *fetcher) setState(p *followed, to fetchState) {
 		delete(f.parts, p.Key)
 	case fetching:
 		p.index, f.active = len(f.active), append(f.active, p)
+		f.noteUnsynced(p)
 		f.markChanged(p)
 	case paused:
 		f.paused = append(f.paused, p)
@@ -394,6 +397,7 @@ func (f *fetcher) handleResponse(ctx context.Context, r *kmsg.FetchResponse) err
 			case err != nil:
 				f.handleError(p, err)
 			case len(a.RecordBatches) > 0:
+				f.noteUnsynced(p)
 				f.weigh(p, len(a.RecordBatches), begin)
 			}
 		}

@@ -38,7 +38,7 @@ type Follower interface {
 	// Otherwise it returns false. A replica with a closed log does not follow.
 	WhileFollowing(leaderEpoch int32, fn func(*partition.Partition)) bool
 	// LogChanged is called after a response has moved the log end, the high watermark or the log start. When it returns, the appended
-	// records must be as durable as the topic requires.
+	// records must be as durable as the topic requires, unless the Follower is a LogOwner.
 	LogChanged(LogChange)
 	// SyncLogStart makes the log start durable (replication.F6), and SavedLogStart returns the durable one without blocking.
 	SyncLogStart() error
@@ -86,7 +86,7 @@ type Assignment struct {
 	// Verifiable is nil unless the cluster came from Apache Kafka.
 	Verifiable Verifiable
 
-	bulk bool // the partition is in the bulk lane
+	bulk, synced bool // the partition's lane
 }
 
 // Options are the dependencies of Fetchers. All are required unless noted.
@@ -129,17 +129,21 @@ type Fetchers struct {
 
 // fetcherID identifies a fetcher by its leader, a number below num.replica.fetchers, and its lane.
 type fetcherID struct {
-	leader int32
-	number uint32
-	bulk   bool
+	leader       int32
+	number       uint32
+	bulk, synced bool
 }
 
 // kind names the fetcher's lane in profiles.
 func (p fetcherID) kind() string {
+	name := "fetcher"
 	if p.bulk {
-		return "bulk fetcher"
+		name = "bulk " + name
 	}
-	return "fetcher"
+	if p.synced {
+		name = "syncing " + name
+	}
+	return name
 }
 
 func (p fetcherID) compare(q fetcherID) int {
@@ -201,7 +205,7 @@ func (f *Fetchers) Resize() {
 func (f *Fetchers) configured() uint32 { return uint32(max(1, f.o.Config().Fetchers)) }
 
 func (f *Fetchers) fetcherOfLocked(a *Assignment) fetcherID {
-	return fetcherID{a.Leader, hash(a.Name) % f.mu.perLeader, a.bulk}
+	return fetcherID{a.Leader, hash(a.Name) % f.mu.perLeader, a.bulk, a.synced}
 }
 
 func (f *Fetchers) changeLocked(release []Key, follow []Assignment) {
@@ -214,9 +218,10 @@ func (f *Fetchers) changeLocked(release []Key, follow []Assignment) {
 	}
 	for _, a := range follow {
 		if old := f.mu.assignments[a.Key]; old != nil && old.Leader == a.Leader {
-			a.bulk = old.bulk // the leader epoch may be the same (replication.F7)
+			a.bulk, a.synced = old.bulk, old.synced // the leader epoch may be the same (replication.F7)
 		} else {
 			f.releaseLocked(a.Key, changes)
+			a.synced = a.syncsAppends()
 		}
 		p := f.fetcherOfLocked(&a)
 		f.mu.assignments[a.Key] = &a

@@ -4,13 +4,14 @@ import "time"
 
 // A response is handled as a whole, and the next request acknowledges all of it. So a small write waits for the megabytes of any other
 // partition of its fetcher, on the leader's disk, on the wire and on this disk. Each fetcher therefore has a twin with a connection of its
-// own, the bulk lane, for partitions that catch up, are flooded or sync every append.
-// Partitions change lanes only where heavy and light ones meet.
+// own, the bulk lane, for partitions that catch up or are flooded. Partitions change lanes only where heavy and light ones meet.
+//
+// Partitions that sync their appends have two such lanes of their own, so that the others never wait for a sync.
 
 const (
 	// heavyBytes is the size from which the records of one partition in one response are heavy.
 	heavyBytes = 256 << 10
-	// heavyTime makes fewer records heavy if storing them takes this long, as it does with flush.messages.
+	// heavyTime makes fewer records heavy if storing them takes this long.
 	heavyTime = 2 * time.Millisecond
 	// laneStreak is how many responses in a row must be wrong for the lane before a partition leaves it.
 	laneStreak = 3
@@ -59,7 +60,7 @@ func (l *lane) observe(key Key, h *laneHistory, heavy bool, now time.Time) (move
 
 // weigh takes note of records that the fetcher has been storing since begin.
 func (f *fetcher) weigh(p *followed, bytes int, begin time.Time) {
-	if f.lane.observe(p.Key, &p.lanes, bytes >= heavyBytes || time.Since(begin) >= heavyTime, begin) {
+	if p.synced != p.syncsAppends() || f.lane.observe(p.Key, &p.lanes, bytes >= heavyBytes || time.Since(begin) >= heavyTime, begin) {
 		f.leaving = append(f.leaving, p)
 	}
 }
@@ -83,7 +84,14 @@ func (f *Fetchers) changeLane(p followed) {
 		return
 	}
 	a := *p.Assignment
-	a.bulk = !a.bulk
+	if a.synced = a.syncsAppends(); a.synced == p.synced {
+		a.bulk = !a.bulk
+	}
 	f.mu.assignments[a.Key], p.Assignment, p.marked = &a, &a, false
 	f.submitLocked(f.fetcherOfLocked(&a), []change{{key: a.Key, moved: &p}})
+}
+
+func (a *Assignment) syncsAppends() bool {
+	o, ok := a.Replica.(LogOwner)
+	return ok && o.SyncsAppends()
 }

@@ -3,7 +3,7 @@ package replication
 import "context"
 
 // LogOwner is a Follower that decides what may happen to its log. The Run methods run fn as one of the log's jobs, and return its
-// error. All methods but RunVerification are called inside WhileFollowing, and must not wait for other jobs.
+// error. Except for RunVerification and the syncs, the methods are called inside WhileFollowing and must not wait for other jobs.
 type LogOwner interface {
 	RunTruncation(fn func() error) error
 	RunTrim(fn func() error) error
@@ -16,6 +16,13 @@ type LogOwner interface {
 	HeardLogStart(leaders int64) error
 	// DoubtLogStart precedes a restart of the log at the leader's first offset, which only HeardLogStart confirms.
 	DoubtLogStart(offset int64)
+
+	// SyncsAppends reports whether appends to this log often need a sync, and SyncDue whether one is needed before the log end may be
+	// reported. RequestSync begins it, and AwaitSync waits until none is due. These are called outside WhileFollowing.
+	SyncsAppends() bool
+	SyncDue() bool
+	RequestSync()
+	AwaitSync(ctx context.Context) error
 }
 
 func (f *fetcher) owner(p *followed) LogOwner {
@@ -33,6 +40,10 @@ type soleUser struct {
 
 func (soleUser) RunTruncation(fn func() error) error { return fn() }
 func (soleUser) RunTrim(fn func() error) error       { return fn() }
+func (soleUser) SyncsAppends() bool                  { return false }
+func (soleUser) SyncDue() bool                       { return false }
+func (soleUser) RequestSync()                        {}
+func (soleUser) AwaitSync(context.Context) error     { return nil }
 func (soleUser) Abandoned() bool                     { return true }
 func (soleUser) HeardLogStart(int64) error           { return nil }
 func (soleUser) DoubtLogStart(int64)                 {}

@@ -58,11 +58,12 @@ func (b *Broker) Apply(d *metadata.Delta) {
 	start := time.Now()
 	b.newest.Store(d.New)
 	brokerConfigChanged := b.applyBrokerConfig(d)
+	syncsChanged := b.applySyncPolicy(d, brokerConfigChanged)
 	b.releaseRenamed(d)
 	b.dropObsolete(d)
 	b.store.Repair(b.o.NodeID, d)
 	opened := b.openAssigned(d)
-	reconfigured := b.reconfigured(d, brokerConfigChanged)
+	reconfigured := b.reconfigured(d, brokerConfigChanged || syncsChanged)
 	for _, h := range reconfigured {
 		b.raiseMinInSync(h, d.New)
 	}
@@ -196,6 +197,7 @@ func (b *Broker) openAssigned(d *metadata.Delta) int {
 				ReplaceLost: b.mayReplaceLostLog(d.New, t.topic, r.tp.Partition),
 				InSync:      slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), b.o.NodeID),
 				Lost:        b.missingFilesReporter(r.tp, p),
+				EndInDoubt:  b.damagedJournalReporter(r.tp, p),
 			})
 		}
 	}

@@ -86,6 +86,7 @@ type Broker struct {
 	rareLog  *zap.Logger
 
 	producers producerLimit
+	syncs     syncPolicy
 
 	byName sync.Map // topic name -> *hostedTopic
 	byID   sync.Map // topic id -> *hostedTopic
@@ -126,6 +127,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
 	b.rareLog = logging.Limit(o.Logger, time.Minute, 1)
 	b.producers.max = o.Config.Log.MaxProducerIDs()
+	b.syncs.strictest = noFlush
 	b.topicDefaults.Store(o.Config)
 	b.image.Store(metadata.Empty())
 	b.newest.Store(metadata.Empty())

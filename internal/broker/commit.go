@@ -27,9 +27,9 @@ func (r *replica) onCommitted(epoch int32, upTo int64, done func(error)) expirer
 	return r.await(epoch, &r.waits.commits, offsetWait{upTo, done}, (*partition.Partition).HighWatermark)
 }
 
-// onFlushed is like onCommitted, but waits for the recovery point.
+// onFlushed is like onCommitted, but waits until this copy is durable.
 func (r *replica) onFlushed(epoch int32, upTo int64, done func(error)) expirer {
-	return r.await(epoch, &r.waits.flushes, offsetWait{upTo, done}, (*partition.Partition).RecoveryPoint)
+	return r.await(epoch, &r.waits.flushes, offsetWait{upTo, done}, func(p *partition.Partition) int64 { return p.Durability().End() })
 }
 
 func (r *replica) await(epoch int32, list *waitList[offsetWait], c offsetWait, reached func(*partition.Partition) int64) expirer {
@@ -89,7 +89,7 @@ func (r *replica) advanceHighWatermark() {
 func (r *replica) moveHighWatermarkLocked() (moved bool, tooFew error) {
 	end, flushDue := r.syncedEnd()
 	if flushDue {
-		r.stored.RequestFlush()
+		r.stored.RequestSync()
 	}
 	if len(r.partitionState().Replicas) < 2 {
 		return r.log().RaiseHighWatermark(end), nil // appends do not exclude each other here
@@ -116,33 +116,13 @@ func (r *replica) highWatermarkAdvanced(tooFew error) {
 	r.wakeReaders(committed)
 }
 
-// flushDue reports whether flush.messages asks for a sync before what was appended may be acknowledged.
-func (r *replica) flushDue() bool {
-	_, due := r.syncedEnd()
-	return due
-}
-
-// syncedEnd returns how far the leader's own copy counts: the log end, or the recovery point if a sync is due. It reads the log end only
-// once, because a second read could include unsynced records.
-func (r *replica) syncedEnd() (end int64, due bool) {
-	end = r.log().LogEndOffset()
-	limit := r.log().Config().FlushMessages
-	if limit == math.MaxInt64 {
-		return end, false
-	}
-	if synced := r.log().RecoveryPoint(); end-synced >= limit {
-		return synced, true
-	}
-	return end, false
-}
-
 // Flushed implements logstore.Owner.
 func (r *replica) Flushed(err error) {
 	if err != nil {
 		r.failWaiters(err)
 		return
 	}
-	r.complete(&r.waits.flushes, r.log().RecoveryPoint(), nil)
+	r.complete(&r.waits.flushes, r.log().Durability().End(), nil)
 	r.advanceHighWatermark()
 	if t := r.tier.Load(); t != nil {
 		t.Flushed()

@@ -61,6 +61,9 @@ func (c CoordinatorLog) Append(_ context.Context, tp model.TopicPartition, leade
 	if err != nil {
 		return model.NoOffset, err
 	}
+	if res.syncDue {
+		r.RequestSync()
+	}
 	return res.LastOffset, nil
 }
 

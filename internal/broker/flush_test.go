@@ -9,8 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 )
+
+// unjournaled is a value that is too large for the journal, so its partition is synced by itself.
+var unjournaled = strings.Repeat("v", journal.MaxEntry)
 
 // slowDisk starts a broker with two topics that want every record synced. Syncs of the first one's log wait for the
 // returned channel to be closed.
@@ -39,7 +43,7 @@ func slowDisk(t *testing.T) (n *clusterNode, release chan struct{}, syncs *atomi
 func TestASlowSyncHoldsUpNoOtherPartition(t *testing.T) {
 	run(t, func(t *testing.T) {
 		n, release, _ := slowDisk(t)
-		slow := n.produce("slow", "a", 1, time.Hour)
+		slow := n.produce("slow", unjournaled, 1, time.Hour)
 		n.must("quick", "b", "c")
 		require.Empty(t, slow, "not before it is synced")
 		close(release)
@@ -51,11 +55,11 @@ func TestASlowSyncHoldsUpNoOtherPartition(t *testing.T) {
 func TestAppendsDuringASyncShareTheNext(t *testing.T) {
 	run(t, func(t *testing.T) {
 		n, release, syncs := slowDisk(t)
-		first := n.produce("slow", "a", 1, time.Hour)
+		first := n.produce("slow", unjournaled, 1, time.Hour)
 		synctest.Wait()
 		var rest []<-chan produced
 		for range 10 {
-			rest = append(rest, n.produce("slow", "b", 1, time.Hour))
+			rest = append(rest, n.produce("slow", unjournaled, 1, time.Hour))
 		}
 		synctest.Wait()
 		require.EqualValues(t, 1, syncs.Load(), "one sync of a partition at a time")

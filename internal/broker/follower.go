@@ -65,8 +65,7 @@ func (r *replica) WhileFollowing(leaderEpoch int32, fn func(*partition.Partition
 	return true
 }
 
-// LogChanged implements replication.Follower. The next fetch acknowledges the appended records to the leader, so a sync that flush.messages
-// requires happens here.
+// LogChanged implements replication.Follower.
 func (r *replica) LogChanged(m replication.LogChange) {
 	r.noteFetched(m.CatchUpTo)
 	if m.HighWatermark {
@@ -79,10 +78,7 @@ func (r *replica) LogChanged(m replication.LogChange) {
 	if m.LogStart || m.Truncated {
 		r.stored.BoundsChanged()
 	}
-	switch {
-	case m.LogEnd && r.flushDue():
-		r.stored.Flush()
-	case m.FlushDue:
+	if m.FlushDue {
 		r.stored.RequestFlush()
 	}
 	if m.Truncated {

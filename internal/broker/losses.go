@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"slices"
+
 	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -28,5 +30,16 @@ func (b *Broker) missingFilesReporter(tp model.TopicPartition, p *metadata.Parti
 		b.o.DataLost(dataloss.Event{
 			Kind: dataloss.MissingFiles, Topic: tp.Topic, Partition: tp.Partition, Broker: b.o.NodeID, From: from, Committed: to,
 		})
+	}
+}
+
+// damagedJournalReporter returns logstore.Spec.EndInDoubt. It is nil if another replica has synced the same records.
+func (b *Broker) damagedJournalReporter(tp model.TopicPartition, p *metadata.Partition) func(end int64) {
+	other := func(id int32) bool { return id != b.o.NodeID }
+	if b.o.DataLost == nil || slices.ContainsFunc(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), other) {
+		return nil
+	}
+	return func(end int64) {
+		b.o.DataLost(dataloss.Event{Kind: dataloss.DamagedJournal, Topic: tp.Topic, Partition: tp.Partition, Broker: b.o.NodeID, From: end})
 	}
 }

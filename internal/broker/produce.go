@@ -24,12 +24,18 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 	op.results = slices.Grow(op.oneResult[:0], len(req.Partitions))[:len(req.Partitions)]
 	op.pending.Store(1) // held until every partition was tried, so that an early commit cannot answer for the rest
 	checks := b.verifyTxn(ctx, &req)
+	unsynced := make([]*replica, 0, 16)
 	for i := range req.Partitions {
 		var check txnCheck
 		if checks != nil {
 			check = checks[i]
 		}
-		b.producePartition(ctx, op, i, &req, check)
+		if r := b.producePartition(ctx, op, i, &req, check); r != nil {
+			unsynced = append(unsynced, r)
+		}
+	}
+	for _, r := range unsynced { // only now, so that one sync covers the whole request
+		r.RequestSync()
 	}
 	op.startWaiting(ctx, req.Timeout)
 	b.recountProducers()
@@ -38,7 +44,8 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 // maxRecordErrors bounds the records that one response lists as invalid. A request of small compressed batches can hold millions.
 const maxRecordErrors = 10_000
 
-func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req *ProduceRequest, check txnCheck) {
+// producePartition returns the replica if the caller has to request its sync.
+func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req *ProduceRequest, check txnCheck) (unsynced *replica) {
 	p, res := &req.Partitions[i], &op.results[i]
 	*res = ProduceResult{BaseOffset: model.NoOffset, LogAppendTime: model.NoTimestamp, LogStartOffset: model.NoOffset,
 		LeaderID: model.NoLeader, LeaderEpoch: model.NoEpoch}
@@ -46,20 +53,20 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 	if err != nil {
 		res.Err = err
 		res.LeaderID, res.LeaderEpoch = b.leaderHint(p.Topic, p.Partition, err)
-		return
+		return nil
 	}
 	if check.err != nil {
 		res.Err = check.err // refused before the append, so without a log start offset
 		if errors.Is(check.err, kerr.NotLeaderForPartition) {
 			res.LeaderID, res.LeaderEpoch = r.currentLeader()
 		}
-		return
+		return nil
 	}
 	b.stats.bytesIn.Add(int64(len(p.Records)))
 	records := p.Records
 	if req.Convert != nil {
 		if records, res.Err = req.Convert(records, r.log().Config()); res.Err != nil {
-			return
+			return nil
 		}
 	}
 	var ap appended
@@ -72,7 +79,7 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 		listed := min(len(ap.RecordErrors), maxRecordErrors-op.recordErrors)
 		op.recordErrors += listed
 		res.fail(check.explain(err, r), slices.Clone(ap.RecordErrors[:listed]), r)
-		return
+		return nil
 	}
 	r.wrote(len(records))
 	b.stats.countAppend(r.topic, ap.end()-ap.FirstOffset, len(p.Records))
@@ -81,9 +88,13 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 	case ap.Committed: // the only replica has it, and no sync is required
 	case req.Acks == -1: // mutant: early-ack
 		op.await(r, ap, i, r.onCommitted)
-	case r.flushDue():
+	case ap.syncDue:
 		op.await(r, ap, i, r.onFlushed)
 	}
+	if ap.syncDue {
+		return r
+	}
+	return nil
 }
 
 func (op *produceOp) checkSchemas(ctx context.Context, check SchemaCheck, r *replica, batch []byte) ([]record.RecordError, error) {
@@ -119,6 +130,8 @@ func (b *Broker) produceTarget(req *ProduceRequest, p *ProducePartition) (*repli
 type appended struct {
 	partition.AppendResult
 	epoch int32
+	// syncDue is set if the records need a sync before they are acknowledged. The caller must request it.
+	syncDue bool
 }
 
 // end is the exclusive end of the appended records.
@@ -139,14 +152,18 @@ func (r *replica) appendAsLeader(recs []byte, acks int16, o partition.AppendOpti
 		if err := r.stored.Admit(use, len(recs)); err != nil {
 			return partition.AppendResult{}, err
 		}
-		o.OnlyReplica = len(r.partitionState().Replicas) < 2 && r.log().Config().FlushMessages == math.MaxInt64
+		o.OnlyReplica = len(r.partitionState().Replicas) < 2 && r.log().Config().FlushMessages == math.MaxInt64 && !r.b.syncs.transactions.Load()
 		return r.log().AppendAsLeader(recs, r.role.epoch, o)
 	})
 }
 
 // appendMarker appends an EndTxn marker, under the rule of acks -1.
 func (r *replica) appendMarker(m model.Marker) (appended, error) {
-	return r.append(-1, func() (partition.AppendResult, error) { return r.log().AppendMarker(m, r.role.epoch) })
+	res, err := r.append(-1, func() (partition.AppendResult, error) { return r.log().AppendMarker(m, r.role.epoch) })
+	if res.syncDue {
+		r.RequestSync()
+	}
+	return res, err
 }
 
 // append runs write under the role lock (broker.B3), then wakes the followers and advances the high watermark.
@@ -163,7 +180,7 @@ func (r *replica) append(acks int16, write func() (partition.AppendResult, error
 		}
 	}
 	res, err := write()
-	out := appended{res, r.role.epoch}
+	out := appended{AppendResult: res, epoch: r.role.epoch}
 	r.role.RUnlock()
 	if res.Rolled {
 		r.stored.RequestFlush()
@@ -177,7 +194,7 @@ func (r *replica) append(acks int16, write func() (partition.AppendResult, error
 	r.wakeReaders(logEnd)
 	if res.Committed {
 		r.highWatermarkAdvanced(nil)
-	} else {
+	} else if out.syncDue = r.SyncDue(); !out.syncDue { // otherwise Flushed does it
 		r.advanceHighWatermark()
 	}
 	return out, nil

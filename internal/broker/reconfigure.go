@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/settings"
 )
@@ -20,6 +21,9 @@ func (b *Broker) topicConfig(img *metadata.Image, topic string) (*config.Topic, 
 		if t := img.Topic(topic); t != nil && !t.Tiered() {
 			return nil, errKafkaTier
 		}
+	}
+	if err == nil && (model.IsInternalTopic(topic) || cfg.DeadLetters) {
+		cfg = b.syncs.forCoordinator(cfg)
 	}
 	return cfg, err
 }

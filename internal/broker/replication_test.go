@@ -182,7 +182,7 @@ func TestFollowersSyncBeforeTheyCount(t *testing.T) {
 		c.createTopic("t", []int32{1, 2, 3}, "flush.messages", "1")
 		c.nodes[1].must("t", "first")
 		slow.faults.SetHook(func(call faultfs.Call) error {
-			if call.Op == faultfs.OpSync && strings.HasSuffix(call.Path, ".log") {
+			if call.Op == faultfs.OpSync && strings.HasSuffix(call.Path, ".wal") {
 				time.Sleep(time.Second)
 			}
 			return nil
@@ -192,7 +192,7 @@ func TestFollowersSyncBeforeTheyCount(t *testing.T) {
 		require.GreaterOrEqual(t, time.Since(begin), time.Second)
 		slow.faults.SetHook(nil)
 		for id := int32(1); id <= 3; id++ {
-			require.Equal(t, int64(2), c.nodes[id].replica("t").log().RecoveryPoint(), "replica of %d", id)
+			require.Equal(t, int64(2), c.nodes[id].durable("t"), "replica of %d", id)
 		}
 	})
 }

@@ -389,6 +389,7 @@ func TestAMoveWaitsForRoomInItsTarget(t *testing.T) {
 	run(t, func(t *testing.T) {
 		n := movable(t, "data", "more")
 		n.fs.SetCapacity(smallVolume)
+		time.Sleep(6 * time.Second) // until the new size is measured
 		for range smallVolume / 2 / len(largeValue) {
 			n.must("t", largeValue)
 		}

@@ -30,6 +30,8 @@ const (
 	LevelReaderNotes int16 = 4
 	// LevelErasure adds the request DescribeErasure between brokers, and the file with the erasure times.
 	LevelErasure int16 = 4
+	// LevelJournal adds the journal of a log directory, which an earlier release would not replay.
+	LevelJournal int16 = 4
 	// LatestLevel is the highest level that this binary supports.
 	LatestLevel int16 = 4
 )
@@ -42,6 +44,11 @@ func (img *Image) RequireLevel(level int16, what string) error {
 			what, FeatureKbrokerVersion, level, now)
 	}
 	return nil
+}
+
+// AllowsJournals reports whether every program that may open the brokers' log directories next would replay a journal.
+func (img *Image) AllowsJournals() bool {
+	return !img.underKRaft && img.Feature(FeatureKbrokerVersion) >= LevelJournal
 }
 
 const kindUpgraded recordKind = 16

@@ -135,7 +135,8 @@ func (p *Partition) Wake() { p.m.rounds.Add(p) }
 
 // Flushed reports a sync of the log. It costs little unless a segment was sealed.
 func (p *Partition) Flushed() {
-	if base := activeSegment(p.replica.Log()).Base(); p.flushedBase.Swap(base) != base {
+	log := p.replica.Log()
+	if base := min(activeSegment(log).Base(), log.RecoveryPoint()); p.flushedBase.Swap(base) != base {
 		p.Wake()
 	}
 }

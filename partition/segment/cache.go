@@ -47,7 +47,7 @@ type file struct {
 		retired bool // to be closed by the last user and not kept again
 	}
 	used atomic.Bool // since the clock's hand came by
-	// writeFailed is set if written data may have been lost while the file was closed for the cache.
+	// writeFailed is set if written data may have been lost. All later syncs fail.
 	writeFailed atomic.Pointer[error]
 	// slot is the position in the cache's list plus one, or 0. The cache's lock guards it.
 	slot int32
@@ -70,7 +70,7 @@ func (f *file) acquire() (vfs.File, error) {
 		f.mu.Unlock()
 		return nil, err
 	}
-	h := &handle{File: opened, of: f}
+	h := &handle{File: opened, of: f, turn: make(chan struct{}, 1)}
 	f.mu.f, f.mu.refs = h, 1
 	f.mu.Unlock()
 	f.s.in.Cache.add(f)

@@ -15,6 +15,8 @@ type handle struct {
 	vfs.File
 	of    *file
 	dirty atomic.Bool
+	// turn is held while the disk is waited for. The system reports a failed write to only one of two calls, and the other would succeed.
+	turn chan struct{}
 }
 
 func (h *handle) WriteAt(b []byte, off int64) (int, error) {
@@ -26,12 +28,27 @@ func (h *handle) WriteAt(b []byte, off int64) (int, error) {
 }
 
 func (h *handle) Sync() error {
+	h.turn <- struct{}{}
+	defer func() { <-h.turn }()
 	h.dirty.Store(false)
-	err := h.File.Sync()
-	if earlier := h.of.writeFailed.Load(); earlier != nil {
-		return *earlier
+	h.of.remember(h.File.Sync())
+	if err := h.of.writeFailed.Load(); err != nil {
+		return *err
 	}
-	return err
+	return nil
+}
+
+// writeBack is vfs.WriteBack. A sync can take its turn between two pieces.
+func (h *handle) writeBack(from, to int64, more func(n int) bool) (int64, error) {
+	h.turn <- struct{}{}
+	defer func() { <-h.turn }()
+	reached, err := vfs.WriteBack(h, from, to, func(n int) bool {
+		<-h.turn
+		defer func() { h.turn <- struct{}{} }()
+		return more(n)
+	})
+	h.of.remember(err)
+	return reached, err
 }
 
 // Unwrap returns the file of the file system.
@@ -79,7 +96,7 @@ func (f *file) writeOut() {
 
 func (f *file) remember(err error) {
 	if err != nil {
-		f.writeFailed.CompareAndSwap(nil, &err)
+		f.writeFailed.CompareAndSwap(nil, new(err))
 	}
 }
 

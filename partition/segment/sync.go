@@ -25,7 +25,10 @@ func (s *Segment) sync(folder bool) error {
 	}
 	defer s.log.release()
 	size := s.size.Load()
-	if err := vfs.SyncInPieces(f, int64(s.synced.Load()), size); err != nil {
+	if _, err = f.(*handle).writeBack(int64(s.synced.Load()), size, func(int) bool { return true }); err == nil {
+		err = f.Sync()
+	}
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrSync, err)
 	}
 	s.synced.Store(int32(size))
@@ -73,7 +76,7 @@ func (s *Segment) WriteBack(more func(n int) bool) error {
 		return err
 	}
 	defer s.log.release()
-	reached, err := vfs.WriteBack(f, int64(s.synced.Load()), s.size.Load(), func(n int) bool { return !s.Retired() && more(n) })
+	reached, err := f.(*handle).writeBack(int64(s.synced.Load()), s.size.Load(), func(n int) bool { return !s.Retired() && more(n) })
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrSync, err)
 	}

@@ -75,6 +75,7 @@ var commonSettings = []string{
 	"failure.detection.timeout.ms=300",
 	"replica.fetch.backoff.ms=300",
 	"min.insync.replicas=2",
+	"num.replica.fetchers=1", // the default depends on the machine
 	"num.recovery.threads.per.data.dir=1",
 	"replica.high.watermark.checkpoint.interval.ms=2000",
 	"log.flush.offset.checkpoint.interval.ms=5000",

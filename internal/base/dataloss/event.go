@@ -23,10 +23,12 @@ const (
 	GivenUp Kind = "given_up"
 	// MissingFiles means that the only replica has lost segments while its broker was stopped.
 	MissingFiles Kind = "missing_files"
+	// DamagedJournal means that the last records of the only complete replica may have been in a damaged part of its journal.
+	DamagedJournal Kind = "damaged_journal"
 )
 
 // Kinds lists all kinds.
-var Kinds = []Kind{UncleanElection, EmptyLeader, IncompleteLeader, Truncation, GivenUp, MissingFiles}
+var Kinds = []Kind{UncleanElection, EmptyLeader, IncompleteLeader, Truncation, GivenUp, MissingFiles, DamagedJournal}
 
 // summary says what has happened.
 func (k Kind) summary() string {
@@ -41,6 +43,8 @@ func (k Kind) summary() string {
 		return "a follower removed committed records that its new leader does not have"
 	case GivenUp:
 		return "damaged records that no replica has were given up"
+	case DamagedJournal:
+		return "the journal of the only complete replica was damaged, so a power failure may have taken its last records"
 	case MissingFiles:
 		return "the only replica has lost segments while its broker was stopped"
 	}

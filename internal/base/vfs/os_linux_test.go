@@ -45,18 +45,21 @@ func (f *countedSyncs) Sync() error {
 	return nil
 }
 
-func TestSyncInPiecesEndsWithASyncUnlessAPieceFails(t *testing.T) {
+func TestWriteBackTakesAnyRangeAndReportsAFailedPiece(t *testing.T) {
 	raw, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	f := &countedSyncs{osFile: osFile{raw}}
 	_, err = f.WriteAt([]byte("x"), 2*pieceBytes)
 	require.NoError(t, err)
-	for i, span := range [][2]int64{{0, 2*pieceBytes + 1}, {0, 9 * pieceBytes}, {pieceBytes, 0}} {
-		require.NoError(t, SyncInPieces(f, span[0], span[1]))
-		require.Equal(t, i+1, f.syncs)
+	all := func(int) bool { return true }
+	for _, span := range [][2]int64{{0, 2*pieceBytes + 1}, {0, 9 * pieceBytes}, {pieceBytes, 0}} {
+		_, err := WriteBack(f, span[0], span[1], all)
+		require.NoError(t, err)
+		require.Zero(t, f.syncs)
 	}
 	require.NoError(t, raw.Close())
-	require.ErrorIs(t, SyncInPieces(f, 0, 2*pieceBytes), unix.EBADF)
+	_, err = WriteBack(f, 0, 2*pieceBytes, all)
+	require.ErrorIs(t, err, unix.EBADF)
 }
 
 func TestWriteBackEndsWhenItIsToldTo(t *testing.T) {

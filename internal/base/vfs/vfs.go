@@ -204,19 +204,13 @@ func SyncFile(fsys FS, name string) error {
 	return errors.Join(err, f.Close())
 }
 
-// pieceBytes is what SyncInPieces hands to the disk at a time. It is large enough for a spinning disk to keep most of its rate.
+// pieceBytes is what WriteBack hands to the disk at a time. It is large enough for a spinning disk to keep most of its rate.
 const pieceBytes = 4 << 20
 
-// SyncInPieces is File.Sync for a file that may have much to write between two byte positions. A plain sync would queue all of it at
+// WriteBack prepares the sync of a file that may have much to write between two byte positions. A plain sync would queue all of it at
 // once, and every other read and sync on that disk would wait behind it. Wrong positions cost only time.
-func SyncInPieces(f File, from, to int64) error {
-	if _, err := WriteBack(f, from, to, func(int) bool { return true }); err != nil {
-		return err
-	}
-	return f.Sync()
-}
-
-// WriteBack is SyncInPieces without the last piece and the sync, so it makes nothing durable. It asks more before each piece of n bytes, and
+//
+// It leaves the last piece to the sync, and makes nothing durable. It asks more before each piece of n bytes, and
 // returns the position that it has reached. An error counts as a failed sync: the system reports a failed write only once.
 func WriteBack(f File, from, to int64, more func(n int) bool) (int64, error) {
 	for raw := f.OSFile(); raw != nil && to-from > pieceBytes && more(pieceBytes); from += pieceBytes {

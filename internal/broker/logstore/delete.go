@@ -69,6 +69,9 @@ func (s *Store) vacate(d *dir, logs []*Log, keepRecords bool, progress loop.Hint
 	for _, l := range logs {
 		defer s.leaving.CompareAndDelete(l.name, l)
 		if p := l.Partition(); p != nil {
+			if keepRecords {
+				l.leaveJournal()
+			}
 			p.Abandon() // it waits for the file operations that have begun
 		}
 		if keepRecords && replacedState(d, l.home().path) == logdir.Stray {

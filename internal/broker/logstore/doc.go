@@ -26,8 +26,10 @@
 //	logstore.L8  Whatever has failed for such a reason is tried again: logs (reopen.go), checkpoints, moves and removals.
 //	logstore.L9  While a directory is full, retention and removals do not wait for their intervals (space.go).
 //	logstore.L10 No new log gets the name of a deleted one while a file operation of that can still arrive (delete.go).
+//	logstore.L11 A journal file is removed only when each of its logs has synced those bytes, has had them replayed, or is given up. A log is
+//	    recovered only after its entries were replayed, at a start and when it is reopened.
 //
-// Lock order: the lock that Owner.SwapLog takes, dir.checkpointing, the locks of a partition, Store.unclaimed, and then the leaf locks
+// Lock order: the lock that Owner.SwapLog takes, syncState.renaming, dir.checkpointing, the locks of a partition, Store.unclaimed, and then the leaf locks
 // (Store.mu, or dirMoves.mu before Log.jobs and the queues). The store holds none of its locks while it calls an Owner or
 // Options.DirFailed.
 package logstore

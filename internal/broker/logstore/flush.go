@@ -2,7 +2,6 @@ package logstore
 
 import (
 	"context"
-	"errors"
 	"math"
 	"sync/atomic"
 	"time"
@@ -35,6 +34,7 @@ func newFlusher(name string, loops *loop.Group) *flusher {
 		Drain: true, // waiters are owed an answer
 		Run: func(ctx context.Context, l *Log) {
 			f.writeBack(ctx, l)
+			l.joinJournal()
 			l.Flush()
 			l.rewriteAfterFailedSync(ctx)
 		},
@@ -46,7 +46,8 @@ func newFlusher(name string, loops *loop.Group) *flusher {
 // requested, so the unsynced data cannot pile up.
 func (f *flusher) writeBack(ctx context.Context, l *Log) {
 	o, cfg := &l.s.o, l.Partition().Config()
-	if cfg.FlushMessages != math.MaxInt64 || cfg.FlushInterval != math.MaxInt64 || !o.Background.Holding(time.Now()) || f.pacing.Swap(true) {
+	awaited := cfg.FlushMessages != math.MaxInt64 || cfg.FlushInterval != math.MaxInt64 || l.sync.wanted.Load()
+	if awaited || !o.Background.Holding(time.Now()) || f.pacing.Swap(true) {
 		return
 	}
 	defer f.pacing.Store(false)
@@ -61,21 +62,26 @@ func (f *flusher) writeBack(ctx context.Context, l *Log) {
 // RequestFlush schedules a Flush in the background. It does not block.
 func (l *Log) RequestFlush() { l.dir().flusher.Add(l) }
 
-// Flush syncs the log and passes the result to Owner.Flushed. A deleted log is skipped.
+// Flush syncs the log's own files and passes the result to Owner.Flushed. A deleted log is skipped.
 func (l *Log) Flush() {
 	p, began := l.Partition(), time.Now()
 	synced := p.RecoveryPoint()
-	err := p.Flush()
-	if times := l.dir().flusher.times; times != nil && p.RecoveryPoint() > synced { // a flush without work would hide a slow disk
-		times.Observe(time.Since(began).Seconds())
+	err := l.inPlace((*partition.Partition).Flush)
+	if p.RecoveryPoint() > synced { // a flush without work would hide a slow disk
+		l.dir().flusher.observe(began)
 	}
-	switch {
-	case errors.Is(err, partition.ErrDeleted):
-		return
-	case err != nil:
-		l.HandleError(err)
-	default:
+	l.flushed(err)
+}
+
+func (l *Log) flushed(err error) {
+	if l.HandleError(err); err == nil {
 		l.BoundsChanged()
 	}
-	l.owner.Flushed(err)
+	l.reportSync(err)
+}
+
+func (f *flusher) observe(began time.Time) {
+	if f.times != nil {
+		f.times.Observe(time.Since(began).Seconds())
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition/segment"
 )
@@ -24,6 +25,7 @@ func (l *Log) Leftovers(ctx context.Context, hurry bool) (found []copies.Leftove
 			l.Partition().RemoveDropped()
 		}
 		found, err = l.leftoversInFolder()
+		found = append(found, l.leftoversInJournals(hurry)...)
 		return err
 	})
 	return found, err
@@ -37,6 +39,7 @@ func (s *Store) LooseCopies(cache string) (found []copies.Loose) {
 		for _, l := range s.openLogsIn(d) {
 			inUse[l.name.String()] = true
 		}
+		found = append(found, d.journal.looseCopies()...)
 		loose, err := d.LooseCopies(inUse)
 		if found = append(found, loose...); err != nil {
 			found = append(found, copies.Loose{Of: copies.AnyTopic, Obstacle: copies.Obstacle{
@@ -88,4 +91,38 @@ func leftoverFile(path, stem string, info fs.FileInfo) copies.Leftover {
 	}
 	// Every pass may leave another file of that name.
 	return copies.Leftover{ID: fmt.Sprint(stem, "/", info.Size(), info.ModTime().UnixNano()), Obstacle: logdir.AwaitsRemoval(path)}
+}
+
+// leftoversInJournals searches all directories, because the log may have moved.
+func (l *Log) leftoversInJournals(hurry bool) (found []copies.Leftover) {
+	for _, d := range l.s.dirs {
+		for _, f := range d.journal.filesWith(func(f *journalFile) bool { return f.has[l] }) {
+			if found = append(found, copies.Leftover{ID: f.Path(), Obstacle: f.obstacle()}); hurry {
+				d.journal.hurried.Store(true)
+				d.journal.requested.Wake()
+			}
+		}
+	}
+	return found
+}
+
+// looseCopies lists the files that have entries of logs which were given up.
+func (j *dirJournal) looseCopies() (found []copies.Loose) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, f := range j.mu.files {
+		topics := map[string]bool{}
+		for l := range f.has {
+			if l.Deleted() {
+				topics[l.name.Topic] = true
+			}
+		}
+		found = append(found, copies.Loose{Of: func(name string, _ model.UUID) bool { return topics[name] }, Obstacle: f.obstacle()})
+	}
+	return found
+}
+
+func (f *journalFile) obstacle() copies.Obstacle {
+	return copies.Obstacle{Kind: copies.KindFile, What: "the journal file " + f.Path() + " has recent writes",
+		Remedy: "it goes within a minute; if it stays, see kbroker health"}
 }

@@ -42,6 +42,7 @@ type Log struct {
 	lostEnd     int64 // see Shortened
 	state       atomic.Pointer[state]
 	jobs        jobs
+	sync        syncState
 	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (logstore.L2).
 	staleCheckpoint bool
 
@@ -102,6 +103,7 @@ func (l *Log) SetConfig(c *config.Topic) {
 		_ = l.Do(context.Background(), Reconfigure, func(context.Context) error { p.SetConfig(c); return nil }) // fails only if deleted
 	}
 	l.needsUpkeep() // flush.ms may have changed
+	l.prepareSyncs()
 }
 
 // compactsAlike reports whether compaction may remove the same records under both settings.

@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -106,7 +107,9 @@ func upkeep(ctx context.Context, l *Log) {
 	expired := false
 	_ = l.Try(ctx, Upkeep, l.needsUpkeep, func(context.Context) error {
 		flushDue, more := l.Partition().Upkeep(time.Now())
-		if flushDue {
+		if flushDue && l.Partition().Config().FlushInterval != math.MaxInt64 {
+			l.RequestSync()
+		} else if flushDue {
 			l.RequestFlush()
 		}
 		if more {

@@ -27,6 +27,8 @@ type Spec struct {
 	InSync bool
 	// Lost, if set, is told of the offsets that the log had at its clean shutdown and lacks now. It may be called from any goroutine.
 	Lost func(from, to int64)
+	// EndInDoubt, if set, is told the log end if a damaged journal may have held later records. It may be called from any goroutine.
+	EndInDoubt func(end int64)
 	// Config returns the settings of the topic. An error leaves the log offline. It may be called from any goroutine.
 	Config func() (*config.Topic, error)
 	Owner  Owner
@@ -98,6 +100,13 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
 	}
+	if _, doubtful := l.s.doubtfulEnds.LoadAndDelete(h.path); doubtful && !h.isNew && spec.EndInDoubt != nil {
+		end := model.NoOffset
+		if err == nil {
+			end = p.LogEndOffset()
+		}
+		spec.EndInDoubt(end)
+	}
 	if err == nil && o.CleanShutdown && !h.isNew {
 		l.compareWithShutdown(spec, h.dir, p, &o)
 	}
@@ -144,6 +153,7 @@ func (s *Store) Activate(logs []*Log) {
 	s.mu.Unlock()
 	if first {
 		s.quarantineStrays()
+		s.forgetJournalDamage()
 		s.markDirty(incarnations) // the lists are those of the last process
 		s.loaded.Store(true)
 		close(s.whenLoaded)
@@ -159,6 +169,7 @@ func (s *Store) Activate(logs []*Log) {
 			l.fail(l.dir().Err())
 		default:
 			l.needsUpkeep()
+			l.prepareSyncs()
 			l.reportDamage()
 			if to := l.interruptedMove.Swap(nil); to != nil {
 				l.Move(Target{to})

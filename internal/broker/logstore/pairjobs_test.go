@@ -36,7 +36,7 @@ import (
 //	6 7 8        7 has the key of 10
 //	9 10 11      the leader has compacted 9
 //	12 13 14
-//	15 16 17     active; 17 is not committed
+//	15 16 17     active; 17 is not committed, and durable only in the journal
 const (
 	pairStart   = 1
 	pairRecords = 18
@@ -311,7 +311,7 @@ func fill(l *Log, end, perSegment int64) (err error) {
 func pairDisk(t *testing.T) *memfs.FS {
 	w := openPair(t, startEmpty(t).fs.KillClone(), nil, firstTopic)
 	l := w.log.Load()
-	require.NoError(t, fill(l, pairRecords, 3))
+	require.NoError(t, fill(l, pairRecords-1, 3))
 	l.Partition().SetHighWatermark(pairRecords - 1)
 	require.NoError(t, l.Partition().By(removal.LeaderStart(pairStart)).SetLogStartOffset(pairStart))
 	w.stop()
@@ -343,9 +343,13 @@ func (w *pairWorld) prepare(l *Log) {
 	}
 	if w.has(Upkeep) {
 		require.NoError(t, fill(l, pairRecords+2, pairRecords+1))
-		require.NoError(t, p.By(removal.None()).Truncate(pairRecords))
+		require.NoError(t, p.By(removal.None()).Truncate(pairRecords-1))
 		p.Segments()[0].SuspectIndex()
 	}
+	w.join(l)
+	_, err := p.AppendAsFollower(pairBatch(l.topicID, pairRecords-1), 0)
+	require.NoError(t, errors.Join(err, w.sync(l)))
+	require.Less(t, p.RecoveryPoint(), p.Durability().End())
 	if w.has(Swap) { // the move has copied everything, and is about to ask for its swap
 		resume := make(chan struct{})
 		w.swapping = sync.OnceFunc(func() { close(resume) })

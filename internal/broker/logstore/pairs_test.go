@@ -99,6 +99,10 @@ func playPair(t *testing.T, disk *memfs.FS, kinds []Kind, stallAt int) (operatio
 			go func() { results[i] <- pairJobs[kind].run(w, l) }()
 			settle()
 		}
+		if stallAt%3 == 2 { // the journal's checkpoint is no job, but must get on with all of them
+			go l.dir().journal.checkpoint(t.Context(), &journalFile{File: w.dirs[0].journal.mu.files[0].File, logs: []*Log{l}})
+			settle()
+		}
 		close(answer)
 		w.finish(results)
 		w.verify()

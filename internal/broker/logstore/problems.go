@@ -20,6 +20,9 @@ func (s *Store) Shortages(nodeID int32) (problems []model.Problem) {
 			moves, moveCause = moves+1, *err
 		}
 	}
+	for _, d := range s.dirs {
+		problems = append(problems, d.journal.problems(nodeID)...)
+	}
 	if offline > 0 {
 		problems = append(problems, model.Problem{Check: "disks", Message: fmt.Sprintf(
 			"%d replicas on broker %d are offline, and are opened again by themselves once this has passed: %v",

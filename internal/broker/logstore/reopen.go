@@ -19,9 +19,12 @@ import (
 // A lack of space or file descriptors can keep a log from being opened, or interrupt a change of its files. So can a disk that
 // fails reads, or files that were removed by hand. The log is offline then. Reopen does for that one log what a restart would do (logstore.L8).
 
+// errNotReplayed keeps an offline log from getting a successor, for which the journal would not wait.
+var errNotReplayed = errors.New("its last records are only in the journal")
+
 // mayPass reports whether the reason why a log is offline can end without a restart.
 func mayPass(err error) bool {
-	if errors.Is(err, errNameTaken) {
+	if errors.Is(err, errNameTaken) || errors.Is(err, errNotReplayed) {
 		return true
 	}
 	failedRead := vfs.IsReadError(err) || errors.Is(err, segment.ErrUnreadable)
@@ -84,6 +87,9 @@ func (l *Log) succeed(ctx context.Context, old *Log, spec *Spec, recoveries chan
 		return h, nil, err
 	}
 	_ = failed.Close() // it repeats why the log is offline
+	if err := old.replayJournal(); err != nil {
+		return h, nil, fmt.Errorf("%w: %w", errNotReplayed, err)
+	}
 	failed.Abandon()
 	if cause := failed.Err(); errors.Is(cause, segment.ErrSync) && !vfs.IsFileLimit(cause) { // mutant: no-rewrite-at-reopen
 		if err := rewriteUnsynced(h.dir.FS(), failed); err != nil {

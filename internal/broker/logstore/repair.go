@@ -95,6 +95,7 @@ func (s *Store) Release(logs []*Log) {
 	for _, l := range logs {
 		l.giveUp()
 		if p := l.Partition(); p != nil {
+			l.leaveJournal()
 			p.Abandon()
 			l.dir().folders.Add(-1)
 		}

@@ -38,6 +38,13 @@ func (u *unclaimed) drain(set *folders) (out []folder) {
 	return out
 }
 
+// dropLive keeps the logs of a directory from being opened. Their recovery would cut off what only its journal can complete.
+func (u *unclaimed) dropLive(d *dir) {
+	for name, list := range u.live {
+		u.live[name] = slices.DeleteFunc(list, func(f folder) bool { return f.dir == d })
+	}
+}
+
 // recoveryHeadroom is the free space, in bytes, below which a start waits for the removal of deleted partitions. Recovery writes indexes
 // and snapshots, and would fail on a full disk.
 const recoveryHeadroom = 256 << 20

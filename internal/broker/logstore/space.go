@@ -81,6 +81,7 @@ func (s *Store) spaceLoop(ctx context.Context, d *dir) {
 // reclaim applies retention and removes deleted files without the usual delays. It removes them log by log, because the
 // next log may need that space for its roll.
 func (s *Store) reclaim(ctx context.Context, d *dir) {
+	d.journal.requested.Wake() // it gives up its file
 	for _, f := range d.trash.TakeAll() {
 		s.removeFolder(ctx, d, f)
 	}

@@ -59,6 +59,10 @@ type Store struct {
 	deletions sync.WaitGroup
 	// loaded is set by the first Activate: every log from before the start has been looked for.
 	loaded atomic.Bool
+	// journals is set by EnableJournals.
+	journals atomic.Bool
+	// doubtfulEnds has the paths of the folders that a damaged journal may have left short, until they are opened.
+	doubtfulEnds sync.Map
 	// whenLoaded is closed at that moment.
 	whenLoaded chan struct{}
 	// rare logs what a shortage repeats for every write or every log.
@@ -81,6 +85,7 @@ type dir struct {
 	folders atomic.Int64 // live partition folders
 	suspect atomic.Bool  // a log has failed here since the last probe
 	flusher *flusher
+	journal *dirJournal
 	upkeep  *loop.WorkQueue[*Log]
 	trash   trash
 	// incoming is the size of the logs that are being copied here. Only the worker of the moves uses it.
@@ -98,8 +103,8 @@ func (d *dir) offline() bool { return d.Err() != nil }
 // rareLines is how often in a minute Store.rare repeats a message.
 const rareLines = 3
 
-// New lists the folders of the directories and reads their checkpoints. A directory that cannot be read goes offline. New fails only if
-// none is left, or for a reason that passes (logstore.L7).
+// New lists the folders of the directories, reads their checkpoints and replays their journals. A directory that cannot be read goes
+// offline. New fails only if none is left, or for a reason that passes (logstore.L7).
 func New(o Options) (*Store, error) {
 	s := &Store{o: o, whenLoaded: make(chan struct{}), interrupted: loop.NewHint()}
 	s.rare = logging.Limit(o.Logger, time.Minute, rareLines)
@@ -108,9 +113,9 @@ func New(o Options) (*Store, error) {
 	})
 	s.mu.preferred = map[model.TopicPartition]*dir{}
 	s.unclaimed.live, s.unclaimed.copies = folders{}, folders{}
-	var errs []error
 	for _, ld := range o.Dirs {
 		d := &dir{Dir: ld, flusher: newFlusher("flusher of "+ld.Path(), o.Loops)}
+		d.journal = &dirJournal{s: s, d: d, requested: loop.NewHint(), sealHint: loop.NewHint()}
 		if o.SyncTimes != nil {
 			d.flusher.times = o.SyncTimes.WithLabelValues(ld.Path())
 		}
@@ -120,23 +125,37 @@ func New(o Options) (*Store, error) {
 			Run: func(ctx context.Context, f *pendingDelete) { s.removeFolder(ctx, d, f) },
 		})
 		s.dirs = append(s.dirs, d)
-		if d.offline() { // logged when it was opened
-			errs = append(errs, d.Err())
-		} else if err := s.scan(d); vfs.IsFileLimit(err) || vfs.IsNoSpace(err) {
-			return nil, err
-		} else if err != nil {
-			d.Fail(err)
-			errs = append(errs, err)
-			o.Logger.Error("log directory is offline", zap.String("dir", d.Path()), zap.Error(err))
-		}
 	}
-	if len(errs) == len(o.Dirs) {
-		return nil, fmt.Errorf("no log directory can be used: %w", errors.Join(errs...))
+	for _, step := range []func(*dir) error{s.scan, s.replayAtStart} {
+		if err := s.loadDirs(step); err != nil {
+			return nil, err
+		}
 	}
 	for _, d := range s.dirs {
 		d.SetReserve(o.Config().Log.ReserveBytes, d.folders.Load())
 	}
 	return s, nil
+}
+
+// loadDirs runs one step of New for each directory that is online.
+func (s *Store) loadDirs(step func(*dir) error) error {
+	var errs []error
+	for _, d := range s.dirs {
+		if d.offline() { // it was logged then
+			errs = append(errs, d.Err())
+		} else if err := step(d); vfs.IsFileLimit(err) || vfs.IsNoSpace(err) {
+			return err
+		} else if err != nil {
+			d.Fail(err)
+			errs = append(errs, err)
+			s.o.Logger.Error("log directory is offline", zap.String("dir", d.Path()), zap.Error(err))
+			s.unclaimed.dropLive(d)
+		}
+	}
+	if len(errs) == len(s.dirs) {
+		return fmt.Errorf("no log directory can be used: %w", errors.Join(errs...))
+	}
+	return nil
 }
 
 // Start runs the background work until ctx ends.
@@ -153,6 +172,8 @@ func (s *Store) Start(ctx context.Context) {
 		loops.Go("retention in "+d.Path(), func() { s.retentionLoop(ctx, d) })
 		loops.Go("space in "+d.Path(), func() { s.spaceLoop(ctx, d) })
 		loops.Go("scrubber of "+d.Path(), func() { s.scrubLoop(ctx, d) })
+		loops.Go("journal of "+d.Path(), func() { d.journal.writeLoop(ctx) })
+		loops.Go("journal checkpoints of "+d.Path(), func() { d.journal.checkpointLoop(ctx) })
 		d.upkeep.Start(ctx)
 		d.trash.Start(ctx)
 		d.flusher.Start(ctx)
@@ -212,10 +233,15 @@ func (s *Store) Close() (clean map[*logdir.Dir]bool, err error) {
 	errs := make([]error, len(open))
 	s.beginClose(open)
 	s.inParallel(len(open), func(i int) { errs[i] = open[i].Partition().Close() })
-	for i, err := range errs {
-		if err != nil {
-			clean[open[i].Dir()] = false
+	failed := map[*dir][]*Log{}
+	for i, l := range open {
+		if errs[i] != nil || l.Err() != nil { // an offline log may have been closed before
+			failed[l.dir()] = append(failed[l.dir()], l)
 		}
+	}
+	for _, d := range s.dirs {
+		err := d.journal.close(failed[d])
+		clean[d.Dir], errs = clean[d.Dir] && err == nil && len(failed[d]) == 0, append(errs, err)
 	}
 	s.rewriteCheckpoints()
 	return clean, errors.Join(errs...)

@@ -21,6 +21,8 @@ func (s *Store) completeMove(ctx context.Context, m *dirMove) error {
 	}
 	err := l.Do(ctx, Swap, func(context.Context) error {
 		original := l.files()
+		l.sync.swapping.Store(true)
+		defer l.sync.swapping.Store(false)
 		err := l.owner.SwapLog(func() error { return m.swap(ctx) })
 		if err == nil { // readers keep their open files, but a late sync must not write to a path that another log may get
 			original.Revoke(partition.ErrDeleted)
@@ -47,6 +49,8 @@ func (m *dirMove) swap(ctx context.Context) error {
 	if err := m.finishCopy(old); err != nil {
 		return err
 	}
+	l.sync.renaming.Lock()
+	defer l.sync.renaming.Unlock()
 	m.to.checkpointing.Lock() // a checkpoint must not drop the new entries before the log is in this directory
 	defer m.to.checkpointing.Unlock()
 	if err := m.to.addEntriesLocked(l); err != nil {
@@ -66,6 +70,7 @@ func (m *dirMove) swap(ctx context.Context) error {
 		l.relocate(home{dir: m.to, path: path})
 		return err
 	}
+	l.sync.replayed.Store(false)
 	l.opened(home{dir: m.to}, p, nil)
 	l.needsUpkeep()
 	return nil

@@ -11,7 +11,7 @@ var lossFamily family
 var (
 	descLosses = lossFamily.add("kbroker_data_loss_events_total",
 		"Partitions in which this node saw that acknowledged records were or may have been lost, by kind: "+
-			"unclean_election, empty_leader, incomplete_leader, truncation, given_up or missing_files.", "kind")
+			"unclean_election, empty_leader, incomplete_leader, truncation, given_up, missing_files or damaged_journal.", "kind")
 	descTruncatedOffsets = lossFamily.add("kbroker_committed_offsets_truncated_total",
 		"Offsets below the high watermark that followers on this broker have removed.")
 	descLastLoss = lossFamily.add("kbroker_data_loss_last_timestamp_seconds",

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -126,6 +127,11 @@ func (n *node) surveyLogs(img *metadata.Image) (outdated []localLog, err error) 
 				Subject: filepath.Join(d.Path(), name), Reason: "Kafka does not start with a folder that is no partition", Remedy: "move it out of the log directory",
 			})
 		}
+		if files, _ := journal.List(n.FS, d.Path()); len(files) > 0 { // Kafka reports a directory that cannot be read
+			obstacles = append(obstacles, kraft.Obstacle{
+				Subject: files[0].Path(), Reason: "a crash has left records in the journal, which Kafka does not read", Remedy: restartRemedy,
+			})
+		}
 		for _, f := range found {
 			p := img.Partition(f.TopicPartition)
 			_, unverified := gaps.Get(f.TopicPartition)
@@ -141,13 +147,15 @@ func (n *node) surveyLogs(img *metadata.Image) (outdated []localLog, err error) 
 				})
 			case seglog.NeedsOwnRecovery(n.FS, f.Path):
 				obstacles = append(obstacles, kraft.Obstacle{
-					Subject: f.Path, Reason: "a crash has interrupted a change of its segments", Remedy: "start kbroker on this node once more, and stop it with SIGTERM",
+					Subject: f.Path, Reason: "a crash has interrupted a change of its segments", Remedy: restartRemedy,
 				})
 			}
 		}
 	}
 	return outdated, kraft.Refuse(obstacles)
 }
+
+const restartRemedy = "start kbroker on this node once more, and stop it with SIGTERM"
 
 func isOutdated(p *metadata.Partition, broker int32, incarnation int64) bool {
 	return p != nil && (incarnation < p.Incarnation(broker) || p.Directory(broker) == model.ReleasedDirectory)

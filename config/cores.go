@@ -1,0 +1,18 @@
+package config
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// One fetcher can keep a core busy. More of them send more and smaller requests, and every leader gets that many.
+const (
+	coresPerFetcher = 4
+	maxOwnFetchers  = 4
+)
+
+// scaleToCores chooses the number of workers where the operator has set none. DescribeConfigs still shows Kafka's default.
+func (c *Config) scaleToCores(cores int) {
+	if _, source := c.layers.effective("num.replica.fetchers"); source == kmsg.ConfigSourceDefaultConfig {
+		c.Replication.Fetchers = int32(min(max(1, cores/coresPerFetcher), maxOwnFetchers))
+	}
+}

@@ -1,0 +1,20 @@
+package config
+
+import (
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestFetchersFollowTheCoresUnlessTheyAreSet(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	for cores, want := range map[int]int32{2: 1, 8: 2, 16: 4, 64: 4} {
+		runtime.GOMAXPROCS(cores)
+		c, _, err := Load(Options{})
+		require.NoError(t, err)
+		require.Equal(t, want, c.Replication.Fetchers)
+		set, _ := c.WithDynamic(map[string]string{"num.replica.fetchers": "1"}, nil)
+		require.EqualValues(t, 1, set.Replication.Fetchers)
+	}
+}

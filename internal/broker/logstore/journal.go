@@ -1,0 +1,234 @@
+package logstore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/journal"
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+)
+
+const (
+	// A journal file is sealed at this size or age. A checkpoint then syncs the logs that it covers, and removes it.
+	journalFileBytes = 256 << 20
+	journalFileAge   = 30 * time.Second
+	// hurriedFileAge applies while somebody waits for an erasure.
+	hurriedFileAge = 5 * time.Second
+	// journalFiles bounds the space and the replay. Without room for another file, each log is synced by itself.
+	journalFiles = 2
+	// journalRetry is the pause after a failure of the journal or of a checkpoint.
+	journalRetry = 5 * time.Second
+)
+
+// dirJournal makes small appends to the logs of one directory durable with one sync (logstore.L11). Appends do not know of it: its loop
+// copies the unsynced end of each log that asks. Whatever it cannot take goes to the flusher, so no write fails because of it.
+type dirJournal struct {
+	s                   *Store
+	d                   *dir
+	requested, sealHint loop.Hint
+	// damaged is set if the start has replayed a damaged journal.
+	damaged bool
+	hurried atomic.Bool
+
+	mu struct {
+		sync.Mutex
+		queue []*Log
+		files []*journalFile
+	}
+}
+
+// journalFile is a file of the journal that may exist. dirJournal.mu guards its fields, except that logs belongs to the checkpoint
+// once the file is sealed.
+type journalFile struct {
+	journal.File
+	sealed bool
+	// has is set for the logs with entries in the file, and logs lists those that may still need them.
+	has  map[*Log]bool
+	logs []*Log
+	// stuck is why the last checkpoint could not remove the file.
+	stuck error
+}
+
+// request queues a log for the next sync.
+func (j *dirJournal) request(l *Log) {
+	if l.sync.queued.Swap(true) {
+		return
+	}
+	j.mu.Lock()
+	j.mu.queue = append(j.mu.queue, l)
+	j.mu.Unlock()
+	j.requested.Wake()
+}
+
+// filesWith returns the files for which a condition holds, oldest first.
+func (j *dirJournal) filesWith(holds func(*journalFile) bool) []*journalFile {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(j.mu.files), func(f *journalFile) bool { return !holds(f) })
+}
+
+// journalWriter is the state of the loop that writes a journal.
+type journalWriter struct {
+	*dirJournal
+	// file and out are nil while no file is being written.
+	file              *journalFile
+	out               *journal.Writer
+	files             uint64
+	created, resumeAt time.Time
+
+	group   journal.Group
+	entries []journalEntry
+}
+
+type journalEntry struct {
+	log  *Log
+	tail interface {
+		Current() bool
+		Journaled() bool
+	}
+}
+
+// writeLoop never waits for more requests. Those that arrive during a sync form the next group, so a slower disk forms larger ones.
+func (j *dirJournal) writeLoop(ctx context.Context) {
+	w := &journalWriter{dirJournal: j}
+	defer w.seal()
+	var queue []*Log
+	for wait := loop.Forever; j.s.o.Loops.Sleep(ctx, wait, j.requested); {
+		j.mu.Lock()
+		queue, j.mu.queue = j.mu.queue, queue[:0]
+		j.mu.Unlock()
+		for _, l := range queue {
+			if w.add(l); w.group.Full() {
+				w.commit()
+			}
+		}
+		w.commit()
+		clear(queue)
+		if wait = w.fileAge() - time.Since(w.created); w.out == nil || wait <= 0 || w.out.Size() >= w.fileLimit() {
+			w.seal()
+			wait = loop.Forever
+		}
+	}
+}
+
+func (w *journalWriter) fileAge() time.Duration {
+	if w.hurried.Load() {
+		return hurriedFileAge
+	}
+	return journalFileAge
+}
+
+// fileLimit leaves most of the free space to the logs.
+func (w *journalWriter) fileLimit() int64 {
+	if w.d.Full() {
+		return 0
+	}
+	return min(journalFileBytes, w.d.Room(logdir.Move)/8)
+}
+
+func (w *journalWriter) add(l *Log) {
+	l.sync.queued.Store(false) // an append that the tail does not include asks again
+	state := l.state.Load()
+	tail, ok := state.partition.Durability().Tail()
+	ok = ok && !l.sync.swapping.Load()
+	switch {
+	case ok && tail.Len == 0:
+		l.reportSync(nil)
+	case ok && state.dir == w.d && w.group.Add(tail.Range, tail.Read) == nil:
+		w.entries = append(w.entries, journalEntry{l, tail})
+	default:
+		l.RequestFlush()
+	}
+}
+
+// commit syncs the group and answers its logs.
+func (w *journalWriter) commit() {
+	if len(w.entries) == 0 {
+		return
+	}
+	err := w.write()
+	if err != nil && !errors.Is(err, errNoJournal) {
+		w.s.rare.Warn("the journal cannot be written, so partitions are synced one by one, which is slower",
+			zap.String("dir", w.d.Path()), zap.Error(err))
+		w.resumeAt = time.Now().Add(journalRetry)
+		w.seal()
+	}
+	for _, e := range w.entries {
+		if err == nil && e.tail.Journaled() && !e.log.sync.swapping.Load() {
+			e.log.reportSync(nil)
+		} else {
+			e.log.RequestFlush()
+		}
+	}
+	w.group.Reset()
+	w.entries = slices.Delete(w.entries, 0, len(w.entries))
+}
+
+var errNoJournal = errors.New("the journal cannot take this group")
+
+func (w *journalWriter) write() error {
+	began := time.Now()
+	if w.out == nil {
+		if err := w.begin(began); err != nil {
+			return err
+		}
+	}
+	if err := w.d.Admit(logdir.Move, int(w.out.Growth(&w.group))); err != nil { // like a move, it never makes the directory full
+		return err
+	}
+	w.mu.Lock()
+	for _, e := range w.entries {
+		if !w.file.has[e.log] {
+			w.file.has[e.log], w.file.logs = true, append(w.file.logs, e.log)
+		}
+	}
+	w.mu.Unlock()
+	// A search for erased values finds the file from now on. What has left a log before that must not be written any more.
+	if slices.ContainsFunc(w.entries, func(e journalEntry) bool { return !e.tail.Current() }) {
+		return errNoJournal
+	}
+	defer w.d.flusher.observe(began)
+	return w.out.Append(&w.group)
+}
+
+func (w *journalWriter) begin(now time.Time) (err error) {
+	if now.Before(w.resumeAt) || w.fileLimit() <= journal.MaxEntry {
+		return errNoJournal
+	}
+	w.mu.Lock()
+	if len(w.mu.files) < journalFiles {
+		w.files++
+		w.file = &journalFile{File: journal.NewFile(w.d.FS(), w.d.Path(), w.files), has: map[*Log]bool{}}
+		w.mu.files = append(w.mu.files, w.file)
+	}
+	w.mu.Unlock()
+	if w.file == nil {
+		return errNoJournal
+	}
+	w.created = now
+	w.hurried.Store(false)
+	w.out, err = w.file.Create()
+	return err
+}
+
+// seal hands the file over to the checkpoints.
+func (w *journalWriter) seal() {
+	if w.file == nil {
+		return
+	}
+	if w.out != nil {
+		w.out.Close()
+	}
+	w.mu.Lock()
+	w.file.sealed = true
+	w.mu.Unlock()
+	w.file, w.out, w.group = nil, nil, journal.Group{}
+	w.sealHint.Wake()
+}

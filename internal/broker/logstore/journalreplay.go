@@ -1,0 +1,96 @@
+package logstore
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/journal"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/partition/checkpoint"
+)
+
+// damageNote is an empty file in a log directory. It exists from the replay of a damaged journal until the possible losses are reported.
+const damageNote = "journal-damaged"
+
+// replayAtStart puts what the last process has left in a directory's journal into the segments, and removes the journal. No log is open
+// yet, so it also reaches those that become strays or cannot be opened.
+func (s *Store) replayAtStart(d *dir) error {
+	files, err := journal.List(d.FS(), d.Path())
+	note := filepath.Join(d.Path(), damageNote)
+	_, noNote := d.FS().Stat(note)
+	if err != nil || len(files) == 0 && noNote != nil {
+		return err
+	}
+	began := time.Now()
+	found, targets := s.journalTargets(d)
+	damaged, err := journal.Replay(files, targets, s.inParallel)
+	if vfs.IsReadError(err) { // the remedy leaves zeros, which at the end of a file look like a torn write
+		_ = vfs.WriteFileAtomic(d.FS(), note, nil) // the read error is the one to report
+	}
+	if damaged = damaged || noNote == nil; err == nil && damaged {
+		s.o.Logger.Error("the journal is damaged, so synced partitions may have lost their last records on this broker", zap.String("dir", d.Path()))
+		d.NoteDamagedFile("the journal")
+		err = vfs.WriteFileAtomic(d.FS(), note, nil)
+	}
+	if err == nil {
+		err = s.expectReplayed(found, targets, damaged)
+	}
+	if err != nil {
+		return err
+	}
+	d.journal.damaged = damaged
+	s.o.Logger.Info("the journal was replayed", zap.String("dir", d.Path()), zap.Int("files", len(files)), zap.Duration("took", time.Since(began)))
+	return journal.Remove(files...)
+}
+
+// journalTargets returns the folders of a directory, and those that were moved from it by hand.
+func (s *Store) journalTargets(d *dir) (found []folder, targets []*journal.Target) {
+	for _, name := range slices.SortedFunc(maps.Keys(s.unclaimed.live), model.TopicPartition.Compare) {
+		for _, f := range s.unclaimed.live[name] {
+			if f.dir == d || d.savedIncarnation(name) > 0 && !f.dir.offline() {
+				found, targets = append(found, f), append(targets, &journal.Target{FS: f.dir.FS(), Dir: f.Path})
+			}
+		}
+	}
+	return found, targets
+}
+
+// expectReplayed raises the recovery points of logs that may lack some entries. Recovery then finds a hole, which is reported and can be
+// repaired. Otherwise it would see a torn tail there, and cut off the records behind it.
+func (s *Store) expectReplayed(found []folder, targets []*journal.Target, damaged bool) error {
+	points := map[*dir]checkpoint.Offsets{}
+	for i, t := range targets {
+		f := found[i]
+		if damaged && t.Journaled {
+			s.doubtfulEnds.Store(f.Path, true)
+		}
+		if saved, _ := f.dir.saved(recoveryPoints).Get(f.TopicPartition); t.Synced > saved && (damaged || t.Gap) {
+			if points[f.dir] == nil {
+				points[f.dir] = f.dir.saved(recoveryPoints).Clone()
+			}
+			points[f.dir].Set(f.TopicPartition, t.Synced)
+		}
+	}
+	for _, d := range s.dirs {
+		if points[d] != nil {
+			if err := d.writeLocked(recoveryPoints, points[d]); err != nil { // no loop runs yet
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// forgetJournalDamage follows the first Open, which has reported the possible losses.
+func (s *Store) forgetJournalDamage() {
+	for _, d := range s.dirs {
+		if d.journal.damaged {
+			_ = d.FS().Remove(filepath.Join(d.Path(), damageNote)) // otherwise the next start repeats the warning
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package logstore
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"sync/atomic"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/partition"
+)
+
+// syncState is what a log knows of the syncs that acknowledgements wait for.
+type syncState struct {
+	// wanted is set once the log should use the journal, and queued while it waits for its turn there.
+	wanted, queued atomic.Bool
+	// renaming keeps syncs, which are no jobs, apart from the swap of a move. They would take its renamed files for missing.
+	renaming sync.RWMutex
+	// swapping is set while the owner may wait for the other disk of a move. The journal must not call it then.
+	swapping atomic.Bool
+	// replayed is set once an offline log has got its entries from the journal.
+	replayed atomic.Bool
+	// ended is notified after each sync, whose result is in failure.
+	ended   loop.Broadcast
+	failure atomic.Pointer[error]
+}
+
+// EnableJournals lets syncs use journal files, which earlier releases and Apache Kafka would not replay.
+func (s *Store) EnableJournals() { s.journals.Store(true) }
+
+// RequestSync has everything made durable that was appended to the log, in the cheapest way. Owner.Flushed follows. It does not block.
+func (l *Log) RequestSync() {
+	state := l.state.Load()
+	if _, ok := state.partition.Durability().Tail(); ok {
+		state.dir.journal.request(l)
+		return
+	}
+	l.sync.wanted.Store(true)
+	l.RequestFlush()
+}
+
+// AwaitSync syncs the log for as long as due reports true.
+func (l *Log) AwaitSync(ctx context.Context, due func() bool) error {
+	for due() {
+		ended := l.sync.ended.Next()
+		l.RequestSync()
+		if err := l.s.o.Loops.Await(ctx, ended); err != nil {
+			return err
+		}
+		if err := l.sync.failure.Load(); err != nil {
+			return *err
+		}
+	}
+	return nil
+}
+
+// prepareSyncs lets a log join the journal ahead of its first write, because that costs a sync of its own.
+func (l *Log) prepareSyncs() {
+	if p := l.Partition(); p.Config().FlushMessages != math.MaxInt64 && l.s.journals.Load() && !p.Durability().Attached() {
+		l.sync.wanted.Store(true)
+		l.dir().flusher.AddRanked(l, 1) // after the syncs that requests wait for
+	}
+}
+
+// joinJournal precedes a Flush. If it fails, the next sync is a Flush too, and tries again.
+func (l *Log) joinJournal() {
+	if l.sync.wanted.Swap(false) && l.s.journals.Load() && !l.Partition().Durability().Attached() && !l.dir().Full() {
+		l.HandleError(l.inPlace(func(p *partition.Partition) error { return p.Durability().Attach() }))
+	}
+}
+
+// inPlace runs fn while the log's folder keeps its name.
+func (l *Log) inPlace(fn func(*partition.Partition) error) error {
+	l.sync.renaming.RLock()
+	defer l.sync.renaming.RUnlock()
+	return fn(l.Partition())
+}
+
+// reportSync passes on the result of a sync. The owner of a deleted log has answered its waiters already.
+func (l *Log) reportSync(err error) {
+	if err != nil {
+		l.sync.failure.Store(new(err))
+	} else {
+		l.sync.failure.Store(nil)
+	}
+	l.sync.ended.Notify()
+	if !errors.Is(err, partition.ErrDeleted) {
+		l.owner.Flushed(err)
+	}
+}

@@ -1,0 +1,80 @@
+package broker
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+func (n *clusterNode) durable(topic string) int64 { return n.replica(topic).log().Durability().End() }
+
+func TestCoordinatorsAndTransactionsSyncWhileSomeTopicDoes(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		n, offsets := c.nodes[1], model.GroupMetadataTopic
+		c.createTopic(offsets, []int32{1, 2})
+		c.createTopic(model.SchemasTopic, []int32{1}, "flush.messages", "1")
+		c.createTopic("plain", []int32{1, 2})
+		limits := func() flushLimits { time.Sleep(time.Second); return flushLimitsOf(n.replica(offsets).log().Config()) }
+		require.Equal(t, noFlush, limits())
+		c.createTopic("timed", []int32{2}, "flush.ms", "5000")
+		c.createTopic("synced", []int32{2}, "flush.messages", "1")
+		require.Equal(t, flushLimits{1, 5 * time.Second}, limits(), "the topics are on another broker")
+
+		n.must("plain", "a")
+		require.Zero(t, n.durable("plain"))
+		require.NoError(t, n.beginTransaction(func() {}, "plain"))
+		require.EqualValues(t, 2, n.durable("plain"))
+		n.must("plain", "b")
+		require.GreaterOrEqual(t, c.nodes[2].durable("plain"), int64(2))
+
+		c.admin(&kmsg.DeleteTopicsRequest{TopicNames: []string{"synced", "timed"}, TimeoutMillis: 1000})
+		require.Equal(t, noFlush, limits())
+		require.False(t, n.replica("plain").SyncsAppends())
+	})
+}
+
+func TestAFollowerAcknowledgesOnlyAfterItsSyncAndDelaysNoOtherTopic(t *testing.T) {
+	for level, file := range map[int16]string{metadata.LevelJournal: ".wal", metadata.LevelJournal - 1: ".log"} {
+		run(t, func(t *testing.T) {
+			c := newClusterAt(t, level, 2)
+			leader, follower := c.nodes[1], c.nodes[2]
+			follower.shutDown(true)
+			follower.faults = faultfs.New(follower.fs, 1)
+			follower.start()
+			c.createTopic("plain", []int32{1, 2})
+			c.createTopic("t", []int32{1, 2}, "flush.messages", "1")
+			leader.must("t", "a")
+			slow := make(chan struct{})
+			follower.faults.SetHook(func(call faultfs.Call) error {
+				if call.Op == faultfs.OpSync && strings.HasSuffix(call.Path, file) {
+					<-slow
+				}
+				return nil
+			})
+			synced := leader.produce("t", "b", -1, time.Minute)
+			time.Sleep(time.Second)
+			plain := leader.produce("plain", "b", -1, time.Minute)
+			time.Sleep(time.Second)
+			answered := []int{len(synced), len(plain)}
+			close(slow)
+			require.Equal(t, []int{0, 1}, answered)
+			require.NoError(t, (<-synced).err)
+
+			for _, n := range c.nodes {
+				n.crash(1, 0)
+			}
+			follower.faults = nil
+			time.Sleep(time.Minute)
+			follower.start()
+			require.EqualValues(t, 2, follower.replica("t").log().LogEndOffset())
+		})
+	}
+}

@@ -1,0 +1,182 @@
+package partition
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/base/journal"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// journalState is the link between a log and the journal of its log directory (partition.P14).
+type journalState struct {
+	// id is that of the ID file, or 0 if there certainly is none. Partition.changing guards it.
+	id journal.ID
+	// point is nil unless the journal may take appends.
+	point atomic.Pointer[durablePoint]
+	// txnEnd is the end of the last transactional batch or marker that was appended since Open.
+	txnEnd atomic.Int64
+}
+
+// durablePoint says up to where every byte of the log is synced, in its segment or in the journal. It is immutable.
+type durablePoint struct {
+	id journal.ID
+	// end has the bounds from when the log ended there. It is nil before the first Flush.
+	end *bounds
+	at  time.Time
+}
+
+// advance moves the point up to end. It reports false if the log was detached since the caller saw the point from.
+func (j *journalState) advance(from *durablePoint, end *bounds) bool {
+	for {
+		old := j.point.Load()
+		switch {
+		case old == nil || from == nil || old.id != from.id:
+			return false
+		case old.end != nil && (old.end.LogEnd > end.LogEnd || old.end.activeBase > end.activeBase):
+			return true
+		case j.point.CompareAndSwap(old, &durablePoint{old.id, end, time.Now()}):
+			return true
+		}
+	}
+}
+
+// noteBatch must precede the publication of the log end.
+func (j *journalState) noteBatch(b record.Batch) {
+	if b.IsTransactional() {
+		j.txnEnd.Store(b.NextOffset())
+	}
+}
+
+// durability is a log as the owner of its syncs sees it.
+type durability struct{ p *Partition }
+
+// Durability is for a broker, which can make appends durable through a journal. Other programs use Flush and RecoveryPoint.
+func (p *Partition) Durability() durability { return durability{p} }
+
+// End is the offset below which all records survive a power failure. It is at least the recovery point.
+func (d durability) End() int64 {
+	if point := d.p.journal.point.Load(); point != nil && point.end != nil {
+		return max(point.end.LogEnd, d.p.RecoveryPoint())
+	}
+	return d.p.RecoveryPoint()
+}
+
+// TransactionalEnd is the end of the last transactional batch or marker that was appended since Open, or 0.
+func (d durability) TransactionalEnd() int64 { return d.p.journal.txnEnd.Load() }
+
+// Attached reports whether Attach has nothing to do.
+func (d durability) Attached() bool { return d.p.journal.point.Load() != nil }
+
+// Attach gives the log an ID file, so that the journal can take what is appended after the next Flush.
+func (d durability) Attach() error {
+	p := d.p
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	if err := p.Err(); err != nil || d.Attached() {
+		return err
+	}
+	if err := p.detach(); err != nil { // completes one that has failed
+		return err
+	}
+	p.journal.id = journal.NewID()
+	if err := vfs.WriteFile(p.in.FS, p.manifest.path(p.journal.id.FileName()), nil); err != nil {
+		return err
+	}
+	if err := syncFolder(&p.in); err != nil {
+		return p.fail(err)
+	}
+	p.journal.point.Store(&durablePoint{id: p.journal.id})
+	return nil
+}
+
+// Detach makes the log independent of the journal. Unlike Flush, it needs no space.
+func (d durability) Detach() error {
+	d.p.changing.Lock()
+	defer d.p.changing.Unlock()
+	if err := d.p.Err(); err != nil {
+		return err
+	}
+	return d.p.detach()
+}
+
+// detach durably makes the log's entries in the journal void, after syncing what they hold. The caller holds changing.
+func (p *Partition) detach() error {
+	if p.journal.id == 0 {
+		return nil
+	}
+	p.journal.point.Store(nil)
+	for _, s := range p.log.Unsynced(p.RecoveryPoint()) {
+		if err := unlessMissing(s.Sync()); err != nil {
+			return p.ioFailed(err)
+		}
+	}
+	err := p.removeJournalID(p.journal.id)
+	if err == nil {
+		err = syncFolder(&p.in)
+	}
+	if err != nil {
+		return p.ioFailed(err)
+	}
+	p.journal.id = 0
+	return nil
+}
+
+func (p *Partition) removeJournalID(id journal.ID) error {
+	return unlessMissing(p.in.FS.Remove(p.manifest.path(id.FileName())))
+}
+
+// unsyncedTail is the part of the active segment that is not durable yet.
+type unsyncedTail struct {
+	journal.Range
+	p       *Partition
+	segment *segment.Segment
+	from    *durablePoint
+	to      *bounds
+}
+
+// Tail returns what the journal must take to make the whole log durable. ok is false if that needs a Flush.
+func (d durability) Tail() (t unsyncedTail, ok bool) {
+	p := d.p
+	from := p.journal.point.Load()
+	to, s := p.bounds.Load(), p.log.Active()
+	if from == nil || from.end == nil || from.end.activeBase != s.Base() || to.activeBase != s.Base() || s.Provisional() {
+		return t, false
+	}
+	r := journal.Range{ID: from.id, Segment: s.Base(), Pos: from.end.endPos, Len: int(to.endPos - from.end.endPos)}
+	ok = r.Len >= 0 && r.Len <= journal.MaxEntry && p.failed.Load() == nil && !p.checks.manifestDue.Load()
+	return unsyncedTail{r, p, s, from, to}, ok
+}
+
+// Read copies the bytes, which are normally in the page cache. They count only if Current holds afterwards.
+func (t unsyncedTail) Read(data []byte) error {
+	slice, err := t.segment.Slice(t.Pos, t.Len)
+	if err != nil {
+		return err
+	}
+	defer slice.Release()
+	f, pos := slice.File()
+	_, err = f.ReadAt(data, pos)
+	return err
+}
+
+// Current reports whether the log still has those bytes.
+func (t unsyncedTail) Current() bool {
+	now := t.p.journal.point.Load()
+	return now != nil && now.id == t.ID && !t.segment.Retired()
+}
+
+// Journaled records that the journal has synced the bytes. It reports false if that no longer counts.
+func (t unsyncedTail) Journaled() bool {
+	return t.p.failed.Load() == nil && t.p.journal.advance(t.from, t.to)
+}
+
+// lastSyncLocked is the time from which flush.ms counts.
+func (p *Partition) lastSyncLocked() time.Time {
+	if point := p.journal.point.Load(); point != nil && point.at.After(p.mu.flushed) {
+		return point.at
+	}
+	return p.mu.flushed
+}

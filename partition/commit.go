@@ -92,7 +92,7 @@ func (p *Partition) commit(by removal.Authority, describe func(*change) error) e
 	if err := w.authorize(by); err != nil {
 		return err
 	}
-	if c.rewrites(p.Offsets()) {
+	if c.rewrites(p.Offsets()) { // mutant: no-detach
 		if err := p.detach(); err != nil {
 			return err
 		}

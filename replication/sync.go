@@ -19,7 +19,7 @@ func (f *fetcher) syncAppends(ctx context.Context) {
 		f.owner(p).RequestSync()
 	}
 	for _, p := range f.unsynced {
-		if p.state != fetching {
+		if p.state != fetching { // mutant: hasty-follower
 			continue
 		}
 		if err := f.owner(p).AwaitSync(ctx); err != nil {

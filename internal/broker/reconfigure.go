@@ -22,7 +22,7 @@ func (b *Broker) topicConfig(img *metadata.Image, topic string) (*config.Topic, 
 			return nil, errKafkaTier
 		}
 	}
-	if err == nil && (model.IsInternalTopic(topic) || cfg.DeadLetters) {
+	if err == nil && (model.IsInternalTopic(topic) || cfg.DeadLetters) { // mutant: unsynced-coordinators
 		cfg = b.syncs.forCoordinator(cfg)
 	}
 	return cfg, err

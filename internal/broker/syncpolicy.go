@@ -115,7 +115,7 @@ func (r *replica) syncedEnd() (end int64, due bool) {
 
 // syncedTransactionsEnd returns the offset up to which the log must be synced for the sake of transactions.
 func (r *replica) syncedTransactionsEnd() int64 {
-	if !r.b.syncs.transactions.Load() {
+	if !r.b.syncs.transactions.Load() { // mutant: half-synced-transaction
 		return 0
 	}
 	return r.log().Durability().TransactionalEnd()

@@ -183,13 +183,21 @@ func (n *node) segments(tp model.TopicPartition) []byte {
 	return disk
 }
 
-// localSegments returns the bytes of a replica as they lie on the disk, and the offset at which they begin.
+// localSegments returns the bytes of a replica as they lie on the disk, and the offset at which they begin. While no process runs, the
+// last ones may be in the journal.
 func (n *node) localSegments(tp model.TopicPartition) (start int64, all []byte) {
+	if n.life == nil {
+		return n.segmentsOn(n.replayed(tp), tp)
+	}
+	return n.segmentsOn(n.data, tp)
+}
+
+func (n *node) segmentsOn(disk vfs.FS, tp model.TopicPartition) (start int64, all []byte) {
 	dir := n.replicaDir(tp)
-	files, _ := n.data.ReadDir(dir)
+	files, _ := disk.ReadDir(dir)
 	for _, f := range files {
 		if strings.HasSuffix(strings.TrimSuffix(f.Name(), ".swap"), ".log") { // a segment keeps .swap until it is flushed
-			b, err := vfs.ReadFile(n.data, filepath.Join(dir, f.Name()))
+			b, err := vfs.ReadFile(disk, filepath.Join(dir, f.Name()))
 			if err != nil {
 				n.w.fail("%s on node %d: %v", tp, n.id, err)
 			}

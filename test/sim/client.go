@@ -183,6 +183,9 @@ func newTopic(name string, partitions int32, replicas int16, configs ...string) 
 
 // createTopics returns once all the topics exist.
 func (c *client) createTopics(topics ...kmsg.CreateTopicsRequestTopic) {
+	for i := range topics {
+		c.w.configureSyncs(&topics[i])
+	}
 	for i := 0; c.w.store != nil && i < len(topics); i++ {
 		topics[i].Configs = append(topics[i].Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "remote.storage.enable", Value: new("true")})
 	}

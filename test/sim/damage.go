@@ -167,11 +167,11 @@ func (w *world) isPlausibleEpoch(tp model.TopicPartition, batches []record.Batch
 	return lowest <= batches[i].LeaderEpoch() && batches[i].LeaderEpoch() <= highest
 }
 
-func (n *node) overwrite(path string, at int, value byte) {
+func (n *node) overwrite(path string, at int, values ...byte) {
 	f, err := n.data.Open(path, os.O_RDWR, 0)
 	if err == nil {
 		defer f.Close()
-		_, err = f.WriteAt([]byte{value}, int64(at))
+		_, err = f.WriteAt(values, int64(at))
 	}
 	if err != nil {
 		n.w.fail("%s cannot be damaged: %v", path, err)

@@ -77,6 +77,12 @@
 //	drill_tiers.go  A marker is lost beyond the tier, a manifest arrives late, a leader is deposed, the store hangs, or a
 //	                replica is away while tombstones go.
 //
+// From seed 3000000 on (synced-*), the clients' topics have flush.messages=1, and syncs of the journal take time:
+//
+//	synced.go         All nodes lose power together, and every promise above still holds, also for a transaction that includes an
+//	                  unsynced topic. Each in-sync replica keeps its records, and a replay brings nothing back.
+//	drill_journal.go  The power fails after a truncation, a checkpoint, or a checkpoint whose sync has failed.
+//
 // The checks are tested too: mutants_test.go switches on deliberate faults at the lines of shipping code that are marked
 // "mutant:", and each must be found. Safeguards that stand in for each other share one fault. Markers with the name of a rule, such
 // as R2, belong to the models in cleaner/coord.
@@ -87,5 +93,6 @@
 //	make sim SEEDS=5000 [SCENARIO=groups]   runs many seeds
 //	make sim SEEDS=500 SCENARIO=drills      runs all drills in turn; the name of a drill selects that one
 //	make sim SEEDS=500 SCENARIO=tiers       does the same for the scenarios and drills with a tier
+//	make sim SEEDS=500 SCENARIO=synced      and for those with synced topics
 //	make sim-seeds                          records seeds for the deliberate faults, which keeps their test quick
 package sim

@@ -269,14 +269,17 @@ func (d *drill) deposeUnnoticed() {
 
 // diverge leaves a with records that nobody else has, and the others with fewer committed records at those offsets. Each of
 // these is a batch of its own. a is down afterwards, and cannot fetch when it returns, until resume is called.
-func (d *drill) diverge() (resume func()) {
+func (d *drill) diverge() (resume func()) { return d.divergeBy(d.a.kill) }
+
+// divergeBy is diverge with another way to take a down.
+func (d *drill) divergeBy(takeDown func()) (resume func()) {
 	resumeB, resumeC := d.stall(d.b, kmsg.Fetch), d.stall(d.c, kmsg.Fetch)
 	for i := range 12 {
 		req := d.stream.request(record.Options{}, 1, carelessKey, i, i+1)
 		d.net.request(nil, d.a.id, clientTimeout, req, func(kmsg.Response, error) {})
 		d.wait(5 * grain)
 	}
-	d.a.kill()
+	takeDown()
 	resume = d.stall(d.a, kmsg.Fetch)
 	resumeB()
 	resumeC()

@@ -27,10 +27,13 @@ func diskDrills() []scenario {
 
 // mountData returns the data disk for a new process.
 func (n *node) mountData() vfs.FS {
-	if n.w.scenario.script == nil {
+	if n.w.scenario.script == nil && !n.w.scenario.synced {
 		return n.data
 	}
 	n.failing = faultfs.New(n.data, 0)
+	if n.w.scenario.synced {
+		n.delayJournal(n.failing)
+	}
 	if n.defect != nil {
 		n.defect(n.failing)
 	}

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -26,9 +28,11 @@ func storageDrills() []scenario {
 }
 
 // createSyncedStream creates a stream whose only replica is a, which syncs before it acknowledges.
-func (d *drill) createSyncedStream() {
+func (d *drill) createSyncedStream() { d.createSoleStream("flush.messages=1") }
+
+func (d *drill) createSoleStream(configs ...string) {
 	d.stream = d.newStream(d.tp.Topic, 0)
-	d.createTopic([]*node{d.a}, plainTopic, leaderSuffices, "flush.messages=1")
+	d.createTopic([]*node{d.a}, append(configs, plainTopic, leaderSuffices)...)
 }
 
 // pageCache follows one file as Linux does. After a failed sync the bytes can still be read, but no later sync stores them.
@@ -70,7 +74,7 @@ func (d *drill) failedSync(cause syscall.Errno) {
 	d.a.defect(d.a.failing)
 	d.do("producer", func(c *client) {
 		for cache.failure != nil {
-			_ = d.produce(c, c.toLeader(d.tp), 2) // it is promised if it is acknowledged
+			_ = d.produceLarge(c) // it is promised if it is acknowledged
 		}
 	})
 	if cause == syscall.EIO {
@@ -83,10 +87,25 @@ func (d *drill) failedSync(cause syscall.Errno) {
 		d.stream.promise(r, "read")
 	}
 	d.a.losePower(0)
-	for _, at := range slices.Sorted(maps.Keys(cache.forgotten)) {
-		d.a.overwrite(cache.path, int(at), 0)
+	stored := d.a.readFile(cache.path)
+	for at := range stored {
+		if cache.forgotten[int64(at)] {
+			stored[at] = 0
+		}
 	}
+	d.a.overwrite(cache.path, 0, stored...)
 	d.stream.verifyReplica(d.a)
+}
+
+// produceLarge sends a record that is too large for the journal, so its segment is synced.
+func (d *drill) produceLarge(c *client) error {
+	key, n := strings.Repeat("k", journal.MaxEntry), d.sent
+	d.sent++
+	resp, err := send(c, c.toLeader(d.tp), d.stream.request(record.Options{}, -1, key, n, n+1), produceCode)
+	if err == nil {
+		d.stream.promise(consumed{offset: resp.Topics[0].Partitions[0].BaseOffset, key: key, value: fmt.Sprint(n)}, "acknowledged")
+	}
+	return err
 }
 
 // failingReads has a leader whose disk fails all reads of records for a while, far more than bad sectors explain. It must give

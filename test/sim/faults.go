@@ -19,7 +19,8 @@ type faultPlan struct {
 	faults []fault
 	// faultGap is the longest time between two faults, faultLength the longest that one lasts.
 	faultGap, faultLength time.Duration
-	powerFails            bool
+	// powerFails is set if a crash may destroy promised records on its node.
+	powerFails bool
 	// malice is how many of a thousand critical moments are followed by a fault.
 	malice int
 	// ends holds the functions that end the faults so far. Each acts only once.
@@ -65,7 +66,7 @@ func (w *world) drawFaults() {
 	}
 	w.faults = append(w.faults, w.crash)
 	w.faultGap, w.faultLength = w.between(time.Second, 6*time.Second), w.between(time.Second, 10*time.Second)
-	w.powerFails = w.chance(500) && !w.scenario.unreplicated && !w.scenario.damaging || w.scenario.lossy
+	w.powerFails = w.chance(500) && !w.scenario.unreplicated && !w.scenario.damaging && !w.scenario.synced || w.scenario.lossy
 	w.malice = w.rng.IntN(400)
 }
 
@@ -109,6 +110,10 @@ func (w *world) strike(f fault, n *node) {
 // crash kills a process, which loses nothing, or cuts its power, which loses what was not synced. The controller cannot tell
 // the two apart. So in a run with power failures only one node at a time goes down; in other runs any number may.
 func (w *world) crash(n *node) func() {
+	if w.scenario.synced && w.chance(700) { // it costs no promised record, so the other nodes do not matter
+		n.losePower(w.rng.IntN(101))
+		return n.restart
+	}
 	if !w.powerFails {
 		n.kill()
 		return n.restart

@@ -216,6 +216,14 @@ var mutants = []mutant{
 	{"keep-orphans", conditionFalse, "tier-outages", "a new leader leaves the orphans of its predecessor"},
 	{"no-fetch-floor", skipStatement, "tier-absent-replica", "a replica that was away copies a log whose tombstones are gone"},
 
+	{"no-journal-replay", conditionTrue, "synced-streams", "a start ignores the journal"},
+	{"no-detach", conditionFalse, "synced-truncation", "entries of the journal stay valid after a truncation or a compaction"},
+	{"hasty-follower", conditionTrue, "synced-streams", "a follower acknowledges records before their sync has ended"},
+	{"unsynced-coordinators", conditionFalse, "synced-groups", "the offsets of a synced topic are not synced"},
+	{"half-synced-transaction", conditionTrue, "synced-transactions", "a transaction is synced only in its synced topics"},
+	{"unsynced-checkpoint", skipStatement, "synced-checkpoint", "a journal file is removed before its logs are synced"},
+	{"no-offline-replay", conditionTrue, "synced-failed-checkpoint", "a log whose sync has failed does not get its records from the journal"},
+
 	{"undead-topic", skipStatement, "topics", "a deleted topic keeps its name"},
 }
 

@@ -28,7 +28,7 @@ type node struct {
 	starts     int
 	// wanted makes a new process start as soon as the present one has shut down.
 	wanted bool
-	// damaged is set from a power failure until the node has caught up.
+	// damaged is set from a power failure until the node has caught up, unless its topics are synced.
 	damaged bool
 	// sinceLoss holds the incarnation ids of the processes that have started since then.
 	sinceLoss []model.UUID
@@ -153,6 +153,7 @@ func (n *node) restart() {
 // kill ends the process. Nothing is lost, but what it has not synced stays exposed to a later power failure.
 func (n *node) kill() {
 	n.w.note(n, "is killed")
+	n.verifyJournal()
 	data, meta := n.data.KillClone(), n.meta.KillClone()
 	n.discard()
 	n.data, n.meta = data, meta
@@ -161,7 +162,8 @@ func (n *node) kill() {
 // losePower ends the process, if one runs. percent of the unsynced data stays on the disks.
 func (n *node) losePower(percent int) {
 	n.w.note(n, "loses power, %d%% of what was not synced stays", percent)
-	n.damaged, n.sinceLoss = true, nil
+	n.verifyJournal()
+	n.damaged, n.sinceLoss = !n.w.scenario.synced, nil
 	n.destroy(func() {
 		data, meta := n.data.CrashClone(n.w.rng.Uint64(), percent), n.meta.CrashClone(n.w.rng.Uint64(), percent)
 		if n.life != nil {
@@ -169,6 +171,7 @@ func (n *node) losePower(percent int) {
 		}
 		n.data, n.meta = data, meta
 	})
+	n.verifySynced()
 }
 
 // discard ends the process and ruins its disks. Full disks make the teardown quick.

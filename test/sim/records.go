@@ -169,7 +169,7 @@ func (r consumed) String() string {
 	case r.tombstone:
 		return fmt.Sprintf("%q=null@%d", r.key, r.offset)
 	}
-	return fmt.Sprintf("%q=%q@%d", r.key, r.value, r.offset)
+	return fmt.Sprintf("%.200q=%q@%d", r.key, r.value, r.offset)
 }
 
 // dead counts the overwritten records and the tombstones, except for a last one, which waits for the next record.

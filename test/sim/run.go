@@ -35,7 +35,7 @@ func newWorld(seed uint64, traced bool) *world {
 	w.settings, w.names = w.drawSettings(), topicgen.Names(w.rng, 8, topicgen.Random)
 	w.drawFaults()
 	w.drawImpairments(seed)
-	if seed >= firstTierSeed {
+	if seed >= firstTierSeed && seed < firstSyncedSeed {
 		w.addStore()
 	}
 	w.note(nil, "scenario %s on %d nodes with %v", w.scenario.name, len(w.nodes), w.settings)

@@ -21,6 +21,8 @@ type scenario struct {
 	damaging bool
 	// lossy scenarios let faults destroy every copy of a record. Their clients cope with that.
 	lossy bool
+	// synced scenarios sync every record (synced.go).
+	synced bool
 	// smallDisks scenarios run on volumes that their clients fill.
 	smallDisks bool
 	// twoDirs gives each node a second log directory.
@@ -53,6 +55,10 @@ func scenarios() []scenario {
 }
 
 func scenarioOf(seed uint64) scenario {
+	if seed >= firstSyncedSeed {
+		all := syncedScenarios()
+		return all[(seed-firstSyncedSeed)%uint64(len(all))]
+	}
 	if seed >= firstTierSeed {
 		all := tierScenarios()
 		return all[(seed-firstTierSeed)%uint64(len(all))]

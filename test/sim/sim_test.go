@@ -27,7 +27,8 @@ import (
 //
 //	SIM_SEED=7                          that seed, with its whole trace
 //	SIM_SEEDS=10000 [SIM_FROM=500]      that many seeds
-//	SIM_SCENARIO=groups                 only seeds of that scenario or drill; "drills" selects all drills, "tiers" all with a tier
+//	SIM_SCENARIO=groups                 only seeds of that scenario or drill; "drills" selects all drills, "tiers" all with a tier,
+//	                                    and "synced" all with synced topics
 //	SIM_KEEP_GOING=1                    list all seeds that fail
 const (
 	oneSeed     = "SIM_SEED"
@@ -39,6 +40,7 @@ const (
 	defaultSeeds = 80
 	allDrills    = "drills"
 	allTiers     = "tiers"
+	allSynced    = "synced"
 )
 
 func number(name string) (uint64, bool) {
@@ -49,10 +51,12 @@ func number(name string) (uint64, bool) {
 // seeds yields count seeds of a scenario, or of all if it is "", beginning at from.
 func seeds(t *testing.T, name string, from, count uint64) iter.Seq[uint64] {
 	selected := func(s scenario) bool {
-		return name == "" || name == allTiers || s.name == name || name == allDrills && s.share == 0
+		return name == "" || name == allTiers || name == allSynced || s.name == name || name == allDrills && s.share == 0
 	}
 	if name == allTiers || slices.ContainsFunc(tierScenarios(), func(s scenario) bool { return s.name == name }) {
 		from = max(from, firstTierSeed)
+	} else if name == allSynced || slices.ContainsFunc(syncedScenarios(), func(s scenario) bool { return s.name == name }) {
+		from = max(from, firstSyncedSeed)
 	} else if !slices.ContainsFunc(scenarios(), selected) {
 		require.True(t, slices.ContainsFunc(drills(), selected), "there is no scenario %q", name)
 		from = max(from, firstDrillSeed)
@@ -124,8 +128,13 @@ func TestDrills(t *testing.T) {
 }
 
 // TestTiers runs one seed of each scenario and drill with a tier.
-func TestTiers(t *testing.T) {
-	for seed := range seeds(t, allTiers, 0, uint64(len(tierScenarios()))) {
+func TestTiers(t *testing.T) { runFirstSeeds(t, allTiers, len(tierScenarios())) }
+
+// TestSyncedTopics does the same for those with synced topics.
+func TestSyncedTopics(t *testing.T) { runFirstSeeds(t, allSynced, len(syncedScenarios())) }
+
+func runFirstSeeds(t *testing.T, name string, count int) {
+	for seed := range seeds(t, name, 0, uint64(count)) {
 		w := runSeed(t, seed, false)
 		require.Empty(t, w.violation, "%s fails; make sim SEED=%d shows everything", w.scenario.name, seed)
 	}
@@ -174,7 +183,7 @@ func simulator(binary string, from uint64, count int, env ...string) (out string
 func TestTheSameSeedIsTheSameRun(t *testing.T) {
 	long.Search(t)
 	count, _ := number(manySeeds)
-	for _, s := range slices.Concat(scenarios(), tierScenarios()) {
+	for _, s := range slices.Concat(scenarios(), tierScenarios(), syncedScenarios()) {
 		for seed := range seeds(t, s.name, 0, cmp.Or(count, 2)) {
 			first, second := runSeed(t, seed, true).trace.lines, runSeed(t, seed, true).trace.lines
 			require.Greater(t, len(first), 100, "little happened in seed %d", seed)

@@ -52,6 +52,8 @@ type world struct {
 	clients []*client
 	// names are unused topic names.
 	names []string
+	// unsyncedTopic is the exception in a synced scenario, or "".
+	unsyncedTopic string
 
 	// image is the newest that any node has applied. controllers holds the active controller of each epoch.
 	image       *metadata.Image

@@ -39,7 +39,7 @@ func (j *dirJournal) checkpoint(ctx context.Context, f *journalFile) (failure er
 			return ctx.Err()
 		}
 		var errs [flushersPerDir]error
-		j.s.inParallel(len(logs), func(i int) { errs[i] = logs[i].inPlace((*partition.Partition).Flush) })
+		j.s.inParallel(len(logs), func(i int) { errs[i] = logs[i].inPlace((*partition.Partition).Flush) }) // mutant: unsynced-checkpoint
 		for i, l := range logs {
 			if l.flushed(errs[i]); errs[i] == nil {
 				continue
@@ -74,7 +74,7 @@ func (l *Log) releaseJournal(ctx context.Context, flushErr error) error {
 // replayJournal is for an offline log. After a failed sync, the journal may have the only durable copy of its last records.
 func (l *Log) replayJournal() error {
 	files := l.dir().journal.filesWith(func(f *journalFile) bool { return f.has[l] })
-	if len(files) == 0 || l.sync.replayed.Load() {
+	if len(files) == 0 || l.sync.replayed.Load() { // mutant: no-offline-replay
 		l.sync.replayed.Store(true) // an entry that is still on its way will not be acknowledged
 		return nil
 	}

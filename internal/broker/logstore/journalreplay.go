@@ -23,7 +23,7 @@ func (s *Store) replayAtStart(d *dir) error {
 	files, err := journal.List(d.FS(), d.Path())
 	note := filepath.Join(d.Path(), damageNote)
 	_, noNote := d.FS().Stat(note)
-	if err != nil || len(files) == 0 && noNote != nil {
+	if err != nil || len(files) == 0 && noNote != nil { // mutant: no-journal-replay
 		return err
 	}
 	began := time.Now()

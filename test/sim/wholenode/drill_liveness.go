@@ -108,7 +108,7 @@ func (l *lab) impairLeader(impair func(*machine) (end func()), cause string, set
 	c.settle(topic)
 }
 
-// slowDisk lets each sync of the leader's log take longer than a hang needs to be noticed. The disk completes small syncs
+// slowDisk lets each sync of the leader's log or journal take longer than a hang needs to be noticed. The disk completes small syncs
 // meanwhile, so the leader must stay.
 func (l *lab) slowDisk() {
 	settings := append([]string{"log.flush.interval.ms=500", "log.flush.scheduler.interval.ms=500"}, noCheckpoints...)
@@ -120,7 +120,7 @@ func (l *lab) slowDisk() {
 	disk := replicas[0].process.faults
 	disk.SetHook(func(call faultfs.Call) error {
 		switch {
-		case call.Op == faultfs.OpSync && strings.HasSuffix(call.Path, ".log"):
+		case call.Op == faultfs.OpSync && (strings.HasSuffix(call.Path, ".log") || strings.HasSuffix(call.Path, ".wal")):
 			time.Sleep(large)
 		case call.Op == faultfs.OpSync:
 			time.Sleep(small)

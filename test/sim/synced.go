@@ -1,0 +1,116 @@
+package sim
+
+import (
+	"bytes"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/journal"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+)
+
+// firstSyncedSeed is where the seeds begin whose clients set flush.messages=1 on their topics. Nobody sets it on the coordinators'
+// topics. Any number of nodes may lose power together, and that excuses no loss.
+const firstSyncedSeed = 3_000_000
+
+func syncedScenarios() []scenario {
+	all := append([]scenario{
+		{name: "synced-streams", workloads: []func(*world){startBlackouts, startStreams}},
+		{name: "synced-compaction", workloads: []func(*world){startBlackouts, startCompaction}},
+		{name: "synced-groups", workloads: []func(*world){startBlackouts, startGroups}},
+		{name: "synced-transactions", workloads: []func(*world){startBlackouts, startTransactions, unsyncOneTopic}},
+		{name: "synced-shares", workloads: []func(*world){startBlackouts, startShares}, settings: shareSettings},
+		{name: "synced-mixed", workloads: []func(*world){startBlackouts, startStreams, startCompaction, startGroups, startTransactions}},
+	}, journalDrills()...)
+	for i := range all {
+		all[i].synced = true
+	}
+	return all
+}
+
+// startBlackouts adds outages to the random faults. Late in the run, when there is most to lose, all nodes lose power.
+func startBlackouts(w *world) {
+	w.faults = append(w.faults, slices.Repeat([]fault{w.outage}, 1+len(w.faults)/pick(w, 8, 16))...)
+	w.schedule(nil, w.between(unsafeTime/2, unsafeTime-time.Second), func() {
+		for _, n := range w.nodes {
+			w.cutPowerLater(n)
+		}
+	})
+}
+
+// unsyncOneTopic makes the transactions span a synced and an unsynced topic.
+func unsyncOneTopic(w *world) { w.unsyncedTopic = pick(w, w.ledgers...).tp.Topic }
+
+func (w *world) configureSyncs(t *kmsg.CreateTopicsRequestTopic) {
+	if w.scenario.synced && t.Topic != w.unsyncedTopic {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "flush.messages", Value: new("1")})
+	}
+}
+
+// delayJournal makes syncs of the journal take time. Otherwise no fault could strike between an append and its sync.
+func (n *node) delayJournal(disk *faultfs.FS) {
+	w := n.w
+	longest := pick(w, grain, 5*grain, 30*grain)
+	disk.SetHook(func(c faultfs.Call) error {
+		if c.Op == faultfs.OpSync && filepath.Ext(c.Path) == ".wal" {
+			l := w.current.life
+			l.Sleep(l.ctx, w.between(0, longest), nil)
+		}
+		return nil
+	})
+}
+
+// journalFiles returns the files of the journal that covers a replica.
+func (n *node) journalFiles(disk *memfs.FS, tp model.TopicPartition) []journal.File {
+	files, _ := journal.List(disk, n.logDirOf(tp)) // a missing directory has none
+	return files
+}
+
+// replayed returns the data disk as the recovery of a replica would find it. It leaves the real one alone.
+func (n *node) replayed(tp model.TopicPartition) *memfs.FS {
+	if len(n.journalFiles(n.data, tp)) == 0 {
+		return n.data
+	}
+	disk := n.data.KillClone()
+	disk.SetCapacity(1 << 40)
+	inTurn := func(count int, fn func(int)) {
+		for i := range count {
+			fn(i)
+		}
+	}
+	damaged, err := journal.Replay(n.journalFiles(disk, tp), []*journal.Target{{FS: disk, Dir: n.replicaDir(tp)}}, inTurn)
+	if damaged || err != nil {
+		n.w.fail("%s: the journal of node %d cannot be replayed: damaged %t, error %v", tp, n.id, damaged, err)
+	}
+	return disk
+}
+
+// verifyJournal checks that a replay would not change the logs of a running node, and so would bring back nothing that they have removed.
+func (n *node) verifyJournal() {
+	if !n.w.scenario.synced || n.life == nil {
+		return
+	}
+	for tp := range n.w.partitions() {
+		_, before := n.segmentsOn(n.data, tp)
+		if _, after := n.segmentsOn(n.replayed(tp), tp); !bytes.Equal(before, after) {
+			n.w.fail("%s: a replay on node %d turns %s into %s", tp, n.id, describe(before), describe(after))
+		}
+	}
+}
+
+// verifySynced checks that a power failure has taken no promised record from a replica that is in sync, even if others still have it.
+func (n *node) verifySynced() {
+	if !n.w.scenario.synced {
+		return
+	}
+	for tp, p := range n.w.partitions() {
+		if s := n.w.streams[tp]; s != nil && slices.Contains(slices.Concat(p.ISR, p.ELR), n.id) {
+			s.verifyReplica(n)
+		}
+	}
+}

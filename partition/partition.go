@@ -269,10 +269,15 @@ func (p *Partition) flush() (done bool, err error) {
 	if p.log.Generation() != generation {
 		return false, nil
 	}
-	p.mu.flushed = time.Now()
-	p.recovery.Store(max(end, p.recovery.Load()))
-	p.journal.advance(point, b)
+	p.flushedLocked(point, b)
 	return true, nil
+}
+
+// flushedLocked records a flush that began at that durable point and those bounds.
+func (p *Partition) flushedLocked(point *durablePoint, b *bounds) {
+	p.mu.flushed = time.Now()
+	p.recovery.Store(max(b.LogEnd, p.recovery.Load()))
+	p.journal.advance(point, b)
 }
 
 // Upkeep does the timed work. It removes the files of dropped segments whose delay has passed, rebuilds indexes that a

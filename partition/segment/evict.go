@@ -27,11 +27,14 @@ func (h *handle) WriteAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
-func (h *handle) Sync() error {
+func (h *handle) Sync() error { return h.await(vfs.File.Sync) }
+
+// await runs a call that hands the whole file to the disk.
+func (h *handle) await(call func(vfs.File) error) error {
 	h.turn <- struct{}{}
 	defer func() { <-h.turn }()
 	h.dirty.Store(false)
-	h.of.remember(h.File.Sync())
+	h.of.remember(call(h.File))
 	if err := h.of.writeFailed.Load(); err != nil {
 		return *err
 	}

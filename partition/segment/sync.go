@@ -84,5 +84,21 @@ func (s *Segment) WriteBack(more func(n int) bool) error {
 	return nil
 }
 
+// WriteOut hands the log file to the disk, so that a sync of the volume makes it durable. It reports false if the file is on another
+// volume. A failed write is an ErrSync.
+func (s *Segment) WriteOut(v vfs.Volume) (bool, error) {
+	f, err := s.log.acquire()
+	if err != nil {
+		return false, err
+	}
+	defer s.log.release()
+	size := s.size.Load()
+	if err := f.(*handle).await(vfs.WriteOut); err != nil {
+		return false, fmt.Errorf("%w: %w", ErrSync, err)
+	}
+	s.synced.Store(int32(size))
+	return v.Holds(f), nil
+}
+
 // UnsyncedBytes estimates how much the next Sync has to write. All of a segment counts until its first sync since it was opened.
 func (s *Segment) UnsyncedBytes() int64 { return s.size.Load() - int64(s.synced.Load()) }

@@ -1,0 +1,17 @@
+//go:build !linux
+
+package vfs
+
+import "errors"
+
+// Volume is a local file system that one call can sync as a whole. Only Linux has such a call.
+type Volume struct{}
+
+// VolumeOf finds none.
+func VolumeOf(File) (v Volume, ok bool) { return v, false }
+
+// Holds reports false.
+func (Volume) Holds(File) bool { return false }
+
+// Sync fails.
+func (Volume) Sync() error { return errors.ErrUnsupported }

@@ -49,10 +49,15 @@ type ErasureObstacle = copies.Obstacle
 // partition. It does not wait and forces no compaction. For a caller with ALTER on the topic, the brokers remove replaced files and
 // objects before their delays have passed.
 func (c *Client) Erased(ctx context.Context, topic string, below map[int32]int64) (Erasure, error) {
+	return c.ConfirmErasure(ctx, topic, below, nil)
+}
+
+// ConfirmErasure is Erased, and has the broker write a receipt to its audit log if the result is Done.
+func (c *Client) ConfirmErasure(ctx context.Context, topic string, below map[int32]int64, receipt *copies.Receipt) (Erasure, error) {
 	if _, err := MustExist(ctx, c.Kadm, topic); err != nil {
 		return Erasure{}, err
 	}
-	all, err := c.erasures(ctx, copies.Query{Topics: []string{topic}, Below: below, Hurry: true})
+	all, err := c.erasures(ctx, copies.Query{Topics: []string{topic}, Below: below, Hurry: true, Receipt: receipt})
 	if err != nil || len(all) == 0 {
 		return unknownErasure(topic), err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// LookupBrokers sends the private requests FindKeys and CountRecords. It is safe for concurrent use.
+// LookupBrokers sends the private requests of feature level 4, such as FindKeys. It is safe for concurrent use.
 type LookupBrokers struct {
 	pool *peer.Pool
 

@@ -1,8 +1,11 @@
 package broker
 
 import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/compaction"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -44,4 +47,25 @@ func (b *Broker) CompactionProblems() []model.Problem { return b.compactor.Probl
 // DescribeCompaction implements DataPlane.
 func (b *Broker) DescribeCompaction(topics []model.UUID) []private.CompactionState {
 	return b.compactor.States(topics)
+}
+
+// Compact has some replicas of a topic compacted now, and returns how far each is.
+func (b *Broker) Compact(t *metadata.Topic, targets []private.CompactTarget) ([]private.CompactProgress, error) {
+	switch cfg, err := b.Config().StoredTopic(b.Image().Config(metadata.ResourceTopic, t.Name)); {
+	case err != nil:
+		return nil, err
+	case !cfg.CleanupCompact:
+		return nil, kerr.PolicyViolation
+	case len(targets) > len(t.Partitions):
+		return nil, kerr.InvalidRequest
+	}
+	replicas := make([]private.CompactProgress, len(targets))
+	for i, target := range targets {
+		if r, err := b.lookup(TopicRef{ID: t.ID}, target.Partition); err != nil {
+			replicas[i].WaitsFor = "its log to come online; if that lasts, see kbroker health"
+		} else {
+			replicas[i] = private.CompactProgress(r.compaction.Force(target.UpTo))
+		}
+	}
+	return replicas, nil
 }

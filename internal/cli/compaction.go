@@ -20,8 +20,8 @@ import (
 
 func compactionCommand(o command.Options) *cobra.Command {
 	return command.Group("compaction",
-		"Show the progress of log compaction, and which replicas and groups delay the removal of tombstones",
-		compactionDescribe(o), compactionAcknowledge(o))
+		"Run log compaction, and show which replicas and groups delay the removal of tombstones",
+		compactionDescribe(o), compactionRun(o), compactionAcknowledge(o))
 }
 
 func compactionDescribe(o command.Options) *cobra.Command {

@@ -62,7 +62,7 @@ func (n *Node) startServer() (err error) {
 		BrokerConfigs: settings.Checker{Settings: n.settings, Stores: n.certificates},
 		Handover:      n.takeover, KafkaAPIs: n.links.Directory.KafkaAPIs, Problems: n.health, Audit: n.auditLog,
 		Tier: n.tierHandlers(), WallClock: n.clock.Now, CheckSchemas: schemaHost.CheckBatch, Lookup: lookup.New(n.broker.LookupLog),
-		Erasure: n.erasure.Answer, RefuseWrites: n.rollback.Refusal,
+		Erasure: n.erasure.Answer, Compact: n.broker.Compact, RefuseWrites: n.rollback.Refusal,
 	}, newRand())
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
 	n.server, err = n.serve(&n.sockets.Brokers, server.Options{

@@ -96,6 +96,8 @@ func examples() []message {
 		&CountRecordsResponse{Counts: []RecordCount{{ErrorCode: 6, Records: 1, Exact: true}}},
 		&DescribeErasureRequest{OwnCopies: true, Query: []byte("{}")},
 		&DescribeErasureResponse{ErrorCode: 42, ErrorMessage: new("no"), Result: []byte("[]")},
+		&CompactRequest{TopicID: model.UUID{1}, Partitions: []CompactTarget{{Partition: 2, UpTo: 3}}},
+		&CompactResponse{ErrorCode: 44, Replicas: []CompactProgress{{CleanUpTo: 1, WaitsFor: "a pass", NeedsOperator: true}}},
 		&DescribeHandoverRequest{},
 		&DescribeHandoverResponse{ErrorCode: 31, Switched: true, Split: true, Obstacle: "why", Controllers: []HandoverController{{ID: 1, Address: "h:1", State: ControllerDown}}},
 		&DescribeProblemsRequest{AskControllers: true, Except: []int32{1, 2}},

@@ -35,9 +35,10 @@ const (
 	KeyFindKeys           = FirstKey + 20
 	KeyCountRecords       = FirstKey + 21
 	KeyDescribeErasure    = FirstKey + 22
+	KeyCompact            = FirstKey + 23
 
 	// KeysEnd is one more than the last private key.
-	KeysEnd = FirstKey + 23
+	KeysEnd = FirstKey + 24
 )
 
 // New returns an empty request for a private key, and nil for any other key.
@@ -73,6 +74,8 @@ func New(key int16) kmsg.Request {
 		return &TierRequest{}
 	case KeyFindKeys:
 		return &FindKeysRequest{}
+	case KeyCompact:
+		return &CompactRequest{}
 	case KeyCountRecords:
 		return &CountRecordsRequest{}
 	case KeyRestoreMetadata:
@@ -125,6 +128,8 @@ func Name(key int16) string {
 		return "Tier"
 	case KeyFindKeys:
 		return "FindKeys"
+	case KeyCompact:
+		return "Compact"
 	case KeyCountRecords:
 		return "CountRecords"
 	case KeyRestoreMetadata:

@@ -309,6 +309,27 @@ test('a key is looked up, and more partitions are confirmed before they split it
   await press('Start audit');
   await see('1 key of people in several partitions');
   await shot('split-keys');
+});
+
+test('a topic is compacted now, and a key is erased with a receipt', async () => {
+  await cluster.command('produce people --key-separator : --partition 0', 'carol:1\ncarol:2\n');
+  await visit('topic?name=people&tab=partitions');
+  await press('Compact now');
+  await press('Compact');
+  await see('The topic is compacted on', 'dialog');
+  await press('Close');
+  await press('Erase key…');
+  await fill('Key', markup);
+  await fill('Type the name of the topic', 'peple');
+  await press('Erase');
+  await see('Type the name people to confirm', 'dialog');
+  await fill('Type the name of the topic', 'people');
+  await press('Erase');
+  await see(/No copy that the cluster controls.*freed disk blocks/s, 'dialog');
+  await shot('erase');
+  const [file] = await Promise.all([page.waitForEvent('download'), press('Download receipt')]);
+  assert.deepEqual(JSON.parse(readFileSync(await file.path())).tombstones, { 0: 1, 1: 1 });
+  await press('Close');
   await cluster.command('topic delete people');
 });
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,6 +16,7 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/tier/holder"
@@ -146,11 +148,31 @@ func (b *Broker) CreateTopic(name string, partitions int32, settings ...string) 
 		}
 		configs[key] = &value
 	}
-	admin, err := kadm.NewOptClient(kgo.SeedBrokers(b.Addr()))
+	client, err := kadm.NewOptClient(kgo.SeedBrokers(b.Addr()))
 	b.check(err)
-	defer admin.Close()
-	if created, err := admin.CreateTopic(b.t.Context(), partitions, 1, configs, name); err != nil {
+	defer client.Close()
+	if created, err := client.CreateTopic(b.t.Context(), partitions, 1, configs, name); err != nil {
 		b.t.Fatalf("kbrokertest: create topic %s: %v %s", name, err, created.ErrMessage)
+	}
+}
+
+// compactTimeout ends the wait for a pass that an open transaction or min.compaction.lag.ms holds back.
+const compactTimeout = time.Minute
+
+// Compact returns when a compacted topic has only the newest of its present records for each key. Tombstones stay for
+// delete.retention.ms. It needs a first listener without TLS or SASL.
+func (b *Broker) Compact(topic string) {
+	b.t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
+	b.check(err)
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(b.t.Context(), compactTimeout)
+	defer cancel()
+	client := admin.New(cl)
+	run, _, err := client.PlanCompaction(ctx, topic)
+	b.check(err)
+	if err := client.AwaitCompaction(ctx, run, func([]admin.ErasureObstacle) {}); err != nil {
+		b.t.Fatalf("kbrokertest: compact topic %s: %v %v", topic, err, run.Obstacles)
 	}
 }
 

@@ -79,3 +79,15 @@ func BenchmarkStartAndStop(b *testing.B) {
 		kbrokertest.Start(b).Stop()
 	}
 }
+
+func TestCompactLeavesTheNewestValue(t *testing.T) {
+	broker := kbrokertest.Start(t)
+	broker.CreateTopic("t", 1, "cleanup.policy=compact")
+	cl, err := kgo.NewClient(kgo.SeedBrokers(broker.Addr()), kgo.DefaultProduceTopic("t"))
+	require.NoError(t, err)
+	defer cl.Close()
+	require.NoError(t, cl.ProduceSync(t.Context(), kgo.KeyStringRecord("k", "old"), kgo.KeyStringRecord("k", "new")).FirstErr())
+	broker.Compact("t")
+	cl.AddConsumeTopics("t")
+	require.Equal(t, "new", string(cl.PollFetches(t.Context()).Records()[0].Value))
+}

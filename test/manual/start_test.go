@@ -37,6 +37,7 @@ func TestReadme(t *testing.T) {
 		m.Run(line + " &") // the first terminal
 	}
 	require.Subset(t, strings.Split(page.Run("Run it", m), "\n"), strings.Fields("1 2 3 4 5 6 7 8 9 10"))
+	require.Regexp(t, "(?s)Oslo.*Oslo.*compacted customers.*Receipt:", page.Run("Look up, compact and erase", m))
 }
 
 func TestStartPages(t *testing.T) {
@@ -75,3 +76,17 @@ func requireShown(t *testing.T, sample []string, output string) {
 }
 
 var variablePart = regexp.MustCompile(`cluster [\w-]{22}|kafka\d:\d+|\d[\d.:]*`)
+
+func TestErasure(t *testing.T) {
+	long.Test(t)
+	page, m := Open(t, "operate/erasure.md"), NewSite(t).localhost()
+	m.Run("kbroker &")
+	m.Run("kbroker health --wait 2m && kbroker topic create customers --partitions 3 --config cleanup.policy=compact")
+	m.Run(`printf 'alice=Oslo\nbob=Lima\ncarol=Rome\n' | kbroker produce customers --key-separator = && echo bob > keys.txt`)
+	require.Regexp(t, "(?s)Oslo.*Receipt:", page.Run("Erase a key", m))
+	page.Run("Erase a key", m)
+	require.Contains(t, m.Run("cat receipt.json"), `"erased": true`)
+	require.Equal(t, []string{"Rome"}, strings.Fields(m.Run("grep -rhoaE --exclude=.ballast 'Oslo|Lima|Rome' /var/lib/kbroker-data | sort -u")))
+	require.Contains(t, page.Run("Set a deadline for all deletes", m), "ERASURE TIME")
+	require.Contains(t, page.Run("Set a deadline for all deletes", m), "compacted customers")
+}

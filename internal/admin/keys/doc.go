@@ -1,4 +1,4 @@
-// Package keys reads a topic as a table: it finds keys in all partitions, and lists the present state. Leaders search their own
+// Package keys reads a topic as a table: it finds keys in all partitions, erases them, and lists the present state. Leaders search their own
 // logs. Those of Apache Kafka and of earlier releases are read with Fetch. docs/internals/key-lookup.md has the design.
 //
 // Invariants:
@@ -6,4 +6,6 @@
 //	keys.Q1  A result names every partition that was not searched to its end, and says nothing else about it.
 //	keys.Q2  For each other partition it has the state of a key at some moment during the call, even if compaction replaces the
 //	    key's record meanwhile by one beyond the end that the log had at first.
+//	keys.Q3  An erasure writes all its tombstones to each partition whose log start has moved. No search sees the records below that, and
+//	    the first segment of a replica may still have them.
 package keys

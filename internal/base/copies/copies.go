@@ -76,3 +76,14 @@ type Loose struct {
 
 // AnyTopic is the Loose.Of of a copy whose topic is not known.
 func AnyTopic(string, model.UUID) bool { return true }
+
+// NotCovered returns the places about which a receipt says nothing.
+func NotCovered() []string {
+	return []string{
+		"the key itself, which stays in the tombstone",
+		"earlier versions and replicas of the bucket's objects",
+		"backups and snapshots of files",
+		"freed disk blocks",
+		"what consumers, other topics and other clusters have copied",
+	}
+}

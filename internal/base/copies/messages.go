@@ -10,6 +10,15 @@ type Query struct {
 	Below map[int32]int64 `json:"below,omitempty"`
 	// Hurry removes replaced files and objects before their delays have passed.
 	Hurry bool `json:"hurry,omitempty"`
+	// Receipt goes to the audit log if the answer is that nothing is in the way. It needs Below and Hurry.
+	Receipt *Receipt `json:"receipt,omitempty"`
+}
+
+// Receipt is what only the client knows about an erasure of keys.
+type Receipt struct {
+	ID           string `json:"id"`
+	Keys         int    `json:"keys"`
+	WrittenAgain int    `json:"writtenAgain"`
 }
 
 // Status is the erasure of one topic. A client gets a list of them.

@@ -166,7 +166,7 @@ func (s *Service) deadline(img *metadata.Image, t *metadata.Topic) (d time.Durat
 	if max(cfg.MaxCompactionLag, cfg.MinCompactionLag, delay) > longestDelay {
 		return 0, true
 	}
-	d = cfg.MaxCompactionLag + cfg.MinCompactionLag + 2*delay // a memo may still wait for the leftovers of an earlier pass
+	d = max(cfg.MaxCompactionLag, cfg.MinCompactionLag+cfg.MaxCompactionLag/10) + 2*delay // a memo may still wait for the leftovers of an earlier pass
 	return d + max(minAllowance, d/10), true
 }
 
@@ -276,6 +276,9 @@ func (s *Service) Answer(ctx context.Context, ownCopies bool, query []byte, may 
 		result, err = s.searcher.search(ctx, q)
 	} else {
 		q.Hurry = q.Hurry && len(q.Below) > 0 && may(kmsg.ACLOperationAlter, q.Topics[0])
+		if q.Receipt != nil && !q.Hurry {
+			return nil, fmt.Errorf("a receipt needs offsets, and ALTER on the topic: %w", kerr.TopicAuthorizationFailed)
+		}
 		result, err = s.describe(ctx, q, func(t *metadata.Topic) bool { return !may(kmsg.ACLOperationDescribe, t.Name) })
 	}
 	if err != nil {

@@ -25,7 +25,7 @@ const (
 	ExitUsage  = 2 // the command line is wrong
 	// ExitUnread means that an audit could not read every replica. An audit uses 1 for differences.
 	ExitUnread = 2
-	// ExitNotFound means that a key has no value, and ExitIncomplete that not all partitions could be searched.
+	// ExitNotFound means that a key has no value, and ExitIncomplete that not all partitions could be searched, compacted or erased.
 	ExitNotFound   = 3
 	ExitIncomplete = 4
 )

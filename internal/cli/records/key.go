@@ -19,7 +19,7 @@ import (
 
 // KeyCommand returns kbroker key.
 func KeyCommand(o command.Options) *cobra.Command {
-	return command.Group("key", "Work with single keys of a topic", keyGet(o))
+	return command.Group("key", "Work with single keys of a topic", keyGet(o), keyErase(o))
 }
 
 // keyFlags say how the text of a key becomes its bytes.
@@ -122,11 +122,8 @@ func (r *transfer) getKey(ctx context.Context, f *getFlags, name, text string) e
 		return err
 	}
 	defer topic.Client.Kgo.Close()
-	if r.Given("timeout") {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.Timeout)
-		defer cancel()
-	}
+	ctx, cancel := r.LimitIfGiven(ctx)
+	defer cancel()
 	res, err := topic.Get(ctx, encodings...)
 	if err == nil && res.Record != nil {
 		err = out.printAll(ctx, []*kgo.Record{topic.ClientRecord(res)})

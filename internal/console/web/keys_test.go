@@ -1,7 +1,11 @@
 package web_test
 
 import (
+	"encoding/json"
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -22,5 +26,31 @@ func TestLookupNeedsReadAndKeepsTheKeyOutOfTheAuditLog(t *testing.T) {
 		require.Contains(t, root.ask(200, "api/topic/risks?name=t", `{"partitions":9}`), `"risks":[]`)
 		require.Contains(t, root.ask(200, "api/topic/risks?name=t", `{"key":"cleanup.policy","value":"compact"}`), "offset 1 of partition 0")
 		require.Contains(t, auditLines(w), `User:carol ConsoleTopicKey success topic:t {"offsets":{"0":[0]}}`)
+	})
+}
+
+func TestEraseNeedsAlterAndLeavesOneReceiptWithoutTheKey(t *testing.T) {
+	inWorld(t, secured, func(w *world) {
+		const erase, key = "api/topic/erase?name=t", `{"key":"hush-hush","confirm":"t"`
+		w.create("t")
+		root, carol := w.logIn("admin"), w.logIn("carol")
+		root.ask(200, "api/topic/config?name=t", `{"key":"cleanup.policy","value":"compact"}`)
+		root.ask(200, "api/topic/produce?name=t", `{"key":"aHVzaC1odXNo","value":"b25l"}`)
+		root.allow("READ", "TOPIC", "t")
+		root.allow("WRITE", "TOPIC", "t")
+		carol.ask(403, erase, key+"}")
+		carol.ask(403, "api/topic/compact?name=t", "{}")
+		root.ask(400, erase, `{"key":"hush-hush"}`)
+		require.Contains(t, root.ask(200, "api/topic?name=t", ""), `"records":{"count":1,`, "a refusal writes no tombstone")
+		answer := struct{ Progress json.RawMessage }{json.RawMessage("null")}
+		for step := 0; !strings.Contains(string(answer.Progress), `"erased":true`); step++ {
+			require.Less(t, step, 30, "%s", answer.Progress)
+			require.NoError(t, json.Unmarshal([]byte(root.ask(200, erase, fmt.Sprintf(`%s,"progress":%s}`, key, answer.Progress))), &answer))
+			time.Sleep(time.Second)
+		}
+		lines := fmt.Sprint(auditLines(w))
+		require.Equal(t, 1, strings.Count(lines, "User:admin EraseKeys success topic:t"), lines)
+		require.Equal(t, 2, strings.Count(lines, "ConsoleTopicErase success"), lines)
+		require.NotContains(t, lines, "hush-hush")
 	})
 }

@@ -63,6 +63,8 @@ func routes() []route {
 		{"POST /api/topic/partitions", levelWrite, false, (*call).addPartitions},
 		{"POST /api/topic/config", levelWrite, false, (*call).alterConfig},
 		{"POST /api/topic/produce", levelWrite, false, (*call).produce},
+		{"POST /api/topic/compact", levelWrite, false, (*call).compactNow},
+		{"POST /api/topic/erase", levelWrite, false, (*call).eraseKey},
 		{"POST /api/topic/delete", levelWrite, false, (*call).deleteTopic},
 		{"POST /api/schema/register", levelWrite, false, (*call).registerSchema},
 		{"POST /api/group/offsets", levelWrite, false, (*call).commitOffsets},
@@ -87,6 +89,8 @@ type call struct {
 	name string
 	// details is what the audit log tells about the request besides its name. It must hold no secret and no record.
 	details auditlog.Details
+	// repeated marks a further step of a change that the audit log has already.
+	repeated bool
 }
 
 // optional turns the failure of a part of an answer into a warning.
@@ -107,6 +111,9 @@ func (s *Server) inSession(rt route) handler {
 			return session.cache.get(r.Context(), rt.pattern, func() ([]byte, error) { return c.run(r.Context(), rt) })
 		}
 		body, err := c.run(r.Context(), rt)
+		if c.repeated && err == nil {
+			return body, nil
+		}
 		if rt.level == levelWrite {
 			session.cache.clear()
 		}

@@ -33,6 +33,7 @@ var notAudited = map[string]string{
 		"GroupHolds NoteReaders ReleaseTombstones " +
 		"InitializeShareGroupState WriteShareGroupState DeleteShareGroupState RaftMessages FetchMetadata Probe OffsetExchange Recovery Handover",
 	"its handler records it": "AcknowledgeMisses",
+	"only hastens a pass":    "Compact",
 	"only verifies files":    "Scrub Tier",
 }
 

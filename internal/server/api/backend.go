@@ -39,6 +39,8 @@ type Backends struct {
 	Lookup *lookup.Service
 	// Erasure answers DescribeErasure on the listeners of brokers. may tells the caller's permissions on topics.
 	Erasure func(ctx context.Context, ownCopies bool, query []byte, may func(kmsg.ACLOperation, string) bool) ([]byte, error)
+	// Compact forces the compaction of this broker's replicas. It is nil on the listeners of controllers.
+	Compact func(*metadata.Topic, []private.CompactTarget) ([]private.CompactProgress, error)
 	// Cluster provides the metadata image and this node's configuration.
 	Cluster Cluster
 	// Controller is the active controller, on this node or another.

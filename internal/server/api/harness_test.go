@@ -22,6 +22,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker/lookup"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
+	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/test/script"
 )
 
@@ -52,6 +53,7 @@ func newWorld(t testing.TB, overrides ...string) *world {
 		Erasure: func(context.Context, bool, []byte, func(kmsg.ACLOperation, string) bool) ([]byte, error) {
 			return nil, nil
 		},
+		Compact:     func(*metadata.Topic, []private.CompactTarget) ([]private.CompactProgress, error) { return nil, nil },
 		Lookup:      lookup.New(func(model.PartitionID, int32) (lookup.Log, error) { return nil, kerr.NotLeaderForPartition }),
 		Readers:     fakeReaders{{Group: "g", Topic: "t"}},
 		Problems:    noProblems{},

@@ -2,10 +2,13 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/security/auditlog"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -26,5 +29,19 @@ func (s *Service) describeErasure(ctx context.Context, r *Request, q *private.De
 	result, err := s.Erasure(ctx, q.OwnCopies, q.Query, func(op kmsg.ACLOperation, topic string) bool {
 		return s.mayQuietly(r, op, kmsg.ACLResourceTypeTopic, topic)
 	})
+	if err == nil && !q.OwnCopies {
+		s.auditReceipt(r, q.Query, result)
+	}
 	return &private.DescribeErasureResponse{ErrorCode: protocol.CodeOf(err), ErrorMessage: protocol.MessageOf(err), Result: result}
+}
+
+// auditReceipt records an erasure that this broker has just proven. Only the id and the numbers of keys are the client's word.
+func (s *Service) auditReceipt(r *Request, query, result []byte) {
+	var q copies.Query
+	var topics []copies.Status
+	if json.Unmarshal(query, &q) != nil || q.Receipt == nil || json.Unmarshal(result, &topics) != nil || len(topics) != 1 || !topics[0].Done {
+		return
+	}
+	s.Audit.RecordTopicChange(r.Caller(), "EraseKeys", topics[0].Topic, auditlog.Details{"receipt": q.Receipt.ID, "keys": q.Receipt.Keys,
+		"written_again": q.Receipt.WrittenAgain, "below": q.Below, "brokers": topics[0].Brokers, "not_covered": copies.NotCovered()}, 0, nil)
 }

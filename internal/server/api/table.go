@@ -119,6 +119,7 @@ func laterAPIs() []API {
 		offsetExchangeAPI(),
 		describeCompactionAPI(),
 		describeErasureAPI(),
+		compactAPI(),
 		groupHoldsAPI(),
 		releaseTombstonesAPI(),
 		noteReadersAPI(),

@@ -22,9 +22,12 @@ export function erasureSection(answer, include = () => true) {
     ], topics, { sort: '-Missed by' })));
 }
 
-function showObstacles(e) {
+const showObstacles = (e) => openDialog(`Erasure of ${e.topic}`, obstacleList(e.obstacles, e.moreObstacles));
+
+/** more is the number of obstacles that are left out. */
+export function obstacleList(obstacles, more) {
   const describe = (o) => `${sentence(placeOf(o) + o.what)} ${sentence(o.remedy)}`;
-  openDialog(`Erasure of ${e.topic}`, h('div.stack',
-    e.obstacles.map((o) => (o.needsOperator ? notice('warn', describe(o)) : h('p', describe(o)))),
-    e.moreObstacles > 0 && h('p', muted(`There are ${e.moreObstacles} more.`))));
+  return h('div.stack',
+    obstacles.map((o) => (o.needsOperator ? notice('warn', describe(o)) : h('p', describe(o)))),
+    more > 0 && h('p', muted(`There are ${more} more.`)));
 }

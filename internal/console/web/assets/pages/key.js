@@ -13,18 +13,26 @@ import { schemaChoice, schemaFields, subjectsOf } from './topic-forms.js';
 const formats = [['text', 'Text'], ['hex', 'Hexadecimal'], ['base64', 'Base64']];
 const maxListed = 10;
 
-/** @param {{topic: string}} row */
-export async function lookUpKey({ topic }) {
+/** Returns the fields in which a key is typed. keyOf turns their values into a request. */
+export async function keyFields(topic) {
   const { subjects = [], error } = await subjectsOf(topic);
-  const result = h('div.stack', { role: 'status', onclick: (event) => { if (event.target.closest('a')) dialog.close(); } });
-  const dialog = openDialog(`Look up a key in ${topic}`, h('div.stack', form([
+  return [
     error && notice('warn', `The topic’s schemas are unknown: ${error.message}`),
     h('div.halves', input('Key', 'key'), select('Written as', 'format', formats)),
     schemaFields(topic, 'Key', subjects),
-  ], 'Look up', async ({ key, format, keySubject, keyMessage }) => {
+  ];
+}
+
+export const keyOf = ({ key, format, keySubject, keyMessage }) =>
+  ({ key, format, schema: format === 'text' ? schemaChoice(keySubject, keyMessage) : undefined });
+
+/** @param {{topic: string}} row */
+export async function lookUpKey({ topic }) {
+  const fields = await keyFields(topic);
+  const result = h('div.stack', { role: 'status', onclick: (event) => { if (event.target.closest('a')) dialog.close(); } });
+  const dialog = openDialog(`Look up a key in ${topic}`, h('div.stack', form(fields, 'Look up', async (values) => {
     render(result);
-    const schema = format === 'text' ? schemaChoice(keySubject, keyMessage) : undefined;
-    const { lookup, record } = await post('topic/key', topic, { key, format, schema });
+    const { lookup, record } = await post('topic/key', topic, keyOf(values));
     render(result, findings(topic, lookup, Boolean(record)),
       record && recordDetails(topic, record.truncated ? await loadWhole(topic, record) : record));
   }), result));

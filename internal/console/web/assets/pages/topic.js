@@ -7,6 +7,7 @@ import { href } from '../route.js';
 import { number, table, text, wide } from '../table.js';
 import { badge, button, heading, link, rateTiles, tabs, tile, tiles } from '../widgets.js';
 import { compactionTab } from './compaction.js';
+import { compactNow, eraseKey } from './erase.js';
 import { columns as groupColumns } from './groups.js';
 import { lookUpKey } from './key.js';
 import { recordsAddress, recordsTab } from './records.js';
@@ -53,6 +54,9 @@ export function view(data, params) {
       mayRead() && rights.includes('READ') && button('Look up key', () => lookUpKey(topic)),
       may('WRITE') && button('Produce', () => produce(topic), { class: 'primary' }),
       may('ALTER') && button('Add partitions', () => addPartitions(topic)),
+      policy?.includes('compact') && may('ALTER') && [
+        button('Compact now', () => compactNow(topic)),
+        may('READ') && may('WRITE') && button('Erase key…', () => eraseKey(topic), { class: 'danger' })],
       may('DELETE') && deleteButton('topic', name, 'All records of the topic are deleted on all brokers.')),
     tiles(
       tile('Partitions', count(topic.partitions), `${plural(topic.replicationFactor, 'replica')} each`),

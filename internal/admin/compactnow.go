@@ -1,0 +1,193 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+// compactTimeout bounds the answer of one broker, so that a silent one does not hide the others.
+const compactTimeout = 5 * time.Second
+
+// CompactionRun is a forced compaction. The brokers store nothing of it, so it is all that Compact needs to go on.
+type CompactionRun struct {
+	Topic   string `json:"topic"`
+	TopicID string `json:"topicId"`
+	// UpTo has, by partition, the offset below which the replicas are to be compacted.
+	UpTo map[int32]int64 `json:"upTo"`
+	// Done is set once all Replicas are Compacted. Obstacles name the others.
+	Done      bool              `json:"done"`
+	Replicas  int               `json:"replicas"`
+	Compacted int               `json:"compacted"`
+	Obstacles []ErasureObstacle `json:"obstacles"`
+}
+
+// PlanCompaction returns a run up to the present ends of a topic, and the log starts. It changes nothing.
+func (c *Client) PlanCompaction(ctx context.Context, topic string) (run *CompactionRun, starts kadm.ListedOffsets, err error) {
+	run = &CompactionRun{Topic: topic, UpTo: map[int32]int64{}}
+	meta, err := c.metadataOf(ctx, run)
+	if err != nil {
+		return nil, nil, err
+	}
+	starts, ends, err := OffsetRanges(ctx, c.Kadm, []string{topic})
+	failed := gaps{}
+	for _, p := range meta.Topics[0].Partitions {
+		id := p.Partition
+		if run.UpTo[id] = OffsetOf(ends, topic, id); run.UpTo[id] < 0 || OffsetOf(starts, topic, id) < 0 {
+			failed.add(topic, id, cmp.Or(ends[topic][id].Err, starts[topic][id].Err, errNoLeader))
+		}
+	}
+	return run, starts, cmp.Or(err, failed.asError())
+}
+
+// metadataOf bypasses the client's cache, which may lack a new replica. It ties the run to the topic's id.
+func (c *Client) metadataOf(ctx context.Context, run *CompactionRun) (*kmsg.MetadataResponse, error) {
+	meta, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &run.Topic}}}).RequestWith(ctx, c.Kgo)
+	if err != nil || len(meta.Topics) != 1 {
+		return nil, cmp.Or(err, errNoLeader)
+	}
+	if err := refusedCode("topic "+run.Topic, meta.Topics[0].ErrorCode, nil); err != nil {
+		return nil, err
+	}
+	id := model.UUID(meta.Topics[0].TopicID).String()
+	if run.TopicID = cmp.Or(run.TopicID, id); run.TopicID != id {
+		return nil, &Refusal{Err: kerr.UnknownTopicOrPartition, Advice: fmt.Sprintf("topic %s was deleted and created again", run.Topic)}
+	}
+	return meta, nil
+}
+
+// Compact asks every replica to compact as far as the run says, and updates its progress. It does not wait. Repeat it until the run
+// is done, since a broker that restarts forgets the request. A run without offsets only checks that the brokers would accept it.
+func (c *Client) Compact(ctx context.Context, run *CompactionRun) error {
+	meta, err := c.metadataOf(ctx, run)
+	if err != nil {
+		return err
+	}
+	targets := map[int32][]private.CompactTarget{}
+	for _, p := range meta.Topics[0].Partitions {
+		for _, id := range p.Replicas {
+			targets[id] = append(targets[id], private.CompactTarget{Partition: p.Partition, UpTo: run.UpTo[p.Partition]})
+		}
+	}
+	links, ids := c.LookupBrokers(), lists.SortedKeys(targets)
+	defer links.Close()
+	answers, errs := make([][]private.CompactProgress, len(ids)), make([]error, len(ids))
+	var wg sync.WaitGroup
+	for i, id := range ids {
+		wg.Go(func() { answers[i], errs[i] = askToCompact(ctx, links, meta, id, targets[id]) })
+	}
+	wg.Wait()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	run.Done, run.Replicas, run.Compacted, run.Obstacles = false, 0, 0, []ErasureObstacle{}
+	for i, id := range ids {
+		if err := run.add(id, targets[id], answers[i], errs[i]); err != nil {
+			return err
+		}
+	}
+	run.Done = len(run.Obstacles) == 0
+	return nil
+}
+
+func askToCompact(
+	ctx context.Context, links *LookupBrokers, meta *kmsg.MetadataResponse, broker int32, targets []private.CompactTarget,
+) (all []private.CompactProgress, err error) {
+	i := slices.IndexFunc(meta.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == broker })
+	if i < 0 {
+		return nil, errors.New("it is down")
+	}
+	b := kadm.BrokerDetail{NodeID: broker, Host: meta.Brokers[i].Host, Port: meta.Brokers[i].Port}
+	for part := range slices.Chunk(targets, private.MaxCompactPartitions) {
+		limited, cancel := context.WithTimeout(ctx, compactTimeout)
+		resp, err := links.Ask(limited, b, &private.CompactRequest{TopicID: meta.Topics[0].TopicID, Partitions: part})
+		if cancel(); err != nil {
+			return nil, err
+		}
+		answer := resp.(*private.CompactResponse)
+		if err := kerr.ErrorForCode(answer.ErrorCode); err != nil || len(answer.Replicas) != len(part) {
+			return nil, cmp.Or(err, errors.New("its answer is incomplete"))
+		}
+		all = append(all, answer.Replicas...)
+	}
+	return all, nil
+}
+
+// add counts the answer of one broker. It returns an error if that refuses the run.
+func (run *CompactionRun) add(broker int32, targets []private.CompactTarget, answers []private.CompactProgress, err error) error {
+	switch run.Replicas += len(targets); {
+	case errors.Is(err, peer.ErrUnsupported):
+		return &Refusal{Err: err, Advice: fmt.Sprintf("broker %d cannot compact on request, because it runs Apache Kafka or an earlier kbroker; "+
+			"upgrade it, or lower the topic's max.compaction.lag.ms", broker)}
+	case errors.Is(err, kerr.PolicyViolation):
+		return &Refusal{Err: err, Advice: fmt.Sprintf("topic %s is not compacted, so a tombstone or a newer value removes nothing from it; "+
+			"add compact to its cleanup.policy, or use kbroker topic delete-records", run.Topic)}
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return Refused("topic "+run.Topic, err, "compacting it needs the permission ALTER")
+	case err != nil:
+		run.Obstacles = append(run.Obstacles, ErasureObstacle{Kind: copies.KindBroker, Broker: broker, Partition: copies.None,
+			What: "it cannot be asked to compact: " + err.Error(), Remedy: "bring it back, or move its replicas away"})
+	}
+	for i, a := range answers {
+		if a.WaitsFor == "" {
+			run.Compacted++
+			continue
+		}
+		run.Obstacles = append(run.Obstacles, ErasureObstacle{Kind: copies.KindCompaction, Broker: broker, Partition: targets[i].Partition,
+			What:   fmt.Sprintf("it is compacted up to offset %d of %d", a.CleanUpTo, targets[i].UpTo),
+			Remedy: "it waits for " + a.WaitsFor, NeedsOperator: a.NeedsOperator})
+	}
+	return nil
+}
+
+// ErrNeedsOperator ends a wait that cannot succeed.
+var ErrNeedsOperator = errors.New("the rest needs an operator")
+
+// AwaitCopies repeats a step of a compaction or an erasure until it names no obstacle. It outlasts errors of the network and of
+// elections, which it shows as obstacles, and ends when the cluster refuses or only an operator can help.
+func AwaitCopies(ctx context.Context, step func(context.Context) ([]ErasureObstacle, error), show func([]ErasureObstacle)) error {
+	for began := time.Now(); ; {
+		obstacles, err := step(ctx)
+		switch {
+		case err == nil && len(obstacles) == 0, isFinal(err):
+			return err
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			obstacles = []ErasureObstacle{{Kind: copies.KindBroker, Broker: copies.None, Partition: copies.None, What: err.Error(), Remedy: "trying again"}}
+		case !slices.ContainsFunc(obstacles, func(o ErasureObstacle) bool { return !o.NeedsOperator }):
+			return ErrNeedsOperator
+		}
+		show(obstacles)
+		if err := Sleep(ctx, min(max(time.Since(began)/5, 100*time.Millisecond), 5*time.Second)); err != nil {
+			return err
+		}
+	}
+}
+
+func isFinal(err error) bool {
+	return slices.ContainsFunc([]error{ErrNoErasure, peer.ErrUnsupported, kerr.PolicyViolation, kerr.UnknownTopicOrPartition, kerr.InvalidRequest,
+		kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.SaslAuthenticationFailed}, func(e error) bool { return errors.Is(err, e) })
+}
+
+// AwaitCompaction repeats Compact with AwaitCopies.
+func (c *Client) AwaitCompaction(ctx context.Context, run *CompactionRun, show func([]ErasureObstacle)) error {
+	return AwaitCopies(ctx, func(ctx context.Context) ([]ErasureObstacle, error) {
+		err := c.Compact(ctx, run)
+		return run.Obstacles, err
+	}, show)
+}

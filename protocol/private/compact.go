@@ -1,0 +1,83 @@
+package private
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+// MaxCompactPartitions bounds the partitions of one CompactRequest.
+const MaxCompactPartitions = 1000
+
+// CompactRequest asks a broker to compact its replicas of a topic now. It is idempotent, and is repeated to learn the progress.
+type CompactRequest struct {
+	version
+	TopicID    model.UUID
+	Partitions []CompactTarget
+}
+
+// CompactTarget is the offset below which a partition is to be compacted.
+type CompactTarget struct {
+	Partition int32
+	UpTo      int64
+}
+
+// CompactResponse has the replicas in the order of the request, unless it has an error.
+type CompactResponse struct {
+	version
+	ErrorCode int16
+	Replicas  []CompactProgress
+}
+
+// CompactProgress is the state of one replica. WaitsFor is empty once it has reached the target.
+type CompactProgress struct {
+	CleanUpTo     int64
+	WaitsFor      string
+	NeedsOperator bool
+}
+
+func (m *CompactRequest) layout(c *flex.Codec) {
+	c.UUID(&m.TopicID)
+	boundedArray(c, &m.Partitions, MaxCompactPartitions, func(c *flex.Codec, t *CompactTarget) {
+		c.Int32(&t.Partition)
+		c.Int64(&t.UpTo)
+		c.End()
+	})
+	c.End()
+}
+
+func (m *CompactResponse) layout(c *flex.Codec) {
+	c.Int16(&m.ErrorCode)
+	flex.Array(c, &m.Replicas, func(c *flex.Codec, p *CompactProgress) {
+		c.Int64(&p.CleanUpTo)
+		c.String(&p.WaitsFor)
+		c.Bool(&p.NeedsOperator)
+		c.End()
+	})
+	c.End()
+}
+
+// Key implements kmsg.Request.
+func (*CompactRequest) Key() int16 { return KeyCompact }
+
+// ResponseKind implements kmsg.Request.
+func (*CompactRequest) ResponseKind() kmsg.Response { return &CompactResponse{} }
+
+// AppendTo implements kmsg.Request.
+func (m *CompactRequest) AppendTo(b []byte) []byte { return flex.Append(b, m.layout) }
+
+// ReadFrom implements kmsg.Request.
+func (m *CompactRequest) ReadFrom(src []byte) error { return flex.Read(src, m.layout) }
+
+// Key implements kmsg.Response.
+func (*CompactResponse) Key() int16 { return KeyCompact }
+
+// RequestKind implements kmsg.Response.
+func (*CompactResponse) RequestKind() kmsg.Request { return &CompactRequest{} }
+
+// AppendTo implements kmsg.Response.
+func (m *CompactResponse) AppendTo(b []byte) []byte { return flex.Append(b, m.layout) }
+
+// ReadFrom implements kmsg.Response.
+func (m *CompactResponse) ReadFrom(src []byte) error { return flex.Read(src, m.layout) }

@@ -1,0 +1,144 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/admin/keys"
+)
+
+const eraseAlice = "key erase t alice --yes --wait --timeout 2m"
+
+// withCustomers runs a test on the topic t, which has three partitions on three brokers and default timers.
+func withCustomers(t *testing.T, tiered bool, test func(c *cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTieredCluster(t, []string{combined, brokerOnly, brokerOnly}, "transaction.state.log.num.partitions=1")
+		defer c.close()
+		c.expectCommand(0, fmt.Sprint("topic create t --partitions 3 --replication-factor 3 --config cleanup.policy=compact,delete ",
+			"--config remote.storage.enable=", tiered))
+		test(c)
+	})
+}
+
+// putIn writes "key=value" records to a partition of t, in one batch.
+func (c *cluster) putIn(cl *kgo.Client, partition int32, records ...string) {
+	var batch []*kgo.Record
+	for _, text := range records {
+		r := recordOf(text)
+		r.Topic, r.Partition, batch = "t", partition, append(batch, r)
+	}
+	require.NoError(c, cl.ProduceSync(c.Context(), batch...).FirstErr())
+}
+
+func (c *cluster) placingClient(opts ...kgo.Opt) *kgo.Client {
+	return c.client(append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+}
+
+func TestEraseReachesHiddenValuesInEveryPartition(t *testing.T) {
+	for _, tiered := range []bool{false, true} {
+		withCustomers(t, tiered, func(c *cluster) {
+			cl, txn := c.placingClient(), c.placingClient(kgo.TransactionalID("x"))
+			defer cl.Close()
+			defer txn.Close()
+			c.putIn(cl, 0, "alice="+markedValue, "bob=1", "bob=2")
+			c.putIn(cl, 1, "alice="+markedValue, "carol=1")
+			c.expectCommand(0, "compaction run t --wait --timeout 1m", "compacted t: 9 replicas of 3 partitions")
+			c.expectCommand(0, "topic describe t", "4 records")
+			c.admin(func(ctx context.Context, a *kadm.Client) {
+				resp, err := a.DeleteRecords(ctx, kadm.Offsets{"t": {1: {Topic: "t", Partition: 1, At: 1}}})
+				require.NoError(c, err)
+				require.NoError(c, resp.Error())
+			})
+			require.NoError(c, txn.BeginTransaction())
+			c.putIn(txn, 0, "alice")
+			c.putIn(txn, 2, "alice="+markedValue)
+			c.expectCommand(4, "compaction run t --wait --timeout 3s", "the open transaction at offset 3")
+			require.NoError(c, txn.EndTransaction(c.Context(), kgo.TryAbort))
+
+			c.expectCommand(2, "key erase t alice", "3 tombstones", "add --yes")
+			c.expectCommand(0, "key get t alice", markedValue)
+			require.NotContains(c, c.expectCommand(0, eraseAlice, "Receipt:", "1 found", "freed disk blocks"), "alice")
+			require.Empty(c, c.placesOfMarked())
+			c.expectCommand(3, "key get t alice", "the key is deleted")
+			c.expectCommand(0, "key get t carol")
+		})
+	}
+}
+
+func TestEraseOutlastsAnAbsentReplicaAndNoticesANewValue(t *testing.T) {
+	withCustomers(t, false, func(c *cluster) {
+		cl := c.placingClient()
+		defer cl.Close()
+		c.putIn(cl, 0, "alice="+markedValue)
+		require.NoError(c, c.nodes[2].stop())
+		require.NotContains(c, c.expectCommand(4, "key erase t alice --yes --wait --timeout 10s", "broker 2: it cannot be searched"), "Receipt")
+
+		topic, list := &keys.Topic{Client: admin.New(cl), Name: "t", Patience: time.Minute}, []keys.Key{{[]byte("bob")}, {[]byte("alice")}}
+		e, err := topic.PlanErasure(c.Context(), list, true)
+		require.NoError(c, err)
+		require.NoError(c, topic.BeginErasure(c.Context(), e))
+		c.putIn(cl, 1, "alice=new")
+		require.NoError(c, c.nodes[2].start())
+		ctx, cancel := context.WithTimeout(c.Context(), 2*time.Minute)
+		defer cancel()
+		require.NoError(c, topic.AwaitErasure(ctx, list, e, func([]admin.ErasureObstacle) {}), "%v", e)
+		require.Empty(c, c.placesOfMarked())
+		require.Equal(c, []any{false, []int{1}, []int{2}}, []any{e.Erased, e.NotFound, e.WrittenAgain})
+
+		e, err = topic.PlanErasure(ctx, list, true) // its tombstones are lost
+		require.NoError(c, err)
+		require.ErrorIs(c, topic.AwaitErasure(ctx, list, e, func([]admin.ErasureObstacle) {}), admin.ErrNeedsOperator)
+		require.Empty(c, e.Receipt)
+	})
+}
+
+func TestEraseNamesAStrayAlsoWhenNoLeaderHasTheKey(t *testing.T) {
+	withMarkedValue(t, func(c *cluster) {
+		c.setTopicConfigs("t", "delete.retention.ms=1")
+		require.NoError(c, c.nodes[3].stop())
+		c.beginReassignment(2)
+		c.putAndWait(2*time.Minute, "alice", "bob=1")
+		require.NoError(c, c.nodes[3].start())
+		c.expectCommand(4, eraseAlice, "no partition has a record of the key", "needs an operator", "-stray")
+	})
+}
+
+func TestEraseReadsKeysFromAFileAndRefusesMistakes(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "keys.txt")
+	withCustomers(t, false, func(c *cluster) {
+		cl := c.placingClient()
+		defer cl.Close()
+		var names, records []string
+		for i := range 6000 {
+			names, records = append(names, fmt.Sprint("jörg ", i)), append(records, fmt.Sprint("jörg ", i, "=", markedValue))
+		}
+		c.putIn(cl, 1, records...)
+		wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.Join(names, "\r\n") + "\r\n\r\n")
+		require.NoError(c, err)
+		for content, want := range map[string]string{"\n": "has no keys", "a\nj\xf6rg": "line 2 is neither", "ab\nc\x00": "mixes encodings"} {
+			require.NoError(c, os.WriteFile(file, []byte(content), 0o600))
+			c.expectCommand(2, "key erase t --yes --file "+file, want)
+		}
+		require.NoError(c, os.WriteFile(file, []byte(wide), 0o600))
+		c.expectCommand(0, "key erase t --yes --wait --json --file "+file, `"erased": true`, `"keys": 6000`, `"notFound": []`)
+		require.Empty(c, c.placesOfMarked())
+
+		c.expectCommand(2, "key erase t 61 6x --key-format hex --yes", "key 2: the key is not valid hex")
+		c.expectCommand(1, "key erase nowhere a --yes", "does not exist")
+		c.setTopicConfigs("t", "cleanup.policy=delete")
+		c.expectCommand(1, eraseAlice, "is not compacted")
+		c.expectCommand(1, "compaction run t", "is not compacted")
+	})
+}

@@ -65,9 +65,10 @@ type chaos struct {
 	client               *kgo.Client
 	admin                *kadm.Client
 
-	topics  []*topic
-	workers []*worker
-	working sync.WaitGroup
+	topics   []*topic
+	erasures *erasures
+	workers  []*worker
+	working  sync.WaitGroup
 
 	seed    uint64
 	deck    []action

@@ -61,12 +61,16 @@ func (c *chaos) revertDisk(n *kafka.Node) {
 	resume()
 	t.awaitCompaction(end)
 	c.awaitInSync()
+	c.erasures.mu.Lock()
+	defer c.erasures.mu.Unlock()
 	c.whileDown(n, func() {
 		for _, dir := range reverted {
 			c.notef("  revert %s", c.relative(dir))
 			c.must(errors.Join(os.RemoveAll(dir), os.Rename(dir+".snapshot", dir)))
 		}
 	})
+	c.awaitInSync()
+	clear(c.erasures.times)
 }
 
 // frozen returns an error while a thread of a node has yet to finish a system call and stop. Only Linux tells.

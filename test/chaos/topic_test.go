@@ -248,7 +248,7 @@ func (t *topic) awaitCompaction(from int64) {
 // that has stopped them would pass every other check.
 func (c *chaos) awaitFeatures() {
 	c.notef("wait for compaction, retention and uploads")
-	ends := map[*topic]int64{}
+	ends, began := map[*topic]int64{}, time.Now()
 	for _, t := range c.topics {
 		ends[t] = t.end(0)
 	}
@@ -273,4 +273,5 @@ func (c *chaos) awaitFeatures() {
 		}
 	}
 	c.awaitMerge("tiered")
+	c.awaitErasure(began)
 }

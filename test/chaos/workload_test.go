@@ -42,6 +42,8 @@ func (c *chaos) startWorkloads() {
 		c.workers = append(c.workers, &worker{workload: &catalogWorkload{catalog: open(c), c: c, values: map[int]int64{}}, name: name})
 	}
 	c.workers = append(c.workers, &worker{workload: newReaders(c), name: "readers"})
+	c.erasures = newErasures(c)
+	c.workers = append(c.workers, &worker{workload: c.erasures, name: "erasures"})
 	for _, w := range c.workers {
 		c.working.Go(func() {
 			for ; c.ctx.Err() == nil; time.Sleep(roundPause) {

@@ -1,0 +1,198 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/test/compat/kafka"
+)
+
+// erasures searches all files for the deleted values of the compacted topics whenever an erasure time moves.
+type erasures struct {
+	c     *chaos
+	admin *admin.Client
+	// mu guards the rest. It is also held while a disk is put back, of which the brokers cannot know at once.
+	mu sync.Mutex
+	// deleted has, for each ledger, a time by which the tombstone of each key was acknowledged.
+	deleted  map[*ledger]map[string]time.Time
+	times    map[string]time.Time
+	asked    time.Time
+	searches int
+}
+
+const erasurePause = time.Second
+
+// markedRecord matches the key and the value that nextBatch adds, with the lengths around them. No other record has them.
+var markedRecord = regexp.MustCompile(`(?s)k(\d+).([a-z-]+)/(\d)/(\d+)\x00`)
+
+func newErasures(c *chaos) *erasures {
+	return &erasures{c: c, admin: admin.New(c.client), deleted: map[*ledger]map[string]time.Time{}, times: map[string]time.Time{}}
+}
+
+func (c *chaos) compactedTopics() []*topic {
+	return slices.DeleteFunc(slices.Clone(c.topics), func(t *topic) bool { return !t.policy.compact })
+}
+
+func (e *erasures) round() error {
+	if !e.mu.TryLock() {
+		return nil
+	}
+	defer e.mu.Unlock()
+	if e.noteTombstones(); time.Since(e.asked) < erasurePause {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(e.c.ctx, session/2)
+	defer cancel()
+	all, _ := e.ask(ctx) // during a fault there may be no answer; awaitErasure insists on one
+	e.asked = time.Now()
+	moved := map[string]time.Time{}
+	for _, t := range all {
+		if !t.Time.IsZero() && !t.Time.Equal(e.times[t.Topic]) {
+			moved[t.Topic], e.times[t.Topic] = t.Time.Time, t.Time.Time
+		}
+	}
+	return e.search(moved)
+}
+
+func (e *erasures) check(context.Context, *kafka.Node) error { return nil }
+
+func (e *erasures) ask(ctx context.Context) ([]admin.Erasure, error) {
+	var names []string
+	for _, t := range e.c.compactedTopics() {
+		names = append(names, t.name)
+	}
+	return e.admin.Erasures(ctx, names...)
+}
+
+func (e *erasures) noteTombstones() {
+	for _, t := range e.c.compactedTopics() {
+		t.mu.Lock()
+		for _, l := range t.ledgers {
+			if e.deleted[l] == nil {
+				e.deleted[l] = map[string]time.Time{}
+			}
+			for _, r := range slices.Backward(l.entries) {
+				if r.value != "" {
+					continue
+				}
+				if _, known := e.deleted[l][r.key]; known {
+					break
+				}
+				e.deleted[l][r.key] = time.Now()
+			}
+		}
+		t.mu.Unlock()
+	}
+}
+
+// search fails if a disk or the store has a value that was deleted before the time of its topic.
+func (e *erasures) search(times map[string]time.Time) (err error) {
+	if len(times) == 0 {
+		return nil
+	}
+	e.searches++
+	roots := []string{filepath.Join(e.c.dir, "store")}
+	for _, n := range e.c.nodes {
+		roots = append(roots, disks(n)...)
+	}
+	for _, root := range roots {
+		err = errors.Join(err, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+			if err == nil && !d.IsDir() {
+				err = e.searchFile(path, times)
+			}
+			return ignore(err, fs.ErrNotExist)
+		}))
+	}
+	return err
+}
+
+func (e *erasures) searchFile(path string, times map[string]time.Time) error {
+	content, err := os.ReadFile(path)
+	for _, m := range markedRecord.FindAllSubmatch(content, -1) {
+		key, name, p := "k"+string(m[1]), string(m[2]), int(m[3][0]-'0')
+		if times[name].IsZero() || string(m[1]) != string(m[4]) || p >= len(e.c.topic(name).ledgers) { // a bit may have been flipped
+			continue
+		}
+		if at, ok := e.deleted[e.c.topic(name).ledgers[p]][key]; ok && at.Before(times[name]) {
+			return wrongf("%s has the value of %s in %s-%d, which was deleted %s before the erasure time",
+				e.c.relative(path), key, name, p, times[name].Sub(at))
+		}
+	}
+	return err
+}
+
+// removeKept does what the remedy of a stray or of records that were set aside says.
+func (e *erasures) removeKept(obstacles []admin.ErasureObstacle) {
+	for _, o := range obstacles {
+		if path, _, _ := strings.Cut(o.What, " "); o.Kind == copies.KindKept && o.NeedsOperator && strings.HasPrefix(path, e.c.dir+"/") {
+			e.c.notef("  remove %s", e.c.relative(path))
+			e.c.must(os.RemoveAll(path))
+		}
+	}
+}
+
+// erase forces the erasure of all that is deleted by now, while a node restarts.
+func (c *chaos) erase(n *kafka.Node) {
+	t, e, below := oneOf(c, c.compactedTopics()), c.erasures, map[int32]int64{}
+	var began time.Time
+	c.paused(func() {
+		e.noteTombstones()
+		began = time.Now()
+		for p := range t.partitions {
+			below[p] = t.end(p)
+		}
+	})
+	c.notef("  erase %s below %v", t.name, below)
+	c.awaitCommand("compaction", "run", t.name)
+	if c.coin() {
+		c.whileDown(n, func() {})
+	}
+	c.await("the erasure of "+t.name, func(ctx context.Context) error {
+		state, err := e.admin.Erased(ctx, t.name, below)
+		if e.removeKept(state.Obstacles); err != nil || !state.Done {
+			return errors.Join(err, fmt.Errorf("in the way: %v", state.Obstacles))
+		}
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		return e.search(map[string]time.Time{t.name: began})
+	})
+}
+
+// awaitErasure waits until a search has followed an erasure time after a moment, for every topic.
+func (c *chaos) awaitErasure(since time.Time) {
+	e := c.erasures
+	c.await("the erasure times", func(ctx context.Context) error {
+		all, err := e.ask(ctx)
+		for _, t := range all {
+			e.removeKept(t.Obstacles)
+		}
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		for _, t := range c.compactedTopics() {
+			if !e.times[t.name].After(since) {
+				return errors.Join(err, fmt.Errorf("that of %s is %s: %v", t.name, e.times[t.name], all))
+			}
+		}
+		return nil
+	})
+	c.await("the search to find a value that was deleted a moment ago", func(context.Context) error {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		if err := e.search(map[string]time.Time{"compacted": time.Now()}); !errors.Is(err, errWrongData) {
+			return errors.Join(err, errors.New("it finds none"))
+		}
+		c.notef("%d searches for erased values", e.searches)
+		return nil
+	})
+}

@@ -132,10 +132,19 @@ func (e *erasures) searchFile(path string, times map[string]time.Time) error {
 	return err
 }
 
-// removeKept does what the remedy of a stray or of records that were set aside says.
+// removeKept does what the remedy of a stray or of records that were set aside says. It also spares the minutes for which the brokers
+// leave the unfinished writes of a killed node in the store.
 func (e *erasures) removeKept(obstacles []admin.ErasureObstacle) {
 	for _, o := range obstacles {
-		if path, _, _ := strings.Cut(o.What, " "); o.Kind == copies.KindKept && o.NeedsOperator && strings.HasPrefix(path, e.c.dir+"/") {
+		path, _, _ := strings.Cut(o.What, " ")
+		switch info, err := os.Stat(path); {
+		case err != nil || !strings.HasPrefix(path, e.c.dir+"/"):
+		case o.Kind == copies.KindTier && time.Since(info.ModTime()) > 10*time.Second:
+			e.c.notef("  backdate %s", e.c.relative(path))
+			for _, file := range append(e.c.glob(path, "*"), path) {
+				e.c.must(ignore(os.Chtimes(file, time.Time{}, time.Now().Add(-time.Hour)), fs.ErrNotExist))
+			}
+		case o.Kind == copies.KindKept && o.NeedsOperator:
 			e.c.notef("  remove %s", e.c.relative(path))
 			e.c.must(os.RemoveAll(path))
 		}

@@ -182,7 +182,9 @@ func TestErasureCoversReplacedObjectsOrphansAndCaches(t *testing.T) {
 		require.Equal(c, 2, strings.Count(fmt.Sprint(c.placesOfMarked()), "remote-log-index-cache"))
 		c.putAndWait(2*time.Minute, "alice")
 		require.NotContains(c, fmt.Sprint(c.placesOfMarked()), "remote-log-index-cache")
-		require.Contains(c, fmt.Sprint(c.erasureOf().Obstacles), "remote.log.delete.grace.ms")
+		require.False(c, c.erasureOf().Done)
+		c.putAndWait(0, "carol=1") // newer records must not hide what is in the way
+		require.Contains(c, c.erasureOf().Obstacles[0].Remedy, "remote.log.delete.grace.ms")
 		c.setStoreAway(true)
 		c.requireInTheWay("tier")
 		c.setStoreAway(false)
@@ -190,19 +192,32 @@ func TestErasureCoversReplacedObjectsOrphansAndCaches(t *testing.T) {
 
 		c.leader("t", 0).store.SetHook(memstore.Times(1, objectstore.OpPut, "", memstore.Fault{LoseResponse: true}))
 		c.putAndWait(0, "bob="+markedValue, "bob")
-		c.awaitErasure(time.Minute, 4)
+		c.awaitErasure(time.Minute, 5)
 	})
 }
 
 func TestErasureCoversRecordsBelowTheLogStartInTheTier(t *testing.T) {
 	withCompactedTier(t, 1, "cleanup.policy=compact,delete local.retention.ms=1", func(c *cluster) {
 		c.putAndWait(time.Minute, "alice="+markedValue, "bob=1")
-		c.admin(func(ctx context.Context, a *kadm.Client) {
-			resp, err := a.DeleteRecords(ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 1}}})
-			require.NoError(c, err)
-			require.NoError(c, resp.Error())
-		})
+		c.moveLogStartTo(1)
 		c.putAndWait(0, "alice")
 		c.awaitErasure(time.Minute, 3)
+	})
+}
+
+func TestErasureCoversRecordsBelowTheLogStartOnDisks(t *testing.T) {
+	withMarkedValue(t, func(c *cluster) {
+		c.setTopicConfigs("t", "cleanup.policy=compact,delete")
+		c.putAndWait(0, "alice", "bob=1")
+		c.moveLogStartTo(2)
+		c.awaitErasure(time.Minute, 2)
+	})
+}
+
+func (c *cluster) moveLogStartTo(offset int64) {
+	c.admin(func(ctx context.Context, a *kadm.Client) {
+		resp, err := a.DeleteRecords(ctx, kadm.Offsets{"t": {0: {Topic: "t", At: offset}}})
+		require.NoError(c, err)
+		require.NoError(c, resp.Error())
 	})
 }

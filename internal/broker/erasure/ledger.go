@@ -107,3 +107,18 @@ func (l *ledger) prove(first, second *survey, img *metadata.Image) {
 		l.Since = l.waiting[0].since
 	}
 }
+
+// next returns the offsets that the erasure time waits for first. The log ends of a busy topic always wait for compaction, which would
+// hide what is really in the way. A mark beyond them is from before a truncation.
+func (l *ledger) next(ends []int64) []int64 {
+	for _, m := range l.waiting {
+		fits := len(m.Ends) <= len(ends)
+		for p := 0; fits && p < len(m.Ends); p++ {
+			fits = m.Ends[p] <= ends[p]
+		}
+		if fits {
+			return slices.Concat(m.Ends, make([]int64, len(ends)-len(m.Ends)))
+		}
+	}
+	return ends
+}

@@ -234,11 +234,11 @@ func (s *Service) survey(ctx context.Context, img *metadata.Image, topics []*met
 	}
 	for i, t := range topics {
 		ends, _ := first[i].ends(img)
-		last := statusOf(first[i], second[i], ends)
-		last.Deadline, _ = s.deadline(img, t)
+		deadline, _ := s.deadline(img, t)
 		s.update(t, func(w *watch) {
 			w.prove(first[i], second[i], img)
-			w.last, w.surveyed = last, time.Now()
+			w.last = statusOf(first[i], second[i], w.next(ends))
+			w.last.Deadline, w.surveyed = deadline, time.Now()
 		})
 	}
 	if below != nil {

@@ -1,6 +1,8 @@
 package holder
 
 import (
+	"time"
+
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/copies"
 	"github.com/kbroker/kbroker/internal/base/objectstore/dirstore"
@@ -15,10 +17,15 @@ func (h *Holder) Unfinished(hurry bool) (found []copies.Leftover, err error) {
 	if h.o.Image().TierStore().ReadOnly() {
 		return nil, ErrReadOnly
 	}
-	paths, err := dirstore.New(h.o.FS, u.Path).Unfinished(hurry)
+	// A crash must not make an erasure miss its deadline. A mistake only fails one write.
+	patience := 6 * time.Minute
+	if hurry {
+		patience = time.Minute
+	}
+	paths, err := dirstore.New(h.o.FS, u.Path).Unfinished(patience)
 	for _, path := range paths {
 		found = append(found, copies.Leftover{ID: path, Obstacle: copies.Obstacle{Kind: copies.KindTier,
-			What: path + " is an unfinished write or deletion in the store", Remedy: "it goes within an hour"}})
+			What: path + " is an unfinished write or deletion in the store", Remedy: "it goes after a few minutes without a write"}})
 	}
 	return found, err
 }

@@ -24,8 +24,6 @@ const (
 	// abandonedAfter is the time without a write after which something in .staging counts as left by a crash. A mistake
 	// only fails the write that it belongs to.
 	abandonedAfter = time.Hour
-	// abandonedInHurry replaces it while somebody waits for an erasure.
-	abandonedInHurry = time.Minute
 )
 
 func (s *Store) put(ctx context.Context, key string, body objectstore.Body, cond objectstore.Condition) (objectstore.Version, error) {
@@ -271,15 +269,11 @@ func (s *Store) removeAbandoned() {
 	if now.Sub(time.Unix(last, 0)) < abandonedAfter || !s.cleaned.CompareAndSwap(last, now.Unix()) {
 		return
 	}
-	_, _ = s.Unfinished(false)
+	_, _ = s.Unfinished(abandonedAfter)
 }
 
-// Unfinished removes what crashes have left in .staging, and returns the paths of what is still there.
-func (s *Store) Unfinished(hurry bool) (left []string, err error) {
-	patience := abandonedAfter
-	if hurry {
-		patience = abandonedInHurry
-	}
+// Unfinished removes from .staging what nobody has written to for some time, and returns the paths of what is still there.
+func (s *Store) Unfinished(patience time.Duration) (left []string, err error) {
 	names, err := s.names(s.staging())
 	for _, name := range names {
 		dir := filepath.Join(s.staging(), name)

@@ -180,7 +180,7 @@ func (c *chaos) erase(n *kafka.Node) {
 
 // awaitErasure waits until a search has followed an erasure time after a moment, for every topic.
 func (c *chaos) awaitErasure(since time.Time) {
-	e := c.erasures
+	e, began := c.erasures, time.Now()
 	c.await("the erasure times", func(ctx context.Context) error {
 		all, err := e.ask(ctx)
 		for _, t := range all {
@@ -201,7 +201,7 @@ func (c *chaos) awaitErasure(since time.Time) {
 		if err := e.search(map[string]time.Time{"compacted": time.Now()}); !errors.Is(err, errWrongData) {
 			return errors.Join(err, errors.New("it finds none"))
 		}
-		c.notef("%d searches for erased values", e.searches)
+		c.t.Logf("%d searches for erased values, the last after a wait of %s", e.searches, time.Since(began).Round(time.Second))
 		return nil
 	})
 }

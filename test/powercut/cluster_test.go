@@ -96,6 +96,22 @@ func (c *cluster) cutPower() {
 	}
 }
 
+// awaitCheckpoint returns once the nodes have removed their present journal files. Only the segments have those records then.
+func (c *cluster) awaitCheckpoint() {
+	var files []string
+	for _, d := range c.disks {
+		found, _ := filepath.Glob(filepath.Join(logDir(d), "journal-*.wal"))
+		require.NotEmpty(c.t, found, "%s has no journal", logDir(d))
+		files = append(files, found...)
+	}
+	for _, file := range files {
+		require.Eventually(c.t, func() bool {
+			_, err := os.Stat(file)
+			return errors.Is(err, os.ErrNotExist)
+		}, patience, retryPause, "no checkpoint has removed %s", file)
+	}
+}
+
 // loseReplicas deletes the partitions of a stopped node. What it has led then survives only if the followers have synced it too.
 func (c *cluster) loseReplicas(node int) {
 	segments, _ := filepath.Glob(filepath.Join(logDir(c.disks[node]), "*-[0-9]*", "*.log"))

@@ -76,8 +76,11 @@ func (c *cluster) survivePowerCuts() {
 	c.start()
 	c.each(workloads, "at the start", func(w workload) step { return w.topic.create })
 	for cut := 1; cut <= *cutCount; cut++ {
-		rounds := c.cutUnderLoad(workloads)
-		what := fmt.Sprint("cut ", cut)
+		what, wait := fmt.Sprint("cut ", cut), func() { time.Sleep(rand.N(2 * time.Second)) }
+		if cut%10 == 3 { // this takes half a minute, so the short form ends before it
+			what, wait = what+" following a checkpoint", c.awaitCheckpoint
+		}
+		rounds := c.cutUnderLoad(workloads, wait)
 		if cut%3 == 1 {
 			what += " and another during the start"
 			c.launch()
@@ -115,8 +118,9 @@ func (c *cluster) each(workloads []workload, when string, choose func(workload) 
 	}
 }
 
-// cutUnderLoad cuts the power once every workload has had something acknowledged, and returns the number of finished rounds.
-func (c *cluster) cutUnderLoad(workloads []workload) int64 {
+// cutUnderLoad cuts the power once every workload has had something acknowledged and wait has returned. It returns the number of
+// finished rounds.
+func (c *cluster) cutUnderLoad(workloads []workload, wait func()) int64 {
 	const minRounds = 4
 	var (
 		running, warmingUp sync.WaitGroup
@@ -152,7 +156,7 @@ func (c *cluster) cutUnderLoad(workloads []workload) int64 {
 		})
 	}
 	warmingUp.Wait()
-	time.Sleep(rand.N(2 * time.Second))
+	wait()
 	c.each(workloads, "before a cut", func(w workload) step { return w.last })
 	cut.Store(true)
 	c.cutPower()

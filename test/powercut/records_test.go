@@ -14,9 +14,12 @@ import (
 // smallSegments makes a log roll every few rounds.
 const smallSegments = "internal.segment.bytes=8000"
 
+// manyPartitions is enough for a checkpoint of the journal to sync the whole volume instead of each log.
+const manyPartitions = 64
+
 func (c *cluster) recordWorkloads() []workload {
 	return []workload{
-		writer(c.syncedTopic("many-partitions", 40), func(t *topic) []*kgo.Record { return t.spread(1) }),
+		writer(c.syncedTopic("many-partitions", manyPartitions), func(t *topic) []*kgo.Record { return t.spread(1) }),
 		writer(c.syncedTopic("rolling", 2, smallSegments), func(t *topic) []*kgo.Record { return t.spread(1 + rand.N(5)) }),
 		writer(c.syncedTopic("large-and-small", 1, "segment.bytes=4000000"), largeOrSmall),
 		writer(c.syncedTopic("compacted", 1, "cleanup.policy=compact", smallSegments), updatesAndTombstones),

@@ -126,7 +126,7 @@ var _ DataPlane = (*Broker)(nil)
 func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
 	b.rareLog = logging.Limit(o.Logger, time.Minute, 1)
-	b.producers.max = o.Config.Log.MaxProducerIDs()
+	b.producers.max, b.producers.arrived = o.Config.Log.MaxProducerIDs(), loop.NewHint()
 	b.syncs.strictest = noFlush
 	b.topicDefaults.Store(o.Config)
 	b.image.Store(metadata.Empty())
@@ -173,6 +173,7 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 	b.compactor.Start(b.ctx)
 	b.loops.Go("reopening of logs", func() { b.reopenLoop(b.ctx) })
 	b.loops.Go("in-sync replicas", func() { b.shrinkISRLoop(b.ctx) })
+	b.loops.Go("count of producer ids", func() { b.recountLoop(b.ctx) })
 	if b.cold != nil {
 		b.loops.Go("reads of the tier", func() { b.cold.Run(b.ctx) })
 	}

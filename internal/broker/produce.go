@@ -38,7 +38,6 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 		r.RequestSync()
 	}
 	op.startWaiting(ctx, req.Timeout)
-	b.recountProducers()
 }
 
 // maxRecordErrors bounds the records that one response lists as invalid. A request of small compressed batches can hold millions.

@@ -1,12 +1,15 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
 const (
@@ -15,6 +18,8 @@ const (
 	ordinaryProducers = 1000
 	// recountPause is the shortest time between two counts of all producer ids.
 	recountPause = 10 * time.Second
+	// recountDelay lets producers that start together arrive first, because a count can miss those that come while it runs.
+	recountDelay = 100 * time.Millisecond
 )
 
 // producerLimit applies producer.id.max.count. It counts new producers as they come. Those that expire, or that arrive by
@@ -22,16 +27,13 @@ const (
 type producerLimit struct {
 	max   int64
 	count atomic.Int64
-	// stale is set when a new producer has come after recountAt, which is in Unix nanoseconds.
-	stale     atomic.Bool
-	recountAt atomic.Int64
+	// arrived is woken by every new producer.
+	arrived loop.Hint
 }
 
 // AdmitProducer implements partition.ProducerLimit.
 func (l *producerLimit) AdmitProducer(known int) error {
-	if now, due := time.Now(), l.recountAt.Load(); now.UnixNano() >= due && l.recountAt.CompareAndSwap(due, now.Add(recountPause).UnixNano()) {
-		l.stale.Store(true)
-	}
+	l.arrived.Wake()
 	if known >= ordinaryProducers && l.count.Load() >= l.max {
 		return fmt.Errorf("the partition has %d producer ids, and the broker has reached producer.id.max.count (%d): "+
 			"reuse producers, or lower producer.id.expiration.ms: %w", known, l.max, kerr.PolicyViolation)
@@ -40,12 +42,16 @@ func (l *producerLimit) AdmitProducer(known int) error {
 	return nil
 }
 
-// recountProducers corrects the count if that is due. The caller must hold no partition's lock.
+// recountLoop corrects the count for as long as new producers come.
+func (b *Broker) recountLoop(ctx context.Context) {
+	for b.loops.Sleep(ctx, loop.Forever, b.producers.arrived) && b.loops.Sleep(ctx, recountDelay, nil) {
+		b.recountProducers()
+		b.loops.Sleep(ctx, recountPause, nil)
+	}
+}
+
 func (b *Broker) recountProducers() {
 	l := &b.producers
-	if !l.stale.Load() || !l.stale.Swap(false) {
-		return
-	}
 	var total, most int
 	var fullest *replica
 	for r := range b.replicas {

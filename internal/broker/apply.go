@@ -2,19 +2,18 @@ package broker
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/broker/registration"
+	"github.com/kbroker/kbroker/internal/broker/salvage"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// Coordinator learns when this broker starts or stops leading a partition of its topic. Those calls come in order, from one goroutine, and
+// Coordinator learns when this broker starts or stops leading a partition of its topic. Those calls come in order, one at a time, and
 // must not block.
 type Coordinator interface {
 	Elected(partition, leaderEpoch int32)
@@ -47,22 +46,39 @@ func (g *imageGate) admit(d *metadata.Delta, registered bool) (_ *metadata.Delta
 }
 
 // Apply makes this broker host what the new image assigns to it, and then publishes the image (broker.B2). Changes must come in order, from one
-// goroutine. A call waits for the disks.
+// goroutine. Only the first call, and one that salvages a lost topic, wait longer than applyPatience for logs to be opened or deleted.
 func (b *Broker) Apply(d *metadata.Delta) {
 	d, first := b.gate.admit(d, b.registration.RegisteredIn(d.New))
 	if d == nil || b.ctx.Err() != nil {
 		return
 	}
-	b.applying.Lock()
+	findsFolders := first || salvage.Concerns(d)
+	if !findsFolders {
+		b.applying.Lock()
+	} else if !b.lockWithoutLogWork() {
+		return
+	}
 	defer b.applying.Unlock()
-	start := time.Now()
+	b.changeReplicas(d, findsFolders)
+	if b.work.start() {
+		b.onDisk(func() { b.AwaitLogs(b.ctx, applyPatience) })
+	}
+	b.publish(d, first)
+}
+
+// changeReplicas gives the hosted replicas their settings and roles. It leaves the disks to logWorkLoop, unless the logs
+// have to be found among existing folders.
+func (b *Broker) changeReplicas(d *metadata.Delta, findsFolders bool) {
 	b.newest.Store(d.New)
 	brokerConfigChanged := b.applyBrokerConfig(d)
 	syncsChanged := b.applySyncPolicy(d, brokerConfigChanged)
 	b.releaseRenamed(d)
 	b.dropObsolete(d)
-	b.store.Repair(b.o.NodeID, d)
-	opened := b.openAssigned(d)
+	if findsFolders {
+		b.openAssigned(d)
+	} else {
+		b.queueAssigned(d)
+	}
 	reconfigured := b.reconfigured(d, brokerConfigChanged || syncsChanged)
 	for _, h := range reconfigured {
 		b.raiseMinInSync(h, d.New)
@@ -75,10 +91,13 @@ func (b *Broker) Apply(d *metadata.Delta) {
 	}
 	b.deleteReplicas(c.removed)
 	for _, h := range reconfigured {
-		b.configure(h, d.New)
+		b.configure(h.name, h.all(), d.New)
 	}
-	b.follow(c.newSource...)
-	b.registration.ReportDirs(c.dirUnknown...)
+	b.passOn(&c)
+}
+
+// publish shows the image to the handlers, and tells those who wait for it.
+func (b *Broker) publish(d *metadata.Delta, first bool) {
 	b.image.Store(d.New)
 	if first {
 		b.registration.LogsOpened()
@@ -92,20 +111,14 @@ func (b *Broker) Apply(d *metadata.Delta) {
 	if shutdownBegins(d) || b.expectsLogEndQueries(d) {
 		b.registration.HeartbeatNow()
 	}
-	for _, l := range c.leaderships {
-		b.notifyCoordinator(l)
-	}
+	b.announceLeaderships()
 	b.compactor.ImageApplied(d)
 	if b.o.ImageChanged != nil {
 		b.o.ImageChanged(d)
 	}
-	if opened > 0 {
-		b.log.Debug("cluster image applied", zap.Int64("offset", d.New.Offset()), zap.Int("opened", opened), zap.Duration("took", time.Since(start)))
-	}
 }
 
-// dropObsolete deletes the replicas of deleted topics, and sets aside those that a new incarnation replaces. New logs may need their
-// folder names.
+// dropObsolete gives up the replicas of deleted topics, and those that a new incarnation replaces.
 func (b *Broker) dropObsolete(d *metadata.Delta) {
 	var deleted, replaced []*replica
 	drop := func(r *replica) {
@@ -123,16 +136,17 @@ func (b *Broker) dropObsolete(d *metadata.Delta) {
 			}
 			continue
 		}
-		h := b.hostTopic(t.New)
+		h, before := b.hostTopic(t.New), len(replaced)
 		for _, p := range t.Partitions {
 			if r := h.replica(p); r != nil && r.obsolete(d.New, t.New) {
 				drop(r)
 				replaced = append(replaced, r)
 			}
 		}
+		h.update(nil, replaced[before:])
 	}
 	b.deleteReplicas(deleted)
-	b.store.Replace(b.detach(replaced))
+	b.work.unwanted.replaced = append(b.work.unwanted.replaced, b.detach(replaced)...)
 }
 
 // releaseRenamed closes the replicas of topics that have lost their name to another, so that they are opened under the new one.
@@ -149,8 +163,10 @@ func (b *Broker) releaseRenamed(d *metadata.Delta) {
 	}
 }
 
-// deleteReplicas deletes the logs of retired replicas.
-func (b *Broker) deleteReplicas(rs []*replica) { b.store.Delete(b.detach(rs)) }
+// deleteReplicas queues the logs of retired replicas for deletion.
+func (b *Broker) deleteReplicas(rs []*replica) {
+	b.work.unwanted.deleted = append(b.work.unwanted.deleted, b.detach(rs)...)
+}
 
 // detach ends the fetching and compaction of retired replicas and returns their logs.
 func (b *Broker) detach(rs []*replica) []*logstore.Log {
@@ -164,65 +180,16 @@ func (b *Broker) detach(rs []*replica) []*logstore.Log {
 	return logs
 }
 
-// openAssigned opens and hosts the replicas and incarnations that are new on this broker, and returns their number.
-func (b *Broker) openAssigned(d *metadata.Delta) int {
-	type topicReplicas struct {
-		topic *metadata.Topic
-		fresh []*replica
-	}
-	var topics []topicReplicas
-	var fresh []*replica
-	for i := range d.Topics {
-		t := d.Topics[i].New
-		if t == nil {
-			continue
-		}
-		h, before := b.hostTopic(t), len(fresh)
-		for _, p := range d.Topics[i].Partitions {
-			if old := h.replica(p); t.Partitions[p].Incarnation(b.o.NodeID) > 0 && (old == nil || old.obsolete(d.New, t)) {
-				fresh = append(fresh, newReplica(b, h, p))
-			}
-		}
-		if len(fresh) > before {
-			topics = append(topics, topicReplicas{t, fresh[before:]})
-		}
-	}
-	specs := make([]logstore.Spec, 0, len(fresh)) // growing it would take five times its size
-	for _, t := range topics {
-		cfg := sync.OnceValues(func() (*config.Topic, error) { return b.topicConfig(d.New, t.topic.Name) })
-		for _, r := range t.fresh {
-			p := t.topic.Partitions[r.tp.Partition]
-			specs = append(specs, logstore.Spec{
-				Name: r.tp, TopicID: t.topic.ID, Incarnation: p.Incarnation(b.o.NodeID), AssignedDir: p.Directory(b.o.NodeID), Config: cfg, Owner: r,
-				ReplaceLost: b.mayReplaceLostLog(d.New, t.topic, r.tp.Partition),
-				InSync:      slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), b.o.NodeID),
-				Lost:        b.missingFilesReporter(r.tp, p),
-				EndInDoubt:  b.damagedJournalReporter(r.tp, p),
-			})
-		}
-	}
-	logs := b.store.Open(b.ctx, specs)
-	for i, r := range fresh {
-		r.stored = logs[i]
-		r.prepare(d.New)
-	}
-	for _, t := range topics {
-		b.hostTopic(t.topic).update(t.fresh, nil)
-	}
-	b.store.Activate(logs)
-	return len(logs)
-}
-
-// prepare completes a new replica that has got its log.
-func (r *replica) prepare(img *metadata.Image) {
-	if r.log() != nil {
-		r.compaction = r.b.compactor.NewReplica(r.stored, r.stored.CompactedOffset())
-		r.noteRefill()
-		r.setTier(img.TopicByID(r.stored.TopicID()).TierID)
-		if r.electableThoughEmpty(img) {
-			r.role.change(following, refilling)
-		}
-	}
+// openAssigned opens and hosts the new replicas at once. The caller has used lockWithoutLogWork, and sets their roles.
+func (b *Broker) openAssigned(d *metadata.Delta) {
+	start := time.Now()
+	b.work.takeUnwanted().dispose(b.store)
+	b.store.Repair(b.o.NodeID, d)
+	all := b.planAssigned(d)
+	b.open(b.ctx, all)
+	b.activate(all)
+	forEachPlan(all, func(_ *topicPlan, rs []*replica) { rs[0].topic.update(rs, nil) })
+	b.log.Debug("logs opened", zap.Int64("offset", d.New.Offset()), zap.Int("count", len(all)), zap.Duration("took", time.Since(start)))
 }
 
 // roleChanges collects the consequences of an image's roles, so that each kind is handled in one batch.
@@ -231,6 +198,13 @@ type roleChanges struct {
 	newSource   []*replica // their leader or leader epoch has changed
 	removed     []*replica
 	dirUnknown  []registration.Replica
+}
+
+// passOn tells the fetchers and the controller of new roles. announceLeaderships must follow.
+func (b *Broker) passOn(c *roleChanges) {
+	b.follow(c.newSource...)
+	b.registration.ReportDirs(c.dirUnknown...)
+	b.unannounced = append(b.unannounced, c.leaderships...)
 }
 
 func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *roleChanges) {
@@ -279,6 +253,17 @@ type leadership struct {
 	tp      model.TopicPartition
 	epoch   int32
 	elected bool
+}
+
+// announceLeaderships notifies the coordinators, unless Image does not show the leaderships yet. Apply does it then.
+func (b *Broker) announceLeaderships() {
+	if b.Image() != b.newest.Load() {
+		return
+	}
+	for _, l := range b.unannounced {
+		b.notifyCoordinator(l)
+	}
+	b.unannounced = nil
 }
 
 func (b *Broker) notifyCoordinator(l leadership) {

@@ -81,9 +81,12 @@ type Broker struct {
 	// min.insync.replicas must change in step with the roles; see raiseMinInSync.
 	topicDefaults atomic.Pointer[config.Config]
 	hidden        atomic.Pointer[hiddenImage] // caches the result of ImageForClients
-	// applying is held while the hosted replicas change, by Apply and by reopen.
+	// applying is held while the hosted replicas change, by Apply and by logWorkLoop.
 	applying sync.Mutex
-	rareLog  *zap.Logger
+	work     logWork
+	// unannounced is what the coordinators have yet to be told. It belongs to applying.
+	unannounced []leadership
+	rareLog     *zap.Logger
 
 	producers producerLimit
 	syncs     syncPolicy
@@ -127,6 +130,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
 	b.rareLog = logging.Limit(o.Logger, time.Minute, 1)
 	b.producers.max, b.producers.arrived = o.Config.Log.MaxProducerIDs(), loop.NewHint()
+	b.work.added = loop.NewHint()
 	b.syncs.strictest = noFlush
 	b.topicDefaults.Store(o.Config)
 	b.image.Store(metadata.Empty())
@@ -139,7 +143,7 @@ func New(o Options) (*Broker, error) {
 	b.stats.syncTimes = newSyncTimes()
 	var err error
 	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log.Named("storage"), Loops: &b.loops, DirFailed: b.dirFailed,
-		Background: b.background, Damaged: b.logDamaged, ClockTrusted: b.ClockTrusted, SyncTimes: b.stats.syncTimes})
+		Background: b.background, Damaged: b.logDamaged, ClockTrusted: b.ClockTrusted, SyncTimes: b.stats.syncTimes, InUse: b.hosts})
 	if err != nil {
 		return nil, err
 	}
@@ -171,6 +175,7 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 	b.store.Start(b.ctx)
 	b.registration.Start(b.ctx)
 	b.compactor.Start(b.ctx)
+	b.loops.Go("creation and deletion of logs", func() { b.logWorkLoop(b.ctx) })
 	b.loops.Go("reopening of logs", func() { b.reopenLoop(b.ctx) })
 	b.loops.Go("in-sync replicas", func() { b.shrinkISRLoop(b.ctx) })
 	b.loops.Go("count of producer ids", func() { b.recountLoop(b.ctx) })
@@ -191,6 +196,9 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 // closes the directories.
 func (b *Broker) Close() (clean map[*logdir.Dir]bool, err error) {
 	b.stop()
+	b.applying.Lock()
+	defer b.applying.Unlock()
+	b.work.takeUnwanted().dispose(b.store) // the next start would keep them as strays
 	return b.store.Close()
 }
 
@@ -200,6 +208,7 @@ func (b *Broker) stop() {
 		b.fetchers.Close()
 	}
 	b.cancel()
+	b.work.advanced.Notify()
 	b.tiers.Close()
 	b.leaderCheck.Close()
 	b.loops.Wait()

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -38,6 +39,10 @@ func (r *replica) noteRefill() {
 // LogsOf implements erasure.Host.
 func (b *Broker) LogsOf(id model.PartitionID) ([]erasure.Log, error) {
 	r, err := b.lookup(TopicRef{ID: id.Topic}, id.Partition)
+	if errors.Is(err, errNotOpenYet) {
+		waits := &copies.Obstacle{Kind: copies.KindReplica, What: "the replica is being created", Remedy: "if that lasts, see kbroker health"}
+		return []erasure.Log{{Memo: &erasure.Memo{}, Log: copies.Log{End: model.NoOffset, Obstacle: waits}}}, nil
+	}
 	if err != nil {
 		return nil, err
 	}

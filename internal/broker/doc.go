@@ -14,6 +14,7 @@
 //	a produce    produce.go up to the append, commit.go from there to the answer; txnverify.go if it begins a transaction
 //	a fetch      fetch.go; fetchwait.go and watch.go if it waits; coldread.go below the local start
 //	an election  apply.go, then setRole in replica.go; role.go has the states
+//	a new log    opening.go has the steps, and logwork.go the loop that takes them and deletes logs
 //	a tier       tier.go connects a replica with package tier; tierfollowers.go lets followers skip what is uploaded
 //	a wrong log  logstart.go if it starts too late, dispute.go if a leader's ends too early, outdated.go if it went back in time
 //	damage       damage.go; check.go and scrub.go find it, repair.go and repairsource.go repair it
@@ -22,7 +23,8 @@
 //
 //	broker.B1  Nothing is hosted before an image holds the registration of this process. Earlier images name leaderships of a previous process,
 //	    whose logs may have lost their ends.
-//	broker.B2  A log is open before its role is set, and its role is set before Image shows it.
+//	broker.B2  A log is open before its role is set, and the role of a hosted replica is set before Image shows it. Until its
+//	    log is open and recorded, a replica is not hosted: requests get a retriable error, and the controller hears nothing of it.
 //	broker.B3  An append holds the role lock from the leadership check to the write, so no election or move comes between them.
 //	broker.B4  A parked request is answered exactly once. It checks its condition under the locks that a change takes to find waiters.
 //	broker.B5  An idle replica owns no goroutine, timer or open file.
@@ -30,6 +32,7 @@
 //	broker.B7  A follower is told only a log start that retention or DeleteRecords has set, or below which no replica has records.
 //	broker.B8  A follower deletes committed records that its leader lacks only after an unclean election. Otherwise the leader gives way,
 //	    or the records are set aside.
+//	broker.B9  Logs are created, deleted and reopened by one loop and without Broker.applying, except at the start and in a salvage.
 //
 // Lock order: Broker.applying, markerSource, Broker.assigning, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the four
 // packages above come after replica.role. Waiters are woken with no lock of the replica held.

@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// hostedTopic holds this broker's replicas of one topic. Requests find it by name or id without a lock; only the apply
-// loop changes it.
+// hostedTopic holds this broker's replicas of one topic. Requests find it by name or id without a lock; it changes only
+// under Broker.applying.
 type hostedTopic struct {
 	name    string
 	parts   atomic.Pointer[[]*replica] // indexed by partition; nil where this broker has no replica
@@ -94,6 +95,12 @@ func (b *Broker) lookup(t TopicRef, partition int32) (*replica, error) {
 	return nil, b.notHosted(t, partition)
 }
 
+// hosts reports whether requests find the replica that owns a log.
+func (b *Broker) hosts(l *logstore.Log) bool {
+	r, _ := b.lookup(TopicRef{ID: l.TopicID()}, l.Name().Partition)
+	return r != nil && r.stored == l
+}
+
 // topicInImage finds a topic in the applied image, or returns nil.
 func (b *Broker) topicInImage(t TopicRef) *metadata.Topic {
 	if t.ID.IsZero() {
@@ -102,7 +109,10 @@ func (b *Broker) topicInImage(t TopicRef) *metadata.Topic {
 	return b.Image().TopicByID(t.ID)
 }
 
-// notHosted returns the error for a partition without a replica here: it is elsewhere, or it does not exist.
+// errNotOpenYet has the code that Apache Kafka returns until it has created a replica.
+var errNotOpenYet = fmt.Errorf("its log on this broker is still being created: %w", kerr.NotLeaderForPartition)
+
+// notHosted returns the error for a partition without a replica here: it does not exist, is not open yet, or is elsewhere.
 func (b *Broker) notHosted(t TopicRef, partition int32) error {
 	topic := b.topicInImage(t)
 	switch {
@@ -110,17 +120,26 @@ func (b *Broker) notHosted(t TopicRef, partition int32) error {
 		return fmt.Errorf("topic id %s: %w", t.ID, kerr.UnknownTopicID)
 	case topic == nil || topic.Partition(partition) == nil:
 		return fmt.Errorf("partition %s-%d: %w", t.Name, partition, kerr.UnknownTopicOrPartition)
+	case b.assigned(topic.ID, partition):
+		return fmt.Errorf("%s-%d: %w", topic.Name, partition, errNotOpenYet)
 	default:
 		return fmt.Errorf("%s-%d has no replica on this broker: %w", topic.Name, partition, kerr.NotLeaderForPartition)
 	}
+}
+
+// assigned reports whether the newest image has a replica of the partition on this broker.
+func (b *Broker) assigned(topic model.UUID, partition int32) bool {
+	t := b.newest.Load().TopicByID(topic)
+	return t != nil && t.Partition(partition) != nil && t.Partition(partition).HasReplica(b.o.NodeID)
 }
 
 // leaderHint returns the current leader if err is NOT_LEADER_OR_FOLLOWER, and model.NoLeader otherwise.
 func (b *Broker) leaderHint(t TopicRef, partition int32, err error) (id, epoch int32) {
 	if errors.Is(err, kerr.NotLeaderForPartition) {
 		if topic := b.topicInImage(t); topic != nil && topic.Partition(partition) != nil {
-			p := topic.Partition(partition)
-			return p.Leader, p.LeaderEpoch
+			if p := topic.Partition(partition); p.Leader != b.o.NodeID { // a client would follow that hint without a pause
+				return p.Leader, p.LeaderEpoch
+			}
 		}
 	}
 	return model.NoLeader, model.NoEpoch

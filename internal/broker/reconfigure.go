@@ -89,13 +89,13 @@ func (b *Broker) raiseMinInSync(h *hostedTopic, img *metadata.Image) {
 	}
 }
 
-func (b *Broker) configure(h *hostedTopic, img *metadata.Image) {
-	cfg, err := b.topicConfig(img, h.name)
+func (b *Broker) configure(topic string, rs []*replica, img *metadata.Image) {
+	cfg, err := b.topicConfig(img, topic)
 	if err != nil {
-		b.log.Error("settings of the topic cannot be read; the former ones stay in force", zap.String("topic", h.name), zap.Error(err))
+		b.log.Error("settings of the topic cannot be read; the former ones stay in force", zap.String("topic", topic), zap.Error(err))
 		return
 	}
-	for _, r := range h.all() {
+	for _, r := range rs {
 		if r != nil && r.log() != nil {
 			r.setConfig(cfg)
 			r.setMinInSync(cfg.MinInsyncReplicas)

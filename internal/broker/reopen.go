@@ -7,12 +7,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
-	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // A replica whose log went offline for lack of space or file descriptors is replaced by a new one on the same folder.
@@ -22,11 +20,11 @@ import (
 const (
 	minReopenPause = time.Second
 	maxReopenPause = 8 * time.Second
-	// reopenBatch is how many logs are opened at a time. Changes of the cluster image wait meanwhile.
+	// reopenBatch is how many logs are opened at a time. New logs wait meanwhile.
 	reopenBatch = 256
 )
 
-// reopenLoop tries to open such logs again for as long as there are any.
+// reopenLoop hands such logs to logWorkLoop for as long as there are any.
 func (b *Broker) reopenLoop(ctx context.Context) {
 	for b.loops.Sleep(ctx, loop.Forever, b.store.Interrupted()) {
 		for pause := minReopenPause; b.loops.Sleep(ctx, pause, nil); pause = loop.Backoff(pause, minReopenPause, maxReopenPause) {
@@ -34,9 +32,12 @@ func (b *Broker) reopenLoop(ctx context.Context) {
 			if len(offline) == 0 { // mutant: no-reopen
 				break
 			}
-			for batch := range slices.Chunk(offline, reopenBatch) {
-				b.reopen(ctx, batch)
+			b.applying.Lock()
+			if len(b.work.offline) == 0 { // otherwise the last ones might never have their turn
+				b.work.offline = offline
 			}
+			b.applying.Unlock()
+			b.work.added.Wake()
 		}
 	}
 }
@@ -58,64 +59,71 @@ func (r *replica) knownOffline() bool {
 	return !r.role.is(retired) && !r.role.leads() && (p.Directory(self) == model.LostDirectory || !slices.Contains(p.ISR, self))
 }
 
+// reopen replaces the replicas whose logs can be opened again. The caller holds Broker.applying.
 func (b *Broker) reopen(ctx context.Context, rs []*replica) {
-	b.applying.Lock()
-	defer b.applying.Unlock()
-	rs = slices.DeleteFunc(slices.Clone(rs), func(r *replica) bool { return !r.knownOffline() })
-	img := b.Image()
-	old, specs := make([]*logstore.Log, len(rs)), make([]logstore.Spec, len(rs))
-	for i, r := range rs {
-		old[i] = r.stored
-		specs[i] = logstore.Spec{
-			Name: r.tp, TopicID: r.stored.TopicID(), Incarnation: r.stored.Incarnation(), Owner: newReplica(b, r.topic, r.tp.Partition),
-			Config: func() (*config.Topic, error) { return b.topicConfig(img, r.tp.Topic) },
-		}
-	}
-	var retired, fresh []*replica
-	var logs []*logstore.Log
-	for i, l := range b.store.Reopen(ctx, old, specs) {
-		if l != nil {
-			r := specs[i].Owner.(*replica)
-			r.stored = l
-			rs[i].retire()
-			retired, fresh, logs = append(retired, rs[i]), append(fresh, r), append(logs, l)
-		}
-	}
-	if len(fresh) == 0 {
+	if rs = slices.DeleteFunc(rs, func(r *replica) bool { return !r.knownOffline() }); len(rs) == 0 {
 		return
 	}
-	b.detach(retired)
-	b.host(img, fresh, logs)
-	b.rareLog.Info("partitions that were offline on this broker have been tried again", zap.Int("count", len(fresh)))
+	old, successors := b.openSuccessors(ctx, rs)
+	if len(old) == 0 {
+		return
+	}
+	led := make([]bool, len(old)) // an election may have been under way
+	for i, r := range old {
+		led[i] = r.role.leads()
+		r.retire()
+	}
+	b.detach(old)
+	b.onDisk(func() { b.activate(successors) })
+	var wanted []*opening
+	for i, o := range successors {
+		if led[i] {
+			b.resignUnlessLeading(old[i])
+		}
+		if b.hosts(old[i].stored) {
+			wanted = append(wanted, o)
+		} else {
+			o.r.retire()
+			b.work.unwanted.substitute(old[i].stored, b.detach([]*replica{o.r})[0])
+		}
+	}
+	b.host(wanted)
+	b.rareLog.Info("partitions that were offline on this broker have been tried again", zap.Int("count", len(wanted)))
 }
 
-// host activates replicas that replace others outside a change of the image, and gives them their roles. Replicas of one
-// topic must be adjacent.
-func (b *Broker) host(img *metadata.Image, fresh []*replica, logs []*logstore.Log) {
-	var topics []metadata.TopicDelta
-	for len(fresh) > 0 {
-		h, t := fresh[0].topic, metadata.TopicDelta{New: img.TopicByID(fresh[0].stored.TopicID())}
-		for _, r := range fresh {
-			if r.topic != h {
-				break
-			}
-			r.prepare(img)
-			t.Partitions = append(t.Partitions, r.tp.Partition)
+// resignUnlessLeading tells the coordinator if a replica has lost its leadership after it was retired, which setRole does not notice.
+func (b *Broker) resignUnlessLeading(r *replica) {
+	if _, p := r.newestState(); p != unassigned && p.Leader != b.o.NodeID {
+		b.unannounced = append(b.unannounced, leadership{tp: r.tp, epoch: p.LeaderEpoch})
+	}
+}
+
+// openSuccessors returns the replicas whose folders have got a new log, and the owners of those logs.
+func (b *Broker) openSuccessors(ctx context.Context, rs []*replica) (old []*replica, successors []*opening) {
+	img := b.newest.Load()
+	logs, specs, planned := make([]*logstore.Log, len(rs)), make([]logstore.Spec, len(rs)), make([]*opening, len(rs))
+	var plan *topicPlan
+	for i, r := range rs {
+		if t := img.TopicByID(r.stored.TopicID()); plan == nil || plan.topic != t {
+			plan = b.newTopicPlan(img, t)
 		}
-		h.update(fresh[:len(t.Partitions)], nil)
-		fresh, topics = fresh[len(t.Partitions):], append(topics, t)
+		logs[i], planned[i] = r.stored, &opening{r: newReplica(b, r.topic, r.tp.Partition), topicPlan: plan}
+		specs[i] = logstore.Spec{Name: r.tp, TopicID: plan.topic.ID, Incarnation: r.stored.Incarnation(), Owner: planned[i].r, Config: plan.config}
 	}
-	b.store.Activate(logs)
-	var c roleChanges
-	for i := range topics {
-		b.applyRoles(img, &topics[i], &c)
+	b.onDisk(func() { logs = b.store.Reopen(ctx, logs, specs) })
+	for i, l := range logs {
+		if l != nil {
+			planned[i].r.stored = l
+			old, successors = append(old, rs[i]), append(successors, planned[i])
+		}
 	}
-	b.follow(c.newSource...)
-	b.registration.ReportDirs(c.dirUnknown...)
+	return old, successors
 }
 
 // AdmitAppend implements replication.Admitter.
 func (r *replica) AdmitAppend(n int) error { return r.stored.Admit(logdir.Replicate, n) }
 
-// Shortages describes the logs and moves that wait for space or file descriptors.
-func (b *Broker) Shortages() []model.Problem { return b.store.Shortages(b.o.NodeID) }
+// Shortages describes the logs and moves that wait for space, file descriptors or a slow disk.
+func (b *Broker) Shortages() []model.Problem {
+	return append(b.store.Shortages(b.o.NodeID), b.work.problems(b.o.NodeID)...)
+}

@@ -213,6 +213,9 @@ type DataPlane interface {
 	// DeleteRecords moves log starts. Success means that the new start is durable on every live replica. After a timeout
 	// the leader has moved its start already, and the followers will.
 	DeleteRecords(ctx context.Context, timeout time.Duration, ps []DeleteRecordsPartition) []DeletedRecords
+	// AwaitLogs waits until this broker has created and deleted the logs that its image asks for. It gives up after limit, or if a
+	// disk has stalled.
+	AwaitLogs(ctx context.Context, limit time.Duration)
 	// LogDirs lists all directories, also offline ones, with the replicas that filter selects. Nil selects all.
 	LogDirs(filter func(model.TopicPartition) bool) []logstore.DirInfo
 	// MoveReplica begins to move a replica to another log directory, and does not wait for the copy. For a replica that

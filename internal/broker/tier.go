@@ -79,7 +79,7 @@ func (b *Broker) applyTier(t *metadata.TopicDelta, c *roleChanges) {
 		return
 	}
 	for _, r := range b.hostTopic(t.New).all() {
-		if r == nil || r.log() == nil || !r.hasRole() { // prepare has done it for a new replica
+		if r == nil || r.log() == nil || !r.hasRole() || r.role.is(retired) { // activate has done it for a new replica
 			continue
 		}
 		r.setTier(t.New.TierID)

@@ -324,3 +324,5 @@ func TestRealClientReadsAdminAnswers(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, offsets["made"], 3)
 }
+
+func (*oneNode) AwaitLogs(context.Context, time.Duration) {}

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
 // slowDown delays the syncs of a node. Writes cannot be delayed in virtual time; see hang.
@@ -68,4 +70,22 @@ func TestSlowBrokerStaysUnlessOthersAreFarFaster(t *testing.T) {
 			}, syncEveryWrite...)
 		})
 	}
+}
+
+func TestATopicThatIsSlowToCreateTakesWritesWhenCreateTopicsReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &frailCluster{cluster: newCluster(t, nil), disks: map[int32]*faultfs.FS{}}
+		c.nodes[1] = &clusterNode{c: c.cluster, id: 1, roles: combined, disk: memfs.New()}
+		c.disks[1] = faultfs.New(c.nodes[1].disk, 1)
+		c.each(c.start)
+		defer c.close()
+		c.disks[1].SetHook(func(call faultfs.Call) error {
+			if call.Op == faultfs.OpMkdirAll {
+				time.Sleep(time.Second)
+			}
+			return nil
+		})
+		c.createTopic("t", 100, 1)
+		require.Zero(t, c.produceOnce(kgo.Record{Value: []byte("v")}).ErrorCode)
+	})
 }

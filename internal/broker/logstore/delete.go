@@ -24,7 +24,7 @@ func (s *Store) Delete(logs []*Log) { s.dispose(logs, false) }
 // Replace is Delete for logs whose replicas have got a new incarnation. Those that hold records become strays.
 func (s *Store) Replace(logs []*Log) { s.dispose(logs, true) }
 
-// deletePatience is how long a deletion may make no progress before it goes on in the background. The elections of all partitions on
+// deletePatience is how long a deletion may make no progress before it goes on in the background. All new logs of
 // this broker wait meanwhile.
 const deletePatience = 2 * time.Second
 

@@ -37,7 +37,7 @@ func (s *Store) LooseCopies(cache string) (found []copies.Loose) {
 	for _, d := range s.dirs {
 		inUse := map[string]bool{logdir.TierCacheFolder: cache == filepath.Join(d.Path(), logdir.TierCacheFolder)}
 		for _, l := range s.openLogsIn(d) {
-			inUse[l.name.String()] = true
+			inUse[l.name.String()] = s.o.InUse == nil || s.o.InUse(l)
 		}
 		found = append(found, d.journal.looseCopies()...)
 		loose, err := d.LooseCopies(inUse)

@@ -51,7 +51,7 @@ func (s *Store) Reopen(ctx context.Context, old []*Log, specs []Spec) []*Log {
 	s.inParallel(len(old), func(i int) {
 		j := old[i].enter(ctx, Reopen, nil, nil)
 		defer j.end()
-		if !j.mayRun() { // the caller holds up all elections, so the canceled jobs have until its next attempt
+		if !j.mayRun() { // the caller holds up all new logs, so the canceled jobs have until its next attempt
 			return
 		}
 		l := s.newLog(&specs[i])

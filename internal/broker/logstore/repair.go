@@ -20,8 +20,8 @@ type repair struct {
 	homes map[model.TopicPartition]salvage.Replica
 }
 
-// Repair finds the folders of topics that the first release has lost (see internal/broker/salvage). Call it with every change of the image,
-// before Open. It costs one pass over the change when nothing is damaged.
+// Repair finds the folders of topics that the first release has lost (see internal/broker/salvage). Call it before Open, with every change
+// of the image that salvage.Concerns.
 func (s *Store) Repair(nodeID int32, d *metadata.Delta) {
 	open := sync.OnceValue(func() map[model.UUID]bool {
 		ids := map[model.UUID]bool{}

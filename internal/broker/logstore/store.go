@@ -39,6 +39,8 @@ type Options struct {
 	DirFailed func(*logdir.Dir)
 	// Damaged is called when a log has new holes. It may run under the locks of the log and must not block. It may be nil.
 	Damaged func(Owner)
+	// InUse reports whether the owner of an active log answers for it. It does not while the log waits for Delete. Nil means always.
+	InUse func(*Log) bool
 	// ClockTrusted reports whether producers may be forgotten for their age.
 	ClockTrusted func(now time.Time) bool
 	// SyncTimes receives the seconds of each Flush, with the path of the directory as its label. It may be nil.

@@ -64,6 +64,12 @@ func readDone(dirs []*logdir.Dir) ([]string, error) {
 	return done, nil
 }
 
+// Concerns reports whether a change of the image may need folders to be moved. It does not touch the disk.
+func Concerns(d *metadata.Delta) bool {
+	return len(damagedFamilies(d)) > 0 ||
+		slices.ContainsFunc(d.Topics, func(t metadata.TopicDelta) bool { return t.Renamed() || t.Old == nil && t.New.IsSalvaged() })
+}
+
 // Begin moves the folders that a change of the image asks for. It returns nil without touching the disk when the change
 // shows no damage. With an error it also returns what was done so far; that Repair must not be committed.
 func Begin(o Options, d *metadata.Delta) (r *Repair, err error) {

@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,7 +11,8 @@ import (
 	"github.com/kbroker/kbroker/protocol"
 )
 
-// CreateTopics (key 19) is forwarded to the controller. The response waits until this broker knows the new topics.
+// CreateTopics (key 19) is forwarded to the controller. The response waits until this broker knows the new topics and has
+// created its logs of them.
 func createTopicsAPI() API {
 	return API{
 		Key: 19, EntryBytes: controllerEntryBytes, At: AtAll, Weight: topicChangeWeight, Min: 0, Max: 7,
@@ -36,17 +39,32 @@ func (s *Service) createTopicsRequest(ctx context.Context, r *Request, q *kmsg.C
 	if len(allowed) > 0 {
 		ask := *q
 		ask.Topics = allowed
+		began := time.Now()
 		got, err := forward[*kmsg.CreateTopicsResponse](ctx, s, r, &ask)
 		if err != nil {
 			resp.Topics = refuseCreations(resp.Topics, allowed, err)
 		} else {
 			resp = got
 			s.hideConfigs(r, resp)
+			if !q.ValidateOnly && slices.ContainsFunc(got.Topics, wasCreated) {
+				s.awaitLogs(ctx, began, q.TimeoutMillis)
+			}
 		}
 	}
 	resp.Topics = append(resp.Topics, invalid...)
 	resp.Topics = refuseCreations(resp.Topics, denied, kafkaError(kerr.TopicAuthorizationFailed, "Authorization failed."))
 	return resp
+}
+
+func wasCreated(t kmsg.CreateTopicsResponseTopic) bool { return t.ErrorCode == 0 }
+
+// awaitLogs lets a client write to its new partitions without retries. They exist either way, so the wait ends before the
+// request's timeout, unless that is very short.
+func (s *Service) awaitLogs(ctx context.Context, began time.Time, timeoutMillis int32) {
+	if s.Data != nil {
+		limit := max(creationTimeout, time.Duration(timeoutMillis)*time.Millisecond*9/10)
+		s.Data.AwaitLogs(ctx, limit-time.Since(began))
+	}
 }
 
 func refuseCreations(to []kmsg.CreateTopicsResponseTopic, topics []kmsg.CreateTopicsRequestTopic, err error) []kmsg.CreateTopicsResponseTopic {

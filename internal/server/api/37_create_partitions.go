@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,9 +32,12 @@ func (s *Service) createPartitions(ctx context.Context, r *Request, q *kmsg.Crea
 	if len(allowed) > 0 {
 		ask := *q
 		ask.Topics = allowed
+		began := time.Now()
 		got, err := forward[*kmsg.CreatePartitionsResponse](ctx, s, r, &ask)
 		if err == nil {
-			resp = got
+			if resp = got; !q.ValidateOnly {
+				s.awaitLogs(ctx, began, q.TimeoutMillis)
+			}
 		} else {
 			resp.Topics = refusePartitions(resp.Topics, allowed, err)
 		}

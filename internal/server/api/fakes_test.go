@@ -131,6 +131,8 @@ func (f fakeData) DeleteRecords(_ context.Context, timeout time.Duration, ps []b
 	return out
 }
 
+func (fakeData) AwaitLogs(context.Context, time.Duration) {}
+
 func (f fakeData) LogDirs(filter func(model.TopicPartition) bool) []logstore.DirInfo {
 	all := []logstore.ReplicaInfo{
 		{TopicPartition: model.TopicPartition{Topic: "b", Partition: 0}, Size: 7},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -101,6 +102,9 @@ func (s *Service) requestTopics(ctx context.Context, who Caller, names []string)
 			errs[i] = err
 		}
 		return errs
+	}
+	if slices.ContainsFunc(created.Topics, wasCreated) {
+		s.awaitLogs(ctx, time.Now(), req.TimeoutMillis)
 	}
 	byName := map[string]error{}
 	for i := range created.Topics {

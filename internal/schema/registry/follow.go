@@ -52,8 +52,10 @@ type cursor struct {
 	builder *state.Builder
 	// position has the epoch whose leader is known to have the same records.
 	position
-	// lastEpoch is the leader epoch of the batch before the offset, or model.NoEpoch. It identifies that batch.
+	// lastEpoch is the leader epoch of the batch before the offset, or model.NoEpoch. It identifies that batch only together
+	// with its checksum, because disks from a backup use epochs again.
 	lastEpoch int32
+	lastCRC   uint32
 	// loadEnd is the high watermark when the pass began, or -1. The pass is complete when it gets there.
 	loadEnd int64
 	// idle is set if the last fetch has brought nothing, so that the next may wait.
@@ -175,7 +177,7 @@ func (c *cursor) read(batches []byte, verifying bool) error {
 		switch {
 		case err != nil:
 			return fmt.Errorf("the batch at offset %d cannot be read: %w", c.offset, err)
-		case first && verifying && (b.NextOffset() != c.offset || max(0, b.LeaderEpoch()) != c.lastEpoch):
+		case first && verifying && (b.NextOffset() != c.offset || max(0, b.LeaderEpoch()) != c.lastEpoch || b.CRC() != c.lastCRC):
 			return fmt.Errorf("the new leader has other records at offset %d, so %w", c.offset-1, errStartOver)
 		case b.NextOffset() > c.offset:
 			if err := c.apply(b, decoder); err != nil {
@@ -195,7 +197,7 @@ func (c *cursor) apply(b record.Batch, decoder *record.Decoder) error {
 	if err := c.builder.ApplyBatch(b, c.offset, decoder); err != nil {
 		return err
 	}
-	c.offset, c.lastEpoch = b.NextOffset(), max(0, b.LeaderEpoch())
+	c.offset, c.lastEpoch, c.lastCRC = b.NextOffset(), max(0, b.LeaderEpoch()), b.CRC()
 	return nil
 }
 

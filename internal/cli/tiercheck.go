@@ -104,7 +104,7 @@ func showTierCheck(r *command.Remote, report *admin.TierCheckReport) error {
 	for _, text := range report.Errors {
 		r.Warnf("%s", text)
 	}
-	verb, verdict := "listed", fmt.Sprintf("%d missing or damaged, %d not needed", report.Harmful(), len(report.Findings)-report.Harmful())
+	verb, verdict := "listed", countTierFindings(report)
 	if report.Verified {
 		verb = "verified"
 	}
@@ -119,4 +119,19 @@ func showTierCheck(r *command.Remote, report *admin.TierCheckReport) error {
 	}
 	return output.Say(r.Out, "%s %s with %s in %s: %s", verb, output.Plural(int(report.Objects), "object"), output.Size(report.Bytes),
 		output.Plural(report.Partitions, "partition"), verdict)
+}
+
+// countTierFindings does not call objects needless that an operator must look at before deleting them.
+func countTierFindings(report *admin.TierCheckReport) string {
+	doubtful := 0
+	for _, f := range report.Findings {
+		if f.Kind == tierapi.Unexplained || f.Kind == tierapi.UnusedTier {
+			doubtful++
+		}
+	}
+	text := fmt.Sprintf("%d missing or damaged, %d not needed", report.Harmful(), len(report.Findings)-report.Harmful()-doubtful)
+	if doubtful > 0 {
+		text += fmt.Sprintf(", %d that may be the only copy of records", doubtful)
+	}
+	return text
 }

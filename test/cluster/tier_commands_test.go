@@ -119,7 +119,8 @@ func TestTierCheckReportsWhatIsNotNeededAndDeletesNothing(t *testing.T) {
 		}
 		r.bucket.SetPageSize(2)
 		keys := r.bucket.Keys(manifest.TopicsPrefix)
-		r.expectCommand("tier check", 0, `t-0 +- +orphan`, `foreign .*notes.txt`, `forgotten +- +unused`, "3 not needed, 1 unfinished upload")
+		r.expectCommand("tier check", 0, `t-0 +- +orphan`, `foreign .*notes.txt`, `forgotten +- +unused`,
+			"2 not needed, 1 that may be the only copy of records, 1 unfinished upload")
 		time.Sleep(10 * time.Second)
 		require.Equal(r, keys, r.bucket.Keys(manifest.TopicsPrefix))
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
 	producerstate "github.com/kbroker/kbroker/partition/producer"
 )
 
@@ -36,7 +37,7 @@ func dumpLogTool() tool {
 			{"transaction-log-decoder", flag, "decode the records of __transaction_state"},
 			{"share-group-state-decoder", flag, "decode the records of __share_group_state"},
 			{"cluster-metadata-decoder", flag, "decode the metadata log and snapshots of Apache Kafka or of kbroker"},
-			{"remote-log-metadata-decoder", refused, "kbroker has no tiered storage; use Apache Kafka's own script"},
+			{"remote-log-metadata-decoder", refused, "kbroker's tiered storage has no metadata topic; use Apache Kafka's own script"},
 		}, dumpFiles}}
 }
 
@@ -74,6 +75,10 @@ func (d *dumper) problem(heading, format string, a ...any) {
 }
 
 func (d *dumper) dumpFile(path string) error {
+	if id, ok := manifest.ParseID(filepath.Base(path)); ok && !id.Page { // An object of the tier begins as a segment does.
+		d.printf("Log starting offset: %d", id.Base)
+		return d.dumpSegment(path)
+	}
 	stem, _, _ := strings.Cut(filepath.Base(path), ".")
 	base, notNumber := strconv.ParseInt(stem, 10, 64)
 	switch suffix := filepath.Ext(path); {

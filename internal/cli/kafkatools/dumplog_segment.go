@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"github.com/kbroker/kbroker/internal/base/objectstore/dirstore"
 	"github.com/kbroker/kbroker/internal/base/printable"
 	"github.com/kbroker/kbroker/internal/base/recordschema"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -25,7 +26,7 @@ type segmentFile struct {
 }
 
 func (d *dumper) openSegment(path string) (*segmentFile, error) {
-	f, err := d.env.FS.Open(path, os.O_RDONLY, 0)
+	f, err := d.env.FS.Open(dirstore.ContentFile(d.env.FS, path), os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
 	}

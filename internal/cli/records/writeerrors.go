@@ -24,6 +24,8 @@ func (r *transfer) produceError(topic string, err error) error {
 	case errors.Is(err, kerr.InvalidRecord):
 		return fmt.Errorf("topic %s refuses a record (%w); one that is compacted takes only records with a key: --key-separator; "+
 			"one that validates schema ids takes only those of its subjects: --value-schema, --key-schema", topic, admin.Code(kerr.InvalidRecord))
+	case errors.Is(err, kerr.PolicyViolation):
+		return fmt.Errorf("topic %s refuses writes (%w); if a restore is the cause, kbroker health shows what to do", topic, admin.Code(kerr.PolicyViolation))
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("topic %s takes no record this large (%w); kbroker topic alter %s --config max.message.bytes=BYTES changes that", topic,
 			admin.Code(kerr.MessageTooLarge), topic)

@@ -88,8 +88,7 @@ func (j *job) topicConfigs(t *topic, partitions []*partition, defaults map[strin
 func (j *job) createTopic(ctx context.Context, src *source, t *topic, partitions []*partition, configs map[string]string) error {
 	name := cmp.Or(j.args.As, t.Name)
 	if j.from != j.owner && j.o.Image().TierDeletion(t.TierID) != nil {
-		return errors.New("this cluster has deleted the topic, and would delete what it takes over; restore it without --from " +
-			"if kbroker tier backups lists it as deleted, or else into a new cluster")
+		return j.deletedHereError(partitions)
 	}
 	var records []metadata.Record
 	for key, value := range configs {
@@ -120,6 +119,17 @@ func (j *job) createTopic(ctx context.Context, src *source, t *topic, partitions
 		req.Topic.LeaderEpochs[i] = p.Claim.LeaderEpoch + 1
 	}
 	return j.commitTopic(ctx, req)
+}
+
+// deletedHereError has the remedy that fits the tier's owner. A restore without --from refuses the partitions of another cluster.
+func (j *job) deletedHereError(partitions []*partition) error {
+	const cause = "this cluster has deleted the topic, and would delete what it takes over; "
+	for _, p := range partitions {
+		if p.stored.Exists() && p.stored.Owner != j.owner {
+			return errors.New(cause + "restore it into a new cluster")
+		}
+	}
+	return errors.New(cause + "restore it without --from while kbroker tier backups lists it as deleted")
 }
 
 // commitTopic creates the topic. If that cancels a deletion, the store learns it first (erase.E5).

@@ -144,6 +144,15 @@ func (s *Store) current(key string) (version, error) {
 	return version{}, errContended
 }
 
+// ContentFile returns the file that has the content of an object, given the path of its key. It returns any other path unchanged.
+func ContentFile(fsys vfs.FS, path string) string {
+	v, err := New(fsys, filepath.Dir(path)).current(filepath.Base(path))
+	if err != nil || v.number == 0 {
+		return path
+	}
+	return filepath.Join(versionPath(v.dir, v.number), v.nonce)
+}
+
 // stat describes an object, and calls use, which may be nil, with its version and the path of its content.
 func (s *Store) stat(key string, use func(v version, path string) error) (objectstore.Info, error) {
 	for range maxRaces {

@@ -254,8 +254,8 @@ func TestQuorumCommandsAndLoneVoterWarning(t *testing.T) {
 	})
 }
 
-// writeOrphanTransaction appends a transactional record to t-0 that no coordinator knows of.
-func (c *cluster) writeOrphanTransaction() {
+// writeOrphanTransaction appends a transactional record to partition 0 that no coordinator knows of.
+func (c *cluster) writeOrphanTransaction(topic string) {
 	cl := c.client(kgo.MaxVersions(kversion.V3_6_0()))
 	defer cl.Close()
 	now := time.Now().UnixMilli()
@@ -264,8 +264,8 @@ func (c *cluster) writeOrphanTransaction() {
 	batch.Length, batch.CRC = int32(len(raw)-12), int32(crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 	req := kmsg.NewPtrProduceRequest()
 	req.TransactionID, req.Acks = ptr("orphan"), -1
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.AppendTo(nil)}}}}
-	resp, err := req.RequestWith(c.Context(), cl.Broker(int(c.leader("t", 0).id)))
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.AppendTo(nil)}}}}
+	resp, err := req.RequestWith(c.Context(), cl.Broker(int(c.leader(topic, 0).id)))
 	require.NoError(c, err)
 	require.Zero(c, resp.Topics[0].Partitions[0].ErrorCode)
 }
@@ -273,7 +273,7 @@ func (c *cluster) writeOrphanTransaction() {
 func TestTransactionCommands(t *testing.T) {
 	operate(t, 3, func(t *testing.T, c *cluster) {
 		c.fillOnBrokers(1, "2")
-		c.writeOrphanTransaction()
+		c.writeOrphanTransaction("t")
 		cl := c.client(kgo.TransactionalID("billing"))
 		defer cl.Close()
 		require.NoError(t, cl.BeginTransaction())

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/tier/backup"
@@ -19,7 +20,7 @@ func (s *story) neighbor() *story {
 	for id := int32(11); id <= 13; id++ {
 		c.nodes[id] = &clusterNode{c: c, id: id, roles: combined, disk: memfs.New()}
 	}
-	other := &story{c, s.rounds, s.schema}
+	other := &story{c, s.rounds, s.schema, s.extraMarkers}
 	other.each(func(n *clusterNode) error {
 		o, err := n.options()
 		if err == nil {
@@ -164,5 +165,94 @@ func TestRemedyOfEachMessageOfARestore(t *testing.T) {
 		s.write(1)
 		s.settle()
 		require.Equal(t, []string{"0 a=1"}, s.committedRecords("young"))
+	})
+}
+
+func TestRemedyOfARestoreOfATopicThatThisClusterHasDeleted(t *testing.T) {
+	runStory(t, func(_ *testing.T, original *story) {
+		const refusal = "this cluster has deleted the topic"
+		original.expectCommand(0, "config alter broker default --set remote.log.delete.delay.ms=20s")
+		time.Sleep(2 * time.Second)
+		other := original.replacement()
+		defer other.close()
+		other.restore("--all --force --from " + original.storeOwner().String())
+		original.requireFenced("events")
+		other.write(1)
+		other.settle()
+		from := other.loseAfterBackup()
+		original.onTiered("topic delete TOPIC")
+		original.expectCommand(1, "tier restore events"+from, refusal, "restore it into a new cluster")
+		time.Sleep(30 * time.Second)
+
+		third := other.replacement()
+		defer third.close()
+		third.restore("--all" + from)
+		time.Sleep(3 * time.Second)
+		third.expectCommand(0, "topic delete events")
+		third.expectCommand(1, "tier restore events"+from, refusal, "restore it without --from")
+		third.restore("events")
+		third.write(2)
+		third.settle()
+	})
+}
+
+// The store is as a crash between an upload and the write of its manifest leaves it.
+func TestRemedyOfAReadOnlyRestoreThatLacksTheLastUpload(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		early := original.storedManifest("events")
+		original.inOneUpload(func() { original.write(1) })
+		original.awaitUploaded("events", 8)
+		from, s := original.loseAfterBackup(), original.replacement()
+		defer s.close()
+		spoiledManifests["rolled back"](t, s.bucket, early)
+		s.follow(s.expectCommand(0, "tier restore --all --read-only"+from, "offsets 4 to 7 yet", "take-over adds them"), `tier take-over`)
+		s.write(2)
+		s.settle()
+	})
+}
+
+func TestRemedyOfACopyWithAnOutdatedManifestWhoseOriginalRuns(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		early, s := original.storedManifest("events"), original.backUp()
+		defer s.close()
+		original.write(1)
+		original.settle()
+		spoiledManifests["rolled back"](t, original.bucket, early)
+		s.recoverNodes(1, 2, 3)
+		s.awaitHealthSays("--rewrite-manifests there, and make a new copy")
+		require.Zero(t, s.changesOfStore())
+		s.close()
+		original.expectCommand(0, "tier check events --rewrite-manifests", "1 manifest rewritten")
+		again := original.backUp()
+		defer again.close()
+		again.recoverNodes(1, 2, 3)
+		again.check()
+		require.NotContains(t, again.expectCommand(0, "health"), "outdated")
+		original.write(2)
+		original.settle()
+	})
+}
+
+func TestRemedyOfAReplacementWithoutItsBucket(t *testing.T) {
+	runStory(t, func(_ *testing.T, s *story) {
+		from := s.loseAfterBackup()
+		s.each(func(n *clusterNode) error {
+			n.disk = memfs.New()
+			o, err := n.options()
+			if n.refuseStore(objectstore.ErrNoBucket); err == nil {
+				n.node, err = node.Start(s.Context(), o)
+			}
+			return err
+		})
+		time.Sleep(5 * time.Second)
+		s.expectCommand(1, "health", "Create the bucket or the directory, mount its volume")
+		s.expectCommand(1, "tier restore --all"+from, "the store does not exist")
+		for _, n := range s.running() {
+			n.store.SetHook(nil)
+		}
+		s.expectCommand(0, "health --wait 2m")
+		s.restore("--all" + from)
+		s.write(1)
+		s.settle()
 	})
 }

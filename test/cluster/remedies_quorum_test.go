@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -8,22 +9,31 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/node/recovery"
 )
 
 func TestRemediesForTheQuorum(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"voters are replaced":     replaceVoters,
-		"a damaged metadata log":  repairMetadataLogs,
-		"no replacements":         goOnWithOneNode,
-		"two clusters":            giveUpTheSecondCluster,
-		"a node at a new address": moveABroker,
+		"voters are replaced":      replaceVoters,
+		"a damaged metadata log":   repairMetadataLogs,
+		"no replacements":          goOnWithOneNode,
+		"two clusters":             giveUpTheSecondCluster,
+		"a node at a new address":  moveABroker,
+		"a controller moves":       moveAController,
+		"a lone voter":             addVotersToALoneOne,
+		"a lost disk is formatted": undoAFormat,
 	})
+}
+
+// useBootstrapServer makes the nodes look for a dynamic quorum at node 1 when they start next.
+func (s *story) useBootstrapServer() {
+	s.settings = append(slices.Clone(s.settings), "controller.quorum.voters=", "controller.quorum.bootstrap.servers="+hostOf(1)+":9093")
 }
 
 func replaceVoters(s *story) {
 	s.follow(s.expectCommand(1, "quorum remove 2"), `feature upgrade kraft.version=1`)
-	s.settings = append(slices.Clone(s.settings), "controller.quorum.voters=", "controller.quorum.bootstrap.servers="+hostOf(1)+":9093")
+	s.useBootstrapServer()
 	s.restartWith(s.nodes[2], memfs.New())
 	s.follow(s.expectCommand(1, "quorum add 2"), `quorum remove \d`)
 	s.expectCommand(0, "quorum add 2")
@@ -125,4 +135,74 @@ func moveABroker(s *story) {
 	require.NoError(s, d.DeclareMoved())
 	require.NoError(s, d.Release())
 	require.NoError(s, n.start())
+}
+
+// The quorum is static, so every node gets the new address. In the end the majority needs the controller that has moved.
+func moveAController(s *story) {
+	moved := &site{cluster: s.cluster, subnet: 10, controllers: []int32{1, 2, 3}, hosts: map[int32]string{2: "127.0.11.2"}}
+	require.NoError(s, s.nodes[2].stop())
+	started := make(chan error, 1)
+	go func() { started <- moved.start(2) }()
+	for _, id := range []int32{1, 3, 4} {
+		time.Sleep(5 * time.Second)
+		require.NoError(s, s.nodes[id].stop())
+		require.NoError(s, moved.start(id))
+	}
+	require.NoError(s, <-started)
+	s.awaitInSync()
+	s.loseBroker(3)
+	s.write(2)
+	require.NoError(s, moved.start(3))
+	s.expectCommand(0, "health --wait 1m")
+}
+
+func addVotersToALoneOne(s *story) {
+	s.expectCommand(0, "feature upgrade kraft.version=1")
+	s.useBootstrapServer()
+	s.expectCommand(0, "quorum remove 1")
+	s.expectCommand(0, "quorum remove 3")
+	s.expectCommand(1, "quorum remove 2", "add another one first")
+	s.write(2)
+	s.follow(s.expectCommand(0, "health --wait 1m", "is the only voter"), `quorum add \d \d`)
+	s.awaitVoters(1, 2, 3)
+	s.loseBroker(2)
+	s.write(4)
+	require.NoError(s, s.nodes[2].start())
+}
+
+// An empty node that finds no cluster suggests a format. If that was a mistake, the second cluster must not harm the first.
+func undoAFormat(s *story) {
+	s.expectCommand(0, "feature upgrade kraft.version=1")
+	s.useBootstrapServer()
+	s.close()
+	n := s.nodes[2]
+	o, err := n.options()
+	require.NoError(s, err)
+	_, err = node.Format(o)
+	require.Error(s, err, "the disk has data")
+
+	n.disk = memfs.New()
+	o.FS = n.disk
+	ctx, cancel := context.WithTimeout(s.Context(), 15*time.Second)
+	defer cancel()
+	_, err = node.Start(ctx, o)
+	require.ErrorContains(s, err, "kbroker format --standalone")
+	_, err = node.Format(o)
+	require.NoError(s, err)
+	s.each(func(n *clusterNode) error {
+		if n.roles == brokerOnly { // It stops if it asks the second cluster first.
+			return nil
+		}
+		return n.start()
+	})
+	time.Sleep(15 * time.Second)
+	require.Nil(s, n.node.Parts().Metadata.Image().Topic("events"))
+
+	require.NoError(s, n.stop())
+	n.disk = memfs.New()
+	require.NoError(s, n.start())
+	require.NoError(s, s.nodes[4].start())
+	s.expectCommand(0, "quorum remove 2")
+	s.expectCommand(0, "quorum add 2")
+	s.expectCommand(0, "health --wait 1m")
 }

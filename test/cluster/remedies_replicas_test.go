@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -113,17 +114,61 @@ func scrubAndAcceptLoss(s *story) {
 	s.check()
 }
 
-// The markers are a commit before an abort, an abort before a commit, and the last batch.
-func giveUpMarkers(s *story) {
+// damageMarkers leaves the store away. The markers are a commit before an abort, an abort before a commit, and the last batch.
+func (s *story) damageMarkers() {
 	s.settle()
 	s.setStoreAway(true)
 	s.write(2, 4)
 	for _, n := range s.running() {
 		n.damageBatches("events", func(b record.Batch) bool { return slices.Contains([]int64{9, 11, 15}, b.BaseOffset()) })
 	}
+}
+
+func giveUpMarkers(s *story) {
+	s.damageMarkers()
 	s.expectCommand(0, "scrub events --accept-loss", "11-11 given up")
 	s.setStoreAway(false)
 	s.check()
+}
+
+func TestRemedyForLostMarkersWhileTheLeaderChanges(t *testing.T) {
+	const giveUp = "scrub events --accept-loss --wait 5s"
+	change := func(interrupt func(s *story, leader *clusterNode)) func(*story) {
+		return func(s *story) {
+			s.assignTo("4,3,2,1")
+			s.damageMarkers()
+			s.expectCommand(1, "scrub events", "lost")
+			interrupt(s, s.nodes[4])
+			require.NotEqual(s, int32(4), s.leader("events", 0).id)
+			require.NoError(s, s.nodes[4].start())
+			time.Sleep(5 * time.Second)
+			s.expectCommand(0, giveUp)
+			s.setStoreAway(false)
+			s.check()
+		}
+	}
+	followEach(t, map[string]func(*story){
+		"after the first marker": change(func(s *story, leader *clusterNode) {
+			var command sync.WaitGroup
+			command.Go(func() { s.commandLine(giveUp) })
+			for began := time.Now(); leader.total("kbroker_damage_given_up_offsets_total") == 0; time.Sleep(time.Millisecond) {
+				require.Less(s, time.Since(began), time.Second)
+			}
+			require.Less(s, leader.total("kbroker_damage_given_up_offsets_total"), 3.0)
+			leader.kill(1, 0)
+			command.Wait()
+		}),
+		"before the followers have copied them": change(func(s *story, leader *clusterNode) {
+			s.expectCommand(0, giveUp+" --broker 4", "3 given up")
+			s.loseBroker(leader.id)
+			s.expectCommand(1, giveUp, "waiting")
+		}),
+		"and its disk is lost": change(func(s *story, leader *clusterNode) {
+			s.expectCommand(0, giveUp+" --broker 4", "3 given up")
+			s.loseBroker(leader.id)
+			leader.disk = memfs.New()
+		}),
+	})
 }
 
 // Nothing is left of a commit marker. All replicas abort its transaction, and the report includes that.

@@ -9,22 +9,31 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
 func TestRemediesForTheStore(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"a deleted topic":                 restoreDeletedTopics,
-		"bad manifests":                   rewriteBadManifests,
-		"a follower has the lost object":  electTheReplicaWithTheRecords,
-		"a hole is given up":              giveUpAHole,
-		"a download meets a hole":         putBackWhatADownloadLacks,
-		"a move to an empty store":        func(s *story) { moveToAnEmptyStore(s, "") },
-		"a long outage":                   endALongOutage,
-		"a lost store":                    discardALostStore,
-		"a deleted tier is put back":      putADeletedTierBack,
-		"a deleted tier is left for good": discardADeletedTier,
+		"a deleted topic":                  restoreDeletedTopics,
+		"bad manifests":                    rewriteBadManifests,
+		"a follower has the lost object":   electTheReplicaWithTheRecords,
+		"a hole is given up":               giveUpAHole,
+		"a download meets a hole":          putBackWhatADownloadLacks,
+		"a move to an empty store":         func(s *story) { moveToAnEmptyStore(s, "") },
+		"a long outage":                    endALongOutage,
+		"a lost store":                     discardALostStore,
+		"a deleted tier is put back":       putADeletedTierBack,
+		"a deleted tier is left for good":  discardADeletedTier,
+		"an older copy of the store":       func(s *story) { putTheNewestObjectsBack(s, false) },
+		"an older copy is rewritten":       func(s *story) { putTheNewestObjectsBack(s, true) },
+		"no bucket":                        func(s *story) { endARefusal(s, objectstore.ErrNoBucket, "Mount the volume") },
+		"no credentials":                   func(s *story) { endARefusal(s, objectstore.ErrDenied, "Give the broker credentials") },
+		"a bad cache directory":            repairTheCacheDirectory,
+		"no give-up of an intact object":   keepAnObjectThatIsBack,
+		"no give-up of a leader's records": keepWhatTheLeaderHas,
 	})
 }
 
@@ -198,4 +207,97 @@ func discardADeletedTier(s *story) {
 	s.onTiered("tier leave TOPIC --discard --accept-loss", leftTheTier)
 	s.check()
 	s.onTiered(tierAgain)
+}
+
+func (n *clusterNode) refuseStore(refusal error) {
+	n.store.SetHook(func(memstore.Request) memstore.Fault { return memstore.Fault{Err: refusal} })
+}
+
+func endARefusal(s *story, refusal error, remedy string) {
+	for _, n := range s.running() {
+		n.refuseStore(refusal)
+	}
+	s.write(2)
+	s.awaitHealthSays(remedy)
+	require.NotContains(s, s.expectCommand(2, giveUpMissing, "could not be checked"), "given up")
+	for _, n := range s.running() {
+		n.store.SetHook(nil)
+	}
+	s.expectCommand(0, "health --wait 2m")
+}
+
+// A file is where the directory should be. Broker 3 gets another directory, and on broker 4 the file is removed.
+func repairTheCacheDirectory(s *story) {
+	restart := func(n *clusterNode, dir string) {
+		require.NoError(s, n.stop())
+		require.NoError(s, n.start("remote.log.cache.dir="+dir))
+		s.check()
+	}
+	for _, n := range s.running()[2:] {
+		require.NoError(s, vfs.WriteFileAtomic(n.disk, "/cache", nil))
+		restart(n, "/cache")
+	}
+	s.expectCommand(0, "health", "broker 3 cannot use /cache", "broker 4 cannot use /cache", "choose another with remote.log.cache.dir")
+	restart(s.nodes[3], "/other")
+	require.NoError(s, s.nodes[4].disk.Remove("/cache"))
+	time.Sleep(time.Minute)
+	s.write(2)
+	s.settle()
+	require.NotContains(s, s.expectCommand(0, "health"), "cache")
+	require.NotEmpty(s, s.nodes[3].pathsIn("/other/kbroker-cache-3", ""))
+	require.NotEmpty(s, s.nodes[4].pathsIn("/cache/kbroker-cache-4", ""))
+}
+
+// The object is put back after the check has missed it, just before the leader tries to read it.
+func keepAnObjectThatIsBack(s *story) {
+	s.write(222)
+	s.settle()
+	lost := s.loseObjectsWith("k222")
+	s.leader("events", 0).store.SetHook(func(r memstore.Request) memstore.Fault {
+		if r.Op == objectstore.OpGet && lost.Content(r.Key) != nil {
+			s.putBack(lost)
+		}
+		return memstore.Fault{}
+	})
+	s.expectCommand(1, "tier check events --give-up-missing", "it was not given up", "the object is intact")
+	s.leader("events", 0).store.SetHook(nil)
+}
+
+func keepWhatTheLeaderHas(s *story) {
+	s.onTiered("topic alter TOPIC --config local.retention.ms=-2 --config min.compaction.lag.ms=3600000")
+	s.write(222)
+	time.Sleep(5 * time.Second)
+	s.loseObjectsWith("k222")
+	s.expectCommand(1, giveUpMissing, "it was not given up", "the leader has the records")
+	time.Sleep(5 * time.Second)
+	s.expectCommand(0, "tier check --verify")
+	s.onTiered(tierAgain + " --config min.compaction.lag.ms=0")
+}
+
+// Broker 4 begins above the tier without having seen the manifest, and then leads with an older copy of the store.
+func putTheNewestObjectsBack(s *story, rewrite bool) {
+	s.assignTo("3")
+	s.settle()
+	older := s.bucket.Clone()
+	s.write(2)
+	s.settle()
+	s.nodes[4].store.SetAway(true)
+	s.assignTo("4")
+	newest := s.bucket.Clone()
+	require.NoError(s, s.bucket.Delete(s.Context(), s.bucket.Keys(manifest.TopicsPrefix)))
+	s.putBack(older)
+	s.nodes[4].store.SetAway(false)
+	s.write(4)
+	time.Sleep(20 * time.Second)
+	s.expectCommand(1, "health", "is an older manifest", "--rewrite-manifests")
+	if !rewrite {
+		s.putBack(newest)
+		return
+	}
+	const rewriteBoth = "tier check events state --rewrite-manifests"
+	s.expectCommand(1, rewriteBoth, "missing")
+	time.Sleep(20 * time.Second)
+	s.expectCommand(1, "health", "put the objects back")
+	s.putBack(newest)
+	s.expectCommand(0, rewriteBoth)
 }

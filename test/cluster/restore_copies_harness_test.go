@@ -23,6 +23,8 @@ type story struct {
 	*cluster
 	rounds []int
 	schema int
+	// extraMarkers counts the markers in the topic events that belong to no round.
+	extraMarkers int
 }
 
 // tieredOfStory leave the disks within seconds. A third topic, plain, has no tier.
@@ -40,7 +42,8 @@ func runStoryOn(t *testing.T, roles []string, test func(*testing.T, *story)) {
 		s := &story{cluster: newTieredCluster(t, roles, storySettings...)}
 		defer s.close()
 		s.createTiered("events", int16(len(roles)), uploadSoon, "local.retention.ms=1000")
-		s.createTiered("state", int16(len(roles)), uploadSoon, "local.retention.ms=1000", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01")
+		s.createTiered("state", int16(len(roles)), uploadSoon, "local.retention.ms=1000", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01",
+			"flush.messages=1") // Transactions and offsets then go through the journal too.
 		s.createTopic("plain", 1, 3)
 		s.schema = s.nodes[1].registry().register("s", 1)
 		s.setTopicConfigs(model.SchemasTopic, uploadSoon)
@@ -58,14 +61,34 @@ func (s *story) write(rounds ...int) {
 	defer x.cl.Close()
 	for _, r := range rounds {
 		own := fmt.Sprintf("k%d=%[1]d", r)
-		x.write(own)
-		x.end(kgo.TryCommit)
-		x.write("aborted=1")
-		x.end(kgo.TryAbort)
+		x.commitAndAbort(own)
 		s.appendRecords("state", own, "gone=1", "gone", fmt.Sprint("last=", r))
 		s.rounds = append(slices.Clone(s.rounds), r)
 	}
 	time.Sleep(100 * time.Millisecond) // for the last marker
+}
+
+func (x txn) commitAndAbort(committed string) {
+	x.write(committed)
+	x.end(kgo.TryCommit)
+	x.write("aborted=1")
+	x.end(kgo.TryAbort)
+}
+
+// writeEvent writes only that part of a round which goes to the topic events.
+func (s *story) writeEvent(record string) {
+	x := s.txn("events")
+	defer x.cl.Close()
+	x.commitAndAbort(record)
+}
+
+// inOneUpload keeps the upload interval of the topic events from ending between some writes.
+func (s *story) inOneUpload(write func()) {
+	s.setTopicConfigs("events", "remote.upload.interval.ms=3600000")
+	time.Sleep(time.Second)
+	write()
+	time.Sleep(time.Second)
+	s.setTopicConfigs("events", uploadSoon)
 }
 
 // settle waits until all records have left the disks, and checks them and the health.
@@ -98,7 +121,7 @@ func (s *story) check() {
 	for _, n := range s.replicasOf("events") {
 		events := s.serves(n, "events", kgo.ReadCommitted())
 		require.Equal(s, want, events.values, "node %d", n.id)
-		require.Len(s, events.records, 3*len(want), "a record and two markers for each round")
+		require.Len(s, events.records, 3*len(want)+s.extraMarkers, "a record and two markers for each round")
 	}
 	for _, n := range s.replicasOf("state") {
 		require.Equal(s, state, s.serves(n, "state", kgo.ReadCommitted()).values, "node %d", n.id)
@@ -126,7 +149,7 @@ func (s *story) backUp() *story {
 		c.nodes[id] = &clusterNode{c: c, id: id, roles: n.roles, disk: n.disk.CrashClone(1, 100)}
 	}
 	s.startAll()
-	return &story{c, s.rounds, s.schema}
+	return &story{c, s.rounds, s.schema, s.extraMarkers}
 }
 
 func (s *story) startWithoutStore() {
@@ -167,7 +190,7 @@ func (s *story) replacement() *story {
 	for _, n := range c.running() {
 		c.await("the store", n.node.Parts().TierStore.Ready)
 	}
-	return &story{c, s.rounds, s.schema}
+	return &story{c, s.rounds, s.schema, s.extraMarkers}
 }
 
 // changesOfStore counts the writes and deletions of the running nodes.

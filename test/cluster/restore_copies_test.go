@@ -176,6 +176,9 @@ func TestCopyInConflictWithTheTierLosesNeitherSide(t *testing.T) {
 				restored.write(4)
 				restored.settle()
 				require.Equal(t, len(tieredOfStory), restored.setAsideWith(map[string]string{"log": "k111", "tier": "k333"}[keep]))
+				for _, key := range restored.bucket.Keys("set-aside/") {
+					require.Contains(t, restored.dumpedObject(key), "k111=111")
+				}
 			})
 		})
 	}

@@ -1,0 +1,87 @@
+package cluster
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+)
+
+func TestRemediesForMachines(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		"full disks":                         makeRoom,
+		"a wrong clock":                      correctAClock,
+		"a power failure takes the majority": recoverFromJournals,
+	})
+}
+
+// All disks fill up before each remedy, so that no other replica can take over.
+func makeRoom(s *story) {
+	const reserve = 1 << 20
+
+	s.expectCommand(0, "reassign start plain:0=1,2,3,4")
+	ballast := "k=" + noise(600_000)
+	for i, remedy := range []string{
+		"topic delete-records plain --all --execute",
+		"topic alter plain --config retention.ms=1000",
+		"topic alter plain --config retention.bytes=1000",
+		"config alter broker default --set log.dir.reserve.bytes=262144",
+		"topic delete plain",
+	} {
+		s.setTopicConfigs("plain", "retention.ms=-1", "retention.bytes=-1")
+		s.appendRecords("plain", ballast, ballast)
+		s.expectCommand(0, fmt.Sprint("config alter broker default --set log.dir.reserve.bytes=", reserve))
+		var capacity int64
+		for _, n := range s.running() {
+			total, free, err := n.disk.Usage("/data")
+			require.NoError(s, err)
+			n.disk.SetCapacity(total - free + reserve - 100_000)
+			capacity = total
+		}
+		time.Sleep(6 * time.Second)
+		s.expectCommand(1, "health", "is full and takes no records")
+		s.check()
+		s.expectCommand(0, remedy)
+		s.expectCommand(0, "health --wait 30s")
+		s.write(10 + i)
+		for _, n := range s.running() {
+			n.disk.SetCapacity(capacity)
+		}
+	}
+}
+
+// The node with the wrong clock leads the tiered topics.
+func correctAClock(s *story) {
+	var wrong atomic.Bool
+	wrong.Store(true)
+	s.nodes[4].restartWithClock(&wrong)
+	s.awaitInSync()
+	s.assignTo("4,3")
+	s.awaitHealthSays("node 4 deletes nothing by age")
+	s.write(2)
+	time.Sleep(10 * time.Second)
+	s.check()
+	wrong.Store(false)
+	s.expectCommand(0, "health --wait 1m")
+}
+
+// The last round is neither uploaded nor synced in its segments.
+func recoverFromJournals(s *story) {
+	s.onTiered("topic alter TOPIC --config remote.upload.interval.ms=3600000")
+	s.write(2, 222)
+	for _, n := range s.running() {
+		n.kill(1, 0)
+		for _, path := range n.pathsIn("/data/state-0", ".log") {
+			require.NotContains(s, string(n.file(path)), "k222")
+		}
+	}
+	s.nodes[2].disk, s.nodes[3].disk = memfs.New(), memfs.New()
+	s.recoverNodes(1, 4)
+	s.check()
+	s.expectCommand(0, "tier take-over")
+	s.onTiered(tierAgain)
+}

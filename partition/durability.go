@@ -145,7 +145,7 @@ func (d durability) Tail() (t unsyncedTail, ok bool) {
 	if from == nil || from.end == nil || from.end.activeBase != s.Base() || to.activeBase != s.Base() || s.Provisional() {
 		return t, false
 	}
-	r := journal.Range{ID: from.id, Segment: s.Base(), Pos: from.end.endPos, Len: int(to.endPos - from.end.endPos)}
+	r := journal.Range{ID: from.id, Segment: s.Base(), Pos: from.end.endPos, Len: int(to.endPos - from.end.endPos), End: to.LogEnd}
 	ok = r.Len >= 0 && r.Len <= journal.MaxEntry && p.failed.Load() == nil && !p.checks.manifestDue.Load()
 	return unsyncedTail{r, p, s, from, to}, ok
 }

@@ -94,7 +94,14 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 		end, scannedFrom = start, model.NoOffset
 	}
 	o.LogStartOffset = logStart
-	return p.finishOpen(o, start, end, scannedFrom, doubtFrom)
+	if err := p.finishOpen(o, start, end, scannedFrom, doubtFrom); err != nil || !o.EndInDoubt || len(p.Damage()) == 0 {
+		return err
+	}
+	// Nothing else tells the next Open of a hole at the end.
+	if err := p.log.SyncProvisional(); err != nil {
+		return err
+	}
+	return p.manifest.storeDurably(p.describeLocked(end))
 }
 
 // openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if nothing is left of it.
@@ -108,7 +115,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.log, p.checks.opening = log, &opening{synced: o.RecoveryPoint}
+	p.log, p.checks.opening = log, &opening{synced: o.RecoveryPoint, endInDoubt: o.EndInDoubt}
 	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
 	p.mu.epochsFrom = math.MaxInt64
 	p.snapshots.find(others)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -21,8 +22,8 @@ type opening struct {
 	// end is the offset that the log must reach. Bad bytes below synced are damage; only the manifest proves that records are missing,
 	// because a truncation lowers the recovery point before its checkpoint.
 	end, synced int64
-	// afterKafka is Options.AfterKafka.
-	afterKafka bool
+	// afterKafka and endInDoubt are those of Options.
+	afterKafka, endInDoubt bool
 }
 
 // findEnd returns the end of a cleanly closed log. The last index entry leads near it. If anything is wrong there, the segment is
@@ -86,7 +87,26 @@ func (p opener) recover(ctx context.Context, start int64) (end int64, err error)
 			}
 		}
 	}
+	if o.endInDoubt {
+		end = p.leaveRoomForMarkers(end)
+	}
 	return end, p.rollAfterHole(end)
+}
+
+// leaveRoomForMarkers ends the log with a hole of one offset for each open transaction, and returns the new end.
+func (p opener) leaveRoomForMarkers(end int64) int64 {
+	s, to := p.log.Active(), end
+	for producer := range p.mu.producers.All() {
+		if producer.TxnFirstOffset >= 0 {
+			to++
+		}
+	}
+	if to == end || endsWithHole(s) {
+		return end
+	}
+	p.recordHolesLocked(s, append(slices.Clone(s.Holes()), segment.Hole{From: end, To: to, Pos: s.Size(), End: s.Size(),
+		Cause: "the journal was damaged, and may have held the end of a transaction"}))
+	return to
 }
 
 // rollAfterHole records the end of a log whose last records are lost, so that their offsets are never used again.

@@ -27,6 +27,9 @@ type Options struct {
 	// AfterKafka is set if Apache Kafka has written the log last. It syncs a rolled segment in the background, so after an unclean
 	// stop every segment from the recovery point on may be torn.
 	AfterKafka bool
+	// EndInDoubt is set if the log may have lost its last synced records, and no other replica has them. If transactions are open at
+	// its end, a hole then takes the place of their markers. Otherwise each could get the outcome of its producer's next one.
+	EndInDoubt bool
 	// Recoveries, if set, is a semaphore that bounds the logs that are scanned at once. A tiny log takes no slot: it costs a few waits
 	// for the disk, which should overlap.
 	Recoveries chan struct{}

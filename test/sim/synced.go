@@ -84,8 +84,8 @@ func (n *node) replayed(tp model.TopicPartition) *memfs.FS {
 		}
 	}
 	damaged, err := journal.Replay(n.journalFiles(disk, tp), []*journal.Target{{FS: disk, Dir: n.replicaDir(tp)}}, inTurn)
-	if damaged || err != nil {
-		n.w.fail("%s: the journal of node %d cannot be replayed: damaged %t, error %v", tp, n.id, damaged, err)
+	if damaged != journal.Intact || err != nil {
+		n.w.fail("%s: the journal of node %d cannot be replayed: damaged %d, error %v", tp, n.id, damaged, err)
 	}
 	return disk
 }

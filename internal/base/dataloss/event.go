@@ -44,7 +44,7 @@ func (k Kind) summary() string {
 	case GivenUp:
 		return "damaged records that no replica has were given up"
 	case DamagedJournal:
-		return "the journal of the only complete replica was damaged, so a power failure may have taken its last records"
+		return "the journal of the only complete replica was damaged or deleted, so a power failure may have taken its last records"
 	case MissingFiles:
 		return "the only replica has lost segments while its broker was stopped"
 	}

@@ -6,12 +6,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
-const fileFormat = namePrefix + "%010d-%016x.wal"
+const (
+	fileFormat = namePrefix + "%010d-%016x"
+	fileSuffix = ".wal"
+)
 
 // File names one file of a journal.
 type File struct {
@@ -23,32 +27,42 @@ type File struct {
 // NewFile chooses a name, and creates nothing. The numbers must increase.
 func NewFile(fsys vfs.FS, dir string, number uint64) File { return File{fsys, dir, number, random()} }
 
-// List returns the journal files of a log directory, oldest first.
+// List returns the journal files of a log directory, oldest first. That includes those which were deleted by hand.
 func List(fsys vfs.FS, dir string) (files []File, err error) {
 	names, err := vfs.ReadNames(fsys, dir)
 	for _, name := range names {
-		if !strings.HasPrefix(name, namePrefix) {
+		if name = strings.TrimPrefix(name, "."); !strings.HasPrefix(name, namePrefix) {
 			continue
 		}
 		f := File{fs: fsys, dir: dir}
-		if _, err := fmt.Sscanf(name, fileFormat, &f.number, &f.salt); err == nil && filepath.Base(f.Path()) == name {
-			files = append(files, f)
+		if _, err := fmt.Sscanf(name, fileFormat, &f.number, &f.salt); err != nil || name != f.name()+fileSuffix && name != f.name() {
+			continue
+		}
+		if i, found := slices.BinarySearchFunc(files, f, func(a, b File) int { return strings.Compare(a.name(), b.name()) }); !found {
+			files = slices.Insert(files, i, f)
 		}
 	}
 	return files, err
 }
 
+func (f File) name() string { return fmt.Sprintf(fileFormat, f.number, f.salt) }
+
+// witness is the path of an empty, hidden file that exists only while this one must. It tells of an operator who has made room.
+func (f File) witness() string { return filepath.Join(f.dir, "."+f.name()) }
+
 // Path returns the path of the file.
-func (f File) Path() string { return filepath.Join(f.dir, fmt.Sprintf(fileFormat, f.number, f.salt)) }
+func (f File) Path() string { return filepath.Join(f.dir, f.name()+fileSuffix) }
 
 // Remove durably removes files. A missing one is no error.
 func Remove(files ...File) error {
 	for _, f := range files {
-		if err := f.fs.Remove(f.Path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		if err := f.fs.SyncDir(f.dir); err != nil {
-			return err
+		for _, path := range []string{f.witness(), f.Path()} {
+			if err := f.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+			if err := f.fs.SyncDir(f.dir); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -68,7 +82,10 @@ func (f File) Create() (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := f.fs.SyncDir(f.dir); err != nil {
+	if err = f.fs.SyncDir(f.dir); err == nil {
+		err = errors.Join(vfs.WriteFile(f.fs, f.witness(), nil), f.fs.SyncDir(f.dir))
+	}
+	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return &Writer{f: file, salt: f.salt}, nil

@@ -14,7 +14,7 @@ const (
 	maxGroup    = 1 << 20
 	blockSize   = 4 << 10
 	groupHeader = 20
-	entryHeader = 24
+	entryHeader = 32
 )
 
 // endByte ends a group. It is not zero, so that a short write can be told from damage.
@@ -28,6 +28,8 @@ type Range struct {
 	// Segment is the base offset of the segment, and Pos the position in its log file.
 	Segment, Pos int64
 	Len          int
+	// End is the offset after its last record.
+	End int64
 }
 
 // Group collects the entries of one sync. The zero value is empty.
@@ -51,6 +53,8 @@ func (g *Group) Add(r Range, read func(data []byte) error) error {
 	binary.BigEndian.PutUint64(buf[at+8:], uint64(r.Segment))
 	binary.BigEndian.PutUint32(buf[at+16:], uint32(r.Pos))
 	binary.BigEndian.PutUint32(buf[at+20:], uint32(r.Len))
+	binary.BigEndian.PutUint32(buf[at+24:], uint32(r.End-r.Segment))
+	binary.BigEndian.PutUint32(buf[at+28:], crc32.Checksum(buf[at:at+28], castagnoli))
 	g.buf = buf
 	return nil
 }
@@ -80,21 +84,31 @@ func groupLength(b []byte, salt uint64) int {
 	return 0
 }
 
-// visitGroup calls visit for the entries of a group, and reports whether the group is intact.
-func visitGroup(group []byte, visit func(Range, []byte)) bool {
-	if crc32.Checksum(group[12:], castagnoli) != binary.BigEndian.Uint32(group[8:]) {
-		return false
-	}
+func intact(group []byte) bool {
+	return crc32.Checksum(group[12:], castagnoli) == binary.BigEndian.Uint32(group[8:])
+}
+
+// entry is valid only during the call that gets it. doubtful is set if its group is damaged.
+type entry struct {
+	Range
+	data     []byte
+	doubtful bool
+}
+
+// visitGroup calls visit for the entries of a group, and reports whether it has found all. Each header has a checksum of its own, so
+// that damage to the records still tells which log has lost which offsets.
+func visitGroup(group []byte, doubtful bool, visit func(entry)) bool {
 	rest := group[groupHeader : len(group)-1]
-	for len(rest) >= entryHeader {
+	for len(rest) >= entryHeader && crc32.Checksum(rest[:28], castagnoli) == binary.BigEndian.Uint32(rest[28:]) {
 		r := Range{
 			ID: ID(binary.BigEndian.Uint64(rest)), Segment: int64(binary.BigEndian.Uint64(rest[8:])),
 			Pos: int64(binary.BigEndian.Uint32(rest[16:])), Len: int(binary.BigEndian.Uint32(rest[20:])),
 		}
+		r.End = r.Segment + int64(binary.BigEndian.Uint32(rest[24:]))
 		if rest = rest[entryHeader:]; r.Len > len(rest) || r.Segment < 0 {
 			return false
 		}
-		visit(r, rest[:r.Len])
+		visit(entry{r, rest[:r.Len], doubtful})
 		rest = rest[r.Len:]
 	}
 	return len(rest) == 0

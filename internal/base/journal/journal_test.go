@@ -29,7 +29,7 @@ func newDisk(t testing.TB) *memfs.FS {
 
 func groupOf(pos int, data string) *Group {
 	g := &Group{}
-	g.Add(Range{testID, 5, int64(pos), len(data)}, func(b []byte) error { copy(b, data); return nil })
+	g.Add(Range{testID, 5, int64(pos), len(data), 6}, func(b []byte) error { copy(b, data); return nil })
 	return g
 }
 
@@ -53,7 +53,7 @@ func inTurn(n int, fn func(int)) {
 }
 
 // replayed returns what a second power failure leaves of the segment after a replay.
-func replayed(t *testing.T, disk *memfs.FS) (content string, damaged bool) {
+func replayed(t *testing.T, disk *memfs.FS) (content string, damaged Damage) {
 	files, err := List(disk, "d")
 	require.NoError(t, err)
 	damaged, err = Replay(files, []*Target{{FS: disk, Dir: "d/t-0"}}, inTurn)
@@ -65,7 +65,8 @@ func replayed(t *testing.T, disk *memfs.FS) (content string, damaged bool) {
 func TestFormat(t *testing.T) {
 	blocks := groupOf(3, "ab").finish(0x1122334455667788)
 	require.Len(t, blocks, blockSize)
-	require.Equal(t, "1122334455667788"+"d452226e"+"0000002f"+"ffffffd0"+"0000000000000007"+"0000000000000005"+"00000003"+"00000002"+"6162"+"ff",
+	require.Equal(t, "1122334455667788"+"704ec0d9"+"00000037"+"ffffffc8"+
+		"0000000000000007"+"0000000000000005"+"00000003"+"00000002"+"00000001"+"bc823f69"+"6162"+"ff",
 		hex.EncodeToString(bytes.TrimRight(blocks, "\x00")))
 	require.Equal(t, []ID{0xab}, FindIDs([]string{"journal-00000000000000ab.id", "journal-00000000000000ac.id.bak", "journal-0"}))
 }
@@ -77,7 +78,7 @@ func TestAPowerFailureKeepsWhatWasSyncedAndIsNoDamage(t *testing.T) {
 	faults.SetHook(func(call faultfs.Call) error {
 		for seed := range 21 {
 			content, damaged := replayed(t, disk.CrashClone(uint64(seed), seed*5))
-			require.False(t, damaged, "before %s", call)
+			require.Equal(t, Intact, damaged, "before %s", call)
 			require.True(t, strings.HasPrefix(content, acknowledged) && strings.HasPrefix(strings.Join(parts, ""), content), "before %s", call)
 		}
 		return nil
@@ -95,8 +96,13 @@ func TestEveryFlippedBitIsReportedAndCostsOneGroup(t *testing.T) {
 			data[group*blockSize+bit/8] ^= 1 << (bit % 8)
 			require.NoError(t, vfs.WriteFile(flipped, path, data))
 			content, damaged := replayed(t, flipped)
-			require.True(t, damaged, "group %d, bit %d", group, bit)
-			require.Equal(t, want, content)
+			if at := bit / 8; at >= groupHeader+entryHeader || at/4 == 2 { // the data, the end byte or the group's checksum
+				require.Equal(t, Located, damaged, "group %d, bit %d", group, bit)
+				require.Len(t, content, 3)
+			} else {
+				require.Equal(t, Unlocated, damaged, "group %d, bit %d", group, bit)
+				require.Equal(t, want, content)
+			}
 		}
 	}
 }
@@ -107,7 +113,7 @@ func TestAZeroedBlockIsDamage(t *testing.T) {
 	require.NoError(t, err)
 	f.WriteAt(zeros[:blockSize], 0)
 	_, damaged := replayed(t, disk)
-	require.True(t, damaged)
+	require.Equal(t, Unlocated, damaged)
 }
 
 func TestReplayNeedsTheIDFileAndTheSegment(t *testing.T) {
@@ -129,13 +135,13 @@ func TestReplayOfFullGroupsBeyondItsBuffer(t *testing.T) {
 	for g := new(Group); len(want) < maxPending+2*maxGroup; {
 		for !g.Full() {
 			data := bytes.Repeat([]byte{byte(len(want))}, MaxEntry-1)
-			g.Add(Range{testID, 5, int64(len(want)), len(data)}, func(b []byte) error { copy(b, data); return nil })
+			g.Add(Range{testID, 5, int64(len(want)), len(data), 6}, func(b []byte) error { copy(b, data); return nil })
 			want = append(want, data...)
 		}
 		require.NoError(t, w.Append(g))
 	}
 	content, damaged := replayed(t, disk)
-	require.True(t, content == string(want) && !damaged)
+	require.True(t, content == string(want) && damaged == Intact)
 }
 
 func FuzzRead(f *testing.F) {
@@ -146,7 +152,7 @@ func FuzzRead(f *testing.F) {
 			data = append((&Group{bytes.Clone(data)}).finish(1), data...)
 		}
 		require.NoError(t, vfs.WriteFile(file.fs, file.Path(), data))
-		_, err := file.read(func(r Range, data []byte) { require.Len(t, data, r.Len) }, func() error { return nil })
+		_, err := file.read(func(e entry) { require.Len(t, e.data, e.Len) }, func() error { return nil })
 		require.NoError(t, err)
 	})
 }

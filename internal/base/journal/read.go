@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"slices"
 )
@@ -12,43 +13,94 @@ import (
 // sectorSize is the unit in which a power failure tears a write.
 const sectorSize = 512
 
-// read calls visit for the entries of all intact groups, also those behind damage, and then afterGroup. It reports whether the file has
-// bad bytes that a power failure does not explain.
-func (f File) read(visit func(Range, []byte), afterGroup func() error) (damaged bool, err error) {
+// Damage is the state of a journal. A higher value is worse.
+type Damage uint8
+
+const (
+	// Intact includes a last group that a power failure has torn.
+	Intact Damage = iota
+	// Located means that only records are damaged. Target.Synced covers them, so the recovery of their logs finds holes.
+	Located
+	// Unlocated means that entries are missing, so any log with an ID file may have lost its end.
+	Unlocated
+)
+
+// read calls visit for all entries that it can find, also in and behind damage, and afterGroup from time to time.
+func (f File) read(visit func(entry), afterGroup func() error) (Damage, error) {
 	file, err := f.fs.Open(f.Path(), os.O_RDONLY, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, err := f.fs.Stat(f.witness()); !errors.Is(err, fs.ErrNotExist) {
+			return Unlocated, err
+		}
+		return Intact, nil // a checkpoint has removed it meanwhile
+	}
 	if err != nil {
-		return false, err
+		return Intact, err
 	}
 	defer func() { _ = file.Close() }() // it was only read
 	size, err := file.Size()
 	if err != nil {
-		return false, err
+		return Intact, err
 	}
-	in := bufio.NewReaderSize(io.NewSectionReader(file, 0, size), int(min(size+blockSize, maxGroup)))
-	for left, skipped := size, false; left > 0; {
+	s, in := scan{visit: visit}, bufio.NewReaderSize(io.NewSectionReader(file, 0, size), int(min(size+blockSize, maxGroup)))
+	for left := size; left > 0; {
 		b, err := in.Peek(sectorSize)
 		n := groupLength(b, f.salt)
 		if err == nil && n > 0 {
 			b, err = in.Peek(int(min(int64(n), left)))
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
-			return damaged, err
+			return s.damage, err
 		}
-		if n > 0 && n <= len(b) && visitGroup(b[:n], visit) {
-			damaged = damaged || skipped // journal.J4
-		} else {
-			damaged = damaged || !skipped && !looksTorn(b, n)
-			n, skipped = blockSize, true
-		}
+		s.next(b, n)
 		if err := afterGroup(); err != nil {
-			return damaged, err
+			return s.damage, err
 		}
-		if _, err := in.Discard(padded(n)); err != nil && !errors.Is(err, io.EOF) {
-			return damaged, err
+		n = padded(max(n, 1))
+		if _, err := in.Discard(n); err != nil && !errors.Is(err, io.EOF) {
+			return s.damage, err
 		}
-		left -= int64(padded(n))
+		left -= int64(n)
 	}
-	return damaged, nil
+	return s.damage, nil
+}
+
+// scan tells a torn end from damage.
+type scan struct {
+	visit  func(entry)
+	damage Damage
+	// torn is a group that looks torn, and skipped is set after a block without a header. Both are damage if a group follows (journal.J4).
+	torn    []byte
+	skipped bool
+}
+
+// next takes the bytes at the beginning of a block. n is the length in their header, or 0 if they have none.
+func (s *scan) next(b []byte, n int) {
+	if n > 0 && s.torn != nil {
+		s.salvage(s.torn)
+		s.torn = nil
+	}
+	if n > 0 && s.skipped || n == 0 && !s.skipped && !looksTorn(b, 0) {
+		s.damage = Unlocated
+	}
+	switch {
+	case n == 0 || n > len(b):
+		s.skipped = true
+	case intact(b[:n]):
+		if !visitGroup(b[:n], false, s.visit) {
+			s.damage = Unlocated
+		}
+	case looksTorn(b, n):
+		s.torn = bytes.Clone(b[:n])
+	default:
+		s.salvage(b[:n])
+	}
+}
+
+func (s *scan) salvage(group []byte) {
+	if s.damage = max(s.damage, Located); !visitGroup(group, true, s.visit) {
+		s.damage = Unlocated
+	}
 }
 
 // looksTorn reports whether parts of a bad group were never written. n is the length in its header, or 0 if it has none.
@@ -57,5 +109,5 @@ func looksTorn(b []byte, n int) bool {
 	if n == 0 {
 		return allZero(b[min(len(b), groupHeader):])
 	}
-	return len(b) < n || b[n-1] == 0 || slices.ContainsFunc(slices.Collect(slices.Chunk(b[:n], sectorSize)), allZero)
+	return b[n-1] == 0 || slices.ContainsFunc(slices.Collect(slices.Chunk(b[:n], sectorSize)), allZero)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // Target is a partition directory that no open log uses. Replay fills in its results.
@@ -19,7 +20,7 @@ type Target struct {
 
 	// Journaled is set if the directory has an ID file.
 	Journaled bool
-	// Synced is the first offset of its newest entry. All earlier records were once durable.
+	// Synced is an offset below which all records were once durable. It covers every damaged or missing entry that is known.
 	Synced int64
 	// Gap is set if a segment ended before the position of an entry.
 	Gap bool
@@ -41,13 +42,17 @@ type write struct {
 // maxPending is how many bytes a replay collects before it writes them. It keeps no segment open, because there may be thousands.
 const maxPending = 16 << 20
 
-// Replay durably writes the entries of files into the targets that they belong to, and reports whether a file is damaged. each calls a
+// Replay durably writes the entries of files into the targets that they belong to. each calls a
 // function for 0 to n-1, possibly in parallel. Bytes that seem to be there are written too: after a failed sync they are only in memory.
-func Replay(files []File, targets []*Target, each func(n int, fn func(i int))) (damaged bool, err error) {
+func Replay(files []File, targets []*Target, each func(n int, fn func(i int))) (damage Damage, err error) {
 	all := func(fn func(*Target) error) error {
 		errs := make([]error, len(targets))
 		each(len(targets), func(i int) { errs[i] = fn(targets[i]) })
 		for _, err := range errs {
+			if vfs.IsNoSpace(err) {
+				return fmt.Errorf("the journal cannot be replayed; free as much space as the files journal-*.wal take, but do not "+
+					"delete those, because they hold acknowledged records: %w", err)
+			}
 			if err != nil {
 				return fmt.Errorf("the journal cannot be replayed: %w", err)
 			}
@@ -56,13 +61,13 @@ func Replay(files []File, targets []*Target, each func(n int, fn func(i int))) (
 	}
 	byID, err := index(targets)
 	if err != nil || len(byID) == 0 {
-		return false, err
+		return damage, err
 	}
 	pending := 0
-	collect := func(r Range, data []byte) {
-		for _, t := range byID[r.ID] {
-			t.add(r, data)
-			pending += len(data)
+	collect := func(e entry) {
+		for _, t := range byID[e.ID] {
+			t.add(e)
+			pending += e.Len
 		}
 	}
 	for _, f := range files {
@@ -74,18 +79,18 @@ func Replay(files []File, targets []*Target, each func(n int, fn func(i int))) (
 			return all((*Target).write)
 		})
 		if vfs.IsReadError(err) {
-			return false, fmt.Errorf("the journal cannot be read; if the error stays, replace the file with a copy that has "+
+			return damage, fmt.Errorf("the journal cannot be read; if the error stays, replace the file with a copy that has "+
 				"zeros for the bad blocks (dd conv=noerror,sync): %w", err)
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a file is removed only when no log needs it
-			return false, err
+		if err != nil {
+			return damage, err
 		}
-		damaged = damaged || bad
+		damage = max(damage, bad)
 	}
 	if err := all((*Target).write); err != nil {
-		return false, err
+		return damage, err
 	}
-	return damaged, all((*Target).sync)
+	return damage, all((*Target).sync)
 }
 
 // index finds the ID files. A directory that was copied after the crash shares its ID, and needs the same entries.
@@ -103,8 +108,36 @@ func index(targets []*Target) (map[ID][]*Target, error) {
 	return byID, nil
 }
 
-func (t *Target) add(r Range, data []byte) {
-	if len(data) >= 8 { // an entry begins with a batch, and that with its offset
+// hasBatches reports whether a segment has good batches in a range, as it does unless the power has failed.
+func (t *Target) hasBatches(r Range) bool {
+	own := make([]byte, r.Len)
+	err := t.withSegment(r.Segment, func(f vfs.File) error {
+		_, err := f.ReadAt(own, r.Pos)
+		return err
+	})
+	return err == nil && goodBatches(own, r)
+}
+
+func goodBatches(data []byte, r Range) bool {
+	size, end := 0, int64(-1)
+	for b, err := range record.Split(data) {
+		if err != nil || b.VerifyCRC() != nil {
+			return false
+		}
+		size, end = size+len(b), b.NextOffset()
+	}
+	return size == r.Len && end == r.End
+}
+
+// add also takes damaged records, from which a repair can still tell how a transaction has ended.
+func (t *Target) add(e entry) {
+	r, data := e.Range, e.data
+	if e.doubtful && t.hasBatches(r) {
+		return
+	}
+	if e.doubtful {
+		t.Synced = max(t.Synced, r.End)
+	} else if len(data) >= 8 { // an entry begins with a batch, and that with its offset
 		t.Synced = max(t.Synced, int64(binary.BigEndian.Uint64(data)))
 	}
 	if n := len(t.segments); n == 0 || t.segments[n-1].base != r.Segment {

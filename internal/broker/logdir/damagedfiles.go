@@ -11,6 +11,9 @@ type damagedFiles struct {
 	names []string
 }
 
+// Journal stands for any file of the journal in NoteDamagedFile.
+const Journal = "journal"
+
 // NoteDamagedFile records the name of a damaged file, relative to the directory.
 func (d *Dir) NoteDamagedFile(name string) {
 	d.damaged.Lock()

@@ -33,7 +33,7 @@ type dirJournal struct {
 	s                   *Store
 	d                   *dir
 	requested, sealHint loop.Hint
-	// damaged is set if the start has replayed a damaged journal.
+	// damaged is set if the start has written the damageNote.
 	damaged bool
 	hurried atomic.Bool
 

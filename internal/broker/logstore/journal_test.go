@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"bytes"
 	"errors"
 	"maps"
 	"slices"
@@ -18,12 +17,14 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/copies"
 	"github.com/kbroker/kbroker/internal/base/journal"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // join lets logs use the journal.
@@ -264,25 +265,56 @@ func TestTheJournalOutlastsAFailedSyncOfItsSegment(t *testing.T) {
 	}
 }
 
-func TestADamagedJournalLeavesAHoleAndIsReported(t *testing.T) {
-	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
-		f.put(l, "a", strings.Repeat("b", 2000), "c", "d")
-		disk, path := f.fs.CrashClone(1, 0), f.journalFiles()[0].Path()
-		data, _ := vfs.ReadFile(disk, path)
-		require.NoError(t, vfs.WriteFileAtomic(disk, path, bytes.Replace(data, []byte("bbbbbbbbb"), []byte("bbbb?bbbb"), 1)))
-		after := start(t, start(t, disk).fs.CrashClone(1, 0)) // the first start dies before it has opened a log
-		var doubtful []int64
-		specs := (&pairWorld{fixture: after}).specs(firstTopic)
-		specs[0].EndInDoubt = func(end int64) { doubtful = append(doubtful, end) }
-		logs := after.Open(t.Context(), specs)
-		after.Activate(logs)
-		require.Equal(t, []int64{4}, doubtful)
-		damage := logs[0].Partition().Damage()
-		require.Len(t, damage, 1)
-		require.Equal(t, []int64{1, 2}, []int64{damage[0].From, damage[0].To})
-		require.NotEmpty(t, after.dirs[0].DamagedFiles())
-		require.NotContains(t, after.fs.String(), "journal")
-	})
+func TestADamagedJournalLeavesHolesOrIsReported(t *testing.T) {
+	const block, firstID, firstBatch = 4096, 20, 52
+	for name, c := range map[string]struct {
+		flip, kept     int
+		hole, doubtful []int64
+	}{
+		"a record":             {flip: block + firstBatch + 70, hole: []int64{1, 2}},
+		"the marker":           {flip: 3*block + firstBatch + 70, hole: []int64{3, 4}},
+		"after a mere kill":    {flip: block + firstBatch + 70, kept: 100},
+		"a header":             {flip: block + firstID, hole: []int64{1, 2}, doubtful: []int64{4}},
+		"the marker's header":  {flip: 3*block + firstID, hole: []int64{3, 4}, doubtful: []int64{4}},
+		"the file was deleted": {flip: -1, doubtful: []int64{0}},
+	} {
+		withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+			f.put(l, "a", strings.Repeat("b", 2000))
+			b := record.NewBuilder(record.Options{Idempotent: true, Transactional: true, ProducerID: 7})
+			b.Add(time.Now().UnixMilli(), nil, []byte("c"))
+			batch, _ := b.Finish()
+			_, err := l.Partition().AppendAsLeader(batch, 0, partition.AppendOptions{ProduceVersion: 9})
+			require.NoError(t, errors.Join(err, f.sync(l)))
+			_, err = l.Partition().AppendMarker(model.Marker{ProducerID: 7}, 0)
+			require.NoError(t, errors.Join(err, f.sync(l)))
+
+			disk, path := f.fs.CrashClone(1, c.kept), f.journalFiles()[0].Path()
+			if data, _ := vfs.ReadFile(disk, path); c.flip < 0 {
+				require.NoError(t, disk.Remove(path))
+			} else {
+				data[c.flip] ^= 1
+				require.NoError(t, vfs.WriteFileAtomic(disk, path, data))
+			}
+			first := start(t, disk) // it dies before it has opened a log
+			require.NotEmpty(t, first.dirs[0].DamagedFiles(), name)
+			after := start(t, disk.CrashClone(1, 0))
+			var doubtful []int64
+			specs := (&pairWorld{fixture: after}).specs(firstTopic)
+			specs[0].EndInDoubt = func(end int64) { doubtful = append(doubtful, end) }
+			logs := after.Open(t.Context(), specs)
+			after.Activate(logs)
+			require.Equal(t, c.doubtful, doubtful, name)
+			require.NotContains(t, after.fs.String(), "journal")
+			time.Sleep(2 * upkeepInterval)
+			for _, l := range []*Log{logs[0], start(t, after.fs.CrashClone(1, 0)).open(0)[0]} {
+				var hole []int64
+				for _, d := range l.Partition().Damage() {
+					hole = append(hole, d.From, d.To)
+				}
+				require.Equal(t, c.hole, hole, name)
+			}
+		})
+	}
 }
 
 func TestAnUnreadableJournalKeepsItsLogsOffline(t *testing.T) {

@@ -111,7 +111,7 @@ func (j *dirJournal) close(failed []*Log) error {
 	for _, l := range failed {
 		targets = append(targets, &journal.Target{FS: j.d.FS(), Dir: l.home().path})
 	}
-	if damaged, err := journal.Replay(files, targets, j.s.inParallel); damaged || err != nil {
+	if damage, err := journal.Replay(files, targets, j.s.inParallel); damage != journal.Intact || err != nil {
 		return err // the next start deals with the files
 	}
 	return journal.Remove(files...)

@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition/checkpoint"
 )
 
@@ -28,22 +29,27 @@ func (s *Store) replayAtStart(d *dir) error {
 	}
 	began := time.Now()
 	found, targets := s.journalTargets(d)
-	damaged, err := journal.Replay(files, targets, s.inParallel)
+	damage, err := journal.Replay(files, targets, s.inParallel)
 	if vfs.IsReadError(err) { // the remedy leaves zeros, which at the end of a file look like a torn write
 		_ = vfs.WriteFileAtomic(d.FS(), note, nil) // the read error is the one to report
 	}
-	if damaged = damaged || noNote == nil; err == nil && damaged {
-		s.o.Logger.Error("the journal is damaged, so synced partitions may have lost their last records on this broker", zap.String("dir", d.Path()))
-		d.NoteDamagedFile("the journal")
+	if noNote == nil {
+		damage = journal.Unlocated
+	}
+	if err == nil && damage != journal.Intact {
+		s.o.Logger.Error("the journal is damaged or was deleted, so synced partitions may have lost records on this broker", zap.String("dir", d.Path()))
+		d.NoteDamagedFile(logdir.Journal)
+	}
+	if err == nil && damage == journal.Unlocated {
 		err = vfs.WriteFileAtomic(d.FS(), note, nil)
 	}
 	if err == nil {
-		err = s.expectReplayed(found, targets, damaged)
+		err = s.expectReplayed(found, targets, damage)
 	}
 	if err != nil {
 		return err
 	}
-	d.journal.damaged = damaged
+	d.journal.damaged = damage == journal.Unlocated
 	s.o.Logger.Info("the journal was replayed", zap.String("dir", d.Path()), zap.Int("files", len(files)), zap.Duration("took", time.Since(began)))
 	return journal.Remove(files...)
 }
@@ -62,14 +68,14 @@ func (s *Store) journalTargets(d *dir) (found []folder, targets []*journal.Targe
 
 // expectReplayed raises the recovery points of logs that may lack some entries. Recovery then finds a hole, which is reported and can be
 // repaired. Otherwise it would see a torn tail there, and cut off the records behind it.
-func (s *Store) expectReplayed(found []folder, targets []*journal.Target, damaged bool) error {
+func (s *Store) expectReplayed(found []folder, targets []*journal.Target, damage journal.Damage) error {
 	points := map[*dir]checkpoint.Offsets{}
 	for i, t := range targets {
 		f := found[i]
-		if damaged && t.Journaled {
+		if damage == journal.Unlocated && t.Journaled {
 			s.doubtfulEnds.Store(f.Path, true)
 		}
-		if saved, _ := f.dir.saved(recoveryPoints).Get(f.TopicPartition); t.Synced > saved && (damaged || t.Gap) {
+		if saved, _ := f.dir.saved(recoveryPoints).Get(f.TopicPartition); t.Synced > saved && (damage != journal.Intact || t.Gap) {
 			if points[f.dir] == nil {
 				points[f.dir] = f.dir.saved(recoveryPoints).Clone()
 			}

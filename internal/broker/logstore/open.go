@@ -95,12 +95,13 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 		l.trustedFrom.set(h.dir.saved(trusted).Get(l.name))
 		l.unverifiedFrom.set(h.dir.saved(unverified).Get(l.name))
 	}
-	o.Recoveries = recoveries
+	_, doubtful := l.s.doubtfulEnds.LoadAndDelete(h.path)
+	o.Recoveries, o.EndInDoubt = recoveries, doubtful && !h.isNew && spec.EndInDoubt != nil
 	p, err := l.openFolder(ctx, h.dir, h.path, o)
 	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
 	}
-	if _, doubtful := l.s.doubtfulEnds.LoadAndDelete(h.path); doubtful && !h.isNew && spec.EndInDoubt != nil {
+	if o.EndInDoubt {
 		end := model.NoOffset
 		if err == nil {
 			end = p.LogEndOffset()

@@ -92,7 +92,7 @@ func (f File) Create() (*Writer, error) {
 }
 
 // maxAhead is the most that a file is extended by, in bytes. Acknowledgements wait for that write too.
-const maxAhead = 2 << 20
+const maxAhead = 1 << 20
 
 var zeros [maxAhead]byte
 
@@ -101,7 +101,7 @@ var zeros [maxAhead]byte
 func (w *Writer) Growth(g *Group) int64 {
 	n := int64(padded(len(g.buf) + 1))
 	growth := max(0, w.end+n-w.size)
-	if growth > 0 && n <= maxAhead/8 {
+	if growth > 0 && n <= MaxEntry {
 		growth += min(w.size, maxAhead)
 	}
 	return growth

@@ -86,7 +86,8 @@ test-all: ## all tests that need only Go, with the race detector where a C compi
 	@$(RACE_TEST) -p $(AT_ONCE) -timeout 30m $(RACED) # a busy machine can be ten times slower
 	$(if $(RACE),$(RACE_TEST) -short -p $(AT_ONCE) -timeout 30m $(SERIAL))
 	$(GO) test -p $(AT_ONCE) -timeout 30m $(SERIAL) $(if $(RACE),$(SEARCHES))
-	$(GO) test -run AbsentReplicaComesBackRight -tags uncoordinated ./test/cluster # passes when it shows what goes wrong without coordination
+	$(GO) run ./test/mutate/uncoordinated
+	$(GO) test -run AbsentReplicaComesBackRight -overlay bin/uncoordinated/overlay.json ./test/cluster # passes when it shows what goes wrong without coordination
 
 short: test
 

@@ -43,9 +43,7 @@ func (g GroupRules) Released(below, epochEnd int64) int64 {
 
 // Within lowers the replicas' limits to what is released (G1). Markers are no concern of groups.
 func (g GroupRules) Within(l Limits, released int64) Limits {
-	if Coordinated { // mutant: G1
-		l.TombstonesBelow = min(l.TombstonesBelow, released)
-	}
+	l.TombstonesBelow = min(l.TombstonesBelow, released) // mutant: G1
 	return l
 }
 

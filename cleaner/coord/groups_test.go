@@ -67,18 +67,12 @@ func (w *groupWorld) play() map[string]bool {
 }
 
 func TestGroupsEndWithTheTopicsStateOrAreReported(t *testing.T) {
-	if !Coordinated {
-		t.Skip("this build removes by the clock alone")
-	}
 	for seed := range *groupSeeds {
 		require.Empty(t, newGroupWorld(seed, false).play(), "seed %d", seed)
 	}
 }
 
 func TestEveryRuleForGroupsIsNeeded(t *testing.T) {
-	if !Coordinated {
-		t.Skip("this build removes by the clock alone")
-	}
 	long.Search(t)
 	const searched = 1000
 	mutants := buildMutants(t)

@@ -111,10 +111,7 @@ func New(own Progress, limits Limits, logEnd int64) *Machine {
 
 // Limits returns the offsets below which no replica needs a tombstone or a marker. Decide says whether they may go.
 func (m *Machine) Limits() Limits {
-	if !Coordinated {
-		return Limits{m.own.CleanUpTo, m.own.TxnFreeUpTo}
-	}
-	if m.distrustful {
+	if m.distrustful { // mutant: Uncoordinated
 		return m.limits.within(m.own)
 	}
 	return m.limits

@@ -80,11 +80,21 @@ type Sources map[string][]byte
 
 // Add puts a fault, behind its switch, on the lines of a file that are marked with its name. It returns their number.
 func (s Sources) Add(t *testing.T, path, name string, m Mutation) (lines int) {
+	lines, pkg, err := s.apply(path, name, m, fmt.Sprintf("(simMutant == %q)", name))
+	require.NoError(t, err)
+	if lines > 0 {
+		s[filepath.Join(filepath.Dir(path), "sim_mutant.go")] = fmt.Appendf(nil, "package %s\nimport \"os\"\nvar simMutant = os.Getenv(%q)\n", pkg, Switch)
+	}
+	return lines
+}
+
+// apply is Add with any expression as the switch. It also returns the name of the package.
+func (s Sources) apply(path, name string, m Mutation, on string) (lines int, pkg string, err error) {
 	src, changed := s[path]
 	if !changed {
-		var err error
-		src, err = os.ReadFile(path)
-		require.NoError(t, err)
+		if src, err = os.ReadFile(path); err != nil {
+			return 0, "", err
+		}
 	}
 	for i, line := range bytes.Split(src, []byte("\n")) {
 		if !bytes.HasSuffix(line, []byte("mutant: "+name)) {
@@ -92,38 +102,48 @@ func (s Sources) Add(t *testing.T, path, name string, m Mutation) (lines int) {
 		}
 		files := token.NewFileSet()
 		file, err := parser.ParseFile(files, "", src, parser.SkipObjectResolution)
-		require.NoError(t, err)
+		if err != nil {
+			return 0, "", err
+		}
 		var target ast.Node
 		for n := range ast.Preorder(file) {
 			if files.Position(n.Pos()).Line == i+1 {
 				target = cmp.Or(target, m.Target(n))
 			}
 		}
-		require.NotNil(t, target, "the mutation of %s does not fit the line with its marker", name)
+		if target == nil {
+			return 0, "", fmt.Errorf("the mutation of %s does not fit the line with its marker", name)
+		}
 		from, to := files.Position(target.Pos()).Offset, files.Position(target.End()).Offset
-		src = slices.Concat(src[:from], fmt.Appendf(nil, m.Format, src[from:to], fmt.Sprintf("(simMutant == %q)", name)), src[to:])
-		s[path] = src
-		s[filepath.Join(filepath.Dir(path), "sim_mutant.go")] =
-			fmt.Appendf(nil, "package %s\nimport \"os\"\nvar simMutant = os.Getenv(%q)\n", file.Name.Name, Switch)
+		src = slices.Concat(src[:from], fmt.Appendf(nil, m.Format, src[from:to], on), src[to:])
+		s[path], pkg = src, file.Name.Name
 		lines++
 	}
-	return lines
+	return lines, pkg, nil
+}
+
+// overlay writes the sources into a directory, and returns the file for the flag -overlay of the go command.
+func (s Sources) overlay(dir string) (file string, err error) {
+	overlay := struct{ Replace map[string]string }{map[string]string{}}
+	for path, src := range s {
+		overlay.Replace[path] = filepath.Join(dir, fmt.Sprint(len(overlay.Replace), ".mutant"))
+		if err := os.WriteFile(overlay.Replace[path], src, 0o600); err != nil {
+			return "", err
+		}
+	}
+	list, _ := json.Marshal(overlay) // strings cannot fail
+	file = filepath.Join(dir, "overlay.json")
+	return file, os.WriteFile(file, list, 0o600)
 }
 
 // Build compiles the tests of the current directory with the sources.
 func (s Sources) Build(t *testing.T) (binary string) {
 	dir := t.TempDir()
-	overlay := struct{ Replace map[string]string }{map[string]string{}}
-	for path, src := range s {
-		overlay.Replace[path] = filepath.Join(dir, fmt.Sprint(len(overlay.Replace), ".go"))
-		require.NoError(t, os.WriteFile(overlay.Replace[path], src, 0o600))
-	}
 	require.False(t, t.Failed(), "markers are missing")
-	list, err := json.Marshal(overlay)
+	overlay, err := s.overlay(dir)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "overlay.json"), list, 0o600))
 	binary = filepath.Join(dir, "mutants.test")
-	out, err := exec.Command("go", "test", "-c", "-vet=off", "-overlay", filepath.Join(dir, "overlay.json"), "-o", binary, ".").CombinedOutput()
+	out, err := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, ".").CombinedOutput()
 	require.NoError(t, err, string(out))
 	return binary
 }

@@ -9,11 +9,13 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 
 	"github.com/kbroker/kbroker/internal/cli/profile/profiletest"
+	"github.com/kbroker/kbroker/test/mutate"
 )
 
 // folderPrefix begins the name of every Workspace's folder; sweep looks for it.
@@ -123,7 +125,13 @@ func (w *Workspace) Broker(tags string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	cmd := Command(context.Background(), "go", "build", "-tags", tags, "-o", path, "./cmd/kbroker")
+	overlay := ""
+	if slices.Contains(strings.Split(tags, ","), "uncoordinated") { // the shipped code has no such switch
+		if overlay, err = mutate.Uncoordinated(root, path+".sources"); err != nil {
+			return "", err
+		}
+	}
+	cmd := Command(context.Background(), "go", "build", "-tags", tags, "-overlay", overlay, "-o", path, "./cmd/kbroker")
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build kbroker: %w\n%s", err, out)

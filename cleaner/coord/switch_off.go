@@ -1,6 +1,0 @@
-//go:build uncoordinated
-
-package coord
-
-// Coordinated is false: this build is for tests only.
-const Coordinated = false

@@ -23,6 +23,8 @@ import (
 // compactTimeout bounds the answer of one broker, so that a silent one does not hide the others.
 const compactTimeout = 5 * time.Second
 
+const needsAlter = "compacting it needs the permission ALTER"
+
 // CompactionRun is a forced compaction. The brokers store nothing of it, so it is all that Compact needs to go on.
 type CompactionRun struct {
 	Topic   string `json:"topic"`
@@ -59,6 +61,9 @@ func (c *Client) metadataOf(ctx context.Context, run *CompactionRun) (*kmsg.Meta
 	meta, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &run.Topic}}}).RequestWith(ctx, c.Kgo)
 	if err != nil || len(meta.Topics) != 1 {
 		return nil, cmp.Or(err, errNoLeader)
+	}
+	if denied := kerr.TopicAuthorizationFailed; meta.Topics[0].ErrorCode == denied.Code {
+		return nil, Refused("topic "+run.Topic, denied, needsAlter)
 	}
 	if err := refusedCode("topic "+run.Topic, meta.Topics[0].ErrorCode, nil); err != nil {
 		return nil, err
@@ -137,7 +142,7 @@ func (run *CompactionRun) add(broker int32, targets []private.CompactTarget, ans
 		return &Refusal{Err: err, Advice: fmt.Sprintf("topic %s is not compacted, so a tombstone or a newer value removes nothing from it; "+
 			"add compact to its cleanup.policy, or use kbroker topic delete-records", run.Topic)}
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return Refused("topic "+run.Topic, err, "compacting it needs the permission ALTER")
+		return Refused("topic "+run.Topic, err, needsAlter)
 	case err != nil:
 		run.Obstacles = append(run.Obstacles, ErasureObstacle{Kind: copies.KindBroker, Broker: broker, Partition: copies.None,
 			What: "it cannot be asked to compact: " + err.Error(), Remedy: "bring it back, or move its replicas away"})

@@ -161,6 +161,8 @@ func askErasure(ctx context.Context, links *LookupBrokers, b kadm.BrokerDetail, 
 	answer := resp.(*private.DescribeErasureResponse)
 	if err = kerr.ErrorForCode(answer.ErrorCode); errors.Is(err, kerr.UnsupportedVersion) {
 		return nil, ErrNoErasure
+	} else if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return nil, Refused("the cluster", err, "searching its copies needs the permission DESCRIBE on the cluster")
 	} else if err != nil {
 		return nil, Refused(fmt.Sprintf("broker %d", b.NodeID), err, *cmp.Or(answer.ErrorMessage, new("")))
 	}

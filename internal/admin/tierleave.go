@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
 )
 
 // TierExit says how far a topic is from doing without its tier.
@@ -16,6 +17,8 @@ type TierExit struct {
 	// Tiered is false once the topic has left the tier. Leaving is set if all replicas in sync are downloading it or have done so.
 	Tiered  bool `json:"tiered"`
 	Leaving bool `json:"leaving"`
+	// ReadOnly is set in a copy of a cluster, which deletes no objects.
+	ReadOnly bool `json:"readOnly,omitempty"`
 	// RemainingBytes is what the replicas have yet to download, as far as they know.
 	RemainingBytes int64 `json:"remainingBytes"`
 	// Obstacles say what the download waits for.
@@ -50,6 +53,7 @@ func (c *Client) DescribeTierExit(ctx context.Context, topic string) (*TierExit,
 	}
 	tiered := len(d.Partitions) > 0
 	e := &TierExit{Topic: topic, Tiered: tiered, Leaving: tiered, Obstacles: []string{}, OnlyInTier: []TierRange{}, Unknown: []int32{}}
+	e.ReadOnly = !slices.ContainsFunc(d.Stores, func(s tierapi.Store) bool { return s.Location != "" && !s.ReadOnly }) && d.HasStore()
 	for i := range d.Partitions {
 		p := &d.Partitions[i]
 		e.add(p, topics[0].Partitions[p.Partition.Partition].ISR)

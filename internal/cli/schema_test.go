@@ -96,6 +96,10 @@ func TestAKeyIsFoundInAnEarlierVersionOfItsSchema(t *testing.T) {
 	require.Contains(t, s.pipe("", "consume orders --table --decode"+flag).out, `key="a" value=`+order)
 	s.fails(command.ExitNotFound, "not found", "", `key get orders {"string":"a"} --key-schema orders-key@2`+flag)
 	s.fails(command.ExitUsage, "does not fit version 2", "", "key get orders [] --key-schema orders-key"+flag)
+	s.pipe("", "schema delete orders-key@1"+flag)
+	for _, schema := range []string{"orders-key", "orders-key@1"} {
+		require.Equal(t, order+"\n", s.pipe("", "key get orders a --decode -f value --key-schema "+schema+flag).out)
+	}
 }
 
 func TestRecordsAreEncodedAndDecoded(t *testing.T) {

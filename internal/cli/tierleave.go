@@ -27,7 +27,8 @@ func tierLeave(o command.Options) *cobra.Command {
 		Args: command.Args(1, 1, "the name of a topic"),
 		Long: "Every replica downloads the records that its disk lacks, while clients go on. Once those in sync have them, the tier is\n" +
 			"turned off, and its objects are deleted after remote.log.delete.delay.ms. The cluster does that by itself: if the command\n" +
-			"is interrupted, run it again to see the progress. It needs the permissions ALTER_CONFIGS on the topic and DESCRIBE on the cluster.",
+			"is interrupted, run it again to see the progress. It needs the permissions ALTER_CONFIGS on the topic and DESCRIBE on the cluster.\n" +
+			"A read-only copy of a cluster deletes no objects.",
 		Example: "  kbroker tier leave events\n  kbroker tier leave events --discard     # lists the offsets that would be lost",
 	}
 	l := &tierExit{Remote: o.Remote(c)}
@@ -47,7 +48,7 @@ func tierLeave(o command.Options) *cobra.Command {
 		}
 		defer cl.Close()
 		l.client, l.topic = l.AdminClient(cl), args[0]
-		if err = l.describe(ctx); err == nil && l.state.Tiered && !*cancel {
+		if err = l.describe(ctx); err == nil && l.state.Tiered && !l.state.ReadOnly && !*cancel {
 			l.Warnf("take a new backup of the disks afterwards: earlier ones need the tier, which is deleted after " +
 				"remote.log.delete.delay.ms (by default at once)")
 		}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,10 +70,15 @@ func TestEraseReachesHiddenValuesInEveryPartition(t *testing.T) {
 
 			c.expectCommand(2, "key erase t alice", "3 tombstones", "add --yes")
 			c.expectCommand(0, "key get t alice", markedValue)
-			require.NotContains(c, c.expectCommand(0, eraseAlice, "Receipt:", "1 found", "freed disk blocks"), "alice")
+			require.NotContains(c, c.expectCommand(0, eraseAlice, "Receipt:", "1 found", "freed disk blocks", "permanently deleted"), "alice")
 			require.Empty(c, c.placesOfMarked())
 			c.expectCommand(3, "key get t alice", "the key is deleted")
 			c.expectCommand(0, "key get t carol")
+
+			c.putIn(cl, 0, "alice=new")
+			for _, line := range []string{"key get t alice", "consume t --table", "audit"} {
+				require.NotContains(c, c.expectCommand(0, line), "several partitions", "the tombstones are older")
+			}
 		})
 	}
 }
@@ -136,9 +142,63 @@ func TestEraseReadsKeysFromAFileAndRefusesMistakes(t *testing.T) {
 		require.Empty(c, c.placesOfMarked())
 
 		c.expectCommand(2, "key erase t 61 6x --key-format hex --yes", "key 2: the key is not valid hex")
+		c.expectCommand(1, "key erase _schemas a --yes", "kbroker schema delete")
 		c.expectCommand(1, "key erase nowhere a --yes", "does not exist")
 		c.setTopicConfigs("t", "cleanup.policy=delete")
 		c.expectCommand(1, eraseAlice, "is not compacted")
 		c.expectCommand(1, "compaction run t", "is not compacted")
+	})
+}
+
+func TestEraseRefusesAMisspelledKey(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "keys.txt")
+	withCustomers(t, false, func(c *cluster) {
+		cl := c.placingClient()
+		defer cl.Close()
+		c.putIn(cl, 0, "alice=1", "bob=1", "'bob'=1", `{"b":2,"a":1,"c":3}=1`)
+		erase := func(code int, lines, flags string, want ...string) {
+			require.NoError(c, os.WriteFile(file, []byte(lines), 0o600))
+			c.expectCommand(code, "key erase t --yes --file "+file+flags, want...)
+		}
+		for _, key := range []string{"alice ", `"alice"`, `{"a": 1, "b": 2, "c": 3}`, `"{""b"":2,""a"":1,""c"":3}"`} {
+			erase(2, "bob\n\n"+key, "", "nothing was erased", "(line 3)")
+		}
+		erase(0, "\n\nalice ", " --exact --json", `"notFound": [ 3 ]`)
+		erase(0, "alice \nalice", "", "1 tombstone")
+		for range 2 {
+			erase(0, "'bob'", " --wait", "Receipt:")
+		}
+		c.expectCommand(0, "key get t bob")
+	})
+}
+
+func TestEraseDoesNotBlameAProducerForAnotherErasure(t *testing.T) {
+	withCustomers(t, false, func(c *cluster) {
+		cl := c.placingClient()
+		defer cl.Close()
+		c.setTopicConfigs("t", "min.compaction.lag.ms=5000")
+		c.putIn(cl, 0, "alice=1")
+		var first sync.WaitGroup
+		defer first.Wait()
+		first.Go(func() { c.expectCommand(4, eraseAlice, "or another erasure") })
+		time.Sleep(time.Second)
+		c.expectCommand(0, eraseAlice)
+	})
+}
+
+func TestEraseOnAFullDiskShowsTheBrokersError(t *testing.T) {
+	withCustomers(t, false, func(c *cluster) {
+		const reserve = 4 << 20
+		cl := c.placingClient()
+		defer cl.Close()
+		c.putIn(cl, 0, "alice=1")
+		c.expectCommand(0, fmt.Sprint("config alter broker default --set log.dir.reserve.bytes=", reserve))
+		for _, n := range c.running() {
+			total, free, err := n.disk.Usage("/data")
+			require.NoError(c, err)
+			n.disk.SetCapacity(total - free + reserve/2)
+		}
+		time.Sleep(6 * time.Second)
+		c.expectCommand(1, "key erase t alice --yes --timeout 3s", "could not write to t-0", "KAFKA_STORAGE_ERROR", "full")
 	})
 }

@@ -243,3 +243,23 @@ func TestLookupReportsWhatItFoundBesideALostPartition(t *testing.T) {
 		c.expectCommand(3, "key get t nobody")
 	})
 }
+
+func TestAKeyBehindAnOpenTransactionIsNotTakenForMissing(t *testing.T) {
+	withCustomers(t, false, func(c *cluster) {
+		cl, txn := c.placingClient(), c.placingClient(kgo.TransactionalID("x"))
+		defer cl.Close()
+		defer txn.Close()
+		require.NoError(c, txn.BeginTransaction())
+		c.putIn(txn, 0, "aborted=1")
+		c.putIn(cl, 0, "alice=1", string(overlongKey)+"=1")
+		c.expectCommand(4, "key get t alice --json", "not visible yet", `"complete": false`)
+		c.expectCommand(4, "key get t "+string(overlongKey), "not visible yet")
+		c.expectCommand(3, "key get t nobody")
+		c.expectCommand(0, "consume t --table", "an open transaction hides the last records of t-0")
+		require.NoError(c, txn.EndTransaction(c.Context(), kgo.TryAbort))
+		require.NoError(c, txn.BeginTransaction())
+		c.putIn(txn, 0, "other=1")
+		c.expectCommand(0, "key get t alice")
+		c.expectCommand(3, "key get t aborted")
+	})
+}

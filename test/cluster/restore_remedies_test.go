@@ -129,7 +129,7 @@ func TestCopyLeavesTheTierAndTheOriginalKeepsIt(t *testing.T) {
 		drill.write(10)
 		original.write(1, 2)
 		original.settle()
-		drill.expectCommand(0, "tier leave events")
+		require.NotContains(t, drill.expectCommand(0, "tier leave events"), "is deleted")
 		drill.check()
 		require.Zero(t, drill.changesOfStore())
 		original.settle()

@@ -98,7 +98,7 @@ func (f *splitFinder) finish(topic string) (*SplitKeys, error) {
 		return read && r.Offset >= start
 	}
 	err := f.table.Each(counts, func(value *keytable.Row, partitions []keytable.Row) error {
-		if len(partitions) > 1 {
+		if keytable.Split(value, partitions) {
 			found.add(value, partitions)
 		}
 		return nil

@@ -92,6 +92,10 @@ func (t *Topic) PlanErasure(ctx context.Context, keys []Key, withProof bool) (*E
 }
 
 func (t *Topic) checkErasable(ctx context.Context, withProof bool) error {
+	if t.Name == model.SchemasTopic {
+		return fmt.Errorf("topic %s belongs to the schema registry; remove a schema with kbroker schema delete --permanent, "+
+			"and then run kbroker compaction run %[1]s --wait", t.Name)
+	}
 	if model.IsInternalTopic(t.Name) {
 		return fmt.Errorf("topic %s is internal, and only the brokers write to it", t.Name)
 	}
@@ -156,7 +160,7 @@ func (t *Topic) ContinueErasure(ctx context.Context, keys []Key, e *Erasure) err
 		return err
 	}
 	e.WrittenAgain = slices.Compact(again)
-	receipt := &copies.Receipt{ID: model.NewUUID().String(), Keys: len(keys), WrittenAgain: len(e.WrittenAgain)}
+	receipt := &copies.Receipt{ID: model.NewUUID().String(), Keys: len(keys), NotFound: len(e.NotFound), WrittenAgain: len(e.WrittenAgain)}
 	state, err := t.Client.ConfirmErasure(ctx, t.Name, e.Below, receipt)
 	if err != nil {
 		return err

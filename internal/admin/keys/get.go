@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/internal/admin/keytable"
@@ -24,8 +25,11 @@ func (p Place) newer(other Place) bool {
 	if p.Partition == other.Partition {
 		return p.Offset > other.Offset
 	}
-	row := keytable.Row{Partition: p.Partition, Timestamp: p.Timestamp}
-	return row.Newer(&keytable.Row{Partition: other.Partition, Timestamp: other.Timestamp})
+	return p.row().Newer(other.row())
+}
+
+func (p Place) row() *keytable.Row {
+	return &keytable.Row{Partition: p.Partition, Offset: p.Offset, Timestamp: p.Timestamp, Tombstone: p.Tombstone}
 }
 
 // Locate returns for each key the partitions in which the leader has any record of it below the high watermark. That includes
@@ -64,6 +68,10 @@ type Result struct {
 	Gaps   Gaps           `json:"unsearched"`
 	// Unstable lists the partitions whose last records are hidden by an open transaction.
 	Unstable []int32 `json:"openTransactions"`
+	// Pending is set if the key has no value, but is among those hidden records.
+	Pending bool `json:"pending"`
+	// Split is set if another place has a value too, or a tombstone that is not older than Record.
+	Split bool `json:"split"`
 	// BytesRead is what the search has cost.
 	BytesRead int64 `json:"bytesRead"`
 }
@@ -94,9 +102,10 @@ func (t *Topic) Get(ctx context.Context, encodings ...[]byte) (res *Result, err 
 	for _, gap := range res.Gaps {
 		delete(searches, gap.Partition)
 	}
+	var rows []keytable.Row
 	for _, p := range lists.SortedKeys(searches) {
 		for _, at := range searches[p].found {
-			res.Places = append(res.Places, at)
+			res.Places, rows = append(res.Places, at), append(rows, *at.row())
 		}
 		if searches[p].unstable {
 			res.Unstable = append(res.Unstable, p)
@@ -106,7 +115,21 @@ func (t *Topic) Get(ctx context.Context, encodings ...[]byte) (res *Result, err 
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
 	})
 	res.BytesRead = q.bytesRead.Load()
-	return res, nil
+	res.Split = res.Record != nil && keytable.Split(res.At.row(), rows)
+	if res.Record == nil && len(res.Unstable) > 0 && len(res.Gaps) == 0 {
+		err = t.findPending(ctx, encodings, searches, res)
+	}
+	return res, err
+}
+
+// findPending looks for the key beyond the ends of the searches that an open transaction has cut short.
+func (t *Topic) findPending(ctx context.Context, encodings [][]byte, searches map[int32]*search, into *Result) error {
+	unstable := *t
+	unstable.Partitions = into.Unstable
+	places, gaps, err := unstable.Locate(ctx, encodings)
+	into.Gaps = append(into.Gaps, gaps...)
+	into.Pending = slices.ContainsFunc(slices.Concat(places...), func(at Place) bool { return at.Offset >= searches[at.Partition].end })
+	return err
 }
 
 // value returns the newest value that was found.

@@ -32,11 +32,15 @@ type scan struct {
 	// visit must not keep the record. Its error is fatal.
 	visit func(*record.Record) error
 
-	// unstable is set if an open transaction hides the last records.
-	begun, done, unstable bool
+	begun, done bool
 	// Retention has removed what was visited below start.
 	start, next, end int64
+	// acknowledged is the high watermark at the beginning of a scan of committed records.
+	acknowledged int64
 }
+
+// unstable reports whether an open transaction has hidden the last records.
+func (s *scan) unstable() bool { return s.done && s.next < s.acknowledged }
 
 func (s *scan) step(ctx context.Context, l *leader) (p progress, err error) {
 	before := s.next
@@ -50,6 +54,13 @@ func (s *scan) step(ctx context.Context, l *leader) (p progress, err error) {
 }
 
 func (s *scan) begin(ctx context.Context, l *leader) (err error) {
+	if !s.uncommitted {
+		whole := *l
+		whole.Uncommitted = true
+		if s.acknowledged, err = whole.listOffset(ctx, admin.LatestTimestamp); err != nil {
+			return err
+		}
+	}
 	if s.end, err = l.listOffset(ctx, admin.LatestTimestamp); err != nil {
 		return err
 	}
@@ -85,7 +96,6 @@ func (s *scan) fetch(ctx context.Context, l *leader) error {
 	if hasGaps(chunk, s.next) { // keys.Q2: what is missing may have been superseded by any record so far
 		s.end = max(s.end, chunk.LastStable)
 	}
-	s.unstable = chunk.LastStable < chunk.HighWatermark
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for batch, err := range chunk.Entries() {

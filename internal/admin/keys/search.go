@@ -62,7 +62,7 @@ type search struct {
 	partition int32
 	found     map[int]Place
 	done      bool
-	// unstable is set if an open transaction hides the last records.
+	// unstable is set if an open transaction hides the records from end on.
 	unstable bool
 	// fallback is set once a leader could not search.
 	fallback *scan
@@ -89,7 +89,7 @@ func (s *search) step(ctx context.Context, l *leader) (p progress, err error) {
 		if p, err = s.fallback.step(ctx, l); p.done {
 			maps.DeleteFunc(s.found, func(_ int, at Place) bool { return at.Offset < s.fallback.start })
 		}
-		s.done, s.unstable = p.done, s.fallback.unstable
+		s.done, s.unstable, s.end = p.done, s.fallback.unstable(), s.fallback.next
 		return p, err
 	}
 	if s.found == nil || l.epoch != s.epoch { // another replica is compacted differently
@@ -152,7 +152,7 @@ func (s *search) ask(ctx context.Context, l *leader) (p progress, err error) {
 		s.note(open[hit.Key], hit)
 	}
 	p.advanced = resp.Rest.Below < s.rest.Below || resp.Rest.SkipTo != s.rest.SkipTo
-	s.rest, s.end, s.unstable = resp.Rest, min(s.end, resp.End), resp.End < resp.HighWatermark
+	s.rest, s.end, s.unstable = resp.Rest, min(s.end, resp.End), s.unstable || resp.End < resp.HighWatermark
 	switch {
 	case s.rest.From < s.rest.Below && len(s.open()) > 0:
 		return p, err

@@ -9,12 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin/keytable"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // TableReport is what the records of a table do not show.
 type TableReport struct {
 	Gaps Gaps
+	// Unstable lists the partitions whose last records are hidden by an open transaction.
+	Unstable []int32
 	// Split counts the visited keys that have records in several partitions, and Keyless the records that were left out.
 	Split, Keyless int
 }
@@ -37,10 +40,15 @@ func (t *Topic) Table(ctx context.Context, read func(bytes int), visit func(*kgo
 	if report.Gaps = gaps; err != nil {
 		return report, err
 	}
+	for _, p := range lists.SortedKeys(scans) {
+		if scans[p].unstable() {
+			report.Unstable = append(report.Unstable, p)
+		}
+	}
 	counts := func(r *keytable.Row) bool { return scans[r.Partition].done && r.Offset >= scans[r.Partition].start }
 	var rec kgo.Record
 	err = table.Each(counts, func(value *keytable.Row, partitions []keytable.Row) error {
-		if len(partitions) > 1 {
+		if keytable.Split(value, partitions) {
 			report.Split++
 		}
 		if err := ctx.Err(); errors.Is(err, context.Canceled) {

@@ -25,6 +25,8 @@ const (
 	tasksPerLeader = 4
 	retryPause     = 200 * time.Millisecond
 	fetchBytes     = 1 << 20
+
+	needsRead = "searching it needs the permission READ"
 )
 
 // Topic is a topic to search. When the context of a call reaches its deadline, the call returns what it has.
@@ -49,14 +51,16 @@ type Gap struct {
 type Gaps []Gap
 
 // Err returns nil if there are no gaps, and otherwise one line for each reason.
-func (g Gaps) Err(topic string) error {
+func (g Gaps) Err(topic string) error { return g.failedTo("search", topic) }
+
+func (g Gaps) failedTo(verb, topic string) error {
 	byReason := map[string][]string{}
 	for _, gap := range g {
 		byReason[gap.Reason] = append(byReason[gap.Reason], fmt.Sprintf("%s-%d", topic, gap.Partition))
 	}
 	var errs []error
 	for _, reason := range lists.SortedKeys(byReason) {
-		errs = append(errs, fmt.Errorf("could not search %s: %s", admin.AbridgePartitions(byReason[reason]), reason))
+		errs = append(errs, fmt.Errorf("could not %s %s: %s", verb, admin.AbridgePartitions(byReason[reason]), reason))
 	}
 	return errors.Join(errs...)
 }
@@ -90,7 +94,7 @@ type fatal struct{ error }
 var (
 	errNoTime   = errors.New("the time ran out")
 	errNoLeader = errors.New("there is no leader")
-	errQuota    = errors.New("the time ran out while a quota slowed the search")
+	errQuota    = errors.New("the time ran out while a quota slowed the requests")
 )
 
 // run is one call. It works in rounds: each asks for the leaders, and goes on with every task until that is done or fails.
@@ -194,7 +198,9 @@ func (r *run) findLeaders(ctx context.Context, begin func(int32) step) (map[int3
 }
 
 func (r *run) checkTopic(topic *kmsg.MetadataResponseTopic) error {
-	if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
+	if err := kerr.ErrorForCode(topic.ErrorCode); errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return admin.Refused("topic "+r.Name, err, needsRead)
+	} else if err != nil {
 		return admin.Refused("topic "+r.Name, err, "")
 	}
 	if len(r.tasks) > 0 && topic.TopicID != r.id {
@@ -234,7 +240,7 @@ func (r *run) work(ctx context.Context, queue <-chan *leader) error {
 		case errors.As(err, new(fatal)):
 			return err
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
-			return fatal{admin.Refused("topic "+r.Name, kerr.TopicAuthorizationFailed, "")}
+			return fatal{admin.Refused("topic "+r.Name, kerr.TopicAuthorizationFailed, needsRead)}
 		case ctx.Err() != nil || errors.Is(err, errNoTime): // the earlier reason says more
 		case errors.As(err, new(net.Error)):
 			t.err = fmt.Errorf("broker %d does not answer (%w)", l.Broker, err)

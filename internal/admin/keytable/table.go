@@ -31,6 +31,17 @@ func (r *Row) Newer(other *Row) bool {
 		cmp.Compare(r.Offset, other.Offset)) > 0
 }
 
+// Split reports whether another of a key's last rows contradicts its newest value. An older tombstone does not: an erasure
+// leaves those in partitions that never had the key.
+func Split(value *Row, last []Row) bool {
+	return slices.ContainsFunc(last, func(r Row) bool {
+		if r.Tombstone {
+			return r.Timestamp >= value.Timestamp
+		}
+		return r.Partition != value.Partition || r.Offset != value.Offset
+	})
+}
+
 // Table collects rows. The zero value is ready, and must be closed. It is not safe for concurrent use.
 type Table struct {
 	// Memory replaces the default for the bytes of rows that are kept in memory.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/sr"
 )
 
 // KeyEncoders encode a key in order to search for it, the newest version first. A key's bytes include the id of its schema, so
@@ -11,7 +13,11 @@ import (
 type KeyEncoders []*Encoder
 
 // NewKeyEncoders returns the encoder of a version, or if that is 0, those of all versions that have the message type.
+// Soft-deleted versions count, because their records are still in the topic.
 func (c *Client) NewKeyEncoders(ctx context.Context, subject string, version int, message string) (all KeyEncoders, err error) {
+	if version != Latest {
+		ctx = sr.WithParams(ctx, sr.ShowDeleted)
+	}
 	versions := []int{version}
 	if version == 0 {
 		if versions, err = c.Versions(ctx, subject); err != nil {

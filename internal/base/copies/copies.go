@@ -81,6 +81,8 @@ func AnyTopic(string, model.UUID) bool { return true }
 func NotCovered() []string {
 	return []string{
 		"the key itself, which stays in the tombstone",
+		"other encodings of the key, such as another spelling, order of JSON fields or serializer",
+		"the key in versions of its schema that were permanently deleted or not selected",
 		"earlier versions and replicas of the bucket's objects",
 		"backups and snapshots of files",
 		"freed disk blocks",

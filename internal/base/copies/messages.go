@@ -18,6 +18,7 @@ type Query struct {
 type Receipt struct {
 	ID           string `json:"id"`
 	Keys         int    `json:"keys"`
+	NotFound     int    `json:"notFound"`
 	WrittenAgain int    `json:"writtenAgain"`
 }
 

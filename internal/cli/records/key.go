@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -79,8 +80,9 @@ func keyGet(o command.Options) *cobra.Command {
 		Long: "Search all partitions for a key, and print the value that a read_committed consumer would end with. If several\n" +
 			"partitions have one, the command prints the one with the latest timestamp and names the others on standard error.\n" +
 			"On Apache Kafka it reads the whole topic. Unless --timeout is given, it goes on for as long as it makes progress.\n" +
-			"--key-schema without a version searches for the key in every version of the subject.\n\n" +
-			"The exit code is 0 if the key has a value, 3 if it has none or is deleted, and 4 if not all partitions could be searched.\n\n" +
+			"--key-schema without a version searches for the key in every version of the subject, soft-deleted ones too.\n\n" +
+			"The exit code is 0 if the key has a value, 3 if it has none or is deleted, and 4 if not all partitions could be searched\n" +
+			"or an open transaction hides the only records that may give it one.\n\n" +
 			layoutHelp,
 		Example: "  kbroker key get customers alice\n  kbroker key get counts 000000000000002a --key-format hex --format value\n" +
 			"  kbroker key get orders '{\"id\": 7}' --key-schema orders-key --decode --json",
@@ -129,7 +131,7 @@ func (r *transfer) getKey(ctx context.Context, f *getFlags, name, text string) e
 		err = out.printAll(ctx, []*kgo.Record{topic.ClientRecord(res)})
 	}
 	if err == nil && r.JSON {
-		err = output.WriteJSON(r.Out, keyReport{res.Record != nil, len(res.Gaps) == 0, recordJSON.Bytes(), res})
+		err = output.WriteJSON(r.Out, keyReport{res.Record != nil, len(res.Gaps) == 0 && !res.Pending, recordJSON.Bytes(), res})
 	}
 	if err != nil {
 		return command.Explain(err)
@@ -156,20 +158,15 @@ func (r *transfer) openTopic(ctx context.Context, name string, partitions []int3
 
 // concludeGet says what the record does not show, and chooses the exit code.
 func (r *transfer) concludeGet(topic string, res *keys.Result) error {
-	var places, unstable []string
+	var places []string
 	for _, p := range res.Places {
 		kind := map[bool]string{false: "value", true: "tombstone"}[p.Tombstone]
 		places = append(places, fmt.Sprintf("%s at %s-%d@%d (%s)", kind, topic, p.Partition, p.Offset, output.Time(time.UnixMilli(p.Timestamp))))
 	}
-	for _, p := range res.Unstable {
-		unstable = append(unstable, fmt.Sprintf("%s-%d", topic, p))
-	}
-	if len(unstable) > 0 {
-		r.Warnf("an open transaction hides the last records of %s", admin.AbridgePartitions(unstable))
-	}
-	if n := len(places); n > 1 && res.Record != nil {
+	r.warnOfTransactions(topic, res.Unstable)
+	if res.Split {
 		where := "partitions"
-		if res.Places[0].Partition == res.Places[n-1].Partition {
+		if res.Places[0].Partition == res.Places[len(places)-1].Partition {
 			where = "versions of its schema"
 		}
 		r.Warnf("the key is in several %s, which compaction keeps apart: %s", where, admin.Abridge(places))
@@ -179,8 +176,21 @@ func (r *transfer) concludeGet(topic string, res *keys.Result) error {
 		return &command.ExitError{Code: command.ExitIncomplete, Err: res.Gaps.Err(topic)}
 	case res.Record != nil:
 		return nil
+	case res.Pending:
+		return &command.ExitError{Code: command.ExitIncomplete, Err: errors.New(
+			"the key has a record that is not visible yet; try again when the transaction has ended")}
 	case len(places) > 0:
 		return &command.ExitError{Code: command.ExitNotFound, Err: fmt.Errorf("the key is deleted: %s", admin.Abridge(places))}
 	}
 	return &command.ExitError{Code: command.ExitNotFound, Err: fmt.Errorf("the key was not found in topic %s", topic)}
+}
+
+func (r *transfer) warnOfTransactions(topic string, unstable []int32) {
+	var names []string
+	for _, p := range unstable {
+		names = append(names, fmt.Sprintf("%s-%d", topic, p))
+	}
+	if len(names) > 0 {
+		r.Warnf("an open transaction hides the last records of %s; see kbroker transaction list", admin.AbridgePartitions(names))
+	}
 }

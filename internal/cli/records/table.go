@@ -54,6 +54,7 @@ func (r *transfer) printTable(ctx context.Context, spec *readSpec, out *printer)
 	if err := out.flush(); err != nil {
 		return err
 	}
+	r.warnOfTransactions(topic.Name, report.Unstable)
 	if report.Keyless > 0 {
 		r.Warnf("left out %s without a key", output.Plural(report.Keyless, "record"))
 	}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -12,6 +13,9 @@ import (
 // console keeps no key.
 
 var errOtherTopic = errors.New("the progress is not that of this topic")
+
+var errMisspelled = errors.New("nothing was erased: no partition has the key as written, but it has a value " + keys.OtherSpellings +
+	"; correct the spelling, or write the key in hexadecimal if it is right")
 
 func (c *call) compactNow(ctx context.Context) (object, error) {
 	var body struct{ Progress *admin.CompactionRun }
@@ -44,7 +48,11 @@ func (c *call) eraseKey(ctx context.Context) (object, error) {
 	if err := body.check(c.name); err != nil {
 		return nil, err
 	}
-	key, err := c.encodings(ctx, &body.keyInput)
+	encode, err := c.keyEncoder(ctx, &body.keyInput)
+	if err != nil {
+		return nil, err
+	}
+	key, err := encode(body.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -60,6 +68,9 @@ func (c *call) eraseKey(ctx context.Context) (object, error) {
 	topic.Patience = lookupTimeout
 	if e, err = topic.PlanErasure(ctx, []keys.Key{key}, true); err != nil {
 		return nil, err
+	}
+	if misspelled, err := topic.Misspelled(ctx, e, []keys.Key{key}, []string{body.Key}, encode); err != nil || len(misspelled) > 0 {
+		return nil, cmp.Or(err, errMisspelled)
 	}
 	c.details = object{"tombstones": e.Tombstones}
 	return object{"progress": e}, topic.BeginErasure(ctx, e)

@@ -28,25 +28,29 @@ type keyInput struct {
 	Schema *schemaChoice
 }
 
-// encodings returns the bytes of a key, in each version of its schema.
-func (c *call) encodings(ctx context.Context, in *keyInput) ([][]byte, error) {
-	if in.Schema != nil {
-		registry, err := c.registryFor(ctx, in.Schema.Subject)
-		if err != nil {
-			return nil, err
-		}
-		encoders, err := registry.NewKeyEncoders(ctx, in.Schema.Subject, 0, in.Schema.Message)
-		if err != nil {
-			return nil, registryError(err)
-		}
-		all, err := encoders.Encode([]byte(in.Key))
+// keyEncoder returns a function that gives the bytes of a key, in each version of its schema.
+func (c *call) keyEncoder(ctx context.Context, in *keyInput) (func(string) ([][]byte, error), error) {
+	if in.Schema == nil {
+		return func(text string) ([][]byte, error) {
+			key, err := keys.Parse(cmp.Or(in.Format, "text"), text)
+			return [][]byte{key}, err
+		}, nil
+	}
+	registry, err := c.registryFor(ctx, in.Schema.Subject)
+	if err != nil {
+		return nil, err
+	}
+	encoders, err := registry.NewKeyEncoders(ctx, in.Schema.Subject, 0, in.Schema.Message)
+	if err != nil {
+		return nil, registryError(err)
+	}
+	return func(text string) ([][]byte, error) {
+		all, err := encoders.Encode([]byte(text))
 		if err != nil {
 			return nil, quotesRecord{err}
 		}
 		return all, nil
-	}
-	key, err := keys.Parse(cmp.Or(in.Format, "text"), in.Key)
-	return [][]byte{key}, err
+	}, nil
 }
 
 func (c *call) lookUpKey(ctx context.Context) (object, error) {
@@ -57,7 +61,11 @@ func (c *call) lookUpKey(ctx context.Context) (object, error) {
 	if err := decode(c.request, &in); err != nil {
 		return nil, err
 	}
-	encodings, err := c.encodings(ctx, &in)
+	encode, err := c.keyEncoder(ctx, &in)
+	if err != nil {
+		return nil, err
+	}
+	encodings, err := encode(in.Key)
 	if err != nil {
 		return nil, err
 	}

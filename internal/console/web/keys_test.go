@@ -40,6 +40,7 @@ func TestEraseNeedsAlterAndLeavesOneReceiptWithoutTheKey(t *testing.T) {
 		root.allow("WRITE", "TOPIC", "t")
 		carol.ask(403, erase, key+"}")
 		carol.ask(403, "api/topic/compact?name=t", "{}")
+		require.Contains(t, root.ask(400, erase, `{"key":"hush-hush ","confirm":"t"}`), "correct the spelling")
 		root.ask(400, erase, `{"key":"hush-hush"}`)
 		require.Contains(t, root.ask(200, "api/topic?name=t", ""), `"records":{"count":1,`, "a refusal writes no tombstone")
 		answer := struct{ Progress json.RawMessage }{json.RawMessage("null")}
@@ -51,6 +52,21 @@ func TestEraseNeedsAlterAndLeavesOneReceiptWithoutTheKey(t *testing.T) {
 		lines := fmt.Sprint(auditLines(w))
 		require.Equal(t, 1, strings.Count(lines, "User:admin EraseKeys success topic:t"), lines)
 		require.Equal(t, 2, strings.Count(lines, "ConsoleTopicErase success"), lines)
+		require.Contains(t, lines, `"not_found":0`)
 		require.NotContains(t, lines, "hush-hush")
+	})
+}
+
+func TestEraseNamesEachMissingPermission(t *testing.T) {
+	inWorld(t, secured, func(w *world) {
+		w.create("t")
+		root, carol := w.logIn("admin"), w.logIn("carol")
+		root.ask(200, "api/topic/config?name=t", `{"key":"cleanup.policy","value":"compact"}`)
+		root.ask(200, "api/topic/produce?name=t", `{"key":"aw==","value":"b25l"}`)
+		root.allow("DESCRIBE", "TOPIC", "t")
+		for _, acl := range [][3]string{{"ALTER", "TOPIC", "t"}, {"DESCRIBE", "CLUSTER", "kafka-cluster"}, {"READ", "TOPIC", "t"}, {"WRITE", "TOPIC", "t"}} {
+			require.Contains(t, carol.ask(403, "api/topic/erase?name=t", `{"key":"k","confirm":"t"}`), "needs the permission "+acl[0])
+			root.allow(acl[0], acl[1], acl[2])
+		}
 	})
 }

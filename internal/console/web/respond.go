@@ -120,7 +120,11 @@ const maxErrorLength = 1000
 
 func explain(err error) string {
 	if code := denial(err); code != nil {
-		return "your permissions do not allow this (" + code.Message + ")"
+		text := "your permissions do not allow this"
+		if refusal, ok := errors.AsType[*admin.Refusal](err); ok && refusal.Message != "" {
+			text += fmt.Sprintf(": %.*s", maxErrorLength, refusal.Message)
+		}
+		return text + " (" + code.Message + ")"
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "the cluster did not answer in time"

@@ -43,5 +43,6 @@ func (s *Service) auditReceipt(r *Request, query, result []byte) {
 		return
 	}
 	s.Audit.RecordTopicChange(r.Caller(), "EraseKeys", topics[0].Topic, auditlog.Details{"receipt": q.Receipt.ID, "keys": q.Receipt.Keys,
-		"written_again": q.Receipt.WrittenAgain, "below": q.Below, "brokers": topics[0].Brokers, "not_covered": copies.NotCovered()}, 0, nil)
+		"not_found": q.Receipt.NotFound, "written_again": q.Receipt.WrittenAgain, "below": q.Below, "brokers": topics[0].Brokers,
+		"not_covered": copies.NotCovered()}, 0, nil)
 }

@@ -17,6 +17,7 @@ func (in *inspector) describe(_ context.Context, who tierapi.Caller, a tierapi.D
 	img, d := in.Image(), tierapi.Description{Store: tierapi.Store{Broker: in.NodeID}}
 	if in.Store != nil {
 		d.Store.Location, d.Store.Error = in.Store.Status()
+		d.Store.ReadOnly = img.TierStore().ReadOnly()
 	}
 	lists.Sort(a.Topics)
 	selected := func(topic string) bool {

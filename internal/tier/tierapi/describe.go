@@ -21,6 +21,8 @@ type Store struct {
 	Broker int32 `json:"broker"`
 	// Location is empty if the broker has no store.
 	Location string `json:"location"`
+	// ReadOnly is set in a copy of a cluster, which changes nothing in the store.
+	ReadOnly bool `json:"readOnly,omitempty"`
 	// Error says why the store cannot be used.
 	Error string `json:"error,omitempty"`
 }

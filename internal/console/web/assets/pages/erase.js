@@ -53,7 +53,7 @@ async function follow(dialog, content, step, result) {
 
 function receipt(e) {
   return [
-    e.writtenAgain.length > 0 && notice('bad', 'A producer has written the key again. Stop it, and erase the key once more.'),
+    e.writtenAgain.length > 0 && notice('bad', 'A producer or another erasure has written the key again. Erase it once more when that has stopped.'),
     e.notFound.length > 0 && notice('warn', 'No partition had a record of this key. Unless that is expected, check its spelling and format.'),
     notice('plain', `No copy that the cluster controls has a value that the key had before ${localTime(Date.parse(e.began))}.`),
     h('p', 'Receipt ', h('code', e.receipt), `, after a search of ${plural(e.brokers.length, 'broker')}. It does not cover:`),

@@ -8,7 +8,10 @@ import { loadWhole, recordDetails } from './records.js';
 import { schemaChoice, schemaFields, subjectsOf } from './topic-forms.js';
 
 /** @typedef {{partition: number, offset: number, timestampMs: number, tombstone: boolean}} Place */
-/** @typedef {{places: Place[], unsearched: {partition: number, reason: string}[], openTransactions: number[]}} Lookup */
+/**
+ * @typedef {{places: Place[], unsearched: {partition: number, reason: string}[], openTransactions: number[],
+ *   pending: boolean, split: boolean}} Lookup
+ */
 
 const formats = [['text', 'Text'], ['hex', 'Hexadecimal'], ['base64', 'Base64']];
 const maxListed = 10;
@@ -45,14 +48,15 @@ export async function lookUpKey({ topic }) {
  * @param {boolean} found
  * @returns {(HTMLElement | false)[]}
  */
-function findings(topic, { places, unsearched, openTransactions }, found) {
+function findings(topic, { places, unsearched, openTransactions, pending, split }, found) {
   const where = new Set(places.map((p) => p.partition)).size > 1 ? 'partitions' : 'versions of its schema';
   return [
     unsearched.length > 0 && notice('bad', `${plural(unsearched.length, 'partition')} could not be searched, so the key may have a value there.`,
       unsearched.slice(0, maxListed).map((gap) => h('p', sentence(`Partition ${gap.partition}: ${gap.reason}`)))),
-    !found && !unsearched.length && notice('plain', places.length ? 'The key is deleted.' : 'No partition has this key.'),
+    pending && notice('warn', 'The key has a record that is not visible yet. Try again when the transaction has ended.'),
+    !found && !pending && !unsearched.length && notice('plain', places.length ? 'The key is deleted.' : 'No partition has this key.'),
     openTransactions.length > 0 && notice('plain', `An open transaction hides the last records of ${plural(openTransactions.length, 'partition')}.`),
-    found && places.length > 1 && notice('warn', `The key is in several ${where}, which compaction keeps apart. The latest value is shown.`),
+    split && notice('warn', `The key is in several ${where}, which compaction keeps apart. The latest value is shown.`),
     places.length > Number(found) && plainTable([
       text('Partition', 'partition'),
       text('Offset', 'offset', (offset, p) => offsetLink({ topic, ...p }, offset)),

@@ -44,7 +44,8 @@ func TestBrokerThatIsDrainedWhileDownReturnsCordonedWithStrays(t *testing.T) {
 		c.expectCommand(0, "broker list", "up,cordoned 0 0")
 		c.expectCommand(0, "logdir list --broker 4", "2 (394 KiB)")
 		require.Equal(t, 2, c.nodes[4].node.Parts().Disks.Logs[0].Strays().Count)
-		health := c.expectCommand(0, "health", "/data of broker 4 has stray partition directories (2, 0.4 MiB)", "may hold the only copy")
+		health := c.expectCommand(0, "health", "/data of broker 4 has stray partition directories (2, 0.4 MiB)", "may hold the only copy",
+			"such as that of ")
 		require.NotContains(t, health, "rm -r")
 
 		names, err := vfs.ReadNames(c.nodes[4].disk, "/data")

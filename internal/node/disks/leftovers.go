@@ -23,11 +23,15 @@ func (s *Set) StrayProblems(img *metadata.Image) (problems []model.Problem) {
 					"docs/operate/recovery.md shows how to put them back",
 				d.Path(), s.cfg.Node.ID, len(needed), needed[0])})
 		} else if strays.Count > 0 {
+			example := ""
+			if len(strays.Partitions) > 0 {
+				example = ", such as that of " + strays.Partitions[0].String()
+			}
 			problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(
-				"%s of broker %d has stray partition directories (%d, %.1f MiB) that the cluster does not use; "+
+				"%s of broker %d has stray partition directories (%d, %.1f MiB) that the cluster does not use%s; "+
 					"they may hold the only copy of some records, so check each as 'Records in a stray directory' in "+
 					"docs/operate/recovery.md shows",
-				d.Path(), s.cfg.Node.ID, strays.Count, float64(strays.Bytes)/(1<<20))})
+				d.Path(), s.cfg.Node.ID, strays.Count, float64(strays.Bytes)/(1<<20), example)})
 		}
 	}
 	return problems

@@ -24,6 +24,8 @@ type FilterOptions struct {
 	LastBatchEnd int64
 	// OffHeap lets a large map lie outside the Go heap. The caller must then call Close.
 	OffHeap bool
+	// DeletedBelow is as in Settings.
+	DeletedBelow int64
 }
 
 // Filter is a pass over batches that the caller reads and stores. It applies the rules of Run, except that it knows no
@@ -47,7 +49,7 @@ func NewFilter(o FilterOptions) *Filter {
 	c := &criteria{
 		config: func() *config.Topic { return o.Config }, decision: coord.Decision{Limits: o.Limits}, untimed: true,
 		from: o.From, end: min(o.End, o.From+maxOffsets), upTo: o.LastBatchEnd, lastOffset: o.LastBatchEnd - 1,
-		offsets: newOffsetMap(o.From, o.Keys, o.MapBytes, o.LoadFactor, !o.OffHeap),
+		offsets: newOffsetMap(o.From, o.Keys, o.MapBytes, o.LoadFactor, !o.OffHeap), deletedBelow: o.DeletedBelow,
 	}
 	f := &Filter{sifting: sifting{criteria: c, worker: newWorker(), remains: &remains{}}}
 	c.kept = func(k Kept) { f.left = append(f.left, k) }

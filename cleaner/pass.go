@@ -38,6 +38,9 @@ type Settings struct {
 	// ReadOnly makes the pass change no segment. It counts the tombstones and markers of the clean part, and writes the key summaries
 	// that are missing. Its Result has no progress.
 	ReadOnly bool
+	// DeletedBelow is a log start that is known to be intended, or 0. The values below it go even if nothing supersedes them. Tombstones
+	// and markers follow the usual rules.
+	DeletedBelow int64
 }
 
 // Result is what a pass has done.
@@ -83,7 +86,7 @@ func Run(ctx context.Context, l Log, a Assessment, limits coord.Limits, now time
 	p := &pass{Settings: s, log: l, generation: a.generation, segs: l.Segments(), pipeline: newPipeline(s.Helpers)}
 	p.criteria = criteria{config: l.Config, decision: coord.Decision{Limits: limits, NowMs: now.UnixMilli()},
 		from: a.From, end: a.End.Offset, upTo: a.End.Offset, lastOffset: l.LastStableOffset() - 1,
-		keepTransactional: s.KeepTransactional, surveying: s.ReadOnly}
+		keepTransactional: s.KeepTransactional, surveying: s.ReadOnly, deletedBelow: s.DeletedBelow}
 	p.segmentBytes = segmentBytes(size(p.segs), l.Config().SegmentBytes)
 	defer func() {
 		if p.close(); p.offsets != nil {

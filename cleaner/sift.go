@@ -22,6 +22,8 @@ type criteria struct {
 	offsets    *offsetMap
 	txns       abortedTxns
 	last       lastBatches
+	// deletedBelow is Settings.DeletedBelow.
+	deletedBelow int64
 	// keepTransactional is Settings.KeepTransactional.
 	keepTransactional bool
 	// untimed is set if the limits include the time for slow readers. Delete horizons are then neither set nor obeyed.
@@ -153,6 +155,8 @@ func (w *sifting) choose(b record.Batch) (kept int32, options record.RewriteOpti
 		for i := range records {
 			r := &records[i]
 			switch {
+			case r.Offset < w.deletedBelow && !r.Tombstone:
+				continue
 			case r.Key == nil && r.Offset == w.lastOffset:
 				w.unsettled = true
 			case w.superseded[i]:

@@ -34,7 +34,7 @@ func (p *pass) skip(ctx context.Context, s *segment.Segment) (Retained, error) {
 	if d := p.dirty[s]; d.newHeaders || d.keys > 0 && p.offsets.supersedesAny(s.Base(), end, d.keys) {
 		return Retained{}, errChanges
 	}
-	if end <= p.from && p.summarized(s) {
+	if end <= p.from && s.Base() >= p.deletedBelow && p.summarized(s) {
 		if retained, err := p.askSummary(ctx, s, end); !errors.Is(err, errUnknown) {
 			return retained, err
 		}

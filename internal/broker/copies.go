@@ -57,6 +57,10 @@ func (b *Broker) LogsOf(id model.PartitionID) ([]erasure.Log, error) {
 	progress, _ := r.compaction.Offsets()
 	disk.Clean, disk.End = max(progress.CleanUpTo, log.FirstSegmentBase()), log.LogEndOffset()
 	disk.Needs = min(s.needs.Load(), disk.End)
+	var purgedInTier int64
+	disk.Start, _ = r.stored.ConfirmedLogStart()
+	disk.Purged, purgedInTier = r.compaction.PurgedBelow()
+	disk.WaitsFor, disk.WaitsAt = r.compaction.WaitsFor()
 	if !slices.Contains(state.ISR, b.o.NodeID) {
 		disk.Obstacle = &copies.Obstacle{Kind: copies.KindReplica, What: "the replica is not in sync", Remedy: "let it catch up, or move it away"}
 	}
@@ -75,6 +79,7 @@ func (b *Broker) LogsOf(id model.PartitionID) ([]erasure.Log, error) {
 		return []erasure.Log{disk}, nil
 	}
 	remote := erasure.Log{Log: copies.Log{Tier: true}, Memo: &s.memo.tier, Version: int64(state.LeaderEpoch), Leftovers: t.Leftovers}
+	remote.Purged, remote.WaitsFor, remote.WaitsAt = purgedInTier, disk.WaitsFor, disk.WaitsAt
 	if m := t.Writable(); m == nil {
 		remote.Obstacle = &copies.Obstacle{Kind: copies.KindTier, What: "the leader cannot use the tier", Remedy: "see kbroker tier describe"}
 	} else if remote.Clean, remote.Needs = cleanInTier(m), m.WholeFrom; len(m.Objects) == 0 {
@@ -130,6 +135,10 @@ func (b *Broker) objectIsLive(p model.PartitionID, id manifest.ID) (live bool) {
 		if m := t.Current(); m != nil {
 			_, live = m.Find(id)
 		}
+	}
+	// A follower is not told when the leader replaces an object only for the values below the log start.
+	if r, err := b.lookup(TopicRef{ID: topic.ID}, p.Partition); err == nil && !r.role.is(leading) && r.log().Config().CleanupCompact {
+		return live && id.Base >= r.log().LogStartOffset()
 	}
 	return live
 }

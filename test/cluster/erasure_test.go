@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
@@ -212,6 +213,75 @@ func TestErasureCoversRecordsBelowTheLogStartOnDisks(t *testing.T) {
 		c.moveLogStartTo(2)
 		c.awaitErasure(time.Minute, 2)
 	})
+}
+
+// deleteInsideABatch leaves the marked value below the log start of a log that is compacted up to its end.
+func (c *cluster) deleteInsideABatch(configs ...string) {
+	cl := c.client(kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(time.Second))
+	defer cl.Close()
+	stays := recordOf("carol=1")
+	require.NoError(c, cl.ProduceSync(c.Context(), recordOf("bob="+markedValue), stays).FirstErr())
+	time.Sleep(3 * time.Minute)
+	c.setTopicConfigs("t", append(configs, "cleanup.policy=compact,delete")...)
+	time.Sleep(time.Second)
+	c.moveLogStartTo(stays.Offset)
+}
+
+func TestErasureTimeWaitsForDeleteRecords(t *testing.T) {
+	test := func(c *cluster) {
+		c.deleteInsideABatch("max.compaction.lag.ms=86400000")
+		deleted := time.Now()
+		time.Sleep(time.Minute)
+		e := c.erasureOf()
+		require.False(c, e.Time.After(deleted))
+		require.Contains(c, fmt.Sprint(e.Obstacles), "below the log start")
+		c.expectCommand(0, "compaction run t --wait")
+		c.awaitErasure(3 * time.Minute)
+		c.expectCommand(0, "key get t carol")
+
+		c.setTopicConfigs("t", "max.compaction.lag.ms=10000")
+		c.deleteInsideABatch()
+		c.awaitErasure(3 * time.Minute)
+		c.expectCommand(0, "key get t carol")
+
+		c.putAndWait(0, "dave="+markedValue)
+		c.moveLogStartTo(-1)
+		c.expectCommand(0, "compaction run t --wait")
+		c.awaitErasure(10 * time.Minute)
+	}
+	t.Run("disks", func(t *testing.T) { withMarkedValue(t, test) })
+	t.Run("tier", func(t *testing.T) { withCompactedTier(t, 2, "", test) })
+}
+
+func TestErasureNamesAnOpenTransaction(t *testing.T) {
+	withMarkedValue(t, func(c *cluster) {
+		cl := c.client(kgo.DefaultProduceTopic("t"), kgo.TransactionalID("open"))
+		defer cl.Close()
+		require.NoError(c, cl.BeginTransaction())
+		require.NoError(c, cl.ProduceSync(c.Context(), recordOf("alice")).FirstErr())
+		time.Sleep(15 * time.Second)
+		c.requireInTheWay("open transaction at offset 1")
+		require.NotContains(c, fmt.Sprint(c.erasureOf(2).Obstacles), "compaction run")
+	})
+}
+
+func TestForcedCompactionGetsItsTurnOnABusyCleaner(t *testing.T) {
+	withMarkedValue(t, func(c *cluster) {
+		c.setTopicConfigs("t", "max.compaction.lag.ms=86400000")
+		c.expectCommand(0, "topic create busy -p 4 -r 3 -c cleanup.policy=compact -c max.compaction.lag.ms=100")
+		cl := c.client(kgo.DefaultProduceTopic("busy"), kgo.DisableIdempotentWrite())
+		defer cl.Close()
+		run := &admin.CompactionRun{Topic: "t", UpTo: map[int32]int64{0: 1}}
+		for second := 0; !run.Done; second++ {
+			require.Less(c, second, 90, "%v", run.Obstacles)
+			for key := range 20 {
+				cl.Produce(c.Context(), recordOf(fmt.Sprint(key, "=1")), nil)
+			}
+			if time.Sleep(time.Second); second >= 10 {
+				require.NoError(c, admin.New(cl).Compact(c.Context(), run))
+			}
+		}
+	}, "log.cleaner.io.max.bytes.per.second=500", "log.cleaner.backoff.ms=100", "log.cleaner.threads=1")
 }
 
 func (c *cluster) moveLogStartTo(offset int64) {

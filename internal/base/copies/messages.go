@@ -59,6 +59,14 @@ type Log struct {
 	Needs int64 `json:"needs,omitempty"`
 	// Erased is the offset below which every record has taken the older values of its key out of all files or objects.
 	Erased int64 `json:"erased,omitempty"`
-	// Obstacle is what keeps Erased back, unless that is only compaction.
+	// Start is the confirmed log start of a replica. Its segments or live objects have no value below Purged, and no file or object at all
+	// has one below Gone.
+	Start  int64 `json:"start,omitempty"`
+	Purged int64 `json:"purged,omitempty"`
+	Gone   int64 `json:"gone,omitempty"`
+	// WaitsFor is what even a forced compaction beyond the offset WaitsAt would wait for.
+	WaitsFor string `json:"waitsFor,omitempty"`
+	WaitsAt  int64  `json:"waitsAt,omitempty"`
+	// Obstacle is what keeps Erased or Gone back, unless that is only compaction.
 	Obstacle *Obstacle `json:"obstacle,omitempty"`
 }

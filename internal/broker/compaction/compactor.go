@@ -66,7 +66,7 @@ type Compactor struct {
 	// checks has the replicas to examine, and disks and tiers the work that is due. Tiers have workers of their own, so that a slow
 	// store delays no disk (compaction.K5).
 	checks           *loop.WorkQueue[*Replica]
-	disks, tiers     *loop.WorkQueue[*driver]
+	disks, tiers     *workQueue
 	clockDistrusted  loop.Hint
 	exchange         exchange
 	releaser         releaser
@@ -86,9 +86,9 @@ func New(o Options) *Compactor {
 	c := &Compactor{o: o, clockDistrusted: loop.NewHint()}
 	c.checks = loop.NewWorkQueue(o.Loops, loop.WorkOptions[*Replica]{Name: "log cleaning", Grain: checkLinger,
 		Run: func(_ context.Context, r *Replica) { r.examine(time.Now()) }})
-	workers := func(name string) *loop.WorkQueue[*driver] {
-		return loop.NewWorkQueue(o.Loops, loop.WorkOptions[*driver]{Name: name, Workers: func() int { return int(o.Config().Cleaner.Threads) },
-			Run: func(ctx context.Context, d *driver) { d.work(ctx) }})
+	workers := func(name string) *workQueue {
+		return newWorkQueue(o.Loops, name, func() int { return int(o.Config().Cleaner.Threads) },
+			func(ctx context.Context, d *driver) { d.work(ctx) })
 	}
 	c.disks, c.tiers = workers("log cleaner"), workers("tier cleaner")
 	c.throttle.Rate = func() float64 { return o.Config().Cleaner.MaxBytesPerSecond }

@@ -64,6 +64,8 @@ func (d *disk) Assess(p *plan) (err error) {
 	var has inventory
 	d.locked(func() { has = d.inventory })
 	log := d.r.log.Partition()
+	p.logStart, _ = d.r.log.ConfirmedLogStart()
+	defer func() { p.addPurge(d.PurgedBelow(), p.From, log.Config().MaxCompactionLag) }()
 	if !has.surveyed && p.progress.CleanUpTo > log.FirstSegmentBase() {
 		p.add(notSurveyed, p.now)
 	}
@@ -150,13 +152,18 @@ func (d *disk) clean(ctx context.Context, p *plan) error {
 	if floor := min(max(p.TombstonesBelow, p.MarkersBelow), p.End.Offset); p.tier != nil && floor > log.LocalStart() {
 		err = log.RaiseFetchFloor(floor) // mutant: no-fetch-floor
 	}
+	if err == nil && p.purges { // or a power loss could leave a lower start, and a gap above it
+		err = r.log.SyncLogStart()
+	}
 	if err != nil {
 		return err
 	}
 	res, err := d.run(ctx, p)
 	if err == nil {
+		purged := purge{below: min(p.logStart, res.CleanUpTo), segment: log.Segments()[0]}
 		err = d.record(ctx, func() {
 			d.inventory = inventoryOf(&res)
+			d.purge = purged
 			r.mu.machine.Compacted(res.Progress)
 			r.saveProgressLocked()
 		})
@@ -184,6 +191,9 @@ func (d *disk) settings(p *plan) cleaner.Settings {
 			}
 			return wait(ctx, n)
 		}),
+	}
+	if p.purges && !s.ReadOnly {
+		s.DeletedBelow = p.logStart
 	}
 	s.MapBytes, s.LoadFactor = c.mapSize()
 	for s.SwapBytes > 0 && log.Admit(logdir.Move, int(2*s.SwapBytes)) != nil { // fewer syncs are not worth any of the reserve

@@ -29,6 +29,8 @@ type target interface {
 	Search(ctx context.Context, p *plan, from, to int64) (bool, error)
 	// Seal makes the records that the log has now available to passes, at once or soon. It returns their end.
 	Seal() (end int64, err error)
+	// PurgedBelow returns the offset below which the copy has no value (logstart.go). It does no I/O.
+	PurgedBelow() int64
 	// Pass does any other work that is due, and records its result.
 	Pass(ctx context.Context, p *plan) error
 }
@@ -37,7 +39,8 @@ type target interface {
 type driver struct {
 	target
 	r     *Replica
-	queue *loop.WorkQueue[*driver]
+	queue *workQueue
+	turn  turn
 
 	// Replica.mu guards the following fields. cancel is set while work runs.
 	history
@@ -48,6 +51,7 @@ type driver struct {
 type history struct {
 	lastPass time.Time
 	idle     idleState
+	purge    purge
 	// dirtyRatio and overdueSince are those of the last check.
 	dirtyRatio   float64
 	overdueSince time.Time
@@ -109,7 +113,7 @@ func (d *driver) examine(decided decision, now time.Time) (wakeAt int64) {
 	d.locked(func() { d.dirtyRatio, d.overdueSince = p.Ratio(), p.OverdueSince })
 	// Only a worker counts an error, since another job may have caused it. It also clears a failure whose work is no longer needed.
 	if p.due != nothing || err != nil || p.failures > 0 && !p.retryAt.After(now) && d.Active() {
-		d.queue.AddRanked(d, p.rank())
+		d.queue.add(d, p)
 	}
 	if !p.nextAt.IsZero() {
 		d.r.checkAt(p.nextAt)
@@ -158,7 +162,7 @@ func (d *driver) execute(ctx context.Context) error {
 		err = d.seal(ctx, now)
 	case idleLog:
 		err = d.searchIdleLog(ctx, p)
-	case deleteHorizon: // compacting the dirty part too would set the next horizon, and so on for ever
+	case deleteHorizon, deletedRecords, forcedPurge: // compacting the dirty part too would set the next horizon, and so on for ever
 		p.End.Offset = p.From
 		err = d.Pass(ctx, p)
 	default:

@@ -35,6 +35,9 @@ func (r *Replica) Force(upTo int64) Forced {
 		return Forced{WaitsFor: "the comparison of its log with the leader's"}
 	}
 	decided, d := r.decide(now), &r.disk().driver
+	if o := log.Offsets(); decided.tier != nil && 0 < upTo && upTo <= o.LogStart && o.LogStart < o.HighWatermark {
+		upTo = o.LogStart + 1 // only a pass over the tier brings the disks to their deleted records
+	}
 	clean := max(decided.progress.CleanUpTo, log.FirstSegmentBase())
 	if t := decided.tier; t != nil && r.leads() {
 		if inTier := max(compactionOf(t.Writable()).CleanUpTo, log.LogStartOffset()); inTier < upTo {
@@ -44,12 +47,13 @@ func (r *Replica) Force(upTo int64) Forced {
 	if decided.tier != nil { // nothing makes a disk follow the tier into records that are deleted
 		clean = max(clean, log.LogStartOffset())
 	}
+	f := Forced{CleanUpTo: clean}
 	if clean >= upTo {
-		return Forced{CleanUpTo: clean}
+		f.WaitsFor, f.NeedsOperator = r.forcePurge(decided, upTo)
+		return f
 	}
 	d.locked(func() { d.idle.forcedTo = max(d.idle.forcedTo, min(upTo, log.LogEndOffset())) })
 	r.checkAt(now)
-	f := Forced{CleanUpTo: clean}
 	if p, err := d.plan(decided, now); err != nil {
 		f.WaitsFor = "another attempt after this error: " + err.Error()
 	} else {
@@ -83,17 +87,13 @@ func (p *plan) addForcedWork(log *partition.Partition) {
 func (d *driver) waitsFor(p *plan, upTo int64) (what string, needsOperator bool) {
 	log, inTier := d.r.log.Partition(), d.target == p.tier
 	o, short := log.Offsets(), p.End.Offset < upTo
-	switch {
-	case !d.r.c.o.Config().Cleaner.Enabled:
-		return "a restart with log.cleaner.enable=true", true
-	case p.Paused:
-		return "its clock to agree with those of the other nodes; see kbroker health", false
-	case p.failures > 0:
-		return "another attempt after this error: " + p.failure, false
+	switch what, needsOperator = d.stoppedBy(); {
+	case what != "":
+		return what, needsOperator
 	case o.HighWatermark < upTo:
 		return fmt.Sprintf("replication, which has reached offset %d", o.HighWatermark), false
 	case o.LastStable < upTo || short && p.bound(log) == cleaner.OpenTransaction:
-		return fmt.Sprintf("the end of the open transaction at offset %d", o.LastStable), false
+		return endOfTransaction(o), false
 	case short && p.End.Why == cleaner.TooYoung:
 		return "min.compaction.lag.ms, at least until " + p.RecheckAt.UTC().Format(time.RFC3339), false
 	case short && p.End.Why == cleaner.Damaged:
@@ -106,4 +106,36 @@ func (d *driver) waitsFor(p *plan, upTo int64) (what string, needsOperator bool)
 		return "the leader's pass over the tier", false
 	}
 	return "a pass of the cleaner", false
+}
+
+func endOfTransaction(o partition.Offsets) string {
+	return fmt.Sprintf("the end of the open transaction at offset %d", o.LastStable)
+}
+
+// stoppedBy says what all passes over the copy wait for, if anything.
+func (d *driver) stoppedBy() (what string, needsOperator bool) {
+	switch {
+	case !d.r.c.o.Config().Cleaner.Enabled:
+		return "a restart with log.cleaner.enable=true", true
+	case !d.r.c.o.ClockTrusted(time.Now()):
+		return "its clock to agree with those of the other nodes; see kbroker health", false
+	}
+	d.locked(func() {
+		if d.failures > 0 {
+			what = "another attempt after this error: " + d.failure
+		}
+	})
+	return what, false
+}
+
+// WaitsFor says what even a forced compaction beyond an offset would wait for, as far as that is known without I/O.
+func (r *Replica) WaitsFor() (what string, beyond int64) {
+	what, _ = r.disk().stoppedBy()
+	if t := r.tier.Load(); t != nil && what == "" {
+		what, _ = t.stoppedBy()
+	}
+	if o := r.log.Partition().Offsets(); what == "" && o.LastStable < o.HighWatermark {
+		return endOfTransaction(o), o.LastStable
+	}
+	return what, 0
 }

@@ -1,11 +1,15 @@
 package compaction
 
 import (
+	"context"
+	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -73,4 +77,47 @@ func TestNothingPostponesMaxLagOnABusyLog(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestForcedAndOtherWorkAlternate(t *testing.T) {
+	for _, other := range []reason{maxLag, dirtyRatio, deleteHorizon} {
+		synctest.Test(t, func(t *testing.T) {
+			var loops loop.Group
+			forced, order := map[*driver]bool{}, make(chan bool, 6)
+			q := newWorkQueue(&loops, "test", nil, func(_ context.Context, d *driver) { order <- forced[d] })
+			for range 3 {
+				d := &driver{}
+				forced[d] = true
+				q.add(d, &plan{due: rolled, forced: true})
+				q.add(&driver{}, &plan{due: other, now: time.Now()})
+			}
+			q.Start(t.Context())
+			t.Cleanup(loops.Wait)
+			for i := range 6 {
+				require.Equal(t, i%2 == 1, <-order, other)
+			}
+		})
+	}
+}
+
+func TestMovingLogStartCostsOnePassPerLagAndNoneInDoubt(t *testing.T) {
+	withLog(t, []string{"log.cleaner.max.compaction.lag.ms=600000"}, func(t *testing.T, l *fakeLog) {
+		for key := range 40 {
+			l.writeKey(record.Options{}, time.Now(), strconv.Itoa(key), []byte("v"))
+		}
+		size := l.p.Size()
+		l.startInDoubt.Store(true)
+		require.NoError(t, l.p.SetLogStartOffset(1))
+		time.Sleep(time.Hour)
+		require.Equal(t, size, l.p.Size())
+		l.startInDoubt.Store(false)
+		for start := range int64(29) {
+			require.NoError(t, l.p.SetLogStartOffset(start+1))
+			purged, _ := l.replica.PurgedBelow()
+			require.GreaterOrEqual(t, purged, start-10)
+			time.Sleep(time.Minute)
+		}
+		require.EqualValues(t, 1+3, l.replica.c.passes.Load())
+		require.Less(t, l.p.Size(), size*2/3)
+	})
 }

@@ -26,6 +26,8 @@ type idleState struct {
 	cleanTo int64
 	// forcedTo is the offset up to which clients have asked for compaction.
 	forcedTo int64
+	// purgeTo is the log start at the last such request.
+	purgeTo  int64
 	lastRoll time.Time
 	// passTook is the duration of the last pass.
 	passTook time.Duration

@@ -24,11 +24,11 @@ import (
 
 // fakeLog is the only replica of a compacted partition, with a compactor of its own. It runs in virtual time.
 type fakeLog struct {
-	t                *testing.T
-	p                *partition.Partition
-	replica          *Replica
-	busy, wrongClock atomic.Bool
-	controller       fakeController
+	t                              *testing.T
+	p                              *partition.Partition
+	replica                        *Replica
+	busy, wrongClock, startInDoubt atomic.Bool
+	controller                     fakeController
 	// listed puts the replica into Options.Replicas.
 	listed atomic.Bool
 	// uses counts how often the compactor touches the log.
@@ -40,8 +40,16 @@ func (*fakeLog) TopicID() model.UUID               { return model.UUID{1} }
 func (l *fakeLog) Partition() *partition.Partition { l.uses.Add(1); return l.p }
 func (l *fakeLog) Roll() (int64, error)            { l.rolls.Add(1); return l.p.Roll() }
 func (l *fakeLog) UnverifiedFrom() (int64, bool)   { return 0, false }
+func (*fakeLog) SyncLogStart() error               { return nil }
 func (*fakeLog) Admit(logdir.Use, int) error       { return nil }
 func (l *fakeLog) SetCompactedOffset(offset int64) { l.compacted.Store(offset) }
+
+func (l *fakeLog) ConfirmedLogStart() (int64, bool) {
+	if l.startInDoubt.Load() {
+		return 0, true
+	}
+	return l.p.LogStartOffset(), false
+}
 
 func (l *fakeLog) Try(ctx context.Context, _ logstore.Kind, _ func(), fn func(context.Context) error) error {
 	if l.busy.Load() {

@@ -20,6 +20,8 @@ const (
 	maxLag
 	// rolled: the log was rolled by one of the rules in idle.go and is not clean up to there yet.
 	rolled
+	// deletedRecords: max.compaction.lag.ms calls for the removal of the values below the log start (logstart.go).
+	deletedRecords
 	// deleteHorizon: a tombstone or a marker can be removed, even without new records.
 	deleteHorizon
 	// notSurveyed: the clean part has not been searched for tombstones and markers since the start.
@@ -35,13 +37,14 @@ const (
 	superseded
 	// smallObjects: the tier of a topic that is not compacted has objects to merge (tiermerge.go).
 	smallObjects
-	// forcedRoll and forcedPass: a client has asked for compaction (force.go). They come last, so that it cannot starve other logs.
+	// A client has asked for the following (force.go). They rank last, and take turns with the other work (turns.go).
 	forcedRoll
 	forcedPass
+	forcedPurge
 )
 
-var reasonNames = [...]string{"nothing to do", "dirty ratio", "max.compaction.lag.ms", "rolled segment", "delete horizon", "survey", "idle log", "takeover",
-	"search for tombstones", "superseded tombstone", "small objects", "request", "request"}
+var reasonNames = [...]string{"nothing to do", "dirty ratio", "max.compaction.lag.ms", "rolled segment", "deleted records", "delete horizon",
+	"survey", "idle log", "takeover", "search for tombstones", "superseded tombstone", "small objects", "request", "request", "request"}
 
 // String returns the text that kbroker compaction describe shows.
 func (r reason) String() string { return reasonNames[r] }
@@ -66,6 +69,12 @@ type plan struct {
 	// remoteTail describes the newest record if the disk is empty.
 	remoteTail partition.TailTimes
 
+	// logStart is the copy's confirmed log start. purges is set if it may have values below that.
+	logStart int64
+	purges   bool
+	// forced is set if a client waits for the copy.
+	forced bool
+
 	// due is the work to do now.
 	due reason
 	// next is the work that time alone may make due, at nextAt. nextAt is zero if there is none.
@@ -87,8 +96,11 @@ func (p *plan) add(why reason, at time.Time) {
 // rank orders logs by urgency, lowest first. Logs past max.compaction.lag.ms take turns, so that a busy cleaner reaches each of them however
 // low its dirty ratio is. The dirtiest logs come next, as in Kafka, and then the other reasons.
 func (p *plan) rank() int64 {
-	if p.due == dirtyRatio && p.Overdue || p.due == maxLag {
+	if p.due == dirtyRatio && p.Overdue || p.due == maxLag || p.due == deletedRecords {
 		return math.MinInt64 + p.now.UnixNano()
+	}
+	if p.forced && p.due == rolled { // the client has caused the roll
+		return int64(forcedPass-dirtyRatio) << 32
 	}
 	return int64(p.due-dirtyRatio)<<32 - int64(p.Ratio()*(1<<31))
 }
@@ -102,6 +114,7 @@ func (d *driver) plan(decided decision, now time.Time) (*plan, error) {
 		p.due, p.next, p.nextAt = nothing, dirtyRatio, p.retryAt
 		return p, nil
 	}
+	p.forced = p.forced || p.idle.forcedTo > p.From
 	if p.retains && !p.nextExpiry.IsZero() {
 		p.add(deleteHorizon, p.nextExpiry)
 	}

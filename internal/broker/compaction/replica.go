@@ -14,7 +14,7 @@ import (
 	"github.com/kbroker/kbroker/partition"
 )
 
-// Log is the stored log of a replica. Its methods must be safe for concurrent use, and only Try and Roll may block.
+// Log is the stored log of a replica. Its methods must be safe for concurrent use, and only Try, Roll and SyncLogStart may block.
 type Log interface {
 	Name() model.TopicPartition
 	TopicID() model.UUID
@@ -28,6 +28,10 @@ type Log interface {
 	Admit(u logdir.Use, n int) error
 	// SetCompactedOffset stores the progress for the next start.
 	SetCompactedOffset(offset int64)
+	// ConfirmedLogStart returns the offset below which records were deleted on purpose.
+	ConfirmedLogStart() (offset int64, inDoubt bool)
+	// SyncLogStart makes the log start durable.
+	SyncLogStart() error
 	// UnverifiedFrom reports whether the log awaits a verification against the leader's. Its owner calls Replica.Check after that.
 	UnverifiedFrom() (offset int64, ok bool)
 }

@@ -36,6 +36,8 @@ func (t *tiered) Assess(p *plan) error {
 	p.Assessment = sift.Assess(m, log.Config(), p.now)
 	p.unsealedFrom, p.sealing = max(m.End, p.idle.cleanTo, log.LogStartOffset()), p.idle.cleanTo > m.End
 	c := &m.Compaction
+	p.logStart = m.LogStart
+	p.addPurge(t.PurgedBelow(), c.CleanUpTo, log.Config().MaxCompactionLag)
 	if p.retains = len(c.Tombstones)+len(c.Markers) > 0; c.Tombstones.AnyBelow(p.TombstonesBelow) || c.Markers.AnyBelow(p.MarkersBelow) {
 		p.add(deleteHorizon, p.notBefore)
 	}
@@ -71,6 +73,9 @@ func (t *tiered) Seal() (int64, error) {
 
 func (t *tiered) Pass(ctx context.Context, p *plan) error {
 	res, err := t.rewrite(ctx, p)
+	if m := t.Current(); err == nil && p.compact && m != nil && len(m.Objects) > 0 {
+		err = t.record(ctx, func() { t.purge = purge{below: min(p.logStart, m.Compaction.CleanUpTo), object: m.Objects[0].ID} })
+	}
 	t.r.c.tierReadBytes.Add(res.BytesRead)
 	t.r.c.tierWrittenBytes.Add(res.BytesWritten)
 	return t.passEnded(p, "tier", res.BytesRead, res.BytesWritten, res.Freed, err)

@@ -15,8 +15,14 @@ const maxMarks = 32
 type mark struct {
 	Time time.Time `json:"time"`
 	Ends []int64   `json:"ends"`
+	// Starts are the log starts of that time. A mark without them asks only about compaction.
+	Starts []int64 `json:"starts,omitempty"`
 	// since is when the wait for these offsets began.
 	since time.Time
+}
+
+func (m mark) sameOffsets(o mark) bool {
+	return slices.Equal(m.Ends, o.Ends) && slices.Equal(m.Starts, o.Starts)
 }
 
 // ledger is the history of one topic. Its exported fields outlast a restart.
@@ -53,11 +59,12 @@ func (l *ledger) observe(v *survey, img *metadata.Image) {
 	if !complete || v.began.IsZero() {
 		return
 	}
-	if n := len(l.waiting); n > 0 && slices.Equal(l.waiting[n-1].Ends, ends) {
+	m := mark{Time: v.began, Ends: ends, Starts: v.starts(), since: v.began}
+	if n := len(l.waiting); n > 0 && l.waiting[n-1].sameOffsets(m) {
 		l.waiting[n-1].Time = v.began
 		return
 	}
-	if l.waiting = append(l.waiting, mark{Time: v.began, Ends: ends, since: v.began}); len(l.waiting) > maxMarks {
+	if l.waiting = append(l.waiting, m); len(l.waiting) > maxMarks {
 		gap := func(i int) time.Duration { return l.waiting[i+1].Time.Sub(l.waiting[i-1].Time) }
 		drop := 1
 		for i := 2; i < maxMarks; i++ {
@@ -81,7 +88,7 @@ func (l *ledger) contradicts(v *survey) bool {
 // shownBy returns the index of the newest waiting mark that both surveys show to be erased, or -1.
 func (l *ledger) shownBy(first, second *survey) int {
 	for i, m := range slices.Backward(l.waiting) {
-		if first.shows(m.Ends) && second.shows(m.Ends) {
+		if first.shows(m) && second.shows(m) {
 			return i
 		}
 	}
@@ -91,7 +98,7 @@ func (l *ledger) shownBy(first, second *survey) int {
 // needsSecond reports whether a survey shows more than was proven before (erasure.E3). That of an idle topic does not.
 func (l *ledger) needsSecond(v *survey) bool {
 	if i := l.shownBy(v, v); i >= 0 {
-		return l.Refuted || !slices.Equal(l.waiting[i].Ends, l.Proven.Ends)
+		return l.Refuted || !l.waiting[i].sameOffsets(l.Proven)
 	}
 	return false
 }
@@ -110,15 +117,15 @@ func (l *ledger) prove(first, second *survey, img *metadata.Image) {
 
 // next returns the offsets that the erasure time waits for first. The log ends of a busy topic always wait for compaction, which would
 // hide what is really in the way. A mark beyond them is from before a truncation.
-func (l *ledger) next(ends []int64) []int64 {
+func (l *ledger) next(ends, starts []int64) mark {
 	for _, m := range l.waiting {
 		fits := len(m.Ends) <= len(ends)
 		for p := 0; fits && p < len(m.Ends); p++ {
-			fits = m.Ends[p] <= ends[p]
+			fits = m.Ends[p] <= ends[p] && m.Starts[p] <= starts[p]
 		}
 		if fits {
-			return slices.Concat(m.Ends, make([]int64, len(ends)-len(m.Ends)))
+			return m
 		}
 	}
-	return ends
+	return mark{Ends: ends, Starts: starts}
 }

@@ -37,7 +37,7 @@ type Host interface {
 
 // Log is a replica's disk, or a tier.
 type Log struct {
-	// Log lacks Partition and Erased. Needs is above the records that were copied from a compacted log. Such a copy may have skipped a
+	// Log lacks Partition, Erased and Gone. Needs is above the records that were copied from a compacted log. Such a copy may have skipped a
 	// tombstone in favor of a later record, and then only that record removes the value.
 	copies.Log
 	// Version changes when records may have come back.
@@ -49,7 +49,13 @@ type Log struct {
 
 // Memo is what one search of a log leaves for the next. The zero value knows nothing.
 type Memo struct {
-	version, erased int64
+	version       int64
+	clean, purged progress
+}
+
+// progress follows Log.Clean or Log.Purged, and reaches each of its values when the leftovers of that time are gone.
+type progress struct {
+	erased int64
 	// awaited are the leftovers that remain of those from when the log was clean up to next. A busy log always has some newer ones.
 	next    int64
 	awaited []copies.Leftover
@@ -57,16 +63,24 @@ type Memo struct {
 
 // needsListing reports whether a listing could raise the erased offset.
 func (l *Log) needsListing(hurry bool) bool {
-	m, now := l.Memo, time.Now()
-	if m.version != l.Version || l.Clean < m.next {
+	m := l.Memo
+	if m.version != l.Version || l.Clean < m.clean.next {
 		*m = Memo{version: l.Version}
 	}
-	return l.Obstacle == nil && l.Clean >= l.Needs && l.Clean > m.erased &&
+	if l.Purged < m.purged.next {
+		m.purged = progress{}
+	}
+	return l.Obstacle == nil && l.Clean >= l.Needs && (m.clean.mayAdvance(l.Clean, hurry) || m.purged.mayAdvance(l.Purged, hurry))
+}
+
+func (m *progress) mayAdvance(to int64, hurry bool) bool {
+	now := time.Now()
+	return to > m.erased &&
 		(hurry || !slices.ContainsFunc(m.awaited, func(a copies.Leftover) bool { return a.Until.After(now) }))
 }
 
 // advance takes a listing that began when the log was clean up to an offset (erasure.E2).
-func (m *Memo) advance(clean int64, found []copies.Leftover) {
+func (m *progress) advance(clean int64, found []copies.Leftover) {
 	awaited := make(map[string]bool, len(m.awaited))
 	for _, a := range m.awaited {
 		awaited[a.ID] = true
@@ -80,8 +94,11 @@ func (m *Memo) advance(clean int64, found []copies.Leftover) {
 }
 
 func (l *Log) report() copies.Log {
-	r, m := l.Log, l.Memo
-	if r.Erased = m.erased; r.Obstacle == nil && len(m.awaited) > 0 {
+	r, m := l.Log, &l.Memo.clean
+	if r.Erased, r.Gone = m.erased, l.Memo.purged.erased; len(m.awaited) == 0 {
+		m = &l.Memo.purged
+	}
+	if r.Obstacle == nil && len(m.awaited) > 0 {
 		kept := slices.IndexFunc(m.awaited, func(a copies.Leftover) bool { return a.Kind == copies.KindKept })
 		r.Obstacle = new(m.awaited[max(kept, 0)].Obstacle)
 	}
@@ -215,7 +232,8 @@ func (l *Log) list(ctx context.Context, hurry bool) {
 	defer cancel()
 	switch found, err := l.Leftovers(ctx, hurry); {
 	case err == nil:
-		l.Memo.advance(l.Clean, found)
+		l.Memo.clean.advance(l.Clean, found)
+		l.Memo.purged.advance(l.Purged, found)
 	case l.Tier:
 		l.Obstacle = &copies.Obstacle{Kind: copies.KindTier, What: "the tier cannot be listed: " + err.Error(), Remedy: seeHealth}
 	default:

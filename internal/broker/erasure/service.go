@@ -219,7 +219,7 @@ func (s *Service) survey(ctx context.Context, img *metadata.Image, topics []*met
 	}
 	defer s.surveying.end()
 	first := s.ask(ctx, img, topics, hurry)
-	second, again := first, below != nil && first[0].shows(below)
+	second, again := first, below != nil && first[0].shows(mark{Ends: below})
 	for i, t := range topics {
 		s.update(t, func(w *watch) {
 			w.observe(first[i], img)
@@ -237,17 +237,17 @@ func (s *Service) survey(ctx context.Context, img *metadata.Image, topics []*met
 		deadline, _ := s.deadline(img, t)
 		s.update(t, func(w *watch) {
 			w.prove(first[i], second[i], img)
-			w.last = statusOf(first[i], second[i], w.next(ends))
+			w.last = statusOf(first[i], second[i], w.next(ends, first[i].starts()))
 			w.last.Deadline, w.surveyed = deadline, time.Now()
 		})
 	}
 	if below != nil {
-		status = statusOf(first[0], second[0], below)
+		status = statusOf(first[0], second[0], mark{Ends: below})
 	}
 	return status, nil
 }
 
-func statusOf(first, second *survey, below []int64) copies.Status {
+func statusOf(first, second *survey, below mark) copies.Status {
 	if first.shows(below) {
 		return second.status(below)
 	}

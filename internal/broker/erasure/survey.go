@@ -173,22 +173,39 @@ func (v *survey) ends(img *metadata.Image) (ends []int64, complete bool) {
 	return ends, missing == 0
 }
 
-// lacks reports whether the log may have a value that a record below the offsets has replaced. Newer partitions have no offset.
-func (l *heldLog) lacks(below []int64) bool {
-	return l.End < 0 || int(l.Partition) < len(below) && l.Erased < below[l.Partition]
+// starts returns the highest log start of each partition.
+func (v *survey) starts() []int64 {
+	starts := make([]int64, len(v.topic.Partitions))
+	for _, l := range v.logs {
+		starts[l.Partition] = max(starts[l.Partition], l.Start)
+	}
+	return starts
+}
+
+// among returns the log's offset in a list. Newer partitions have none.
+func (l *heldLog) among(offsets []int64) int64 {
+	if int(l.Partition) < len(offsets) {
+		return offsets[l.Partition]
+	}
+	return 0
+}
+
+// lacks reports whether the log may have a value that a record below the mark's ends has replaced, or one below its starts.
+func (l *heldLog) lacks(below mark) bool {
+	return l.End < 0 || l.Erased < l.among(below.Ends) || l.Gone < l.among(below.Starts)
 }
 
 // shows reports whether nothing is in the way of the offsets.
-func (v *survey) shows(below []int64) bool {
+func (v *survey) shows(below mark) bool {
 	return len(v.general) == 0 && !slices.ContainsFunc(v.logs, func(l heldLog) bool { return l.lacks(below) })
 }
 
 // status names what is in the way of the offsets.
-func (v *survey) status(below []int64) copies.Status {
+func (v *survey) status(below mark) copies.Status {
 	found := slices.Clone(v.general)
 	for i := range v.logs {
 		if l := &v.logs[i]; l.lacks(below) {
-			o := l.obstacle(v.topic.Name, below[l.Partition])
+			o := l.obstacle(v.topic.Name, l.among(below.Ends), l.among(below.Starts))
 			o.Broker, o.Partition = l.broker, l.Partition
 			found = append(found, o)
 		}
@@ -198,17 +215,26 @@ func (v *survey) status(below []int64) copies.Status {
 	return s
 }
 
-func (l *heldLog) obstacle(topic string, below int64) copies.Obstacle {
+func (l *heldLog) obstacle(topic string, below, start int64) copies.Obstacle {
 	needs, what := max(below, l.Needs), "the replica"
 	if l.Tier {
 		what = "the tier"
 	}
+	remedy := func(upTo int64) string {
+		if l.WaitsFor != "" && l.WaitsAt < upTo {
+			return "it waits for " + l.WaitsFor
+		}
+		return "wait for the next pass, or run kbroker compaction run " + topic
+	}
 	switch o := l.Obstacle; {
-	case o != nil && (l.Clean >= needs || o.Kind == copies.KindReplica || o.Kind == copies.KindKept || l.Clean == 0):
+	case o != nil && (l.Clean >= needs && l.Purged >= start || o.Kind == copies.KindReplica || o.Kind == copies.KindKept || l.Clean == 0):
 		return *o
 	case l.Clean < needs:
 		return copies.Obstacle{Kind: copies.KindCompaction, What: fmt.Sprintf("%s is compacted up to offset %d of %d", what, l.Clean, needs),
-			Remedy: "wait for the next pass, or run kbroker compaction run " + topic}
+			Remedy: remedy(needs)}
+	case l.Purged < start:
+		return copies.Obstacle{Kind: copies.KindCompaction, What: fmt.Sprintf("%s may have records below the log start, offset %d", what, start),
+			Remedy: remedy(start)}
 	}
 	return copies.Obstacle{Kind: copies.KindBroker, What: "the search has not reached " + what + " yet", Remedy: "ask again"}
 }

@@ -52,7 +52,7 @@ type Throttle func(ctx context.Context, n int) error
 type Options struct {
 	Config *config.Topic
 	// UpTo is the offset up to which the tier is cleaned, at most its end. If nothing below it is dirty, the sift reads
-	// only the objects from which it removes tombstones or markers.
+	// only the objects from which it removes tombstones or markers, and one that begins below the log start.
 	UpTo int64
 	// Limits are those of a coord.Decision for the same manifest.
 	Limits coord.Limits
@@ -140,7 +140,7 @@ func (s *sift) mapKeys(ctx context.Context) error {
 	m := s.start
 	o := cleaner.FilterOptions{
 		Config: s.Config, From: firstDirty(m), End: min(s.UpTo, m.End), MapBytes: s.MapBytes, LoadFactor: s.LoadFactor,
-		Limits: s.Limits, OffHeap: true,
+		Limits: s.Limits, OffHeap: true, DeletedBelow: m.LogStart,
 	}
 	var dirty []manifest.Object
 	if s.full = o.End > o.From; s.full {

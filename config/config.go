@@ -150,6 +150,8 @@ type Log struct {
 	MaxDecompressedBytes       int32         `key:"max.decompressed.message.bytes"`
 	BackgroundBytesPerSecond   int64         `key:"background.io.bytes.per.second"` // 0: by the number of cores
 	ScrubBytesPerSecond        int64         `key:"log.scrub.bytes.per.second"`     // 0: off
+	// WipedBrokers are the ids of the removed brokers that no erasure waits for.
+	WipedBrokers []string `key:"erasure.wiped.brokers"`
 }
 
 // Cleaner configures log compaction.
@@ -166,8 +168,6 @@ type Cleaner struct {
 	CoordinationInterval time.Duration `key:"compaction.coordination.interval.ms"`
 	// ReplicaTimeout is how long an unreachable replica may hold removal back before it has to be rebuilt; negative: for ever.
 	ReplicaTimeout time.Duration `key:"compaction.coordination.replica.timeout.ms"`
-	// WipedBrokers are the ids of the removed brokers that no erasure waits for.
-	WipedBrokers []string `key:"erasure.wiped.brokers"`
 }
 
 // Replication configures followers and leaders of partitions.

@@ -58,7 +58,7 @@ func (s *Service) ask(ctx context.Context, img *metadata.Image, topics []*metada
 		wg.Go(func() { reports[i], errs[i] = s.askBroker(ctx, b, q) })
 	}
 	wg.Wait()
-	surveys, removed := make([]*survey, len(topics)), removedBrokers(img, s.o.Host.Config().Cleaner.WipedBrokers)
+	surveys, removed := make([]*survey, len(topics)), removedBrokers(img, s.o.Host.Config().Log.WipedBrokers)
 	for i, t := range topics {
 		v, layout := &survey{topic: t, began: began, general: slices.Concat(removed, formerTiers(img, t))}, layoutOf(t)
 		for j, b := range brokers {

@@ -119,7 +119,10 @@ var _ replication.LogOwner = (*replica)(nil)
 func (r *replica) RunTruncation(fn func() error) error { return r.runJob(logstore.Truncation, fn) }
 
 // RunTrim implements replication.LogOwner.
-func (r *replica) RunTrim(fn func() error) error { return r.runJob(logstore.Trim, fn) }
+func (r *replica) RunTrim(fn func() error) error {
+	defer r.compaction.Check() // values below the new start may be due for a pass
+	return r.runJob(logstore.Trim, fn)
+}
 
 // RunVerification implements replication.LogOwner.
 func (r *replica) RunVerification(ctx context.Context, fn func(context.Context) error) error {

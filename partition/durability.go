@@ -18,6 +18,8 @@ type journalState struct {
 	point atomic.Pointer[durablePoint]
 	// txnEnd is the end of the last transactional batch or marker that was appended since Open.
 	txnEnd atomic.Int64
+	// recovered is the end of what the recovery has synced. The recovery point also waits for the epoch file.
+	recovered atomic.Int64
 }
 
 // durablePoint says up to where every byte of the log is synced, in its segment or in the journal. It is immutable.
@@ -43,6 +45,12 @@ func (j *journalState) advance(from *durablePoint, end *bounds) bool {
 	}
 }
 
+// truncate needs Partition.mu.
+func (j *journalState) truncate(to int64) {
+	j.txnEnd.Store(min(j.txnEnd.Load(), to))
+	j.recovered.Store(min(j.recovered.Load(), to))
+}
+
 // noteBatch must precede the publication of the log end.
 func (j *journalState) noteBatch(b record.Batch) {
 	if b.IsTransactional() {
@@ -58,10 +66,11 @@ func (p *Partition) Durability() durability { return durability{p} }
 
 // End is the offset below which all records survive a power failure. It is at least the recovery point.
 func (d durability) End() int64 {
+	end := max(d.p.RecoveryPoint(), d.p.journal.recovered.Load())
 	if point := d.p.journal.point.Load(); point != nil && point.end != nil {
-		return max(point.end.LogEnd, d.p.RecoveryPoint())
+		return max(point.end.LogEnd, end)
 	}
-	return d.p.RecoveryPoint()
+	return end
 }
 
 // TransactionalEnd is the end of the last transactional batch or marker that was appended since Open, or 0.

@@ -121,7 +121,7 @@ func (p committer) restartLocked(start StartPoint) error {
 	p.mu.dirty, p.mu.epochsFrom, p.mu.rollBase = true, 0, time.Now().UnixMilli()
 	p.checks.gapsBelow.Store(0)
 	p.recovery.Store(start.Offset)
-	p.journal.txnEnd.Store(0)
+	p.journal.truncate(0)
 	b := &bounds{Offsets: Offsets{LogStart: start.LogStart, LogEnd: start.Offset}, activeBase: start.Offset}
 	p.setWatermarkLocked(b, start.Offset)
 	p.bounds.Store(b)

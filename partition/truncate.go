@@ -31,7 +31,7 @@ func (p committer) truncateLocked(to int64) error {
 		b.endPos = -1
 	})
 	p.recovery.Store(min(p.recovery.Load(), to))
-	p.journal.txnEnd.Store(min(p.journal.txnEnd.Load(), to))
+	p.journal.truncate(to)
 	err := p.activateLocked(p.log.From(max(0, to-1))[0]) // its end is what will be cut
 	if err == nil {
 		var paths []string

@@ -43,6 +43,7 @@ func (r *replica) electableThoughEmpty(img *metadata.Image) bool {
 
 // CaughtUp implements replication.Follower.
 func (r *replica) CaughtUp() {
+	r.stored.ResolveEndDoubt()
 	r.role.RLock()
 	defer r.role.RUnlock()
 	if r.role.leader != model.NoLeader && r.role.change(refilling, following) {

@@ -39,7 +39,24 @@ func (b *Broker) damagedJournalReporter(tp model.TopicPartition, p *metadata.Par
 	if b.o.DataLost == nil || slices.ContainsFunc(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), other) {
 		return nil
 	}
-	return func(end int64) {
-		b.o.DataLost(dataloss.Event{Kind: dataloss.DamagedJournal, Topic: tp.Topic, Partition: tp.Partition, Broker: b.o.NodeID, From: end})
+	return func(end int64) { b.reportDamagedJournal(tp, end) }
+}
+
+func (b *Broker) reportDamagedJournal(tp model.TopicPartition, from int64) {
+	b.o.DataLost(dataloss.Event{Kind: dataloss.DamagedJournal, Topic: tp.Topic, Partition: tp.Partition, Broker: b.o.NodeID, From: from})
+}
+
+// reportDoubtfulEnd is for a new leader. If it has not caught up with another since its journal was damaged, no replica has more, and
+// all of them may have lost the same records. The report includes the open transactions, whose markers may be among those.
+func (r *replica) reportDoubtfulEnd() {
+	if !r.stored.ResolveEndDoubt() || r.b.o.DataLost == nil {
+		return
 	}
+	from := r.log().LogEndOffset()
+	for _, p := range r.log().DescribeProducers() {
+		if p.TxnFirstOffset >= 0 {
+			from = min(from, p.TxnFirstOffset)
+		}
+	}
+	r.b.reportDamagedJournal(r.tp, from)
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -75,6 +77,30 @@ func TestAFollowerAcknowledgesOnlyAfterItsSyncAndDelaysNoOtherTopic(t *testing.T
 			time.Sleep(time.Minute)
 			follower.start()
 			require.EqualValues(t, 2, follower.replica("t").log().LogEndOffset())
+		})
+	}
+}
+
+func TestLostJournalsAreReportedUnlessAReplicaHasTheRecords(t *testing.T) {
+	for lost, want := range map[int32][]dataloss.Kind{1: nil, 2: {dataloss.DamagedJournal}} {
+		run(t, func(t *testing.T) {
+			c := newCluster(t, 2)
+			c.createTopic("t", []int32{1, 2}, "flush.messages", "1", "min.insync.replicas", "2")
+			time.Sleep(time.Second)
+			c.nodes[1].must("t", "a")
+			for id, n := range c.nodes {
+				if n.crash(1, 0); id <= lost {
+					files, _ := journal.List(n.fs, "data")
+					require.NoError(t, n.fs.Remove(files[0].Path()))
+				}
+			}
+			time.Sleep(time.Minute)
+			c.nodes[1].start()
+			c.nodes[2].start()
+			time.Sleep(10 * time.Minute) // the preferred replica leads again
+			c.settles("t")
+			require.Equal(t, want, c.lossKinds())
+			require.EqualValues(t, 2-lost, c.nodes[1].replica("t").log().LogEndOffset())
 		})
 	}
 }

@@ -23,7 +23,7 @@ const (
 	GivenUp Kind = "given_up"
 	// MissingFiles means that the only replica has lost segments while its broker was stopped.
 	MissingFiles Kind = "missing_files"
-	// DamagedJournal means that the last records of the only complete replica may have been in a damaged part of its journal.
+	// DamagedJournal means that the last records of the most complete replica may have been in a damaged part of its journal.
 	DamagedJournal Kind = "damaged_journal"
 )
 
@@ -44,7 +44,8 @@ func (k Kind) summary() string {
 	case GivenUp:
 		return "damaged records that no replica has were given up"
 	case DamagedJournal:
-		return "the journal of the only complete replica was damaged or deleted, so a power failure may have taken its last records"
+		return "the journal of the most complete replica was damaged or deleted, so a power failure may have taken its last records, " +
+			"or the outcome of a transaction"
 	case MissingFiles:
 		return "the only replica has lost segments while its broker was stopped"
 	}

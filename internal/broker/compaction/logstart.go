@@ -49,7 +49,7 @@ func (t *tiered) PurgedBelow() int64 {
 }
 
 // PurgedBelow returns the offsets below which the segments of a compacted replica, and the live objects of a tier that it leads, have no
-// value. If the segments are behind, it has the log checked, because a follower's start moves without a check.
+// value. If the segments are behind, it has the log checked.
 func (r *Replica) PurgedBelow() (onDisk, inTier int64) {
 	if t := r.tier.Load(); t != nil {
 		inTier = t.PurgedBelow()

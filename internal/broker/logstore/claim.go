@@ -145,6 +145,8 @@ func (s *Store) claimCopyLocked(spec *Spec) (home, error) {
 func (s *Store) classify(spec *Spec, f folder) (state logdir.State, why string) {
 	n, listed := s.incarnationOf(f)
 	switch {
+	case f.unfinished():
+		return logdir.PendingDelete, "a crash has interrupted its creation"
 	case f.Damage == nil && f.TopicID != spec.TopicID:
 		return logdir.Stray, "it belongs to another topic of the name; remove it when you do not need it"
 	case !f.dir.checkpoints[incarnations].checked && (spec.InSync || n == 0 || f.dir.checkpoints[incarnations].damaged):

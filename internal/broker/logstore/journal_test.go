@@ -390,3 +390,17 @@ func TestACheckpointLearnsOfTheFailureOfAConcurrentSync(t *testing.T) {
 		require.Equal(t, "a", valuesOn(t, f.fs.CrashClone(1, 0)))
 	})
 }
+
+// Otherwise a consumer would reach the end of the partition before its acknowledged records.
+func TestARecoveredLogIsDurableWithoutAnotherSync(t *testing.T) {
+	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+		f.put(l, "a")
+		f.write(l, 1)
+		after := start(t, f.fs.KillClone())
+		p := after.open(0)[0].Partition()
+		require.EqualValues(t, 2, p.Durability().End())
+		require.Equal(t, "av", valuesOn(t, after.fs.CrashClone(1, 0)))
+		require.NoError(t, p.By(removal.None()).Truncate(1))
+		require.EqualValues(t, 1, p.Durability().End())
+	})
+}

@@ -92,6 +92,9 @@ func (s *Store) expectReplayed(found []folder, targets []*journal.Target, damage
 	return nil
 }
 
+// ResolveEndDoubt reports, once, that the log may have lost its last records with a damaged journal, and that Spec.EndInDoubt was not told.
+func (l *Log) ResolveEndDoubt() bool { return l.sync.endInDoubt.Swap(false) }
+
 // forgetJournalDamage follows the first Open, which has reported the possible losses.
 func (s *Store) forgetJournalDamage() {
 	for _, d := range s.dirs {

@@ -101,7 +101,7 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
 	}
-	if o.EndInDoubt {
+	if l.sync.endInDoubt.Store(doubtful && !h.isNew && !o.EndInDoubt); o.EndInDoubt {
 		end := model.NoOffset
 		if err == nil {
 			end = p.LogEndOffset()

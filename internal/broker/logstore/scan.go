@@ -8,13 +8,24 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/partition/checkpoint"
 )
 
 // folder is a partition folder that was found at the start.
 type folder struct {
 	logdir.Found
 	dir *dir
+}
+
+// unfinished reports whether the folder has never got a file of its own.
+func (f folder) unfinished() bool {
+	if f.Damage != nil || !f.TopicID.IsZero() || f.dir.savedIncarnation(f.TopicPartition) > 0 {
+		return false
+	}
+	names, err := vfs.ReadNames(f.dir.FS(), f.Path)
+	return err == nil && (len(names) == 0 || slices.Equal(names, []string{vfs.TempName(checkpoint.TopicIDFile)}))
 }
 
 type folders map[model.TopicPartition][]folder

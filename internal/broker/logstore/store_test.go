@@ -311,3 +311,14 @@ func TestAStalledJobOfADeletedLogNeitherDelaysNorHarmsOthers(t *testing.T) {
 		require.Len(t, content(t, start(t, f.fs.CrashClone(1, 0)).open(0, 1)[0].Partition()), 2)
 	})
 }
+
+func TestAnInterruptedCreationLeavesNoStray(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := startEmpty(t).fs.KillClone()
+		require.NoError(t, disk.MkdirAll("a/t-0", 0o755))
+		require.NoError(t, disk.MkdirAll("a/t-1", 0o755))
+		require.NoError(t, vfs.WriteFile(disk, "a/t-1/partition.metadata.tmp", nil))
+		start(t, disk).open(0, 1)
+		require.NotContains(t, disk.String(), "stray")
+	})
+}

@@ -100,7 +100,7 @@ func (s *Set) DamagedFileProblems() (problems []model.Problem) {
 			"check the disk", s.cfg.Node.ID, d.Path(), len(names), names[0])
 		if slices.Contains(names, logdir.Journal) {
 			message = fmt.Sprintf("node %d has found the journal in %s damaged or deleted at its start, and needs other replicas for what "+
-				"it lacks; if all of them report that, their last records may be lost; check the disk", s.cfg.Node.ID, d.Path())
+				"it lacks; check the disk", s.cfg.Node.ID, d.Path())
 		}
 		if slices.Contains(names, string(logdir.Incarnations)) || slices.Contains(names, string(logdir.Unverified)) {
 			message += ", and compare the replicas with kbroker audit"

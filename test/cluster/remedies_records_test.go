@@ -39,7 +39,7 @@ func (c *cluster) dumpedObject(key string) []string {
 	return c.dumpedRecords(disk, "/tier/"+key)
 }
 
-// Both sides have registered a schema at the same offset, and in the same leader epoch.
+// Both sides have registered a schema at the same offset, and in the same leader epoch. The log is longer than the tier.
 func TestRemedyForAConflictOfSchemas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		original := &story{cluster: newFullCluster(t, memstore.New(), 1)}
@@ -55,11 +55,32 @@ func TestRemedyForAConflictOfSchemas(t *testing.T) {
 		s.startWithoutStore()
 		time.Sleep(10 * time.Second)
 		s.nodes[1].registry().register("other", 3)
+		s.nodes[1].registry().register("longer", 4)
 		s.setStoreAway(false)
 		s.awaitHealthSays("--keep tier")
 		s.expectCommand(0, "tier take-over --keep tier")
-		time.Sleep(5 * time.Second)
 		s.nodes[1].registry().wantSchema(kept, 2)
+		s.nodes[1].registry().register("later", 5)
+	})
+}
+
+// The broker that starts again is not the leader, which has read the last batch before it was lost.
+func TestRemedyForTheLossOfTheLastSchema(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFullCluster(t, memstore.New(), 3)
+		defer c.close()
+		kept := c.nodes[1].registry().register("kept", 1)
+		c.awaitUploaded("_schemas", 1)
+		c.setTopicConfigs("_schemas", "remote.upload.interval.ms=3600000")
+		lost := c.nodes[1].registry().register("lost", 2)
+		c.leader("_schemas", 0).damageBatches("_schemas", containing("lost")) // the only replica
+		c.expectCommand(0, "scrub _schemas --accept-loss", "given up")
+		n := c.nodes[c.leader("_schemas", 0).id%3+1]
+		require.NoError(t, n.stop())
+		require.NoError(t, n.start())
+		time.Sleep(15 * time.Second)
+		n.registry().wantSchema(kept, 1)
+		require.Greater(t, n.registry().register("later", 3), lost)
 	})
 }
 

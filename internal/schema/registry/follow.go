@@ -149,7 +149,14 @@ func (r *Registry) advance(ctx context.Context, t *tenure, c *cursor) error {
 	if c.loadEnd < 0 {
 		c.loadEnd = end
 	}
+	if c.idle && wait > 0 && from < end {
+		r.stalled.Notify()
+	}
 	if verifying && c.idle {
+		// Unlike a fetch, this fails until the leader has committed all that it has inherited.
+		if committed, err := r.o.Cluster.Offset(ctx, t.Leader, highWatermark); err == nil && committed < c.offset {
+			return fmt.Errorf("the log of the new leader ends at offset %d, so %w", committed, errStartOver)
+		}
 		return nil // the new leader's high watermark has yet to get there
 	}
 	if err := c.read(batches, verifying); err != nil {

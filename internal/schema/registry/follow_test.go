@@ -44,7 +44,12 @@ func (l *leaderLog) register(subjects ...string) {
 	}
 }
 
-func (*leaderLog) Offset(context.Context, Leader, int64) (int64, error) { return 0, nil }
+func (l *leaderLog) Offset(_ context.Context, _ Leader, timestamp int64) (int64, error) {
+	if timestamp == highWatermark {
+		return l.end, nil
+	}
+	return 0, nil
+}
 
 func (l *leaderLog) Fetch(_ context.Context, _ Leader, offset int64, _ time.Duration) ([]byte, int64, error) {
 	if offset > l.end {
@@ -106,7 +111,7 @@ func TestFollowerStartsOverOnlyIfItsRecordsMayBeWrong(t *testing.T) {
 			l := newLeaderLog(t, "a", "b", "c")
 			require.NoError(t, l.follow(3))
 			c.event(l)
-			require.ErrorIs(t, l.follow(3), c.want, name)
+			require.ErrorIs(t, l.follow(1), c.want, name)
 			require.Equal(t, []string{"a", "b", "c"}, l.served(), name)
 		})
 	}

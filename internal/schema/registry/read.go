@@ -24,7 +24,7 @@ const (
 	Current Freshness = iota
 	// Stable is for answers that only a deletion outdates. They wait briefly for the leader, so that running clients outlast its absence.
 	Stable
-	// Immutable is for the schema of an id or a GUID. It does not ask the leader.
+	// Immutable is for the schema of an id or a GUID. It asks the leader only just after an election, as Stable does.
 	Immutable
 )
 
@@ -46,6 +46,9 @@ func (r *Registry) Read(ctx context.Context, who identity.Caller, need Freshness
 }
 
 func (r *Registry) read(ctx context.Context, access state.Access, need Freshness, fn func(state.View) error) error {
+	if need == Immutable && r.awaitsNewLeader() {
+		need = Stable
+	}
 	var err error
 	tried, timeout := r.Loaded(), readTimeout
 	if need == Current {
@@ -68,6 +71,16 @@ func (r *Registry) read(ctx context.Context, access state.Access, need Freshness
 		return err
 	}
 	return r.view(ctx, fresh, access, fn)
+}
+
+// awaitsNewLeader reports whether the state is about to be compared with the log of a new leader, which may have other schemas.
+// That ends after a while, so that a leader that cannot be reached does not slow down every read.
+func (r *Registry) awaitsNewLeader() bool {
+	if r.newestLeader() != r.tenure.Load().Leader {
+		r.ImageChanged() // the notification may still be on its way
+	}
+	s, t := r.current.Load(), r.tenure.Load()
+	return s != nil && s.epoch != t.Epoch && t.ID != model.NoLeader && time.Since(t.began) < readTimeout
 }
 
 // view calls fn with a state and this broker's settings, and again if it had to wait for memory.

@@ -46,6 +46,8 @@ type Registry struct {
 	current   atomic.Pointer[snapshot]
 	published loop.Broadcast
 	failure   atomic.Pointer[failure]
+	// stalled is notified when the follower has waited in vain for records below the high watermark.
+	stalled loop.Broadcast
 	// unparsable is what the last survey has found, or nil.
 	unparsable atomic.Pointer[state.Problem]
 	positions  sharedPosition
@@ -65,6 +67,7 @@ type Registry struct {
 // tenure is a leader as the newest metadata have it. Its TopicID is zero without the topic.
 type tenure struct {
 	Leader
+	began time.Time
 	// over ends when the next tenure begins.
 	over context.Context
 	end  context.CancelFunc
@@ -104,6 +107,7 @@ func New(o Options) (*Registry, error) {
 func (r *Registry) Run(ctx context.Context) error {
 	r.loops.Go("schema follower", func() { r.follow(ctx) })
 	r.loops.Go("schema repairs", func() { r.maintain(ctx) })
+	r.loops.Go("schema stalls", func() { r.reportStalls(ctx) })
 	r.loops.Go("schema survey", func() { r.survey(ctx) })
 	defer r.loops.Wait()
 	return r.rt.Run(ctx)
@@ -113,10 +117,7 @@ func (r *Registry) Run(ctx context.Context) error {
 func (r *Registry) ImageChanged() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	next := &tenure{Leader: Leader{ID: model.NoLeader}}
-	if t := r.o.Image().Topic(model.SchemasTopic); t != nil && len(t.Partitions) > 0 {
-		next.Leader = Leader{TopicID: t.ID, ID: t.Partitions[0].Leader, Epoch: t.Partitions[0].LeaderEpoch}
-	}
+	next := &tenure{Leader: r.newestLeader(), began: time.Now()}
 	previous := r.tenure.Load()
 	if previous != nil && previous.Leader == next.Leader {
 		return
@@ -126,6 +127,13 @@ func (r *Registry) ImageChanged() {
 	if previous != nil {
 		previous.end()
 	}
+}
+
+func (r *Registry) newestLeader() Leader {
+	if t := r.o.Image().Topic(model.SchemasTopic); t != nil && len(t.Partitions) > 0 {
+		return Leader{TopicID: t.ID, ID: t.Partitions[0].Leader, Epoch: t.Partitions[0].LeaderEpoch}
+	}
+	return Leader{ID: model.NoLeader}
 }
 
 var operations = map[state.Permission]kmsg.ACLOperation{

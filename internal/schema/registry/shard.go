@@ -40,14 +40,20 @@ func (l tailOfLog) Bounds(tp model.TopicPartition) (logStart, highWatermark, log
 }
 
 // lead tells the runtime of the epoch in which this broker leads, and returns it.
-func (r *Registry) lead() (*Leader, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (r *Registry) lead(ctx context.Context) (*Leader, error) {
 	t := r.o.Applied().Topic(model.SchemasTopic)
 	if t == nil || len(t.Partitions) == 0 || t.Partitions[0].Leader != r.o.NodeID {
 		return nil, fmt.Errorf("broker %d does not lead %s: %w", r.o.NodeID, model.SchemasTopic, kerr.NotCoordinator)
 	}
 	now := Leader{TopicID: t.ID, ID: r.o.NodeID, Epoch: t.Partitions[0].LeaderEpoch}
+	if err := r.checkLogLeads(ctx, now.Epoch); err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.o.Applied().Topic(model.SchemasTopic) != t {
+		return nil, errNewLeader
+	}
 	if r.mu.elected == nil || now != *r.mu.elected {
 		r.rt.Resigned(0, model.NoEpoch) // the topic may be a new one, whose epochs begin again
 		r.rt.Elected(0, now.Epoch)
@@ -56,8 +62,20 @@ func (r *Registry) lead() (*Leader, error) {
 	return r.mu.elected, nil
 }
 
-// forget makes lead repeat an election that the runtime has given up. That happens without a new epoch if the log was not ready,
-// as while its leader checks the tier.
+// checkLogLeads returns an error until the log serves in an epoch. The metadata name a leader before it has fitted its log to the
+// tier, which may shorten the log. A shard that was loaded earlier would wait for an end that no longer exists.
+func (r *Registry) checkLogLeads(ctx context.Context, epoch int32) error {
+	done := make(chan error, 1)
+	r.o.Log.OnCommitted(schemasPartition, epoch, 0, func(err error) { done <- err })
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// forget makes lead repeat an election that the runtime has given up. That happens without a new epoch if the log has refused it.
 func (r *Registry) forget(election *Leader) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,7 +86,7 @@ func (r *Registry) forget(election *Leader) {
 
 // leaderPositions returns a position that includes every answered change, and the end of the log.
 func (r *Registry) leaderPositions(ctx context.Context) (answered, end position, err error) {
-	leader, err := r.lead()
+	leader, err := r.lead(ctx)
 	if err != nil {
 		return answered, end, err
 	}

@@ -25,6 +25,11 @@ type contextID struct {
 
 // write makes one attempt at a change, on the leader. An error that is no *state.Error means that nothing was written.
 func (r *Registry) write(ctx context.Context, access state.Access, c *state.Change) (result state.Result, at position, err error) {
+	if c.Action == state.Repair {
+		if err := r.endGap(ctx); err != nil {
+			return result, at, err
+		}
+	}
 	err = r.writing.hold(ctx, func() error {
 		_, end, err := r.leaderPositions(ctx)
 		if err != nil {

@@ -121,7 +121,7 @@ const maxErrorLength = 1000
 func explain(err error) string {
 	if code := denial(err); code != nil {
 		text := "your permissions do not allow this"
-		if refusal, ok := errors.AsType[*admin.Refusal](err); ok && refusal.Message != "" {
+		if refusal, ok := errors.AsType[*admin.Refusal](err); ok && strings.Contains(refusal.Message, "needs the permission") {
 			text += fmt.Sprintf(": %.*s", maxErrorLength, refusal.Message)
 		}
 		return text + " (" + code.Message + ")"

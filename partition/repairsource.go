@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/kbroker/kbroker/internal/base/segwriter"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -36,6 +37,11 @@ func (r *repair) fetch(ctx context.Context, from int64, h segment.Hole) (next in
 		if err := check.batch(b, err); err != nil {
 			return 0, false, err
 		}
+		if b.BaseOffset() < r.new.Current().Base() {
+			if err := r.beginEarlier(b.BaseOffset()); err != nil {
+				return 0, false, err
+			}
+		}
 		if err := r.add(b); err != nil {
 			return 0, false, err
 		}
@@ -43,6 +49,18 @@ func (r *repair) fetch(ctx context.Context, from int64, h segment.Hole) (next in
 	r.fetched, r.lastFetched = r.fetched+int64(len(batches)), int64(len(batches))
 	r.repaired, next = true, max(check.next, min(next, to))
 	return next, false, check.gap(next)
+}
+
+// beginEarlier replaces the new segment, which is still empty. A log that has lost its first segment gets an empty one at its start, and
+// that may lie inside a batch.
+func (r *repair) beginEarlier(base int64) error {
+	if err := r.new.Discard(); err != nil {
+		return err
+	}
+	pace := r.new.BeforeWrite
+	r.new = segwriter.New(r.p)
+	r.new.BeforeWrite = pace
+	return r.new.Begin(base)
 }
 
 // sourceCheck verifies one answer of the source.
@@ -57,7 +75,9 @@ type sourceCheck struct {
 func (r *repair) newSourceCheck(from int64, h segment.Hole) (*sourceCheck, error) {
 	c := &sourceCheck{repair: r, next: from, floor: from, limit: h.To, epochAfter: math.MaxInt32}
 	if from <= r.p.LocalStart() && !r.repaired {
-		c.floor = h.From
+		if c.floor = h.From; r.old.Base() == r.p.FirstSegmentBase() && r.new.Pos() == 0 && len(r.new.Segments()) == 1 && !r.holed {
+			c.floor = 0
+		}
 	}
 	var x segment.Expect
 	r.p.withEpochs()(&x)

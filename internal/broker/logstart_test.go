@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/partition"
 )
 
 // createSegmented creates topic t on three brokers, with two records to a segment.
@@ -208,6 +209,30 @@ func TestTheOnlyReplicaReportsLostSegmentsOnce(t *testing.T) {
 			for range 2 {
 				c.startInTurn(1)
 				require.Equal(t, 1, strings.Count(fmt.Sprint(c.lossKinds()), "missing_files"), "%v", lost)
+				c.stopInTurn(1)
+			}
+		})
+	}
+}
+
+func TestALostFirstSegmentIsRepairedIfTheLogStartsInsideABatch(t *testing.T) {
+	for _, keepsCheckpoint := range []bool{true, false} {
+		run(t, func(t *testing.T) {
+			c := newCluster(t, 3)
+			n := c.nodes[1]
+			c.createSegmented()
+			_, err := n.replica("t").appendAsLeader(batchOf(t, "a", "b", "c"), -1, partition.AppendOptions{ProduceVersion: 9})
+			require.NoError(t, err)
+			c.write(25)
+			require.NoError(t, n.b.DeleteRecords(t.Context(), time.Minute, []DeleteRecordsPartition{{Topic: "t", Offset: 2}})[0].Err)
+			c.stopInTurn(1)
+			if n.deleteByHand(0, 3); !keepsCheckpoint {
+				require.NoError(t, n.fs.Remove("data/"+string(logdir.LogStarts)))
+			}
+			for range 2 {
+				c.startInTurn(1)
+				c.requireBounds(2, 28)
+				require.Empty(t, n.scrub(false))
 				c.stopInTurn(1)
 			}
 		})

@@ -52,7 +52,7 @@ func (l *Log) Discard(segs []*segment.Segment) error {
 }
 
 // Replace swaps consecutive inactive segments for finished ones from CreateCleaned. Both lists must start at the same base
-// offset, except that the log's first segment may lose its beginning. The new segments must end before the successor of the
+// offset, except that the log's first segment may lose or regain its beginning. The new segments must end before the successor of the
 // old ones. The swap is atomic and durable. Readers see either the old or the new segments, and reads in progress finish. It
 // returns the renamed old files, for the caller to remove.
 //
@@ -142,9 +142,14 @@ func (l *Log) swapLocked(p *plan, f *folder) (pendingDelete []string, err error)
 	return pendingDelete, nil
 }
 
+// mayBeginAt allows an earlier base only for a repair, whose first batch may reach below the log start.
+func mayBeginAt(base int64, old, first *segment.Segment) bool {
+	return base == old.Base() || old.Base() <= first.Base() && (base > old.Base() || len(old.Holes()) > 0)
+}
+
 func (l *Log) checkReplace(generation uint64, old, new []*segment.Segment) error {
 	segs := l.Segments()
-	if len(old) == 0 || len(new) == 0 || new[0].Base() < old[0].Base() || new[0].Base() > old[0].Base() && old[0].Base() > segs[0].Base() {
+	if len(old) == 0 || len(new) == 0 || !mayBeginAt(new[0].Base(), old[0], segs[0]) {
 		return fmt.Errorf("%s: %d segments cannot replace %d: both must begin at the same offset", l.in.Dir, len(new), len(old))
 	}
 	at := slices.Index(segs, old[0])

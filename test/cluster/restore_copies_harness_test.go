@@ -16,6 +16,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/tier"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // story is a cluster with all features on, and the numbers of the rounds of writes that its topics must hold.
@@ -38,6 +39,7 @@ var storySettings = []string{withRegistry, withAuthorizer, "super.users=User:ANO
 func runStory(t *testing.T, test func(*testing.T, *story)) { runStoryOn(t, threeCombined, test) }
 
 func runStoryOn(t *testing.T, roles []string, test func(*testing.T, *story)) {
+	long.Search(t) // there are over fifty stories
 	synctest.Test(t, func(t *testing.T) {
 		s := &story{cluster: newTieredCluster(t, roles, storySettings...)}
 		defer s.close()

@@ -138,6 +138,7 @@ func TestEraseReadsKeysFromAFileAndRefusesMistakes(t *testing.T) {
 			c.expectCommand(2, "key erase t --yes --file "+file, want)
 		}
 		require.NoError(c, os.WriteFile(file, []byte(wide), 0o600))
+		c.setTopicConfigs("t", "max.message.bytes=4096")
 		c.expectCommand(0, "key erase t --yes --wait --json --file "+file, `"erased": true`, `"keys": 6000`, `"notFound": []`)
 		require.Empty(c, c.placesOfMarked())
 

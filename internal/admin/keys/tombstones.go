@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// tombstoneBatchBytes is the batch size of Kafka's Java producer, which even a small max.message.bytes allows for.
+	// tombstoneBatchBytes is the batch size of Kafka's Java producer. It is halved until the topic takes it.
 	tombstoneBatchBytes = 16 << 10
 	batchOverhead       = 512
 )
@@ -38,7 +38,7 @@ func (t *Topic) writeTombstones(ctx context.Context, keys map[int32][][]byte, en
 	selected, writers := *t, map[int32]*tombstoneWriter{}
 	selected.Partitions = lists.SortedKeys(keys)
 	gaps, err := selected.eachPartition(ctx, func(p int32) step {
-		writers[p] = &tombstoneWriter{producer: producer, keys: keys[p]}
+		writers[p] = &tombstoneWriter{producer: producer, keys: keys[p], batchBytes: tombstoneBatchBytes}
 		return writers[p].step
 	})
 	for p, w := range writers {
@@ -53,12 +53,14 @@ type tombstoneWriter struct {
 	// keys are not acknowledged yet. end is the offset after the others.
 	keys [][]byte
 	end  int64
+
+	batchBytes int
 }
 
 func (w *tombstoneWriter) nextBatch() (record.Batch, error) {
 	b, now := record.NewBuilder(record.Options{}), time.Now().UnixMilli()
 	for _, key := range w.keys {
-		if b.Count() > 0 && b.Size()+len(key)+batchOverhead > tombstoneBatchBytes {
+		if b.Count() > 0 && b.Size()+len(key)+batchOverhead > w.batchBytes {
 			break
 		}
 		b.Add(now, key, nil)
@@ -84,6 +86,9 @@ func (w *tombstoneWriter) step(ctx context.Context, l *leader) (p progress, err 
 	case code == nil:
 	case errors.Is(code, kerr.TopicAuthorizationFailed):
 		return p, fatal{admin.Refused("topic "+l.Topic, code, "writing tombstones needs the permission WRITE")}
+	case batch.Count() > 1 && (errors.Is(code, kerr.MessageTooLarge) || errors.Is(code, kerr.RecordListTooLarge)):
+		w.batchBytes = len(batch) / 2
+		return progress{advanced: true}, nil
 	case code.Retriable:
 		return p, fmt.Errorf("broker %d: %s (%w); see kbroker health", l.Broker, *cmp.Or(answer.ErrorMessage, &code.Description), admin.Code(code))
 	default:

@@ -61,7 +61,7 @@ func (f dirFS) Open(name string, flag int, perm fs.FileMode) (file vfs.File, err
 	if err != nil || flag&(os.O_WRONLY|os.O_RDWR) == 0 {
 		return file, err
 	}
-	records := strings.HasSuffix(strings.TrimSuffix(name, segment.SwapSuffix), segment.LogSuffix)
+	records := strings.HasSuffix(strings.TrimSuffix(name, segment.SwapSuffix), segment.LogSuffix) || strings.HasSuffix(name, ".wal")
 	return &dirFile{File: file, d: f.d, records: records}, nil
 }
 
@@ -127,7 +127,7 @@ func (f dirFS) Chmod(name string, mode fs.FileMode) error { return vfs.Chmod(f.F
 type dirFile struct {
 	vfs.File
 	d *Dir
-	// records is set for the log file of a segment, which gets nothing from the ballast.
+	// records is set for the log file of a segment and for the journal, which get nothing from the ballast.
 	records bool
 }
 

@@ -135,6 +135,7 @@ func TestWaitingRequestsKeepNobodyFromMemory(t *testing.T) { // server.S11
 				other, otherFrame := f.pipes.dial(t, "10.0.0.2"), encode(1, padded(metadataRequest(), size))
 				var answered atomic.Int32
 				wait := func() {
+					synctest.Wait() // the last response counts as waiting until its write has returned
 					c := f.pipes.dial(t, "10.0.0.1")
 					send(t, c, 1, padded(key.Request(), size))
 					go func() {

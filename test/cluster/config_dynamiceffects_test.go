@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -140,7 +142,12 @@ func documentsSizeChanged(r *effectRig) bool { return len(r.storeDocuments()) !=
 
 func survivesPowerFailure(r *effectRig) bool {
 	time.Sleep(effectWait)
-	info, err := r.nodes[1].disk.CrashClone(1, 0).Stat(r.files(".log")[0])
+	disk, segment := r.nodes[1].disk.CrashClone(1, 0), r.files(".log")[0]
+	files, err := journal.List(disk, filepath.Dir(filepath.Dir(segment)))
+	require.NoError(r, err)
+	_, err = journal.Replay(files, []*journal.Target{{FS: disk, Dir: filepath.Dir(segment)}}, func(_ int, only func(int)) { only(0) })
+	require.NoError(r, err)
+	info, err := disk.Stat(segment)
 	return err == nil && info.Size() > 0
 }
 

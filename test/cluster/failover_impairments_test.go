@@ -267,6 +267,13 @@ func TestLeadersStayWhenAllDisksFail(t *testing.T) {
 					var ends []func()
 					for id := int32(1); id <= 3; id++ {
 						ends = append(ends, begin(c, id))
+						// A broker learns of a full disk from a write, and the other producers may all be waiting for the first broker.
+						cl := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
+							kgo.ProducerBatchCompression(kgo.NoCompression()))
+						defer cl.Close()
+						for p := range int32(3) {
+							cl.Produce(t.Context(), &kgo.Record{Topic: "t", Partition: p, Value: make([]byte, 4096)}, nil)
+						}
 						time.Sleep(200 * time.Millisecond)
 					}
 					time.Sleep(12 * time.Second)

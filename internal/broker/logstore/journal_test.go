@@ -146,11 +146,15 @@ func TestPowerFailureAtEveryStepOfAJournaledLog(t *testing.T) {
 			step()
 			synctest.Wait()
 			after := f.values(l)
-			for _, disk := range disks {
+			mu.Lock()
+			during := disks
+			disks = nil
+			mu.Unlock()
+			for _, disk := range during {
 				require.Contains(t, []string{before, after}, valuesOn(t, disk), "during step %d", i)
 			}
 			require.Equal(t, after, valuesOn(t, f.fs.CrashClone(1, 0)), "after step %d", i)
-			before, disks = after, nil
+			before = after
 		}
 		require.Equal(t, "adefhijkl", before)
 	})

@@ -122,7 +122,7 @@ var topicID = model.UUID{1}
 // following runs a test with a node that follows the given number of partitions of one topic.
 func following(t *testing.T, partitions int, fn func(l *leader)) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg, _, err := config.Load(config.Options{})
+		cfg, _, err := config.Load(config.Options{Overrides: []string{"num.replica.fetchers=1"}})
 		require.NoError(t, err)
 		topic, err := cfg.Topic(nil)
 		require.NoError(t, err)

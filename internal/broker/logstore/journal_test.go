@@ -259,6 +259,7 @@ func TestTheJournalOutlastsAFailedSyncOfItsSegment(t *testing.T) {
 			f.put(l, "a", "b")
 			failing := f.faults.Add(faultfs.Rule{Ops: faultfs.OpSync, Path: "*.log", Err: syscall.ENOSPC})
 			time.Sleep(2*journalFileAge + time.Second)
+			synctest.Wait() // Reopen would give way to a job that runs in the same instant
 			require.Error(t, l.Err())
 			require.Contains(t, f.Shortages(1)[0].Message, "keeps the journal file")
 			require.NoError(t, vfs.WriteFile(f.fs, l.Partition().Segments()[0].LogPath(), nil))

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,7 +17,9 @@ import (
 // slowDown delays the syncs of a node. Writes cannot be delayed in virtual time; see hang.
 func (c *frailCluster) slowDown(id int32, delay time.Duration) (end func()) {
 	c.disks[id].SetHook(func(call faultfs.Call) error {
-		if call.Op == faultfs.OpSync {
+		// A log syncs these files under a mutex, and a checkpoint of the journal that waits for it would stop the virtual clock.
+		underLock := strings.Contains(call.Path, "leader-epoch") || strings.Contains(call.Path, "manifest")
+		if call.Op == faultfs.OpSync && !underLock {
 			time.Sleep(delay)
 		}
 		return nil

@@ -56,6 +56,19 @@ func lagTime(o *manifest.Object) int64 {
 	return o.Newest()
 }
 
+// PurgedBelow returns the offset below which the live objects have no value once they are clean. An upload that began at a log start
+// inside a batch has that whole batch. A sift that sets DataEnd removes those values, but the sifts of release 0.3.0 kept them.
+func PurgedBelow(m *manifest.Manifest) int64 {
+	if len(m.Objects) == 0 {
+		return m.End
+	}
+	first := &m.Objects[0]
+	if first.Base < m.Compaction.CleanUpTo && first.Records > 0 && m.Compaction.DataEnd == 0 {
+		return 0
+	}
+	return first.Base
+}
+
 func firstDirty(m *manifest.Manifest) int64 { return max(m.Compaction.CleanUpTo, m.LogStart) }
 
 // HasTombstoneOrMarker reports whether the tier may have a tombstone or a transaction marker from an offset on.

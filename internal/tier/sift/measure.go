@@ -32,7 +32,8 @@ func (s *sift) measure(ctx context.Context) (sources []source, err error) {
 			break
 		}
 		src := source{Object: o, remains: o.DataBytes}
-		if s.expired(src) || !s.full && o.Base >= s.start.LogStart && !s.tombstones.covers(o) && !s.markers.covers(o) {
+		purges := i == 0 && PurgedBelow(s.start) < s.start.LogStart
+		if s.expired(src) || !s.full && !purges && !s.tombstones.covers(o) && !s.markers.covers(o) {
 			continue
 		}
 		n, err := s.askSummary(ctx, o)

@@ -52,7 +52,7 @@ type Throttle func(ctx context.Context, n int) error
 type Options struct {
 	Config *config.Topic
 	// UpTo is the offset up to which the tier is cleaned, at most its end. If nothing below it is dirty, the sift reads
-	// only the objects from which it removes tombstones or markers, and one that begins below the log start.
+	// only the objects from which it removes tombstones or markers, and one that may have values below the log start.
 	UpTo int64
 	// Limits are those of a coord.Decision for the same manifest.
 	Limits coord.Limits

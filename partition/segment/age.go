@@ -3,7 +3,10 @@ package segment
 import (
 	"errors"
 	"io/fs"
+	"path/filepath"
 	"time"
+
+	"github.com/kbroker/kbroker/partition/checkpoint"
 )
 
 // clockSlackMs is how far a timestamp may lie after the write of its file before it counts as one from the future.
@@ -13,7 +16,7 @@ const clockSlackMs = 1000
 // unless the append was earlier, so that a producer cannot postpone compaction. before are the log's earlier segments.
 //
 // No file has the time of the first append. After a restart, the last write of the previous segment stands for it, which errs on
-// the early side. Without that segment, the timestamp counts if the others are plausible, and otherwise first is the Unix epoch.
+// the early side. Without that segment, the creation of the log does. If the timestamps are implausible too, first is the Unix epoch.
 func (s *Segment) LagTimes(before []*Segment) (first, newest time.Time, err error) {
 	firstMs, firstErr := s.FirstTime()
 	newestMs, _, newestErr := s.MaxTime()
@@ -24,9 +27,17 @@ func (s *Segment) LagTimes(before []*Segment) (first, newest time.Time, err erro
 	case len(before) > 0:
 		begun, err = before[len(before)-1].lastWrite()
 	case firstMs >= 0 && newestMs <= written+clockSlackMs:
-		begun = firstMs
+		begun = s.in.createdBy(firstMs)
 	}
 	return notAfter(firstMs, min(begun, written)), notAfter(newestMs, written), errors.Join(err, firstErr, newestErr, statErr)
+}
+
+// createdBy returns when the log got its topic id, unless that is unknown or later than ms.
+func (f *Folder) createdBy(ms int64) int64 {
+	if st, err := f.FS.Stat(filepath.Join(f.Dir, checkpoint.TopicIDFile)); err == nil {
+		return min(ms, st.ModTime().UnixMilli())
+	}
+	return ms
 }
 
 // lastWrite returns the present time for a segment that is leaving its log.

@@ -14,4 +14,5 @@
 //	    entries may be replayed any number of times and in any order.
 //	journal.J3  Each group begins a new block, so a torn write cannot reach an earlier group.
 //	journal.J4  Nothing is written to a file after a failed write or sync, so only its last group can be torn.
+//	journal.J5  A mark is written after the sync of the groups that it covers, so none of those can be torn.
 package journal

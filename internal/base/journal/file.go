@@ -74,6 +74,8 @@ type Writer struct {
 	salt uint64
 	// end is where the next group goes. From there to size the file has zeros.
 	end, size int64
+	// marks counts the marks, and marked is the position in the last.
+	marks, marked int64
 }
 
 // Create durably creates the file.
@@ -82,13 +84,15 @@ func (f File) Create() (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = f.fs.SyncDir(f.dir); err == nil {
+	w := &Writer{f: file, salt: f.salt, end: firstGroup, size: firstGroup}
+	_, err = file.WriteAt(zeros[:firstGroup], 0)
+	if err = errors.Join(err, w.Mark(), w.Sync(), f.fs.SyncDir(f.dir)); err == nil {
 		err = errors.Join(vfs.WriteFile(f.fs, f.witness(), nil), f.fs.SyncDir(f.dir))
 	}
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &Writer{f: file, salt: f.salt}, nil
+	return w, nil
 }
 
 // maxAhead is the most that a file is extended by, in bytes. Acknowledgements wait for that write too.
@@ -102,7 +106,7 @@ func (w *Writer) Growth(g *Group) int64 {
 	n := int64(padded(len(g.buf) + 1))
 	growth := max(0, w.end+n-w.size)
 	if growth > 0 && n <= MaxEntry {
-		growth += min(w.size, maxAhead)
+		growth += min(w.size-firstGroup, maxAhead)
 	}
 	return growth
 }

@@ -3,6 +3,7 @@ package journal
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -40,9 +41,11 @@ func writeAll(t *testing.T, fsys vfs.FS, acknowledged *string, parts ...string) 
 	require.NoError(t, err)
 	defer w.Close()
 	for _, part := range parts {
+		require.NoError(t, w.Mark())
 		require.NoError(t, w.Append(groupOf(len(*acknowledged), part)))
 		*acknowledged += part
 	}
+	require.NoError(t, errors.Join(w.Mark(), w.Sync()))
 	return f
 }
 
@@ -93,7 +96,7 @@ func TestEveryFlippedBitIsReportedAndCostsOneGroup(t *testing.T) {
 		for bit := range (groupHeader + entryHeader + 2) * 8 {
 			flipped := disk.KillClone()
 			data, _ := vfs.ReadFile(flipped, path)
-			data[group*blockSize+bit/8] ^= 1 << (bit % 8)
+			data[firstGroup+group*blockSize+bit/8] ^= 1 << (bit % 8)
 			require.NoError(t, vfs.WriteFile(flipped, path, data))
 			content, damaged := replayed(t, flipped)
 			if at := bit / 8; at >= groupHeader+entryHeader || at/4 == 2 { // the data, the end byte or the group's checksum
@@ -111,9 +114,34 @@ func TestAZeroedBlockIsDamage(t *testing.T) {
 	disk := newDisk(t)
 	f, err := disk.Open(writeAll(t, disk, new(""), "a", "b").Path(), os.O_RDWR, 0)
 	require.NoError(t, err)
-	f.WriteAt(zeros[:blockSize], 0)
+	f.WriteAt(zeros[:blockSize], firstGroup)
 	_, damaged := replayed(t, disk)
 	require.Equal(t, Unlocated, damaged)
+}
+
+func TestAFileThatHasLostItsEndIsDamaged(t *testing.T) {
+	disk := newDisk(t)
+	path := writeAll(t, disk, new(""), "a", "b", strings.Repeat("c", 2*blockSize)).Path()
+	whole, _ := vfs.ReadFile(disk, path)
+	for at := 0; at < len(bytes.TrimRight(whole, "\x00")); at += sectorSize {
+		for _, zeroed := range []int{0, len(whole) - at} {
+			harmed := disk.KillClone()
+			require.NoError(t, vfs.WriteFile(harmed, path, append(whole[:at:at], zeros[:zeroed]...)))
+			_, damaged := replayed(t, harmed)
+			require.NotEqual(t, Intact, damaged, "%d bytes and %d zeros", at, zeroed)
+		}
+	}
+}
+
+func TestOneMarkIsEnough(t *testing.T) {
+	for block := range int64(markBlocks) {
+		disk := newDisk(t)
+		f, err := disk.Open(writeAll(t, disk, new(""), "a", "b").Path(), os.O_RDWR, 0)
+		require.NoError(t, err)
+		f.WriteAt([]byte("torn"), block*blockSize+10)
+		content, damaged := replayed(t, disk)
+		require.True(t, content == "ab" && damaged == Intact)
+	}
 }
 
 func TestReplayNeedsTheIDFileAndTheSegment(t *testing.T) {
@@ -151,7 +179,7 @@ func FuzzRead(f *testing.F) {
 		if len(data) >= groupHeader { // random bytes would never pass the checksum
 			data = append((&Group{bytes.Clone(data)}).finish(1), data...)
 		}
-		require.NoError(t, vfs.WriteFile(file.fs, file.Path(), data))
+		require.NoError(t, vfs.WriteFile(file.fs, file.Path(), append(make([]byte, firstGroup), data...)))
 		_, err := file.read(func(e entry) { require.Len(t, e.data, e.Len) }, func() error { return nil })
 		require.NoError(t, err)
 	})

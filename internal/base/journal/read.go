@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // sectorSize is the unit in which a power failure tears a write.
@@ -29,25 +31,22 @@ const (
 func (f File) read(visit func(entry), afterGroup func() error) (Damage, error) {
 	file, err := f.fs.Open(f.Path(), os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		if _, err := f.fs.Stat(f.witness()); !errors.Is(err, fs.ErrNotExist) {
-			return Unlocated, err
-		}
-		return Intact, nil // a checkpoint has removed it meanwhile
+		return f.absent()
 	}
 	if err != nil {
 		return Intact, err
 	}
 	defer func() { _ = file.Close() }() // it was only read
-	size, err := file.Size()
+	s, size, err := f.beginScan(file, visit)
 	if err != nil {
 		return Intact, err
 	}
-	s, in := scan{visit: visit}, bufio.NewReaderSize(io.NewSectionReader(file, 0, size), int(min(size+blockSize, maxGroup)))
-	for left := size; left > 0; {
+	in := bufio.NewReaderSize(io.NewSectionReader(file, firstGroup, max(0, size-firstGroup)), int(min(size+blockSize, maxGroup)))
+	for s.pos < size {
 		b, err := in.Peek(sectorSize)
 		n := groupLength(b, f.salt)
 		if err == nil && n > 0 {
-			b, err = in.Peek(int(min(int64(n), left)))
+			b, err = in.Peek(int(min(int64(n), size-s.pos)))
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return s.damage, err
@@ -60,15 +59,41 @@ func (f File) read(visit func(entry), afterGroup func() error) (Damage, error) {
 		if _, err := in.Discard(n); err != nil && !errors.Is(err, io.EOF) {
 			return s.damage, err
 		}
-		left -= int64(n)
+		s.pos += int64(n)
 	}
 	return s.damage, nil
+}
+
+// beginScan compares the size of a file with its marks.
+func (f File) beginScan(file vfs.File, visit func(entry)) (s scan, size int64, err error) {
+	s = scan{visit: visit, pos: firstGroup}
+	if s.mark, err = readMark(file, f.salt); err == nil {
+		size, err = file.Size()
+	}
+	switch {
+	case err != nil:
+	case s.mark == 0 || size < firstGroup:
+		s.damage, err = f.absent()
+	case size < s.mark:
+		s.damage = Unlocated
+	}
+	return s, size, err
+}
+
+// absent judges a file that is missing or has no mark. Without its witness, it was being created or removed.
+func (f File) absent() (Damage, error) {
+	if _, err := f.fs.Stat(f.witness()); !errors.Is(err, fs.ErrNotExist) {
+		return Unlocated, err
+	}
+	return Intact, nil
 }
 
 // scan tells a torn end from damage.
 type scan struct {
 	visit  func(entry)
 	damage Damage
+	// pos is the position of the present block. Nothing below mark is torn.
+	pos, mark int64
 	// torn is a group that looks torn, and skipped is set after a block without a header. Both are damage if a group follows (journal.J4).
 	torn    []byte
 	skipped bool
@@ -80,7 +105,8 @@ func (s *scan) next(b []byte, n int) {
 		s.salvage(s.torn)
 		s.torn = nil
 	}
-	if n > 0 && s.skipped || n == 0 && !s.skipped && !looksTorn(b, 0) {
+	synced := s.pos < s.mark
+	if n > 0 && s.skipped || n == 0 && !s.skipped && (synced || !looksTorn(b, 0)) {
 		s.damage = Unlocated
 	}
 	switch {
@@ -90,7 +116,7 @@ func (s *scan) next(b []byte, n int) {
 		if !visitGroup(b[:n], false, s.visit) {
 			s.damage = Unlocated
 		}
-	case looksTorn(b, n):
+	case !synced && looksTorn(b, n):
 		s.torn = bytes.Clone(b[:n])
 	default:
 		s.salvage(b[:n])

@@ -219,6 +219,8 @@ const (
 	// one that is not verified yet.
 	Verified   Kind = "verified-offset-checkpoint"
 	Unverified Kind = "unverified-offset-checkpoint"
+	// DoubtfulEnds lists the logs that may have lost their last records with a damaged journal, until they lead or have caught up.
+	DoubtfulEnds Kind = "doubtful-end-checkpoint"
 	// Incarnations is not Kafka's: it holds the incarnation numbers of the replicas that live in the directory.
 	Incarnations Kind = "replica-incarnation-checkpoint"
 )

@@ -13,6 +13,7 @@
 //	  compacted-offset-checkpoint           per partition: the same, for logs that kbroker has compacted
 //	  verified-offset-checkpoint            per partition of a cluster from Kafka: from where gaps in the leader's log are harmless
 //	  unverified-offset-checkpoint          per partition: where a verification against the leader's log began and has not ended
+//	  doubtful-end-checkpoint               the partitions that may have lost their last records with a damaged journal
 //	  replica-incarnation-checkpoint        per partition: which incarnation of the replica the log is
 //	  OFFSET.TOPIC-N.SUM.truncated.log      committed records that a log had to give up
 //	  TOPIC-N/                              a partition

@@ -71,7 +71,7 @@ func (d *Dir) Foreign() error {
 }
 
 // ownCheckpoints are the checkpoints that Apache Kafka ignores.
-var ownCheckpoints = []Kind{Incarnations, Compacted, Verified, Unverified}
+var ownCheckpoints = []Kind{Incarnations, Compacted, Verified, Unverified, DoubtfulEnds}
 
 // DropOwnCheckpoints durably removes the checkpoints that only kbroker keeps. They describe other logs once Kafka has run here.
 // The ballast goes too, because Kafka would never give it up.

@@ -133,6 +133,7 @@ func TestTheBallastOutlastsAProgramThatKeepsFillingTheDisk(t *testing.T) {
 		s := newSmallDisk(t)
 		s.leave(0)
 		require.ErrorIs(t, vfs.WriteFile(s.FS(), "d/0.log", []byte("a record")), syscall.ENOSPC)
+		require.ErrorIs(t, vfs.WriteFile(s.FS(), "d/journal-1-0.wal", []byte("a group")), syscall.ENOSPC)
 		require.True(t, s.Full())
 		require.EqualValues(t, testReserve/4, s.Ballast())
 		for i := range 50 {

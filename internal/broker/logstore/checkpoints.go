@@ -30,6 +30,7 @@ const (
 	cleaned // the same offsets for Apache Kafka, in case the directory goes back to it
 	trusted
 	unverified
+	doubtfulEnds
 	incarnations // written last, because it makes a log count (logstore.L1)
 	kindCount
 )
@@ -37,13 +38,13 @@ const (
 var (
 	fileNames = [kindCount]logdir.Kind{
 		logdir.HighWatermarks, logdir.LogStarts, logdir.RecoveryPoints, logdir.Compacted, logdir.Cleaned, logdir.Verified, logdir.Unverified,
-		logdir.Incarnations,
+		logdir.DoubtfulEnds, logdir.Incarnations,
 	}
-	offsetKinds = []kind{highWatermarks, logStarts, recoveryPoints, compacted, cleaned, trusted, unverified}
+	offsetKinds = []kind{highWatermarks, logStarts, recoveryPoints, compacted, cleaned, trusted, unverified, doubtfulEnds}
 )
 
 // optional reports whether a missing entry means something else than offset 0. Such a file is not written while it would stay empty.
-func (k kind) optional() bool { return k == trusted || k == unverified }
+func (k kind) optional() bool { return k == trusted || k == unverified || k == doubtfulEnds }
 
 type checkpointFile struct {
 	// dirty is set when the file may be out of date. An idle broker writes nothing.
@@ -115,6 +116,8 @@ func (l *Log) entry(k kind) (value int64, listed bool) {
 	switch {
 	case k == incarnations:
 		return l.incarnation, l.created()
+	case k == doubtfulEnds && (p != nil || l.sync.endInDoubt.Load()):
+		return 0, l.sync.endInDoubt.Load()
 	case p == nil: // keep the saved offsets for a start that can open the log
 		return l.dir().saved(k).Get(l.name)
 	case k == highWatermarks:

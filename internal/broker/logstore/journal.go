@@ -21,6 +21,9 @@ const (
 	journalFileAge   = 30 * time.Second
 	// hurriedFileAge applies while somebody waits for an erasure.
 	hurriedFileAge = 5 * time.Second
+	// markInterval is how often a group's sync also records how far the file is synced. After idleMarkDelay that gets a sync of its own.
+	markInterval  = 100 * time.Millisecond
+	idleMarkDelay = time.Second
 	// journalFiles bounds the space and the replay. Without room for another file, each log is synced by itself.
 	journalFiles = 2
 	// journalRetry is the pause after a failure of the journal or of a checkpoint.
@@ -82,6 +85,8 @@ type journalWriter struct {
 	out               *journal.Writer
 	files             uint64
 	created, resumeAt time.Time
+	// written is when the last group was synced, and marked when the last mark was written.
+	written, marked time.Time
 
 	group   journal.Group
 	entries []journalEntry
@@ -111,11 +116,39 @@ func (j *dirJournal) writeLoop(ctx context.Context) {
 		}
 		w.commit()
 		clear(queue)
-		if wait = w.fileAge() - time.Since(w.created); w.out == nil || wait <= 0 || w.out.Size() >= w.fileLimit() {
-			w.seal()
-			wait = loop.Forever
+		wait = w.maintainFile()
+	}
+}
+
+// maintainFile marks or seals the file if that is due, and returns how long it needs neither.
+func (w *journalWriter) maintainFile() time.Duration {
+	if w.out == nil {
+		return loop.Forever
+	}
+	untilSeal, untilMark := w.fileAge()-time.Since(w.created), idleMarkDelay-time.Since(w.written)
+	seal := untilSeal <= 0 || w.out.Size() >= w.fileLimit()
+	if w.out.Unmarked() {
+		if !seal && untilMark > 0 {
+			return min(untilSeal, untilMark)
+		}
+		if err := errors.Join(w.out.Mark(), w.out.Sync()); err != nil {
+			w.fail(err)
+			return loop.Forever
 		}
 	}
+	if seal {
+		w.seal()
+		return loop.Forever
+	}
+	return untilSeal
+}
+
+// fail gives the file up (journal.J4).
+func (w *journalWriter) fail(err error) {
+	w.s.rare.Warn("the journal cannot be written, so partitions are synced one by one, which is slower",
+		zap.String("dir", w.d.Path()), zap.Error(err))
+	w.resumeAt = time.Now().Add(journalRetry)
+	w.seal()
 }
 
 func (w *journalWriter) fileAge() time.Duration {
@@ -155,10 +188,7 @@ func (w *journalWriter) commit() {
 	}
 	err := w.write()
 	if err != nil && !errors.Is(err, errNoJournal) {
-		w.s.rare.Warn("the journal cannot be written, so partitions are synced one by one, which is slower",
-			zap.String("dir", w.d.Path()), zap.Error(err))
-		w.resumeAt = time.Now().Add(journalRetry)
-		w.seal()
+		w.fail(err)
 	}
 	for _, e := range w.entries {
 		if err == nil && e.tail.Journaled() && !e.log.sync.swapping.Load() {
@@ -195,7 +225,15 @@ func (w *journalWriter) write() error {
 		return errNoJournal
 	}
 	defer w.d.flusher.observe(began)
-	return w.out.Append(&w.group)
+	if w.out.Unmarked() && began.Sub(w.marked) >= markInterval {
+		w.marked = began
+		if err := w.out.Mark(); err != nil {
+			return err
+		}
+	}
+	err := w.out.Append(&w.group)
+	w.written = time.Now()
+	return err
 }
 
 func (w *journalWriter) begin(now time.Time) (err error) {

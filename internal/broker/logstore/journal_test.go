@@ -83,6 +83,7 @@ func TestOneSyncCoversAllLogsOfADirectory(t *testing.T) {
 	withJournal(t, func(t *testing.T, f *fixture, first *Log) {
 		others := []int32{1, 2, 3, 4, 5, 6, 7, 8, 9}
 		logs := f.join(f.open(others...)...)
+		f.put(f.join(f.open(10)...)[0], "creates the file")
 		var syncs atomic.Int64
 		slow := make(chan struct{})
 		f.faults.SetHook(func(c faultfs.Call) error {
@@ -297,7 +298,7 @@ func TestADamagedJournalLeavesHolesOrIsReported(t *testing.T) {
 			if data, _ := vfs.ReadFile(disk, path); c.flip < 0 {
 				require.NoError(t, disk.Remove(path))
 			} else {
-				data[c.flip] ^= 1
+				data[2*block+c.flip] ^= 1 // behind the marks
 				require.NoError(t, vfs.WriteFileAtomic(disk, path, data))
 			}
 			first := start(t, disk) // it dies before it has opened a log
@@ -318,6 +319,30 @@ func TestADamagedJournalLeavesHolesOrIsReported(t *testing.T) {
 				}
 				require.Equal(t, c.hole, hole, name)
 			}
+		})
+	}
+}
+
+func TestAJournalThatWasCutShortIsNoticed(t *testing.T) {
+	for name, next := range map[string]func(*fixture, *Log){
+		"idle": func(*fixture, *Log) { time.Sleep(idleMarkDelay); synctest.Wait() },
+		"busy": func(f *fixture, l *Log) { time.Sleep(markInterval); f.put(l, "c") },
+	} {
+		withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+			f.put(l, "a", "b")
+			next(f, l)
+			disk, path := f.fs.CrashClone(1, 0), f.journalFiles()[0].Path()
+			data, _ := vfs.ReadFile(disk, path)
+			require.NoError(t, vfs.WriteFileAtomic(disk, path, data[:3*4096]))
+			for range 3 { // the doubt outlasts restarts
+				f = start(t, disk)
+				l = f.open(0)[0]
+				disk = f.fs.CrashClone(1, 0)
+			}
+			require.Equal(t, "a", f.values(l), name)
+			require.True(t, l.ResolveEndDoubt(), name)
+			time.Sleep(time.Minute)
+			require.False(t, start(t, f.fs.CrashClone(1, 0)).open(0)[0].ResolveEndDoubt(), name)
 		})
 	}
 }

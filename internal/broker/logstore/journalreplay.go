@@ -15,7 +15,7 @@ import (
 	"github.com/kbroker/kbroker/partition/checkpoint"
 )
 
-// damageNote is an empty file in a log directory. It exists from the replay of a damaged journal until the possible losses are reported.
+// damageNote is an empty file in a log directory. It exists from the replay of a damaged journal until saveEndDoubts.
 const damageNote = "journal-damaged"
 
 // replayAtStart puts what the last process has left in a directory's journal into the segments, and removes the journal. No log is open
@@ -93,12 +93,26 @@ func (s *Store) expectReplayed(found []folder, targets []*journal.Target, damage
 }
 
 // ResolveEndDoubt reports, once, that the log may have lost its last records with a damaged journal, and that Spec.EndInDoubt was not told.
-func (l *Log) ResolveEndDoubt() bool { return l.sync.endInDoubt.Swap(false) }
+func (l *Log) ResolveEndDoubt() bool {
+	doubtful := l.sync.endInDoubt.Swap(false)
+	if doubtful {
+		l.s.markDirty(doubtfulEnds)
+	}
+	return doubtful
+}
 
-// forgetJournalDamage follows the first Open, which has reported the possible losses.
-func (s *Store) forgetJournalDamage() {
+// takeEndDoubt reports whether the replay at this start, or an earlier one, has left the end of the log in doubt.
+func (l *Log) takeEndDoubt(h home) bool {
+	_, found := l.s.doubtfulEnds.LoadAndDelete(h.path)
+	_, saved := h.dir.saved(doubtfulEnds).Get(l.name)
+	return (found || saved) && !h.isNew
+}
+
+// saveEndDoubts follows the first Open, which has reported the possible losses of the logs without another replica.
+func (s *Store) saveEndDoubts() {
+	s.markDirty(doubtfulEnds)
 	for _, d := range s.dirs {
-		if d.journal.damaged {
+		if s.save(d, doubtfulEnds) == nil && d.journal.damaged {
 			_ = d.FS().Remove(filepath.Join(d.Path(), damageNote)) // otherwise the next start repeats the warning
 		}
 	}

@@ -46,7 +46,7 @@ func (s *Store) runTasks(ctx context.Context, tasks ...task) {
 func (s *Store) checkpointLoop(ctx context.Context, d *dir) {
 	c := s.o.Config().Log
 	s.runTasks(ctx,
-		s.periodic(c.WatermarkInterval, func() { s.checkpointDir(d, highWatermarks, compacted, cleaned, trusted) }),
+		s.periodic(c.WatermarkInterval, func() { s.checkpointDir(d, highWatermarks, compacted, cleaned, trusted, doubtfulEnds) }),
 		s.periodic(c.StartCheckpointInterval, func() { s.checkpointDir(d, logStarts) }),
 		s.periodic(c.RecoveryCheckpointInterval, func() { s.checkpointDir(d, recoveryPoints) }))
 }

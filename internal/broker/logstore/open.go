@@ -95,13 +95,13 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 		l.trustedFrom.set(h.dir.saved(trusted).Get(l.name))
 		l.unverifiedFrom.set(h.dir.saved(unverified).Get(l.name))
 	}
-	_, doubtful := l.s.doubtfulEnds.LoadAndDelete(h.path)
-	o.Recoveries, o.EndInDoubt = recoveries, doubtful && !h.isNew && spec.EndInDoubt != nil
+	doubtful := l.takeEndDoubt(h)
+	o.Recoveries, o.EndInDoubt = recoveries, doubtful && spec.EndInDoubt != nil
 	p, err := l.openFolder(ctx, h.dir, h.path, o)
 	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
 	}
-	if l.sync.endInDoubt.Store(doubtful && !h.isNew && !o.EndInDoubt); o.EndInDoubt {
+	if l.sync.endInDoubt.Store(doubtful && !o.EndInDoubt); o.EndInDoubt {
 		end := model.NoOffset
 		if err == nil {
 			end = p.LogEndOffset()
@@ -154,10 +154,10 @@ func (s *Store) Activate(logs []*Log) {
 	s.mu.Unlock()
 	if first {
 		s.quarantineStrays()
-		s.forgetJournalDamage()
 		s.markDirty(incarnations) // the lists are those of the last process
 		s.loaded.Store(true)
 		close(s.whenLoaded)
+		s.saveEndDoubts()
 	}
 	if slices.ContainsFunc(logs, func(l *Log) bool { return l.staleCheckpoint }) {
 		s.rewriteCheckpoints()

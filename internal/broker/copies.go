@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/erasure"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/sift"
 )
 
 // erasureState is what a replica knows about the deleted values in its files.
@@ -97,8 +98,12 @@ func cleanInTier(m *manifest.Manifest) int64 {
 
 // LooseCopies implements erasure.Host.
 func (b *Broker) LooseCopies() []copies.Loose {
+	uploads := b.tiers.AbandonedUploads(func(id model.UUID) bool {
+		t := b.Image().TopicByID(id)
+		return t != nil && t.EverTiered
+	})
 	if b.cold == nil {
-		return b.store.LooseCopies("")
+		return append(b.store.LooseCopies(""), uploads...)
 	}
 	left, err := b.cold.DropReplaced()
 	cached := copies.Loose{Obstacle: copies.Obstacle{Kind: copies.KindCache, What: b.cold.Dir() + " has records of replaced objects",
@@ -114,7 +119,7 @@ func (b *Broker) LooseCopies() []copies.Loose {
 		t := img.TopicByID(id)
 		return t != nil && t.EverTiered && (err != nil || former || left[id])
 	}
-	return append(b.store.LooseCopies(b.cold.Dir()), cached)
+	return append(b.store.LooseCopies(b.cold.Dir()), append(uploads, cached)...)
 }
 
 // objectIsLive implements reader.Options.Live.
@@ -131,14 +136,17 @@ func (b *Broker) objectIsLive(p model.PartitionID, id manifest.ID) (live bool) {
 	if topic == nil {
 		return false
 	}
+	purged := id.Base
 	if t, err := b.Tier(model.PartitionID{Topic: topic.ID, Partition: p.Partition}); err == nil && t.ID() == p {
 		if m := t.Current(); m != nil {
-			_, live = m.Find(id)
+			if _, live = m.Find(id); live && id == m.Objects[0].ID {
+				purged = sift.PurgedBelow(m)
+			}
 		}
 	}
 	// A follower is not told when the leader replaces an object only for the values below the log start.
 	if r, err := b.lookup(TopicRef{ID: topic.ID}, p.Partition); err == nil && !r.role.is(leading) && r.log().Config().CleanupCompact {
-		return live && id.Base >= r.log().LogStartOffset()
+		return live && purged >= r.log().LogStartOffset()
 	}
 	return live
 }

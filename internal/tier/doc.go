@@ -14,6 +14,7 @@
 //	standing.go   a tier that is ahead of the cluster, or another cluster's; takeover.go makes it this one's
 //	compare.go    whether the tier has the very batches of a disk; orphan.go whether the partition has those of an object
 //	borrowed.go   whether the manifest that a copy reads is outdated
+//	leftovers.go  what an erasure waits for in the store; inflight.go the uploads that may still arrive
 //	damage.go     damaged objects; verify.go looks for them before a drop
 //	download.go   the way back to the disk, for a topic that leaves the tier
 //	rewrite.go    a damaged or missing manifest; lineage.go prepares for that; giveup.go a lost object

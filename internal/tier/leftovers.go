@@ -17,15 +17,26 @@ const hurriedGrace = 10 * time.Second
 
 // stagingStore is a Store whose unfinished writes are in no listing.
 type stagingStore interface {
+	ListsUnfinished() bool
 	Unfinished(hurry bool) ([]copies.Leftover, error)
 }
 
-// Leftovers lists the partition's objects that are not live, and arranges the deletion of those that may go. Only a leader can.
+// Leftovers lists the partition's objects that are not live or may still arrive, and arranges the deletion of those that may go.
+// Only a leader can.
 func (p *Partition) Leftovers(ctx context.Context, hurry bool) (found []copies.Leftover, err error) {
 	t, err := p.leading()
 	if err != nil {
 		return nil, err
 	}
+	before, expected, err := p.accounts(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	p.m.flights.each(func(f *flight) {
+		if f.p == p {
+			expected[f.id] = true
+		}
+	})
 	// A write moves from the staging area to the listing, and a deletion the other way.
 	if found, err = p.unfinished(hurry); err != nil {
 		return nil, err
@@ -34,30 +45,31 @@ func (p *Partition) Leftovers(ctx context.Context, hurry bool) (found []copies.L
 	if err != nil {
 		return nil, err
 	}
-	m := p.Writable()
-	if m == nil {
-		return nil, ErrNotLeader
-	}
-	grace, doomed := p.m.o.Config().Grace, map[manifest.ID]time.Time{}
-	for _, d := range m.Doomed {
-		doomed[d.ID] = time.UnixMilli(d.Since).Add(grace)
+	m, known, err := p.accounts(ctx, t)
+	if err != nil {
+		return nil, err
 	}
 	if hurry {
 		t.hurriedAt.Store(time.Now().UnixMilli())
-		grace = 0
 		defer p.Wake()
 	}
-	for _, id := range lists.SortedFunc(maps.Keys(remains.Listing), manifest.ID.Compare) {
+	maps.Copy(known, before.Names())
+	maps.Copy(known, m.Names())
+	for id := range remains.Listing {
+		expected[id] = false
+	}
+	for _, id := range lists.SortedFunc(maps.Keys(expected), manifest.ID.Compare) {
 		if _, live := m.Find(id); live || id.Page {
 			continue
 		}
-		l := copies.Leftover{ID: id.Key(p.id), Until: doomed[id], Obstacle: copies.Obstacle{Kind: copies.KindTier,
+		l := copies.Leftover{ID: id.Key(p.id), Obstacle: copies.Obstacle{Kind: copies.KindTier,
 			What: "the object " + id.Key(p.id) + " awaits its deletion", Remedy: "it goes within remote.log.delete.grace.ms"}}
-		if l.Until.IsZero() && p.sweepFor(t, id, grace) {
-			if doubt, err := p.Doubt(ctx, m, remains.Listing, id); err != nil {
+		if expected[id] {
+			l.Obstacle = mayArrive("an upload of " + l.ID)
+		} else if !known[id] {
+			l.OrphanAt = new(id.Base)
+			if l.Obstacle, err = p.sweepFor(ctx, t, m, remains.Listing, id); err != nil {
 				return nil, err
-			} else if doubt != "" {
-				l.Obstacle = copies.Kept("the object " + l.ID + " is kept because " + doubt)
 			}
 		}
 		found = append(found, l)
@@ -66,14 +78,32 @@ func (p *Partition) Leftovers(ctx context.Context, hurry bool) (found []copies.L
 	return append(found, deleting...), err
 }
 
-// sweepFor schedules a sweep for an object that the manifest does not name. It reports false if the object is still being added.
-func (p *Partition) sweepFor(t *term, id manifest.ID, within time.Duration) bool {
+// accounts returns the manifest and the pending names of one moment.
+func (p *Partition) accounts(ctx context.Context, t *term) (*manifest.Manifest, map[manifest.ID]bool, error) {
+	if err := p.takeTurn(ctx); err != nil {
+		return nil, nil, err
+	}
+	defer p.endTurn()
+	m := p.Writable()
+	if m == nil {
+		return nil, nil, ErrNotLeader
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !t.pending[id] {
-		t.sweepBy(time.Now().Add(within))
+	return m, maps.Clone(t.pending), nil
+}
+
+// sweepFor describes an orphan, and starts a sweep if that would delete it.
+func (p *Partition) sweepFor(ctx context.Context, t *term, m *manifest.Manifest, listing rebuild.Listing, id manifest.ID) (copies.Obstacle, error) {
+	what := "the object " + id.Key(p.id)
+	if doubt, err := p.Doubt(ctx, m, listing, id); err != nil || doubt != "" {
+		return copies.Kept(what + " is kept because " + doubt), err
 	}
-	return !t.pending[id]
+	defer p.Wake()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t.sweepBy(time.Now())
+	return copies.Obstacle{Kind: copies.KindTier, What: what + " of an abandoned upload is being deleted", Remedy: "if that lasts, see kbroker health"}, nil
 }
 
 func (p *Partition) unfinished(hurry bool) ([]copies.Leftover, error) {

@@ -66,6 +66,7 @@ type Manager struct {
 	// hasClosed is set while mu.partitions may have closed ones.
 	hasClosed atomic.Bool
 	stats     stats
+	flights   flights
 
 	mu struct {
 		sync.Mutex

@@ -163,7 +163,11 @@ func (p *Partition) Put(ctx context.Context, id manifest.ID, body objectstore.Bo
 	}
 	for p.m.pauseUploads(ctx) {
 	}
-	if err := bucket.Put(ctx, store, p.id, id, &pacedBody{Body: body, m: p.m, ctx: ctx}); err != nil {
+	paced, end := &pacedBody{Body: body, m: p.m, ctx: ctx}, p.m.flights.begin(p, id)
+	if err = bucket.Put(ctx, store, p.id, id, paced); err != nil && !objectstore.NotApplied(err) {
+		paced.Unanswered()
+	}
+	if end(paced.late); err != nil {
 		return err
 	}
 	p.m.stats.uploads.Add(1)
@@ -187,7 +191,12 @@ type pacedBody struct {
 	objectstore.Body
 	m   *Manager
 	ctx context.Context
+	// late is how long after the Put an attempt may still arrive.
+	late time.Duration
 }
+
+// Unanswered implements objectstore.TrackedBody.
+func (b *pacedBody) Unanswered() { b.late = b.m.lateness() }
 
 // Unpaced implements objectstore.PacedBody.
 func (b *pacedBody) Unpaced() objectstore.Body { return b.Body }

@@ -13,6 +13,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/copies"
 	"github.com/kbroker/kbroker/test/compat/kafka"
@@ -25,7 +28,9 @@ type erasures struct {
 	// mu guards the rest. It is also held while a disk is put back, of which the brokers cannot know at once.
 	mu sync.Mutex
 	// deleted has, for each ledger, a time by which the tombstone of each key was acknowledged.
-	deleted  map[*ledger]map[string]time.Time
+	deleted map[*ledger]map[string]time.Time
+	// cut has the same for the keys whose values DeleteRecords has removed.
+	cut      map[*ledger]map[string]time.Time
 	times    map[string]time.Time
 	asked    time.Time
 	searches int
@@ -37,7 +42,8 @@ const erasurePause = time.Second
 var markedRecord = regexp.MustCompile(`(?s)k(\d+).([a-z-]+)/(\d)/(\d+)\x00`)
 
 func newErasures(c *chaos) *erasures {
-	return &erasures{c: c, admin: admin.New(c.client), deleted: map[*ledger]map[string]time.Time{}, times: map[string]time.Time{}}
+	return &erasures{c: c, admin: admin.New(c.client), deleted: map[*ledger]map[string]time.Time{},
+		cut: map[*ledger]map[string]time.Time{}, times: map[string]time.Time{}}
 }
 
 func (c *chaos) compactedTopics() []*topic {
@@ -124,9 +130,12 @@ func (e *erasures) searchFile(path string, times map[string]time.Time) error {
 		if times[name].IsZero() || string(m[1]) != string(m[4]) || p >= len(e.c.topic(name).ledgers) { // a bit may have been flipped
 			continue
 		}
-		if at, ok := e.deleted[e.c.topic(name).ledgers[p]][key]; ok && at.Before(times[name]) {
-			return wrongf("%s has the value of %s in %s-%d, which was deleted %s before the erasure time",
-				e.c.relative(path), key, name, p, times[name].Sub(at))
+		l := e.c.topic(name).ledgers[p]
+		for _, at := range []time.Time{e.deleted[l][key], e.cut[l][key]} {
+			if !at.IsZero() && at.Before(times[name]) {
+				return wrongf("%s has the value of %s in %s-%d, which was deleted %s before the erasure time",
+					e.c.relative(path), key, name, p, times[name].Sub(at))
+			}
 		}
 	}
 	return err
@@ -176,6 +185,46 @@ func (c *chaos) erase(n *kafka.Node) {
 		defer e.mu.Unlock()
 		return e.search(map[string]time.Time{t.name: began})
 	})
+	for _, name := range []string{"tiered-compacted", "windowed"} {
+		c.paused(func() { c.deleteInsideABatch(c.topic(name)) })
+	}
+	c.awaitErasure(time.Now())
+}
+
+// deleteInsideABatch writes two marked values in one batch, and moves the log start between them. Neither ever gets a tombstone. The
+// workloads must be paused.
+func (c *chaos) deleteInsideABatch(t *topic) {
+	const unusedNumbers = 1_000_000_000
+	l, e := t.ledgers[0], c.erasures
+	producer, err := kgo.NewClient(append(slices.Clone(t.producer.Opts()), kgo.ManualFlushing())...)
+	c.must(err)
+	defer producer.Close()
+	var results kgo.FirstErrPromise
+	var batch [2]*kgo.Record
+	for i := range batch {
+		n := unusedNumbers + l.end + int64(i)
+		batch[i] = kgo.KeyStringRecord(fmt.Sprint("k", n), fmt.Sprintf("%s/0/%d", t.name, n))
+		producer.Produce(c.ctx, batch[i], results.Promise())
+	}
+	c.must(errors.Join(producer.Flush(c.ctx), results.Err()))
+	for _, r := range batch {
+		l.entries = append(l.entries, entry{r.Offset, string(r.Key), string(r.Value), r.Timestamp.UnixMilli()})
+	}
+	l.deletedBelow, l.end = batch[1].Offset, batch[1].Offset+1
+	if c.coin() {
+		c.awaitCommand("compaction", "run", t.name, "--wait")
+	}
+	c.alter(t.name, "cleanup.policy", "cleanup.policy=compact,delete")
+	c.notef("  delete %s-0 below %d", t.name, l.deletedBelow)
+	c.await("the deletion of records", func(ctx context.Context) error {
+		deleted, err := c.admin.DeleteRecords(ctx, kadm.Offsets{t.name: {0: {Topic: t.name, At: l.deletedBelow}}})
+		return errors.Join(err, deleted.Error())
+	})
+	if e.cut[l] == nil {
+		e.cut[l] = map[string]time.Time{}
+	}
+	e.cut[l][string(batch[0].Key)] = time.Now()
+	c.alter(t.name, "cleanup.policy", t.configs)
 }
 
 // awaitErasure waits until a search has followed an erasure time after a moment, for every topic.

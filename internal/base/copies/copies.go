@@ -2,7 +2,6 @@ package copies
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 )
@@ -60,8 +59,9 @@ func Kept(what string) Obstacle {
 type Leftover struct {
 	// ID stays the same for as long as it has the records that it has now.
 	ID string
-	// Until is a time before which it will not go by itself. It may be zero.
-	Until time.Time
+	// OrphanAt is the base offset of an object that the tier does not account for, and otherwise nil. It may have arrived late, so it
+	// may have values that were erased before it was first listed.
+	OrphanAt *int64
 	// Obstacle needs no broker and no partition.
 	Obstacle
 }

@@ -10,6 +10,8 @@ type Query struct {
 	Below map[int32]int64 `json:"below,omitempty"`
 	// Hurry removes replaced files and objects before their delays have passed.
 	Hurry bool `json:"hurry,omitempty"`
+	// Disturbed has a number for each tiered topic, between brokers. It changes when earlier listings of the store may have missed an upload.
+	Disturbed map[string]int64 `json:"disturbed,omitempty"`
 	// Receipt goes to the audit log if the answer is that nothing is in the way. It needs Below and Hurry.
 	Receipt *Receipt `json:"receipt,omitempty"`
 }
@@ -64,6 +66,8 @@ type Log struct {
 	Start  int64 `json:"start,omitempty"`
 	Purged int64 `json:"purged,omitempty"`
 	Gone   int64 `json:"gone,omitempty"`
+	// OrphanAt is the lowest Leftover.OrphanAt of a tier.
+	OrphanAt *int64 `json:"orphanAt,omitempty"`
 	// WaitsFor is what even a forced compaction beyond the offset WaitsAt would wait for.
 	WaitsFor string `json:"waitsFor,omitempty"`
 	WaitsAt  int64  `json:"waitsAt,omitempty"`

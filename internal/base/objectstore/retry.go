@@ -31,6 +31,14 @@ const (
 // If a Delete or a Put without a condition was repeated, its first attempt may still arrive after it has returned nil.
 func Retry(s Store, loops *loop.Group) Store { return &retrying{store: s, loops: loops} }
 
+// TrackedBody is a Body whose owner has to know of an attempt without a response. Even if the Put succeeds, that attempt may arrive
+// after the object was deleted, and bring it back.
+type TrackedBody interface {
+	Body
+	// Unanswered is called on the goroutine of the Put.
+	Unanswered()
+}
+
 type retrying struct {
 	store Store
 	loops *loop.Group
@@ -97,21 +105,29 @@ func (r *retrying) Delete(ctx context.Context, keys []string) error {
 // may lose against an earlier one. The content of the object decides then.
 func (r *retrying) Put(ctx context.Context, key string, body Body, cond Condition) (Version, error) {
 	var unknown error
+	missing := 0 // attempts that were neither answered nor found
 	version, err := repeat(ctx, r, key, func() (Version, error) {
 		if unknown != nil && cond != (Condition{}) {
-			if version, err := r.findWrite(ctx, key, body, cond); version != "" || err != nil {
-				return version, err
+			if version, err := r.findWrite(ctx, key, body, cond); err != nil {
+				return "", err
+			} else if version != "" {
+				missing--
+				return version, nil
 			}
 		}
 		version, err := r.store.Put(ctx, key, body, cond)
 		switch {
 		case errors.Is(err, ErrOutcomeUnknown):
 			unknown = err
+			missing++
 		case errors.Is(err, ErrPrecondition) && unknown != nil: // The earlier attempt may have arrived just now.
 			err = unknown
 		}
 		return version, err
 	})
+	if tracked, ok := body.(TrackedBody); ok && missing > 0 {
+		tracked.Unanswered()
+	}
 	if err != nil && unknown != nil {
 		return "", unknown
 	}

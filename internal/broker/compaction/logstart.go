@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/sift"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -39,7 +40,7 @@ func (t *tiered) PurgedBelow() int64 {
 	case len(m.Objects) == 0:
 		return t.r.log.Partition().LogStartOffset()
 	}
-	below := m.Objects[0].Base
+	below := sift.PurgedBelow(m)
 	t.locked(func() {
 		if t.purge.object == m.Objects[0].ID {
 			below = max(below, t.purge.below)

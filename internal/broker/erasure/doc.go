@@ -14,6 +14,7 @@
 //	erasure.E3  Only two surveys in a row prove an erasure, because records may be copied between brokers while those answer.
 //	erasure.E4  No clock takes part in a proof. A time only labels the log ends that were read after it.
 //	erasure.E5  Nothing is removed here that would not have been removed anyway.
+//	erasure.E6  A tier has to be listed again after a survey in which a broker was silent, or had an abandoned upload on its way.
 //
 // Lock order: Service.surveying, searcher.turn, Service.mu. Only the first two are held during I/O, and a wait for them ends with its context.
 package erasure

@@ -37,13 +37,15 @@ type ledger struct {
 
 	// checked is set once this process has compared Proven with all replicas.
 	checked bool
+	// orphaned is set from when a tier has an orphan below Proven until a survey shows Proven again.
+	orphaned bool
 	// waiting are the marks after Proven, oldest first.
 	waiting []mark
 }
 
 // time returns the erasure time, or zero.
 func (l *ledger) time() time.Time {
-	if l.Refuted || !l.checked {
+	if l.Refuted || l.orphaned || !l.checked {
 		return time.Time{}
 	}
 	return l.Proven.Time
@@ -53,6 +55,8 @@ func (l *ledger) time() time.Time {
 func (l *ledger) observe(v *survey, img *metadata.Image) {
 	ends, complete := v.ends(img)
 	l.checked, l.Refuted = l.checked || complete, l.Refuted || l.contradicts(v)
+	l.orphaned = l.orphaned && !v.shows(l.Proven) ||
+		slices.ContainsFunc(v.logs, func(h heldLog) bool { return h.OrphanAt != nil && *h.OrphanAt < h.among(l.Proven.Ends) })
 	if l.Since.IsZero() {
 		l.Since = v.began
 	}
@@ -110,6 +114,7 @@ func (l *ledger) prove(first, second *survey, img *metadata.Image) {
 		return
 	}
 	l.Proven, l.Incarnations, l.Refuted, l.Since = l.waiting[i], img.NextIncarnation(), false, time.Time{}
+	l.orphaned = false
 	if l.waiting = slices.Delete(l.waiting, 0, i+1); len(l.waiting) > 0 {
 		l.Since = l.waiting[0].since
 	}

@@ -46,7 +46,7 @@ func (s *Service) load() {
 	s.saved = map[model.UUID]ledger{}
 	for text, l := range ledgers {
 		if id, err := model.ParseUUID(text); err == nil {
-			s.watched[id], s.saved[id] = &watch{ledger: l}, l
+			s.watched[id], s.saved[id] = newWatch(l), l
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -21,6 +22,8 @@ const (
 	searchTime = 4 * time.Second
 	// searchWorkers is the number of listings at a time.
 	searchWorkers = 16
+	// An idle tier is listed again after these times, because no store promises a limit to how late an upload arrives.
+	relistInterval, hurriedRelistInterval = time.Hour, time.Minute
 )
 
 // Host is the broker whose copies are searched.
@@ -45,12 +48,18 @@ type Log struct {
 	// Leftovers lists what has records of the log and is not part of it.
 	Leftovers func(ctx context.Context, hurry bool) ([]copies.Leftover, error)
 	Memo      *Memo
+	// disturbed is from the query, for a tier.
+	disturbed int64
 }
 
 // Memo is what one search of a log leaves for the next. The zero value knows nothing.
 type Memo struct {
 	version       int64
 	clean, purged progress
+	// The last listing was at listed, with this Log.disturbed. orphan is the one with the lowest offset in it, or nil.
+	listed    time.Time
+	disturbed int64
+	orphan    *copies.Leftover
 }
 
 // progress follows Log.Clean or Log.Purged, and reaches each of its values when the leftovers of that time are gone.
@@ -61,7 +70,7 @@ type progress struct {
 	awaited []copies.Leftover
 }
 
-// needsListing reports whether a listing could raise the erased offset.
+// needsListing reports whether a listing could change the erased offset.
 func (l *Log) needsListing(hurry bool) bool {
 	m := l.Memo
 	if m.version != l.Version || l.Clean < m.clean.next {
@@ -70,13 +79,25 @@ func (l *Log) needsListing(hurry bool) bool {
 	if l.Purged < m.purged.next {
 		m.purged = progress{}
 	}
-	return l.Obstacle == nil && l.Clean >= l.Needs && (m.clean.mayAdvance(l.Clean, hurry) || m.purged.mayAdvance(l.Purged, hurry))
+	interval := relistInterval
+	if hurry {
+		interval = hurriedRelistInterval
+	}
+	again := l.Tier && !m.listed.IsZero() && (m.orphan != nil || m.disturbed != l.disturbed || time.Since(m.listed) >= interval)
+	return l.Obstacle == nil && l.Clean >= l.Needs && (again || l.Clean > m.clean.erased || l.Purged > m.purged.erased)
 }
 
-func (m *progress) mayAdvance(to int64, hurry bool) bool {
-	now := time.Now()
-	return to > m.erased &&
-		(hurry || !slices.ContainsFunc(m.awaited, func(a copies.Leftover) bool { return a.Until.After(now) }))
+// record takes a listing.
+func (l *Log) record(found []copies.Leftover) {
+	m := l.Memo
+	m.clean.advance(l.Clean, found)
+	m.purged.advance(l.Purged, found)
+	m.listed, m.disturbed, m.orphan = time.Now(), l.disturbed, nil
+	for _, f := range found {
+		if f.OrphanAt != nil && (m.orphan == nil || *f.OrphanAt < *m.orphan.OrphanAt) {
+			m.orphan = &f
+		}
+	}
 }
 
 // advance takes a listing that began when the log was clean up to an offset (erasure.E2).
@@ -101,6 +122,13 @@ func (l *Log) report() copies.Log {
 	if r.Obstacle == nil && len(m.awaited) > 0 {
 		kept := slices.IndexFunc(m.awaited, func(a copies.Leftover) bool { return a.Kind == copies.KindKept })
 		r.Obstacle = new(m.awaited[max(kept, 0)].Obstacle)
+	}
+	if o := l.Memo.orphan; o != nil {
+		r.OrphanAt, r.Erased, r.Gone = o.OrphanAt, min(r.Erased, *o.OrphanAt), min(r.Gone, *o.OrphanAt)
+		r.Obstacle = cmp.Or(r.Obstacle, new(o.Obstacle))
+	}
+	if l.Memo.disturbed != l.disturbed { // erasure.E6
+		r.Erased, r.Gone = 0, 0
 	}
 	if r.Needs <= r.Clean {
 		r.Needs = 0
@@ -159,7 +187,11 @@ func (s *searcher) searchInTurn(ctx context.Context, q copies.Query) []copies.Re
 	for i, name := range q.Topics {
 		logs[i] = s.logsOf(img.Topic(name))
 		for j := range logs[i] {
-			if l := &logs[i][j]; l.needsListing(q.Hurry) {
+			l := &logs[i][j]
+			if l.Tier {
+				l.disturbed = q.Disturbed[name]
+			}
+			if l.needsListing(q.Hurry) {
 				due = append(due, l)
 			}
 		}
@@ -232,8 +264,7 @@ func (l *Log) list(ctx context.Context, hurry bool) {
 	defer cancel()
 	switch found, err := l.Leftovers(ctx, hurry); {
 	case err == nil:
-		l.Memo.clean.advance(l.Clean, found)
-		l.Memo.purged.advance(l.Purged, found)
+		l.record(found)
 	case l.Tier:
 		l.Obstacle = &copies.Obstacle{Kind: copies.KindTier, What: "the tier cannot be listed: " + err.Error(), Remedy: seeHealth}
 	default:

@@ -66,7 +66,12 @@ type watch struct {
 	// last is the result of the last survey, which ended at surveyed. It has no times.
 	last     copies.Status
 	surveyed time.Time
+	// disturbed counts the surveys with a general obstacle (erasure.E6).
+	disturbed int64
 }
+
+// newWatch starts its count at a number that no earlier watcher has used, since it does not know what those have seen.
+func newWatch(l ledger) *watch { return &watch{ledger: l, disturbed: time.Now().UnixNano()} }
 
 // New returns a Service that continues from the saved erasure times.
 func New(o Options) *Service {
@@ -185,7 +190,7 @@ func (s *Service) update(t *metadata.Topic, fn func(*watch)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.watched[t.ID] == nil {
-		s.watched[t.ID] = &watch{}
+		s.watched[t.ID] = newWatch(ledger{})
 	}
 	fn(s.watched[t.ID])
 }

@@ -44,12 +44,15 @@ type heldLog struct {
 
 // ask surveys some topics. Every broker is asked, because one without a replica may have a stray.
 func (s *Service) ask(ctx context.Context, img *metadata.Image, topics []*metadata.Topic, hurry bool) []*survey {
-	began, q := time.Now(), copies.Query{Hurry: hurry}
+	began, q := time.Now(), copies.Query{Hurry: hurry, Disturbed: map[string]int64{}}
 	if !s.o.Host.ClockTrusted(began) {
 		began = time.Time{}
 	}
 	for _, t := range topics {
 		q.Topics = append(q.Topics, t.Name)
+		if t.Tiered() {
+			s.update(t, func(w *watch) { q.Disturbed[t.Name] = w.disturbed })
+		}
 	}
 	brokers := slices.Collect(img.Brokers())
 	reports, errs := make([][]copies.Report, len(brokers)), make([]error, len(brokers))
@@ -74,6 +77,9 @@ func (s *Service) ask(ctx context.Context, img *metadata.Image, topics []*metada
 		if p := slices.IndexFunc(t.Partitions, func(p *metadata.Partition) bool { return p.Leader == model.NoLeader }); p >= 0 {
 			v.general = append(v.general, copies.Obstacle{Kind: copies.KindReplica, Broker: copies.None, Partition: int32(p),
 				What: fmt.Sprintf("partition %d has no leader", p), Remedy: seeHealth})
+		}
+		if len(v.general) > 0 {
+			s.update(t, func(w *watch) { w.disturbed++ })
 		}
 		surveys[i] = v
 	}

@@ -8,10 +8,16 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore/dirstore"
 )
 
+// ListsUnfinished reports whether Unfinished shows every write that may still take effect.
+func (h *Holder) ListsUnfinished() bool {
+	u, err := config.ParseStoreURL(h.o.Config.Tier.URL)
+	return err == nil && h.o.Store == nil && u.Scheme == "file"
+}
+
 // Unfinished lists the writes and deletions that a file:// store has begun, of any topic. A crash leaves them behind.
 func (h *Holder) Unfinished(hurry bool) (found []copies.Leftover, err error) {
 	u, err := config.ParseStoreURL(h.o.Config.Tier.URL)
-	if err != nil || h.o.Store != nil || u.Scheme != "file" {
+	if err != nil || !h.ListsUnfinished() {
 		return nil, err
 	}
 	if h.o.Image().TierStore().ReadOnly() {

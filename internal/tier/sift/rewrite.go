@@ -15,6 +15,7 @@ import (
 // rewriting is a group on its way to being replaced.
 type rewriting struct {
 	*sift
+	first source
 	// builder and next describe the object that is being built.
 	builder object.Builder
 	next    object.Description
@@ -26,7 +27,7 @@ type rewriting struct {
 
 // rewrite writes what remains of a group, and swaps it in.
 func (s *sift) rewrite(ctx context.Context, g group) error {
-	w := &rewriting{sift: s, next: object.Description{Partition: s.tier.ID(), ID: manifest.ID{Base: g[0].Base}}}
+	w := &rewriting{sift: s, first: g[0], next: object.Description{Partition: s.tier.ID(), ID: manifest.ID{Base: g[0].Base}}}
 	before, remains := g.sizes()
 	remains = min(remains, s.ObjectBytes)
 	s.out = slices.Grow(s.out[:0], int(remains+remains/16))
@@ -106,6 +107,9 @@ func (w *rewriting) close(ctx context.Context, end int64, snapshot []byte) error
 		return err
 	}
 	w.names = append(w.names, id)
+	if w.expired(w.first) { // An erasure waits for an upload only once it has a name, and may have passed these records.
+		return manifest.ErrStale
+	}
 	w.next.ID, w.next.End, w.next.Snapshot, w.next.Lineage = id, end, snapshot, w.tier.Lineage(id.Base)
 	entry, tail, err := w.builder.Finish(w.next)
 	if err != nil {

@@ -1,6 +1,7 @@
 package sift
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -374,4 +375,18 @@ func TestSiftsDoNotPostponeRetention(t *testing.T) {
 			assert.Len(t, groups(sources, 100, cfg), want)
 		}
 	}
+}
+
+func TestASiftUploadsNothingThatWasDeletedSinceItRead(t *testing.T) {
+	l := newLab(t)
+	l.write("a=1", "b=1", "a=2")
+	o, reads := l.options(), 0
+	o.Throttle = func(ctx context.Context, _ int) error {
+		if reads++; reads != 3 { // It maps, measures, and rewrites.
+			return nil
+		}
+		return l.Swap(ctx, func(m *manifest.Manifest) error { m.StartAt(3, 0); return nil })
+	}
+	assert.Zero(t, l.sift(o).BytesWritten)
+	assert.Empty(t, l.pending)
 }

@@ -69,22 +69,30 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 	if o.leftOut {
 		return r.census(ctx, suites, out)
 	}
+	return runSuites(suites, expected, out, func(s suite) ([]result, error) { return r.run(ctx, s) })
+}
+
+// runSuites goes on after a suite has broken off, and prints failures early, because a whole run is long.
+func runSuites(suites []suite, expected expectations, out io.Writer, runSuite func(suite) ([]result, error)) error {
 	var all []result
+	var errs []error
 	for _, s := range suites {
 		begin := time.Now()
-		results, err := r.run(ctx, s)
+		results, err := runSuite(s)
 		if err != nil {
-			return fmt.Errorf("suite %s: %w", s.name, err)
+			errs = append(errs, fmt.Errorf("suite %s: %w", s.name, err))
+			fmt.Fprintf(out, "%s is incomplete: %v\n", s.name, err)
 		}
-		fmt.Fprintf(out, "%s, Apache Kafka %s: %s in %v\n", s.name, s.release, judge(results, expected), time.Since(begin).Round(time.Second))
+		v := judge(results, expected)
+		fmt.Fprintf(out, "%s, Apache Kafka %s: %s in %v\n%s", s.name, s.release, v, time.Since(begin).Round(time.Second), v.failures())
 		all = append(all, results...)
 	}
 	verdict := judge(all, expected)
 	fmt.Fprint(out, verdict.details())
 	if len(verdict.failed) > 0 {
-		return fmt.Errorf("%d cases failed; -logs keeps their files", len(verdict.failed))
+		errs = append(errs, fmt.Errorf("%d cases failed; -logs keeps their files, and -run repeats a class", len(verdict.failed)))
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
 func selectedSuites(o options) ([]suite, error) {

@@ -70,7 +70,7 @@ func readExpectations() (e expectations, err error) {
 	return e, nil
 }
 
-// parseReasons reads the format of differences.txt and notrunnable.txt, and returns the reason for each method.
+// parseReasons reads the format of differences.txt, notrunnable.txt and leftout.txt, and returns the reason for each method.
 func parseReasons(text string) (map[string]string, error) {
 	reasons, reason := map[string]string{}, ""
 	for i, line := range strings.Split(text, "\n") {
@@ -152,8 +152,13 @@ func (v verdict) details() string {
 	for _, method := range v.stale {
 		fmt.Fprintf(&b, "%s is listed as failing but has not failed\n", method)
 	}
+	return b.String() + v.failures() + v.String() + "\n"
+}
+
+func (v verdict) failures() string {
+	var b strings.Builder
 	for _, r := range v.failed {
 		fmt.Fprintf(&b, "FAILED %s: %.500s\n       %s\n", r.name, r.reason, r.dir)
 	}
-	return b.String() + v.String() + "\n"
+	return b.String()
 }

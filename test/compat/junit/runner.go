@@ -76,7 +76,8 @@ func runTool(ctx context.Context, name string, args []string) error {
 	return nil
 }
 
-// run returns the results of a suite. A class of which no case has run counts as a failure.
+// run returns the results of a suite. A class of which no case has run counts as a failure. If the JVM dies, it returns
+// the results so far with the error.
 func (r *runner) run(ctx context.Context, s suite) ([]result, error) {
 	classPath, err := r.classPath(ctx, s.release)
 	if err != nil {
@@ -98,15 +99,17 @@ func (r *runner) run(ctx context.Context, s suite) ([]result, error) {
 		return nil, err
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = temp, output, output
+	var died error
 	if err := cmd.Run(); err != nil {
 		text, _ := os.ReadFile(output.Name()) // the error is reported with or without it
-		return nil, fmt.Errorf("run Java in a user and network namespace of its own: %w\n%s", err, text[max(0, len(text)-2000):])
+		died = fmt.Errorf("run Java in a user and network namespace of its own: %w\n%s", err, text[max(0, len(text)-2000):])
 	}
 	text, err := os.ReadFile(resultsFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	return parseResults(string(text), s)
+	results, err := parseResults(string(text), s)
+	return results, errors.Join(died, err)
 }
 
 func (r *runner) javaCommand(s suite, classPath, out, temp string) []string {

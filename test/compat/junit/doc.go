@@ -6,12 +6,13 @@
 //	make compat-kafka RUN=Authorizer        the classes whose name matches
 //	make compat-kafka RUN=Topic METHODS=test.*Delete.*
 //	make compat-kafka LOGS=dir              keeps the trace, the properties and the nodes' logs of each failed case
-//	make compat-kafka LEFT_OUT=1            runs nothing, and counts the methods that are left out, by cause and class
+//	make compat-kafka LEFT_OUT=1            runs nothing, and counts the methods that are left out, by reason and class
 //
 // suites.txt lists the classes. differences.txt lists the cases that fail by intention, each with its reason; any other
 // failure fails the command. A case is "not runnable" if it needs what only Kafka's own broker has, such as its Java objects or
 // a Java plug-in. The shim notices most of these, and notrunnable.txt lists the others. A case counts as passed only if a
-// kbroker process has run for it.
+// kbroker process has run for it. leftout.txt says why the other methods are not run. A run writes no page: copy its totals to
+// ../matrix/overview.go. It replaces the earlier results of its suites in LOGS, so repeat a class with another directory.
 //
 // The Java code in java/ is the shim between the tests and kbroker:
 //

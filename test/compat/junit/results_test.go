@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,4 +61,19 @@ func TestTheListsCanBeRead(t *testing.T) {
 	}
 	_, err = readExpectations()
 	require.NoError(t, err)
+	_, err = parseReasons(leftOutText)
+	require.NoError(t, err)
+}
+
+func TestABrokenSuiteFailsTheRunButDoesNotEndIt(t *testing.T) {
+	var out strings.Builder
+	err := runSuites([]suite{{name: "broken"}, {name: "next"}}, expectations{}, &out, func(s suite) ([]result, error) {
+		results := []result{{outcome: passed, name: "A.one"}}
+		if s.name == "broken" {
+			return results, errors.New("killed")
+		}
+		return results, nil
+	})
+	require.ErrorContains(t, err, "suite broken: killed")
+	require.Contains(t, out.String(), "\n2 passed, 0 failed")
 }

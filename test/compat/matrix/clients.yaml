@@ -11,11 +11,11 @@
   cases: 24
 
 - name: kgo
-  about: franz-go 1.22.3, its own test suite
-  product: franz-go 1.22.3 (Go)
+  about: franz-go 1.22.4, its own test suite
+  product: franz-go 1.22.4 (Go)
   runner: go tests
   with:
-    module: github.com/twmb/franz-go@v1.22.3
+    module: github.com/twmb/franz-go@v1.22.4
     package: pkg/kgo
     run: ^(TestUnknownGroupOffsetFetchPinned|TestPing|TestIssue|TestShareGroup|TestConsume|TestDirectPartitionPurge|TestAddRemovePartitions|TestPause|TestPooling|TestGroup|TestHookPollStart|TestClient_Produce|TestTxnEtl|Test848)
     env: KGO_SEEDS=ADDR KGO_TEST_RF=3 KGO_TEST_RECORDS=20000 KGO_TEST_MAX_TOPIC_PARTS=7 KGO_LOG_LEVEL=none
@@ -34,11 +34,11 @@
     TestIssueProduceBrokerTooOldFailsRecords: needs a broker without message format 2
 
 - name: kgo-cluster
-  about: franz-go 1.22.3, its tests of groups and transactions on three nodes, over connections that break
-  product: franz-go 1.22.3 (Go)
+  about: franz-go 1.22.4, its tests of groups and transactions on three nodes, over connections that break
+  product: franz-go 1.22.4 (Go)
   runner: go tests
   with:
-    module: github.com/twmb/franz-go@v1.22.3
+    module: github.com/twmb/franz-go@v1.22.4
     package: pkg/kgo
     run: ^(TestTxnEtl|TestGroupETL|TestGroupSimple)$
     env: KGO_SEEDS=ADDR KGO_TEST_RF=3 KGO_TEST_RECORDS=20000 KGO_TEST_MAX_TOPIC_PARTS=7 KGO_LOG_LEVEL=none KGO_TEST_CHAOS=1
@@ -164,7 +164,7 @@
 - name: librdkafka-share
   about: librdkafka 2.16.0, its tests of share groups
   product: librdkafka 2.16.0 (C)
-  caveat: One concurrency test of share groups did not finish within ten minutes, and was not tried on Kafka.
+  caveat: One concurrency test of share groups is left out. On a busy machine it misses its own deadlines, with Kafka too.
   runner: librdkafka
   with: {run: *share, thorough: all}
   nodes: 3
@@ -176,7 +176,7 @@
     group.share.min.heartbeat.interval.ms: "1000"
   cases: 13
   skips:
-    0174_share_consumer_concurrency: did not end within ten minutes on two busy cores
+    0174_share_consumer_concurrency: its producers flush every few records, and on a busy machine miss its deadlines, on Apache Kafka too
 
 - name: sarama
   about: IBM/sarama 1.62.0, its own functional tests

@@ -29,15 +29,20 @@ because of [intended differences](../../test/compat/junit/differences.txt). Anot
 as its Java objects or plug-ins.
 
 A test method has one or more cases. The published jars have 2,167 methods that appear to need a cluster, and 1,678 of them are run.
-` + "`make compat-kafka LEFT_OUT=1`" + ` lists the others by class:
+` + "`make compat-kafka LEFT_OUT=1`" + ` lists the other 489 by reason and class:
 
 | Methods | Why they are left out |
 |---|---|
 | 15 | Kafka marks them as flaky. |
-| 11 | The [list of classes](../../test/compat/junit/suites.txt) excludes them, mostly because they depend on timing or read a log of the JVM. |
-| 72 | Their classes test the insides of Connect or Streams, or need a setup that these clusters lack. The list names them. |
-| 391 | Their classes are not in the list, so nothing is known about them. Among them are tests of Kafka's tiered storage, quotas, authorizer, dynamic configuration and failed disks, and more variants of TLS and SASL. |
+| 123 | They ask nothing of a broker: they test a Java class of Kafka, or run Streams on its test driver. |
+| 100 | They load a Java plug-in into the broker: a principal builder, authorizer, policy, metrics reporter or storage manager. |
+| 68 | They read or change the Java objects or meters of Kafka's broker, as the tests of quotas and failed disks do. |
+| 14 | They depend on timing, a mock clock or a log of the JVM, or need a setup that these clusters lack. |
+| 67 | Not tried: they test the REST API, plug-ins, metrics or local stores of Connect or Streams. |
+| 45 | Not tried: the same methods run with other settings, such as without a tier or with another way to authenticate. |
+| 57 | Not tried, although they may be able to run. Most test the configs of tiered topics, the admin client or dynamic configuration. |
 
+The [reasons](../../test/compat/junit/leftout.txt) are model-labelled from what the tests' bytecode calls, not from runs.
 Another 17 classes are not counted, because they need jars that are not published or not installed.
 `
 

@@ -67,7 +67,7 @@ func retentionValue(configs []kadm.Config, key string) string {
 		return ""
 	}
 	if key != "log.retention.ms" {
-		return strings.Join(slices.Sorted(strings.SplitSeq(get(key), ",")), ",")
+		return strings.Join(lists.Sorted(strings.Split(get(key), ",")), ",")
 	}
 	for _, unit := range []struct {
 		name   string

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/throttle"
@@ -149,7 +150,7 @@ func (s *damageState) damagedLocked() (list []*damagedReplica) {
 	for _, d := range s.mu.replicas {
 		list = append(list, d)
 	}
-	slices.SortFunc(list, func(a, b *damagedReplica) int { return a.r.tp.Compare(b.r.tp) })
+	lists.SortFunc(list, func(a, b *damagedReplica) int { return a.r.tp.Compare(b.r.tp) })
 	for _, d := range list {
 		s.refreshLocked(d)
 	}

@@ -2,12 +2,12 @@ package broker
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 var (
@@ -42,7 +42,7 @@ func (b *Broker) collectSizes(s scrape, limit int) {
 	for _, h := range b.topics() {
 		hosted[h.name] = h
 	}
-	for _, topic := range slices.Sorted(maps.Keys(hosted)) {
+	for _, topic := range lists.SortedKeys(hosted) {
 		rest, hasRest := int64(0), false
 		for _, r := range hosted[topic].all() {
 			switch {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
@@ -80,9 +81,8 @@ func (m *mover) showPlan(p *admin.Proposal, executed bool) error {
 	var errs []error
 	if len(p.Moves) > 0 {
 		tab := output.NewTable(m.Out, "PARTITION", "FROM", "TO", "COPIES", "REASON")
-		moves := slices.SortedStableFunc(slices.Values(p.Moves), func(a, b balancer.Move) int {
-			return admin.CompareTopics(a.Topic, b.Topic)
-		})
+		moves := slices.Clone(p.Moves)
+		lists.SortStableFunc(moves, func(a, b balancer.Move) int { return admin.CompareTopics(a.Topic, b.Topic) })
 		for _, move := range moves[:min(len(moves), maxListedMoves)] {
 			tab.Row(move.Key(), move.From, move.To, output.Size(move.Bytes*int64(len(move.Added()))), move.Reason)
 		}

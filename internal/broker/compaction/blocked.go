@@ -3,12 +3,12 @@ package compaction
 import (
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -44,7 +44,7 @@ func (c *Compactor) warnLoop(ctx context.Context) {
 		}
 		blockers := c.blockers(now)
 		maps.DeleteFunc(warned, func(id int32, _ time.Time) bool { return blockers[id].partitions == 0 })
-		for _, id := range slices.Sorted(maps.Keys(blockers)) {
+		for _, id := range lists.SortedKeys(blockers) {
 			if last, ok := warned[id]; ok && now.Sub(last) < blockedWarnInterval {
 				continue
 			}

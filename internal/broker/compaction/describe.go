@@ -7,6 +7,7 @@ import (
 
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -139,7 +140,7 @@ func (c *Compactor) Problems() (problems []model.Problem) {
 				" once this is resolved: %s", r.log.Name(), maxRetry.Minutes(), s.failure))
 		}
 	}
-	if slices.Sort(messages); len(messages) > maxNamed {
+	if lists.Sort(messages); len(messages) > maxNamed {
 		messages = append(messages[:maxNamed-1], fmt.Sprintf("%d more partitions; its log names them", len(messages)-maxNamed+1))
 	}
 	for _, m := range messages {

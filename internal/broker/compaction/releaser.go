@@ -60,7 +60,7 @@ func (c *Compactor) releaseLoop(ctx context.Context) {
 		queue := q.mu.queue
 		q.mu.queue = nil
 		q.mu.Unlock()
-		slices.SortStableFunc(queue, func(a, b *attempt) int { return a.r.id().Compare(b.r.id()) })
+		lists.SortStableFunc(queue, func(a, b *attempt) int { return a.r.id().Compare(b.r.id()) })
 		for batch := range slices.Chunk(queue, maxReleases) {
 			c.releaseBatch(ctx, batch)
 		}

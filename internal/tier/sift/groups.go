@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
@@ -55,7 +56,7 @@ func groups(sources []source, objectBytes int64, cfg *config.Topic) (out []group
 		out = appendWorthwhile(out, sources[:n])
 		sources = sources[n:]
 	}
-	slices.SortStableFunc(out, func(a, b group) int { return cmp.Compare(b.deadRatio(), a.deadRatio()) })
+	lists.SortStableFunc(out, func(a, b group) int { return cmp.Compare(b.deadRatio(), a.deadRatio()) })
 	return out
 }
 

@@ -35,31 +35,31 @@ func (f fitness) givesWay() bool { return f >= unreachable }
 
 // assessment judges the fitness of replicas by the image and by the current reports.
 type assessment struct {
-	*view
+	v        *view
 	reported map[int32][]symptom
 }
 
 func (v *view) assess() assessment { return assessment{v, v.symptoms()} }
 
 func (a assessment) fitness(p *metadata.Partition, broker int32) (f fitness) {
-	b, dir := a.img.Broker(broker), p.Directory(broker)
-	if !a.usable(broker, dir) {
+	b, dir := a.v.img.Broker(broker), p.Directory(broker)
+	if !a.v.usable(broker, dir) {
 		return suspected
 	}
-	e := a.sessions.byID[broker]
+	e := a.v.sessions.byID[broker]
 	if e != nil && e.evicted != noEvidence || slices.ContainsFunc(a.reported[broker], func(s symptom) bool { return s.Affects(dir) }) {
 		f = suspected
 	}
 	for _, i := range b.Impairments {
 		switch s := findSymptom(a.reported[broker], i); {
 		case !i.Affects(dir) || isSlow(i):
-		case i.Recovering && e != nil && a.now.Sub(e.recoveringSince[i]) < a.cfg.FailureDetection.Timeout:
+		case i.Recovering && e != nil && a.v.now.Sub(e.recoveringSince[i]) < a.v.cfg.FailureDetection.Timeout:
 			f = max(f, suspected) // disks that failed together recover together, but not in the same instant
 		case i.Recovering:
 			f = max(f, onProbation)
 		case i.Cause == model.Unreachable:
 			f = max(f, unreachable)
-		case s == nil || s.confirmed.After(a.now): // mutant: give-way-at-once
+		case s == nil || s.confirmed.After(a.v.now): // mutant: give-way-at-once
 			f = max(f, suspected)
 		default:
 			f = unableToAppend
@@ -140,7 +140,7 @@ func (a assessment) handOver(t *metadata.Topic, index int32) *metadata.Partition
 	if needsLeader && !slices.ContainsFunc(p.ISR, isFit) { // mutant: give-way-to-nobody
 		return nil
 	}
-	c := a.newPartitionChange(t, index)
+	c := a.v.newPartitionChange(t, index)
 	c.election, c.isr = electAny, a.workingISR(p, min(c.minISR, len(p.Replicas)))
 	if needsLeader {
 		c.usable = func(r int32, _ model.UUID) bool { return isFit(r) }
@@ -167,12 +167,12 @@ func (a assessment) workingISR(p *metadata.Partition, minISR int) []int32 {
 // removing fit followers: they lag through its fault, and one of them has to take over.
 func (a assessment) checkISRChange(t *metadata.Topic, p *metadata.Partition, isr []int32) error {
 	for _, r := range lists.Without(isr, p.ISR) {
-		belowMin := len(p.ISR) < min(a.minISR(t.Name), len(p.Replicas))
-		if b := a.img.Broker(r); b.BarredFromISR(p.Directory(r), belowMin) || b.Slow() && !belowMin && len(p.ISR) > 1 {
+		belowMin := len(p.ISR) < min(a.v.minISR(t.Name), len(p.Replicas))
+		if b := a.v.img.Broker(r); b.BarredFromISR(p.Directory(r), belowMin) || b.Slow() && !belowMin && len(p.ISR) > 1 {
 			return kerr.IneligibleReplica
 		}
 	}
-	if !a.recordsImpairments() || a.fitness(p, p.Leader) < suspected {
+	if !a.v.recordsImpairments() || a.fitness(p, p.Leader) < suspected {
 		return nil
 	}
 	if slices.ContainsFunc(lists.Without(p.ISR, isr), func(r int32) bool { return a.fitness(p, r) == fit }) { // mutant: impaired-shrinks-isr

@@ -66,18 +66,18 @@ func (a assessment) bypassSlow(t *metadata.Topic, index int32) *metadata.Partiti
 	p := t.Partitions[index]
 	var slow, fast []int32
 	for _, r := range p.ISR {
-		switch b := a.img.Broker(r); {
+		switch b := a.v.img.Broker(r); {
 		case b == nil:
 		case slices.ContainsFunc(b.Impairments, isStillSlow):
 			slow = append(slow, r)
-		case a.hasFastDisks(b) && !a.impaired(p, r) && a.fitness(p, r) == fit:
+		case a.v.hasFastDisks(b) && !a.v.impaired(p, r) && a.fitness(p, r) == fit:
 			fast = append(fast, r)
 		}
 	}
 	if p.Leader == model.NoLeader || len(slow) == 0 || len(fast) == 0 {
 		return nil
 	}
-	c := a.newPartitionChange(t, index)
+	c := a.v.newPartitionChange(t, index)
 	c.election = electAny
 	if len(fast) >= max(2, c.minISR) {
 		c.isr = lists.Without(p.ISR, slow)

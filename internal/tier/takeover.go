@@ -40,7 +40,7 @@ func SetAsidePrefix(id model.PartitionID) string {
 
 // takeover is one attempt. It holds the partition's turn.
 type takeover struct {
-	*Partition
+	p      *Partition
 	t      *term
 	stored bucket.Stored
 	// repair is set if stored is not what the store has, but what the objects imply.
@@ -60,7 +60,7 @@ func (p *Partition) TakeOver(ctx context.Context, keep tierapi.Keep, dryRun bool
 	}
 	defer p.endTurn()
 	for range swapAttempts {
-		x := &takeover{Partition: p, t: t}
+		x := &takeover{p: p, t: t}
 		if found, err = x.inspect(ctx); err != nil || dryRun || !found.Needed {
 			return found, err
 		}
@@ -78,8 +78,8 @@ func (p *Partition) TakeOver(ctx context.Context, keep tierapi.Keep, dryRun bool
 // load reads the manifest, and reports whether the tier has to be taken over. It rebuilds one that lacks objects,
 // because after the next claim they would look like the uploads of a deposed leader.
 func (x *takeover) load(ctx context.Context) (foreign bool, err error) {
-	seen, cluster := x.beforeRequest().mark, x.m.cluster()
-	remains, err := rebuild.Survey(ctx, x.m.o.Store, x.id)
+	seen, cluster := x.p.beforeRequest().mark, x.p.m.cluster()
+	remains, err := rebuild.Survey(ctx, x.p.m.o.Store, x.p.id)
 	if err != nil {
 		return false, err
 	}
@@ -87,7 +87,7 @@ func (x *takeover) load(ctx context.Context) (foreign bool, err error) {
 	m := x.stored.Manifest
 	// A copy also writes a manifest that does not exist, because the original may be about to.
 	foreign = m.Exists() && m.Owner != cluster.Owner || x.t.claimedByCopy(m) || !m.Exists() && cluster.Access != metadata.TierOwned
-	err = cmp.Or(x.outdated(m, seen), remains.Check(ctx))
+	err = cmp.Or(x.p.outdated(m, seen), remains.Check(ctx))
 	lacking := errors.Is(err, ErrRolledBack) || errors.Is(err, manifest.ErrInvalid) ||
 		err == nil && remains.Continued() && (foreign || x.t.behind.Load())
 	if nothingLeft := !m.Exists() && remains.Damage == nil; !lacking || nothingLeft {
@@ -97,14 +97,14 @@ func (x *takeover) load(ctx context.Context) (foreign bool, err error) {
 }
 
 func (x *takeover) repairManifest(ctx context.Context, remains *rebuild.Remains, foreign bool) error {
-	seen, cluster := x.beforeRequest().mark, x.m.cluster()
-	start, _ := x.replica.ConfirmedLogStart()
-	r, err := x.rebuildFrom(ctx, remains, min(start, seen.End), nil) // above that, the log may have had other records
+	seen, cluster := x.p.beforeRequest().mark, x.p.m.cluster()
+	start, _ := x.p.replica.ConfirmedLogStart()
+	r, err := x.p.rebuildFrom(ctx, remains, min(start, seen.End), nil) // above that, the log may have had other records
 	if err != nil {
 		return err
 	}
-	if !foreign && (x.fenced.Load() || x.t.claimedByCopy(r.Manifest)) { // nobody could look for its signs of life
-		return fmt.Errorf("%w, and the manifest that names it is lost; run kbroker tier check %s --rewrite-manifests there", ErrTaken, x.name.Topic)
+	if !foreign && (x.p.fenced.Load() || x.t.claimedByCopy(r.Manifest)) { // nobody could look for its signs of life
+		return fmt.Errorf("%w, and the manifest that names it is lost; run kbroker tier check %s --rewrite-manifests there", ErrTaken, x.p.name.Topic)
 	}
 	if r.Owner = cluster.Owner; foreign {
 		r.Owner = cmp.Or(remains.Stored.Owner, cluster.Origin)
@@ -118,15 +118,15 @@ func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) 
 	if err != nil {
 		return s, err
 	}
-	log, m := x.replica.Log(), x.stored.Manifest
+	log, m := x.p.replica.Log(), x.stored.Manifest
 	s = tierapi.Standing{Needed: foreign, TierEnd: m.End, LogEnd: log.LogEndOffset()}
-	if !m.Owner.IsZero() && m.Owner != x.m.cluster().Owner {
+	if !m.Owner.IsZero() && m.Owner != x.p.m.cluster().Owner {
 		s.Owner = m.Owner.String()
 	}
 	if x.repair != nil {
 		s.Rebuilt, s.Holes = true, len(x.repair.Holes)
 	}
-	conflict := cmp.Or(x.verifiedConflict(), x.conflict(ctx, x.t, m))
+	conflict := cmp.Or(x.p.verifiedConflict(), x.p.conflict(ctx, x.t, m))
 	if mark, _ := log.TierMark(); conflict == nil && s.Needed && max(mark.End, log.LocalStart()) < s.LogEnd && s.LogEnd <= m.LogStart {
 		conflict = fmt.Errorf("%w: it begins at offset %d, above the whole log", ErrConflict, m.LogStart)
 	}
@@ -140,14 +140,14 @@ func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) 
 
 // findConflicting returns why the log cannot replace the conflicting objects, or an empty string.
 func (x *takeover) findConflicting(ctx context.Context) (obstacle string, err error) {
-	log, m := x.replica.Log(), x.stored.Manifest
+	log, m := x.p.replica.Log(), x.stored.Manifest
 	if log.LogEndOffset() < m.End { // replicas and readers rely on an end that never falls
 		return "the tier is longer than the log", nil
 	}
 	for rest := m.From(log.LocalStart()); len(rest) > 0 && x.conflicting == nil; rest = rest[1:] {
-		footer, err := bucket.ReadFooter(ctx, x.m.o.Store, x.id, &rest[0])
+		footer, err := bucket.ReadFooter(ctx, x.p.m.o.Store, x.p.id, &rest[0])
 		if err == nil {
-			err = x.newComparison(&rest[0], footer).run(ctx, rest[0].Base, rest[0].End)
+			err = x.p.newComparison(&rest[0], footer).run(ctx, rest[0].Base, rest[0].End)
 		}
 		switch {
 		case errors.Is(err, ErrConflict):
@@ -179,32 +179,32 @@ func (x *takeover) run(ctx context.Context, conflict bool, keep tierapi.Keep) er
 			return err
 		}
 	}
-	next.Owner, next.Topic, next.Claim.Broker, next.Claim.LeaderEpoch = x.m.cluster().Owner, x.name.Topic, x.m.o.NodeID, x.t.epoch
-	if !yields && next.End <= x.replica.Log().LogEndOffset() { // the producers at the end are this cluster's
+	next.Owner, next.Topic, next.Claim.Broker, next.Claim.LeaderEpoch = x.p.m.cluster().Owner, x.p.name.Topic, x.p.m.o.NodeID, x.t.epoch
+	if !yields && next.End <= x.p.replica.Log().LogEndOffset() { // the producers at the end are this cluster's
 		next.Restored = manifest.Restore{}
 	}
 	if next.Restored.From == next.Owner { // It would look like a deletion that this cluster has undone (erase.E5).
 		next.Restored.From = model.UUID{}
 	}
-	before := x.beforeRequest()
-	x.compared.Store(false)
+	before := x.p.beforeRequest()
+	x.p.compared.Store(false)
 	x.t.checked.Store(false)
 	if err := x.write(ctx, next); err != nil {
 		return err
 	}
-	x.m.o.Logger.Warn("an operator has given this cluster the tier of a partition", zap.Stringer("partition", x.name),
+	x.p.m.o.Logger.Warn("an operator has given this cluster the tier of a partition", zap.Stringer("partition", x.p.name),
 		zap.Bool("conflict", conflict), zap.String("kept", string(keep)))
-	x.forgetVerification()
+	x.p.forgetVerification()
 	if yields {
-		return x.reelect(x.t, next, Reelection{Recovering: true, RenewFollowers: true})
+		return x.p.reelect(x.t, next, Reelection{Recovering: true, RenewFollowers: true})
 	}
 	if conflict {
 		x.t.ownFrom.Store(math.MaxInt64)
 	}
-	x.t.behind.Store(next.End > x.replica.Log().LogEndOffset())
-	_, err := x.adoptInTurn(x.stored, before)
+	x.t.behind.Store(next.End > x.p.replica.Log().LogEndOffset())
+	_, err := x.p.adoptInTurn(x.stored, before)
 	if x.repair != nil {
-		x.reportRebuilt(x.repair)
+		x.p.reportRebuilt(x.repair)
 	}
 	return err
 }
@@ -213,7 +213,7 @@ func (x *takeover) run(ctx context.Context, conflict bool, keep tierapi.Keep) er
 func (x *takeover) claimed() *manifest.Manifest {
 	next := x.stored.Clone()
 	if next.Claim.Number++; !next.Exists() {
-		start, _ := x.replica.ConfirmedLogStart()
+		start, _ := x.p.replica.ConfirmedLogStart()
 		next.StartAt(start, 0)
 	}
 	return next
@@ -221,7 +221,7 @@ func (x *takeover) claimed() *manifest.Manifest {
 
 func (x *takeover) write(ctx context.Context, next *manifest.Manifest) error {
 	newID := func(base int64) manifest.ID { return x.t.nextIDOf(next.Claim, base) }
-	stored, err := bucket.Swap(ctx, x.m.o.Store, x.stored, next, bucket.SwapOptions{NewID: newID, Paging: x.m.o.Paging})
+	stored, err := bucket.Swap(ctx, x.p.m.o.Store, x.stored, next, bucket.SwapOptions{NewID: newID, Paging: x.p.m.o.Paging})
 	if err == nil {
 		x.stored = stored
 	}
@@ -242,12 +242,12 @@ func (x *takeover) replaceConflicting(ctx context.Context, next *manifest.Manife
 	}
 	next.Objects, next.End = next.Objects[:len(next.Objects)-len(x.conflicting)], x.conflicting[0].Base
 	next.Epochs = slices.DeleteFunc(next.Epochs, func(e manifest.Epoch) bool { return e.Start >= next.End })
-	for log := x.replica.Log(); next.End < end; {
+	for log := x.p.replica.Log(); next.End < end; {
 		from, to := max(next.End, log.LogStartOffset()), end
 		if base, sealed := log.NextSegment(from); sealed {
 			to = min(to, base)
 		}
-		entry, err := x.putRange(x.t, x.t.nextIDOf(next.Claim, next.End), from, to)
+		entry, err := x.p.putRange(x.t, x.t.nextIDOf(next.Claim, next.End), from, to)
 		if err != nil {
 			return err
 		}
@@ -261,17 +261,17 @@ func (x *takeover) replaceConflicting(ctx context.Context, next *manifest.Manife
 // awaitStable returns the first end of a batch from an offset on, once the log may be uploaded up to there (tier.I2).
 func (x *takeover) awaitStable(ctx context.Context, offset int64) (end int64, err error) {
 	if x.t.recovering.Load() { // the followers cannot fetch until then
-		if err := x.beginToLead(x.t, leaveLog); err != nil {
+		if err := x.p.beginToLead(x.t, leaveLog); err != nil {
 			return 0, err
 		}
 	}
-	log, end := x.replica.Log(), offset
+	log, end := x.p.replica.Log(), offset
 	err = visitLocal(log, offset-1, offset, func(b record.Batch) error {
 		end = b.NextOffset()
 		return nil
 	})
 	for began := time.Now(); err == nil && log.Offsets().LastStable < end; {
-		if time.Since(began) > maxStableWait || !x.m.loops.Sleep(ctx, minRetry, nil) {
+		if time.Since(began) > maxStableWait || !x.p.m.loops.Sleep(ctx, minRetry, nil) {
 			err = fmt.Errorf("offset %d is not replicated yet, or belongs to an open transaction", log.Offsets().LastStable)
 		}
 	}
@@ -280,20 +280,20 @@ func (x *takeover) awaitStable(ctx context.Context, offset int64) (end int64, er
 
 // setAside copies the batches of an object into files that kafka-dump-log reads.
 func (x *takeover) setAside(ctx context.Context, o *manifest.Object) error {
-	footer, err := bucket.ReadFooter(ctx, x.m.o.Store, x.id, o)
+	footer, err := bucket.ReadFooter(ctx, x.p.m.o.Store, x.p.id, o)
 	for first := 0; err == nil && first < len(footer.Blocks); {
 		end := first + 1
 		for end < len(footer.Blocks) && footer.Blocks[end].Pos-footer.Blocks[first].Pos < setAsideBytes {
 			end++
 		}
 		var piece []byte
-		err = bucket.ReadBlocks(ctx, x.m.o.Store, footer, first, end, func(block []byte) error {
+		err = bucket.ReadBlocks(ctx, x.p.m.o.Store, footer, first, end, func(block []byte) error {
 			piece = append(piece, block...)
 			return nil
 		})
 		if err == nil {
-			key := fmt.Sprintf("%s%s/%020d.log", SetAsidePrefix(x.id), o.ID, footer.Blocks[first].Base)
-			_, err = x.m.o.Store.Put(ctx, key, objectstore.Bytes(piece), objectstore.Condition{})
+			key := fmt.Sprintf("%s%s/%020d.log", SetAsidePrefix(x.p.id), o.ID, footer.Blocks[first].Base)
+			_, err = x.p.m.o.Store.Put(ctx, key, objectstore.Bytes(piece), objectstore.Condition{})
 		}
 		first = end
 	}

@@ -91,7 +91,7 @@ func (m *repairFlags) run(ctx context.Context) error {
 		Client: admin.New(cl), Choices: choices, Throttle: int64(*m.throttle), ReadThrottle: int64(*m.readThrottle),
 		Timeout: m.Timeout, Step: note, Save: m.save,
 	}
-	mender.Warn = note
+	mender.Client.Warn = note
 	defer command.CollectOften()()
 	plan, err := planRepairs(ctx, m.Remote, mender, m.topics)
 	if err != nil {
@@ -118,7 +118,7 @@ func (m *repairFlags) run(ctx context.Context) error {
 
 // planRepairs compares the replicas of the named topics, or else of all compacted ones, and shows its progress. It changes nothing.
 func planRepairs(ctx context.Context, r *command.Remote, mender *repair.Repairer, topics []string) (*repair.Plan, error) {
-	partitions, err := mender.AuditScope(ctx, topics...)
+	partitions, err := mender.Client.AuditScope(ctx, topics...)
 	if err != nil {
 		return nil, command.Explain(err)
 	}

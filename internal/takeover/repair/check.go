@@ -17,7 +17,7 @@ import (
 
 // Repairer plans and makes repairs in one cluster. It is for one goroutine, and only one Repairer should make repairs at a time.
 type Repairer struct {
-	*admin.Client
+	Client *admin.Client
 	Choices
 	// Throttle bounds a copy, in bytes per second. 0 is no limit.
 	Throttle int64
@@ -34,7 +34,7 @@ type Repairer struct {
 }
 
 func (rp *Repairer) auditor() *audit.Auditor {
-	return &audit.Auditor{Client: rp.Kgo, Throttle: audit.NewThrottle(rp.ReadThrottle)}
+	return &audit.Auditor{Client: rp.Client.Kgo, Throttle: audit.NewThrottle(rp.ReadThrottle)}
 }
 
 // Plan audits partitions and changes nothing. The plan begins with all interrupted repairs, also those of other partitions.
@@ -89,11 +89,11 @@ func (rp *Repairer) pickSpares(ctx context.Context, repairs []Repair) error {
 	for i := range repairs {
 		topics.Add(repairs[i].Topic, repairs[i].Partition)
 	}
-	brokers, err := rp.Kadm.ListBrokers(ctx)
+	brokers, err := rp.Client.Kadm.ListBrokers(ctx)
 	if err != nil {
 		return err
 	}
-	configs, err := rp.Kadm.DescribeTopicConfigs(ctx, topics.Topics()...)
+	configs, err := rp.Client.Kadm.DescribeTopicConfigs(ctx, topics.Topics()...)
 	if err != nil {
 		return err
 	}

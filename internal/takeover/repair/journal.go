@@ -29,11 +29,11 @@ func journalError(err error) error {
 
 func (rp *Repairer) readJournal(ctx context.Context) ([]Repair, error) {
 	repairs := []Repair{}
-	topics, err := rp.Kadm.ListTopicsWithInternal(ctx, model.GroupMetadataTopic)
+	topics, err := rp.Client.Kadm.ListTopicsWithInternal(ctx, model.GroupMetadataTopic)
 	if err == nil && errors.Is(topics[model.GroupMetadataTopic].Err, kerr.UnknownTopicOrPartition) {
 		return repairs, nil // a question to the coordinator would create the topic
 	}
-	offsets, err := rp.Kadm.FetchOffsets(ctx, JournalGroup)
+	offsets, err := rp.Client.Kadm.FetchOffsets(ctx, JournalGroup)
 	if err != nil {
 		return repairs, journalError(err)
 	}
@@ -67,7 +67,7 @@ func (rp *Repairer) writeJournal(ctx context.Context, r *Repair) error {
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, LeaderEpoch: model.NoEpoch, Metadata: string(text)})
 	return rp.await(ctx, func(ctx context.Context) error {
-		if err := rp.Kadm.CommitAllOffsets(ctx, JournalGroup, offsets); err != nil {
+		if err := rp.Client.Kadm.CommitAllOffsets(ctx, JournalGroup, offsets); err != nil {
 			return fmt.Errorf("the repair cannot be noted in group %s: %w", JournalGroup, err)
 		}
 		return nil
@@ -77,14 +77,14 @@ func (rp *Repairer) writeJournal(ctx context.Context, r *Repair) error {
 // removeFromJournal removes a repair from the journal, and the group with the last one.
 func (rp *Repairer) removeFromJournal(ctx context.Context, r *Repair) error {
 	return rp.await(ctx, func(ctx context.Context) error {
-		deleted, err := rp.Kadm.DeleteOffsets(ctx, JournalGroup, r.set())
+		deleted, err := rp.Client.Kadm.DeleteOffsets(ctx, JournalGroup, r.set())
 		if err = cmp.Or(err, deleted.Error()); err != nil {
 			return journalError(err)
 		}
 		if left, err := rp.readJournal(ctx); err != nil || len(left) > 0 {
 			return err
 		}
-		_, err = rp.Kadm.DeleteGroup(ctx, JournalGroup)
+		_, err = rp.Client.Kadm.DeleteGroup(ctx, JournalGroup)
 		return journalError(err)
 	})
 }

@@ -39,7 +39,7 @@ func (rp *Repairer) checkAssignment(ctx context.Context, r *Repair) error {
 	if len(lists.Without(p.Replicas, r.working()))+len(lists.Without(lists.Without(r.Replicas, r.Wrong), p.Replicas)) > 0 {
 		return errors.Join(fmt.Errorf("its replicas have changed from %v to %v, so the repair was dropped", r.Replicas, p.Replicas), rp.removeFromJournal(ctx, r))
 	}
-	moving, err := rp.Kadm.ListPartitionReassignments(ctx, r.set())
+	moving, err := rp.Client.Kadm.ListPartitionReassignments(ctx, r.set())
 	if err == nil && len(moving[r.Topic]) > 0 && !r.resumed {
 		return errors.New("it is being reassigned; kbroker reassign wait waits for that")
 	}
@@ -104,7 +104,7 @@ func (rp *Repairer) saveExtraValues(ctx context.Context, r *Repair, broker int32
 }
 
 func (rp *Repairer) auditedPartition(ctx context.Context, r *Repair) (*audit.Partition, error) {
-	partitions, err := audit.Partitions(ctx, rp.Kadm, r.Topic)
+	partitions, err := audit.Partitions(ctx, rp.Client.Kadm, r.Topic)
 	if p := findPartition(partitions, r.Key()); p != nil {
 		return p, nil
 	}
@@ -114,7 +114,7 @@ func (rp *Repairer) auditedPartition(ctx context.Context, r *Repair) (*audit.Par
 var errNotListed = errors.New("the cluster does not list the partition")
 
 func (rp *Repairer) checkDeleted(ctx context.Context, r *Repair, broker int32) error {
-	dirs, err := rp.Kadm.DescribeBrokerLogDirs(ctx, broker, r.set())
+	dirs, err := rp.Client.Kadm.DescribeBrokerLogDirs(ctx, broker, r.set())
 	if err = cmp.Or(err, dirs.Error()); err != nil {
 		return fmt.Errorf("log directories of broker %d: %w", broker, err)
 	}
@@ -148,11 +148,11 @@ func (rp *Repairer) assign(ctx context.Context, r *Repair, to []int32) error {
 	if err != nil {
 		return err
 	}
-	moves, err := rp.StartMoves(ctx, []balancer.Move{{Topic: r.Topic, Partition: r.Partition, From: p.ISR, To: to}}, rp.Throttle)
+	moves, err := rp.Client.StartMoves(ctx, []balancer.Move{{Topic: r.Topic, Partition: r.Partition, From: p.ISR, To: to}}, rp.Throttle)
 	if err != nil {
 		return err
 	}
-	return rp.AwaitMoves(ctx, moves, rp.Timeout, func([]admin.Reassignment) {})
+	return rp.Client.AwaitMoves(ctx, moves, rp.Timeout, func([]admin.Reassignment) {})
 }
 
 // assignWithSourceLeading is assign, and then waits until the source leads and all replicas are in sync.
@@ -173,7 +173,7 @@ func (rp *Repairer) assignWithSourceLeading(ctx context.Context, r *Repair, to [
 func (rp *Repairer) describe(ctx context.Context, r *Repair) (p kadm.PartitionDetail, err error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &r.Topic}}
-	resp, err := req.RequestWith(ctx, rp.Kgo)
+	resp, err := req.RequestWith(ctx, rp.Client.Kgo)
 	if err != nil {
 		return p, err
 	}

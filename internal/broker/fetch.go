@@ -19,7 +19,7 @@ import (
 func (b *Broker) Fetch(ctx context.Context, req FetchRequest, done func([]FetchedPartition)) {
 	op := &fetchOp{b: b, req: req, done: done, watch: req.Watch, asked: len(req.Partitions)}
 	if op.watch != nil {
-		op.watch.begin(op)
+		op.watch.begin(op, &op.req)
 	}
 	if op.read(true) || op.req.MaxWait <= 0 || len(req.Partitions)+req.Quiet == 0 || ctx.Err() != nil {
 		op.answer()
@@ -76,7 +76,7 @@ func (op *fetchOp) answer() {
 // others, so the consumer still long-polls the rest. arrival marks the first read, which records a follower's positions.
 func (op *fetchOp) read(arrival bool) (ready bool) {
 	if op.watch != nil {
-		op.watch.drainMoved(op, nil)
+		op.watch.drainMoved(op, &op.req, nil)
 	}
 	op.results = slices.Grow(op.results[:0], len(op.req.Partitions))[:len(op.req.Partitions)]
 	op.bytes = 0
@@ -114,7 +114,7 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 	}
 	next := unseen.next
 	if p.Watched != nil {
-		next = p.Watched.subscribe(op, r)
+		next = op.subscribe(r, p.Watched)
 	}
 	if op.admit(r, p, res, arrival) {
 		op.readLog(r, p, res, next, first || op.req.OneBatchEach)
@@ -125,7 +125,7 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 		res.Read.LogStartOffset = r.logStartFor(op.req.ReplicaID)
 	}
 	if p.Watched != nil {
-		p.Watched.setSeen(op, r, op.seenIn(r, p, res))
+		op.setSeen(r, p.Watched, op.seenIn(r, p, res))
 	}
 	res.Quiet, res.size = op.isQuiet(p, res), res.Read.Len()
 	op.bytes += res.size
@@ -167,19 +167,19 @@ func (op *fetchOp) admit(r *replica, p *FetchPartition, res *FetchedPartition, a
 		err = r.checkFollower(op.req.ReplicaID, p)
 	}
 	if err != nil {
-		res.fail(r, err)
+		r.failFetch(res, err)
 		return false
 	}
 	if r.diverges(p, res) || op.sendsToTier(r, p, res) {
 		return false
 	}
 	if res.PreferredReadReplica = r.preferredReadReplica(&op.req, p.Offset); res.PreferredReadReplica >= 0 {
-		res.setBounds(r)
+		r.reportBounds(res)
 		return false
 	}
 	if o := r.log().Offsets(); arrival && follower && p.Offset >= o.LogStart && p.Offset <= o.LogEnd {
 		if err := r.fetchedBy(&op.req, p); err != nil {
-			res.fail(r, err)
+			r.failFetch(res, err)
 			return false
 		}
 	}
@@ -220,17 +220,17 @@ func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition,
 	case op.req.ReplicaID < 0 && res.Read.Len() > 0 && !res.cold:
 		r.noteRead(p.Offset)
 	}
-	res.topic = r.topic
+	res.traffic = &r.topic.traffic
 }
 
-// fail records an error and the current leader.
-func (res *FetchedPartition) fail(r *replica, err error) {
+// failFetch records an error and the current leader.
+func (r *replica) failFetch(res *FetchedPartition, err error) {
 	res.Err = err
 	res.LeaderID, res.LeaderEpoch = r.currentLeader()
 }
 
-// setBounds fills in the log's offsets for an answer without records.
-func (res *FetchedPartition) setBounds(r *replica) {
+// reportBounds fills in the log's offsets for an answer without records.
+func (r *replica) reportBounds(res *FetchedPartition) {
 	o := r.log().Offsets()
 	res.Read.HighWatermark, res.Read.LastStableOffset, res.Read.LogStartOffset = o.HighWatermark, o.LastStable, o.LogStart
 }
@@ -254,7 +254,7 @@ func (r *replica) diverges(p *FetchPartition, res *FetchedPartition) bool {
 			return true
 		}
 		res.DivergingEpoch, res.DivergingEndOffset = epoch, end
-		res.setBounds(r)
+		r.reportBounds(res)
 		return true
 	}
 	return false

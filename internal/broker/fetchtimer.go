@@ -16,30 +16,30 @@ type sessionTimer struct {
 	mu       sync.Mutex
 	timer    *time.Timer
 	due      time.Time // when the timer fires; zero if it does not run
-	op       *fetchOp  // nil unless a request waits
+	op       waiter    // nil unless a request waits
 	deadline time.Time // of op
 }
 
-// start makes op expire after its MaxWait. It reports false if op needs a timer of its own.
-func (t *sessionTimer) start(op *fetchOp) bool {
+// start makes op expire after maxWait. It reports false if op needs a timer of its own.
+func (t *sessionTimer) start(op waiter, maxWait time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.op != nil || op.req.MaxWait > maxSharedWait { // a superseded request may still wait
+	if t.op != nil || maxWait > maxSharedWait { // a superseded request may still wait
 		return false
 	}
-	t.op, t.deadline = op, time.Now().Add(op.req.MaxWait)
+	t.op, t.deadline = op, time.Now().Add(maxWait)
 	switch {
 	case t.timer == nil:
-		t.timer, t.due = time.AfterFunc(op.req.MaxWait, t.fire), t.deadline
+		t.timer, t.due = time.AfterFunc(maxWait, t.fire), t.deadline
 	case t.due.IsZero() || t.due.After(t.deadline):
-		t.timer.Reset(op.req.MaxWait)
+		t.timer.Reset(maxWait)
 		t.due = t.deadline
 	}
 	return true
 }
 
 // stop forgets a request that was answered.
-func (t *sessionTimer) stop(op *fetchOp) {
+func (t *sessionTimer) stop(op waiter) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.op == op {
@@ -54,7 +54,7 @@ func (t *sessionTimer) fire() {
 }
 
 // takeExpired returns the request if its time is over. Otherwise it sets the timer for the rest of that time.
-func (t *sessionTimer) takeExpired() *fetchOp {
+func (t *sessionTimer) takeExpired() waiter {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	op, left := t.op, time.Until(t.deadline)

@@ -12,7 +12,7 @@ import (
 func (op *fetchOp) park(ctx context.Context) {
 	op.claim()
 	expire := op.expire
-	if op.watch == nil || !op.watch.timer.start(op) {
+	if op.watch == nil || !op.watch.timer.start(op, op.req.MaxWait) {
 		op.timer = time.AfterFunc(op.req.MaxWait, expire)
 	}
 	op.stop = context.AfterFunc(ctx, expire)
@@ -23,7 +23,7 @@ func (op *fetchOp) park(ctx context.Context) {
 			return
 		}
 	}
-	if !op.watch.park(op) || op.claims.Add(-1) > 0 {
+	if !op.watch.park(op, op.missingBytes()) || op.claims.Add(-1) > 0 {
 		op.run()
 	}
 }
@@ -36,7 +36,7 @@ func (op *fetchOp) watchWithoutSession() {
 		op.watch.Add(&own[i])
 		op.req.Partitions[i].Watched = &own[i]
 	}
-	op.watch.begin(op)
+	op.watch.begin(op, &op.req)
 }
 
 // claim reports whether the caller has become the one that works on the request. Otherwise the goroutine that does will
@@ -71,7 +71,7 @@ func (op *fetchOp) expire() {
 func (op *fetchOp) run() {
 	for {
 		claims := op.claims.Load()
-		if op.retry() || op.watch.park(op) && op.claims.Add(-claims) == 0 {
+		if op.retry() || op.watch.park(op, op.missingBytes()) && op.claims.Add(-claims) == 0 {
 			return
 		}
 	}
@@ -116,7 +116,7 @@ func (op *fetchOp) attempt(last bool) (answered bool) {
 // recount updates the sizes of the partitions that have moved, and reports whether the wait is over.
 func (op *fetchOp) recount() bool {
 	var moved []int32
-	op.watch.drainMoved(op, &moved)
+	op.watch.drainMoved(op, &op.req, &moved)
 	added := len(op.req.Partitions) - len(op.results)
 	op.results = slices.Grow(op.results, added)[:len(op.req.Partitions)]
 	clear(op.results[len(op.results)-added:])

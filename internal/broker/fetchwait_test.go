@@ -77,7 +77,7 @@ func (n *clusterNode) park(req FetchRequest, session bool, topics ...string) *pa
 	r.waits.Lock()
 	defer r.waits.Unlock()
 	if list := r.readers(boundOf(&req)); !list.empty() {
-		f.op = list.head.prev.v.watch.mu.op
+		f.op = list.head.prev.v.watch.mu.op.(*fetchOp)
 	}
 	return f
 }

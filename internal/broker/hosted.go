@@ -19,7 +19,7 @@ import (
 type hostedTopic struct {
 	name    string
 	parts   atomic.Pointer[[]*replica] // indexed by partition; nil where this broker has no replica
-	traffic atomic.Pointer[traffic]    // nil until the first produce or fetch
+	traffic trafficSlot
 }
 
 func (h *hostedTopic) all() []*replica { return *h.parts.Load() }

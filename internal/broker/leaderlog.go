@@ -44,7 +44,7 @@ func (l LeaderLog) Read(req partition.ReadRequest) (partition.ReadResult, error)
 // CountSent adds record bytes to the metrics of fetched bytes.
 func (l LeaderLog) CountSent(n int) {
 	l.r.b.stats.bytesOut.Add(int64(n))
-	l.r.b.stats.trafficOf(l.r.topic).bytesOut.Add(int64(n))
+	l.r.b.stats.trafficOf(&l.r.topic.traffic).bytesOut.Add(int64(n))
 }
 
 // startSearchTimeout bounds the wait of OffsetAt for tiered storage. The downloads go on, so a repetition gets further.

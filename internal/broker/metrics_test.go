@@ -70,8 +70,8 @@ func TestTrafficSeriesAreBounded(t *testing.T) {
 	require.EqualValues(t, 5, s.otherTopics.messagesIn.Load())
 	s.untrack(&topics[0])
 	s.untrack(&topics[maxTrackedTopics])
-	require.NotSame(t, &s.otherTopics, s.trafficOf(&hostedTopic{}))
-	require.Same(t, &s.otherTopics, s.trafficOf(&hostedTopic{}))
+	require.NotSame(t, &s.otherTopics, s.trafficOf(&trafficSlot{}))
+	require.Same(t, &s.otherTopics, s.trafficOf(&trafficSlot{}))
 }
 
 func TestEndOffsetMetricsComeFromLeadersAndAreBounded(t *testing.T) {

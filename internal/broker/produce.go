@@ -77,7 +77,7 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 	if err != nil {
 		listed := min(len(ap.RecordErrors), maxRecordErrors-op.recordErrors)
 		op.recordErrors += listed
-		res.fail(check.explain(err, r), slices.Clone(ap.RecordErrors[:listed]), r)
+		r.failProduce(res, check.explain(err, r), slices.Clone(ap.RecordErrors[:listed]))
 		return nil
 	}
 	r.wrote(len(records))
@@ -214,8 +214,8 @@ func (r *replica) enoughInSyncLocked() error {
 		r.tp, len(l.ISR()), r.log().Config().MinInsyncReplicas, kerr.NotEnoughReplicas)
 }
 
-// fail records a refused append. It names the current leader if that is another broker.
-func (res *ProduceResult) fail(err error, records []record.RecordError, r *replica) {
+// failProduce records a refused append. It names the current leader if that is another broker.
+func (r *replica) failProduce(res *ProduceResult, err error, records []record.RecordError) {
 	res.Err, res.RecordErrors = err, records
 	if errors.Is(err, kerr.NotLeaderForPartition) {
 		res.LeaderID, res.LeaderEpoch = r.currentLeader()
@@ -258,7 +258,7 @@ func (op *produceOp) await(r *replica, ap appended, i int, wait func(int32, int6
 		if err != nil {
 			res := &op.results[i]
 			res.BaseOffset, res.LogAppendTime = model.NoOffset, model.NoTimestamp
-			res.fail(r.afterAppend(err), nil, r)
+			r.failProduce(res, r.afterAppend(err), nil)
 		}
 		op.release()
 	})

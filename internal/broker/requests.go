@@ -128,7 +128,7 @@ type FetchedPartition struct {
 	cold                  bool         // the tier has answered
 	tierErr               error        // why it has not, if it is failing
 	size                  int          // of the records, also after their release
-	topic                 *hostedTopic // set if records were read
+	traffic               *trafficSlot // of the topic; set if records were read
 }
 
 // ListOffsetsPartition asks for one offset of one partition. Timestamp is a time in ms or one of Kafka's specials.

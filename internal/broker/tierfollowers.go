@@ -33,7 +33,7 @@ func (op *fetchOp) sendsToTier(r *replica, p *FetchPartition, res *FetchedPartit
 	}
 	if moved {
 		res.Read.Release()
-		res.setBounds(r)
+		r.reportBounds(res)
 		res.Err = fmt.Errorf("fetch %s at %d: %w", r.tp, p.Offset, kerr.OffsetMovedToTieredStorage)
 	}
 	return moved

@@ -24,16 +24,19 @@ var (
 // traffic counts what clients write to a topic and read from it.
 type traffic struct{ messagesIn, bytesIn, bytesOut, appends, reads atomic.Int64 }
 
+// trafficSlot holds the counters of a topic. It is nil until the first produce or fetch.
+type trafficSlot = atomic.Pointer[traffic]
+
 // trafficOf returns the counters of a topic, and assigns them on first use.
-func (s *stats) trafficOf(h *hostedTopic) *traffic {
-	if t := h.traffic.Load(); t != nil {
+func (s *stats) trafficOf(slot *trafficSlot) *traffic {
+	if t := slot.Load(); t != nil {
 		return t
 	}
-	if s.trackedTopics.Add(1) > maxTrackedTopics || !h.traffic.CompareAndSwap(nil, &traffic{}) {
+	if s.trackedTopics.Add(1) > maxTrackedTopics || !slot.CompareAndSwap(nil, &traffic{}) {
 		s.trackedTopics.Add(-1)
-		h.traffic.CompareAndSwap(nil, &s.otherTopics)
+		slot.CompareAndSwap(nil, &s.otherTopics)
 	}
-	return h.traffic.Load()
+	return slot.Load()
 }
 
 // untrack frees the series of a deleted topic.
@@ -44,7 +47,7 @@ func (s *stats) untrack(h *hostedTopic) {
 }
 
 func (s *stats) countAppend(h *hostedTopic, records int64, bytes int) {
-	t := s.trafficOf(h)
+	t := s.trafficOf(&h.traffic)
 	t.appends.Add(1)
 	t.messagesIn.Add(records)
 	t.bytesIn.Add(int64(bytes))
@@ -56,7 +59,7 @@ func (s *stats) countFetch(out []FetchedPartition, consumer bool) {
 		if n := int64(out[i].Read.Len()); n > 0 {
 			s.bytesOut.Add(n)
 			if consumer {
-				t := s.trafficOf(out[i].topic)
+				t := s.trafficOf(out[i].traffic)
 				t.reads.Add(1)
 				t.bytesOut.Add(n)
 			}

@@ -32,7 +32,7 @@ type Watch struct {
 
 	mu struct {
 		sync.Mutex
-		op     *fetchOp  // the newest request
+		op     waiter    // the newest request
 		number uint64    // of that request, from 1
 		begun  time.Time // when that came
 		parked bool      // it waits to be woken
@@ -42,6 +42,18 @@ type Watch struct {
 		gained, missing int64
 	}
 }
+
+// waiter is a *fetchOp and publisher a *replica. If a Watch named those types, each package that handles a FetchRequest would compile
+// the generic types of the whole broker again.
+type (
+	waiter interface {
+		wake()
+		expire()
+	}
+	publisher interface {
+		unsubscribe(*Watched, partition.Isolation)
+	}
+)
 
 // Watched is a partition of a Watch. It must not be copied.
 type Watched struct {
@@ -53,7 +65,7 @@ type Watched struct {
 	last       FetchPartition // what was last asked
 	request    uint64         // the number of the last request that it was part of; a pointer would keep that request in memory
 	lastFetch  time.Time      // see LastFetch
-	replica    *replica
+	replica    publisher
 	seen       seen
 	gained     int64 // at most so many bytes have become readable since the last read; 0 unless it has moved
 	index      int32 // in the partitions of that request
@@ -127,14 +139,14 @@ func (w *Watch) Moved() []FetchPartition {
 }
 
 // begin makes op the newest request.
-func (w *Watch) begin(op *fetchOp) {
+func (w *Watch) begin(op waiter, req *FetchRequest) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.op, w.mu.begun, w.mu.parked, w.mu.missed = op, time.Now(), false, false
-	w.mu.missing = max(1, int64(op.req.MinBytes))
+	w.mu.missing = max(1, int64(req.MinBytes))
 	w.mu.number++
-	for i := range op.req.Partitions {
-		if p := &op.req.Partitions[i]; p.Watched != nil {
+	for i := range req.Partitions {
+		if p := &req.Partitions[i]; p.Watched != nil {
 			p.Watched.request, p.Watched.index, p.Watched.last = w.mu.number, int32(i), *p
 		}
 	}
@@ -142,7 +154,7 @@ func (w *Watch) begin(op *fetchOp) {
 
 // drainMoved adds to a request the changed partitions that it lacks. Unless indexes is nil, it appends the index of
 // every changed partition to it. A later change wakes the request or makes park fail.
-func (w *Watch) drainMoved(op *fetchOp, indexes *[]int32) {
+func (w *Watch) drainMoved(op waiter, req *FetchRequest, indexes *[]int32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.op != op {
@@ -153,8 +165,8 @@ func (w *Watch) drainMoved(op *fetchOp, indexes *[]int32) {
 		p := w.mu.moved.head.v
 		p.clearMovedLocked()
 		if p.request != w.mu.number {
-			p.request, p.index = w.mu.number, int32(len(op.req.Partitions))
-			op.req.Partitions = append(slices.Grow(op.req.Partitions, left), p.last)
+			p.request, p.index = w.mu.number, int32(len(req.Partitions))
+			req.Partitions = append(slices.Grow(req.Partitions, left), p.last)
 		}
 		if indexes != nil {
 			*indexes = append(*indexes, p.index)
@@ -162,14 +174,14 @@ func (w *Watch) drainMoved(op *fetchOp, indexes *[]int32) {
 	}
 }
 
-// park lets a request wait, unless the changes since drainMoved may be enough for it.
-func (w *Watch) park(op *fetchOp) bool {
+// park lets a request wait for the missing bytes, unless the changes since drainMoved may be enough for it.
+func (w *Watch) park(op waiter, missing int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.op != op {
 		return true // a superseded request ends by its timeout (broker.W3)
 	}
-	w.mu.missing = int64(op.missingBytes())
+	w.mu.missing = int64(missing)
 	w.mu.parked = !w.mu.missed && w.mu.gained < w.mu.missing
 	return w.mu.parked
 }
@@ -196,7 +208,7 @@ type logEndState struct {
 
 // notify records a change. end is nil unless the change can be counted in bytes. due is set if the partition must be
 // read again. op is then the parked request, if there is one, and the caller must wake it.
-func (p *Watched) notify(end *logEndState) (op *fetchOp, due bool) {
+func (p *Watched) notify(end *logEndState) (op waiter, due bool) {
 	w := p.watch
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -254,9 +266,9 @@ func (p *Watched) lastFetchLocked() time.Time {
 	return p.watch.mu.begun
 }
 
-// subscribe adds the partition to its replica's list. It must precede the read (broker.W1), and setSeen must follow that. It
+// subscribe adds a partition to its replica's list. It must precede the read (broker.W1), and setSeen must follow that. It
 // returns where the last read has ended.
-func (p *Watched) subscribe(op *fetchOp, r *replica) (next partition.Position) {
+func (op *fetchOp) subscribe(r *replica, p *Watched) (next partition.Position) {
 	b := op.bound()
 	p.watch.mu.Lock()
 	if p.watch.mu.op != op { // broker.W3
@@ -279,7 +291,7 @@ func (p *Watched) subscribe(op *fetchOp, r *replica) (next partition.Position) {
 }
 
 // setSeen stores where a read of the replica has ended.
-func (p *Watched) setSeen(op *fetchOp, r *replica, s seen) {
+func (op *fetchOp) setSeen(r *replica, p *Watched, s seen) {
 	p.watch.mu.Lock()
 	if p.watch.mu.op == op {
 		p.seen = s
@@ -319,7 +331,7 @@ const (
 // wakeReaders tells the fetches that wait for such a change. It takes constant time for each of them and reads nothing
 // (broker.W2). Call it without locks.
 func (r *replica) wakeReaders(m movement) {
-	var few [4]*fetchOp
+	var few [4]waiter
 	ops := few[:0]
 	var end *logEndState
 	r.waits.Lock()
@@ -348,7 +360,7 @@ func (r *replica) wakeReaders(m movement) {
 
 // notifyAll passes a change to the partitions of a list, and appends the requests to wake. A partition that must be read
 // again leaves the list until then, so the session of a client that has gone costs later writes nothing.
-func notifyAll(l *waitList[*Watched], end *logEndState, ops []*fetchOp) []*fetchOp {
+func notifyAll(l *waitList[*Watched], end *logEndState, ops []waiter) []waiter {
 	for next := l.head; next != nil; {
 		e := next
 		next = e.next

@@ -184,9 +184,9 @@ func TestFetchSessionKeepsNoOldRequest(t *testing.T) {
 	var idle Watched
 	w.Add(&idle)
 	first := &fetchOp{req: FetchRequest{Partitions: []FetchPartition{{Watched: &idle}}}}
-	w.begin(first)
+	w.begin(first, &first.req)
 	old := weak.Make(first)
-	w.begin(&fetchOp{})
+	w.begin(&fetchOp{}, &FetchRequest{})
 	require.Eventually(t, func() bool { runtime.GC(); return old.Value() == nil }, time.Minute, time.Millisecond)
 	runtime.KeepAlive(&idle)
 }

@@ -12,6 +12,29 @@ const maxGenericMethods = 12
 // checkGenerics keeps large generic types behind interfaces. Go compiles all their methods again in every package that can reach them
 // through fields or method signatures, exported or not. A Node reaches nearly every type that packages share.
 func checkGenerics(t *testing.T, node *types.Package) {
+	walkNamed(node.Scope().Lookup("Node").Type(), func(n *types.Named, path string) bool {
+		// The paths of the standard library have no dot.
+		large := n.TypeArgs().Len() > 0 && n.NumMethods() > maxGenericMethods && strings.Contains(n.Obj().Pkg().Path(), ".")
+		if large {
+			t.Errorf("%s has %d methods and slows the build: put an interface into the path%s", n, n.NumMethods(), path)
+		}
+		return !large
+	})
+}
+
+// checkDataPlane keeps the many small generic types inside the broker from the packages that only pass requests to it.
+func checkDataPlane(t *testing.T, broker *types.Package) {
+	inside := broker.Scope().Lookup("Broker").Type()
+	walkNamed(broker.Scope().Lookup("DataPlane").Type(), func(n *types.Named, path string) bool {
+		if n == inside {
+			t.Errorf("a request or result mentions the whole broker, which slows the build: cut the path%s", path)
+		}
+		return n != inside
+	})
+}
+
+// walkNamed calls enter once for each named type that root reaches. It skips what lies behind a type for which enter returns false.
+func walkNamed(root types.Type, enter func(n *types.Named, path string) bool) {
 	seen := map[types.Type]bool{}
 	var visit func(typ types.Type, path string)
 	visit = func(typ types.Type, path string) {
@@ -20,10 +43,7 @@ func checkGenerics(t *testing.T, node *types.Package) {
 		}
 		seen[typ] = true
 		if n, ok := typ.(*types.Named); ok {
-			path += " > " + n.Obj().Name()
-			// The paths of the standard library have no dot.
-			if n.TypeArgs().Len() > 0 && n.NumMethods() > maxGenericMethods && strings.Contains(n.Obj().Pkg().Path(), ".") {
-				t.Errorf("%s has %d methods and slows the build: put an interface into the path%s", n, n.NumMethods(), path)
+			if path += " > " + n.Obj().Name(); !enter(n, path) {
 				return
 			}
 		}
@@ -31,7 +51,7 @@ func checkGenerics(t *testing.T, node *types.Package) {
 			visit(next, path)
 		}
 	}
-	visit(node.Scope().Lookup("Node").Type(), "")
+	visit(root, "")
 }
 
 // mentionedBy returns the types that the compiler reads along with a type.

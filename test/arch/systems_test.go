@@ -38,6 +38,7 @@ func TestTheProgramIsWellTypedOnEverySystem(t *testing.T) {
 			}
 			require.Contains(t, checked, modulePath+"internal/node")
 			checkGenerics(t, checked[modulePath+"internal/node"])
+			checkDataPlane(t, checked[modulePath+"internal/broker"])
 		})
 	}
 }

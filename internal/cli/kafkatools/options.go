@@ -41,6 +41,15 @@ type argument struct {
 type arguments struct {
 	words []string
 	given []argument
+	// lastValue has an entry for each option that is given.
+	lastValue map[string]string
+}
+
+func (a *arguments) addArgument(g argument) {
+	if a.lastValue == nil {
+		a.lastValue = map[string]string{}
+	}
+	a.given, a.lastValue[g.name] = append(a.given, g), g.value
 }
 
 func (t *tool) argparse() bool { return len(t.subcommands) > 0 || t.parser == argparse4j }
@@ -68,7 +77,7 @@ func (s *session) parse() (err error) {
 		case !s.tool.argparse(): // joptsimple skips surplus words
 		case len(s.given) > 0 && s.given[len(s.given)-1].kind == several:
 			last := s.given[len(s.given)-1]
-			s.given = append(s.given, argument{last.option, last.name, word})
+			s.addArgument(argument{last.option, last.name, word})
 		case s.subcommand == nil && len(s.tool.subcommands) > 0:
 			err = s.parseSubcommand(word)
 		default:
@@ -139,7 +148,7 @@ func (s *session) parseOption(word string, rest []string) ([]string, error) {
 	default:
 		value, rest = rest[0], rest[1:]
 	}
-	s.given = append(s.given, argument{o, o.spellings()[0], value})
+	s.addArgument(argument{o, o.spellings()[0], value})
 	return rest, nil
 }
 
@@ -175,16 +184,19 @@ func (a *arguments) values(name string) (values []string) {
 }
 
 // value returns an option's last value, or "".
-func (a *arguments) value(name string) string { return a.valueOr(name, "") }
+func (a *arguments) value(name string) string { return a.lastValue[name] }
 
 func (a *arguments) valueOr(name, fallback string) string {
-	if values := a.values(name); len(values) > 0 {
-		return values[len(values)-1]
+	if value, ok := a.lastValue[name]; ok {
+		return value
 	}
 	return fallback
 }
 
-func (a *arguments) has(name string) bool { return len(a.values(name)) > 0 }
+func (a *arguments) has(name string) bool {
+	_, ok := a.lastValue[name]
+	return ok
+}
 
 // among returns those of the options that are given.
 func (a *arguments) among(names ...string) []string { return filter(names, a.has) }

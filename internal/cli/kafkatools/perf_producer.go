@@ -127,7 +127,7 @@ func (p *producerPerf) open() error {
 		return err
 	}
 	if !p.has("bootstrap-server") {
-		p.given = append(p.given, argument{bootstrapServer, "bootstrap-server", given["bootstrap.servers"]})
+		p.addArgument(argument{bootstrapServer, "bootstrap-server", given["bootstrap.servers"]})
 	}
 	if err := p.configure("perf-producer-client", nil); err != nil {
 		return err

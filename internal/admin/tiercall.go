@@ -52,25 +52,30 @@ func (t *tierBrokers) find(id int32) (kadm.BrokerDetail, bool) {
 func askTier[A, R any](
 	ctx context.Context, t *tierBrokers, b kadm.BrokerDetail, op tierapi.Operation[A, R], arguments A,
 ) (result R, err error) {
-	req := &private.TierRequest{Operation: string(op)}
+	err = t.call(ctx, b, string(op), arguments, &result)
+	return result, err
+}
+
+func (t *tierBrokers) call(ctx context.Context, b kadm.BrokerDetail, op string, arguments, result any) (err error) {
+	req := &private.TierRequest{Operation: op}
 	if req.Arguments, err = json.Marshal(arguments); err != nil {
-		return result, err
+		return err
 	}
 	resp, err := t.pool.DoIfSupported(ctx, brokerAddress(b), metadata.FeatureKbrokerVersion, metadata.LevelTieredStorage, req)
 	switch {
 	case errors.Is(err, peer.ErrUnsupported):
-		return result, fmt.Errorf("broker %d cannot be asked: %w", b.NodeID, errNoTierRequest)
+		return fmt.Errorf("broker %d cannot be asked: %w", b.NodeID, errNoTierRequest)
 	case errors.Is(ctx.Err(), context.Canceled):
-		return result, ctx.Err()
+		return ctx.Err()
 	case err != nil:
-		return result, noAnswer(b, err)
+		return noAnswer(b, err)
 	}
 	answer := resp.(*private.TierResponse)
 	if err := refusedCode(fmt.Sprintf("broker %d", b.NodeID), answer.ErrorCode, answer.ErrorMessage); err != nil {
-		return result, err
+		return err
 	}
-	if err := json.Unmarshal(answer.Result, &result); err != nil {
-		return result, fmt.Errorf("the answer of broker %d is malformed: %w", b.NodeID, err)
+	if err := json.Unmarshal(answer.Result, result); err != nil {
+		return fmt.Errorf("the answer of broker %d is malformed: %w", b.NodeID, err)
 	}
-	return result, nil
+	return nil
 }

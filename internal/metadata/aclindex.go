@@ -27,7 +27,8 @@ type (
 // byPatternType holds a value for each of the two patterns that share a resource name.
 type byPatternType[V comparable] struct{ literal, prefixed V }
 
-func (p *byPatternType[V]) of(a *ACL) *V {
+// slotOf returns the place for the pattern type of an ACL.
+func slotOf[V comparable](p *byPatternType[V], a *ACL) *V {
 	if a.PatternType == kmsg.ACLResourcePatternTypePrefixed {
 		return &p.prefixed
 	}
@@ -75,7 +76,7 @@ func (img *Image) ACLIndex(t kmsg.ACLResourceType) ACLIndex {
 // update adds an ACL (change +1) or removes it (change -1).
 func (x *ACLIndex) update(a *ACL, change int) {
 	count := radixGet(x.counts, a.ResourceName)
-	*count.of(a) += change
+	*slotOf(&count, a) += change
 	x.counts = radixWith(x.counts, a.ResourceName, count)
 
 	principal, _ := identity.ParsePrincipal(a.Principal) // the controller has checked it; the zero principal matches no client
@@ -86,14 +87,14 @@ func (x *ACLIndex) update(a *ACL, change int) {
 	}
 	byResource := radixGet(x.byPrincipal, principal.Name)
 	patterns := radixGet(byResource, a.ResourceName)
-	byAddress := *patterns.of(a)
+	byAddress := *slotOf(&patterns, a)
 	rules := radixGet(byAddress, address)
 	if change > 0 {
 		rules = &aclRule{acl: a, principalType: principal.Type, hosts: hosts, next: rules}
 	} else {
 		rules = rules.without(a)
 	}
-	*patterns.of(a) = radixWith(byAddress, address, rules)
+	*slotOf(&patterns, a) = radixWith(byAddress, address, rules)
 	x.byPrincipal = radixWith(x.byPrincipal, principal.Name, radixWith(byResource, a.ResourceName, patterns))
 }
 

@@ -63,21 +63,22 @@ type Image struct {
 
 // Empty returns the image before the first record.
 func Empty() *Image {
+	names, ids := newTreeOps(byKey(strings.Compare)), newTreeOps(byKey(compareUUID))
 	return &Image{
 		offset:  model.NoOffset,
 		epoch:   model.NoEpoch,
-		byName:  newSortedMap[string, *Topic](strings.Compare),
-		acls:    newSortedMap[*ACL, *ACL](compareACLs),
-		byID:    newSortedMap[model.UUID, *Topic](compareUUID),
-		configs: newSortedMap[ConfigResource, map[string]string](ConfigResource.Compare),
+		byName:  newSortedMap[string, *Topic](names),
+		acls:    newSortedMap[*ACL, *ACL](newTreeOps(byKey(compareACLs))),
+		byID:    newSortedMap[model.UUID, *Topic](ids),
+		configs: newSortedMap[ConfigResource, map[string]string](newTreeOps(byKey(ConfigResource.Compare))),
 
-		scramUsers:  newSortedMap[string, []scram.User](strings.Compare),
-		tokens:      newSortedMap[string, *DelegationToken](strings.Compare),
-		quotas:      newSortedMap[QuotaEntity, QuotaLimits](QuotaEntity.compare),
-		removals:    newSortedMap[model.UUID, TopicRemovals](compareUUID),
-		readerNotes: newSortedMap[reading.Key, *reading.Note](reading.Key.Compare),
+		scramUsers:  newSortedMap[string, []scram.User](names),
+		tokens:      newSortedMap[string, *DelegationToken](names),
+		quotas:      newSortedMap[QuotaEntity, QuotaLimits](newTreeOps(byKey(QuotaEntity.compare))),
+		removals:    newSortedMap[model.UUID, TopicRemovals](ids),
+		readerNotes: newSortedMap[reading.Key, *reading.Note](newTreeOps(byKey(reading.Key.Compare))),
 
-		tierDeletions: newSortedMap[model.UUID, *TierDeletion](compareUUID),
+		tierDeletions: newSortedMap[model.UUID, *TierDeletion](ids),
 	}
 }
 

@@ -20,6 +20,7 @@ type sortedMap[K, V any] struct {
 // treeOps hides the library's generic type. Go compiles the methods of a generic type again in every package that can reach it, and
 // most packages reach an Image. For the same reason sortedMap and radixTree have functions instead of methods.
 type treeOps[E any] struct {
+	empty       func() any
 	len         func(tree any) int
 	get         func(tree any, e E) (E, bool)
 	set, delete func(tree any, e E)
@@ -28,8 +29,10 @@ type treeOps[E any] struct {
 	fork        func(tree any) any
 }
 
-func newTreeOps[E any]() *treeOps[E] {
+// newTreeOps returns the operations on trees of one order. If a generic function called it, each tree would be compiled twice.
+func newTreeOps[E any](less func(a, b E) bool) *treeOps[E] {
 	return &treeOps[E]{
+		empty:  func() any { return btree.NewBTreeGOptions(less, btree.Options{Degree: treeDegree, NoLocks: true}) },
 		len:    func(t any) int { return t.(*btree.BTreeG[E]).Len() },
 		get:    func(t any, e E) (E, bool) { return t.(*btree.BTreeG[E]).Get(e) },
 		set:    func(t any, e E) { t.(*btree.BTreeG[E]).Set(e) },
@@ -56,10 +59,12 @@ type editToken struct{ _ byte }
 // treeDegree gives nodes of 15 to 31 entries. Larger nodes make every edit copy more.
 const treeDegree = 16
 
-func newSortedMap[K, V any](cmp func(a, b K) int) sortedMap[K, V] {
-	less := func(a, b mapEntry[K]) bool { return cmp(a.key, b.key) < 0 }
-	tree := btree.NewBTreeGOptions(less, btree.Options{Degree: treeDegree, NoLocks: true})
-	return sortedMap[K, V]{tree: tree, ops: newTreeOps[mapEntry[K]]()}
+func byKey[K any](cmp func(a, b K) int) func(a, b mapEntry[K]) bool {
+	return func(a, b mapEntry[K]) bool { return cmp(a.key, b.key) < 0 }
+}
+
+func newSortedMap[K, V any](ops *treeOps[mapEntry[K]]) sortedMap[K, V] {
+	return sortedMap[K, V]{tree: ops.empty(), ops: ops}
 }
 
 func mapLen[K, V any](m sortedMap[K, V]) int {

@@ -36,7 +36,7 @@ func TestSortedMapAgainstPlainMap(t *testing.T) {
 	for seed := range uint64(8) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		keys := int32(1 + rng.IntN(2000))
-		cur := version{m: newSortedMap[int32, int](compareInt32), want: map[int32]int{}}
+		cur := version{m: newSortedMap[int32, int](newTreeOps(byKey(compareInt32))), want: map[int32]int{}}
 		var published []version
 		for batch := range 60 {
 			token := new(editToken)
@@ -69,7 +69,7 @@ func TestSortedMapAgainstPlainMap(t *testing.T) {
 }
 
 func TestSortedMapFrom(t *testing.T) {
-	m := newSortedMap[int32, int](compareInt32)
+	m := newSortedMap[int32, int](newTreeOps(byKey(compareInt32)))
 	token := new(editToken)
 	for i := range int32(1000) {
 		m = mapPut(m, token, i*2, int(i))
@@ -105,7 +105,7 @@ func TestSortedMapInEveryOrder(t *testing.T) {
 	for in, insertions := range keyOrders(keys) {
 		for out, removals := range keyOrders(keys) {
 			t.Run(in+" then "+out, func(t *testing.T) {
-				v := version{m: newSortedMap[int32, int](compareInt32), want: map[int32]int{}}
+				v := version{m: newSortedMap[int32, int](newTreeOps(byKey(compareInt32))), want: map[int32]int{}}
 				token := new(editToken)
 				for i, k := range slices.Concat(insertions, removals) {
 					if i < keys {
@@ -126,7 +126,7 @@ func TestSortedMapInEveryOrder(t *testing.T) {
 
 // The controller and the quorum build on one published image at the same time (metadata.M1).
 func TestSortedMapIsEditedFromTwoGoroutines(t *testing.T) {
-	base := mapPut(newSortedMap[int32, int](compareInt32), new(editToken), 0, 0)
+	base := mapPut(newSortedMap[int32, int](newTreeOps(byKey(compareInt32))), new(editToken), 0, 0)
 	var edited [2]sortedMap[int32, int]
 	var editors sync.WaitGroup
 	for i := range edited {

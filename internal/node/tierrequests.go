@@ -16,7 +16,7 @@ import (
 func (n *Node) tierHandlers() tierapi.Handlers {
 	h := tierapi.Handlers{}
 	inspect.Register(h, inspect.Options{NodeID: n.o.Config.Node.ID, Image: n.image, Store: n.tierStore, Tier: n.broker.Tier})
-	tierapi.LogEnds.Handle(h, kmsg.ACLOperationClusterAction, func(context.Context, tierapi.Caller, struct{}) ([]tierapi.TopicEnds, error) {
+	tierapi.Handle(h, tierapi.LogEnds, kmsg.ACLOperationClusterAction, func(context.Context, tierapi.Caller, struct{}) ([]tierapi.TopicEnds, error) {
 		return n.broker.TierLogEnds(), nil
 	})
 	n.startBackup().Register(h)

@@ -3,7 +3,6 @@ package audit
 import (
 	"cmp"
 	"context"
-	"iter"
 	"math"
 	"slices"
 
@@ -35,20 +34,18 @@ type Entry struct {
 // Entries iterates over the batches and marks the aborted ones. As in all Kafka clients, a producer's data is aborted from
 // the offset in the list of aborted transactions up to its next ABORT marker. An unreadable marker ends the iteration with
 // an error.
-func (c *Chunk) Entries() iter.Seq2[Entry, error] {
-	return func(yield func(Entry, error) bool) {
-		waiting := slices.Clone(c.Aborted)
-		lists.SortStableFunc(waiting, func(a, b Aborted) int { return cmp.Compare(a.First, b.First) })
-		void := map[int64]int64{} // producer -> first offset of its aborted transaction
-		for _, b := range c.Batches {
-			for len(waiting) > 0 && waiting[0].First <= b.LastOffset() {
-				void[waiting[0].ProducerID] = waiting[0].First
-				waiting = waiting[1:]
-			}
-			e, err := entry(b, void)
-			if !yield(e, err) || err != nil {
-				return
-			}
+func (c *Chunk) Entries(yield func(Entry, error) bool) {
+	waiting := slices.Clone(c.Aborted)
+	lists.SortStableFunc(waiting, func(a, b Aborted) int { return cmp.Compare(a.First, b.First) })
+	void := map[int64]int64{} // producer -> first offset of its aborted transaction
+	for _, b := range c.Batches {
+		for len(waiting) > 0 && waiting[0].First <= b.LastOffset() {
+			void[waiting[0].ProducerID] = waiting[0].First
+			waiting = waiting[1:]
+		}
+		e, err := entry(b, void)
+		if !yield(e, err) || err != nil {
+			return
 		}
 	}
 }
@@ -86,7 +83,7 @@ func (r *Replica) Read(ctx context.Context, from int64, visit func(Entry) error)
 			return from, b, err
 		}
 		b = c.Bounds
-		for e, err := range c.Entries() {
+		for e, err := range c.Entries {
 			if err == nil {
 				err = visit(e)
 			}

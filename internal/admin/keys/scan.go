@@ -98,7 +98,7 @@ func (s *scan) fetch(ctx context.Context, l *leader) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for batch, err := range chunk.Entries() {
+	for batch, err := range chunk.Entries {
 		if err == nil && !batch.Aborted && !batch.IsControl() {
 			err = s.visitBatch(batch.Batch)
 		}

@@ -110,7 +110,7 @@ func (s *scan) read(ctx context.Context, decoder *record.Decoder, from, end int6
 		return from, end, nil
 	}
 	first = max(s.start, min(from, chunk.Batches[0].BaseOffset()))
-	for batch, err := range chunk.Entries() {
+	for batch, err := range chunk.Entries {
 		if err != nil {
 			return 0, 0, err
 		}

@@ -16,7 +16,10 @@ const (
 )
 
 // cache holds a session's last answer for each cached route. The zero value is empty.
-type cache struct{ entries sync.Map }
+type cache struct {
+	mu      sync.Mutex
+	entries map[string]*cacheEntry
+}
 
 type cacheEntry struct {
 	lock    semaphore
@@ -26,8 +29,7 @@ type cacheEntry struct {
 
 // get computes an answer once for all concurrent callers.
 func (c *cache) get(ctx context.Context, key string, compute func() ([]byte, error)) ([]byte, error) {
-	found, _ := c.entries.LoadOrStore(key, &cacheEntry{lock: make(semaphore, 1)})
-	e := found.(*cacheEntry)
+	e := c.entry(key)
 	if err := e.lock.acquire(ctx); err != nil {
 		return nil, err
 	}
@@ -43,4 +45,20 @@ func (c *cache) get(ctx context.Context, key string, compute func() ([]byte, err
 	return body, err
 }
 
-func (c *cache) clear() { c.entries.Clear() }
+func (c *cache) entry(key string) *cacheEntry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries == nil {
+		c.entries = map[string]*cacheEntry{}
+	}
+	if c.entries[key] == nil {
+		c.entries[key] = &cacheEntry{lock: make(semaphore, 1)}
+	}
+	return c.entries[key]
+}
+
+func (c *cache) clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.entries = nil
+}

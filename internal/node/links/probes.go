@@ -33,9 +33,18 @@ func (l *Links) WatchBrokers(subscribe func(quorum.Subscriber), report func([]pr
 	})
 }
 
+// Voter is the part of a quorum.Quorum that WatchLeader needs.
+type Voter interface {
+	Image() *metadata.Image
+	Subscribe(quorum.Subscriber)
+	Leader() (id, epoch int32)
+	Watch(func())
+	SuspectLeader(epoch int32)
+}
+
 // WatchLeader returns a monitor that starts an election when the process of the quorum's leader has ended. It must be
 // called before the quorum runs.
-func (l *Links) WatchLeader(q *quorum.Quorum) *liveness.Monitor {
+func (l *Links) WatchLeader(q Voter) *liveness.Monitor {
 	m := newMonitor(q.Subscribe, liveness.Options{
 		Peer: l.ToControllers(), Logger: l.o.Logger.Named("quorum"),
 		Address: func(id int32) (string, error) {

@@ -21,7 +21,7 @@ type State struct {
 	// The three trees hold the same versions in different orders.
 	bySubject, byID tree[*Version]
 	byGUID          tree[guidEntry]
-	referrers       tree[referrer]
+	referrers       tree[*referrer]
 	// mixed holds the first version of each id whose versions differ in their text. They may still mean the same.
 	mixed tree[*Version]
 
@@ -85,7 +85,7 @@ func NewBuilder() *Builder {
 		byID:      newTree(lessByID),
 		byGUID:    newTree(lessByGUID),
 		mixed:     newTree(func(a, b *Version) bool { return compareIDs(a, b) < 0 }),
-		referrers: newTree(func(a, b referrer) bool {
+		referrers: newTree(func(a, b *referrer) bool {
 			return cmp.Or(strings.Compare(a.subject, b.subject), cmp.Compare(a.version, b.version), compareBySubject(a.from, b.from)) < 0
 		}),
 		configs: newTable[Config](), modes: newTable[Mode](),
@@ -250,7 +250,7 @@ func (b *Builder) index(v *Version) {
 	b.s.byID.Set(v)
 	b.s.byGUID.Set(guidEntry{v.GUID, v})
 	for _, r := range v.References {
-		b.s.referrers.Set(referrer{Qualify(v.Context(), r.Subject), r.Version, v})
+		b.s.referrers.Set(&referrer{Qualify(v.Context(), r.Subject), r.Version, v})
 	}
 }
 
@@ -260,7 +260,7 @@ func (b *Builder) remove(v *Version) {
 	s.byID.Delete(v)
 	s.byGUID.Delete(guidEntry{v.GUID, v})
 	for _, r := range v.References {
-		s.referrers.Delete(referrer{Qualify(v.Context(), r.Subject), r.Version, v})
+		s.referrers.Delete(&referrer{Qualify(v.Context(), r.Subject), r.Version, v})
 	}
 	s.bytes -= v.size()
 	if _, wasMixed := s.mixed.Delete(v); !wasMixed {
@@ -400,7 +400,7 @@ func (s *State) versionsOfGUID(guid GUID) iter.Seq[*Version] {
 // referrersOf iterates over the versions that refer to a subject's versions from first to last, soft-deleted ones included.
 func (s *State) referrersOf(subject string, first, last int32) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
-		s.referrers.Ascend(referrer{subject, first, &Version{}}, func(r referrer) bool {
+		s.referrers.Ascend(&referrer{subject, first, &Version{}}, func(r *referrer) bool {
 			return r.subject == subject && r.version <= last && yield(r.from)
 		})
 	}

@@ -37,15 +37,15 @@ type inspector struct {
 // Register adds the operations to h. A check may download the whole tier, so like a scrub it needs ALTER.
 func Register(h tierapi.Handlers, o Options) {
 	in := &inspector{Options: o, steps: make(chan struct{}, maxSteps)}
-	tierapi.Describe.Handle(h, kmsg.ACLOperationDescribe, in.describe)
-	tierapi.Check.Handle(h, kmsg.ACLOperationAlter, step(in, in.check))
-	tierapi.Verify.Handle(h, kmsg.ACLOperationAlter, step(in, in.verify))
-	tierapi.FindUnused.Handle(h, kmsg.ACLOperationAlter, step(in, in.findUnused))
-	tierapi.RewriteManifest.Handle(h, kmsg.ACLOperationAlter, step(in, in.rewriteManifest))
-	tierapi.GiveUp.Handle(h, kmsg.ACLOperationAlter, step(in, in.giveUp))
-	tierapi.InspectStanding.Handle(h, kmsg.ACLOperationAlter, step(in, in.inspectStanding))
-	tierapi.TakePartition.Handle(h, kmsg.ACLOperationAlter, step(in, in.takePartition))
-	tierapi.ReportDamage.Handle(h, kmsg.ACLOperationAlter, in.reportDamage)
+	tierapi.Handle(h, tierapi.Describe, kmsg.ACLOperationDescribe, in.describe)
+	tierapi.Handle(h, tierapi.Check, kmsg.ACLOperationAlter, step(in, in.check))
+	tierapi.Handle(h, tierapi.Verify, kmsg.ACLOperationAlter, step(in, in.verify))
+	tierapi.Handle(h, tierapi.FindUnused, kmsg.ACLOperationAlter, step(in, in.findUnused))
+	tierapi.Handle(h, tierapi.RewriteManifest, kmsg.ACLOperationAlter, step(in, in.rewriteManifest))
+	tierapi.Handle(h, tierapi.GiveUp, kmsg.ACLOperationAlter, step(in, in.giveUp))
+	tierapi.Handle(h, tierapi.InspectStanding, kmsg.ACLOperationAlter, step(in, in.inspectStanding))
+	tierapi.Handle(h, tierapi.TakePartition, kmsg.ACLOperationAlter, step(in, in.takePartition))
+	tierapi.Handle(h, tierapi.ReportDamage, kmsg.ACLOperationAlter, in.reportDamage)
 }
 
 type serveFunc[A, R any] = func(context.Context, tierapi.Caller, A) (R, error)

@@ -68,11 +68,11 @@ func New(o Options) *Service { return &Service{o: o, queue: make(chan *job, 1)} 
 
 // Register adds the service's operations. ALTER is enough for a restore, because it allows a user to grant any other permission.
 func (s *Service) Register(h tierapi.Handlers) {
-	tierapi.Backups.Handle(h, kmsg.ACLOperationDescribe, s.backups)
-	tierapi.Restore.Handle(h, kmsg.ACLOperationAlter, s.restore)
-	tierapi.BeginTakeover.Handle(h, kmsg.ACLOperationAlter, s.beginTakeover)
-	tierapi.EndTakeover.Handle(h, kmsg.ACLOperationAlter, s.endTakeover)
-	tierapi.RestoreOffsets.Handle(h, kmsg.ACLOperationClusterAction, s.restoreOffsets)
+	tierapi.Handle(h, tierapi.Backups, kmsg.ACLOperationDescribe, s.backups)
+	tierapi.Handle(h, tierapi.Restore, kmsg.ACLOperationAlter, s.restore)
+	tierapi.Handle(h, tierapi.BeginTakeover, kmsg.ACLOperationAlter, s.beginTakeover)
+	tierapi.Handle(h, tierapi.EndTakeover, kmsg.ACLOperationAlter, s.endTakeover)
+	tierapi.Handle(h, tierapi.RestoreOffsets, kmsg.ACLOperationClusterAction, s.restoreOffsets)
 }
 
 // Run works until ctx ends.

@@ -38,18 +38,12 @@ type Handler struct {
 // Handlers holds the operations of a broker by name. It is filled before the listeners open.
 type Handlers map[string]Handler
 
-// Handle makes serve the handler of the operation, for clients that have the permission needs on the cluster.
-func (op Operation[A, R]) Handle(h Handlers, needs kmsg.ACLOperation, serve func(context.Context, Caller, A) (R, error)) {
+// Handle makes serve the handler of an operation, for clients that have the permission needs on the cluster.
+func Handle[A, R any](h Handlers, op Operation[A, R], needs kmsg.ACLOperation, serve func(context.Context, Caller, A) (R, error)) {
 	h[string(op)] = Handler{Needs: needs, Serve: func(ctx context.Context, who Caller, text []byte) ([]byte, error) {
-		if len(text) > MaxArgumentBytes {
-			return nil, fmt.Errorf("the arguments of %s have more than %d bytes: %w", op, MaxArgumentBytes, kerr.InvalidRequest)
-		}
 		var arguments A
-		decoder := json.NewDecoder(bytes.NewReader(text))
-		decoder.DisallowUnknownFields()
-		if err := decoder.Decode(&arguments); err != nil {
-			return nil, fmt.Errorf("the broker does not understand the arguments of %s, and may be older than the client: %w: %w",
-				op, err, kerr.InvalidRequest)
+		if err := decodeArguments(string(op), text, &arguments); err != nil {
+			return nil, err
 		}
 		result, err := serve(ctx, who, arguments)
 		if err != nil {
@@ -57,4 +51,17 @@ func (op Operation[A, R]) Handle(h Handlers, needs kmsg.ACLOperation, serve func
 		}
 		return json.Marshal(result)
 	}}
+}
+
+func decodeArguments(op string, text []byte, arguments any) error {
+	if len(text) > MaxArgumentBytes {
+		return fmt.Errorf("the arguments of %s have more than %d bytes: %w", op, MaxArgumentBytes, kerr.InvalidRequest)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(arguments); err != nil {
+		return fmt.Errorf("the broker does not understand the arguments of %s, and may be older than the client: %w: %w",
+			op, err, kerr.InvalidRequest)
+	}
+	return nil
 }

@@ -58,11 +58,10 @@ type member struct {
 // Fetch implements api.Quorum.
 func (m member) Fetch(ctx context.Context, listener string,
 	req *private.FetchMetadataRequest) (*private.FetchMetadataResponse, error) {
-	var resp *private.FetchMetadataResponse
-	err := m.n.links.CheckCluster(req.ClusterID)
-	if err == nil {
-		resp, err = m.n.quorum.Fetch(ctx, req)
+	if err := m.n.links.CheckCluster(req.ClusterID); err != nil { // This cluster's leader and epoch would mislead the caller.
+		return &private.FetchMetadataResponse{ClusterID: m.n.disks.ClusterID(), LeaderID: -1, LeaderEpoch: -1}, err
 	}
+	resp, err := m.n.quorum.Fetch(ctx, req)
 	if err != nil {
 		resp = &private.FetchMetadataResponse{}
 		resp.LeaderID, resp.LeaderEpoch = m.n.quorum.Leader()

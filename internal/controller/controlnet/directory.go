@@ -17,10 +17,11 @@ import (
 // Directory knows the controllers' addresses and which one is active. Addresses in the metadata take precedence, because they
 // follow a dynamic quorum. Configured ones serve static quorums and the first contact. It is safe for concurrent use.
 type Directory struct {
-	members   func() []*metadata.Controller
-	listener  string // the controller listener that this node dials
-	voters    map[int32]string
-	addresses []string // of all that are known from the configuration
+	members  func() []*metadata.Controller
+	listener string // the controller listener that this node dials
+	voters   map[int32]string
+	// configured has the voters or the bootstrap servers, and addresses also the further ones to try.
+	configured, addresses []string
 
 	mu struct {
 		sync.Mutex
@@ -59,8 +60,9 @@ func NewDirectory(node *config.Node, others []string, members func() []*metadata
 		d.voters[v.ID] = a
 		d.addresses = append(d.addresses, a)
 	}
+	d.configured = d.addresses
 	if len(node.Voters) == 0 {
-		d.addresses = slices.Concat(node.BootstrapServers, others)
+		d.configured, d.addresses = node.BootstrapServers, slices.Concat(node.BootstrapServers, others)
 	}
 	d.setLocked(Active{ID: model.NoLeader, Epoch: -1}, false)
 	return d

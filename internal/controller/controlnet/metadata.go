@@ -18,17 +18,20 @@ type Metadata struct {
 	*leaderLink
 	clusterID func() string
 	timeout   time.Duration
+	// foreign has the addresses whose last answer in the current search came from a cluster with another id.
+	foreign map[string]bool
 }
 
 // NewMetadata returns a source that connects with its first fetch. clusterID may return an empty id as long as this node
 // does not know it; timeout bounds one request beyond the time that the controller may wait for news.
 func NewMetadata(o peer.Options, d *Directory, clusterID func() string, timeout time.Duration, log *zap.Logger) *Metadata {
-	return &Metadata{leaderLink: newLeaderLink(o, d, log), clusterID: clusterID, timeout: timeout}
+	return &Metadata{leaderLink: newLeaderLink(o, d, log), clusterID: clusterID, timeout: timeout, foreign: map[string]bool{}}
 }
 
-// FetchMetadata implements quorum.Source. It keeps searching for the active controller until ctx ends or a controller refuses
+// FetchMetadata implements quorum.Source. It keeps searching for the active controller until ctx ends or the controllers refuse
 // this node for good.
 func (m *Metadata) FetchMetadata(ctx context.Context, req *private.FetchMetadataRequest) (resp *private.FetchMetadataResponse, err error) {
+	clear(m.foreign)
 	timeout := func() time.Duration { return m.timeout + time.Duration(req.MaxWaitMillis)*time.Millisecond }
 	err = m.retry(ctx, timeout(), func(ctx context.Context) (err error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout())
@@ -52,6 +55,13 @@ func (m *Metadata) ask(ctx context.Context, req *private.FetchMetadataRequest) (
 		return nil, fmt.Errorf("the controller answered %T to FetchMetadata", answer)
 	}
 	m.recordLeader(resp)
+	// A refusal without an id is final: it is the active controller's verdict on this node's history, or comes from an old release.
+	if resp.ErrorCode != kerr.InconsistentClusterID.Code || resp.ClusterID == "" {
+		delete(m.foreign, m.asked.Address)
+	} else if !m.outvoted() {
+		return nil, fmt.Errorf("that controller belongs to cluster %s, and this node to cluster %s; check the directories of both",
+			resp.ClusterID, req.ClusterID)
+	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		if resp.ErrorMessage != nil {
 			err = fmt.Errorf("%s: %w", *resp.ErrorMessage, err)
@@ -59,6 +69,19 @@ func (m *Metadata) ask(ctx context.Context, req *private.FetchMetadataRequest) (
 		return nil, err
 	}
 	return resp, nil
+}
+
+// outvoted notes that the controller which was asked has another cluster id, and reports whether this node is the wrong one. It is if
+// the search has come round to that controller again, and the configured ones that have not refused are no majority.
+func (m *Metadata) outvoted() bool {
+	again, refusals := m.foreign[m.asked.Address], 0
+	m.foreign[m.asked.Address] = true
+	for _, address := range m.directory.configured {
+		if m.foreign[address] {
+			refusals++
+		}
+	}
+	return again && 2*refusals >= len(m.directory.configured)
 }
 
 // recordLeader records the leader: the controller that has answered, or the one that its refusal names.

@@ -22,6 +22,8 @@ type SchemaRegistry struct {
 	ParseBytes        int64  `key:"schema.registry.parse.max.bytes"` // see MaxParseBytes
 	// Level is the compatibility level where _schemas holds none, in any case.
 	Level string `key:"schema.registry.compatibility.level"`
+	// WaitForTier refuses changes while tiered storage may have schemas that the disks lack.
+	WaitForTier bool `key:"schema.registry.wait.for.tier"`
 	// AuthorizeIDs is false if every authenticated user may read a schema by its id.
 	AuthorizeIDs bool `key:"schema.registry.authorize.ids"`
 }

@@ -30,7 +30,8 @@ func (n *Node) hostSchemas(authorizer api.Authorizer) (host *schemas.Host, err e
 	host = schemas.NewHost(schemas.HostOptions{
 		Registry: registry.Options{
 			NodeID: n.o.Config.Node.ID, Config: n.settings.Current, Image: n.image, Allowed: authorizer.Allowed,
-			Log: n.broker.CoordinatorLog(), Memory: n.schemaMemory, AuditLog: n.auditLog, Logger: n.log.Named("schemas"),
+			BeforeChange: n.rollback.BeforeSchemaChange,
+			Log:          n.broker.CoordinatorLog(), Memory: n.schemaMemory, AuditLog: n.auditLog, Logger: n.log.Named("schemas"),
 		},
 		Broker: n.broker, Groups: n.groups, Links: n.links, Subscribe: n.metadata.Subscribe, Run: n.run,
 		Problems: &n.problems, Metrics: n.o.Registry,

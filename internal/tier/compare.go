@@ -197,6 +197,13 @@ func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) error
 	return err
 }
 
+// endsBelowTier reports whether the disk has records, and the tier begins above all of them. They may have
+// expired there, or have been written after a restore. Nothing is left to tell which.
+func endsBelowTier(log *partition.Partition, m *manifest.Manifest) bool {
+	end := log.LogEndOffset()
+	return log.LocalStart() < end && end <= m.LogStart
+}
+
 // conflict returns an ErrConflict unless the shorter one of the leader's log and the tier is the beginning of the other.
 func (p *Partition) conflict(ctx context.Context, t *term, m *manifest.Manifest) error {
 	log := p.replica.Log()

@@ -45,6 +45,9 @@ func (p *Partition) follow(ctx context.Context) error {
 		return p.readAlong(l)
 	}
 	p.scheduleRepair()
+	if log := p.replica.Log(); l.LogStart > max(log.LogStartOffset(), log.LocalStart()) {
+		return nil // After a restore the tier may have had other records there. They go when a fetch brings the leader's log start.
+	}
 	if sameHistory(p.replica.Log(), l.Manifest, min(l.End, p.replica.Log().LogEndOffset())) {
 		return errors.Join(p.followLogStart(l), p.dropLocal(ctx))
 	}

@@ -110,6 +110,7 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 		return nil, err
 	}
 	restart := differs || l.End > log.LogEndOffset()
+	setAside := differs || !l.borrowed && endsBelowTier(log, l.Manifest)
 	start := partition.StartPoint{Tier: p.id.Topic, LogStart: l.LogStart, Offset: l.End}
 	for _, e := range l.Epochs {
 		start.Epochs = append(start.Epochs, epoch.Entry(e))
@@ -135,7 +136,7 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 	}
 	return func(log *partition.Partition) error {
 		if restart { // mutant: leader-behind-tier
-			if err := p.restartLeader(log, start, differs, restored || l.borrowed); err != nil {
+			if err := p.restartLeader(log, start, setAside, restored || l.borrowed); err != nil {
 				return err
 			}
 		}
@@ -158,9 +159,9 @@ func (p *Partition) readLastTail(t *term, o *manifest.Object) (last *object.Foot
 	return last, snapshot, err
 }
 
-func (p *Partition) restartLeader(log *partition.Partition, start partition.StartPoint, differs, restored bool) error {
+func (p *Partition) restartLeader(log *partition.Partition, start partition.StartPoint, setAside, restored bool) error {
 	end, by := log.LogEndOffset(), removal.TierCopy(start.Offset)
-	if differs { // the tier has other records at those offsets
+	if setAside { // the tier may have had other records at those offsets
 		by = removal.None()
 	}
 	if err := log.By(by).RestartAt(start); err != nil || restored { // a restored log is expected to be empty

@@ -154,9 +154,12 @@ func (s *story) backUp() *story {
 	return &story{c, s.rounds, s.schema, s.extraMarkers}
 }
 
-func (s *story) startWithoutStore() {
+// startWithoutStore lets every topic get into conflict with its tier, also _schemas.
+func (s *story) startWithoutStore() { s.startInOutage("schema.registry.wait.for.tier=false") }
+
+func (s *story) startInOutage(settings ...string) {
 	s.each(func(n *clusterNode) error {
-		o, err := n.options()
+		o, err := n.options(settings...)
 		if n.store.SetAway(true); err == nil {
 			n.node, err = node.Start(s.Context(), o)
 		}

@@ -47,7 +47,7 @@ func (r *Registry) endGap(ctx context.Context) error {
 	if last, _, err := r.o.Log.Read(ctx, schemasPartition, end.offset-1, 1); err != nil || len(last) > 0 {
 		return err
 	}
-	if err := r.checkWritable(ctx); err != nil {
+	if err := r.checkWritable(ctx, end); err != nil {
 		return err
 	}
 	return r.appendAt(ctx, end, []state.Record{{Key: []byte(noopKey)}})

@@ -29,6 +29,8 @@ type Options struct {
 	Cluster        Cluster
 	// Allowed is the broker's authorizer.
 	Allowed func(identity.Caller, authorizer.Action) bool
+	// BeforeChange must succeed before _schemas is created, or gets a record at logEnd. It may be nil.
+	BeforeChange func(ctx context.Context, logEnd int64) error
 	// Memory bounds the parsing and comparing of schemas.
 	Memory *memory.Budget
 	// AuditLog may be nil.

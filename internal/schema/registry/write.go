@@ -41,7 +41,7 @@ func (r *Registry) write(ctx context.Context, access state.Access, c *state.Chan
 		}
 		var id int32
 		if plan.Writes() {
-			if err := r.checkWritable(ctx); err != nil {
+			if err := r.checkWritable(ctx, end); err != nil {
 				return err
 			}
 			if id, err = r.reserveIDs(ctx, plan); err != nil {
@@ -107,14 +107,24 @@ func checkLevel(img *metadata.Image) error {
 	return nil
 }
 
+func (r *Registry) beforeChange(ctx context.Context, logEnd int64) error {
+	if r.o.BeforeChange == nil {
+		return nil
+	}
+	return r.o.BeforeChange(ctx, logEnd)
+}
+
 // checkWritable returns an error if a record would be unsafe in the topic.
-func (r *Registry) checkWritable(ctx context.Context) error {
+func (r *Registry) checkWritable(ctx context.Context, end position) error {
 	img := r.o.Image()
 	if err := checkLevel(img); err != nil {
 		return err
 	}
 	if r.expires(img) {
 		return state.Errorf(state.NotPermitted, "The schema registry serves only reads: %s.", topicExpires)
+	}
+	if err := r.beforeChange(ctx, end.offset); err != nil {
+		return err
 	}
 	group := r.o.Config().SchemaRegistry.PreviousGroup
 	if group == "" {
@@ -189,6 +199,9 @@ func isAdopted(img *metadata.Image) bool {
 
 // createTopic is called for the first change, so that an unused registry leaves the name to a restore or a mirror.
 func (r *Registry) createTopic(ctx context.Context) error {
+	if err := r.beforeChange(ctx, 0); err != nil {
+		return err
+	}
 	factor := r.o.Config().SchemaRegistry.ReplicationFactor
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = model.SchemasTopic, 1, factor

@@ -7,7 +7,8 @@
 //	takeover.go  makes a partition's manifest this cluster's, and ends its open transactions
 //	topic.go     has the controller create the topic, whose leaders then continue the tier
 //	offsets.go   gives the groups their offsets, and rewind.go chooses which
-//	rollback.go  finds the schema ids and the tiers that disks from a backup do not know
+//	rollback.go  finds the schema ids and the tiers that disks from a backup do not know, and forgotten.go the topics
+//	schemas.go   keeps the registry from writing while the store may have later schemas
 //
 // Invariants:
 //

@@ -48,6 +48,11 @@ type RollbackCheck struct {
 	idsSafe atomic.Bool
 	// detached has the topics whose tiers only the store knows, and whether each tier is this cluster's.
 	detached atomic.Pointer[map[model.UUID]bool]
+	// forgotten and schemas are nil until the store has answered.
+	forgotten atomic.Pointer[[]*forgottenTier]
+	schemas   atomic.Pointer[schemasTier]
+	// skippedInDoubt is set once schema ids were skipped because the registry may not wait.
+	skippedInDoubt atomic.Bool
 }
 
 // NewRollbackCheck must be called before the holder runs.
@@ -57,7 +62,7 @@ func NewRollbackCheck(o RollbackOptions) *RollbackCheck {
 	return c
 }
 
-// Run repeats the comparison until it succeeds and finds no detached tier.
+// Run repeats the comparison until it succeeds and finds no detached or forgotten tier.
 func (c *RollbackCheck) Run(ctx context.Context) {
 	var pause time.Duration
 	var retry <-chan time.Time
@@ -69,15 +74,22 @@ func (c *RollbackCheck) Run(ctx context.Context) {
 		case <-retry:
 		}
 		changed = c.o.Store.Changed()
+		var tiers []model.UUID
 		store, _, err := c.o.Store.Open()
 		if err == nil {
 			changed = nil // A failed request has the store checked again, which must not end the pause.
-			err = errors.Join(c.findDetached(ctx, store), c.skipSchemaIDs(ctx))
+			tiers, err = children(ctx, store, manifest.TopicsPrefix, model.ParseUUID)
+		}
+		if err == nil {
+			err = errors.Join(c.findDetached(ctx, store, tiers), c.skipSchemaIDs(ctx), c.findSchemasTier(ctx, store))
 		}
 		if retry == nil {
 			close(c.tried)
 		}
-		if err == nil && len(*c.detached.Load()) == 0 {
+		if err == nil { // The start does not wait for this, because other clusters may have many tiers in the store.
+			err = c.findForgotten(ctx, store, tiers)
+		}
+		if err == nil && len(*c.detached.Load())+len(*c.forgotten.Load()) == 0 {
 			return
 		}
 		pause = loop.Backoff(pause, time.Second, max(time.Second, c.o.Config().Tier.TaskInterval))
@@ -147,11 +159,7 @@ func (c *RollbackCheck) controllerHas(ctx context.Context, records []metadata.Re
 }
 
 // findDetached relies on a topic's first tier having the topic's id.
-func (c *RollbackCheck) findDetached(ctx context.Context, store objectstore.Store) error {
-	tiers, err := children(ctx, store, manifest.TopicsPrefix, model.ParseUUID)
-	if err != nil {
-		return err
-	}
+func (c *RollbackCheck) findDetached(ctx context.Context, store objectstore.Store, tiers []model.UUID) error {
 	img, detached := c.o.Image(), map[model.UUID]bool{}
 	for _, id := range tiers {
 		if t := img.TopicByID(id); t == nil || t.EverTiered {
@@ -203,9 +211,14 @@ func (c *RollbackCheck) Refusal(img *metadata.Image, topic string) error {
 		t.Name, kerr.PolicyViolation)
 }
 
-// Problems names one topic with a detached tier, and prefers one that takes no writes. c may be nil.
+// Problems describes the tiers that only the store knows.
 func (c *RollbackCheck) Problems() []model.Problem {
-	if c == nil || len(*c.detached.Load()) == 0 {
+	return append(c.detachedProblems(), c.forgottenProblems()...)
+}
+
+// detachedProblems names one topic with a detached tier, and prefers one that takes no writes.
+func (c *RollbackCheck) detachedProblems() []model.Problem {
+	if len(*c.detached.Load()) == 0 {
 		return nil
 	}
 	var first *metadata.Topic

@@ -1,0 +1,168 @@
+package cluster
+
+import (
+	"net/http"
+	"regexp"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/tier"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+const registerWithoutStore = "config alter broker default --set schema.registry.wait.for.tier=false"
+
+// putBackWithoutStore starts disks that lack a schema which the tier has, and returns its id.
+func (s *story) putBackWithoutStore() (restored *story, id int) {
+	restored = s.backUp()
+	s.awaitInSync()
+	id = s.nodes[1].registry().register("later", 2)
+	time.Sleep(3 * time.Second)
+	s.loseAfterBackup()
+	restored.startInOutage()
+	restored.awaitInSync()
+	return restored, id
+}
+
+func TestRestoreInPlaceChangesNoSchemaUntilTheStoreAnswers(t *testing.T) {
+	for name, interval := range map[string]string{"the id is saved": "1000", "only the tier has the id": "3600000"} {
+		t.Run(name, func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				original.expectCommand(0, "config alter broker default --set remote.log.backup.interval.ms="+interval)
+				s, later := original.putBackWithoutStore()
+				defer s.close()
+				s.write(1)
+				for _, n := range s.running() {
+					require.Equal(t, s.schema, n.registry().register("s", 1))
+					require.Contains(t, n.registry().want(http.StatusServiceUnavailable, "POST /subjects/new/versions", schemaRequest(3)), registerWithoutStore)
+				}
+				s.setStoreAway(false)
+				r, id := s.nodes[1].registry(), 0
+				s.await("a new schema", func() bool {
+					status, answer := r.do(http.MethodPost, "/subjects/new/versions", schemaRequest(3))
+					if status == http.StatusOK {
+						id = idIn(answer)
+					}
+					return id != 0
+				})
+				r.wantSchema(later, 2)
+				r.wantSchema(id, 3)
+				s.settle()
+			})
+		})
+	}
+}
+
+// Dynamic keys: schema.registry.wait.for.tier
+func TestRestoreInPlaceSkipsSchemaIDsIfItMayNotWait(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		s, later := original.putBackWithoutStore()
+		defer s.close()
+		s.expectCommand(0, registerWithoutStore)
+		r := s.nodes[1].registry()
+		id := r.register("new", 3)
+		require.Greater(t, id, later)
+		require.Equal(t, id+1, r.register("next", 4), "ids are skipped once")
+		s.setStoreAway(false)
+		s.awaitHealthSays("has other records than the tier")
+		r.wantSchema(id, 3)
+		s.expectCommand(0, "tier take-over --keep tier")
+		time.Sleep(5 * time.Second)
+		r.wantSchema(later, 2)
+		require.Positive(t, s.setAsideWith(`"subject":"next"`))
+		require.Greater(t, r.register("last", 5), id+1)
+	})
+}
+
+func TestRestoreInPlaceNamesTheTopicsThatOnlyTheStoreHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		original := &story{cluster: newTieredCluster(t, threeCombined, storySettings...)}
+		defer original.close()
+		original.createTiered("old", 3, uploadSoon)
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		prefixes := map[string]string{}
+		for _, topic := range []string{"later", "taken", "unwanted", "deleted"} {
+			original.createTiered(topic, 3, uploadSoon)
+			original.appendRecords(topic, topic+"=1")
+			original.awaitUploaded(topic, 1)
+			prefixes[topic] = manifest.TopicPrefix(original.storedManifest(topic).Partition.Topic)
+		}
+		original.expectCommand(0, "topic delete deleted")
+		schema := original.nodes[1].registry().register("s", 1)
+		time.Sleep(15 * time.Second)
+		original.loseAfterBackup()
+		objects := s.bucket.Keys(manifest.TopicsPrefix)
+
+		s.startAll()
+		s.awaitInSync()
+		s.expectCommand(0, "health", "topic later is only in tiered storage", "delete "+prefixes["unwanted"])
+		r := s.nodes[1].registry()
+		require.Contains(t, r.want(http.StatusServiceUnavailable, "POST /subjects/new/versions", schemaRequest(2)), "only in tiered storage")
+		s.createTiered("later", 3, uploadSoon)
+		s.expectCommand(0, "topic delete later")
+		s.createTopic("taken", 1, 3)
+		s.crashAll() // The saved metadata no longer have the topics.
+		time.Sleep(time.Minute)
+		require.Subset(t, s.bucket.Keys(manifest.TopicsPrefix), objects)
+
+		require.NoError(t, s.bucket.Delete(t.Context(), s.bucket.Keys(prefixes["unwanted"])))
+		time.Sleep(5 * time.Second)
+		remedies := regexp.MustCompile(`kbroker (tier restore \S+( --as NAME)?),`).FindAllStringSubmatch(s.expectCommand(0, "health"), -1)
+		require.Len(t, remedies, 3)
+		for _, remedy := range remedies {
+			s.expectCommand(0, remedy[1])
+		}
+		s.awaitInSync()
+		require.Equal(t, []string{"0 later=1"}, s.committedRecords("later"))
+		require.Equal(t, []string{"0 taken=1"}, s.committedRecords("NAME"))
+		r.wantSchema(schema, 1)
+		require.Greater(t, r.register("new", 2), schema)
+		require.NotContains(t, s.expectCommand(0, "health"), "only in tiered storage")
+	})
+}
+
+// The log is shorter than the tier, and a restart makes its leader forget which records it has taken without the store.
+func TestRestoreInPlaceKeepsRecordsBelowTheEndOfTheTier(t *testing.T) {
+	for name, expired := range map[string]bool{"the tier has those offsets": false, "the tier begins above them": true} {
+		t.Run(name, func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				s := original.backUp()
+				defer s.close()
+				original.write(111, 112)
+				original.settle()
+				if expired {
+					original.expectCommand(0, "topic delete-records events:0 --all --execute")
+				}
+				original.backUp() // It raises the leader epochs.
+				original.write(113)
+				time.Sleep(10 * time.Second)
+				want := original.storedManifest("events").Objects
+				original.close()
+
+				s.startInOutage("auto.leader.rebalance.enable=false")
+				s.write(222)
+				s.setStoreAway(false)
+				time.Sleep(20 * time.Second)
+				for _, n := range s.running() {
+					n.awaitTier("events", "the new records", func(st tier.Status) bool { return st.LocalStart < st.LogEnd })
+				}
+				s.close()
+				s.startAll()
+				time.Sleep(20 * time.Second)
+				s.expectCommand(1, "health", "has other records than the tier")
+				if expired {
+					s.expectCommand(1, "health", ".truncated.log")
+				}
+				s.expectCommand(0, "tier take-over --keep tier")
+				time.Sleep(5 * time.Second)
+				require.Equal(t, want, s.storedManifest("events").Objects)
+				require.Equal(t, len(tieredOfStory), s.setAsideWith("k222"))
+			})
+		})
+	}
+}

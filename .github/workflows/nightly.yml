@@ -23,6 +23,7 @@ jobs:
           - isolation
           - upgrade
           - takeover
+          - tier
           - containers
           - compat
           - compat-kafka

@@ -72,13 +72,16 @@ func newCluster(t *testing.T, roles []string, settings ...string) *cluster {
 	t.Helper()
 	var bucket *memstore.Store
 	if slices.Contains(settings, tierSwitch) {
-		bucket = memstore.New()
+		bucket = newBucket()
 	}
 	return startCluster(t, bucket, roles, settings)
 }
 
 func startCluster(t *testing.T, bucket *memstore.Store, roles, settings []string) *cluster {
 	t.Helper()
+	if bucket == nil && onRealStore() {
+		t.Skip("this cluster has no store")
+	}
 	c := &cluster{T: t, net: memnet.New(), log: zap.NewNop(), settings: settings, nodes: map[int32]*clusterNode{}}
 	if testing.Verbose() {
 		c.log = zaptest.NewLogger(t)

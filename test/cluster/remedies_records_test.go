@@ -42,7 +42,7 @@ func (c *cluster) dumpedObject(key string) []string {
 // Both sides have registered a schema at the same offset, and in the same leader epoch. The log is longer than the tier.
 func TestRemedyForAConflictOfSchemas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		original := &story{cluster: newFullCluster(t, memstore.New(), 1)}
+		original := &story{cluster: newFullCluster(t, newBucket(), 1)}
 		defer original.close()
 		original.nodes[1].registry().register("s", 1)
 		original.setTopicConfigs("_schemas", uploadSoon)
@@ -67,7 +67,7 @@ func TestRemedyForAConflictOfSchemas(t *testing.T) {
 // The broker that starts again is not the leader, which has read the last batch before it was lost.
 func TestRemedyForTheLossOfTheLastSchema(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newFullCluster(t, memstore.New(), 3)
+		c := newFullCluster(t, newBucket(), 3)
 		defer c.close()
 		kept := c.nodes[1].registry().register("kept", 1)
 		c.awaitUploaded("_schemas", 1)
@@ -208,6 +208,41 @@ func TestRemediesForOpenTransactions(t *testing.T) {
 		require.NotContains(t, s.serves(s.leader("events", 0), "events", kgo.ReadCommitted()).values, "k1")
 		s.follow(s.expectCommand(0, "transaction hanging --older-than 0"), `transaction abort .*`)
 		s.extraMarkers++
+		s.settle()
+	})
+}
+
+// Disks and store have gone back together. Later, while the cluster runs, the store gets the abandoned history again. That is as long
+// as the log, and its manifest has no lower generation, so only the leader epoch shows the difference.
+func TestRemedyForAStoreWithAnAbandonedHistory(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		s := original.backUp()
+		defer s.close()
+		s.bucket = original.bucket.Clone()
+		original.uploadEach("events", "a=1", "b=1", "c=1", "d=1")
+		time.Sleep(10 * time.Second)
+		prefix := manifest.TopicPrefix(original.storedManifest("events").Partition.Topic)
+		original.close()
+		replaceTier := func(from *memstore.Store) {
+			synctest.Wait()
+			require.NoError(t, s.bucket.Delete(t.Context(), s.bucket.Keys(prefix)))
+			for _, key := range from.Keys(prefix) {
+				putInto(t, s.bucket, key, from.Content(key))
+			}
+		}
+
+		s.startAll()
+		s.restartAllWith()
+		s.inOneUpload(func() { s.write(1) })
+		s.settle()
+		newest := s.bucket.Clone()
+		replaceTier(original.bucket)
+		s.write(2)
+		time.Sleep(10 * time.Second)
+		s.expectCommand(1, "health", "Put the newest objects and manifests back", "kbroker tier check TOPIC --rewrite-manifests")
+		replaceTier(newest)
+		s.expectCommand(0, "tier check events --rewrite-manifests", "1 manifest rewritten") // The brokers have seen a higher generation.
+		s.expectCommand(0, "health --wait 2m")
 		s.settle()
 	})
 }

@@ -156,7 +156,7 @@ func moveToAnEmptyStore(s *story, flags string) {
 	s.expectCommand(0, "tier leave "+model.SchemasTopic+flags, leftTheTier)
 	s.check()
 	s.close()
-	s.bucket, s.settings = memstore.New(), append(slices.Clone(s.settings), "remote.log.storage.url=file:///other")
+	s.bucket, s.settings = newBucket(), append(slices.Clone(s.settings), "remote.log.storage.url=file:///other")
 	s.startAll()
 	s.expectCommand(0, "health --wait 1m")
 	s.onTiered(tierAgain)
@@ -173,7 +173,7 @@ func endALongOutage(s *story) {
 func discardALostStore(s *story) {
 	s.keepOnDisks()
 	s.close()
-	s.bucket = memstore.New()
+	s.bucket = newBucket()
 	s.startAll()
 	s.awaitInSync()
 	s.awaitHealthSays("first run kbroker tier leave")

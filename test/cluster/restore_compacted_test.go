@@ -8,12 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 )
 
 func TestRestoreOfACompactedTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newClusterOnBucket(t, memstore.New(), 1, "log.cleaner.backoff.ms=1000")
+		a := newClusterOnBucket(t, newBucket(), 1, "log.cleaner.backoff.ms=1000")
 		defer a.close()
 		a.createTiered("state", 1, uploadSoon, "cleanup.policy=compact", "delete.retention.ms=2000", "min.cleanable.dirty.ratio=0",
 			"compaction.coordination.groups=cache")
@@ -45,7 +44,7 @@ func TestRestoreOfACompactedTopic(t *testing.T) {
 
 func TestRestoreBringsSchemasBackAndGivesNoIDTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newClusterOnBucket(t, memstore.New(), 1, withRegistry)
+		a := newClusterOnBucket(t, newBucket(), 1, withRegistry)
 		defer a.close()
 		kept := a.nodes[1].registry().register("s", 1)
 		a.awaitUploaded(model.SchemasTopic, 1)

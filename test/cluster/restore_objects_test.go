@@ -99,7 +99,7 @@ func (c *cluster) requireGoesOn() {
 
 func TestRestoreRebuildsManifestsFromTheObjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newFullCluster(t, memstore.New(), 1)
+		a := newFullCluster(t, newBucket(), 1)
 		defer a.close()
 		early := a.fillEventsAndState(1)
 		for _, spoil := range spoiledManifests {
@@ -156,7 +156,7 @@ func TestClusterRebuildsManifestsFromTheObjects(t *testing.T) {
 
 func TestRestoreFromAnIncompleteCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newFullCluster(t, memstore.New(), 1)
+		a := newFullCluster(t, newBucket(), 1)
 		defer a.close()
 		for _, topic := range []string{"events", "uncopied", "empty"} {
 			a.createTiered(topic, 1, uploadSoon)
@@ -194,7 +194,7 @@ func TestRestoreFromAnIncompleteCopy(t *testing.T) {
 // The manual says to copy the backup and the manifests first. Uploads, compaction and deletions go on before the objects follow.
 func TestRestoreFromACopyOfALiveBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newFullCluster(t, memstore.New(), 1)
+		a := newFullCluster(t, newBucket(), 1)
 		defer a.close()
 		a.fillEventsAndState(1)
 		first := a.bucket.Clone()
@@ -221,7 +221,7 @@ func TestRestoreFromACopyOfALiveBucket(t *testing.T) {
 // The lost object has the marker of an aborted transaction, whose producer commits another one later.
 func TestGivingUpAHoleKeepsTheRestAndTheOutcomesOfTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newFullCluster(t, memstore.New(), 3)
+		c := newFullCluster(t, newBucket(), 3)
 		defer c.close()
 		c.createTiered("events", 3, uploadSoon, dropSoon)
 		c.uploadEach("events", "a=1")
@@ -256,7 +256,7 @@ func TestGivingUpAHoleKeepsTheRestAndTheOutcomesOfTransactions(t *testing.T) {
 // The group first copies in to middle, and second copies that to out, whose uploads fall behind. idle was written long ago.
 func TestRestoredJobsRepeatWorkAndSkipNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newFullCluster(t, memstore.New(), 3)
+		a := newFullCluster(t, newBucket(), 3)
 		defer a.close()
 		for _, topic := range []string{"idle", "empty", "in", "middle", "out"} {
 			a.createTiered(topic, 1, uploadSoon)
@@ -301,7 +301,7 @@ func TestRestoredJobsRepeatWorkAndSkipNone(t *testing.T) {
 
 func TestRestoreOfATierThatOnlyItsObjectsShow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newClusterOnBucket(t, memstore.New(), 1, "remote.log.backup.interval.ms=-1")
+		a := newClusterOnBucket(t, newBucket(), 1, "remote.log.backup.interval.ms=-1")
 		defer a.close()
 		a.createTiered("events", 1, uploadSoon)
 		m, from := a.uploadEach("events", "a=1")[0], a.loseAfterBackup()
@@ -316,7 +316,7 @@ func TestRestoreOfATierThatOnlyItsObjectsShow(t *testing.T) {
 
 func TestCopyLosesNothingToABadManifest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newFullCluster(t, memstore.New(), 1)
+		a := newFullCluster(t, newBucket(), 1)
 		defer a.close()
 		early, restore := a.fillEventsAndState(1), "tier restore --all --from "+a.storeOwner().String()
 		for name, spoil := range spoiledManifests {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
-	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
@@ -106,10 +105,10 @@ func (s *story) restartWith(n *clusterNode, disk *memfs.FS) *memfs.FS {
 
 func TestCopyWithoutTieredTopicsMovesToAnEmptyStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &story{cluster: newClusterOnBucket(t, memstore.New(), 1)}
+		s := &story{cluster: newClusterOnBucket(t, newBucket(), 1)}
 		defer s.close()
 		s.close()
-		s.bucket, s.settings = memstore.New(), append(s.settings, "remote.log.storage.url=file:///other")
+		s.bucket, s.settings = newBucket(), append(s.settings, "remote.log.storage.url=file:///other")
 		s.recoverNodes(1)
 		s.awaitHealthSays("kbroker tier take-over --force")
 		require.Empty(t, s.bucket.Keys(""))

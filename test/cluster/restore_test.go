@@ -30,7 +30,7 @@ const (
 
 func TestRestoreOfAWholeClusterAndThenOfItsSuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newClusterOnBucket(t, memstore.New(), 3, withAuthorizer, openWithoutACLs, "log.retention.ms=-1")
+		a := newClusterOnBucket(t, newBucket(), 3, withAuthorizer, openWithoutACLs, "log.retention.ms=-1")
 		defer a.close()
 		a.createTiered("events", 3, uploadSoon)
 		a.createTopic("plain", 2, 1)
@@ -115,7 +115,7 @@ func (c *cluster) requireRestored(before *metadata.Image, records ...string) {
 
 func TestRestoreOfOneTopicFencesTheOriginal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newClusterOnBucket(t, memstore.New(), 1, withAuthorizer, "super.users=User:ANONYMOUS")
+		a := newClusterOnBucket(t, newBucket(), 1, withAuthorizer, "super.users=User:ANONYMOUS")
 		defer a.close()
 		a.createTiered("events", 1, uploadSoon)
 		a.createTiered("other", 1, uploadSoon)
@@ -153,7 +153,7 @@ func TestRestoreOfOneTopicFencesTheOriginal(t *testing.T) {
 // Each attempt loses the store one request later than the one before.
 func TestRestoreEndsOpenTransactionsHoweverOftenItIsInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newClusterOnBucket(t, memstore.New(), 1)
+		a := newClusterOnBucket(t, newBucket(), 1)
 		defer a.close()
 		a.createTiered("events", 1)
 		committed, aborted := a.tierProducer(kgo.TransactionalID("c")), a.tierProducer(kgo.TransactionalID("a"))
@@ -219,7 +219,7 @@ func (c *cluster) restoreWithInterruptions(arguments string, fault memstore.Faul
 // Dynamic keys: remote.log.delete.delay.ms
 func TestRestoreOfADeletedTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOnBucket(t, memstore.New(), 2)
+		c := newClusterOnBucket(t, newBucket(), 2)
 		defer c.close()
 		c.expectCommand(0, "config alter broker default --set remote.log.delete.delay.ms=2m")
 		c.createTiered("events", 1, uploadSoon, "retention.ms=123456789")
@@ -265,7 +265,7 @@ func TestRestoreOfADeletedTopic(t *testing.T) {
 
 func TestRestoreFromADamagedAndOutdatedBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newClusterOnBucket(t, memstore.New(), 1)
+		a := newClusterOnBucket(t, newBucket(), 1)
 		defer a.close()
 		stored := map[string]*manifest.Manifest{}
 		fill := func(topic string) {
@@ -311,7 +311,7 @@ func TestRestoreFromADamagedAndOutdatedBucket(t *testing.T) {
 
 func TestRestoreNeedsAlterOnTheClusterAndIsAudited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOnBucket(t, memstore.New(), 1, withAuthorizer, openWithoutACLs, "remote.log.delete.delay.ms=60000")
+		c := newClusterOnBucket(t, newBucket(), 1, withAuthorizer, openWithoutACLs, "remote.log.delete.delay.ms=60000")
 		defer c.close()
 		core, logs := observer.New(zap.InfoLevel)
 		c.log = zap.New(core)
@@ -337,7 +337,7 @@ func TestRestoreNeedsAlterOnTheClusterAndIsAudited(t *testing.T) {
 // Dynamic keys: remote.log.backup.interval.ms
 func TestBackupFollowsChangesAndSaysWhenItIsStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOnBucket(t, memstore.New(), 1)
+		c := newClusterOnBucket(t, newBucket(), 1)
 		defer c.close()
 		c.createTopic("events", 1, 1)
 		store := c.nodes[1].store
@@ -370,7 +370,7 @@ func TestBackupFollowsChangesAndSaysWhenItIsStale(t *testing.T) {
 // This is the state that kbroker recover leaves if it has the logs, but not the owner id.
 func TestRestoreTakesOverTheTierOfATopicThatExists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOnBucket(t, memstore.New(), 1)
+		c := newClusterOnBucket(t, newBucket(), 1)
 		defer c.close()
 		c.createTiered("events", 1, uploadSoon, "local.retention.ms=1000")
 		c.appendRecords("events", "a=1")

@@ -65,7 +65,7 @@ func TestFailedRequestsDoNotRestartARestore(t *testing.T) {
 	const partitions = 60
 	requireCheapRetries(t, func(begin func(*clusterNode)) {
 		synctest.Test(t, func(t *testing.T) {
-			a := newClusterOnBucket(t, memstore.New(), 1)
+			a := newClusterOnBucket(t, newBucket(), 1)
 			defer a.close()
 			a.createTiered("events", 1, uploadSoon)
 			a.admin(func(ctx context.Context, admin *kadm.Client) {

@@ -72,6 +72,7 @@ func TestStores(t *testing.T) {
 		t.Run("copies", func(t *testing.T) { runCopies(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
 		t.Run("cluster", func(t *testing.T) { runTopic(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
 		t.Run("lost objects", func(t *testing.T) { runLostObjects(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
+		t.Run("procedures", func(t *testing.T) { runProcedures(t, "-store.directory="+t.TempDir()) })
 		t.Run("refusal", func(t *testing.T) {
 			requireRefusal(t, workspace, settings{urlSetting: "file://" + t.TempDir() + "/not-mounted"}, "there is no directory")
 		})
@@ -84,6 +85,7 @@ func TestStores(t *testing.T) {
 		t.Run("copies", func(t *testing.T) { runCopies(t, workspace, inBucket(endpoint, "copies")) })
 		t.Run("cluster", func(t *testing.T) { runTopic(t, workspace, withManualsLifecycle(t, endpoint)) })
 		t.Run("lost objects", func(t *testing.T) { runLostObjects(t, workspace, inBucket(endpoint, "lost")) })
+		t.Run("procedures", func(t *testing.T) { runProceduresInBucket(t, endpoint) })
 		t.Run("copied bucket", func(t *testing.T) { runCopy(t, workspace, endpoint) })
 		t.Run("refusal", func(t *testing.T) {
 			requireRefusal(t, workspace, inBucket(endpoint, "").with(urlSetting, "s3://misspelled"), "there is no bucket misspelled")

@@ -92,13 +92,13 @@ func (s *Store) DeliverLate() int {
 func (s *Store) Damage(key string, offset int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	o := s.objects[key]
-	if o == nil || offset < 0 || offset >= o.info.Size {
+	info, content, err := s.objects.Get(key, objectstore.Range{})
+	if err != nil || offset < 0 || offset >= info.Size {
 		return false
 	}
-	damaged := &object{o.info, bytes.Clone(o.content)}
-	damaged.content[offset] ^= 0xff
-	s.objects[key] = damaged
+	damaged := bytes.Clone(content)
+	damaged[offset] ^= 0xff
+	s.objects.Replace(key, damaged)
 	return true
 }
 

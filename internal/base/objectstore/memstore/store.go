@@ -5,10 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -30,16 +27,9 @@ type Store struct {
 
 type bucket struct {
 	mu       sync.Mutex
-	objects  map[string]*object
-	versions int64
+	objects  Backend
 	pageSize int
 	late     []func()
-}
-
-// object is immutable.
-type object struct {
-	info    objectstore.Info
-	content []byte
 }
 
 // Counts are the requests of one client, whether they succeeded or not, and the bytes that they moved.
@@ -49,8 +39,11 @@ type Counts struct {
 }
 
 // New returns a client of an empty bucket.
-func New() *Store {
-	return &Store{bucket: &bucket{objects: map[string]*object{}, pageSize: objectstore.MaxPage}, loops: &loop.Group{}}
+func New() *Store { return Over(&memory{objects: map[string]object{}}) }
+
+// Over returns a client of a bucket whose objects are elsewhere, so that a test's faults can be put in front of a real store.
+func Over(objects Backend) *Store {
+	return &Store{bucket: &bucket{objects: objects, pageSize: objectstore.MaxPage}, loops: &loop.Group{}}
 }
 
 // Client returns another client of the same bucket, without faults. It waits through scheduler, which may be nil.
@@ -62,9 +55,7 @@ func (s *Store) Client(scheduler loop.Scheduler) *Store {
 func (s *Store) Clone() *Store {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := New()
-	c.objects, c.versions = maps.Clone(s.objects), s.versions
-	return c
+	return Over(s.objects.Clone())
 }
 
 // SetPageSize changes how many entries a List returns.
@@ -85,27 +76,15 @@ func (s *Store) Counts() Counts {
 func (s *Store) Keys(prefix string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.keysLocked(prefix)
-}
-
-func (b *bucket) keysLocked(prefix string) (keys []string) {
-	for key := range b.objects {
-		if strings.HasPrefix(key, prefix) {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	return keys
+	return s.objects.Keys(prefix)
 }
 
 // Content returns a copy of an object, or nil. It is not a request.
 func (s *Store) Content(key string) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if o := s.objects[key]; o != nil {
-		return bytes.Clone(o.content)
-	}
-	return nil
+	_, content, _ := s.objects.Get(key, objectstore.Range{}) // it is nil after an error
+	return bytes.Clone(content)
 }
 
 // Put implements objectstore.Store.
@@ -138,7 +117,7 @@ func (s *Store) Put(ctx context.Context, key string, body objectstore.Body, cond
 	s.counts.BytesPut += int64(len(content))
 	var version objectstore.Version
 	err = s.writeLocked(fault, func() (err error) {
-		version, err = s.putLocked(key, content, cond)
+		version, err = s.objects.Put(key, content, cond)
 		return err
 	})
 	if err != nil {
@@ -147,48 +126,22 @@ func (s *Store) Put(ctx context.Context, key string, body objectstore.Body, cond
 	return version, nil
 }
 
-func (b *bucket) putLocked(key string, content []byte, cond objectstore.Condition) (objectstore.Version, error) {
-	var current objectstore.Version
-	if o := b.objects[key]; o != nil {
-		current = o.info.Version
+// Get implements objectstore.Store.
+func (s *Store) Get(ctx context.Context, key string, r objectstore.Range) (*objectstore.Object, error) {
+	if err := objectstore.CheckKey(key); err != nil {
+		return nil, err
 	}
-	if !cond.Holds(current) {
-		return "", fmt.Errorf("put %s: %w", key, objectstore.ErrPrecondition)
-	}
-	b.versions++
-	version := objectstore.Version(strconv.FormatInt(b.versions, 10))
-	b.objects[key] = &object{objectstore.Info{Key: key, Size: int64(len(content)), Version: version, Modified: time.Now()}, content}
-	return version, nil
-}
-
-func (s *Store) find(ctx context.Context, r Request) (*object, Fault, error) {
-	if err := objectstore.CheckKey(r.Key); err != nil {
-		return nil, Fault{}, err
-	}
-	fault, err := s.begin(ctx, r)
+	fault, err := s.begin(ctx, Request{Op: objectstore.OpGet, Key: key, Range: r})
 	if err != nil {
-		return nil, fault, err
+		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	o := s.objects[r.Key]
-	if o == nil {
-		return nil, fault, fmt.Errorf("%s %s: %w", r.Op, r.Key, objectstore.ErrNotFound)
-	}
-	return o, fault, nil
-}
-
-// Get implements objectstore.Store.
-func (s *Store) Get(ctx context.Context, key string, r objectstore.Range) (*objectstore.Object, error) {
-	o, fault, err := s.find(ctx, Request{Op: objectstore.OpGet, Key: key, Range: r})
+	info, content, err := s.objects.Get(key, r)
 	if err != nil {
 		return nil, err
 	}
-	length, err := r.Within(o.info.Size)
-	if err != nil {
-		return nil, err
-	}
-	content := o.content[r.Offset : r.Offset+length]
+	length := int64(len(content))
 	if fault.FlipByte && length > 0 {
 		content = bytes.Clone(content)
 		content[length/2] ^= 0xff
@@ -196,7 +149,7 @@ func (s *Store) Get(ctx context.Context, key string, r objectstore.Range) (*obje
 	if fault.Stuck || fault.BreakOff {
 		content = content[:length/2]
 	}
-	return &objectstore.Object{Info: o.info, Length: length, ReadCloser: &download{s, ctx, content, fault}}, nil
+	return &objectstore.Object{Info: info, Length: length, ReadCloser: &download{s, ctx, content, fault}}, nil
 }
 
 type download struct {
@@ -230,11 +183,15 @@ func (*download) Close() error { return nil }
 
 // Head implements objectstore.Store.
 func (s *Store) Head(ctx context.Context, key string) (objectstore.Info, error) {
-	o, _, err := s.find(ctx, Request{Op: objectstore.OpHead, Key: key})
-	if err != nil {
+	if err := objectstore.CheckKey(key); err != nil {
 		return objectstore.Info{}, err
 	}
-	return o.info, nil
+	if _, err := s.begin(ctx, Request{Op: objectstore.OpHead, Key: key}); err != nil {
+		return objectstore.Info{}, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.objects.Head(key)
 }
 
 // List implements objectstore.Store.
@@ -247,28 +204,8 @@ func (s *Store) List(ctx context.Context, q objectstore.Query) (page objectstore
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	last := q.Cursor
-	for _, key := range s.keysLocked(q.Prefix) {
-		entry := key
-		if name, _, deeper := strings.Cut(key[len(q.Prefix):], "/"); deeper && q.Shallow {
-			entry = q.Prefix + name + "/"
-		}
-		switch {
-		case entry <= last:
-			continue
-		case len(page.Objects)+len(page.Prefixes) == min(s.pageSize, q.PageSize()):
-			page.Next = last
-			return page, nil
-		case entry != key:
-			page.Prefixes = append(page.Prefixes, entry)
-		default:
-			info := s.objects[key].info
-			info.Version = ""
-			page.Objects = append(page.Objects, info)
-		}
-		last = entry
-	}
-	return page, nil
+	q.Limit = min(s.pageSize, q.PageSize())
+	return s.objects.List(q)
 }
 
 // Delete implements objectstore.Store.
@@ -294,10 +231,5 @@ func (s *Store) deleteBatch(keys []string, fault Fault) error {
 	if fault.BreakOff {
 		keys, fault.LoseResponse = keys[:len(keys)/2], true
 	}
-	return s.writeLocked(fault, func() error {
-		for _, key := range keys {
-			delete(s.objects, key)
-		}
-		return nil
-	})
+	return s.writeLocked(fault, func() error { return s.objects.Delete(keys) })
 }

@@ -1,0 +1,157 @@
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// These limits are on stored state, so their remedies delete some of it, or load it again.
+func TestRemediesForLimits(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		"groups":            makeRoomForGroups,
+		"transactional ids": makeRoomForTransactionalIDs,
+		"producer ids":      makeRoomForProducerIDs,
+		"schemas":           makeRoomForSchemas,
+	})
+}
+
+func (s *story) restartAllWith(settings ...string) {
+	s.close()
+	s.settings = slices.Concat(s.settings, settings)
+	s.startAll()
+	s.check()
+}
+
+// fillUp adds things with numbers from first on until one is refused, and returns its number and the refusal.
+func (s *story) fillUp(first int, add func(i int) error) (int, error) {
+	for i := first; i < first+2000; i++ {
+		if err := add(i); err != nil {
+			require.Greater(s, i, first, "there is no room at all: %v", err)
+			return i, err
+		}
+	}
+	return 0, nil
+}
+
+func makeRoomForGroups(s *story) {
+	commit := func(i int) error {
+		cl := s.client()
+		defer cl.Close()
+		return kadm.NewClient(cl).CommitAllOffsets(s.Context(), fmt.Sprint("g", i), kadm.Offsets{"events": {0: {Topic: "events", At: 2}}})
+	}
+	s.restartAllWith("group.coordinator.max.bytes=10000")
+	refused, err := s.fillUp(0, commit)
+	require.ErrorIs(s, err, kerr.InvalidCommitOffsetSize)
+	s.expectCommand(1, "health", "delete unused ones with kbroker group delete")
+	s.mustRun("group delete g0 g1")
+	s.mustRun("health")
+
+	refused, _ = s.fillUp(refused, commit)
+	s.expectCommand(1, "health", "raise the property and restart the brokers")
+	s.restartAllWith("group.coordinator.max.bytes=20000")
+	require.NoError(s, commit(refused))
+	for i := 2; i <= refused; i++ {
+		require.EqualValues(s, 2, s.committedOffset(fmt.Sprint("g", i), "events").At)
+	}
+}
+
+// A transaction is open for longer than the lowered expiration, and still commits.
+func makeRoomForTransactionalIDs(s *story) {
+	begin := func(i int) error {
+		cl := s.client(kgo.TransactionalID(fmt.Sprint("id", i)))
+		defer cl.Close()
+		_, _, err := cl.ProducerID(s.Context())
+		return err
+	}
+	x := s.txn("plain")
+	defer x.cl.Close()
+	x.write("open=1")
+	refused := 0
+	for _, limit := range []string{"3000", "6000"} {
+		s.restartAllWith("transaction.coordinator.max.bytes=" + limit)
+		var err error
+		refused, err = s.fillUp(refused, begin)
+		require.ErrorIs(s, err, kerr.PolicyViolation)
+	}
+	s.write(2) // It reuses its id.
+	s.restartAllWith("transactional.id.expiration.ms=5000", "transaction.remove.expired.transaction.cleanup.interval.ms=5000")
+	time.Sleep(15 * time.Second)
+	require.NoError(s, begin(refused))
+	x.end(kgo.TryCommit)
+	time.Sleep(time.Second)
+	require.Equal(s, []string{"0 open=1", "1 COMMIT"}, s.committedRecords("plain"))
+}
+
+// The producer of an open transaction is idle for longer than the lowered expiration, and its records are still aborted.
+func makeRoomForProducerIDs(s *story) {
+	s.restartAllWith("producer.id.max.count=1000", "producer.id.expiration.check.interval.ms=5000")
+	x, cl := s.txn("state"), s.client()
+	defer x.cl.Close()
+	defer cl.Close()
+	x.write("k0=aborted")
+	produce := func(i int) error {
+		b := record.NewBuilder(record.Options{Idempotent: true, ProducerID: int64(1_000_000 + i)})
+		b.Add(time.Now().UnixMilli(), []byte("gone"), []byte("1"))
+		batch, err := b.Finish()
+		require.NoError(s, err)
+		leader := s.leader("state", 0)
+		resp, err := (&kmsg.ProduceRequest{TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{{
+			TopicID:    leader.node.Parts().Metadata.Image().Topic("state").ID,
+			Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}},
+		}}}).RequestWith(s.Context(), cl.Broker(int(leader.id)))
+		require.NoError(s, err)
+		p := resp.Topics[0].Partitions[0]
+		if p.ErrorMessage != nil {
+			require.Contains(s, *p.ErrorMessage, "lower producer.id.expiration.ms")
+		}
+		return kerr.ErrorForCode(p.ErrorCode)
+	}
+	refused, err := s.fillUp(0, produce)
+	require.ErrorIs(s, err, kerr.PolicyViolation)
+	s.mustRun("config alter broker default --set producer.id.expiration.ms=5000")
+	time.Sleep(15 * time.Second)
+	require.NoError(s, produce(refused))
+	x.end(kgo.TryAbort)
+}
+
+func makeRoomForSchemas(s *story) {
+	registry, ids := s.nodes[1].registry(), map[int]int{}
+	register := func(i int) error {
+		status, answer := registry.do(http.MethodPost, fmt.Sprintf("/subjects/s%d/versions", i), schemaRequest(i))
+		if status != http.StatusOK {
+			return fmt.Errorf("status %d: %s", status, answer)
+		}
+		ids[i] = idIn(answer)
+		return nil
+	}
+	s.restartAllWith("schema.registry.max.bytes=8000")
+	refused, err := s.fillUp(10, register)
+	require.ErrorContains(s, err, "Delete versions permanently")
+	for _, i := range []int{10, 11} {
+		registry.deleteForGood(fmt.Sprint("s", i))
+		delete(ids, i)
+	}
+	refused, err = s.fillUp(refused, register)
+	require.ErrorContains(s, err, "raise schema.registry.max.bytes")
+	s.restartAllWith("schema.registry.max.bytes=16000")
+
+	s.mustRun("topic alter " + model.SchemasTopic + " --config max.message.bytes=100")
+	require.ErrorContains(s, register(refused), "Raise its max.message.bytes")
+	s.mustRun("topic alter " + model.SchemasTopic + " --config max.message.bytes=10000")
+	require.NoError(s, register(refused))
+	for i, id := range ids {
+		s.nodes[4].registry().wantSchema(id, i)
+	}
+}

@@ -1,0 +1,37 @@
+package tier
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/compat/kafka"
+)
+
+// These patterns select the tests of test/cluster that back up, restore, repair or leave a tier.
+const (
+	allProcedures = "Remed|Restore|Backup|Copy|Outdated|Rebuilds|GivingUp|LostMark|Download|Discard|TheTier|OneTier|FailedRequests|SmallObjects"
+	// shortProcedures replace or delete objects and manifests behind the back of a cluster.
+	shortProcedures = "RemediesForTheStore/(bad_manifests|older_copy_of|deleted_tier_is_put_back)|WantsItsTierBack"
+)
+
+// runProcedures runs those tests with their buckets in the store that a flag names.
+func runProcedures(t *testing.T, storeFlag string) {
+	pattern := allProcedures
+	if testing.Short() {
+		pattern = shortProcedures
+	}
+	output, err := kafka.Command(t.Context(), "go", "test", "-count=1", "-timeout=50m", "-run", pattern, "../cluster", storeFlag).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	require.NotContains(t, string(output), "no tests to run")
+	t.Logf("%s", output)
+}
+
+func runProceduresInBucket(t *testing.T, endpoint string) {
+	options, err := json.Marshal(map[string]any{
+		"Endpoint": endpoint, "Bucket": bucketName, "Prefix": "procedures", "PathStyle": true, "AccessKeyID": keyID, "SecretAccessKey": secretKey,
+	})
+	require.NoError(t, err)
+	runProcedures(t, "-store.s3="+string(options))
+}

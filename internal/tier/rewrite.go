@@ -191,7 +191,7 @@ func (p *Partition) reportRebuilt(r *rebuild.Result) {
 func (p *Partition) rebuildFrom(ctx context.Context, remains *rebuild.Remains, start int64, fits func(*rebuild.Found) bool) (rebuild.Result, error) {
 	log, mark := p.replica.Log(), p.beforeRequest().mark
 	in := rebuild.Input{Base: remains.Stored.Manifest, LogStart: start, End: mark.End, ExactStart: log.LogEndOffset() > 0}
-	if l := p.loaded.Load(); l != nil && l.Generation >= in.Base.Generation {
+	if l := p.loaded.Load(); l != nil && l.Generation >= in.Base.Generation && !p.isOtherHistory(l, in.Base) {
 		in.Base = l.Manifest
 	}
 	r, err := remains.Rebuild(ctx, in, fits)
@@ -207,6 +207,14 @@ func (p *Partition) rebuildFrom(ctx context.Context, remains *rebuild.Remains, s
 		}
 	}
 	return r, nil
+}
+
+// isOtherHistory reports whether the log contradicts a manifest in memory, and confirms the stored one at the same offset. The store then
+// had the wrong backup for a while, whose generation means nothing.
+func (p *Partition) isOtherHistory(l *loaded, stored *manifest.Manifest) bool {
+	log := p.replica.Log()
+	end := min(l.End, stored.End, log.LogEndOffset())
+	return !l.borrowed && !sameHistory(log, l.Manifest, end) && sameHistory(log, stored, end)
 }
 
 // rebuilt is rebuildFrom for the leader's own tier. It fails if this leader may not write the result.

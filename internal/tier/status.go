@@ -148,7 +148,7 @@ var (
 	troubleDeleted  = &trouble{effect: "has only the records on its disk", remedy: "Put the objects back into the store, or " + giveUpTier}
 	troubleMismatch = &trouble{
 		effect: "uploads nothing and removes nothing from its disk",
-		remedy: "Put the newest objects and manifests back into the store, or " + giveUpTier,
+		remedy: "Put the newest objects and manifests back into the store and run kbroker tier check TOPIC --rewrite-manifests, or " + giveUpTier,
 	}
 	troubleManifest         = &trouble{effect: troubleMismatch.effect, remedy: repairManifest}
 	troubleRecoveryManifest = &trouble{effect: troubleRecovery.effect, remedy: repairManifest}

@@ -89,7 +89,7 @@ func endTheWaitsOfCompaction(s *story) {
 	s.obstacleToErasure("it waits for min.compaction.lag.ms")
 	s.setStoreAway(true)
 	s.setTopicConfigs("state", "min.compaction.lag.ms=0")
-	s.follow(s.obstacleToErasure(), `tier describe`)
+	require.Regexp(s, "see kbroker tier describe|the store is unavailable", s.obstacleToErasure(), "an upload or a pass meets the outage first")
 	s.setStoreAway(false)
 }
 

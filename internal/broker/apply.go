@@ -227,9 +227,6 @@ func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *role
 		if r.role.leads() && t.Old != nil && t.Old.Partition(i) != nil {
 			b.stats.countISRChange(t.Old.Partition(i).ISR, p.ISR)
 		}
-		if change.leadership && r.role.leads() {
-			r.reportDoubtfulEnd()
-		}
 		if change.leadership {
 			c.leaderships = append(c.leaderships, leadership{tp: r.tp, epoch: p.LeaderEpoch, elected: r.role.leads()})
 		}

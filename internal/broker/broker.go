@@ -55,6 +55,8 @@ type Options struct {
 	ImageChanged func(*metadata.Delta)
 	// DataLost is called when a follower has removed committed records. It must not block, and may be nil.
 	DataLost func(dataloss.Event)
+	// LossesSaved reports whether all that DataLost was told is durable. Nil means always.
+	LossesSaved func() bool
 	// ScrubMetadata verifies the metadata log in a scrub of all topics; see private.ScrubRequest. It may be nil.
 	ScrubMetadata func(ctx context.Context, controllers bool) []private.ScrubFinding
 	// TierStore is nil if the broker has no tiered storage.
@@ -143,7 +145,8 @@ func New(o Options) (*Broker, error) {
 	b.stats.syncTimes = newSyncTimes()
 	var err error
 	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log.Named("storage"), Loops: &b.loops, DirFailed: b.dirFailed,
-		Background: b.background, Damaged: b.logDamaged, ClockTrusted: b.ClockTrusted, SyncTimes: b.stats.syncTimes, InUse: b.hosts})
+		Background: b.background, Damaged: b.logDamaged, ClockTrusted: b.ClockTrusted, SyncTimes: b.stats.syncTimes, InUse: b.hosts,
+		LossesSaved: o.LossesSaved})
 	if err != nil {
 		return nil, err
 	}

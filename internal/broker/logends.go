@@ -38,9 +38,10 @@ func (b *Broker) logEnd(q private.LogEndQuery) (end private.LogEnd, ok bool) {
 		return end, false
 	}
 	o := r.log().Offsets()
+	_, inDoubt := r.stored.EndInDoubt()
 	return private.LogEnd{
 		Topic: q.Topic, Partition: q.Partition, LeaderEpoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch,
-		Incarnation: r.stored.Incarnation(), Offset: o.LogEnd, HighWatermark: o.HighWatermark, Epochs: lastEpochs(r.log(), o),
+		Incarnation: r.stored.Incarnation(), Offset: o.LogEnd, HighWatermark: o.HighWatermark, Epochs: lastEpochs(r.log(), o), InDoubt: inDoubt,
 	}, true
 }
 

@@ -49,14 +49,15 @@ func (b *Broker) reportDamagedJournal(tp model.TopicPartition, from int64) {
 // reportDoubtfulEnd is for a new leader. If it has not caught up with another since its journal was damaged, no replica has more, and
 // all of them may have lost the same records. The report includes the open transactions, whose markers may be among those.
 func (r *replica) reportDoubtfulEnd() {
-	if !r.stored.ResolveEndDoubt() || r.b.o.DataLost == nil {
+	from, inDoubt := r.stored.EndInDoubt()
+	if !inDoubt || r.b.o.DataLost == nil {
 		return
 	}
-	from := r.log().LogEndOffset()
 	for _, p := range r.log().DescribeProducers() {
 		if p.TxnFirstOffset >= 0 {
 			from = min(from, p.TxnFirstOffset)
 		}
 	}
 	r.b.reportDamagedJournal(r.tp, from)
+	r.stored.ResolveEndDoubt()
 }

@@ -108,6 +108,7 @@ func (r *replica) setRole(p *metadata.Partition, continuesTier bool) roleChange 
 	}
 	if leads && c.leadership && r.log() != nil {
 		r.role.epochStart = r.log().LogEndOffset()
+		r.reportDoubtfulEnd()
 		if err := r.log().BecomeLeader(p.LeaderEpoch); err != nil {
 			r.stored.HandleError(err)
 		}

@@ -104,3 +104,24 @@ func TestLostJournalsAreReportedUnlessAReplicaHasTheRecords(t *testing.T) {
 		})
 	}
 }
+
+func TestAnIntactReplicaIsElectedBeforeAnEqualOneWithALostJournal(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		c.createTopic("t", []int32{1, 2}, "flush.messages", "1", "min.insync.replicas", "2")
+		time.Sleep(time.Second)
+		c.nodes[1].must("t", "a")
+		for _, n := range c.nodes {
+			n.crash(1, 100)
+		}
+		files, _ := journal.List(c.nodes[1].fs, "data")
+		require.NoError(t, c.nodes[1].fs.Remove(files[0].Path()))
+		time.Sleep(time.Minute)
+		c.nodes[1].start()
+		c.nodes[2].start()
+		time.Sleep(10 * time.Minute)
+		c.settles("t")
+		require.Empty(t, c.lossKinds())
+		require.True(t, c.nodes[1].replica("t").role.leads())
+	})
+}

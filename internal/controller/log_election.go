@@ -198,15 +198,17 @@ func (c *partitionChange) mostComplete(candidates []int32) int32 {
 }
 
 // preferredEqual returns the first live replica of the assignment that was in sync and has the same log as best, or else best.
-// After a crash of all brokers that spreads the leaders as they were before.
+// After a crash of all brokers that spreads the leaders as they were before. One whose end is in doubt comes last, because it would
+// report a loss that the others rule out.
 func (c *partitionChange) preferredEqual(best int32) int32 {
 	end, last := c.logEnd(best), c.lastInSync()
-	for _, r := range c.replicas {
-		if end != nil && compareLogEnds(c.logEnd(r), end) == 0 && slices.Contains(last, r) && c.mayLead(r) {
-			return r
-		}
+	equal := slices.DeleteFunc(slices.Clone(c.replicas), func(r int32) bool {
+		return end == nil || compareLogEnds(c.logEnd(r), end) != 0 || !slices.Contains(last, r) || !c.mayLead(r)
+	})
+	if len(equal) == 0 {
+		return best
 	}
-	return best
+	return equal[max(0, slices.IndexFunc(equal, func(r int32) bool { return !c.logEnd(r).InDoubt }))]
 }
 
 // supersedes reports whether a log is more complete than that of a replica which was in sync more recently.

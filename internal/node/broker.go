@@ -32,7 +32,7 @@ func (n *Node) startBroker() error {
 	id := n.o.Config.Node.ID
 	plane, err := dataplane.New(dataplane.Options{Image: n.image, Peers: n.links, Broker: broker.Options{
 		NodeID: id, Config: n.o.Config, Settings: n.settings, Logger: n.log, Dirs: n.disks.Logs, Files: n.files,
-		Controller: brokerLink{n}, Peers: n.links, DataLost: n.losses.Record, ScrubMetadata: n.health.Scrub,
+		Controller: brokerLink{n}, Peers: n.links, DataLost: n.losses.Record, LossesSaved: n.losses.Saved, ScrubMetadata: n.health.Scrub,
 		TierStore: n.storeForBroker(), CacheFS: n.o.FS, ClockTrusted: n.clock.Trusted, ProposeRecord: n.proposeRecord,
 	}})
 	n.broker, n.groups, n.txns = plane.Broker, plane.Groups, plane.Transactions

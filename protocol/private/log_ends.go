@@ -12,6 +12,8 @@ const (
 	// Nodes that do not know the tags skip them, so they need no feature level.
 	logEndsTag       = 0x6b66
 	logEndQueriesTag = 0x6b67
+	// doubtfulEndsTag, of the request, holds the indexes of the LogEnds with InDoubt.
+	doubtfulEndsTag = 0x6b6b
 
 	// MaxLogEnds bounds the queries of one response and the answers of one request.
 	MaxLogEnds = 5000
@@ -39,6 +41,8 @@ type LogEnd struct {
 	Offset, HighWatermark int64
 	// Epochs are the leader epochs of the last records, the newest first.
 	Epochs []EpochStart
+	// InDoubt is set if a damaged journal may have held later records.
+	InDoubt bool
 }
 
 // EpochStart is the offset of the first record of a leader epoch.
@@ -78,8 +82,11 @@ func SetLogEnds(r *kmsg.BrokerHeartbeatRequest, ends []LogEnd) {
 	if len(ends) == 0 {
 		return
 	}
-	var b []byte
-	for _, e := range ends {
+	var b, doubtful []byte
+	for i, e := range ends {
+		if e.InDoubt {
+			doubtful = kbin.AppendUint16(doubtful, uint16(i))
+		}
 		b = kbin.AppendUuid(b, e.Topic)
 		b = kbin.AppendInt32(b, e.Partition)
 		b = kbin.AppendInt32(b, e.LeaderEpoch)
@@ -93,6 +100,9 @@ func SetLogEnds(r *kmsg.BrokerHeartbeatRequest, ends []LogEnd) {
 		}
 	}
 	r.UnknownTags.Set(logEndsTag, b)
+	if doubtful != nil {
+		r.UnknownTags.Set(doubtfulEndsTag, doubtful)
+	}
 }
 
 // LogEnds returns what SetLogEnds has added, or nil if that is malformed.
@@ -114,6 +124,11 @@ func LogEnds(req *kmsg.BrokerHeartbeatRequest) (ends []LogEnd) {
 	}
 	if !r.Ok() {
 		return nil
+	}
+	for r = tagReader(&req.UnknownTags, doubtfulEndsTag); len(r.Src) >= 2; {
+		if i := int(r.Uint16()); i < len(ends) {
+			ends[i].InDoubt = true
+		}
 	}
 	return ends
 }

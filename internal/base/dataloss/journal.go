@@ -64,7 +64,7 @@ type Journal struct {
 	mu      struct {
 		sync.Mutex
 		findings  []finding // oldest first
-		unsaved   bool
+		unsaved   int       // events
 		events    map[Kind]int64
 		truncated int64
 	}
@@ -102,7 +102,7 @@ func (j *Journal) Record(e Event) {
 	if len(f.Examples) < maxExamples {
 		f.Examples = append(f.Examples, e)
 	}
-	j.mu.unsaved = true
+	j.mu.unsaved++
 	j.changed.Wake()
 }
 
@@ -132,17 +132,23 @@ func (j *Journal) save() error {
 	j.mu.Lock()
 	unsaved := j.mu.unsaved
 	text, err := json.MarshalIndent(j.mu.findings, "", "  ")
-	j.mu.unsaved = false
 	j.mu.Unlock()
-	if err != nil || !unsaved {
+	if err != nil || unsaved == 0 {
 		return err
 	}
-	if err = vfs.WriteFileAtomic(j.fs, j.path, append(text, '\n')); err != nil {
+	if err = vfs.WriteFileAtomic(j.fs, j.path, append(text, '\n')); err == nil {
 		j.mu.Lock()
-		j.mu.unsaved = true
+		j.mu.unsaved -= unsaved
 		j.mu.Unlock()
 	}
 	return err
+}
+
+// Saved reports whether all events so far are stored.
+func (j *Journal) Saved() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.mu.unsaved == 0
 }
 
 // Problems returns the findings that have not ended.

@@ -33,8 +33,10 @@ func TestAFindingSurvivesAPowerLossAndEndsByItself(t *testing.T) {
 		require.Equal(t, 7, logs.Len())
 		require.Equal(t, Totals{Events: map[Kind]int64{Truncation: 7}, TruncatedOffsets: 210, Last: time.Now()}, j.Totals())
 		synctest.Wait()
+		require.False(t, j.Saved())
 		disk.SetCapacity(1 << 20)
 		time.Sleep(saveRetry + time.Second)
+		require.True(t, j.Saved())
 
 		next := Open(disk.CrashClone(1, 0), "/", 2, zap.NewNop())
 		require.Equal(t, j.Problems(), next.Problems())

@@ -116,8 +116,8 @@ func (l *Log) entry(k kind) (value int64, listed bool) {
 	switch {
 	case k == incarnations:
 		return l.incarnation, l.created()
-	case k == doubtfulEnds && (p != nil || l.sync.endInDoubt.Load()):
-		return 0, l.sync.endInDoubt.Load()
+	case k == doubtfulEnds:
+		return l.doubtEntry()
 	case p == nil: // keep the saved offsets for a start that can open the log
 		return l.dir().saved(k).Get(l.name)
 	case k == highWatermarks:

@@ -340,9 +340,14 @@ func TestAJournalThatWasCutShortIsNoticed(t *testing.T) {
 				disk = f.fs.CrashClone(1, 0)
 			}
 			require.Equal(t, "a", f.values(l), name)
-			require.True(t, l.ResolveEndDoubt(), name)
-			time.Sleep(time.Minute)
-			require.False(t, start(t, f.fs.CrashClone(1, 0)).open(0)[0].ResolveEndDoubt(), name)
+			f.lossesUnsaved.Store(true)
+			l.ResolveEndDoubt()
+			f.put(l, "d")
+			for _, want := range []int64{1, 0} { // and lasts until its report is stored
+				time.Sleep(time.Minute)
+				from, inDoubt := start(t, f.fs.CrashClone(1, 0)).open(0)[0].EndInDoubt()
+				require.True(t, from == want && inDoubt == f.lossesUnsaved.Swap(false), name)
+			}
 		})
 	}
 }

@@ -91,29 +91,3 @@ func (s *Store) expectReplayed(found []folder, targets []*journal.Target, damage
 	}
 	return nil
 }
-
-// ResolveEndDoubt reports, once, that the log may have lost its last records with a damaged journal, and that Spec.EndInDoubt was not told.
-func (l *Log) ResolveEndDoubt() bool {
-	doubtful := l.sync.endInDoubt.Swap(false)
-	if doubtful {
-		l.s.markDirty(doubtfulEnds)
-	}
-	return doubtful
-}
-
-// takeEndDoubt reports whether the replay at this start, or an earlier one, has left the end of the log in doubt.
-func (l *Log) takeEndDoubt(h home) bool {
-	_, found := l.s.doubtfulEnds.LoadAndDelete(h.path)
-	_, saved := h.dir.saved(doubtfulEnds).Get(l.name)
-	return (found || saved) && !h.isNew
-}
-
-// saveEndDoubts follows the first Open, which has reported the possible losses of the logs without another replica.
-func (s *Store) saveEndDoubts() {
-	s.markDirty(doubtfulEnds)
-	for _, d := range s.dirs {
-		if s.save(d, doubtfulEnds) == nil && d.journal.damaged {
-			_ = d.FS().Remove(filepath.Join(d.Path(), damageNote)) // otherwise the next start repeats the warning
-		}
-	}
-}

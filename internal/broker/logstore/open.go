@@ -95,18 +95,14 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 		l.trustedFrom.set(h.dir.saved(trusted).Get(l.name))
 		l.unverifiedFrom.set(h.dir.saved(unverified).Get(l.name))
 	}
-	doubtful := l.takeEndDoubt(h)
+	doubtful := l.findEndDoubt(h)
 	o.Recoveries, o.EndInDoubt = recoveries, doubtful && spec.EndInDoubt != nil
 	p, err := l.openFolder(ctx, h.dir, h.path, o)
 	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
 	}
-	if l.sync.endInDoubt.Store(doubtful && !o.EndInDoubt); o.EndInDoubt {
-		end := model.NoOffset
-		if err == nil {
-			end = p.LogEndOffset()
-		}
-		spec.EndInDoubt(end)
+	if doubtful {
+		l.noteEndDoubt(h.dir, p, spec.EndInDoubt)
 	}
 	if err == nil && o.CleanShutdown && !h.isNew {
 		l.compareWithShutdown(spec, h.dir, p, &o)

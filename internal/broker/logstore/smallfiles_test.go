@@ -36,7 +36,7 @@ func stoppedDisk(t *testing.T) *memfs.FS {
 	l.compacted.Store(4)
 	l.SetTrustedFrom(4)
 	l.SetUnverifiedFrom(4, true)
-	l.sync.endInDoubt.Store(true)
+	l.sync.doubtFrom.set(5, true)
 	f.stop()
 	_, err := f.Close()
 	require.NoError(t, err)

@@ -41,6 +41,8 @@ type Options struct {
 	Damaged func(Owner)
 	// InUse reports whether the owner of an active log answers for it. It does not while the log waits for Delete. Nil means always.
 	InUse func(*Log) bool
+	// LossesSaved reports whether the owners' reports of losses are durable. Nil means always.
+	LossesSaved func() bool
 	// ClockTrusted reports whether producers may be forgotten for their age.
 	ClockTrusted func(now time.Time) bool
 	// SyncTimes receives the seconds of each Flush, with the path of the directory as its label. It may be nil.

@@ -28,6 +28,7 @@ import (
 
 // fixture is a store on the directories "a" and "b", and the owner of its logs. It runs in virtual time.
 type fixture struct {
+	lossesUnsaved atomic.Bool
 	*Store
 	t      *testing.T
 	fs     *memfs.FS
@@ -62,6 +63,7 @@ func (f *fixture) startOn(fsys vfs.FS, settings []string) {
 		require.NoError(t, d.Claim("5L6g3nShT-eMCtK--X86sw", 1))
 		o.Dirs = append(o.Dirs, d)
 	}
+	o.LossesSaved = func() bool { return !f.lossesUnsaved.Load() }
 	f.Store, err = New(o)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())

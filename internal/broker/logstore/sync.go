@@ -19,8 +19,9 @@ type syncState struct {
 	renaming sync.RWMutex
 	// swapping is set while the owner may wait for the other disk of a move. The journal must not call it then.
 	swapping atomic.Bool
-	// endInDoubt is for ResolveEndDoubt.
-	endInDoubt atomic.Bool
+	// doubtFrom is where the log ended after the replay of a damaged journal (enddoubt.go).
+	doubtFrom     optionalOffset
+	doubtResolved atomic.Bool
 	// replayed is set once an offline log has got its entries from the journal.
 	replayed atomic.Bool
 	// ended is notified after each sync, whose result is in failure.

@@ -5,12 +5,13 @@ import (
 	"io/fs"
 	"path/filepath"
 	"time"
-
-	"github.com/kbroker/kbroker/partition/checkpoint"
 )
 
 // clockSlackMs is how far a timestamp may lie after the write of its file before it counts as one from the future.
 const clockSlackMs = 1000
+
+// topicIDFile is written when a log is created. Its package is not below this one.
+const topicIDFile = "partition.metadata"
 
 // LagTimes returns the times from which the compaction lags of the first and the newest record count. Those are their timestamps,
 // unless the append was earlier, so that a producer cannot postpone compaction. before are the log's earlier segments.
@@ -34,7 +35,7 @@ func (s *Segment) LagTimes(before []*Segment) (first, newest time.Time, err erro
 
 // createdBy returns when the log got its topic id, unless that is unknown or later than ms.
 func (f *Folder) createdBy(ms int64) int64 {
-	if st, err := f.FS.Stat(filepath.Join(f.Dir, checkpoint.TopicIDFile)); err == nil {
+	if st, err := f.FS.Stat(filepath.Join(f.Dir, topicIDFile)); err == nil {
 		return min(ms, st.ModTime().UnixMilli())
 	}
 	return ms

@@ -23,6 +23,9 @@ type term struct {
 	// held is set until the manifest has been looked for, and behind while the log ends below it. Both stop writes (standing.go).
 	held, behind atomic.Bool
 	began        time.Time
+	// needsOwnEpoch is set while the log may come from a backup and the store has not answered (ownepoch.go).
+	needsOwnEpoch atomic.Bool
+	askedForEpoch atomic.Pointer[time.Time]
 	// ownFrom is the offset from which only this leader can have uploaded the log, until it claims the tier.
 	ownFrom atomic.Int64
 	// startIsUrgent is set when DeleteRecords has moved the log start.
@@ -81,7 +84,9 @@ func (p *Partition) Lead(l Leadership) {
 	t.ctx, t.cancel = context.WithCancel(p.m.ctx)
 	t.recovering.Store(l.Recovering)
 	t.began = time.Now()
-	t.held.Store(p.mayComeFromBackup(l))
+	doubtful := p.mayComeFromBackup(l)
+	t.held.Store(doubtful && !l.Recovering)
+	t.needsOwnEpoch.Store(doubtful && p.m.o.Reelect != nil)
 	t.ownFrom.Store(p.replica.Log().LogEndOffset())
 	p.setTerm(t)
 	p.Wake()
@@ -170,6 +175,9 @@ func (p *Partition) checkedManifest(t *term) (*loaded, error) {
 	}
 	if err == nil {
 		err = p.checkListing(t, l.Manifest)
+	}
+	if !storeIsAway(err) {
+		t.needsOwnEpoch.Store(false)
 	}
 	if !storeIsAway(err) || time.Since(t.began) >= maxHoldInOutage {
 		t.held.Store(false)

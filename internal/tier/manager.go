@@ -61,6 +61,7 @@ type Manager struct {
 	ctx                              context.Context // ends with Close
 	cancel                           context.CancelFunc
 	rounds, transfers, verifications *loop.WorkQueue[*Partition]
+	reelections                      *loop.WorkQueue[*Partition]
 	began                            time.Time
 	pace                             throttle.Pace
 	// hasClosed is set while mu.partitions may have closed ones.
@@ -85,6 +86,7 @@ func New(o Options) *Manager {
 	m.rounds = m.newQueue("tier upkeep", func() int { return roundWorkers }, (*Partition).round)
 	m.transfers = m.newQueue("tier uploads", uploads, (*Partition).transfer)
 	m.verifications = m.newQueue("tier verification", uploads, (*Partition).verifyOne)
+	m.reelections = m.newQueue("tier reelections", func() int { return roundWorkers }, (*Partition).askForOwnEpoch)
 	return m
 }
 
@@ -111,6 +113,7 @@ func (m *Manager) Open(id model.PartitionID, name model.TopicPartition, r Replic
 		m.rounds.Start(m.ctx)
 		m.transfers.Start(m.ctx)
 		m.verifications.Start(m.ctx)
+		m.reelections.Start(m.ctx)
 	}
 	return p
 }

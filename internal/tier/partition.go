@@ -63,6 +63,8 @@ type Partition struct {
 	fenced atomic.Bool
 	// reelection is the last one that was asked for, or nil.
 	reelection atomic.Pointer[Reelection]
+	// ownEpoch is the last one that askForOwnEpoch has wanted, or 0.
+	ownEpoch atomic.Int32
 
 	closed atomic.Bool
 	// loaded is nil until the manifest has been read. It changes during a turn.

@@ -28,8 +28,11 @@ const maxRecoveryRetry = 2 * time.Second
 // recover is the round of a leader that takes no requests yet.
 func (p *Partition) recover(t *term) error {
 	fit, err := p.planRecovery(t)
+	if !storeIsAway(err) {
+		t.needsOwnEpoch.Store(false)
+	}
 	gone := p.m.cluster().ReadOnly() && errors.Is(err, ErrDeleted) // the original has deleted the topic, and the disk is what is left
-	if err != nil && t.ctx.Err() == nil && (gone || p.hasAllItUploaded(t, err)) {
+	if err != nil && t.ctx.Err() == nil && (gone || errors.Is(err, errWroteWithoutStore) || p.hasAllItUploaded(t, err)) {
 		fit, err = leaveLog, nil
 	}
 	if err != nil || !t.recovering.Load() { // a takeover may have ended it
@@ -68,11 +71,17 @@ func (p *Partition) hasAllItUploaded(t *term, cause error) bool {
 		log.LogEndOffset() > 0 && log.LogEndOffset() >= mark.End
 }
 
+// errWroteWithoutStore leaves the choice to an operator. A claim would raise the epoch of the tier, and so hide the conflict.
+var errWroteWithoutStore = errors.New("the log has records that were written without the store")
+
 // claimForRecovery returns the manifest with the claim of the term. A copy claims nothing.
 func (p *Partition) claimForRecovery(t *term) (*loaded, error) {
 	// A manifest of a later epoch or of the original is dealt with below.
 	if err := p.compareWithObjects(t); err != nil && !errors.Is(err, errBorrowed) && !errors.Is(err, errDeposed) {
 		return nil, err
+	}
+	if l := p.loaded.Load(); l != nil && !l.borrowed && p.reelectedBy(t) == nil && wroteWithoutStore(p.replica.Log(), l.Manifest) {
+		return nil, errWroteWithoutStore
 	}
 	if err := p.takeTurn(t.ctx); err != nil {
 		return nil, err

@@ -66,16 +66,16 @@ func (p *Partition) Fenced() error {
 		p.name, kerr.PolicyViolation)
 }
 
-// HoldsWrites reports whether an append could use offsets that the tier has already. It takes no lock.
+// HoldsWrites reports whether an append could use offsets that the tier has already. It takes no lock once the store has answered.
 func (p *Partition) HoldsWrites() bool {
 	t := p.term.Load()
-	return t != nil && (t.behind.Load() || t.held.Load() && time.Since(t.began) < maxHold)
+	return t != nil && (t.behind.Load() || t.held.Load() && time.Since(t.began) < maxHold || p.awaitsOwnEpoch(t))
 }
 
 // mayComeFromBackup is false once the log has been compared with the tier, or has grown under a leader that has done that.
 func (p *Partition) mayComeFromBackup(l Leadership) bool {
 	compared := p.compared.Load() && p.listed.Load()
-	return p.m.o.Store != nil && !p.isNew(l.Epoch) && !l.Recovering && !compared && p.replica.Log().LogEndOffset() <= p.endAtOpen
+	return p.m.o.Store != nil && !p.isNew(l.Epoch) && !p.hasOwnEpoch(l.Epoch) && !compared && p.replica.Log().LogEndOffset() <= p.endAtOpen
 }
 
 func (p *Partition) isNew(leaderEpoch int32) bool { return leaderEpoch == 0 && p.endAtOpen == 0 }

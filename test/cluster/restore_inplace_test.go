@@ -155,9 +155,6 @@ func TestRestoreInPlaceKeepsRecordsBelowTheEndOfTheTier(t *testing.T) {
 				s.startAll()
 				time.Sleep(20 * time.Second)
 				s.expectCommand(1, "health", "has other records than the tier")
-				if expired {
-					s.expectCommand(1, "health", ".truncated.log")
-				}
 				s.expectCommand(0, "tier take-over --keep tier")
 				time.Sleep(5 * time.Second)
 				require.Equal(t, want, s.storedManifest("events").Objects)
@@ -165,4 +162,60 @@ func TestRestoreInPlaceKeepsRecordsBelowTheEndOfTheTier(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The log is longer than the tier, which has no batch left to compare. The store returns only after another restart.
+func TestRestoreInPlaceSeesAConflictWithAnEmptyTier(t *testing.T) {
+	for name, restart := range map[string]func(*story){"a stop": (*story).close, "a crash of the only replica": func(s *story) {
+		for _, n := range s.running() {
+			n.kill(1, 100)
+		}
+	}} {
+		t.Run(name, func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				original.createTiered("t", map[bool]int16{true: 3, false: 1}[name == "a stop"], uploadSoon, "min.insync.replicas=1")
+				original.appendRecords("t", "a=0")
+				s := original.backUp()
+				defer s.close()
+				original.backUp() // It raises the leader epochs.
+				original.awaitInSync()
+				original.appendRecords("t", "b=1")
+				original.awaitUploaded("t", 2)
+				original.expectCommand(0, "topic delete-records t:0 --all --execute")
+				time.Sleep(10 * time.Second)
+				original.close()
+
+				s.startInOutage()
+				s.appendRecords("t", "c=1", "d=2")
+				restart(s)
+				s.setStoreAway(false)
+				s.startAll()
+				time.Sleep(30 * time.Second)
+				require.Equal(t, []string{"0 a=0", "1 c=1", "2 d=2"}, s.committedRecords("t"))
+				s.expectCommand(1, "health", "has other records than the tier")
+				s.expectCommand(0, "tier take-over --keep tier")
+				time.Sleep(5 * time.Second)
+				s.expectCommand(0, "health", ".truncated.log")
+			})
+		})
+	}
+}
+
+func TestRestoreInPlaceSetsALogAsideThatEndsBelowTheTier(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createTiered("t", 3, uploadSoon)
+		original.appendRecords("t", "early=0")
+		s := original.backUp()
+		defer s.close()
+		original.appendRecords("t", "b=1")
+		original.awaitUploaded("t", 2)
+		original.expectCommand(0, "topic delete-records t:0 --all --execute")
+		time.Sleep(10 * time.Second)
+		original.close()
+
+		s.startAll()
+		s.appendRecords("t", "c=2")
+		require.Equal(t, []string{"2 c=2"}, s.committedRecords("t"))
+		require.Equal(t, 1, s.setAsideWith("early"))
+	})
 }

@@ -1,0 +1,60 @@
+package tier
+
+import (
+	"errors"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/partition"
+)
+
+// A leader that may come from a backup, and cannot reach the store, may write offsets that the tier has. Once the tier has compacted or
+// expired those, no batch is left to show the conflict. So the leader first skips the epochs that the original may have used. Its
+// records then show it by their epoch, on every replica and after any restart.
+
+// skippedEpochs is the least number of epochs that it skips. The number varies, because the original may have skipped some too.
+const skippedEpochs = 1 << 10
+
+// awaitsOwnEpoch asks for the epoch at the first write, so that an idle partition costs nothing. It takes no lock after that.
+func (p *Partition) awaitsOwnEpoch(t *term) bool {
+	if !t.needsOwnEpoch.Load() {
+		return false
+	}
+	if t.askedForEpoch.Load() == nil && t.askedForEpoch.CompareAndSwap(nil, new(time.Now())) {
+		p.m.reelections.Add(p)
+	}
+	return time.Since(*t.askedForEpoch.Load()) < maxHold
+}
+
+// askForOwnEpoch has its own workers, because a store that hangs occupies those of the rounds.
+func (p *Partition) askForOwnEpoch() {
+	t := p.term.Load()
+	if t == nil || !t.needsOwnEpoch.Load() || t.askedForEpoch.Load() == nil {
+		return
+	}
+	e := Reelection{Epoch: t.epoch, Wanted: t.epoch + skippedEpochs + int32(t.began.UnixMilli()%skippedEpochs)}
+	p.ownEpoch.Store(e.Wanted)
+	switch err := p.m.o.Reelect(t.ctx, p.name, e); {
+	case err == nil || t.ctx.Err() != nil:
+	case errors.Is(err, ErrLevel) || !p.awaitsOwnEpoch(t):
+		t.needsOwnEpoch.Store(false)
+		p.m.rareLog.Warn("the leader takes writes without the store, in an epoch that may be in use if its disk comes from a backup",
+			zap.Stringer("partition", p.name), zap.Error(err))
+	default:
+		p.m.reelections.AddAt(p, time.Now().Add(minRetry))
+	}
+}
+
+// hasOwnEpoch reports whether a leader epoch lies behind those that this replica has skipped.
+func (p *Partition) hasOwnEpoch(epoch int32) bool {
+	own := p.ownEpoch.Load()
+	return own > 0 && epoch >= own
+}
+
+// wroteWithoutStore reports whether the log has records of such an epoch below the end of the tier.
+func wroteWithoutStore(log *partition.Partition, m *manifest.Manifest) bool {
+	end := min(m.End, log.LogEndOffset())
+	return end > log.LogStartOffset() && log.EpochAt(end-1)-latestEpoch(m) >= skippedEpochs/2
+}

@@ -51,7 +51,11 @@ func (p *Partition) follow(ctx context.Context) error {
 	if sameHistory(p.replica.Log(), l.Manifest, min(l.End, p.replica.Log().LogEndOffset())) {
 		return errors.Join(p.followLogStart(l), p.dropLocal(ctx))
 	}
-	return nil // the log is about to be truncated
+	// The log is about to be truncated, or an operator will choose between the two. Then the tier may change without growing.
+	if time.Since(l.confirmed) >= p.m.o.Config().TaskInterval {
+		p.refresh.Store(true)
+	}
+	return nil
 }
 
 // pollLeader asks for a Refresh if the follower has segments to drop that may have been uploaded since. For

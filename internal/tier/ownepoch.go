@@ -56,5 +56,12 @@ func (p *Partition) hasOwnEpoch(epoch int32) bool {
 // wroteWithoutStore reports whether the log has records of such an epoch below the end of the tier.
 func wroteWithoutStore(log *partition.Partition, m *manifest.Manifest) bool {
 	end := min(m.End, log.LogEndOffset())
-	return end > log.LogStartOffset() && log.EpochAt(end-1)-latestEpoch(m) >= skippedEpochs/2
+	tiered := m.EpochAt(end - 1)
+	if tiered < 0 {
+		tiered = latestEpoch(m)
+	}
+	return end > log.LogStartOffset() && wereSkipped(log.EpochAt(end-1)-tiered)
 }
+
+// wereSkipped reports whether so many epochs come from askForOwnEpoch, and neither from elections nor from a recovery.
+func wereSkipped(epochs int32) bool { return epochs >= skippedEpochs/2 && epochs < foreignEpochs }

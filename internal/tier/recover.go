@@ -172,6 +172,7 @@ func (p *Partition) restartLeader(log *partition.Partition, start partition.Star
 	end, by := log.LogEndOffset(), removal.TierCopy(start.Offset)
 	if setAside { // the tier may have had other records at those offsets
 		by = removal.None()
+		log.RaiseHighWatermark(end) // Only committed records are set aside, and after a crash it lags behind the acknowledged ones.
 	}
 	if err := log.By(by).RestartAt(start); err != nil || restored { // a restored log is expected to be empty
 		return err

@@ -175,6 +175,7 @@ func (p *Partition) rebuildIf(ctx context.Context, t *term, needed func(*rebuild
 	if _, err := p.writeClaimInTurn(ctx, t, &loaded{Stored: bucket.Stored{Manifest: r.Manifest, Version: remains.Stored.Version}}); err != nil {
 		return err
 	}
+	p.compared.Store(false) // The objects that it has gained may conflict with the log.
 	p.reportRebuilt(&r)
 	return nil
 }
@@ -223,7 +224,11 @@ func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remai
 	start, _ := p.replica.ConfirmedLogStart()
 	// The upload of a leader that an unclean election has deposed must not displace the records of its successor.
 	r, err := p.rebuildFrom(ctx, remains, start, func(f *rebuild.Found) bool {
-		return f.End <= mark.End || len(f.Epochs) == 0 || log.EpochAt(min(f.LastOffset, log.LogEndOffset()-1)) <= f.LastEpoch()
+		if f.End <= mark.End || len(f.Epochs) == 0 {
+			return true
+		}
+		ahead := log.EpochAt(min(f.LastOffset, log.LogEndOffset()-1)) - f.LastEpoch()
+		return ahead <= 0 || wereSkipped(ahead) // The latter becomes a conflict.
 	})
 	if err != nil {
 		return r, err
@@ -233,7 +238,7 @@ func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remai
 			ErrNotLeader, r.Claim.LeaderEpoch, t.epoch)
 	}
 	r.Owner = p.m.o.Store.Owner()
-	if t.recovering.Load() {
+	if t.recovering.Load() || wroteWithoutStore(log, r.Manifest) {
 		return r, t.ctx.Err()
 	}
 	return r, cmp.Or(t.ctx.Err(), p.mayWrite(t, &loaded{Stored: bucket.Stored{Manifest: r.Manifest}}))

@@ -120,24 +120,26 @@ func TestRemedyForRecordsThatWereSetAside(t *testing.T) {
 
 // The disks and the manifest go back by one upload, and the cluster uses its offsets again before it sees the store.
 func TestRemedyForAnOutdatedManifestAfterOffsetsWereUsedAgain(t *testing.T) {
-	runStory(t, func(t *testing.T, original *story) {
-		early, s := original.storedManifest("events"), original.backUp()
-		defer s.close()
-		original.inOneUpload(func() { original.writeEvent("k1=1") })
-		original.awaitUploaded("events", 8)
-		original.close()
-		spoiledManifests["rolled back"](t, s.bucket, early)
-		s.startWithoutStore()
-		s.write(2)
-		s.crashAll()
-		s.awaitHealthSays("--rewrite-manifests")
-		s.expectCommand(0, "tier check events --rewrite-manifests")
-		time.Sleep(10 * time.Second)
-		s.expectCommand(1, "health", "--keep log")
-		s.expectCommand(0, "tier take-over --keep log")
-		s.settle()
-		require.Equal(t, []string{"k1=1", "aborted=1"}, s.dumpedObject(s.bucket.Keys("set-aside/")[0]))
-	})
+	for _, regainStore := range []func(*story){(*story).crashAll, func(s *story) { s.close(); s.startAll() }} {
+		runStory(t, func(t *testing.T, original *story) {
+			early, s := original.storedManifest("events"), original.backUp()
+			defer s.close()
+			original.inOneUpload(func() { original.writeEvent("k1=1") })
+			original.awaitUploaded("events", 8)
+			original.close()
+			spoiledManifests["rolled back"](t, s.bucket, early)
+			s.startWithoutStore()
+			s.write(2)
+			regainStore(s)
+			s.awaitHealthSays("--rewrite-manifests")
+			s.expectCommand(0, "tier check events --rewrite-manifests")
+			time.Sleep(10 * time.Second)
+			s.expectCommand(1, "health", "--keep log")
+			s.expectCommand(0, "tier take-over --keep log")
+			s.settle()
+			require.Equal(t, []string{"k1=1", "aborted=1"}, s.dumpedObject(s.bucket.Keys("set-aside/")[0]))
+		})
+	}
 }
 
 // With snapshots of running nodes, the object after the manifest's end looks like an interrupted upload.

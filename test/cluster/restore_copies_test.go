@@ -176,9 +176,11 @@ func TestCopyInConflictWithTheTierLosesNeitherSide(t *testing.T) {
 				restored.write(4)
 				restored.settle()
 				require.Equal(t, len(tieredOfStory), restored.setAsideWith(map[string]string{"log": "k111", "tier": "k333"}[keep]))
-				for _, key := range restored.bucket.Keys("set-aside/") {
-					require.Contains(t, restored.dumpedObject(key), "k111=111")
+				dumped := 0
+				for _, key := range restored.bucket.Keys("set-aside/") { // An upload may have split the round.
+					dumped += strings.Count(strings.Join(restored.dumpedObject(key), " "), "k111=111")
 				}
+				require.Equal(t, map[string]int{"log": len(tieredOfStory)}[keep], dumped)
 			})
 		})
 	}

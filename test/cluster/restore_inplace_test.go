@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -213,9 +214,12 @@ func TestRestoreInPlaceSetsALogAsideThatEndsBelowTheTier(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		original.close()
 
+		for _, n := range s.nodes { // The high watermarks lag, as after a crash.
+			require.NoError(t, n.disk.Remove("/data/replication-offset-checkpoint"))
+		}
 		s.startAll()
 		s.appendRecords("t", "c=2")
-		require.Equal(t, []string{"2 c=2"}, s.committedRecords("t"))
+		require.Equal(t, []string{"2 c=2"}, s.servesFrom(s.leader("t", 0), "t", kgo.ReadCommitted(), 2).records)
 		require.Equal(t, 1, s.setAsideWith("early"))
 	})
 }

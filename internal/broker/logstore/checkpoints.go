@@ -116,8 +116,6 @@ func (l *Log) entry(k kind) (value int64, listed bool) {
 	switch {
 	case k == incarnations:
 		return l.incarnation, l.created()
-	case k == doubtfulEnds:
-		return l.doubtEntry()
 	case p == nil: // keep the saved offsets for a start that can open the log
 		return l.dir().saved(k).Get(l.name)
 	case k == highWatermarks:
@@ -125,6 +123,8 @@ func (l *Log) entry(k kind) (value int64, listed bool) {
 	case k == logStarts: // unlike in Kafka, also where the name of the first segment gives it (logstart.go)
 		start, _ := l.ConfirmedLogStart()
 		return start, start > 0 || start < p.LocalStart() && start == p.LogStartOffset()
+	case k == doubtfulEnds:
+		return l.doubtEntry()
 	case k == trusted:
 		return l.TrustedFrom()
 	case k == unverified:

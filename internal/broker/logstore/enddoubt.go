@@ -1,7 +1,7 @@
 package logstore
 
 import (
-	"path/filepath"
+	"math"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition"
@@ -9,6 +9,9 @@ import (
 
 // A damaged journal leaves the ends of its logs in doubt. A checkpoint file lists each such log until it has caught up with another
 // replica, or the report of its possible loss is durable. So no restart makes the loss silent.
+
+// unopenedEnd is the entry of a log that has not been opened since the replay. Only then can its open transactions have lost markers.
+const unopenedEnd = math.MaxInt64
 
 // EndInDoubt returns the offset from which the log may have lost records, unless that is resolved.
 func (l *Log) EndInDoubt() (from int64, ok bool) {
@@ -24,23 +27,15 @@ func (l *Log) ResolveEndDoubt() {
 	}
 }
 
-// findEndDoubt reports whether the replay at this start, or an earlier one, has left the end of the log in doubt.
-func (l *Log) findEndDoubt(h home) bool {
-	_, found := l.s.doubtfulEnds.LoadAndDelete(h.path)
-	_, saved := h.dir.saved(doubtfulEnds).Get(l.name)
-	return (found || saved) && !h.isNew
-}
-
-// noteEndDoubt follows the opening of such a log. p is nil if that has failed, and report is Spec.EndInDoubt.
-func (l *Log) noteEndDoubt(d *dir, p *partition.Partition, report func(end int64)) {
+// noteEndDoubt follows the opening of a log with an entry. p is nil if that has failed, and report is Spec.EndInDoubt.
+func (l *Log) noteEndDoubt(entry int64, p *partition.Partition, report func(end int64)) {
 	from := model.NoOffset
 	if p != nil {
-		from = p.LogEndOffset()
+		from = min(entry, p.LogEndOffset())
+		l.sync.doubtFrom.set(from, true)
+		l.staleCheckpoint = true // The entry has to change before the log takes writes.
 	}
-	if saved, ok := d.saved(doubtfulEnds).Get(l.name); ok {
-		from = min(from, saved)
-	}
-	if l.sync.doubtFrom.set(max(from, 0), true); report != nil {
+	if report != nil {
 		report(from)
 		l.ResolveEndDoubt()
 	}
@@ -50,9 +45,7 @@ func (l *Log) noteEndDoubt(d *dir, p *partition.Partition, report func(end int64
 func (l *Log) doubtEntry() (from int64, listed bool) {
 	from, listed = l.sync.doubtFrom.get()
 	switch {
-	case !listed && l.Partition() == nil:
-		return l.dir().saved(doubtfulEnds).Get(l.name)
-	case !listed || l.Partition() == nil || !l.sync.doubtResolved.Load():
+	case !listed || !l.sync.doubtResolved.Load():
 	case l.s.o.LossesSaved == nil || l.s.o.LossesSaved():
 		l.sync.doubtFrom.set(0, false)
 		return 0, false
@@ -60,14 +53,4 @@ func (l *Log) doubtEntry() (from int64, listed bool) {
 		l.s.markDirty(doubtfulEnds)
 	}
 	return from, listed
-}
-
-// saveEndDoubts follows the first Open. From then on the checkpoint stands for the damageNote.
-func (s *Store) saveEndDoubts() {
-	s.markDirty(doubtfulEnds)
-	for _, d := range s.dirs {
-		if s.save(d, doubtfulEnds) == nil && d.journal.damaged {
-			_ = d.FS().Remove(filepath.Join(d.Path(), damageNote)) // otherwise the next start repeats the warning
-		}
-	}
 }

@@ -36,9 +36,7 @@ type dirJournal struct {
 	s                   *Store
 	d                   *dir
 	requested, sealHint loop.Hint
-	// damaged is set if the start has written the damageNote.
-	damaged bool
-	hurried atomic.Bool
+	hurried             atomic.Bool
 
 	mu struct {
 		sync.Mutex

@@ -334,6 +334,9 @@ func TestAJournalThatWasCutShortIsNoticed(t *testing.T) {
 			disk, path := f.fs.CrashClone(1, 0), f.journalFiles()[0].Path()
 			data, _ := vfs.ReadFile(disk, path)
 			require.NoError(t, vfs.WriteFileAtomic(disk, path, data[:3*4096]))
+			early := start(t, disk) // it dies after it has opened the log
+			early.Open(t.Context(), (&pairWorld{fixture: early}).specs(firstTopic))
+			disk = disk.KillClone()
 			for range 3 { // the doubt outlasts restarts
 				f = start(t, disk)
 				l = f.open(0)[0]
@@ -350,6 +353,29 @@ func TestAJournalThatWasCutShortIsNoticed(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestATransactionThatBeginsAfterTheLossOfAJournalGetsNoHole(t *testing.T) {
+	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+		f.put(l, "a")
+		disk := f.fs.CrashClone(1, 0)
+		require.NoError(t, disk.Remove(f.journalFiles()[0].Path()))
+		for producer := range int64(2) {
+			f = start(t, disk)
+			specs := (&pairWorld{fixture: f}).specs(firstTopic)
+			specs[0].EndInDoubt = func(end int64) { require.Zero(t, end) }
+			f.lossesUnsaved.Store(true)
+			logs := f.Open(t.Context(), specs)
+			f.Activate(logs)
+			require.Empty(t, logs[0].Partition().Damage())
+			b := record.NewBuilder(record.Options{Idempotent: true, Transactional: true, ProducerID: producer})
+			b.Add(time.Now().UnixMilli(), nil, []byte("b"))
+			batch, _ := b.Finish()
+			_, err := logs[0].Partition().AppendAsLeader(batch, 0, partition.AppendOptions{ProduceVersion: 9})
+			require.NoError(t, err)
+			disk = disk.KillClone()
+		}
+	})
 }
 
 func TestAnUnreadableJournalKeepsItsLogsOffline(t *testing.T) {

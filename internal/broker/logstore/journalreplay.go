@@ -15,7 +15,7 @@ import (
 	"github.com/kbroker/kbroker/partition/checkpoint"
 )
 
-// damageNote is an empty file in a log directory. It exists from the replay of a damaged journal until saveEndDoubts.
+// damageNote is an empty file in a log directory. It tells the next replay that the journal could not be read.
 const damageNote = "journal-damaged"
 
 // replayAtStart puts what the last process has left in a directory's journal into the segments, and removes the journal. No log is open
@@ -40,16 +40,15 @@ func (s *Store) replayAtStart(d *dir) error {
 		s.o.Logger.Error("the journal is damaged or was deleted, so synced partitions may have lost records on this broker", zap.String("dir", d.Path()))
 		d.NoteDamagedFile(logdir.Journal)
 	}
-	if err == nil && damage == journal.Unlocated {
-		err = vfs.WriteFileAtomic(d.FS(), note, nil)
-	}
 	if err == nil {
 		err = s.expectReplayed(found, targets, damage)
 	}
 	if err != nil {
 		return err
 	}
-	d.journal.damaged = damage == journal.Unlocated
+	if noNote == nil {
+		_ = d.FS().Remove(note) // otherwise the next start repeats the warning
+	}
 	s.o.Logger.Info("the journal was replayed", zap.String("dir", d.Path()), zap.Int("files", len(files)), zap.Duration("took", time.Since(began)))
 	return journal.Remove(files...)
 }
@@ -67,25 +66,36 @@ func (s *Store) journalTargets(d *dir) (found []folder, targets []*journal.Targe
 }
 
 // expectReplayed raises the recovery points of logs that may lack some entries. Recovery then finds a hole, which is reported and can be
-// repaired. Otherwise it would see a torn tail there, and cut off the records behind it.
+// repaired. Otherwise it would see a torn tail there, and cut off the records behind it. It also lists the logs whose ends are in
+// doubt, because opening them removes their ID files.
 func (s *Store) expectReplayed(found []folder, targets []*journal.Target, damage journal.Damage) error {
-	points := map[*dir]checkpoint.Offsets{}
+	type file struct {
+		d *dir
+		k kind
+	}
+	changed := map[file]checkpoint.Offsets{}
+	set := func(f folder, k kind, value int64) {
+		in := file{f.dir, k}
+		if changed[in] == nil {
+			changed[in] = f.dir.saved(k).Clone()
+		}
+		changed[in].Set(f.TopicPartition, value)
+	}
 	for i, t := range targets {
 		f := found[i]
 		if damage == journal.Unlocated && t.Journaled {
-			s.doubtfulEnds.Store(f.Path, true)
+			set(f, doubtfulEnds, unopenedEnd)
 		}
 		if saved, _ := f.dir.saved(recoveryPoints).Get(f.TopicPartition); t.Synced > saved && (damage != journal.Intact || t.Gap) {
-			if points[f.dir] == nil {
-				points[f.dir] = f.dir.saved(recoveryPoints).Clone()
-			}
-			points[f.dir].Set(f.TopicPartition, t.Synced)
+			set(f, recoveryPoints, t.Synced)
 		}
 	}
 	for _, d := range s.dirs {
-		if points[d] != nil {
-			if err := d.writeLocked(recoveryPoints, points[d]); err != nil { // no loop runs yet
-				return err
+		for _, k := range offsetKinds {
+			if offsets := changed[file{d, k}]; offsets != nil {
+				if err := d.writeLocked(k, offsets); err != nil { // no loop runs yet
+					return err
+				}
 			}
 		}
 	}

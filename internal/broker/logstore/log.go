@@ -43,7 +43,7 @@ type Log struct {
 	state       atomic.Pointer[state]
 	jobs        jobs
 	sync        syncState
-	// staleCheckpoint is set on a new log if a checkpoint still described an older log of the same name (logstore.L2).
+	// staleCheckpoint is set if the checkpoints must be written before an append, as when one describes an older log of that name (logstore.L2).
 	staleCheckpoint bool
 
 	trustedFrom, unverifiedFrom optionalOffset

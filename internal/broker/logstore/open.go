@@ -95,14 +95,15 @@ func (l *Log) open(ctx context.Context, spec *Spec, h home, recoveries chan stru
 		l.trustedFrom.set(h.dir.saved(trusted).Get(l.name))
 		l.unverifiedFrom.set(h.dir.saved(unverified).Get(l.name))
 	}
-	doubtful := l.findEndDoubt(h)
-	o.Recoveries, o.EndInDoubt = recoveries, doubtful && spec.EndInDoubt != nil
+	doubtFrom, doubtful := h.dir.saved(doubtfulEnds).Get(l.name)
+	doubtful = doubtful && !h.isNew
+	o.Recoveries, o.EndInDoubt = recoveries, doubtful && doubtFrom == unopenedEnd && spec.EndInDoubt != nil
 	p, err := l.openFolder(ctx, h.dir, h.path, o)
 	if err == nil && p.LogStartOffset() > o.LogStartOffset { // mutant: ignore-lost-start
 		l.startDoubt.Store(&startDoubt{confirmed: o.LogStartOffset, found: p.LogStartOffset()})
 	}
 	if doubtful {
-		l.noteEndDoubt(h.dir, p, spec.EndInDoubt)
+		l.noteEndDoubt(doubtFrom, p, spec.EndInDoubt)
 	}
 	if err == nil && o.CleanShutdown && !h.isNew {
 		l.compareWithShutdown(spec, h.dir, p, &o)
@@ -153,7 +154,6 @@ func (s *Store) Activate(logs []*Log) {
 		s.markDirty(incarnations) // the lists are those of the last process
 		s.loaded.Store(true)
 		close(s.whenLoaded)
-		s.saveEndDoubts()
 	}
 	if slices.ContainsFunc(logs, func(l *Log) bool { return l.staleCheckpoint }) {
 		s.rewriteCheckpoints()

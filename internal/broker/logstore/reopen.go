@@ -101,6 +101,8 @@ func (l *Log) succeed(ctx context.Context, old *Log, spec *Spec, recoveries chan
 	l.startDoubt.Store(old.startDoubt.Load())
 	l.trustedFrom.set(old.TrustedFrom())
 	l.SetUnverifiedFrom(old.UnverifiedFrom())
+	l.sync.doubtFrom.set(old.sync.doubtFrom.get())
+	l.sync.doubtResolved.Store(old.sync.doubtResolved.Load())
 	p, err := l.openFolder(ctx, h.dir, h.path, partition.Options{
 		Config: cfg, RecoveryPoint: failed.RecoveryPoint(), LogStartOffset: failed.LogStartOffset(),
 		HighWatermark: failed.HighWatermark(), NeedsUpkeep: l.needsUpkeep, Recoveries: recoveries,

@@ -65,8 +65,6 @@ type Store struct {
 	loaded atomic.Bool
 	// journals is set by EnableJournals.
 	journals atomic.Bool
-	// doubtfulEnds has the paths of the folders that a damaged journal may have left short, until they are opened.
-	doubtfulEnds sync.Map
 	// whenLoaded is closed at that moment.
 	whenLoaded chan struct{}
 	// rare logs what a shortage repeats for every write or every log.

@@ -70,7 +70,10 @@ func (p opener) recover(ctx context.Context, start int64) (end int64, err error)
 		// A gap before a provisional segment means lost records. An empty last segment was rolled for records that never
 		// arrived.
 		if i > first && s.Base() != end && s.Base() > o.end && (s.Provisional() || torn || last && s.Size() == 0) {
-			return end, p.log.DropProvisional(i)
+			if err := p.log.DropProvisional(i); err != nil || !o.endInDoubt {
+				return end, err
+			}
+			break // An Open that was interrupted may have rolled it after the room for markers.
 		}
 		// The producer state at the base of a segment determines which transactions its markers abort (partition.P9).
 		if i == first || len(segs[i-1].Holes()) > 0 {
@@ -101,7 +104,8 @@ func (p opener) leaveRoomForMarkers(end int64) int64 {
 			to++
 		}
 	}
-	if to == end || endsWithHole(s) {
+	segs := p.log.Segments()
+	if to == end || endsWithHole(s) || s.Size() == 0 && len(segs) > 1 && endsWithHole(segs[len(segs)-2]) {
 		return end
 	}
 	p.recordHolesLocked(s, append(slices.Clone(s.Holes()), segment.Hole{From: end, To: to, Pos: s.Size(), End: s.Size(),

@@ -286,12 +286,8 @@ func TestADamagedJournalLeavesHolesOrIsReported(t *testing.T) {
 	} {
 		withJournal(t, func(t *testing.T, f *fixture, l *Log) {
 			f.put(l, "a", strings.Repeat("b", 2000))
-			b := record.NewBuilder(record.Options{Idempotent: true, Transactional: true, ProducerID: 7})
-			b.Add(time.Now().UnixMilli(), nil, []byte("c"))
-			batch, _ := b.Finish()
-			_, err := l.Partition().AppendAsLeader(batch, 0, partition.AppendOptions{ProduceVersion: 9})
-			require.NoError(t, errors.Join(err, f.sync(l)))
-			_, err = l.Partition().AppendMarker(model.Marker{ProducerID: 7}, 0)
+			f.beginTransaction(l, 7)
+			_, err := l.Partition().AppendMarker(model.Marker{ProducerID: 7}, 0)
 			require.NoError(t, errors.Join(err, f.sync(l)))
 
 			disk, path := f.fs.CrashClone(1, c.kept), f.journalFiles()[0].Path()
@@ -355,25 +351,78 @@ func TestAJournalThatWasCutShortIsNoticed(t *testing.T) {
 	}
 }
 
+func (f *fixture) beginTransaction(l *Log, producer int64) {
+	b := record.NewBuilder(record.Options{Idempotent: true, Transactional: true, ProducerID: producer})
+	b.Add(time.Now().UnixMilli(), nil, []byte("c"))
+	batch, _ := b.Finish()
+	_, err := l.Partition().AppendAsLeader(batch, 0, partition.AppendOptions{ProduceVersion: 9})
+	require.NoError(f.t, errors.Join(err, f.sync(l)))
+}
+
+// openAlone opens partition 0 as the only replica, whose reports are never stored.
+func (f *fixture) openAlone() (l *Log, reported bool) {
+	specs := (&pairWorld{fixture: f}).specs(firstTopic)
+	specs[0].EndInDoubt = func(int64) { reported = true }
+	f.lossesUnsaved.Store(true)
+	logs := f.Open(f.t.Context(), specs)
+	f.Activate(logs)
+	return logs[0], reported
+}
+
+// withoutJournal returns the disk after a power failure and the deletion of the journal.
+func (f *fixture) withoutJournal() *memfs.FS {
+	disk := f.fs.CrashClone(1, 0)
+	require.NoError(f.t, disk.Remove(f.journalFiles()[0].Path()))
+	return disk.CrashClone(1, 100)
+}
+
 func TestATransactionThatBeginsAfterTheLossOfAJournalGetsNoHole(t *testing.T) {
 	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
 		f.put(l, "a")
-		disk := f.fs.CrashClone(1, 0)
-		require.NoError(t, disk.Remove(f.journalFiles()[0].Path()))
+		disk := f.withoutJournal()
+
+		full := start(t, disk.KillClone())
+		full.faults.Add(faultfs.Rule{Ops: faultfs.OpRename, Path: "*doubtful*", Err: syscall.EMFILE})
+		l, _ = full.openAlone()
+		require.ErrorIs(t, l.Admit(logdir.Replicate, 1), errCheckpointAhead)
+
 		for producer := range int64(2) {
 			f = start(t, disk)
-			specs := (&pairWorld{fixture: f}).specs(firstTopic)
-			specs[0].EndInDoubt = func(end int64) { require.Zero(t, end) }
-			f.lossesUnsaved.Store(true)
-			logs := f.Open(t.Context(), specs)
-			f.Activate(logs)
-			require.Empty(t, logs[0].Partition().Damage())
-			b := record.NewBuilder(record.Options{Idempotent: true, Transactional: true, ProducerID: producer})
-			b.Add(time.Now().UnixMilli(), nil, []byte("b"))
-			batch, _ := b.Finish()
-			_, err := logs[0].Partition().AppendAsLeader(batch, 0, partition.AppendOptions{ProduceVersion: 9})
-			require.NoError(t, err)
+			l, _ = f.openAlone()
+			require.Empty(t, l.Partition().Damage())
+			f.beginTransaction(l, producer)
 			disk = disk.KillClone()
+		}
+	})
+}
+
+func TestALostMarkerKeepsItsHoleWhereverTheStartIsInterrupted(t *testing.T) {
+	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+		f.beginTransaction(l, 7)
+		require.NoError(t, l.Partition().Flush())
+		_, err := l.Partition().AppendMarker(model.Marker{ProducerID: 7}, 0)
+		require.NoError(t, errors.Join(err, f.sync(l)))
+
+		next, disks := &fixture{t: t, fs: f.withoutJournal()}, make(chan *memfs.FS, 2000)
+		next.faults = faultfs.New(next.fs, 1)
+		next.faults.SetHook(func(c faultfs.Call) error {
+			if c.Op&faultfs.Mutating != 0 {
+				disks <- next.fs.KillClone()
+				disks <- next.fs.CrashClone(1, 0)
+			}
+			return nil
+		})
+		next.startOn(next.faults, []string{"log.dirs=a,b"})
+		next.openAlone()
+		next.stop()
+		require.Greater(t, len(disks), 20)
+		for range len(disks) {
+			after := start(t, <-disks)
+			l, reported := after.openAlone()
+			require.NoError(t, l.Err())
+			damage := l.Partition().Damage()
+			require.True(t, reported && len(damage) == 1 && damage[0].From == 1, "%v in %s", damage, after.fs)
+			after.stop()
 		}
 	})
 }

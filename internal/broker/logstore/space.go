@@ -33,13 +33,14 @@ func (l *Log) Admit(u logdir.Use, n int) error {
 	return nil
 }
 
-var errCheckpointAhead = errors.New("the log was truncated, and its checkpoints cannot be written yet")
+var errCheckpointAhead = errors.New("the log was truncated or recovered, and its checkpoints cannot be written yet")
 
 // growingKinds are the checkpoints whose offsets fall only when a log is truncated or replaced.
 var growingKinds = []kind{highWatermarks, logStarts, recoveryPoints, compacted}
 
 func (l *Log) checkpointIsAhead() bool {
-	return slices.ContainsFunc(growingKinds, func(k kind) bool {
+	doubt, _ := l.dir().saved(doubtfulEnds).Get(l.name)
+	return doubt == unopenedEnd || slices.ContainsFunc(growingKinds, func(k kind) bool {
 		saved, _ := l.dir().saved(k).Get(l.name)
 		value, _ := l.entry(k)
 		return saved > value

@@ -213,7 +213,7 @@ func (p *Partition) conflict(ctx context.Context, t *term, m *manifest.Manifest)
 		return nil
 	case !sameHistory(log, m, end):
 		return fmt.Errorf("%w: offset %d has leader epoch %d on disk and %d in the tier", ErrConflict, end-1, log.EpochAt(end-1), m.EpochAt(end-1))
-	case log.EpochAt(end-1) > latestEpoch(m), end > t.ownFrom.Load():
+	case log.EpochAt(end-1) > latestEpoch(m), end > t.ownFrom.Load(), t.emptiedByAnother(log, m):
 		// Whoever wrote the manifest cannot have had these records. That shows even after the tier was compacted or has expired there.
 		return conflictAt(min(end-1, t.ownFrom.Load()))
 	}

@@ -2,12 +2,14 @@ package tier
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/epoch"
 )
 
 // A leader that may come from a backup, and cannot reach the store, may write offsets that the tier has. Once the tier has compacted or
@@ -54,14 +56,24 @@ func (p *Partition) hasOwnEpoch(epoch int32) bool {
 }
 
 // wroteWithoutStore reports whether the log has records of such an epoch below the end of the tier.
-func wroteWithoutStore(log *partition.Partition, m *manifest.Manifest) bool {
+func (t *term) wroteWithoutStore(log *partition.Partition, m *manifest.Manifest) bool {
 	end := min(m.End, log.LogEndOffset())
 	tiered := m.EpochAt(end - 1)
 	if tiered < 0 {
 		tiered = latestEpoch(m)
 	}
-	return end > log.LogStartOffset() && wereSkipped(log.EpochAt(end-1)-tiered)
+	return end > log.LogStartOffset() && wereSkipped(log.EpochAt(end-1)-tiered) || t.emptiedByAnother(log, m)
 }
 
 // wereSkipped reports whether so many epochs come from askForOwnEpoch, and neither from elections nor from a recovery.
 func wereSkipped(epochs int32) bool { return epochs >= skippedEpochs/2 && epochs < foreignEpochs }
+
+// emptiedByAnother covers an original that has skipped more epochs than this cluster. It reports whether the tier is empty, begins
+// among records that may have been written without the store, and was claimed in an epoch that this log does not know.
+func (t *term) emptiedByAnother(log *partition.Partition, m *manifest.Manifest) bool {
+	claim, end := m.Claim.LeaderEpoch, log.LogEndOffset()
+	if m.LogStart < m.End || m.End <= max(log.LogStartOffset(), log.LocalStart()) || m.End >= end || claim == t.epoch {
+		return false
+	}
+	return log.EpochAt(m.End-1) >= skippedEpochs && !slices.ContainsFunc(log.EpochsBelow(end), func(e epoch.Entry) bool { return e.Epoch == claim })
+}

@@ -80,7 +80,7 @@ func (p *Partition) claimForRecovery(t *term) (*loaded, error) {
 	if err := p.compareWithObjects(t); err != nil && !errors.Is(err, errBorrowed) && !errors.Is(err, errDeposed) {
 		return nil, err
 	}
-	if l := p.loaded.Load(); l != nil && !l.borrowed && p.reelectedBy(t) == nil && wroteWithoutStore(p.replica.Log(), l.Manifest) {
+	if l := p.loaded.Load(); l != nil && !l.borrowed && p.reelectedBy(t) == nil && t.wroteWithoutStore(p.replica.Log(), l.Manifest) {
 		return nil, errWroteWithoutStore
 	}
 	if err := p.takeTurn(t.ctx); err != nil {

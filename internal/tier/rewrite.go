@@ -238,7 +238,7 @@ func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remai
 			ErrNotLeader, r.Claim.LeaderEpoch, t.epoch)
 	}
 	r.Owner = p.m.o.Store.Owner()
-	if t.recovering.Load() || wroteWithoutStore(log, r.Manifest) {
+	if t.recovering.Load() || t.wroteWithoutStore(log, r.Manifest) {
 		return r, t.ctx.Err()
 	}
 	return r, cmp.Or(t.ctx.Err(), p.mayWrite(t, &loaded{Stored: bucket.Stored{Manifest: r.Manifest}}))

@@ -167,32 +167,41 @@ func TestRestoreInPlaceKeepsRecordsBelowTheEndOfTheTier(t *testing.T) {
 
 // The log is longer than the tier, which has no batch left to compare. The store returns only after another restart.
 func TestRestoreInPlaceSeesAConflictWithAnEmptyTier(t *testing.T) {
-	for name, restart := range map[string]func(*story){"a stop": (*story).close, "a crash of the only replica": func(s *story) {
-		for _, n := range s.running() {
-			n.kill(1, 100)
-		}
-	}} {
+	for name, c := range map[string]struct {
+		replicas      int16
+		originalSkips bool
+	}{"a stop": {3, false}, "a crash": {1, false}, "a stop below the tier's epoch": {3, true}, "a crash below it": {1, true}} {
 		t.Run(name, func(t *testing.T) {
 			runStory(t, func(t *testing.T, original *story) {
-				original.createTiered("t", map[bool]int16{true: 3, false: 1}[name == "a stop"], uploadSoon, "min.insync.replicas=1")
+				original.createTiered("t", c.replicas, uploadSoon, "min.insync.replicas=1")
 				original.appendRecords("t", "a=0")
 				s := original.backUp()
 				defer s.close()
 				original.backUp() // It raises the leader epochs.
 				original.awaitInSync()
-				original.appendRecords("t", "b=1")
-				original.awaitUploaded("t", 2)
+				for range 2 {
+					if c.originalSkips {
+						original.close()
+						original.startInOutage()
+					}
+					original.appendRecords("t", "b=1")
+				}
+				original.setStoreAway(false)
+				original.awaitUploaded("t", 3)
 				original.expectCommand(0, "topic delete-records t:0 --all --execute")
 				time.Sleep(10 * time.Second)
 				original.close()
 
 				s.startInOutage()
-				s.appendRecords("t", "c=1", "d=2")
-				restart(s)
+				s.appendRecords("t", "c=1", "d=2", "e=3")
+				if c.replicas == 1 {
+					s.leader("t", 0).kill(1, 100)
+				}
+				s.close()
 				s.setStoreAway(false)
 				s.startAll()
 				time.Sleep(30 * time.Second)
-				require.Equal(t, []string{"0 a=0", "1 c=1", "2 d=2"}, s.committedRecords("t"))
+				require.Equal(t, []string{"0 a=0", "1 c=1", "2 d=2", "3 e=3"}, s.committedRecords("t"))
 				s.expectCommand(1, "health", "has other records than the tier")
 				s.expectCommand(0, "tier take-over --keep tier")
 				time.Sleep(5 * time.Second)

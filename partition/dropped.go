@@ -3,6 +3,8 @@ package partition
 import (
 	"slices"
 	"time"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // pendingFiles is a list that takes one word while it is empty, as it is in most partitions.
@@ -30,7 +32,7 @@ type pendingFile struct {
 func (p *Partition) scheduleDeleteLocked(paths []string) {
 	at := time.Now().Add(p.cfg.Load().FileDeleteDelay)
 	// A rename has overwritten any file of the same name that was still waiting.
-	sorted := slices.Sorted(slices.Values(paths))
+	sorted := lists.Sorted(paths)
 	list := slices.DeleteFunc(p.mu.pendingDelete.all(), func(d pendingFile) bool {
 		_, overwritten := slices.BinarySearch(sorted, d.path)
 		return overwritten

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -34,7 +35,7 @@ func (p *Partition) LostMarkers(d Damage) (LostMarkers, error) {
 		return LostMarkers{Open: true}, err
 	}
 	result := LostMarkers{Open: true, Presumed: m.presumed}
-	for _, at := range slices.Sorted(maps.Keys(m.placed)) {
+	for _, at := range lists.SortedKeys(m.placed) {
 		b := m.placed[at]
 		b.SetBaseOffset(at)
 		b.SetLeaderEpoch(p.EpochAt(at))

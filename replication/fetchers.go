@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition"
@@ -189,7 +189,7 @@ func (f *Fetchers) Resize() {
 		return
 	}
 	f.mu.replaced = nil
-	for _, p := range slices.SortedFunc(maps.Keys(f.mu.fetchers), fetcherID.compare) {
+	for _, p := range lists.SortedFunc(maps.Keys(f.mu.fetchers), fetcherID.compare) {
 		f.mu.fetchers[p].stop()
 		f.mu.replaced = append(f.mu.replaced, f.mu.fetchers[p].done)
 	}
@@ -198,7 +198,7 @@ func (f *Fetchers) Resize() {
 	for _, a := range f.mu.assignments {
 		all = append(all, *a)
 	}
-	slices.SortFunc(all, func(a, b Assignment) int { return a.Name.Compare(b.Name) })
+	lists.SortFunc(all, func(a, b Assignment) int { return a.Name.Compare(b.Name) })
 	f.changeLocked(nil, all)
 }
 
@@ -227,7 +227,7 @@ func (f *Fetchers) changeLocked(release []Key, follow []Assignment) {
 		f.mu.assignments[a.Key] = &a
 		changes[p] = append(changes[p], change{key: a.Key, to: &a})
 	}
-	for _, p := range slices.SortedFunc(maps.Keys(changes), fetcherID.compare) {
+	for _, p := range lists.SortedFunc(maps.Keys(changes), fetcherID.compare) {
 		f.submitLocked(p, changes[p])
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/controller/controlnet"
 	"github.com/kbroker/kbroker/internal/controller/membership"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -111,8 +112,10 @@ func (v takeoverView) WaitPublished(ctx context.Context, offset int64) error {
 }
 
 // brokerDisks implements disks.Broker.
-type brokerDisks struct{ *broker.Broker }
+type brokerDisks struct{ broker *broker.Broker }
+
+func (b brokerDisks) FailDir(dir *logdir.Dir, cause error) { b.broker.FailDir(dir, cause) }
 
 func (b brokerDisks) ReportDiskFaults(faults []model.Impairment) {
-	b.Registration().ReportDiskFaults(faults)
+	b.broker.Registration().ReportDiskFaults(faults)
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -40,18 +41,18 @@ func (l *Log) completeSwaps(files []string) error {
 			}
 			continue
 		}
-		slices.Sort(suffixes)
+		lists.Sort(suffixes)
 		p.Install = append(p.Install, install{Base: base, Files: suffixes})
 	}
 	if len(p.Install) == 0 {
 		return nil
 	}
-	slices.SortFunc(p.Install, func(a, b install) int { return int(min(1, max(-1, a.Base-b.Base))) })
+	lists.SortFunc(p.Install, func(a, b install) int { return int(min(1, max(-1, a.Base-b.Base))) })
 	end, err := l.endOfSwaps(p.Install)
 	if err != nil {
 		return err
 	}
-	slices.Sort(logs)
+	lists.Sort(logs)
 	for _, base := range logs {
 		if base >= p.Install[0].Base && base < end {
 			p.Remove = append(p.Remove, base)

@@ -3,12 +3,12 @@ package logstore
 import (
 	"maps"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/journal"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -55,7 +55,7 @@ func (s *Store) replayAtStart(d *dir) error {
 
 // journalTargets returns the folders of a directory, and those that were moved from it by hand.
 func (s *Store) journalTargets(d *dir) (found []folder, targets []*journal.Target) {
-	for _, name := range slices.SortedFunc(maps.Keys(s.unclaimed.live), model.TopicPartition.Compare) {
+	for _, name := range lists.SortedFunc(maps.Keys(s.unclaimed.live), model.TopicPartition.Compare) {
 		for _, f := range s.unclaimed.live[name] {
 			if f.dir == d || d.savedIncarnation(name) > 0 && !f.dir.offline() {
 				found, targets = append(found, f), append(targets, &journal.Target{FS: f.dir.FS(), Dir: f.Path})

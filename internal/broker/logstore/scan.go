@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -45,7 +46,7 @@ func (u *unclaimed) drain(set *folders) (out []folder) {
 		out = append(out, list...)
 	}
 	*set = nil // a cleared map would keep its memory
-	slices.SortStableFunc(out, func(a, b folder) int { return a.Compare(b.TopicPartition) })
+	lists.SortStableFunc(out, func(a, b folder) int { return a.Compare(b.TopicPartition) })
 	return out
 }
 

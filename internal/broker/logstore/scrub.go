@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/throttle"
@@ -158,7 +159,7 @@ func (sc *scrubber) save(now time.Time) {
 // fillQueue lists the logs from the position on.
 func (sc *scrubber) fillQueue() {
 	sc.queue = slices.DeleteFunc(sc.s.openLogsIn(sc.d), func(l *Log) bool { return l.name.Compare(sc.at.log) < 0 })
-	slices.SortFunc(sc.queue, func(a, b *Log) int { return a.name.Compare(b.name) })
+	lists.SortFunc(sc.queue, func(a, b *Log) int { return a.name.Compare(b.name) })
 	if len(sc.queue) == 0 {
 		sc.at.log, sc.at.offset = model.TopicPartition{}, 0
 	}

@@ -9,8 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
-
-	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // Style is a configuration of the JMX exporter. Its values are those of http.metrics.jmx.names.
@@ -60,7 +58,7 @@ func (g *gatherer) Gather() ([]*dto.MetricFamily, error) {
 		}
 	}
 	families = slices.AppendSeq(families, maps.Values(translated))
-	lists.SortFunc(families, func(a, b *dto.MetricFamily) int { return strings.Compare(a.GetName(), b.GetName()) })
+	slices.SortFunc(families, func(a, b *dto.MetricFamily) int { return strings.Compare(a.GetName(), b.GetName()) })
 	return families, err
 }
 
@@ -83,7 +81,7 @@ type sample struct {
 
 func (v sample) metric(style Style, counter bool) *dto.Metric {
 	m := &dto.Metric{}
-	for _, name := range lists.SortedKeys(v.labels) {
+	for _, name := range slices.Sorted(maps.Keys(v.labels)) {
 		value := v.labels[name]
 		if style == Confluent {
 			name = strings.ToLower(name)

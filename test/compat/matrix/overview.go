@@ -24,7 +24,7 @@ software, check the [differences from Kafka](../understand/differences.md).
 ## Kafka's own tests
 
 ` + "`make compat-kafka`" + ` runs Apache Kafka's integration tests for the broker, tools, security, clients, Connect and
-Streams with kbroker in place of Kafka's nodes. It takes about 35 minutes of CPU time. 2,313 cases pass, and 51 fail
+Streams with kbroker in place of Kafka's nodes. It takes about an hour on two cores. 2,313 cases pass, and 51 fail
 because of [intended differences](../../test/compat/junit/differences.txt). Another 68 need Kafka's internals, such
 as its Java objects or plug-ins.
 

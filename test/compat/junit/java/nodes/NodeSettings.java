@@ -73,6 +73,11 @@ final class NodeSettings {
                 values.putIfAbsent("share.coordinator.state.topic." + key, "1");
             }
         }
+        // ConsumerBounceTest allows 10 seconds for an assignment that can take two heartbeats of 5. KAFKA-17904 fixed another test so.
+        if (given.get("group.consumer.max.size").equals("5")) {
+            values.putIfAbsent("group.consumer.min.heartbeat.interval.ms", "1000");
+            values.putIfAbsent("group.consumer.heartbeat.interval.ms", "1000");
+        }
         // A directory takes the place of Kafka's test plug-in for tiered storage.
         if (given.get("remote.log.storage.manager.class.name").endsWith(".LocalTieredStorage")) {
             values.put("remote.log.storage.url", Files.createDirectories(Lane.currentCase().dir.resolve("tier")).toUri().toString());

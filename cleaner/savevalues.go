@@ -50,7 +50,7 @@ func (r *reading) knownAborted(b record.Batch) bool {
 
 // searching looks for committed records of some keys.
 type searching struct {
-	*reading
+	reading *reading
 	// newest holds the offset of each key's newest committed record, or 0.
 	newest map[KeyDigest]int64
 	// open holds the same for each producer's open transaction.
@@ -75,13 +75,13 @@ func (r *reading) search(ctx context.Context) error {
 }
 
 func (s *searching) run(ctx context.Context) error {
-	next, unsettled := s.Searched, 0
+	next, unsettled := s.reading.Searched, 0
 	settle := func() {
-		s.Unsaved = slices.DeleteFunc(s.Unsaved, func(v Value) bool { return s.newest[v.Key] > v.Offset })
-		s.Searched, unsettled = next, 0
+		s.reading.Unsaved = slices.DeleteFunc(s.reading.Unsaved, func(v Value) bool { return s.newest[v.Key] > v.Offset })
+		s.reading.Searched, unsettled = next, 0
 	}
 	defer settle()
-	return s.scan(ctx, next, func(b record.Batch) error {
+	return s.reading.scan(ctx, next, func(b record.Batch) error {
 		if err := s.visit(b); err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (s *searching) run(ctx context.Context) error {
 		if unsettled >= searchBytes {
 			settle()
 		}
-		if len(s.Unsaved) == 0 {
+		if len(s.reading.Unsaved) == 0 {
 			return errEnough
 		}
 		return nil
@@ -103,7 +103,7 @@ func (s *searching) visit(b record.Batch) error {
 	if b.Count() == 0 {
 		return nil
 	}
-	return s.own.records.Scan(b, func(records []record.Outline) {
+	return s.reading.own.records.Scan(b, func(records []record.Outline) {
 		for i := range records {
 			key := digestOf(records[i].Key)
 			_, wanted := s.newest[key]
@@ -128,7 +128,7 @@ func (s *searching) endTransaction(marker record.Batch) error {
 	}
 	commit, _, ok, err := record.ParseEndTxnMarker(marker)
 	for key, offset := range written {
-		if ok && commit && !s.crossesFirstGap(offset, marker.BaseOffset()) {
+		if ok && commit && !s.reading.crossesFirstGap(offset, marker.BaseOffset()) {
 			s.newest[key] = max(s.newest[key], offset)
 		}
 	}

@@ -53,8 +53,8 @@ type Config struct {
 	topic *Topic
 	// brokerHalf is set by WithoutController.
 	brokerHalf bool
-	// cached is the last result of WithDynamic.
-	cached *atomic.Pointer[dynamicResult]
+	// cached holds the last *dynamicResult of WithDynamic. A generic type would be compiled in every package that uses a Config.
+	cached *atomic.Value
 }
 
 // Node holds the identity and the addresses of this process.

@@ -17,7 +17,7 @@ func (c *Config) WithDynamic(defaults, own map[string]string) (*Config, []Proble
 	if len(defaults)+len(own)+len(c.layers.dynamicDefault)+len(c.layers.dynamic) == 0 {
 		return c, nil
 	}
-	if r := c.cached.Load(); r != nil && maps.Equal(r.defaults, defaults) && maps.Equal(r.own, own) {
+	if r, ok := c.cached.Load().(*dynamicResult); ok && maps.Equal(r.defaults, defaults) && maps.Equal(r.own, own) {
 		return r.config, r.skipped
 	}
 	next, skipped := c.withDynamic(defaults, own)

@@ -121,6 +121,7 @@ func (img *Image) TopicsFrom(start string) iter.Seq[*Topic] {
 	return seconds(mapFrom(img.byName, &start))
 }
 
+//go:noinline
 func seconds[K, V any](s iter.Seq2[K, V]) iter.Seq[V] {
 	return func(yield func(V) bool) {
 		for _, v := range s {

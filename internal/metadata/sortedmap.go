@@ -84,6 +84,8 @@ func mapGet[K, V any](m sortedMap[K, V], key K) (v V, ok bool) {
 }
 
 // mapFrom iterates in order over the entries with keys at or above start; over all when start is nil.
+//
+//go:noinline
 func mapFrom[K, V any](m sortedMap[K, V], start *K) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		visit := func(e mapEntry[K]) bool { return yield(e.key, e.value.(V)) }

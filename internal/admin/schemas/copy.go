@@ -274,7 +274,7 @@ func (c *copier) skipDeletedIDs(ctx context.Context) error {
 		}
 		if err == nil && (behind || len(c.target[subject].versions) > 0) {
 			limited, cancel := context.WithTimeout(ctx, c.Timeout)
-			_, err = c.to.Delete(limited, subject, 0, true)
+			_, err = c.to.client.Delete(limited, subject, 0, true)
 			cancel()
 		}
 		if err != nil {

@@ -22,14 +22,14 @@ const parallelReads = 8
 
 // endpoint is a registry whose requests each have a time limit, since their number has none.
 type endpoint struct {
-	*Client
+	client  *Client
 	timeout time.Duration
 }
 
 func (e endpoint) do(ctx context.Context, method, path string, body, into any, params ...sr.Param) error {
 	ctx, cancel := context.WithTimeout(sr.WithParams(ctx, params...), e.timeout)
 	defer cancel()
-	return explain(e.api.Do(ctx, method, path, body, into))
+	return explain(e.client.api.Do(ctx, method, path, body, into))
 }
 
 // getOptional leaves into as it is if the registry has no such thing or route.

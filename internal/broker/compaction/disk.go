@@ -110,10 +110,16 @@ func followTier(p *plan, log *partition.Partition, upTo int64) (err error) {
 
 // withoutLag hides min.compaction.lag.ms, which the pass over the tier has applied. A segment that reaches beyond that
 // pass would otherwise be too young as a whole.
-type withoutLag struct{ *partition.Partition }
+type withoutLag struct{ damageableLog }
+
+// damageableLog has the optional method with which the cleaner stops before a hole.
+type damageableLog interface {
+	cleaner.Log
+	CleanableBelow() (offset int64, ok bool, err error)
+}
 
 func (l withoutLag) Config() *config.Topic {
-	cfg := *l.Partition.Config()
+	cfg := *l.damageableLog.Config()
 	cfg.MinCompactionLag = 0
 	return &cfg
 }

@@ -57,6 +57,8 @@ func OnlySubcommands(subs []*cobra.Command) cobra.PositionalArgs {
 }
 
 // Args checks the number of arguments and says what is expected. most < 0 means any number.
+//
+//go:noinline
 func Args(least, most int, want string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		if len(args) < least || most >= 0 && len(args) > most {

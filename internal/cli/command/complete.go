@@ -31,6 +31,8 @@ func GroupNames(ctx context.Context, adm *kadm.Client) ([]string, error) {
 
 // Complete enables shell completion of up to most arguments, or any number if most < 0. It offers the cluster's names that
 // are not on the line yet, and none if the cluster does not answer.
+//
+//go:noinline
 func (r *Remote) Complete(c *cobra.Command, most int, names Lister) {
 	c.ValidArgsFunction = func(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if most >= 0 && len(args) >= most {

@@ -92,6 +92,8 @@ func (r *Remote) AskRegistry(ctx context.Context, fn func(context.Context, *sche
 }
 
 // CompleteSubject enables shell completion of a subject as the first argument, and of files after it.
+//
+//go:noinline
 func (r *Remote) CompleteSubject(c *cobra.Command) {
 	c.ValidArgsFunction = func(c *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
 		if len(args) > 0 {

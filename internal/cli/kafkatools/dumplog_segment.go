@@ -101,7 +101,7 @@ func (d *dumper) printBatch(b record.Batch, position int64) {
 
 // recordPrinter prints the records of one segment.
 type recordPrinter struct {
-	*dumper
+	dumper  *dumper
 	path    string
 	decoder *record.Decoder
 	last    int64 // the offset of the previous record
@@ -109,14 +109,14 @@ type recordPrinter struct {
 
 // print goes on after a batch that cannot be decoded, because the tool is for damaged files.
 func (p *recordPrinter) print(b record.Batch) {
-	withMetadata := !p.has("skip-record-metadata")
+	withMetadata := !p.dumper.has("skip-record-metadata")
 	for r, err := range b.Records(p.decoder) {
 		if err != nil {
-			p.errorf("The records of the batch at offset %d cannot be read: %v", b.BaseOffset(), err)
+			p.dumper.errorf("The records of the batch at offset %d cannot be read: %v", b.BaseOffset(), err)
 			return
 		}
 		if p.last >= 0 && r.Offset != p.last+1 {
-			p.problem("Non-consecutive offsets in "+absolute(p.path), "  %d is followed by %d", p.last, r.Offset)
+			p.dumper.problem("Non-consecutive offsets in "+absolute(p.path), "  %d is followed by %d", p.last, r.Offset)
 		}
 		p.last = r.Offset
 		line := []byte("|")
@@ -125,8 +125,8 @@ func (p *recordPrinter) print(b record.Batch) {
 		} else if b.IsControl() {
 			continue
 		}
-		if p.decode != nil && !b.IsControl() {
-			key, payload := p.decode(&r)
+		if p.dumper.decode != nil && !b.IsControl() {
+			key, payload := p.dumper.decode(&r)
 			if key != nil {
 				line = append(append(line, " key: "...), key...)
 			}
@@ -134,7 +134,7 @@ func (p *recordPrinter) print(b record.Batch) {
 				line = append(append(line, " payload: "...), payload...)
 			}
 		}
-		p.writeRecord(append(line, '\n'))
+		p.dumper.writeRecord(append(line, '\n'))
 	}
 }
 

@@ -39,8 +39,8 @@ const defaultDateFormat = "yyyy-MM-dd HH:mm:ss:SSS"
 
 // consumerPerf is one run of the consumer's test.
 type consumerPerf struct {
-	consumer
-	began time.Time
+	consumer consumer
+	began    time.Time
 	// joined is the time from the start to the first assignment, as a time.Duration.
 	joined atomic.Int64
 	// reported is the state at the last line of progress.
@@ -81,7 +81,7 @@ func runConsumerPerf(s *session) error {
 	default:
 		s.printf("start.time, end.time, " + columns)
 	}
-	if err := s.awaitCluster("metadata", c.idle); err != nil {
+	if err := s.awaitCluster("metadata", c.consumer.idle); err != nil {
 		return err
 	}
 	c.began = time.Now()
@@ -90,7 +90,7 @@ func runConsumerPerf(s *session) error {
 	if err != nil {
 		return err
 	}
-	defer c.progress.commit(cl)
+	defer c.consumer.progress.commit(cl)
 	if err := c.read(cl); err != nil {
 		return err
 	}
@@ -100,19 +100,19 @@ func runConsumerPerf(s *session) error {
 
 func (c *consumerPerf) prepare() ([]kgo.Opt, error) {
 	overrides := settings{
-		"group.id": c.valueOr("group", fmt.Sprint("perf-consumer-", rand.IntN(100000))), "auto.offset.reset": "earliest",
-		"max.partition.fetch.bytes": c.valueOr("fetch-size", "1048576"),
+		"group.id": c.consumer.valueOr("group", fmt.Sprint("perf-consumer-", rand.IntN(100000))), "auto.offset.reset": "earliest",
+		"max.partition.fetch.bytes": c.consumer.valueOr("fetch-size", "1048576"),
 	}
-	if c.has("from-latest") {
+	if c.consumer.has("from-latest") {
 		overrides["auto.offset.reset"] = "latest"
 	}
-	if c.has("socket-buffer-size") {
-		overrides["receive.buffer.bytes"] = c.value("socket-buffer-size")
+	if c.consumer.has("socket-buffer-size") {
+		overrides["receive.buffer.bytes"] = c.consumer.value("socket-buffer-size")
 	}
-	if err := c.configure("perf-consumer-client", overrides); err != nil {
+	if err := c.consumer.configure("perf-consumer-client", overrides); err != nil {
 		return nil, err
 	}
-	opts, err := c.options()
+	opts, err := c.consumer.options()
 	return append(opts, kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) {
 		c.joined.CompareAndSwap(0, int64(time.Since(c.began)))
 	})), err
@@ -120,22 +120,22 @@ func (c *consumerPerf) prepare() ([]kgo.Opt, error) {
 
 func (c *consumerPerf) read(cl *kgo.Client) error {
 	const maxPollRecords = 500 // as in Java's client, so the count may pass --num-records by less than this
-	interval, detailed := millis(int(c.longOr("reporting-interval", 5000))), c.has("show-detailed-stats")
-	for lastRecord := c.began; c.total.records < c.limit; {
+	interval, detailed := millis(int(c.consumer.longOr("reporting-interval", 5000))), c.consumer.has("show-detailed-stats")
+	for lastRecord := c.began; c.total.records < c.consumer.limit; {
 		cl.AllowRebalance()
-		ctx, cancel := context.WithTimeout(c.ctx, min(time.Until(lastRecord.Add(c.idle)), c.progress.commitIfDue(cl)))
+		ctx, cancel := context.WithTimeout(c.consumer.ctx, min(time.Until(lastRecord.Add(c.consumer.idle)), c.consumer.progress.commitIfDue(cl)))
 		fetches := cl.PollRecords(ctx, maxPollRecords)
 		cancel()
-		if err := c.fatalError(fetches); err != nil {
+		if err := c.consumer.fatalError(fetches); err != nil {
 			return err
 		}
 		c.total.at, c.total.joining = time.Now(), time.Duration(c.joined.Load())
 		if fetches.NumRecords() > 0 {
 			lastRecord = c.total.at
 			c.add(fetches)
-		} else if c.total.at.Sub(lastRecord) >= c.idle {
-			c.printf("WARNING: Exiting before consuming the expected number of records: timeout (%d ms) exceeded. "+
-				"You can use the --timeout option to increase the timeout.", c.idle.Milliseconds())
+		} else if c.total.at.Sub(lastRecord) >= c.consumer.idle {
+			c.consumer.printf("WARNING: Exiting before consuming the expected number of records: timeout (%d ms) exceeded. "+
+				"You can use the --timeout option to increase the timeout.", c.consumer.idle.Milliseconds())
 			break
 		}
 		if detailed && c.total.at.Sub(c.reported.at) >= interval {
@@ -160,7 +160,7 @@ func (c *consumerPerf) add(fetches kgo.Fetches) {
 			positions[partitionOf(p.Topic, p.Partition)] = kgo.EpochOffset{Epoch: last.LeaderEpoch, Offset: last.Offset + 1}
 		}
 	})
-	c.progress.advance(positions)
+	c.consumer.progress.advance(positions)
 }
 
 // printRow prints the totals, and the rates since an earlier state.
@@ -168,20 +168,20 @@ func (c *consumerPerf) printRow(times string, since readTotals) {
 	records, size := float64(c.total.records-since.records), megabytes(c.total.bytes-since.bytes)
 	elapsed, joining := c.total.at.Sub(since.at), c.total.joining-since.joining
 	fetching := max(0, elapsed-joining)
-	c.printf("%s, %.4f, %.4f, %d, %.4f, %d, %d, %.4f, %.4f", times, megabytes(c.total.bytes), perSecond(size, elapsed),
+	c.consumer.printf("%s, %.4f, %.4f, %d, %.4f, %d, %d, %.4f, %.4f", times, megabytes(c.total.bytes), perSecond(size, elapsed),
 		c.total.records,
 		perSecond(records, elapsed), joining.Milliseconds(), fetching.Milliseconds(), perSecond(size,
 			fetching), perSecond(records, fetching))
-	_ = c.flush() // Run reports a failure
+	_ = c.consumer.flush() // Run reports a failure
 }
 
 func (c *consumerPerf) printTotals(clientID string) {
-	if !c.has("show-detailed-stats") {
+	if !c.consumer.has("show-detailed-stats") {
 		c.printRow(c.formatTime(c.began)+", "+c.formatTime(c.total.at), readTotals{at: c.began})
 	}
-	if c.has("print-metrics") {
+	if c.consumer.has("print-metrics") {
 		records, bytes, elapsed := float64(c.total.records), float64(c.total.bytes), c.total.at.Sub(c.began)
-		c.printMetrics("consumer-fetch-manager-metrics", clientID, map[string]float64{
+		c.consumer.printMetrics("consumer-fetch-manager-metrics", clientID, map[string]float64{
 			"records-consumed-total": records, "records-consumed-rate": perSecond(records, elapsed),
 			"bytes-consumed-total": bytes, "bytes-consumed-rate": perSecond(bytes, elapsed),
 		})
@@ -199,7 +199,7 @@ var (
 )
 
 func (c *consumerPerf) formatTime(t time.Time) string {
-	return dateField.ReplaceAllStringFunc(c.valueOr("date-format", defaultDateFormat), func(field string) string {
+	return dateField.ReplaceAllStringFunc(c.consumer.valueOr("date-format", defaultDateFormat), func(field string) string {
 		switch field[0] {
 		case '\'':
 			return cmp.Or(strings.Trim(field, "'"), "'")

@@ -81,9 +81,9 @@ func (s *session) warnOfDeprecated(format string, oldAndNew ...string) {
 
 // producerPerf is one run of the producer's test.
 type producerPerf struct {
-	producer
-	client *kgo.Client
-	source *recordSource
+	producer producer
+	client   *kgo.Client
+	source   *recordSource
 	// rate is in records per second, and not positive without a limit.
 	rate float64
 	// transaction is how long each transaction lasts, or 0 without transactions.
@@ -122,43 +122,43 @@ func runProducerPerf(s *session) (err error) {
 }
 
 func (p *producerPerf) open() error {
-	given, err := p.readSettings("command-config", "command-property")
+	given, err := p.producer.readSettings("command-config", "command-property")
 	if err != nil {
 		return err
 	}
-	if !p.has("bootstrap-server") {
-		p.addArgument(argument{bootstrapServer, "bootstrap-server", given["bootstrap.servers"]})
+	if !p.producer.has("bootstrap-server") {
+		p.producer.addArgument(argument{bootstrapServer, "bootstrap-server", given["bootstrap.servers"]})
 	}
-	if err := p.configure("perf-producer-client", nil); err != nil {
+	if err := p.producer.configure("perf-producer-client", nil); err != nil {
 		return err
 	}
-	opts, err := p.options(math.MaxInt32)
+	opts, err := p.producer.options(math.MaxInt32)
 	if err != nil {
 		return err
 	}
 	timeout := 60000
-	id := p.valueOr("transactional-id", p.properties.take("transactional.id", ""))
-	if id != "" || p.has("transaction-duration-ms") {
-		p.transaction = millis(int(p.longOr("transaction-duration-ms", 3000)))
-		err = p.properties.takeNumbers(map[string]*int{"transaction.timeout.ms": &timeout})
+	id := p.producer.valueOr("transactional-id", p.producer.properties.take("transactional.id", ""))
+	if id != "" || p.producer.has("transaction-duration-ms") {
+		p.transaction = millis(int(p.producer.longOr("transaction-duration-ms", 3000)))
+		err = p.producer.properties.takeNumbers(map[string]*int{"transaction.timeout.ms": &timeout})
 		opts = append(opts, kgo.TransactionalID(cmp.Or(id, "performance-producer-"+model.NewUUID().String())),
 			kgo.TransactionTimeout(millis(timeout)))
 	}
-	if err := cmp.Or(err, p.checkLeftovers(p.properties)); err != nil {
+	if err := cmp.Or(err, p.producer.checkLeftovers(p.producer.properties)); err != nil {
 		return err
 	}
-	batch := min(max(p.batchBytes, p.source.largest), p.maxBytes) // Java gives a record above batch.size a batch of its own
+	batch := min(max(p.producer.batchBytes, p.source.largest), p.producer.maxBytes) // Java gives a record above batch.size a batch of its own
 	opts = append(opts, kgo.ProducerBatchMaxBytes(int32(batch)), kgo.MaxBufferedRecords(1<<20))
-	if p.client, err = p.newClient(p.seeds, opts...); err != nil {
+	if p.client, err = p.producer.newClient(p.producer.seeds, opts...); err != nil {
 		return err
 	}
-	return p.awaitTopic()
+	return p.producer.awaitTopic()
 }
 
 func (p *producerPerf) send(stats *sendStats) error {
 	var committing time.Time // zero while no transaction is open
-	start, count := time.Now(), p.long("num-records")
-	for i := int64(0); i < count && p.ctx.Err() == nil; i++ {
+	start, count := time.Now(), p.producer.long("num-records")
+	for i := int64(0); i < count && p.producer.ctx.Err() == nil; i++ {
 		if p.transaction > 0 && committing.IsZero() {
 			if err := p.begin(); err != nil {
 				return err
@@ -166,7 +166,7 @@ func (p *producerPerf) send(stats *sendStats) error {
 			committing = time.Now().Add(p.transaction)
 		}
 		r, now := p.source.next(i), time.Now()
-		p.client.Produce(p.ctx, r, func(r *kgo.Record, err error) { stats.record(i, now, len(r.Value), err) })
+		p.client.Produce(p.producer.ctx, r, func(r *kgo.Record, err error) { stats.record(i, now, len(r.Value), err) })
 		if p.transaction > 0 && (i == count-1 || !now.Before(committing)) {
 			if err := p.commit(stats); err != nil {
 				return err
@@ -174,28 +174,28 @@ func (p *producerPerf) send(stats *sendStats) error {
 			committing = time.Time{}
 		}
 		if ahead := float64(i+1)/p.rate - now.Sub(start).Seconds(); ahead > 0.002 && i < count-1 { // shorter pauses are not exact
-			_ = admin.Sleep(p.ctx, time.Duration(min(ahead, 3600)*float64(time.Second))) // the loop's condition sees the end
+			_ = admin.Sleep(p.producer.ctx, time.Duration(min(ahead, 3600)*float64(time.Second))) // the loop's condition sees the end
 		}
 	}
-	return p.client.Flush(p.ctx)
+	return p.client.Flush(p.producer.ctx)
 }
 
 // begin waits for the coordinator, whose topic a new cluster creates at the first request.
 func (p *producerPerf) begin() error {
-	ctx, cancel := context.WithTimeout(p.ctx, millis(p.maxBlock))
+	ctx, cancel := context.WithTimeout(p.producer.ctx, millis(p.producer.maxBlock))
 	defer cancel()
 	return admin.BeginTransaction(ctx, p.client)
 }
 
 // commit aborts a transaction that has lost a record.
 func (p *producerPerf) commit(stats *sendStats) error {
-	if err := p.client.Flush(p.ctx); err != nil {
+	if err := p.client.Flush(p.producer.ctx); err != nil {
 		return err
 	}
 	if err := stats.firstFailure(); err != nil {
-		return cmp.Or(err, p.client.EndTransaction(p.ctx, kgo.TryAbort))
+		return cmp.Or(err, p.client.EndTransaction(p.producer.ctx, kgo.TryAbort))
 	}
-	return p.client.EndTransaction(p.ctx, kgo.TryCommit)
+	return p.client.EndTransaction(p.producer.ctx, kgo.TryCommit)
 }
 
 // recordSource makes the records of a test.

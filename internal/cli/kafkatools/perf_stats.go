@@ -52,7 +52,7 @@ func perSecond(amount float64, elapsed time.Duration) float64 {
 
 // sendStats measures a producer and prints its progress. It is safe for concurrent use.
 type sendStats struct {
-	*session
+	session  *session
 	interval time.Duration
 	warmup   int64
 
@@ -93,12 +93,12 @@ func (s *sendStats) record(i int64, sent time.Time, bytes int, err error) {
 	if elapsed := now.Sub(s.window.start); elapsed >= s.interval {
 		if s.steady.records > 0 && !s.announced {
 			s.announced = true
-			s.printf("In steady state.")
+			s.session.printf("In steady state.")
 		}
 		w := &s.window
-		s.printf("%d records sent, %.1f records/sec (%.2f MB/sec), %.1f ms avg latency, %.1f ms max latency.", w.records,
+		s.session.printf("%d records sent, %.1f records/sec (%.2f MB/sec), %.1f ms avg latency, %.1f ms max latency.", w.records,
 			perSecond(float64(w.records), elapsed), perSecond(megabytes(w.bytes), elapsed), w.meanLatency(), float64(w.latencyMax))
-		_ = s.flush() // Run reports a failure
+		_ = s.session.flush() // Run reports a failure
 		s.window = newTally(now)
 	}
 }
@@ -115,7 +115,7 @@ func (s *sendStats) printTotals(clientID string) error {
 	defer s.mu.Unlock()
 	summary := func(t *tally, label string) {
 		elapsed := time.Since(t.start)
-		s.printf("%d%s records sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency, "+
+		s.session.printf("%d%s records sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency, "+
 			"%d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.", t.records, label, perSecond(float64(t.records), elapsed),
 			perSecond(megabytes(t.bytes), elapsed), t.meanLatency(), float64(t.latencyMax),
 			t.percentile(0.5), t.percentile(0.95), t.percentile(0.99), t.percentile(0.999))
@@ -124,8 +124,8 @@ func (s *sendStats) printTotals(clientID string) error {
 	if s.warmup > 0 {
 		summary(&s.steady, " steady state")
 	}
-	if s.has("print-metrics") {
-		s.printMetrics("producer-metrics", clientID, map[string]float64{
+	if s.session.has("print-metrics") {
+		s.session.printMetrics("producer-metrics", clientID, map[string]float64{
 			"record-send-total": float64(s.all.records), "record-error-total": float64(s.failures),
 			"record-send-rate": perSecond(float64(s.all.records), time.Since(s.all.start)),
 		})

@@ -16,7 +16,7 @@ import (
 
 // withClusterRights adds what the user may do to the cluster, by which a page decides which buttons to offer.
 func (c *call) withClusterRights(ctx context.Context, answer object) object {
-	rights, err := c.ClusterOperations(ctx)
+	rights, err := c.client.ClusterOperations(ctx)
 	c.optional("your permissions", err)
 	answer["rights"] = append([]string{}, rights...)
 	return answer
@@ -24,7 +24,7 @@ func (c *call) withClusterRights(ctx context.Context, answer object) object {
 
 // acls answers "enabled": false for a cluster without an authorizer, which is a state to explain and no failure.
 func (c *call) acls(ctx context.Context) (object, error) {
-	acls, err := c.ACLs(ctx, []admin.ACLFilter{admin.AllACLs()})
+	acls, err := c.client.ACLs(ctx, []admin.ACLFilter{admin.AllACLs()})
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
 		return object{"enabled": false, "acls": []admin.ACL{}, "rights": []string{}}, nil
@@ -64,7 +64,7 @@ func (c *call) createACLs(ctx context.Context) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	created, err := c.CreateACLs(ctx, acls)
+	created, err := c.client.CreateACLs(ctx, acls)
 	return object{"created": created}, err
 }
 
@@ -78,12 +78,12 @@ func (c *call) deleteACLs(ctx context.Context) (object, error) {
 	for i, a := range acls {
 		filters[i] = admin.FilterOf(a)
 	}
-	deleted, err := c.DeleteACLs(ctx, filters)
+	deleted, err := c.client.DeleteACLs(ctx, filters)
 	return object{"deleted": deleted}, err
 }
 
 func (c *call) users(ctx context.Context) (object, error) {
-	credentials, err := c.Credentials(ctx)
+	credentials, err := c.client.Credentials(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func (c *call) setPassword(ctx context.Context) (object, error) {
 		return nil, errors.New("a new user needs a mechanism: SCRAM-SHA-256, SCRAM-SHA-512 or both")
 	}
 	c.details = object{"credentials": credentials}
-	set, err := c.SetPassword(ctx, credentials, body.Password)
+	set, err := c.client.SetPassword(ctx, credentials, body.Password)
 	return object{"set": set}, err
 }
 
@@ -133,7 +133,7 @@ func (c *call) deleteUser(ctx context.Context) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := c.DeleteCredentials(ctx, credentials)
+	deleted, err := c.client.DeleteCredentials(ctx, credentials)
 	return object{"deleted": deleted}, err
 }
 
@@ -142,12 +142,12 @@ func (c *call) credentialsOfUser(ctx context.Context) ([]admin.Credential, error
 	if c.name == "" {
 		return nil, errNoName
 	}
-	all, err := c.Credentials(ctx)
+	all, err := c.client.Credentials(ctx)
 	return slices.DeleteFunc(all, func(u admin.Credential) bool { return u.User != c.name }), err
 }
 
 func (c *call) quotas(ctx context.Context) (object, error) {
-	quotas, err := c.Quotas(ctx, nil, false)
+	quotas, err := c.client.Quotas(ctx, nil, false)
 	if err != nil {
 		return nil, err
 	}
@@ -164,5 +164,5 @@ func (c *call) alterQuotas(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	c.details = object{"entity": body.Entity, "set": body.Set, "remove": body.Remove}
-	return object{}, c.AlterQuotas(ctx, body.Entity, body.Set, body.Remove)
+	return object{}, c.client.AlterQuotas(ctx, body.Entity, body.Set, body.Remove)
 }

@@ -52,7 +52,7 @@ func (c *call) startAudit(ctx context.Context) (object, error) {
 		}
 		topics = []string{c.name}
 	}
-	partitions, err := audit.Partitions(ctx, c.Kadm, topics...)
+	partitions, err := audit.Partitions(ctx, c.client.Kadm, topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (c *call) startAudit(ctx context.Context) (object, error) {
 	go func() {
 		defer c.server.auditing.Unlock()
 		defer stop()
-		job.run(running, c.Kgo, partitions)
+		job.run(running, c.client.Kgo, partitions)
 	}()
 	return object{}, nil
 }

@@ -23,7 +23,7 @@ func (c *call) brokerSettings(ctx context.Context) (object, error) {
 	if err := c.checkBrokerID(); err != nil {
 		return nil, err
 	}
-	settings, err := c.Config(ctx, kmsg.ConfigResourceTypeBroker, c.name)
+	settings, err := c.client.Config(ctx, kmsg.ConfigResourceTypeBroker, c.name)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (c *call) brokerLoggers(ctx context.Context) (object, error) {
 	if err := c.checkBrokerID(); err != nil {
 		return nil, err
 	}
-	loggers, err := c.Config(ctx, kmsg.ConfigResourceTypeBrokerLogger, c.name)
+	loggers, err := c.client.Config(ctx, kmsg.ConfigResourceTypeBrokerLogger, c.name)
 	if err != nil {
 		return nil, err
 	}
@@ -62,12 +62,12 @@ func (c *call) alterBrokerSetting(ctx context.Context) (object, error) {
 	}
 	c.details = object{"key": body.Key} // the value may be a password
 	if c.name == "default" {
-		return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeBroker, "", body.operation())
+		return object{}, c.client.AlterConfig(ctx, kmsg.ConfigResourceTypeBroker, "", body.operation())
 	}
 	if err := c.checkBrokerID(); err != nil {
 		return nil, err
 	}
-	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeBroker, c.name, body.operation())
+	return object{}, c.client.AlterConfig(ctx, kmsg.ConfigResourceTypeBroker, c.name, body.operation())
 }
 
 func (c *call) alterLogger(ctx context.Context) (object, error) {
@@ -79,5 +79,5 @@ func (c *call) alterLogger(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	c.details = object{"logger": body.Key, "level": body.Value}
-	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeBrokerLogger, c.name, body.operation())
+	return object{}, c.client.AlterConfig(ctx, kmsg.ConfigResourceTypeBrokerLogger, c.name, body.operation())
 }

@@ -25,7 +25,7 @@ func (c *call) createTopic(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	spec := admin.NewTopic{Partitions: body.Partitions, ReplicationFactor: body.ReplicationFactor, Configs: body.Configs}
-	_, err := c.CreateTopics(ctx, spec, c.name)
+	_, err := c.client.CreateTopics(ctx, spec, c.name)
 	return object{}, err
 }
 
@@ -47,7 +47,7 @@ func (c *call) addPartitions(ctx context.Context) (object, error) {
 	if _, err := c.topicToChange(ctx, &body); err != nil {
 		return nil, err
 	}
-	outcomes, err := c.AddPartitions(ctx, body.Partitions, nil, c.name)
+	outcomes, err := c.client.AddPartitions(ctx, body.Partitions, nil, c.name)
 	return object{}, cmp.Or(err, outcomes.Err())
 }
 
@@ -57,7 +57,7 @@ func (c *call) alterConfig(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	c.details = object{"key": body.Key, "value": body.Value}
-	return object{}, c.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, c.name, body.operation())
+	return object{}, c.client.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, c.name, body.operation())
 }
 
 // produce writes one record. Without a partition the key chooses it, as in Kafka's Java client.
@@ -116,7 +116,7 @@ func (c *call) deleteTopic(ctx context.Context) (object, error) {
 	if err := cmp.Or(err, body.check(c.name)); err != nil {
 		return nil, err
 	}
-	outcomes, err := c.DeleteTopics(ctx, c.name)
+	outcomes, err := c.client.DeleteTopics(ctx, c.name)
 	return object{}, cmp.Or(err, outcomes.Err())
 }
 
@@ -126,7 +126,7 @@ func (c *call) deleteGroup(ctx context.Context) (object, error) {
 	if err := cmp.Or(err, body.check(c.name)); err != nil {
 		return nil, err
 	}
-	_, err = c.DeleteGroups(ctx, c.name)
+	_, err = c.client.DeleteGroups(ctx, c.name)
 	return object{}, err
 }
 
@@ -137,7 +137,7 @@ func (c *call) commitOffsets(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	c.details = object{"offsets": body.Offsets}
-	g, err := c.GroupState(ctx, c.name)
+	g, err := c.client.GroupState(ctx, c.name)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (c *call) commitOffsets(ctx context.Context) (object, error) {
 	for _, o := range body.Offsets {
 		moves = append(moves, admin.OffsetMove{Topic: o.Topic, Partition: o.Partition, To: o.Offset})
 	}
-	err = c.ResetOffsets(ctx, g, moves)
+	err = c.client.ResetOffsets(ctx, g, moves)
 	if errors.Is(err, admin.ErrGroupActive) {
 		return nil, failf(http.StatusConflict, "group %s has members: %v", c.name, admin.ErrGroupActive)
 	}

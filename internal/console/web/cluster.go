@@ -11,7 +11,7 @@ import (
 const hangingAfter = time.Minute
 
 func (c *call) health(ctx context.Context) (object, error) {
-	health, err := c.Health(ctx)
+	health, err := c.client.Health(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -23,21 +23,21 @@ func (c *call) health(ctx context.Context) (object, error) {
 }
 
 func (c *call) brokers(ctx context.Context) (object, error) {
-	cluster, err := c.Cluster(ctx)
+	cluster, err := c.client.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	dirs, err := c.LogDirs(ctx)
+	dirs, err := c.client.LogDirs(ctx)
 	c.optional("log directories", err)
 	for i := range dirs {
 		dirs[i].Replicas = nil
 	}
-	quorum, err := c.Quorum(ctx)
+	quorum, err := c.client.Quorum(ctx)
 	c.optional("quorum", err)
 	answer := object{"brokers": cluster.Brokers, "logDirs": dirs, "quorum": quorum}
 	if err == nil {
 		answer["silentVoters"] = silentVoters(quorum)
-		answer["reassignments"], err = c.Reassignments(ctx)
+		answer["reassignments"], err = c.client.Reassignments(ctx)
 		c.optional("reassignments", err)
 	}
 	return answer, nil
@@ -55,9 +55,9 @@ func silentVoters(q *admin.Quorum) []int32 {
 
 // transactions answers null for the hanging ones if it cannot tell.
 func (c *call) transactions(ctx context.Context) (object, error) {
-	known, err := c.Transactions(ctx)
+	known, err := c.client.Transactions(ctx)
 	c.optional("transactional ids", err)
-	hanging, err := c.HangingTransactions(ctx, hangingAfter)
+	hanging, err := c.client.HangingTransactions(ctx, hangingAfter)
 	if c.optional("hanging transactions", err); err != nil {
 		hanging = nil
 	}
@@ -65,11 +65,11 @@ func (c *call) transactions(ctx context.Context) (object, error) {
 }
 
 func (c *call) compaction(ctx context.Context) (object, error) {
-	partitions, err := c.Compaction(ctx)
+	partitions, err := c.client.Compaction(ctx)
 	if err != nil {
 		return nil, err
 	}
-	unread := c.UnreadInTopics(ctx)
-	c.AddErasures(ctx, partitions)
+	unread := c.client.UnreadInTopics(ctx)
+	c.client.AddErasures(ctx, partitions)
 	return object{"partitions": partitions, "unreadTombstones": unread}, nil
 }

@@ -24,7 +24,7 @@ func (c *call) compactNow(ctx context.Context) (object, error) {
 	switch {
 	case err != nil:
 	case run == nil:
-		run, _, err = c.PlanCompaction(ctx, c.name)
+		run, _, err = c.client.PlanCompaction(ctx, c.name)
 	case run.Topic != c.name:
 		err = errOtherTopic
 	default:
@@ -33,7 +33,7 @@ func (c *call) compactNow(ctx context.Context) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return object{"progress": run}, c.Compact(ctx, run)
+	return object{"progress": run}, c.client.Compact(ctx, run)
 }
 
 func (c *call) eraseKey(ctx context.Context) (object, error) {

@@ -32,7 +32,7 @@ func sumLag(g *admin.Group) (total int64, byTopic map[string]int64) {
 }
 
 func (c *call) groups(ctx context.Context) (object, error) {
-	listed, err := c.Groups(ctx, nil, nil)
+	listed, err := c.client.Groups(ctx, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (c *call) groups(ctx context.Context) (object, error) {
 	for i, g := range listed {
 		rows[i], byName[g.Group] = groupRow{g, -1, -1, map[string]int64{}}, &rows[i]
 	}
-	described, err := c.DescribeGroups(ctx, lists.SortedKeys(byName)...)
+	described, err := c.client.DescribeGroups(ctx, lists.SortedKeys(byName)...)
 	c.optional("members and lag", err)
 	for _, g := range described {
 		row := byName[g.Group]
@@ -51,7 +51,7 @@ func (c *call) groups(ctx context.Context) (object, error) {
 }
 
 func (c *call) findGroup(ctx context.Context) (*admin.Group, error) {
-	found, err := c.DescribeGroups(ctx, c.name)
+	found, err := c.client.DescribeGroups(ctx, c.name)
 	if len(found) == 0 {
 		return nil, cmp.Or(err, admin.ErrNoGroup)
 	}
@@ -64,7 +64,7 @@ func (c *call) group(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	g.Lag, _ = sumLag(g)
-	g.Unread = c.UnreadByGroup(ctx, g)
+	g.Unread = c.client.UnreadByGroup(ctx, g)
 	return object{"group": g}, nil
 }
 
@@ -87,7 +87,7 @@ func (c *call) offsetsAt(ctx context.Context) (object, error) {
 		return object{"offsets": offsets}, err
 	}
 	_, topics := sumLag(g)
-	listed, err := admin.OffsetsAfter(ctx, c.Kadm, time.UnixMilli(max(0, at)), slices.Collect(maps.Keys(topics)))
+	listed, err := admin.OffsetsAfter(ctx, c.client.Kadm, time.UnixMilli(max(0, at)), slices.Collect(maps.Keys(topics)))
 	for _, p := range g.Partitions {
 		offsets = append(offsets, offset{p.Topic, p.Partition, admin.OffsetOf(listed, p.Topic, p.Partition)})
 	}

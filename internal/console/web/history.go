@@ -14,7 +14,7 @@ import (
 // described to the session's user (web.W1).
 
 func (c *call) clusterHistory(ctx context.Context) (object, error) {
-	topics, err := c.AllTopics(ctx)
+	topics, err := c.client.AllTopics(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -50,9 +50,9 @@ func (c *call) chart(topicIDs []string, readers []history.Reader) object {
 
 // allReaders warns about the groups that it has to leave out.
 func (c *call) allReaders(ctx context.Context) []history.Reader {
-	listed, err := c.Groups(ctx, nil, nil)
+	listed, err := c.client.Groups(ctx, nil, nil)
 	c.optional("the lag of all groups", err)
-	groups, err := c.GroupPositions(ctx, listed)
+	groups, err := c.client.GroupPositions(ctx, listed)
 	if denial(err) == nil { // a user who may describe the cluster can list groups without the permission to describe them
 		c.optional("the lag of some groups", err)
 	}

@@ -17,7 +17,7 @@ const (
 )
 
 func (c *call) keyedTopic() *keys.Topic {
-	return &keys.Topic{Client: c.Client, Name: c.name, Patience: lookupPatience, MaxBatchBytes: browse.MaxBatchBytes}
+	return &keys.Topic{Client: c.client, Name: c.name, Patience: lookupPatience, MaxBatchBytes: browse.MaxBatchBytes}
 }
 
 // keyInput is a key as the user has typed it. It is sent in a body, because addresses end up in logs and histories.

@@ -44,7 +44,7 @@ func (c *call) records(ctx context.Context) (object, error) {
 		return nil, invalid
 	}
 	q.Registry = c.optionalRegistry()
-	page, err := browse.Read(ctx, c.Client, q)
+	page, err := browse.Read(ctx, c.client, q)
 	if err == nil {
 		c.details = object{"offsets": offsetsShown(page)}
 	}

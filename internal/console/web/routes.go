@@ -81,7 +81,7 @@ func routes() []route {
 
 // call is one request of a session.
 type call struct {
-	*admin.Client
+	client  *admin.Client
 	server  *Server
 	session *session
 	request *http.Request
@@ -96,7 +96,7 @@ type call struct {
 // optional turns the failure of a part of an answer into a warning.
 func (c *call) optional(part string, err error) {
 	if err != nil {
-		c.Warn(part + ": " + explain(err))
+		c.client.Warn(part + ": " + explain(err))
 	}
 }
 
@@ -106,7 +106,7 @@ func (s *Server) inSession(rt route) handler {
 		if err != nil {
 			return nil, err
 		}
-		c := &call{Client: admin.New(session.client), server: s, session: session, request: r, name: r.URL.Query().Get("name")}
+		c := &call{client: admin.New(session.client), server: s, session: session, request: r, name: r.URL.Query().Get("name")}
 		if rt.cached {
 			return session.cache.get(r.Context(), rt.pattern, func() ([]byte, error) { return c.run(r.Context(), rt) })
 		}
@@ -140,7 +140,7 @@ func (c *call) run(ctx context.Context, rt route) ([]byte, error) {
 	defer account.Close()
 	ctx = schemas.WithMemory(ctx, account)
 	warnings, began := []string{}, time.Now()
-	c.Warn = func(message string) { warnings = append(warnings, message) }
+	c.client.Warn = func(message string) { warnings = append(warnings, message) }
 	answer, err := rt.serve(c, ctx)
 	for try := 0; try < readRetries && c.request.Method == http.MethodGet && ctx.Err() == nil && errors.As(err, new(*net.OpError)); try++ {
 		warnings = warnings[:0]

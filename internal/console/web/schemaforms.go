@@ -116,7 +116,7 @@ func (c *call) registerSchema(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	if c.server.o.ExternalRegistry != nil && c.server.o.Secured { // that registry knows only the console, not the user
-		topics, err := admin.MustExist(kadm.WithAuthorizedOps(ctx), c.Kadm, state.TopicOf(c.name))
+		topics, err := admin.MustExist(kadm.WithAuthorizedOps(ctx), c.client.Kadm, state.TopicOf(c.name))
 		if err != nil || !slices.Contains(topics[0].AuthorizedOperations, kadm.OpWrite) {
 			return nil, cmp.Or[error](err, kerr.TopicAuthorizationFailed)
 		}

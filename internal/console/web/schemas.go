@@ -49,7 +49,7 @@ func (c *call) visibleSubjects(ctx context.Context, subjects []string) ([]string
 	if c.server.o.ExternalRegistry == nil || !c.server.o.Secured {
 		return subjects, nil
 	}
-	topics, err := c.AllTopics(ctx)
+	topics, err := c.client.AllTopics(ctx)
 	return slices.DeleteFunc(subjects, func(subject string) bool {
 		dash := max(strings.LastIndexByte(subject, '-'), 0)
 		return subject[dash:] != "-key" && subject[dash:] != "-value" || !topics.Has(subject[:dash])

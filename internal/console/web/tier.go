@@ -10,7 +10,7 @@ import (
 )
 
 func (c *call) tier(ctx context.Context) (object, error) {
-	d, err := c.DescribeTier(ctx)
+	d, err := c.client.DescribeTier(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (c *call) addTierSizes(ctx context.Context, settings []object, partitions [
 	if !slices.ContainsFunc(settings, asksForTier) {
 		return
 	}
-	sizes := c.TierSizes(ctx, []string{c.name})
+	sizes := c.client.TierSizes(ctx, []string{c.name})
 	for i := range partitions {
 		p := &partitions[i].Partition
 		p.Tier = sizes[model.TopicPartition{Topic: c.name, Partition: p.Partition}]
@@ -40,7 +40,7 @@ func (c *call) tieredBytes(ctx context.Context) map[string]int64 {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sideTimeout)
 	defer cancel()
-	d, err := admin.New(c.Kgo).DescribeTier(ctx) // without warnings, as for the sizes on disk
+	d, err := admin.New(c.client.Kgo).DescribeTier(ctx) // without warnings, as for the sizes on disk
 	if err != nil {
 		if denial(err) == nil {
 			c.optional("sizes in the tier", err)

@@ -45,10 +45,10 @@ type measures struct {
 // measure asks about topics. only limits the question for sizes; nil asks for all.
 func (c *call) measure(ctx context.Context, topics []string, only kadm.TopicsSet) (m measures) {
 	var err error
-	m.starts, m.ends, err = admin.OffsetRanges(ctx, c.Kadm, topics)
+	m.starts, m.ends, err = admin.OffsetRanges(ctx, c.client.Kadm, topics)
 	c.optional("offsets", err)
-	dirs, err := admin.New(c.Kgo).PartitionLogDirs(ctx, only) // without warnings: one replica is enough for a size
-	if denial(err) == nil {                                   // most users may not describe the cluster, which is no fault
+	dirs, err := admin.New(c.client.Kgo).PartitionLogDirs(ctx, only) // without warnings: one replica is enough for a size
+	if denial(err) == nil {                                          // most users may not describe the cluster, which is no fault
 		c.optional("sizes", err)
 	}
 	m.sizes = admin.SizesOf(dirs)
@@ -89,7 +89,7 @@ func (c *call) countRecords(ctx context.Context, topics []topicRow, partitions [
 			byID[t.ID] = append(byID[t.ID], &partitions[i][j].Partition)
 		}
 	}
-	c.CountRecords(ctx, c.session.counters, byID, admin.CountEffort{Time: countTime, Thorough: len(topics) == 1})
+	c.client.CountRecords(ctx, c.session.counters, byID, admin.CountEffort{Time: countTime, Thorough: len(topics) == 1})
 	for i := range topics {
 		topics[i].Records = &admin.RecordCount{Exact: true}
 		for _, p := range partitions[i] {
@@ -107,7 +107,7 @@ func addKnown(a, b int64) int64 {
 }
 
 func (c *call) topics(ctx context.Context) (object, error) {
-	topics, err := c.AllTopics(ctx)
+	topics, err := c.client.AllTopics(ctx)
 	rows := make([]topicRow, 0, len(topics))
 	if err != nil || len(topics) == 0 {
 		return object{"topics": rows}, err
@@ -128,7 +128,7 @@ func (c *call) topics(ctx context.Context) (object, error) {
 // cleanupPolicies omits the topics whose settings the user may not see.
 func (c *call) cleanupPolicies(ctx context.Context, topics []string) map[string]string {
 	query := admin.ConfigQuery{Type: kmsg.ConfigResourceTypeTopic, Names: topics, Keys: []string{"cleanup.policy"}}
-	resp, err := c.SeedConfigs(ctx, query)
+	resp, err := c.client.SeedConfigs(ctx, query)
 	if c.optional("cleanup policies", err); err != nil {
 		return nil
 	}
@@ -148,7 +148,7 @@ func (c *call) findTopic(ctx context.Context) (*kadm.TopicDetail, error) {
 	if c.name == "" {
 		return nil, errNoName
 	}
-	found, err := admin.MustExist(kadm.WithAuthorizedOps(ctx), c.Kadm, c.name)
+	found, err := admin.MustExist(kadm.WithAuthorizedOps(ctx), c.client.Kadm, c.name)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +179,7 @@ func (c *call) topic(ctx context.Context) (object, error) {
 
 func (c *call) settings(ctx context.Context) (settings []object, err error) {
 	query := admin.ConfigQuery{Type: kmsg.ConfigResourceTypeTopic, Names: []string{c.name}, Docs: true}
-	resp, err := c.SeedConfigs(ctx, query)
+	resp, err := c.client.SeedConfigs(ctx, query)
 	if err != nil {
 		return nil, err
 	}

@@ -69,7 +69,7 @@ func TestEveryRouteIsGuarded(t *testing.T) { // web.W2, web.W3
 
 func TestOnlyReadsAreRepeatedAfterANetworkError(t *testing.T) {
 	for method, want := range map[string]int{http.MethodGet: 1 + readRetries, http.MethodPost: 1} {
-		c, tries := &call{Client: &admin.Client{}, server: newServer(t, levelWrite), request: &http.Request{Method: method}}, 0
+		c, tries := &call{client: &admin.Client{}, server: newServer(t, levelWrite), request: &http.Request{Method: method}}, 0
 		_, err := c.run(t.Context(), route{serve: func(*call, context.Context) (object, error) {
 			tries++
 			return nil, &net.OpError{Op: "dial", Err: net.ErrClosed}

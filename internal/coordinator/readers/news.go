@@ -62,7 +62,7 @@ func (s *Service) noteMiss(k Key) { s.add(func(n *news) { n.missed[k] = struct{}
 // ImageChanged must be called for each delta, in order, once Options.Image shows it. It does not wait.
 func (s *Service) ImageChanged(d *metadata.Delta) {
 	if len(d.Configs) > 0 || slices.ContainsFunc(d.Topics, func(t metadata.TopicDelta) bool { return t.New == nil }) {
-		s.policies.Store(&policyCache{since: d.New.Offset()})
+		s.policies.Store(newPolicyCache(d.New.Offset()))
 	}
 	s.notesChanged(d)
 	for _, id := range d.Removals {

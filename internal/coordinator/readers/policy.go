@@ -42,9 +42,15 @@ func (p policy) deadline(at *Position, upcoming []coord.Run) (ms int64) {
 // policyCache saves parsing a topic's config for each commit. It is replaced when any config changes.
 type policyCache struct {
 	// since is the offset of the image that brought the change. Older images must not fill the cache.
-	since  int64
-	topics sync.Map // topic id -> policy
+	since int64
+	// topics maps topic ids to policies. The interface keeps the generic code of sync.Map out of the packages that use a Service.
+	topics interface {
+		Load(id any) (any, bool)
+		Store(id, policy any)
+	}
 }
+
+func newPolicyCache(since int64) *policyCache { return &policyCache{since, new(sync.Map)} }
 
 // policy returns the policy of a topic that the image has.
 func (s *Service) policy(img *metadata.Image, topic model.UUID) (p policy) {

@@ -61,7 +61,7 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{o: o, coordinators: map[string]shards{}, loops: loop.Group{Scheduler: o.Scheduler}, hint: loop.NewHint(),
 		missLog: logging.Limit(o.Logger, time.Minute, maxMissLines)}
-	s.policies.Store(&policyCache{})
+	s.policies.Store(newPolicyCache(0))
 	s.mu.news, s.clients = noNews(), clients.NewTracker(s.hint.Wake)
 	return s
 }

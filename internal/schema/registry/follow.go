@@ -34,7 +34,7 @@ type position struct {
 
 // snapshot is the state at a position. It is immutable.
 type snapshot struct {
-	*state.State
+	state *state.State
 	position
 }
 

@@ -120,9 +120,9 @@ func (r *Registry) Metrics() []prometheus.Collector {
 			Name: "kbroker_schema_registry_problems", Help: "Problems and warnings of the schema registry that kbroker health describes.",
 		}, func() float64 { return float64(len(r.Problems())) }),
 		gauge("versions", "Schema versions that this broker knows, soft-deleted ones included.",
-			func(s *snapshot) int64 { return int64(s.VersionCount()) }),
+			func(s *snapshot) int64 { return int64(s.state.VersionCount()) }),
 		gauge("state_bytes", "Estimated memory of the schemas; see schema.registry.max.bytes.",
-			func(s *snapshot) int64 { return s.Bytes() }),
+			func(s *snapshot) int64 { return s.state.Bytes() }),
 		gauge("offset", "Offset up to which this broker has read _schemas.", func(s *snapshot) int64 { return s.offset }),
 	}
 }

@@ -34,7 +34,7 @@ const stableTimeout = time.Second
 // Loaded returns the state that this broker has, however old, or nil.
 func (r *Registry) Loaded() *state.State {
 	if s := r.current.Load(); s != nil {
-		return s.State
+		return s.state
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func (r *Registry) sync(ctx context.Context, timeout time.Duration) (s *state.St
 		}
 		reached, err := r.await(ctx, at)
 		if err == nil {
-			s = reached.State
+			s = reached.state
 		}
 		return err
 	})

@@ -77,10 +77,10 @@ func (r *Registry) decide(ctx context.Context, end position, access state.Access
 	if s.position != end {
 		return nil, errLogMoved
 	}
-	plan, err = r.plan(ctx, s.State, access, c)
-	if limit := r.o.Config().SchemaRegistry.MaxStateBytes(); err == nil && plan.Grows && s.Bytes() >= limit {
+	plan, err = r.plan(ctx, s.state, access, c)
+	if limit := r.o.Config().SchemaRegistry.MaxStateBytes(); err == nil && plan.Grows && s.state.Bytes() >= limit {
 		return nil, state.Errorf(state.TooLarge, "The schemas take about %d bytes of memory, and the limit is %d. "+
-			"Delete versions permanently, or raise schema.registry.max.bytes.", s.Bytes(), limit)
+			"Delete versions permanently, or raise schema.registry.max.bytes.", s.state.Bytes(), limit)
 	}
 	return plan, err
 }

@@ -391,6 +391,7 @@ func (s *State) versionsOfID(context string, id int32) iter.Seq[*Version] {
 	return ascend(s.byID, from, func(v *Version) bool { return compareIDs(v, from) == 0 })
 }
 
+//go:noinline
 func (s *State) versionsOfGUID(guid GUID) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		s.byGUID.Ascend(guidEntry{guid, &Version{}}, func(e guidEntry) bool { return e.guid == guid && yield(e.version) })
@@ -398,6 +399,8 @@ func (s *State) versionsOfGUID(guid GUID) iter.Seq[*Version] {
 }
 
 // referrersOf iterates over the versions that refer to a subject's versions from first to last, soft-deleted ones included.
+//
+//go:noinline
 func (s *State) referrersOf(subject string, first, last int32) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		s.referrers.Ascend(&referrer{subject, first, &Version{}}, func(r *referrer) bool {

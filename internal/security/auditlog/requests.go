@@ -14,6 +14,7 @@ import (
 // with a new version of a request (auditlog.AU5).
 type describer func(c *changes, req kmsg.Request, resp kmsg.Response)
 
+//go:noinline
 func describe[Q kmsg.Request, R kmsg.Response](f func(*changes, Q, R)) describer {
 	return func(c *changes, req kmsg.Request, resp kmsg.Response) { f(c, req.(Q), resp.(R)) }
 }

@@ -191,6 +191,8 @@ func (a *API) Lowest() int16 { return a.Min - a.Legacy }
 func (a *API) Serves(version int16) bool { return a.Lowest() <= version && version <= a.Max }
 
 // answer adapts a handler that returns its response to a serveFunc. The response is sent in the request's version.
+//
+//go:noinline
 func answer[Q kmsg.Request, R kmsg.Response](handle func(s *Service, ctx context.Context, r *Request, q Q) R) serveFunc {
 	return func(s *Service, ctx context.Context, r *Request, reply func(Reply)) {
 		resp := handle(s, ctx, r, r.Body.(Q))

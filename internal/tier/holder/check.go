@@ -23,7 +23,7 @@ const GuardPrefix = "guard/"
 
 // checker is what only the loop knows.
 type checker struct {
-	*Holder
+	holder *Holder
 	// store has deadlines, metrics and retries, and is nil until it is opened. closer may stay nil.
 	store    *gate
 	closer   io.Closer
@@ -45,7 +45,7 @@ func situationOf(img *metadata.Image) situation {
 // Run checks the store until ctx ends: at first, when the metadata name another one, and while requests fail. A store
 // that works gets no request from it.
 func (h *Holder) Run(ctx context.Context) {
-	c := &checker{Holder: h, guardKey: GuardPrefix + model.NewUUID().String()}
+	c := &checker{holder: h, guardKey: GuardPrefix + model.NewUUID().String()}
 	defer c.close()
 	var seen *situation
 	var last time.Time
@@ -87,9 +87,9 @@ func (c *checker) close() {
 func (c *checker) logChange(before, next *state) {
 	switch {
 	case next.err != nil && (before.err == nil || remedy(before.err) != remedy(next.err)):
-		c.o.Logger.Error(c.describe(next.err))
+		c.holder.o.Logger.Error(c.holder.describe(next.err))
 	case next.err == nil && next.store != nil && (before.err != nil || before.store == nil):
-		c.o.Logger.Info("tiered storage is ready", zap.String("store", c.location), zap.Stringer("owner", next.owner))
+		c.holder.o.Logger.Info("tiered storage is ready", zap.String("store", c.holder.location), zap.Stringer("owner", next.owner))
 	}
 }
 
@@ -124,13 +124,13 @@ func (c *checker) open(ctx context.Context, img *metadata.Image) (err error) {
 	if c.store != nil {
 		return nil
 	}
-	raw := c.o.Store
+	raw := c.holder.o.Store
 	if raw == nil {
-		if raw, err = OpenConfigured(ctx, c.o.Config, c.o.FS); err != nil {
+		if raw, err = OpenConfigured(ctx, c.holder.o.Config, c.holder.o.FS); err != nil {
 			return err
 		}
 	}
-	c.store = &gate{store: objectstore.Retry(objectstore.Watch(raw, c.o.Config.Tier.Timeout, c.metrics.observe), &c.loops), image: c.o.Image}
+	c.store = &gate{store: objectstore.Retry(objectstore.Watch(raw, c.holder.o.Config.Tier.Timeout, c.holder.metrics.observe), &c.holder.loops), image: c.holder.o.Image}
 	c.store.fresh, _ = raw.(objectstore.Initializer)
 	c.closer, _ = raw.(io.Closer)
 	return nil
@@ -154,7 +154,7 @@ func (c *checker) identify(ctx context.Context, img *metadata.Image, s *state) e
 		return err
 	}
 	s.store, s.owner, s.guarded = nil, model.UUID{}, false
-	if cluster.Location != c.location && !img.HasTieredTopics() {
+	if cluster.Location != c.holder.location && !img.HasTieredTopics() {
 		if err := c.propose(ctx, cluster.Owner, s); err != nil {
 			return err
 		}
@@ -174,7 +174,7 @@ func (c *checker) propose(ctx context.Context, replaces model.UUID, s *state) er
 	if !s.proposal.owner.IsZero() {
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, c.o.Config.Tier.Timeout)
+	limited, cancel := context.WithTimeout(ctx, c.holder.o.Config.Tier.Timeout)
 	defer cancel()
 	if err := c.store.Initialize(limited); err != nil {
 		return err

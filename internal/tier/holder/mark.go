@@ -44,7 +44,7 @@ func (c *checker) findMark(ctx context.Context, img *metadata.Image, s *state) (
 	}
 	if err == nil && cluster.Access == metadata.TierOwned {
 		s.markLost = time.Now()
-		c.o.Logger.Warn(c.describeLostMark(cluster.Owner))
+		c.holder.o.Logger.Warn(c.holder.describeLostMark(cluster.Owner))
 	}
 	return mark, err
 }

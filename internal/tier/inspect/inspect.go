@@ -51,6 +51,8 @@ func Register(h tierapi.Handlers, o Options) {
 type serveFunc[A, R any] = func(context.Context, tierapi.Caller, A) (R, error)
 
 // step runs an operation that needs the store within maxSteps, and gives the errors of the store their code.
+//
+//go:noinline
 func step[A, R any](in *inspector, serve serveFunc[A, R]) serveFunc[A, R] {
 	return func(ctx context.Context, who tierapi.Caller, arguments A) (result R, err error) {
 		select {

@@ -39,6 +39,8 @@ type Handler struct {
 type Handlers map[string]Handler
 
 // Handle makes serve the handler of an operation, for clients that have the permission needs on the cluster.
+//
+//go:noinline
 func Handle[A, R any](h Handlers, op Operation[A, R], needs kmsg.ACLOperation, serve func(context.Context, Caller, A) (R, error)) {
 	h[string(op)] = Handler{Needs: needs, Serve: func(ctx context.Context, who Caller, text []byte) ([]byte, error) {
 		var arguments A

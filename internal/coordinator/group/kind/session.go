@@ -26,6 +26,8 @@ type Session struct {
 }
 
 // Init sets the function that runs, as an operation of the shard, when the deadline passes.
+//
+//go:noinline
 func (s *Session) Init(env *Env, expired func(now time.Time) coordinator.Result) {
 	s.env = env
 	s.timer.Fire = func(now time.Time) coordinator.Result {

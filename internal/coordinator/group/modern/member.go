@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/flex"
+	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
 // Unit is a piece of work that is assigned as a whole, such as a partition.
@@ -33,7 +34,7 @@ func NewAssignment[U Unit[U]](units []U, epoch int32) Assignment[U] {
 func sameUnit[U comparable](a, b Grant[U]) bool { return a.Unit == b.Unit }
 
 func (a Assignment[U]) normalize() Assignment[U] {
-	slices.SortFunc(a, func(x, y Grant[U]) int { return x.Unit.Compare(y.Unit) })
+	lists.SortFunc(a, func(x, y Grant[U]) int { return x.Unit.Compare(y.Unit) })
 	return slices.CompactFunc(a, sameUnit)
 }
 

@@ -67,6 +67,7 @@ func (g *Group[U, D]) updateTimers(now time.Time, m *Member[U, D], recordType in
 	}
 }
 
+//go:noinline
 func (g *Group[U, D]) removeOnExpiry(m *Member[U, D], deadline *kind.Session, reason string) {
 	deadline.Init(g.Env, func(now time.Time) coordinator.Result {
 		deadline.Set(now.Add(removalRetry)) // The replay of the member's tombstone cancels this.

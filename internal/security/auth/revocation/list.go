@@ -37,8 +37,9 @@ type List struct {
 	scope   scope
 	// partial is set if the absence of a certificate from the list proves nothing.
 	partial bool
-	// signers caches the checks of the signature, by the issuer's public key.
-	signers sync.Map
+	// signers caches the checks of the signature, by the issuer's public key. mu guards it.
+	signers map[string]bool
+	mu      sync.Mutex
 }
 
 // ParseLists reads one list in DER, or several in PEM.
@@ -72,7 +73,7 @@ func parseList(der []byte) (*List, error) {
 	}
 	var issuer pkix.Name
 	issuer.FillFromRDNSequence(&raw.TBSCertList.Issuer)
-	l := &List{raw: raw, issuer: issuer.String(), revoked: map[string]bool{}}
+	l := &List{signers: map[string]bool{}, raw: raw, issuer: issuer.String(), revoked: map[string]bool{}}
 	for _, entry := range raw.TBSCertList.RevokedCertificates {
 		l.revoked[entry.SerialNumber.String()] = true
 	}
@@ -92,12 +93,14 @@ func (l *List) signedBy(issuer *x509.Certificate) bool {
 		return false
 	}
 	key := string(issuer.RawSubjectPublicKeyInfo)
-	signed, checked := l.signers.Load(key)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	signed, checked := l.signers[key]
 	if !checked {
 		signed = issuer.CheckCRLSignature(l.raw) == nil //nolint:staticcheck // see List
-		l.signers.Store(key, signed)
+		l.signers[key] = signed
 	}
-	return signed.(bool)
+	return signed
 }
 
 func (l *List) covers(c *x509.Certificate) bool {

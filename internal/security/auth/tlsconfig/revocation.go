@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,8 +29,31 @@ type revocations struct {
 	locations []string
 	// loaded is the digest of the files in use. Endpoint.reloading guards it.
 	loaded [sha256.Size]byte
-	// open holds each *openConnection.
-	open sync.Map
+
+	// mu guards open.
+	mu   sync.Mutex
+	open map[*openConnection]bool
+}
+
+func (r *revocations) watch(c *openConnection) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.open[c] = true
+}
+
+// forget reports whether the connection was still watched.
+func (r *revocations) forget(c *openConnection) (watched bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	watched = r.open[c]
+	delete(r.open, c)
+	return watched
+}
+
+func (r *revocations) watched() map[*openConnection]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.open)
 }
 
 type openConnection struct {
@@ -44,7 +68,7 @@ func newRevocations(s Settings) (*revocations, error) {
 		DistributionPoints: on("ssl.crl.distribution.points.enable"), OCSP: on("ssl.ocsp.enable"),
 		Responder: s.text("ssl.ocsp.responder.url"), LeafOnly: on("ssl.revocation.leaf.only"), Strict: on("ssl.revocation.strict"),
 	}
-	r := &revocations{checker: revocation.NewChecker(o)}
+	r := &revocations{checker: revocation.NewChecker(o), open: map[*openConnection]bool{}}
 	for path := range strings.SplitSeq(s.text("ssl.crl.location"), ",") {
 		if path = strings.TrimSpace(path); path != "" {
 			r.locations = append(r.locations, path)
@@ -179,8 +203,8 @@ func (e *Endpoint) Watch(cs *tls.ConnectionState, end func(error)) (stop func())
 	}
 	chains, _ := e.current.Load().chains(cs.PeerCertificates, x509.ExtKeyUsageAny) // the handshake has verified them
 	c := &openConnection{chains, end}
-	e.revocations.open.Store(c, nil)
-	return func() { e.revocations.open.Delete(c) }
+	e.revocations.watch(c)
+	return func() { e.revocations.forget(c) }
 }
 
 // CloseRevoked ends the watched connections whose peer is known to be revoked. An unknown status ends none.
@@ -190,10 +214,8 @@ func (e *Endpoint) CloseRevoked(ctx context.Context) (closed int) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
 	defer cancel()
-	for key := range e.revocations.open.Range {
-		c := key.(*openConnection)
-		if err := e.revocations.checker.Check(ctx, c.chains); errors.Is(err, revocation.ErrRevoked) {
-			e.revocations.open.Delete(c)
+	for c := range e.revocations.watched() {
+		if err := e.revocations.checker.Check(ctx, c.chains); errors.Is(err, revocation.ErrRevoked) && e.revocations.forget(c) {
 			c.close(err)
 			closed++
 		}

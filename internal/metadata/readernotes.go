@@ -1,8 +1,6 @@
 package metadata
 
 import (
-	"iter"
-
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
 )
@@ -51,7 +49,7 @@ func (img *Image) ReaderNote(k reading.Key) reading.Note {
 func (img *Image) ReaderNoteCount() int { return mapLen(img.readerNotes) }
 
 // ReaderNotesFrom iterates over the notes in the order of their keys, beginning at one.
-func (img *Image) ReaderNotesFrom(first reading.Key) iter.Seq[reading.Note] {
+func (img *Image) ReaderNotesFrom(first reading.Key) func(yield func(reading.Note) bool) {
 	return func(yield func(reading.Note) bool) {
 		for _, n := range mapFrom(img.readerNotes, &first) {
 			if !yield(*n) {

@@ -4,6 +4,8 @@ import "slices"
 
 // Without returns the elements of list that are not in others, in their order and in new memory, or nil if there are none.
 // It is meant for short lists.
+//
+//go:noinline
 func Without[T comparable](list, others []T) (kept []T) {
 	for _, v := range list {
 		if !slices.Contains(others, v) {

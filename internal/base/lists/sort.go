@@ -43,6 +43,8 @@ func SortedFunc[T any](values iter.Seq[T], compare func(a, b T) int) []T {
 }
 
 // SortedKeys returns the keys of a map in ascending order, or nil if there are none.
+//
+//go:noinline
 func SortedKeys[K cmp.Ordered, V any](m map[K]V) (keys []K) {
 	for key := range m {
 		keys = append(keys, key)

@@ -56,7 +56,7 @@ type Log struct {
 	savedStart atomic.Int64 // the log start that the last checkpoint made durable
 	startDoubt atomic.Pointer[startDoubt]
 	// interruptedMove is the target of a move that ended because the log went offline.
-	interruptedMove atomic.Pointer[dir]
+	interruptedMove atomic.Pointer[Target]
 }
 
 // Name returns the topic and partition.

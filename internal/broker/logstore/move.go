@@ -202,7 +202,7 @@ func (m *dirMove) openFuture(ctx context.Context) (err error) {
 // endMove forgets a move and deletes its copy, unless that has become the log.
 func (s *Store) endMove(m *dirMove, err error) {
 	if vfs.IsTransient(m.log.Partition().Err()) {
-		m.log.interruptedMove.Store(m.to)
+		m.log.interruptedMove.Store(&Target{m.to})
 	}
 	if err != nil && !errors.Is(err, ErrMoveCanceled) && !m.canceled() {
 		s.o.Logger.Error("replica cannot be moved to another log directory and stays where it is", zap.Stringer("partition", m.log.name),

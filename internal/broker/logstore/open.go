@@ -169,7 +169,7 @@ func (s *Store) Activate(logs []*Log) {
 			l.prepareSyncs()
 			l.reportDamage()
 			if to := l.interruptedMove.Swap(nil); to != nil {
-				l.Move(Target{to})
+				l.Move(*to)
 			}
 		}
 	}

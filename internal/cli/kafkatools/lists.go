@@ -36,6 +36,7 @@ func sortedSet[T cmp.Ordered](list []T) []T {
 	return slices.Compact(lists.Sorted(list))
 }
 
+//go:noinline
 func mapped[T, U any](list []T, f func(T) U) []U {
 	out := make([]U, len(list))
 	for i, v := range list {
@@ -44,6 +45,7 @@ func mapped[T, U any](list []T, f func(T) U) []U {
 	return out
 }
 
+//go:noinline
 func filter[T any](list []T, keep func(T) bool) (kept []T) {
 	for _, v := range list {
 		if keep(v) {

@@ -174,6 +174,7 @@ func cannotParse(name, value string) *exception {
 	return throw("joptsimple.OptionArgumentConversionException", "Cannot parse argument '%s' of option %s", value, name)
 }
 
+//go:noinline
 func (a *arguments) values(name string) (values []string) {
 	for _, g := range a.given {
 		if g.name == name {
@@ -199,6 +200,8 @@ func (a *arguments) has(name string) bool {
 }
 
 // among returns those of the options that are given.
+//
+//go:noinline
 func (a *arguments) among(names ...string) []string { return filter(names, a.has) }
 
 // long returns a numeric option, or -1 if it is absent.

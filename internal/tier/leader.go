@@ -24,8 +24,7 @@ type term struct {
 	held, behind atomic.Bool
 	began        time.Time
 	// needsOwnEpoch is set while the log may come from a backup and the store has not answered (ownepoch.go).
-	needsOwnEpoch atomic.Bool
-	askedForEpoch atomic.Pointer[time.Time]
+	needsOwnEpoch, askedForEpoch atomic.Bool
 	// ownFrom is the offset from which only this leader can have uploaded the log, until it claims the tier.
 	ownFrom atomic.Int64
 	// startIsUrgent is set when DeleteRecords has moved the log start.

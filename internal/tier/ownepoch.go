@@ -24,28 +24,32 @@ func (p *Partition) awaitsOwnEpoch(t *term) bool {
 	if !t.needsOwnEpoch.Load() {
 		return false
 	}
-	if t.askedForEpoch.Load() == nil && t.askedForEpoch.CompareAndSwap(nil, new(time.Now())) {
+	if t.askedForEpoch.CompareAndSwap(false, true) {
 		p.m.reelections.Add(p)
 	}
-	return time.Since(*t.askedForEpoch.Load()) < maxHold
+	return true
 }
 
 // askForOwnEpoch has its own workers, because a store that hangs occupies those of the rounds.
 func (p *Partition) askForOwnEpoch() {
 	t := p.term.Load()
-	if t == nil || !t.needsOwnEpoch.Load() || t.askedForEpoch.Load() == nil {
+	if t == nil || !t.needsOwnEpoch.Load() || !t.askedForEpoch.Load() {
 		return
 	}
 	e := Reelection{Epoch: t.epoch, Wanted: t.epoch + skippedEpochs + int32(t.began.UnixMilli()%skippedEpochs)}
 	p.ownEpoch.Store(e.Wanted)
 	switch err := p.m.o.Reelect(t.ctx, p.name, e); {
 	case err == nil || t.ctx.Err() != nil:
-	case errors.Is(err, ErrLevel) || !p.awaitsOwnEpoch(t):
+	case errors.Is(err, ErrLevel):
 		t.needsOwnEpoch.Store(false)
 		p.m.rareLog.Warn("the leader takes writes without the store, in an epoch that may be in use if its disk comes from a backup",
 			zap.Stringer("partition", p.name), zap.Error(err))
 	default:
-		p.m.reelections.AddAt(p, time.Now().Add(minRetry))
+		if !errors.Is(err, ErrNotLeader) {
+			p.m.rareLog.Warn("after its restart, the leader takes no writes until the store or the controller answers",
+				zap.Stringer("partition", p.name), zap.Error(err))
+		}
+		p.m.reelections.AddAt(p, time.Now().Add(time.Second))
 	}
 }
 

@@ -107,6 +107,9 @@ func (p *Partition) checkStanding(t *term, l *loaded) error {
 	err := p.conflict(t.ctx, t, l.Manifest)
 	p.compared.Store(err == nil && !behind)
 	t.behind.Store(behind && !errors.Is(err, ErrConflict))
+	if errors.Is(err, ErrConflict) { // the tier's epoch is then of another history, and says nothing about who leads
+		return err
+	}
 	if err != nil || !behind && deposed == nil {
 		return errors.Join(err, deposed)
 	}

@@ -131,7 +131,8 @@ var (
 	}
 	troubleConflict = &trouble{
 		effect: "has other records than the tier, and keeps them on its disk",
-		remedy: "While this broker leads, choose with kbroker tier take-over --keep log or --keep tier; the other records are set aside",
+		remedy: "While this broker leads, run kbroker tier take-over --dry-run, which shows whether the log can stay. Then choose with " +
+			"kbroker tier take-over --keep log or --keep tier; the other records are set aside",
 	}
 	troubleBehind = &trouble{
 		effect: "takes no writes until its log continues at the end of the tier",

@@ -168,13 +168,19 @@ func TestRestoreInPlaceKeepsRecordsBelowTheEndOfTheTier(t *testing.T) {
 // The log is longer than the tier, which has no batch left to compare. The store returns only after another restart.
 func TestRestoreInPlaceSeesAConflictWithAnEmptyTier(t *testing.T) {
 	for name, c := range map[string]struct {
-		replicas      int16
-		originalSkips bool
-	}{"a stop": {3, false}, "a crash": {1, false}, "a stop below the tier's epoch": {3, true}, "a crash below it": {1, true}} {
+		replicas              int16
+		originalSkips, level3 bool
+	}{
+		"a stop": {replicas: 3}, "a crash": {replicas: 1}, "a backup of level 3": {replicas: 3, level3: true},
+		"a stop below the tier's epoch": {replicas: 3, originalSkips: true}, "a crash below it": {replicas: 1, originalSkips: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			runStory(t, func(t *testing.T, original *story) {
 				original.createTiered("t", c.replicas, uploadSoon, "min.insync.replicas=1")
 				original.appendRecords("t", "a=0")
+				if c.level3 {
+					original.lowerToLevel3()
+				}
 				s := original.backUp()
 				defer s.close()
 				original.backUp() // It raises the leader epochs.
@@ -193,6 +199,9 @@ func TestRestoreInPlaceSeesAConflictWithAnEmptyTier(t *testing.T) {
 				original.close()
 
 				s.startInOutage()
+				if c.level3 {
+					s.expectCommand(0, "feature upgrade")
+				}
 				s.appendRecords("t", "c=1", "d=2", "e=3")
 				if c.replicas == 1 {
 					s.leader("t", 0).kill(1, 100)
@@ -202,7 +211,10 @@ func TestRestoreInPlaceSeesAConflictWithAnEmptyTier(t *testing.T) {
 				s.startAll()
 				time.Sleep(30 * time.Second)
 				require.Equal(t, []string{"0 a=0", "1 c=1", "2 d=2", "3 e=3"}, s.committedRecords("t"))
-				s.expectCommand(1, "health", "has other records than the tier")
+				health := s.expectCommand(1, "health", "has other records than the tier", "kbroker tier take-over --dry-run")
+				require.NotContains(t, health, tier.ErrNotLeader.Error())
+				_, choices := s.commandLine("tier take-over --dry-run")
+				require.Contains(t, choices, "--keep log is impossible")
 				s.expectCommand(0, "tier take-over --keep tier")
 				time.Sleep(5 * time.Second)
 				s.expectCommand(0, "health", ".truncated.log")

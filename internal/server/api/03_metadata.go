@@ -25,6 +25,7 @@ func metadataAPI() API {
 		Deviations: []string{
 			"The response waits for automatically created topics, so it usually includes their partitions. Apache Kafka returns UNKNOWN_TOPIC_OR_PARTITION, and the client retries.",
 			"The controller id is the active controller if clients can reach it, and otherwise the responding broker. Apache Kafka names a random live broker.",
+			"If all brokers are fenced, the responding broker lists itself. Apache Kafka lists none, after which librdkafka does not reconnect.",
 		},
 		serve: answer((*Service).metadata),
 	}
@@ -111,19 +112,29 @@ func (j *metadataJob) add(code int16, name *string, id model.UUID) {
 func (j *metadataJob) describeCluster() {
 	img := j.view.img
 	for b := range img.Brokers() {
-		e, ok := listenerOf(b, j.view.listener)
-		if !ok || b.Fenced {
-			continue
+		if !b.Fenced {
+			j.addBroker(b)
 		}
-		mb := kmsg.NewMetadataResponseBroker()
-		mb.NodeID, mb.Host, mb.Port, mb.Rack = e.id, e.host, e.port, e.rack
-		j.resp.Brokers = append(j.resp.Brokers, mb)
+	}
+	// All brokers are fenced while a whole cluster stops. Given topics but no brokers, librdkafka drops every address that it
+	// has and does not bootstrap again. The other fenced brokers stay hidden, because only this one is known to answer.
+	if self := img.Broker(j.s.NodeID); self != nil && len(j.resp.Brokers) == 0 {
+		j.addBroker(self)
 	}
 	id := img.ClusterID()
 	j.resp.ClusterID = &id
 	j.resp.ControllerID = j.s.controllerHint(img, j.view.listener)
 	if j.q.IncludeClusterAuthorizedOperations {
 		j.resp.AuthorizedOperations = j.s.clusterOperations(j.r)
+	}
+}
+
+// addBroker lists a broker if it has the client's listener.
+func (j *metadataJob) addBroker(b *metadata.Broker) {
+	if e, ok := listenerOf(b, j.view.listener); ok {
+		mb := kmsg.NewMetadataResponseBroker()
+		mb.NodeID, mb.Host, mb.Port, mb.Rack = e.id, e.host, e.port, e.rack
+		j.resp.Brokers = append(j.resp.Brokers, mb)
 	}
 }
 

@@ -24,7 +24,7 @@ const (
 type Status struct {
 	ID    int32
 	Stage Stage
-	// Voters are the sorted ids of KRaft's voters according to this controller's log. They are empty unless it is one of them.
+	// Voters are the sorted ids of KRaft's voters according to this controller's log. They are empty if it has no vote.
 	Voters []int32
 	// Log is the end of its KRaft log.
 	Log kraft.Position

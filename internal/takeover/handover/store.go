@@ -83,16 +83,18 @@ func (s store) writeBallot(status Status, seed []byte) error {
 	return vfs.WritePrivateAtomic(s.fs, filepath.Join(s.folder, ballotFile), binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)))
 }
 
+var errBallotLost = errors.New("is missing, damaged or of a later version")
+
 // readBallot puts the stored rounds into an offer, and the accepted seed if there is one.
 func (s store) readBallot(o *offer) error {
 	name := filepath.Join(s.folder, ballotFile)
 	b, err := vfs.ReadFile(s.fs, name)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	end := len(b) - crc32.Size
 	if end < ballotHead || b[0] != ballotVersion || crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
-		return fmt.Errorf("%s is damaged or of a later version: let the other controllers complete the handover, then keep this directory and start this one with a new one", name)
+		return fmt.Errorf("%s %w", name, errBallotLost)
 	}
 	if o.Promised, o.Accepted = int64(binary.BigEndian.Uint64(b[1:])), int64(binary.BigEndian.Uint64(b[9:])); o.Accepted > 0 {
 		o.seed = b[ballotHead:end]

@@ -1,6 +1,7 @@
 package handover
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -79,12 +80,26 @@ func (s *Successor) load() (*kraft.State, error) {
 	}
 	if state.Sealed {
 		o.Stage = Sealed
-		if err := s.store.readBallot(o); err != nil {
+		if err := s.store.readBallot(o); errors.Is(err, errBallotLost) {
+			s.goOnWithoutBallot(o, err)
+		} else if err != nil {
 			return nil, err
 		}
 	}
 	s.offer.Store(o)
 	return log, nil
+}
+
+// goOnWithoutBallot takes the vote from a controller that may have forgotten a promise (handover.H3). It still installs the image of
+// one that serves. With fewer than three voters every majority has all logs, so only one seed can be proposed, and the vote stays.
+func (s *Successor) goOnWithoutBallot(o *offer, cause error) {
+	if len(o.Voters) < 3 {
+		s.log.Warn("this controller has lost its state of the handover, and repeats its part; check the disk", zap.Error(cause))
+		return
+	}
+	o.Voters = nil
+	s.log.Warn("this controller has lost its state of the handover, and waits for the others to complete it; "+
+		"check the disk, and start kbroker on a majority of the controllers without counting this one", zap.Error(cause))
 }
 
 // seedOf drops the approval, which must not count again after an export.

@@ -129,8 +129,24 @@ func TestOpenRefusesWhatCouldMakeASecondHead(t *testing.T) {
 	refuses(stale, "this node is split")
 	require.NoError(t, open(t, disk).carryOut(step{action: seal}, nil))
 	refuses(voterOf(1), "Apache Kafka ran with [1 2 3]")
-	require.NoError(t, vfs.WriteFileAtomic(disk, controllerFolder+"/"+ballotFile, make([]byte, 40)))
-	refuses(voterOf(1, 2, 3), "kbroker-handover is damaged")
+}
+
+// handover.H3
+func TestControllerWithoutItsBallotHasNoVote(t *testing.T) {
+	const path = controllerFolder + "/" + ballotFile
+
+	disk := splitNode(t, approval)
+	require.NoError(t, open(t, disk).carryOut(step{action: seal}, nil))
+	other := open(t, disk).Status()
+	other.ID, other.Promised = 2, 2
+	require.NoError(t, vfs.WriteFileAtomic(disk, path, make([]byte, 40)))
+	lost := open(t, disk).Status()
+	require.NoError(t, disk.Remove(path))
+	require.Equal(t, lost, open(t, disk).Status())
+
+	require.Empty(t, lost.Voters)
+	require.Equal(t, wait, rules{}.next(lost, []Status{other}).action)
+	require.Equal(t, install, rules{}.next(lost, []Status{{ID: 2, Stage: Serving}}).action)
 }
 
 func TestOnlyTheLoggedDiskOfADynamicVoterCounts(t *testing.T) {

@@ -35,11 +35,11 @@ func (p *Partition) removeKeptBytes() {
 	if !p.mu.hasKeptBytes || p.Err() != nil {
 		return
 	}
-	p.mu.hasKeptBytes = false
-	names, _ := vfs.ReadNames(p.in.FS, p.in.Dir) // the next start tries again
+	names, err := vfs.ReadNames(p.in.FS, p.in.Dir)
 	for _, name := range names {
 		if filepath.Ext(name) == keptSuffix {
-			_ = p.in.FS.Remove(filepath.Join(p.in.Dir, name))
+			err = errors.Join(err, p.in.FS.Remove(filepath.Join(p.in.Dir, name)))
 		}
 	}
+	p.mu.hasKeptBytes = err != nil // An erasure waits for these files, so the next manifest or scrub tries again.
 }

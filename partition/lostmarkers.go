@@ -103,7 +103,8 @@ func (m *markerSearch) run(open []producer.Info) error {
 	}
 	if len(m.unplaced) > 0 {
 		return fmt.Errorf("nothing shows which of %d open transactions have ended there, and the offsets are too few to abort them all; "+
-			"copy what you need, and delete the records before offset %d", len(open), m.d.To)
+			"copy what you need with kbroker copy --until %d, and delete the records before offset %d; "+
+			"--isolation read_uncommitted copies those transactions too, and all aborted ones", len(open), m.d.From, m.d.To)
 	}
 	return nil
 }

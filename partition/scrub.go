@@ -152,7 +152,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	if w.next < w.goal {
 		w.lastGap = w.goal
 	}
-	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart() || p.mu.epochsFrom > p.LocalStart() {
+	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart() || p.mu.epochsFrom > p.LocalStart() || p.mu.hasKeptBytes {
 		p.checks.manifestDue.Store(true)
 	}
 	p.checks.gapsBelow.Store(min(w.lastGap, p.GapsBelow()))

@@ -119,6 +119,8 @@ func (d *driver) stoppedBy() (what string, needsOperator bool) {
 		return "a restart with log.cleaner.enable=true", true
 	case !d.r.c.o.ClockTrusted(time.Now()):
 		return "its clock to agree with those of the other nodes; see kbroker health", false
+	case d == &d.r.disk().driver && d.r.log.Moving():
+		return "its move to another log directory; let the move finish, or cancel it", false
 	}
 	d.locked(func() {
 		if d.failures > 0 {

@@ -34,6 +34,8 @@ type Log interface {
 	SyncLogStart() error
 	// UnverifiedFrom reports whether the log awaits a verification against the leader's. Its owner calls Replica.Check after that.
 	UnverifiedFrom() (offset int64, ok bool)
+	// Moving reports whether a move to another directory keeps the passes over the disk waiting.
+	Moving() bool
 }
 
 // Replica is the compaction state of one replica. Every replica needs one, because any topic can become compacted. Its methods are safe

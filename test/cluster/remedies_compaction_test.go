@@ -1,18 +1,21 @@
 package cluster
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestRemediesForCompaction(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"missed tombstones":  readAgainAfterAMiss,
+		"own offsets":        rebuildCopiesOfClients,
 		"groups at risk":     holdTombstonesForGroups,
 		"an absent replica":  stopWaitingForAReplica,
 		"differing defaults": setThePolicyOfTheTopic,
@@ -74,6 +77,65 @@ func readAgainAfterAMiss(s *story) {
 	require.NotContains(s, s.mustRun("health"), "tombstones")
 }
 
+// clientCopy is a copy of the topic state whose client keeps its own offset.
+type clientCopy struct {
+	id   string
+	next int64
+	served
+}
+
+func (c *clientCopy) discard() { c.next, c.served = 0, served{values: map[string]string{}} }
+
+func (c *clientCopy) catchUp(s *story) error {
+	cl := s.client(kgo.ClientID(c.id), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"state": {0: kgo.NewOffset().At(c.next)}}))
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+	defer cancel()
+	for end := s.leader("state", 0).tierStatus("state").LogEnd; c.next < end; {
+		fetches := cl.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		for r := range fetches.RecordsAll() {
+			c.add(r)
+			c.next = r.Offset + 1
+		}
+	}
+	return nil
+}
+
+func rebuildCopiesOfClients(s *story) {
+	s.setTopicConfigs("state", "delete.retention.ms=5000", "compaction.coordination.reset.clients=named")
+	s.appendRecords("state", "k=v")
+	indexer, viewer, named := &clientCopy{id: "indexer"}, &clientCopy{id: "viewer"}, &clientCopy{id: "named"}
+	for _, c := range []*clientCopy{indexer, viewer, named} {
+		c.discard()
+		require.NoError(s, c.catchUp(s))
+	}
+	s.appendRecords("state", "k")
+	s.write(2)
+	s.awaitRemovalOfTombstone("state")
+	require.NoError(s, indexer.catchUp(s))
+	require.NoError(s, viewer.catchUp(s))
+	require.ErrorIs(s, named.catchUp(s), kerr.OffsetOutOfRange)
+	time.Sleep(5 * time.Second)
+	advice := s.follow(s.expectCommand(0, "health", `client "indexer"`, `client "viewer"`), `compaction describe \w+`,
+		"Discard what it has stored from the topic", "add it to compaction.coordination.ignored.readers", "Check that it has discarded its copy")
+
+	for _, c := range []*clientCopy{indexer, named} {
+		require.Contains(s, c.values, "k")
+		c.discard()
+		require.NoError(s, c.catchUp(s))
+		require.Equal(s, map[string]string{"k0": "0", "k1": "1", "k2": "2", "last": "2"}, c.values)
+		s.follow(advice, `compaction acknowledge state --client `+c.id)
+	}
+	s.setTopicConfigs("state", "compaction.coordination.ignored.readers=viewer")
+	time.Sleep(5 * time.Second)
+	require.NotContains(s, s.mustRun("health"), "tombstones")
+	require.NotContains(s, s.mustRun("compaction describe state"), "resumed")
+}
+
 func holdTombstonesForGroups(s *story) {
 	s.setTopicConfigs("state", "compaction.coordination.group.timeout.ms=1000")
 	tables := s.deleteBehind("slow", "abandoned")
@@ -85,7 +147,15 @@ func holdTombstonesForGroups(s *story) {
 	time.Sleep(time.Minute)
 	s.requireCatchesUp(tables[0])
 	require.True(s, s.hasTombstone("state"))
+	idle := s.client(kgo.ConsumerGroup("idle"), kgo.ConsumeTopics("state"), kgo.DisableAutoCommit())
+	defer idle.Close()
+	require.NoError(s, idle.PollFetches(s.Context()).Err())
+	s.mustRun("config alter topic state --append compaction.coordination.groups=idle")
 	followAdvice(s.T, s.mustRun, "abandoned", "delete its offsets")
+	time.Sleep(15 * time.Second)
+	s.expectCommand(0, "compaction describe state", "Let it commit, or stop its members")
+	require.True(s, s.hasTombstone("state"))
+	idle.LeaveGroup()
 	s.awaitRemovalOfTombstone("state")
 	require.NotContains(s, s.mustRun("compaction describe state"), "missed")
 }

@@ -1,15 +1,21 @@
 package cluster
 
 import (
+	"fmt"
+	"net/http"
 	"regexp"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
 )
 
 const eraseFromState = "key erase state alice --yes --wait --timeout "
@@ -18,12 +24,12 @@ const eraseFromState = "key erase state alice --yes --wait --timeout "
 func TestRemediesForErasures(t *testing.T) {
 	erasing := func(obstruct func(*story)) func(*story) {
 		return func(s *story) {
+			s.restartAllWith("remote.log.storage.timeout.ms=2000") // An erasure waits four times that after the start of a broker.
 			s.setTopicConfigs("state", "local.retention.ms=-2")
 			s.appendRecords("state", "alice="+markedValue)
 			s.awaitUploaded("state", 9)
 			obstruct(s)
-			s.expectCommand(0, eraseFromState+"3m", "Receipt:")
-			require.Empty(s, s.placesOfMarked())
+			s.requireErasure()
 			s.setTopicConfigs("state", dropSoon)
 		}
 	}
@@ -33,7 +39,27 @@ func TestRemediesForErasures(t *testing.T) {
 		"a failed log directory":        erasing(replaceAFailedDirectory),
 		"compaction has to wait":        erasing(endTheWaitsOfCompaction),
 		"a former tier":                 erasing(outlastAFormerTier),
+		"a schema":                      eraseASchema,
+		"a throttled replica":           erasing(letAReplicaCatchUp),
+		"a move":                        erasing(endAMove),
+		"damaged files":                 erasing(giveUpDamagedBytes),
+		"the cache":                     erasing(emptyTheCache),
+		"settings that stop compaction": erasing(turnCompactionOn),
 	})
+}
+
+func (s *story) requireErasure() {
+	s.Helper()
+	s.expectCommand(0, eraseFromState+"3m", "Receipt:")
+	require.Empty(s, s.placesOfMarked())
+}
+
+// eraseAndWriteAgain shows that a remedy has worked, and prepares the next obstacle.
+func (s *story) eraseAndWriteAgain() {
+	s.Helper()
+	s.requireErasure()
+	s.check()
+	s.appendRecords("state", "alice="+markedValue)
 }
 
 // obstacleToErasure returns the output of an erasure that does not end.
@@ -67,10 +93,7 @@ func wipeARemovedBroker(s *story) {
 
 func replaceAFailedDirectory(s *story) {
 	n := s.nodes[4]
-	require.NoError(s, n.stop())
-	disk := faultfs.New(n.disk, 1)
-	require.NoError(s, n.startOn(disk, "log.dirs=/more,/data"))
-	s.awaitInSync()
+	disk := n.restartOnFaultyDisk("log.dirs=/more,/data")
 	disk.SetHook(failing(faultfs.Mutating|faultfs.OpReadDir, "/data", syscall.EIO))
 	s.write(2)
 	s.obstacleToErasure("wipe it and take it out of log.dirs, and restart the broker")
@@ -101,4 +124,144 @@ func outlastAFormerTier(s *story) {
 	due, err := time.Parse(time.RFC3339, named[1])
 	require.NoError(s, err)
 	time.Sleep(time.Until(due))
+}
+
+func letAReplicaCatchUp(s *story) {
+	s.mustRun("reassign start state:0=1,2,3")
+	time.Sleep(10 * time.Second)
+	s.expectCommand(0, "compaction describe state", "awaits its removal", "or when the broker restarts")
+	s.nodes[4].restart()
+	s.eraseAndWriteAgain()
+
+	s.setStoreAway(true) // Otherwise the new replica begins above the tier at once.
+	for range 10 {
+		s.appendRecords("state", "gone="+noise(200_000), "gone")
+	}
+	s.mustRun("reassign start state:0=1,2,3,4 --throttle 1kB --detach")
+	time.Sleep(3 * time.Second)
+	s.expectCommand(0, "compaction describe state", "let it catch up, or move it away")
+	s.mustRun("reassign wait --throttle 100MiB")
+	s.setStoreAway(false)
+}
+
+// The first move is canceled, and the second one finishes.
+func endAMove(s *story) {
+	const throttle = "config alter broker 4 --set replica.alter.log.dirs.io.max.bytes.per.second="
+
+	s.nodes[4].restart("log.dirs=/data,/more")
+	s.mustRun(throttle + "1")
+	beginMove := func() {
+		s.appendRecords("state", "gone="+noise(100_000), "gone")
+		s.mustRun("logdir move state --broker 4 --to /more")
+		s.obstacleToErasure("its move to another log directory; let the move finish, or cancel it")
+	}
+	beginMove()
+	s.expectCommand(0, "compaction describe state", "is the copy of a move; let the move finish, or cancel it")
+	s.mustRun("logdir move state --broker 4 --to /data")
+	s.eraseAndWriteAgain()
+	beginMove()
+	s.mustRun(throttle + "100000000")
+	s.requireErasure()
+	require.NotEmpty(s, s.nodes[4].pathsIn("/more", "state-0"))
+}
+
+// A value is damaged on all replicas of a topic without a tier, which would have a good copy. Broker 4 repairs another batch of that
+// segment, and so moves the bad bytes to a file, whose first removal fails.
+func giveUpDamagedBytes(s *story) {
+	const erase = "key erase plain alice --yes --wait --timeout 15s"
+	const kept = "/data/plain-0/00000000000000000000.damaged"
+
+	disk := s.nodes[4].restartOnFaultyDisk()
+	s.setTopicConfigs("plain", "cleanup.policy=compact")
+	s.mustRun("reassign start plain:0=4,3,2,1")
+	s.appendRecords("plain", "alice="+markedValue+markedValue, "a=1", "repaired=1", "b=1")
+	s.mustRun("compaction run plain --wait")
+	s.nodes[4].damageBatches("plain", containing("repaired"))
+	for _, n := range s.replicasOf("plain") {
+		n.damageBatches("plain", containing(markedValue))
+	}
+	s.expectCommand(1, "scrub plain", "lost")
+	require.Contains(s, s.placesOfMarked(), "4:"+kept)
+	s.expectCommand(0, "compaction describe plain", "run kbroker compaction run plain")
+	s.expectCommand(4, "compaction run plain --wait --timeout 3s", "the repair of the damage at offset 0; see kbroker health")
+	disk.SetHook(failing(faultfs.OpRemove, kept, syscall.EIO))
+	s.expectCommand(4, erase, "nothing was erased", "are damaged")
+	s.follow(s.expectCommand(1, "health"), `scrub plain --accept-loss`, "given up")
+	s.expectCommand(4, erase, kept+" has the bytes of damaged records", "see kbroker scrub")
+	disk.SetHook(nil)
+	s.mustRun("scrub plain")
+	s.expectCommand(0, erase, "Receipt:")
+	require.NotRegexp(s, "plain-0", s.placesOfMarked())
+	for _, n := range s.replicasOf("plain") {
+		require.Equal(s, map[string]string{"a": "1", "repaired": "1", "b": "1"}, s.serves(n, "plain", kgo.ReadCommitted()).values)
+	}
+}
+
+func emptyTheCache(s *story) {
+	const cache = "/data/" + logdir.TierCacheFolder
+
+	n := s.nodes[4]
+	s.setTopicConfigs("state", dropSoon)
+	readFromTier := func() {
+		time.Sleep(10 * time.Second)
+		require.Contains(s, s.serves(n, "state", kgo.ReadCommitted()).values, "alice")
+		time.Sleep(time.Second)
+		require.Regexp(s, "4:"+cache, s.placesOfMarked())
+	}
+	noRemoval := failing(faultfs.OpRemove|faultfs.OpRemoveAll, cache, syscall.EIO)
+
+	disk := n.restartOnFaultyDisk()
+	readFromTier()
+	disk.SetHook(noRemoval)
+	s.obstacleToErasure("has records of replaced objects", "check the disk")
+	disk.SetHook(nil)
+	s.eraseAndWriteAgain()
+
+	readFromTier()
+	disk.SetHook(noRemoval)
+	require.NoError(s, n.stop())
+	require.NoError(s, n.startOn(disk))
+	s.obstacleToErasure("was not emptied at the start", "check the disk, and restart the broker")
+	disk.SetHook(nil)
+	n.restart()
+	s.eraseAndWriteAgain()
+
+	readFromTier()
+	n.kill(1, 100)
+	require.NoError(s, n.start("remote.log.cache.dir=/other"))
+	s.obstacleToErasure(cache+" is a cache of tiered storage that is no longer used", "then remove it")
+	require.NoError(s, n.disk.RemoveAll(cache))
+}
+
+// A compacted topic refuses remote.log.copy.disable, so only a later change of the brokers' default can combine the two.
+func turnCompactionOn(s *story) {
+	s.nodes[4].restart("log.cleaner.enable=false")
+	s.obstacleToErasure("a restart with log.cleaner.enable=true")
+	s.nodes[4].restart("log.cleaner.enable=true")
+	s.eraseAndWriteAgain()
+
+	var wrong atomic.Bool
+	wrong.Store(true)
+	s.nodes[4].restartWithClock(&wrong)
+	s.obstacleToErasure("its clock to agree with those of the other nodes")
+	wrong.Store(false)
+	s.eraseAndWriteAgain()
+
+	s.setTopicConfigs("events", "cleanup.policy=delete")
+	s.mustRun("config alter topic state --delete cleanup.policy --set remote.log.copy.disable=true")
+	s.expectCommand(1, eraseFromState+"15s", "add compact to its cleanup.policy")
+	s.mustRun("config alter broker default --set log.cleanup.policy=compact")
+	s.obstacleToErasure("uploads, which remote.log.copy.disable has stopped")
+	s.setTopicConfigs("state", "remote.log.copy.disable=false", "cleanup.policy=compact")
+}
+
+func eraseASchema(s *story) {
+	registry := s.nodes[1].registry()
+	registry.want(http.StatusOK, "POST /subjects/secret/versions", fmt.Sprintf(`{"schema":%q}`, `{"type":"fixed","size":1,"name":"`+markedValue+`"}`))
+	served := func() string { return fmt.Sprint(s.committedRecords(model.SchemasTopic)) }
+	advice := s.expectCommand(1, "key erase _schemas secret --yes", "kbroker schema delete --permanent")
+	require.Contains(s, served(), markedValue)
+	registry.deleteForGood("secret")
+	s.follow(advice, `compaction run \w+ --wait`)
+	require.NotContains(s, served(), markedValue)
 }

@@ -108,9 +108,7 @@ func copyTheJournalWithZeros(s *story) {
 // The segments of the only replica cannot be synced for a while. The power fails once the journal is gone.
 func repairTheDiskUnderAJournal(s *story) {
 	n := s.nodes[4]
-	require.NoError(s, n.stop())
-	disk := faultfs.New(n.disk, 1)
-	require.NoError(s, n.startOn(disk))
+	disk := n.restartOnFaultyDisk()
 	s.setTopicConfigs("state", "min.insync.replicas=1", "remote.upload.interval.ms=3600000")
 	s.mustRun("reassign start state:0=4")
 	s.write(2, 4)

@@ -1,19 +1,24 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/node"
 )
 
 func TestRemediesForMachines(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"full disks":                         makeRoom,
+		"a firewall":                         openTheFirewall,
 		"a wrong clock":                      correctAClock,
 		"a power failure takes the majority": recoverFromJournals,
 	})
@@ -52,6 +57,38 @@ func makeRoom(s *story) {
 			n.disk.SetCapacity(capacity)
 		}
 	}
+}
+
+// Other brokers cannot reach the port of broker 4, which leads the tiered topics.
+func openTheFirewall(s *story) {
+	var closed atomic.Bool
+	s.assignTo("4,3")
+	s.close()
+	s.each(func(n *clusterNode) error {
+		o, err := n.options()
+		if err != nil {
+			return err
+		}
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if closed.Load() && address == hostOf(4)+":9092" {
+				return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
+			}
+			return dial(ctx, network, address)
+		}
+		n.node, err = node.Start(s.Context(), o)
+		return err
+	})
+	s.check()
+	s.onTiered("leader elect TOPIC")
+	closed.Store(true)
+	for id := range int32(3) {
+		s.net.Reset(hostOf(id+1), hostOf(4))
+	}
+	s.awaitHealthSays("check the network, firewalls and its advertised.listeners")
+	s.write(2)
+	closed.Store(false)
+	s.mustRun("health --wait 1m")
 }
 
 // The node with the wrong clock leads the tiered topics.

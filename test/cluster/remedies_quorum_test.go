@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/node/recovery"
@@ -15,14 +16,16 @@ import (
 
 func TestRemediesForTheQuorum(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"voters are replaced":      replaceVoters,
-		"a damaged metadata log":   repairMetadataLogs,
-		"no replacements":          goOnWithOneNode,
-		"two clusters":             giveUpTheSecondCluster,
-		"a node at a new address":  moveABroker,
-		"a controller moves":       moveAController,
-		"a lone voter":             addVotersToALoneOne,
-		"a lost disk is formatted": undoAFormat,
+		"voters are replaced":        replaceVoters,
+		"a damaged metadata log":     repairMetadataLogs,
+		"no replacements":            goOnWithOneNode,
+		"two clusters":               giveUpTheSecondCluster,
+		"a node at a new address":    moveABroker,
+		"a controller moves":         moveAController,
+		"a lone voter":               addVotersToALoneOne,
+		"a recovery that is refused": completeARecovery,
+		"a node after the recovery":  admitALateNode,
+		"a lost disk is formatted":   undoAFormat,
 	})
 }
 
@@ -90,6 +93,14 @@ func goOnWithOneNode(s *story) {
 	s.expectCommand(0, "tier take-over")
 	s.write(2)
 	require.Greater(s, s.nodes[1].registry().register("other", 2), s.schema)
+
+	const metadataLog = "/data/" + model.ClusterMetadataTopic + "-0"
+	n := s.nodes[1]
+	require.NoError(s, n.stop())
+	require.NoError(s, n.disk.Rename(metadataLog, "/away"))
+	require.ErrorContains(s, n.start(), "put it back")
+	require.NoError(s, n.disk.Rename("/away", metadataLog))
+	require.NoError(s, n.start())
 	for topic := range s.nodes[1].node.Parts().Metadata.Image().AllTopics() { // The checks wait for all replicas.
 		s.expectCommand(0, "reassign start "+topic.Name+":0=1")
 	}
@@ -167,7 +178,12 @@ func addVotersToALoneOne(s *story) {
 	s.awaitVoters(1, 2, 3)
 	s.loseBroker(2)
 	s.write(4)
+	s.expectCommand(1, "quorum remove 3", "Bring them back first")
 	require.NoError(s, s.nodes[2].start())
+	s.mustRun("health --wait 1m")
+	s.mustRun("quorum remove 3")
+	s.nodes[3].restart("controller.quorum.auto.join.enable=true") // as the alert advises
+	s.awaitVoters(1, 2, 3)
 }
 
 // An empty node that finds no cluster suggests a format. If that was a mistake, the second cluster must not harm the first.
@@ -205,4 +221,58 @@ func undoAFormat(s *story) {
 	s.expectCommand(0, "quorum remove 2")
 	s.expectCommand(0, "quorum add 2")
 	s.expectCommand(0, "health --wait 1m")
+}
+
+// In a drill, the command first gets wrong settings, and is then forgotten on node 3.
+func completeARecovery(original *story) {
+	s := original.backUp()
+	defer s.close()
+	prepare := func(id int32, settings ...string) error {
+		o, err := s.nodes[id].options(settings...)
+		require.NoError(s, err)
+		_, err = mark(o)
+		return err
+	}
+	require.ErrorContains(s, prepare(4, "node.id=5"), "correct node.id or log.dirs")
+	require.ErrorContains(s, prepare(4, "log.dirs=/other"), "check log.dirs")
+	awaitWarning := s.watchLog()
+	var starts []func()
+	for _, id := range []int32{1, 2, 4} {
+		require.NoError(s, prepare(id))
+		starts = append(starts, s.nodes[id].launch())
+	}
+	awaitWarning("run 'kbroker recover' there and start it")
+	require.NoError(s, prepare(3))
+	require.NoError(s, s.nodes[3].start())
+	for _, wait := range starts {
+		wait()
+	}
+	s.write(2)
+	s.check()
+	require.Zero(s, s.changesOfStore())
+}
+
+// The cluster is recovered from node 3, whose metadata are old. Then the disk of node 2 turns up, and the recovery is repeated.
+func admitALateNode(s *story) {
+	require.NoError(s, s.nodes[3].stop())
+	s.mustRun("quota set --user later producer_byte_rate=1000")
+	s.write(2)
+	s.close()
+	n, found := s.nodes[2], s.nodes[2].disk
+	third, fourth := s.nodes[3].disk.CrashClone(1, 100), s.nodes[4].disk.CrashClone(1, 100)
+	s.nodes[1].disk, n.disk = memfs.New(), memfs.New()
+	s.recoverNodes(3, 4)
+
+	require.NoError(s, n.stop())
+	n.disk = found
+	o, err := n.options()
+	require.NoError(s, err)
+	_, err = mark(o)
+	require.NoError(s, err)
+	require.ErrorContains(s, n.start(), "stop that cluster")
+	s.close()
+	s.nodes[1].disk, s.nodes[3].disk, s.nodes[4].disk = memfs.New(), third, fourth
+	s.recoverNodes(2, 3, 4)
+	s.expectCommand(0, "quota list", "later")
+	s.mustRun("tier take-over")
 }

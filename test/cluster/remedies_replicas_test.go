@@ -171,6 +171,54 @@ func TestRemedyForLostMarkersWhileTheLeaderChanges(t *testing.T) {
 	})
 }
 
+// wipeHeaderOfEvent overwrites the header of a batch after the first round, on all replicas.
+func (s *story) wipeHeaderOfEvent(offset int64) {
+	const path = "/data/events-0/00000000000000000004.log"
+
+	for _, n := range s.running() {
+		position := 0
+		for b, err := range record.Split(n.file(path)) {
+			if require.NoError(s, err); b.BaseOffset() < offset {
+				position += len(b)
+			}
+		}
+		f, err := n.disk.Open(path, os.O_RDWR, 0)
+		require.NoError(s, err)
+		_, err = f.WriteAt(make([]byte, record.HeaderSize), int64(position))
+		require.NoError(s, errors.Join(err, f.Close()))
+	}
+}
+
+// Two transactions are open where one marker is lost. The records after it stay, and reach the tier.
+func TestRemedyForAMarkerOfAnUnknownTransaction(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		s.setStoreAway(true)
+		x, y := s.txn("events"), txn{s.cluster, s.client(kgo.DefaultProduceTopic("events"), kgo.TransactionalID("y"))}
+		defer x.cl.Close()
+		defer y.cl.Close()
+		x.write("x=1")
+		y.write("y=1")
+		x.end(kgo.TryCommit)
+		time.Sleep(50 * time.Millisecond)
+		y.end(kgo.TryCommit)
+		time.Sleep(50 * time.Millisecond)
+		x.commitAndAbort("kept=1")
+		time.Sleep(3 * time.Second)
+		s.wipeHeaderOfEvent(6)
+		s.setStoreAway(false)
+		s.expectCommand(1, "scrub events --accept-loss --wait 10s", "kbroker copy --until 6", "delete the records before offset 7",
+			"--isolation read_uncommitted")
+		s.mustRun("copy events plain --partition 0 --until 6 --isolation read_uncommitted")
+		s.mustRun("topic delete-records events --before-offset 7 --execute")
+		s.awaitLocalStart("events", 12, s.running()...)
+		s.mustRun("health --wait 1m")
+		require.Equal(t, []string{"0 k0=0", "1 aborted=1", "2 x=1", "3 y=1"}, s.committedRecords("plain"))
+		for _, n := range s.running() {
+			require.Equal(t, map[string]string{"kept": "1"}, s.servesFrom(n, "events", kgo.ReadCommitted(), 7).values)
+		}
+	})
+}
+
 // Nothing is left of a commit marker. All replicas abort its transaction, and the report includes that.
 func TestRemedyForAMarkerThatHasLeftNoTrace(t *testing.T) {
 	runStory(t, func(t *testing.T, s *story) {
@@ -182,15 +230,7 @@ func TestRemedyForAMarkerThatHasLeftNoTrace(t *testing.T) {
 			x.end(kgo.TryCommit)
 		}
 		time.Sleep(3 * time.Second)
-		for _, n := range s.running() {
-			const path = "/data/events-0/00000000000000000004.log"
-			first, err := record.ParseBatch(n.file(path))
-			require.NoError(t, err)
-			f, err := n.disk.Open(path, os.O_RDWR, 0)
-			require.NoError(t, err)
-			_, err = f.WriteAt(make([]byte, record.HeaderSize), int64(len(first)))
-			require.NoError(t, errors.Join(err, f.Close()))
-		}
+		s.wipeHeaderOfEvent(5)
 		s.expectCommand(0, "scrub events --accept-loss", "5-5 given up")
 		s.expectCommand(1, "health", "(offsets 4 to 5)")
 		for _, n := range s.running() {

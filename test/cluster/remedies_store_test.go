@@ -3,10 +3,12 @@ package cluster
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
@@ -31,6 +33,8 @@ func TestRemediesForTheStore(t *testing.T) {
 		"an older copy is rewritten":       func(s *story) { putTheNewestObjectsBack(s, true) },
 		"no bucket":                        func(s *story) { endARefusal(s, objectstore.ErrNoBucket, "Mount the volume") },
 		"no credentials":                   func(s *story) { endARefusal(s, objectstore.ErrDenied, "Give the broker credentials") },
+		"archived objects":                 bringArchivedObjectsBack,
+		"a log start in doubt":             startTheReplicaWithTheFirstRecords,
 		"a bad cache directory":            repairTheCacheDirectory,
 		"no give-up of an intact object":   keepAnObjectThatIsBack,
 		"no give-up of a leader's records": keepWhatTheLeaderHas,
@@ -224,6 +228,52 @@ func endARefusal(s *story, refusal error, remedy string) {
 		n.store.SetHook(nil)
 	}
 	s.expectCommand(0, "health --wait 2m")
+}
+
+// An archived object is never given up, and a waiting consumer goes on once it can be read again.
+func bringArchivedObjectsBack(s *story) {
+	s.settle()
+	m := s.storedManifest("events")
+	s.close() // It empties the caches.
+	s.startAll()
+	s.awaitInSync()
+	for _, n := range s.running() {
+		n.store.SetHook(func(r memstore.Request) (f memstore.Fault) {
+			if r.Op == objectstore.OpGet && r.Key == m.Objects[0].Key(m.Partition) {
+				f.Err = objectstore.ErrArchived
+			}
+			return f
+		})
+	}
+	cl := s.client(kgo.ConsumeTopics("events"))
+	defer cl.Close()
+	s.awaitHealthSays("the object is archived")
+	require.NotContains(s, s.expectCommand(2, giveUpMissing, "the object is archived"), "given up")
+	for _, n := range s.running() {
+		n.store.SetHook(nil)
+	}
+	require.Equal(s, "k0", string(cl.PollFetches(s.Context()).Records()[0].Key))
+	s.mustRun("health --wait 2m")
+}
+
+// A tier is discarded while the only disk with its records is away. The next tier waits for that disk.
+func startTheReplicaWithTheFirstRecords(s *story) {
+	n, tierPlain := s.nodes[4], strings.ReplaceAll(tierAgain, "TOPIC", "plain")
+	s.mustRun("reassign start plain:0=3,2,4")
+	s.appendRecords("plain", "a=1")
+	require.NoError(s, n.stop())
+	s.mustRun(tierPlain)
+	s.awaitLocalStart("plain", 1, s.nodes[2], s.nodes[3])
+	m := s.storedManifest("plain")
+	require.NoError(s, s.bucket.Delete(s.Context(), []string{m.Objects[0].Key(m.Partition)}))
+	s.mustRun("tier leave plain --discard --accept-loss")
+	s.mustRun(tierPlain)
+	s.appendRecords("plain", "b=2")
+	time.Sleep(65 * time.Second)
+	s.expectCommand(1, "health", "start or remove those that are offline")
+	require.NoError(s, n.start())
+	s.awaitLocalStart("plain", 2, s.replicasOf("plain")...)
+	require.Equal(s, []string{"0 a=1", "1 b=2"}, s.committedRecords("plain"))
 }
 
 // A file is where the directory should be. Broker 3 gets another directory, and on broker 4 the file is removed.

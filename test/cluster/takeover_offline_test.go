@@ -12,18 +12,19 @@ import (
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 )
 
-// convertOffline carries the controllers' copies to every stopped node, and converts it.
-func (c *cluster) convertOffline(from offline.Owner, convert func(offline.Options) (*offline.Result, error)) {
-	options := func(n *clusterNode) offline.Options {
-		o, err := n.options()
-		require.NoError(c, err)
-		return offline.Options{FS: n.disk, Config: o.Config, From: []string{"/copies"}, OwnFiles: recovery.OwnFiles()}
-	}
+func (n *clusterNode) offlineOptions() offline.Options {
+	o, err := n.options()
+	require.NoError(n.c, err)
+	return offline.Options{FS: n.disk, Config: o.Config, From: []string{"/copies"}, OwnFiles: recovery.OwnFiles()}
+}
+
+// gatherCopies carries the controllers' copies to every stopped node.
+func (c *cluster) gatherCopies(from offline.Owner) {
 	for _, n := range c.nodes {
 		if n.roles == brokerOnly {
 			continue
 		}
-		_, err := offline.Save(options(n), from, "/copy")
+		_, err := offline.Save(n.offlineOptions(), from, "/copy")
 		require.NoError(c, err)
 		data, err := vfs.ReadFile(n.disk, "/copy")
 		require.NoError(c, err)
@@ -32,8 +33,12 @@ func (c *cluster) convertOffline(from offline.Owner, convert func(offline.Option
 			require.NoError(c, vfs.WriteFile(to.disk, fmt.Sprint("/copies/", n.id), data))
 		}
 	}
+}
+
+func (c *cluster) convertOffline(from offline.Owner, convert func(offline.Options) (*offline.Result, error)) {
+	c.gatherCopies(from)
 	for _, n := range c.nodes {
-		result, err := convert(options(n))
+		result, err := convert(n.offlineOptions())
 		require.NoError(c, err)
 		require.Equal(c, offline.Converted, result.Outcome)
 	}

@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+func TestRemediesForCoordinators(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		"transactions and offsets": inTurn(releaseADecidedTransaction, scrubTheOnlyCopyOfOffsets),
+		"schemas":                  inTurn(stopThePreviousRegistry, correctRecordsOfAnotherRegistry, keepSchemasFromExpiring, restoreOrGiveUpTheSchemas),
+	})
+}
+
+// The transaction has a record in state, and one in a partition whose only in-sync replica stops before the marker arrives.
+func releaseADecidedTransaction(s *story) {
+	s.mustRun("reassign start plain:0=4,2 " + model.TransactionStateTopic + ":0=1,3,2")
+	s.setTopicConfigs("plain", "min.insync.replicas=1")
+	for i, remedy := range []string{"", "leader elect plain:0 --unclean", "topic delete plain"} {
+		awaitWarning := s.watchLog()
+		s.restartAllWith()
+		x, value := s.txn("plain"), fmt.Sprint(i)
+		defer x.cl.Close()
+		x.write("decided=" + value)
+		require.NoError(s, x.cl.ProduceSync(s.Context(), &kgo.Record{Topic: "state", Key: []byte("gone"), Value: []byte(value)}).FirstErr())
+		require.NoError(s, s.nodes[2].stop())
+		require.NoError(s, s.nodes[4].stop())
+		require.NoError(s, s.nodes[2].start())
+		x.end(kgo.TryCommit)
+		awaitWarning("bring the partition's replicas back, elect an unclean leader, or delete its topic")
+		if remedy != "" {
+			s.mustRun(remedy)
+		} else {
+			require.NoError(s, s.nodes[4].start())
+		}
+		time.Sleep(10 * time.Second)
+		s.expectCommand(0, "transaction describe plain", "CompleteCommit")
+		require.Equal(s, value, s.serves(s.nodes[1], "state", kgo.ReadCommitted()).values["gone"])
+		if i < 2 {
+			require.Equal(s, value, s.serves(s.nodes[2], "plain", kgo.ReadCommitted()).values["decided"])
+		}
+		if remedy != "" {
+			require.NoError(s, s.nodes[4].start())
+		}
+		s.writeNext()
+	}
+}
+
+// Only the damaged commit is lost.
+func scrubTheOnlyCopyOfOffsets(s *story) {
+	n := s.nodes[4]
+	s.restartAllWith("offsets.topic.replication.factor=1")
+	s.mustRun("reassign start " + model.GroupMetadataTopic + ":0=4")
+	s.commitOffset(doomedKey, "events", 2)
+	s.commitOffset("later", "events", 3)
+	n.damageBatches(model.GroupMetadataTopic, containing(doomedKey))
+	n.restart()
+	s.awaitHealthSays("or run kbroker scrub if there is none")
+	s.expectCommand(1, "scrub", "--accept-loss")
+	s.follow(s.expectCommand(1, "health"), `scrub \w+ --accept-loss`, "given up")
+	require.EqualValues(s, 3, s.committedOffset("later", "events").At)
+}
+
+func correctRecordsOfAnotherRegistry(s *story) {
+	key := func(subject string) string {
+		return fmt.Sprintf(`{"keytype":"SCHEMA","subject":%q,"version":1,"magic":1}`, subject)
+	}
+	s.appendRecords(model.SchemasTopic, fmt.Sprintf(`%s={"id":%d,"schema":%q}`, key("wrong"), s.schema, numberedSchema(2)),
+		key("unreadable")+"={", `{"keytype":"CONFIG","subject":"s","magic":0}={"validateFields":true}`)
+	time.Sleep(2 * time.Second)
+	s.expectCommand(1, "health", "kbroker schema delete SUBJECT@VERSION --permanent", "a tombstone with that key", `{"validateFields":null} to PUT /config/s`)
+	s.nodes[1].registry().deleteForGood("wrong") // The command cannot use the in-memory network.
+	s.appendRecords(model.SchemasTopic, key("unreadable"))
+	s.nodes[1].registry().want(http.StatusOK, "PUT /config/s", `{"validateFields":null}`)
+	time.Sleep(2 * time.Second)
+	require.NotContains(s, s.mustRun("health"), model.SchemasTopic)
+	s.nodes[4].registry().wantSchema(s.schema, 1)
+}
+
+func stopThePreviousRegistry(s *story) {
+	previous, registry := s.client(kgo.ConsumerGroup("schema-registry"), kgo.ConsumeTopics(model.SchemasTopic)), s.nodes[1].registry()
+	defer previous.Close()
+	require.NoError(s, previous.PollFetches(s.Context()).Err())
+	_, refusal := registry.do(http.MethodPost, "/subjects/next/versions", schemaRequest(3))
+	require.Contains(s, refusal, "Send changes to that registry, or stop it")
+	previous.LeaveGroup()
+	s.nodes[4].registry().wantSchema(registry.register("next", 3), 3)
+}
+
+// runWithoutRegistry makes a change to _schemas that is refused while the registry is on.
+func (s *story) runWithoutRegistry(line string) {
+	time.Sleep(3 * time.Second)
+	s.close()
+	s.each(func(n *clusterNode) error { return n.start("schema.registry.listener=") })
+	s.mustRun(line)
+	s.close()
+	s.startAll()
+	s.awaitInSync()
+}
+
+func keepSchemasFromExpiring(s *story) {
+	s.runWithoutRegistry("topic alter " + model.SchemasTopic + " --config cleanup.policy=delete")
+	s.follow(s.expectCommand(1, "health", "retention can delete schemas"), `topic alter [^']+`)
+	s.mustRun("health --wait 1m")
+}
+
+// No id is given out twice.
+func restoreOrGiveUpTheSchemas(s *story) {
+	s.mustRun("config alter broker default --set remote.log.delete.delay.ms=3d")
+	lose := func() (health string) {
+		s.runWithoutRegistry("topic delete " + model.SchemasTopic)
+		return s.expectCommand(1, "health", "Restore it, or give its schemas up")
+	}
+	lose()
+	s.mustRun("tier restore " + model.SchemasTopic)
+	s.nodes[4].registry().wantSchema(s.schema, 1)
+	s.follow(lose(), `topic create [^']+`)
+	lost := s.schema
+	s.schema = s.nodes[1].registry().register("s", 1)
+	require.Greater(s, s.schema, lost)
+}

@@ -1,0 +1,58 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+)
+
+// inTurn lets several remedies share a cluster, which is cheaper. It checks the records after each.
+func inTurn(remedies ...func(*story)) func(*story) {
+	return func(s *story) {
+		for _, follow := range remedies {
+			follow(s)
+			s.check()
+		}
+	}
+}
+
+// writeNext adds a round whose number is not in use.
+func (s *story) writeNext() { s.write(1000 + len(s.rounds)) }
+
+func (n *clusterNode) restart(settings ...string) {
+	n.c.Helper()
+	require.NoError(n.c, n.stop())
+	require.NoError(n.c, n.start(settings...))
+	n.c.awaitInSync()
+}
+
+func (n *clusterNode) restartOnFaultyDisk(settings ...string) *faultfs.FS {
+	n.c.Helper()
+	disk := faultfs.New(n.disk, 1)
+	require.NoError(n.c, n.stop())
+	require.NoError(n.c, n.startOn(disk, settings...))
+	n.c.awaitInSync()
+	return disk
+}
+
+// watchLog returns a function that waits for a warning from one of the nodes that start from now on.
+func (c *cluster) watchLog() (awaitWarning func(text string)) {
+	core, logs := observer.New(zap.WarnLevel)
+	c.log = zap.New(zapcore.NewTee(c.log.Core(), core))
+	return func(text string) {
+		c.Helper()
+		says := func(e observer.LoggedEntry) bool {
+			return strings.Contains(fmt.Sprint(e.Message, e.ContextMap()), text)
+		}
+		for began := time.Now(); logs.Filter(says).Len() == 0; time.Sleep(time.Second) {
+			require.Less(c, time.Since(began), 3*time.Minute, "no node has logged %q", text)
+		}
+	}
+}

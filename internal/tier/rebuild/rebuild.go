@@ -92,6 +92,9 @@ func Rebuild(in Input) Result {
 	if len(in.Base.Objects) == 0 { // Only the witness shows that the chosen objects are clean.
 		m.Compaction = rules.Compaction{}
 	}
+	if len(r.Adopted) > 0 && r.Adopted[0].Base < m.Compaction.CleanUpTo { // The last pass that Base knows has not seen that object.
+		m.Compaction.DataEnd = 0
+	}
 	m.Compaction = cleanUpTo(m.Compaction, min(e.witness.CleanUpTo, e.newest.CleanUpTo), in.Now)
 	r.account(in)
 	return r
@@ -188,6 +191,6 @@ func cleanUpTo(c rules.Compaction, offset, now int64) rules.Compaction {
 	}
 	anywhere := rules.Span{First: c.CleanUpTo, Last: offset - 1, Count: 1}
 	c.Tombstones, c.Markers = append(c.Tombstones, anywhere), append(c.Markers, anywhere)
-	c.CleanUpTo, c.Sifts = offset, append(c.Sifts, rules.Sift{CleanUpTo: offset, Last: now})
+	c.CleanUpTo, c.DataEnd, c.Sifts = offset, 0, append(c.Sifts, rules.Sift{CleanUpTo: offset, Last: now})
 	return c
 }

@@ -67,3 +67,21 @@ func TestWhichObjectsAreChosen(t *testing.T) {
 		require.Len(t, r.Unexplained, c.unexplained, name)
 	}
 }
+
+// DataEnd tells an erasure that the first object has no value below its base, which holds only for the objects that the pass has seen.
+func TestDataEndIsKeptOnlyWithTheObjectsThatItDescribes(t *testing.T) {
+	for objects, want := range map[string]int64{"1-10:1.2": 10, "1-10:1.2 10-20:1.3": 10, "1-10:1.3": 0} {
+		in := Input{Base: manifest.Absent(model.PartitionID{}), Listing: Listing{}}
+		in.Base.StartAt(1, 0)
+		require.NoError(t, in.Base.Append(found("1-10:1.2").Object, nil))
+		in.Base.Compaction = cleanUpTo(in.Base.Compaction, 10, 0)
+		in.Base.Compaction.DataEnd = 10
+		for text := range strings.FieldsSeq(objects) {
+			f := found(text)
+			in.Found, in.Listing[f.ID] = append(in.Found, f), f.Size()
+		}
+		c := Rebuild(in).Compaction
+		require.Equal(t, want, c.DataEnd, objects)
+		require.Zero(t, cleanUpTo(c, 20, 0).DataEnd, "a later pass")
+	}
+}

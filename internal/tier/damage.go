@@ -188,13 +188,18 @@ func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest
 		base = head[len(head)-1].End
 	}
 	compacted := p.replica.CompactedOffset() // a pass may raise it during the upload, and a repair may lower it
+	before := p.Current()
+	clean := before != nil && o.Base < before.Compaction.CleanUpTo
 	mayReplace := func(m *manifest.Manifest) error {
 		if m == nil || !m.Compaction.MayReplaceFromDisk(o.Base, min(compacted, p.replica.CompactedOffset())) {
 			return errors.New("this broker's disk is not compacted as far as the tier yet")
 		}
+		if !clean && o.Base < m.Compaction.CleanUpTo {
+			return fmt.Errorf("%w: %s was compacted during its repair", manifest.ErrStale, o.ID)
+		}
 		return nil
 	}
-	if err := mayReplace(p.Current()); err != nil {
+	if err := mayReplace(before); err != nil {
 		return err
 	}
 	id, err := p.newID(t.ctx, t, base)
@@ -202,7 +207,11 @@ func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest
 		return err
 	}
 	defer p.Abandon(id)
-	entry, err := p.putRange(t, id, max(base, p.replica.Log().LogStartOffset()), o.End)
+	from, first := max(base, p.replica.Log().LogStartOffset()), firstBatch{}
+	if clean && len(head) == 0 { // An erasure may already count on the absence of these values, and no further pass is due.
+		first.deletedBelow = from
+	}
+	entry, err := p.putFiltered(t, id, from, o.End, &first)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@
 //	ownepoch.go   how records that are written without the store stay recognizable
 //	borrowed.go   whether the manifest that a copy reads is outdated
 //	leftovers.go  what an erasure waits for in the store; inflight.go the uploads that may still arrive
-//	damage.go     damaged objects; verify.go looks for them before a drop
+//	damage.go     damaged objects; verify.go looks for them before a drop; firstbatch.go what a repair leaves out
 //	download.go   the way back to the disk, for a topic that leaves the tier
 //	rewrite.go    a damaged or missing manifest; lineage.go prepares for that; giveup.go a lost object
 //

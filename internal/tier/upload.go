@@ -99,8 +99,12 @@ func (p *Partition) unused(t *term, id manifest.ID) {
 // putRange writes the offsets from from up to to from the disk into a new object. It reads them twice: the footer and
 // the size must be known before the request.
 func (p *Partition) putRange(t *term, id manifest.ID, from, to int64) (manifest.Object, error) {
+	return p.putFiltered(t, id, from, to, &firstBatch{})
+}
+
+func (p *Partition) putFiltered(t *term, id manifest.ID, from, to int64, first *firstBatch) (manifest.Object, error) {
 	builder := object.Builder{BlockBytes: p.m.o.BlockBytes}
-	export, err := p.export(t.ctx, from, to, &builder)
+	export, err := p.export(t.ctx, from, to, first, &builder)
 	if err != nil {
 		p.unused(t, id)
 		p.replica.HandleError(err)
@@ -116,21 +120,21 @@ func (p *Partition) putRange(t *term, id manifest.ID, from, to int64) (manifest.
 	if err != nil {
 		return entry, err
 	}
-	var parts []objectstore.Body
-	for _, part := range export.Parts {
-		parts = append(parts, part)
-	}
-	err = p.Put(t.ctx, id, objectstore.Concat(append(parts, objectstore.Bytes(tail))...))
+	err = p.Put(t.ctx, id, objectstore.Concat(append(first.bodies(export.Parts), objectstore.Bytes(tail))...))
 	if err == nil && d.Lineage != nil {
 		t.recordedStart.Store(d.Lineage.LogStart)
 	}
 	return entry, err
 }
 
-func (p *Partition) export(ctx context.Context, from, to int64, builder *object.Builder) (*partition.Export, error) {
+func (p *Partition) export(ctx context.Context, from, to int64, first *firstBatch, builder *object.Builder) (*partition.Export, error) {
 	log := p.replica.Log()
 	export, err := log.Export(from, to, func(b record.Batch) error {
 		if err := ctx.Err(); err != nil {
+			return err
+		}
+		b, err := first.filter(b)
+		if err != nil {
 			return err
 		}
 		return builder.Add(b)

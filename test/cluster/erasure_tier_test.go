@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rules"
@@ -104,30 +105,103 @@ func TestErasureFollowsALoweredGrace(t *testing.T) {
 	})
 }
 
-func TestErasureCoversAnOlderObjectThatBeginsInsideABatch(t *testing.T) {
-	withCompactedTier(t, 1, "cleanup.policy=delete", func(c *cluster) {
+// withOlderObject runs a test on a topic with cleanup.policy=delete whose only object is as a pass of release 0.3.0 left it: it counts as
+// clean, begins at the log start, and has the marked value below that.
+func withOlderObject(t *testing.T, brokers int, test func(c *cluster)) {
+	withCompactedTier(t, brokers, "cleanup.policy=delete", func(c *cluster) {
 		cl := c.client(kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(time.Second))
 		require.NoError(c, cl.ProduceSync(c.Context(), recordOf("bob="+markedValue), recordOf("carol=1")).FirstErr())
 		cl.Close()
 		c.moveLogStartTo(1)
 		c.setTopicConfigs("t", "remote.upload.interval.ms=1000", "local.retention.ms=1")
-		c.awaitLocalStart("t", 2, c.nodes[2])
+		replicas := c.running()[1:]
+		c.awaitLocalStart("t", 2, replicas...)
 
-		// This is what a pass of release 0.3.0 made of it.
-		stored, err := bucket.Load(c.Context(), c.bucket, c.storedManifest("t").Partition, nil)
+		id := c.storedManifest("t").Partition
+		for _, n := range replicas {
+			require.NoError(c, n.stop())
+		}
+		stored, err := bucket.Load(c.Context(), c.bucket, id, nil)
 		require.NoError(c, err)
 		require.EqualValues(c, 1, stored.Objects[0].Base)
-		require.Contains(c, c.placesOfMarked(), stored.Objects[0].Key(stored.Partition))
-		require.NoError(c, c.nodes[2].stop())
+		require.Contains(c, c.placesOfMarked(), stored.Objects[0].Key(id))
 		next := stored.Clone()
 		next.Compaction = next.Compaction.Sifted(2, rules.Delays{}, time.Now())
 		_, err = bucket.Swap(c.Context(), c.bucket, stored, next, bucket.SwapOptions{})
 		require.NoError(c, err)
-		require.NoError(c, c.nodes[2].start())
+		for _, n := range replicas {
+			require.NoError(c, n.start())
+		}
+		test(c)
+	})
+}
 
+func TestErasureCoversAnOlderObjectThatBeginsInsideABatch(t *testing.T) {
+	withOlderObject(t, 1, func(c *cluster) {
 		c.setTopicConfigs("t", "cleanup.policy=compact,delete")
 		time.Sleep(time.Second)
 		c.awaitErasure(3 * time.Minute)
 		require.Contains(c, c.inBucket("t"), "carol=1")
+	})
+}
+
+// The pass that replaces the object moves no offset, so nothing makes the follower read the manifest again.
+func TestErasureCoversAnOlderObjectInAFollowersCache(t *testing.T) {
+	withOlderObject(t, 2, func(c *cluster) {
+		time.Sleep(2 * time.Minute) // the wait that follows a start
+		follower := c.otherBroker()
+		require.Contains(c, c.servesFrom(follower, "t", kgo.ReadCommitted(), 1).records, "1 carol=1")
+		require.Regexp(c, fmt.Sprint(follower.id, `:\S*remote-log-index-cache`), c.placesOfMarked())
+		c.setTopicConfigs("t", "cleanup.policy=compact,delete")
+		time.Sleep(time.Second)
+		c.awaitErasure(3 * time.Minute)
+		require.Equal(c, []string{"1 carol=1"}, c.servesFrom(follower, "t", kgo.ReadCommitted(), 1).records)
+	})
+}
+
+func TestRepairOfAnObjectBringsNoErasedValueBack(t *testing.T) {
+	withCompactedTier(t, 2, "remote.storage.enable=false file.delete.delay.ms=0", func(c *cluster) {
+		cl := c.client(kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(time.Second))
+		require.NoError(c, cl.ProduceSync(c.Context(), recordOf("bob="+markedValue), recordOf("carol=1")).FirstErr())
+		cl.Close()
+		c.putAndWait(time.Minute, "dave=1")
+		c.setTopicConfigs("t", "max.compaction.lag.ms=86400000", "cleanup.policy=compact,delete")
+		time.Sleep(time.Second)
+		c.moveLogStartTo(1)
+		c.setTopicConfigs("t", "remote.storage.enable=true", "remote.upload.interval.ms=1000")
+		time.Sleep(2 * time.Minute)
+		m := c.storedManifest("t")
+		require.Len(c, m.Objects, 1)
+		require.Equal(c, "1 carol=1, 2 dave=1", c.inBucket("t"))
+		require.Len(c, c.placesOfMarked(), 2, "the disks were compacted before the log start moved")
+		require.Contains(c, fmt.Sprint(c.erasureOf().Obstacles), "the replica may have records below the log start")
+
+		require.True(c, c.bucket.Damage(m.Objects[0].Key(m.Partition), 65))
+		c.expectCommand(1, "tier check t --verify")
+		time.Sleep(10 * time.Second)
+		c.expectCommand(0, "tier check t --verify")
+		c.expectCommand(0, "compaction run t --wait")
+		c.awaitErasure(3 * time.Minute)
+
+		c.setTopicConfigs("t", "local.retention.ms=1")
+		c.awaitLocalStart("t", 3, c.nodes[2])
+		require.Equal(c, []string{"1 carol=1", "2 dave=1"}, c.servesFrom(c.nodes[2], "t", kgo.ReadCommitted(), 1).records)
+	})
+}
+
+func TestErasureNamesRecordsThatATakeoverSetAside(t *testing.T) {
+	withCompactedTier(t, 1, "file.delete.delay.ms=0", func(c *cluster) {
+		c.putAndWait(2*time.Minute, "alice="+markedValue)
+		m := c.storedManifest("t")
+		prefix := tier.SetAsidePrefix(m.Partition)
+		key := fmt.Sprintf("%s%s/%020d.log", prefix, m.Objects[0].ID, 0)
+		_, err := c.bucket.Put(c.Context(), key, objectstore.Bytes([]byte(markedValue)), objectstore.Condition{})
+		require.NoError(c, err)
+		c.putAndWait(2*time.Minute, "alice")
+		require.Equal(c, []string{key}, c.placesOfMarked())
+		c.requireInTheWay(prefix)
+		require.True(c, c.erasureOf(2).Obstacles[0].NeedsOperator)
+		require.NoError(c, c.bucket.Delete(c.Context(), []string{key}))
+		c.awaitErasure(time.Minute, 2)
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/copies"
 	"github.com/kbroker/kbroker/internal/base/lists"
-	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
 )
@@ -86,16 +86,13 @@ func (p *Partition) Leftovers(ctx context.Context, hurry bool) (found []copies.L
 
 // listSetAside returns one leftover for all that takeovers have set aside. The offsets of those records are not the log's, so they hold
 // up every offset.
-func (p *Partition) listSetAside(ctx context.Context) (found []copies.Leftover, err error) {
-	prefix := SetAsidePrefix(p.id)
-	err = objectstore.Walk(ctx, p.m.o.Store, objectstore.Query{Prefix: prefix}, func(page objectstore.Page) error {
-		if len(page.Objects) > 0 {
-			what := prefix + " in the store has records that kbroker tier take-over has set aside"
-			found = []copies.Leftover{{ID: prefix, OrphanAt: new(int64(0)), Obstacle: copies.Kept(what)}}
-		}
-		return nil
-	})
-	return found, err
+func (p *Partition) listSetAside(ctx context.Context) ([]copies.Leftover, error) {
+	if found, err := bucket.HasSetAside(ctx, p.m.o.Store, p.id); !found {
+		return nil, err
+	}
+	prefix := manifest.SetAsidePrefix(p.id)
+	what := prefix + " in the store has records that kbroker tier take-over has set aside"
+	return []copies.Leftover{{ID: prefix, OrphanAt: new(int64(0)), Obstacle: copies.Kept(what)}}, nil
 }
 
 // accounts returns the manifest and the pending names of one moment.

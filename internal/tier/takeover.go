@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,11 +31,6 @@ const (
 	// maxStableWait is how long a takeover waits for followers and open transactions.
 	maxStableWait = 30 * time.Second
 )
-
-// SetAsidePrefix begins the keys of the batches that have left a tier in favor of a log. Only an operator deletes them.
-func SetAsidePrefix(id model.PartitionID) string {
-	return "set-aside/" + strings.TrimPrefix(manifest.Prefix(id), manifest.TopicsPrefix)
-}
 
 // takeover is one attempt. It holds the partition's turn.
 type takeover struct {
@@ -251,6 +245,7 @@ func (x *takeover) replaceConflicting(ctx context.Context, next *manifest.Manife
 		if err != nil {
 			return err
 		}
+		noteGaps(next, &entry, from, log)
 		if err := next.Append(entry, epochsBelow(log, to)); err != nil {
 			return err
 		}
@@ -292,7 +287,7 @@ func (x *takeover) setAside(ctx context.Context, o *manifest.Object) error {
 			return nil
 		})
 		if err == nil {
-			key := fmt.Sprintf("%s%s/%020d.log", SetAsidePrefix(x.p.id), o.ID, footer.Blocks[first].Base)
+			key := fmt.Sprintf("%s%s/%020d.log", manifest.SetAsidePrefix(x.p.id), o.ID, footer.Blocks[first].Base)
 			_, err = x.p.m.o.Store.Put(ctx, key, objectstore.Bytes(piece), objectstore.Condition{})
 		}
 		first = end

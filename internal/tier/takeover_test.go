@@ -9,6 +9,8 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 func (r *rig) beginTakeover() {
@@ -129,4 +131,29 @@ func TestCopyReportsAnOutdatedManifest(t *testing.T) {
 			r.requireWhole(int64(2 + 2*lacking))
 		})
 	}
+}
+
+func TestTakeoverNotesThatTheKeptLogWasCompacted(t *testing.T) {
+	run(t, "", func(original *rig) {
+		original.elect(Leadership{})
+		original.write(1)
+		r := original.twin("")
+		defer r.stop()
+		original.write(1)
+		original.Follow()
+
+		afterGap := record.NewBuilder(record.Options{BaseOffset: 3, LeaderEpoch: 1})
+		afterGap.Add(0, nil, []byte("other"))
+		batch, err := afterGap.Finish()
+		require.NoError(r.T, err)
+		_, err = r.log.AppendAsFollower(batch, 1)
+		require.NoError(r.T, err)
+		r.beginTakeover()
+		r.elect(Leadership{Epoch: 2})
+		r.write(1)
+
+		_, err = r.TakeOver(r.Context(), tierapi.KeepLog, false)
+		require.NoError(r.T, err)
+		require.EqualValues(r.T, 6, r.stored().WholeFrom)
+	})
 }

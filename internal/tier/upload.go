@@ -70,9 +70,7 @@ func (p *Partition) upload(t *term, u upload) error {
 		if u.from > m.End { // it was the log start
 			m.StartAt(u.from, time.Now().UnixMilli())
 		}
-		if entry.Records < u.to-u.from {
-			m.WholeFrom = log.LogEndOffset()
-		}
+		noteGaps(m, &entry, u.from, log)
 		return m.Append(entry, epochs)
 	})
 	if err != nil {
@@ -87,6 +85,13 @@ func (p *Partition) upload(t *term, u upload) error {
 	}
 	t.lastUpload, t.stalled = time.Now(), time.Time{}
 	return nil
+}
+
+// noteGaps tells the manifest if the log was already compacted where an object was uploaded from.
+func noteGaps(m *manifest.Manifest, o *manifest.Object, from int64, log *partition.Partition) {
+	if o.Records < o.End-from {
+		m.WholeFrom = log.LogEndOffset()
+	}
 }
 
 // unused forgets a name under which nothing was written.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
-	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rules"
@@ -190,10 +189,15 @@ func TestRepairOfAnObjectBringsNoErasedValueBack(t *testing.T) {
 }
 
 func TestErasureNamesRecordsThatATakeoverSetAside(t *testing.T) {
+	t.Run("in the tier", func(t *testing.T) { testErasureNamesSetAsideObjects(t, false) })
+	t.Run("after leaving it", func(t *testing.T) { testErasureNamesSetAsideObjects(t, true) })
+}
+
+func testErasureNamesSetAsideObjects(t *testing.T, leaves bool) {
 	withCompactedTier(t, 1, "file.delete.delay.ms=0", func(c *cluster) {
 		c.putAndWait(2*time.Minute, "alice="+markedValue)
 		m := c.storedManifest("t")
-		prefix := tier.SetAsidePrefix(m.Partition)
+		prefix := manifest.SetAsidePrefix(m.Partition)
 		key := fmt.Sprintf("%s%s/%020d.log", prefix, m.Objects[0].ID, 0)
 		_, err := c.bucket.Put(c.Context(), key, objectstore.Bytes([]byte(markedValue)), objectstore.Condition{})
 		require.NoError(c, err)
@@ -201,7 +205,16 @@ func TestErasureNamesRecordsThatATakeoverSetAside(t *testing.T) {
 		require.Equal(c, []string{key}, c.placesOfMarked())
 		c.requireInTheWay(prefix)
 		require.True(c, c.erasureOf(2).Obstacles[0].NeedsOperator)
+		if leaves {
+			c.bootstrap = hostOf(2)
+			c.expectCommand(0, "config alter broker default --set remote.log.delete.delay.ms=0")
+			c.expectCommand(0, "tier leave t")
+			time.Sleep(2 * time.Minute)
+			require.Equal(c, []string{manifest.Key(m.Partition)}, c.bucket.Keys(manifest.TopicsPrefix))
+			c.requireInTheWay("the former tier")
+			c.expectCommand(0, "health", prefix)
+		}
 		require.NoError(c, c.bucket.Delete(c.Context(), []string{key}))
-		c.awaitErasure(time.Minute, 2)
+		c.awaitErasure(2*time.Minute, 2)
 	})
 }

@@ -14,6 +14,7 @@
 //	erase.E3  A partition whose manifest has another owner, or cannot be read, is left alone.
 //	erase.E4  Every step may be repeated, also by several brokers at once.
 //	erase.E5  A deletion that a restore has canceled in the store deletes nothing, and is reported as finished.
+//	erase.E6  A deletion does not finish while records are set aside, because only its record leads an erasure to them.
 //
 // Eraser.mu is a leaf, and is not held during a request.
 package erase

@@ -198,7 +198,7 @@ func (e *Eraser) work(ctx context.Context, d *metadata.TierDeletion, s step, p *
 	p.retry = time.Now().Add(p.pause)
 }
 
-// visitPartitions goes on behind a partition whose manifest is damaged, and stops at any other error.
+// visitPartitions goes on behind a partition that needs an operator, and stops at any other error.
 func (e *Eraser) visitPartitions(ctx context.Context, d *metadata.TierDeletion, s step, p *progress) error {
 	store, owner, err := e.o.Open()
 	if err == nil && s == fenceAndSweep {
@@ -210,15 +210,19 @@ func (e *Eraser) visitPartitions(ctx context.Context, d *metadata.TierDeletion, 
 	if p.finished == nil {
 		p.finished = make([]bool, d.Partitions)
 	}
-	var damaged error
+	var blocked error
 	for i := range d.Partitions {
 		if p.finished[i] {
 			continue
 		}
 		job := partitionJob{store: store, owner: owner, topic: d.Topic, id: model.PartitionID{Topic: d.ID, Partition: i}}
-		switch err := job.run(ctx, s == removeFences); {
-		case errors.Is(err, errOwnerUnknown):
-			damaged = err
+		err := job.run(ctx, s == removeFences)
+		if err == nil && s == fenceAndSweep {
+			err = job.checkSetAside(ctx)
+		}
+		switch {
+		case errors.Is(err, errOwnerUnknown), errors.Is(err, errSetAside):
+			blocked = err
 			continue
 		case errors.Is(err, errRestored):
 			e.o.Logger.Info("the tier of a deleted partition stays, because another cluster has restored it",
@@ -228,7 +232,7 @@ func (e *Eraser) visitPartitions(ctx context.Context, d *metadata.TierDeletion, 
 		}
 		p.finished[i] = true
 	}
-	return damaged
+	return blocked
 }
 
 func (e *Eraser) progressOf(t task) progress {
@@ -290,7 +294,7 @@ func (e *Eraser) Problems() []model.Problem {
 	var example progress
 	failing := 0
 	for _, p := range e.mu.tasks {
-		if p.err == nil || time.Since(p.failingSince) < reportAfter {
+		if p.err == nil || time.Since(p.failingSince) < reportAfter && !errors.Is(p.err, errSetAside) {
 			continue
 		}
 		failing++

@@ -21,6 +21,8 @@ var (
 	errOwnerUnknown = errors.New("it is unknown whether another cluster has restored the partition")
 )
 
+var errSetAside = errors.New("has records that kbroker tier take-over has set aside; save what you need of them, then remove them")
+
 // partitionJob deletes the tier of one partition.
 type partitionJob struct {
 	store objectstore.Store
@@ -48,6 +50,14 @@ func (j partitionJob) run(ctx context.Context, final bool) error {
 		return err
 	}
 	return j.store.Delete(ctx, []string{fenceKey})
+}
+
+// checkSetAside keeps a deletion unfinished until an operator has removed those records (erase.E6).
+func (j partitionJob) checkSetAside(ctx context.Context) error {
+	if found, err := bucket.HasSetAside(ctx, j.store, j.id); !found {
+		return err
+	}
+	return fmt.Errorf("%s in the store %w", manifest.SetAsidePrefix(j.id), errSetAside)
 }
 
 // fence replaces the manifest by an empty one that is marked as deleted. A partition without a manifest gets one too,

@@ -79,3 +79,8 @@ func ParseID(name string) (ID, bool) {
 	}
 	return id, true
 }
+
+// SetAsidePrefix begins the keys of the batches that have left a tier in favor of a log. Only an operator deletes them.
+func SetAsidePrefix(id model.PartitionID) string {
+	return "set-aside/" + strings.TrimPrefix(Prefix(id), TopicsPrefix)
+}

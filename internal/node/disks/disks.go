@@ -2,6 +2,7 @@ package disks
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -70,10 +71,16 @@ func (s *Set) Open(admitKafka bool) error {
 
 func (s *Set) open(path string, admitKafka bool) (*logdir.Dir, error) {
 	s.watched[path] = vfs.Watch(s.fs)
-	if meta, _, err := logdir.ReadMeta(s.fs, path); err == nil && meta.ClusterID != "" && admitKafka {
+	meta, found, metaErr := logdir.ReadMeta(s.fs, path)
+	if metaErr == nil && meta.ClusterID != "" && admitKafka {
 		return logdir.OpenAny(s.watched[path], path)
 	}
-	return logdir.Open(s.watched[path], path)
+	d, err := logdir.Open(s.watched[path], path)
+	if admitKafka && metaErr == nil && !found && errors.Is(err, logdir.ErrForeign) { // A split or an import would fail too.
+		return nil, fmt.Errorf("log directory %s holds %w but no meta.properties, and was left untouched: put that file back, "+
+			"or give kbroker an empty directory with log.dirs", path, logdir.ErrForeign)
+	}
+	return d, err
 }
 
 // OpenKafkaMetadataDir locks and marks a separate metadata.log.dir of a broker, as Apache Kafka would.

@@ -61,7 +61,8 @@ func (s Coordinators) Problems() (problems []model.Problem) {
 		problems = append(problems, model.Problem{Check: "coordinators", Message: fmt.Sprintf(
 			"broker %d cannot load %s, so the %s stored there are not served: %.500v. It keeps trying. "+
 				"If the record is of a newer version, run that release on this broker; "+
-				"if this copy is damaged, stop the broker, so that another replica leads, or run kbroker scrub if there is none",
+				"if this copy is damaged, stop the broker, so that another replica leads, or run kbroker scrub if there is none. "+
+				"Once another replica has loaded it, move the partition's folder out of this broker's log directory and start the broker",
 			s.NodeID, which, c.Keeps, failures[0].Err)})
 	}
 	return problems

@@ -173,7 +173,12 @@ func (d *Disk) readDir(dir *logdir.Dir, c *Contents) error {
 // Mark makes the next start a recovery. One marked directory is enough for that (recovery.R1).
 func (d *Disk) Mark(c *Contents) error {
 	if !slices.ContainsFunc(d.Dirs, func(dir *logdir.Dir) bool { _, claimed := dir.Meta(); return claimed }) {
-		return fmt.Errorf("no directory has a meta.properties; start the node once, which writes it for cluster %s", c.ClusterID)
+		// Read has found this node's metadata log. An ordinary start would write meta.properties again only with a quorum.
+		for _, dir := range d.Dirs {
+			if err := dir.Claim(c.ClusterID, d.Node.ID); err != nil {
+				return err
+			}
+		}
 	}
 	return d.reassign(markedPrefix + c.ClusterID)
 }

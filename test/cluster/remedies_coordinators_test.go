@@ -125,4 +125,10 @@ func restoreOrGiveUpTheSchemas(s *story) {
 	lost := s.schema
 	s.schema = s.nodes[1].registry().register("s", 1)
 	require.Greater(s, s.schema, lost)
+
+	const adopted = "holds no default compatibility level"
+	s.awaitHealthSays(adopted)
+	s.nodes[1].registry().want(http.StatusOK, "PUT /config", `{"compatibility":"FULL"}`) // as kbroker schema compatibility does
+	time.Sleep(2 * time.Second)
+	require.NotContains(s, s.mustRun("health"), adopted)
 }

@@ -1,7 +1,11 @@
 package cluster
 
 import (
+	"archive/tar"
+	"bytes"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +20,7 @@ import (
 	"github.com/kbroker/kbroker/internal/takeover/handover"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
+	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
 	"github.com/kbroker/kbroker/test/long"
 )
 
@@ -114,6 +119,23 @@ func TestRemedyForAMissingLogOfASplitNode(t *testing.T) {
 	})
 }
 
+func TestRemediesForARefusedSuccessor(t *testing.T) {
+	withRecordsUnderKafka(t, []string{brokerOnly, brokerOnly, brokerOnly, controllerOnly, controllerOnly}, func(c *handoverCluster) {
+		n := c.nodes[4]
+		meta := n.controllerDir() + "/meta.properties"
+		c.stopKafka(4)
+		c.stopKafka(5)
+		require.NoError(c, n.disk.Rename(meta, "/away"))
+		require.ErrorContains(c, n.startInVain(), "put that file back")
+		require.NoError(c, n.disk.Rename("/away", meta))
+		state := `{"leaderId":-1,"leaderEpoch":1,"currentVoters":[{"voterId":4},{"voterId":5}]}` // The mock of Kafka stores no voters.
+		require.NoError(c, vfs.WriteFileAtomic(n.disk, n.controllerDir()+"/"+kraft.Folder+"/quorum-state", []byte(state)))
+		require.ErrorContains(c, n.startInVain("controller.quorum.voters=4@"+hostOf(4)+":9093"), "use the configuration of its controller")
+		defer c.nodes[5].launch()()
+		require.NoError(c, n.start())
+	})
+}
+
 func TestRemediesForAnExport(t *testing.T) {
 	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
 		s.close()
@@ -129,13 +151,79 @@ func TestRemediesForAnExport(t *testing.T) {
 		s.close()
 		_, err = offline.Export(s.nodes[1].offlineOptions())
 		require.ErrorContains(t, err, "repeat --save on every controller")
+		restoreTheBackupOfAnExport(s)
 		s.convertOffline(offline.Kbroker, offline.Export)
 
 		s.settings = storySettings
 		require.ErrorContains(t, s.nodes[1].start(), "run 'kbroker takeover import'")
+		gatherTheFilesOfAnImport(s)
+		splitElsewhereAndUndo(s)
 		s.convertOffline(offline.Kafka, offline.Import)
 		s.startAll()
 		s.write(2)
 		s.check()
 	})
+}
+
+// Each refusal is followed, and leads to the next. None of them may change the node.
+func gatherTheFilesOfAnImport(s *story) {
+	n := s.nodes[1]
+	refuses := func(remedy string, from []string, settings ...string) {
+		s.Helper()
+		changed, err := n.options(settings...)
+		require.NoError(s, err)
+		o := n.offlineOptions()
+		o.Config, o.From = changed.Config, from
+		_, err = offline.Import(o)
+		require.ErrorContains(s, err, remedy)
+	}
+	save := func(n *clusterNode, path string) error {
+		_, err := offline.Save(n.offlineOptions(), offline.Kafka, path)
+		return err
+	}
+	require.NoError(s, n.disk.MkdirAll("/empty", 0o700))
+	refuses("give this command the configuration that the node ran with", nil, "log.dirs=/empty")
+	refuses("correct node.id or log.dirs", nil, "node.id=2")
+	refuses("run this command with --save FILE on every controller", nil)
+	refuses("make new files with --save", []string{"/copies"})
+	require.NoError(s, n.disk.MkdirAll("/new", 0o700))
+	refuses("put the voters' files of --save there", []string{"/new"})
+	require.ErrorContains(s, save(s.nodes[4], "/copy"), "run --save on the controllers")
+	require.ErrorContains(s, save(n, "/copies/2"), "give --save the name of a new file")
+	require.NoError(s, save(n, "/new/1"))
+	refuses("run the command there with --save FILE, and add that file to --from", []string{"/new"})
+	s.gatherCopies(offline.Kafka)
+}
+
+func splitElsewhereAndUndo(s *story) {
+	n := s.nodes[2]
+	o := n.offlineOptions()
+	for _, dir := range []string{"/data/controller", "/copies", "/copy/controller"} {
+		require.ErrorContains(s, split.Do(n.disk, &o.Config.Node, dir, nil), "name another with --controller-dir")
+	}
+	require.NoError(s, split.Do(n.disk, &o.Config.Node, "/controller", nil))
+	_, err := offline.Import(o)
+	require.ErrorContains(s, err, "run 'kbroker takeover split --undo' first")
+	require.NoError(s, split.Undo(n.disk, &o.Config.Node))
+}
+
+// Node 1 is first exported for an older release than the others. The backup is unpacked as in the manual.
+func restoreTheBackupOfAnExport(s *story) {
+	s.gatherCopies(offline.Kbroker)
+	n := s.nodes[1]
+	o := n.offlineOptions()
+	o.Levels = map[string]int16{"metadata.version": 25}
+	_, err := offline.Export(o)
+	require.NoError(s, err)
+	_, err = offline.Export(n.offlineOptions())
+	require.ErrorContains(s, err, "restore its takeover-backup file and run the command again")
+
+	require.NoError(s, errors.Join(n.disk.RemoveAll("/data/"+kraft.Folder), n.disk.MkdirAll("/data/"+kraft.Folder, 0o700)))
+	archive := tar.NewReader(bytes.NewReader(n.file("/data/takeover-backup-kbroker-1.tar")))
+	for header, err := archive.Next(); !errors.Is(err, io.EOF); header, err = archive.Next() {
+		require.NoError(s, err)
+		content, err := io.ReadAll(archive)
+		require.NoError(s, err)
+		require.NoError(s, vfs.WriteFileAtomic(n.disk, "/data/"+header.Name, content))
+	}
 }

@@ -16,6 +16,9 @@ import (
 // lowerToLevel3 gives the cluster the feature level of release 0.3.0, which no command can.
 func (s *story) lowerToLevel3() {
 	for _, n := range s.running() { // Only the active controller succeeds.
+		if n.roles == brokerOnly {
+			continue
+		}
 		n.node.Parts().Quorum.Propose(s.Context(), []metadata.Record{
 			&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelTieredStorage},
 		})

@@ -1,0 +1,147 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+func TestRemediesForVolumes(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		"of one broker": inTurn(repairTheDiskOfTheAuditLog, stopACoordinatorThatCannotLoad, speedUpADisk, mountOrRemoveALink),
+	})
+}
+
+// The lines that had to wait are written afterwards. They go to the node's log, because the rotation of a file never ends its
+// goroutine, which virtual time does not allow.
+func repairTheDiskOfTheAuditLog(s *story) {
+	n, usual, repaired := s.nodes[4], s.log, make(chan struct{})
+	repair := sync.OnceFunc(func() { close(repaired) })
+	defer repair()
+	var lines sharedOutput
+	core := zapcore.NewCore(zapcore.NewJSONEncoder(zapcore.EncoderConfig{}), zapcore.AddSync(&lines), zap.InfoLevel)
+	s.log = zap.New(core, zap.Hooks(func(e zapcore.Entry) error {
+		if e.LoggerName == "n4.audit" {
+			<-repaired
+		}
+		return nil
+	}))
+	require.NoError(s, n.stop())
+	require.ErrorContains(s, n.start("audit.log.file="+s.TempDir()), "leave the property empty to write to the node's log")
+	require.NoError(s, n.start("audit.log.level=changes"))
+	s.log = usual
+	s.mustRun("reassign start plain:0=4,3,2")
+	s.mustRun("leader elect plain")
+	for range 3 {
+		s.appendRecords("plain", "a=1")
+		s.mustRun("topic delete-records plain --all --execute")
+	}
+	s.writeNext()
+	time.Sleep(30 * time.Second)
+	s.expectCommand(1, "health", "free or repair its disk")
+	repair()
+	s.mustRun("health --wait 1m")
+	n.restart()
+	require.Equal(s, 3, strings.Count(lines.text.String(), "DeleteRecords"))
+}
+
+// The damaged record has a valid checksum. Otherwise the broker would repair it, or give way, by itself.
+func stopACoordinatorThatCannotLoad(s *story) {
+	const folder = "/data/" + model.GroupMetadataTopic + "-0"
+
+	n := s.nodes[4]
+	s.mustRun("reassign start " + model.GroupMetadataTopic + ":0=4,1,2")
+	s.commitOffset(doomedKey, "events", 2)
+	s.commitOffset("later", "events", 3)
+	require.NoError(s, n.stop())
+	for _, path := range n.pathsIn(folder, ".log") {
+		segment := n.file(path)
+		for b := range record.Split(segment) {
+			if i := bytes.Index(b, []byte(doomedKey)); i >= 0 {
+				b[i-2] = 0x7f // the length of the group's name
+				binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
+			}
+		}
+		require.NoError(s, vfs.WriteFileAtomic(n.disk, path, segment))
+	}
+	leadAgain := func() {
+		require.NoError(s, n.start())
+		s.awaitInSync()
+		s.mustRun("leader elect " + model.GroupMetadataTopic)
+		time.Sleep(3 * time.Second)
+		require.Equal(s, n.id, s.leader(model.GroupMetadataTopic, 0).id)
+	}
+	leadAgain()
+	s.expectCommand(1, "health", "stop the broker, so that another replica leads", "move the partition's folder")
+	require.NoError(s, n.stop())
+	require.EqualValues(s, 2, s.committedOffset(doomedKey, "events").At)
+	require.NoError(s, n.disk.Rename(folder, "/away"))
+	leadAgain()
+	require.EqualValues(s, 2, s.committedOffset(doomedKey, "events").At)
+	require.EqualValues(s, 3, s.committedOffset("later", "events").At)
+}
+
+func speedUpADisk(s *story) {
+	s.mustRun("topic create synced --partitions 1 --replication-factor 4 --config flush.messages=1")
+	s.settle()
+	disk := s.nodes[4].restartOnFaultyDisk(noCheckpoints...)
+	load := s.produceEvery("synced", 500*time.Millisecond)
+	load.awaitProgress(10)
+	for _, fault := range []struct {
+		delay  time.Duration
+		remedy string
+	}{{1200 * time.Millisecond, "check the disk, its limits on I/O"}, {20 * time.Second, "check the kernel's log and the storage"}} {
+		disk.SetHook(func(call faultfs.Call) error {
+			// Other files are synced under a mutex, and a wait for that would stop the virtual clock.
+			segment := filepath.Dir(call.Path) == "/data/synced-0" && filepath.Ext(call.Path) == ".log"
+			if call.Op == faultfs.OpSync && (segment || filepath.Ext(call.Path) == ".wal" || strings.HasPrefix(call.Path, "/data/.")) {
+				time.Sleep(fault.delay)
+			}
+			return nil
+		})
+		s.awaitHealthSays(fault.remedy)
+		disk.SetHook(nil)
+		s.mustRun("health --wait 3m")
+	}
+	load.end()
+}
+
+// Broker 4 runs on the real file system, because the one in memory has no links.
+func mountOrRemoveALink(s *story) {
+	n, root, awaitWarning := s.nodes[4], s.TempDir(), s.watchLog()
+	link, mounted, unmounted := filepath.Join(root, "data", "state-0"), filepath.Join(root, "mounted"), filepath.Join(root, "unmounted")
+	restartAfter := func(change func() error) {
+		require.NoError(s, n.stop())
+		require.NoError(s, change())
+		require.NoError(s, n.startOn(vfs.OS{}, "log.dirs="+filepath.Dir(link), "remote.log.cache.dir="+filepath.Join(root, "cache")))
+	}
+	restartAfter(func() error { return nil })
+	s.awaitInSync()
+	keepOnlyOnBroker4(s)
+	restartAfter(func() error { return errors.Join(os.Rename(link, unmounted), os.Symlink(mounted, link)) })
+	awaitWarning("the link leads nowhere; mount its disk, or remove the link")
+	restartAfter(func() error { return os.Rename(unmounted, mounted) })
+	s.check()
+
+	s.assignTo("4,3")
+	restartAfter(func() error { return os.Rename(mounted, unmounted) })
+	s.expectCommand(1, "health", "state-0")
+	restartAfter(func() error { return os.Remove(link) })
+	uploadAgain(s)
+}

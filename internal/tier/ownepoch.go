@@ -69,6 +69,12 @@ func (t *term) wroteWithoutStore(log *partition.Partition, m *manifest.Manifest)
 	return end > log.LogStartOffset() && wereSkipped(log.EpochAt(end-1)-tiered) || t.emptiedByAnother(log, m)
 }
 
+// claimHidesConflict reports whether only the manifest's claim shows a conflict, because the tier has expired where the two differ.
+func (t *term) claimHidesConflict(log *partition.Partition, m *manifest.Manifest) bool {
+	end := min(m.End, log.LogEndOffset())
+	return end > log.LogStartOffset() && end <= m.LogStart && (end > t.ownFrom.Load() || t.wroteWithoutStore(log, m))
+}
+
 // wereSkipped reports whether so many epochs come from askForOwnEpoch, and neither from elections nor from a recovery.
 func wereSkipped(epochs int32) bool { return epochs >= skippedEpochs/2 && epochs < foreignEpochs }
 

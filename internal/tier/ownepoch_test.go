@@ -9,6 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
 )
 
 func TestRestartedLeaderNeedsTheStoreOrTheController(t *testing.T) {
@@ -43,6 +46,67 @@ func TestRestartedLeaderNeedsTheStoreOrTheController(t *testing.T) {
 					r.elect(Leadership{Epoch: granted.Load()})
 				}
 				require.False(r, r.HoldsWrites())
+			})
+		})
+	}
+}
+
+// Only the epoch of the manifest shows this conflict, so nothing may raise that while the log has the records.
+func TestConflictWithAnEmptyTierOutlastsInterruptedCommands(t *testing.T) {
+	keepTier := func(r *rig) {
+		_, err := r.TakeOver(r.Context(), tierapi.KeepTier, false)
+		require.NoError(r, err)
+	}
+	for name, command := range map[string]func(*rig){
+		"a takeover that gets no epoch": keepTier,
+		"a takeover that cannot set the log aside": func(r *rig) {
+			keepTier(r)
+			r.refusesSetAside.Store(true)
+			r.elect(Leadership{Epoch: r.reelection.Load().Wanted, Recovering: true})
+		},
+		"a rewritten manifest": func(r *rig) { require.ErrorIs(r, r.RewriteManifest(r.Context()), ErrConflict) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, "", func(original *rig) {
+				open := func(from *rig) *rig {
+					r := from.twin("")
+					r.m.o.Cluster = func() metadata.TierStore { return metadata.TierStore{Owner: testOwner} }
+					r.m.o.Reelect = func(context.Context, model.TopicPartition, Reelection) error { return nil }
+					return r
+				}
+				original.elect(Leadership{})
+				original.write(1)
+				first := open(original)
+				defer first.stop()
+				original.write(1)
+				require.NoError(original, original.log.By(removal.Operator("a test")).SetLogStartOffset(4))
+				original.LogStartMoved()
+				settle()
+				original.Follow()
+
+				first.store.SetAway(true)
+				first.elect(Leadership{Epoch: skippedEpochs})
+				first.write(1)
+				first.elect(Leadership{Epoch: skippedEpochs + 1})
+				first.store.SetAway(false)
+				settle()
+				command(first)
+				settle()
+				first.Follow()
+
+				r := open(first)
+				defer r.stop()
+				r.elect(Leadership{Epoch: first.epoch + 2, Recovering: true})
+				settle()
+				require.Zero(r, r.log.LogStartOffset())
+				require.Contains(r, r.problem(), "has other records than the tier")
+				keepTier(r)
+				r.elect(Leadership{Epoch: r.reelection.Load().Wanted, Recovering: true})
+				require.EqualValues(r, 4, r.setAside.Load())
+				r.write(1)
+				settle()
+				require.Empty(r, r.problem())
+				require.EqualValues(r, 6, r.stored().End)
 			})
 		})
 	}

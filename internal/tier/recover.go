@@ -74,14 +74,19 @@ func (p *Partition) hasAllItUploaded(t *term, cause error) bool {
 // errWroteWithoutStore leaves the choice to an operator. A claim would raise the epoch of the tier, and so hide the conflict.
 var errWroteWithoutStore = errors.New("the log has records that were written without the store")
 
-// claimForRecovery returns the manifest with the claim of the term. A copy claims nothing.
+// claimForRecovery returns the manifest with the claim of the term. A copy claims nothing. A leader whose log has lost a conflict
+// claims only after it has set that aside, because a crash makes it forget the operator's choice.
 func (p *Partition) claimForRecovery(t *term) (*loaded, error) {
 	// A manifest of a later epoch or of the original is dealt with below.
 	if err := p.compareWithObjects(t); err != nil && !errors.Is(err, errBorrowed) && !errors.Is(err, errDeposed) {
 		return nil, err
 	}
-	if l := p.loaded.Load(); l != nil && !l.borrowed && p.reelectedBy(t) == nil && t.wroteWithoutStore(p.replica.Log(), l.Manifest) {
+	switch l, e := p.loaded.Load(), p.reelectedBy(t); {
+	case l == nil || l.borrowed:
+	case e == nil && t.wroteWithoutStore(p.replica.Log(), l.Manifest):
 		return nil, errWroteWithoutStore
+	case e != nil && e.RenewFollowers && t.deposedBy(l.Manifest) == nil:
+		return p.reload(t.ctx)
 	}
 	if err := p.takeTurn(t.ctx); err != nil {
 		return nil, err

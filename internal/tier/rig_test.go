@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,13 +51,14 @@ type rig struct {
 	files *faultfs.FS
 	log   *partition.Partition
 	// store is the replica's client of the bucket.
-	bucket, store *memstore.Store
-	cfg           config.Tier
-	epoch         int32
-	startInDoubt  atomic.Bool
-	setAside      atomic.Int64 // offsets
-	wrongClock    atomic.Bool
-	flushes       sync.WaitGroup
+	bucket, store   *memstore.Store
+	cfg             config.Tier
+	epoch           int32
+	startInDoubt    atomic.Bool
+	setAside        atomic.Int64 // offsets
+	wrongClock      atomic.Bool
+	refusesSetAside atomic.Bool
+	flushes         sync.WaitGroup
 }
 
 func run(t *testing.T, configs string, test func(*rig)) {
@@ -76,7 +78,13 @@ func newRig(t *testing.T, disk *memfs.FS, store *memstore.Store, configs string)
 	r.cfg.TaskInterval, r.cfg.Grace = taskInterval, grace
 	var err error
 	r.log, err = partition.Open(t.Context(), partition.Options{FS: r.files, Dir: logDir, Config: topic(t, configs), Files: segment.NewCache(8),
-		SetAside: func(from, to int64, _ io.Reader, _ int64) error { r.setAside.Add(to - from); return nil }})
+		SetAside: func(from, to int64, _ io.Reader, _ int64) error {
+			if r.refusesSetAside.Load() {
+				return syscall.ENOSPC
+			}
+			r.setAside.Add(to - from)
+			return nil
+		}})
 	require.NoError(t, err)
 	r.log.SetHighWatermark(r.log.LogEndOffset())
 	m := New(Options{

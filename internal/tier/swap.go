@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -146,6 +147,9 @@ func (p *Partition) claimInTurn(ctx context.Context, t *term) (l *loaded, err er
 }
 
 func (p *Partition) writeClaimInTurn(ctx context.Context, t *term, l *loaded) (*loaded, error) {
+	if t.claimHidesConflict(p.replica.Log(), l.Manifest) {
+		return nil, fmt.Errorf("%w; choose a side with kbroker tier take-over first", ErrConflict)
+	}
 	next := l.Clone()
 	if !l.Exists() {
 		if err := p.mayBeginTier(ctx); err != nil {

@@ -173,7 +173,10 @@ func (x *takeover) run(ctx context.Context, conflict bool, keep tierapi.Keep) er
 			return err
 		}
 	}
-	next.Owner, next.Topic, next.Claim.Broker, next.Claim.LeaderEpoch = x.p.m.cluster().Owner, x.p.name.Topic, x.p.m.o.NodeID, x.t.epoch
+	next.Owner, next.Topic, next.Claim.Broker = x.p.m.cluster().Owner, x.p.name.Topic, x.p.m.o.NodeID
+	if !yields { // Otherwise the old epoch must show the conflict until the log is set aside.
+		next.Claim.LeaderEpoch = x.t.epoch
+	}
 	if !yields && next.End <= x.p.replica.Log().LogEndOffset() { // the producers at the end are this cluster's
 		next.Restored = manifest.Restore{}
 	}

@@ -45,7 +45,9 @@ func (n *Node) startBroker() error {
 	n.problems.Add(n.broker.DisputeProblems)
 	n.problems.Add(n.broker.CompactionProblems)
 	n.problems.Add(n.broker.ColdReadProblems)
-	n.erasure = erasure.New(erasure.Options{NodeID: id, Host: n.broker, Send: n.links.Do, Dirs: n.disks.Logs, Logger: n.log.Named("cleaner")})
+	n.erasure = erasure.New(erasure.Options{
+		NodeID: id, Host: n.broker, InStore: n.rollback.LooseCopies, Send: n.links.Do, Dirs: n.disks.Logs, Logger: n.log.Named("cleaner"),
+	})
 	n.problems.Add(n.erasure.Problems)
 	plane.Start()
 	n.monitorBroker()

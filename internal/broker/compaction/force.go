@@ -120,7 +120,7 @@ func (d *driver) stoppedBy() (what string, needsOperator bool) {
 	case !d.r.c.o.ClockTrusted(time.Now()):
 		return "its clock to agree with those of the other nodes; see kbroker health", false
 	case d == &d.r.disk().driver && d.r.log.Moving():
-		return "its move to another log directory; let the move finish, or cancel it", false
+		return "its move to another log directory; let the move finish, or cancel it with a move to the present directory", false
 	}
 	d.locked(func() {
 		if d.failures > 0 {

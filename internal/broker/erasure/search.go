@@ -152,8 +152,9 @@ func (t turn) end() { <-t }
 
 // searcher finds the copies on one broker.
 type searcher struct {
-	id   int32
-	host Host
+	id      int32
+	host    Host
+	inStore func() []copies.Loose
 	// turn guards all memos and listed, which counts the listings so that the next search can begin with other logs.
 	turn   turn
 	listed int
@@ -198,7 +199,7 @@ func (s *searcher) searchInTurn(ctx context.Context, q copies.Query) []copies.Re
 	}
 	s.list(ctx, due, q.Hurry)
 	// These come last, because a log may become a loose copy meanwhile.
-	loose, reports := s.host.LooseCopies(), make([]copies.Report, len(q.Topics))
+	loose, reports := append(s.host.LooseCopies(), s.inStore()...), make([]copies.Report, len(q.Topics))
 	for i, name := range q.Topics {
 		t, r := img.Topic(name), &reports[i]
 		if t == nil || layoutOf(t) != layoutOf(s.host.Image().Topic(name)) {
@@ -209,7 +210,7 @@ func (s *searcher) searchInTurn(ctx context.Context, q copies.Query) []copies.Re
 			r.Logs = append(r.Logs, logs[i][j].report())
 		}
 		for _, c := range loose {
-			if c.Of(t.Name, t.ID) {
+			if c.Of(t.Name, t.ID) || t.Tiered() && c.Of(t.Name, t.TierID) { // A restored tier has the id of the topic that began it.
 				r.Obstacles = append(r.Obstacles, c.Obstacle)
 			}
 		}

@@ -40,6 +40,8 @@ const (
 type Options struct {
 	NodeID int32
 	Host   Host
+	// InStore lists the copies in the store that belong to no topic's tier.
+	InStore func() []copies.Loose
 	// Send takes a request to another broker.
 	Send func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
 	// Dirs are the log directories. The first that works keeps the erasure times.
@@ -76,7 +78,7 @@ func newWatch(l ledger) *watch { return &watch{ledger: l, disturbed: time.Now().
 // New returns a Service that continues from the saved erasure times.
 func New(o Options) *Service {
 	s := &Service{o: o, surveying: make(turn, 1), watched: map[model.UUID]*watch{}}
-	s.searcher = searcher{id: o.NodeID, host: o.Host, turn: make(turn, 1)}
+	s.searcher = searcher{id: o.NodeID, host: o.Host, inStore: o.InStore, turn: make(turn, 1)}
 	s.load()
 	return s
 }

@@ -66,7 +66,8 @@ func (d *Dir) looseFolder(path string, tp model.TopicPartition, state State) cop
 	case Stray:
 		c.Obstacle = copies.Kept(path + " is a stray directory")
 	case Future:
-		c.Obstacle = copies.Obstacle{Kind: copies.KindReplica, What: path + " is the copy of a move", Remedy: "let the move finish, or cancel it"}
+		c.Obstacle = copies.Obstacle{Kind: copies.KindReplica, What: path + " is the copy of a move",
+			Remedy: "let the move finish, or cancel it with a move to the present directory"}
 	case PendingDelete:
 		c.Obstacle = AwaitsRemoval(path)
 	case Live:

@@ -111,13 +111,13 @@ func (j *dirJournal) looseCopies() (found []copies.Loose) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, f := range j.mu.files {
-		topics := map[string]bool{}
+		names, ids := map[string]bool{}, map[model.UUID]bool{}
 		for l := range f.has {
 			if l.Deleted() {
-				topics[l.name.Topic] = true
+				names[l.name.Topic], ids[l.topicID] = true, true
 			}
 		}
-		found = append(found, copies.Loose{Of: func(name string, _ model.UUID) bool { return topics[name] }, Obstacle: f.obstacle()})
+		found = append(found, copies.Loose{Of: func(name string, id model.UUID) bool { return names[name] || ids[id] }, Obstacle: f.obstacle()})
 	}
 	return found
 }

@@ -60,7 +60,7 @@ type Backends struct {
 	Schemas func(context.Context, *private.SchemaRegistryRequest) *private.SchemaRegistryResponse
 	// CheckSchemas validates the schema ids of produced records.
 	CheckSchemas broker.SchemaCheck
-	// RefuseWrites returns an error if a topic takes no records. It may be nil.
+	// RefuseWrites returns an error if a topic takes no records, because the store has later ones. It may be nil.
 	RefuseWrites func(img *metadata.Image, topic string) error
 	// Tier holds the operations of the Tier request.
 	Tier tierapi.Handlers

@@ -33,12 +33,25 @@ func (s *Service) findKeys(ctx context.Context, r *Request, q *private.FindKeysR
 	if resp.ErrorCode != 0 {
 		return resp
 	}
+	if err := s.lacksRecords(q.TopicID); err != nil {
+		resp.ErrorCode, resp.ErrorMessage = kerr.PolicyViolation.Code, new("tiered storage may have later records: "+err.Error())
+		return resp
+	}
 	if resp.ThrottleMillis = r.meter.chargeSearch(0); resp.ThrottleMillis > 0 {
 		return resp
 	}
 	asLookupCaller(r, func(caller *lookup.Caller) { resp = s.Lookup.Find(ctx, caller, q) })
 	resp.ThrottleMillis = r.meter.chargeSearch(resp.BytesRead)
 	return resp
+}
+
+// lacksRecords keeps a key that only the store has from looking absent.
+func (s *Service) lacksRecords(topic model.UUID) error {
+	img := s.Cluster.Image()
+	if t := img.TopicByID(topic); t != nil && s.RefuseWrites != nil {
+		return s.RefuseWrites(img, t.Name)
+	}
+	return nil
 }
 
 func (s *Service) countRecords(ctx context.Context, r *Request, q *private.CountRecordsRequest) *private.CountRecordsResponse {

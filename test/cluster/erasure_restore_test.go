@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+func eraseAliceIn(topic, timeout string) string {
+	return "key erase " + topic + " alice --yes --wait --timeout " + timeout
+}
+
+// After the backup, "plain" gets a tier and "later" is created.
+func TestErasureWaitsForTiersThatRestoredDisksDoNotKnow(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.setTopicConfigs("plain", "cleanup.policy=compact")
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		original.setTopicConfigs("plain", "remote.storage.enable=true", uploadSoon)
+		original.createTiered("later", 3, uploadSoon)
+		for _, topic := range []string{"plain", "later"} {
+			original.appendRecords(topic, "alice="+markedValue)
+			original.awaitUploaded(topic, 1)
+		}
+		later := manifest.TopicPrefix(original.storedManifest("later").Partition.Topic)
+		original.close()
+
+		s.startInOutage("remote.log.storage.timeout.ms=2000")
+		s.mustRun("topic create later --partitions 1 --config cleanup.policy=compact")
+		s.expectCommand(4, eraseAliceIn("later", "10s"), "has not been compared with the metadata")
+		s.setStoreAway(false)
+		time.Sleep(10 * time.Second)
+		s.expectCommand(4, eraseAliceIn("later", "10s"), later)
+		s.expectCommand(4, "key get plain alice", "tiered after the backup")
+		s.expectCommand(4, eraseAliceIn("plain", "10s"), "tiered after the backup")
+		s.expectCommand(0, "compaction describe plain", "that the metadata lack")
+
+		require.NoError(t, s.bucket.Delete(t.Context(), s.bucket.Keys(later)))
+		s.setTopicConfigs("plain", "remote.storage.enable=true")
+		s.mustRun("tier take-over plain")
+		s.awaitInSync()
+		s.expectCommand(0, eraseAliceIn("plain", "3m"), "Receipt:")
+		s.expectCommand(0, eraseAliceIn("later", "3m"), "Receipt:")
+		require.Empty(t, s.placesOfMarked())
+	})
+}
+
+func TestErasureNamesTheStrayOfATopicThatWasRestoredUnderAnotherName(t *testing.T) {
+	runStory(t, func(_ *testing.T, s *story) {
+		s.mustRun("config alter broker default --set remote.log.delete.delay.ms=3d")
+		s.createTiered("old", 3, uploadSoon, "cleanup.policy=compact")
+		s.appendRecords("old", "alice="+markedValue)
+		s.awaitUploaded("old", 1)
+		require.NoError(s, s.nodes[2].stop())
+		s.mustRun("topic delete old")
+		require.NoError(s, s.nodes[2].start())
+		s.mustRun("tier restore old --as new")
+		s.expectCommand(4, eraseAliceIn("new", "10s"), "is a stray directory")
+	})
+}

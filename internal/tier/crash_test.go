@@ -87,10 +87,10 @@ func (r *rig) sufferAt(n int64, fault memstore.Fault) bool {
 	r.configure(busy)
 	var requests atomic.Int64
 	r.store.SetHook(func(memstore.Request) memstore.Fault {
-		switch requests.Add(1) {
-		case n, n + 1:
+		switch i := requests.Add(1); {
+		case i == n, i == n+1:
 			return fault
-		case n + 2 + n%3:
+		case i >= n+2+n%3: // That request may overtake a concurrent one before the store has held it back.
 			r.bucket.DeliverLate()
 		}
 		return memstore.Fault{}

@@ -97,6 +97,28 @@ func TestATruncationWithoutAuthoritySetsCommittedRecordsAside(t *testing.T) {
 	require.NoError(t, log.Truncate(segs[1].Base()), "uncommitted records need no authority")
 }
 
+func TestSetAsideBelowSavesEveryBatchThatBeginsBelowTheStart(t *testing.T) {
+	source := history(t)
+	for to := int64(1); to <= source.part.HighWatermark(); to++ {
+		var want, saved []byte
+		for batch, err := range record.Split(source.whole()) {
+			if require.NoError(t, err); batch.BaseOffset() < to {
+				want = append(want, batch...)
+			}
+		}
+		b := source.twin(true)
+		b.open(true)
+		b.part.setAside = func(_, _ int64, batches io.Reader, size int64) (err error) {
+			saved, err = io.ReadAll(batches)
+			require.Len(t, saved, int(size))
+			return err
+		}
+		require.NoError(t, b.part.By(removal.LeaderStart(to)).SetAsideBelow(to))
+		require.Equal(t, want, saved, to)
+		require.Equal(t, to, b.part.LogStartOffset())
+	}
+}
+
 func TestAnAbandonedLogDoesNotTouchTheNextLogOfItsName(t *testing.T) {
 	source := history(t)
 	for hold, reached := 1, true; reached; hold++ {

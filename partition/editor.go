@@ -104,6 +104,19 @@ func (p editor) SetLogStartOffset(to int64) error {
 	})
 }
 
+// SetAsideBelow is SetLogStartOffset for records that may have no other copy. It first hands those on the disk to Options.SetAside.
+func (p editor) SetAsideBelow(to int64) error {
+	return p.commit(p.by, func(c *change) error {
+		if from := p.LocalStart(); from < to && p.setAside != nil {
+			if err := p.setAsideRange(from, to); err != nil {
+				return fmt.Errorf("%s: the records below offset %d cannot be set aside: %w", p.tp, to, err)
+			}
+		}
+		c.raiseStart(to)
+		return nil
+	})
+}
+
 // LowerLogStart takes back a log start that was too high. The offsets that neither the disk nor the tier holds become Damage. The
 // move becomes durable with the next log start checkpoint.
 func (p editor) LowerLogStart(to int64) error {

@@ -37,8 +37,8 @@ type restartPlan struct {
 	Snapshot []byte        `json:"snapshot"`
 }
 
-// StartPointAt returns the StartPoint for another copy of a tiered log. The offset must be one at which an object of the
-// tier ends, or the local start.
+// StartPointAt returns the StartPoint for another copy of a tiered log. The offset must lie between two batches that
+// the tier reaches, or be the local start.
 func (p *Partition) StartPointAt(offset int64) (start StartPoint, err error) {
 	err = p.readConsistent(func(v *view) error {
 		mark, ok := p.TierMark()

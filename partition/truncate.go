@@ -90,7 +90,10 @@ func (p committer) persistLogEndLocked(end int64) error {
 
 // setAsideLocked hands the batches from an offset on to Options.SetAside. The uncommitted ones are included, because a follower's
 // high watermark is behind.
-func (p committer) setAsideLocked(from int64) error {
+func (p committer) setAsideLocked(from int64) error { return p.setAsideRange(from, p.LogEndOffset()) }
+
+// setAsideRange hands the batches with some offsets to Options.SetAside. It runs under Partition.changing.
+func (p *Partition) setAsideRange(from, to int64) error {
 	var parts []io.Reader
 	var size int64
 	for _, s := range p.log.From(from) {
@@ -98,8 +101,12 @@ func (p committer) setAsideLocked(from int64) error {
 		if err != nil {
 			return err
 		}
-		if !ok {
+		if !ok || first.Header.BaseOffset >= to {
 			continue
+		}
+		end, err := endOfBatchesBelow(s, to)
+		if err != nil {
+			return err
 		}
 		slice, err := s.Slice(first.Pos, 0)
 		if err != nil {
@@ -107,9 +114,9 @@ func (p committer) setAsideLocked(from int64) error {
 		}
 		defer slice.Release()
 		f, pos := slice.File()
-		for _, h := range append(slices.Clip(s.Holes()), segment.Hole{Pos: s.Size()}) {
-			if h.Pos > pos {
-				parts, size = append(parts, io.NewSectionReader(f, pos, h.Pos-pos)), size+h.Pos-pos
+		for _, h := range append(slices.Clip(s.Holes()), segment.Hole{Pos: end}) {
+			if n := min(h.Pos, end) - pos; n > 0 {
+				parts, size = append(parts, io.NewSectionReader(f, pos, n)), size+n
 			}
 			pos = max(pos, h.End)
 		}
@@ -117,5 +124,18 @@ func (p committer) setAsideLocked(from int64) error {
 	if size == 0 {
 		return nil
 	}
-	return p.setAside(from, p.LogEndOffset(), io.MultiReader(parts...), size)
+	return p.setAside(from, to, io.MultiReader(parts...), size)
+}
+
+// endOfBatchesBelow returns the position after the batches that begin below an offset.
+func endOfBatchesBelow(s *segment.Segment, offset int64) (int64, error) {
+	size := s.Size() // first, because the segment may grow
+	switch next, ok, err := s.Find(offset); {
+	case err != nil || !ok:
+		return size, err
+	case next.Header.BaseOffset < offset:
+		return next.Pos + int64(next.Header.Size()), nil
+	default:
+		return next.Pos, nil
+	}
 }

@@ -28,8 +28,8 @@ func (op *fetchOp) sendsToTier(r *replica, p *FetchPartition, res *FetchedPartit
 	}
 	moved := !mayCopy(log, p.Offset)
 	if !moved && r.skipsTiered(p.FollowerLogStartOffset == p.Offset) && r.outsideISR(op.req.ReplicaID) {
-		mark, _ := log.TierMark()
-		moved = p.Offset < mark.End || !t.ReadyForCopy(time.Now())
+		skippable, _ := t.SkippableBelow() // after an error the follower copies, which is always safe here
+		moved = p.Offset < skippable || !t.ReadyForCopy(time.Now())
 	}
 	if moved {
 		res.Read.Release()
@@ -53,8 +53,12 @@ func (b *Broker) startPointFor(req *private.StartPointRequest) (res private.Star
 		return res, kerr.OffsetNotAvailable
 	}
 	offset := log.LocalStart()
-	if mark, _ := log.TierMark(); skips || !mayCopy(log, offset) {
-		offset = max(offset, mark.End)
+	if skips || !mayCopy(log, offset) {
+		skippable, err := t.SkippableBelow()
+		if r.stored.HandleError(err); err != nil {
+			return res, err
+		}
+		offset = max(offset, skippable)
 	}
 	start, err := log.StartPointAt(offset)
 	r.stored.HandleError(err)

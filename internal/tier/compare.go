@@ -197,11 +197,33 @@ func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) error
 	return err
 }
 
-// endsBelowTier reports whether the disk has records, and the tier begins above all of them. They may have
-// expired there, or have been written after a restore. Nothing is left to tell which.
-func endsBelowTier(log *partition.Partition, m *manifest.Manifest) bool {
+// endsWithoutTrace reports whether the disk has records, and the tier has not even the epoch of the last one. They may have expired or
+// been compacted there, or have been written after a restore. Nothing is left to tell which.
+func endsWithoutTrace(log *partition.Partition, m *manifest.Manifest) bool {
 	end := log.LogEndOffset()
-	return log.LocalStart() < end && end <= m.LogStart
+	return log.LocalStart() < end && (end <= m.LogStart || end <= m.End && m.EpochAt(end-1) < 0)
+}
+
+// SkippableBelow returns the offset below which another replica may leave the leader's log to the tier. The mark says only how far
+// the tier reaches. So until the two are known to agree, a replica copies all that it may.
+func (p *Partition) SkippableBelow() (int64, error) {
+	log := p.replica.Log()
+	if mark, _ := log.TierMark(); p.compared.Load() && p.verifiedConflict() == nil {
+		return mark.End, nil
+	}
+	return batchEndAt(log, log.FetchFloor())
+}
+
+// batchEndAt returns an offset, or the end of the batch that it lies inside.
+func batchEndAt(log *partition.Partition, offset int64) (end int64, err error) {
+	end = offset
+	err = visitLocal(log, offset-1, offset, func(b record.Batch) error {
+		if b.BaseOffset() < offset {
+			end = max(end, b.NextOffset())
+		}
+		return nil
+	})
+	return end, err
 }
 
 // conflict returns an ErrConflict unless the shorter one of the leader's log and the tier is the beginning of the other.

@@ -150,7 +150,10 @@ func (p *Partition) lead(t *term) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(p.applyRetention(t, l), p.scheduleUpload(t, l))
+	if err = p.applyRetention(t, l); p.keepsExpired(l) {
+		return err
+	}
+	err = errors.Join(err, p.scheduleUpload(t, l))
 	p.scheduleRepair()
 	return errors.Join(err, p.dropLocal(t.ctx), p.deleteDoomed(t), p.updateManifest(t), p.recordStart(t), p.sweepIfDue(t))
 }

@@ -79,10 +79,7 @@ func TestConflictWithAnEmptyTierOutlastsInterruptedCommands(t *testing.T) {
 				first := open(original)
 				defer first.stop()
 				original.write(1)
-				require.NoError(original, original.log.By(removal.Operator("a test")).SetLogStartOffset(4))
-				original.LogStartMoved()
-				settle()
-				original.Follow()
+				original.expireTier()
 
 				first.store.SetAway(true)
 				first.elect(Leadership{Epoch: skippedEpochs})
@@ -110,4 +107,65 @@ func TestConflictWithAnEmptyTierOutlastsInterruptedCommands(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Both histories use one epoch, so nothing shows the conflict.
+func TestLeaderSetsAsideWhatAnExpiredTierCannotVouchFor(t *testing.T) {
+	for _, recovering := range []bool{false, true} {
+		for segments := 1; segments <= 2; segments++ {
+			run(t, "local.retention.ms=1", func(original *rig) {
+				original.store.SetAway(true)
+				original.elect(Leadership{})
+				original.write(1)
+				r := original.twin("local.retention.ms=1")
+				defer r.stop()
+				r.store.SetAway(true)
+				original.store.SetAway(false)
+				original.write(1)
+				original.expireTier()
+
+				r.elect(Leadership{})
+				r.write(segments)
+				r.Follow()
+				r.store.SetAway(false)
+				r.refusesSetAside.Store(true)
+				r.elect(Leadership{Epoch: 2, Recovering: recovering})
+				settle()
+				require.Zero(r, r.log.LocalStart())
+
+				r.refusesSetAside.Store(false)
+				settle()
+				require.EqualValues(r, 4, r.setAside.Load())
+				require.EqualValues(r, 4, r.log.LogStartOffset())
+				require.EqualValues(r, 2+2*segments, r.stored().End)
+			})
+		}
+	}
+}
+
+// A manifest that was rebuilt from compacted objects has no epoch where compaction has left no batch.
+func TestShortLogIsSetAsideIfTheTierHasNoEpochForIt(t *testing.T) {
+	run(t, "", func(original *rig) {
+		original.elect(Leadership{})
+		original.write(1)
+		r := original.twin("")
+		defer r.stop()
+		original.write(1)
+		original.Follow()
+		m := r.stored().Clone()
+		m.Epochs[0].Start = 3
+		r.overwrite(m.Encode())
+		r.elect(Leadership{Epoch: 2, Recovering: true})
+		require.EqualValues(r, 2, r.setAside.Load())
+		r.requireWhole(4)
+	})
+}
+
+// expireTier deletes all records, and ends the leadership.
+func (r *rig) expireTier() {
+	settle()
+	require.NoError(r, r.log.By(removal.Operator("a test")).SetLogStartOffset(r.log.LogEndOffset()))
+	r.LogStartMoved()
+	settle()
+	r.Follow()
 }

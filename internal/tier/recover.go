@@ -124,7 +124,7 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 		return nil, err
 	}
 	restart := differs || l.End > log.LogEndOffset()
-	setAside := differs || !l.borrowed && endsBelowTier(log, l.Manifest)
+	setAside := differs || !l.borrowed && endsWithoutTrace(log, l.Manifest)
 	start := partition.StartPoint{Tier: p.id.Topic, LogStart: l.LogStart, Offset: l.End}
 	for _, e := range l.Epochs {
 		start.Epochs = append(start.Epochs, epoch.Entry(e))

@@ -58,10 +58,21 @@ func retainedFrom(objects []manifest.Object, start, size int64, cfg *config.Topi
 	return start
 }
 
-// followLogStart adopts the log start that a leader has written to the manifest.
+// followLogStart adopts the log start that a leader has written to the manifest. If the tier has expired wherever it could be compared
+// with the log, it may have had other records than the disk, whatever the epochs say. Those are then set aside.
 func (p *Partition) followLogStart(l *loaded) error {
-	return p.moveLogStart(l.LogStart, removal.LeaderStart(l.LogStart))
+	by, o := removal.LeaderStart(l.LogStart), p.replica.Log().Offsets()
+	if l.LogStart < min(l.End, o.LogEnd) || min(l.LogStart, o.HighWatermark) <= o.LogStart {
+		return p.moveLogStart(min(l.LogStart, o.HighWatermark), by)
+	}
+	return p.replica.Change(func(log *partition.Partition) error {
+		return log.By(by).SetAsideBelow(min(l.LogStart, log.HighWatermark()))
+	})
 }
+
+// keepsExpired reports whether the disk still begins below the tier. Nothing may be dropped or uploaded until followLogStart has
+// succeeded: after an upload, it would take those records for ones that the tier has had.
+func (p *Partition) keepsExpired(l *loaded) bool { return l.LogStart > p.replica.Log().LocalStart() }
 
 func (p *Partition) moveLogStart(to int64, by removal.Authority) error {
 	if o := p.replica.Log().Offsets(); min(to, o.HighWatermark) <= o.LogStart {

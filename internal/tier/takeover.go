@@ -19,7 +19,6 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
-	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // An operator can give a leader a tier that another cluster has, or that contradicts its log. Where both have used the same offsets,
@@ -263,11 +262,8 @@ func (x *takeover) awaitStable(ctx context.Context, offset int64) (end int64, er
 			return 0, err
 		}
 	}
-	log, end := x.p.replica.Log(), offset
-	err = visitLocal(log, offset-1, offset, func(b record.Batch) error {
-		end = b.NextOffset()
-		return nil
-	})
+	log := x.p.replica.Log()
+	end, err = batchEndAt(log, offset)
 	for began := time.Now(); err == nil && log.Offsets().LastStable < end; {
 		if time.Since(began) > maxStableWait || !x.p.m.loops.Sleep(ctx, minRetry, nil) {
 			err = fmt.Errorf("offset %d is not replicated yet, or belongs to an open transaction", log.Offsets().LastStable)

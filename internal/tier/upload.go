@@ -27,7 +27,7 @@ func (p *Partition) transfer() {
 	p.mu.Lock()
 	paused := p.mu.upload.retryAt.After(now)
 	p.mu.Unlock()
-	if err != nil || l == nil || paused || !t.checked.Load() {
+	if err != nil || l == nil || paused || !t.checked.Load() || p.keepsExpired(l) {
 		return
 	}
 	u, err := p.nextUpload(t, l, now)

@@ -244,3 +244,24 @@ func TestRestoreInPlaceSetsALogAsideThatEndsBelowTheTier(t *testing.T) {
 		require.Equal(t, 1, s.setAsideWith("early"))
 	})
 }
+
+func TestReplicaThatIsMovedInAConflictKeepsItsRecords(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createTiered("t", 1, uploadSoon, "min.insync.replicas=1")
+		original.mustRun("reassign start t:0=1")
+		s := original.backUp()
+		defer s.close()
+		original.uploadEach("t", "a=1")
+		original.close()
+
+		s.startInOutage()
+		s.appendRecords("t", "b=1", "c=2")
+		s.setStoreAway(false)
+		s.awaitHealthSays("has other records than the tier")
+		s.mustRun("reassign start t:0=2")
+		require.Equal(t, []string{"0 b=1", "1 c=2"}, s.committedRecords("t"))
+		s.mustRun("tier take-over --keep log")
+		s.awaitUploaded("t", 2)
+		require.Equal(t, "0 b=1, 1 c=2", s.inBucket("t"))
+	})
+}

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
 func TestRemediesForCoordinators(t *testing.T) {
@@ -131,4 +133,26 @@ func restoreOrGiveUpTheSchemas(s *story) {
 	s.nodes[1].registry().want(http.StatusOK, "PUT /config", `{"compatibility":"FULL"}`) // as kbroker schema compatibility does
 	time.Sleep(2 * time.Second)
 	require.NotContains(s, s.mustRun("health"), adopted)
+}
+
+// The only surviving replica of the transactions has missed some, whose epochs the partitions know.
+func TestRemedyForProducersThatARecoveryHasFenced(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		s.mustRun("reassign start " + model.TransactionStateTopic + ":0=1,2,3")
+		require.NoError(t, s.nodes[3].stop())
+		s.write(1, 2)
+		s.close()
+		s.nodes[1].disk, s.nodes[2].disk = memfs.New(), memfs.New()
+		s.recoverNodes(3, 4)
+		s.check()
+
+		old, renamed := s.txn("events"), txn{s.cluster, s.client(kgo.DefaultProduceTopic("events"), kgo.TransactionalID("new"))}
+		defer old.cl.Close()
+		defer renamed.cl.Close()
+		require.NoError(t, old.cl.BeginTransaction())
+		require.ErrorIs(t, old.cl.ProduceSync(t.Context(), recordOf("fenced=1")).FirstErr(), kerr.InvalidProducerEpoch)
+		renamed.commitAndAbort("k3=3")
+		require.Equal(t, map[string]string{"k0": "0", "k1": "1", "k2": "2", "k3": "3"},
+			s.serves(s.leader("events", 0), "events", kgo.ReadCommitted()).values)
+	})
 }

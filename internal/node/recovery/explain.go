@@ -76,7 +76,8 @@ func Explain(node *config.Node, c *Contents) string {
 	if store != "" {
 		level = max(level, metadata.LevelTierAccess)
 	}
-	line("Node %d leaves cluster %s. The recovered cluster gets a new id and %s %d.", node.ID, c.ClusterID, metadata.FeatureKbrokerVersion, level)
+	line("Node %d leaves cluster %s. The recovered cluster gets a new id and %s %d or higher.",
+		node.ID, c.ClusterID, metadata.FeatureKbrokerVersion, level)
 	if store != "" {
 		line("It reads the tiered storage in %s, but uploads, saves and deletes nothing there.", store)
 		line("If the original is gone for good, run kbroker tier take-over after the start.")

@@ -82,6 +82,7 @@ func (b *Broker) LogsOf(id model.PartitionID) ([]erasure.Log, error) {
 	remote := erasure.Log{Log: copies.Log{Tier: true}, Memo: &s.memo.tier, Version: int64(state.LeaderEpoch), Leftovers: t.Leftovers}
 	remote.Purged, remote.WaitsFor, remote.WaitsAt = purgedInTier, disk.WaitsFor, disk.WaitsAt
 	if m := t.Writable(); m == nil {
+		remote.End = model.NoOffset // It may have later records than the log, so it is in the way of every offset.
 		remote.Obstacle = &copies.Obstacle{Kind: copies.KindTier, What: "the leader cannot use the tier", Remedy: "see kbroker tier describe"}
 	} else if remote.Clean, remote.Needs = cleanInTier(m), m.WholeFrom; len(m.Objects) == 0 {
 		remote.Clean = max(remote.Clean, log.FirstSegmentBase())

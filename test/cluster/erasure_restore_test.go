@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
@@ -61,4 +63,66 @@ func TestErasureNamesTheStrayOfATopicThatWasRestoredUnderAnotherName(t *testing.
 		s.mustRun("tier restore old --as new")
 		s.expectCommand(4, eraseAliceIn("new", "10s"), "is a stray directory")
 	})
+}
+
+// After the backup, each topic gets the marked value into a part of the store that the restored metadata do not lead to.
+func TestErasureFindsWhatARestoreHasLeftInTheStore(t *testing.T) {
+	const compact = "cleanup.policy=compact"
+	for name, recovered := range map[string]bool{"in place": false, "recovered": true} {
+		t.Run(name, func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				original.settings = append(original.settings, "remote.log.storage.timeout.ms=2000")
+				original.createTiered("grown", 3, uploadSoon, compact)
+				original.createTiered("empty", 3, uploadSoon, compact)
+				s := original.backUp()
+				defer s.close()
+				original.awaitInSync()
+				original.mustRun("topic alter grown --partitions 2 --yes")
+				cl := original.client(kgo.DefaultProduceTopic("grown"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+				require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Partition: 1, Key: []byte("alice"), Value: []byte(markedValue)}).FirstErr())
+				cl.Close()
+				original.setTopicConfigs("plain", "remote.storage.enable=true", uploadSoon)
+				original.createTiered("later", 3, uploadSoon)
+				original.createTiered("nameless", 3, uploadSoon)
+				ids := map[string]model.PartitionID{}
+				for _, topic := range []string{"plain", "later", "nameless", "empty"} {
+					original.uploadEach(topic, "alice="+markedValue)
+					ids[topic] = original.storedManifest(topic).Partition
+				}
+				original.close()
+				require.NoError(t, s.bucket.Delete(t.Context(), []string{manifest.Key(ids["nameless"]), manifest.Key(ids["empty"])}))
+
+				if recovered {
+					s.recoverNodes(1, 2, 3)
+				} else {
+					s.startAll()
+				}
+				s.awaitInSync()
+				s.mustRun("topic delete plain")
+				if recovered {
+					s.mustRun("tier take-over --force")
+				}
+				for _, topic := range []string{"nameless", "plain", "later"} {
+					prefix := manifest.TopicPrefix(ids[topic].Topic)
+					s.mustRun("topic create " + topic + " --partitions 1 --config " + compact)
+					s.expectCommand(4, eraseAliceIn(topic, "20s"), prefix)
+					require.NoError(t, s.bucket.Delete(t.Context(), s.bucket.Keys(prefix)))
+					s.expectCommand(0, eraseAliceIn(topic, "10m"), "Receipt:")
+				}
+				s.expectCommand(4, eraseAliceIn("grown", "20s"), "--partitions 2")
+				if !recovered {
+					s.expectCommand(4, eraseAliceIn("empty", "20s"), "the leader cannot use the tier")
+				}
+				_, health := s.commandLine("health")
+				s.follow(health, "topic alter grown --partitions 2")
+				s.mustRun("tier take-over --force")
+				time.Sleep(5 * time.Second)
+				for _, topic := range []string{"grown", "empty"} {
+					s.expectCommand(0, "key get "+topic+" alice", markedValue)
+					s.expectCommand(0, eraseAliceIn(topic, "10m"), "Receipt:")
+				}
+				require.Empty(t, s.placesOfMarked())
+			})
+		})
+	}
 }

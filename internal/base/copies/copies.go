@@ -85,6 +85,7 @@ func NotCovered() []string {
 		"the key in versions of its schema that were permanently deleted or not selected",
 		"earlier versions and replicas of the bucket's objects",
 		"backups and snapshots of files",
+		"tiers under another cluster's id, and old files of a topic that was restored under another name",
 		"freed disk blocks",
 		"what consumers, other topics and other clusters have copied",
 	}

@@ -154,7 +154,7 @@ func (t turn) end() { <-t }
 type searcher struct {
 	id      int32
 	host    Host
-	inStore func() []copies.Loose
+	inStore func(context.Context) []copies.Loose
 	// turn guards all memos and listed, which counts the listings so that the next search can begin with other logs.
 	turn   turn
 	listed int
@@ -199,7 +199,7 @@ func (s *searcher) searchInTurn(ctx context.Context, q copies.Query) []copies.Re
 	}
 	s.list(ctx, due, q.Hurry)
 	// These come last, because a log may become a loose copy meanwhile.
-	loose, reports := append(s.host.LooseCopies(), s.inStore()...), make([]copies.Report, len(q.Topics))
+	loose, reports := append(s.host.LooseCopies(), s.inStore(ctx)...), make([]copies.Report, len(q.Topics))
 	for i, name := range q.Topics {
 		t, r := img.Topic(name), &reports[i]
 		if t == nil || layoutOf(t) != layoutOf(s.host.Image().Topic(name)) {

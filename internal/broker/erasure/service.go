@@ -41,7 +41,7 @@ type Options struct {
 	NodeID int32
 	Host   Host
 	// InStore lists the copies in the store that belong to no topic's tier.
-	InStore func() []copies.Loose
+	InStore func(context.Context) []copies.Loose
 	// Send takes a request to another broker.
 	Send func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
 	// Dirs are the log directories. The first that works keeps the erasure times.

@@ -8,6 +8,7 @@
 //	topic.go     has the controller create the topic, whose leaders then continue the tier
 //	offsets.go   gives the groups their offsets, and rewind.go chooses which
 //	rollback.go  finds the schema ids and the tiers that disks from a backup do not know, and forgotten.go the topics
+//	inventory.go lists the tiers for that, and loose.go names those that an erasure waits for
 //	schemas.go   keeps the registry from writing while the store may have later schemas
 //
 // Invariants:

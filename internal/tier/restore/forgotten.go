@@ -1,69 +1,26 @@
 package restore
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/objectstore"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
 // maxForgottenNamed bounds the warnings of kbroker health.
 const maxForgottenNamed = 10
 
-// forgottenTier is a tier of this cluster that the metadata lack. Nothing deletes it (erase.E1).
-type forgottenTier struct {
-	id    model.UUID
-	topic string
-}
-
-// findForgotten reads the manifests of the unknown tiers once. Later calls only drop the tiers that were restored or removed, so
-// that clusters which share the store cost nothing more.
-func (c *RollbackCheck) findForgotten(ctx context.Context, store objectstore.Store, tiers []model.UUID) error {
-	var found []*forgottenTier
-	if c.forgotten.Load() != nil {
-		found = slices.DeleteFunc(c.stillForgotten(), func(f *forgottenTier) bool { return !slices.Contains(tiers, f.id) })
-		c.forgotten.Store(&found)
-		return nil
-	}
-	for _, id := range tiers {
-		found = append(found, &forgottenTier{id: id})
-	}
+// stillForgotten returns this cluster's tiers whose topics the metadata lack. Nothing deletes them (erase.E1).
+func (c *RollbackCheck) stillForgotten() []*storedTier {
 	img := c.o.Image()
-	found = unknownTo(img, found)
-	err := inParallel(ctx, found, func(ctx context.Context, f *forgottenTier) error {
-		m, err := firstManifest(ctx, store, f.id)
-		if m != nil && !m.Deleted && m.Owner == img.TierStore().Owner {
-			f.topic = m.Topic
-		}
-		return err
+	return slices.DeleteFunc(c.stored.Load().unexplained(img), func(s *storedTier) bool {
+		return s.topic == "" || s.owner != img.TierStore().Owner || img.TopicByID(s.id) != nil
 	})
-	if err != nil {
-		return err
-	}
-	found = slices.DeleteFunc(found, func(f *forgottenTier) bool { return f.topic == "" })
-	c.forgotten.Store(&found)
-	return nil
 }
 
-// unknownTo returns a new slice with the tiers that no topic or deletion explains.
-func unknownTo(img *metadata.Image, tiers []*forgottenTier) []*forgottenTier {
-	used := map[model.UUID]bool{}
-	for t := range img.AllTopics() {
-		used[t.ID], used[t.TierID] = true, true
-	}
-	return slices.DeleteFunc(slices.Clone(tiers), func(f *forgottenTier) bool { return used[f.id] || img.TierDeletion(f.id) != nil })
-}
-
-// stillForgotten asks the newest metadata, because a topic may be restored, or this broker may have lagged.
-func (c *RollbackCheck) stillForgotten() []*forgottenTier {
-	if found := c.forgotten.Load(); found != nil && len(*found) > 0 {
-		return unknownTo(c.o.Image(), *found)
-	}
-	return nil
+func addPartitions(t grownTopic) string {
+	return fmt.Sprintf("kbroker topic alter %s --partitions %d", t.name, t.tier.partitions)
 }
 
 func (c *RollbackCheck) forgottenProblems() (problems []model.Problem) {
@@ -81,6 +38,11 @@ func (c *RollbackCheck) forgottenProblems() (problems []model.Problem) {
 	}
 	if more := len(found) - maxForgottenNamed; more > 0 {
 		warn("%d more topic(s) are only in tiered storage; kbroker tier check lists them as unused", more)
+	}
+	grown := c.stored.Load().grown(c.o.Image())
+	for _, t := range grown[:min(len(grown), maxForgottenNamed)] {
+		warn("topic %s has more partitions in tiered storage, as after a restore of older disks. To get their records back, run %s, "+
+			"and if the original is gone for good, kbroker tier take-over", t.name, addPartitions(t))
 	}
 	return problems
 }

@@ -1,33 +1,69 @@
 package restore
 
 import (
+	"context"
+	"time"
+
 	"github.com/kbroker/kbroker/internal/base/copies"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
-// LooseCopies lists the tiers that only the store knows, because they may have values that an erasure is about. c may be nil.
-func (c *RollbackCheck) LooseCopies() (found []copies.Loose) {
+// maxRecheckTime is how long an erasure's search waits for the store to confirm what is in its way.
+const maxRecheckTime = time.Second
+
+// LooseCopies lists the tiers and partitions that only the store knows, because they may have values that an erasure is about. It asks
+// the store only if there were some, which an operator may have removed. c may be nil.
+func (c *RollbackCheck) LooseCopies(ctx context.Context) []copies.Loose {
 	if c == nil {
 		return nil
 	}
-	if c.forgotten.Load() == nil {
-		return []copies.Loose{{Of: copies.AnyTopic, Obstacle: copies.Obstacle{Kind: copies.KindTier,
-			What: "the store has not been compared with the metadata since the broker's start", Remedy: "if that lasts, see kbroker health"}}}
+	before := c.stored.Load()
+	if before == nil {
+		return []copies.Loose{notCompared}
 	}
-	add := func(tier model.UUID, topic string) {
-		found = append(found, copies.Loose{Of: func(name string, _ model.UUID) bool { return name == topic }, Obstacle: copies.Obstacle{
-			Kind: copies.KindKept, What: manifest.TopicPrefix(tier) + " in the store is a tier of " + topic + " that the metadata lack",
-			Remedy: "bring it back as kbroker health says and erase the key there, or remove it", NeedsOperator: true,
-		}})
+	if len(before.looseCopies(c.o.Image())) == 0 {
+		return nil
 	}
-	for id, own := range *c.detached.Load() {
-		if t := c.o.Image().TopicByID(id); own && t != nil && !t.EverTiered {
-			add(id, t.Name)
+	c.recheck.Wake()
+	for began := time.Now(); c.stored.Load() == before && ctx.Err() == nil && time.Since(began) < maxRecheckTime; {
+		time.Sleep(maxRecheckTime / 50)
+	}
+	return c.stored.Load().looseCopies(c.o.Image())
+}
+
+var notCompared = copies.Loose{Of: copies.AnyTopic, Obstacle: copies.Obstacle{
+	Kind: copies.KindTier, What: "the store has not been compared with the metadata yet", Remedy: "if that lasts, see kbroker health",
+}}
+
+func (v *inventory) looseCopies(img *metadata.Image) (found []copies.Loose) {
+	add := func(s *storedTier, topic, what, remedy string) {
+		found = append(found, copies.Loose{
+			Of: func(name string, _ model.UUID) bool { return topic == "" || name == topic },
+			Obstacle: copies.Obstacle{
+				Kind: copies.KindKept, What: manifest.TopicPrefix(s.id) + " in the store " + what, Remedy: remedy, NeedsOperator: true,
+			},
+		})
+	}
+	const lacking, restoreOrRemove = "is a tier of this topic that the metadata lack",
+		"bring it back with kbroker tier restore and erase the key there, or remove it if no other cluster uses it"
+	cluster := img.TierStore()
+	for _, s := range v.unexplained(img) {
+		switch t := img.TopicByID(s.id); {
+		case !s.read:
+			found = append(found, notCompared)
+		case s.topic == "" && !s.nameless:
+		case t != nil && !t.EverTiered: // The id shows whose records it has, whatever its owner.
+			add(s, t.Name, lacking, "do as kbroker health says, and erase the key again")
+		case s.nameless:
+			add(s, "", "has no manifest that tells its topic", restoreOrRemove)
+		case s.owner == cluster.Owner, s.owner == cluster.Origin && !cluster.ReadOnly():
+			add(s, s.topic, lacking, restoreOrRemove)
 		}
 	}
-	for _, f := range c.stillForgotten() {
-		add(f.id, f.topic)
+	for _, t := range v.grown(img) {
+		add(t.tier, t.name, "has partitions that the metadata lack", "run "+addPartitions(t)+", and erase the key again")
 	}
 	return found
 }

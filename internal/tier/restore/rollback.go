@@ -48,9 +48,11 @@ type RollbackCheck struct {
 	idsSafe atomic.Bool
 	// detached has the topics whose tiers only the store knows, and whether each tier is this cluster's.
 	detached atomic.Pointer[map[model.UUID]bool]
-	// forgotten and schemas are nil until the store has answered.
-	forgotten atomic.Pointer[[]*forgottenTier]
-	schemas   atomic.Pointer[schemasTier]
+	// stored and schemas are nil until the store has answered.
+	stored  atomic.Pointer[inventory]
+	schemas atomic.Pointer[schemasTier]
+	// recheck asks for another comparison.
+	recheck loop.Hint
 	// skippedInDoubt is set once schema ids were skipped because the registry may not wait.
 	skippedInDoubt atomic.Bool
 }
@@ -58,20 +60,22 @@ type RollbackCheck struct {
 // NewRollbackCheck must be called before the holder runs.
 func NewRollbackCheck(o RollbackOptions) *RollbackCheck {
 	c := &RollbackCheck{o: o, hadStore: !o.Image().TierStore().Owner.IsZero(), checked: o.Store.Changed(), tried: make(chan struct{})}
+	c.recheck = loop.NewHint()
 	c.detached.Store(new(map[model.UUID]bool))
 	return c
 }
 
-// Run repeats the comparison until it succeeds and finds no detached or forgotten tier.
+// Run repeats the comparison until it succeeds and finds no problem, and later whenever an erasure asks for it.
 func (c *RollbackCheck) Run(ctx context.Context) {
 	var pause time.Duration
 	var retry <-chan time.Time
-	for changed := c.checked; ; retry = time.After(pause) {
+	for changed, first := c.checked, true; ; first = false {
 		select {
 		case <-ctx.Done():
 			return
 		case <-changed:
 		case <-retry:
+		case <-c.recheck:
 		}
 		changed = c.o.Store.Changed()
 		var tiers []model.UUID
@@ -83,17 +87,25 @@ func (c *RollbackCheck) Run(ctx context.Context) {
 		if err == nil {
 			err = errors.Join(c.findDetached(ctx, store, tiers), c.skipSchemaIDs(ctx), c.findSchemasTier(ctx, store))
 		}
-		if retry == nil {
+		if first {
 			close(c.tried)
 		}
-		if err == nil { // The start does not wait for this, because other clusters may have many tiers in the store.
-			err = c.findForgotten(ctx, store, tiers)
+		if err == nil { // The start does not wait for this, because the store may have many tiers.
+			err = c.takeInventory(ctx, store, tiers)
 		}
-		if err == nil && len(*c.detached.Load())+len(*c.forgotten.Load()) == 0 {
-			return
+		if retry = nil; err != nil || len(*c.detached.Load()) > 0 || len(c.forgottenProblems()) > 0 {
+			pause = loop.Backoff(pause, time.Second, max(time.Second, c.o.Config().Tier.TaskInterval))
+			retry = time.After(pause)
 		}
-		pause = loop.Backoff(pause, time.Second, max(time.Second, c.o.Config().Tier.TaskInterval))
 	}
+}
+
+func (c *RollbackCheck) takeInventory(ctx context.Context, store objectstore.Store, tiers []model.UUID) error {
+	next, err := c.stored.Load().update(ctx, store, c.o.Image(), tiers)
+	if err == nil {
+		c.stored.Store(next)
+	}
+	return err
 }
 
 // Await waits for the first attempt, so that the broker serves with its result unless the store fails or is slow. c may be nil.

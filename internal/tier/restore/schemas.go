@@ -70,9 +70,9 @@ func (c *RollbackCheck) BeforeSchemaChange(ctx context.Context, logEnd int64) er
 func (c *RollbackCheck) doubtSchemas(img *metadata.Image, logEnd int64) error {
 	t, tier := img.Topic(model.SchemasTopic), c.schemas.Load()
 	switch {
-	case !c.idsSafe.Load(), tier == nil, t == nil && c.forgotten.Load() == nil:
+	case !c.idsSafe.Load(), tier == nil, t == nil && c.stored.Load() == nil:
 		return fmt.Errorf("broker %d has not been able to look for later schemas in tiered storage since its start", c.o.Config().Node.ID)
-	case t == nil && slices.ContainsFunc(c.stillForgotten(), func(f *forgottenTier) bool { return f.topic == model.SchemasTopic }):
+	case t == nil && slices.ContainsFunc(c.stillForgotten(), func(f *storedTier) bool { return f.topic == model.SchemasTopic }):
 		return errors.New("topic _schemas is only in tiered storage, and has to be restored")
 	case t != nil && t.TierID == tier.id && logEnd < tier.end, c.Refusal(img, model.SchemasTopic) != nil:
 		return errors.New("tiered storage has later records of _schemas than the disks")

@@ -1,0 +1,103 @@
+package restore
+
+import (
+	"context"
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+// inventory is an immutable list of the tiers in the store. Its methods compare it with the newest metadata, because topics may be
+// restored or deleted since, or this broker may have lagged. A nil inventory is empty.
+type inventory struct{ tiers []*storedTier }
+
+type storedTier struct {
+	id model.UUID
+	// partitions is one more than the highest partition with objects.
+	partitions int
+	// read is set once a manifest was looked for, which happens only if the metadata do not explain the tier.
+	read bool
+	// nameless is set if it has objects but no readable manifest. topic is empty then, and if the tier is deleted.
+	nameless bool
+	topic    string
+	owner    model.UUID
+}
+
+// grownTopic is a topic whose tier has more partitions.
+type grownTopic struct {
+	name string
+	tier *storedTier
+}
+
+func topicsByTier(img *metadata.Image) map[model.UUID]*metadata.Topic {
+	topics := map[model.UUID]*metadata.Topic{}
+	for t := range img.AllTopics() {
+		if t.Tiered() {
+			topics[t.TierID] = t
+		}
+	}
+	return topics
+}
+
+// unexplained returns a new slice with the tiers that no topic uses and no deletion names.
+func (v *inventory) unexplained(img *metadata.Image) []*storedTier {
+	if v == nil || len(v.tiers) == 0 {
+		return nil
+	}
+	topics := topicsByTier(img)
+	return slices.DeleteFunc(slices.Clone(v.tiers), func(s *storedTier) bool { return topics[s.id] != nil || img.TierDeletion(s.id) != nil })
+}
+
+func (v *inventory) grown(img *metadata.Image) (found []grownTopic) {
+	if v == nil || len(v.tiers) == 0 {
+		return nil
+	}
+	topics := topicsByTier(img)
+	for _, s := range v.tiers {
+		if t := topics[s.id]; t != nil && s.partitions > len(t.Partitions) {
+			found = append(found, grownTopic{t.Name, s})
+		}
+	}
+	return found
+}
+
+// update returns the inventory of a new listing. It examines a tier only once unless that is in doubt, so that clusters which share
+// the store cost nothing more.
+func (v *inventory) update(ctx context.Context, store objectstore.Store, img *metadata.Image, listed []model.UUID) (*inventory, error) {
+	known, topics, next := map[model.UUID]*storedTier{}, topicsByTier(img), &inventory{}
+	if v != nil {
+		for _, s := range v.tiers {
+			known[s.id] = s
+		}
+	}
+	var due []*storedTier
+	for _, id := range listed {
+		s, t := known[id], topics[id]
+		unexplained := t == nil && img.TierDeletion(id) == nil
+		if s == nil || s.read != unexplained || s.nameless || t != nil && s.partitions > len(t.Partitions) {
+			s = &storedTier{id: id, read: unexplained}
+			due = append(due, s)
+		}
+		next.tiers = append(next.tiers, s)
+	}
+	return next, inParallel(ctx, due, func(ctx context.Context, s *storedTier) error { return s.examine(ctx, store) })
+}
+
+func (s *storedTier) examine(ctx context.Context, store objectstore.Store) error {
+	indexes, err := children(ctx, store, manifest.TopicPrefix(s.id), parsePartition)
+	if err != nil || len(indexes) == 0 {
+		return err
+	}
+	if s.partitions = int(slices.Max(indexes)) + 1; !s.read {
+		return nil
+	}
+	m, err := bucket.LoadFirst(ctx, store, s.id, indexes)
+	if s.nameless = m == nil; m != nil && !m.Deleted {
+		s.topic, s.owner = m.Topic, m.Owner
+	}
+	return err
+}

@@ -77,10 +77,7 @@ func TestErasureFindsWhatARestoreHasLeftInTheStore(t *testing.T) {
 				s := original.backUp()
 				defer s.close()
 				original.awaitInSync()
-				original.mustRun("topic alter grown --partitions 2 --yes")
-				cl := original.client(kgo.DefaultProduceTopic("grown"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-				require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Partition: 1, Key: []byte("alice"), Value: []byte(markedValue)}).FirstErr())
-				cl.Close()
+				original.addPartitionWithMarkedValue("grown")
 				original.setTopicConfigs("plain", "remote.storage.enable=true", uploadSoon)
 				original.createTiered("later", 3, uploadSoon)
 				original.createTiered("nameless", 3, uploadSoon)
@@ -125,4 +122,46 @@ func TestErasureFindsWhatARestoreHasLeftInTheStore(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The deletion knows neither a partition that was added after the backup, nor may it touch the tier of the original.
+func TestErasureFindsWhatADeletionHasLeftAfterARestore(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createTiered("grown", 3, uploadSoon)
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		original.addPartitionWithMarkedValue("grown")
+		original.setTopicConfigs("plain", "remote.storage.enable=true", uploadSoon)
+		original.createTiered("later", 3, uploadSoon)
+		for _, topic := range []string{"plain", "later"} {
+			original.uploadEach(topic, "alice="+markedValue)
+		}
+		added, plain := original.storedManifest("grown").Partition, original.storedManifest("plain").Partition
+		added.Partition = 1
+		original.close()
+
+		s.recoverNodes(1, 2, 3)
+		s.mustRun("topic create later --partitions 1 --config cleanup.policy=compact")
+		advice := s.expectCommand(4, eraseAliceIn("later", "20s"), "that the metadata lack")
+		s.expectCommand(1, "tier take-over --force", "topic plain is left")
+		s.follow(advice, `tier restore \S+ --from \S+ --as NAME`)
+		require.Equal(t, []string{"0 alice=" + markedValue}, s.committedRecords("NAME"))
+
+		s.setTopicConfigs("plain", "remote.storage.enable=true")
+		for topic, left := range map[string]model.PartitionID{"grown": added, "plain": plain} {
+			s.mustRun("topic delete " + topic)
+			s.mustRun("topic create " + topic + " --partitions 1 --config cleanup.policy=compact")
+			s.expectCommand(4, eraseAliceIn(topic, "10m"), manifest.TopicPrefix(left.Topic))
+			require.NoError(t, s.bucket.Delete(t.Context(), s.bucket.Keys(manifest.Prefix(left))))
+			s.expectCommand(0, eraseAliceIn(topic, "10m"), "Receipt:")
+		}
+	})
+}
+
+func (s *story) addPartitionWithMarkedValue(topic string) {
+	s.mustRun("topic alter " + topic + " --partitions 2 --yes")
+	cl := s.client(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	defer cl.Close()
+	require.NoError(s, cl.ProduceSync(s.Context(), &kgo.Record{Partition: 1, Key: []byte("alice"), Value: []byte(markedValue)}).FirstErr())
 }

@@ -15,7 +15,7 @@ const maxForgottenNamed = 10
 func (c *RollbackCheck) stillForgotten() []*storedTier {
 	img := c.o.Image()
 	return slices.DeleteFunc(c.stored.Load().unexplained(img), func(s *storedTier) bool {
-		return s.topic == "" || s.owner != img.TierStore().Owner || img.TopicByID(s.id) != nil
+		return s.topic == "" || s.fenced || s.owner != img.TierStore().Owner || img.TopicByID(s.id) != nil
 	})
 }
 

@@ -23,8 +23,10 @@ type storedTier struct {
 	read bool
 	// nameless is set if it has objects but no readable manifest. topic is empty then, and if the tier is deleted.
 	nameless bool
-	topic    string
-	owner    model.UUID
+	// fenced is set if a partition was deleted. topic is then that of another one, which the deletion has left.
+	fenced bool
+	topic  string
+	owner  model.UUID
 }
 
 // grownTopic is a topic whose tier has more partitions.
@@ -43,13 +45,19 @@ func topicsByTier(img *metadata.Image) map[model.UUID]*metadata.Topic {
 	return topics
 }
 
-// unexplained returns a new slice with the tiers that no topic uses and no deletion names.
+// awaitsDeletion is false after the deletion, which leaves the partitions that it does not know or own.
+func awaitsDeletion(img *metadata.Image, tier model.UUID) bool {
+	d := img.TierDeletion(tier)
+	return d != nil && d.Phase != metadata.TierFenced
+}
+
+// unexplained returns a new slice with the tiers that no topic uses and no deletion will remove.
 func (v *inventory) unexplained(img *metadata.Image) []*storedTier {
 	if v == nil || len(v.tiers) == 0 {
 		return nil
 	}
 	topics := topicsByTier(img)
-	return slices.DeleteFunc(slices.Clone(v.tiers), func(s *storedTier) bool { return topics[s.id] != nil || img.TierDeletion(s.id) != nil })
+	return slices.DeleteFunc(slices.Clone(v.tiers), func(s *storedTier) bool { return topics[s.id] != nil || awaitsDeletion(img, s.id) })
 }
 
 func (v *inventory) grown(img *metadata.Image) (found []grownTopic) {
@@ -77,8 +85,8 @@ func (v *inventory) update(ctx context.Context, store objectstore.Store, img *me
 	var due []*storedTier
 	for _, id := range listed {
 		s, t := known[id], topics[id]
-		unexplained := t == nil && img.TierDeletion(id) == nil
-		if s == nil || s.read != unexplained || s.nameless || t != nil && s.partitions > len(t.Partitions) {
+		unexplained := t == nil && !awaitsDeletion(img, id)
+		if s == nil || s.read != unexplained || s.nameless || s.fenced && s.topic != "" || t != nil && s.partitions > len(t.Partitions) {
 			s = &storedTier{id: id, read: unexplained}
 			due = append(due, s)
 		}
@@ -95,9 +103,18 @@ func (s *storedTier) examine(ctx context.Context, store objectstore.Store) error
 	if s.partitions = int(slices.Max(indexes)) + 1; !s.read {
 		return nil
 	}
-	m, err := bucket.LoadFirst(ctx, store, s.id, indexes)
-	if s.nameless = m == nil; m != nil && !m.Deleted {
-		s.topic, s.owner = m.Topic, m.Owner
+	for i := range indexes {
+		switch m, err := bucket.LoadFirst(ctx, store, s.id, indexes[i:i+1]); {
+		case err != nil:
+			return err
+		case m == nil:
+			s.nameless = true
+		case m.Deleted:
+			s.fenced = true
+		default:
+			s.nameless, s.topic, s.owner = false, m.Topic, m.Owner
+			return nil
+		}
 	}
-	return err
+	return nil
 }

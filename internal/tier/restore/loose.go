@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
@@ -46,8 +47,7 @@ func (v *inventory) looseCopies(img *metadata.Image) (found []copies.Loose) {
 			},
 		})
 	}
-	const lacking, restoreOrRemove = "is a tier of this topic that the metadata lack",
-		"bring it back with kbroker tier restore and erase the key there, or remove it if no other cluster uses it"
+	const lacking = "is a tier of this topic that the metadata lack"
 	cluster := img.TierStore()
 	for _, s := range v.unexplained(img) {
 		switch t := img.TopicByID(s.id); {
@@ -57,13 +57,25 @@ func (v *inventory) looseCopies(img *metadata.Image) (found []copies.Loose) {
 		case t != nil && !t.EverTiered: // The id shows whose records it has, whatever its owner.
 			add(s, t.Name, lacking, "do as kbroker health says, and erase the key again")
 		case s.nameless:
-			add(s, "", "has no manifest that tells its topic", restoreOrRemove)
-		case s.owner == cluster.Owner, s.owner == cluster.Origin && !cluster.ReadOnly():
-			add(s, s.topic, lacking, restoreOrRemove)
+			add(s, "", "has no manifest that tells its topic", s.remedy(img))
+		case s.owner == cluster.Owner, s.owner == cluster.Origin:
+			add(s, s.topic, lacking, s.remedy(img))
 		}
 	}
 	for _, t := range v.grown(img) {
 		add(t.tier, t.name, "has partitions that the metadata lack", "run "+addPartitions(t)+", and erase the key again")
 	}
 	return found
+}
+
+func (s *storedTier) remedy(img *metadata.Image) string {
+	const remove = "remove it if no other cluster uses it"
+	if s.fenced || img.TierDeletion(s.id) != nil {
+		return "its deletion has left partitions; " + remove
+	}
+	from := ""
+	if !s.nameless && s.owner != img.TierStore().Owner {
+		from = " --from " + s.owner.String()
+	}
+	return fmt.Sprintf("run kbroker tier restore %s%s --as NAME and erase the key there, or %s", s.id, from, remove)
 }

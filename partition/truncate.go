@@ -134,7 +134,7 @@ func endOfBatchesBelow(s *segment.Segment, offset int64) (int64, error) {
 	case err != nil || !ok:
 		return size, err
 	case next.Header.BaseOffset < offset:
-		return next.Pos + int64(next.Header.Size()), nil
+		return next.Pos + next.Header.Size(), nil
 	default:
 		return next.Pos, nil
 	}

@@ -17,7 +17,7 @@ const maxManifestWait = 2 * time.Second
 // left the disk or are overdue for compaction there (T10).
 func (r *replica) diskFrom() int64 {
 	local, t := r.log().LocalStart(), r.tier.Load()
-	if t == nil {
+	if t == nil || t.InConflict() {
 		return local
 	}
 	m, clean := t.Current(), max(r.stored.CompactedOffset(), local)

@@ -137,7 +137,8 @@ func (l *tierExit) discard(ctx context.Context) error {
 		l.Warnf("partition %d loses the offsets %d to %d, which no replica in sync has on its disk", r.Partition, r.First, r.Last)
 	}
 	for _, p := range lost.Unknown {
-		l.Warnf("partition %d may lose further offsets, because it has no leader that can read the tier", p)
+		l.Warnf("partition %d may lose further offsets, because it has no leader that can read the tier, "+
+			"or its log is in conflict with the tier; see kbroker health", p)
 	}
 	if unaccepted() {
 		return cmp.Or(l.show(), errors.New("nothing was deleted; leave out --discard to keep these records, or add --accept-loss to give them up"))

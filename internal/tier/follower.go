@@ -48,7 +48,10 @@ func (p *Partition) follow(ctx context.Context) error {
 	if log := p.replica.Log(); l.LogStart > max(log.LogStartOffset(), log.LocalStart()) {
 		return nil // After a restore the tier may have had other records there. They go when a fetch brings the leader's log start.
 	}
-	if sameHistory(p.replica.Log(), l.Manifest, min(l.End, p.replica.Log().LogEndOffset())) {
+	if end := min(l.End, p.replica.Log().LogEndOffset()); sameHistory(p.replica.Log(), l.Manifest, end) {
+		if clean := l.Compaction.CleanUpTo; p.agreed.Swap(end) < clean && clean <= end {
+			p.replica.ManifestChanged() // The disk may be compacted now.
+		}
 		return errors.Join(p.followLogStart(l), p.dropLocal(ctx))
 	}
 	// The log is about to be truncated, or an operator will choose between the two. Then the tier may change without growing.
@@ -57,6 +60,9 @@ func (p *Partition) follow(ctx context.Context) error {
 	}
 	return nil
 }
+
+// AgreedUpTo returns how far the replica, as a follower, has seen the tier's leader epochs in its log. It takes no lock.
+func (p *Partition) AgreedUpTo() int64 { return p.agreed.Load() }
 
 // pollLeader asks for a Refresh if the follower has segments to drop that may have been uploaded since. For
 // compaction it needs only a first manifest, because the leader announces each later pass.

@@ -20,6 +20,8 @@ type term struct {
 	alone      bool
 	// checked is set while the current manifest was read in this term and fits the log.
 	checked atomic.Bool
+	// inConflict is set while the last comparison has found other records in the tier.
+	inConflict atomic.Bool
 	// held is set until the manifest has been looked for, and behind while the log ends below it. Both stop writes (standing.go).
 	held, behind atomic.Bool
 	began        time.Time

@@ -57,6 +57,8 @@ type Partition struct {
 	// endAtOpen is the log end at Open. compared is set while a leader has found that the log has the batches of the tier.
 	endAtOpen int64
 	compared  atomic.Bool
+	// agreed is the result of AgreedUpTo.
+	agreed atomic.Int64
 	// listed is set once a leader has found that the manifest is not older than the objects.
 	listed atomic.Bool
 	// fenced is set while the last manifest that was read has another owner.

@@ -66,6 +66,12 @@ func (p *Partition) Fenced() error {
 		p.name, kerr.PolicyViolation)
 }
 
+// InConflict reports whether the replica leads, and has found other records in the tier than on its disk. It takes no lock.
+func (p *Partition) InConflict() bool {
+	t := p.term.Load()
+	return t != nil && t.inConflict.Load()
+}
+
 // HoldsWrites reports whether an append could use offsets that the tier has already. It takes no lock once the store has answered.
 func (p *Partition) HoldsWrites() bool {
 	t := p.term.Load()
@@ -106,6 +112,9 @@ func (p *Partition) checkStanding(t *term, l *loaded) error {
 	}
 	err := p.conflict(t.ctx, t, l.Manifest)
 	p.compared.Store(err == nil && !behind)
+	if err == nil || errors.Is(err, ErrConflict) {
+		t.inConflict.Store(err != nil)
+	}
 	t.behind.Store(behind && !errors.Is(err, ErrConflict))
 	if errors.Is(err, ErrConflict) { // the tier's epoch is then of another history, and says nothing about who leads
 		return err

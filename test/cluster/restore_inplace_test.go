@@ -265,3 +265,29 @@ func TestReplicaThatIsMovedInAConflictKeepsItsRecords(t *testing.T) {
 		require.Equal(t, "0 b=1, 1 c=2", s.inBucket("t"))
 	})
 }
+
+// The original has compacted other records at those offsets, and has removed a tombstone.
+func TestReplicasInAConflictIgnoreTheCompactionOfTheTier(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createTiered("t", 1, uploadSoon, "min.insync.replicas=1", "cleanup.policy=compact", "delete.retention.ms=1000",
+			"min.cleanable.dirty.ratio=0.01")
+		original.mustRun("reassign start t:0=1")
+		s := original.backUp()
+		defer s.close()
+		original.uploadEach("t", "a=1", "a", "b=1")
+		original.awaitRemovalOfTombstone("t")
+		original.close()
+
+		s.startInOutage()
+		s.appendRecords("t", "c=1", "d", "e=2", "f=3")
+		want := s.committedRecords("t")
+		s.setStoreAway(false)
+		s.awaitHealthSays("has other records than the tier")
+		for _, replicas := range []string{"1,2", "2", "3"} {
+			s.mustRun("reassign start t:0=" + replicas)
+			time.Sleep(20 * time.Second)
+			require.Equal(t, want, s.committedRecords("t"), replicas)
+		}
+		s.expectCommand(1, "tier leave t --discard", "in conflict")
+	})
+}

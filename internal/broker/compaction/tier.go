@@ -19,6 +19,8 @@ type Tier interface {
 	sift.Tier
 	// Writable returns the newest manifest if the replica leads and its log continues the tier, and otherwise nil.
 	Writable() *manifest.Manifest
+	// AgreedUpTo returns how far a follower's log has the tier's leader epochs. After a restore, matching the leader does not show that.
+	AgreedUpTo() int64
 	// Refresh has the manifest read again. Replica.Check follows if it has changed.
 	Refresh()
 	// UploadNow has a leader roll and upload the offsets below upTo.
@@ -67,7 +69,7 @@ func compactionOf(m *manifest.Manifest) rules.Compaction {
 func (t *tiered) diskTargetLocked() int64 {
 	if m := t.Writable(); m != nil {
 		t.diskTarget = max(t.diskTarget, m.Compaction.CleanUpTo)
-	} else if m := t.Current(); m != nil {
+	} else if m := t.Current(); m != nil && m.Compaction.CleanUpTo <= t.AgreedUpTo() {
 		t.diskTarget = max(t.diskTarget, min(m.Compaction.CleanUpTo, rules.CleanableBelow(m.End, m.Claim.LeaderEpoch, t.matchedEpoch)))
 	}
 	return t.diskTarget

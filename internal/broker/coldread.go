@@ -132,7 +132,7 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 // readCold reads the tier. after is positive if there is no batch up to that offset.
 func (r *replica) readCold(src coldSource, req *partition.ReadRequest) (res partition.ReadResult, after int64, err error) {
 	res = r.emptyRead()
-	below, copied := res.End(req.UpTo), r.b.newest.Load().TierStore().Access != metadata.TierOwned
+	below, copied := res.End(req.UpTo), r.b.newest.Load().TierStore().Access != metadata.TierOwned || src.t.InConflict()
 	if copied { // the original may have uploaded other records than the disk has
 		below = min(below, r.diskFrom())
 	}

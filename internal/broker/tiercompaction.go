@@ -17,7 +17,7 @@ const maxManifestWait = 2 * time.Second
 // left the disk or are overdue for compaction there (T10).
 func (r *replica) diskFrom() int64 {
 	local, t := r.log().LocalStart(), r.tier.Load()
-	if t == nil || t.InConflict() {
+	if t == nil {
 		return local
 	}
 	m, clean := t.Current(), max(r.stored.CompactedOffset(), local)
@@ -25,6 +25,9 @@ func (r *replica) diskFrom() int64 {
 		return local
 	}
 	from, _ := m.Compaction.DiskServedFrom(clean, r.b.Config().Tier.Grace, time.Now())
+	if from > local && t.InConflict() {
+		return local
+	}
 	return max(local, min(from, r.log().HighWatermark()))
 }
 

@@ -84,7 +84,7 @@ func (r *replica) Restarted(err error) {
 // inTier reports whether the tier holds damaged offsets. If so, it has the disk give them up.
 func (r *replica) inTier(d partition.Damage) bool {
 	t := r.tier.Load()
-	if t == nil {
+	if t == nil || t.InConflict() {
 		return false
 	}
 	if r.reportedWhole(r.partitionState()) { // the report has to be withdrawn first, or the tier could go too

@@ -291,3 +291,30 @@ func TestReplicasInAConflictIgnoreTheCompactionOfTheTier(t *testing.T) {
 		s.expectCommand(1, "tier leave t --discard", "in conflict")
 	})
 }
+
+// The disks begin inside an object, whose later records are the original's.
+func TestReadsAndRepairsInAConflictDoNotTrustTheTier(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createTiered("t", 2, uploadSoon, dropSoon, "cleanup.policy=compact")
+		original.appendRecords("t", "old=1", "a=1")
+		original.awaitLocalStart("t", 2, original.replicasOf("t")...)
+		s := original.backUp()
+		defer s.close()
+		original.appendRecords("t", "a=2", "b=0", "b=1")
+		original.mustRun("compaction run t --wait")
+		require.Len(t, original.storedManifest("t").Objects, 1)
+		original.close()
+
+		s.startInOutage()
+		s.appendRecords("t", "c=1", doomedKey+"=2", "e=3")
+		s.setStoreAway(false)
+		s.awaitHealthSays("has other records than the tier")
+		time.Sleep(20 * time.Second)
+		for _, n := range s.replicasOf("t") {
+			require.Equal(t, []string{"0 old=1", "2 c=1", "3 " + doomedKey + "=2", "4 e=3"}, s.serves(n, "t", kgo.ReadCommitted()).records)
+			n.damageBatches("t", containing(doomedKey))
+		}
+		require.NotContains(t, s.expectCommand(1, "scrub t --wait 10s"), "the tier has them")
+		s.expectCommand(0, "scrub t --accept-loss", "given up")
+	})
+}

@@ -36,7 +36,7 @@ func (n *connectionNotes) begin() {
 
 // OnBrokerConnect is called after every try to connect.
 func (n *connectionNotes) OnBrokerConnect(b kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if errors.Is(err, context.Canceled) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) {
 		return
 	}
 	n.mu.Lock()

@@ -30,3 +30,11 @@ func TestConnectionsThatComeAndGo(t *testing.T) {
 		"kbroker: a:1 answers again",
 	}, strings.Split(strings.TrimSpace(out.String()), "\n"))
 }
+
+func TestClosingTheClientIsNoOutage(t *testing.T) {
+	var out strings.Builder
+	n := &connectionNotes{w: &out}
+	n.begin()
+	n.OnBrokerConnect(kgo.BrokerMetadata{Host: "a", Port: 1}, 0, nil, kgo.ErrClientClosed)
+	require.Empty(t, out.String())
+}

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -79,12 +80,19 @@ type comparison struct {
 	footer *object.Footer
 	// thinned is set if the object may lack batches that were uploaded.
 	thinned bool
+	// commonEnd is the end of the last batch that run has found in both.
+	commonEnd int64
+}
+
+// mayBeCompacted reports whether compaction may have removed batches of the tier from an offset on. m may be nil.
+func mayBeCompacted(log *partition.Partition, m *manifest.Manifest, from int64) bool {
+	return log.Config().CleanupCompact || m != nil && from < max(m.Compaction.CleanUpTo, m.WholeFrom)
 }
 
 func (p *Partition) newComparison(o *manifest.Object, footer *object.Footer) *comparison {
-	log, m := p.replica.Log(), p.Current()
-	compacted := log.Config().CleanupCompact || m != nil && o.Base < max(m.Compaction.CleanUpTo, m.WholeFrom)
-	return &comparison{p.m.o.Store, log, footer, compacted || o.Records < o.End-o.Base || o.Flags&manifest.GivenUp != 0}
+	log := p.replica.Log()
+	thinned := mayBeCompacted(log, p.Current(), o.Base) || o.Records < o.End-o.Base || o.Flags&manifest.GivenUp != 0
+	return &comparison{store: p.m.o.Store, log: log, footer: footer, thinned: thinned}
 }
 
 // run returns an ErrConflict unless the object holds what the disk has from from up to to. It goes backwards, because two logs
@@ -100,32 +108,32 @@ func (c *comparison) run(ctx context.Context, from, to int64) error {
 		if err != nil {
 			return err
 		}
-		if size == 0 || size == b.Bytes && crc == b.CRC {
+		if size == 0 {
 			continue
 		}
-		var common bool
-		err = bucket.ReadBlocks(ctx, c.store, c.footer, i, i+1, func(block []byte) (err error) {
-			common, err = c.compareBatches(block, first, end)
-			return err
-		})
-		if err != nil || common && c.thinned {
+		if size == b.Bytes && crc == b.CRC {
+			c.commonEnd = max(c.commonEnd, end)
+			continue
+		}
+		err = bucket.ReadBlocks(ctx, c.store, c.footer, i, i+1, func(block []byte) error { return c.compareBatches(block, first, end) })
+		if err != nil || c.commonEnd > 0 && c.thinned {
 			return err
 		}
 	}
 	return nil
 }
 
-// compareBatches reports whether a block and a range of the disk have a batch in common.
-func (c *comparison) compareBatches(block []byte, from, to int64) (common bool, err error) {
+// compareBatches compares a block with a range of the disk.
+func (c *comparison) compareBatches(block []byte, from, to int64) error {
 	var tiered []record.Batch
 	for b, err := range record.Split(block) {
 		if err != nil {
-			return false, err
+			return err
 		}
 		tiered = append(tiered, b)
 	}
 	decoder := record.NewDecoder(maxComparedBatchBytes)
-	err = visitLocal(c.log, from, to, func(own record.Batch) error {
+	return visitLocal(c.log, from, to, func(own record.Batch) error {
 		for len(tiered) > 0 && tiered[0].NextOffset() <= own.BaseOffset() {
 			tiered = tiered[1:]
 		}
@@ -133,10 +141,11 @@ func (c *comparison) compareBatches(block []byte, from, to int64) (common bool, 
 		if found && !sameBatch(own, tiered[0], decoder) || !found && !c.thinned {
 			return conflictAt(own.BaseOffset())
 		}
-		common = common || found
+		if found {
+			c.commonEnd = max(c.commonEnd, own.NextOffset())
+		}
 		return nil
 	})
-	return common, err
 }
 
 // sameBatch reports whether compaction can have made two batches of one.
@@ -170,48 +179,20 @@ func matchBatches(a, b record.Batch, decoder *record.Decoder) (same, proven bool
 			}
 		}
 	}
-	return true, proven
+	return proven || mayHaveTime(a, b.MaxTimestamp(), decoder) && mayHaveTime(b, a.MaxTimestamp(), decoder), proven
 }
 
-// compareLast compares the last block that the disk and the tier share. A damaged object shows nothing.
-func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) error {
-	log := p.replica.Log()
-	end := min(m.End, log.LogEndOffset())
-	if end <= max(m.LogStart, log.LocalStart()) {
-		return nil
+// mayHaveTime reports whether a compacted form of a batch can have a largest timestamp. Even one without records keeps that of its last ones.
+func mayHaveTime(b record.Batch, largest int64, decoder *record.Decoder) bool {
+	if largest == b.MaxTimestamp() || largest == model.NoTimestamp || b.Count() <= b.LastOffsetDelta() {
+		return true
 	}
-	o := &m.From(end - 1)[0]
-	footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
-	if err == nil {
-		from := end
-		for _, b := range footer.Blocks {
-			if b.Base < end {
-				from = b.Base
-			}
+	for r, err := range b.Records(decoder) {
+		if err != nil || r.Timestamp == largest {
+			return true
 		}
-		err = p.newComparison(o, footer).run(ctx, from, end)
 	}
-	if bucket.Damaged(err) {
-		return nil
-	}
-	return err
-}
-
-// endsWithoutTrace reports whether the disk has records, and the tier has not even the epoch of the last one. They may have expired or
-// been compacted there, or have been written after a restore. Nothing is left to tell which.
-func endsWithoutTrace(log *partition.Partition, m *manifest.Manifest) bool {
-	end := log.LogEndOffset()
-	return log.LocalStart() < end && (end <= m.LogStart || end <= m.End && m.EpochAt(end-1) < 0)
-}
-
-// SkippableBelow returns the offset below which another replica may leave the leader's log to the tier. The mark says only how far
-// the tier reaches. So until the two are known to agree, a replica copies all that it may.
-func (p *Partition) SkippableBelow() (int64, error) {
-	log := p.replica.Log()
-	if mark, _ := log.TierMark(); p.compared.Load() && p.verifiedConflict() == nil {
-		return mark.End, nil
-	}
-	return batchEndAt(log, log.FetchFloor())
+	return false
 }
 
 // batchEndAt returns an offset, or the end of the batch that it lies inside.
@@ -224,20 +205,4 @@ func batchEndAt(log *partition.Partition, offset int64) (end int64, err error) {
 		return nil
 	})
 	return end, err
-}
-
-// conflict returns an ErrConflict unless the shorter one of the leader's log and the tier is the beginning of the other.
-func (p *Partition) conflict(ctx context.Context, t *term, m *manifest.Manifest) error {
-	log := p.replica.Log()
-	end := min(m.End, log.LogEndOffset())
-	switch {
-	case end <= log.LogStartOffset():
-		return nil
-	case !sameHistory(log, m, end):
-		return fmt.Errorf("%w: offset %d has leader epoch %d on disk and %d in the tier", ErrConflict, end-1, log.EpochAt(end-1), m.EpochAt(end-1))
-	case log.EpochAt(end-1) > latestEpoch(m), end > t.ownFrom.Load(), t.emptiedByAnother(log, m):
-		// Whoever wrote the manifest cannot have had these records. That shows even after the tier was compacted or has expired there.
-		return conflictAt(min(end-1, t.ownFrom.Load()))
-	}
-	return p.compareLast(ctx, m)
 }

@@ -64,4 +64,10 @@ func TestCompactedBatchesAreComparedByTheirCommonRecords(t *testing.T) {
 	require.True(t, sameBatch(own, batch(record.Snappy, "own"), decoder))
 	require.True(t, sameBatch(own, record.AppendRemnant(nil, own, false), decoder))
 	require.False(t, sameBatch(own, batch(0, "new"), decoder))
+
+	later := record.NewBuilder(record.Options{})
+	later.Add(2, []byte("key"), nil)
+	other, err := later.Finish()
+	require.NoError(t, err)
+	require.False(t, sameBatch(own, record.AppendRemnant(nil, other, false), decoder), "only the time is left to tell them apart")
 }

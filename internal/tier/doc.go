@@ -13,6 +13,7 @@
 //	recover.go    a leader that may lack what the tier holds; history.go compares a log with the tier
 //	standing.go   a tier that is ahead of the cluster, or another cluster's; takeover.go makes it this one's
 //	compare.go    whether the tier has the very batches of a disk; orphan.go whether the partition has those of an object
+//	agreement.go  whether a log and the tier have one history, which all that a replica gives up rests on
 //	ownepoch.go   how records that are written without the store stay recognizable
 //	borrowed.go   whether the manifest that a copy reads is outdated
 //	leftovers.go  what an erasure waits for in the store; inflight.go the uploads that may still arrive

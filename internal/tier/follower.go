@@ -48,20 +48,22 @@ func (p *Partition) follow(ctx context.Context) error {
 	if log := p.replica.Log(); l.LogStart > max(log.LogStartOffset(), log.LocalStart()) {
 		return nil // After a restore the tier may have had other records there. They go when a fetch brings the leader's log start.
 	}
-	if end := min(l.End, p.replica.Log().LogEndOffset()); sameHistory(p.replica.Log(), l.Manifest, end) {
+	end := min(l.End, p.replica.Log().LogEndOffset())
+	follows, err := p.followsTier(ctx, l.Manifest, end)
+	if follows {
 		if clean := l.Compaction.CleanUpTo; p.agreed.Swap(end) < clean && clean <= end {
 			p.replica.ManifestChanged() // The disk may be compacted now.
 		}
 		return errors.Join(p.followLogStart(l), p.dropLocal(ctx))
 	}
-	// The log is about to be truncated, or an operator will choose between the two. Then the tier may change without growing.
+	// The log is about to grow or be truncated, or an operator will choose between the two. Then the tier may change without growing.
 	if time.Since(l.confirmed) >= p.m.o.Config().TaskInterval {
 		p.refresh.Store(true)
 	}
-	return nil
+	return err
 }
 
-// AgreedUpTo returns how far the replica, as a follower, has seen the tier's leader epochs in its log. It takes no lock.
+// AgreedUpTo returns how far the replica, as a follower, has found the tier's history in its log. It takes no lock.
 func (p *Partition) AgreedUpTo() int64 { return p.agreed.Load() }
 
 // pollLeader asks for a Refresh if the follower has segments to drop that may have been uploaded since. For

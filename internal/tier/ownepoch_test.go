@@ -143,22 +143,21 @@ func TestLeaderSetsAsideWhatAnExpiredTierCannotVouchFor(t *testing.T) {
 	}
 }
 
-// A manifest that was rebuilt from compacted objects has no epoch where compaction has left no batch.
-func TestShortLogIsSetAsideIfTheTierHasNoEpochForIt(t *testing.T) {
-	run(t, "", func(original *rig) {
-		original.elect(Leadership{})
-		original.write(1)
-		r := original.twin("")
-		defer r.stop()
-		original.write(1)
-		original.Follow()
-		m := r.stored().Clone()
-		m.Epochs[0].Start = 3
-		r.overwrite(m.Encode())
-		r.elect(Leadership{Epoch: 2, Recovering: true})
-		require.EqualValues(r, 2, r.setAside.Load())
-		r.requireWhole(4)
-	})
+func TestShortLogIsSetAsideIfTheTierLacksAnObjectOfIt(t *testing.T) {
+	for missing, setAside := range []int{4, 4, 0} {
+		run(t, "", func(original *rig) {
+			original.elect(Leadership{})
+			original.write(2)
+			r := original.twin("")
+			defer r.stop()
+			original.write(2)
+			original.Follow()
+			require.NoError(r, r.bucket.Delete(r.Context(), []string{r.stored().Objects[missing].Key(testID)}))
+			r.elect(Leadership{Epoch: 2, Recovering: true})
+			require.EqualValues(r, 8, r.log.LogEndOffset())
+			require.EqualValues(r, setAside, r.setAside.Load())
+		})
+	}
 }
 
 // expireTier deletes all records, and ends the leadership.

@@ -59,6 +59,10 @@ type Partition struct {
 	compared  atomic.Bool
 	// agreed is the result of AgreedUpTo.
 	agreed atomic.Int64
+	// followedClaim is the claim whose last batch followsTier has found in the log. It belongs to the rounds. otherBatches is set while
+	// it has found another one.
+	followedClaim uint32
+	otherBatches  atomic.Bool
 	// listed is set once a leader has found that the manifest is not older than the objects.
 	listed atomic.Bool
 	// fenced is set while the last manifest that was read has another owner.

@@ -124,7 +124,12 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 		return nil, err
 	}
 	restart := differs || l.End > log.LogEndOffset()
-	setAside := differs || !l.borrowed && endsWithoutTrace(log, l.Manifest)
+	replaced := !differs
+	if restart && replaced && !l.borrowed {
+		if replaced, err = p.replacesDisk(t.ctx, l.Manifest); err != nil {
+			return nil, err
+		}
+	}
 	start := partition.StartPoint{Tier: p.id.Topic, LogStart: l.LogStart, Offset: l.End}
 	for _, e := range l.Epochs {
 		start.Epochs = append(start.Epochs, epoch.Entry(e))
@@ -150,7 +155,7 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 	}
 	return func(log *partition.Partition) error {
 		if restart { // mutant: leader-behind-tier
-			if err := p.restartLeader(log, start, setAside, restored || l.borrowed); err != nil {
+			if err := p.restartLeader(log, start, !replaced, restored || l.borrowed); err != nil {
 				return err
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
+	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/seglog"
 )
 
@@ -223,13 +224,17 @@ func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remai
 	log, mark := p.replica.Log(), p.beforeRequest().mark
 	start, _ := p.replica.ConfirmedLogStart()
 	// The upload of a leader that an unclean election has deposed must not displace the records of its successor.
+	var otherHistory bool
 	r, err := p.rebuildFrom(ctx, remains, start, func(f *rebuild.Found) bool {
-		if f.End <= mark.End || len(f.Epochs) == 0 {
-			return true
+		fits := f.End <= mark.End || len(f.Epochs) == 0 || epochsAhead(log, f) <= 0
+		if !fits && !mayBeOfDeposedLeader(log, f) {
+			otherHistory = true
 		}
-		ahead := log.EpochAt(min(f.LastOffset, log.LogEndOffset()-1)) - f.LastEpoch()
-		return ahead <= 0 || wereSkipped(ahead) // The latter becomes a conflict.
+		return fits
 	})
+	if err == nil && otherHistory { // It becomes a conflict, which an operator decides.
+		r, err = p.rebuildFrom(ctx, remains, start, nil)
+	}
 	if err != nil {
 		return r, err
 	}
@@ -238,8 +243,20 @@ func (p *Partition) rebuilt(ctx context.Context, t *term, remains *rebuild.Remai
 			ErrNotLeader, r.Claim.LeaderEpoch, t.epoch)
 	}
 	r.Owner = p.m.o.Store.Owner()
-	if t.recovering.Load() || t.wroteWithoutStore(log, r.Manifest) {
+	if otherHistory || t.recovering.Load() || t.wroteWithoutStore(log, r.Manifest) {
 		return r, t.ctx.Err()
 	}
 	return r, cmp.Or(t.ctx.Err(), p.mayWrite(t, &loaded{Stored: bucket.Stored{Manifest: r.Manifest}}))
+}
+
+// epochsAhead returns by how many leader epochs the log is ahead of an object at its end.
+func epochsAhead(log *partition.Partition, f *rebuild.Found) int32 {
+	return log.EpochAt(min(f.LastOffset, log.LogEndOffset()-1)) - f.LastEpoch()
+}
+
+// mayBeOfDeposedLeader reports whether an election explains an object that the log contradicts. The successor continues all that the
+// manifest has had, so the object is an upload, and the log does not contradict what comes before it.
+func mayBeOfDeposedLeader(log *partition.Partition, f *rebuild.Found) bool {
+	rewritten := f.Lineage != nil && f.End <= f.Lineage.End
+	return !rewritten && f.Base <= log.LogEndOffset() && log.EpochAt(f.Base-1) <= f.Epochs[0].Epoch && !wereSkipped(epochsAhead(log, f))
 }

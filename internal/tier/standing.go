@@ -66,16 +66,6 @@ func (p *Partition) Fenced() error {
 		p.name, kerr.PolicyViolation)
 }
 
-// InConflict reports whether the tier is known to have other committed records than the disk. It takes the log's lock, unless the
-// replica leads and has compared the two.
-func (p *Partition) InConflict() bool {
-	if t := p.term.Load(); t != nil && (t.checked.Load() || t.inConflict.Load()) {
-		return t.inConflict.Load()
-	}
-	log, m := p.replica.Log(), p.Current()
-	return m != nil && !sameHistory(log, m, min(m.End, log.HighWatermark()))
-}
-
 // HoldsWrites reports whether an append could use offsets that the tier has already. It takes no lock once the store has answered.
 func (p *Partition) HoldsWrites() bool {
 	t := p.term.Load()

@@ -19,7 +19,7 @@ type Tier interface {
 	sift.Tier
 	// Writable returns the newest manifest if the replica leads and its log continues the tier, and otherwise nil.
 	Writable() *manifest.Manifest
-	// AgreedUpTo returns how far a follower's log has the tier's leader epochs. After a restore, matching the leader does not show that.
+	// AgreedUpTo returns how far a follower's log has the tier's history. After a restore, matching the leader does not show that.
 	AgreedUpTo() int64
 	// Refresh has the manifest read again. Replica.Check follows if it has changed.
 	Refresh()

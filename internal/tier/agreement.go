@@ -1,0 +1,114 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+// This file decides whether a log and the tier have one history. Two that have parted stay apart, so a common batch vouches for all
+// before it, including those that compaction has removed. The tier keeps the header of its last batch (sift.F5), so a log that reaches
+// its end can be compared. A shorter one may end where no batch is left, and then neither the epochs nor the mark prove anything.
+
+// conflict returns an ErrConflict unless the shorter one of the leader's log and the tier is the beginning of the other.
+func (p *Partition) conflict(ctx context.Context, t *term, m *manifest.Manifest) error {
+	log := p.replica.Log()
+	end := min(m.End, log.LogEndOffset())
+	switch {
+	case end <= log.LogStartOffset():
+		return nil
+	case !sameHistory(log, m, end):
+		return fmt.Errorf("%w: offset %d has leader epoch %d on disk and %d in the tier", ErrConflict, end-1, log.EpochAt(end-1), m.EpochAt(end-1))
+	case log.EpochAt(end-1) > latestEpoch(m), end > t.ownFrom.Load(), t.emptiedByAnother(log, m):
+		// Whoever wrote the manifest cannot have had these records. That shows even after the tier was compacted or has expired there.
+		return conflictAt(min(end-1, t.ownFrom.Load()))
+	}
+	_, err := p.compareLast(ctx, m)
+	return err
+}
+
+// compareLast compares the last block that the disk and the tier share. common reports whether the tier has the disk's last batch
+// below the end of the tier, if there is one. A damaged object shows nothing.
+func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) (common bool, err error) {
+	log := p.replica.Log()
+	end, local := min(m.End, log.LogEndOffset()), log.LocalStart()
+	if end <= max(m.LogStart, local) {
+		return end <= local, nil
+	}
+	o := &m.From(end - 1)[0]
+	footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
+	if err == nil {
+		from := end
+		for _, b := range footer.Blocks {
+			if b.Base < end {
+				from = b.Base
+			}
+		}
+		c := p.newComparison(o, footer)
+		err = c.run(ctx, from, end)
+		common = err == nil && c.commonEnd >= end
+	}
+	if bucket.Damaged(err) {
+		return false, nil
+	}
+	return common, err
+}
+
+// replacesDisk reports whether a leader may give up its log for a longer tier without setting it aside.
+func (p *Partition) replacesDisk(ctx context.Context, m *manifest.Manifest) (bool, error) {
+	if common, err := p.compareLast(ctx, m); !common {
+		return false, err
+	}
+	log := p.replica.Log()
+	for _, o := range objectsBetween(m, log.LocalStart(), log.LogEndOffset()) {
+		switch err := bucket.Exists(ctx, p.m.o.Store, p.id, &o); {
+		case bucket.Damaged(err), o.Flags&manifest.GivenUp != 0:
+			return false, nil
+		case err != nil:
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// followsTier reports whether a follower may compact and drop its log below end on the word of a manifest. One claim has one log, so
+// the batches are compared once for each. Without compaction, the verification before a drop finds every difference.
+func (p *Partition) followsTier(ctx context.Context, m *manifest.Manifest, end int64) (bool, error) {
+	log := p.replica.Log()
+	if same := sameHistory(log, m, end); !same || p.followedClaim == m.Claim.Number || !mayBeCompacted(log, m, log.LocalStart()) {
+		p.otherBatches.Store(false)
+		return same, nil
+	}
+	common, err := p.compareLast(ctx, m)
+	if err == nil || errors.Is(err, ErrConflict) {
+		p.otherBatches.Store(err != nil)
+	}
+	if err != nil || end < m.End {
+		return common, err
+	}
+	p.followedClaim = m.Claim.Number
+	return true, nil
+}
+
+// InConflict reports whether the tier is known to have other committed records than the disk. It takes the log's lock, unless the
+// replica leads and has compared the two.
+func (p *Partition) InConflict() bool {
+	if t := p.term.Load(); t != nil && (t.checked.Load() || t.inConflict.Load()) {
+		return t.inConflict.Load()
+	}
+	log, m := p.replica.Log(), p.Current()
+	return p.otherBatches.Load() || m != nil && !sameHistory(log, m, min(m.End, log.HighWatermark()))
+}
+
+// SkippableBelow returns the offset below which another replica may leave the leader's log to the tier. The mark says only how far
+// the tier reaches. So until the two are known to agree, a replica copies all that it may.
+func (p *Partition) SkippableBelow() (int64, error) {
+	log := p.replica.Log()
+	if mark, _ := log.TierMark(); p.compared.Load() && p.verifiedConflict() == nil {
+		return mark.End, nil
+	}
+	return batchEndAt(log, log.FetchFloor())
+}

@@ -30,7 +30,7 @@ func (s *story) mustRun(line string) string { return s.expectCommand(0, line) }
 // hasTombstone reports whether the leader serves the tombstone of the key k.
 func (s *story) hasTombstone(topic string) bool {
 	records := s.serves(s.leader(topic, 0), topic, kgo.ReadUncommitted()).records
-	return slices.ContainsFunc(records, func(r string) bool { return strings.HasSuffix(r, " k") })
+	return slices.ContainsFunc(records, func(r string) bool { return !strings.Contains(r, "=") })
 }
 
 func (s *story) awaitRemovalOfTombstone(topic string) {

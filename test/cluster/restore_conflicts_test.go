@@ -37,7 +37,7 @@ func forkedTopics() (topics []forkedTopic) {
 		{kind: "trimmed", policy: "delete", original: three, start: 3, left: []string{"3 a=3"}},
 		{kind: "emptied", policy: "delete", original: three, start: 4},
 		{kind: "overwritten", policy: "compact", original: three, left: []string{"0 old=0", "3 a=3"}},
-		{kind: "deleted", policy: "compact", original: []string{"a=1", "a=2", "a"}, left: []string{"0 old=0"}},
+		{kind: "deleted", policy: "compact", original: []string{"a=1", "a", "b=1"}, left: []string{"0 old=0", "3 b=1"}},
 	} {
 		for f.written = 2; f.written <= 4; f.written++ {
 			topics = append(topics, f)

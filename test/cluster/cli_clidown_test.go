@@ -152,3 +152,26 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 		})
 	}
 }
+
+// The group has committed nothing, and the record is written before the consumer is back.
+func TestGroupConsumerWaitsWhileAllBrokersAreDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, []string{combined}, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=3000")
+		defer c.close()
+		c.bootstrap = hostOf(1)
+		c.createTopic("t", 1, 1)
+		var consumers sync.WaitGroup
+		defer consumers.Wait()
+		for flags, want := range map[string]string{"patient --timeout 5m": "value-after", "hasty --timeout 10s": "--timeout gives more"} {
+			consumers.Go(func() {
+				_, output := c.commandLine("consume t --count 1 --idle 2m --group " + flags)
+				assert.Contains(t, output, want)
+			})
+		}
+		time.Sleep(10 * time.Second)
+		require.NoError(t, c.nodes[1].stop())
+		time.Sleep(90 * time.Second)
+		require.NoError(t, c.nodes[1].start())
+		c.appendRecords("t", "k=value-after")
+	})
+}

@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
-	"net"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin"
@@ -146,11 +143,9 @@ func (c *consumer) consume(opts []kgo.Opt) error {
 // fatalError returns the first error that the client does not recover from, and logs the others.
 func (c *consumer) fatalError(fetches kgo.Fetches) error {
 	for _, f := range fetches.Errors() {
-		rejoins := slices.ContainsFunc([]error{kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.FencedMemberEpoch, io.EOF},
-			func(target error) bool { return errors.Is(f.Err, target) })
 		switch {
 		case errors.Is(f.Err, context.DeadlineExceeded):
-		case rejoins, kerr.IsRetriable(f.Err), errors.As(f.Err, new(*kgo.ErrDataLoss)), errors.As(f.Err, new(net.Error)):
+		case admin.ConsumerRecovers(f.Err), errors.As(f.Err, new(*kgo.ErrDataLoss)):
 			c.logf("WARN", "%v", f.Err)
 		default:
 			return topicFailure(f.Err, cmp.Or(f.Topic, c.value("topic")))

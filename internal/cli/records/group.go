@@ -81,7 +81,7 @@ func (t *topicReader) onOffsetsFetched(ctx context.Context, offsets startOffsets
 					ends, _ = list(ctx, lists.SortedKeys(offsets)...) // the survey reports leaders that do not answer
 					listed = true
 				}
-				at = admin.OffsetOf(ends, topic, p)
+				at = t.firstLatest(model.TopicPartition{Topic: topic, Partition: p}, admin.OffsetOf(ends, topic, p))
 				partitions[p] = offset.At(at)
 			}
 			t.update(func(s *readState) {
@@ -92,6 +92,16 @@ func (t *topicReader) onOffsetsFetched(ctx context.Context, offsets startOffsets
 		}
 	}
 	return offsets, nil
+}
+
+// firstLatest keeps a member that joins again before its first commit from skipping what was written in between.
+func (t *topicReader) firstLatest(tp model.TopicPartition, end int64) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if first, ok := t.mu.latest[tp]; !ok || first < 0 {
+		t.mu.latest[tp] = end
+	}
+	return t.mu.latest[tp]
 }
 
 // commit commits what was delivered, also after the user has ended the command.

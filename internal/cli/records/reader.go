@@ -34,6 +34,8 @@ type topicReader struct {
 	mu       struct {
 		sync.Mutex
 		readState
+		// latest has the offsets at which a group without commits has begun.
+		latest map[model.TopicPartition]int64
 	}
 }
 
@@ -51,6 +53,7 @@ func (r *transfer) readRecords(ctx context.Context, spec *readSpec, deliver func
 	now := time.Now()
 	t.mu.readState = readState{cursors: map[model.TopicPartition]*readCursor{}, joined: t.group == "", lastRecord: now,
 		lastProgress: now}
+	t.mu.latest = map[model.TopicPartition]int64{}
 	t.addCursors(topics, t.from)
 	notes := &connectionNotes{w: r.Err}
 	if t.consumer, err = r.Connect(ctx, append(t.consumerOptions(), kgo.WithHooks(notes))...); err != nil {
@@ -204,7 +207,7 @@ func (t *topicReader) fetchError(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		switch {
 		case errors.Is(e.Err, context.Canceled), errors.Is(e.Err, context.DeadlineExceeded), errors.Is(e.Err, kgo.ErrClientClosed):
-		case errors.As(e.Err, new(*kgo.ErrGroupSession)) && kerr.IsRetriable(e.Err): // such as a coordinator that is just beginning
+		case errors.As(e.Err, new(*kgo.ErrGroupSession)) && admin.ConsumerRecovers(e.Err): // the verdict limits the wait
 		case t.pattern != nil && (errors.Is(e.Err, kerr.UnknownTopicID) || errors.Is(e.Err, kerr.UnknownTopicOrPartition)): // left to the survey
 		case errors.Is(e.Err, kerr.OffsetOutOfRange):
 			return fmt.Errorf("topic %s partition %d has no record at this --offset (%w); kbroker topic describe %s shows START and END",

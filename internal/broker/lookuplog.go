@@ -59,6 +59,13 @@ func (l lookupLog) damageAbove(offset int64, list []partition.Damage) error {
 	return nil
 }
 
+func (l lookupLog) Doubt() error {
+	if t := l.r.tier.Load(); t != nil {
+		return t.MayBeAhead()
+	}
+	return nil
+}
+
 func (l lookupLog) Sealed() int64 {
 	segments := l.r.log().Segments()
 	mark, _ := l.r.log().TierMark()

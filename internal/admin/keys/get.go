@@ -66,6 +66,8 @@ type Result struct {
 	At     Place          `json:"-"`
 	Places []Place        `json:"places"`
 	Gaps   Gaps           `json:"unsearched"`
+	// Unconfirmed lists the partitions whose tiers may have a later record than Record. Without a Record, they are Gaps.
+	Unconfirmed Gaps `json:"unconfirmed,omitempty"`
 	// Unstable lists the partitions whose last records are hidden by an open transaction.
 	Unstable []int32 `json:"openTransactions"`
 	// Pending is set if the key has no value, but is among those hidden records.
@@ -92,6 +94,10 @@ func (t *Topic) Get(ctx context.Context, encodings ...[]byte) (res *Result, err 
 			p, err := s.step(ctx, l)
 			if _, alive := s.value(); p.done && alive {
 				p.done = false
+			} else if p.done && s.doubt != nil && !q.hasValue(res) { // Ask again, without reading the same records.
+				s.done = false
+				s.beginPass(s.end)
+				return progress{}, s.doubt
 			}
 			return p, err
 		}
@@ -107,6 +113,9 @@ func (t *Topic) Get(ctx context.Context, encodings ...[]byte) (res *Result, err 
 		for _, at := range searches[p].found {
 			res.Places, rows = append(res.Places, at), append(rows, *at.row())
 		}
+		if doubt := searches[p].doubt; doubt != nil {
+			res.Unconfirmed = append(res.Unconfirmed, Gap{p, doubt.Error()})
+		}
 		if searches[p].unstable {
 			res.Unstable = append(res.Unstable, p)
 		}
@@ -120,6 +129,12 @@ func (t *Topic) Get(ctx context.Context, encodings ...[]byte) (res *Result, err 
 		err = t.findPending(ctx, encodings, searches, res)
 	}
 	return res, err
+}
+
+func (q *query) hasValue(res *Result) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return res.Record != nil
 }
 
 // findPending looks for the key beyond the ends of the searches that an open transaction has cut short.

@@ -64,6 +64,8 @@ type search struct {
 	done      bool
 	// unstable is set if an open transaction hides the records from end on.
 	unstable bool
+	// doubt is why tiered storage may have records that the leader could not search.
+	doubt error
 	// fallback is set once a leader could not search.
 	fallback *scan
 
@@ -144,6 +146,9 @@ func (s *search) ask(ctx context.Context, l *leader) (p progress, err error) {
 	s.bytesRead.Add(resp.BytesRead)
 	if p.throttle = time.Duration(resp.ThrottleMillis) * time.Millisecond; resp.End < 0 {
 		return p, err
+	}
+	if s.doubt = nil; resp.ErrorCode == kerr.OffsetNotAvailable.Code {
+		s.doubt, err = err, nil
 	}
 	for _, hit := range resp.Hits {
 		if hit.Key < 0 || int(hit.Key) >= len(open) {

@@ -61,6 +61,7 @@ func (s *Service) find(ctx context.Context, caller *Caller, q *private.FindKeysR
 	if err != nil {
 		return err
 	}
+	doubt := log.Doubt()
 	before, err := log.Offsets()
 	if err != nil {
 		return err
@@ -79,6 +80,9 @@ func (s *Service) find(ctx context.Context, caller *Caller, q *private.FindKeysR
 		return err
 	}
 	resp.End, resp.HighWatermark, resp.Sealed = end, before.HighWatermark, min(log.Sealed(), after.LastStable)
+	if doubt != nil && (searchErr == nil || errors.Is(searchErr, errPaused)) {
+		return fmt.Errorf("tiered storage may have later records: %w: %w", doubt, kerr.OffsetNotAvailable)
+	}
 	return searchErr
 }
 

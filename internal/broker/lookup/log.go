@@ -17,6 +17,8 @@ type Log interface {
 	ExtentAt(offset int64) (Extent, error)
 	// Sealed returns the offset from which compaction has not looked at the log.
 	Sealed() int64
+	// Doubt returns why tiered storage may have records that the log lacks, or nil.
+	Doubt() error
 	// Verify has the batch at an offset checked, and repaired if it is damaged. It returns the error for readers, if there is one.
 	Verify(offset int64) error
 	// Observe calls changed when something arrives from tiered storage, among other times.

@@ -54,6 +54,8 @@ func newFakeLog(t *testing.T, r *rand.Rand) (*fakeLog, *Service) {
 	return l, New(func(model.PartitionID, int32) (Log, error) { return l, nil })
 }
 
+func (*fakeLog) Doubt() error { return nil }
+
 func (l *fakeLog) addExtent(t *testing.T, r *rand.Rand) {
 	x, about, summarized := Extent{ID: l.end, From: l.end, Bytes: 1 << (10 + r.IntN(15))}, keysummary.Description{}, r.IntN(900)
 	var w keysummary.Writer

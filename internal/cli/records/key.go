@@ -164,6 +164,9 @@ func (r *transfer) concludeGet(topic string, res *keys.Result) error {
 		places = append(places, fmt.Sprintf("%s at %s-%d@%d (%s)", kind, topic, p.Partition, p.Offset, output.Time(time.UnixMilli(p.Timestamp))))
 	}
 	r.warnOfTransactions(topic, res.Unstable)
+	if len(res.Unconfirmed) > 0 {
+		r.Warnf("the value may be outdated if the disks come from a backup: %s-%d: %s", topic, res.Unconfirmed[0].Partition, res.Unconfirmed[0].Reason)
+	}
 	if res.Split {
 		where := "partitions"
 		if res.Places[0].Partition == res.Places[len(places)-1].Partition {

@@ -10,7 +10,7 @@ import { schemaChoice, schemaFields, subjectsOf } from './topic-forms.js';
 /** @typedef {{partition: number, offset: number, timestampMs: number, tombstone: boolean}} Place */
 /**
  * @typedef {{places: Place[], unsearched: {partition: number, reason: string}[], openTransactions: number[],
- *   pending: boolean, split: boolean}} Lookup
+ *   pending: boolean, split: boolean, unconfirmed?: {partition: number, reason: string}[]}} Lookup
  */
 
 const formats = [['text', 'Text'], ['hex', 'Hexadecimal'], ['base64', 'Base64']];
@@ -48,11 +48,13 @@ export async function lookUpKey({ topic }) {
  * @param {boolean} found
  * @returns {(HTMLElement | false)[]}
  */
-function findings(topic, { places, unsearched, openTransactions, pending, split }, found) {
+function findings(topic, { places, unsearched, openTransactions, pending, split, unconfirmed = [] }, found) {
   const where = new Set(places.map((p) => p.partition)).size > 1 ? 'partitions' : 'versions of its schema';
   return [
     unsearched.length > 0 && notice('bad', `${plural(unsearched.length, 'partition')} could not be searched, so the key may have a value there.`,
       unsearched.slice(0, maxListed).map((gap) => h('p', sentence(`Partition ${gap.partition}: ${gap.reason}`)))),
+    unconfirmed.length > 0 && notice('warn', 'The value may be outdated if the disks come from a backup.',
+      unconfirmed.slice(0, maxListed).map((gap) => h('p', sentence(`Partition ${gap.partition}: ${gap.reason}`)))),
     pending && notice('warn', 'The key has a record that is not visible yet. Try again when the transaction has ended.'),
     !found && !pending && !unsearched.length && notice('plain', places.length ? 'The key is deleted.' : 'No partition has this key.'),
     openTransactions.length > 0 && notice('plain', `An open transaction hides the last records of ${plural(openTransactions.length, 'partition')}.`),

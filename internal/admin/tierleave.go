@@ -62,7 +62,7 @@ func (c *Client) DescribeTierExit(ctx context.Context, topic string) (*TierExit,
 }
 
 func (e *TierExit) add(p *TierPartition, isr []int32) {
-	index, onDisks := p.Partition.Partition, p.LocalStart
+	index, onDisks, first := p.Partition.Partition, p.LocalStart, len(e.Obstacles)
 	for _, r := range p.Replicas {
 		if r.LocalStart >= 0 && slices.Contains(isr, r.Broker) {
 			onDisks, e.Leaving = min(onDisks, r.LocalStart), e.Leaving && r.Download != nil
@@ -71,7 +71,11 @@ func (e *TierExit) add(p *TierPartition, isr []int32) {
 			continue
 		}
 		if e.RemainingBytes += max(0, r.Download.RemainingBytes); r.Download.Obstacle != "" {
-			e.Obstacles = append(e.Obstacles, fmt.Sprintf("partition %d on broker %d: %s", index, r.Broker, r.Download.Obstacle))
+			at := len(e.Obstacles)
+			if r.Broker == p.Leader { // it knows the cause best
+				at = first
+			}
+			e.Obstacles = slices.Insert(e.Obstacles, at, fmt.Sprintf("partition %d on broker %d: %s", index, r.Broker, r.Download.Obstacle))
 		}
 	}
 	if len(isr) < len(p.Replicas) && onDisks <= p.Start {

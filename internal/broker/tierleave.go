@@ -71,7 +71,8 @@ func (s *leavingState) check(_ context.Context, r *replica) {
 		}
 		status, _ := t.DownloadStatus()
 		_, inDoubt := r.stored.ConfirmedLogStart()
-		if whole = status.Obstacle == nil && !inDoubt && r.syncedEpoch() == state.LeaderEpoch; !whole {
+		current := r.syncedEpoch() == state.LeaderEpoch && status.Leader == (state.Leader == r.b.o.NodeID)
+		if whole = status.Obstacle == nil && !inDoubt && current; !whole {
 			return nil
 		}
 		return r.log().Flush()

@@ -48,7 +48,7 @@ func (c *partitionChange) setIntegrity(r *metadata.PartitionChangeRecord, clean 
 		return
 	}
 	next := c.integrity
-	next.Abandoned, next.Downloaded = nil, c.stillDownloaded(clean)
+	next.Abandoned, next.Downloaded = nil, c.stillDownloaded(r.Leader, clean)
 	unclean := c.loss == dataloss.UncleanElection || c.loss == dataloss.EmptyLeader
 	for _, id := range lists.Without(c.replicas, c.isr) {
 		if (unclean || c.old.Abandoned(id)) && c.incarnationOf(id) == c.old.Incarnation(id) {

@@ -97,10 +97,11 @@ func (c *partitionChange) takeTierProgress(broker int32, report metadata.LogRepo
 }
 
 // stillDownloaded leaves out the replicas that may start over at the end of the tier: those that are out of sync, and a leader that
-// was not elected cleanly.
-func (c *partitionChange) stillDownloaded(clean bool) (kept []metadata.Replica) {
+// was not elected cleanly. Only a leader's report shows that the tier has no other records, so a new one may have to report again.
+func (c *partitionChange) stillDownloaded(newLeader int32, clean bool) (kept []metadata.Replica) {
+	compared := slices.ContainsFunc(c.integrity.Downloaded, func(r metadata.Replica) bool { return r.Broker == c.old.Leader })
 	for _, r := range c.integrity.Downloaded {
-		if clean && slices.Contains(c.isr, r.Broker) && c.incarnationOf(r.Broker) == r.Incarnation {
+		if clean && (compared || r.Broker != newLeader) && slices.Contains(c.isr, r.Broker) && c.incarnationOf(r.Broker) == r.Incarnation {
 			kept = append(kept, r)
 		}
 	}

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -190,6 +191,8 @@ type DownloadStatus struct {
 	Bytes int64
 	// Obstacle is why the replica cannot do without the tier, other than a download that is under way.
 	Obstacle error
+	// Leader is set if the replica has answered as the leader, which alone compares its log with the tier.
+	Leader bool
 }
 
 // DownloadStatus sends no request to the store. leaving is false if the topic stays in the tier.
@@ -202,8 +205,9 @@ func (p *Partition) DownloadStatus() (s DownloadStatus, leaving bool) {
 	p.mu.Lock()
 	download, upkeep := p.downloadFailureLocked().err, p.mu.upkeep.err
 	p.mu.Unlock()
-	switch t, missing := p.term.Load(), log.LocalStart() > log.LogStartOffset(); {
-	case missing:
+	t := p.term.Load()
+	switch s.Leader = t != nil; {
+	case log.LocalStart() > log.LogStartOffset():
 		if s.Obstacle = download; m == nil {
 			s.Bytes = -1
 			break
@@ -216,11 +220,14 @@ func (p *Partition) DownloadStatus() (s DownloadStatus, leaving bool) {
 	case log.LogEndOffset() < mark.End:
 		s.Obstacle = fmt.Errorf("the log ends at offset %d, and the tier at %d", log.LogEndOffset(), mark.End)
 	case errors.Is(upkeep, ErrDiverged): // the tier has records that the disk lacks, although the offsets are the same
-		s.Obstacle = upkeep
-	case p.verifiedConflict() != nil:
-		s.Obstacle = p.verifiedConflict()
+		s.Obstacle = fmt.Errorf("%w; see kbroker health", upkeep)
 	case len(log.Damage()) > 0:
 		s.Obstacle = errors.New("the log is damaged, and waits for its repair")
+	default:
+		s.Obstacle = p.MayBeAhead()
+	}
+	if conflict := cmp.Or(p.verifiedConflict(), upkeep); errors.Is(conflict, ErrConflict) { // it outlasts any other obstacle
+		s.Obstacle = p.withChoice(conflict)
 	}
 	return s, true
 }

@@ -3,7 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,7 +24,7 @@ type TierTakeoverOptions struct {
 	Topics        []string
 	Keep          tierapi.Keep
 	Force, DryRun bool
-	// Timeout bounds the requests that do not use the store.
+	// Timeout bounds the requests that do not use the store, and the wait for a controller.
 	Timeout time.Duration
 }
 
@@ -35,6 +38,38 @@ type TakenPartition struct {
 
 // TakeOverTier gives the cluster the tiers of its topics. It can be repeated.
 func (c *Client) TakeOverTier(ctx context.Context, o TierTakeoverOptions) ([]TakenPartition, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watch sync.WaitGroup
+	defer watch.Wait()
+	defer cancel(nil)
+	if !o.DryRun { // Each partition would wait for the controller by itself, and a step may take long for good reasons.
+		watch.Go(func() { cancel(c.watchController(ctx, o.Timeout)) })
+	}
+	taken, err := c.takeOverTier(ctx, o)
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("the takeover is unfinished, so run it again: %w", context.Cause(ctx))
+	}
+	return taken, err
+}
+
+// watchController returns when ctx ends, or when there has been no controller for as long as Quorum waits for one.
+func (c *Client) watchController(ctx context.Context, timeout time.Duration) error {
+	for seen := time.Now(); ; {
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		_, err := c.Quorum(limited)
+		cancel()
+		if !errors.Is(err, ErrNoController) {
+			seen = time.Now()
+		} else if time.Since(seen) >= timeout/2 {
+			return ErrNoController
+		}
+		if err := Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *Client) takeOverTier(ctx context.Context, o TierTakeoverOptions) ([]TakenPartition, error) {
 	k := &tierCheck{TierCheckOptions: TierCheckOptions{Topics: o.Topics, Timeout: o.Timeout}}
 	partitions, err := k.prepare(ctx, c)
 	if err != nil {
@@ -63,7 +98,14 @@ func (c *Client) TakeOverTier(ctx context.Context, o TierTakeoverOptions) ([]Tak
 			}
 			return err
 		})
-		_, err = tierStep(ctx, k, k.spare, tierapi.EndTakeover, takeover)
+		var end tierapi.TakeoverEnd
+		switch end, err = tierStep(ctx, k, k.spare, tierapi.EndTakeover, takeover); {
+		case end.Left == "":
+		case len(o.Topics) > 0: // their partitions have errors of their own
+			c.warnf("%s", end.Left)
+		default:
+			err = errors.New(end.Left)
+		}
 	}
 	return slices.DeleteFunc(taken, func(p TakenPartition) bool { return !p.Needed && p.Error == "" }), err
 }
@@ -78,7 +120,9 @@ func (k *tierCheck) atLeaders(partitions []TierPartition, results []TakenPartiti
 			result.Partition = partitions[i].Partition
 			if leader, up := k.brokers.find(partitions[i].Leader); !up {
 				result.Error = "it has no leader; see kbroker health"
-			} else if err := step(leader, result); err != nil {
+			} else if err := step(leader, result); errors.Is(err, context.Canceled) {
+				result.Error = "the command has stopped waiting for it"
+			} else if err != nil {
 				result.Error = err.Error()
 			}
 			return nil

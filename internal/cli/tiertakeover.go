@@ -19,7 +19,8 @@ func tierTakeOver(o command.Options) *cobra.Command {
 		Long: "Make this cluster the owner of the tiers of its topics. The previous owner refuses writes to them from then on, so the\n" +
 			"command first watches the store for up to two minutes, and stops if that cluster runs. A log that ends below its tier\n" +
 			"continues above it. Where both have different records at the same offsets, --keep chooses, and the others are set aside.\n" +
-			"The command can be repeated. The exit code is 1 if a partition is left. It needs the permission ALTER on the cluster.",
+			"The command can be repeated. The exit code is 1 if a partition of the named topics, by default all, is left. Unless\n" +
+			"--timeout is given, it goes on for as long as the cluster has a controller. It needs the permission ALTER on the cluster.",
 		Example: "  kbroker tier take-over --dry-run\n  kbroker tier take-over orders --keep log",
 	}
 	r := o.Remote(c)
@@ -37,7 +38,9 @@ func tierTakeOver(o command.Options) *cobra.Command {
 		}
 		defer cl.Close()
 		a.Topics, a.Timeout = topics, r.Timeout
-		taken, err := r.AdminClient(cl).TakeOverTier(c.Context(), a)
+		ctx, cancel := r.LimitIfGiven(c.Context())
+		defer cancel()
+		taken, err := r.AdminClient(cl).TakeOverTier(ctx, a)
 		if taken != nil {
 			err = cmp.Or(showTakeover(r, taken, a), err)
 		}

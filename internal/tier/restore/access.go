@@ -151,17 +151,19 @@ func (s *Service) beginTakeover(ctx context.Context, who tierapi.Caller, a tiera
 
 var errLeft = errors.New("a partition is still another cluster's")
 
-// endTakeover serves tierapi.EndTakeover. It fails if a topic is left that the client cannot know to have a tier.
-func (s *Service) endTakeover(ctx context.Context, who tierapi.Caller, a tierapi.Takeover) (none struct{}, err error) {
-	if err := s.completeTakeover(ctx, a); err != nil {
-		return none, err
+// endTakeover serves tierapi.EndTakeover.
+func (s *Service) endTakeover(ctx context.Context, who tierapi.Caller, a tierapi.Takeover) (end tierapi.TakeoverEnd, err error) {
+	if err := s.completeTakeover(ctx, a); errors.Is(err, manifest.ErrInvalid) || bucket.Damaged(err) {
+		end.Left = fmt.Sprintf("a partition is left: %v; kbroker tier take-over without a topic rebuilds its manifest", err)
+	} else if err != nil {
+		return end, err
 	}
 	for t := range s.o.Image().AllTopics() {
 		if s.o.Rollback.Refusal(s.o.Image(), t.Name) != nil && who.MaySee(t.Name) {
-			return none, refuse("topic %s is left: %v", t.Name, detachedTierError(t))
+			return tierapi.TakeoverEnd{Left: fmt.Sprintf("topic %s is left: %v", t.Name, detachedTierError(t))}, nil
 		}
 	}
-	return none, nil
+	return end, nil
 }
 
 func (s *Service) completeTakeover(ctx context.Context, a tierapi.Takeover) error {

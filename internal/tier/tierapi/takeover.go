@@ -13,7 +13,7 @@ const (
 	// TakePartition has the leader of a partition take its tier over. It returns the standing before that.
 	TakePartition Operation[TakeArguments, Standing] = "take-partition"
 	// EndTakeover tells the other clusters. If no partition is left, a copy becomes an ordinary cluster.
-	EndTakeover Operation[Takeover, struct{}] = "end-takeover"
+	EndTakeover Operation[Takeover, TakeoverEnd] = "end-takeover"
 )
 
 // Keep says whose records stay in a partition if its log and its tier have different ones at the same offsets.
@@ -32,6 +32,12 @@ type Takeover struct {
 	// Force goes on without looking for signs of life.
 	Force  bool `json:"force"`
 	DryRun bool `json:"dryRun"`
+}
+
+// TakeoverEnd describes the whole cluster, whichever topics the client has taken over.
+type TakeoverEnd struct {
+	// Left describes a tier that still needs the operator, and that the client may not know of.
+	Left string `json:"left,omitempty"`
 }
 
 // TakeArguments name a partition to take over.

@@ -10,7 +10,11 @@ SEARCHES  = $(sort $(dir $(shell grep -rl --include='*_test.go' 'long\.Search' .
 # The long tests of these packages run in one goroutine, start other processes or only try more cases, so
 # the race detector only slows them down.
 SERIAL    = ./test/chaos ./test/crash ./test/manual ./test/arch ./partition ./cleaner ./internal/broker/logstore
-RACED     = $(filter-out $(shell $(GO) list $(SERIAL)),$(shell $(GO) list $(PKGS)))
+# The detector takes a quarter of an hour for the whole clusters. SHORT=1 gives it only those tests of the slow packages in which
+# several things happen at once, and runs the others without it.
+UNRACED   = $(SERIAL) $(if $(SHORT),./test/...)
+OVERLAPS  = -run 'While|Concurrent|Rolling|Readers|Pair|Follows|Healthy|ColdRead' ./test/cluster ./partition ./internal/broker/logstore
+RACED     = $(filter-out $(shell $(GO) list $(UNRACED)),$(shell $(GO) list $(PKGS)))
 # The detector needs cgo. Tests that build the binary must not inherit that, or they would compile everything once more.
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO) test $(RACE) -exec 'env CGO_ENABLED=$(CGO_ENABLED)'
 LINT_VERSION := 2.12.2
@@ -55,7 +59,9 @@ release: ## publish the packages and the image of a tag as a GitHub release; nee
 	$(MAKE) dist image
 	docker save -o bin/dist/kbroker-$(VERSION)-image.tar kbroker:$(VERSION)
 	cd bin/dist && gzip kbroker-$(VERSION)-image.tar && sha256sum kbroker* >SHA256SUMS
-	awk '/^## / { wanted = $$2 == "$(RELEASE)"; next } wanted' CHANGELOG.md | gh release create '$(VERSION)' --verify-tag --notes-file - bin/dist/*
+	awk '/^## / { wanted = $$2 == "$(RELEASE)"; next } wanted' CHANGELOG.md | \
+	  sed "s|](docs/|]($$(gh repo view --json url --jq .url)/blob/$(VERSION)/docs/|g" | \
+	  gh release create '$(VERSION)' $(if $(findstring -,$(VERSION)),--prerelease) --verify-tag --notes-file - bin/dist/*
 
 cross: ## bin/OS/ARCH/kbroker for every supported system
 	@for t in $(TARGETS); do \
@@ -80,12 +86,12 @@ test test-all: export GOGC ?= 400
 test: ## the quick tests, which need only Go
 	$(GO) test -short -p $(AT_ONCE) $(PKGS)
 
-test-all: ## all tests that need only Go, with the race detector where a C compiler is found, and the long searches
+test-all: ## all tests that need only Go, with the race detector where a C compiler is found, and the long searches; SHORT=1 runs most slow tests without the detector
 	@test -n "$(RACE)" || echo "no C compiler: testing without the race detector"
 	@echo "go test $(RACE) $(PKGS)"
 	@$(RACE_TEST) -p $(AT_ONCE) -timeout 30m $(RACED) # a busy machine can be ten times slower
-	$(if $(RACE),$(RACE_TEST) -short -p $(AT_ONCE) -timeout 30m $(SERIAL))
-	$(GO) test -p $(AT_ONCE) -timeout 30m $(SERIAL) $(if $(RACE),$(SEARCHES))
+	$(if $(RACE),$(RACE_TEST) -short -p $(AT_ONCE) -timeout 30m $(if $(SHORT),$(OVERLAPS),$(SERIAL)))
+	$(GO) test -p $(AT_ONCE) -timeout 30m $(if $(RACE),./test/cluster $(SEARCHES)) $(UNRACED)
 	$(GO) run ./test/mutate/uncoordinated
 	$(GO) test -run AbsentReplicaComesBackRight -overlay bin/uncoordinated/overlay.json ./test/cluster # passes when it shows what goes wrong without coordination
 

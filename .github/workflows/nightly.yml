@@ -14,6 +14,7 @@ jobs:
       matrix:
         target:
           - vulncheck
+          - test-all
           - fuzz T=1m
           - chaos SEEDS=20 SEED=${{ github.run_number }}00
           - sim SEEDS=5000

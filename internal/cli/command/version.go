@@ -14,6 +14,9 @@ const Release = "0.4.0"
 // commit is set by the linker, for builds in which Go does not ask git.
 var commit string
 
+// archivedCommit is filled in by git archive, as .gitattributes asks.
+const archivedCommit = "$Format:%H$"
+
 // pseudoVersion matches what Go makes up for a commit without a tag.
 var pseudoVersion = regexp.MustCompile(`\d{14}-[0-9a-f]{12}`)
 
@@ -29,6 +32,9 @@ type Version struct {
 // not empty. A binary without either has the number of the Release.
 func BuildVersion(version string) Version {
 	v := Version{Version: cmp.Or(version, Release), Commit: commit, Go: runtime.Version(), System: runtime.GOOS + "/" + runtime.GOARCH}
+	if archivedCommit[0] != '$' {
+		v.Commit = archivedCommit
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v

@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -89,12 +90,19 @@ func New(o Options) (*Client, error) {
 // Close closes the idle connections.
 func (c *Client) Close() { (&http.Client{Transport: c.transport}).CloseIdleConnections() }
 
+// maxReasonBytes bounds the answer that is kept while its request is repeated.
+const maxReasonBytes = 4096
+
 // patient repeats a request while the registry is loading or electing its writer, and limits the answer.
 type patient struct{ http.RoundTripper }
 
 func (p patient) RoundTrip(request *http.Request) (*http.Response, error) {
+	var unavailable *http.Response
 	for pause := 50 * time.Millisecond; ; pause *= 2 {
 		response, err := p.RoundTripper.RoundTrip(request)
+		if unavailable != nil && errors.Is(err, context.DeadlineExceeded) { // That answer names the cause.
+			return unavailable, nil
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -103,7 +111,9 @@ func (p patient) RoundTrip(request *http.Request) (*http.Response, error) {
 			response.Body = http.MaxBytesReader(nil, chargedBody{response.Body, accountOf(request.Context())}, maxAnswerBytes)
 			return response, nil
 		}
-		_ = response.Body.Close() // It was only read from.
+		reason, _ := io.ReadAll(io.LimitReader(response.Body, maxReasonBytes)) // Without it, the status remains.
+		_ = response.Body.Close()                                              // It was only read from.
+		response.Body, unavailable = io.NopCloser(bytes.NewReader(reason)), response
 		select {
 		case <-request.Context().Done():
 			return nil, request.Context().Err()

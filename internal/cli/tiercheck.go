@@ -104,6 +104,9 @@ func showTierCheck(r *command.Remote, report *admin.TierCheckReport) error {
 	for _, text := range report.Errors {
 		r.Warnf("%s", text)
 	}
+	if report.Harmful() > 0 { // The remedy depends on what the replicas have, and on who owns the tier.
+		r.Warnf("the leaders now repair what they can; for the rest, kbroker health says what to do")
+	}
 	verb, verdict := "listed", countTierFindings(report)
 	if report.Verified {
 		verb = "verified"

@@ -29,7 +29,7 @@ func schemaCopy(o command.Options) *cobra.Command {
 		if *from == "" {
 			return command.Usagef("want the address of the source: --from URL")
 		}
-		origin, err := command.OtherRegistry(*from, *fromConfig)
+		origin, err := r.OtherRegistry(*from, *fromConfig)
 		if err != nil {
 			return command.Usagef("the source: %v", err)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -43,7 +44,10 @@ func (c *cluster) commandLine(line string) (code int, output string) {
 		return c.net.Host("client").Dial(ctx, network, address)
 	}
 	root := &cobra.Command{Use: "kbroker"}
-	cli.AddTo(root, command.Options{In: strings.NewReader("k:hello\n"), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)}})
+	cli.AddTo(root, command.Options{
+		In: strings.NewReader("k:hello\n"), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)},
+		RegistryTransport: &http.Transport{DialContext: dial, DisableKeepAlives: true},
+	})
 	root.SetArgs(append(strings.Fields(line), "--bootstrap", cmp.Or(c.bootstrap, hostOf(3)+","+hostOf(1))))
 	ctx, cancel := context.WithTimeout(c.Context(), time.Hour) // a command that waits in vain fails its test
 	defer cancel()

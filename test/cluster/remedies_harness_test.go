@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +11,7 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 )
 
@@ -54,5 +56,27 @@ func (c *cluster) watchLog() (awaitWarning func(text string)) {
 		for began := time.Now(); logs.Filter(says).Len() == 0; time.Sleep(time.Second) {
 			require.Less(c, time.Since(began), 3*time.Minute, "no node has logged %q", text)
 		}
+	}
+}
+
+// followInTurn lets remedies share a cluster of three nodes, which is the size of a replacement.
+func followInTurn(t *testing.T, remedies ...func(*story)) {
+	runStory(t, func(_ *testing.T, s *story) {
+		inTurn(remedies...)(s)
+		s.writeNext()
+		s.settle()
+	})
+}
+
+// withCopyOfBucket returns a view of the story whose replacements find a bucket of their own, in which the original seems to be gone.
+func (s *story) withCopyOfBucket() *story {
+	c := &cluster{T: s.T, settings: s.settings, nodes: s.nodes, bucket: s.bucket.Clone()}
+	return &story{c, s.rounds, s.schema, s.extraMarkers}
+}
+
+// setStoreHook gives all running nodes the same faults of the store, or with nil none.
+func (c *cluster) setStoreHook(hook func(memstore.Request) memstore.Fault) {
+	for _, n := range c.running() {
+		n.store.SetHook(hook)
 	}
 }

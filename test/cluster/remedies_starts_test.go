@@ -27,7 +27,11 @@ func TestRemediesForRefusedStarts(t *testing.T) {
 
 // startInVain returns the error of a start that the operator ends after a while.
 func (n *clusterNode) startInVain(settings ...string) error {
-	ctx, cancel := context.WithTimeout(n.c.Context(), 15*time.Second)
+	return n.startFor(15*time.Second, settings...)
+}
+
+func (n *clusterNode) startFor(patience time.Duration, settings ...string) error {
+	ctx, cancel := context.WithTimeout(n.c.Context(), patience)
 	defer cancel()
 	o, err := n.options(settings...)
 	if err == nil {

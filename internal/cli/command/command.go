@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,8 @@ type Options struct {
 	Version Version
 	// Client is added to the options of every client, after the connection options; tests connect through it.
 	Client []kgo.Opt
+	// RegistryTransport, if set, replaces the network and its TLS settings for schema registries; tests connect through it.
+	RegistryTransport http.RoundTripper
 	// Env selects the cluster where flags do not.
 	Env Environment
 	// Interrupted, if set, runs in its own goroutine when the context ends during a command that moves records. Such a

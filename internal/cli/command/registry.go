@@ -54,7 +54,7 @@ func (r *Remote) Registry(ctx context.Context) (*schemas.Client, error) {
 	} else if o.URLs, err = r.findRegistry(ctx); err != nil {
 		return nil, err
 	}
-	if err := setRegistryAccess(&o, properties, ofCluster); err != nil {
+	if err := r.setRegistryAccess(&o, properties, ofCluster); err != nil {
 		return nil, Usagef("the settings for the schema registry: %v", err)
 	}
 	return schemas.New(o)
@@ -62,7 +62,7 @@ func (r *Remote) Registry(ctx context.Context) (*schemas.Client, error) {
 
 // OtherRegistry returns a client of a second registry. It gets only the credentials in its URL and in its own file of properties,
 // which may be empty.
-func OtherRegistry(urls, path string) (_ *schemas.Client, err error) {
+func (r *Remote) OtherRegistry(urls, path string) (_ *schemas.Client, err error) {
 	var properties map[string]string
 	if path != "" {
 		if properties, err = config.ReadClientProperties(path); err != nil {
@@ -73,7 +73,7 @@ func OtherRegistry(urls, path string) (_ *schemas.Client, err error) {
 	if o.URLs, err = schemas.ParseURLs(urls); err != nil {
 		return nil, err
 	}
-	if err := setRegistryAccess(&o, properties, false); err != nil {
+	if err := r.setRegistryAccess(&o, properties, false); err != nil {
 		return nil, err
 	}
 	return schemas.New(o)
@@ -173,7 +173,7 @@ func (d *destination) hasHost(host string) bool {
 }
 
 // setRegistryAccess sets TLS and credentials. ofCluster tells that the registry runs on the hosts of the brokers.
-func setRegistryAccess(o *schemas.Options, properties map[string]string, ofCluster bool) (err error) {
+func (r *Remote) setRegistryAccess(o *schemas.Options, properties map[string]string, ofCluster bool) (err error) {
 	hasPrefix := func(prefix string) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(properties)), func(key string) bool { return strings.HasPrefix(key, prefix) })
 	}
@@ -183,7 +183,9 @@ func setRegistryAccess(o *schemas.Options, properties map[string]string, ofClust
 	} else if ofCluster && hasPrefix("ssl.") {
 		dial, err = clientconfig.TLSDialer(properties, "")
 	}
-	o.Transport = schemas.NewTransport(dial)
+	if o.Transport = r.RegistryTransport; o.Transport == nil {
+		o.Transport = schemas.NewTransport(dial)
+	}
 	setting := func(key string) string { return cmp.Or(properties[registryPrefix+key], properties[key]) }
 	o.User, o.Password, _ = strings.Cut(setting("basic.auth.user.info"), ":")
 	o.Token = setting("bearer.auth.token")

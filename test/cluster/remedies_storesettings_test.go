@@ -1,0 +1,134 @@
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"encoding/pem"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/base/objectstore/s3store"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/node"
+	"github.com/kbroker/kbroker/internal/tier/holder"
+	_ "github.com/kbroker/kbroker/internal/tier/holder/s3"
+)
+
+const storeURL, s3Key = "remote.log.storage.url=", "remote.log.storage.s3."
+
+// openBucket opens the store that some settings name, as a broker does.
+func openBucket(t *testing.T, disk vfs.FS, settings ...string) *memstore.Store {
+	cfg, _, err := config.Load(config.Options{Overrides: settings})
+	require.NoError(t, err)
+	var b realBucket
+	require.NoError(t, outsideBubble(func(ctx context.Context) (err error) {
+		b.store, err = holder.OpenConfigured(ctx, cfg, disk)
+		return err
+	}))
+	return memstore.Over(b)
+}
+
+// The cluster moves to a copy of its bucket in plain files.
+func TestRemediesForSettingsOfADirectoryStore(t *testing.T) {
+	const correct = storeURL + "file:///mnt/tier"
+
+	volume := memfs.New()
+	followInTurn(t, func(s *story) {
+		s.close()
+		for _, key := range s.bucket.Keys("") {
+			require.NoError(s, volume.MkdirAll(path.Dir("/mnt/tier/"+key), 0o700))
+			require.NoError(s, vfs.WriteFileAtomic(volume, "/mnt/tier/"+key, s.bucket.Content(key)))
+		}
+		require.ErrorContains(s, s.nodes[1].start(storeURL+"/mnt/tier"), "it must begin with s3:// or file://")
+		require.ErrorContains(s, s.nodes[1].start(storeURL+"file://mnt/tier"), "as in file:///mnt/tier")
+		s.bucket, s.settings = openBucket(s.T, volume, correct), append(slices.Clone(s.settings), correct)
+		s.startAll()
+		s.awaitHealthSays("If it is a copy of a bucket, create the directory .staging in it")
+		s.writeNext()
+		require.NoError(s, volume.MkdirAll("/mnt/tier/.staging", 0o700))
+		s.repairStore()
+	})
+}
+
+// behindTLS puts a proxy with a certificate of its own before the server of -store.s3, and returns the settings for an empty store there.
+func behindTLS(t *testing.T) []string {
+	var o s3store.Options
+	require.NoError(t, json.Unmarshal([]byte(*storeS3), &o))
+	require.NotEmpty(t, o.AccessKeyID, "the SDK would look for credentials elsewhere")
+	server, err := url.Parse(o.Endpoint)
+	require.NoError(t, err)
+	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(server))
+	proxy.Config.ErrorLog = zap.NewStdLog(zap.NewNop())
+	proxy.StartTLS()
+	t.Cleanup(proxy.Close)
+	authority := filepath.Join(t.TempDir(), "ca.pem")
+	require.NoError(t, os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw}), 0o600))
+	return []string{
+		storeURL + "s3://" + path.Join(o.Bucket, o.Prefix, rand.Text()), s3Key + "endpoint=" + proxy.URL, s3Key + "ca.file=" + authority,
+		s3Key + "region=us-east-1", s3Key + "access.key.id=" + o.AccessKeyID, s3Key + "secret.access.key=" + o.SecretAccessKey,
+	}
+}
+
+// The leader of the tiered topics gets one wrong setting at a time, and takes a round of writes with it.
+func TestRemediesForSettingsOfS3(t *testing.T) {
+	if *storeS3 == "" {
+		t.Skip("make tier runs this test on MinIO")
+	}
+	correct := behindTLS(t)
+	followInTurn(t, func(s *story) {
+		s.assignTo("2,3")
+		s.close()
+		n, previous := s.nodes[2], s.bucket
+		s.bucket, s.settings = openBucket(s.T, nil, correct...), slices.Concat(s.settings, correct)
+		for _, key := range previous.Keys("") {
+			putInto(s.T, s.bucket, key, previous.Content(key))
+		}
+		for mistake, remedy := range map[string]string{
+			storeURL + "https://server/bucket": "name the bucket here",
+			storeURL + "s3://server:9000/b":    "the address of a server belongs in",
+			storeURL + "s3://id:secret@bucket": "credentials belong in",
+			storeURL + "s3://bucket/a//b":      "the prefix must not contain",
+			s3Key + "endpoint=server":          "it must begin with https://",
+			s3Key + "secret.access.key=":       "must be set together",
+			s3Key + "storage.class=GLACIER":    "a class such as",
+		} {
+			_, err := n.options(mistake)
+			require.ErrorContains(s, err, remedy)
+		}
+		s.startAll()
+		s.check()
+		for _, c := range []struct{ mistake, remedy string }{
+			{s3Key + "ca.file=", "name the authority in " + s3Key + "ca.file"},
+			{s3Key + "secret.access.key=misspelled", "the credentials are wrong"},
+			{s3Key + "kms.key.id=misspelled", "correct " + s3Key + "kms.key.id"},
+			{s3Key + "storage.class=MISSPELLED", "does not have the class in " + s3Key + "storage.class"},
+			{storeURL + "s3://misspelled", "set remote.log.storage.url to the same store"},
+		} {
+			require.NoError(s, n.stop())
+			o, err := n.options(c.mistake)
+			require.NoError(s, err)
+			o.TierStore = openBucket(s.T, nil, append(slices.Clone(correct), c.mistake)...)
+			n.node, err = node.Start(s.Context(), o)
+			require.NoError(s, err)
+			s.awaitInSync()
+			s.onTiered("leader elect TOPIC")
+			s.writeNext()
+			s.awaitHealthSays(c.remedy)
+			n.restart()
+			s.repairStore()
+		}
+	})
+}

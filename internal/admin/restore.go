@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -41,7 +40,7 @@ func (c *Client) Restore(
 		case refused || errors.Is(err, errNoTierRequest) || err != nil && a.DryRun:
 			return nil, err
 		case err != nil:
-			return nil, fmt.Errorf("%w; the restore may be incomplete, so run the same command again", err)
+			return nil, &UnfinishedError{Err: err, Advice: "the restore may be incomplete, so run the same command again"}
 		case status.Report != nil:
 			c.awaitRestored(ctx, status.Report, timeout)
 			return status.Report, nil

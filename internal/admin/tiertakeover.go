@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -47,7 +46,7 @@ func (c *Client) TakeOverTier(ctx context.Context, o TierTakeoverOptions) ([]Tak
 	}
 	taken, err := c.takeOverTier(ctx, o)
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("the takeover is unfinished, so run it again: %w", context.Cause(ctx))
+		err = &UnfinishedError{Err: context.Cause(ctx), Advice: "the takeover is unfinished, so run it again"}
 	}
 	return taken, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/schemas"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
@@ -42,7 +43,7 @@ func schemaCopy(o command.Options) *cobra.Command {
 		options.Timeout = r.Timeout
 		report, err := target.Copy(c.Context(), origin, options)
 		if err != nil {
-			return fmt.Errorf("%w; the same command continues the copy", err)
+			return &admin.UnfinishedError{Err: err, Advice: "the same command continues the copy"}
 		}
 		if err := showSchemaCopy(r, &report, options.DryRun); err != nil || len(report.Problems) == 0 {
 			return err

@@ -119,7 +119,10 @@ func (l *tierExit) change(ctx context.Context, how string, done func() bool) err
 			moved = time.Now()
 		}
 		if err := admin.Sleep(ctx, leavePoll); err != nil {
-			return fmt.Errorf("%w; the download goes on, unless you run kbroker tier leave %s --cancel", err, l.topic)
+			if how != config.LeaveByDownload {
+				return err
+			}
+			return &admin.UnfinishedError{Err: err, Advice: "the download goes on, unless you run kbroker tier leave " + l.topic + " --cancel"}
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (t *Topic) locateEach(ctx context.Context, keys []Key, visit func(key int, 
 // BeginErasure writes the tombstones of a plan. ContinueErasure, or Client.Compact for e.Compaction, must follow.
 func (t *Topic) BeginErasure(ctx context.Context, e *Erasure) error {
 	if err := t.writeTombstones(ctx, e.planned, e.Below); err != nil {
-		return fmt.Errorf("not all tombstones were acknowledged, so erase the keys again: %w", err)
+		return &admin.UnfinishedError{Err: err, Advice: "not all tombstones were acknowledged, so erase the keys again"}
 	}
 	e.Compaction.UpTo = maps.Clone(e.Below)
 	return nil

@@ -78,7 +78,7 @@ func ExitCode(err error) int {
 	return ExitFailed
 }
 
-// Report prints an error and returns the exit code. It prints nothing for nil or for a command that the user cancelled.
+// Report prints an error and returns the exit code. Of a command that the user cancelled, it prints only what is unfinished.
 func Report(w io.Writer, err error) int {
 	var (
 		u *usageError
@@ -87,6 +87,9 @@ func Report(w io.Writer, err error) int {
 	switch {
 	case err == nil, errors.As(err, &o) && o.Err == nil:
 	case errors.Is(err, context.Canceled):
+		if unfinished, ok := errors.AsType[*admin.UnfinishedError](err); ok {
+			_, _ = fmt.Fprintf(w, "kbroker: %s\n", printable.EscapeLines(unfinished.Advice))
+		}
 	case errors.As(err, &u) && u.help != "":
 		_, _ = fmt.Fprintf(w, "kbroker: %s (%s)\n", printable.EscapeLines(err.Error()), u.help)
 	default:

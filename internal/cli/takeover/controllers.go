@@ -140,7 +140,7 @@ func followHandover(ctx context.Context, r *command.Remote, h *admin.Handover, o
 			h, err = describeHandover(ctx, r)
 		}
 		if err != nil {
-			return fmt.Errorf("the approval stays in force; run the command again to follow the handover: %w", err)
+			return &admin.UnfinishedError{Err: err, Advice: "the approval stays in force; run the command again to follow the handover"}
 		}
 		if h.Phase == admin.PhaseKafka {
 			return errors.New("the approval has been withdrawn")

@@ -113,6 +113,11 @@ func (j *job) savedTopics(img *metadata.Image, src *source) (topics []*topic) {
 	for _, t := range slices.Concat(src.Topics, j.o.DeletedTopics()) {
 		saved[t.ID] = t
 	}
+	for _, t := range src.Topics { // Metadata that were put back know a restored topic by its former id.
+		if d := img.TierDeletion(t.TierID); d != nil && t.Undoes(j.owner, d) {
+			saved[d.TopicID] = t
+		}
+	}
 	clear(src.deleted)
 	for d := range img.TierDeletions() {
 		if src.deleted[d.ID] = true; backup.Restorable(img, d) {

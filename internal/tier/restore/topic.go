@@ -71,7 +71,8 @@ func (j *job) topicConfigs(t *topic, partitions []*partition, defaults map[strin
 		if t.Name == model.SchemasTopic || slices.ContainsFunc(partitions, func(p *partition) bool { return p.Compaction.CleanUpTo > 0 }) {
 			configs["cleanup.policy"] = "compact"
 		}
-		j.warn("topic %s is not in the saved metadata, so it gets unlimited retention; check its configs, ACLs and number of partitions", t.Name)
+		j.warn("topic %s is not in the saved metadata, so it gets unlimited retention; "+
+			"check its configs, ACLs, partitions, replicas and the offsets of its groups", t.Name)
 	}
 	for key, value := range defaults {
 		if _, set := configs[key]; !set {

@@ -37,6 +37,11 @@ func (o *sharedOutput) Write(p []byte) (int, error) {
 
 // commandLine runs a kbroker command with one line of input. Node 3 comes first in the bootstrap list.
 func (c *cluster) commandLine(line string) (code int, output string) {
+	return c.commandLineIn(c.Context(), line)
+}
+
+// commandLineIn takes the end of a context as Ctrl-C.
+func (c *cluster) commandLineIn(ctx context.Context, line string) (code int, output string) {
 	var out sharedOutput
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // as the command's own dialer does
@@ -49,7 +54,7 @@ func (c *cluster) commandLine(line string) (code int, output string) {
 		RegistryTransport: &http.Transport{DialContext: dial, DisableKeepAlives: true},
 	})
 	root.SetArgs(append(strings.Fields(line), "--bootstrap", cmp.Or(c.bootstrap, hostOf(3)+","+hostOf(1))))
-	ctx, cancel := context.WithTimeout(c.Context(), time.Hour) // a command that waits in vain fails its test
+	ctx, cancel := context.WithTimeout(ctx, time.Hour) // a command that waits in vain fails its test
 	defer cancel()
 	code = command.Report(&out, root.ExecuteContext(ctx))
 	out.mu.Lock()

@@ -2,13 +2,20 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/node/recovery"
@@ -20,7 +27,7 @@ func TestRemediesForTheQuorum(t *testing.T) {
 		"a damaged metadata log":     repairMetadataLogs,
 		"no replacements":            goOnWithOneNode,
 		"two clusters":               giveUpTheSecondCluster,
-		"a node at a new address":    moveABroker,
+		"a node at a new address":    inTurn(moveABroker, moveAfterAnUnrecordedStart, changeVotersOverSlowLinks),
 		"a controller moves":         moveAController,
 		"a lone voter":               addVotersToALoneOne,
 		"a recovery that is refused": completeARecovery,
@@ -139,13 +146,83 @@ func moveABroker(s *story) {
 
 	n.disk = copied
 	require.ErrorContains(s, n.start(), "--moved")
-	o, err := n.options()
-	require.NoError(s, err)
-	d, err := recovery.Hold(o.FS, &o.Config.Node)
-	require.NoError(s, err)
-	require.NoError(s, d.DeclareMoved())
-	require.NoError(s, d.Release())
+	require.NoError(s, n.declareMoved())
 	require.NoError(s, n.start())
+}
+
+// declareMoved makes the change of kbroker recover --moved.
+func (n *clusterNode) declareMoved(settings ...string) error {
+	o, err := n.options(settings...)
+	require.NoError(n.c, err)
+	d, err := recovery.Hold(o.FS, &o.Config.Node)
+	require.NoError(n.c, err)
+	return errors.Join(d.DeclareMoved(), d.Release())
+}
+
+// The broker crashes, because a clean shutdown would show that its disk is no copy.
+func moveAfterAnUnrecordedStart(s *story) {
+	n, awaitWarning := s.nodes[4], s.watchLog()
+	disk := faultfs.New(n.disk, 1)
+	disk.SetHook(failing(faultfs.OpWrite, "/data/"+recovery.IdentityFile, syscall.ENOSPC))
+	require.NoError(s, n.stop())
+	require.NoError(s, n.startOn(disk))
+	awaitWarning("this start cannot be recorded; at a new address the node may need 'kbroker recover --moved'")
+	s.mustRun("health --wait 1m")
+	keepOnlyOnBroker4(s)
+	s.loseBroker(4)
+
+	elsewhere := &site{cluster: s.cluster, subnet: 10, controllers: []int32{1, 2, 3}, hosts: map[int32]string{4: "127.0.11.4"}}
+	require.ErrorIs(s, elsewhere.start(4), recovery.ErrCopy)
+	require.ErrorContains(s, n.declareMoved("log.dirs=/other"), "no log directory exists or can be written: check log.dirs")
+	require.NoError(s, n.declareMoved())
+	require.NoError(s, elsewhere.start(4))
+	uploadAgain(s)
+}
+
+// First two removals overlap. Then a controller stays behind while the metadata keep changing.
+func changeVotersOverSlowLinks(s *story) {
+	s.makeDynamic()
+	active := s.activeController()
+	first, second := s.nodes[active.id%3+1], s.nodes[(active.id+1)%3+1]
+	for _, n := range []*clusterNode{first, second} {
+		s.net.SetDelay(hostOf(n.id), hostOf(active.id), 400*time.Millisecond)
+		defer s.net.SetDelay(hostOf(n.id), hostOf(active.id), time.Millisecond)
+	}
+	ask := func(req kmsg.Request) kmsg.Response {
+		cl := s.client()
+		defer cl.Close()
+		resp, err := cl.Broker(int(active.id)).Request(s.Context(), req)
+		assert.NoError(s, err)
+		return resp
+	}
+	var others sync.WaitGroup
+	defer others.Wait()
+	others.Go(func() { ask(first.removeRequest()) })
+	time.Sleep(100 * time.Millisecond)
+	require.Equal(s, new("Another change of the controllers is not committed yet. Try again."),
+		ask(second.removeRequest()).(*kmsg.RemoveRaftVoterResponse).ErrorMessage)
+	others.Wait()
+	s.mustRun(fmt.Sprint("quorum remove ", second.id))
+	s.awaitVoters(active.id)
+
+	others.Go(func() {
+		for i := range 50 {
+			req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+			req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "plain",
+				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "retention.bytes", Value: new(fmt.Sprint(1<<30 + i))}},
+			}}
+			ask(req)
+			time.Sleep(200 * time.Millisecond)
+		}
+	})
+	time.Sleep(4 * time.Second)
+	add := fmt.Sprintf("quorum add %d %d", first.id, second.id)
+	s.expectCommand(1, add, "does not have the whole metadata log yet. Try again")
+	others.Wait()
+	time.Sleep(time.Second)
+	s.mustRun(add)
+	s.awaitVoters(1, 2, 3)
 }
 
 // The quorum is static, so every node gets the new address. In the end the majority needs the controller that has moved.

@@ -155,7 +155,7 @@ func restoreWhatIsLeft(original *story) {
 }
 
 func TestRemediesForCopiesOfSchemas(t *testing.T) {
-	followInTurn(t, copySchemas, startTheReplicaWithTheSchemas)
+	followInTurn(t, copySchemas, copySchemasToFewerBrokers, startTheReplicaWithTheSchemas)
 }
 
 func copySchemas(original *story) {
@@ -184,6 +184,23 @@ func copySchemas(original *story) {
 		n.registry().wantSchema(second, 2)
 	}
 	require.Equal(s, original.mustRun("schema show second"), s.mustRun("schema show second"))
+}
+
+func copySchemasToFewerBrokers(original *story) {
+	const factor = "schema.registry.topic.replication.factor"
+
+	s := original.neighbor()
+	defer s.close()
+	require.NoError(s, s.nodes[13].stop())
+	s.mustRun("broker remove 13")
+	line := "schema copy --from " + original.nodes[1].registry().url
+	s.expectCommand(1, line+" --timeout 10s", "or lower "+factor)
+	s.nodes[11].restart(factor + "=2")
+	s.nodes[12].restart(factor + "=2")
+	s.expectCommand(0, line, "verified 2 versions")
+	for _, n := range s.running() {
+		n.registry().wantSchema(original.schema, 1)
+	}
 }
 
 func startTheReplicaWithTheSchemas(s *story) {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +24,7 @@ func TestRemediesForTheStore(t *testing.T) {
 		"bad manifests":                    rewriteBadManifests,
 		"a follower has the lost object":   electTheReplicaWithTheRecords,
 		"a hole is given up":               giveUpAHole,
-		"a download meets a hole":          putBackWhatADownloadLacks,
+		"a download meets a hole":          inTurn(putBackWhatADownloadLacks, interruptDownloads),
 		"a move to an empty store":         func(s *story) { moveToAnEmptyStore(s, "") },
 		"a long outage":                    endALongOutage,
 		"a lost store":                     discardALostStore,
@@ -156,13 +157,38 @@ func putBackWhatADownloadLacks(s *story) {
 	s.onTiered(tierAgain)
 }
 
+// The operator stops waiting for two downloads, and cancels one of them.
+func interruptDownloads(s *story) {
+	s.settle()
+	s.setStoreAway(true)
+	interrupt := func(topic string) string {
+		ctx, cancel := context.WithCancel(s.Context())
+		defer cancel()
+		time.AfterFunc(3*time.Second, cancel)
+		_, output := s.commandLineIn(ctx, "tier leave "+topic)
+		require.Contains(s, output, "the download goes on")
+		return output
+	}
+	s.follow(interrupt("events"), `tier leave \w+ --cancel`, "stays in tiered storage")
+	state := s.storedManifest("state").Partition.Topic
+	interrupt("state")
+	s.setStoreAway(false)
+	s.awaitOnlyFence(state)
+	s.check()
+	s.mustRun("tier check events --verify")
+	uploadAgain(s)
+}
+
 func moveToAnEmptyStore(s *story, flags string) {
 	s.onTiered("tier leave TOPIC"+flags, leftTheTier)
 	s.expectCommand(0, "tier leave "+model.SchemasTopic+flags, leftTheTier)
 	s.check()
 	s.close()
+	previous, awaitWarning := s.bucket, s.watchLog()
 	s.bucket, s.settings = newBucket(), append(slices.Clone(s.settings), "remote.log.storage.url=file:///other")
 	s.startAll()
+	awaitWarning("delete what remains there by hand")
+	require.NoError(s, previous.Delete(s.Context(), previous.Keys("")))
 	s.expectCommand(0, "health --wait 1m")
 	s.onTiered(tierAgain)
 }

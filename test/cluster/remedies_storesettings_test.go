@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"encoding/pem"
+	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -12,6 +14,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -63,6 +66,27 @@ func TestRemediesForSettingsOfADirectoryStore(t *testing.T) {
 	})
 }
 
+// refusingRegionsAndCRC adds refusals that MinIO does not have. Only one of those for a region names the right one.
+func refusingRegionsAndCRC(server http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		refuse := func(status int, code, message string) {
+			w.WriteHeader(status)
+			_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", code, message)
+		}
+		switch signature := r.Header.Get("Authorization"); {
+		case strings.Contains(signature, "/eu-west-1/"):
+			w.Header().Set("X-Amz-Bucket-Region", "us-east-1")
+			refuse(http.StatusMovedPermanently, "PermanentRedirect", "moved")
+		case !strings.Contains(signature, "/us-east-1/"):
+			refuse(http.StatusBadRequest, "AuthorizationHeaderMalformed", "wrong scope")
+		case r.Header.Get("X-Amz-Checksum-Crc32c") != "":
+			refuse(http.StatusNotImplemented, "NotImplemented", "unknown checksum")
+		default:
+			server.ServeHTTP(w, r)
+		}
+	}
+}
+
 // behindTLS puts a proxy with a certificate of its own before the server of -store.s3, and returns the settings for an empty store there.
 func behindTLS(t *testing.T) []string {
 	var o s3store.Options
@@ -70,7 +94,7 @@ func behindTLS(t *testing.T) []string {
 	require.NotEmpty(t, o.AccessKeyID, "the SDK would look for credentials elsewhere")
 	server, err := url.Parse(o.Endpoint)
 	require.NoError(t, err)
-	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(server))
+	proxy := httptest.NewUnstartedServer(refusingRegionsAndCRC(httputil.NewSingleHostReverseProxy(server)))
 	proxy.Config.ErrorLog = zap.NewStdLog(zap.NewNop())
 	proxy.StartTLS()
 	t.Cleanup(proxy.Close)
@@ -87,7 +111,7 @@ func TestRemediesForSettingsOfS3(t *testing.T) {
 	if *storeS3 == "" {
 		t.Skip("make tier runs this test on MinIO")
 	}
-	correct := behindTLS(t)
+	correct, unreadableCA := behindTLS(t), s3Key+"ca.file="+filepath.Join(t.TempDir(), "missing.pem")
 	followInTurn(t, func(s *story) {
 		s.assignTo("2,3")
 		s.close()
@@ -112,6 +136,10 @@ func TestRemediesForSettingsOfS3(t *testing.T) {
 		s.check()
 		for _, c := range []struct{ mistake, remedy string }{
 			{s3Key + "ca.file=", "name the authority in " + s3Key + "ca.file"},
+			{unreadableCA, "read " + s3Key + "ca.file"},
+			{s3Key + "checksum=crc32c", "needs another " + s3Key + "checksum than crc32c"},
+			{s3Key + "region=eu-west-1", "is in region us-east-1, not in eu-west-1"},
+			{s3Key + "region=eu-west-2", "is not in region eu-west-2 or not at this endpoint"},
 			{s3Key + "secret.access.key=misspelled", "the credentials are wrong"},
 			{s3Key + "kms.key.id=misspelled", "correct " + s3Key + "kms.key.id"},
 			{s3Key + "storage.class=MISSPELLED", "does not have the class in " + s3Key + "storage.class"},
@@ -120,7 +148,10 @@ func TestRemediesForSettingsOfS3(t *testing.T) {
 			require.NoError(s, n.stop())
 			o, err := n.options(c.mistake)
 			require.NoError(s, err)
-			o.TierStore = openBucket(s.T, nil, append(slices.Clone(correct), c.mistake)...)
+			o.TierStore = nil // The node itself fails to open the store, before any request.
+			if c.mistake != unreadableCA {
+				o.TierStore = openBucket(s.T, nil, append(slices.Clone(correct), c.mistake)...)
+			}
 			n.node, err = node.Start(s.Context(), o)
 			require.NoError(s, err)
 			s.awaitInSync()

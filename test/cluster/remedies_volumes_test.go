@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -24,7 +25,8 @@ import (
 
 func TestRemediesForVolumes(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"of one broker": inTurn(repairTheDiskOfTheAuditLog, stopACoordinatorThatCannotLoad, speedUpADisk, mountOrRemoveALink),
+		"of one broker": inTurn(repairTheDiskOfTheAuditLog, stopACoordinatorThatCannotLoad, speedUpADisk, mountOrRemoveALink,
+			closeTheMetadataLogToOthers),
 	})
 }
 
@@ -144,4 +146,26 @@ func mountOrRemoveALink(s *story) {
 	s.expectCommand(1, "health", "state-0")
 	restartAfter(func() error { return os.Remove(link) })
 	uploadAgain(s)
+}
+
+// foreignFiles is the real file system for a user who may write the files, but does not own them.
+type foreignFiles struct{ vfs.OS }
+
+func (foreignFiles) Chmod(string, os.FileMode) error { return os.ErrPermission }
+
+func closeTheMetadataLogToOthers(s *story) {
+	n, root := s.nodes[2], s.TempDir()
+	folder := filepath.Join(root, model.ClusterMetadataTopic+"-0")
+	require.NoError(s, os.Mkdir(folder, 0o700))
+	warningsWith := func(mode os.FileMode) int {
+		core, logs := observer.New(zap.WarnLevel)
+		s.log = zap.New(zapcore.NewTee(s.log.Core(), core))
+		require.NoError(s, n.stop())
+		require.NoError(s, os.Chmod(folder, mode))
+		require.NoError(s, n.startOn(foreignFiles{}, "log.dirs="+root))
+		s.awaitInSync()
+		return logs.FilterMessageSnippet("run chmod o-rwx on its folder").Len()
+	}
+	require.Equal(s, 1, warningsWith(0o775))
+	require.Zero(s, warningsWith(0o770))
 }

@@ -162,6 +162,14 @@ func (t tieredReplica) RequestFlush() { t.r.stored.RequestFlush() }
 // CompactedOffset implements tier.Replica.
 func (t tieredReplica) CompactedOffset() int64 { return t.r.stored.CompactedOffset() }
 
+// ReleasedOffset implements tier.Replica.
+func (t tieredReplica) ReleasedOffset() int64 {
+	if removal := t.r.b.Image().Removal(t.r.key()); removal != nil {
+		return removal.Below
+	}
+	return 0
+}
+
 // ManifestChanged implements tier.Replica.
 func (t tieredReplica) ManifestChanged() {
 	t.r.compaction.Check()

@@ -4,14 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // This file decides whether a log and the tier have one history. Two that have parted stay apart, so a common batch vouches for all
-// before it, including those that compaction has removed. The tier keeps the header of its last batch (sift.F5), so a log that reaches
-// its end can be compared. A shorter one may end where no batch is left, and then neither the epochs nor the mark prove anything.
+// before it, including those that compaction has removed. The tier keeps the header of its last batch (sift.F5), which a log that reaches
+// its end usually has too. A shorter one may end where no batch is left, and then neither the epochs nor the mark prove anything.
 
 // conflict returns an ErrConflict unless the shorter one of the leader's log and the tier is the beginning of the other.
 func (p *Partition) conflict(ctx context.Context, t *term, m *manifest.Manifest) error {
@@ -31,7 +33,7 @@ func (p *Partition) conflict(ctx context.Context, t *term, m *manifest.Manifest)
 }
 
 // compareLast compares the last block that the disk and the tier share. common reports whether the tier has the disk's last batch
-// below the end of the tier, if there is one. A damaged object shows nothing.
+// below the end of the tier, if there is one.
 func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) (common bool, err error) {
 	log := p.replica.Log()
 	end, local := min(m.End, log.LogEndOffset()), log.LocalStart()
@@ -51,10 +53,55 @@ func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) (comm
 		err = c.run(ctx, from, end)
 		common = err == nil && c.commonEnd >= end
 	}
-	if bucket.Damaged(err) {
-		return false, nil
+	if bucket.Damaged(err) || err == nil && !common && p.compactedBeyond(m) {
+		return false, p.compareEarlier(ctx, m, end)
 	}
 	return common, err
+}
+
+// compactedBeyond reports whether compaction from before the topic was tiered has left a gap in the log where the tier ends.
+func (p *Partition) compactedBeyond(m *manifest.Manifest) bool {
+	log := p.replica.Log()
+	return m.End < log.LogEndOffset() && m.End <= log.GapsBelow() && !hasBatchAt(log, m.End-1) &&
+		(p.replica.CompactedOffset() > m.End || !hasBatchAt(log, m.End))
+}
+
+// compareEarlier goes back to a common batch, if damage or a gap prevents a comparison at end.
+func (p *Partition) compareEarlier(ctx context.Context, m *manifest.Manifest, end int64) error {
+	log := p.replica.Log()
+	from, whole := max(m.LogStart, log.LocalStart()), m.End >= m.WholeFrom
+	for _, o := range slices.Backward(objectsBetween(m, from, end)) {
+		footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, &o)
+		c := p.newComparison(&o, footer)
+		if err == nil {
+			err = c.run(ctx, o.Base, end)
+		}
+		whole = whole && err == nil && o.Flags&manifest.GivenUp == 0
+		if bucket.Damaged(err) {
+			c.commonEnd, err = compareTime(ctx, log, &o)
+		}
+		if err != nil {
+			return err
+		}
+		if c.commonEnd > 0 {
+			from = c.commonEnd
+			break
+		}
+	}
+	if !whole || !p.compactedBeyond(m) || len(log.Damage()) > 0 {
+		return nil
+	}
+	// The disk is compacted further than the tier. With one history, the tier therefore has each of its records. And tombstones go only
+	// after all replicas have compacted, so the uploader would have noted gaps.
+	if p.replica.ReleasedOffset() > from {
+		return conflictAt(from)
+	}
+	return visitLocal(log, from, end, func(own record.Batch) error {
+		if own.Count() > 0 && !own.IsControl() {
+			return conflictAt(own.BaseOffset())
+		}
+		return nil
+	})
 }
 
 // replacesDisk reports whether a leader may give up its log for a longer tier without setting it aside.
@@ -83,6 +130,11 @@ func (p *Partition) followsTier(ctx context.Context, m *manifest.Manifest, end i
 		return same, nil
 	}
 	common, err := p.compareLast(ctx, m)
+	if errors.Is(err, ErrConflict) { // The leader may have compacted the log by a later manifest.
+		if l, err := p.reload(ctx); err != nil || l.Generation != m.Generation {
+			return false, err
+		}
+	}
 	if err == nil || errors.Is(err, ErrConflict) {
 		p.otherBatches.Store(err != nil)
 	}

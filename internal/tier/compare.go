@@ -195,6 +195,27 @@ func mayHaveTime(b record.Batch, largest int64, decoder *record.Decoder) bool {
 	return false
 }
 
+// compareTime stands in for the comparison with an object that cannot be read, so that no other history repairs it. A disk that has all
+// of its offsets must have its largest timestamp. commonEnd is the end of the last batch with that as its own, or 0.
+func compareTime(ctx context.Context, log *partition.Partition, o *manifest.Object) (commonEnd int64, err error) {
+	if o.MaxTime == model.NoTimestamp || o.Flags&manifest.GivenUp != 0 || o.End > log.LogEndOffset() {
+		return 0, nil
+	}
+	next, possible, decoder := o.Base, false, record.NewDecoder(maxComparedBatchBytes)
+	err = visitLocal(log, o.Base, o.End, func(own record.Batch) error {
+		if own.MaxTimestamp() == o.MaxTime {
+			commonEnd = own.NextOffset()
+		}
+		possible = possible || own.BaseOffset() > next || mayHaveTime(own, o.MaxTime, decoder)
+		next = own.NextOffset()
+		return ctx.Err()
+	})
+	if err == nil && !possible && next >= o.End {
+		err = conflictAt(o.End - 1)
+	}
+	return commonEnd, err
+}
+
 // batchEndAt returns an offset, or the end of the batch that it lies inside.
 func batchEndAt(log *partition.Partition, offset int64) (end int64, err error) {
 	end = offset

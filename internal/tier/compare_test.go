@@ -71,3 +71,30 @@ func TestCompactedBatchesAreComparedByTheirCommonRecords(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, sameBatch(own, record.AppendRemnant(nil, other, false), decoder), "only the time is left to tell them apart")
 }
+
+func TestMissingObjectIsRepairedOnlyFromItsOwnHistory(t *testing.T) {
+	for _, delay := range []time.Duration{0, time.Second} {
+		run(t, "", func(r *rig) {
+			r.elect(Leadership{Epoch: 1})
+			r.write(1)
+			twin := r.twin("")
+			defer twin.stop()
+			r.write(1)
+			r.Follow()
+			time.Sleep(delay) // Without it, the two write the same bytes.
+			twin.epoch = 1
+			twin.write(2)
+			require.NoError(t, r.bucket.Delete(t.Context(), []string{r.stored().Objects[1].Key(testID)}))
+			twin.elect(Leadership{Epoch: 2})
+			twin.configure("local.retention.bytes=0")
+			settle()
+			if delay == 0 {
+				require.Equal(t, []int64{0, 6, 6}, twin.offsets())
+				twin.requireWhole(6)
+				return
+			}
+			require.Equal(t, []int64{0, 0, 4}, twin.offsets())
+			require.Contains(t, twin.problem(), "has other records than the tier")
+		})
+	}
+}

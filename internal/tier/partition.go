@@ -43,6 +43,8 @@ type Replica interface {
 	RequestFlush()
 	// CompactedOffset returns the offset below which the disk is compacted.
 	CompactedOffset() int64
+	// ReleasedOffset returns the offset after the last tombstone that may have been removed.
+	ReleasedOffset() int64
 	// ManifestChanged is called when Partition.Current or Partition.Writable has a new manifest. It must not block.
 	ManifestChanged()
 }

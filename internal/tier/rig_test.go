@@ -233,6 +233,7 @@ type rigReplica struct{ r *rig }
 func (x rigReplica) Log() *partition.Partition                        { return x.r.log }
 func (x rigReplica) HandleError(error)                                {}
 func (x rigReplica) CompactedOffset() int64                           { return 0 }
+func (x rigReplica) ReleasedOffset() int64                            { return 0 }
 func (x rigReplica) ManifestChanged()                                 {}
 func (x rigReplica) Change(fn func(*partition.Partition) error) error { return fn(x.r.log) }
 

@@ -164,7 +164,7 @@ var (
 		remedy: "Fix the cause; kbroker tier describe shows each partition", warning: true,
 	}
 	troubleLevel = &trouble{
-		effect: "cannot continue a tier that is ahead of the cluster, and takes no writes if its log is shorter",
+		effect: "cannot continue a tier that is ahead of the cluster, so a shorter log takes no writes, and may not be readable",
 		remedy: "Upgrade all nodes, and run kbroker feature upgrade",
 	}
 	troubleOutdated = &trouble{

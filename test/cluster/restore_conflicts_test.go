@@ -141,3 +141,38 @@ func TestRestoreInPlaceLosesNeitherHistoryWithoutEpochsToTellThemApart(t *testin
 		})
 	}
 }
+
+// The topic had no tier at the backup, so the restored cluster compacts it by itself, and leaves a gap where the tier ends.
+func TestRestoreInPlaceSeesAConflictInAGapOfTheLog(t *testing.T) {
+	for name, first := range map[string]string{"a record below the gap": "n=mine", "a tombstone that is removed": "old"} {
+		t.Run(name, func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				original.createTopic("t", 1, 3)
+				original.setTopicConfigs("t", "cleanup.policy=compact", "delete.retention.ms=1000")
+				original.appendInBatchesOfOne("t", "kept=0", "old=0")
+				s := original.backUp()
+				defer s.close()
+				original.awaitInSync()
+				original.setTopicConfigs("t", "remote.storage.enable=true", uploadSoon)
+				original.appendInBatchesOfOne("t", "a=1", "a=2")
+				original.mustRun("compaction run t --wait")
+				original.close()
+
+				s.startInOutage()
+				s.awaitInSync()
+				s.appendInBatchesOfOne("t", first, "b=1", "b=2", "b=3")
+				s.mustRun("compaction run t --wait")
+				s.awaitRemovalOfTombstone("t")
+				want := s.committedRecords("t")
+				s.setStoreAway(false)
+				s.awaitHealthSays("before it was tiered")
+				s.setTopicConfigs("t", "remote.storage.enable=true", uploadSoon, dropSoon)
+				time.Sleep(20 * time.Second)
+				for _, n := range s.running() {
+					require.Equal(t, want, s.serves(n, "t", kgo.ReadCommitted()).records)
+				}
+				s.expectCommand(1, "tier take-over t", "--keep")
+			})
+		})
+	}
+}

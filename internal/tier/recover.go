@@ -148,7 +148,8 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 	}
 	// Up to WholeFrom, compaction may have removed an aborted transaction before the upload.
 	restart = restart || last != nil && l.End > l.WholeFrom && contradicts(log, last, start.Snapshot)
-	if last != nil && (l.borrowed || reelection != nil) { // the metadata do not know the producers of the tier
+	recoveredSince := t.epoch-l.EpochAt(l.End-1) >= foreignEpochs           // A takeover may have ended the borrowing during this election.
+	if last != nil && (l.borrowed || reelection != nil || recoveredSince) { // the metadata do not know the producers of the tier
 		if start.Snapshot, err = producer.OnlyOpenTransactions(start.Snapshot); err != nil {
 			return nil, err
 		}

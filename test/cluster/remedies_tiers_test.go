@@ -64,6 +64,8 @@ func fillHolesAfterATakeover(original *story) {
 	s.awaitInSync()
 	s.expectCommand(0, giveUpMissing, "gave up the unreadable records of events-0", "of state-0")
 	s.rounds = append(s.rounds, 111, 222, 444)
+	s.check()
+	s.writeNext()
 	s.settle()
 }
 

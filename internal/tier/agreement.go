@@ -59,24 +59,28 @@ func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) (comm
 	return common, err
 }
 
-// compactedBeyond reports whether compaction from before the topic was tiered has left a gap in the log where the tier ends.
+// compactedBeyond reports whether the log was compacted beyond the end of the tier, which only happens before a topic is tiered.
+// A replica that has copied such a log knows it only by the gap.
 func (p *Partition) compactedBeyond(m *manifest.Manifest) bool {
 	log := p.replica.Log()
-	return m.End < log.LogEndOffset() && m.End <= log.GapsBelow() && !hasBatchAt(log, m.End-1) &&
-		(p.replica.CompactedOffset() > m.End || !hasBatchAt(log, m.End))
+	return p.replica.CompactedOffset() > m.End ||
+		m.End < min(log.LogEndOffset(), log.GapsBelow()) && !hasBatchAt(log, m.End-1) && !hasBatchAt(log, m.End)
 }
 
 // compareEarlier goes back to a common batch, if damage or a gap prevents a comparison at end.
 func (p *Partition) compareEarlier(ctx context.Context, m *manifest.Manifest, end int64) error {
 	log := p.replica.Log()
-	from, whole := max(m.LogStart, log.LocalStart()), m.End >= m.WholeFrom
+	from := max(m.LogStart, log.LocalStart())
+	var compared []manifest.Object
 	for _, o := range slices.Backward(objectsBetween(m, from, end)) {
 		footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, &o)
 		c := p.newComparison(&o, footer)
 		if err == nil {
 			err = c.run(ctx, o.Base, end)
 		}
-		whole = whole && err == nil && o.Flags&manifest.GivenUp == 0
+		if err == nil && o.Flags&manifest.GivenUp == 0 {
+			compared = append(compared, o)
+		}
 		if bucket.Damaged(err) {
 			c.commonEnd, err = compareTime(ctx, log, &o)
 		}
@@ -88,20 +92,30 @@ func (p *Partition) compareEarlier(ctx context.Context, m *manifest.Manifest, en
 			break
 		}
 	}
-	if !whole || !p.compactedBeyond(m) || len(log.Damage()) > 0 {
+	if from >= end || m.End < m.WholeFrom || !p.compactedBeyond(m) || len(log.Damage()) > 0 {
 		return nil
 	}
-	// The disk is compacted further than the tier. With one history, the tier therefore has each of its records. And tombstones go only
-	// after all replicas have compacted, so the uploader would have noted gaps.
+	return p.checkUnmatched(from, compared)
+}
+
+// checkUnmatched judges the range after the last common batch, on a disk that is compacted further than the tier. With one history, the
+// objects would have each of its records. And tombstones go only after all replicas have compacted, so the uploader would have noted gaps.
+func (p *Partition) checkUnmatched(from int64, objects []manifest.Object) error {
 	if p.replica.ReleasedOffset() > from {
 		return conflictAt(from)
 	}
-	return visitLocal(log, from, end, func(own record.Batch) error {
-		if own.Count() > 0 && !own.IsControl() {
-			return conflictAt(own.BaseOffset())
+	for _, o := range objects {
+		err := visitLocal(p.replica.Log(), max(from, o.Base), o.End, func(own record.Batch) error {
+			if own.Count() > 0 && !own.IsControl() {
+				return conflictAt(own.BaseOffset())
+			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // replacesDisk reports whether a leader may give up its log for a longer tier without setting it aside.

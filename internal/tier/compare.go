@@ -159,8 +159,10 @@ func matchBatches(a, b record.Batch, decoder *record.Decoder) (same, proven bool
 	switch {
 	case bytes.Equal(a, b):
 		return true, true
-	case a.BaseOffset() != b.BaseOffset(), a.LastOffset() != b.LastOffset(), a.LeaderEpoch() != b.LeaderEpoch(),
-		a.ProducerID() != b.ProducerID(), a.BaseSequence() != b.BaseSequence():
+	case a.BaseOffset() != b.BaseOffset(), a.LastOffset() != b.LastOffset(), a.LeaderEpoch() != b.LeaderEpoch():
+		return false, false
+	case isPlaceholder(a), isPlaceholder(b):
+	case a.ProducerID() != b.ProducerID(), a.BaseSequence() != b.BaseSequence():
 		return false, false
 	}
 	sum := func(r record.Record) [3]int64 {
@@ -182,6 +184,11 @@ func matchBatches(a, b record.Batch, decoder *record.Decoder) (same, proven bool
 	return proven || mayHaveTime(a, b.MaxTimestamp(), decoder) && mayHaveTime(b, a.MaxTimestamp(), decoder), proven
 }
 
+// isPlaceholder reports whether a batch may stand for a removed marker, whose producer it does not keep.
+func isPlaceholder(b record.Batch) bool {
+	return b.Count() == 0 && b.ProducerID() == model.NoProducerID
+}
+
 // mayHaveTime reports whether a compacted form of a batch can have a largest timestamp. Even one without records keeps that of its last ones.
 func mayHaveTime(b record.Batch, largest int64, decoder *record.Decoder) bool {
 	if largest == b.MaxTimestamp() || largest == model.NoTimestamp || b.Count() <= b.LastOffsetDelta() {
@@ -196,7 +203,8 @@ func mayHaveTime(b record.Batch, largest int64, decoder *record.Decoder) bool {
 }
 
 // compareTime stands in for the comparison with an object that cannot be read, so that no other history repairs it. A disk that has all
-// of its offsets must have its largest timestamp. commonEnd is the end of the last batch with that as its own, or 0.
+// of its offsets must have its largest timestamp, and no batch goes beyond its end. commonEnd is the end of the last batch with that
+// timestamp as its own, or 0.
 func compareTime(ctx context.Context, log *partition.Partition, o *manifest.Object) (commonEnd int64, err error) {
 	if o.MaxTime == model.NoTimestamp || o.Flags&manifest.GivenUp != 0 || o.End > log.LogEndOffset() {
 		return 0, nil
@@ -210,7 +218,7 @@ func compareTime(ctx context.Context, log *partition.Partition, o *manifest.Obje
 		next = own.NextOffset()
 		return ctx.Err()
 	})
-	if err == nil && !possible && next >= o.End {
+	if err == nil && (next > o.End || next == o.End && !possible) {
 		err = conflictAt(o.End - 1)
 	}
 	return commonEnd, err

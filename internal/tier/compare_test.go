@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -97,4 +98,18 @@ func TestMissingObjectIsRepairedOnlyFromItsOwnHistory(t *testing.T) {
 			require.Contains(t, twin.problem(), "has other records than the tier")
 		})
 	}
+}
+
+// A disk and the tier remove a marker at different times.
+func TestPlaceholderStandsForItsMarker(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.elect(Leadership{})
+		_, err := r.log.AppendMarker(model.Marker{ProducerID: 7, Commit: true}, 0)
+		require.NoError(t, err)
+		marker, _, err := r.log.ReadVerified(0, 1, compareBytes)
+		require.NoError(t, err)
+		placeholder, decoder := record.AppendPlaceholder(nil, marker), record.NewDecoder(1<<10)
+		require.True(t, sameBatch(marker, placeholder, decoder))
+		require.True(t, sameBatch(placeholder, marker, decoder))
+	})
 }

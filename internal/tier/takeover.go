@@ -152,12 +152,28 @@ func (x *takeover) findConflicting(ctx context.Context) (obstacle string, err er
 		}
 	}
 	switch {
-	case x.conflicting == nil, x.conflicting[0].Base < m.Compaction.CleanUpTo, x.conflicting[0].Base <= m.LogStart && m.LogStart > log.LogStartOffset():
+	case x.conflicting == nil, x.compactedAcrossConflict(), x.conflicting[0].Base <= m.LogStart && m.LogStart > log.LogStartOffset():
 		return "the tier has been compacted or has expired beyond the last common record", nil
 	case max(x.conflicting[0].Base, log.LogStartOffset()) < log.LocalStart():
 		return "the leader's disk has only a part of the first object that differs", nil
 	}
 	return "", nil
+}
+
+// compactedAcrossConflict reports whether the objects that would stay may have been compacted by other records than the log. The manifest
+// does not know of a pass that was interrupted, and a rebuilt one may not know of the last. Then the objects' sizes and names show it.
+func (x *takeover) compactedAcrossConflict() bool {
+	m, first := x.stored.Manifest, &x.conflicting[0]
+	if first.Base < m.Compaction.CleanUpTo {
+		return true
+	}
+	if len(x.conflicting) == len(m.Objects) {
+		return false
+	}
+	return first.Base < max(m.WholeFrom, x.p.replica.CompactedOffset()) || slices.ContainsFunc(m.Objects, func(o manifest.Object) bool {
+		thinned := o.Records < o.End-max(o.Base, m.LogStart) && o.Flags&(manifest.GivenUp|manifest.Placeholder) == 0
+		return thinned && (o.End > max(m.Compaction.CleanUpTo, m.WholeFrom) || o.Serial() > first.Serial())
+	})
 }
 
 func (x *takeover) run(ctx context.Context, conflict bool, keep tierapi.Keep) error {

@@ -144,7 +144,9 @@ func TestRestoreInPlaceLosesNeitherHistoryWithoutEpochsToTellThemApart(t *testin
 
 // The topic had no tier at the backup, so the restored cluster compacts it by itself, and leaves a gap where the tier ends.
 func TestRestoreInPlaceSeesAConflictInAGapOfTheLog(t *testing.T) {
-	for name, first := range map[string]string{"a record below the gap": "n=mine", "a tombstone that is removed": "old"} {
+	const missing = "a missing last object"
+
+	for name, first := range map[string]string{"a record below the gap": "n=mine", "a tombstone that is removed": "old", missing: "n=mine"} {
 		t.Run(name, func(t *testing.T) {
 			runStory(t, func(t *testing.T, original *story) {
 				original.createTopic("t", 1, 3)
@@ -156,6 +158,11 @@ func TestRestoreInPlaceSeesAConflictInAGapOfTheLog(t *testing.T) {
 				original.setTopicConfigs("t", "remote.storage.enable=true", uploadSoon)
 				original.appendInBatchesOfOne("t", "a=1", "a=2")
 				original.mustRun("compaction run t --wait")
+				if name == missing {
+					original.setTopicConfigs("t", "min.compaction.lag.ms=3600000")
+					m := original.uploadEach("t", "a=3")[0]
+					require.NoError(t, s.bucket.Delete(t.Context(), []string{m.From(m.End - 1)[0].Key(m.Partition)}))
+				}
 				original.close()
 
 				s.startInOutage()
@@ -175,4 +182,27 @@ func TestRestoreInPlaceSeesAConflictInAGapOfTheLog(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The rebuilt manifest does not know of the pass that has emptied the object where the log has its first new record.
+func TestRestoreInPlaceDoesNotKeepALogOverObjectsThatAnotherHasCompacted(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createTiered("t", 3, uploadSoon)
+		s := original.backUp()
+		defer s.close()
+		key := manifest.Key(original.uploadEach("t", "a=1", "a=2")[0].Partition)
+		original.setTopicConfigs("t", "cleanup.policy=compact")
+		original.mustRun("compaction run t --wait")
+		original.close()
+		require.NoError(t, s.bucket.Delete(t.Context(), []string{key}))
+
+		s.startInOutage()
+		s.appendInBatchesOfOne("t", "b=mine", "c=2", "d=3")
+		s.setStoreAway(false)
+		time.Sleep(10 * time.Second)
+		s.expectCommand(1, "tier take-over t --keep log", "has been compacted")
+		s.mustRun("tier take-over t --keep tier")
+		time.Sleep(5 * time.Second)
+		require.Equal(t, 1, s.setAsideWith("mine"))
+	})
 }

@@ -86,12 +86,14 @@ func TestTiersThatARestoreOfTheReleaseHasTakenAreTakenBack(t *testing.T) {
 	other.stop(other.Nodes()...)
 	c.write("here", 0, "b")
 
+	_, err := c.try(current, "tier take-over")
+	require.ErrorContains(t, err, "upgrade it")
 	c.restart(current)
 	c.awaitOutput("health", "take the tier back with kbroker tier take-over")
 	c.awaitOutput("tier take-over", "took over 2 partitions")
 	c.extendTier("here", "a", "b", "c")
 	c.awaitOutput("health", "that needs kbroker.version 4")
-	_, err := c.try(current, "feature upgrade")
+	_, err = c.try(current, "feature upgrade")
 	require.NoError(t, err)
 	c.extendTier("there", "a", "b", "c")
 }

@@ -327,7 +327,7 @@ func (p *TierPartition) localCopy(offset int64) string {
 		switch {
 		case r.LocalStart < 0 || r.LocalStart > offset:
 		case r.Broker == p.Leader:
-			return "the leader uploads the records again"
+			return "the leader uploads the records again, unless kbroker health reports a conflict"
 		default:
 			advice = fmt.Sprintf("broker %d has the records, and uploads them again if it becomes the leader", r.Broker)
 		}

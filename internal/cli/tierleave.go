@@ -92,7 +92,9 @@ func (l *tierExit) describe(ctx context.Context) error {
 func (l *tierExit) change(ctx context.Context, how string, done func() bool) error {
 	limited, cancel := context.WithTimeout(ctx, l.Timeout)
 	defer cancel()
-	if err := l.client.LeaveTier(limited, l.topic, how); err != nil {
+	if err := l.client.LeaveTier(limited, l.topic, how); ctx.Err() != nil {
+		return &admin.UnfinishedError{Err: ctx.Err(), Advice: "the cluster may still make the change; run the same command again to see, or use --cancel"}
+	} else if err != nil {
 		if l.describe(ctx) != nil || l.state.Tiered { // a download may have ended just now
 			return err
 		}

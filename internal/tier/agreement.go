@@ -72,6 +72,7 @@ func (p *Partition) compareEarlier(ctx context.Context, m *manifest.Manifest, en
 	log := p.replica.Log()
 	from := max(m.LogStart, log.LocalStart())
 	var compared []manifest.Object
+	var unmatchedDamage bool
 	for _, o := range slices.Backward(objectsBetween(m, from, end)) {
 		footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, &o)
 		c := p.newComparison(&o, footer)
@@ -83,6 +84,7 @@ func (p *Partition) compareEarlier(ctx context.Context, m *manifest.Manifest, en
 		}
 		if bucket.Damaged(err) {
 			c.commonEnd, err = compareTime(ctx, log, &o)
+			unmatchedDamage = unmatchedDamage || c.commonEnd == 0 && !o.IsPlaceholder()
 		}
 		if err != nil {
 			return err
@@ -92,7 +94,12 @@ func (p *Partition) compareEarlier(ctx context.Context, m *manifest.Manifest, en
 			break
 		}
 	}
-	if from >= end || m.End < m.WholeFrom || !p.compactedBeyond(m) || len(log.Damage()) > 0 {
+	switch {
+	case from >= end || m.End < m.WholeFrom || !p.compactedBeyond(m) || len(log.Damage()) > 0:
+		return nil
+	case unmatchedDamage: // Its records may have replaced earlier values, which a repair from the disk would not bring back.
+		return conflictAt(from)
+	case len(compared) == 0:
 		return nil
 	}
 	return p.checkUnmatched(from, compared)

@@ -224,9 +224,10 @@ func (p *Partition) DownloadStatus() (s DownloadStatus, leaving bool) {
 	case len(log.Damage()) > 0:
 		s.Obstacle = errors.New("the log is damaged, and waits for its repair")
 	default:
-		if s.Obstacle = p.MayBeAhead(); errors.Is(s.Obstacle, errNotCompared) {
-			s.Obstacle = fmt.Errorf("%w. If the tier is lost for good, run kbroker tier leave %s --discard", s.Obstacle, p.name.Topic)
-		}
+		s.Obstacle = p.MayBeAhead()
+	}
+	if errors.Is(s.Obstacle, errNotCompared) || storeIsAway(s.Obstacle) {
+		s.Obstacle = fmt.Errorf("%w. If the tier is lost for good, run kbroker tier leave %s --discard", s.Obstacle, p.name.Topic)
 	}
 	if conflict := cmp.Or(p.verifiedConflict(), upkeep); errors.Is(conflict, ErrConflict) { // it outlasts any other obstacle
 		s.Obstacle = p.withChoice(conflict)

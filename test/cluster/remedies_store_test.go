@@ -208,6 +208,9 @@ func discardALostStore(s *story) {
 	s.startAll()
 	s.awaitInSync()
 	s.awaitHealthSays("first run kbroker tier leave")
+	s.mustRun("tier leave events --no-wait")
+	time.Sleep(5 * time.Second)
+	s.expectCommand(0, "tier leave events --no-wait", "run kbroker tier leave events --discard")
 	moveToAnEmptyStore(s, " --discard --accept-loss")
 }
 

@@ -146,7 +146,7 @@ func TestRestoreInPlaceLosesNeitherHistoryWithoutEpochsToTellThemApart(t *testin
 func TestRestoreInPlaceSeesAConflictInAGapOfTheLog(t *testing.T) {
 	const missing = "a missing last object"
 
-	for name, first := range map[string]string{"a record below the gap": "n=mine", "a tombstone that is removed": "old", missing: "n=mine"} {
+	for name, first := range map[string]string{"a record below the gap": "n=mine", "a tombstone that is removed": "old", missing: "b=0"} {
 		t.Run(name, func(t *testing.T) {
 			runStory(t, func(t *testing.T, original *story) {
 				original.createTopic("t", 1, 3)

@@ -228,6 +228,8 @@ func (p *Partition) DownloadStatus() (s DownloadStatus, leaving bool) {
 	}
 	if errors.Is(s.Obstacle, errNotCompared) || storeIsAway(s.Obstacle) {
 		s.Obstacle = fmt.Errorf("%w. If the tier is lost for good, run kbroker tier leave %s --discard", s.Obstacle, p.name.Topic)
+	} else if errors.Is(s.Obstacle, ErrRolledBack) {
+		s.Obstacle = fmt.Errorf("%w; see kbroker health", s.Obstacle)
 	}
 	if conflict := cmp.Or(p.verifiedConflict(), upkeep); errors.Is(conflict, ErrConflict) { // it outlasts any other obstacle
 		s.Obstacle = p.withChoice(conflict)

@@ -137,6 +137,12 @@ func (x *takeover) findConflicting(ctx context.Context) (obstacle string, err er
 	if log.LogEndOffset() < m.End { // replicas and readers rely on an end that never falls
 		return "the tier is longer than the log", nil
 	}
+	// Gaps may hide where such a log has left the tier, if it has at all. So it replaces everything.
+	hasAll := log.LocalStart() == m.LogStart && log.LogStartOffset() == m.LogStart
+	if hasAll && len(m.Objects) > 0 && m.Compaction.CleanUpTo == 0 && x.p.compactedBeyond(m) {
+		x.conflicting = m.Objects
+		return "", nil
+	}
 	for rest := m.From(log.LocalStart()); len(rest) > 0 && x.conflicting == nil; rest = rest[1:] {
 		footer, err := bucket.ReadFooter(ctx, x.p.m.o.Store, x.p.id, &rest[0])
 		if err == nil {
@@ -247,7 +253,9 @@ func (x *takeover) replaceConflicting(ctx context.Context, next *manifest.Manife
 		return err
 	}
 	for _, o := range x.conflicting {
-		if err := x.setAside(ctx, &o); err != nil {
+		if err := x.setAside(ctx, &o); errors.Is(err, objectstore.ErrNotFound) {
+			x.p.m.o.Logger.Warn("an object that the log replaces is missing, so it is not set aside", zap.Stringer("partition", x.p.name), zap.Error(err))
+		} else if err != nil {
 			return err
 		}
 		next.Doomed = append(next.Doomed, manifest.Doomed{ID: o.ID, Since: time.Now().UnixMilli(), Bytes: o.Size()})

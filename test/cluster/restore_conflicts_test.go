@@ -206,3 +206,31 @@ func TestRestoreInPlaceDoesNotKeepALogOverObjectsThatAnotherHasCompacted(t *test
 		require.Equal(t, 1, s.setAsideWith("mine"))
 	})
 }
+
+func TestLogThatWasCompactedByItselfReplacesTheTierWhole(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createTopic("t", 1, 3)
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		original.setTopicConfigs("t", "remote.storage.enable=true", uploadSoon)
+		m := original.uploadEach("t", "a=theirs", "b=lost")[1]
+		original.close()
+		require.NoError(t, s.bucket.Delete(t.Context(), []string{m.Objects[1].Key(m.Partition)}))
+
+		s.startInOutage()
+		s.awaitInSync()
+		s.setTopicConfigs("t", "cleanup.policy=compact")
+		s.appendInBatchesOfOne("t", "c=0", "c=1", "c=2", "c=3")
+		s.mustRun("compaction run t --wait")
+		s.setStoreAway(false)
+		s.awaitHealthSays("before it was tiered")
+		s.setTopicConfigs("t", "remote.storage.enable=true", uploadSoon, dropSoon)
+		s.awaitHealthSays("has other records than the tier")
+		s.mustRun("tier take-over t --keep log")
+		s.awaitLocalStart("t", 4, s.replicasOf("t")...)
+		require.Equal(t, []string{"3 c=3"}, s.committedRecords("t"))
+		require.Equal(t, 1, s.setAsideWith("theirs"))
+		s.mustRun("health --wait 1m")
+	})
+}

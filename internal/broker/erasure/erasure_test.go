@@ -52,7 +52,8 @@ func oneReplica(t *testing.T) (*metadata.Image, func(minute, erased int64) *surv
 	require.NoError(t, err)
 	topic := &metadata.Topic{Partitions: []*metadata.Partition{{Leader: 1, Replicas: []int32{1}, Incarnations: []int64{0}}}}
 	return img, func(minute, erased int64) *survey {
-		return &survey{topic: topic, began: time.Unix(60*minute, 0), logs: []heldLog{{1, copies.Log{End: minute, Clean: erased, Erased: erased}}}}
+		return &survey{topic: topic, began: time.Unix(60*minute, 0), brokers: []int32{1},
+			logs: []heldLog{{1, copies.Log{End: minute, Clean: erased, Erased: erased}}}}
 	}
 }
 
@@ -89,4 +90,23 @@ func TestErasureTimeNeedsAllAnswersTwiceAndIsWithdrawn(t *testing.T) {
 	require.Equal(t, time.Unix(180, 0), record(at(4, 3), at(4, 3)))
 	require.Zero(t, record(at(5, 2), at(5, 2)), "a disk from a snapshot")
 	require.Equal(t, time.Unix(360, 0), record(at(6, 6), at(6, 6)))
+}
+
+func TestErasureTimeIsUnknownUntilARestartedBrokerWasSearched(t *testing.T) {
+	img, at := oneReplica(t)
+	var l ledger
+	l.observe(at(1, 1), img)
+	l.prove(at(1, 1), at(1, 1), img)
+	silent := at(2, 1)
+	silent.brokers, silent.logs = nil, nil
+	l.observe(silent, img)
+	require.Equal(t, time.Unix(60, 0), l.time())
+
+	img, _, err := img.Apply([]metadata.Record{&metadata.RegisterBrokerRecord{ID: 1, Epoch: 2}})
+	require.NoError(t, err)
+	require.False(t, img.Broker(1).Fenced)
+	l.observe(silent, img)
+	require.Zero(t, l.time())
+	l.observe(at(3, 1), img)
+	require.Equal(t, time.Unix(60, 0), l.time())
 }

@@ -37,6 +37,10 @@ type ledger struct {
 
 	// checked is set once this process has compared Proven with all replicas.
 	checked bool
+	// searchedEpoch is the broker epoch up to which all brokers have been searched since their start. unsearched is set while a later one
+	// runs, because its disks may come from a snapshot.
+	searchedEpoch int64
+	unsearched    bool
 	// orphaned is set from when a tier has an orphan below Proven until a survey shows Proven again.
 	orphaned bool
 	// waiting are the marks after Proven, oldest first.
@@ -45,7 +49,7 @@ type ledger struct {
 
 // time returns the erasure time, or zero.
 func (l *ledger) time() time.Time {
-	if l.Refuted || l.orphaned || !l.checked {
+	if l.Refuted || l.orphaned || l.unsearched || !l.checked {
 		return time.Time{}
 	}
 	return l.Proven.Time
@@ -53,6 +57,7 @@ func (l *ledger) time() time.Time {
 
 // observe adds the log ends of a survey, and looks for what contradicts the erasure time.
 func (l *ledger) observe(v *survey, img *metadata.Image) {
+	l.noteSearched(v, img)
 	ends, complete := v.ends(img)
 	l.checked, l.Refuted = l.checked || complete, l.Refuted || l.contradicts(v)
 	l.orphaned = l.orphaned && !v.shows(l.Proven) ||
@@ -77,6 +82,19 @@ func (l *ledger) observe(v *survey, img *metadata.Image) {
 			}
 		}
 		l.waiting = slices.Delete(l.waiting, drop, drop+1)
+	}
+}
+
+func (l *ledger) noteSearched(v *survey, img *metadata.Image) {
+	newest, all := l.searchedEpoch, true
+	l.unsearched = false
+	for b := range img.Brokers() {
+		if newest = max(newest, b.Epoch); b.Epoch > l.searchedEpoch && !slices.Contains(v.brokers, b.ID) {
+			all, l.unsearched = false, l.unsearched || !b.Fenced
+		}
+	}
+	if all {
+		l.searchedEpoch = newest
 	}
 }
 

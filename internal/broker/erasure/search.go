@@ -202,10 +202,12 @@ func (s *searcher) searchInTurn(ctx context.Context, q copies.Query) []copies.Re
 	loose, reports := append(s.host.LooseCopies(), s.inStore(ctx)...), make([]copies.Report, len(q.Topics))
 	for i, name := range q.Topics {
 		t, r := img.Topic(name), &reports[i]
-		if t == nil || layoutOf(t) != layoutOf(s.host.Image().Topic(name)) {
+		if t == nil {
 			continue
 		}
-		r.Layout = layoutOf(t)
+		if layout := layoutOf(t); layout == layoutOf(s.host.Image().Topic(name)) {
+			r.Layout = layout
+		}
 		for j := range logs[i] {
 			r.Logs = append(r.Logs, logs[i][j].report())
 		}

@@ -70,6 +70,7 @@ func (s *Service) ask(ctx context.Context, img *metadata.Image, topics []*metada
 				v.general = append(v.general, brokerObstacle(b.ID, "it cannot be searched: "+errs[j].Error(), "bring it back, or remove it and wipe its disks"))
 			case reports[j][i].Layout != layout:
 				v.general = append(v.general, brokerObstacle(b.ID, "the topic's replicas or leaders are changing", seeHealth))
+				v.addLoose(b.ID, &reports[j][i]) // A stray contradicts the erasure time whoever leads.
 			default:
 				v.add(b.ID, &reports[j][i])
 			}
@@ -146,12 +147,16 @@ func formerTiers(img *metadata.Image, t *metadata.Topic) (found []copies.Obstacl
 	return found
 }
 
-func (v *survey) add(broker int32, r *copies.Report) {
-	v.brokers = append(v.brokers, broker)
+func (v *survey) addLoose(broker int32, r *copies.Report) {
 	for _, o := range r.Obstacles {
 		o.Broker, o.Partition = broker, copies.None
 		v.general = append(v.general, o)
 	}
+}
+
+func (v *survey) add(broker int32, r *copies.Report) {
+	v.brokers = append(v.brokers, broker)
+	v.addLoose(broker, r)
 	for _, l := range r.Logs {
 		if v.topic.Partition(l.Partition) != nil {
 			v.logs = append(v.logs, heldLog{broker, l})

@@ -173,7 +173,7 @@ takeover: ## Apache Kafka 3.9.1, 4.2.0 and 4.4.0 move to kbroker and back under 
 	$(GO) test -v -count=1 -timeout 90m $(if $(SHORT),-short) -run '$(or $(RUN),$(if $(SHORT),WholeMove/4.4|Manual))' ./test/takeover -takeover
 
 .PHONY: tier
-tier: ## tiered storage on a directory, SeaweedFS and MinIO; installs those with micromamba unless they are in PATH: KBROKER=binary RUN=minio; SHORT=1 runs only five of the recovery procedures
+tier: ## tiered storage on a directory, SeaweedFS and MinIO; installs those with micromamba unless they are in PATH: KBROKER=binary RUN=minio; SHORT=1 runs only six of the recovery procedures
 	$(GO) test -v -count=1 -parallel 3 -timeout 60m $(if $(SHORT),-short) $(if $(RUN),-run '/$(RUN)') ./test/tier -tier $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: containers

@@ -14,7 +14,7 @@ const (
 	allProcedures = "Remed|Restore|Backup|Copy|Outdated|Rebuilds|GivingUp|LostMark|Download|Discard|TheTier|OneTier|FailedRequests|SmallObjects|" +
 		"InAConflict|TakeOver"
 	// shortProcedures replace or delete objects and manifests behind the back of a cluster, or need a real server.
-	shortProcedures = "RemediesForTheStore/(bad_manifests|older_copy_of|deleted_tier_is_put_back)|WantsItsTierBack|SettingsOfS3"
+	shortProcedures = "RemediesForTheStore/(bad_manifests|older_copy_of|deleted_tier_is_put_back)|WantsItsTierBack|SettingsOfS3|OnlyTheStoreHas"
 )
 
 // runProcedures runs those tests with their buckets in the store that a flag names.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/backup"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -185,19 +184,14 @@ func (j *job) identify(ctx context.Context, t *topic) error {
 		}
 		return nil
 	}
-	page, err := j.store.List(ctx, objectstore.Query{Prefix: manifest.TopicPrefix(t.TierID), Limit: 1})
-	if len(page.Objects) > 0 && slices.Contains(j.args.Topics, t.TierID.String()) {
+	used, err := hasObjects(ctx, j.store, manifest.TopicPrefix(t.TierID))
+	if used && slices.Contains(j.args.Topics, t.TierID.String()) {
 		t.Name = t.TierID.String()
-	} else if len(page.Objects) > 0 {
+	} else if used {
 		j.warn("the tier %s has objects, but neither the saved metadata nor a manifest says whose they are; "+
 			"unless another cluster uses them, restore them by that id with --as NAME", t.TierID)
 	}
 	return err
-}
-
-// storedPartitions returns the partitions of a tier that have objects.
-func (j *job) storedPartitions(ctx context.Context, tier model.UUID) ([]int32, error) {
-	return children(ctx, j.store, manifest.TopicPrefix(tier), parsePartition)
 }
 
 func parsePartition(name string) (int32, error) {

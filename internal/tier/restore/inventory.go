@@ -17,7 +17,7 @@ type inventory struct{ tiers []*storedTier }
 
 type storedTier struct {
 	id model.UUID
-	// partitions is one more than the highest partition with objects.
+	// partitions is one more than the highest partition with objects, and at least its topic's number.
 	partitions int
 	// read is set once a manifest was looked for, which happens only if the metadata do not explain the tier.
 	read bool
@@ -86,8 +86,10 @@ func (v *inventory) update(ctx context.Context, store objectstore.Store, img *me
 	for _, id := range listed {
 		s, t := known[id], topics[id]
 		unexplained := t == nil && !awaitsDeletion(img, id)
-		if s == nil || s.read != unexplained || s.nameless || s.fenced && s.topic != "" || t != nil && s.partitions > len(t.Partitions) {
-			s = &storedTier{id: id, read: unexplained}
+		if s == nil || s.read != unexplained || s.awaitsOperator(img) || t != nil && s.partitions > len(t.Partitions) {
+			if s = (&storedTier{id: id, read: unexplained}); t != nil {
+				s.partitions = len(t.Partitions)
+			}
 			due = append(due, s)
 		}
 		next.tiers = append(next.tiers, s)
@@ -95,12 +97,42 @@ func (v *inventory) update(ctx context.Context, store objectstore.Store, img *me
 	return next, inParallel(ctx, due, func(ctx context.Context, s *storedTier) error { return s.examine(ctx, store) })
 }
 
+// awaitsOperator reports whether the tier may be deleted by hand, after which a bucket with versions may still list its prefix.
+func (s *storedTier) awaitsOperator(img *metadata.Image) bool {
+	cluster := img.TierStore()
+	return s.nameless || s.topic != "" && (s.fenced || s.owner == cluster.Owner || s.owner == cluster.Origin || img.TopicByID(s.id) != nil)
+}
+
+// storedPartitions lists the partitions of a tier in their order. Unless the last one is among the first known ones, it has objects.
+func storedPartitions(ctx context.Context, store objectstore.Store, tier model.UUID, known int32) ([]int32, error) {
+	indexes, err := children(ctx, store, manifest.TopicPrefix(tier), parsePartition)
+	slices.Sort(indexes)
+	for n := len(indexes); n > 0 && indexes[n-1] >= known; n-- {
+		if used, err := hasObjects(ctx, store, manifest.Prefix(model.PartitionID{Topic: tier, Partition: indexes[n-1]})); used || err != nil {
+			return indexes, err
+		}
+		indexes = indexes[:n-1]
+	}
+	return indexes, err
+}
+
+// hasObjects goes on after an empty page, which deleted versions can cause.
+func hasObjects(ctx context.Context, store objectstore.Store, prefix string) (bool, error) {
+	for q := (objectstore.Query{Prefix: prefix, Limit: 1}); ; {
+		page, err := store.List(ctx, q)
+		if err != nil || len(page.Objects) > 0 || page.Next == "" {
+			return len(page.Objects) > 0, err
+		}
+		q.Cursor, q.Limit = page.Next, objectstore.MaxPage
+	}
+}
+
 func (s *storedTier) examine(ctx context.Context, store objectstore.Store) error {
-	indexes, err := children(ctx, store, manifest.TopicPrefix(s.id), parsePartition)
+	indexes, err := storedPartitions(ctx, store, s.id, int32(s.partitions))
 	if err != nil || len(indexes) == 0 {
 		return err
 	}
-	if s.partitions = int(slices.Max(indexes)) + 1; !s.read {
+	if s.partitions = max(s.partitions, int(slices.Max(indexes))+1); !s.read {
 		return nil
 	}
 	for i := range indexes {
@@ -108,7 +140,10 @@ func (s *storedTier) examine(ctx context.Context, store objectstore.Store) error
 		case err != nil:
 			return err
 		case m == nil:
-			s.nameless = true
+			used, err := hasObjects(ctx, store, manifest.Prefix(model.PartitionID{Topic: s.id, Partition: indexes[i]}))
+			if s.nameless = s.nameless || used; err != nil {
+				return err
+			}
 		case m.Deleted:
 			s.fenced = true
 		default:

@@ -100,7 +100,7 @@ func (j *job) mayKeepManifest(t *topic, p *partition) error {
 func (j *job) surveyPartitions(ctx context.Context, t *topic) (partitions []*partition, err error) {
 	count := t.Partitions
 	if !t.TierID.IsZero() {
-		stored, err := j.storedPartitions(ctx, t.TierID)
+		stored, err := storedPartitions(ctx, j.store, t.TierID, count)
 		if err != nil {
 			return nil, err
 		}

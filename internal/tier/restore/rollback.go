@@ -197,8 +197,8 @@ func ownerOfTier(ctx context.Context, store objectstore.Store, tier model.UUID) 
 	case m != nil:
 		return m.Owner, !m.Deleted, nil
 	}
-	page, err := store.List(ctx, objectstore.Query{Prefix: manifest.TopicPrefix(tier), Limit: 1})
-	return owner, len(page.Objects) > 0, err
+	used, err = hasObjects(ctx, store, manifest.TopicPrefix(tier))
+	return owner, used, err
 }
 
 // firstManifest returns the first manifest of a tier that can be read, or nil.

@@ -127,7 +127,7 @@ func (p *Partition) checkUnmatched(from int64, objects []manifest.Object) error 
 
 // replacesDisk reports whether a leader may give up its log for a longer tier without setting it aside.
 func (p *Partition) replacesDisk(ctx context.Context, m *manifest.Manifest) (bool, error) {
-	if common, err := p.compareLast(ctx, m); !common {
+	if common, err := p.compareLast(ctx, m); !common || m.End < m.WholeFrom {
 		return false, err
 	}
 	log := p.replica.Log()

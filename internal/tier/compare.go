@@ -82,6 +82,8 @@ type comparison struct {
 	thinned bool
 	// commonEnd is the end of the last batch that run has found in both.
 	commonEnd int64
+	// missing counts the records of the disk that the downloaded blocks lack.
+	missing int64
 }
 
 // mayBeCompacted reports whether compaction may have removed batches of the tier from an offset on. m may be nil.
@@ -141,8 +143,9 @@ func (c *comparison) compareBatches(block []byte, from, to int64) error {
 		if found && !sameBatch(own, tiered[0], decoder) || !found && !c.thinned {
 			return conflictAt(own.BaseOffset())
 		}
-		if found {
+		if c.missing += int64(own.Count()); found {
 			c.commonEnd = max(c.commonEnd, own.NextOffset())
+			c.missing -= int64(min(own.Count(), tiered[0].Count()))
 		}
 		return nil
 	})

@@ -221,7 +221,7 @@ func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest
 	})
 	if err == nil {
 		p.m.stats.replaced.Add(1)
-		p.m.o.Logger.Warn("a damaged object in the tier was uploaded again", zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
+		p.m.o.Logger.Warn("a damaged or incomplete object in the tier was uploaded again", zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
 	}
 	return err
 }

@@ -29,6 +29,8 @@ type term struct {
 	needsOwnEpoch, askedForEpoch atomic.Bool
 	// ownFrom is the offset from which only this leader can have uploaded the log, until it claims the tier.
 	ownFrom atomic.Int64
+	// refilledTo is the offset from which the objects of an earlier leader have yet to be compared (refill.go).
+	refilledTo atomic.Int64
 	// startIsUrgent is set when DeleteRecords has moved the log start.
 	startIsUrgent atomic.Bool
 	// recordedStart is the log start that this term has stored outside the manifest.
@@ -153,6 +155,10 @@ func (p *Partition) lead(t *term) error {
 		return err
 	}
 	if err = p.applyRetention(t, l); p.keepsExpired(l) {
+		return err
+	}
+	if _, due := p.nextToRefill(t, l.Manifest); due {
+		p.m.transfers.Add(p)
 		return err
 	}
 	err = errors.Join(err, p.scheduleUpload(t, l))

@@ -24,12 +24,8 @@ import (
 // An operator can give a leader a tier that another cluster has, or that contradicts its log. Where both have used the same offsets,
 // the operator chooses one side, and the records of the other are set aside.
 
-const (
-	// setAsideBytes is the size at which a piece of an object that is set aside ends.
-	setAsideBytes = 16 << 20
-	// maxStableWait is how long a takeover waits for followers and open transactions.
-	maxStableWait = 30 * time.Second
-)
+// maxStableWait is how long a takeover waits for followers and open transactions.
+const maxStableWait = 30 * time.Second
 
 // takeover is one attempt. It holds the partition's turn.
 type takeover struct {
@@ -253,7 +249,7 @@ func (x *takeover) replaceConflicting(ctx context.Context, next *manifest.Manife
 		return err
 	}
 	for _, o := range x.conflicting {
-		if err := x.setAside(ctx, &o); errors.Is(err, objectstore.ErrNotFound) {
+		if err := x.p.setAside(ctx, &o); errors.Is(err, objectstore.ErrNotFound) {
 			x.p.m.o.Logger.Warn("an object that the log replaces is missing, so it is not set aside", zap.Stringer("partition", x.p.name), zap.Error(err))
 		} else if err != nil {
 			return err
@@ -294,26 +290,4 @@ func (x *takeover) awaitStable(ctx context.Context, offset int64) (end int64, er
 		}
 	}
 	return end, cmp.Or(err, log.Flush())
-}
-
-// setAside copies the batches of an object into files that kafka-dump-log reads.
-func (x *takeover) setAside(ctx context.Context, o *manifest.Object) error {
-	footer, err := bucket.ReadFooter(ctx, x.p.m.o.Store, x.p.id, o)
-	for first := 0; err == nil && first < len(footer.Blocks); {
-		end := first + 1
-		for end < len(footer.Blocks) && footer.Blocks[end].Pos-footer.Blocks[first].Pos < setAsideBytes {
-			end++
-		}
-		var piece []byte
-		err = bucket.ReadBlocks(ctx, x.p.m.o.Store, footer, first, end, func(block []byte) error {
-			piece = append(piece, block...)
-			return nil
-		})
-		if err == nil {
-			key := fmt.Sprintf("%s%s/%020d.log", manifest.SetAsidePrefix(x.p.id), o.ID, footer.Blocks[first].Base)
-			_, err = x.p.m.o.Store.Put(ctx, key, objectstore.Bytes(piece), objectstore.Condition{})
-		}
-		first = end
-	}
-	return err
 }

@@ -30,11 +30,16 @@ func (p *Partition) transfer() {
 	if err != nil || l == nil || paused || !t.checked.Load() || p.keepsExpired(l) {
 		return
 	}
-	u, err := p.nextUpload(t, l, now)
-	if err != nil || u.obstacle != "" { // the round reports the error
-		return
+	if o, due := p.nextToRefill(t, l.Manifest); due {
+		err = p.refill(t, l.Manifest, &o)
+	} else {
+		var u upload
+		if u, err = p.nextUpload(t, l, now); err != nil || u.obstacle != "" { // the round reports the error
+			return
+		}
+		t.refilledTo.Store(math.MaxInt64)
+		err = p.upload(t, u)
 	}
-	err = p.upload(t, u)
 	if errors.Is(err, manifest.ErrStale) { // the log start has passed it, or an earlier attempt has arrived
 		err = nil
 	}

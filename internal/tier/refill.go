@@ -1,0 +1,81 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// While the first upload of a compacted log is unfinished, the objects lack values in favor of records that only the disks have. A
+// successor may not have those records, after a restore or an unclean election. So before it uploads or drops anything, it uploads each
+// object again that lacks records of its disk.
+
+// nextToRefill returns the next object that the leader has to compare for that.
+func (p *Partition) nextToRefill(t *term, m *manifest.Manifest) (o manifest.Object, ok bool) {
+	rest := objectsBetween(m, max(t.refilledTo.Load(), p.replica.Log().LocalStart()), m.End)
+	if m.End >= m.WholeFrom || len(rest) == 0 {
+		return o, false
+	}
+	return rest[0], true
+}
+
+// refill leaves damage and conflicts to the verification before a drop.
+func (p *Partition) refill(t *term, m *manifest.Manifest, o *manifest.Object) error {
+	log := p.replica.Log()
+	// A compacted object is replaced only from a disk that is compacted as far, which needs the policy.
+	possible := log.Config().CleanupCompact || m.Compaction.MayReplaceFromDisk(o.Base, p.replica.CompactedOffset())
+	if possible && max(o.Base, log.LogStartOffset()) >= log.LocalStart() && len(log.Damage()) == 0 {
+		if err := p.replaceIfThinner(t, o); err != nil && !bucket.Damaged(err) && !errors.Is(err, ErrConflict) {
+			return err
+		}
+	}
+	t.refilledTo.Store(o.End)
+	return nil
+}
+
+func (p *Partition) replaceIfThinner(t *term, o *manifest.Object) error {
+	footer, err := bucket.ReadFooter(t.ctx, p.m.o.Store, p.id, o)
+	if err != nil {
+		return err
+	}
+	c := p.newComparison(o, footer)
+	onDisk, common, err := c.countRecords(t.ctx, o)
+	if err != nil || common == onDisk {
+		return err
+	}
+	if common < o.Records && o.Base >= c.log.LogStartOffset() { // Each has records that the other lacks.
+		if err := p.setAside(t.ctx, o); err != nil {
+			return err
+		}
+		p.m.o.Logger.Warn("an object has records that the leader's disk lacks, so it is copied to set-aside/ in the store",
+			zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
+	}
+	return p.replaceFromDisk(t, o, nil)
+}
+
+// countRecords returns how many records the disk has in the range of an object, and how many of them the object has too.
+func (c *comparison) countRecords(ctx context.Context, o *manifest.Object) (onDisk, common int64, err error) {
+	count := func(from, to int64) (records int64, err error) {
+		err = visitLocal(c.log, from, to, func(own record.Batch) error {
+			records += int64(own.Count())
+			return ctx.Err()
+		})
+		return records, err
+	}
+	for _, b := range c.footer.Blocks {
+		c.missing = 0
+		records, err := count(b.Base, b.End)
+		if err = cmp.Or(err, c.run(ctx, b.Base, b.End)); err != nil {
+			return 0, 0, err
+		}
+		common += records - c.missing
+	}
+	onDisk, err = count(o.Base, o.End)
+	return onDisk, common, err
+}

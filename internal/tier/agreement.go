@@ -179,8 +179,8 @@ func (p *Partition) InConflict() bool {
 // SkippableBelow returns the offset below which another replica may leave the leader's log to the tier. The mark says only how far
 // the tier reaches. So until the two are known to agree, a replica copies all that it may.
 func (p *Partition) SkippableBelow() (int64, error) {
-	log := p.replica.Log()
-	if mark, _ := log.TierMark(); p.compared.Load() && p.verifiedConflict() == nil {
+	log, m := p.replica.Log(), p.Current()
+	if mark, _ := log.TierMark(); m != nil && m.End >= m.WholeFrom && p.compared.Load() && p.verifiedConflict() == nil {
 		return mark.End, nil
 	}
 	return batchEndAt(log, log.FetchFloor())

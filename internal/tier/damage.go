@@ -163,7 +163,10 @@ func (p *Partition) repairOne() {
 	}
 }
 
-var errNoCopy = errors.New("it cannot be uploaded again from here")
+var (
+	errNoCopy       = errors.New("it cannot be uploaded again from here")
+	errNotCompacted = errors.New("this broker's disk is not compacted as far as the tier yet")
+)
 
 // replace uploads the range of a damaged object again.
 func (p *Partition) replace(o *manifest.Object) error {
@@ -192,7 +195,7 @@ func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest
 	clean := before != nil && o.Base < before.Compaction.CleanUpTo
 	mayReplace := func(m *manifest.Manifest) error {
 		if m == nil || !m.Compaction.MayReplaceFromDisk(o.Base, min(compacted, p.replica.CompactedOffset())) {
-			return errors.New("this broker's disk is not compacted as far as the tier yet")
+			return errNotCompacted
 		}
 		if !clean && o.Base < m.Compaction.CleanUpTo {
 			return fmt.Errorf("%w: %s was compacted during its repair", manifest.ErrStale, o.ID)

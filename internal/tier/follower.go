@@ -54,9 +54,12 @@ func (p *Partition) follow(ctx context.Context) error {
 		if clean := l.Compaction.CleanUpTo; p.agreed.Swap(end) < clean && clean <= end {
 			p.replica.ManifestChanged() // The disk may be compacted now.
 		}
-		return errors.Join(p.followLogStart(l), p.dropLocal(ctx))
+		if err = p.followLogStart(l); l.End >= l.WholeFrom {
+			return errors.Join(err, p.dropLocal(ctx))
+		}
 	}
-	// The log is about to grow or be truncated, or an operator will choose between the two. Then the tier may change without growing.
+	// The log is about to grow or be truncated, the first upload is unfinished (refill.go), or an operator will choose between the
+	// two. Then the tier may change without growing.
 	if time.Since(l.confirmed) >= p.m.o.Config().TaskInterval {
 		p.refresh.Store(true)
 	}

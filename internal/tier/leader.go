@@ -161,7 +161,7 @@ func (p *Partition) lead(t *term) error {
 		p.m.transfers.Add(p)
 		return err
 	}
-	err = errors.Join(err, p.scheduleUpload(t, l))
+	err = errors.Join(err, p.endRefill(t, l.Manifest), p.scheduleUpload(t, l))
 	p.scheduleRepair()
 	return errors.Join(err, p.dropLocal(t.ctx), p.deleteDoomed(t), p.updateManifest(t), p.recordStart(t), p.sweepIfDue(t))
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"go.uber.org/zap"
 
@@ -14,7 +15,7 @@ import (
 
 // While the first upload of a compacted log is unfinished, the objects lack values in favor of records that only the disks have. A
 // successor may not have those records, after a restore or an unclean election. So before it uploads or drops anything, it uploads each
-// object again that lacks records of its disk.
+// object again that lacks records of its disk. Followers drop nothing until the upload is finished, because any of them may be next.
 
 // nextToRefill returns the next object that the leader has to compare for that.
 func (p *Partition) nextToRefill(t *term, m *manifest.Manifest) (o manifest.Object, ok bool) {
@@ -26,11 +27,9 @@ func (p *Partition) nextToRefill(t *term, m *manifest.Manifest) (o manifest.Obje
 }
 
 // refill leaves damage and conflicts to the verification before a drop.
-func (p *Partition) refill(t *term, m *manifest.Manifest, o *manifest.Object) error {
+func (p *Partition) refill(t *term, o *manifest.Object) error {
 	log := p.replica.Log()
-	// A compacted object is replaced only from a disk that is compacted as far, which needs the policy.
-	possible := log.Config().CleanupCompact || m.Compaction.MayReplaceFromDisk(o.Base, p.replica.CompactedOffset())
-	if possible && max(o.Base, log.LogStartOffset()) >= log.LocalStart() && len(log.Damage()) == 0 {
+	if max(o.Base, log.LogStartOffset()) >= log.LocalStart() && len(log.Damage()) == 0 {
 		if err := p.replaceIfThinner(t, o); err != nil && !bucket.Damaged(err) && !errors.Is(err, ErrConflict) {
 			return err
 		}
@@ -56,7 +55,21 @@ func (p *Partition) replaceIfThinner(t *term, o *manifest.Object) error {
 		p.m.o.Logger.Warn("an object has records that the leader's disk lacks, so it is copied to set-aside/ in the store",
 			zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
 	}
-	return p.replaceFromDisk(t, o, nil)
+	if err = p.replaceFromDisk(t, o, nil); errors.Is(err, errNotCompacted) && !c.log.Config().CleanupCompact {
+		return fmt.Errorf("%w; the tier is that of a compacted topic, so set cleanup.policy=compact", err)
+	}
+	return err
+}
+
+// endRefill lets the first upload end with a log that is shorter than that of the leader which has begun it.
+func (p *Partition) endRefill(t *term, m *manifest.Manifest) error {
+	if p.replica.Log().LogEndOffset() >= m.WholeFrom {
+		return nil
+	}
+	return p.swap(t.ctx, t, func(m *manifest.Manifest) error {
+		m.WholeFrom = min(m.WholeFrom, p.replica.Log().LogEndOffset())
+		return nil
+	})
 }
 
 // countRecords returns how many records the disk has in the range of an object, and how many of them the object has too.

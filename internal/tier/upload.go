@@ -31,7 +31,7 @@ func (p *Partition) transfer() {
 		return
 	}
 	if o, due := p.nextToRefill(t, l.Manifest); due {
-		err = p.refill(t, l.Manifest, &o)
+		err = p.refill(t, &o)
 	} else {
 		var u upload
 		if u, err = p.nextUpload(t, l, now); err != nil || u.obstacle != "" { // the round reports the error

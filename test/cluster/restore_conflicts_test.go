@@ -261,7 +261,14 @@ func TestRestoreInPlaceKeepsWhatAnUnfinishedFirstUploadLacks(t *testing.T) {
 
 		s.startAll()
 		s.awaitHealthSays("before it was tiered")
+		s.awaitInSync()
+		first := s.leader("t", 0) // It is replaced before it has uploaded anything.
+		first.store.SetAway(true)
 		s.setTopicConfigs("t", "remote.storage.enable=true", uploadSoon, dropSoon)
+		time.Sleep(10 * time.Second)
+		first.restart()
+		s.setStoreAway(false)
+		s.awaitInSync()
 		s.mustRun("tier take-over t")
 		s.awaitLocalStart("t", 2, s.replicasOf("t")...)
 		require.True(t, slices.Equal(want, s.committedRecords("t")))

@@ -55,13 +55,7 @@ dist-check: ## run make dist, then install and use its results, the alerts and t
 
 .PHONY: release vulncheck
 release: ## publish the packages and the image of a tag as a GitHub release; needs Docker and gh
-	@case '$(VERSION)' in v$(RELEASE) | v$(RELEASE)-*) ;; *) echo "the source is version $(RELEASE), so tag it v$(RELEASE)" >&2; exit 1 ;; esac
-	$(MAKE) dist image
-	docker save -o bin/dist/kbroker-$(VERSION)-image.tar kbroker:$(VERSION)
-	cd bin/dist && gzip kbroker-$(VERSION)-image.tar && sha256sum kbroker* >SHA256SUMS
-	awk '/^## / { wanted = $$2 == "$(RELEASE)"; next } wanted' CHANGELOG.md | \
-	  sed "s|](docs/|]($$(gh repo view --json url --jq .url)/blob/$(VERSION)/docs/|g" | \
-	  gh release create '$(VERSION)' $(if $(findstring -,$(VERSION)),--prerelease) --verify-tag --notes-file - bin/dist/*
+	.github/release.sh '$(VERSION)' '$(RELEASE)'
 
 cross: ## bin/OS/ARCH/kbroker for every supported system
 	@for t in $(TARGETS); do \

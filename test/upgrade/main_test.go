@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/load"
 )
@@ -41,6 +42,9 @@ var (
 	third    = &release{name: "8220a284", commit: "8220a284ddbad7bf36d00b1b1f53eaee5c273429", level: 3}
 	releases = []*release{first, second, third}
 )
+
+// hasLatestLevel reports whether this tree has added no feature level since the release.
+func (r *release) hasLatestLevel() bool { return r.level == int(metadata.LatestLevel) }
 
 func forEachRelease(t *testing.T, test func(t *testing.T, r *release)) {
 	for _, r := range releases {

@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"debug/buildinfo"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -29,6 +31,9 @@ var rewrite = flag.Bool("rewrite", false, "record the surface of the releases an
 // Commands, flags, JSON fields, configuration keys, metrics, routes and API versions of the releases are all still there.
 func TestReleasedSurfaceStillWorks(t *testing.T) {
 	now := surfaceOf(t, current)
+	if !hasRevision(t, current) {
+		now.add("json version: .commit string") // a binary that does not know its commit omits the field
+	}
 	forEachRelease(t, func(t *testing.T, r *release) {
 		file := "testdata/surface-" + r.name + ".txt"
 		if *rewrite {
@@ -36,13 +41,20 @@ func TestReleasedSurfaceStillWorks(t *testing.T) {
 			require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 		}
 		recorded, err := os.ReadFile(file)
-		require.NoError(t, err)
+		require.NoError(t, err, "record it with: go test -tags upgrade ./test/upgrade -run ReleasedSurface/%s -rewrite", r.name)
 		for line := range strings.Lines(string(recorded)) {
 			if !now[strings.TrimSpace(line)] {
 				t.Errorf("gone: %s", line)
 			}
 		}
 	})
+}
+
+// hasRevision reports whether Go has recorded a commit in the binary, which it does not with -buildvcs=false.
+func hasRevision(t *testing.T, binary string) bool {
+	info, err := buildinfo.ReadFile(binary)
+	require.NoError(t, err)
+	return slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool { return s.Key == "vcs.revision" })
 }
 
 // surface is a set of lines, each of which names something that a user may rely on.

@@ -35,8 +35,7 @@ func testOneNode(t *testing.T, r *release) {
 		c.requireState(before)
 		c.forceSnapshot()
 	}
-	c.finalize(r)
-	c.requireDowngradeRefused(c.Nodes()[0])
+	c.finishUpgrade(r, c.Nodes()[0])
 	load.finish()
 	c.requireState(before)
 	c.commit(open)
@@ -69,7 +68,7 @@ func testRollingUpgrade(t *testing.T, r *release) {
 		binary string
 	}{{nodes[0], current}, {nodes[1], current}, {nodes[2], current}, {nodes[0], r.binary}, {nodes[1], r.binary}, {nodes[0], current}, {nodes[1], current}}
 	for i, step := range steps {
-		if i != 3 {
+		if i != 3 && !r.hasLatestLevel() {
 			_, err := c.try(current, "feature upgrade")
 			require.ErrorContains(t, err, "INVALID_UPDATE_VERSION", "an old node is left")
 		}
@@ -86,8 +85,7 @@ func testRollingUpgrade(t *testing.T, r *release) {
 		c.compact(fmt.Sprint("compacted-", i))
 		c.requireState(before)
 	}
-	c.finalize(r)
-	c.requireDowngradeRefused(nodes[2])
+	c.finishUpgrade(r, nodes[2])
 	load.finish()
 	c.requireState(before)
 	c.commit(open)
@@ -111,8 +109,7 @@ func testBrokerThatIsNoController(t *testing.T, r *release) {
 		c.start(binaries[1], broker)
 		c.requireState(before)
 	}
-	c.finalize(r)
-	c.requireDowngradeRefused(broker)
+	c.finishUpgrade(r, broker)
 	c.requireState(before)
 	c.commit(open)
 }
@@ -122,7 +119,11 @@ func TestUpgradeThroughEveryRelease(t *testing.T) {
 	c := start(t, first.binary, 1)
 	open := c.populate()
 	before := c.capture()
-	for _, binary := range []string{second.binary, third.binary, current} {
+	var later []string
+	for _, r := range releases[1:] {
+		later = append(later, r.binary)
+	}
+	for _, binary := range append(later, current) {
 		c.restart(binary)
 		c.eventually(func(t *assert.CollectT) {
 			_, err := c.try(binary, "feature upgrade")
@@ -142,6 +143,26 @@ func (c *cluster) splitRoles() (controller, broker *kafka.Node) {
 	require.NoError(c.t, controller.Configure(voters))
 	require.NoError(c.t, broker.Configure(voters, "process.roles=broker", "listeners=PLAINTEXT://"+broker.Addr))
 	return controller, broker
+}
+
+// finishUpgrade raises the features and tries the release on a node again. Only a new feature level may lock it out.
+func (c *cluster) finishUpgrade(from *release, n *kafka.Node) {
+	if !from.hasLatestLevel() {
+		c.finalize(from)
+		c.requireDowngradeRefused(n)
+		return
+	}
+	out, err := c.try(current, "health --wait 1m")
+	require.NoError(c.t, err, out)
+	require.NotContains(c.t, out, "run kbroker feature upgrade")
+	out, err = c.try(current, "feature upgrade")
+	require.NoError(c.t, err)
+	require.NotContains(c.t, out, "changed kbroker.version")
+	for _, binary := range []string{from.binary, current} {
+		c.stop(n)
+		c.start(binary, n)
+		c.awaitInSync()
+	}
 }
 
 // finalize raises the features, and checks that this is what lets new records in.

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -129,7 +130,8 @@ func (v *view) loseReplica(t *metadata.Topic, index, broker int32) *metadata.Par
 		log.Warn("a broker has lost a replica of a partition that has no leader")
 	} else if r != nil {
 		log.Error("the last complete copy of a partition is in none of its broker's log directories: stop the broker and"+
-			" mount its disk or put its directory back into log.dirs, or give up its records with kbroker leader elect --unclean",
+			" mount its disk or put its directory back into log.dirs, or give up its records with "+
+			fmt.Sprintf("kbroker leader elect %s:%d --unclean", t.Name, index),
 			zap.Stringer("directory", t.Partitions[index].Directory(broker)))
 	}
 	return r

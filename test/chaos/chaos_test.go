@@ -52,6 +52,7 @@ var actions = []action{
 	{name: "reassign", do: (*chaos).reassign, restarts: true},
 	{name: "move", do: (*chaos).moveBetweenDisks, restarts: true},
 	{name: "leave-tier", do: (*chaos).leaveTier, restarts: true},
+	{name: "first-upload", do: (*chaos).interruptFirstUpload, restarts: true},
 	{name: "restore-drill", do: (*chaos).restoreDrill, restarts: true},
 	{name: "revert-disk", do: (*chaos).revertDisk, restarts: true},
 	{name: "delete-files", do: (*chaos).deleteFiles, restarts: true},

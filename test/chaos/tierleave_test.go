@@ -18,12 +18,7 @@ func (c *chaos) leaveTier(n *kafka.Node) {
 	}
 	eachTiered(func(t *topic) { c.alter(t.name, "remote.log.leave=download", "remote.log.leave=download") })
 	c.kill(n)
-	eachTiered(func(t *topic) {
-		c.await("the download of "+t.name, func(ctx context.Context) error {
-			_, err := c.command(ctx, "tier", "leave", t.name)
-			return err
-		})
-	})
+	eachTiered((*topic).leaveTier)
 	if c.progress(); c.coin() {
 		defer c.start(n)
 	} else {
@@ -31,4 +26,11 @@ func (c *chaos) leaveTier(n *kafka.Node) {
 		c.verify()
 	}
 	eachTiered(func(t *topic) { c.alter(t.name, tiered, t.configs) })
+}
+
+func (t *topic) leaveTier() {
+	t.c.await("the download of "+t.name, func(ctx context.Context) error {
+		_, err := t.c.command(ctx, "tier", "leave", t.name)
+		return err
+	})
 }

@@ -253,25 +253,30 @@ func (c *chaos) awaitFeatures() {
 		ends[t] = t.end(0)
 	}
 	for _, t := range c.topics {
-		passed := func(start int64) error {
-			if start <= ends[t] {
-				return fmt.Errorf("it starts at %d, not above %d", start, ends[t])
-			}
-			return nil
-		}
 		if t.policy.compact {
 			t.awaitCompaction(ends[t])
 		}
 		if t.policy.maxAge > 0 || t.policy.minRecords > 0 {
-			t.awaitView("the retention", func(_ *ledger, v view) error { return passed(v.start) })
+			t.awaitView("the retention", func(_ *ledger, v view) error { return startsAbove(v.start, ends[t]) })
 		}
 		if strings.Contains(t.configs, tiered) {
-			c.await("the local retention of "+t.name, func(ctx context.Context) error {
-				starts, err := c.admin.ListLocalLogStartOffsets(ctx, t.name)
-				return errors.Join(err, starts.Error(), passed(starts[t.name][0].Offset))
-			})
+			t.awaitLocalStartAbove(ends[t])
 		}
 	}
 	c.awaitMerge("tiered")
 	c.awaitErasure(began)
+}
+
+func (t *topic) awaitLocalStartAbove(offset int64) {
+	t.c.await("the local retention of "+t.name, func(ctx context.Context) error {
+		starts, err := t.c.admin.ListLocalLogStartOffsets(ctx, t.name)
+		return errors.Join(err, starts.Error(), startsAbove(starts[t.name][0].Offset, offset))
+	})
+}
+
+func startsAbove(start, offset int64) error {
+	if start <= offset {
+		return fmt.Errorf("it starts at %d, not above %d", start, offset)
+	}
+	return nil
 }

@@ -99,9 +99,13 @@ func cleanInTier(m *manifest.Manifest) int64 {
 
 // LooseCopies implements erasure.Host.
 func (b *Broker) LooseCopies() []copies.Loose {
+	tieredBefore := map[string]bool{}
+	for d := range b.Image().TierDeletions() {
+		tieredBefore[d.Topic] = true
+	}
 	uploads := b.tiers.AbandonedUploads(func(id model.UUID) bool {
 		t := b.Image().TopicByID(id)
-		return t != nil && t.EverTiered
+		return t != nil && (t.EverTiered || tieredBefore[t.Name])
 	})
 	if b.cold == nil {
 		return append(b.store.LooseCopies(""), uploads...)

@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/node/monitoring"
 	"github.com/kbroker/kbroker/internal/node/schemas"
 	"github.com/kbroker/kbroker/internal/tier"
+	"github.com/kbroker/kbroker/internal/tier/erase"
 )
 
 // prepareLogs settles whether the logs are Apache Kafka's or kbroker's, before the broker opens any.
@@ -45,9 +46,7 @@ func (n *Node) startBroker() error {
 	n.problems.Add(n.broker.DisputeProblems)
 	n.problems.Add(n.broker.CompactionProblems)
 	n.problems.Add(n.broker.ColdReadProblems)
-	n.erasure = erasure.New(erasure.Options{
-		NodeID: id, Host: n.broker, InStore: n.rollback.LooseCopies, Send: n.links.Do, Dirs: n.disks.Logs, Logger: n.log.Named("cleaner"),
-	})
+	n.erasure = n.newErasure()
 	n.problems.Add(n.erasure.Problems)
 	plane.Start()
 	n.monitorBroker()
@@ -109,4 +108,15 @@ func (n *Node) register(ctx context.Context) error {
 		NodeID: c.ID, Dirs: n.disks.Logs, Image: n.image, Forward: brokerLink{n}.Forward, Logger: n.log,
 	}.Run)
 	return n.takeover.AwaitUnfenced(ctx)
+}
+
+func (n *Node) newErasure() *erasure.Service {
+	o := erasure.Options{
+		NodeID: n.o.Config.Node.ID, Host: n.broker, InStore: n.rollback.LooseCopies, Send: n.links.Do, Dirs: n.disks.Logs,
+		Logger: n.log.Named("cleaner"),
+	}
+	if n.tierStore != nil {
+		o.SweepFenced = erase.NewLateWrites(n.tierStore, n.image).Sweep
+	}
+	return erasure.New(o)
 }

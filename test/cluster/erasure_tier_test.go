@@ -72,6 +72,31 @@ func TestErasureWaitsForUploadsThatMayArriveLate(t *testing.T) {
 	}
 }
 
+func TestErasureSweepsAFormerTierForLateUploads(t *testing.T) {
+	for name, event := range map[string]func(c *cluster){
+		"left": func(c *cluster) { c.expectCommand(0, "tier leave t", leftTheTier) },
+		"created again": func(c *cluster) {
+			c.leader("t", 0).restart()
+			c.expectCommand(0, "topic delete t")
+			c.createCompacted(2, 3)
+			c.setTopicConfigs("t", "max.compaction.lag.ms=10000", "file.delete.delay.ms=0")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFaultyUpload(t, memstore.Fault{ArriveLate: true}, func(c *cluster) {
+				id := c.tierID()
+				event(c)
+				c.awaitOnlyFence(id)
+				c.putAndWait(10*time.Second, "alice")
+				c.requireNoErasureFor(70 * time.Second)
+				require.Equal(c, 1, c.bucket.DeliverLate())
+				require.Len(c, c.placesOfMarked(), 1)
+				c.awaitErasure(2 * time.Minute)
+			})
+		})
+	}
+}
+
 func TestErasureWaitsForARunningUploadOfDeletedRecords(t *testing.T) {
 	withFaultyUpload(t, memstore.Fault{Delay: 25 * time.Second}, func(c *cluster) {
 		c.moveLogStartTo(-1)

@@ -3,6 +3,7 @@
 //
 //	search.go   what one broker holds, by offsets
 //	survey.go   asks all brokers, and says what is in the way of some offsets
+//	former.go   the tiers that a topic has left
 //	ledger.go   turns offsets into a time
 //	service.go  which broker watches a topic, when it asks, and what clients get; saved.go keeps that across a restart
 //	monitor.go  health and metrics

@@ -42,6 +42,9 @@ type Options struct {
 	Host   Host
 	// InStore lists the copies in the store that belong to no topic's tier.
 	InStore func(context.Context) []copies.Loose
+	// SweepFenced returns what is left of a tier whose deletion has finished, and looks again whenever round has changed. Calls take
+	// turns. It is nil without a store.
+	SweepFenced func(ctx context.Context, d *metadata.TierDeletion, round int64, hurry bool) ([]copies.Leftover, error)
 	// Send takes a request to another broker.
 	Send func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
 	// Dirs are the log directories. The first that works keeps the erasure times.

@@ -84,6 +84,7 @@ func (s *Service) ask(ctx context.Context, img *metadata.Image, topics []*metada
 		}
 		surveys[i] = v
 	}
+	s.addLateWrites(ctx, img, surveys, hurry)
 	return surveys
 }
 
@@ -126,23 +127,6 @@ func removedBrokers(img *metadata.Image, wiped []string) (found []copies.Obstacl
 			o.NeedsOperator = true
 			found = append(found, o)
 		}
-	}
-	return found
-}
-
-// formerTiers names the tiers that the topic has left, and those of deleted topics with its name.
-func formerTiers(img *metadata.Image, t *metadata.Topic) (found []copies.Obstacle) {
-	for d := range img.TierDeletions() {
-		if d.Phase == metadata.TierFenced || d.TopicID != t.ID && d.Topic != t.Name {
-			continue
-		}
-		o := copies.Obstacle{Kind: copies.KindTier, Broker: copies.None, Partition: copies.None,
-			What: fmt.Sprintf("the former tier %s is being deleted", d.ID), Remedy: seeHealth}
-		if d.Phase == metadata.TierKept {
-			o.What = fmt.Sprintf("the former tier %s is kept for remote.log.delete.delay.ms", d.ID)
-			o.Remedy = "it goes at " + time.UnixMilli(d.Due).UTC().Format(time.RFC3339)
-		}
-		found = append(found, o)
 	}
 	return found
 }

@@ -6,6 +6,7 @@
 // heartbeats. The fences go a week later.
 //
 // eraser.go decides what is due, cancel.go whether it still holds, and partition.go does the work for one partition.
+// late.go sweeps a tier again when an erasure depends on it.
 //
 // Invariants:
 //

@@ -36,8 +36,16 @@ func (j partitionJob) run(ctx context.Context, final bool) error {
 	if err := j.fence(ctx); err != nil {
 		return err
 	}
+	if err := j.deleteObjects(ctx); err != nil || !final {
+		return err
+	}
+	return j.store.Delete(ctx, []string{manifest.Key(j.id)})
+}
+
+// deleteObjects leaves only the fence.
+func (j partitionJob) deleteObjects(ctx context.Context) error {
 	fenceKey := manifest.Key(j.id)
-	err := objectstore.Walk(ctx, j.store, objectstore.Query{Prefix: manifest.Prefix(j.id)}, func(page objectstore.Page) error {
+	return objectstore.Walk(ctx, j.store, objectstore.Query{Prefix: manifest.Prefix(j.id)}, func(page objectstore.Page) error {
 		var keys []string
 		for _, o := range page.Objects {
 			if o.Key != fenceKey {
@@ -46,10 +54,6 @@ func (j partitionJob) run(ctx context.Context, final bool) error {
 		}
 		return j.store.Delete(ctx, keys)
 	})
-	if err != nil || !final {
-		return err
-	}
-	return j.store.Delete(ctx, []string{fenceKey})
 }
 
 // checkSetAside keeps a deletion unfinished until an operator has removed those records (erase.E6).

@@ -111,7 +111,11 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 		log := r.log()
 		if tiered && req.Offset < r.diskFrom() && req.Offset >= log.LogStartOffset() && log.Err() == nil {
 			res, after, err := r.readCold(src, req)
-			if after == 0 || after >= res.End(req.UpTo) {
+			if after > 0 && after >= res.End(req.UpTo) {
+				err = r.passGap(req, &res)
+				return res, true, err
+			}
+			if after == 0 {
 				return res, true, err
 			}
 			req.Offset = after
@@ -119,6 +123,9 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 		}
 		res, err := log.ReadAfter(next, *req)
 		switch {
+		case err == nil && res.Len() == 0 && req.MinOneBatch && req.Offset < res.End(req.UpTo) && endsInGap(log, req.Offset):
+			err = r.passGap(req, &res)
+			return res, false, err
 		case err == nil:
 			return res, false, nil
 		case !errors.Is(err, partition.ErrBelowLocalStart):
@@ -127,6 +134,22 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 			return res, false, r.tierMissing()
 		} // The segment has just been dropped.
 	}
+}
+
+// endsInGap reports whether the disk has no batch from an offset on.
+func endsInGap(log *partition.Partition, offset int64) bool {
+	res, err := log.Read(partition.ReadRequest{Offset: offset, MinOneBatch: true, UpTo: partition.LogEnd})
+	defer res.Release()
+	return err == nil && res.Len() == 0
+}
+
+// passGap takes a consumer to the end of a log whose last offsets are compacted away. A pass keeps the last batch, but a restore can end
+// a log anywhere.
+func (r *replica) passGap(req *partition.ReadRequest, res *partition.ReadResult) (err error) {
+	if end := res.End(req.UpTo); req.MinOneBatch || req.MaxBytes >= record.HeaderSize {
+		res.Records, err = reader.EndOfGap(end, r.log().EpochAt(end-1))
+	}
+	return err
 }
 
 // readCold reads the tier. after is positive if there is no batch up to that offset.

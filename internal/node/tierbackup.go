@@ -24,7 +24,7 @@ func (n *Node) startBackup() *restore.Service {
 	restores := restore.New(restore.Options{
 		Open: n.tierStore.Open, Config: n.settings.Current, Image: n.image, DeletedTopics: writer.DeletedTopics,
 		Groups: n.groups, Controller: n.links.Router.Send, Broker: n.links.Do, Audit: n.auditLog, Logger: log,
-		AwaitWritable: n.tierStore.AwaitWritable, Rollback: n.rollback,
+		AwaitFirstCheck: n.tierStore.AwaitFirstCheck, AwaitWritable: n.tierStore.AwaitWritable, Rollback: n.rollback,
 		OffsetsTopic: func() kmsg.CreateTopicsRequestTopic {
 			return api.NewTopic(n.settings.Current(), model.GroupMetadataTopic)
 		},

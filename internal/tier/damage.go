@@ -181,7 +181,17 @@ func (p *Partition) replace(o *manifest.Object) error {
 	case err != nil:
 		return fmt.Errorf("%w: this broker has the records, but does not lead", errNoCopy)
 	}
-	return p.replaceFromDisk(t, o, nil)
+	return p.repairFromDisk(t, o, nil)
+}
+
+// repairFromDisk is replaceFromDisk for damage, which the operator has to hear of.
+func (p *Partition) repairFromDisk(t *term, o *manifest.Object, head []manifest.Object) error {
+	err := p.replaceFromDisk(t, o, head)
+	if err == nil {
+		p.m.stats.replaced.Add(1)
+		p.m.o.Logger.Warn("a damaged object in the tier was uploaded again", zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
+	}
+	return err
 }
 
 // replaceFromDisk replaces an object by head, which may be empty, and an upload of the rest of its range.
@@ -219,12 +229,7 @@ func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest
 		return err
 	}
 	entry.Written = o.Written
-	err = p.swap(t.ctx, t, func(m *manifest.Manifest) error {
+	return p.swap(t.ctx, t, func(m *manifest.Manifest) error {
 		return errors.Join(mayReplace(m), m.Replace([]manifest.ID{o.ID}, append(head, entry), time.Now().UnixMilli()))
 	})
-	if err == nil {
-		p.m.stats.replaced.Add(1)
-		p.m.o.Logger.Warn("a damaged or incomplete object in the tier was uploaded again", zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
-	}
-	return err
 }

@@ -47,7 +47,7 @@ func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) error {
 	switch {
 	case err != nil:
 	case end < o.End:
-		err = p.replaceFromDisk(t, &o, rest)
+		err = p.repairFromDisk(t, &o, rest)
 	default:
 		err = p.swap(ctx, t, func(m *manifest.Manifest) error { return m.Replace([]manifest.ID{id}, rest, time.Now().UnixMilli()) })
 	}

@@ -91,7 +91,7 @@ func (p *Partition) listSetAside(ctx context.Context) ([]copies.Leftover, error)
 		return nil, err
 	}
 	prefix := manifest.SetAsidePrefix(p.id)
-	what := prefix + " in the store has records that kbroker tier take-over has set aside"
+	what := prefix + " in the store has records that a takeover or a new leader has set aside"
 	return []copies.Leftover{{ID: prefix, OrphanAt: new(int64(0)), Obstacle: copies.Kept(what)}}, nil
 }
 

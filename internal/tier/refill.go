@@ -48,17 +48,37 @@ func (p *Partition) replaceIfThinner(t *term, o *manifest.Object) error {
 	if err != nil || common == onDisk {
 		return err
 	}
-	if common < o.Records && o.Base >= c.log.LogStartOffset() { // Each has records that the other lacks.
-		if err := p.setAside(t.ctx, o); err != nil {
+	if common < o.Records && c.commonEnd < o.End && o.Base >= c.log.LogStartOffset() { // Each has records that the other lacks.
+		if err := p.setAsideUnlessVouched(t.ctx, o); err != nil {
 			return err
 		}
-		p.m.o.Logger.Warn("an object has records that the leader's disk lacks, so it is copied to set-aside/ in the store",
-			zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
 	}
 	if err = p.replaceFromDisk(t, o, nil); errors.Is(err, errNotCompacted) && !c.log.Config().CleanupCompact {
 		return fmt.Errorf("%w; the tier is that of a compacted topic, so set cleanup.policy=compact", err)
 	}
 	return err
+}
+
+// setAsideUnlessVouched saves an object unless a later one has a batch of the disk. Then both have one history, and the disk lacks
+// only what it has compacted.
+func (p *Partition) setAsideUnlessVouched(ctx context.Context, o *manifest.Object) error {
+	m := p.Current()
+	if m == nil {
+		return ErrNotLeader
+	}
+	for _, later := range objectsBetween(m, o.End, m.End) {
+		footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, &later)
+		c := p.newComparison(&later, footer)
+		if err == nil {
+			err = c.run(ctx, later.Base, later.End)
+		}
+		if !bucket.Damaged(err) && (err != nil || c.commonEnd > 0) {
+			return err
+		}
+	}
+	p.m.o.Logger.Warn("an object has records that the leader's disk lacks, so it is copied to set-aside/ in the store",
+		zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
+	return p.setAside(ctx, o)
 }
 
 // endRefill lets the first upload end with a log that is shorter than that of the leader which has begun it.

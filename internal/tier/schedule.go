@@ -234,7 +234,7 @@ func (p *Partition) UploadNow(upTo int64) {
 // the leader uploads it first, so that the replica can skip it. Nobody waits for that while the store fails.
 func (p *Partition) ReadyForCopy(now time.Time) bool {
 	t, l, log := p.term.Load(), p.loaded.Load(), p.replica.Log()
-	if t == nil || l == nil || l.borrowed || log.Config().Tier.CopyDisabled {
+	if t == nil || l == nil || l.borrowed || l.End < l.WholeFrom || log.Config().Tier.CopyDisabled { // see SkippableBelow
 		return true
 	}
 	behind, _ := backlog(log, l.End)

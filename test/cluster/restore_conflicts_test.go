@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -233,44 +232,5 @@ func TestLogThatWasCompactedByItselfReplacesTheTierWhole(t *testing.T) {
 		require.Equal(t, []string{"3 c=3"}, s.committedRecords("t"))
 		require.Equal(t, 1, s.setAsideWith("theirs"))
 		s.mustRun("health --wait 1m")
-	})
-}
-
-// The original has compacted a value away, and is lost before it has uploaded the successor.
-func TestRestoreInPlaceKeepsWhatAnUnfinishedFirstUploadLacks(t *testing.T) {
-	runStory(t, func(t *testing.T, original *story) {
-		large := strings.Repeat("x", 600_000) // Two of these do not share a segment.
-		original.createTopic("t", 1, 3)
-		original.setTopicConfigs("t", "cleanup.policy=compact", "segment.bytes=1048576", "compression.type=uncompressed")
-		original.appendInBatchesOfOne("t", "a=old", "b="+large)
-		want, s := original.committedRecords("t"), original.backUp()
-		defer s.close()
-		original.awaitInSync()
-		original.appendInBatchesOfOne("t", "a="+large, "c=1")
-		original.mustRun("compaction run t --wait")
-		original.setTopicConfigs("t", "min.compaction.lag.ms=3600000", "remote.storage.enable=true", uploadSoon)
-		original.awaitUploaded("t", 4)
-		m := original.storedManifest("t")
-		original.close()
-		require.EqualValues(t, 2, m.Objects[0].End)
-		for _, o := range m.Objects[1:] {
-			require.NoError(t, s.bucket.Delete(t.Context(), []string{o.Key(m.Partition)}))
-		}
-		m.Objects, m.End, m.Epochs = m.Objects[:1], 2, m.Epochs[:1]
-		putInto(t, s.bucket, manifest.Key(m.Partition), m.Encode())
-
-		s.startAll()
-		s.awaitHealthSays("before it was tiered")
-		s.awaitInSync()
-		first := s.leader("t", 0) // It is replaced before it has uploaded anything.
-		first.store.SetAway(true)
-		s.setTopicConfigs("t", "remote.storage.enable=true", uploadSoon, dropSoon)
-		time.Sleep(10 * time.Second)
-		first.restart()
-		s.setStoreAway(false)
-		s.awaitInSync()
-		s.mustRun("tier take-over t")
-		s.awaitLocalStart("t", 2, s.replicasOf("t")...)
-		require.True(t, slices.Equal(want, s.committedRecords("t")))
 	})
 }

@@ -21,7 +21,7 @@ var (
 	errOwnerUnknown = errors.New("it is unknown whether another cluster has restored the partition")
 )
 
-var errSetAside = errors.New("has records that kbroker tier take-over has set aside; save what you need of them, then remove them")
+var errSetAside = errors.New("has records that a takeover or a new leader has set aside; save what you need of them, then remove them")
 
 // partitionJob deletes the tier of one partition.
 type partitionJob struct {

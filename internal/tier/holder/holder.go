@@ -99,6 +99,19 @@ func (h *Holder) Open() (objectstore.Store, model.UUID, error) {
 	return h, s.owner, nil
 }
 
+// AwaitFirstCheck spares a command that comes just after the broker's start a refusal. It returns early if ctx ends.
+func (h *Holder) AwaitFirstCheck(ctx context.Context) {
+	const patience = 5 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for h != nil {
+		changed, s := h.Changed(), h.state.Load()
+		if s.store != nil || s.err != nil || h.loops.Await(ctx, changed) != nil {
+			return
+		}
+	}
+}
+
 // notYet quotes the cause and does not wrap it, so that no caller takes it for the answer to its own request.
 func (s *state) notYet() error {
 	if s.err == nil {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
@@ -62,6 +63,15 @@ func (r *Reader) Read(src Source, req Request) (Result, error) {
 		}
 	}
 	return Result{Next: m.End}, nil
+}
+
+// EndOfGap returns an empty batch that ends at an offset, for a consumer that no record would take there.
+func EndOfGap(end int64, leaderEpoch int32) (*segment.Slice, error) {
+	b, err := object.EmptyBatch(end-1, leaderEpoch, model.NoTimestamp)
+	if err != nil {
+		return nil, err
+	}
+	return segment.FileSlice(memoryFile(b), 0, len(b)), nil
 }
 
 // cursor is one request's view of one object.

@@ -135,13 +135,11 @@ func (s *salvage) reach(end int64) error {
 	if err := s.addMarkers(end); err != nil || s.at == end {
 		return err
 	}
-	builder := record.NewBuilder(record.Options{})
-	builder.Add(s.time, nil, nil)
-	b, err := builder.Finish()
+	b, err := object.EmptyBatch(end-1, s.m.EpochAt(end-1), s.time)
 	if err != nil {
 		return err
 	}
-	return s.addAt(end-1, record.AppendRemnant(nil, b, false))
+	return s.add(b)
 }
 
 func (s *salvage) close(ctx context.Context) (err error) {

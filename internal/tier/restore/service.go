@@ -35,8 +35,9 @@ type Groups interface {
 type Options struct {
 	// Open returns the store and the cluster's owner id.
 	Open func() (objectstore.Store, model.UUID, error)
-	// AwaitWritable is that of the holder.
-	AwaitWritable func(context.Context) error
+	// AwaitFirstCheck and AwaitWritable are those of the holder.
+	AwaitFirstCheck func(context.Context)
+	AwaitWritable   func(context.Context) error
 	// Rollback is nil on a broker without a store.
 	Rollback *RollbackCheck
 	// Config returns the configuration in force, and Image the newest metadata.
@@ -89,6 +90,7 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 func (s *Service) restore(ctx context.Context, who tierapi.Caller, a tierapi.RestoreArguments) (tierapi.RestoreStatus, error) {
+	s.o.AwaitFirstCheck(ctx)
 	j, err := s.start(who, a)
 	if err != nil {
 		return tierapi.RestoreStatus{}, err

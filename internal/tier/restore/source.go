@@ -108,6 +108,7 @@ func readSources(ctx context.Context, store objectstore.Store, id string) (sourc
 }
 
 func (s *Service) backups(ctx context.Context, who tierapi.Caller, _ struct{}) (tierapi.BackupList, error) {
+	s.o.AwaitFirstCheck(ctx)
 	list := tierapi.BackupList{Backups: []tierapi.Backup{}, DeletedTopics: []tierapi.DeletedTopic{}}
 	store, own, err := s.o.Open()
 	if err != nil {

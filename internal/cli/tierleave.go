@@ -26,8 +26,8 @@ func tierLeave(o command.Options) *cobra.Command {
 		Use: "leave TOPIC", Short: "Download a topic to its replicas, and then turn its tiered storage off",
 		Args: command.Args(1, 1, "the name of a topic"),
 		Long: "Every replica downloads the records that its disk lacks, while clients go on. Once those in sync have them, the tier is\n" +
-			"turned off, and its objects are deleted after remote.log.delete.delay.ms. The cluster does that by itself: if the command\n" +
-			"is interrupted, run it again to see the progress. It needs the permissions ALTER_CONFIGS on the topic and DESCRIBE on the cluster.\n" +
+			"turned off, and its objects are deleted after remote.log.delete.delay.ms, by default at once. If the command is interrupted,\n" +
+			"the cluster goes on; run it again to see the progress. It needs ALTER_CONFIGS on the topic and DESCRIBE on the cluster.\n" +
 			"A read-only copy of a cluster deletes no objects.",
 		Example: "  kbroker tier leave events\n  kbroker tier leave events --discard     # lists the offsets that would be lost",
 	}
@@ -63,6 +63,9 @@ func tierLeave(o command.Options) *cobra.Command {
 		}
 		if err != nil {
 			return command.Explain(err)
+		}
+		if *cancel && !l.state.Tiered {
+			return cmp.Or(l.show(), errors.New("there is no download to cancel; set remote.storage.enable=true to upload the topic to a new tier"))
 		}
 		return l.show()
 	}

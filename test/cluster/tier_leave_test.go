@@ -81,6 +81,7 @@ func TestDownloadIsThrottledAndOutlastsFaults(t *testing.T) {
 		require.Less(t, leader.tierStatus("t").LocalStart, int64(40), "it resumes")
 		c.fillTier("t", 40, 42)
 		c.expectCommand(0, "tier leave t", leftTheTier)
+		c.expectCommand(1, "tier leave t --cancel", "no download to cancel")
 		c.awaitOnlyFence(id)
 		require.NoError(t, away.start())
 		c.requireKeysFromEachLeader(0, 42)

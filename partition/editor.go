@@ -71,16 +71,32 @@ func (p *Partition) Replace(generation uint64, old, new []*segment.Segment) erro
 
 func (p editor) Truncate(to int64) error {
 	return p.commit(p.by, func(c *change) error {
-		switch {
-		case to < c.logStart:
-			c.restart = &StartPoint{Tier: c.mark.Tier, LogStart: to, Offset: to}
-		case to < c.mark.LocalStart:
-			c.restart = &StartPoint{Tier: c.mark.Tier, LogStart: c.logStart, Offset: to, Epochs: p.EpochsBelow(to)}
-		default:
-			c.truncateTo = &to
-		}
+		p.describeTruncation(c, to)
 		return nil
 	})
+}
+
+// TruncateUnlessCompacted is Truncate, but returns removal.ErrCompactedBeyond and changes nothing if the rest of the log may have been
+// compacted in favor of what would go.
+func (p editor) TruncateUnlessCompacted(to int64) error {
+	return p.commit(p.by, func(c *change) error {
+		if p.mayBeCompactedBeyond(to) {
+			return fmt.Errorf("%s cannot end at offset %d: %w", p.tp, to, removal.ErrCompactedBeyond)
+		}
+		p.describeTruncation(c, to)
+		return nil
+	})
+}
+
+func (p editor) describeTruncation(c *change, to int64) {
+	switch {
+	case to < c.logStart:
+		c.restart = &StartPoint{Tier: c.mark.Tier, LogStart: to, Offset: to}
+	case to < c.mark.LocalStart:
+		c.restart = &StartPoint{Tier: c.mark.Tier, LogStart: c.logStart, Offset: to, Epochs: p.EpochsBelow(to)}
+	default:
+		c.truncateTo = &to
+	}
 }
 
 func (p editor) TruncateFullyAndStartAt(offset int64) error {

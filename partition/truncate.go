@@ -67,6 +67,22 @@ func (p committer) truncateLocked(to int64) error {
 	return nil
 }
 
+// mayBeCompactedBeyond reports whether the batches below an offset may have been changed because of later ones. The progress of
+// compaction cannot tell, because a pass may be interrupted, and a log may be copied from one that is compacted further. A pass takes
+// its keys from the sealed segments, and the outcome of their transactions from anywhere.
+func (p *Partition) mayBeCompactedBeyond(offset int64) bool {
+	changedBelow := p.GapsBelow()
+	if min(offset, changedBelow) <= p.LocalStart() || offset >= p.LogEndOffset() {
+		return false
+	}
+	activeBase := p.bounds.Load().activeBase
+	if offset < max(changedBelow, activeBase) {
+		return true
+	}
+	producers, err := p.producersAt(offset)
+	return err != nil || producers.LastStable(offset) < changedBelow
+}
+
 // persistLogEndLocked rolls a segment at the log end if the last record ends before it. Nothing else on disk would record
 // that end, and after a crash a torn write there would look like damage to flushed records.
 func (p committer) persistLogEndLocked(end int64) error {

@@ -39,12 +39,15 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 		if before.LogEnd != p.offset {
 			return nil // replication.F2; withLog reads the position again
 		}
+		if ok, err := f.checkTail(p, l, a); !ok {
+			return err
+		}
 		if p.mustVerify(before, a.RecordBatches) {
 			p.Verifiable.SetUnverifiedFrom(before.LogEnd, true)
 			return errGap
 		}
 		agrees = true
-		p.limitGaps(l, a.HighWatermark)
+		l.LimitGaps(p.gapLimit(l, a.HighWatermark))
 		err := p.admit(len(a.RecordBatches))
 		if err == nil {
 			err = appendAnswer(l, p.LeaderEpoch, a, moved)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/removal"
 )
 
 // minBackoff is the pause of a partition or a fetcher after its first failure. It doubles up to replica.fetch.backoff.ms. It starts short
@@ -417,9 +418,14 @@ func (f *fetcher) handleError(p *followed, err error) {
 		f.verifyLater(p, (*verification).begin)
 	case errors.Is(err, kerr.OffsetMovedToTieredStorage):
 		f.detach(p, f.restarts, f.restart)
+	case errors.Is(err, errTailInDoubt):
+		f.detach(p, f.restarts, func(ctx context.Context, own *followed) error { return f.searchTail(ctx, own, p.tail) })
 	case errors.Is(err, errNoStartPointYet):
 		p.backoff = f.nextBackoff(p.backoff)
 		f.pause(p, p.backoff)
+	case errors.Is(err, removal.ErrCompactedBeyond):
+		f.setState(p, dropped)
+		f.owner(p).Replace(p.LeaderEpoch)
 	case errors.Is(err, errLogBroken):
 		f.setState(p, dropped)
 		p.Replica.FetchFailed(err)

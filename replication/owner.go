@@ -1,9 +1,12 @@
 package replication
 
-import "context"
+import (
+	"context"
+	"math"
+)
 
 // LogOwner is a Follower that decides what may happen to its log. The Run methods run fn as one of the log's jobs, and return its
-// error. Except for RunVerification and the syncs, the methods are called inside WhileFollowing and must not wait for other jobs.
+// error. Except for RunVerification, Replace and the syncs, the methods are called inside WhileFollowing and must not wait for other jobs.
 type LogOwner interface {
 	RunTruncation(fn func() error) error
 	RunTrim(fn func() error) error
@@ -11,6 +14,12 @@ type LogOwner interface {
 	RunVerification(ctx context.Context, fn func(context.Context) error) error
 	// Abandoned reports whether an unclean election allows committed records to be deleted. Otherwise they are set aside.
 	Abandoned() bool
+	// CommonBelow returns an offset below which every leader has had this log's records.
+	CommonBelow() int64
+	// ReplacesIfCompacted reports whether the log should be replaced instead of being truncated to an offset, if it may be compacted
+	// beyond that. Replace then asks for it. The log is not fetched for again in that leader epoch.
+	ReplacesIfCompacted(offset int64) bool
+	Replace(leaderEpoch int32)
 	// HeardLogStart passes on the log start of each response. It is negative while the leader doubts its own. The owner may lower the
 	// start of the log.
 	HeardLogStart(leaders int64) error
@@ -45,6 +54,9 @@ func (soleUser) SyncDue() bool                       { return false }
 func (soleUser) RequestSync()                        {}
 func (soleUser) AwaitSync(context.Context) error     { return nil }
 func (soleUser) Abandoned() bool                     { return true }
+func (soleUser) ReplacesIfCompacted(int64) bool      { return false }
+func (soleUser) CommonBelow() int64                  { return math.MaxInt64 }
+func (soleUser) Replace(int32)                       {}
 func (soleUser) HeardLogStart(int64) error           { return nil }
 func (soleUser) DoubtLogStart(int64)                 {}
 

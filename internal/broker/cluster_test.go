@@ -53,6 +53,8 @@ type cluster struct {
 
 	// unanswered, if set, sees every request to the controller and selects those that hang as on a dead connection.
 	unanswered atomic.Pointer[func(from int32, req kmsg.Request) bool]
+	// refused, if set, selects the requests between brokers that fail.
+	refused atomic.Pointer[func(req kmsg.Request) bool]
 	// view, if set, turns each image into the one that the brokers get.
 	view func(*metadata.Image) *metadata.Image
 	// exchanges counts the requests about compaction offsets.
@@ -331,7 +333,7 @@ func (f peerFrom) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, erro
 	if _, ok := req.(*private.OffsetExchangeRequest); ok {
 		f.c.exchanges.Add(1)
 	}
-	if !f.c.link(f.id, f.broker) || b == nil {
+	if refused := f.c.refused.Load(); !f.c.link(f.id, f.broker) || b == nil || refused != nil && (*refused)(req) {
 		return nil, errCut
 	}
 	resp, err := serve(ctx, b, overTheWire(f.c.t, req))

@@ -29,6 +29,7 @@
 //	broker.B4  A parked request is answered exactly once. It checks its condition under the locks that a change takes to find waiters.
 //	broker.B5  An idle replica owns no goroutine, timer or open file.
 //	broker.B6  A log that has gone back behind its recorded compaction neither fetches nor serves, unless it is elected as the best one left.
+//	    Nor does one that was compacted in favor of records that its leader lacks (overcompacted.go).
 //	broker.B7  A follower is told only a log start that retention or DeleteRecords has set, or below which no replica has records.
 //	broker.B8  A follower deletes committed records that its leader lacks only after an unclean election. Otherwise the leader gives way,
 //	    or the records are set aside.

@@ -47,7 +47,13 @@ func (r *replica) stopIfOutdated() {
 	}
 	r.role.Lock()
 	defer r.role.Unlock()
-	if r.wentBackLocked(r.partitionState()) && r.role.change(following, outdated) {
+	if r.wentBackLocked(r.partitionState()) {
+		r.becomeOutdatedLocked()
+	}
+}
+
+func (r *replica) becomeOutdatedLocked() {
+	if r.role.change(following, outdated) {
 		r.role.leader = model.NoLeader
 		r.b.registration.ReportDirs(r)
 	}

@@ -38,6 +38,8 @@ type replica struct {
 	claims atomic.Pointer[[]claim]
 	// matchedIn is one more than the leader epoch in which the log was last found to be a prefix of the leader's.
 	matchedIn atomic.Int32
+	// replacedIn is one more than the leader epoch in which the log was found to be compacted in favor of lost records.
+	replacedIn atomic.Int32
 	// catchUpTo is replication.LogChange.CatchUpTo of the last change.
 	catchUpTo atomic.Int64
 	reads     readWatch
@@ -93,7 +95,8 @@ type roleChange struct {
 func (r *replica) setRole(p *metadata.Partition, continuesTier bool) roleChange {
 	r.role.Lock()
 	self, leader, led := r.b.o.NodeID, p.Leader, r.role.leads()
-	r.role.change(r.role.kind(), r.role.next(self, p, r.wentBackLocked(p), r.stored.Shortened(), r.tier.Load() != nil && !continuesTier))
+	replace := r.wentBackLocked(p) || r.overcompactedLocked(p)
+	r.role.change(r.role.kind(), r.role.next(self, p, replace, r.stored.Shortened(), r.tier.Load() != nil && !continuesTier))
 	if len(p.Replicas) == 1 && r.log() != nil { // there is no other log start to compare with
 		r.stored.ConfirmLogStart(r.log().LogStartOffset())
 	}

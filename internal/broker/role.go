@@ -15,7 +15,7 @@ type roleKind int32
 const (
 	following  roleKind = iota // it fetches from the leader, if there is one
 	refilling                  // it follows, and the controller takes it for offline until it has caught up (kraft.go)
-	outdated                   // its log has gone back in time, so it neither fetches nor serves (outdated.go)
+	outdated                   // its log must be replaced, so it neither fetches nor serves (outdated.go, overcompacted.go)
 	recovering                 // it was elected, but serves nothing until its log continues the tier (tier.go)
 	leading
 	resigning // it leads, and the controller takes it for offline in order to elect another replica (check.go)
@@ -63,13 +63,13 @@ func (r *role) change(from, to roleKind) bool {
 
 // next returns the role that a state of the partition gives the replica. checkTier is set if it has a tier that its log
 // may not continue, and shortened if the log has lost its last records.
-func (r *role) next(self int32, p *metadata.Partition, wentBack, shortened, checkTier bool) roleKind {
+func (r *role) next(self int32, p *metadata.Partition, replace, shortened, checkTier bool) roleKind {
 	// In an epoch that this broker has missed, another replica may have uploaded.
 	uninterrupted := r.leads() && p.LeaderEpoch <= r.epoch+1
 	switch {
 	case r.is(retired, refilling):
 		return r.kind()
-	case p.Leader != self && wentBack:
+	case p.Leader != self && replace:
 		return outdated
 	case p.Leader != self:
 		return following

@@ -8,6 +8,10 @@ import (
 // ErrNoAuthority means that a change was refused because it would remove committed records. The log is intact.
 var ErrNoAuthority = errors.New("committed records are not removed without authority")
 
+// ErrCompactedBeyond means that a truncation was refused, because the remaining log would lack values and tombstones that other
+// replicas have. The log is intact.
+var ErrCompactedBeyond = errors.New("the log may be compacted in favor of later records")
+
 // Authority is the reason why committed records may be removed. The zero value allows nothing.
 type Authority struct {
 	kind   kind

@@ -1,0 +1,52 @@
+package broker
+
+import (
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
+)
+
+// An election can lose committed records in whose favor a follower has already removed older values and tombstones. The leader still has
+// those, and no fetch would bring them back. So the follower's log is replaced like an outdated one (broker.B6). It stays untouched
+// until then, so a crash only repeats the finding, and the stray has the lost records too.
+
+// ReplacesIfCompacted implements replication.LogOwner. Compaction relies only on committed records.
+func (r *replica) ReplacesIfCompacted(offset int64) bool {
+	return r.replacedForCompaction() && (offset < r.CommonBelow() || r.Abandoned())
+}
+
+// replacedForCompaction is false for a log whose gaps have other causes, and under Apache Kafka's controllers, which replace no log.
+func (r *replica) replacedForCompaction() bool {
+	progress, _ := r.compaction.Offsets()
+	return r.b.newest.Load().Policy().Incarnations && (r.log().Config().CleanupCompact || progress.CleanUpTo > 0)
+}
+
+// Replace implements replication.LogOwner.
+func (r *replica) Replace(leaderEpoch int32) {
+	r.role.Lock()
+	defer r.role.Unlock()
+	if r.role.epoch == leaderEpoch {
+		r.markOvercompacted(leaderEpoch)
+		r.becomeOutdatedLocked()
+	}
+}
+
+// overcompactedLocked reports whether the log is to be replaced in a state's leader epoch. One that was still copying a compacted log
+// at an unclean election may have nothing to truncate, because it never got the lost records.
+func (r *replica) overcompactedLocked(p *metadata.Partition) bool {
+	log, self := r.log(), r.b.o.NodeID
+	if log != nil && p.Abandoned(self) && p.Leader != model.NoLeader && p.LeaderEpoch != r.role.epoch && r.replacedForCompaction() {
+		progress, _ := r.compaction.Offsets()
+		if gaps := log.GapsBelow(); gaps >= log.LogEndOffset() && gaps > max(progress.CleanUpTo, log.LocalStart()) {
+			r.markOvercompacted(p.LeaderEpoch)
+		}
+	}
+	return r.replacedIn.Load() == p.LeaderEpoch+1
+}
+
+func (r *replica) markOvercompacted(leaderEpoch int32) {
+	r.replacedIn.Store(leaderEpoch + 1)
+	r.b.log.Warn("this log may be compacted in favor of records that an election has lost; it becomes a stray and is copied again",
+		zap.Stringer("partition", r.tp), zap.Int64("log_end_offset", r.log().LogEndOffset()))
+}

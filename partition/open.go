@@ -137,6 +137,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	}
 	if m == nil && hasSummary { // mutant: ignore-summary
 		m = p.manifestFrom(summary)
+		p.distrustTxnIndexes(summary)
 	}
 	return m, nil
 }

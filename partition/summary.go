@@ -21,6 +21,15 @@ func (p opener) manifestFrom(s seglog.Summary) *manifest {
 	}
 }
 
+// distrustTxnIndexes has the transaction indexes rebuilt whose checksums were in a lost manifest.
+func (p opener) distrustTxnIndexes(summary seglog.Summary) {
+	const sumOfNothing = 0
+	for segs := p.log.Segments(); len(segs) > 0 && segs[0].Base() < summary.ListedEnd; segs = segs[1:] {
+		segs[0].ExpectAbortedSum(sumOfNothing)
+		_, _ = segs[0].HasAborted() // This makes the index suspect. After another error, the next reader does.
+	}
+}
+
 // suspectGaps returns nothing if the log has as many segments as its summary counts. Otherwise one is lost, and among compacted
 // segments nothing shows where. So it returns the last offset before each segment, which makes a hole of every gap there.
 func (p opener) suspectGaps(summary seglog.Summary) (suspects [][2]int64) {

@@ -35,11 +35,12 @@ func (f *fetcher) checkTail(p *followed, l *partition.Partition, a *kmsg.FetchRe
 		return true, nil
 	}
 	common := max(f.owner(p).CommonBelow(), l.LocalStart())
-	switch first, err := record.ParseHeader(a.RecordBatches); {
+	first, err := record.ParseHeader(a.RecordBatches)
+	switch laterEpoch := err == nil && first.LeaderEpoch > p.lastEpoch; {
 	case common >= end:
 	case len(a.RecordBatches) == 0: // The response is full or throttled.
 		return false, nil
-	case err != nil || first.LeaderEpoch <= p.lastEpoch:
+	case !laterEpoch:
 	case p.tail == nil || p.tail.logEnd != end:
 		p.tail = &tailSearch{low: common, high: end, logEnd: end}
 		return false, errTailInDoubt

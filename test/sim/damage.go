@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -145,13 +146,23 @@ func (n *node) flipInBatch(tp model.TopicPartition) {
 	at := n.w.rng.IntN(pick(n.w, uncovered, uncovered, record.HeaderSize, len(b)))
 	before := b.LeaderEpoch()
 	b[at] ^= 1 << n.w.rng.IntN(8)
-	if b.LeaderEpoch() != before && n.w.isPlausibleEpoch(tp, batches, i) {
+	if b.LeaderEpoch() != before && n.w.isPlausibleEpoch(tp, batches, i) || b.BaseOffset() != d.from && liesInGap(path, batches, i) {
 		return
 	}
 	d.flipped = b[:max(record.HeaderSize, at+1)]
 	n.w.note(n, "has a flipped bit in byte %d of offsets %d to %d in %s", at, d.from, d.to-1, path)
 	n.w.damage = append(n.w.damage, d)
 	n.overwrite(path, len(slices.Concat(batches[:i]...))+at, b[at])
+}
+
+// liesInGap reports whether a batch with a changed base offset still lies between its neighbors. No checksum covers that offset either,
+// as docs/internals/storage.md states.
+func liesInGap(path string, batches []record.Batch, i int) bool {
+	lowest, _ := strconv.ParseInt(strings.TrimSuffix(filepath.Base(path), ".log"), 10, 64)
+	if i > 0 {
+		lowest = batches[i-1].NextOffset()
+	}
+	return batches[i].BaseOffset() >= lowest && i+1 < len(batches) && batches[i].NextOffset() <= batches[i+1].BaseOffset()
 }
 
 // isPlausibleEpoch reports whether the leader epoch of a batch lies between those of its neighbors. No checksum covers it, so until

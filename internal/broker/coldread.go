@@ -121,11 +121,8 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 			req.Offset = after
 			continue
 		}
-		res, err := log.ReadAfter(next, *req)
+		res, err := r.readDisk(next, req)
 		switch {
-		case err == nil && res.Len() == 0 && req.MinOneBatch && req.Offset < res.End(req.UpTo) && endsInGap(log, req.Offset):
-			err = r.passGap(req, &res)
-			return res, false, err
 		case err == nil:
 			return res, false, nil
 		case !errors.Is(err, partition.ErrBelowLocalStart):
@@ -134,22 +131,6 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 			return res, false, r.tierMissing()
 		} // The segment has just been dropped.
 	}
-}
-
-// endsInGap reports whether the disk has no batch from an offset on.
-func endsInGap(log *partition.Partition, offset int64) bool {
-	res, err := log.Read(partition.ReadRequest{Offset: offset, MinOneBatch: true, UpTo: partition.LogEnd})
-	defer res.Release()
-	return err == nil && res.Len() == 0
-}
-
-// passGap takes a consumer to the end of a log whose last offsets are compacted away. A pass keeps the last batch, but a restore can end
-// a log anywhere.
-func (r *replica) passGap(req *partition.ReadRequest, res *partition.ReadResult) (err error) {
-	if end := res.End(req.UpTo); req.MinOneBatch || req.MaxBytes >= record.HeaderSize {
-		res.Records, err = reader.EndOfGap(end, r.log().EpochAt(end-1))
-	}
-	return err
 }
 
 // readCold reads the tier. after is positive if there is no batch up to that offset.

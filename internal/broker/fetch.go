@@ -207,7 +207,7 @@ func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition,
 		WithAborted: op.req.ReadCommitted,
 	}
 	if op.req.ReplicaID >= 0 {
-		res.Read, res.Err = r.log().ReadAfter(next, req)
+		res.Read, res.Err = r.readDisk(next, &req)
 		res.Err = r.diskReadError(res.Err)
 	} else {
 		res.Read, res.cold, res.Err = r.readForConsumer(next, &req)

@@ -163,7 +163,10 @@ func (p *Partition) lead(t *term) error {
 	}
 	err = errors.Join(err, p.endRefill(t, l.Manifest), p.scheduleUpload(t, l))
 	p.scheduleRepair()
-	return errors.Join(err, p.dropLocal(t.ctx), p.deleteDoomed(t), p.updateManifest(t), p.recordStart(t), p.sweepIfDue(t))
+	if l.End >= l.WholeFrom || t.alone { // refill.go
+		err = errors.Join(err, p.dropLocal(t.ctx))
+	}
+	return errors.Join(err, p.deleteDoomed(t), p.updateManifest(t), p.recordStart(t), p.sweepIfDue(t))
 }
 
 // checkedManifest returns the current manifest if the leader may act on it. It reads it once in each term, and again

@@ -15,7 +15,8 @@ import (
 
 // While the first upload of a compacted log is unfinished, the objects lack values in favor of records that only the disks have. A
 // successor may not have those records, after a restore or an unclean election. So before it uploads or drops anything, it uploads each
-// object again that lacks records of its disk. Followers drop nothing until the upload is finished, because any of them may be next.
+// object again that lacks records of its disk. Any replica may be next, so until the upload is finished, none drops segments
+// unless it is the only one, and the tier is not compacted.
 
 // nextToRefill returns the next object that the leader has to compare for that.
 func (p *Partition) nextToRefill(t *term, m *manifest.Manifest) (o manifest.Object, ok bool) {

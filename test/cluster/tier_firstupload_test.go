@@ -1,13 +1,18 @@
 package cluster
 
 import (
+	"errors"
+	"path"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 )
 
@@ -63,7 +68,7 @@ func TestRestoreInPlaceKeepsWhatAnUnfinishedFirstUploadLacks(t *testing.T) {
 }
 
 // The restore comes right after the new cluster's start.
-func TestConsumersReachTheEndOfARestoredLogThatEndsInAGap(t *testing.T) {
+func TestReadersReachTheEndOfARestoredLogThatEndsInAGap(t *testing.T) {
 	runStory(t, func(t *testing.T, original *story) {
 		original.createForLargeValues()
 		original.appendInBatchesOfOne("t", "b="+overHalfASegment, "a=old", "a="+overHalfASegment)
@@ -72,9 +77,55 @@ func TestConsumersReachTheEndOfARestoredLogThatEndsInAGap(t *testing.T) {
 
 		c := startCluster(t, original.bucket, threeCombined, original.settings)
 		defer c.close()
-		c.expectCommand(0, "tier restore t --force"+from, "may be missing")
+		c.expectCommand(0, "tier restore t --force --replication-factor 1"+from, "may be missing")
 		require.Equal(t, "b", strings.TrimSpace(c.expectCommand(0, "consume t --table --format %k")))
 		c.expectCommand(0, "tier leave t", leftTheTier)
 		require.Equal(t, "b", strings.TrimSpace(c.expectCommand(0, "consume t --table --format %k")))
+		c.reorder(1, 2, 3)
+		c.reorder(2, 3, 1)
+		require.Equal(t, "b", strings.TrimSpace(c.expectCommand(0, "consume t --table --format %k")))
+	})
+}
+
+// The elected replica has the only copy of a value, and cannot complete the tier before the former leader takes over again.
+func TestUncleanElectionDuringAFirstUploadKeepsTheNewLeadersValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &story{cluster: newTieredCluster(t, []string{controllerOnly, brokerOnly, brokerOnly, brokerOnly},
+			"log.cleaner.backoff.ms=1000", "remote.log.delete.grace.ms=1000", "log.cleaner.delete.retention.ms=1000")}
+		defer s.close()
+		s.createForLargeValues()
+		s.reorder(2, 3, 4)
+		s.appendInBatchesOfOne("t", "a=old", "b="+overHalfASegment, "c="+overHalfASegment)
+		want := s.committedRecords("t")
+		require.NoError(t, s.nodes[3].stop())
+		s.appendInBatchesOfOne("t", "a=lost", "d="+overHalfASegment)
+		time.Sleep(time.Minute)
+		s.nodes[2].stallUploadsFrom(1)
+		s.setTopicConfigs("t", "remote.storage.enable=true", "min.insync.replicas=1", uploadSoon, dropSoon)
+		time.Sleep(time.Minute)
+		m := s.storedManifest("t")
+		require.Equal(t, []int64{2, 5}, []int64{m.End, m.WholeFrom})
+		require.Zero(t, s.nodes[2].tierStatus("t").LocalStart)
+
+		require.NoError(t, errors.Join(s.nodes[4].stop(), s.nodes[2].stop(), s.nodes[3].start()))
+		s.nodes[2].store.SetHook(nil)
+		s.nodes[3].stallUploadsFrom(0)
+		s.mustRun("leader elect t --unclean")
+		time.Sleep(20 * time.Second)
+		require.True(t, slices.Equal(want, s.committedRecords("t")))
+		require.NoError(t, errors.Join(s.nodes[2].start(), s.nodes[4].start()))
+		s.reorder(2, 3, 4)
+		s.awaitLocalStart("t", 3, s.replicasOf("t")...)
+		require.True(t, slices.Equal(want, s.committedRecords("t")))
+	})
+}
+
+// stallUploadsFrom delays the objects that begin at or above an offset.
+func (n *clusterNode) stallUploadsFrom(offset int64) {
+	n.store.SetHook(func(r memstore.Request) memstore.Fault {
+		if id, isObject := manifest.ParseID(path.Base(r.Key)); isObject && id.Base >= offset && r.Op == objectstore.OpPut {
+			return memstore.Fault{Delay: time.Hour}
+		}
+		return memstore.Fault{}
 	})
 }

@@ -21,6 +21,10 @@ func Assess(m *manifest.Manifest, cfg *config.Topic, now time.Time) cleaner.Asse
 	for i := range clean {
 		a.CleanBytes += clean[i].DataBytes
 	}
+	if m.End < m.WholeFrom { // A pass would make readers and replicas rely on objects that the next leader may have to complete.
+		a.End.Offset = a.From
+		return a
+	}
 	for i := range dirty {
 		o := &dirty[i]
 		if at := time.UnixMilli(lagTime(o)).Add(cfg.MinCompactionLag); cfg.MinCompactionLag > 0 && at.After(now) {

@@ -77,10 +77,10 @@ func (p editor) Truncate(to int64) error {
 }
 
 // TruncateUnlessCompacted is Truncate, but returns removal.ErrCompactedBeyond and changes nothing if the rest of the log may have been
-// compacted in favor of what would go.
-func (p editor) TruncateUnlessCompacted(to int64) error {
+// compacted in favor of what would go. cleanUpTo is the end of the last pass.
+func (p editor) TruncateUnlessCompacted(to, cleanUpTo int64) error {
 	return p.commit(p.by, func(c *change) error {
-		if p.mayBeCompactedBeyond(to) {
+		if p.mayBeCompactedBeyond(to, cleanUpTo) {
 			return fmt.Errorf("%s cannot end at offset %d: %w", p.tp, to, removal.ErrCompactedBeyond)
 		}
 		p.describeTruncation(c, to)

@@ -18,6 +18,7 @@ type run struct {
 	base, end  int64 // offsets, end exclusive
 	maxTime    int64
 	idempotent bool // some have a producer id
+	thinned    bool // compaction has removed records from some
 }
 
 // AppendAsFollower appends the leader's batches unchanged and returns their offsets. Offsets must increase and may have the
@@ -96,6 +97,7 @@ func nextRun(recs []byte, room int64) (r run, err error) {
 		n += h.Size()
 		r.batches, r.end = recs[:n], h.LastOffset()+1
 		r.maxTime, r.idempotent = max(r.maxTime, h.MaxTimestamp), r.idempotent || h.ProducerID >= 0
+		r.thinned = r.thinned || h.Count <= h.LastOffsetDelta
 	}
 	return r, nil
 }
@@ -109,7 +111,7 @@ func (p *Partition) follow(r *run, cfg *config.Topic, res *AppendResult) error {
 	}
 	p.mu.Lock()
 	// A gap that the manifest does not allow yet needs more than an append, and so does one that needs a segment of its own.
-	if end := p.LogEndOffset(); r.base > max(end, p.GapsBelow()) || exceedsSegmentSpan(r.end-1, end) {
+	if end := p.LogEndOffset(); r.base > max(end, p.GapsBelow()) || r.thinned || exceedsSegmentSpan(r.end-1, end) {
 		p.mu.Unlock()
 		p.changing.Lock() // lock order
 		defer p.changing.Unlock()
@@ -153,6 +155,11 @@ func (p *Partition) followLocked(r *run, cfg *config.Topic, res *AppendResult) e
 	}
 	if err := p.acceptGapLocked(r.base); err != nil {
 		return err
+	}
+	if limit := p.checks.gapLimit.Load(); r.thinned && p.GapsBelow() < r.end && r.end <= limit { // see mayBeCompactedBeyond
+		if err := p.allowGapsLocked(limit); err != nil {
+			return p.ioFailed(err)
+		}
 	}
 	p.assignEpochLocked(r.epoch, r.base)
 	if err := p.writeLocked(r.batches, r.end-1, r.maxTime, cfg, res); err != nil {

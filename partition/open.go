@@ -198,7 +198,9 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	if p.mu.epochs.TruncateFromStart(o.LogStartOffset) {
 		p.mu.epochsUnsaved = true
 	}
-	p.checks.gapsBelow.Store(min(p.GapsBelow(), end))
+	if p.GapsBelow() == math.MaxInt64 { // Any other offset above the end shows that the copy of a compacted log is unfinished.
+		p.checks.gapsBelow.Store(end)
+	}
 	p.mu.epochsFrom = min(p.mu.epochsFrom, end)
 	if err := p.findLost(); err != nil {
 		return err

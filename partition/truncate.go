@@ -68,10 +68,10 @@ func (p committer) truncateLocked(to int64) error {
 }
 
 // mayBeCompactedBeyond reports whether the batches below an offset may have been changed because of later ones. The progress of
-// compaction cannot tell, because a pass may be interrupted, and a log may be copied from one that is compacted further. A pass takes
+// compaction is not enough, because a pass may be interrupted, and a log may be copied from one that is compacted further. A pass takes
 // its keys from the sealed segments, and the outcome of their transactions from anywhere.
-func (p *Partition) mayBeCompactedBeyond(offset int64) bool {
-	changedBelow := p.GapsBelow()
+func (p *Partition) mayBeCompactedBeyond(offset, cleanUpTo int64) bool {
+	changedBelow := max(p.GapsBelow(), cleanUpTo)
 	if min(offset, changedBelow) <= p.LocalStart() || offset >= p.LogEndOffset() {
 		return false
 	}

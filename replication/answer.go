@@ -39,15 +39,12 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 		if before.LogEnd != p.offset {
 			return nil // replication.F2; withLog reads the position again
 		}
-		if ok, err := f.checkTail(p, l, a); !ok {
-			return err
-		}
 		if p.mustVerify(before, a.RecordBatches) {
 			p.Verifiable.SetUnverifiedFrom(before.LogEnd, true)
 			return errGap
 		}
 		agrees = true
-		l.LimitGaps(p.gapLimit(l, a.HighWatermark))
+		p.limitGaps(l, a.HighWatermark)
 		err := p.admit(len(a.RecordBatches))
 		if err == nil {
 			err = appendAnswer(l, p.LeaderEpoch, a, moved)

@@ -47,9 +47,9 @@ type leaderChecks struct {
 	verified bool
 }
 
-// gapLimit returns the offset up to which the leader's log may have gaps. Compaction removes only committed records. In a topic that is not
+// limitGaps tells the log which gaps the next append may have. Compaction removes only committed records. In a topic that is not
 // compacted, a gap is damage unless the leader has checked it.
-func (p *followed) gapLimit(l *partition.Partition, leadersHighWatermark int64) int64 {
+func (p *followed) limitGaps(l *partition.Partition, leadersHighWatermark int64) {
 	limit := leadersHighWatermark
 	if !l.Config().CleanupCompact { // mutant: copy-any-gap
 		limit = min(limit, p.checks.gapsBelow)
@@ -58,7 +58,7 @@ func (p *followed) gapLimit(l *partition.Partition, leadersHighWatermark int64) 
 	if p.checks.verified {
 		limit = max(limit, p.checks.gapsBelow)
 	}
-	return limit
+	l.LimitGaps(limit)
 }
 
 // truncateToLeader removes the records from an offset on, which the leader lacks. Committed ones stay until the leader has verified
@@ -73,11 +73,12 @@ func (f *fetcher) truncateToLeader(p *followed, l *partition.Partition, to int64
 	if f.owner(p).Abandoned() {
 		by = removal.Operator("an unclean election")
 	}
-	truncate := l.By(by).Truncate
-	if f.owner(p).ReplacesIfCompacted(to) {
-		truncate = l.By(by).TruncateUnlessCompacted
-	}
-	err := f.owner(p).RunTruncation(func() error { return truncate(to) })
+	err := f.owner(p).RunTruncation(func() error {
+		if cleanUpTo, replaces := f.owner(p).ReplacesIfCompacted(to); replaces {
+			return l.By(by).TruncateUnlessCompacted(to, cleanUpTo)
+		}
+		return l.By(by).Truncate(to)
+	})
 	if l.LogEndOffset() != o.LogEnd {
 		f.truncated = true
 		f.log.Info("log was cut to where it agrees with the leader's", zap.Stringer("partition", p.Name),

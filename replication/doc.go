@@ -31,5 +31,4 @@
 //	replication.F12 A repair takes only verified records, from the present incarnation of a replica whose log agrees with the damaged one (repair.go).
 //	replication.F13 A follower skips offsets in a tier only with the leader's epochs and producers at the offset where it goes on (restart.go).
 //	replication.F14 A request reports only a log end that is as durable as its topic requires (sync.go).
-//	replication.F15 Where the leader has a gap at the end of a leader epoch, a follower keeps only records that it knows to be committed (tail.go).
 package replication

@@ -418,8 +418,6 @@ func (f *fetcher) handleError(p *followed, err error) {
 		f.verifyLater(p, (*verification).begin)
 	case errors.Is(err, kerr.OffsetMovedToTieredStorage):
 		f.detach(p, f.restarts, f.restart)
-	case errors.Is(err, errTailInDoubt):
-		f.detach(p, f.restarts, func(ctx context.Context, own *followed) error { return f.searchTail(ctx, own, p.tail) })
 	case errors.Is(err, errNoStartPointYet):
 		p.backoff = f.nextBackoff(p.backoff)
 		f.pause(p, p.backoff)

@@ -23,11 +23,10 @@ type followed struct {
 	checks      leaderChecks
 	moved       LogChange // by the last change
 	backoff     time.Duration
-	trim        *trim       // nil unless its log start is being moved or synced
-	tail        *tailSearch // nil unless the end of its log was in doubt
-	meetAt      int64       // while it is behind: the offset where it would catch up at twice the leader's speed
-	marked      bool        // it is in fetcher.changed
-	oneLeader   bool        // see coord.Trust
+	trim        *trim // nil unless its log start is being moved or synced
+	meetAt      int64 // while it is behind: the offset where it would catch up at twice the leader's speed
+	marked      bool  // it is in fetcher.changed
+	oneLeader   bool  // see coord.Trust
 }
 
 // fetchState is what a fetcher does with a partition. fetcher.setState changes it.

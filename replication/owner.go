@@ -1,9 +1,6 @@
 package replication
 
-import (
-	"context"
-	"math"
-)
+import "context"
 
 // LogOwner is a Follower that decides what may happen to its log. The Run methods run fn as one of the log's jobs, and return its
 // error. Except for RunVerification, Replace and the syncs, the methods are called inside WhileFollowing and must not wait for other jobs.
@@ -14,11 +11,9 @@ type LogOwner interface {
 	RunVerification(ctx context.Context, fn func(context.Context) error) error
 	// Abandoned reports whether an unclean election allows committed records to be deleted. Otherwise they are set aside.
 	Abandoned() bool
-	// CommonBelow returns an offset below which every leader has had this log's records.
-	CommonBelow() int64
 	// ReplacesIfCompacted reports whether the log should be replaced instead of being truncated to an offset, if it may be compacted
 	// beyond that. Replace then asks for it. The log is not fetched for again in that leader epoch.
-	ReplacesIfCompacted(offset int64) bool
+	ReplacesIfCompacted(offset int64) (cleanUpTo int64, replaces bool)
 	Replace(leaderEpoch int32)
 	// HeardLogStart passes on the log start of each response. It is negative while the leader doubts its own. The owner may lower the
 	// start of the log.
@@ -54,11 +49,11 @@ func (soleUser) SyncDue() bool                       { return false }
 func (soleUser) RequestSync()                        {}
 func (soleUser) AwaitSync(context.Context) error     { return nil }
 func (soleUser) Abandoned() bool                     { return true }
-func (soleUser) ReplacesIfCompacted(int64) bool      { return false }
-func (soleUser) CommonBelow() int64                  { return math.MaxInt64 }
 func (soleUser) Replace(int32)                       {}
 func (soleUser) HeardLogStart(int64) error           { return nil }
 func (soleUser) DoubtLogStart(int64)                 {}
+
+func (soleUser) ReplacesIfCompacted(int64) (int64, bool) { return 0, false }
 
 func (s soleUser) RunVerification(ctx context.Context, fn func(context.Context) error) error {
 	for !s.BeginRewrite() {

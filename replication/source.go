@@ -132,9 +132,22 @@ func (v *verification) refusal(a *kmsg.FetchResponseTopicPartition) error {
 }
 
 func (v *verification) fetchOnce(ctx context.Context, offset int64, lastEpoch int32) (*kmsg.FetchResponseTopicPartition, error) {
-	req := v.requestAt(v.p, offset, lastEpoch, v.m.o.Config().FetchMaxBytes)
+	c, req := v.m.o.Config(), v.request()
+	req.SessionEpoch, req.MinBytes = -1, 1 // no session
+	at := position{offset: offset, logStart: v.p.logStart, lastEpoch: lastEpoch}
+	v.addPartition(req, &followed{Assignment: v.p.Assignment, position: at}, c.FetchMaxBytes)
 	if !v.sourceLeads() {
 		req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = consumerID, consumerID, -1
 	}
-	return v.fetchAlone(ctx, req)
+	ctx, cancel := context.WithTimeout(ctx, c.SocketTimeout)
+	defer cancel()
+	resp, err := v.peer.Do(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	r, ok := resp.(*kmsg.FetchResponse)
+	if !ok || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return nil, errors.New("the answer is not about the partition")
+	}
+	return &r.Topics[0].Partitions[0], kerr.ErrorForCode(r.ErrorCode)
 }

@@ -63,16 +63,6 @@ func (r *replica) Abandoned() bool {
 	return isAbandoned(r.b.newest.Load(), r.partitionState(), r.b.o.NodeID)
 }
 
-// CommonBelow implements replication.LogOwner. The high watermark may have gone back in a restart.
-func (r *replica) CommonBelow() int64 {
-	progress, _ := r.compaction.Offsets()
-	committed := max(r.log().HighWatermark(), progress.CleanUpTo)
-	if r.Abandoned() { // The election has lowered this offset to the new leader's log end.
-		return min(committed, r.partitionState().Integrity.Value().CompactedBelow)
-	}
-	return committed
-}
-
 // settleDispute returns nil if the follower may truncate.
 func (r *replica) settleDispute(req *private.CheckRequest) error {
 	img, p := r.b.newest.Load(), r.partitionState()

@@ -8,7 +8,26 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// replication.F15: all elections are clean. Broker 3 copies a log in which the first five offsets of broker 2's epoch are compacted away.
+// replaceLeaderAfter lets broker 1 write alone and crash. Broker 3 then copies a log in which the first five offsets of broker 2's epoch
+// are compacted away, and leads when broker 1 returns. All elections are clean.
+func (c *cluster) replaceLeaderAfter(write func()) {
+	c.stopInTurn(3)
+	c.setCut(2, 1, true)
+	write()
+	c.nodes[1].crash(1, 100)
+	c.setCut(2, 1, false)
+	time.Sleep(time.Minute)
+	for range 5 {
+		c.nodes[2].keyed("t", 0, "x", []byte("overwritten"))
+	}
+	c.compactAway()
+	c.startInTurn(3)
+	c.stopInTurn(2)
+	c.startInTurn(1, 2)
+	require.Len(c.t, c.partition("t").ISR, 3)
+}
+
+// cleaner.C12
 func TestUncommittedRecordsInTheLeadersGapAreTruncated(t *testing.T) {
 	for _, uncommitted := range []int{1, 5, 9} {
 		t.Run(fmt.Sprint(uncommitted), func(t *testing.T) {
@@ -18,26 +37,45 @@ func TestUncommittedRecordsInTheLeadersGapAreTruncated(t *testing.T) {
 				was := c.partition("t").Incarnations
 				c.nodes[1].keyed("t", 0, "alice", []byte("v"))
 				time.Sleep(time.Second)
-				c.stopInTurn(3)
-				c.setCut(2, 1, true)
-				for range uncommitted {
-					c.nodes[1].keyed("t", 0, "alice", nil)
-				}
-				c.nodes[1].crash(1, 100)
-				c.setCut(2, 1, false)
-				time.Sleep(time.Minute)
-				for range 5 {
-					c.nodes[2].keyed("t", 0, "x", []byte("overwritten"))
-				}
-				c.compactAway()
-				c.startInTurn(3)
-				c.stopInTurn(2)
-				c.startInTurn(1, 2)
-				require.Len(t, c.partition("t").ISR, 3)
+				c.replaceLeaderAfter(func() {
+					for range uncommitted {
+						c.nodes[1].keyed("t", 0, "alice", nil)
+					}
+				})
 				c.requireSameTables(map[string]string{"alice": "v", "x": "v", "y": "v", "z": "v"})
 				require.Equal(t, was, c.partition("t").Incarnations)
 				require.Empty(t, c.lossKinds())
 			})
 		})
 	}
+}
+
+func TestUncommittedRecordsBeforeTheFirstEpochAreTruncated(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.createTopic("t", []int32{1, 2, 3}, tiny...)
+		c.replaceLeaderAfter(func() { c.nodes[1].keyed("t", 0, "alice", []byte("uncommitted")) })
+		c.requireSameTables(otherKeys)
+	})
+}
+
+// Broker 3 copies a log in which all records of broker 2's epoch are compacted away.
+func TestEpochWithoutRecordsIsNoLoss(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.createTopic("t", []int32{1, 2, 3}, tiny...)
+		c.nodes[1].keyed("t", 0, "alice", []byte("v"))
+		c.compactAway()
+		c.stopInTurn(3, 1)
+		c.compactAway()
+		c.startInTurn(1)
+		c.stopInTurn(2)
+		c.compactAway()
+		c.compactAway()
+		c.startInTurn(3)
+		c.stopInTurn(1)
+		c.startInTurn(2, 1)
+		require.Len(t, c.partition("t").ISR, 3)
+		require.Empty(t, c.lossKinds())
+	})
 }

@@ -39,6 +39,10 @@ func TestOffsetExchangeIsSilentWithoutNews(t *testing.T) {
 func (n *clusterNode) keyed(topic string, partition int32, key string, value []byte) {
 	b := record.NewBuilder(record.Options{})
 	b.Add(time.Now().UnixMilli(), []byte(key), value)
+	n.produceBuilt(topic, partition, b)
+}
+
+func (n *clusterNode) produceBuilt(topic string, partition int32, b *record.Builder) {
 	batch, err := b.Finish()
 	require.NoError(n.c.t, err)
 	out := make(chan error, 1)

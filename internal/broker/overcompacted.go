@@ -11,15 +11,17 @@ import (
 // those, and no fetch would bring them back. So the follower's log is replaced like an outdated one (broker.B6). It stays untouched
 // until then, so a crash only repeats the finding, and the stray has the lost records too.
 
-// ReplacesIfCompacted implements replication.LogOwner. Compaction relies only on committed records.
-func (r *replica) ReplacesIfCompacted(offset int64) bool {
-	return r.replacedForCompaction() && (offset < r.CommonBelow() || r.Abandoned())
+// ReplacesIfCompacted implements replication.LogOwner. Compaction relies only on committed records, but the high watermark may have gone
+// back in a restart.
+func (r *replica) ReplacesIfCompacted(offset int64) (cleanUpTo int64, replaces bool) {
+	cleanUpTo, replaces = r.replaceable()
+	return cleanUpTo, replaces && (offset < max(r.log().HighWatermark(), cleanUpTo) || r.Abandoned())
 }
 
-// replacedForCompaction is false for a log whose gaps have other causes, and under Apache Kafka's controllers, which replace no log.
-func (r *replica) replacedForCompaction() bool {
+// replaceable is false for a log whose gaps have other causes, and under controllers that could elect the new copy while it is nearly empty.
+func (r *replica) replaceable() (cleanUpTo int64, ok bool) {
 	progress, _ := r.compaction.Offsets()
-	return r.b.newest.Load().Policy().Incarnations && (r.log().Config().CleanupCompact || progress.CleanUpTo > 0)
+	return progress.CleanUpTo, r.b.newest.Load().TracksIntegrity() && (r.log().Config().CleanupCompact || progress.CleanUpTo > 0)
 }
 
 // Replace implements replication.LogOwner.
@@ -36,9 +38,8 @@ func (r *replica) Replace(leaderEpoch int32) {
 // at an unclean election may have nothing to truncate, because it never got the lost records.
 func (r *replica) overcompactedLocked(p *metadata.Partition) bool {
 	log, self := r.log(), r.b.o.NodeID
-	if log != nil && p.Abandoned(self) && p.Leader != model.NoLeader && p.LeaderEpoch != r.role.epoch && r.replacedForCompaction() {
-		progress, _ := r.compaction.Offsets()
-		if gaps := log.GapsBelow(); gaps >= log.LogEndOffset() && gaps > max(progress.CleanUpTo, log.LocalStart()) {
+	if log != nil && p.Abandoned(self) && p.Leader != model.NoLeader && p.LeaderEpoch != r.role.epoch {
+		if _, ok := r.replaceable(); ok && log.GapsBelow() > log.LogEndOffset() {
 			r.markOvercompacted(p.LeaderEpoch)
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // electAbsentReplica makes broker 3 the leader of t in an unclean election, and brings the others back.
@@ -19,6 +21,13 @@ func (c *cluster) electAbsentReplica() {
 	c.startInTurn(1, 2)
 	time.Sleep(time.Minute)
 	require.Len(c.t, c.partition("t").ISR, 3)
+}
+
+func (c *cluster) stallCopiesAt(offset int64) {
+	c.refused.Store(new(func(req kmsg.Request) bool {
+		fetch, ok := req.(*kmsg.FetchRequest)
+		return ok && len(fetch.Topics) > 0 && fetch.Topics[0].Partitions[0].FetchOffset == offset
+	}))
 }
 
 func (c *cluster) requireSameTables(want map[string]string) {
@@ -80,16 +89,78 @@ func TestReplicaThatWasCopyingACompactedLogIsCopiedAgain(t *testing.T) {
 		c.stopInTurn(3)
 		c.nodes[1].keyed("t", 0, "alice", []byte("lost"))
 		c.compactAway()
-		c.refused.Store(new(func(req kmsg.Request) bool {
-			fetch, ok := req.(*kmsg.FetchRequest)
-			return ok && len(fetch.Topics) > 0 && fetch.Topics[0].Partitions[0].FetchOffset > 0
-		}))
+		c.stallCopiesAt(2)
 		c.startInTurn(2)
-		require.EqualValues(t, 2, c.nodes[2].replica("t").log().LogEndOffset())
+		c.stopInTurn(2)
+		c.stallCopiesAt(3)
+		c.startInTurn(2)
+		require.EqualValues(t, 3, c.nodes[2].replica("t").log().LogEndOffset())
 		c.stopInTurn(2, 1)
 		c.refused.Store(nil)
 		c.electAbsentReplica()
 		c.requireSameTables(map[string]string{"alice": "old", "bob": "old", "carol": "old"})
+	})
+}
+
+func TestReplicaThatHasCopiedAPartOfABatchIsCopiedAgain(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.createTopic("t", []int32{1, 2, 3}, tiny...)
+		c.stopInTurn(2)
+		b := record.NewBuilder(record.Options{})
+		b.Add(time.Now().UnixMilli(), []byte("alice"), []byte("old"))
+		b.Add(time.Now().UnixMilli(), []byte("bob"), []byte("old"))
+		c.nodes[1].produceBuilt("t", 0, b)
+		time.Sleep(time.Second)
+		c.stopInTurn(3)
+		c.nodes[1].keyed("t", 0, "alice", []byte("lost"))
+		c.compactAway()
+		c.stallCopiesAt(2)
+		c.startInTurn(2)
+		c.stopInTurn(2, 1)
+		c.refused.Store(nil)
+		c.electAbsentReplica()
+		c.requireSameTables(map[string]string{"alice": "old", "bob": "old"})
+	})
+}
+
+func TestUnfinishedCopyIsElectedOnlyByAnOperator(t *testing.T) {
+	for _, operator := range []bool{false, true} {
+		run(t, func(t *testing.T) {
+			c := newCluster(t, 3)
+			c.createTopic("t", []int32{1, 2, 3}, append([]string{"unclean.leader.election.enable", "true"}, tiny...)...)
+			c.compactAway()
+			c.stopInTurn(3)
+			c.compactAway()
+			c.stopInTurn(2, 1)
+			c.stallCopiesAt(1)
+			c.startInTurn(3, 1, 2)
+			c.stopInTurn(3)
+			time.Sleep(6 * time.Minute)
+			require.Equal(t, model.NoLeader, c.partition("t").Leader)
+			if operator {
+				c.elect("t")
+				return
+			}
+			c.refused.Store(nil)
+			c.startInTurn(3)
+			c.requireSameTables(otherKeys)
+			require.Empty(t, c.partition("t").Integrity.Value().Abandoned)
+		})
+	}
+}
+
+func TestUncommittedSegmentsOfACompactedLogAreOnlyTruncated(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c, _ := forgetAlice(t)
+		was := c.partition("t").Incarnations
+		c.replaceLeaderAfter(func() {
+			for range 3 {
+				c.nodes[1].keyed("t", 0, "alice", []byte("uncommitted"))
+			}
+		})
+		c.requireSameTables(otherKeys)
+		require.Equal(t, was, c.partition("t").Incarnations)
 	})
 }
 
@@ -108,7 +179,7 @@ func TestLossOfUncompactedRecordsOnlyTruncates(t *testing.T) {
 }
 
 func TestReplicasAgreeAfterRandomUncleanElections(t *testing.T) {
-	for seed := uint64(170); seed < 180; seed++ { // 176 also needs replication.F15
+	for seed := uint64(170); seed < 180; seed++ { // 176 also needs cleaner.C12
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
 			run(t, func(t *testing.T) {
 				c, rng := newCluster(t, 3), rand.New(rand.NewPCG(seed, 0))

@@ -115,7 +115,7 @@ func (v *view) electLeader(topic string, index int32, kind int8) (metadata.Recor
 		if p.Leader >= 0 {
 			return nil, errNoElectionNeeded
 		}
-		c.election = electUnclean
+		c.election, c.requested = electUnclean, true
 	}
 	if r := c.record(); r != nil && r.Leader >= 0 {
 		return r, nil

@@ -51,8 +51,13 @@ func (c *partitionChange) setIntegrity(r *metadata.PartitionChangeRecord, clean 
 	next.Abandoned, next.Downloaded = nil, c.stillDownloaded(r.Leader, clean)
 	unclean := c.loss == dataloss.UncleanElection || c.loss == dataloss.EmptyLeader
 	for _, id := range lists.Without(c.replicas, c.isr) {
-		if (unclean || c.old.Abandoned(id)) && c.incarnationOf(id) == c.old.Incarnation(id) {
-			next.Abandoned = append(next.Abandoned, c.old.Replica(id))
+		present := metadata.Replica{Broker: id, Incarnation: c.incarnationOf(id)}
+		if (unclean || c.old.Abandoned(id)) && present == c.old.Replica(id) {
+			next.Abandoned = append(next.Abandoned, present)
+		}
+		replaced := func(r metadata.Replica) bool { return r.Broker == id && r != present }
+		if i := slices.IndexFunc(c.integrity.Abandoned, replaced); i >= 0 && c.v.compacted(c.topicName) {
+			next.Abandoned = append(next.Abandoned, c.integrity.Abandoned[i])
 		}
 	}
 	// The offsets beyond the new leader's log are used again, so a log that ends there has not gone back.

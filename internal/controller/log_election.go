@@ -77,9 +77,15 @@ func (c *partitionChange) electMostComplete(required []int32, loss dataloss.Kind
 	return logElection{leader: leader, loss: loss}
 }
 
-// electUncleanly elects the most complete log among the live replicas, or else an empty one.
+// electUncleanly elects the most complete log among the live replicas, or else an empty one. Only an operator may choose a copy that the
+// cluster has begun after an earlier unclean election, because it lacks records that all replicas had.
 func (c *partitionChange) electUncleanly() logElection {
 	live := slices.DeleteFunc(c.byRecency(), func(r int32) bool { return !c.mayLead(r) })
+	if slices.ContainsFunc(live, c.isRecopying) && !c.requested {
+		if live = slices.DeleteFunc(live, c.isRecopying); len(live) == 0 {
+			return waitFor(nil)
+		}
+	}
 	if c.awaitsReports = slices.ContainsFunc(live, c.isAboutToReport); c.awaitsReports { // mutant: hasty-unclean-election
 		return waitFor(nil)
 	}
@@ -145,6 +151,10 @@ func (c *partitionChange) holdsAllCommitted(r int32) bool {
 
 func (c *partitionChange) hasLostLog(r int32) bool {
 	return c.isMissing(r) || slices.Contains(c.renewed, r)
+}
+
+func (c *partitionChange) isRecopying(r int32) bool {
+	return c.old.Recopying(r) || c.old.Abandoned(r) && slices.Contains(c.renewed, r) && c.v.compacted(c.topicName)
 }
 
 // canReport reports whether the controller asks for the end of a replica's log, and its broker is able to answer.

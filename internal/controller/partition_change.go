@@ -57,6 +57,8 @@ type partitionChange struct {
 	newLeaderEpoch, newPartitionEpoch bool
 
 	election electionKind
+	// requested is set if an operator has asked for an unclean election.
+	requested bool
 	// incarnation is given to newly added replicas (controller.C3).
 	incarnation int64
 	minISR      int

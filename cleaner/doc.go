@@ -25,7 +25,6 @@
 //	                                  at the end of a pass an empty data batch takes its place
 //	the last batch of a producer,     stays without records, so that its sequence, and the end of the log, are not forgotten
 //	or of the log
-//	the first batch of an epoch       stays without records and without its producer
 //
 // A record has expired when coord.Decision.WaitsFor finds nothing that keeps it. Its delete horizon is delete.retention.ms after the
 // first pass over it.
@@ -49,6 +48,4 @@
 //	cleaner.C10 A pass skips the segments that leave the start of the log while it runs, and finishes with the others.
 //	cleaner.C11 A pass reads a clean segment only if its key summary is unusable, has a key of the map, or lists something that may go. It leaves the
 //	    same records as one that reads everything.
-//	cleaner.C12 A batch stays wherever one leader epoch follows another. A replica that copied a gap there would count it to the earlier epoch,
-//	    and as a leader would not have the uncommitted records of that epoch truncated.
 package cleaner

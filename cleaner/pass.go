@@ -11,7 +11,6 @@ import (
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/keysummary"
 	"github.com/kbroker/kbroker/internal/base/lists"
-	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -128,7 +127,7 @@ func (p *pass) endOf(s *segment.Segment) int64 {
 
 // prepare gathers what decides about records: aborted transactions, last batches of producers, the newest offset of each key.
 func (p *pass) prepare(ctx context.Context, segs []*segment.Segment) (err error) {
-	p.last, p.epochStarts = newLastBatches(p.log.DescribeProducers()), epochStarts(p.log, p.end)
+	p.last = newLastBatches(p.log.DescribeProducers())
 	err = lists.UseRest(p.segs, p.gone, func(rest []*segment.Segment) (err error) {
 		p.txns, err = loadAborted(rest)
 		return err
@@ -154,20 +153,6 @@ func (p *pass) prepare(ctx context.Context, segs []*segment.Segment) (err error)
 	p.offsets.listNewest(p.end)
 	p.result.Keys = int64(p.offsets.used)
 	return nil
-}
-
-// epochStarts returns nothing for a Log that knows no leader epochs.
-func epochStarts(l Log, below int64) (starts []int64) {
-	if log, ok := l.(interface {
-		EpochsBelow(offset int64) []epoch.Entry
-	}); ok {
-		for _, e := range log.EpochsBelow(below) {
-			if e.Epoch > 0 { // Even before the first of this log, another replica may have records of an earlier one.
-				starts = append(starts, e.Start)
-			}
-		}
-	}
-	return starts
 }
 
 // maxKeys returns an upper bound of the keys in the dirty segments. The number of offsets is a cheap bound. If it is large for the

@@ -2,7 +2,6 @@ package cleaner
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/config"
@@ -23,8 +22,6 @@ type criteria struct {
 	offsets    *offsetMap
 	txns       abortedTxns
 	last       lastBatches
-	// epochStarts are the offsets at which one leader epoch follows another, in order.
-	epochStarts []int64
 	// deletedBelow is Settings.DeletedBelow.
 	deletedBelow int64
 	// keepTransactional is Settings.KeepTransactional.
@@ -102,7 +99,7 @@ func (w *sifting) batch(b record.Batch) error {
 		if w.block.To == 0 {
 			w.block.From = b.BaseOffset()
 		}
-		if w.block.To = b.NextOffset(); left.Count() == 0 && !w.beginsEpoch(b) {
+		if w.block.To = b.NextOffset(); left.Count() == 0 {
 			w.emptyBytes += int64(len(left))
 		}
 	}
@@ -117,19 +114,14 @@ func (w *sifting) batch(b record.Batch) error {
 // mustStay reports whether a batch's header must survive even if all its records are removed.
 func (w *sifting) mustStay(b record.Batch) bool { return w.last.needs(b) || b.NextOffset() == w.upTo }
 
-// beginsEpoch reports whether a batch shows a replica that copies the log where the previous leader epoch has ended (cleaner.C12).
-func (c *criteria) beginsEpoch(b record.Batch) bool {
-	_, found := slices.BinarySearch(c.epochStarts, b.BaseOffset())
-	return found
-}
-
 // dropRecords drops a batch, but keeps an empty one in its place if it must stay. An empty control batch would say nothing about
 // its producer, and aiokafka and kafka-python fail on it. It is left only beside Apache Kafka's replicas, which leave it too.
 func (w *sifting) dropRecords(b record.Batch) {
 	switch {
-	case w.mustStay(b) && (!b.IsControl() || w.keepTransactional):
+	case !w.mustStay(b):
+	case !b.IsControl() || w.keepTransactional:
 		w.out = record.AppendRemnant(w.out, b, !w.keepTransactional)
-	case b.NextOffset() == w.upTo, w.beginsEpoch(b):
+	case b.NextOffset() == w.upTo:
 		w.out = record.AppendPlaceholder(w.out, b)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // in the key summary.
 type notes struct {
 	retained Retained
-	// emptyBytes is the size of the batches without records that may go some day.
+	// emptyBytes is the size of the batches without records.
 	emptyBytes int64
 	// unsettled is set if a transactional bit or a record without a key is left.
 	unsettled bool

@@ -153,7 +153,7 @@ func (p *Partition) rollIfDue(t *term, l *loaded, now time.Time) error {
 	base := activeSegment(log).Base()
 	p.mu.Lock()
 	t.forceUpTo = max(t.forceUpTo, min(expiry, base))
-	if l.End >= base {
+	if l.End >= base || expiry > log.LocalStart() { // Local retention waits for the end of a first upload (refill.go).
 		t.forceUpTo = max(t.forceUpTo, min(l.WholeFrom, log.LogEndOffset()))
 	}
 	forced, failing := t.forceUpTo, p.mu.upload.err != nil

@@ -106,6 +106,7 @@ func TestUncleanElectionDuringAFirstUploadKeepsTheNewLeadersValues(t *testing.T)
 		m := s.storedManifest("t")
 		require.Equal(t, []int64{2, 5}, []int64{m.End, m.WholeFrom})
 		require.Zero(t, s.nodes[2].tierStatus("t").LocalStart)
+		require.Zero(t, m.Compaction.CleanUpTo)
 
 		require.NoError(t, errors.Join(s.nodes[4].stop(), s.nodes[2].stop(), s.nodes[3].start()))
 		s.nodes[2].store.SetHook(nil)
@@ -117,6 +118,17 @@ func TestUncleanElectionDuringAFirstUploadKeepsTheNewLeadersValues(t *testing.T)
 		s.reorder(2, 3, 4)
 		s.awaitLocalStart("t", 3, s.replicasOf("t")...)
 		require.True(t, slices.Equal(want, s.committedRecords("t")))
+	})
+}
+
+func TestLocalRetentionEndsAFirstUploadThatTheLagHoldsBack(t *testing.T) {
+	runStory(t, func(_ *testing.T, s *story) {
+		s.createForLargeValues()
+		s.appendInBatchesOfOne("t", "a=old", "b="+overHalfASegment, "c="+overHalfASegment, "a="+overHalfASegment)
+		s.mustRun("compaction run t --wait")
+		s.setTopicConfigs("t", "remote.storage.enable=true", "remote.upload.interval.ms=-1", "remote.copy.lag.ms=-1",
+			"local.retention.bytes=1000000")
+		s.awaitLocalStart("t", 2, s.replicasOf("t")...)
 	})
 }
 

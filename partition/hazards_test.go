@@ -258,22 +258,28 @@ func TestADamagedTransactionIndexIsRebuilt(t *testing.T) {
 }
 
 func TestATransactionIndexIsRebuiltWhenItsChecksumIsLost(t *testing.T) {
-	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 100 })
-	b.transactional(7, 0, 0, "aborted")
-	b.end(7, 0, false)
-	b.produce("a")
-	b.restart()
-	path := b.part.Segments()[1].Path(segment.AbortedSuffix)
-	index, err := vfs.ReadFile(b.mem, path)
-	require.NoError(t, err)
-	index[9] ^= 1 // in the producer id
-	require.NoError(t, vfs.WriteFileAtomic(b.mem, path, index))
-	require.NoError(t, vfs.WriteFileAtomic(b.mem, filepath.Join(filepath.Dir(path), "manifest.tmp"), []byte("damaged")))
-	b.crash()
-	res, err := b.part.Read(ReadRequest{MaxBytes: 1 << 20, UpTo: LastStable, WithAborted: true})
-	require.NoError(t, err)
-	defer res.Release()
-	require.Equal(t, []AbortedTxn{{7, 0}}, res.Aborted)
+	for _, lost := range []bool{false, true} {
+		b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 100 })
+		b.transactional(7, 0, 0, "aborted")
+		b.end(7, 0, false)
+		b.produce("a")
+		b.restart()
+		path := b.part.Segments()[1].Path(segment.AbortedSuffix)
+		index, err := vfs.ReadFile(b.mem, path)
+		require.NoError(t, err)
+		index[9] ^= 1 // in the producer id
+		require.NoError(t, vfs.WriteFileAtomic(b.mem, path, index))
+		require.NoError(t, vfs.WriteFileAtomic(b.mem, filepath.Join(filepath.Dir(path), "manifest.tmp"), []byte("damaged")))
+		if lost {
+			require.NoError(t, b.mem.Remove(path))
+			require.NoError(t, b.mem.SyncDir(filepath.Dir(path)))
+		}
+		b.crash()
+		res, err := b.part.Read(ReadRequest{MaxBytes: 1 << 20, UpTo: LastStable, WithAborted: true})
+		require.NoError(t, err)
+		require.Equal(t, []AbortedTxn{{7, 0}}, res.Aborted)
+		res.Release()
+	}
 }
 
 // A response reads the file only when it is sent. By then a replaced leader may have truncated its log and refilled it with its

@@ -155,7 +155,9 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart() || p.mu.epochsFrom > p.LocalStart() || p.mu.hasKeptBytes {
 		p.checks.manifestDue.Store(true)
 	}
-	p.checks.gapsBelow.Store(min(w.lastGap, p.GapsBelow()))
+	if p.GapsBelow() <= p.LogEndOffset() { // Otherwise it shows that the copy of a compacted log is unfinished.
+		p.checks.gapsBelow.Store(min(w.lastGap, p.GapsBelow()))
+	}
 	if _, some := w.epochs.First(); w.epochsDiffer && some {
 		for _, e := range p.mu.epochs.Entries() {
 			if latest, _ := w.epochs.Latest(); e.Start >= w.next && e.Epoch > latest.Epoch {

@@ -23,9 +23,9 @@ func (p opener) manifestFrom(s seglog.Summary) *manifest {
 
 // distrustTxnIndexes has the transaction indexes rebuilt whose checksums were in a lost manifest.
 func (p opener) distrustTxnIndexes(summary seglog.Summary) {
-	const sumOfNothing = 0
+	const wrongSum = 1 // 0 would fit a lost file
 	for segs := p.log.Segments(); len(segs) > 0 && segs[0].Base() < summary.ListedEnd; segs = segs[1:] {
-		segs[0].ExpectAbortedSum(sumOfNothing)
+		segs[0].ExpectAbortedSum(wrongSum)
 		_, _ = segs[0].HasAborted() // This makes the index suspect. After another error, the next reader does.
 	}
 }

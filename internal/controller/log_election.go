@@ -77,12 +77,12 @@ func (c *partitionChange) electMostComplete(required []int32, loss dataloss.Kind
 	return logElection{leader: leader, loss: loss}
 }
 
-// electUncleanly elects the most complete log among the live replicas, or else an empty one. Only an operator may choose a copy that the
-// cluster has begun after an earlier unclean election, because it lacks records that all replicas had.
+// electUncleanly elects the most complete log among the live replicas, or else an empty one. A copy that the cluster has begun after
+// an earlier unclean election lacks records that all replicas had. Only an operator may choose it, or a replica that may have even less.
 func (c *partitionChange) electUncleanly() logElection {
 	live := slices.DeleteFunc(c.byRecency(), func(r int32) bool { return !c.mayLead(r) })
-	if slices.ContainsFunc(live, c.isRecopying) && !c.requested {
-		if live = slices.DeleteFunc(live, c.isRecopying); len(live) == 0 {
+	if slices.ContainsFunc(c.replicas, c.isRecopying) && !c.requested {
+		if live = slices.DeleteFunc(live, func(r int32) bool { return c.isRecopying(r) || !c.old.WasInSync(r) }); len(live) == 0 {
 			return waitFor(nil)
 		}
 	}

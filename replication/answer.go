@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication/isr"
@@ -43,11 +44,14 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 			p.Verifiable.SetUnverifiedFrom(before.LogEnd, true)
 			return errGap
 		}
+		if p.lacksEpochs(a) {
+			return errEpochsUnknown
+		}
 		agrees = true
 		p.limitGaps(l, a.HighWatermark)
 		err := p.admit(len(a.RecordBatches))
 		if err == nil {
-			err = appendAnswer(l, p.LeaderEpoch, a, moved)
+			err = p.appendAnswer(l, a, moved)
 		}
 		if err == nil || vfs.IsTransient(err) {
 			err = errors.Join(err, f.adoptBounds(p, l, a))
@@ -76,16 +80,16 @@ func (f *fetcher) handlePartition(p *followed, a *kmsg.FetchResponseTopicPartiti
 	return nil
 }
 
-func appendAnswer(l *partition.Partition, leaderEpoch int32, a *kmsg.FetchResponseTopicPartition, moved *LogChange) error {
+func (p *followed) appendAnswer(l *partition.Partition, a *kmsg.FetchResponseTopicPartition, moved *LogChange) error {
 	if len(a.RecordBatches) == 0 {
 		return nil
 	}
-	res, err := l.AppendAsFollower(a.RecordBatches, leaderEpoch)
+	res, err := l.By(removal.None()).AppendCopied(a.RecordBatches, p.LeaderEpoch, p.epochs.entries)
 	if res.FirstOffset >= 0 {
 		moved.Bytes, moved.FlushDue = len(a.RecordBatches), res.Rolled
 		return err
 	}
-	return cmp.Or(suspectEpochs(l, leaderEpoch, a.RecordBatches, err), err)
+	return cmp.Or(suspectEpochs(l, p.LeaderEpoch, a.RecordBatches, err), err)
 }
 
 // adoptBounds copies the leader's high watermark (replication.F5) and log start, as far as this log reaches.

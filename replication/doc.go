@@ -31,4 +31,5 @@
 //	replication.F12 A repair takes only verified records, from the present incarnation of a replica whose log agrees with the damaged one (repair.go).
 //	replication.F13 A follower skips offsets in a tier only with the leader's epochs and producers at the offset where it goes on (restart.go).
 //	replication.F14 A request reports only a log end that is as durable as its topic requires (sync.go).
+//	replication.F15 A follower that copies a gap from its leader also copies the leader epochs that begin in it (epochs.go).
 package replication

@@ -418,6 +418,8 @@ func (f *fetcher) handleError(p *followed, err error) {
 		f.verifyLater(p, (*verification).begin)
 	case errors.Is(err, kerr.OffsetMovedToTieredStorage):
 		f.detach(p, f.restarts, f.restart)
+	case errors.Is(err, errEpochsUnknown):
+		f.learnEpochsLater(p)
 	case errors.Is(err, errNoStartPointYet):
 		p.backoff = f.nextBackoff(p.backoff)
 		f.pause(p, p.backoff)

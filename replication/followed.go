@@ -21,6 +21,7 @@ type followed struct {
 	listing     listing
 	lanes       laneHistory
 	checks      leaderChecks
+	epochs      leaderEpochs
 	moved       LogChange // by the last change
 	backoff     time.Duration
 	trim        *trim // nil unless its log start is being moved or synced

@@ -6,7 +6,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
-// jobsPerFetcher bounds the verifications that run at a time, and the restarts. Each has a connection and its own buffers.
+// jobsPerFetcher bounds the verifications that run at a time, and the other jobs. Each has a connection and its own buffers.
 const jobsPerFetcher = 4
 
 // job is the work on a detached partition.

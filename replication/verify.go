@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -226,6 +227,12 @@ func (v *verification) copyOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if v.sourceLeads() && v.p.lacksEpochs(a) {
+		a.RecordBatches = bytes.Clone(a.RecordBatches) // the next request uses the same buffer
+		if v.p.epochs, err = v.askForEpochs(ctx, v.peer, v.p); err != nil {
+			return err
+		}
+	}
 	var next int64
 	a.RecordBatches, next = batchesBelow(a.RecordBatches, v.committed)
 	if hasGap(a.RecordBatches, end) && v.Skip(next) {
@@ -235,7 +242,7 @@ func (v *verification) copyOnce(ctx context.Context) error {
 	}
 	err = v.p.change(func(l *partition.Partition, m *LogChange) error {
 		l.LimitGaps(v.committed)
-		return appendAnswer(l, v.p.LeaderEpoch, a, m)
+		return v.p.appendAnswer(l, a, m)
 	})
 	if err == nil && v.p.offset == end {
 		return fmt.Errorf("the answer for offset %d holds no committed batch of this leader epoch: %w", end, kerr.OffsetNotAvailable)

@@ -364,6 +364,12 @@ func serve(ctx context.Context, b *Broker, req kmsg.Request) (kmsg.Response, err
 		return serveFetch(ctx, b, q), nil
 	case *kmsg.ListOffsetsRequest:
 		return serveListOffsets(ctx, b, q), nil
+	case *kmsg.OffsetForLeaderEpochRequest:
+		t, p := q.Topics[0].Topic, q.Topics[0].Partitions[0]
+		e := b.EpochEnds(ctx, []EpochEndPartition{{Topic: t, Partition: p.Partition, CurrentLeaderEpoch: p.CurrentLeaderEpoch, LeaderEpoch: p.LeaderEpoch}})[0]
+		return &kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{{
+			Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{{ErrorCode: protocol.CodeOf(e.Err), LeaderEpoch: e.LeaderEpoch, EndOffset: e.EndOffset}},
+		}}}, nil
 	case *private.OffsetExchangeRequest:
 		return b.ExchangeOffsets(q), nil
 	}

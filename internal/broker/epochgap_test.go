@@ -9,8 +9,10 @@ import (
 )
 
 // replaceLeaderAfter lets broker 1 write alone and crash. Broker 3 then copies a log in which the first five offsets of broker 2's epoch
-// are compacted away, and leads when broker 1 returns. All elections are clean.
-func (c *cluster) replaceLeaderAfter(write func()) {
+// are compacted away, is killed once, and leads when broker 1 returns. All elections are clean.
+func (c *cluster) replaceLeaderAfter(write func()) { c.replaceLeaderWith(write, func() {}) }
+
+func (c *cluster) replaceLeaderWith(write, beforeCopy func()) {
 	c.stopInTurn(3)
 	c.setCut(2, 1, true)
 	write()
@@ -21,13 +23,17 @@ func (c *cluster) replaceLeaderAfter(write func()) {
 		c.nodes[2].keyed("t", 0, "x", []byte("overwritten"))
 	}
 	c.compactAway()
+	beforeCopy()
+	c.startInTurn(3)
+	c.nodes[3].crash(1, 100)
+	time.Sleep(time.Minute)
 	c.startInTurn(3)
 	c.stopInTurn(2)
 	c.startInTurn(1, 2)
 	require.Len(c.t, c.partition("t").ISR, 3)
 }
 
-// cleaner.C12
+// replication.F15
 func TestUncommittedRecordsInTheLeadersGapAreTruncated(t *testing.T) {
 	for _, uncommitted := range []int{1, 5, 9} {
 		t.Run(fmt.Sprint(uncommitted), func(t *testing.T) {
@@ -77,5 +83,20 @@ func TestEpochWithoutRecordsIsNoLoss(t *testing.T) {
 		c.startInTurn(2, 1)
 		require.Len(t, c.partition("t").ISR, 3)
 		require.Empty(t, c.lossKinds())
+	})
+}
+
+func TestUncommittedRecordsInAGapAtTheLogStartAreTruncated(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.createTopic("t", []int32{1, 2, 3}, tiny...)
+		c.configure("t", "cleanup.policy", "compact,delete")
+		c.replaceLeaderWith(func() {
+			for range 5 {
+				c.nodes[1].keyed("t", 0, "alice", []byte("uncommitted"))
+			}
+		}, func() { c.nodes[2].deleteRecords("t", 2, time.Second) })
+		require.EqualValues(t, 2, c.nodes[3].replica("t").log().LogStartOffset())
+		c.requireSameTables(otherKeys)
 	})
 }

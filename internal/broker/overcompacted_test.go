@@ -91,6 +91,7 @@ func TestReplicaThatWasCopyingACompactedLogIsCopiedAgain(t *testing.T) {
 		c.compactAway()
 		c.stallCopiesAt(2)
 		c.startInTurn(2)
+		c.nodes[2].scrub(false)
 		c.stopInTurn(2)
 		c.stallCopiesAt(3)
 		c.startInTurn(2)
@@ -127,7 +128,7 @@ func TestReplicaThatHasCopiedAPartOfABatchIsCopiedAgain(t *testing.T) {
 func TestUnfinishedCopyIsElectedOnlyByAnOperator(t *testing.T) {
 	for _, operator := range []bool{false, true} {
 		run(t, func(t *testing.T) {
-			c := newCluster(t, 3)
+			c := newCluster(t, 4)
 			c.createTopic("t", []int32{1, 2, 3}, append([]string{"unclean.leader.election.enable", "true"}, tiny...)...)
 			c.compactAway()
 			c.stopInTurn(3)
@@ -136,6 +137,7 @@ func TestUnfinishedCopyIsElectedOnlyByAnOperator(t *testing.T) {
 			c.stallCopiesAt(1)
 			c.startInTurn(3, 1, 2)
 			c.stopInTurn(3)
+			c.reassign("t", 1, 2, 3, 4)
 			time.Sleep(6 * time.Minute)
 			require.Equal(t, model.NoLeader, c.partition("t").Leader)
 			if operator {
@@ -179,7 +181,7 @@ func TestLossOfUncompactedRecordsOnlyTruncates(t *testing.T) {
 }
 
 func TestReplicasAgreeAfterRandomUncleanElections(t *testing.T) {
-	for seed := uint64(170); seed < 180; seed++ { // 176 also needs cleaner.C12
+	for seed := uint64(170); seed < 180; seed++ { // 176 also needs replication.F15
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
 			run(t, func(t *testing.T) {
 				c, rng := newCluster(t, 3), rand.New(rand.NewPCG(seed, 0))

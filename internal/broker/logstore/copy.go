@@ -43,7 +43,7 @@ func (m *dirMove) copyChunk(from *partition.Partition) (int, error) {
 			return 0, err
 		}
 		to.LimitGaps(from.GapsBelow())
-		res, err := to.AppendAsFollower(data, math.MaxInt32)
+		res, err := to.By(removal.Copy()).AppendCopied(data, math.MaxInt32, from.EpochsBelow(from.GapsBelow()))
 		if m.unsynced += len(data); err == nil && (res.Rolled || m.unsynced >= copySyncBytes) {
 			m.unsynced, err = 0, to.Flush()
 		}

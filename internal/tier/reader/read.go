@@ -65,7 +65,7 @@ func (r *Reader) Read(src Source, req Request) (Result, error) {
 	return Result{Next: m.End}, nil
 }
 
-// EndOfGap returns an empty batch that ends at an offset, for a consumer that no record would take there.
+// EndOfGap returns an empty batch that ends at an offset, for a reader that no record would take there.
 func EndOfGap(end int64, leaderEpoch int32) (*segment.Slice, error) {
 	b, err := object.EmptyBatch(end-1, leaderEpoch, model.NoTimestamp)
 	if err != nil {

@@ -82,14 +82,49 @@ func (p *Partition) saveEpochs() error {
 // mustSaveEpochsLocked saves the epochs after a truncation, or takes the partition offline. With a stale file, recovery
 // would assign new records to the truncated epochs.
 func (p *Partition) mustSaveEpochsLocked() error {
+	if err := p.saveEpochsLocked(); err != nil {
+		return p.fail(err)
+	}
+	return nil
+}
+
+func (p *Partition) saveEpochsLocked() error {
 	err := vfs.ReplaceFile(p.in.FS, p.epochPath(), p.mu.epochs.AppendText(nil))
 	if err == nil {
 		err = syncFolder(&p.in)
 	}
-	if err != nil {
-		return p.fail(err)
+	p.mu.epochsUnsaved = err != nil
+	return err
+}
+
+// epochsInGapLocked returns those of another replica's epochs that begin between the log end and a run.
+func (p *Partition) epochsInGapLocked(source []epoch.Entry, r *run) (found []epoch.Entry) {
+	latest, ok := p.mu.epochs.Latest()
+	end := p.LogEndOffset()
+	if r.base <= end || ok && r.epoch == latest.Epoch {
+		return nil
 	}
-	p.mu.epochsUnsaved = false
+	for _, e := range source {
+		if (!ok || e.Epoch > latest.Epoch) && e.Epoch <= r.epoch && e.Start < r.base {
+			found = append(found, epoch.Entry{Epoch: e.Epoch, Start: max(e.Start, end)})
+		}
+	}
+	return found
+}
+
+// adoptEpochsLocked saves such epochs before the run is written, because a recovery cannot read them from it. If there are any, the
+// caller holds changing.
+func (p *Partition) adoptEpochsLocked(entries []epoch.Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	for _, e := range entries {
+		p.assignEpochLocked(e.Epoch, e.Start)
+	}
+	if err := p.saveEpochsLocked(); err != nil {
+		p.mu.epochs.TruncateFromEnd(p.LogEndOffset())
+		return p.ioFailed(err)
+	}
 	return nil
 }
 

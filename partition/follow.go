@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,48 +27,11 @@ type run struct {
 // the sender had lost that leadership when it read the batch, and may have truncated below this log's end. A wrong checksum,
 // offset or epoch is a *RefusedError; the batches before it are appended.
 func (p *Partition) AppendAsFollower(recs []byte, leaderEpoch int32) (AppendResult, error) {
-	return p.appendRuns(recs, leaderEpoch, &sourceEpochs{})
+	return p.unstated().AppendCopied(recs, leaderEpoch, nil)
 }
 
-// AppendCopied is AppendAsFollower for a caller that knows the source's leader epochs. Those that begin in a gap are saved at once, because
-// a recovery cannot read them from the batches.
-func (p editor) AppendCopied(recs []byte, leaderEpoch int32, epochs []epoch.Entry) (AppendResult, error) {
-	source := sourceEpochs{entries: epochs}
-	res, err := p.appendRuns(recs, leaderEpoch, &source)
-	if source.adopted {
-		p.changing.Lock()
-		defer p.changing.Unlock()
-		if p.Err() == nil {
-			if failed := p.saveEpochs(); failed != nil {
-				err = errors.Join(err, p.ioFailed(failed))
-			}
-		}
-	}
-	return res, err
-}
-
-// sourceEpochs are the leader epochs of a log that is being copied.
-type sourceEpochs struct {
-	entries []epoch.Entry
-	adopted bool
-}
-
-// adoptEpochsLocked takes over the epochs that begin in the gap before a run.
-func (p *Partition) adoptEpochsLocked(source *sourceEpochs, r *run) {
-	latest, ok := p.mu.epochs.Latest()
-	end := p.LogEndOffset()
-	if r.base == end || ok && r.epoch == latest.Epoch {
-		return
-	}
-	for _, e := range source.entries {
-		if (!ok || e.Epoch > latest.Epoch) && e.Epoch <= r.epoch && e.Start < r.base {
-			p.assignEpochLocked(e.Epoch, max(e.Start, end))
-			source.adopted = true
-		}
-	}
-}
-
-func (p *Partition) appendRuns(recs []byte, leaderEpoch int32, source *sourceEpochs) (AppendResult, error) {
+// AppendCopied is AppendAsFollower for a caller that knows the leader epochs of the source, which may begin in gaps.
+func (p editor) AppendCopied(recs []byte, leaderEpoch int32, source []epoch.Entry) (AppendResult, error) {
 	res := AppendResult{FirstOffset: model.NoOffset, LastOffset: model.NoOffset, LogAppendTime: model.NoTimestamp, LogStartOffset: p.LogStartOffset()}
 	cfg := p.cfg.Load()
 	for {
@@ -146,7 +108,7 @@ func nextRun(recs []byte, room int64) (r run, err error) {
 	return r, nil
 }
 
-func (p *Partition) follow(r *run, source *sourceEpochs, cfg *config.Topic, res *AppendResult) error {
+func (p *Partition) follow(r *run, source []epoch.Entry, cfg *config.Topic, res *AppendResult) error {
 	if o := p.Offsets(); r.base < o.LogEnd && o.LogStart == o.LogEnd && record.Batch(r.batches).LastOffset() >= o.LogEnd {
 		// The leader's log start lies inside the first batch, and so does the only offset that this empty log could ask for.
 		if err := p.By(removal.None()).TruncateFullyAndStartAt(r.base); err != nil {
@@ -154,8 +116,10 @@ func (p *Partition) follow(r *run, source *sourceEpochs, cfg *config.Topic, res 
 		}
 	}
 	p.mu.Lock()
-	// A gap that the manifest does not allow yet needs more than an append, and so does one that needs a segment of its own.
-	if end := p.LogEndOffset(); r.base > max(end, p.GapsBelow()) || r.thinned && r.end > p.GapsBelow() || exceedsSegmentSpan(r.end-1, end) {
+	// A gap that the manifest does not allow yet needs more than an append, and so does one with an epoch or a segment of its own.
+	end := p.LogEndOffset()
+	unlisted := r.base > max(end, p.GapsBelow()) || r.thinned && r.end > p.GapsBelow()
+	if unlisted || len(p.epochsInGapLocked(source, r)) > 0 || exceedsSegmentSpan(r.end-1, end) {
 		p.mu.Unlock()
 		p.changing.Lock() // lock order
 		defer p.changing.Unlock()
@@ -186,7 +150,7 @@ func (p *Partition) acceptGapLocked(base int64) error {
 	return nil
 }
 
-func (p *Partition) followLocked(r *run, source *sourceEpochs, cfg *config.Topic, res *AppendResult) error {
+func (p *Partition) followLocked(r *run, source []epoch.Entry, cfg *config.Topic, res *AppendResult) error {
 	if err := p.Err(); err != nil {
 		return err
 	}
@@ -205,7 +169,9 @@ func (p *Partition) followLocked(r *run, source *sourceEpochs, cfg *config.Topic
 			return p.ioFailed(err)
 		}
 	}
-	p.adoptEpochsLocked(source, r)
+	if err := p.adoptEpochsLocked(p.epochsInGapLocked(source, r)); err != nil {
+		return err
+	}
 	p.assignEpochLocked(r.epoch, r.base)
 	if err := p.writeLocked(r.batches, r.end-1, r.maxTime, cfg, res); err != nil {
 		return err

@@ -49,16 +49,16 @@ func (p *followed) lacksEpochs(a *kmsg.FetchResponseTopicPartition) bool {
 func (f *fetcher) learnEpochsLater(p *followed) {
 	at := p.position
 	f.detach(p, f.restarts, func(ctx context.Context, own *followed) (err error) {
-		peer := f.m.o.Peers.Peer(own.Leader)
-		defer peer.Close()
 		own.position = at
-		p.epochs, err = f.askForEpochs(ctx, peer, own) // The fetcher reads that only after the job.
+		p.epochs, err = f.askForEpochs(ctx, own) // The fetcher reads that only after the job.
 		return err
 	})
 }
 
 // askForEpochs goes backwards, because an epoch begins where the one before it ends.
-func (f *fetcher) askForEpochs(ctx context.Context, leader Peer, p *followed) (leaderEpochs, error) {
+func (f *fetcher) askForEpochs(ctx context.Context, p *followed) (leaderEpochs, error) {
+	leader := f.m.o.Peers.Peer(p.Leader)
+	defer leader.Close()
 	var entries []epoch.Entry
 	for e := p.LeaderEpoch; e > max(p.lastEpoch, 0); {
 		before, start, err := f.askForEpochEnd(ctx, leader, p, e-1)

@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -227,10 +226,9 @@ func (v *verification) copyOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if v.sourceLeads() && v.p.lacksEpochs(a) {
-		a.RecordBatches = bytes.Clone(a.RecordBatches) // the next request uses the same buffer
-		if v.p.epochs, err = v.askForEpochs(ctx, v.peer, v.p); err != nil {
-			return err
+	if v.p.lacksEpochs(a) {
+		if v.p.epochs, err = v.askForEpochs(ctx, v.p); err != nil {
+			return fmt.Errorf("%w: %w", kerr.NetworkException, err) // see isInterruption
 		}
 	}
 	var next int64

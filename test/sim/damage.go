@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker"
@@ -33,6 +34,14 @@ type damagedRange struct {
 	from, to int64
 	// flipped is the beginning of the batch, with its header and its flipped bit. It is nil for a lost file.
 	flipped []byte
+	// futureEpoch is set if the flip has given the last batch of a segment a leader epoch that does not exist yet.
+	futureEpoch bool
+}
+
+// explains reports whether a replica has set this very batch aside. If it was not synced, it looks like a record that the leader has lost.
+func (d damagedRange) explains(e dataloss.Event) bool {
+	return d.futureEpoch && e.Kind == dataloss.Truncation && e.Broker == d.node && e.From == d.from && e.Committed == d.to &&
+		d.tp == model.TopicPartition{Topic: e.Topic, Partition: e.Partition}
 }
 
 // startDamage adds the faults, which need segments that roll often.
@@ -149,7 +158,7 @@ func (n *node) flipInBatch(tp model.TopicPartition) {
 	if b.LeaderEpoch() != before && n.w.isPlausibleEpoch(tp, batches, i) || b.BaseOffset() != d.from && liesInGap(path, batches, i) {
 		return
 	}
-	d.flipped = b[:max(record.HeaderSize, at+1)]
+	d.flipped, d.futureEpoch = b[:max(record.HeaderSize, at+1)], i == len(batches)-1 && b.LeaderEpoch() > n.w.image.Partition(tp).LeaderEpoch
 	n.w.note(n, "has a flipped bit in byte %d of offsets %d to %d in %s", at, d.from, d.to-1, path)
 	n.w.damage = append(n.w.damage, d)
 	n.overwrite(path, len(slices.Concat(batches[:i]...))+at, b[at])

@@ -174,6 +174,9 @@ func (p *Partition) followLocked(r *run, source []epoch.Entry, cfg *config.Topic
 	}
 	p.assignEpochLocked(r.epoch, r.base)
 	if err := p.writeLocked(r.batches, r.end-1, r.maxTime, cfg, res); err != nil {
+		if p.mu.epochs.TruncateFromEnd(p.LogEndOffset()) { // The next leader may have batches of an earlier epoch there.
+			p.mu.epochsUnsaved = true
+		}
 		return err
 	}
 	for rest := r.batches; r.idempotent && len(rest) > 0; {

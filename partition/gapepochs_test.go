@@ -23,18 +23,20 @@ func TestEpochsOfAGapAreSavedBeforeTheBatchBehindIt(t *testing.T) {
 		return err
 	}
 	require.NoError(t, follow(0, 1))
-	full := true
+	var full string
 	b.faulty().SetSerialHook(func(call faultfs.Call) error {
-		if full && call.Op == faultfs.OpWrite && strings.Contains(call.Path, epochFile) {
+		if full != "" && call.Op == faultfs.OpWrite && strings.Contains(call.Path, full) {
 			return syscall.ENOSPC
 		}
 		return nil
 	})
-	require.ErrorIs(t, follow(9, 4), syscall.ENOSPC)
-	require.EqualValues(t, 1, b.part.LogEndOffset())
-	require.EqualValues(t, 1, b.part.LatestEpoch())
+	for _, full = range []string{epochFile, ".log"} {
+		require.ErrorIs(t, follow(9, 4), syscall.ENOSPC)
+		require.EqualValues(t, 1, b.part.LogEndOffset())
+		require.EqualValues(t, 1, b.part.LatestEpoch())
+	}
 
-	full = false
+	full = ""
 	require.NoError(t, follow(9, 4))
 	b.crash()
 	require.Equal(t, source[:3], b.part.EpochsBelow(100))

@@ -2,10 +2,12 @@ package broker
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // replaceLeaderAfter lets broker 1 write alone and crash. Broker 3 then copies a log in which the first five offsets of broker 2's epoch
@@ -98,5 +100,25 @@ func TestUncommittedRecordsInAGapAtTheLogStartAreTruncated(t *testing.T) {
 		}, func() { c.nodes[2].deleteRecords("t", 2, time.Second) })
 		require.EqualValues(t, 2, c.nodes[3].replica("t").log().LogStartOffset())
 		c.requireSameTables(otherKeys)
+	})
+}
+
+// Under Kafka's controllers a verification copies the gap. Its first question fails.
+func TestVerificationCopiesTheEpochsOfAGap(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newTakeover(t, 3).cluster
+		c.createTopic("t", []int32{1, 2, 3}, tiny...)
+		c.nodes[1].keyed("t", 0, "alice", []byte("v"))
+		time.Sleep(time.Second)
+		c.stopInTurn(3, 1)
+		c.nodes[2].keyed("t", 0, "x", []byte("overwritten"))
+		c.compactAway()
+		var questions atomic.Int32
+		c.refused.Store(new(func(req kmsg.Request) bool {
+			return req.Key() == kmsg.OffsetForLeaderEpoch.Int16() && questions.Add(1) == 1
+		}))
+		c.startInTurn(3)
+		require.Greater(t, questions.Load(), int32(1))
+		require.Equal(t, c.nodes[2].replica("t").log().EpochsBelow(5), c.nodes[3].replica("t").log().EpochsBelow(5))
 	})
 }

@@ -17,11 +17,23 @@ func TestManual(t *testing.T) {
 	page := manual.Open(t, "deploy/docker.md")
 	one, three := page.Commands("Docker"), page.Commands("Three nodes")
 	convert, move := page.Commands("A volume with Kafka's data"), page.Commands("Move the data to another volume")
+	load := page.Commands("The image of a release")
 	// The first two publish the same ports.
 	t.Run("one node", func(t *testing.T) { oneNode(t, one) })
 	t.Run("three nodes", func(t *testing.T) { threeNodes(t, three) })
 	t.Run("earlier image", func(t *testing.T) { dataOfAnEarlierImage(t, move) })
 	t.Run("Kafka's data", func(t *testing.T) { dataOfKafka(t, convert) })
+	t.Run("release", func(t *testing.T) { imageOfARelease(t, load) })
+}
+
+// imageOfARelease uses another name, so that the user's own tags stay.
+func imageOfARelease(t *testing.T, recipe []string) {
+	s, name, inDir := &shell{t: t}, randomName(), "cd '"+t.TempDir()+"' && "
+	tag := name + ":vNUMBER"
+	s.run("docker tag kbroker "+tag, inDir+"docker save "+tag+" | gzip -1 >"+name+"-vNUMBER-image.tar.gz", "docker rmi "+tag)
+	t.Cleanup(func() { s.run("docker rmi " + tag + " " + name) })
+	s.run(inDir + strings.ReplaceAll(strings.Join(recipe, " && "), "kbroker", name))
+	require.Contains(t, s.run("docker run --rm "+name+" kbroker version"), "linux/")
 }
 
 func awaitPage(t *testing.T, url string) {

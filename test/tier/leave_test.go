@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,12 +27,9 @@ func (c cluster) leaveAndReturn(ctx context.Context) {
 		c.readAll(ctx)
 		require.NoError(c.t, a.AlterConfig(ctx, kmsg.ConfigResourceTypeTopic, topic,
 			admin.SetConfig(config.TopicTierKey, "true"), admin.DeleteConfig("local.retention.bytes")))
-		await(c.t, func(ctx context.Context) error {
-			d, err := a.DescribeTier(ctx, topic)
-			if err == nil && (len(d.Partitions) == 0 || d.Partitions[0].TierEnd < records/2) {
-				return fmt.Errorf("the topic is not uploaded again: %+v", d.Partitions)
-			}
-			return err
+		// A store may finish an upload that a deletion has interrupted, and that object stays until the second sweep.
+		c.awaitPartition(func(p admin.TierPartition) bool {
+			return p.TierEnd >= records/2 && (p.TierEnd == p.End || strings.Contains(p.Upload, "the active segment is not full"))
 		})
 	}
 }

@@ -17,3 +17,4 @@ jobs:
       - run: make release VERSION="$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}
+          MAINTAINER: ${{ vars.MAINTAINER }}

@@ -91,8 +91,9 @@ const method = `
 The two brokers take turns with the same configuration. A round of these loads takes seven seconds, after Kafka has warmed up
 for a minute with the JVM flags of its start script. The clients are franz-go.
 
-A figure is the median of the rounds. It has two significant digits, or one where the rounds spread by two units of the
-first. "Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
+A figure is the median of the rounds. It has two significant digits: only one if the rounds spread by a unit of the first, and
+three if they agree on those. Rounds that differ more than twofold are shown as a range.
+"Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
 
 **All brokers and clients share one machine.** When three nodes saturate its cores, requests queue up, so the gaps in
 latency and throughput on three nodes are probably much larger than on separate machines. Absolute figures vary

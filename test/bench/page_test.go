@@ -53,9 +53,9 @@ func TestOnlyAWholeRunWritesThePage(t *testing.T) {
 
 	require.NoError(t, run.with(table).write(stored, path))
 	page := readFile(t, path)
-	require.Contains(t, page, "| One node, base load | p99 produce latency | 1.2 ms | 4 ms | 2–4× |\n")
-	require.Contains(t, page, "| Three nodes, 300 partitions | p50 produce latency | 1.2 ms | 1.2 ms | 4 ms |\n")
-	require.Contains(t, page, "| First pass over 550 MB of 110 B records with zstd | CPU time | 1.2 ms |")
+	require.Contains(t, page, "| One node, base load | p99 produce latency | 1 ms | 4 ms | 2–4× |\n")
+	require.Contains(t, page, "| Three nodes, 300 partitions | p50 produce latency | 1 ms | 1 ms | 4 ms |\n")
+	require.Contains(t, page, "| First pass over 550 MB of 110 B records with zstd | CPU time | 1 ms |")
 	require.Contains(t, page, "closest:\n\n- One node, base load with gzip: CPU time per record is 5 µs, compared with 4 µs for Kafka.\n")
 	require.Contains(t, page, run.Kbroker)
 	require.Contains(t, page, machine())
@@ -64,7 +64,8 @@ func TestOnlyAWholeRunWritesThePage(t *testing.T) {
 
 func TestFiguresHaveTheDigitsThatTheRoundsSupport(t *testing.T) {
 	for want, rounds := range map[string][]float64{
-		"270": {268, 273, 281}, "1700": {1739, 1650, 1800}, "600": {310, 630, 900}, "0.042": {0.0417, 0.0421, 0.043}, "0": {0, 0, 3},
+		"270": {268, 273, 281}, "1700": {1739, 1650, 1800}, "600": {480, 630, 900}, "0.042": {0.0417, 0.0421, 0.043}, "0": {0, 0, 0},
+		"3": {2.9, 3.2, 4.1}, "1420": {1421, 1421, 1422}, "7.7–11000": {10600, 10.5, 7.7}, "0–3": {0, 0, 3},
 	} {
 		require.Equal(t, want, supported(rounds))
 	}

@@ -53,13 +53,18 @@ func (r result) leads() (factors []float64) {
 	return factors
 }
 
-// supported formats the median of some rounds with two digits, or with one if they spread by a unit of the first to either side.
+// supported formats the median of some rounds with as many digits as they agree on. Rounds that are far apart give their range.
 func supported(rounds []float64) string {
-	v := median(rounds)
-	if firstDigit := math.Pow(10, math.Floor(math.Log10(v))); slices.Max(rounds)-slices.Min(rounds) >= 2*firstDigit {
+	v, lowest, highest := median(rounds), slices.Min(rounds), slices.Max(rounds)
+	switch firstDigit := math.Pow(10, math.Floor(math.Log10(v))); {
+	case highest > 2*lowest:
+		return withDigits(lowest, 2) + "–" + withDigits(highest, 2)
+	case highest-lowest >= firstDigit:
 		return withDigits(v, 1)
+	case highest-lowest >= firstDigit/100:
+		return withDigits(v, 2)
 	}
-	return withDigits(v, 2)
+	return withDigits(v, 3)
 }
 
 // withDigits rounds to significant digits, and writes no exponent.

@@ -214,3 +214,34 @@ func TestReplicasAgreeAfterRandomUncleanElections(t *testing.T) {
 		})
 	}
 }
+
+// Broker 2 has more of the log than broker 3, but lacks alice in favor of a record that it has not copied yet.
+func TestElectionOfAnUnfinishedCopyReplacesTheOtherReplicas(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.createTopic("t", []int32{1, 2, 3}, tiny...)
+		c.stopInTurn(2)
+		c.nodes[1].keyed("t", 0, "alice", []byte("old"))
+		c.nodes[1].keyed("t", 0, "bob", []byte("old"))
+		time.Sleep(time.Second)
+		c.stopInTurn(3)
+		c.nodes[1].keyed("t", 0, "carol", []byte("old"))
+		c.nodes[1].keyed("t", 0, "alice", []byte("lost"))
+		c.compactAway()
+		c.stallCopiesAt(3)
+		c.startInTurn(2)
+		c.stopInTurn(1)
+		c.refused.Store(nil)
+		c.startInTurn(3)
+		c.elect("t")
+		require.EqualValues(t, 2, c.partition("t").Leader)
+		c.startInTurn(1)
+		time.Sleep(time.Minute)
+		require.Len(t, c.partition("t").ISR, 3)
+		c.requireSameTables(map[string]string{"bob": "old", "carol": "old"})
+		c.nodes[3].requireStray("t-0")
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		require.Contains(t, c.losses[0].String(), "earlier values of their keys")
+	})
+}

@@ -70,7 +70,7 @@ func (c *partitionChange) noteElection(r *metadata.PartitionChangeRecord) {
 		From: model.NoOffset, Committed: c.knownHighWatermark(),
 	}
 	if end := c.logEnd(r.Leader); end != nil {
-		event.From = end.Offset
+		event.From, event.Compacted = end.Offset, end.Unfinished
 	} else if c.loss == dataloss.EmptyLeader {
 		event.From = 0
 	}

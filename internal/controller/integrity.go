@@ -55,6 +55,10 @@ func (c *partitionChange) setIntegrity(r *metadata.PartitionChangeRecord, clean 
 		if (unclean || c.old.Abandoned(id)) && present == c.old.Replica(id) {
 			next.Abandoned = append(next.Abandoned, present)
 		}
+		if unclean && present != c.old.Replica(id) && c.old.HasReplica(id) && c.isUnfinished(r.Leader) {
+			next.Abandoned = append(next.Abandoned, c.old.Replica(id))
+			continue
+		}
 		replaced := func(r metadata.Replica) bool { return r.Broker == id && r != present }
 		if i := slices.IndexFunc(c.integrity.Abandoned, replaced); i >= 0 && c.v.compacted(c.topicName) {
 			next.Abandoned = append(next.Abandoned, c.integrity.Abandoned[i])

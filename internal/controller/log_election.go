@@ -104,7 +104,16 @@ func (c *partitionChange) electUncleanly() logElection {
 		e.loss = dataloss.EmptyLeader
 	}
 	c.abandoned = lists.Without(c.replicas, live)
+	if c.isUnfinished(e.leader) { // The others have values below its log end that it lacks, and no truncation would remove them.
+		c.renewed = append(c.renewed, lists.Without(c.replicas, append([]int32{e.leader}, c.renewed...))...)
+	}
 	return e
+}
+
+// isUnfinished reports whether a replica was still copying a compacted log.
+func (c *partitionChange) isUnfinished(r int32) bool {
+	end := c.logEnd(r)
+	return end != nil && end.Unfinished && c.v.img.TracksIntegrity()
 }
 
 // remaining returns the replicas that an election has to wait for, and the kind of loss that going on without the others may

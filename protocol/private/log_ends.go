@@ -12,8 +12,9 @@ const (
 	// Nodes that do not know the tags skip them, so they need no feature level.
 	logEndsTag       = 0x6b66
 	logEndQueriesTag = 0x6b67
-	// doubtfulEndsTag, of the request, holds the indexes of the LogEnds with InDoubt.
-	doubtfulEndsTag = 0x6b6b
+	// doubtfulEndsTag, of the request, holds the indexes of the LogEnds with InDoubt, and unfinishedEndsTag those with Unfinished.
+	doubtfulEndsTag   = 0x6b6b
+	unfinishedEndsTag = 0x6b6c
 
 	// MaxLogEnds bounds the queries of one response and the answers of one request.
 	MaxLogEnds = 5000
@@ -43,6 +44,8 @@ type LogEnd struct {
 	Epochs []EpochStart
 	// InDoubt is set if a damaged journal may have held later records.
 	InDoubt bool
+	// Unfinished is set if the log was copied from one that is compacted in favor of records beyond Offset.
+	Unfinished bool
 }
 
 // EpochStart is the offset of the first record of a leader epoch.
@@ -82,10 +85,13 @@ func SetLogEnds(r *kmsg.BrokerHeartbeatRequest, ends []LogEnd) {
 	if len(ends) == 0 {
 		return
 	}
-	var b, doubtful []byte
+	var b, doubtful, unfinished []byte
 	for i, e := range ends {
 		if e.InDoubt {
 			doubtful = kbin.AppendUint16(doubtful, uint16(i))
+		}
+		if e.Unfinished {
+			unfinished = kbin.AppendUint16(unfinished, uint16(i))
 		}
 		b = kbin.AppendUuid(b, e.Topic)
 		b = kbin.AppendInt32(b, e.Partition)
@@ -102,6 +108,9 @@ func SetLogEnds(r *kmsg.BrokerHeartbeatRequest, ends []LogEnd) {
 	r.UnknownTags.Set(logEndsTag, b)
 	if doubtful != nil {
 		r.UnknownTags.Set(doubtfulEndsTag, doubtful)
+	}
+	if unfinished != nil {
+		r.UnknownTags.Set(unfinishedEndsTag, unfinished)
 	}
 }
 
@@ -125,10 +134,14 @@ func LogEnds(req *kmsg.BrokerHeartbeatRequest) (ends []LogEnd) {
 	if !r.Ok() {
 		return nil
 	}
-	for r = tagReader(&req.UnknownTags, doubtfulEndsTag); len(r.Src) >= 2; {
-		if i := int(r.Uint16()); i < len(ends) {
-			ends[i].InDoubt = true
+	mark := func(tag uint32, set func(*LogEnd)) {
+		for r := tagReader(&req.UnknownTags, tag); len(r.Src) >= 2; {
+			if i := int(r.Uint16()); i < len(ends) {
+				set(&ends[i])
+			}
 		}
 	}
+	mark(doubtfulEndsTag, func(e *LogEnd) { e.InDoubt = true })
+	mark(unfinishedEndsTag, func(e *LogEnd) { e.Unfinished = true })
 	return ends
 }

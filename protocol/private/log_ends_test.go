@@ -17,7 +17,7 @@ func TestLogEndsTravelInHeartbeats(t *testing.T) {
 	queries := []LogEndQuery{{model.UUID{1}, 2, 3}, {model.UUID{4}, 5, 6}}
 	SetLogEndQueries(resp, queries)
 	require.Equal(t, queries, LogEndQueries(resp))
-	ends := []LogEnd{{model.UUID{1}, 2, 3, 4, 5, 60, 50, []EpochStart{{2, 40}, {0, 0}}, true}}
+	ends := []LogEnd{{model.UUID{1}, 2, 3, 4, 5, 60, 50, []EpochStart{{2, 40}, {0, 0}}, true, true}}
 	SetLogEnds(req, ends)
 	require.Equal(t, ends, LogEnds(req))
 

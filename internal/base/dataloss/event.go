@@ -63,6 +63,8 @@ type Event struct {
 	From int64 `json:"from"`
 	// Committed is the end of the offsets that are known to have been committed. Those from From up to it are certainly lost.
 	Committed int64 `json:"committed"`
+	// Compacted is set if the broker's log lacks earlier records in favor of the lost ones.
+	Compacted bool `json:"compacted,omitempty"`
 }
 
 // String names the partition and the offsets.
@@ -71,6 +73,8 @@ func (e Event) String() string {
 	switch {
 	case e.From == model.NoOffset:
 		return where + " (offsets unknown)"
+	case e.Compacted:
+		return fmt.Sprintf("%s (offsets from %d on, and earlier values of their keys, which the other replicas' strays may have)", where, e.From)
 	case e.Committed <= e.From:
 		return fmt.Sprintf("%s (offsets from %d on)", where, e.From)
 	case e.Kind == Truncation || e.Kind == GivenUp || e.Kind == MissingFiles:

@@ -87,7 +87,11 @@ func Open(fsys vfs.FS, dir string, node int32, log *zap.Logger) *Journal {
 
 // Record logs and counts an event, and has Run store it. It does not wait for the disk.
 func (j *Journal) Record(e Event) {
-	j.log.Error(e.Kind.summary(), zap.String("topic", e.Topic), zap.Int32("partition", e.Partition),
+	log := j.log
+	if e.Compacted {
+		log = log.With(zap.Bool("lacks_earlier_values", true))
+	}
+	log.Error(e.Kind.summary(), zap.String("topic", e.Topic), zap.Int32("partition", e.Partition),
 		zap.Int32("broker", e.Broker), zap.Int64("from_offset", e.From), zap.Int64("known_high_watermark", e.Committed))
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -51,6 +51,9 @@ func (p *Partition) compareLast(ctx context.Context, m *manifest.Manifest) (comm
 		}
 		c := p.newComparison(o, footer)
 		err = c.run(ctx, from, end)
+		if err == nil && end == m.End {
+			err = p.compareOutcomes(ctx, m, o, footer, local)
+		}
 		common = err == nil && c.commonEnd >= end
 	}
 	if bucket.Damaged(err) || err == nil && !common && p.compactedBeyond(m) {
@@ -161,6 +164,9 @@ func (p *Partition) followsTier(ctx context.Context, m *manifest.Manifest, end i
 	}
 	if err != nil || end < m.End {
 		return common, err
+	}
+	if len(openBelow(log, end)) > 0 { // Its marker may yet contradict the tier.
+		return false, nil
 	}
 	p.followedClaim = m.Claim.Number
 	return true, nil

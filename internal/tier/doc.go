@@ -13,6 +13,7 @@
 //	recover.go    a leader that may lack what the tier holds; history.go compares a log with the tier
 //	standing.go   a tier that is ahead of the cluster, or another cluster's; takeover.go makes it this one's
 //	compare.go    whether the tier has the very batches of a disk; orphan.go whether the partition has those of an object
+//	outcomes.go   the transactions that are open at the end of an object
 //	agreement.go  whether a log and the tier have one history, which all that a replica gives up rests on
 //	ownepoch.go   how records that are written without the store stay recognizable
 //	borrowed.go   whether the manifest that a copy reads is outdated
@@ -27,7 +28,8 @@
 //	tier.I1  No append and no fetch waits for this package, except on a leader that has yet to recover (recover.go),
 //	    or that may come from a backup (standing.go).
 //	tier.I2  Only records that are committed, decided and synced are uploaded, so a clean election never contradicts the tier.
-//	tier.I3  A segment leaves the disk only after the store has confirmed the manifest and the objects that hold its very batches.
+//	tier.I3  A segment leaves the disk only after the store has confirmed the manifest and the objects that hold its very batches,
+//	    with the same outcomes.
 //	tier.I4  An object is deleted only if the manifest dooms it, or if no manifest can ever name it and the partition has its records.
 //	tier.I5  A replica that finds a manifest which is older than one it has seen, belongs to another cluster or contradicts its
 //	    log changes neither the tier nor its disk.

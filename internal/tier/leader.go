@@ -16,13 +16,13 @@ type term struct {
 	ctx    context.Context // ends with the term
 	cancel context.CancelFunc
 	// recovering is set until the replica may take writes. alone is Leadership.Alone.
-	recovering atomic.Bool
-	alone      bool
+	recovering             atomic.Bool
+	alone, beganRecovering bool
 	// checked is set while the current manifest was read in this term and fits the log.
 	checked atomic.Bool
 	// inConflict is set while the last comparison has found other records in the tier.
 	inConflict atomic.Bool
-	// held is set until the manifest has been looked for, and behind while the log ends below it. Both stop writes (standing.go).
+	// held is set until the manifest has been looked for, and behind while the log lacks something of it. Both stop writes (standing.go).
 	held, behind atomic.Bool
 	began        time.Time
 	// needsOwnEpoch is set while the log may come from a backup and the store has not answered (ownepoch.go).
@@ -83,7 +83,7 @@ func (p *Partition) Lead(l Leadership) {
 	if t := p.term.Load(); t != nil && t.epoch == l.Epoch || p.closed.Load() {
 		return
 	}
-	t := &term{epoch: l.Epoch, alone: l.Alone, pending: map[manifest.ID]bool{}, deleted: map[manifest.ID]bool{}}
+	t := &term{epoch: l.Epoch, alone: l.Alone, beganRecovering: l.Recovering, pending: map[manifest.ID]bool{}, deleted: map[manifest.ID]bool{}}
 	t.ctx, t.cancel = context.WithCancel(p.m.ctx)
 	t.recovering.Store(l.Recovering)
 	t.began = time.Now()

@@ -3,12 +3,10 @@ package tier
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
@@ -112,13 +110,17 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 		return nil, err
 	}
 	log, reelection := p.replica.Log(), p.reelectedBy(t)
-	err = p.conflict(t.ctx, t, l.Manifest)
+	// Up to WholeFrom the tier lacks values of the log, and skipped epochs show a restore. Then an operator chooses between two outcomes.
+	outcomeWins := l.End > l.WholeFrom && log.EpochAt(log.LogEndOffset()-1)-l.EpochAt(l.End-1) < skippedEpochs/2
+	if err = p.conflict(t.ctx, t, l.Manifest); outcomeWins && errors.Is(err, errOtherOutcome) {
+		err = nil // The log starts over below.
+	}
 	differs, common := errors.Is(err, ErrConflict), min(l.End, log.LogEndOffset())
 	switch {
 	case reelection != nil && reelection.RenewFollowers: // an operator has chosen the tier
 		differs = true
-	case differs && (l.borrowed || log.EpochAt(common-1) == l.EpochAt(common-1)): // no election explains it, so an operator decides
-		p.compared.Store(false)
+	case differs && (l.borrowed || errors.Is(err, errOtherOutcome) || log.EpochAt(common-1) == l.EpochAt(common-1)):
+		p.compared.Store(false) // No election explains it, so an operator decides.
 		return leaveLog, nil
 	case err != nil && !differs:
 		return nil, err
@@ -134,34 +136,64 @@ func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, err
 	for _, e := range l.Epochs {
 		start.Epochs = append(start.Epochs, epoch.Entry(e))
 	}
-	var last *object.Footer
+	var end tierEnd
 	// After a restore no transaction is open, and this cluster may have given the same producer IDs to others.
 	restored := l.Restored.Time != 0 && l.Restored.End == l.End
-	if n := len(l.Objects); n > 0 && !restored && (restart || log.LogEndOffset() > l.End || len(openBelow(log, l.End)) > 0) {
-		last, start.Snapshot, err = p.readLastTail(t, &l.Objects[n-1])
-		if bucket.Damaged(err) { // waiting would not bring the producers back
-			p.ReportDamage(l.Objects[n-1].ID, err)
-			last, start.Snapshot = nil, nil
-		} else if err != nil {
+	if len(l.Objects) > 0 && !restored && (restart || log.LogEndOffset() > l.End || len(openBelow(log, l.End)) > 0) {
+		if end, err = p.readEnd(t, l.Manifest); err != nil {
 			return nil, err
 		}
 	}
-	// Up to WholeFrom, compaction may have removed an aborted transaction before the upload.
-	restart = restart || last != nil && l.End > l.WholeFrom && contradicts(log, last, start.Snapshot)
-	recoveredSince := t.epoch-l.EpochAt(l.End-1) >= foreignEpochs           // A takeover may have ended the borrowing during this election.
-	if last != nil && (l.borrowed || reelection != nil || recoveredSince) { // the metadata do not know the producers of the tier
+	restart, start.Snapshot = restart || outcomeWins && contradicts(log, l.End, end.committed), end.snapshot
+	if end.known && !restart {
+		if err := p.addCompactedOutcomes(t.ctx, l.Manifest, end.committed); err != nil {
+			return nil, err
+		}
+	}
+	recoveredSince := t.epoch-l.EpochAt(l.End-1) >= foreignEpochs         // A takeover may have ended the borrowing during this election.
+	if end.known && (l.borrowed || reelection != nil || recoveredSince) { // the metadata do not know the producers of the tier
 		if start.Snapshot, err = producer.OnlyOpenTransactions(start.Snapshot); err != nil {
 			return nil, err
 		}
 	}
 	return func(log *partition.Partition) error {
+		if restart && !replaced && l.End < l.WholeFrom && log.LogEndOffset() > log.LocalStart() {
+			p.m.o.Logger.Warn("the tier's first upload is unfinished, so the records that are set aside may have the only values of some keys; "+
+				"write those again", zap.Stringer("partition", p.name))
+		}
 		if restart { // mutant: leader-behind-tier
 			if err := p.restartLeader(log, start, !replaced, restored || l.borrowed); err != nil {
 				return err
 			}
 		}
-		return p.continueTier(log, t, l.Manifest, last)
+		log.RaiseHighWatermark(l.End)
+		if !end.known { // mutant: lose-tiered-outcome
+			return nil
+		}
+		return endAsDecided(log, t, l.End, end.committed)
 	}, nil
+}
+
+// tierEnd is what the last object says about the producers and their transactions.
+type tierEnd struct {
+	// known is false if that object is damaged or was not read.
+	known    bool
+	snapshot []byte
+	// committed is the result of committedAtEnd.
+	committed map[int64]bool
+}
+
+func (p *Partition) readEnd(t *term, m *manifest.Manifest) (end tierEnd, err error) {
+	o := &m.Objects[len(m.Objects)-1]
+	last, snapshot, err := p.readLastTail(t, o)
+	if bucket.Damaged(err) { // waiting would not bring the producers back
+		p.ReportDamage(o.ID, err)
+		return end, nil
+	}
+	if err != nil {
+		return end, err
+	}
+	return tierEnd{known: true, snapshot: snapshot, committed: committedAtEnd(last, snapshot)}, nil
 }
 
 // tailReads is how many downloads in a row must show the last object as damaged before a leader goes on without it.
@@ -191,31 +223,4 @@ func (p *Partition) restartLeader(log *partition.Partition, start partition.Star
 	p.m.o.Logger.Warn("the new leader lacks records that are in the tier; its log continues at the end of the tier",
 		zap.Stringer("partition", p.name), zap.Int64("former_log_end", end), zap.Int64("tier_end", start.Offset))
 	return nil
-}
-
-// continueTier commits what the tier holds, and ends the transactions that were open at its end as it has decided them.
-// Their markers are lost, and the producer's next marker could decide them otherwise. last is the footer of the last
-// object, or nil if there is none.
-func (p *Partition) continueTier(log *partition.Partition, t *term, m *manifest.Manifest, last *object.Footer) error {
-	log.RaiseHighWatermark(m.End)
-	if last == nil { // mutant: lose-tiered-outcome
-		return nil
-	}
-	for _, open := range openBelow(log, m.End) {
-		aborted := abortsAtEnd(last, open.ProducerID)
-		marker := model.Marker{
-			ProducerID: open.ProducerID, ProducerEpoch: open.Epoch, Commit: !aborted, CoordinatorEpoch: max(0, open.CoordinatorEpoch),
-		}
-		if _, err := log.AppendMarker(marker, t.epoch); err != nil {
-			return err
-		}
-	}
-	return log.Flush()
-}
-
-// openBelow returns the producers whose open transactions began below an offset.
-func openBelow(log *partition.Partition, offset int64) []partition.ProducerState {
-	return slices.DeleteFunc(log.DescribeProducers(), func(s partition.ProducerState) bool {
-		return s.TxnFirstOffset < 0 || s.TxnFirstOffset >= offset
-	})
 }

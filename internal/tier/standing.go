@@ -104,6 +104,10 @@ func (p *Partition) checkStanding(t *term, l *loaded) error {
 	case p.compared.Load() && !behind && deposed == nil:
 		return nil
 	}
+	var lacking error
+	if !behind && t.lacksMarker(p.replica.Log(), l.Manifest) {
+		behind, lacking = true, errLacksMarker
+	}
 	err := p.conflict(t.ctx, t, l.Manifest)
 	p.compared.Store(err == nil && !behind)
 	if err == nil || errors.Is(err, ErrConflict) {
@@ -116,7 +120,7 @@ func (p *Partition) checkStanding(t *term, l *loaded) error {
 	if err != nil || !behind && deposed == nil {
 		return errors.Join(err, deposed)
 	}
-	return errors.Join(cmp.Or(deposed, divergence(p.replica.Log(), l.Manifest)), p.reelect(t, l.Manifest, Reelection{Recovering: behind}))
+	return errors.Join(cmp.Or(deposed, divergence(p.replica.Log(), l.Manifest), lacking), p.reelect(t, l.Manifest, Reelection{Recovering: behind}))
 }
 
 // reelect ends the term, unless the controller knows a later one.

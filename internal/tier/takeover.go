@@ -135,7 +135,7 @@ func (x *takeover) findConflicting(ctx context.Context) (obstacle string, err er
 	}
 	// Gaps may hide where such a log has left the tier, if it has at all. So it replaces everything.
 	hasAll := log.LocalStart() == m.LogStart && log.LogStartOffset() == m.LogStart
-	if hasAll && len(m.Objects) > 0 && m.Compaction.CleanUpTo == 0 && x.p.compactedBeyond(m) {
+	if hasAll && len(m.Objects) > 0 && m.Compaction.CleanUpTo == 0 && (m.End < m.WholeFrom || x.p.compactedBeyond(m)) {
 		x.conflicting = m.Objects
 		return "", nil
 	}
@@ -143,6 +143,9 @@ func (x *takeover) findConflicting(ctx context.Context) (obstacle string, err er
 		footer, err := bucket.ReadFooter(ctx, x.p.m.o.Store, x.p.id, &rest[0])
 		if err == nil {
 			err = x.p.newComparison(&rest[0], footer).run(ctx, rest[0].Base, rest[0].End)
+		}
+		if err == nil {
+			err = x.p.compareOutcomes(ctx, m, &rest[0], footer, rest[0].Base)
 		}
 		switch {
 		case errors.Is(err, ErrConflict):

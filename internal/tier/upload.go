@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -14,7 +13,6 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/partition"
-	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -122,7 +120,9 @@ func (p *Partition) putFiltered(t *term, id manifest.ID, from, to int64, first *
 	}
 	defer export.Release()
 	d := object.Description{Partition: p.id, ID: id, End: to, Snapshot: export.Snapshot, Written: export.Written.UnixMilli()}
-	d.Lineage = p.Lineage(id.Base)
+	if d.Lineage = p.Lineage(id.Base); d.Lineage != nil && id.Base >= d.Lineage.End && builder.Records() < to-from {
+		d.Lineage.WholeFrom = p.replica.Log().LogEndOffset() // The manifest gets it from noteGaps only after the upload.
+	}
 	for _, a := range export.Aborted {
 		d.Aborted = append(d.Aborted, object.Aborted{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset, LastOffset: a.LastOffset})
 	}
@@ -162,11 +162,6 @@ func (p *Partition) export(ctx context.Context, from, to int64, first *firstBatc
 		return nil, err
 	}
 	return export, nil
-}
-
-func openTransactions(snapshot []byte) ([]producer.Info, error) {
-	producers, err := producer.ParseSnapshot(snapshot)
-	return slices.DeleteFunc(producers, func(p producer.Info) bool { return p.TxnFirstOffset < 0 }), err
 }
 
 // Put writes an object under a name of NewID, at the pace of remote.log.manager.copy.max.bytes.per.second.

@@ -32,7 +32,10 @@ func (p *Partition) verifiedBelow(below int64) (int64, error) {
 	if generation := p.replica.Log().Generation(); generation != v.generation {
 		v.doneTo, v.generation, v.err = 0, generation, nil
 	}
-	below = min(below, p.replica.Log().HighWatermark())
+	offsets := p.replica.Log().Offsets()
+	if below = min(below, offsets.HighWatermark); p.mu.dropThrough <= p.replica.Log().LocalStart() { // Damage may hide a marker for good.
+		below = min(below, offsets.LastStable) // An open transaction has no outcome to compare yet.
+	}
 	v.doneTo, v.wantedBelow = max(v.doneTo, p.replica.Log().LocalStart()), below
 	if v.doneTo >= v.wantedBelow {
 		return below, nil
@@ -87,6 +90,9 @@ func (p *Partition) verify(o *manifest.Object, end int64) error {
 	footer, _, err := bucket.ReadTail(p.m.ctx, p.m.o.Store, p.id, o)
 	if err == nil {
 		err = p.newComparison(o, footer).run(p.m.ctx, v.doneTo, end)
+	}
+	if err == nil {
+		err = p.compareOutcomes(p.m.ctx, p.Current(), o, footer, o.Base)
 	}
 	if err != nil || p.term.Load() == nil && v.doneTo >= v.ledUpTo {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -84,6 +85,21 @@ func TestReadersReachTheEndOfARestoredLogThatEndsInAGap(t *testing.T) {
 		c.reorder(1, 2, 3)
 		c.reorder(2, 3, 1)
 		require.Equal(t, "b", strings.TrimSpace(c.expectCommand(0, "consume t --table --format %k")))
+	})
+}
+
+func TestRestoreRebuildsTheWarningOfAFirstUploadFromItsOnlyObject(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createForLargeValues()
+		original.appendInBatchesOfOne("t", "b="+overHalfASegment, "a=old", "a="+overHalfASegment)
+		from := original.fromFlag()
+		key := manifest.Key(model.PartitionID{Topic: original.running()[0].node.Parts().Metadata.Image().Topic("t").ID})
+		original.loseDuringFirstUpload(2, 3)
+		require.NoError(t, original.bucket.Delete(t.Context(), []string{key}))
+
+		c := startCluster(t, original.bucket, threeCombined, original.settings)
+		defer c.close()
+		c.expectCommand(0, "tier restore t --force"+from, "is rebuilt from its objects", "may be missing")
 	})
 }
 

@@ -30,6 +30,9 @@ type Builder struct {
 // Bytes returns the size of the batches so far.
 func (b *Builder) Bytes() int64 { return b.bytes }
 
+// Records returns the number of their records.
+func (b *Builder) Records() int64 { return b.records }
+
 // Add takes the next batch. The caller has verified its checksum.
 func (b *Builder) Add(batch record.Batch) error {
 	n := len(b.blocks)

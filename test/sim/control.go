@@ -104,7 +104,8 @@ func (l *life) serve(c *call, req kmsg.Request) {
 	case kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.ElectLeaders, kmsg.IncrementalAlterConfigs,
 		kmsg.AlterPartitionAssignments, kmsg.AlterPartition, kmsg.UpdateFeatures, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat,
 		kmsg.UnregisterBroker, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter,
-		kmsg.UpdateRaftVoter, kmsg.DescribeQuorum, kmsg.Key(private.KeyReleaseTombstones), kmsg.Key(private.KeyNoteReaders):
+		kmsg.UpdateRaftVoter, kmsg.DescribeQuorum, kmsg.Key(private.KeyReleaseTombstones), kmsg.Key(private.KeyNoteReaders),
+		kmsg.Key(private.KeyRestoreMetadata):
 		l.control.serve(l, c, req)
 	default:
 		l.data.serve(l, c, req)

@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/node/dataplane"
 	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/internal/tier/restore"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/replication"
 )
@@ -40,6 +41,9 @@ func (d *dataPlane) start(l *life) error {
 	plane, err := dataplane.New(dataplane.Options{Image: l.control.quorum.Image, Peers: toPeers{l}, Broker: broker.Options{
 		NodeID: n.id, Config: n.config(), Logger: l.logger(), Dirs: d.dirs, Files: segment.NewCache(1000),
 		Controller: toController{l}, Peers: toPeers{l}, Scheduler: l, DataLost: l.w.dataLost, TierStore: store,
+		ProposeRecord: func(ctx context.Context, r metadata.Record) error {
+			return restore.Propose(ctx, toController{l}.Forward, r, false)
+		},
 	}})
 	if err != nil {
 		return err

@@ -26,6 +26,7 @@ notes=$(awk -v number="$number" '/^## / { wanted = $2 == number; next } wanted' 
 if ! url=$(gh repo view --json url --jq .url) || [ -z "$url" ]; then
   fail "gh did not return the repository's URL, which the links in the notes need; check 'gh auth status' and try again"
 fi
+[ -n "${MAINTAINER:-}" ] || fail "MAINTAINER is empty; set that Actions variable to the name and address that the deb should carry"
 
 make dist image VERSION="$tag"
 docker save -o "bin/dist/kbroker-$tag-image.tar" "kbroker:$tag"

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/objectstore"
@@ -65,6 +66,30 @@ func TestRestoreInPlaceKeepsWhatAnUnfinishedFirstUploadLacks(t *testing.T) {
 		s.awaitLocalStart("t", 2, s.replicasOf("t")...)
 		require.True(t, slices.Equal(want, s.committedRecords("t")))
 		require.Zero(t, s.scrapeAll()["tier_replaced_objects_total"], "nothing was damaged")
+	})
+}
+
+func TestRestoreInPlaceSetsAsideWhatALongerFirstUploadLacks(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createForLargeValues()
+		original.appendInBatchesOfOne("t", "a=only-in-the-backup")
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		original.appendInBatchesOfOne("t", "b="+overHalfASegment, "a="+overHalfASegment, "c=1")
+		original.loseDuringFirstUpload(2, 4)
+
+		awaitWarning := s.watchLog()
+		s.startAll()
+		s.awaitHealthSays("before it was tiered")
+		s.setTopicConfigs("t", "remote.storage.enable=true", uploadSoon, dropSoon)
+		s.mustRun("tier take-over t")
+		awaitWarning("write those again")
+		require.Positive(t, s.setAsideWith("only-in-the-backup"))
+		s.appendInBatchesOfOne("t", "a=only-in-the-backup")
+		s.awaitLocalStart("t", 3, s.replicasOf("t")...)
+		require.Equal(t, "only-in-the-backup", s.serves(s.leader("t", 0), "t", kgo.ReadCommitted()).values["a"])
+		s.check()
 	})
 }
 

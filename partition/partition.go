@@ -184,6 +184,13 @@ func (p *Partition) DescribeProducers() []ProducerState {
 	return slices.Collect(p.mu.producers.All())
 }
 
+// DescribeProducer returns one producer, if the log knows it.
+func (p *Partition) DescribeProducer(id int64) (ProducerState, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.producers.Get(id)
+}
+
 // HasLateTransaction reports whether the oldest open transaction has been silent for longer than limit. Readers of committed data and
 // the cleaner stop there.
 func (p *Partition) HasLateTransaction(now time.Time, limit time.Duration) bool {

@@ -2,6 +2,7 @@ package txncoord
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -94,11 +95,33 @@ func (c *Coordinator) EndTxn(ctx context.Context, q *kmsg.EndTxnRequest) *kmsg.E
 	if q.Version >= endsWithEpoch {
 		req.version = epochBump
 	}
-	p, err := c.assignProducer(ctx, req.id, func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error) {
-		return s.end(now, req, fresh)
-	})
+	req.askFirst = c.o.Fenced != nil
+	p, err := c.end(ctx, req)
 	if resp.ErrorCode = codeOf(err, q.Version, otherFenced); err == nil {
 		resp.ProducerID, resp.ProducerEpoch = p.ID, p.Epoch
 	}
 	return resp
+}
+
+// end decides a transaction. One that the load has found open may come from a backup, and its partitions may know better (txncoord.T6).
+func (c *Coordinator) end(ctx context.Context, req *endRequest) (coordinator.Producer, error) {
+	op := func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error) {
+		return s.end(now, req, fresh)
+	}
+	p, err := c.assignProducer(ctx, req.id, op)
+	inherited, ok := errors.AsType[inheritedError](err)
+	if !ok {
+		return p, err
+	}
+	switch fenced, err := c.o.Fenced(ctx, req.producer.ID, req.producer.Epoch, inherited.partitions); {
+	case fenced:
+		c.limitedLog.Warn("a commit is refused because the transaction is from before a restore, and the tier has ended it; restart the producer",
+			zap.String("transactional_id", req.id))
+		return p, kerr.ProducerFenced
+	case err != nil:
+		c.limitedLog.Info("a commit waits for the leader of a tiered partition", zap.String("transactional_id", req.id), zap.Error(err))
+		return p, kerr.CoordinatorLoadInProgress
+	}
+	req.askFirst = false
+	return c.assignProducer(ctx, req.id, op)
 }

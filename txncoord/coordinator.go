@@ -20,7 +20,7 @@ type ProducerIDs interface {
 	NextProducerID(ctx context.Context) (int64, error)
 }
 
-// Options configures a Coordinator. All fields but Led and Scheduler are required.
+// Options configures a Coordinator. All fields but Led, Scheduler, ClockTrusted and Fenced are required.
 type Options struct {
 	Log    coordinator.Log
 	Config config.Transactions
@@ -38,6 +38,8 @@ type Options struct {
 	Scheduler loop.Scheduler
 	// ClockTrusted reports whether transactional ids may expire at a time. Nil allows it.
 	ClockTrusted func(now time.Time) bool
+	// Fenced reports whether one of the partitions knows a later epoch of a producer. After an error the producer retries. Nil asks none.
+	Fenced func(ctx context.Context, producerID int64, epoch int16, partitions []model.TopicPartition) (bool, error)
 }
 
 // completionWait is how long a request waits for the previous transaction to complete before it gets CONCURRENT_TRANSACTIONS.

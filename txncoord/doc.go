@@ -33,4 +33,5 @@
 //	txncoord.T4  An epoch that a client has used is never assigned again. The highest epoch of a producer id is reserved for fencing.
 //	txncoord.T5  A decided transaction is always completed. Markers are retried until they are written or their partition is deleted,
 //	    and a new coordinator resumes the deliveries of the old one.
+//	txncoord.T6  A transaction that a load has found open is committed only after Options.Fenced has found no later epoch of its producer.
 package txncoord

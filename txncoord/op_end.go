@@ -16,7 +16,18 @@ type endRequest struct {
 	commit   bool
 	// version is that of the transaction protocol that the client speaks.
 	version int16
+	// askFirst refuses the commit of an inherited transaction with an inheritedError.
+	askFirst bool
 }
+
+// inheritedError asks the caller to make sure that none of the partitions has fenced the producer, and then to repeat the operation.
+type inheritedError struct{ partitions []model.TopicPartition }
+
+func (inheritedError) Error() string {
+	return "the transaction was open before its coordinator was loaded"
+}
+
+func (inheritedError) Unwrap() error { return kerr.ConcurrentTransactions }
 
 func (r *endRequest) decision() State {
 	if r.commit {
@@ -27,6 +38,9 @@ func (r *endRequest) decision() State {
 
 // end decides a transaction and returns the producer id and epoch that the client continues with.
 func (s *Shard) end(now time.Time, req *endRequest, fresh int64) (coordinator.Result, coordinator.Producer, error) {
+	if e := s.ids[req.id]; req.askFirst && req.commit && e != nil && e.inherited && e.producer == req.producer {
+		return coordinator.Result{}, coordinator.Producer{}, inheritedError{e.partitions}
+	}
 	if req.version < epochBump {
 		return s.endPlain(now, req)
 	}

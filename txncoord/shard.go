@@ -70,6 +70,8 @@ type entry struct {
 	completed chan struct{}
 	// upcoming holds the partitions that asked to join the next transaction early, or nil.
 	upcoming *upcoming
+	// inherited is set while the transaction is open that the load has found.
+	inherited bool
 }
 
 var _ coordinator.Shard = (*Shard)(nil)
@@ -155,6 +157,7 @@ func (s *Shard) set(id string, t *txn) {
 		s.timers.Set(&e.deadline, time.UnixMilli(t.startedMs+int64(t.timeoutMs)))
 	} else {
 		s.timers.Cancel(&e.deadline)
+		e.inherited = false
 	}
 	if !t.state.decided() {
 		e.upcoming = nil
@@ -202,6 +205,7 @@ func (s *Shard) Loaded(now time.Time) coordinator.Result {
 	s.timers.Set(&s.expiry, now.Add(s.o.Config.ExpireInterval))
 	left := map[string]coordinator.Producer{}
 	for id, e := range s.ids {
+		e.inherited = e.state == Ongoing
 		if e.state.decided() { // mutant: no-marker-recovery
 			left[id] = e.producer
 		}

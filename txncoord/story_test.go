@@ -1,6 +1,8 @@
 package txncoord
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -418,6 +420,42 @@ func TestNewCoordinatorResumesDeliveries(t *testing.T) {
 		require.Equal(t, "Ongoing", l.state("open"))
 		_, err = l.end("open", q, 2, true)
 		require.NoError(t, err)
+	})
+}
+
+// txncoord.T6
+func TestOnlyTheCommitOfAnInheritedTransactionAsksItsPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, asked := newWorld(), 0
+		fenced, failure := false, errors.New("no leader")
+		w.fenced = func(_ context.Context, _ int64, _ int16, partitions []model.TopicPartition) (bool, error) {
+			asked++
+			require.Equal(t, tps("x", "y"), partitions)
+			return fenced, failure
+		}
+		old := w.start(t, 1)
+		p, q := old.mustInit("commits"), old.mustInit("aborts")
+		require.NoError(t, old.add("commits", p, 1, "x"))
+		require.NoError(t, old.add("aborts", q, 1, "x"))
+		old.stop()
+		w.log.Lead(homePartition, 3)
+		l := w.start(t, 3)
+		require.NoError(t, l.add("commits", p, 1, "y"))
+		commit := func() error { _, err := l.end("commits", p, 1, true); return err }
+
+		require.ErrorIs(t, commit(), kerr.CoordinatorLoadInProgress)
+		fenced, failure = true, nil
+		require.ErrorIs(t, commit(), kerr.ProducerFenced)
+		require.Equal(t, "Ongoing", l.state("commits"))
+		fenced = false
+		require.NoError(t, commit())
+
+		awaitCompletion()
+		require.NoError(t, l.add("commits", p, 1, "x"))
+		require.NoError(t, commit())
+		_, err := l.end("aborts", q, 1, false)
+		require.NoError(t, err)
+		require.Equal(t, 3, asked, "neither the next transaction nor an abort asks")
 	})
 }
 

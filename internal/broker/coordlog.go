@@ -158,3 +158,21 @@ func (b *Broker) DescribeProducers(tp model.TopicPartition) ([]partition.Produce
 	}
 	return r.log().DescribeProducers(), nil
 }
+
+// DescribeLeadersProducer returns what a leader knows of one producer. It fails until the leader takes writes, because the comparison
+// with the tier may still fence the producer.
+func (b *Broker) DescribeLeadersProducer(tp model.TopicPartition, id int64) ([]partition.ProducerState, error) {
+	r, err := b.lookup(TopicRef{Name: tp.Topic}, tp.Partition)
+	if err != nil {
+		return nil, err
+	}
+	r.role.RLock()
+	defer r.role.RUnlock()
+	if !r.takesWritesLocked() {
+		return nil, r.notLeaderLocked()
+	}
+	if state, known := r.log().DescribeProducer(id); known {
+		return []partition.ProducerState{state}, nil
+	}
+	return nil, nil
+}

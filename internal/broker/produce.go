@@ -168,7 +168,7 @@ func (r *replica) appendMarker(m model.Marker) (appended, error) {
 // append runs write under the role lock (broker.B3), then wakes the followers and advances the high watermark.
 func (r *replica) append(acks int16, write func() (partition.AppendResult, error)) (appended, error) {
 	r.role.RLock()
-	if t := r.tier.Load(); !r.role.is(leading, resigning) || t != nil && t.HoldsWrites() {
+	if !r.takesWritesLocked() {
 		defer r.role.RUnlock()
 		return appended{}, r.notLeaderLocked()
 	}
@@ -197,6 +197,11 @@ func (r *replica) append(acks int16, write func() (partition.AppendResult, error
 		r.advanceHighWatermark()
 	}
 	return out, nil
+}
+
+func (r *replica) takesWritesLocked() bool {
+	t := r.tier.Load()
+	return r.role.is(leading, resigning) && (t == nil || !t.HoldsWrites())
 }
 
 // enoughInSyncLocked refuses a write that asks for all replicas while too few are in sync.

@@ -226,6 +226,8 @@ type DataPlane interface {
 	WriteMarkers(ctx context.Context, rs []MarkerRequest) [][]error
 	// DescribeProducers returns the producers that a log knows. The caller owns the result.
 	DescribeProducers(tp model.TopicPartition) ([]partition.ProducerState, error)
+	// DescribeLeadersProducer is DescribeProducers for one producer, and fails unless this broker takes the partition's writes.
+	DescribeLeadersProducer(tp model.TopicPartition, id int64) ([]partition.ProducerState, error)
 	// ExchangeOffsets exchanges compaction limits and progress with another broker.
 	ExchangeOffsets(req *private.OffsetExchangeRequest) *private.OffsetExchangeResponse
 	// DescribeCompaction returns the progress and limits of the compacted replicas of some topics on this broker.

@@ -32,6 +32,8 @@ const (
 	LevelErasure int16 = 4
 	// LevelJournal adds the journal of a log directory, which an earlier release would not replay.
 	LevelJournal int16 = 4
+	// LevelProducerChecks adds the question of a transaction coordinator whether a tiered partition has fenced a producer.
+	LevelProducerChecks int16 = 4
 	// LatestLevel is the highest level that this binary supports.
 	LatestLevel int16 = 4
 )

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -62,15 +63,26 @@ func (p *Partition) addCompactedOutcomes(ctx context.Context, m *manifest.Manife
 	return err
 }
 
-// endAsDecided appends the markers of the transactions that began below the end of the tier.
-func endAsDecided(log *partition.Partition, t *term, end int64, committed map[int64]bool) error {
-	for _, open := range openBelow(log, end) {
-		marker := model.Marker{
-			ProducerID: open.ProducerID, ProducerEpoch: open.Epoch, Commit: committed[open.ProducerID], CoordinatorEpoch: max(0, open.CoordinatorEpoch),
+// endAsDecided appends the markers of the transactions that began below the end of the tier. The survivors had one open in a restored
+// log, which their coordinator still takes to be open. Their markers have a later epoch, so that they can neither continue nor commit it.
+func endAsDecided(log *partition.Partition, t *term, end int64, committed map[int64]bool, survivors []partition.ProducerState) error {
+	endEach := func(producers []partition.ProducerState, epochBump int16) error {
+		for _, open := range producers {
+			marker := model.Marker{
+				ProducerID: open.ProducerID, ProducerEpoch: min(open.Epoch, math.MaxInt16-epochBump) + epochBump,
+				Commit: committed[open.ProducerID], CoordinatorEpoch: max(0, open.CoordinatorEpoch),
+			}
+			if _, err := log.AppendMarker(marker, t.epoch); err != nil {
+				return err
+			}
 		}
-		if _, err := log.AppendMarker(marker, t.epoch); err != nil {
-			return err
-		}
+		return nil
+	}
+	if err := endEach(survivors, 1); err != nil {
+		return err
+	}
+	if err := endEach(openBelow(log, end), 0); err != nil {
+		return err
 	}
 	return log.Flush()
 }

@@ -14,6 +14,8 @@ func endTxnAPI() API {
 	return API{
 		Key: 26, Min: 0, Max: 5,
 		Since: []string{"v2 PRODUCER_FENCED (KIP-588)", "v4 TRANSACTION_ABORTABLE (KIP-890)", "v5 the producer's next epoch (KIP-890)"},
+		Deviations: []string{"After a change of coordinator, the commit of an open transaction gets COORDINATOR_LOAD_IN_PROGRESS " +
+			"until its tiered partitions have leaders."},
 		serve: answer((*Service).endTxn),
 	}
 }

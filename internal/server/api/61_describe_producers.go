@@ -7,7 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // DescribeProducers (key 61) lists a partition's active producers. Tools use it to find hanging transactions (KIP-664).
@@ -17,6 +19,13 @@ func describeProducersAPI() API {
 
 func (s *Service) describeProducers(_ context.Context, r *Request, q *kmsg.DescribeProducersRequest) *kmsg.DescribeProducersResponse {
 	resp := kmsg.NewPtrDescribeProducersResponse()
+	source := s.Data.DescribeProducers
+	id, fromCoordinator := private.AskedProducer(q)
+	if fromCoordinator = fromCoordinator && s.mayCluster(r, kmsg.ACLOperationClusterAction); fromCoordinator {
+		source = func(tp model.TopicPartition) ([]partition.ProducerState, error) {
+			return s.Data.DescribeLeadersProducer(tp, id)
+		}
+	}
 	for i := range q.Topics {
 		qt := &q.Topics[i]
 		rt := kmsg.NewDescribeProducersResponseTopic()
@@ -25,12 +34,12 @@ func (s *Service) describeProducers(_ context.Context, r *Request, q *kmsg.Descr
 		switch {
 		case model.CheckTopicName(qt.Topic) != nil:
 			refused = kerr.InvalidTopicException
-		case !s.mayTopic(r, kmsg.ACLOperationRead, qt.Topic):
+		case !fromCoordinator && !s.mayTopic(r, kmsg.ACLOperationRead, qt.Topic):
 			refused = kerr.TopicAuthorizationFailed
 		}
 		for _, p := range qt.Partitions {
 			tp := model.TopicPartition{Topic: qt.Topic, Partition: p}
-			describe := func(err error) kmsg.DescribeProducersResponseTopicPartition { return s.producersOf(tp, err) }
+			describe := func(err error) kmsg.DescribeProducersResponseTopicPartition { return producersOf(source, tp, err) }
 			rt.Partitions = append(rt.Partitions, withinLimit(s, r, func() kmsg.DescribeProducersResponseTopicPartition {
 				return describe(refused)
 			}, describe))
@@ -40,11 +49,12 @@ func (s *Service) describeProducers(_ context.Context, r *Request, q *kmsg.Descr
 	return resp
 }
 
-func (s *Service) producersOf(tp model.TopicPartition, err error) kmsg.DescribeProducersResponseTopicPartition {
+func producersOf(source func(model.TopicPartition) ([]partition.ProducerState, error), tp model.TopicPartition, err error,
+) kmsg.DescribeProducersResponseTopicPartition {
 	rp := kmsg.NewDescribeProducersResponseTopicPartition()
 	rp.Partition, rp.ActiveProducers = tp.Partition, []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{}
 	if err == nil {
-		states, descErr := s.Data.DescribeProducers(tp)
+		states, descErr := source(tp)
 		err = descErr
 		for _, st := range states {
 			ap := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()

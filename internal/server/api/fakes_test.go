@@ -174,6 +174,10 @@ func (f fakeData) DescribeProducers(tp model.TopicPartition) ([]partition.Produc
 	return []producer.Info{{ProducerID: 5, Epoch: 2, CoordinatorEpoch: 4, LastSequence: 9, LastOffset: 70, LastTimestamp: 1234, TxnFirstOffset: 60}}, nil
 }
 
+func (f fakeData) DescribeLeadersProducer(tp model.TopicPartition, id int64) ([]partition.ProducerState, error) {
+	return []producer.Info{{ProducerID: id}}, errorOf(tp.Topic)
+}
+
 func (f fakeData) ExchangeOffsets(r *private.OffsetExchangeRequest) *private.OffsetExchangeResponse {
 	f.w.note("%s", dump(r))
 	resp := &private.OffsetExchangeResponse{}

@@ -204,6 +204,20 @@ func TestRequestsAreRetriedUntilACLsAreLoaded(t *testing.T) {
 	require.Empty(t, w.log.String())
 }
 
+func TestOnlyANodeAsksAboutOneProducerWithoutPermissionToRead(t *testing.T) {
+	w := newWorld(t)
+	req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
+	private.SetAskedProducer(req, 77)
+	ask := func() kmsg.DescribeProducersResponseTopicPartition {
+		return directly(t, w, req).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0]
+	}
+	w.Authorizer, w.denied["READ TOPIC t"] = denyList{w}, true
+	require.EqualValues(t, 77, ask().ActiveProducers[0].ProducerID)
+	w.denied["CLUSTER_ACTION CLUSTER kafka-cluster"] = true
+	require.Equal(t, kerr.TopicAuthorizationFailed.Code, ask().ErrorCode)
+	require.Empty(t, ask().ActiveProducers)
+}
+
 func TestAllowedTopicCheckDoesNotAllocate(t *testing.T) {
 	w := newWorld(t)
 	w.Authorizer = authorizer.New(authorizer.Options{

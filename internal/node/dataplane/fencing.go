@@ -1,0 +1,91 @@
+package dataplane
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/protocol/private"
+)
+
+// askLeaderTimeout is well below the request timeouts of producers, so that they retry with the next leader instead of giving up.
+const askLeaderTimeout = 5 * time.Second
+
+// fenced implements txncoord.Options.Fenced. Only the leader of a tiered partition fences a producer without its coordinator.
+func (t *txnRouter) fenced(ctx context.Context, id int64, epoch int16, partitions []model.TopicPartition) (bool, error) {
+	img := t.o.Image()
+	if img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelProducerChecks {
+		return false, nil
+	}
+	byLeader := map[int32][]model.TopicPartition{}
+	for _, tp := range partitions {
+		if p := img.Partition(tp); p != nil && img.Topic(tp.Topic).Tiered() {
+			byLeader[p.Leader] = append(byLeader[p.Leader], tp)
+		}
+	}
+	for _, leader := range lists.SortedKeys(byLeader) {
+		if latest, err := t.latestEpoch(ctx, leader, id, byLeader[leader]); err != nil || latest > epoch {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// latestEpoch returns the highest epoch that some partitions of one leader know of a producer.
+func (t *txnRouter) latestEpoch(ctx context.Context, leader int32, id int64, partitions []model.TopicPartition) (int16, error) {
+	if leader == model.NoLeader {
+		return 0, fmt.Errorf("%s: %w", partitions[0], kerr.LeaderNotAvailable)
+	}
+	if leader != t.o.Broker.NodeID {
+		return t.askLatestEpoch(ctx, leader, id, partitions)
+	}
+	latest := model.NoProducerEpoch
+	for _, tp := range partitions {
+		states, err := t.plane.Broker.DescribeLeadersProducer(tp, id)
+		if err != nil {
+			return 0, err
+		}
+		for _, s := range states {
+			latest = max(latest, s.Epoch)
+		}
+	}
+	return latest, nil
+}
+
+func (t *txnRouter) askLatestEpoch(ctx context.Context, leader int32, id int64, partitions []model.TopicPartition) (int16, error) {
+	req := kmsg.NewPtrDescribeProducersRequest()
+	private.SetAskedProducer(req, id)
+	for _, tp := range partitions {
+		req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: tp.Topic, Partitions: []int32{tp.Partition}})
+	}
+	ctx, cancel := context.WithTimeout(ctx, askLeaderTimeout)
+	defer cancel()
+	answer, err := t.o.Peers.Do(ctx, leader, req)
+	if err != nil {
+		return 0, err
+	}
+	resp, ok := answer.(*kmsg.DescribeProducersResponse)
+	if !ok {
+		return 0, fmt.Errorf("broker %d answered %T to DescribeProducers", leader, answer)
+	}
+	latest := model.NoProducerEpoch
+	for _, topic := range resp.Topics {
+		for _, p := range topic.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return 0, fmt.Errorf("%s: %w", model.TopicPartition{Topic: topic.Topic, Partition: p.Partition}, err)
+			}
+			for _, s := range p.ActiveProducers {
+				if s.ProducerID == id {
+					latest = max(latest, int16(s.ProducerEpoch))
+				}
+			}
+		}
+	}
+	return latest, nil
+}

@@ -1,0 +1,180 @@
+package tier
+
+import (
+	"errors"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/base/removal"
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/object"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/epoch"
+	"github.com/kbroker/kbroker/partition/producer"
+)
+
+// recoveryPlan is the change that makes a leader's log continue the tier.
+type recoveryPlan struct {
+	*loaded
+	// restart drops the log and begins it at the end of the tier. setAside keeps its records in a file.
+	restart, setAside bool
+	// outcomeWins is false if only an operator may choose between two outcomes of a transaction.
+	outcomeWins bool
+	// otherProducers is set if the tier was written under other metadata, which this cluster's coordinators do not know.
+	otherProducers bool
+	end            tierEnd
+}
+
+// planRecovery claims the tier, and returns the change that makes the log continue it.
+func (p *Partition) planRecovery(t *term) (func(*partition.Partition) error, error) {
+	l, err := p.claimForRecovery(t)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := p.planRecords(t, l)
+	if errors.Is(err, errOperatorDecides) {
+		p.compared.Store(false)
+		return leaveLog, nil
+	}
+	if err == nil {
+		err = p.planTransactions(t, plan)
+	}
+	return func(log *partition.Partition) error { return p.applyRecovery(t, plan, log) }, err
+}
+
+var errOperatorDecides = errors.New("no election explains the difference between the log and the tier")
+
+// planRecords decides what becomes of the records of the log.
+func (p *Partition) planRecords(t *term, l *loaded) (*recoveryPlan, error) {
+	log, reelection := p.replica.Log(), p.reelectedBy(t)
+	plan := &recoveryPlan{
+		loaded: l,
+		// Up to WholeFrom the tier lacks values of the log, and skipped epochs show a restore.
+		outcomeWins: l.End > l.WholeFrom && log.EpochAt(log.LogEndOffset()-1)-l.EpochAt(l.End-1) < skippedEpochs/2,
+		// The epochs show a recovery also if a takeover has ended the borrowing during this election.
+		otherProducers: l.borrowed || reelection != nil || t.epoch-l.EpochAt(l.End-1) >= foreignEpochs,
+	}
+	err := p.conflict(t.ctx, t, l.Manifest)
+	if plan.outcomeWins && errors.Is(err, errOtherOutcome) {
+		err = nil // planTransactions lets the log start over.
+	}
+	differs, common := errors.Is(err, ErrConflict), min(l.End, log.LogEndOffset())
+	switch {
+	case reelection != nil && reelection.RenewFollowers: // an operator has chosen the tier
+		differs = true
+	case differs && (l.borrowed || errors.Is(err, errOtherOutcome) || log.EpochAt(common-1) == l.EpochAt(common-1)):
+		return nil, errOperatorDecides
+	case err != nil && !differs:
+		return nil, err
+	}
+	plan.restart, plan.setAside = differs || l.End > log.LogEndOffset(), differs
+	if !plan.restart || differs || l.borrowed {
+		return plan, nil
+	}
+	replaced, err := p.replacesDisk(t.ctx, l.Manifest)
+	plan.setAside = !replaced
+	return plan, err
+}
+
+// endsAtRestore reports whether nothing was uploaded since kbroker tier restore. Then no transaction is open, and this cluster may have
+// given the same producer IDs to others.
+func (plan *recoveryPlan) endsAtRestore() bool {
+	return plan.Restored.Time != 0 && plan.Restored.End == plan.End
+}
+
+// planTransactions finds the outcomes of the transactions that are open at the end of the tier.
+func (p *Partition) planTransactions(t *term, plan *recoveryPlan) (err error) {
+	log := p.replica.Log()
+	if len(plan.Objects) == 0 || plan.endsAtRestore() || !plan.restart && log.LogEndOffset() <= plan.End && len(openBelow(log, plan.End)) == 0 {
+		return nil
+	}
+	if plan.end, err = p.readEnd(t, plan.Manifest); err != nil || !plan.end.known {
+		return err
+	}
+	if plan.restart = plan.restart || plan.outcomeWins && contradicts(log, plan.End, plan.end.committed); !plan.restart {
+		return p.addCompactedOutcomes(t.ctx, plan.Manifest, plan.end.committed)
+	}
+	if plan.otherProducers {
+		plan.end.snapshot, err = producer.OnlyOpenTransactions(plan.end.snapshot)
+	}
+	return err
+}
+
+func (p *Partition) applyRecovery(t *term, plan *recoveryPlan, log *partition.Partition) error {
+	var survivors []partition.ProducerState
+	if plan.otherProducers && plan.restart {
+		survivors = openBelow(log, log.LogEndOffset())
+	} else if plan.otherProducers {
+		survivors = openBelow(log, plan.End)
+	}
+	if plan.restart { // mutant: leader-behind-tier
+		if err := p.restartLeader(log, plan); err != nil {
+			return err
+		}
+	}
+	log.RaiseHighWatermark(plan.End)
+	if !plan.end.known { // mutant: lose-tiered-outcome
+		return nil
+	}
+	return endAsDecided(log, t, plan.End, plan.end.committed, survivors)
+}
+
+// tierEnd is what the last object says about the producers and their transactions.
+type tierEnd struct {
+	// known is false if that object is damaged or was not read.
+	known    bool
+	snapshot []byte
+	// committed is the result of committedAtEnd.
+	committed map[int64]bool
+}
+
+func (p *Partition) readEnd(t *term, m *manifest.Manifest) (end tierEnd, err error) {
+	o := &m.Objects[len(m.Objects)-1]
+	last, snapshot, err := p.readLastTail(t, o)
+	if bucket.Damaged(err) { // waiting would not bring the producers back
+		p.ReportDamage(o.ID, err)
+		return end, nil
+	}
+	if err != nil {
+		return end, err
+	}
+	return tierEnd{known: true, snapshot: snapshot, committed: committedAtEnd(last, snapshot)}, nil
+}
+
+// tailReads is how many downloads in a row must show the last object as damaged before a leader goes on without it.
+const tailReads = 5
+
+// readLastTail is bucket.ReadTail with repeats. Without the tail, the transactions that are open at the end of the tier may get
+// another outcome for good, which one garbled download must not cause.
+func (p *Partition) readLastTail(t *term, o *manifest.Object) (last *object.Footer, snapshot []byte, err error) {
+	for range tailReads {
+		last, snapshot, err = bucket.ReadTail(t.ctx, p.m.o.Store, p.id, o)
+		if !bucket.Damaged(err) { // mutant: trust-one-download
+			break
+		}
+	}
+	return last, snapshot, err
+}
+
+func (p *Partition) restartLeader(log *partition.Partition, plan *recoveryPlan) error {
+	start := partition.StartPoint{Tier: p.id.Topic, LogStart: plan.LogStart, Offset: plan.End, Snapshot: plan.end.snapshot}
+	for _, e := range plan.Epochs {
+		start.Epochs = append(start.Epochs, epoch.Entry(e))
+	}
+	end, by := log.LogEndOffset(), removal.TierCopy(start.Offset)
+	if plan.setAside { // the tier may have had other records at those offsets
+		if plan.End < plan.WholeFrom && end > log.LocalStart() {
+			p.m.o.Logger.Warn("the tier's first upload is unfinished, so the records that are set aside may have the only values of some keys; "+
+				"write those again", zap.Stringer("partition", p.name))
+		}
+		by = removal.None()
+		log.RaiseHighWatermark(end) // Only committed records are set aside, and after a crash it lags behind the acknowledged ones.
+	}
+	if err := log.By(by).RestartAt(start); err != nil || plan.endsAtRestore() || plan.borrowed { // a restored log is expected to be empty
+		return err
+	}
+	p.m.o.Logger.Warn("the new leader lacks records that are in the tier; its log continues at the end of the tier",
+		zap.Stringer("partition", p.name), zap.Int64("former_log_end", end), zap.Int64("tier_end", start.Offset))
+	return nil
+}

@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+// survivor is a transactional producer of t that is not restarted after a restore.
+type survivor struct {
+	txn
+	reaches atomic.Pointer[cluster]
+}
+
+func (s *story) newSurvivor(keepsEpoch bool) *survivor {
+	p := &survivor{}
+	p.reaches.Store(s.cluster)
+	versions := kversion.Stable()
+	if keepsEpoch {
+		versions = kversion.V3_8_0()
+	}
+	p.txn = txn{s.cluster, s.client(kgo.DefaultProduceTopic("t"), kgo.TransactionalID("t"), kgo.TransactionTimeout(10*time.Minute),
+		kgo.MaxVersions(versions), kgo.RequestRetries(1000), kgo.RetryTimeout(5*time.Minute),
+		kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+			return p.reaches.Load().dial(ctx, network, address)
+		}))}
+	return p
+}
+
+// backUpBeforeAbort returns a backup in which the survivor's transaction is open. The original has aborted it, uploaded that, and is
+// lost. With longTier the upload includes the marker, and otherwise it ends within the backup's log.
+func (s *story) backUpBeforeAbort(p *survivor, longTier bool) (restored *story, keys []string) {
+	s.createTiered("t", 3, "compression.type=uncompressed")
+	s.appendInBatchesOfOne("t", "a=1")
+	p.write("txn=1")
+	s.appendInBatchesOfOne("t", "b="+overHalfASegment, "c="+overHalfASegment)
+	restored = s.backUp()
+	s.awaitInSync()
+	s.restartProducer()
+	if s.awaitUploaded("t", 3); longTier {
+		s.setTopicConfigs("t", uploadSoon)
+		s.awaitUploaded("t", 5)
+	}
+	s.close()
+	p.reaches.Store(restored.cluster)
+	return restored, []string{"a", "b", "c"}
+}
+
+// The commit is on its way before the restored nodes start, so it races with the leader's comparison with the tier.
+func TestRestoreInPlaceRefusesTheCommitOfATransactionThatTheTierHasAborted(t *testing.T) {
+	for _, c := range []struct{ keepsEpoch, longTier bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				p := original.newSurvivor(c.keepsEpoch)
+				defer p.cl.Close()
+				s, keys := original.backUpBeforeAbort(p, c.longTier)
+				defer s.close()
+				awaitWarning := s.watchLog()
+				answer := make(chan error, 1)
+				go func() { answer <- p.cl.EndTransaction(t.Context(), kgo.TryCommit) }()
+				s.startAll()
+				require.ErrorIs(t, <-answer, kerr.ProducerFenced)
+				awaitWarning("restart the producer")
+
+				s.restartProducer()
+				x := s.txn("t")
+				defer x.cl.Close()
+				x.commitAndAbort("d=1")
+				s.requireLastingOutcome(false, append(keys, "d")...)
+			})
+		})
+	}
+}
+
+func TestRecoveredCopyRefusesMoreRecordsOfATransactionThatTheTierHasAborted(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		p := original.newSurvivor(true)
+		defer p.cl.Close()
+		s, keys := original.backUpBeforeAbort(p, false)
+		defer s.close()
+		s.recoverNodes(1, 2, 3)
+		s.mustRun("tier take-over")
+		s.crashAll()
+		require.ErrorIs(t, p.cl.ProduceSync(t.Context(), recordOf("more=1")).FirstErr(), kerr.InvalidProducerEpoch)
+		s.restartProducer()
+		s.requireLastingOutcome(false, keys...)
+	})
+}
+
+// A restart looks like a restore until the leader has seen the tier, and must not cost the transaction.
+func TestRestartIsNoRestoreForAnOpenTransaction(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		s.createTiered("t", 3, uploadSoon)
+		s.appendInBatchesOfOne("t", "a=1")
+		s.awaitUploaded("t", 1)
+		p := s.newSurvivor(true)
+		defer p.cl.Close()
+		p.write("txn=1")
+		time.Sleep(time.Second)
+		s.crashAll()
+		p.end(kgo.TryCommit)
+		s.requireLastingOutcome(true, "a")
+	})
+}

@@ -93,6 +93,21 @@ func TestGivingWayNeverMakesAPartitionWorse(t *testing.T) {
 	require.Equal(t, state{leader: 2, isr: []int32{2, 3}, leaderEpoch: 1}, w.state("new"))
 }
 
+// The others check their disks only once they see the record.
+func TestARecordThatTheQuorumDelaysStillGivesOtherDisksTimeToReport(t *testing.T) {
+	w := newWorld(t, 2)
+	w.create("t", []int32{1, 2})
+	w.heartbeat(1, func(r *kmsg.BrokerHeartbeatRequest) {
+		private.SetDiskFaults(r, []model.Impairment{{Cause: model.DiskFull, Path: "/data", Dir: w.broker(1).LogDirs[0]}})
+	})
+	require.NotEmpty(t, w.v.giveWay(), "the quorum refuses this")
+	w.v.now = w.v.now.Add(w.v.cfg.FailureDetection.Timeout)
+	w.endure(250*time.Millisecond, troubles{full: []int32{1}})
+	require.Equal(t, state{leader: 1, isr: []int32{1, 2}}, w.state("t"))
+	w.endure(2*time.Second, troubles{full: []int32{1}})
+	require.Equal(t, state{leader: 2, isr: []int32{2}, leaderEpoch: 1}, w.state("t"))
+}
+
 func TestOnlyTheReplicasOfAFullDirectoryGiveWay(t *testing.T) {
 	w := newWorld(t, 2)
 	full, other := w.broker(1).LogDirs[0], model.UUID{1, 0xd1}

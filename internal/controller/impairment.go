@@ -66,7 +66,7 @@ func (v *view) recordDiskFaults(e *session, faults []model.Impairment) {
 		if findSymptom(e.diskFaults, f) != nil || byTimeout && !v.cfg.DetectsFailedBrokers() {
 			continue
 		}
-		s := symptom{f, v.now.Add(v.cfg.FailureDetection.Timeout / 2)}
+		s := symptom{f, v.diskFaultConfirmed()}
 		if known := findSymptom(before, f); known != nil {
 			s = *known
 		} else if f.Cause == model.DiskStalling {
@@ -75,6 +75,8 @@ func (v *view) recordDiskFaults(e *session, faults []model.Impairment) {
 		e.diskFaults = append(e.diskFaults, s)
 	}
 }
+
+func (v *view) diskFaultConfirmed() time.Time { return v.now.Add(v.cfg.FailureDetection.Timeout / 2) }
 
 func findSymptom(list []symptom, i model.Impairment) *symptom {
 	i.Recovering = false
@@ -238,6 +240,9 @@ func (v *view) noteImpairments(b *metadata.Broker, e *session, next []model.Impa
 			v.log.Info("a broker seems to work again: it stays back until that has lasted",
 				append(fields, zap.Duration("wait", v.recoveryTime(e)))...)
 		default:
+			if s := findSymptom(e.diskFaults, i); s != nil { // The quorum may have refused an earlier attempt to tell the others.
+				s.confirmed = latest(s.confirmed, v.diskFaultConfirmed())
+			}
 			v.sessions.counts.impairments[i.Cause].Add(1)
 			v.log.Warn("a broker is alive but cannot work: it gives way to other replicas", fields...)
 		}

@@ -78,7 +78,10 @@ func correctRecordsOfAnotherRegistry(s *story) {
 		key("unreadable")+"={", `{"keytype":"CONFIG","subject":"s","magic":0}={"validateFields":true}`)
 	time.Sleep(2 * time.Second)
 	s.expectCommand(1, "health", "kbroker schema delete SUBJECT@VERSION --permanent", "a tombstone with that key", `{"validateFields":null} to PUT /config/s`)
-	s.nodes[1].registry().deleteForGood("wrong") // The command cannot use the in-memory network.
+	byID := fmt.Sprintf("/schemas/ids/%d/schema", s.schema)
+	s.nodes[1].registry().refuses(http.MethodGet, byID, "", "Name the subject, or run 'kbroker health' for the remedy")
+	require.Equal(s, numberedSchema(1), s.nodes[1].registry().want(http.StatusOK, "GET "+byID+"?subject=s", ""))
+	s.mustRun("schema delete wrong@1 --permanent")
 	s.appendRecords(model.SchemasTopic, key("unreadable"))
 	s.nodes[1].registry().want(http.StatusOK, "PUT /config/s", `{"validateFields":null}`)
 	time.Sleep(2 * time.Second)
@@ -130,7 +133,13 @@ func restoreOrGiveUpTheSchemas(s *story) {
 
 	const adopted = "holds no default compatibility level"
 	s.awaitHealthSays(adopted)
-	s.nodes[1].registry().want(http.StatusOK, "PUT /config", `{"compatibility":"FULL"}`) // as kbroker schema compatibility does
+	s.close()
+	s.each(func(n *clusterNode) error { return n.start("schema.registry.compatibility.level=full") })
+	s.check()
+	require.NotContains(s, s.mustRun("health --wait 1m"), adopted)
+	s.restartAllWith()
+	s.awaitHealthSays(adopted)
+	s.mustRun("schema compatibility --set FULL")
 	time.Sleep(2 * time.Second)
 	require.NotContains(s, s.mustRun("health"), adopted)
 }

@@ -139,13 +139,18 @@ func makeRoomForSchemas(s *story) {
 	s.restartAllWith("schema.registry.max.bytes=8000")
 	refused, err := s.fillUp(10, register)
 	require.ErrorContains(s, err, "Delete versions permanently")
-	for _, i := range []int{10, 11} {
+	const nearlyFull = "new versions are refused. Delete versions permanently, or raise schema.registry.max.bytes"
+	s.awaitHealthSays(nearlyFull)
+	for _, i := range []int{10, 11, 12} {
 		registry.deleteForGood(fmt.Sprint("s", i))
 		delete(ids, i)
 	}
+	require.NotContains(s, s.mustRun("health --wait 1m"), nearlyFull)
 	refused, err = s.fillUp(refused, register)
 	require.ErrorContains(s, err, "raise schema.registry.max.bytes")
+	s.awaitHealthSays(nearlyFull)
 	s.restartAllWith("schema.registry.max.bytes=16000")
+	require.NotContains(s, s.mustRun("health --wait 1m"), nearlyFull)
 
 	s.mustRun("topic alter " + model.SchemasTopic + " --config max.message.bytes=100")
 	require.ErrorContains(s, register(refused), "Raise its max.message.bytes")

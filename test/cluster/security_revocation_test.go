@@ -20,9 +20,13 @@ import (
 
 // revoke writes the authority's revocation list.
 func (p *testPKI) revoke(path string, revoked ...tls.Certificate) {
+	p.revokeAt(time.Now(), path, revoked...)
+}
+
+func (p *testPKI) revokeAt(issued time.Time, path string, revoked ...tls.Certificate) {
 	ca, err := tls.X509KeyPair(p.ca.CertificatePEM, p.ca.KeyPEM)
 	require.NoError(p.t, err)
-	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour)}
+	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: issued, NextUpdate: issued.Add(time.Hour)}
 	for _, c := range revoked {
 		entry := x509.RevocationListEntry{SerialNumber: c.Leaf.SerialNumber, RevocationTime: time.Now()}
 		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, entry)

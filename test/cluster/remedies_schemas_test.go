@@ -1,0 +1,204 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+func TestRemediesOfTheSchemaRegistry(t *testing.T) {
+	followEach(t, map[string]func(*story){"refusals": inTurn(correctRegistryRequests, correctSchemaTexts, correctSchemaDocuments,
+		correctValidatedBatches, raiseTheMemoryForSchemas, tryTheRegistryAgain)})
+}
+
+func schemaOfType(kind, text string) string {
+	return fmt.Sprintf(`{"schemaType":%q,"schema":%q}`, kind, text)
+}
+
+// A request consists of its method, its path and perhaps a body.
+func correctRegistryRequests(s *story) {
+	r, schema := s.nodes[1].registry(), schemaRequest(1)
+	for _, c := range [][]string{
+		{"GET /subjects/s/versions/first", "Use a number from 1", "GET /subjects/s/versions/1", "GET /subjects/s/versions/latest"},
+		{"GET /subjects/s/versions/1?format=x", "Use serialized for Protobuf, or resolved for Avro", "GET /subjects/s/versions/1?format=resolved",
+			"POST /subjects/p/versions " + schemaOfType("PROTOBUF", "message M {}"), "GET /subjects/p/versions/1?format=serialized"},
+		{"POST /subjects/a/versions {}", "Send its text as a JSON string in the field", "POST /subjects/a/versions " + schema},
+		{"POST /subjects/:*:a/versions " + schema, "Name one context", "POST /subjects/:.one:a/versions " + schema},
+		{"POST /subjects/__GLOBAL/versions " + schema, "Choose another", "POST /subjects/global/versions " + schema},
+		{`POST /subjects/a/versions {"schema":"\"int\"","schemaTagsToAdd":[{}]}`, "Write them into the schema or its metadata",
+			`POST /subjects/b/versions {"schema":"\"int\"","metadata":{"tags":{"f":["PII"]}}}`,
+			"POST /subjects/c/versions " + schemaOfType("AVRO", `{"type":"fixed","name":"F","size":1,"confluent:tags":["PII"]}`)},
+		{"POST /subjects/d/versions " + schemaOfType("XML", "true"), "use AVRO, PROTOBUF or JSON", "POST /subjects/d/versions " + schemaOfType("JSON", "true")},
+		{`PUT /mode/e {"mode":"OFF"}`, "Use READWRITE, READONLY, READONLY_OVERRIDE or IMPORT", `PUT /mode/e {"mode":"IMPORT"}`,
+			`PUT /mode/e {"mode":"READONLY"}`, `PUT /mode/e {"mode":"READONLY_OVERRIDE"}`, `PUT /mode/e {"mode":"READWRITE"}`},
+		{"PUT /config/e {}", `Send for example {\"compatibility\":\"FULL\"}`, `PUT /config/e {"compatibility":"FULL"}`},
+		{`PUT /config/e {"compatibility":"ALL"}`, "Use one of NONE", `PUT /config/e {"compatibility":"NONE"}`},
+		{`PUT /config/e {"compatibilityPolicy":"LAX"}`, "Use STRICT or LENIENT", `PUT /config/e {"compatibilityPolicy":"STRICT"}`,
+			`PUT /config/e {"compatibilityPolicy":"LENIENT"}`},
+		{`PUT /config {"alias":"s"}`, "Name one in the path", `PUT /config/other {"alias":"s"}`, "GET /subjects/other/versions/1"},
+	} {
+		wrong := strings.SplitN(c[0]+" ", " ", 3)
+		r.refuses(wrong[0], wrong[1], wrong[2], c[1])
+		for _, request := range c[2:] {
+			right := strings.SplitN(request+" ", " ", 3)
+			r.want(http.StatusOK, right[0]+" "+right[1], right[2])
+		}
+	}
+}
+
+// Each correction gets a subject of its own, with the same previous version.
+func correctSchemaTexts(s *story) {
+	const fixed, imports = `{"type":"fixed","size":1,"name":"F"}`, `syntax = "proto3"; import "a.proto"; message B { A a = 1; }`
+	const pair = `{"type":"record","name":"R","fields":[{"name":"a","type":` + fixed + `},{"name":"b","type":%s}]}`
+	const branch = `{"type":"object","required":["k"],"properties":{"k":{"const":%d}}}`
+	const dynamic = `{"$schema":"https://json-schema.org/draft/2020-12/schema","$id":"urn:root",%s"properties":{"a":{"$ref":"urn:a"}},"$defs":{` +
+		`"a":{"$id":"urn:a","$dynamicAnchor":"n","items":{"$dynamicRef":"#n"}},"b":{"$id":"urn:b","$dynamicAnchor":"n"}}}`
+
+	r := s.nodes[1].registry()
+	avro, json := func(text string) string { return schemaOfType("AVRO", text) }, func(text string) string { return schemaOfType("JSON", text) }
+	referring := func(request, name string) string {
+		return fmt.Sprintf(`{"references":[{"name":%q,"subject":%[1]q,"version":1}],%s`, name, request[1:])
+	}
+	r.want(http.StatusOK, "POST /subjects/F/versions", avro(fixed))
+	r.want(http.StatusOK, "POST /subjects/a.proto/versions", schemaOfType("PROTOBUF", `syntax = "proto3"; message A {}`))
+	for i, c := range [][]string{
+		{"", avro(`["F"]`), "define it, or add a reference to a schema that does", avro("[" + fixed + "]"), referring(avro(`["F"]`), "F")},
+		{"", avro(strings.Replace(fixed, "F", "1-F", 1)), "use letters, digits and _, and no digit first", avro(strings.Replace(fixed, "F", "F_1", 1))},
+		{"", avro(fmt.Sprintf(pair, fixed)), "use its name the second time", avro(fmt.Sprintf(pair, `"F"`))},
+		{avro(fixed), avro(`{"type":"fixed","size":1,"name":"G"}`), "keep the name, or add an alias",
+			avro(`{"type":"fixed","size":1,"name":"F","doc":"new"}`), avro(`{"type":"fixed","size":1,"name":"G","aliases":["F"]}`)},
+		{"", schemaOfType("PROTOBUF", imports), "register the file, and add a reference with this name", referring(schemaOfType("PROTOBUF", imports), "a.proto")},
+		{json(fmt.Sprintf(branch, 1)), json(`{"oneOf":[{"type":"object"},{"required":["b"]}]}`), "use anyOf, or tell them apart by type or by a required property with const",
+			json(`{"anyOf":[{"type":"object"},{"required":["b"]}]}`), json(`{"oneOf":[{"type":"object"},{"type":"string"}]}`),
+			json(fmt.Sprintf(`{"oneOf":[`+branch+","+branch+"]}", 1, 2))},
+		{"", json(fmt.Sprintf(dynamic, "")), "give the root schema its anchor", json(fmt.Sprintf(dynamic, `"$dynamicAnchor":"n",`))},
+	} {
+		for j, right := range c[3:] {
+			subject := fmt.Sprintf("text%d-%d", i, j)
+			r.want(http.StatusOK, "PUT /config/"+subject, `{"validateNewSchemas":true}`)
+			if c[0] != "" {
+				r.want(http.StatusOK, "POST /subjects/"+subject+"/versions", c[0])
+			}
+			r.refuses(http.MethodPost, "/subjects/"+subject+"/versions", c[1], c[2])
+			id := idIn(r.want(http.StatusOK, "POST /subjects/"+subject+"/versions", right))
+			require.Equal(s, id, idIn(s.nodes[4].registry().want(http.StatusOK, "POST /subjects/"+subject, right)))
+		}
+	}
+	flawed := avro(`{"type":"record","name":"R","fields":[{"name":"a-b","type":"int"}]}`)
+	r.refuses(http.MethodPost, "/subjects/flawed/versions", flawed, "set validateNewSchemas to false in the subject's configuration")
+	r.want(http.StatusOK, "PUT /config/flawed", `{"validateNewSchemas":false}`)
+	r.want(http.StatusOK, "POST /subjects/flawed/versions", flawed)
+}
+
+func correctSchemaDocuments(s *story) {
+	const chain = `{"type":"record","name":"A","fields":[{"name":"n","type":["null","A",{"type":"record","name":"B","fields":[` +
+		`{"name":"n","type":["null","A","B"]},{"name":"v","type":"string"}]}]},{"name":"v","type":"int"}]}`
+
+	path := filepath.Join(s.TempDir(), "file")
+	file := func(text string) string {
+		require.NoError(s, os.WriteFile(path, []byte(text), 0o600))
+		return path
+	}
+	nested := func(open, end string) string {
+		return `{"v":1,"n":` + strings.Repeat(open, 30) + "null" + strings.Repeat(end, 30) + "}"
+	}
+	for _, kind := range []string{"avro", "json"} {
+		s.expectCommand(2, "schema register either-"+kind+" "+file(`{"type":"string"}`), "give --type avro or --type json")
+		s.mustRun("schema register either-" + kind + " " + path + " --type " + kind)
+	}
+	for i, c := range []struct{ kind, schema, wrong, advice, right, stored string }{
+		{"avro", `"bytes"`, `"€"`, `write each byte as a character from \u0000 to \u00ff`, `"\u00e2\u0082\u00ac"`, "€"},
+		{"avro", `{"type":"array","items":{"type":"record","name":"R","fields":[{"name":"a","type":"string","default":"` + strings.Repeat("x", 100_000) + `"}]}}`,
+			"[" + strings.Repeat("{},", 50) + "{}]", "give all fields", "[" + strings.Repeat(`{"a":"b"},`, 50) + `{"a":"last"}]`, "last"},
+		{"avro", chain, nested(`{"v":"deep","n":`, "}"), "name the branches", nested(`{"B":{"v":"deep","n":`, "}}"), "deep"},
+		{"protobuf", `syntax = "proto3"; import "google/protobuf/any.proto"; message M { google.protobuf.Any a = 1; }`,
+			`{"a":{"@type":"t/Other","b":"text"}}`, `give its encoding in base64 as "value"`, `{"a":{"@type":"t/Other","value":"CgR0ZXh0"}}`, "text"},
+	} {
+		s.mustRun(fmt.Sprintf("schema register document%d %s --type %s", i, file(c.schema), c.kind))
+		produce := fmt.Sprintf("produce plain --value-schema document%d --file ", i)
+		s.expectCommand(1, produce+file(c.wrong), c.advice)
+		s.mustRun(produce + file(c.right))
+		values := s.consume("plain", i+1)
+		require.Len(s, values, i+1)
+		require.Contains(s, values[i], c.stored)
+	}
+}
+
+func correctValidatedBatches(s *story) {
+	s.mustRun("topic create t --partitions 1 --config confluent.value.schema.validation=true")
+	var records []kgo.Record
+	var versions []*kgo.Record // One batch is much faster than a request for each.
+	for id := 1000; id <= 2000; id++ {
+		records = append(records, kgo.Record{Value: tagged(id)})
+		versions = append(versions, kgo.KeyStringRecord(fmt.Sprintf(`{"keytype":"SCHEMA","subject":"t-value","version":%d,"magic":1}`, id),
+			fmt.Sprintf(`{"id":%d,"schema":%q}`, id, numberedSchema(id))))
+	}
+	cl := s.client(kgo.DefaultProduceTopic(model.SchemasTopic))
+	defer cl.Close()
+	require.NoError(s, cl.ProduceSync(s.Context(), versions...).FirstErr())
+	require.Contains(s, *cmp.Or(s.produceOnce(records...).ErrorMessage, new("")), "Send smaller batches")
+	require.Zero(s, s.produceOnce(records[:1000]...).ErrorCode)
+	require.Zero(s, s.produceOnce(records[1000]).ErrorCode)
+
+	path := filepath.Join(s.TempDir(), "value")
+	require.NoError(s, os.WriteFile(path, []byte("{}"), 0o600))
+	require.Contains(s, *cmp.Or(s.produceOnce(kgo.Record{Value: []byte("{}")}).ErrorMessage, new("")), "Write it with a serializer of the schema registry")
+	s.mustRun("produce t --value-schema t-value --file " + path)
+	require.Len(s, s.consume("t", 1002), 1002)
+}
+
+func raiseTheMemoryForSchemas(s *story) {
+	large := schemaOfType("AVRO", `{"type":"int","x":[`+strings.Repeat("1,", 10_000)+`1]}`)
+	s.restartAllWith("schema.registry.parse.max.bytes=1048576")
+	s.nodes[1].registry().refuses(http.MethodPost, "/subjects/large/versions", large, "or raise schema.registry.parse.max.bytes")
+	s.restartAllWith("schema.registry.parse.max.bytes=16777216")
+	s.nodes[1].registry().want(http.StatusOK, "POST /subjects/large/versions", large)
+}
+
+func tryTheRegistryAgain(s *story) {
+	n, r := s.nodes[4], s.nodes[4].registry()
+	require.NoError(s, n.stop())
+	for id := range int32(3) {
+		s.net.Cut(hostOf(4), hostOf(id+1))
+	}
+	started := n.launch()
+	time.Sleep(time.Second)
+	r.refuses(http.MethodGet, "/subjects", "", "Try again, or use another")
+	s.nodes[1].registry().wantSchema(s.schema, 1)
+	s.net.HealAll()
+	started()
+	r.wantSchema(s.schema, 1)
+
+	// The request begins first, so that its time ends while the stalled ones still hold the memory.
+	begin := func(length int) io.ReadWriteCloser {
+		conn, err := r.dial(s.Context(), "tcp", hostOf(4)+":8081")
+		require.NoError(s, err)
+		fmt.Fprintf(conn, "POST /subjects/padded/versions HTTP/1.0\r\nContent-Length: %d\r\n\r\n", length)
+		time.Sleep(time.Second)
+		return conn
+	}
+	body := schemaRequest(1) + strings.Repeat(" ", 1<<20)
+	conns := []io.ReadWriteCloser{begin(16 << 20)}
+	for range 4 {
+		conns = append(conns, begin(16<<20))
+		fmt.Fprint(conns[len(conns)-1], body[:20_000])
+	}
+	fmt.Fprint(conns[0], body[:20_000])
+	answer, _ := io.ReadAll(conns[0]) // The broker closes the connection without reading the rest.
+	for _, conn := range conns {
+		conn.Close()
+	}
+	require.Contains(s, string(answer), "Too many large requests are under way. Try again.")
+	r.want(http.StatusOK, "POST /subjects/padded/versions", body)
+}

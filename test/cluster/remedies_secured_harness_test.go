@@ -1,0 +1,225 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/peer"
+	"github.com/kbroker/kbroker/internal/cli"
+	"github.com/kbroker/kbroker/internal/cli/command"
+	"github.com/kbroker/kbroker/internal/node"
+	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
+	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
+	"github.com/kbroker/kbroker/internal/security/nodeauth"
+)
+
+// securedStory has the tiered topics on broker 4 alone, which has a further listener named SECURE. Its methods take settings that
+// are separated by " | ". One that begins with "client:" sets a property of the client, or without "=" removes it. $DIR and
+// $HOST are replaced.
+type securedStory struct {
+	*story
+	pki  *testPKI
+	dir  string
+	logs *observer.ObservedLogs
+	// usual precedes the settings of every attempt. inForce is what the nodes were last started with; clearing it forces a restart.
+	usual, inForce string
+	// restarted are the nodes that get the settings.
+	restarted []int32
+	// read is what the client does. It returns the output, and whether that has the data of the story.
+	read func(client map[string]string) (output string, complete bool)
+}
+
+func securedListenerIs(protocol string) string {
+	return "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:" + protocol + " | client:security.protocol=" + protocol
+}
+
+const (
+	securedPlainKey = "listener.name.secure.plain.sasl.jaas.config="
+	// securedDefaults have all that TLS and PLAIN need, on both sides.
+	securedDefaults = "listeners=PLAINTEXT://$HOST:9092,SECURE://$HOST:9094 | super.users=User:ANONYMOUS;User:admin;User:CN=node | " +
+		"ssl.keystore.location=$DIR/node.pem | ssl.truststore.location=$DIR/ca.pem | client:ssl.truststore.location=$DIR/ca.pem | " +
+		"sasl.enabled.mechanisms=PLAIN | " + securedPlainKey + plainJAAS + "username=admin password=hush user_admin=hush; | " +
+		"client:sasl.mechanism=PLAIN | client:sasl.jaas.config=" + plainJAAS + "username=admin password=hush;"
+)
+
+// withSecuredListener lets remedies share a story, and checks the records after each.
+func withSecuredListener(protocol string, remedies ...func(*securedStory)) func(*story) {
+	return func(s *story) {
+		core, logs := observer.New(zap.InfoLevel)
+		s.log = zap.New(zapcore.NewTee(s.log.Core(), core))
+		s.Setenv("KAFKA_OPTS", "")
+		s.assignTo("4")
+		certificates := newTestPKI(s.T)
+		for _, follow := range remedies {
+			b := &securedStory{story: s, pki: certificates, dir: filepath.Dir(certificates.keyStore), logs: logs, restarted: []int32{4}}
+			b.usual, b.read = securedDefaults+" | "+securedListenerIs(protocol), b.readState
+			b.put("ca.pem", certificates.ca.CertificatePEM)
+			certificates.issue("node", certificates.keyStore)
+			follow(b)
+			s.writeNext()
+			s.check()
+		}
+	}
+}
+
+func (b *securedStory) put(name string, content ...[]byte) {
+	require.NoError(b, os.WriteFile(filepath.Join(b.dir, name), slices.Concat(content...), 0o600))
+}
+
+// correct provokes some advice, and then tries each of the ways to follow it.
+func (b *securedStory) correct(wrong, advice string, corrections ...string) {
+	b.Helper()
+	for _, right := range corrections {
+		b.correctBy(wrong, advice, func() {}, right)
+	}
+}
+
+// correctBy is for advice that takes an action. The nodes are restarted only if their settings change, or if they have not started.
+func (b *securedStory) correctBy(wrong, advice string, action func(), right string) {
+	b.Helper()
+	b.provoke(wrong, advice)
+	action()
+	said, complete := b.attempt(right)
+	require.True(b, complete, "with %s: %s", right, said)
+	require.NotContains(b, said, advice, "with %s", right)
+}
+
+func (b *securedStory) provoke(wrong, advice string) (said string) {
+	b.Helper()
+	said, _ = b.attempt(wrong)
+	require.Contains(b, said, advice, "with %s", wrong)
+	return said
+}
+
+// attempt returns all that the operator and the client are told with some settings, and whether the client has got its data.
+func (b *securedStory) attempt(settings string) (said string, complete bool) {
+	var ofNodes []string
+	client := map[string]string{"bootstrap.servers": hostOf(4) + ":9094"}
+	for setting := range strings.SplitSeq(strings.ReplaceAll(b.usual+" | "+settings, "$DIR", b.dir), " | ") {
+		if property, ok := strings.CutPrefix(setting, "client:"); ok {
+			key, value, set := strings.Cut(property, "=")
+			if client[key] = strings.ReplaceAll(value, "$HOST", hostOf(4)); !set {
+				delete(client, key)
+			}
+		} else if setting != "" {
+			ofNodes = append(ofNodes, setting)
+		}
+	}
+	allRun := func() bool { return len(b.running()) == len(b.nodes) }
+	if allRun() && b.inForce == fmt.Sprint(ofNodes) {
+		time.Sleep(nodeauth.CertificateCheckInterval + time.Second) // This also outlasts the rate limit of the log.
+		b.logs.TakeAll()
+	} else {
+		said = b.restartSecured(ofNodes)
+	}
+	if allRun() {
+		b.awaitInSync()
+		time.Sleep(time.Second)
+		var output string
+		output, complete = b.read(client)
+		said += fmt.Sprintln(output, b.nodes[4].node.Parts().Problems.Problems())
+	}
+	for _, e := range b.logs.TakeAll() {
+		if e.Level > zap.InfoLevel || e.ContextMap()["error"] != nil || strings.Contains(e.Message, "console is off") {
+			said += fmt.Sprintln(e.Message, e.ContextMap())
+		}
+	}
+	return said, complete
+}
+
+func (b *securedStory) restartSecured(settings []string) string {
+	for _, id := range b.restarted {
+		if n := b.nodes[id]; n.node != nil {
+			require.NoError(b, n.stop())
+		}
+	}
+	b.logs.TakeAll()
+	b.inForce = fmt.Sprint(settings)
+	said := make([]string, len(b.nodes)+1)
+	b.each(func(n *clusterNode) error {
+		if slices.Contains(b.restarted, n.id) {
+			said[n.id] = fmt.Sprintln(n.startSecured(settings))
+		}
+		return nil
+	})
+	return strings.Join(said, "")
+}
+
+// startSecured loads the configuration itself, because clusterNode.options neither reads variables nor returns warnings.
+func (n *clusterNode) startSecured(settings []string) (warnings []string, err error) {
+	own := slices.Concat([]string{"process.roles=" + n.roles, fmt.Sprint("node.id=", n.id), "controller.quorum.voters=" + n.c.voters(),
+		"controller.listener.names=CONTROLLER", "log.dirs=/data", "http.listener="}, n.c.settings, settings)
+	for i := range own {
+		if n.roles == combined && strings.HasPrefix(own[i], "listeners=") {
+			own[i] += ",CONTROLLER://$HOST:9093"
+		}
+		own[i] = strings.ReplaceAll(own[i], "$HOST", hostOf(n.id))
+	}
+	cfg, report, err := config.Load(config.Options{Overrides: own, Env: []string{"KAFKA_OPTS=" + os.Getenv("KAFKA_OPTS")}})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(n.c.Context(), 15*time.Second)
+	defer cancel()
+	o, err := n.options()
+	if o.Config = cfg; err == nil {
+		n.node, err = node.Start(ctx, o)
+	}
+	return report.Warnings, err
+}
+
+// transport reaches the HTTP listeners with the client's stores.
+func (b *securedStory) transport(client map[string]string) *http.Transport {
+	t := &http.Transport{DialContext: b.net.Host("client").Dial, DisableKeepAlives: true}
+	if stores, err := tlsconfig.Client(func(key string) (string, bool) { v, ok := client[key]; return v, ok }); err == nil {
+		t.DialTLSContext = peer.DialTLS(t.DialContext, stores.Config)
+	}
+	return t
+}
+
+// commandAs runs a command with --command-config. The dialer gets the same properties, because the command's own would use TCP.
+func (b *securedStory) commandAs(client map[string]string, line string) (output string, ok bool) {
+	var properties []byte
+	for key, value := range client {
+		properties = fmt.Appendln(properties, key+"="+value)
+	}
+	b.put("client.properties", properties)
+	dial := b.net.Host("client").Dial
+	access, _ := clientconfig.Options(client, dial) // The command reports the error.
+	var out sharedOutput
+	root := &cobra.Command{Use: "kbroker"}
+	cli.AddTo(root, command.Options{
+		Out: &out, Err: &out, Client: append([]kgo.Opt{kgo.Dialer(dial)}, access...), RegistryTransport: b.transport(client),
+	})
+	root.SetOut(&out)
+	if client != nil {
+		line += " --bootstrap " + client["bootstrap.servers"] + " --command-config " + b.dir + "/client.properties"
+	}
+	root.SetArgs(strings.Fields(line))
+	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
+	defer cancel()
+	code := command.Report(&out, root.ExecuteContext(ctx))
+	return out.text.String(), code == 0
+}
+
+func (b *securedStory) readState(client map[string]string) (string, bool) {
+	output, ok := b.commandAs(client, "consume state --table --format %k=%v,")
+	for _, r := range b.rounds {
+		ok = ok && strings.Contains(output, fmt.Sprintf("k%d=%[1]d,", r))
+	}
+	return output, ok && !strings.Contains(output, "gone")
+}

@@ -57,6 +57,19 @@ func correctRegistryRequests(s *story) {
 	}
 }
 
+// unionOfEnums has enums that differ only in their namespaces and symbols, unless the format of their names says otherwise.
+func unionOfEnums(name string) string {
+	var enums []string
+	for i := range 200 {
+		var symbols []string
+		for j := range 140 {
+			symbols = append(symbols, fmt.Sprintf(`"s%d_%d"`, i, j))
+		}
+		enums = append(enums, fmt.Sprintf(`{"type":"enum",`+name+`,"symbols":[%[2]s]}`, i, strings.Join(symbols, ",")))
+	}
+	return "[" + strings.Join(enums, ",") + "]"
+}
+
 // Each correction gets a subject of its own, with the same previous version.
 func correctSchemaTexts(s *story) {
 	const fixed, imports = `{"type":"fixed","size":1,"name":"F"}`, `syntax = "proto3"; import "a.proto"; message B { A a = 1; }`
@@ -78,6 +91,8 @@ func correctSchemaTexts(s *story) {
 		{"", avro(fmt.Sprintf(pair, fixed)), "use its name the second time", avro(fmt.Sprintf(pair, `"F"`))},
 		{avro(fixed), avro(`{"type":"fixed","size":1,"name":"G"}`), "keep the name, or add an alias",
 			avro(`{"type":"fixed","size":1,"name":"F","doc":"new"}`), avro(`{"type":"fixed","size":1,"name":"G","aliases":["F"]}`)},
+		{avro(unionOfEnums(`"name":"n%d.E"`)), avro(unionOfEnums(`"name":"n%d.E","doc":"new"`)), "distinct names, with the present full names as aliases",
+			avro(unionOfEnums(`"name":"n%d.E%[1]d","aliases":["n%[1]d.E"]`))},
 		{"", schemaOfType("PROTOBUF", imports), "register the file, and add a reference with this name", referring(schemaOfType("PROTOBUF", imports), "a.proto")},
 		{json(fmt.Sprintf(branch, 1)), json(`{"oneOf":[{"type":"object"},{"required":["b"]}]}`), "use anyOf, or tell them apart by type or by a required property with const",
 			json(`{"anyOf":[{"type":"object"},{"required":["b"]}]}`), json(`{"oneOf":[{"type":"object"},{"type":"string"}]}`),

@@ -21,7 +21,7 @@ func Check(reader, writer *Schema, account *memory.Account) []string {
 	c := checker{account: account, results: map[[2]*node][]source.Reason{}, unions: map[*node]map[string][]*node{}}
 	reasons := c.check(reader.root, writer.root)
 	if c.steps > maxSteps {
-		return []string{"the schemas are too complex to compare: give their types distinct names"}
+		return []string{"the schemas are too complex to compare: give their types distinct names, with the present full names as aliases"}
 	}
 	_, name := split(reader.root.name)
 	return source.Sentences(name, reasons)

@@ -133,6 +133,8 @@ func correctOAuth(b *securedStory, provider string) {
 // The nodes get another principal when they log in at the controllers, which must be among the super users too.
 func secureTheControllers(b *securedStory) {
 	const protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SSL,CONTROLLER:"
+	const scramLogin = protocols + "SASL_PLAINTEXT | sasl.enabled.mechanisms=SCRAM-SHA-512 | sasl.mechanism.controller.protocol=SCRAM-SHA-512 | " +
+		"listener.name.controller.scram-sha-512.sasl.jaas.config=" + scramJAAS + "username=admin password=hush;"
 	const open, notLoaded = "use SASL, or SSL with ssl.client.auth=required", "add its principal to super.users, and the listener to early.start.listeners"
 
 	b.restarted = []int32{1, 2, 3, 4}
@@ -141,6 +143,10 @@ func secureTheControllers(b *securedStory) {
 	b.correct(protocols+"SSL | super.users=User:ANONYMOUS", notLoaded, protocols+"SSL")
 	b.correct("early.start.listeners=SECURE", notLoaded, "early.start.listeners=SECURE,CONTROLLER")
 	b.correct("super.users=", "name the principals of the nodes and of an administrator", "")
+	b.correctBy(scramLogin, "set it with 'kbroker user set'; if the nodes already refuse each other, first start them with their previous settings", func() {
+		b.attempt("")
+		b.mustRun("user set admin --password hush")
+	}, scramLogin)
 
 	const betweenBrokers = "inter.broker.listener.name=SECURE | ssl.crl.distribution.points.enable=true"
 	b.pki.revoke(b.dir + "/crl")

@@ -132,5 +132,6 @@ func CheckSCRAMLogin(l Login, img *metadata.Image) error {
 	}) {
 		return nil
 	}
-	return fmt.Errorf("user %q has no %s credential with the configured password: set it with 'kbroker user set'", s.auth.User, l.Name())
+	return fmt.Errorf("user %q has no %s credential with the configured password: set it with 'kbroker user set'; "+
+		"if the nodes already refuse each other, first start them with their previous settings", s.auth.User, l.Name())
 }

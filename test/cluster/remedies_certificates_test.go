@@ -165,14 +165,17 @@ func renewCertificates(b *securedStory) {
 }
 
 func changeTheIdentityOfAListener(b *securedStory) {
-	usual := b.certificate("usual.pem", pki.Request{Name: "node", Hosts: []string{"other", hostOf(4)}}).KeyStorePEM()
+	store := func(name string, hosts ...string) []byte {
+		return b.certificate("next.pem", pki.Request{Name: name, Hosts: append(hosts, hostOf(4))}).KeyStorePEM()
+	}
+	usual := store("node", "other")
 	for _, c := range []struct {
 		store           []byte
 		advice, allowed string
 	}{
-		{b.certificate("next.pem", pki.Request{Name: "new"}).KeyStorePEM(), "or run it with ssl.allow.dn.changes=true", "ssl.allow.dn.changes=true | ssl.allow.san.changes=true"},
-		{b.certificate("next.pem", pki.Request{Name: "node"}).KeyStorePEM(), "or run it with ssl.allow.san.changes=true", "ssl.allow.san.changes=true"},
-		{append(b.certificate("next.pem", pki.Request{Name: "node"}).KeyStorePEM(), usual...), "new store contains 2 entries; restart the node", ""},
+		{store("new", "other"), "or run it with ssl.allow.dn.changes=true", "ssl.allow.dn.changes=true"},
+		{store("node"), "or run it with ssl.allow.san.changes=true", "ssl.allow.san.changes=true"},
+		{append(store("node"), usual...), "new store contains 2 entries; restart the node", ""},
 	} {
 		replaceUnder := func(settings string) {
 			b.inForce = ""
@@ -181,6 +184,9 @@ func changeTheIdentityOfAListener(b *securedStory) {
 			b.put("node.pem", c.store)
 		}
 		replaceUnder("")
+		b.put("next.pem", c.store)
+		b.expectCommand(1, "config alter broker 4 --set listener.name.secure.ssl.keystore.location="+b.dir+"/next.pem",
+			"restart the node with the new store in the place of the old one")
 		b.correctBy("", c.advice, func() { b.inForce = "" }, "")
 		if c.allowed != "" {
 			replaceUnder(c.allowed)

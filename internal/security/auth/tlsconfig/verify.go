@@ -89,21 +89,23 @@ func (st *stores) checkAccepts(other *stores, clientAuth tls.ClientAuthType) err
 
 // checkSameIdentity enforces tlsconfig.T2. The errors begin with Kafka's words.
 func (p *policy) checkSameIdentity(old, next *stores) error {
+	// A dynamic config that is refused is not stored, so a restart alone would bring the old store back.
+	const restart = "restart the node with the new store in the place of the old one"
 	if len(old.keys) != len(next.keys) {
-		return fmt.Errorf("%s: existing store contains %d entries, new store contains %d entries; restart the node to change that",
-			"Keystore entries do not match", len(old.keys), len(next.keys))
+		return fmt.Errorf("%s: existing store contains %d entries, new store contains %d entries; %s",
+			"Keystore entries do not match", len(old.keys), len(next.keys), restart)
 	}
 	for i := range old.keys {
 		was, is := old.keys[i].Leaf, next.keys[i].Leaf
 		if !p.allowDNChanges && subjectOf(was) != subjectOf(is) {
-			return fmt.Errorf("%s: Keystore DistinguishedName does not match: existing=%q, new=%q; restart the node, or run it with ssl.allow.dn.changes=true",
-				next.from.keys.name, subjectOf(was), subjectOf(is))
+			return fmt.Errorf("%s: Keystore DistinguishedName does not match: existing=%q, new=%q; %s, or run it with ssl.allow.dn.changes=true",
+				next.from.keys.name, subjectOf(was), subjectOf(is), restart)
 		}
 		kept := alternativeNames(is)
 		lost := slices.DeleteFunc(alternativeNames(was), func(name string) bool { return slices.Contains(kept, name) })
 		if !p.allowSANChanges && len(lost) > 0 {
-			return fmt.Errorf("%s: Keystore SubjectAltNames do not match: the new certificate lacks %q; restart the node, or run it with ssl.allow.san.changes=true",
-				next.from.keys.name, lost)
+			return fmt.Errorf("%s: Keystore SubjectAltNames do not match: the new certificate lacks %q; %s, or run it with ssl.allow.san.changes=true",
+				next.from.keys.name, lost, restart)
 		}
 	}
 	return nil

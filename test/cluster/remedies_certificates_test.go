@@ -50,6 +50,10 @@ func correctTLSSettings(b *securedStory) {
 	const rules = withClientCertificate + " | ssl.principal.mapping.rules="
 
 	b.correct("client:security.protocol=PLAINTEXT", "With TLS or SASL it needs --command-config", "")
+	const checkStores = "check the trust store and the key store in --command-config"
+	b.put("stranger.pem", newTestPKI(b.T).ca.CertificatePEM)
+	b.correct("client:ssl.truststore.location=$DIR/stranger.pem", checkStores, "")
+	b.correct("ssl.client.auth=required", checkStores, withClientCertificate)
 	b.correct(protocols+"TLS", "use TLSv1.2 and TLSv1.3", protocols+"TLSv1.2,TLSv1.3")
 	b.correct(protocols+"TLSv1", "add TLSv1.2 or TLSv1.3", protocols+"TLSv1,TLSv1.2", protocols+"TLSv1,TLSv1.3")
 	b.correct(suites+"AES256", "use standard names such as TLS_AES_256_GCM_SHA384", suites+"TLS_AES_256_GCM_SHA384")

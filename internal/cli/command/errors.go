@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -115,6 +116,8 @@ func unreachable(seeds []string, err error) error {
 		return fmt.Errorf("no broker answers at %s within %v; is that the address of a Kafka listener?", where, connectTimeout)
 	}
 	switch {
+	case errors.As(err, new(*tls.CertificateVerificationError)), op != nil && op.Op == "remote error": // the latter is a TLS alert
+		return fmt.Errorf("TLS with the listener at %s fails: %w; check the trust store and the key store in --command-config", where, err)
 	case errors.Is(err, kerr.IllegalSaslState):
 		return fmt.Errorf("the listener at %s does not use authentication (%w): "+
 			"take sasl.mechanism out of --command-config, and SASL_ out of its security.protocol",

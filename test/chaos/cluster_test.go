@@ -78,7 +78,15 @@ type chaos struct {
 }
 
 func newChaos(t *testing.T, workspace *kafka.Workspace, seed uint64, deck []action) *chaos {
-	c := &chaos{t: t, seed: seed, deck: slices.Clone(deck), binary: *binary, up: map[*kafka.Node]bool{}, net: newNetwork(t, nodeCount)}
+	c := startCluster(t, workspace, seed, fmt.Sprint("seed-", seed))
+	c.deck = slices.Clone(deck)
+	c.startWorkloads()
+	return c
+}
+
+// startCluster runs nodes with a store and a network of their own until the test ends.
+func startCluster(t *testing.T, workspace *kafka.Workspace, seed uint64, name string) *chaos {
+	c := &chaos{t: t, seed: seed, binary: *binary, up: map[*kafka.Node]bool{}, net: newNetwork(t, nodeCount)}
 	c.ctx, c.fail = context.WithCancelCause(context.Background())
 	c.workspace = workspace
 	var err error
@@ -86,7 +94,7 @@ func newChaos(t *testing.T, workspace *kafka.Workspace, seed uint64, deck []acti
 		c.binary, err = workspace.Broker("")
 		require.NoError(t, err)
 	}
-	c.dir = filepath.Join(workspace.Dir(), fmt.Sprint("seed-", seed))
+	c.dir = filepath.Join(workspace.Dir(), name)
 	cluster, err := workspace.Prepare(c.ctx, kafka.Options{Nodes: nodeCount, Binary: c.binary, Dir: c.dir})
 	require.NoError(t, err)
 	c.nodes = cluster.Nodes()
@@ -100,11 +108,14 @@ func newChaos(t *testing.T, workspace *kafka.Workspace, seed uint64, deck []acti
 	})
 	c.configure()
 	c.start(c.nodes...)
-	c.client, err = c.connect()
-	c.must(err)
-	c.admin = kadm.NewClient(c.client)
-	c.startWorkloads()
+	c.connectAdmin()
 	return c
+}
+
+func (c *chaos) connectAdmin() {
+	client, err := c.connect()
+	c.must(err)
+	c.client, c.admin = client, kadm.NewClient(client)
 }
 
 func (c *chaos) configure() {

@@ -207,6 +207,29 @@ func (c *chaos) eachReplica(n *kafka.Node, visit func(id partitionID, dir string
 
 func (c *chaos) segments(dir string) []string { return c.glob(dir, "0*.log", "0*.log.swap") }
 
+// holds reports whether a node has a value in a segment of the directories that match a pattern.
+func (c *chaos) holds(n *kafka.Node, dirs, value string) bool {
+	for _, disk := range disks(n) {
+		for _, file := range c.glob(disk, dirs+"/0*.log", dirs+"/0*.log.swap") {
+			content, err := os.ReadFile(file)
+			if c.must(ignore(err, os.ErrNotExist)); strings.Contains(string(content), value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// awaitHolds waits until holds gives the wanted answer.
+func (c *chaos) awaitHolds(n *kafka.Node, dirs, value string, want bool) {
+	c.await(fmt.Sprintf("the segments of %s on node %d", dirs, n.ID), func(context.Context) error {
+		if c.holds(n, dirs, value) != want {
+			return fmt.Errorf("that they hold %q is not %t", value, want)
+		}
+		return nil
+	})
+}
+
 func (c *chaos) glob(dir string, patterns ...string) (files []string) {
 	for _, pattern := range patterns {
 		found, err := filepath.Glob(filepath.Join(dir, pattern))

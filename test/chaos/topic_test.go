@@ -204,6 +204,19 @@ func (t *topic) judge(ctx context.Context, n *kafka.Node, p int32, allowed polic
 	}
 }
 
+// judgeReplicas compares every replica of a topic that no workload writes with its ledger.
+func (t *topic) judgeReplicas(when string) {
+	t.c.awaitInSync()
+	for _, n := range t.c.nodes {
+		t.c.await("an answer", func(ctx context.Context) error {
+			if _, err := t.judge(ctx, n, 0, t.policy); err != nil {
+				return fmt.Errorf("topic %s on node %d %s: %w", t.name, n.ID, when, err)
+			}
+			return nil
+		})
+	}
+}
+
 // acceptRemovals gives up what the brokers have removed under a further policy that is no longer in force. The rest has to stay.
 func (t *topic) acceptRemovals(further policy) {
 	former := t.policy

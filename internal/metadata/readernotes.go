@@ -26,6 +26,7 @@ func (r *ReaderNoteRecord) code(c *coder) {
 	c.i64(&r.Read.Floor)
 	c.i64(&r.Read.BeganMs)
 	c.u8((*uint8)(&r.Read.Stage))
+	c.boolean(&r.Read.Finished)
 	c.u8((*uint8)(&r.Miss.Grade))
 	c.i64(&r.Miss.Offset)
 	c.i64(&r.Miss.AtMs)

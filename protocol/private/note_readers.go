@@ -22,7 +22,7 @@ type NoteReadersResponse struct {
 	Dropped []int32
 }
 
-const smallestNote = 16 + 4 + 2 + 2 + 5*8 + 1
+const smallestNote = 16 + 4 + 2 + 3 + 5*8 + 1
 
 // Key implements kmsg.Request.
 func (*NoteReadersRequest) Key() int16 { return KeyNoteReaders }
@@ -41,7 +41,8 @@ func (m *NoteReadersRequest) AppendTo(b []byte) []byte {
 	return noTags(appendEach(b, m.Notes, func(b []byte, n reading.Note) []byte {
 		b = kbin.AppendInt32(kbin.AppendUuid(b, n.Topic), n.Partition)
 		b = flex.AppendString(flex.AppendString(b, n.Name), n.Host)
-		b = append(kbin.AppendInt64(kbin.AppendInt64(b, n.Read.Floor), n.Read.BeganMs), byte(n.Read.Stage), byte(n.Miss.Grade))
+		b = append(kbin.AppendInt64(kbin.AppendInt64(b, n.Read.Floor), n.Read.BeganMs), byte(n.Read.Stage))
+		b = append(kbin.AppendBool(b, n.Read.Finished), byte(n.Miss.Grade))
 		return noTags(kbin.AppendInt64(kbin.AppendInt64(kbin.AppendInt64(b, n.Miss.Offset), n.Miss.AtMs), n.AcknowledgedMs))
 	}))
 }
@@ -51,7 +52,7 @@ func (m *NoteReadersRequest) ReadFrom(src []byte) error {
 	r := reader{kbin.Reader{Src: src}}
 	m.Notes = readEach(&r, smallestNote, func() (n reading.Note) {
 		n.Topic, n.Partition, n.Name, n.Host = r.Uuid(), r.Int32(), r.CompactString(), r.CompactString()
-		n.Read = reading.Read{Floor: r.Int64(), BeganMs: r.Int64(), Stage: reading.Stage(r.Int8())}
+		n.Read = reading.Read{Floor: r.Int64(), BeganMs: r.Int64(), Stage: reading.Stage(r.Int8()), Finished: r.Bool()}
 		n.Miss = reading.Miss{Grade: reading.Grade(r.Int8()), Offset: r.Int64(), AtMs: r.Int64()}
 		n.AcknowledgedMs = r.Int64()
 		r.skipTags()

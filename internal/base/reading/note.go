@@ -58,6 +58,8 @@ type Read struct {
 	Floor   int64
 	BeganMs int64
 	Stage   Stage
+	// Finished is set once a broker has seen the read reach its floor.
+	Finished bool
 }
 
 // merge prefers the later read. A read that covers a refusal cancels it, whichever was written first.
@@ -68,9 +70,11 @@ func (r Read) merge(o Read) Read {
 		}
 		return r.BeganMs
 	}
-	if cmp.Or(cmp.Compare(o.Floor, r.Floor), cmp.Compare(served(o), served(r)), cmp.Compare(r.BeganMs, o.BeganMs)) > 0 {
+	order := cmp.Or(cmp.Compare(o.Floor, r.Floor), cmp.Compare(served(o), served(r)), cmp.Compare(r.BeganMs, o.BeganMs))
+	if order > 0 {
 		r, o = o, r
 	}
+	r.Finished = r.Finished || order == 0 && o.Finished
 	if r.Stage == Unasked && o.Stage != Unasked {
 		r.Stage = Readmitted
 	}

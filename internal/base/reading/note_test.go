@@ -10,7 +10,7 @@ import (
 func TestMergeIgnoresOrderAndRepetition(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	note := func() Note {
-		return Note{Read: Read{rng.Int64N(3), rng.Int64N(3), Stage(rng.IntN(3))},
+		return Note{Read: Read{rng.Int64N(3), rng.Int64N(3), Stage(rng.IntN(3)), rng.IntN(2) == 0},
 			Miss: Miss{Grade(rng.IntN(5)), rng.Int64N(3), rng.Int64N(4)}, AcknowledgedMs: rng.Int64N(3)}
 	}
 	for range 5000 {

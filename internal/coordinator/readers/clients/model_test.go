@@ -363,3 +363,28 @@ func TestElectionDoesNotExcuseAKnownReadThatIsTooSlow(t *testing.T) {
 	w.pass(stepMs)
 	require.Equal(t, reading.Skipped, w.note(w.consumers[0]).Miss.Grade)
 }
+
+// The floor of a finished read says nothing about the next one, which no broker may have written down.
+func TestElectionExcusesANewReadOfAClientWhoseSlowReadHasFinished(t *testing.T) {
+	w := newWorld(t, 1, false, "cache")
+	c := w.consumers[0]
+	for round := range 2 {
+		for range 10 {
+			w.write(0)
+		}
+		w.clean(0)
+		if w.clean(1); round == 0 {
+			require.True(t, w.finish(c, func() { w.pass(QuickRead.Milliseconds()) }))
+			w.fetch(c)
+		}
+	}
+	w.pass(retentionMs)
+	w.release(0)
+	w.pass(stepMs)
+	c.offset = 0
+	w.fetch(c)
+	w.elect(1)
+	w.send(1)
+	w.deliver(0)
+	require.Equal(t, reading.Possible, w.note(c).Miss.Grade)
+}

@@ -40,13 +40,15 @@ func (o *Outbox) put(n reading.Note, dueMs int64) {
 	o.wake()
 }
 
-// cancel removes a note unless it is urgent.
-func (o *Outbox) cancel(k reading.Key) {
+// cancel removes a note unless it is urgent, and reports whether it did.
+func (o *Outbox) cancel(k reading.Key) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.notes[k].dueMs != 0 {
+	waits := o.notes[k].dueMs != 0
+	if waits {
 		delete(o.notes, k)
 	}
+	return waits
 }
 
 // Take removes the notes that are due, and returns them in order. more is set if others are due within QuickRead, and

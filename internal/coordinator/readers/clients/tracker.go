@@ -125,8 +125,12 @@ func (v *visit) watch() {
 	if v.NowMs > v.partition.watchUntilMs.Load() {
 		v.partition.watchUntilMs.Store(0)
 	}
-	if v.client != nil && v.Offset >= v.note.Read.Floor && v.reachesFloor(v.Port) {
-		v.outbox.cancel(v.note.Key)
+	if v.client == nil || v.Offset < v.note.Read.Floor || !v.reachesFloor(v.Port) {
+		return
+	}
+	if !v.outbox.cancel(v.note.Key) { // They know of it already, and must not take the client's next read for this one.
+		v.note.Read.Finished = true
+		v.outbox.put(v.note, v.NowMs)
 	}
 }
 
@@ -228,7 +232,7 @@ func (v *visit) report(grade reading.Grade) {
 // mayHaveBegunElsewhere reports whether the client could be in a read that a failed broker has not written down, or that it began
 // under another address.
 func (v *visit) mayHaveBegunElsewhere() bool {
-	released, inKnownRead := v.released, v.Offset < v.note.Read.Floor
+	released, inKnownRead := v.released, v.Offset < v.note.Read.Floor && !v.note.Read.Finished
 	return v.NowMs < v.partition.strangersUntilMs.Load() && !inKnownRead || v.anyNamesake(func(n reading.Note, finished bool) bool {
 		return !finished && n.Read.Floor >= released && n.Read.Stage != reading.Refused && n.Miss.Grade < reading.Skipped
 	})

@@ -52,14 +52,17 @@ func (c *chaos) restoreInTransaction(commit bool) {
 	c.connectAdmin()
 	c.must(t.connectProducer())
 
-	// The coordinator has the transaction as open, and is asked for the other outcome. It may refuse, but the records must not change.
+	// The coordinator has the transaction as open, and is asked for the other outcome. It must not acknowledge a commit.
 	end.Commit = !commit
 	c.await("an answer to the former producer", func(ctx context.Context) error {
 		resp, err := end.RequestWith(ctx, c.client)
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
-		if isRefusal(err) {
+		switch {
+		case end.Commit && err == nil:
+			return wrongf("the commit of a transaction that the tier has aborted is acknowledged")
+		case end.Commit && errors.Is(err, kerr.ProducerFenced):
 			return nil
 		}
 		return err

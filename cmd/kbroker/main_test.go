@@ -97,7 +97,10 @@ func TestWrongConfigurationExitsWithTwo(t *testing.T) {
 func TestEmptyConfigFlagIsRefused(t *testing.T) {
 	code, _, errOut := runCommand(t, "format", "--standalone", "--config", "", "--override", "log.dirs="+t.TempDir())
 	require.Equal(t, command.ExitUsage, code)
-	require.Contains(t, errOut, "--config is empty")
+	require.Contains(t, errOut, "--config is empty: name a file, or leave the flag out")
+	code, _, errOut = runCommand(t, "format", "--standalone", "--override", "log.dirs="+t.TempDir(),
+		"--override", "controller.listener.names=C", "--override", "listeners=PLAINTEXT://127.0.0.1:9092,C://127.0.0.1:9093")
+	require.Zero(t, code, errOut)
 }
 
 func TestMisspelledSettingGetsASuggestion(t *testing.T) {

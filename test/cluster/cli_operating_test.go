@@ -255,10 +255,12 @@ func TestQuorumCommandsAndLoneVoterWarning(t *testing.T) {
 }
 
 // writeOrphanTransaction appends a transactional record to partition 0 that no coordinator knows of.
-func (c *cluster) writeOrphanTransaction(topic string) {
+func (c *cluster) writeOrphanTransaction(topic string) { c.writeOrphanTransactionAt(topic, time.Now()) }
+
+func (c *cluster) writeOrphanTransactionAt(topic string, at time.Time) {
 	cl := c.client(kgo.MaxVersions(kversion.V3_6_0()))
 	defer cl.Close()
-	now := time.Now().UnixMilli()
+	now := at.UnixMilli()
 	batch := kmsg.RecordBatch{Magic: 2, Attributes: 0x10, FirstTimestamp: now, MaxTimestamp: now, ProducerID: 4711, NumRecords: 1, Records: (&kmsg.Record{Length: 6}).AppendTo(nil)}
 	raw := batch.AppendTo(nil)
 	batch.Length, batch.CRC = int32(len(raw)-12), int32(crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))

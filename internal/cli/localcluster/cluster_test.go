@@ -30,7 +30,9 @@ func TestClusterInitWritesFoldersThatCanBeMoved(t *testing.T) {
 	}
 	require.NoError(t, run("a.test", "b.test:7000", "::1"))
 	require.Contains(t, out.String(), "--bootstrap a.test:9092 --command-config kbroker-nodes/admin.properties")
-	require.ErrorContains(t, run("a.test"), "is not empty")
+	require.ErrorContains(t, run("a.test"), "is not empty, and its keys may be in use: choose another directory with --dir")
+	require.ErrorContains(t, run("a.test,b.test", "--dir", "other"), "give one name or IP address for each node, separated by blanks")
+	require.NoError(t, run("a.test", "b.test", "--dir", "other"))
 	for _, secret := range []string{adminFile, authorityKeyFile, "node-1/" + keyStoreFile, "node-1/" + propertiesFile} {
 		info, err := os.Stat("kbroker-nodes/" + secret)
 		require.NoError(t, err)

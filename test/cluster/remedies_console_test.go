@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/node"
+)
+
+func TestRemediesForTheConsole(t *testing.T) {
+	followInTurn(t, showMetricsOfASecuredNode, giveTheConsoleARegistry, checkAnUnacknowledgedRecord, correctRequestsToTheConsole)
+}
+
+// localhostListener has a loopback address, which the in-memory network lacks.
+type localhostListener struct{ net.Listener }
+
+func (localhostListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv6loopback, Port: 9644} }
+
+func (n *clusterNode) restartWithLocalConsole(settings ...string) {
+	const local = "localhost:9644"
+
+	require.NoError(n.c, n.stop())
+	o, err := n.options(append(settings, "http.listener="+local, "http.console.access=write", "http.console.listener.name=PLAINTEXT")...)
+	require.NoError(n.c, err)
+	listen := o.Listen
+	o.Listen = func(network, address string) (net.Listener, error) {
+		l, err := listen(network, address)
+		if address == local {
+			l = localhostListener{l}
+		}
+		return l, err
+	}
+	n.node, err = node.Start(n.c.Context(), o)
+	require.NoError(n.c, err)
+	n.c.awaitInSync()
+}
+
+func showMetricsOfASecuredNode(s *story) {
+	n, v := s.nodes[1], s.asWorld().visitor()
+	n.restart("http.listener=" + consoleAddress)
+	require.Contains(s, v.ask(http.StatusForbidden, "metrics", ""), "set http.auth.username and http.auth.password, or bind http.listener to localhost")
+	n.restart("http.listener="+consoleAddress, "http.auth.username=u", "http.auth.password=p")
+	resp, err := v.http.Get("http://u:p@" + consoleAddress + "/metrics")
+	require.NoError(s, err)
+	require.NoError(s, resp.Body.Close())
+	require.Equal(s, http.StatusOK, resp.StatusCode)
+
+	n.restartWithLocalConsole()
+	s.terminal().typeIn(typedLine{"kafka-jmx", 1, "read /metrics on its http.listener"})
+	require.Contains(s, v.ask(http.StatusOK, "metrics", ""), "kbroker_")
+}
+
+func giveTheConsoleARegistry(s *story) {
+	n, v := s.nodes[1], s.asWorld().visitor()
+	n.restartWithLocalConsole("schema.registry.listener=")
+	require.Contains(s, v.ask(http.StatusNotFound, "api/schemas", ""), "set schema.registry.listener or http.console.schema.registry.url")
+	s.nodes[2].registry().register("events-value", 2)
+	for _, settings := range [][]string{{"schema.registry.listener=", "http.console.schema.registry.url=http://" + hostOf(2) + ":8081"}, nil} {
+		n.restartWithLocalConsole(settings...)
+		time.Sleep(3 * time.Second)
+		require.Contains(s, v.ask(http.StatusOK, "api/schemas", ""), `"events-value"`)
+	}
+}
+
+// The leader has the record but no follower, so either outcome is possible.
+func checkAnUnacknowledgedRecord(s *story) {
+	const produce, record = "api/topic/produce?name=plain", `{"key":"aw==","value":"dg=="}`
+
+	v := s.asWorld().visitor()
+	s.mustRun("reassign start plain:0=1,2,3")
+	s.mustRun("leader elect plain")
+	s.net.Cut(hostOf(2), hostOf(1))
+	s.net.Cut(hostOf(3), hostOf(1))
+	require.Contains(s, v.ask(http.StatusGatewayTimeout, produce, record), "check the topic before you send it again")
+	s.net.HealAll()
+	s.awaitInSync()
+	time.Sleep(time.Second)
+	if strings.Contains(v.ask(http.StatusOK, "api/records?name=plain", ""), `"records":[]`) {
+		v.ask(http.StatusOK, produce, record)
+	}
+	require.Len(s, s.committedRecords("plain"), 1)
+}
+
+func correctRequestsToTheConsole(s *story) {
+	const search, erase = "api/records?name=state&match=regex&text=", "api/topic/erase?name=state"
+
+	v := s.asWorld().visitor()
+	require.Contains(s, v.ask(http.StatusBadRequest, search+strings.Repeat("a{0,1000}", 20)+"last", ""), "lower the counts of its repetitions")
+	require.Contains(s, v.ask(http.StatusOK, search+strings.Repeat("a{0,2}", 20)+"last", ""), `"last"`)
+
+	var refusal []byte
+	for attempt := 0; !bytes.Contains(refusal, []byte("an audit is running on this node: wait for it")); attempt++ { // An audit takes only a moment.
+		require.Less(s, attempt, 100, "%s", refusal)
+		resp, err := v.http.Post("http://"+consoleAddress+"/api/audit/start", "application/json", strings.NewReader("{}"))
+		require.NoError(s, err)
+		refusal, err = io.ReadAll(resp.Body)
+		require.NoError(s, errors.Join(err, resp.Body.Close()))
+	}
+	s.follow(string(refusal), "audit", "all replicas agree")
+	s.await("the audit", func() bool { return !strings.Contains(v.ask(http.StatusOK, "api/audit", ""), "running") })
+	v.ask(http.StatusOK, "api/audit/start?name=state", "{}")
+
+	s.appendRecords("state", "alice="+markedValue)
+	require.Contains(s, v.ask(http.StatusBadRequest, erase, `{"key":"alice ","confirm":"state"}`), "correct the spelling, or write the key in hexadecimal")
+	eraseKey := func(key string) {
+		answer := struct{ Progress json.RawMessage }{json.RawMessage("null")}
+		s.await("the erasure", func() bool {
+			time.Sleep(5 * time.Second)
+			body := fmt.Sprintf(`{%s,"confirm":"state","progress":%s}`, key, answer.Progress)
+			require.NoError(s, json.Unmarshal([]byte(v.ask(http.StatusOK, erase, body)), &answer))
+			return strings.Contains(string(answer.Progress), `"erased":true`)
+		})
+	}
+	eraseKey(`"key":"616c69636520","format":"hex"`)
+	s.expectCommand(0, "key get state alice", markedValue)
+	eraseKey(`"key":"alice"`)
+	require.Empty(s, s.placesOfMarked())
+}

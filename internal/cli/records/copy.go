@@ -197,6 +197,17 @@ func sameCluster(a, b kadm.Metadata, topic string) bool {
 	return a.Cluster == b.Cluster && (sharedAddress || sameEpochs)
 }
 
+// createCommand names the settings without which the target could delete the copied records, but not those that its cluster may refuse.
+func createCommand(topic string, spec admin.NewTopic) string {
+	line := fmt.Sprintf("kbroker topic create %s --partitions %d", topic, spec.Partitions)
+	for _, key := range retentionKeys {
+		if value := spec.Configs[key]; value != nil {
+			line += fmt.Sprintf(" --config %s=%s", key, strings.ReplaceAll(*value, " ", ""))
+		}
+	}
+	return line
+}
+
 // createTarget leaves out the settings about replicas, which depend on the cluster, and those that would replace or refuse
 // old timestamps.
 func (j *topicCopy) createTarget(ctx context.Context, a *admin.Client, source admin.Topic) error {
@@ -212,7 +223,7 @@ func (j *topicCopy) createTarget(ctx context.Context, a *admin.Client, source ad
 		err = errors.New("the answer does not name the topic")
 	}
 	if err != nil {
-		return fmt.Errorf("%w; create the target with kbroker topic create", err)
+		return fmt.Errorf("%w; create the target in its cluster, with the source's retention: %s", err, createCommand(j.target, spec))
 	}
 	// Brokers learn of the topic one by one, and the producer must see its max.message.bytes.
 	for {

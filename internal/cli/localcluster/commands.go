@@ -80,7 +80,7 @@ func clusterStart(o command.Options) *cobra.Command {
 				"choose another directory with --dir", dir)
 		case registry && !l.hasRegistry():
 			err = command.Usagef("the cluster in %s has no schema registry, and --schema-registry applies only to a new one: "+
-				"set %s in each %s, or choose another directory with --dir", dir, registryKey, propertiesFile)
+				"stop it and set %s to a different HOST:PORT in each %s, or choose another directory with --dir", dir, registryKey, propertiesFile)
 		default:
 			err = l.adapt(given("nodes", nodes), given("port", port), pairs)
 		}

@@ -27,7 +27,7 @@ func (l localCluster) adapt(size, port int, settings [][2]string) error {
 	}
 	for _, s := range settings {
 		if _, ok := properties[s[0]]; !ok || !slices.Contains(settings, [2]string{s[0], properties[s[0]]}) {
-			return command.Usagef("--set %s applies only to a new cluster: edit %s, or choose another directory with --dir",
+			return command.Usagef("--set %s applies only to a new cluster: stop this one and edit %s, or choose another directory with --dir",
 				s[0], filepath.Join(l.dir, "*", propertiesFile))
 		}
 	}

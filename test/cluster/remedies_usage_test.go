@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Each refused command line is followed by those that its message suggests.
@@ -130,15 +131,20 @@ func correctRecordsAndKeys(s *story) {
 }
 
 func createTheFirstTopics(original *story) {
-	s := original.withCopyOfBucket()
-	s.bucket = newBucket()
-	s.settings = append(slices.Clone(s.settings), "schema.registry.listener=") // The registry would create the first topic.
-	s = s.replacement()
-	defer s.close()
-	s.terminal().typeIn([]typedLine{
+	const noRegistry = "schema.registry.listener=" // The registry would create the first topic.
+
+	c := startCluster(original.T, newBucket(), threeCombined, append(slices.Clone(storySettings), noRegistry))
+	defer c.close()
+	m := c.terminal()
+	m.typeIn(typedLine{"tier check", 2, "set remote.log.storage.system.enable=true and remote.log.storage.url on every broker"})
+	c.close()
+	c.settings = append(slices.Clone(original.settings), noRegistry)
+	c.each(func(n *clusterNode) error { return n.start() })
+	time.Sleep(5 * time.Second)
+	m.typeIn([]typedLine{
 		{"topic list", 0, "no topics"}, {"topic describe", 0, "no topics"}, {"kbroker topic create… first", 0, ""}, {"topic list", 0, "first"},
 		{"tier describe", 0, "no tiered topics; make one with: kbroker topic create NAME --config remote.storage.enable=true"},
-		{"topic create second --config remote.storage.enable=true", 0, ""}, {"tier describe", 0, "second"},
+		{"topic create second --config remote.storage.enable=true", 0, ""}, {"tier describe", 0, "second"}, {"tier check", 0, ""},
 	}...)
 }
 

@@ -225,7 +225,7 @@ func restoreABackupOfAllVoters(s *story) {
 		_ = n.startInVain() // The log has the reason.
 		return nil
 	})
-	awaitWarning("restore a backup, or use 'kbroker recover'")
+	awaitWarning("restore all nodes from the same backup, or use 'kbroker recover'")
 	for id, n := range s.nodes {
 		n.disk = backup.nodes[id].disk
 	}

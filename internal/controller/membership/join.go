@@ -31,9 +31,9 @@ func OpenLog(c *config.Config, o quorum.Options, bootstrap []metadata.Record) (*
 	o.Refetch, o.VoterWait = !c.Node.Standalone, c.Controller.FoundingTimeout
 	q, err := quorum.Open(o)
 	if errors.Is(err, quorum.ErrCorrupt) && !o.Refetch {
-		return nil, fmt.Errorf("%w; the configuration names no other controller to fetch it from: restore a backup, or "+
-			"run 'kbroker recover' with this configuration, which keeps what can be read and rebuilds the topics from "+
-			"their partitions", err)
+		return nil, fmt.Errorf("%w; the configuration names no other controller to fetch it from: restore all nodes from "+
+			"the same backup, or run 'kbroker recover' on every node, which keeps what can be read and rebuilds the "+
+			"topics from their partitions", err)
 	}
 	if err == nil && q.Refetching() && len(bootstrap) > 0 { // the other controllers may log in as one of its users
 		if err := quorum.WriteBootstrap(o.FS, o.Dir, bootstrap); err != nil {

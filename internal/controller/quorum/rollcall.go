@@ -244,7 +244,8 @@ func (q *Quorum) obstacle() string {
 		return fmt.Sprintf("this controller has no metadata yet, and waits up to %s (controller.quorum.founding.timeout.ms) for "+
 			"voters %v before it %s without them", q.opts.VoterWait, nodesOf(silent), action)
 	case ofCluster && !hasLog:
-		return "no voter has an intact metadata log, but their directories belong to a cluster: restore a backup, or use 'kbroker recover'"
+		return "no voter has an intact metadata log, but their directories belong to a cluster: " +
+			"restore all nodes from the same backup, or use 'kbroker recover'"
 	case l.damaged != nil && incomplete > len(l.conf.GetVoters())/2 && r.newest.compare(l.damaged.end) < 0: // mutant: lagging-voter-decides
 		return "most voters have lost their metadata log, and the others lack changes that this controller had: " +
 			"use 'kbroker recover' to go on without them"

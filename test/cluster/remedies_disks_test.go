@@ -149,10 +149,13 @@ func makeRoomForARepair(s *story) {
 	uploadAgain(s)
 }
 
+// holdUploads also lifts the local retention, which would close the active segment within seconds, and so have it uploaded.
+const holdUploads = "topic alter TOPIC --config remote.upload.interval.ms=3600000 --config local.retention.ms=-2"
+
 // keepOnlyOnBroker4 writes a round that neither another replica nor the tier has.
 func keepOnlyOnBroker4(s *story) {
 	s.assignTo("4")
-	s.onTiered("topic alter TOPIC --config remote.upload.interval.ms=3600000")
+	s.onTiered(holdUploads)
 	s.writeNext()
 }
 

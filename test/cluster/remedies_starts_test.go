@@ -78,7 +78,7 @@ func inADrill(follow func(*story)) func(*story) {
 // keepOnlyOnControllers writes a round that neither broker 4 nor the tier has.
 func keepOnlyOnControllers(s *story) {
 	s.assignTo("1,2,3")
-	s.onTiered("topic alter TOPIC --config remote.upload.interval.ms=3600000")
+	s.onTiered(holdUploads)
 	s.writeNext()
 }
 

@@ -36,6 +36,7 @@ func TestRemediesForTheStore(t *testing.T) {
 		"no credentials":                   func(s *story) { endARefusal(s, objectstore.ErrDenied, "Give the broker credentials") },
 		"archived objects":                 bringArchivedObjectsBack,
 		"a log start in doubt":             startTheReplicaWithTheFirstRecords,
+		"a replica that is given up":       removeTheReplicaWithTheFirstRecords,
 		"a bad cache directory":            repairTheCacheDirectory,
 		"no give-up of an intact object":   keepAnObjectThatIsBack,
 		"no give-up of a leader's records": keepWhatTheLeaderHas,
@@ -287,7 +288,7 @@ func bringArchivedObjectsBack(s *story) {
 }
 
 // A tier is discarded while the only disk with its records is away. The next tier waits for that disk.
-func startTheReplicaWithTheFirstRecords(s *story) {
+func leaveTheLogStartInDoubt(s *story) {
 	n, tierPlain := s.nodes[4], strings.ReplaceAll(tierAgain, "TOPIC", "plain")
 	s.mustRun("reassign start plain:0=3,2,4")
 	s.appendRecords("plain", "a=1")
@@ -301,7 +302,19 @@ func startTheReplicaWithTheFirstRecords(s *story) {
 	s.appendRecords("plain", "b=2")
 	time.Sleep(65 * time.Second)
 	s.expectCommand(1, "health", "start or remove those that are offline")
-	require.NoError(s, n.start())
+}
+
+func removeTheReplicaWithTheFirstRecords(s *story) {
+	leaveTheLogStartInDoubt(s)
+	s.mustRun("reassign start plain:0=3,2")
+	s.awaitLocalStart("plain", 2, s.replicasOf("plain")...)
+	require.NoError(s, s.nodes[4].start())
+	require.Equal(s, []string{"1 b=2"}, s.servesFrom(s.leader("plain", 0), "plain", kgo.ReadCommitted(), 1).records)
+}
+
+func startTheReplicaWithTheFirstRecords(s *story) {
+	leaveTheLogStartInDoubt(s)
+	require.NoError(s, s.nodes[4].start())
 	s.awaitLocalStart("plain", 2, s.replicasOf("plain")...)
 	require.Equal(s, []string{"0 a=1", "1 b=2"}, s.committedRecords("plain"))
 }

@@ -96,6 +96,8 @@ func TestRemedyForADamagedBallotThatEveryMajorityNeeds(t *testing.T) {
 				}
 				n := c.nodes[4]
 				n.damageBallot()
+				_, err := offline.Import(n.offlineOptions())
+				require.ErrorContains(c, err, "start kbroker on a majority of the controllers to complete it")
 				require.NoError(c, n.start())
 			})
 		})
@@ -193,6 +195,10 @@ func gatherTheFilesOfAnImport(s *story) {
 	require.NoError(s, save(n, "/new/1"))
 	refuses("run the command there with --save FILE, and add that file to --from", []string{"/new"})
 	s.gatherCopies(offline.Kafka)
+
+	foreign := "version=1\nnode.id=1\ncluster.id=" + model.NewUUID().String()
+	require.NoError(s, vfs.WriteFileAtomic(n.disk, "/empty/meta.properties", []byte(foreign)))
+	refuses("correct log.dirs", []string{"/copies"}, "log.dirs=/data,/empty")
 }
 
 func splitElsewhereAndUndo(s *story) {
@@ -201,6 +207,9 @@ func splitElsewhereAndUndo(s *story) {
 	for _, dir := range []string{"/data/controller", "/copies", "/copy/controller"} {
 		require.ErrorContains(s, split.Do(n.disk, &o.Config.Node, dir, nil), "name another with --controller-dir")
 	}
+	other := o.Config.Node
+	other.ID = 3
+	require.ErrorContains(s, split.Do(n.disk, &other, "/controller", nil), "give this command the configuration that Kafka ran with")
 	require.NoError(s, split.Do(n.disk, &o.Config.Node, "/controller", nil))
 	_, err := offline.Import(o)
 	require.ErrorContains(s, err, "run 'kbroker takeover split --undo' first")

@@ -1,0 +1,132 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/model"
+)
+
+func TestRemediesForGroups(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		"in one cluster": inTurn(correctRefusedSubscriptions, enableAndResetAShareGroup, raiseTheFetchLimitForALegacyConsumer, reconnectACoordinator),
+	})
+}
+
+// refusalOfMember joins a new consumer group and waits for the first assignment. It returns the error message, if there is one.
+func (s *story) refusalOfMember(group string, regex *string, names ...string) string {
+	cl := s.client()
+	defer cl.Close()
+	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	req.Group, req.MemberID, req.RebalanceTimeoutMillis, req.Topics = group, "m", 10_000, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	req.SubscribedTopicRegex, req.SubscribedTopicNames = regex, names
+	for range 30 {
+		resp := s.ask(cl, req).(*kmsg.ConsumerGroupHeartbeatResponse)
+		if resp.ErrorCode != 0 {
+			require.NotNil(s, resp.ErrorMessage, "error %d", resp.ErrorCode)
+			return *resp.ErrorMessage
+		}
+		if resp.Assignment != nil && len(resp.Assignment.Topics) > 0 {
+			return ""
+		}
+		req.MemberEpoch = resp.MemberEpoch
+		time.Sleep(time.Second)
+	}
+	return "no assignment"
+}
+
+func correctRefusedSubscriptions(s *story) {
+	var long []string
+	for i := range 10 {
+		long = append(long, fmt.Sprint(strings.Repeat("x", 200), i))
+		s.createTopic(long[i], 1, 1)
+	}
+	require.Contains(s, s.refusalOfMember("repeats", new(strings.Repeat("x{1000}", 100))), "use fewer or smaller counted repetitions")
+	require.Empty(s, s.refusalOfMember("repeats", new("x{200}0")))
+
+	s.setTopicConfigs(model.GroupMetadataTopic, "max.message.bytes=2000")
+	time.Sleep(time.Second)
+	require.Contains(s, s.refusalOfMember("names", nil, long...), "Subscribe to fewer, or raise max.message.bytes of __consumer_offsets")
+	require.Empty(s, s.refusalOfMember("fewer", nil, long[:2]...))
+	require.Contains(s, s.refusalOfMember("matches", new("x.*")), "narrow it, or raise max.message.bytes of __consumer_offsets")
+	require.Empty(s, s.refusalOfMember("narrow", new("x.*0")))
+	s.setTopicConfigs(model.GroupMetadataTopic, "max.message.bytes=1000000")
+	time.Sleep(time.Second)
+	require.Empty(s, s.refusalOfMember("names", nil, long...))
+	require.Empty(s, s.refusalOfMember("matches", new("x.*")))
+}
+
+// The group is set beyond the end of the log. servesShareSessions resets it, and reads the first record.
+func enableAndResetAShareGroup(s *story) {
+	awaitWarning := s.watchLog()
+	s.restartAllWith("share.coordinator.state.topic.num.partitions=1")
+	s.mustRun("feature downgrade share.version=0")
+	coordinator, leader := s.connectToLeader(model.GroupMetadataTopic), s.connectToLeader("events")
+	defer coordinator.Close()
+	defer leader.Close()
+	alter := func() *string {
+		return s.ask(coordinator, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "share0", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+			{Topic: "events", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1000}}},
+		}}).(*kmsg.AlterShareGroupOffsetsResponse).ErrorMessage
+	}
+	refusal := alter()
+	require.NotNil(s, refusal)
+	s.follow(*refusal, "feature upgrade")
+	require.Nil(s, alter())
+	s.ask(leader, &kmsg.ShareFetchRequest{
+		Version: 2, GroupID: new("share0"), MemberID: new("early"), MaxWaitMillis: 1000, MaxBytes: 1000, MaxRecords: 1, BatchSize: 1,
+		Topics: []kmsg.ShareFetchRequestTopic{{
+			TopicID: s.nodes[1].node.Parts().Metadata.Image().Topic("events").ID, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1),
+		}},
+	})
+	awaitWarning("`kbroker group reset` changes that")
+	require.True(s, servesShareSessions(s, 1))
+}
+
+// The record is small only while it is compressed.
+func raiseTheFetchLimitForALegacyConsumer(s *story) {
+	awaitWarning := s.watchLog()
+	s.appendRecords("plain", "k="+strings.Repeat("x", 5000))
+	fetch := func() string {
+		conn := s.connectToLeader("plain")
+		defer conn.Close()
+		return string(s.ask(conn, &kmsg.FetchRequest{Version: 2, ReplicaID: -1, Topics: []kmsg.FetchRequestTopic{
+			{Topic: "plain", Partitions: []kmsg.FetchRequestTopicPartition{{PartitionMaxBytes: 100_000}}},
+		}}).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)
+	}
+	s.restartAllWith("legacy.clients.enable=true", "fetch.max.bytes=2000")
+	require.Empty(s, fetch())
+	awaitWarning("raise the broker's fetch.max.bytes")
+	s.restartAllWith("fetch.max.bytes=1000000")
+	require.NotEmpty(s, fetch())
+}
+
+// Broker 4 coordinates the groups, and reaches only its clients for a while.
+func reconnectACoordinator(s *story) {
+	awaitWarning := s.watchLog()
+	s.nodes[4].restart()
+	s.mustRun("reassign start " + model.GroupMetadataTopic + ":0=4,1,2")
+	s.mustRun("leader elect " + model.GroupMetadataTopic)
+	s.commitOffset("cut", "events", 1)
+	commit := &kmsg.OffsetCommitRequest{Version: 8, Group: "cut", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+		{Topic: "events", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 2}}},
+	}}
+	conn := s.connectToLeader(model.GroupMetadataTopic)
+	defer conn.Close()
+	for id := range int32(3) {
+		s.net.Cut(hostOf(id+1), hostOf(4))
+	}
+	s.ask(conn, &kmsg.OffsetFetchRequest{Version: 7, Group: "cut"})
+	awaitWarning("check its connections to the other nodes")
+	require.NotZero(s, s.ask(conn, commit).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
+	awaitWarning("check the partition's followers")
+	s.net.HealAll()
+	s.mustRun("health --wait 2m")
+	s.commitOffset("cut", "events", 3)
+	require.EqualValues(s, 3, s.committedOffset("cut", "events").At)
+}

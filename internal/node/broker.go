@@ -103,6 +103,7 @@ func (n *Node) register(ctx context.Context) error {
 	if err := client.Unfence(ctx); err != nil {
 		return err
 	}
+	n.recovery.RecordRegistration(n.image(), client.Epoch())
 	n.run("heartbeats", client.HeartbeatLoop)
 	n.spawn(salvage.Reporter{
 		NodeID: c.ID, Dirs: n.disks.Logs, Image: n.image, Forward: brokerLink{n}.Forward, Logger: n.log,

@@ -1,13 +1,17 @@
 package cluster
 
 import (
+	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
-// A backup of the controller alone would not do: it gives out producer ids again, and the other brokers drop new records as duplicates.
-func TestRemediesForTheDamagedMetadataOfALoneController(t *testing.T) {
+// forEachRemedyOfLostMetadata has one controller. lose gets a running cluster and its backup, and leaves the cluster stopped.
+func forEachRemedyOfLostMetadata(t *testing.T, lose func(s, backup *story, advice string)) {
 	for name, remedy := range map[string]func(s, backup *story){
 		"restore all nodes from the same backup": func(s, backup *story) {
 			for id, n := range s.nodes {
@@ -23,17 +27,67 @@ func TestRemediesForTheDamagedMetadataOfALoneController(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runStoryOn(t, []string{combined, brokerOnly, brokerOnly}, func(t *testing.T, s *story) {
+			runStoryOn(t, []string{combined, brokerOnly, brokerOnly}, func(_ *testing.T, s *story) {
 				backup := s.backUp()
 				s.writeNext()
 				s.settle()
-				s.close()
-				damageMetadata(t, s.nodes[1].disk)
-				require.ErrorContains(t, s.nodes[1].startInVain(), name)
+				lose(s, backup, name)
 				remedy(s, backup)
 				s.writeNext()
 				s.settle()
 			})
 		})
 	}
+}
+
+func TestRemediesForTheDamagedMetadataOfALoneController(t *testing.T) {
+	forEachRemedyOfLostMetadata(t, func(s, _ *story, advice string) {
+		s.close()
+		damageMetadata(s.T, s.nodes[1].disk)
+		require.ErrorContains(s, s.nodes[1].startInVain(), advice)
+	})
+}
+
+// The brokers keep no metadata, so they would follow the older ones without noticing.
+func TestRemediesForAControllerThatWasRestoredAlone(t *testing.T) {
+	forEachRemedyOfLostMetadata(t, func(s, backup *story, advice string) {
+		s.nodes[2].kill(1, 100)
+		s.close()
+		s.nodes[1].disk = backup.nodes[1].disk.CrashClone(1, 100)
+		require.NoError(s, s.nodes[1].start())
+		for _, id := range []int32{2, 3, 2} {
+			require.ErrorContains(s, s.nodes[id].start(), advice)
+		}
+		s.close()
+	})
+}
+
+func TestSingleNodeRefusesMetadataThatAreOlderThanItsLogs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const folder = "/data/__cluster_metadata-0"
+
+		c := newCluster(t, []string{combined})
+		defer c.close()
+		n := c.nodes[1]
+		c.createTopic("t", 1, 1)
+		require.NoError(t, n.stop())
+		backup := map[string][]byte{}
+		for _, path := range n.pathsIn(folder, "") {
+			backup[path] = n.file(path)
+		}
+		require.NoError(t, n.start())
+		c.appendRecords("t", "a=1")
+		require.NoError(t, n.stop())
+		require.NoError(t, errors.Join(n.disk.RemoveAll(folder), n.disk.MkdirAll(folder, 0o700)))
+		for path, content := range backup {
+			require.NoError(t, vfs.WriteFileAtomic(n.disk, path, content))
+		}
+		require.ErrorContains(t, n.start(), "older than this broker's logs")
+		o, err := n.options()
+		require.NoError(t, err)
+		_, err = mark(o)
+		require.NoError(t, errors.Join(err, n.start()))
+		c.appendRecords("t", "b=2")
+		require.Equal(t, []string{"0 a=1", "1 b=2"}, c.committedRecords("t"))
+	})
 }

@@ -185,9 +185,12 @@ func (s *Startup) askOnce(ctx context.Context, o peer.Options, address string, r
 	return resp
 }
 
-// CheckBroker runs before a broker registers. It refuses a copy, and the metadata of another history.
+// CheckBroker runs before a broker registers. It refuses a copy, and metadata that are of another history or have gone back in time.
 func (s *Startup) CheckBroker(ctx context.Context, img *metadata.Image) error {
 	c := &s.Config.Node
+	if err := s.refuseOlderMetadata(img); err != nil {
+		return err
+	}
 	if !img.Policy().RefuseCopies || c.Standalone && img.BrokerCount() <= 1 && len(img.Controllers()) <= 1 {
 		return nil // Kafka's controllers decide by their own rules, and a copy of a single node has no cluster to enter
 	}

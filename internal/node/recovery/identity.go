@@ -26,6 +26,9 @@ type Identity struct {
 	Processes []string `json:"processes,omitempty"`
 	// History is that of the metadata that the broker has followed.
 	History metadata.HistoryID `json:"history,omitempty"`
+	// Epoch is the broker epoch of its last start that got as far as serving, in the cluster with the id Cluster.
+	Cluster string `json:"cluster,omitempty"`
+	Epoch   int64  `json:"epoch,omitempty"`
 	// Copy is set once the directories were found to be a copy. Moved is set by the operator, who knows that they are not.
 	Copy  bool `json:"copy,omitempty"`
 	Moved bool `json:"moved,omitempty"`

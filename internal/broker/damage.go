@@ -185,6 +185,8 @@ type holeSummary struct {
 	count int
 	tp    model.TopicPartition
 	first hole
+	// unreadable is set if the disk has failed to deliver one of them.
+	unreadable bool
 }
 
 func (s *damageState) summarize() (waiting, lost holeSummary) {
@@ -200,6 +202,7 @@ func (s *damageState) summarize() (waiting, lost holeSummary) {
 				sum.tp, sum.first = d.r.tp, h
 			}
 			sum.count++
+			sum.unreadable = sum.unreadable || h.Unreadable
 		}
 	}
 	return waiting, lost
@@ -211,6 +214,14 @@ func (s *holeSummary) String() string {
 		text += fmt.Sprintf(", and %d more places that kbroker scrub lists", s.count-1)
 	}
 	return text
+}
+
+// repairTheDiskFirst keeps an operator from giving up records that may be intact.
+func repairTheDiskFirst(unreadable bool) string {
+	if !unreadable {
+		return ""
+	}
+	return "the disk fails to read them, and they come back if you can repair it; otherwise "
 }
 
 // DamageProblems describes the damage that is not repaired, for kbroker health. It does not touch the disks.
@@ -226,8 +237,8 @@ func (b *Broker) DamageProblems() (problems []model.Problem) {
 	}
 	if lost.count > 0 {
 		problems = append(problems, model.Problem{Check: "partitions", Message: fmt.Sprintf(
-			"broker %d has damaged records that no other replica has: %s; readers stop there until you give them up with"+
-				" kbroker scrub %s --accept-loss", b.o.NodeID, &lost, lost.tp.Topic)})
+			"broker %d has damaged records that no other replica has: %s; %sreaders stop there until you give them up with"+
+				" kbroker scrub %s --accept-loss", b.o.NodeID, &lost, repairTheDiskFirst(lost.unreadable), lost.tp.Topic)})
 	}
 	return problems
 }

@@ -106,8 +106,8 @@ func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
 		h.obstacle = err
 		switch {
 		case h.lost() && !before.lost():
-			d.r.b.log.Error("no replica has these damaged records; readers stop there until kbroker scrub --accept-loss gives them up",
-				damageFields(d.r, h.Damage)...)
+			d.r.b.log.Error("no replica has these damaged records; "+repairTheDiskFirst(h.Unreadable)+
+				"readers stop there until kbroker scrub --accept-loss gives them up", damageFields(d.r, h.Damage)...)
 		case before.obstacle == nil:
 			log.Warn("damaged records cannot be repaired yet; trying again", zap.Error(err))
 		}

@@ -78,7 +78,8 @@ func showScrub(r *command.Remote, report *admin.ScrubReport) error {
 		brokers, logs, bytes = brokers+1, logs+int(b.Logs), bytes+b.Bytes
 	}
 	if slices.ContainsFunc(report.Findings, func(f admin.ScrubFinding) bool { return f.State == private.ScrubLost }) {
-		r.Warnf("no replica has the lost records; kbroker scrub TOPIC --accept-loss gives them up, so that readers can pass them")
+		r.Warnf("no replica has the lost records; kbroker scrub TOPIC --accept-loss gives them up, so that readers can pass them. " +
+			"If kbroker health says that the disk fails to read them, try to repair it first")
 	}
 	return output.Say(r.Out, "checked %s in %s on %d of %s: %s", output.Size(bytes), output.Plural(logs, "log"), brokers,
 		output.Plural(len(report.Brokers), "broker"), scrubVerdict(report.Findings))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,7 +19,8 @@ import (
 
 func TestRemediesForFolders(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"of one broker": inTurn(removeForeignFolders, keepOnlyOnBroker4, auditAfterDamagedFiles, uploadAgain, waitForASlowCreation),
+		"of one broker": inTurn(removeForeignFolders, keepOnlyOnBroker4, auditAfterDamagedFiles, repairADiskThatFailsToRead, uploadAgain,
+			waitForASlowCreation),
 	})
 }
 
@@ -65,6 +67,23 @@ func auditAfterDamagedFiles(s *story) {
 	require.NoError(s, n.start())
 	s.awaitInSync()
 	s.follow(s.expectCommand(0, "health --wait 1m", "check the disk, and compare the replicas"), "audit", "all replicas agree")
+}
+
+func repairADiskThatFailsToRead(s *story) {
+	awaitWarning := s.watchLog()
+	disk := s.nodes[4].restartOnFaultyDisk()
+	s.check()
+	disk.SetReadHook(func(call faultfs.Call) error {
+		if strings.HasPrefix(call.Path, "/data/events-0/") && strings.HasSuffix(call.Path, ".log") {
+			return syscall.EIO
+		}
+		return nil
+	})
+	s.commandLine("consume events --until end --idle 3s")
+	awaitWarning("they come back if you can repair it")
+	s.awaitHealthSays("the disk fails to read them, and they come back if you can repair it; otherwise readers stop there")
+	disk.SetReadHook(nil)
+	s.mustRun("health --wait 2m")
 }
 
 func waitForASlowCreation(s *story) {

@@ -63,11 +63,17 @@ func (m *QuorumMember) Responsive() bool {
 // ErrNoController means that the brokers answer but no active controller does.
 var ErrNoController = errors.New("no active controller answers; a majority of the voters must be running")
 
+// electionTime is how long the brokers may still name a controller that has died. The Kafka client gives up on it sooner.
+const electionTime = 3 * time.Second
+
 // Quorum describes the controllers. It fails with ErrNoController if the quorum has no leader.
 func (c *Client) Quorum(ctx context.Context) (*Quorum, error) {
 	ctx, cancel := halfOfDeadline(ctx)
 	defer cancel()
 	q, err := c.DescribeQuorum(ctx)
+	for began := time.Now(); errors.As(err, new(net.Error)) && time.Since(began) < electionTime && Sleep(ctx, electionTime/10) == nil; {
+		q, err = c.DescribeQuorum(ctx)
+	}
 	switch {
 	case errors.As(err, new(net.Error)), errors.Is(err, kerr.RequestTimedOut), errors.Is(err, kerr.NotController),
 		errors.Is(err, kerr.NotLeaderForPartition):

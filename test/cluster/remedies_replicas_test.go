@@ -91,12 +91,17 @@ func containing(text string) func(record.Batch) bool {
 	return func(b record.Batch) bool { return bytes.Contains(b, []byte(text)) }
 }
 
+// awaitFailedUploads outlasts the repeats of a request to a store that is away. A repeat reads the segment again without verifying it, so
+// it would carry new damage into the tier, which has another remedy.
+func awaitFailedUploads() { time.Sleep(10 * time.Second) }
+
 // Before their upload, one batch is damaged on the leader, and two on all replicas. One of those is the last of the log.
 func scrubAndAcceptLoss(s *story) {
 	s.setStoreAway(true)
 	s.writeDoomed()
 	s.write(222)
 	s.writeDoomed()
+	awaitFailedUploads()
 	for _, topic := range tieredOfStory {
 		s.leader(topic, 0).damageBatches(topic, containing("k222"))
 		for _, n := range s.running() {
@@ -119,6 +124,7 @@ func (s *story) damageMarkers() {
 	s.settle()
 	s.setStoreAway(true)
 	s.write(2, 4)
+	awaitFailedUploads()
 	for _, n := range s.running() {
 		n.damageBatches("events", func(b record.Batch) bool { return slices.Contains([]int64{9, 11, 15}, b.BaseOffset()) })
 	}

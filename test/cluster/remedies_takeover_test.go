@@ -26,7 +26,7 @@ import (
 
 // withRecordsUnderKafka approves a handover, and checks the records after it. Kafka's controllers allow neither a tier nor changes of
 // schemas, so these clusters have the other features.
-func withRecordsUnderKafka(t *testing.T, roles []string, test func(c *handoverCluster)) {
+func withRecordsUnderKafka(t *testing.T, roles []string, test func(c *handoverCluster), settings ...string) {
 	long.Search(t)
 	withHandover(t, roles, func(t *testing.T, c *handoverCluster) {
 		s := &story{cluster: c.cluster}
@@ -43,10 +43,12 @@ func withRecordsUnderKafka(t *testing.T, roles []string, test func(c *handoverCl
 		time.Sleep(time.Second) // Followers learn the high watermark.
 		for _, n := range s.replicasOf("events") {
 			require.Equal(t, map[string]string{"k0": "0", "k1": "1"}, s.serves(n, "events", kgo.ReadCommitted()).values)
+		}
+		for _, n := range s.replicasOf("state") {
 			require.Equal(t, map[string]string{"k0": "0", "k1": "1", "last": "1"}, s.serves(n, "state", kgo.ReadCommitted()).values)
 		}
 		require.EqualValues(t, 1, s.committedOffset("g", "events").At)
-	}, withAuthorizer, "super.users=User:ANONYMOUS", "transaction.state.log.num.partitions=1")
+	}, append(settings, withAuthorizer, "super.users=User:ANONYMOUS", "transaction.state.log.num.partitions=1")...)
 }
 
 // damageBallot starts a node whose disk fails once its controller is sealed, and damages the ballot of the stopped node.
@@ -128,8 +130,16 @@ func TestRemediesForARefusedSuccessor(t *testing.T) {
 		c.stopKafka(4)
 		c.stopKafka(5)
 		require.NoError(c, n.disk.Rename(meta, "/away"))
-		require.ErrorContains(c, n.startInVain(), "put that file back")
+		require.ErrorContains(c, n.startInVain(), "but no meta.properties, and was left untouched: put that file back")
+		// Without a segment, only the successor recognizes the log as Kafka's. The mock's segments are empty.
+		_, segments, err := kraft.List(n.disk, "/data/"+kraft.Folder)
+		require.NoError(c, err)
+		for _, base := range segments {
+			require.NoError(c, n.disk.Remove("/data/"+kraft.Folder+"/"+kraft.SegmentName(base)))
+		}
+		require.ErrorContains(c, n.startInVain(), "has a metadata log of Apache Kafka but no meta.properties: put that file back")
 		require.NoError(c, n.disk.Rename("/away", meta))
+		require.ErrorContains(c, n.startInVain("super.users=", "allow.everyone.if.no.acl.found=true"), "add User:ANONYMOUS to super.users on all of them")
 		state := `{"leaderId":-1,"leaderEpoch":1,"currentVoters":[{"voterId":4},{"voterId":5}]}` // The mock of Kafka stores no voters.
 		require.NoError(c, vfs.WriteFileAtomic(n.disk, n.controllerDir()+"/"+kraft.Folder+"/quorum-state", []byte(state)))
 		require.ErrorContains(c, n.startInVain("controller.quorum.voters=4@"+hostOf(4)+":9093"), "use the configuration of its controller")
@@ -216,7 +226,7 @@ func splitElsewhereAndUndo(s *story) {
 	require.NoError(s, split.Undo(n.disk, &o.Config.Node))
 }
 
-// Node 1 is first exported for an older release than the others. The backup is unpacked as in the manual.
+// Node 1 is first exported for an older release than the others.
 func restoreTheBackupOfAnExport(s *story) {
 	s.gatherCopies(offline.Kbroker)
 	n := s.nodes[1]
@@ -226,7 +236,11 @@ func restoreTheBackupOfAnExport(s *story) {
 	require.NoError(s, err)
 	_, err = offline.Export(n.offlineOptions())
 	require.ErrorContains(s, err, "restore its takeover-backup file and run the command again")
+	unpackTheBackupOfAnExport(s, n)
+}
 
+// The commands are those of the manual.
+func unpackTheBackupOfAnExport(s *story, n *clusterNode) {
 	require.NoError(s, errors.Join(n.disk.RemoveAll("/data/"+kraft.Folder), n.disk.MkdirAll("/data/"+kraft.Folder, 0o700)))
 	archive := tar.NewReader(bytes.NewReader(n.file("/data/takeover-backup-kbroker-1.tar")))
 	for header, err := archive.Next(); !errors.Is(err, io.EOF); header, err = archive.Next() {

@@ -143,7 +143,7 @@ func (n *node) surveyLogs(img *metadata.Image) (outdated []localLog, err error) 
 			case tiered:
 				obstacles = append(obstacles, kraft.Obstacle{
 					Subject: f.Path, Reason: "a part of this log was moved to kbroker's tiered storage",
-					Remedy: "start kbroker on this node, and let it run until the topic is deleted or has no tier",
+					Remedy: "start kbroker on this node, and let it run until the topic is deleted or has no tier" + needsControllers,
 				})
 			case seglog.NeedsOwnRecovery(n.FS, f.Path):
 				obstacles = append(obstacles, kraft.Obstacle{
@@ -155,7 +155,12 @@ func (n *node) surveyLogs(img *metadata.Image) (outdated []localLog, err error) 
 	return outdated, kraft.Refuse(obstacles)
 }
 
-const restartRemedy = "start kbroker on this node once more, and stop it with SIGTERM"
+const (
+	// A broker opens its logs only once it has the metadata, and the other nodes may have been converted before this one. It would
+	// take imported controllers for those of another cluster.
+	needsControllers = "; start the controllers too: if they are exported and Kafka has not run since, restore their takeover-backup files first"
+	restartRemedy    = "start kbroker on this node once more, and stop it with SIGTERM" + needsControllers
+)
 
 func isOutdated(p *metadata.Partition, broker int32, incarnation int64) bool {
 	return p != nil && (incarnation < p.Incarnation(broker) || p.Directory(broker) == model.ReleasedDirectory)

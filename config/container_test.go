@@ -47,6 +47,18 @@ func TestImageChoosesTheDataDirectory(t *testing.T) {
 	}
 }
 
+func TestRemediesForAnOpenConsole(t *testing.T) {
+	for _, address := range []string{"localhost:9644", ":9644"} {
+		o, _ := container(t, map[string]string{}, "", "KAFKA_HTTP_CONSOLE_ACCESS=write")
+		_, report := load(t, o)
+		require.Regexp(t, "set KAFKA_HTTP_LISTENER .*to "+address+" to", report.Warnings)
+		o.Env = append(o.Env, "KAFKA_HTTP_LISTENER="+address)
+		c, report := load(t, o)
+		require.Empty(t, report.Warnings)
+		require.Equal(t, address, c.HTTP.Listener)
+	}
+}
+
 func TestImageKeepsTheDataInAMountedWorkingDirectory(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -23,6 +24,7 @@ type Quorum struct {
 	cancel    context.CancelFunc
 	loops     sync.WaitGroup
 	changed   loop.Broadcast
+	hidesID   atomic.Bool
 
 	mu            sync.Mutex
 	leader, epoch int32
@@ -49,6 +51,9 @@ func (q *Quorum) Close() {
 	q.cancel()
 	q.loops.Wait()
 }
+
+// HideClusterID makes the voters refuse DescribeCluster, as Kafka does for a user who may not alter the cluster.
+func (q *Quorum) HideClusterID() { q.hidesID.Store(true) }
 
 func (q *Quorum) change(do func()) {
 	q.mu.Lock()

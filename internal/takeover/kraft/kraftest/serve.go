@@ -9,6 +9,7 @@ import (
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -107,6 +108,9 @@ func (q *Quorum) answer(ctx context.Context, voter int32, req kmsg.Request) (kms
 		}
 		return resp, nil
 	case *kmsg.DescribeClusterRequest:
+		if q.hidesID.Load() {
+			return &kmsg.DescribeClusterResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}, nil
+		}
 		return &kmsg.DescribeClusterResponse{ClusterID: q.clusterID, EndpointType: req.EndpointType}, nil
 	case *kmsg.FetchRequest:
 		return q.fetch(ctx, voter, req), nil

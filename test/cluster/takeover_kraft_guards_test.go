@@ -44,14 +44,25 @@ func TestSplitIsNotUndoneAfterACrash(t *testing.T) {
 	withHandover(t, []string{combined}, func(t *testing.T, c *handoverCluster) {
 		n := c.nodes[1]
 		c.createTopic("orders", 1, 1)
+		c.write("orders", "a=1")
+		c.expectCommand(0, "takeover check", "stop it and use kbroker takeover import")
 		require.NoError(t, n.stop())
 		c.stopKafka(1)
 		o, err := n.options()
 		require.NoError(t, err)
 		require.NoError(t, vfs.WriteFileAtomic(n.disk, interruptedSwap, []byte(`{"version":1}`)))
-		require.ErrorContains(t, split.Undo(n.disk, &o.Config.Node), "start kbroker on this node once more")
-		require.NoError(t, n.disk.Remove(interruptedSwap))
+		require.ErrorContains(t, split.Undo(n.disk, &o.Config.Node), "start kbroker on this node once more, and stop it with SIGTERM; it needs Kafka's controllers")
+		require.Error(t, n.startInVain())
+		c.restartKafka(1)
+		require.NoError(t, n.start())
+		require.NoError(t, n.stop())
+		c.stopKafka(1)
 		require.NoError(t, split.Undo(n.disk, &o.Config.Node))
+
+		_, err = offline.Import(offline.Options{FS: n.disk, Config: o.Config})
+		require.NoError(t, err)
+		require.NoError(t, n.start())
+		require.Equal(t, []string{"1"}, c.consume("orders", 1))
 	})
 }
 

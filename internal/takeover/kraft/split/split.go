@@ -119,7 +119,7 @@ func Undo(fsys vfs.FS, node *config.Node) error {
 		}
 		if log := seglog.FirstNeedingOwnRecovery(fsys, node.LogDirs); log != "" {
 			return fmt.Errorf("a crash has interrupted a change of the segments in %s, and Apache Kafka would lose records there: "+
-				"start kbroker on this node once more, and stop it with SIGTERM", log)
+				"start kbroker on this node once more, and stop it with SIGTERM; it needs Kafka's controllers, so start them too", log)
 		}
 		if err := removeFiles(fsys, dir, metaFile); err != nil { // split.S1
 			return err

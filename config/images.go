@@ -130,7 +130,7 @@ func (l *loader) refuseFallbackToPlaintext(protocols map[string]string) {
 		case value == "" || strings.HasPrefix(variable, bitnamiPrefix) && !secureProtocol.MatchString(value):
 		case !l.sources.has("listeners"):
 			l.variableProblem(variable, "asks for security, but the default listener is PLAINTEXT: set listeners, "+
-				"such as KAFKA_LISTENERS=SASL_SSL://:9092")
+				"such as KAFKA_LISTENERS=SASL_SSL://:9092 with KAFKA_INTER_BROKER_LISTENER_NAME=SASL_SSL")
 		case !secured && strings.TrimSpace(l.sources.value("process.roles")) != "controller":
 			l.warnf("%s protects nothing, because every listener in listeners is PLAINTEXT", variable)
 		}

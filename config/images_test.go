@@ -3,8 +3,11 @@ package config
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -74,26 +77,46 @@ func TestEnvironmentOfBitnami(t *testing.T) {
 	})
 }
 
+// Each remedy is a list of changes: NAME=VALUE sets a variable, and NAME alone removes it.
 func TestSecurityNeverFallsBackToPlaintext(t *testing.T) {
-	const sasl, ssl = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:9092", "KAFKA_CFG_LISTENERS=SSL://:9092"
+	const (
+		sasl                   = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:9092 KAFKA_CFG_INTER_BROKER_LISTENER_NAME=SASL_PLAINTEXT "
+		ssl                    = "KAFKA_CFG_LISTENERS=SSL://:9092 KAFKA_CFG_INTER_BROKER_LISTENER_NAME=SSL "
+		authorizer             = "KAFKA_CFG_AUTHORIZER_CLASS_NAME"
+		listeners, interBroker = "KAFKA_LISTENERS=SASL_SSL://:9092", "KAFKA_INTER_BROKER_LISTENER_NAME=SASL_SSL"
+		plaintext              = "the default listener is PLAINTEXT: set listeners, such as " + listeners + " with " + interBroker
+	)
+	jaas, trust := mount(t, map[string]string{"kafka_jaas.conf": ""}), mount(t, map[string]string{"certs/kafka.truststore.jks": ""})
 	for _, c := range []struct {
-		env  []string
-		want string
+		env, want string
+		remedies  []string
 	}{
-		{[]string{"KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_PASSWORDS=b"}, "the default listener is PLAINTEXT"},
-		{[]string{"KAFKA_SSL_KEYSTORE_FILENAME=a.jks"}, "the default listener is PLAINTEXT"},
-		{[]string{"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,A:SSL"}, "the default listener is PLAINTEXT"},
-		{[]string{sasl, "KAFKA_LISTENERS=PLAINTEXT://:9092"}, "KAFKA_LISTENERS overrules it"},
-		{[]string{"KAFKA_CFG_AUTHORIZER_CLASS_NAME=" + StandardAuthorizer, "KAFKA_AUTHORIZER_CLASS_NAME="}, "overrules it"},
-		{[]string{"KAFKA_CFG_AUTHORIZER_CLASS_NAME=a.B"}, "cannot run the authorizer"},
-		{[]string{sasl, "KAFKA_CLIENT_USERS=a,b", "KAFKA_CLIENT_PASSWORDS=c"}, "one password for each name"},
-		{[]string{sasl, "KAFKA_CLIENT_PASSWORDS_FILE=" + t.TempDir() + "/missing"}, "mount the file"},
-		{[]string{sasl, "KAFKA_MOUNTED_CONF_DIR=" + mount(t, map[string]string{"kafka_jaas.conf": ""})}, "java.security.auth.login.config="},
-		{[]string{ssl}, "client certificates need a trust store"},
-		{[]string{"KAFKA_NODE_ID_COMMAND=hostname"}, "set KAFKA_NODE_ID to the result"},
+		{"KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=b KAFKA_TLS_CLIENT_AUTH=none", plaintext, []string{listeners + " " + interBroker}},
+		{"KAFKA_SSL_KEYSTORE_FILENAME=a.jks", plaintext, []string{listeners + " " + interBroker}},
+		{"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,A:SSL KAFKA_TLS_CLIENT_AUTH=none", plaintext, []string{"KAFKA_LISTENERS=PLAINTEXT://:9092,A://:9094"}},
+		{sasl + "KAFKA_LISTENERS=PLAINTEXT://:9092", "KAFKA_LISTENERS overrules it", []string{"KAFKA_LISTENERS"}},
+		{authorizer + "=" + StandardAuthorizer + " KAFKA_AUTHORIZER_CLASS_NAME=", "remove one of the two", []string{authorizer, "KAFKA_AUTHORIZER_CLASS_NAME"}},
+		{authorizer + "=a.B", "cannot run the authorizer", []string{authorizer + "=" + StandardAuthorizer}},
+		{sasl + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=c", "one password for each name", []string{"KAFKA_CLIENT_PASSWORDS=c,d"}},
+		{sasl + "KAFKA_CLIENT_PASSWORDS_FILE=" + trust + "/missing", "mount the file", []string{"KAFKA_CLIENT_PASSWORDS_FILE=" + fileWith(t, "a")}},
+		{sasl + "KAFKA_MOUNTED_CONF_DIR=" + jaas, "add -Djava.security.auth.login.config=" + jaas + "/kafka_jaas.conf, or remove that file",
+			[]string{"KAFKA_OPTS=-Djava.security.auth.login.config=" + jaas + "/kafka_jaas.conf", "KAFKA_MOUNTED_CONF_DIR=" + t.TempDir()}},
+		{ssl, "client certificates need a trust store", []string{"KAFKA_MOUNTED_CONF_DIR=" + trust, "KAFKA_TLS_CLIENT_AUTH=none"}},
+		{"KAFKA_NODE_ID_COMMAND=hostname", "set KAFKA_NODE_ID to the result", []string{"KAFKA_NODE_ID=3"}},
 	} {
-		_, _, err := Load(Options{Env: c.env})
+		_, _, err := Load(Options{Env: strings.Fields(c.env)})
 		require.ErrorContains(t, err, c.want, c.env)
+		for _, remedy := range c.remedies {
+			env := strings.Fields(c.env)
+			for change := range strings.FieldsSeq(remedy) {
+				name, _, sets := strings.Cut(change, "=")
+				if env = slices.DeleteFunc(env, func(v string) bool { return strings.HasPrefix(v, name+"=") }); sets {
+					env = append(env, change)
+				}
+			}
+			_, _, err = Load(Options{Env: env})
+			assert.NoError(t, err, env)
+		}
 	}
 	_, report := load(t, Options{Env: []string{"KAFKA_CLIENT_USERS=a", "KAFKA_CFG_LISTENERS=PLAINTEXT://:9092"}})
 	require.Contains(t, report.Warnings[0], "KAFKA_CLIENT_USERS protects nothing")

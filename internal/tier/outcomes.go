@@ -63,9 +63,9 @@ func (p *Partition) addCompactedOutcomes(ctx context.Context, m *manifest.Manife
 	return err
 }
 
-// endAsDecided appends the markers of the transactions that began below the end of the tier. The survivors had one open in a restored
-// log, which their coordinator still takes to be open. Their markers have a later epoch, so that they can neither continue nor commit it.
-func endAsDecided(log *partition.Partition, t *term, end int64, committed map[int64]bool, survivors []partition.ProducerState) error {
+// endAsDecided appends the markers of the transactions that began below the end of the tier. The markers of the fenced producers
+// have a later epoch, so that they can neither continue nor commit a transaction that their coordinator still has as open.
+func endAsDecided(log *partition.Partition, t *term, end int64, committed map[int64]bool, fenced []partition.ProducerState) error {
 	endEach := func(producers []partition.ProducerState, epochBump int16) error {
 		for _, open := range producers {
 			marker := model.Marker{
@@ -78,7 +78,7 @@ func endAsDecided(log *partition.Partition, t *term, end int64, committed map[in
 		}
 		return nil
 	}
-	if err := endEach(survivors, 1); err != nil {
+	if err := endEach(fenced, 1); err != nil {
 		return err
 	}
 	if err := endEach(openBelow(log, end), 0); err != nil {

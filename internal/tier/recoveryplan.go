@@ -2,6 +2,7 @@ package tier
 
 import (
 	"errors"
+	"slices"
 
 	"go.uber.org/zap"
 
@@ -95,18 +96,33 @@ func (p *Partition) planTransactions(t *term, plan *recoveryPlan) (err error) {
 	if plan.restart = plan.restart || plan.outcomeWins && contradicts(log, plan.End, plan.end.committed); !plan.restart {
 		return p.addCompactedOutcomes(t.ctx, plan.Manifest, plan.end.committed)
 	}
-	if plan.otherProducers {
-		plan.end.snapshot, err = producer.OnlyOpenTransactions(plan.end.snapshot)
-	}
-	return err
+	return nil
 }
 
-func (p *Partition) applyRecovery(t *term, plan *recoveryPlan, log *partition.Partition) error {
-	var survivors []partition.ProducerState
-	if plan.otherProducers && plan.restart {
-		survivors = openBelow(log, log.LogEndOffset())
-	} else if plan.otherProducers {
-		survivors = openBelow(log, plan.End)
+// sortProducers leaves in the plan's snapshot only the producers that go on, and returns those whose open transactions must not.
+// After a crash, a restore cannot be told from an unclean election. So an id and epoch that only the tier knows may be given out again,
+// and the coordinator may have a transaction as open that the tier has aborted.
+func (plan *recoveryPlan) sortProducers(log *partition.Partition) (fenced []partition.ProducerState, err error) {
+	goesOn := map[int64]bool{}
+	plan.end.snapshot, err = producer.OnlyOpenTransactions(plan.end.snapshot, func(tiered producer.Info) bool {
+		own, known := log.DescribeProducer(tiered.ProducerID)
+		aborted := tiered.TxnFirstOffset >= 0 && !plan.end.committed[tiered.ProducerID]
+		goesOn[tiered.ProducerID] = !plan.otherProducers && known && own.Epoch == tiered.Epoch && !aborted
+		return goesOn[tiered.ProducerID]
+	})
+	endedBelow := plan.End
+	if plan.restart {
+		endedBelow = log.LogEndOffset()
+	}
+	return slices.DeleteFunc(openBelow(log, endedBelow), func(s partition.ProducerState) bool { return goesOn[s.ProducerID] }), err
+}
+
+func (p *Partition) applyRecovery(t *term, plan *recoveryPlan, log *partition.Partition) (err error) {
+	var fenced []partition.ProducerState
+	if plan.end.known {
+		if fenced, err = plan.sortProducers(log); err != nil {
+			return err
+		}
 	}
 	if plan.restart { // mutant: leader-behind-tier
 		if err := p.restartLeader(log, plan); err != nil {
@@ -117,7 +133,7 @@ func (p *Partition) applyRecovery(t *term, plan *recoveryPlan, log *partition.Pa
 	if !plan.end.known { // mutant: lose-tiered-outcome
 		return nil
 	}
-	return endAsDecided(log, t, plan.End, plan.end.committed, survivors)
+	return endAsDecided(log, t, plan.End, plan.end.committed, fenced)
 }
 
 // tierEnd is what the last object says about the producers and their transactions.

@@ -77,6 +77,15 @@ func parseEntry(b []byte) Info {
 	return p
 }
 
+func entryOf(p Info) entry {
+	e := entry{epoch: p.Epoch, coordinatorEpoch: p.CoordinatorEpoch, txnFirst: p.TxnFirstOffset, lastTimestamp: p.LastTimestamp}
+	if p.LastOffset >= 0 {
+		e.push(lastBatch{lastOffset: p.LastOffset, timestamp: p.LastTimestamp, lastSequence: p.LastSequence, delta: p.LastDelta})
+		e.partial = true
+	}
+	return e
+}
+
 // Load replaces the state by a snapshot, without the producers that would expire at nowMs. On error the state is empty.
 // Decided transactions are not in a snapshot: the caller loads one that is not above the high watermark and replays the
 // log from there, or the last stable offset could pass a marker that is not replicated.
@@ -87,11 +96,7 @@ func (s *State) Load(b []byte, nowMs, expirationMs int64) error {
 		return err
 	}
 	for _, p := range infos {
-		e := entry{epoch: p.Epoch, coordinatorEpoch: p.CoordinatorEpoch, txnFirst: p.TxnFirstOffset, lastTimestamp: p.LastTimestamp}
-		if p.LastOffset >= 0 {
-			e.push(lastBatch{lastOffset: p.LastOffset, timestamp: p.LastTimestamp, lastSequence: p.LastSequence, delta: p.LastDelta})
-			e.partial = true
-		}
+		e := entryOf(p)
 		if e.expired(nowMs, expirationMs) {
 			continue
 		}

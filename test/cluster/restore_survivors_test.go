@@ -54,9 +54,22 @@ func (s *story) backUpBeforeAbort(p *survivor, longTier bool) (restored *story, 
 	return restored, []string{"a", "b", "c"}
 }
 
+// crashBeforeTheComparison leaves a restored cluster stopped. Its next start looks like any other after a power failure, because the
+// leader epochs have passed those of the tier.
+func (s *story) crashBeforeTheComparison() {
+	for range 3 {
+		s.startWithoutStore()
+		time.Sleep(time.Second)
+		for _, n := range s.running() {
+			n.kill(1, 100)
+		}
+	}
+}
+
 // The commit is on its way before the restored nodes start, so it races with the leader's comparison with the tier.
 func TestRestoreInPlaceRefusesTheCommitOfATransactionThatTheTierHasAborted(t *testing.T) {
-	for _, c := range []struct{ keepsEpoch, longTier bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
+	for i := range 8 {
+		c := struct{ keepsEpoch, longTier, crashes bool }{i&1 != 0, i&2 != 0, i&4 != 0}
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			runStory(t, func(t *testing.T, original *story) {
 				p := original.newSurvivor(c.keepsEpoch)
@@ -64,6 +77,9 @@ func TestRestoreInPlaceRefusesTheCommitOfATransactionThatTheTierHasAborted(t *te
 				s, keys := original.backUpBeforeAbort(p, c.longTier)
 				defer s.close()
 				awaitWarning := s.watchLog()
+				if c.crashes {
+					s.crashBeforeTheComparison()
+				}
 				answer := make(chan error, 1)
 				go func() { answer <- p.cl.EndTransaction(t.Context(), kgo.TryCommit) }()
 				s.startAll()
@@ -92,6 +108,42 @@ func TestRecoveredCopyRefusesMoreRecordsOfATransactionThatTheTierHasAborted(t *t
 		require.ErrorIs(t, p.cl.ProduceSync(t.Context(), recordOf("more=1")).FirstErr(), kerr.InvalidProducerEpoch)
 		s.restartProducer()
 		s.requireLastingOutcome(false, keys...)
+	})
+}
+
+func TestRestoredTopicRefusesTheCommitAfterItHasLeftTheTier(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		p := original.newSurvivor(false)
+		defer p.cl.Close()
+		s, _ := original.backUpBeforeAbort(p, false)
+		defer s.close()
+		s.startAll()
+		s.expectCommand(0, "tier leave t", leftTheTier)
+		require.ErrorIs(t, p.cl.EndTransaction(t.Context(), kgo.TryCommit), kerr.ProducerFenced)
+	})
+}
+
+// The restored cluster gives out the ids and epochs again that the original's last producers had.
+func TestRestoreThatCrashesTakesNoNewRecordForADuplicate(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		write := func(s *story, prefix string) (keys []string) {
+			for i := range 9 { // Each broker has a block of ids.
+				keys = append(keys, fmt.Sprint(prefix, i))
+				s.appendRecords("t", keys[i]+"=1")
+			}
+			return keys
+		}
+		original.createTiered("t", 3, uploadSoon)
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		keys := write(original, "old")
+		original.awaitUploaded("t", 9)
+		original.close()
+		s.crashBeforeTheComparison()
+		s.startAll()
+		s.awaitInSync()
+		s.requireLastingOutcome(false, append(keys, write(s, "new")...)...)
 	})
 }
 

@@ -197,10 +197,10 @@ func sameCluster(a, b kadm.Metadata, topic string) bool {
 	return a.Cluster == b.Cluster && (sharedAddress || sameEpochs)
 }
 
-// createCommand names the settings without which the target could delete the copied records, but not those that its cluster may refuse.
+// createCommand names the settings without which the target could refuse or delete the copied records.
 func createCommand(topic string, spec admin.NewTopic) string {
 	line := fmt.Sprintf("kbroker topic create %s --partitions %d", topic, spec.Partitions)
-	for _, key := range retentionKeys {
+	for _, key := range append(slices.Clone(retentionKeys), "max.message.bytes") {
 		if value := spec.Configs[key]; value != nil {
 			line += fmt.Sprintf(" --config %s=%s", key, strings.ReplaceAll(*value, " ", ""))
 		}

@@ -17,7 +17,7 @@ import (
 // askLeaderTimeout is well below the request timeouts of producers, so that they retry with the next leader instead of giving up.
 const askLeaderTimeout = 5 * time.Second
 
-// fenced implements txncoord.Options.Fenced. Only the leader of a tiered partition fences a producer without its coordinator.
+// fenced implements txncoord.Options.Fenced. Only a partition that has had a tier can have fenced a producer without its coordinator.
 func (t *txnRouter) fenced(ctx context.Context, id int64, epoch int16, partitions []model.TopicPartition) (bool, error) {
 	img := t.o.Image()
 	if img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelProducerChecks {
@@ -25,7 +25,7 @@ func (t *txnRouter) fenced(ctx context.Context, id int64, epoch int16, partition
 	}
 	byLeader := map[int32][]model.TopicPartition{}
 	for _, tp := range partitions {
-		if p := img.Partition(tp); p != nil && img.Topic(tp.Topic).Tiered() {
+		if p := img.Partition(tp); p != nil && img.Topic(tp.Topic).EverTiered {
 			byLeader[p.Leader] = append(byLeader[p.Leader], tp)
 		}
 	}

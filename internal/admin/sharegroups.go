@@ -3,10 +3,12 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/lists"
@@ -39,7 +41,19 @@ func (c *Client) ShareOffsets(ctx context.Context, name string) (kadm.ShareOffse
 	offsets.Each(func(o kadm.ShareOffset) {
 		starts.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.StartOffset}, Err: o.Err})
 	})
+	if errors.Is(described[name].Err, kerr.UnsupportedVersion) {
+		err = cmp.Or(err, c.whyNoShareOffsets(ctx, name))
+	}
 	return offsets, starts, cmp.Or(err, described[name].Err)
+}
+
+// whyNoShareOffsets asks again for the message of a refusal, which kadm drops. It returns nil if it gets none.
+func (c *Client) whyNoShareOffsets(ctx context.Context, name string) error {
+	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}}
+	if resp, err := req.RequestWith(ctx, c.Kgo); err == nil && len(resp.Groups) == 1 {
+		return refusedCode("share offsets", resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
+	}
+	return nil
 }
 
 func (c *Client) listSharePartitions(ctx context.Context, g *Group) error {

@@ -63,21 +63,19 @@ func correctRefusedSubscriptions(s *story) {
 
 // The group is set beyond the end of the log. servesShareSessions resets it, and reads the first record.
 func enableAndResetAShareGroup(s *story) {
+	const reset = "group reset share0 --share --topic events --to-latest --execute"
+
 	awaitWarning := s.watchLog()
 	s.restartAllWith("share.coordinator.state.topic.num.partitions=1")
 	s.mustRun("feature downgrade share.version=0")
 	coordinator, leader := s.connectToLeader(model.GroupMetadataTopic), s.connectToLeader("events")
 	defer coordinator.Close()
 	defer leader.Close()
-	alter := func() *string {
-		return s.ask(coordinator, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "share0", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
-			{Topic: "events", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1000}}},
-		}}).(*kmsg.AlterShareGroupOffsetsResponse).ErrorMessage
-	}
-	refusal := alter()
-	require.NotNil(s, refusal)
-	s.follow(*refusal, "feature upgrade")
-	require.Nil(s, alter())
+	s.follow(s.expectCommand(1, reset), "feature upgrade")
+	s.mustRun(reset)
+	require.Nil(s, s.ask(coordinator, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "share0", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: "events", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1000}}},
+	}}).(*kmsg.AlterShareGroupOffsetsResponse).ErrorMessage)
 	s.ask(leader, &kmsg.ShareFetchRequest{
 		Version: 2, GroupID: new("share0"), MemberID: new("early"), MaxWaitMillis: 1000, MaxBytes: 1000, MaxRecords: 1, BatchSize: 1,
 		Topics: []kmsg.ShareFetchRequestTopic{{

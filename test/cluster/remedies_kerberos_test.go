@@ -68,6 +68,7 @@ func correctKerberos(b *securedStory) {
 	b.correct(ofBroker+"kafka;", "set principal to one of ["+principal, "")
 	b.correct("client:sasl.kerberos.service.name=", "want the first part of the brokers' principal, such as kafka", "")
 	require.NoError(b, os.Remove(b.dir+"/cache"))
+	b.provoke("", "this client cannot log in at "+hostOf(4)+":9094: no Kerberos ticket")
 	b.correctBy("", "run kinit with a cache of type FILE", kinit, "")
 	b.kinit(keys, 2, aes, time.Now())
 	b.correctBy("", "or export the keytab again", export, "")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/printable"
+	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
 )
 
 // Exit codes of the process.
@@ -107,6 +108,8 @@ func unreachable(seeds []string, err error) error {
 		dns *net.DNSError
 	)
 	switch {
+	case errors.As(err, new(*clientconfig.LoginError)): // It may wrap a network error of a KDC or a token endpoint.
+		return fmt.Errorf("this client cannot log in at %s: %w", where, err)
 	case errors.As(err, &dns):
 		return fmt.Errorf("the host of %s is not known: %w; name a broker with --bootstrap HOST:PORT", where, err)
 	case errors.As(err, &op) && op.Op == "dial":

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/lists"
@@ -46,10 +47,30 @@ func Options(properties map[string]string, dial DialFunc) (opts []kgo.Opt, err e
 	}
 	login, err := auth.ClientLogin(protocol, properties)
 	if login != nil {
-		opts = append(opts, kgo.SASL(login))
+		opts = append(opts, kgo.SASL(markingLogin{login}))
 	}
 	return opts, err
 }
+
+// LoginError means that the client could not get its own credentials, such as a ticket or a token. The broker has no part in it.
+type LoginError struct{ Err error }
+
+func (e *LoginError) Error() string { return e.Err.Error() }
+
+func (e *LoginError) Unwrap() error { return e.Err }
+
+// markingLogin turns a failure before the first message into a LoginError.
+type markingLogin struct{ auth.Login }
+
+func (l markingLogin) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
+	session, first, err := l.Login.Authenticate(ctx, address)
+	if err != nil {
+		return nil, nil, &LoginError{err}
+	}
+	return session, first, nil
+}
+
+func (l markingLogin) Close() { auth.Logout(l.Login) }
 
 // checkSecurityKeys refuses security keys that Kafka's Java client does not have. They are misspelled or librdkafka's, and
 // ignoring them would end in a failed connection with no hint of the cause.

@@ -43,7 +43,8 @@ func failing(ops faultfs.Op, prefix string, cause error) func(faultfs.Call) erro
 // crashWithAJournal cuts the power of node 4 while it has a round of the topic state only in a journal file, and returns that.
 func (s *story) crashWithAJournal(replicas string) (journal string) {
 	n := s.nodes[4]
-	s.setTopicConfigs("state", "min.insync.replicas=1", "remote.upload.interval.ms=3600000")
+	s.onTiered(holdUploads)
+	s.setTopicConfigs("state", "min.insync.replicas=1")
 	s.mustRun("reassign start state:0=" + replicas)
 	s.mustRun("leader elect state")
 	s.write(2)
@@ -107,14 +108,16 @@ func copyTheJournalWithZeros(s *story) {
 
 // The segments of the only replica cannot be synced for a while. The power fails once the journal is gone.
 func repairTheDiskUnderAJournal(s *story) {
-	n := s.nodes[4]
+	n, awaitWarning := s.nodes[4], s.watchLog()
 	disk := n.restartOnFaultyDisk()
-	s.setTopicConfigs("state", "min.insync.replicas=1", "remote.upload.interval.ms=3600000")
+	s.onTiered(holdUploads)
+	s.setTopicConfigs("state", "min.insync.replicas=1")
 	s.mustRun("reassign start state:0=4")
 	s.write(2, 4)
 	disk.SetHook(failing(faultfs.OpSync, "/data/state-0/", syscall.EIO))
 	time.Sleep(time.Minute)
 	s.awaitHealthSays("check the disk, and do not delete the file")
+	awaitWarning("restart the machine or mount the disk again before you restart the broker")
 	disk.SetHook(nil)
 	time.Sleep(10 * time.Second)
 	require.NotContains(s, s.expectCommand(1, "health", "repair it and restart the broker"), "journal")

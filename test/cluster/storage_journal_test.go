@@ -13,7 +13,7 @@ import (
 // The leader of a tiered partition gets its role only after it has compared its log with the tier.
 func TestJournalsThatAllReplicasOfATieredTopicHaveLostAreReported(t *testing.T) {
 	runStory(t, func(t *testing.T, s *story) {
-		s.setTopicConfigs("state", "remote.upload.interval.ms=3600000")
+		s.onTiered(holdUploads)
 		s.write(2, 222)
 		for _, n := range s.running() {
 			n.kill(1, 0)

@@ -33,7 +33,8 @@ func TestErasureWaitsForTiersThatRestoredDisksDoNotKnow(t *testing.T) {
 
 		s.startInOutage("remote.log.storage.timeout.ms=2000")
 		s.mustRun("topic create later --partitions 1 --config cleanup.policy=compact")
-		s.expectCommand(4, eraseAliceIn("later", "10s"), "has not been compared with the metadata")
+		s.expectCommand(4, eraseAliceIn("later", "10s"), "has not been compared with the metadata", "see kbroker health")
+		s.awaitHealthSays("Check the store")
 		s.setStoreAway(false)
 		time.Sleep(10 * time.Second)
 		s.expectCommand(4, eraseAliceIn("later", "10s"), later)

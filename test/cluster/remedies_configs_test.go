@@ -41,6 +41,13 @@ func correctRefusedConfigs(s *story) {
 	s.check()
 	uploadAgain(s)
 
+	s.nodes[4].restart("log.dirs=/data,/more")
+	s.terminal().typeIn([]typedLine{
+		{one + "cordoned.log.dirs=/more --bootstrap " + hostOf(1) + ":9093", 1, "send the change to that broker"},
+		{one + "cordoned.log.dirs=/more --bootstrap " + hostOf(4), 0, ""},
+		{"config describe broker 4", 0, "cordoned.log.dirs /more"}, {"broker uncordon 4", 0, ""},
+	}...)
+
 	onlyNode1 := one + "max.connections.per.ip=0 --set max.connections.per.ip.overrides=" + hostOf(1)
 	s.expectCommand(1, onlyNode1+":0", "give at least one address a count above 0")
 	s.mustRun(onlyNode1 + ":100")

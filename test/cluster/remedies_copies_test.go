@@ -123,6 +123,12 @@ func TestRemedyOfADownloadThatTheOriginalHasOvertaken(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		s.expectCommand(0, "tier leave state --no-wait", "the download may lack keys", "kbroker tier take-over", "--cancel")
 		s.expectCommand(0, "tier leave state --cancel", "stays in tiered storage")
+		again := original.backUp()
+		defer again.close()
+		again.recoverNodes(1, 2, 3)
+		again.expectCommand(0, "tier leave state", leftTheTier)
+		again.check()
+		again.close()
 		original.check()
 
 		s.expectCommand(0, "tier leave state --no-wait")

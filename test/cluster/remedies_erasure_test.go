@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -35,10 +36,12 @@ func TestRemediesForErasures(t *testing.T) {
 	}
 	followEach(t, map[string]func(*story){
 		"a broker returns with a stray": erasing(removeTheStrayOfAnAbsentBroker),
+		"a copied folder":               erasing(restartBesideACopiedFolder),
 		"a broker is wiped":             erasing(wipeARemovedBroker),
 		"a failed log directory":        erasing(replaceAFailedDirectory),
 		"compaction has to wait":        erasing(endTheWaitsOfCompaction),
 		"a former tier":                 erasing(outlastAFormerTier),
+		"a topic without compaction":    deleteRecordsInsteadOfCompacting,
 		"a schema":                      eraseASchema,
 		"a throttled replica":           erasing(letAReplicaCatchUp),
 		"a move":                        erasing(endAMove),
@@ -73,9 +76,30 @@ func (s *story) obstacleToErasure(want ...string) string {
 func removeTheStrayOfAnAbsentBroker(s *story) {
 	n := s.nodes[4]
 	require.NoError(s, n.stop())
+	s.expectCommand(4, "compaction run state --wait --timeout 5s", "or move its replicas away")
+	s.setTopicConfigs("state", "min.insync.replicas=4")
+	s.expectCommand(1, eraseFromState+"5s", "(NOT_ENOUGH_REPLICAS); see kbroker health")
+	s.expectCommand(1, "health", "below min.insync.replicas", "broker 4 is down")
+	s.setTopicConfigs("state", "min.insync.replicas=2")
 	s.mustRun("reassign start state:0=1,2,3")
+	s.mustRun("compaction run state --wait")
 	s.obstacleToErasure("bring it back")
 	require.NoError(s, n.start())
+	stray := regexp.MustCompile(`/data/\S+-stray`).FindString(s.obstacleToErasure("-stray", "then remove it"))
+	require.NoError(s, n.disk.RemoveAll(stray))
+}
+
+// An operator has copied a folder to a running broker that is no replica.
+func restartBesideACopiedFolder(s *story) {
+	n := s.nodes[4]
+	s.mustRun("reassign start state:0=1,2,3")
+	n.restart()
+	require.NoError(s, n.disk.MkdirAll("/data/state-0", 0o700))
+	for _, path := range s.nodes[3].pathsIn("/data/state-0", "") {
+		require.NoError(s, vfs.WriteFileAtomic(n.disk, path, s.nodes[3].file(path)))
+	}
+	s.obstacleToErasure("/data/state-0 belongs to no open replica", "restart the broker")
+	n.restart()
 	stray := regexp.MustCompile(`/data/\S+-stray`).FindString(s.obstacleToErasure("-stray", "then remove it"))
 	require.NoError(s, n.disk.RemoveAll(stray))
 }
@@ -93,11 +117,18 @@ func wipeARemovedBroker(s *story) {
 
 func replaceAFailedDirectory(s *story) {
 	n := s.nodes[4]
-	disk := n.restartOnFaultyDisk("log.dirs=/more,/data")
-	disk.SetHook(failing(faultfs.Mutating|faultfs.OpReadDir, "/data", syscall.EIO))
-	s.write(2)
-	s.obstacleToErasure("wipe it and take it out of log.dirs, and restart the broker")
-	n.kill(1, 100)
+	fail := func() {
+		n.restartOnFaultyDisk("log.dirs=/more,/data").SetHook(failing(faultfs.Mutating|faultfs.OpReadDir, "/data", syscall.EIO))
+		s.writeNext()
+		s.obstacleToErasure("repair the disk, or wipe it and take it out of log.dirs, and restart the broker")
+		s.expectCommand(0, "compaction describe state", "the replica is offline", "see kbroker health")
+		s.expectCommand(1, "health", "/data")
+		n.kill(1, 100)
+	}
+	fail()
+	require.NoError(s, n.start("log.dirs=/more,/data"))
+	s.eraseAndWriteAgain()
+	fail()
 	require.NoError(s, n.disk.RemoveAll("/data"))
 	require.NoError(s, n.start("log.dirs=/more"))
 }
@@ -137,10 +168,14 @@ func letAReplicaCatchUp(s *story) {
 	for range 10 {
 		s.appendRecords("state", "gone="+noise(200_000), "gone")
 	}
-	s.mustRun("reassign start state:0=1,2,3,4 --throttle 1kB --detach")
-	time.Sleep(3 * time.Second)
-	s.expectCommand(0, "compaction describe state", "let it catch up, or move it away")
-	s.mustRun("reassign wait --throttle 100MiB")
+	for _, remedy := range []string{"reassign cancel --all", "reassign wait --throttle 100MiB"} {
+		s.mustRun("reassign start state:0=1,2,3,4 --throttle 1kB --detach")
+		time.Sleep(3 * time.Second)
+		s.expectCommand(0, "compaction describe state", "let it catch up, or move it away")
+		s.mustRun(remedy)
+		time.Sleep(3 * time.Second)
+		require.NotContains(s, s.mustRun("compaction describe state"), "let it catch up")
+	}
 	s.setStoreAway(false)
 }
 
@@ -253,6 +288,14 @@ func turnCompactionOn(s *story) {
 	s.mustRun("config alter broker default --set log.cleanup.policy=compact")
 	s.obstacleToErasure("uploads, which remote.log.copy.disable has stopped")
 	s.setTopicConfigs("state", "remote.log.copy.disable=false", "cleanup.policy=compact")
+}
+
+func deleteRecordsInsteadOfCompacting(s *story) {
+	s.appendRecords("plain", "alice="+markedValue, "bob=1")
+	s.terminal().typeIn(typedLine{"compaction run plain", 1, "is not compacted"},
+		typedLine{"kbroker topic delete-records… plain --before-offset 1 --execute", 0, ""})
+	s.expectCommand(3, "key get plain alice")
+	require.Equal(s, []string{"1 bob=1"}, s.servesFrom(s.leader("plain", 0), "plain", kgo.ReadCommitted(), 1).records)
 }
 
 func eraseASchema(s *story) {

@@ -11,7 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+	"go.uber.org/zap/zaptest/observer"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -21,6 +25,7 @@ func TestRemediesForFolders(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"of one broker": inTurn(removeForeignFolders, keepOnlyOnBroker4, auditAfterDamagedFiles, repairADiskThatFailsToRead, uploadAgain,
 			waitForASlowCreation),
+		"of a lost topic": removeTheDamagedMarkOfAnOrphan,
 	})
 }
 
@@ -100,4 +105,27 @@ func waitForASlowCreation(s *story) {
 	s.appendRecords("slow", "a=1")
 	s.awaitInSync()
 	require.NotContains(s, s.mustRun("health --wait 1m"), "check its disks")
+}
+
+// The stray gets the files with which the repair of the first release's damage marks the records of a lost topic.
+func removeTheDamagedMarkOfAnOrphan(s *story) {
+	n, awaitWarning := s.nodes[4], s.watchLog()
+	s.mustRun("reassign start plain:0=1,2,4")
+	s.appendRecords("plain", "a=1")
+	require.NoError(s, n.stop())
+	s.mustRun("topic delete plain")
+	require.NoError(s, n.start())
+	s.awaitInSync()
+	stray := n.pathsIn("/data", "-stray")[0]
+	require.NoError(s, vfs.WriteFileAtomic(n.disk, "/data/kbroker-repaired-topics", []byte(model.NewUUID().String())))
+	require.NoError(s, vfs.WriteFileAtomic(n.disk, stray+"/kbroker-orphan", []byte("plain ?")))
+	n.restart()
+	awaitWarning(stray + "/kbroker-orphan is damaged; remove it to leave the folder a stray")
+	require.NoError(s, n.disk.Remove(stray+"/kbroker-orphan"))
+	core, logs := observer.New(zap.WarnLevel)
+	s.log = zap.New(zapcore.NewTee(s.log.Core(), core))
+	n.restart()
+	s.expectCommand(0, "health --wait 1m", "stray partition directories")
+	require.Zero(s, logs.FilterMessageSnippet("lost topic").Len())
+	require.Equal(s, []string{"a=1"}, s.dumpedRecords(n.disk, n.pathsIn(stray, ".log")[0]))
 }

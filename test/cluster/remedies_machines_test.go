@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/node"
@@ -18,6 +19,7 @@ import (
 func TestRemediesForMachines(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"full disks":                         makeRoom,
+		"one full disk":                      moveAPartitionOffAFullDisk,
 		"a firewall":                         openTheFirewall,
 		"a wrong clock":                      correctAClock,
 		"a power failure takes the majority": recoverFromJournals,
@@ -57,6 +59,24 @@ func makeRoom(s *story) {
 			n.disk.SetCapacity(capacity)
 		}
 	}
+}
+
+// The full disk has the only replica.
+func moveAPartitionOffAFullDisk(s *story) {
+	const reserve = 1 << 20
+
+	disk, value := s.nodes[4].disk, noise(600_000)
+	s.setTopicConfigs("plain", "min.insync.replicas=1")
+	s.mustRun("reassign start plain:0=4")
+	s.appendRecords("plain", "a="+value, "b="+value)
+	s.mustRun(fmt.Sprint("config alter broker default --set log.dir.reserve.bytes=", reserve))
+	total, free, err := disk.Usage("/data")
+	require.NoError(s, err)
+	disk.SetCapacity(total - free + reserve - 100_000)
+	s.awaitHealthSays("or move partitions")
+	s.mustRun("reassign start plain:0=3")
+	s.mustRun("health --wait 30s")
+	require.Equal(s, map[string]string{"a": value, "b": value}, s.serves(s.nodes[3], "plain", kgo.ReadCommitted()).values)
 }
 
 // Other brokers cannot reach the port of broker 4, which leads the tiered topics.
@@ -108,7 +128,7 @@ func correctAClock(s *story) {
 
 // The last round is neither uploaded nor synced in its segments.
 func recoverFromJournals(s *story) {
-	s.onTiered("topic alter TOPIC --config remote.upload.interval.ms=3600000")
+	s.onTiered(holdUploads)
 	s.write(2, 222)
 	for _, n := range s.running() {
 		n.kill(1, 0)

@@ -264,14 +264,15 @@ func endARefusal(s *story, refusal error, remedy string) {
 // An archived object is never given up, and a waiting consumer goes on once it can be read again.
 func bringArchivedObjectsBack(s *story) {
 	s.settle()
-	m := s.storedManifest("events")
+	m, archived := s.storedManifest("events"), refusalOfS3("InvalidObjectState")
+	key := m.Objects[0].Key(m.Partition)
 	s.close() // It empties the caches.
 	s.startAll()
 	s.awaitInSync()
 	for _, n := range s.running() {
 		n.store.SetHook(func(r memstore.Request) (f memstore.Fault) {
-			if r.Op == objectstore.OpGet && r.Key == m.Objects[0].Key(m.Partition) {
-				f.Err = objectstore.ErrArchived
+			if r.Op == objectstore.OpGet && r.Key == key {
+				f.Err = archived
 			}
 			return f
 		})
@@ -279,7 +280,8 @@ func bringArchivedObjectsBack(s *story) {
 	cl := s.client(kgo.ConsumeTopics("events"))
 	defer cl.Close()
 	s.awaitHealthSays("the object is archived")
-	require.NotContains(s, s.expectCommand(2, giveUpMissing, "the object is archived"), "given up")
+	require.NotContains(s, s.expectCommand(2, giveUpMissing, "restore it with RestoreObject, copy it onto itself"), "given up")
+	putInto(s.T, s.bucket, key, s.bucket.Content(key)) // The copy has another version and time.
 	for _, n := range s.running() {
 		n.store.SetHook(nil)
 	}

@@ -21,6 +21,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/s3store"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -85,6 +86,23 @@ func refusingRegionsAndCRC(server http.Handler) http.HandlerFunc {
 			server.ServeHTTP(w, r)
 		}
 	}
+}
+
+// refusalOfS3 returns what the S3 store makes of a server that refuses a read with an error code.
+func refusalOfS3(code string) error {
+	return outsideBubble(func(ctx context.Context) error {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "<Error><Code>"+code+"</Code></Error>", http.StatusForbidden)
+		}))
+		defer server.Close()
+		store, err := s3store.New(ctx, s3store.Options{
+			Bucket: "bucket", Region: "us-east-1", Endpoint: server.URL, PathStyle: true, AccessKeyID: "id", SecretAccessKey: "secret",
+		})
+		if err == nil {
+			_, err = store.Get(ctx, "key", objectstore.Range{})
+		}
+		return err
+	})
 }
 
 // behindTLS puts a proxy with a certificate of its own before the server of -store.s3, and returns the settings for an empty store there.

@@ -87,8 +87,8 @@ func (n *Node) startControllerServer() (err error) {
 		NodeID: id, Logger: n.log.Named("api"), Cluster: clusterView{n.image, n.quorum.Leader, n.settings.Current},
 		Controller: localController{n}, Quorum: member{n, controlnet.NewInbox(id, n.disks.ClusterID, n.quorum)},
 		Quotas: n.quotas, Authorizer: n.newAuthorizer(n.quorum.CaughtUp()), Handover: n.takeover,
-		Problems: n.health, Recovery: n.recovery.Unmarked(n.image), ScrubMetadata: n.health.Scrub, Audit: n.auditLog,
-		WallClock: n.clock.Now,
+		Problems: n.health, Recovery: n.recovery.Unmarked(n.image, n.quorum.PostponeFounding), ScrubMetadata: n.health.Scrub,
+		Audit: n.auditLog, WallClock: n.clock.Now,
 	}, newRand())
 	// The configuration is the static one, because a dynamic limit must not break the quorum that has to undo it.
 	o := server.Options{Service: service, Config: n.staticConfig, Registerer: n.o.Registry}

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
 // forEachRemedyOfLostMetadata has one controller. lose gets a running cluster and its backup, and leaves the cluster stopped.
@@ -89,5 +91,38 @@ func TestSingleNodeRefusesMetadataThatAreOlderThanItsLogs(t *testing.T) {
 		require.NoError(t, errors.Join(err, n.start()))
 		c.appendRecords("t", "b=2")
 		require.Equal(t, []string{"0 a=1", "1 b=2"}, c.committedRecords("t"))
+	})
+}
+
+// Only broker 4 and controller 3 remain. The broker is started in time, and has the only replicas of some partitions.
+func TestRecoveryWaitsForBrokersThatDamagedMetadataDoNotList(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		s.mustRun("reassign start plain:0=4")
+		s.setTopicConfigs("plain", "min.insync.replicas=1")
+		s.appendRecords("plain", "a=1")
+		s.close()
+		damageMetadata(t, s.nodes[3].disk)
+		s.nodes[1].disk, s.nodes[2].disk = memfs.New(), memfs.New()
+		waits := []func(){s.launchRecovery(3), s.nodes[1].launch(), s.nodes[2].launch()}
+		time.Sleep(20 * time.Second)
+		for _, wait := range append(waits, s.launchRecovery(4)) {
+			wait()
+		}
+		s.awaitInSync()
+		require.Equal(t, []string{"0 a=1"}, s.committedRecords("plain"))
+		s.check()
+	})
+}
+
+// The empty controllers wait for voter 3 just as long as that waits for the lost broker.
+func TestRecoveryOfALostMajorityOutlastsTheWaitForALostBroker(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		s.assignTo("1,2,3")
+		s.mustRun("broker drain 4")
+		s.close()
+		delete(s.nodes, 4)
+		s.nodes[1].disk, s.nodes[2].disk = memfs.New(), memfs.New()
+		s.recoverNodes(3)
+		s.check()
 	})
 }

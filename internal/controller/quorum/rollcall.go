@@ -63,6 +63,8 @@ type rollCall struct {
 	// hasRecords is the result of Options.HasRecords.
 	hasRecords bool
 	began      time.Time
+	// postponed is when PostponeFounding was last called.
+	postponed time.Time
 	// number tells the answers to this process from those to an earlier one.
 	number uint64
 	// answers holds the flags of the voters that have answered.
@@ -236,7 +238,7 @@ func (q *Quorum) obstacle() string {
 	case len(silent) > 0 && (l.damaged != nil || ofCluster && !hasLog): // mutant: impatient-voter
 		return fmt.Sprintf("the metadata log of this cluster is damaged or missing here, and this controller waits for voters %v "+
 			"to get it again: start them; if they are lost for good, use 'kbroker recover'", nodesOf(silent))
-	case len(silent) > 0 && time.Since(r.began) < q.opts.VoterWait: // mutant: no-founding-wait
+	case len(silent) > 0 && min(time.Since(r.began), time.Since(r.postponed)) < q.opts.VoterWait: // mutant: no-founding-wait
 		action := "founds a new cluster"
 		if hasLog {
 			action = "votes"
@@ -252,6 +254,10 @@ func (q *Quorum) obstacle() string {
 	}
 	return ""
 }
+
+// PostponeFounding restarts the wait for voters that do not answer. One that is being recovered takes no part in the roll call, and may
+// itself wait for as long.
+func (q *Quorum) PostponeFounding() { q.post(func() { q.loop.roll.postponed = time.Now() }) }
 
 // advanceRollCall ends the roll call when it may, and notices when this voter has caught up. It runs after every write.
 func (q *Quorum) advanceRollCall() error {

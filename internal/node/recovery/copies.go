@@ -50,7 +50,7 @@ func (s *Startup) CheckMovedController(ctx context.Context) error {
 		if sameQuorum && len(id.Quorum) > 0 { // the quorum may have left the configured addresses, which nobody has changed
 			remembered = stored.Image.Controllers()
 		}
-		err := s.Serve(stored.Image, s.Unmarked(func() *metadata.Image { return stored.Image }), func() error {
+		err := s.Serve(stored.Image, s.Unmarked(func() *metadata.Image { return stored.Image }, func() {}), func() error {
 			return s.confirmMove(ctx, old, remembered)
 		})
 		if err != nil {

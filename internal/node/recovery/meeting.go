@@ -42,6 +42,8 @@ type Meeting struct {
 	// brokers are those that the metadata list and that were no controllers, so that the configuration cannot name them.
 	brokers    []int32
 	brokerWait time.Duration
+	// unlistedWait is for the brokers that the metadata lack. If these are intact, it only lets the ones report that are waiting already.
+	unlistedWait time.Duration
 
 	mu sync.Mutex
 	// collectingSince is zero unless this node has the newest metadata of all controllers.
@@ -54,7 +56,10 @@ func NewMeeting(nodeID int32, process model.UUID, controller bool, c *Contents, 
 	self := Describe(nodeID, process, c.ClusterID, c.Image)
 	m := &Meeting{
 		own:        &private.RecoveryRequest{From: self, Reports: true, Directories: c.Directories, Logs: c.Logs},
-		controller: controller, brokerWait: brokerWait,
+		controller: controller, brokerWait: brokerWait, unlistedWait: min(brokerWait, 4*meetingInterval),
+	}
+	if c.Damage != nil || c.Image.ClusterID() == "" {
+		m.unlistedWait = brokerWait
 	}
 	m.reports = map[int32]*private.RecoveryRequest{nodeID: m.own}
 	for b := range c.Image.Brokers() {
@@ -223,6 +228,10 @@ func (m *Meeting) collect(answers []Answer, now time.Time) Step {
 	if len(missing) > 0 && now.Sub(m.collectingSince) < m.brokerWait {
 		return Step{Obstacle: fmt.Sprintf("waiting up to %s (controller.quorum.founding.timeout.ms) for brokers %v; run 'kbroker "+
 			"recover' on those that remain, and start them", m.brokerWait, missing)}
+	}
+	if now.Sub(m.collectingSince) < m.unlistedWait {
+		return Step{Obstacle: fmt.Sprintf("waiting %s for brokers that the remaining metadata may not list; run 'kbroker recover' on "+
+			"those, and start them (controller.quorum.founding.timeout.ms limits the wait)", m.unlistedWait)}
 	}
 	return Step{Found: reports}
 }

@@ -30,7 +30,8 @@ func TestALaterEpochBeatsALongerLog(t *testing.T) {
 	require.Equal(t, "other", long.ask(late).ReportTo)
 	late.Answer(long.Report())
 	require.Empty(t, long.ask(late).Found)
-	require.Len(t, late.ask(long).Found, 2)
+	require.Contains(t, late.ask(long).Obstacle, "may not list", "a broker that has joined later gets a moment to report")
+	require.Len(t, late.Next([]Answer{{Response: long.Answer(late.Question())}}, time.Now().Add(time.Second)).Found, 2)
 }
 
 func TestWhoHoldsUpARecovery(t *testing.T) {

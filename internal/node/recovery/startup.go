@@ -232,14 +232,19 @@ func (s *Startup) forgetOldCluster() (err error) {
 }
 
 // Unmarked returns the answers of a controller that takes part in no recovery.
-func (s *Startup) Unmarked(image func() *metadata.Image) Answerer { return unmarked{s, image} }
+// It calls asked whenever a node asks.
+func (s *Startup) Unmarked(image func() *metadata.Image, asked func()) Answerer {
+	return unmarked{s, image, asked}
+}
 
 type unmarked struct {
 	s     *Startup
 	image func() *metadata.Image
+	asked func()
 }
 
 func (u unmarked) Answer(req *private.RecoveryRequest) *private.RecoveryResponse {
+	u.asked()
 	img := u.image()
 	return AnswerUnmarked(Describe(u.s.Config.Node.ID, u.s.Process, u.s.Disks.ClusterID(), img), img, req)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
@@ -68,6 +69,8 @@ func TestRemediesForTheExportOfABrokerThatWasAway(t *testing.T) {
 		for _, obstacle := range []string{"journal.*stop it with SIGTERM", "deleted-0.*is deleted or has no tier", "events-0.*is deleted or has no tier"} {
 			require.Regexp(t, obstacle+"; start the controllers too: .* restore their takeover-backup files first", err)
 		}
+		s.gatherCopies(offline.Kafka)
+		require.Regexp(t, "journal.*restore their takeover-backup files first", n.importWithoutTier(), "an import would drop the journal")
 		for id := int32(1); id <= 3; id++ {
 			unpackTheBackupOfAnExport(s, s.nodes[id])
 		}
@@ -75,6 +78,27 @@ func TestRemediesForTheExportOfABrokerThatWasAway(t *testing.T) {
 		s.check()
 		s.close()
 		s.convertOffline(offline.Kbroker, offline.Export)
+		s.importAndStart()
+	})
+}
+
+// The crash has lost nothing, so Kafka would have found all records in the segments.
+func TestRemedyForTheJournalOfABrokerOnWhichKafkaHasRun(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		n := s.nodes[4]
+		s.leaveAllTiers()
+		s.writeNext()
+		n.kill(1, 100)
+		s.close()
+		s.gatherCopies(offline.Kbroker)
+		for id := int32(1); id <= 3; id++ {
+			_, err := offline.Export(s.nodes[id].offlineOptions())
+			require.NoError(t, err)
+		}
+		s.gatherCopies(offline.Kafka)
+		require.ErrorContains(t, n.importWithoutTier(), "If Kafka has run on this node, delete the journal instead")
+		files, err := journal.List(n.disk, "/data")
+		require.NoError(t, errors.Join(err, journal.Remove(files...)))
 		s.importAndStart()
 	})
 }

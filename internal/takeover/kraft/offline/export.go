@@ -127,11 +127,7 @@ func (n *node) surveyLogs(img *metadata.Image) (outdated []localLog, err error) 
 				Subject: filepath.Join(d.Path(), name), Reason: "Kafka does not start with a folder that is no partition", Remedy: "move it out of the log directory",
 			})
 		}
-		if files, _ := journal.List(n.FS, d.Path()); len(files) > 0 { // Kafka reports a directory that cannot be read
-			obstacles = append(obstacles, kraft.Obstacle{
-				Subject: files[0].Path(), Reason: "a crash has left records in the journal, which Kafka does not read", Remedy: restartRemedy,
-			})
-		}
+		obstacles = append(obstacles, n.journalObstacles(d, restartRemedy)...)
 		for _, f := range found {
 			p := img.Partition(f.TopicPartition)
 			_, unverified := gaps.Get(f.TopicPartition)
@@ -161,6 +157,14 @@ const (
 	needsControllers = "; start the controllers too: if they are exported and Kafka has not run since, restore their takeover-backup files first"
 	restartRemedy    = "start kbroker on this node once more, and stop it with SIGTERM" + needsControllers
 )
+
+func (n *node) journalObstacles(d *logdir.Dir, remedy string) []kraft.Obstacle {
+	files, _ := journal.List(n.FS, d.Path()) // The broker reports a directory that cannot be read.
+	if len(files) == 0 {
+		return nil
+	}
+	return []kraft.Obstacle{{Subject: files[0].Path(), Reason: "a crash has left records in the journal, which Kafka does not read", Remedy: remedy}}
+}
 
 func isOutdated(p *metadata.Partition, broker int32, incarnation int64) bool {
 	return p != nil && (incarnation < p.Incarnation(broker) || p.Directory(broker) == model.ReleasedDirectory)

@@ -57,7 +57,12 @@ func (n *node) checkFormats() error {
 // prepareDirs makes kbroker accept the partitions. Kafka ignores the files concerned, so this may precede the commit. If Kafka ran
 // here last, the plans and checkpoints of an earlier kbroker describe other logs.
 func (n *node) prepareDirs(kafkaRanLast bool) error {
-	if err := n.removeOwnFiles(); err != nil {
+	// An export refuses a journal, so this broker was not exported. Only the operator knows whether Kafka has run here all the same.
+	var journals []kraft.Obstacle
+	for _, d := range n.dirs {
+		journals = append(journals, n.journalObstacles(d, restartRemedy+". If Kafka has run on this node, delete the journal instead")...)
+	}
+	if err := inOrder(func() error { return kraft.Refuse(journals) }, n.removeOwnFiles); err != nil {
 		return err
 	}
 	return n.eachDir(func(d *logdir.Dir) error {

@@ -135,7 +135,8 @@ func (r *replica) setTierRoleLocked(p *metadata.Partition) {
 	switch t := r.tier.Load(); {
 	case t == nil:
 	case r.role.leads() || r.role.is(recovering):
-		t.Lead(tier.Leadership{Epoch: p.LeaderEpoch, Recovering: r.role.is(recovering), Alone: len(p.Replicas) == 1})
+		unclean := len(p.Integrity.Value().Abandoned) > 0 || !r.b.newest.Load().TracksIntegrity() // Earlier levels do not tell.
+		t.Lead(tier.Leadership{Epoch: p.LeaderEpoch, Recovering: r.role.is(recovering), Unclean: unclean, Alone: len(p.Replicas) == 1})
 	default:
 		t.Follow()
 	}

@@ -24,6 +24,8 @@ type sessions struct {
 	counts  evictionCounts
 	// elections outlasts a reset, because it holds counters.
 	elections electionState
+	// inherited is set if brokers had registered before this controller became active. Its metadata may then come from a backup.
+	inherited bool
 }
 
 // session is the liveness of one broker registration.
@@ -60,6 +62,7 @@ func newSessions(timeout time.Duration, local int32) *sessions {
 // reset gives every registered broker a fresh session.
 func (s *sessions) reset(img *metadata.Image, now time.Time) {
 	s.byID, s.reports = map[int32]*session{}, nil
+	s.inherited = img.NextBrokerEpoch() > 1
 	s.elections.scanned = nil
 	s.elections.waits.Store(nil)
 	s.openMissing(img, now)

@@ -125,7 +125,7 @@ func TestTierWinsOverALeaderThatLacksIt(t *testing.T) {
 				prepare(r)
 				own := r.log.LogEndOffset()
 				r.store.SetAway(true)
-				r.elect(Leadership{Epoch: 2, Recovering: true})
+				r.elect(Leadership{Epoch: 2, Recovering: true, Unclean: true})
 				settle()
 				require.Contains(t, r.problem(), "takes no requests")
 

@@ -18,6 +18,8 @@ type term struct {
 	// recovering is set until the replica may take writes. alone is Leadership.Alone.
 	recovering             atomic.Bool
 	alone, beganRecovering bool
+	// unclean is Leadership.Unclean.
+	unclean bool
 	// checked is set while the current manifest was read in this term and fits the log.
 	checked atomic.Bool
 	// inConflict is set while the last comparison has found other records in the tier.
@@ -74,6 +76,8 @@ type Leadership struct {
 	Epoch int32
 	// Recovering is set if the replica may lack committed records. It takes no request until Replica.Recover.
 	Recovering bool
+	// Unclean is set if the election has given up the records of other replicas. A restore does not look like that.
+	Unclean bool
 	// Alone is set if the partition has no other replica.
 	Alone bool
 }
@@ -83,7 +87,8 @@ func (p *Partition) Lead(l Leadership) {
 	if t := p.term.Load(); t != nil && t.epoch == l.Epoch || p.closed.Load() {
 		return
 	}
-	t := &term{epoch: l.Epoch, alone: l.Alone, beganRecovering: l.Recovering, pending: map[manifest.ID]bool{}, deleted: map[manifest.ID]bool{}}
+	t := &term{epoch: l.Epoch, alone: l.Alone, unclean: l.Unclean, beganRecovering: l.Recovering,
+		pending: map[manifest.ID]bool{}, deleted: map[manifest.ID]bool{}}
 	t.ctx, t.cancel = context.WithCancel(p.m.ctx)
 	t.recovering.Store(l.Recovering)
 	t.began = time.Now()

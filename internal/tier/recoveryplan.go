@@ -100,7 +100,7 @@ func (p *Partition) planTransactions(t *term, plan *recoveryPlan) (err error) {
 }
 
 // sortProducers leaves in the plan's snapshot only the producers that go on, and returns those whose open transactions must not.
-// After a crash, a restore cannot be told from an unclean election. So an id and epoch that only the tier knows may be given out again,
+// After a crash, a restore cannot be told from a lost tail. So an epoch that only the tier knows may be given out again,
 // and the coordinator may have a transaction as open that the tier has aborted.
 func (plan *recoveryPlan) sortProducers(log *partition.Partition) (fenced []partition.ProducerState, err error) {
 	goesOn := map[int64]bool{}
@@ -119,7 +119,7 @@ func (plan *recoveryPlan) sortProducers(log *partition.Partition) (fenced []part
 
 func (p *Partition) applyRecovery(t *term, plan *recoveryPlan, log *partition.Partition) (err error) {
 	var fenced []partition.ProducerState
-	if plan.end.known {
+	if plan.end.known && (plan.otherProducers || !t.unclean) {
 		if fenced, err = plan.sortProducers(log); err != nil {
 			return err
 		}

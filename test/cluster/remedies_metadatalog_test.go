@@ -126,3 +126,19 @@ func TestRecoveryOfALostMajorityOutlastsTheWaitForALostBroker(t *testing.T) {
 		s.check()
 	})
 }
+
+// No broker restarts after the snapshot, so none can tell that the metadata are older.
+func TestSnapshotOfTheMetadataGivesOutNoProducerIDAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, []string{controllerOnly, brokerOnly})
+		defer c.close()
+		c.createTopic("t", 1, 1)
+		snapshot := c.nodes[1].disk.CrashClone(1, 100)
+		c.appendRecords("t", "a=1")
+		c.close()
+		c.nodes[1].disk = snapshot
+		c.each(func(n *clusterNode) error { return n.start() })
+		c.appendRecords("t", "b=2")
+		require.Equal(t, []string{"0 a=1", "1 b=2"}, c.committedRecords("t"))
+	})
+}

@@ -147,6 +147,28 @@ func TestRestoreThatCrashesTakesNoNewRecordForADuplicate(t *testing.T) {
 	})
 }
 
+// The elected replica lacks the marker of a transaction that the producer itself has aborted. Nothing was restored.
+func TestUncleanElectionFencesNoProducerForTheTier(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		s.createTiered("t", 2, "compression.type=uncompressed", "min.insync.replicas=1")
+		s.mustRun("reassign start t:0=1,2")
+		p := s.newSurvivor(true)
+		defer p.cl.Close()
+		p.write("txn=1")
+		s.appendInBatchesOfOne("t", "b="+overHalfASegment, "c="+overHalfASegment)
+		require.NoError(t, s.nodes[2].stop())
+		p.end(kgo.TryAbort)
+		s.awaitUploaded("t", 2)
+		require.NoError(t, s.nodes[1].stop())
+		require.NoError(t, s.nodes[2].start())
+		s.mustRun("leader elect t --unclean")
+		require.NoError(t, s.nodes[1].start())
+		p.write("next=1")
+		p.end(kgo.TryCommit)
+		s.requireLastingOutcome(false, "b", "c", "next")
+	})
+}
+
 // A restart looks like a restore until the leader has seen the tier, and must not cost the transaction.
 func TestRestartIsNoRestoreForAnOpenTransaction(t *testing.T) {
 	runStory(t, func(t *testing.T, s *story) {

@@ -6,8 +6,8 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// Controllers that were restored without their brokers give out producer ids again. A broker that knows those ids would acknowledge
-// the new producers' records and drop them as duplicates. Brokers keep no metadata, so each remembers its last registration instead.
+// Controllers that were restored without their brokers lack the later topics, assignments and epochs, so the brokers would
+// set good logs aside. Brokers keep no metadata, so each remembers its last registration instead.
 
 // RecordRegistration stores the broker epoch that refuseOlderMetadata expects at the next start.
 func (s *Startup) RecordRegistration(img *metadata.Image, epoch int64) {
@@ -25,6 +25,6 @@ func (s *Startup) refuseOlderMetadata(img *metadata.Image) error {
 		return nil
 	}
 	return fmt.Errorf("the cluster's metadata are older than this broker's logs, as after a restore of only the controllers: it has run "+
-		"with broker epoch %d, and they know %d. New records could be lost, so restore all nodes from the same backup, "+
+		"with broker epoch %d, and they know %d. Records could be lost, so restore all nodes from the same backup, "+
 		"or run 'kbroker recover' on every node", id.Epoch, known)
 }

@@ -32,6 +32,8 @@ type change struct {
 	// API selects the requests by name. Request, if set, must be a part of their text.
 	API     []string
 	Request string
+	// Script, if set, must be a part of the name of their file.
+	Script string
 	// Restricted limits the change to requests that name a user with as=.
 	Restricted bool
 	// Before, if set, limits the change to the versions below it.
@@ -108,7 +110,8 @@ func (a *accepted) expect(d *datadriven.TestData) (want string, met func()) {
 	var changed []*change
 	want = d.Expected
 	for _, c := range a.Changes {
-		if !slices.Contains(c.API, d.Cmd) || !strings.Contains(d.Input, c.Request) || c.Restricted && !d.HasArg("as") {
+		if !slices.Contains(c.API, d.Cmd) || !strings.Contains(d.Input, c.Request) || !strings.Contains(d.Pos, c.Script) ||
+			c.Restricted && !d.HasArg("as") {
 			continue
 		}
 		if _, version, _ := api(d); c.Before > 0 && version >= c.Before {

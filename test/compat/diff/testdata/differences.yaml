@@ -3,7 +3,7 @@
 
 # What kbroker answers instead. "request" is a part of the requests that this is about, "kafka" a regular expression over the
 # answer, "kbroker" what its matches become; $answer in it is the first line of an answer that says no more.
-# "restricted" limits an entry to requests that name a user, and "before" to the versions below a number.
+# "restricted" limits an entry to requests that name a user, "script" to one file, and "before" to the versions below a number.
 changes:
   - api: [Fetch, ListOffsets, CreateTopics, DeleteRecords, CreatePartitions, OffsetCommit, OffsetFetch, DescribeGroups, DescribeConfigs, IncrementalAlterConfigs]
     request: '# a null list'
@@ -264,6 +264,11 @@ changes:
     kafka: ' ProducerEpoch=1$'
     kbroker: ''
     reason: Who takes over from a producer that has used up its epochs begins the new id with epoch 0; in Apache Kafka the end of the open transaction takes that one.
+  - api: [DescribeTransactions]
+    script: transaction-epochs
+    kafka: 'StartTimestamp=now$'
+    kbroker: 'StartTimestamp=now ProducerID=producer:4'
+    reason: After a restart or a change of the active controller, producer ids continue at the time in microseconds, so that no restore gives one out again; in Apache Kafka they continue with the next block, here that of id 0.
 
   - api: [DescribeConfigs]
     request: '"old"'

@@ -221,7 +221,7 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 			return err
 		}
 	}
-	if err := p.correctOpenTxns(&p.mu.producers); err != nil {
+	if err := p.correctProducersLocked(hw, end); err != nil {
 		return err
 	}
 	p.publishLocked(func(b *bounds) { b.LastStable = max(b.LogStart, p.mu.producers.LastStable(hw)) })

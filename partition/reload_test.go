@@ -103,6 +103,34 @@ func TestATransactionWhoseMarkerWasCompactedAwayHasEnded(t *testing.T) {
 	require.Equal(t, Offsets{0, 5, 5, 5}, b.part.Offsets())
 }
 
+// Compaction has removed the only batch with the producer's last epoch, and the saved high watermark is from before it.
+func TestAProducerStaysFencedWithoutItsMarker(t *testing.T) {
+	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 200 })
+	b.transactional(7, 0, 0, "a")
+	b.produce("b")
+	outdated := b.options(false)
+	b.end(7, 1, false)
+	for _, v := range []string{"c", "d", "e"} {
+		b.produce(v)
+	}
+	require.Equal(t, []int64{0, 2, 4}, b.bases())
+	for i := range 2 {
+		old := b.part.Segments()[i : i+1]
+		s := copyOf(b, old, func(v record.Batch) bool { return !v.IsTransactional() })
+		require.NoError(t, b.part.Replace(b.part.Generation(), old, []*segment.Segment{s}))
+	}
+	want := b.part.DescribeProducers()
+	require.EqualValues(t, 1, want[0].Epoch)
+	for _, outdated.HighWatermark = range []int64{0, 2} {
+		var err error
+		b.part, err = Open(t.Context(), outdated)
+		require.NoError(t, err)
+		require.Equal(t, want, b.part.DescribeProducers())
+	}
+	require.NoError(t, b.part.Truncate(5))
+	require.Equal(t, want, b.part.DescribeProducers())
+}
+
 // A pass has cleaned the first half of an aborted transaction. The other half must stay hidden. If the marker is lost with the end of
 // the log, the transaction is open again.
 func TestWhatIsLeftOfATransactionIsNotCommitted(t *testing.T) {

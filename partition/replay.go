@@ -40,6 +40,25 @@ func (p *Partition) loadProducersLocked(limit, end int64) error {
 	return nil
 }
 
+// correctProducersLocked makes up for the batches that compaction has hidden from a replay, which began at or below limit. After a crash
+// the high watermark can be older than the last compaction, and only a later snapshot then has the epoch of a removed marker.
+func (p *Partition) correctProducersLocked(limit, end int64) error {
+	if p.GapsBelow() > p.FirstSegmentBase() {
+		for _, at := range slices.Backward(p.snapshots.between(limit+1, end)) {
+			var later producer.State
+			usable, err := p.snapshots.load(at, &later, time.Now().UnixMilli(), p.expirationMs())
+			if err != nil {
+				return err
+			}
+			if usable {
+				p.mu.producers.CatchUp(&later, at)
+				break
+			}
+		}
+	}
+	return p.correctOpenTxns(&p.mu.producers)
+}
+
 // correctOpenTxns follows a replay up to the log end. A transaction that is still open then may have lost its marker to
 // compaction. That happens only after all replicas have cleared the transactional bit of its batches, so those bits show whether it
 // is really open.

@@ -50,7 +50,7 @@ func (p committer) truncateLocked(to int64) error {
 		}
 	}
 	if err = p.loadProducersLocked(min(to, p.HighWatermark()), to); err == nil {
-		err = p.correctOpenTxns(&p.mu.producers)
+		err = p.correctProducersLocked(p.HighWatermark(), to)
 	}
 	if err == nil {
 		err = p.persistLogEndLocked(to) // with a snapshot of the producers as they are now

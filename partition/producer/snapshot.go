@@ -86,6 +86,32 @@ func entryOf(p Info) entry {
 	return e
 }
 
+// SnapshotOf is the inverse of ParseSnapshot.
+func SnapshotOf(producers []Info) []byte {
+	var s State
+	for _, p := range producers {
+		*s.entry(p.ProducerID, p.Epoch) = entryOf(p)
+	}
+	return s.AppendSnapshot(nil)
+}
+
+// CatchUp adds what a snapshot at an offset knows about epochs and sequences to a state that was replayed past that offset. The replay
+// has missed the batches that compaction has removed. Transactions stay as they are.
+func (s *State) CatchUp(snapshot *State, offset int64) {
+	for p := range snapshot.All() {
+		next, txnFirst := entryOf(p), int64(-1)
+		if e := s.find(p.ProducerID); e != nil {
+			last := e.last().lastOffset
+			if last >= offset || e.epoch > p.Epoch || e.epoch == p.Epoch && last >= p.LastOffset {
+				continue
+			}
+			txnFirst, next.coordinatorEpoch = e.txnFirst, max(e.coordinatorEpoch, p.CoordinatorEpoch)
+		}
+		next.txnFirst = txnFirst
+		*s.entry(p.ProducerID, p.Epoch) = next
+	}
+}
+
 // Load replaces the state by a snapshot, without the producers that would expire at nowMs. On error the state is empty.
 // Decided transactions are not in a snapshot: the caller loads one that is not above the high watermark and replays the
 // log from there, or the last stable offset could pass a marker that is not replicated.

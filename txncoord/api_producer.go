@@ -113,12 +113,9 @@ func (c *Coordinator) end(ctx context.Context, req *endRequest) (coordinator.Pro
 	if !ok {
 		return p, err
 	}
-	switch fenced, err := c.o.Fenced(ctx, req.producer.ID, req.producer.Epoch, inherited.partitions); {
-	case fenced:
-		c.limitedLog.Warn("a commit is refused because the transaction is from before a restore, and the tier has ended it; restart the producer",
-			zap.String("transactional_id", req.id))
-		return p, kerr.ProducerFenced
-	case err != nil:
+	// An earlier attempt of this commit may have succeeded meanwhile, and its markers have a later epoch too. So the answer
+	// always comes from the state of the transaction.
+	if err := c.abortIfFenced(ctx, req.id, inherited); err != nil {
 		c.limitedLog.Info("a commit waits for the leader of a tiered partition", zap.String("transactional_id", req.id), zap.Error(err))
 		return p, kerr.CoordinatorLoadInProgress
 	}

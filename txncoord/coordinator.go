@@ -54,6 +54,8 @@ type Coordinator struct {
 	sender *markerSender
 	loops  loop.Group
 	stats  ShardStats
+	// inheritedChecks holds the transactional ids whose transactions a load has found open.
+	inheritedChecks *loop.WorkQueue[string]
 	// maxBytes is the memory of all ids from which new ones are refused.
 	maxBytes int64
 	// limitedLog is for failures that repeat with every request.
@@ -68,6 +70,7 @@ func New(o Options) (*Coordinator, error) {
 	c := &Coordinator{o: o, loops: loop.Group{Scheduler: o.Scheduler}, limitedLog: logging.Limit(o.Logger, time.Minute, 3)}
 	c.maxBytes = o.Config.MaxStateBytes()
 	c.sender = newMarkerSender(&o, c.complete)
+	c.inheritedChecks = c.newInheritedChecks()
 	rt, err := coordinator.New(coordinator.Options[*Shard]{
 		Topic: model.TransactionStateTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, LoadBytes: int(o.Config.LoadBuffer),
 		Scheduler: o.Scheduler, Led: o.Led,
@@ -77,13 +80,17 @@ func New(o Options) (*Coordinator, error) {
 }
 
 func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *Shard {
-	return NewShard(ShardOptions{
+	s := NewShard(ShardOptions{
 		Config: c.o.Config, Version: c.o.Version, Logger: c.o.Logger, Stats: &c.stats, ClockTrusted: c.o.ClockTrusted,
 		Deliver: func(d Decision) {
 			c.sender.send(&delivery{Decision: d, home: partition, epoch: c.rt.LeaderEpoch(partition)})
 		},
 		Abandon: func() { c.sender.abandon(partition) },
 	}, timers)
+	if c.o.Fenced != nil {
+		s.watch = c.inheritedChecks.AddAt
+	}
+	return s
 }
 
 // complete writes the completion of a transaction whose markers are all written, and retries if the log refuses it. If the partition
@@ -107,6 +114,8 @@ func (c *Coordinator) complete(d *delivery) {
 func (c *Coordinator) Run(ctx context.Context) error {
 	c.sender.start()
 	defer c.sender.close()
+	c.inheritedChecks.Start(ctx)
+	defer c.loops.Wait()
 	return c.rt.Run(ctx)
 }
 

@@ -34,4 +34,5 @@
 //	txncoord.T5  A decided transaction is always completed. Markers are retried until they are written or their partition is deleted,
 //	    and a new coordinator resumes the deliveries of the old one.
 //	txncoord.T6  A transaction that a load has found open is committed only after Options.Fenced has found no later epoch of its producer.
+//	    It is aborted as soon as Options.Fenced finds one, whether or not its producer asks for anything.
 package txncoord

@@ -20,15 +20,6 @@ type endRequest struct {
 	askFirst bool
 }
 
-// inheritedError asks the caller to make sure that none of the partitions has fenced the producer, and then to repeat the operation.
-type inheritedError struct{ partitions []model.TopicPartition }
-
-func (inheritedError) Error() string {
-	return "the transaction was open before its coordinator was loaded"
-}
-
-func (inheritedError) Unwrap() error { return kerr.ConcurrentTransactions }
-
 func (r *endRequest) decision() State {
 	if r.commit {
 		return PrepareCommit
@@ -38,8 +29,8 @@ func (r *endRequest) decision() State {
 
 // end decides a transaction and returns the producer id and epoch that the client continues with.
 func (s *Shard) end(now time.Time, req *endRequest, fresh int64) (coordinator.Result, coordinator.Producer, error) {
-	if e := s.ids[req.id]; req.askFirst && req.commit && e != nil && e.inherited && e.producer == req.producer {
-		return coordinator.Result{}, coordinator.Producer{}, inheritedError{e.partitions}
+	if open, ok := s.inherited(req.id); ok && req.askFirst && req.commit && open.producer == req.producer {
+		return coordinator.Result{}, coordinator.Producer{}, open
 	}
 	if req.version < epochBump {
 		return s.endPlain(now, req)

@@ -58,6 +58,8 @@ type Shard struct {
 	expiry coordinator.Timer
 	// expiring lists the expired ids that are left for the next round. It is sorted, so that the log does not depend on map order.
 	expiring []string
+	// watch, unless it is nil, schedules the first check of an inherited transaction. It does not block.
+	watch func(id string, at time.Time)
 }
 
 // entry is the state of a transactional id, including the parts that are not replicated.
@@ -204,11 +206,18 @@ func (e *entry) completion() <-chan struct{} {
 func (s *Shard) Loaded(now time.Time) coordinator.Result {
 	s.timers.Set(&s.expiry, now.Add(s.o.Config.ExpireInterval))
 	left := map[string]coordinator.Producer{}
+	var watched []string
 	for id, e := range s.ids {
-		e.inherited = e.state == Ongoing
+		if e.inherited = e.state == Ongoing; e.inherited && s.watch != nil {
+			watched = append(watched, id)
+		}
 		if e.state.decided() { // mutant: no-marker-recovery
 			left[id] = e.producer
 		}
+	}
+	lists.Sort(watched) // The log must not depend on map order.
+	for _, id := range watched {
+		s.watch(id, now.Add(firstInheritedCheck))
 	}
 	return coordinator.Result{Then: s.resumeDeliveries(left)}
 }

@@ -424,7 +424,7 @@ func TestNewCoordinatorResumesDeliveries(t *testing.T) {
 }
 
 // txncoord.T6
-func TestOnlyTheCommitOfAnInheritedTransactionAsksItsPartitions(t *testing.T) {
+func TestTheCommitOfAnInheritedTransactionAsksItsPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, asked := newWorld(), 0
 		fenced, failure := false, errors.New("no leader")
@@ -437,6 +437,8 @@ func TestOnlyTheCommitOfAnInheritedTransactionAsksItsPartitions(t *testing.T) {
 		p, q := old.mustInit("commits"), old.mustInit("aborts")
 		require.NoError(t, old.add("commits", p, 1, "x"))
 		require.NoError(t, old.add("aborts", q, 1, "x"))
+		r := old.mustInit("fenced")
+		require.NoError(t, old.add("fenced", r, 1, "x", "y"))
 		old.stop()
 		w.log.Lead(homePartition, 3)
 		l := w.start(t, 3)
@@ -445,17 +447,44 @@ func TestOnlyTheCommitOfAnInheritedTransactionAsksItsPartitions(t *testing.T) {
 
 		require.ErrorIs(t, commit(), kerr.CoordinatorLoadInProgress)
 		fenced, failure = true, nil
-		require.ErrorIs(t, commit(), kerr.ProducerFenced)
-		require.Equal(t, "Ongoing", l.state("commits"))
+		_, err := l.end("fenced", r, 1, true)
+		require.ErrorIs(t, err, kerr.ProducerFenced)
 		fenced = false
 		require.NoError(t, commit())
+		_, err = l.end("aborts", q, 1, false)
+		require.NoError(t, err)
 
 		awaitCompletion()
 		require.NoError(t, l.add("commits", p, 1, "x"))
 		require.NoError(t, commit())
-		_, err := l.end("aborts", q, 1, false)
-		require.NoError(t, err)
+		time.Sleep(time.Minute)
+		require.Equal(t, "CompleteAbort", l.state("fenced"))
 		require.Equal(t, 3, asked, "neither the next transaction nor an abort asks")
+	})
+}
+
+// The partition has no leader at first, then one that has not seen the tier, and in the end it forgets the epoch (txncoord.T6).
+func TestAnInheritedTransactionIsAbortedWhileItsProducerIsSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, asked := newWorld(), 0
+		w.fenced = func(context.Context, int64, int16, []model.TopicPartition) (bool, error) {
+			if asked++; asked == 1 {
+				return false, errors.New("no leader")
+			}
+			return asked == 3, nil
+		}
+		old := w.start(t, 1)
+		p := old.mustInit("a")
+		require.NoError(t, old.add("a", p, 2, "x"))
+		old.stop()
+		w.log.Lead(homePartition, 3)
+		l := w.start(t, 3)
+		time.Sleep(5 * time.Second)
+		require.Equal(t, "CompleteAbort", l.state("a"))
+		for _, commit := range []bool{true, false} {
+			_, err := l.end("a", p, 2, commit)
+			require.ErrorIs(t, err, kerr.ProducerFenced)
+		}
 	})
 }
 

@@ -66,26 +66,26 @@ func (p *Partition) addCompactedOutcomes(ctx context.Context, m *manifest.Manife
 // endAsDecided appends the markers of the transactions that began below the end of the tier. The markers of the fenced producers
 // have a later epoch, so that they can neither continue nor commit a transaction that their coordinator still has as open.
 func endAsDecided(log *partition.Partition, t *term, end int64, committed map[int64]bool, fenced []partition.ProducerState) error {
-	endEach := func(producers []partition.ProducerState, epochBump int16) error {
-		for _, open := range producers {
-			marker := model.Marker{
-				ProducerID: open.ProducerID, ProducerEpoch: min(open.Epoch, math.MaxInt16-epochBump) + epochBump,
-				Commit: committed[open.ProducerID], CoordinatorEpoch: max(0, open.CoordinatorEpoch),
-			}
-			if _, err := log.AppendMarker(marker, t.epoch); err != nil {
-				return err
-			}
+	appendMarker := func(open partition.ProducerState, epoch int16) error {
+		_, err := log.AppendMarker(model.Marker{
+			ProducerID: open.ProducerID, ProducerEpoch: epoch, Commit: committed[open.ProducerID], CoordinatorEpoch: max(0, open.CoordinatorEpoch),
+		}, t.epoch)
+		return err
+	}
+	for _, open := range fenced {
+		if err := appendMarker(open, fencingEpoch(open)); err != nil {
+			return err
 		}
-		return nil
 	}
-	if err := endEach(fenced, 1); err != nil {
-		return err
-	}
-	if err := endEach(openBelow(log, end), 0); err != nil {
-		return err
+	for _, open := range openBelow(log, end) {
+		if err := appendMarker(open, open.Epoch); err != nil {
+			return err
+		}
 	}
 	return log.Flush()
 }
+
+func fencingEpoch(s partition.ProducerState) int16 { return min(s.Epoch, math.MaxInt16-1) + 1 }
 
 func openTransactions(snapshot []byte) ([]producer.Info, error) {
 	producers, err := producer.ParseSnapshot(snapshot)

@@ -3,9 +3,11 @@ package tier
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -103,23 +105,49 @@ func (p *Partition) planTransactions(t *term, plan *recoveryPlan) (err error) {
 // After a crash, a restore cannot be told from a lost tail. So an epoch that only the tier knows may be given out again,
 // and the coordinator may have a transaction as open that the tier has aborted.
 func (plan *recoveryPlan) sortProducers(log *partition.Partition) (fenced []partition.ProducerState, err error) {
+	var tiered, kept []producer.Info
+	if plan.end.known {
+		if tiered, err = producer.ParseSnapshot(plan.end.snapshot); err != nil {
+			return nil, err
+		}
+	}
 	goesOn := map[int64]bool{}
-	plan.end.snapshot, err = producer.OnlyOpenTransactions(plan.end.snapshot, func(tiered producer.Info) bool {
-		own, known := log.DescribeProducer(tiered.ProducerID)
-		aborted := tiered.TxnFirstOffset >= 0 && !plan.end.committed[tiered.ProducerID]
-		goesOn[tiered.ProducerID] = !plan.otherProducers && known && own.Epoch == tiered.Epoch && !aborted
-		return goesOn[tiered.ProducerID]
-	})
+	for _, s := range tiered {
+		own, known := log.DescribeProducer(s.ProducerID)
+		open := s.TxnFirstOffset >= 0
+		if !plan.otherProducers && known && own.Epoch == s.Epoch && (!open || plan.end.committed[s.ProducerID]) {
+			kept, goesOn[s.ProducerID] = append(kept, s), true
+		} else if open {
+			kept = append(kept, withoutBatches(s.ProducerID, own.Epoch, s.TxnFirstOffset))
+		}
+	}
 	endedBelow := plan.End
 	if plan.restart {
 		endedBelow = log.LogEndOffset()
 	}
-	return slices.DeleteFunc(openBelow(log, endedBelow), func(s partition.ProducerState) bool { return goesOn[s.ProducerID] }), err
+	fenced = slices.DeleteFunc(openBelow(log, endedBelow), func(s partition.ProducerState) bool { return goesOn[s.ProducerID] })
+	// If a crash comes between the restart and the markers, the next leader finds only the transactions that the tier has open.
+	for _, s := range fenced {
+		if _, open := plan.end.committed[s.ProducerID]; !open {
+			kept = append(kept, withoutBatches(s.ProducerID, fencingEpoch(s), model.NoOffset))
+		}
+	}
+	plan.end.snapshot = producer.SnapshotOf(kept)
+	return fenced, nil
+}
+
+// withoutBatches describes a producer of whose batches none counts as a duplicate.
+func withoutBatches(id int64, epoch int16, txnFirstOffset int64) producer.Info {
+	return producer.Info{
+		ProducerID: id, Epoch: epoch, CoordinatorEpoch: -1, LastSequence: model.NoSequence, LastOffset: model.NoOffset,
+		LastTimestamp: time.Now().UnixMilli(), TxnFirstOffset: txnFirstOffset,
+	}
 }
 
 func (p *Partition) applyRecovery(t *term, plan *recoveryPlan, log *partition.Partition) (err error) {
 	var fenced []partition.ProducerState
-	if plan.end.known && (plan.otherProducers || !t.unclean) {
+	endsTransactions := plan.end.known || plan.restart // A restart drops their records, also if the tier cannot say how they ended.
+	if endsTransactions && (plan.otherProducers || !t.unclean) {
 		if fenced, err = plan.sortProducers(log); err != nil {
 			return err
 		}
@@ -130,7 +158,7 @@ func (p *Partition) applyRecovery(t *term, plan *recoveryPlan, log *partition.Pa
 		}
 	}
 	log.RaiseHighWatermark(plan.End)
-	if !plan.end.known { // mutant: lose-tiered-outcome
+	if !endsTransactions { // mutant: lose-tiered-outcome
 		return nil
 	}
 	return endAsDecided(log, t, plan.End, plan.end.committed, fenced)

@@ -3,7 +3,10 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,6 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/tier"
 )
 
 // survivor is a transactional producer of t that is not restarted after a restore.
@@ -120,6 +128,95 @@ func TestRestoredTopicRefusesTheCommitAfterItHasLeftTheTier(t *testing.T) {
 		s.startAll()
 		s.expectCommand(0, "tier leave t", leftTheTier)
 		require.ErrorIs(t, p.cl.EndTransaction(t.Context(), kgo.TryCommit), kerr.ProducerFenced)
+	})
+}
+
+// A replica that copies a compacted log never sees the marker that has fenced the producer.
+func TestRestoredTopicRefusesTheCommitAfterItsMarkerIsGone(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		p := original.newSurvivor(false)
+		defer p.cl.Close()
+		s, _ := original.backUpBeforeAbort(p, false)
+		defer s.close()
+		s.startAll()
+		s.expectCommand(0, "tier leave t", leftTheTier)
+		s.setTopicConfigs("t", "cleanup.policy=compact", "delete.retention.ms=1000", "max.compaction.lag.ms=1000")
+		for range 4 {
+			s.appendInBatchesOfOne("t", "d=1")
+			time.Sleep(20 * time.Second)
+		}
+		s.mustRun("reassign start t:0=1,2")
+		s.mustRun("reassign start t:0=3,1,2")
+		s.mustRun("leader elect t")
+		require.ErrorIs(t, p.cl.EndTransaction(t.Context(), kgo.TryCommit), kerr.ProducerFenced)
+		require.ElementsMatch(t, []string{"a", "b", "c", "d"}, slices.Collect(maps.Keys(s.serves(s.nodes[3], "t", kgo.ReadCommitted()).values)))
+	})
+}
+
+// The leader starts its log over at the end of the tier, and all nodes are killed before it has appended a marker there.
+func TestRestoreThatCrashesBeforeItsMarkersRefusesTheCommit(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		p := original.newSurvivor(false)
+		defer p.cl.Close()
+		s, keys := original.backUpBeforeAbort(p, true)
+		defer s.close()
+		var crash sync.Once
+		left := make(chan map[int32]*memfs.FS, 1)
+		disks := map[int32]*memfs.FS{1: s.nodes[1].disk, 2: s.nodes[2].disk, 3: s.nodes[3].disk}
+		var starts errgroup.Group
+		for _, n := range s.nodes {
+			disk := faultfs.New(n.disk, 1)
+			disk.SetHook(func(call faultfs.Call) error {
+				if call.Op == faultfs.OpRemove && call.Path == "/data/t-0/restart.plan" {
+					crash.Do(func() {
+						for id, disk := range disks {
+							disks[id] = disk.CrashClone(1, 100)
+						}
+						left <- disks
+					})
+				}
+				return nil
+			})
+			starts.Go(func() error { return n.startOn(disk) })
+		}
+		require.NoError(t, starts.Wait())
+		for id, disk := range <-left {
+			s.nodes[id].kill(1, 100)
+			s.nodes[id].disk = disk
+		}
+		s.startAll()
+		require.ErrorIs(t, p.cl.EndTransaction(t.Context(), kgo.TryCommit), kerr.ProducerFenced)
+		s.restartProducer()
+		s.requireLastingOutcome(false, keys...)
+	})
+}
+
+// Retention has emptied the tier, so nothing says how the transaction has ended.
+func TestRestoreRefusesTheCommitOfATransactionThatTheTierHasDeleted(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		p := original.newSurvivor(false)
+		defer p.cl.Close()
+		original.createTiered("t", 3, uploadSoon)
+		p.write("txn=1")
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		original.restartProducer()
+		original.awaitUploaded("t", 2)
+		original.setTopicConfigs("t", "local.retention.ms=1000", "retention.ms=1000")
+		original.leader("t", 0).awaitTier("t", "an empty tier", func(st tier.Status) bool { return st.Objects == 0 })
+		original.close()
+		p.reaches.Store(s.cluster)
+		s.startAll()
+		require.ErrorIs(t, p.cl.EndTransaction(t.Context(), kgo.TryCommit), kerr.ProducerFenced)
+		s.restartProducer()
+		x := s.txn("t")
+		defer x.cl.Close()
+		x.commitAndAbort("d=1")
+		s.check()
+		for _, n := range s.replicasOf("t") {
+			require.Equal(t, map[string]string{"d": "1"}, s.servesFrom(n, "t", kgo.ReadCommitted(), 2).values)
+		}
 	})
 }
 

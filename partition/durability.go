@@ -90,6 +90,12 @@ func (d durability) Attach() error {
 	if err := p.detach(); err != nil { // completes one that has failed
 		return err
 	}
+	if !p.manifest.tried.Load() { // After a power failure, the summary shows that Apache Kafka has not had the log since.
+		p.mu.Lock()
+		m := p.describeLocked(p.RecoveryPoint())
+		p.mu.Unlock()
+		p.manifest.overwrite(m)
+	}
 	p.journal.id = journal.NewID()
 	if err := vfs.WriteFile(p.in.FS, p.manifest.path(p.journal.id.FileName()), nil); err != nil {
 		return err

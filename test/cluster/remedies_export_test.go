@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"path"
 	"regexp"
 	"testing"
 	"time"
@@ -12,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
+	"github.com/kbroker/kbroker/partition/seglog"
 )
 
 func (s *story) leaveAllTiers() {
@@ -46,31 +47,38 @@ func (s *story) importAndStart() {
 	s.check()
 }
 
-// Broker 4 crashes and misses the end of the tiers. It is exported last, when the controllers are Kafka's already.
+// exportControllers leaves out broker 4.
+func (s *story) exportControllers() {
+	s.close()
+	s.gatherCopies(offline.Kbroker)
+	for id := int32(1); id <= 3; id++ {
+		_, err := offline.Export(s.nodes[id].offlineOptions())
+		require.NoError(s, err)
+	}
+}
+
+// missTheExport lets broker 4 crash, and miss the end of the tiers and the export of the controllers.
+func missTheExport(s *story) *clusterNode {
+	s.createTiered("deleted", 4, uploadSoon, "local.retention.ms=1000")
+	s.appendRecords("deleted", "a=1")
+	time.Sleep(20 * time.Second)
+	s.writeNext()
+	s.nodes[4].kill(1, 100)
+	time.Sleep(20 * time.Second)
+	s.mustRun("topic delete deleted")
+	s.leaveAllTiers()
+	s.exportControllers()
+	return s.nodes[4]
+}
+
 func TestRemediesForTheExportOfABrokerThatWasAway(t *testing.T) {
 	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
-		n := s.nodes[4]
-		s.createTiered("deleted", 4, uploadSoon, "local.retention.ms=1000")
-		s.appendRecords("deleted", "a=1")
-		time.Sleep(20 * time.Second)
-		s.writeNext()
-		n.kill(1, 100)
-		time.Sleep(20 * time.Second)
-		s.mustRun("topic delete deleted")
-		s.leaveAllTiers()
-		s.close()
-		s.gatherCopies(offline.Kbroker)
-		for id := int32(1); id <= 3; id++ {
-			_, err := offline.Export(s.nodes[id].offlineOptions())
-			require.NoError(t, err)
-		}
+		n := missTheExport(s)
 		require.Error(t, n.startInVain(), "the broker alone can do nothing about its logs")
 		_, err := offline.Export(n.offlineOptions())
 		for _, obstacle := range []string{"journal.*stop it with SIGTERM", "deleted-0.*is deleted or has no tier", "events-0.*is deleted or has no tier"} {
 			require.Regexp(t, obstacle+"; start the controllers too: .* restore their takeover-backup files first", err)
 		}
-		s.gatherCopies(offline.Kafka)
-		require.Regexp(t, "journal.*restore their takeover-backup files first", n.importWithoutTier(), "an import would drop the journal")
 		for id := int32(1); id <= 3; id++ {
 			unpackTheBackupOfAnExport(s, s.nodes[id])
 		}
@@ -82,24 +90,31 @@ func TestRemediesForTheExportOfABrokerThatWasAway(t *testing.T) {
 	})
 }
 
-// The crash has lost nothing, so Kafka would have found all records in the segments.
-func TestRemedyForTheJournalOfABrokerOnWhichKafkaHasRun(t *testing.T) {
+func TestRemedyForTheImportOfABrokerThatWasAway(t *testing.T) {
 	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
-		n := s.nodes[4]
-		s.leaveAllTiers()
-		s.writeNext()
-		n.kill(1, 100)
-		s.close()
-		s.gatherCopies(offline.Kbroker)
-		for id := int32(1); id <= 3; id++ {
-			_, err := offline.Export(s.nodes[id].offlineOptions())
-			require.NoError(t, err)
-		}
+		n := missTheExport(s)
 		s.gatherCopies(offline.Kafka)
-		require.ErrorContains(t, n.importWithoutTier(), "If Kafka has run on this node, delete the journal instead")
-		files, err := journal.List(n.disk, "/data")
-		require.NoError(t, errors.Join(err, journal.Remove(files...)))
+		require.ErrorContains(t, n.importWithoutTier(), "move every partition directory that has a file tiered-*.log out of the log directories")
+		for _, dir := range n.pathsIn("/data", "-0") {
+			if tiered, _ := seglog.IsTiered(n.disk, dir); tiered {
+				require.NoError(t, n.disk.Rename(dir, "/"+path.Base(dir)))
+			}
+		}
 		s.importAndStart()
+	})
+}
+
+// Broker 4 loses power, and only its journal has the last record of a topic without other replicas.
+func TestImportKeepsTheJournalOfABrokerThatWasNotExported(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		s.leaveAllTiers()
+		s.mustRun("topic create t --partitions 1 --replication-factor 1 --config flush.messages=1 --config min.insync.replicas=1")
+		s.mustRun("reassign start t:0=4")
+		s.appendInBatchesOfOne("t", "a=1", "b=1", "c=1")
+		s.nodes[4].kill(1, 0)
+		s.exportControllers()
+		s.importAndStart()
+		require.Equal(t, []string{"0 a=1", "1 b=1", "2 c=1"}, s.committedRecords("t"))
 	})
 }
 

@@ -76,6 +76,9 @@ func TestKRaftBrokerKeepsWhatKafkaHasWrittenMeanwhile(t *testing.T) {
 		b := c.kafka.Image().Broker(1)
 		c.kafka.Commit(&kraft.RegisterBroker{BrokerID: 1, BrokerEpoch: b.Epoch, Fenced: b.Fenced, LogDirs: b.LogDirs})
 		c.leaveKafkaFiles(n)
+		for _, file := range n.pathsIn("/data/orders-0", ".deleted") { // Kafka removes these when it opens a log.
+			require.NoError(t, n.disk.Remove(file))
+		}
 		require.NoError(t, vfs.WriteFileAtomic(n.disk, "/data/"+string(logdir.Incarnations), []byte("0\n0\n")))
 		require.NoError(t, vfs.WriteFileAtomic(n.disk, "/data/orders-0/segments.plan", []byte(`{"version":1,"remove":[0]}`)))
 		old := "/data/orders-0/" + kraft.SegmentName(9)

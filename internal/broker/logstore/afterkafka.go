@@ -2,24 +2,81 @@ package logstore
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/journal"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// DropPlans removes the plans and the journal that a crash of kbroker has left in a directory on which Apache Kafka has run since. Kafka
-// has recovered those logs in its own way, so they would now delete or overwrite its records. Call it before New.
-func DropPlans(d *logdir.Dir) error {
-	files, err := journal.List(d.FS(), d.Path())
-	if err = errors.Join(err, journal.Remove(files...)); err != nil {
+// The metadata also call a broker Apache Kafka's that has missed an export, or was unregistered. So only the files tell whether Kafka has
+// run in a directory. It opens all logs before it serves, and deletes their summaries and the files of an interrupted swap as it does.
+
+// CheckAdoptable refuses a directory with logs that cannot be served under metadata that come from Apache Kafka.
+func CheckAdoptable(d *logdir.Dir) error {
+	found, _, err := d.Scan()
+	if err != nil {
 		return err
 	}
-	found, _, err := d.Scan()
 	for _, f := range found {
-		if err := seglog.DropPlan(d.FS(), f.Path); err != nil {
+		if tiered, _ := seglog.IsTiered(d.FS(), f.Path); tiered && f.State == logdir.Live { // DropPlans reports what cannot be read.
+			return fmt.Errorf("%s may lack records that were in kbroker's tiered storage, because this broker has missed the end of that tier "+
+				"and was not exported: move every partition directory that has a file tiered-*.log out of the log directories, and keep it until "+
+				"the broker has copied its partition from another replica", f.Path)
+		}
+	}
+	return logdir.CheckFormats(d.FS(), d.Path())
+}
+
+// DropPlans removes the plans and the journal that a crash of kbroker has left in a directory, if Apache Kafka has run there since. Kafka
+// has recovered those logs in its own way, so they would now delete or overwrite its records. Call it before New.
+func DropPlans(d *logdir.Dir) error {
+	logs, err := listLogs(d)
+	if err != nil {
+		return err
+	}
+	kafkaHasServed := !slices.ContainsFunc(logs, func(l listedLog) bool { return l.hasSummary && l.State == logdir.Live })
+	if kafkaHasServed {
+		files, err := journal.List(d.FS(), d.Path())
+		if err = errors.Join(err, journal.Remove(files...)); err != nil {
 			return err
 		}
 	}
-	return err
+	for _, l := range logs {
+		if kafkaHasServed || !l.hasSummary && !l.hasSwap { // Kafka may have stopped after opening some logs.
+			if err := seglog.DropPlan(d.FS(), l.Path); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// listedLog is what the file names in a partition's directory say about it.
+type listedLog struct {
+	logdir.Found
+	hasSummary, hasSwap bool
+}
+
+func listLogs(d *logdir.Dir) (logs []listedLog, err error) {
+	found, _, err := d.Scan()
+	for _, f := range found {
+		names, err := vfs.ReadNames(d.FS(), f.Path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		l := listedLog{Found: f}
+		for _, name := range names {
+			_, isSummary := seglog.ParseSummary(name)
+			l.hasSummary = l.hasSummary || isSummary
+			l.hasSwap = l.hasSwap || filepath.Ext(name) == segment.CleanedSuffix || filepath.Ext(name) == segment.SwapSuffix
+		}
+		logs = append(logs, l)
+	}
+	return logs, err
 }

@@ -88,7 +88,7 @@ func (t *Takeover) adoptKafkasLogs() error {
 			return fmt.Errorf("the first start after Apache Kafka needs all of log.dirs; repair %s, or take it out "+
 				"for good: %w", d.Path(), err)
 		}
-		if err := logdir.CheckFormats(t.o.FS, d.Path()); err != nil {
+		if err := logstore.CheckAdoptable(d); err != nil {
 			return err
 		}
 	}

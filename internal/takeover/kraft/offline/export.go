@@ -127,7 +127,7 @@ func (n *node) surveyLogs(img *metadata.Image) (outdated []localLog, err error) 
 				Subject: filepath.Join(d.Path(), name), Reason: "Kafka does not start with a folder that is no partition", Remedy: "move it out of the log directory",
 			})
 		}
-		obstacles = append(obstacles, n.journalObstacles(d, restartRemedy)...)
+		obstacles = append(obstacles, n.journalObstacles(d)...)
 		for _, f := range found {
 			p := img.Partition(f.TopicPartition)
 			_, unverified := gaps.Get(f.TopicPartition)
@@ -158,12 +158,12 @@ const (
 	restartRemedy    = "start kbroker on this node once more, and stop it with SIGTERM" + needsControllers
 )
 
-func (n *node) journalObstacles(d *logdir.Dir, remedy string) []kraft.Obstacle {
+func (n *node) journalObstacles(d *logdir.Dir) []kraft.Obstacle {
 	files, _ := journal.List(n.FS, d.Path()) // The broker reports a directory that cannot be read.
 	if len(files) == 0 {
 		return nil
 	}
-	return []kraft.Obstacle{{Subject: files[0].Path(), Reason: "a crash has left records in the journal, which Kafka does not read", Remedy: remedy}}
+	return []kraft.Obstacle{{Subject: files[0].Path(), Reason: "a crash has left records in the journal, which Kafka does not read", Remedy: restartRemedy}}
 }
 
 func isOutdated(p *metadata.Partition, broker int32, incarnation int64) bool {

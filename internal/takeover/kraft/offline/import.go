@@ -19,7 +19,7 @@ func (n *node) importMetadata() (*Result, error) {
 	} else if n.owner == Kbroker || !n.Controller && state == quorum.KeepOut {
 		return n.confirmImport()
 	}
-	if err := inOrder(n.Config.CheckTakeover, n.checkFormats); err != nil {
+	if err := inOrder(n.Config.CheckTakeover, n.checkLogs); err != nil {
 		return nil, err
 	}
 	source, err := n.source(Kafka)
@@ -50,19 +50,12 @@ func (n *node) importMetadata() (*Result, error) {
 	return result, err
 }
 
-func (n *node) checkFormats() error {
-	return n.eachDir(func(d *logdir.Dir) error { return logdir.CheckFormats(n.FS, d.Path()) })
-}
+func (n *node) checkLogs() error { return n.eachDir(logstore.CheckAdoptable) }
 
 // prepareDirs makes kbroker accept the partitions. Kafka ignores the files concerned, so this may precede the commit. If Kafka ran
 // here last, the plans and checkpoints of an earlier kbroker describe other logs.
 func (n *node) prepareDirs(kafkaRanLast bool) error {
-	// An export refuses a journal, so this broker was not exported. Only the operator knows whether Kafka has run here all the same.
-	var journals []kraft.Obstacle
-	for _, d := range n.dirs {
-		journals = append(journals, n.journalObstacles(d, restartRemedy+". If Kafka has run on this node, delete the journal instead")...)
-	}
-	if err := inOrder(func() error { return kraft.Refuse(journals) }, n.removeOwnFiles); err != nil {
+	if err := n.removeOwnFiles(); err != nil {
 		return err
 	}
 	return n.eachDir(func(d *logdir.Dir) error {

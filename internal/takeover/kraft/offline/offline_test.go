@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
@@ -21,6 +22,7 @@ import (
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/partition/seglog"
 )
 
 const combined = "broker,controller"
@@ -258,6 +260,30 @@ func TestImportDropsKbrokersFilesOnlyIfKafkaRanLast(t *testing.T) {
 		put(t, o.FS, checkpoint, "0\n0\n")
 		succeed(t, Import, o)
 		require.Equal(t, []bool{kept, kept}, []bool{exists(o.FS, plan), exists(o.FS, checkpoint)})
+	}
+}
+
+// The metadata call the broker Kafka's in all cases.
+func TestImportKeepsThePlansOfLogsThatKafkaHasNotOpened(t *testing.T) {
+	summary, cleaned := seglog.Summary{End: 1}.FileName(), kraft.SegmentName(0)+".cleaned"
+	for name, c := range map[string]struct {
+		files                   []string
+		keepsPlan, keepsJournal bool
+	}{
+		"Kafka has not run":                   {[]string{"t-0/" + summary}, true, true},
+		"the log had no summary yet":          {[]string{"t-0/" + cleaned, "u-0/" + summary}, true, true},
+		"Kafka has stopped between two logs":  {[]string{"u-0/" + summary}, false, true},
+		"Kafka has crashed in its compaction": {[]string{"t-0/" + cleaned}, false, false},
+		"Kafka has skipped a stray":           {[]string{"u-0." + strings.Repeat("a", 32) + "-stray/" + summary}, false, false},
+	} {
+		o := kafkaNode(t, memfs.New(), 1, combined, 1)
+		plan, wal := "t-0/segments.plan", path.Base(journal.NewFile(o.FS, "/1/b", 1).Path())
+		for _, file := range append(c.files, plan, wal) {
+			put(t, o.FS, "/1/b/"+file, "")
+		}
+		succeed(t, Import, o)
+		kept := []bool{exists(o.FS, "/1/b", plan), exists(o.FS, "/1/b", wal)}
+		require.Equal(t, []bool{c.keepsPlan, c.keepsJournal}, kept, name)
 	}
 }
 

@@ -127,6 +127,11 @@ func TestGapsAreSkippedAndBoundsAreKept(t *testing.T) {
 		s.upload(10, 1, []record.Batch{batchAt(2, 10, 0, 0), batchAt(5, 10, 0, 0)})
 		s.upload(20, 1, nil)
 		s.upload(30, 1, []record.Batch{batchAt(24, 10, 0, 0)})
+		// A block is served as soon as it has arrived, so a read during the download may end sooner.
+		if _, _, err := s.fetch(s.request(0, mib)); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
 		for _, c := range []struct {
 			req  Request
 			want []int64

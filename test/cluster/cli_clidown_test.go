@@ -1,66 +1,20 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
-	"net"
-	"net/http"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/cli"
 	"github.com/kbroker/kbroker/internal/cli/command"
 )
-
-// sharedOutput collects what a command and its client's goroutines write.
-type sharedOutput struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (o *sharedOutput) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-// commandLine runs a kbroker command with one line of input. Node 3 comes first in the bootstrap list.
-func (c *cluster) commandLine(line string) (code int, output string) {
-	return c.commandLineIn(c.Context(), line)
-}
-
-// commandLineIn takes the end of a context as Ctrl-C.
-func (c *cluster) commandLineIn(ctx context.Context, line string) (code int, output string) {
-	var out sharedOutput
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // as the command's own dialer does
-		defer cancel()
-		return c.net.Host("client").Dial(ctx, network, address)
-	}
-	root := &cobra.Command{Use: "kbroker"}
-	cli.AddTo(root, command.Options{
-		In: strings.NewReader("k:hello\n"), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)},
-		RegistryTransport: &http.Transport{DialContext: dial, DisableKeepAlives: true},
-	})
-	root.SetArgs(append(strings.Fields(line), "--bootstrap", cmp.Or(c.bootstrap, hostOf(3)+","+hostOf(1))))
-	ctx, cancel := context.WithTimeout(ctx, time.Hour) // a command that waits in vain fails its test
-	defer cancel()
-	code = command.Report(&out, root.ExecuteContext(ctx))
-	out.mu.Lock()
-	defer out.mu.Unlock()
-	return code, out.text.String()
-}
 
 // newHalfLostCluster has a topic t whose partition 0 is on nodes 1 and 2 and whose partition 1 is on node 3 alone.
 func newHalfLostCluster(t *testing.T) *cluster {

@@ -3,19 +3,14 @@ package cluster
 import (
 	"context"
 	"net"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/kbroker/kbroker/internal/cli"
-	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // groupCommand runs `kbroker group` over the connections of a client, and returns what it prints.
@@ -25,13 +20,9 @@ func groupCommand(w *world, via *kgo.Client, line string) string {
 
 // anyCommand runs a subcommand of kbroker and returns its output and errors.
 func anyCommand(w *world, via *kgo.Client, line string) string {
-	var out strings.Builder
-	root := &cobra.Command{Use: "kbroker"}
 	dial := via.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	cli.AddTo(root, command.Options{Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(dial)}})
-	root.SetArgs(strings.Fields(line + " --bootstrap " + via.OptValue(kgo.SeedBrokers).([]string)[0]))
-	command.Report(&out, root.ExecuteContext(w.Context()))
-	return out.String()
+	_, output := invocation{dial: dial}.run(w.Context(), line+" --bootstrap "+via.OptValue(kgo.SeedBrokers).([]string)[0])
+	return output
 }
 
 // A franz-go group changes to the consumer protocol and back while it reads. Every record is read exactly once.

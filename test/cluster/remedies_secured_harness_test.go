@@ -10,17 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/peer"
-	"github.com/kbroker/kbroker/internal/cli"
-	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
 	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
@@ -200,20 +196,11 @@ func (b *securedStory) commandAs(client map[string]string, line string) (output 
 	b.put("client.properties", properties)
 	dial := b.net.Host("client").Dial
 	access, _ := clientconfig.Options(client, dial) // The command reports the error.
-	var out sharedOutput
-	root := &cobra.Command{Use: "kbroker"}
-	cli.AddTo(root, command.Options{
-		Out: &out, Err: &out, Client: append([]kgo.Opt{kgo.Dialer(dial)}, access...), RegistryTransport: b.transport(client),
-	})
-	root.SetOut(&out)
 	if client != nil {
 		line += " --bootstrap " + client["bootstrap.servers"] + " --command-config " + b.dir + "/client.properties"
 	}
-	root.SetArgs(strings.Fields(line))
-	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
-	defer cancel()
-	code := command.Report(&out, root.ExecuteContext(ctx))
-	return out.text.String(), code == 0
+	code, output := invocation{dial: dial, access: access, registry: b.transport(client), patience: time.Minute}.run(b.Context(), line)
+	return output, code == 0
 }
 
 func (b *securedStory) readState(client map[string]string) (string, bool) {

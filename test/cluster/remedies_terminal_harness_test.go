@@ -2,23 +2,16 @@ package cluster
 
 import (
 	"context"
-	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/cli"
 	"github.com/kbroker/kbroker/internal/cli/command"
-	"github.com/kbroker/kbroker/internal/cli/kafkatools"
-	"github.com/kbroker/kbroker/internal/cli/kafkatools/names"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -94,29 +87,5 @@ func (m *terminal) execute(ctx context.Context, line string) (code int, output s
 		require.NoError(m, err)
 		input = string(content)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute) // A command that waits in vain fails its test.
-	defer cancel()
-	var out sharedOutput
-	if script, args, ok := names.Find(strings.Fields(line)); ok {
-		code = kafkatools.Run(ctx, script, args, kafkatools.Env{In: strings.NewReader(input), Out: &out, Err: &out, Dial: m.connect, FS: m.nodes[1].disk})
-	} else {
-		root := &cobra.Command{Use: "kbroker"}
-		cli.AddTo(root, command.Options{In: strings.NewReader(input), Out: &out, Err: &out, Env: m.env, Client: []kgo.Opt{kgo.Dialer(m.connect)},
-			RegistryTransport: &http.Transport{DialContext: m.connect, DisableKeepAlives: true}})
-		root.SetArgs(strings.Fields(line))
-		code = command.Report(&out, root.ExecuteContext(ctx))
-	}
-	out.mu.Lock()
-	defer out.mu.Unlock()
-	return code, out.text.String()
-}
-
-// connect stands in for a resolver too, which the in-memory network lacks.
-func (m *terminal) connect(ctx context.Context, network, address string) (net.Conn, error) {
-	if host, _, _ := net.SplitHostPort(address); strings.HasSuffix(host, ".invalid") {
-		return nil, &net.OpError{Op: "dial", Net: network, Err: &net.DNSError{Name: host, Err: "no such host", IsNotFound: true}}
-	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // as the command's own dialer does
-	defer cancel()
-	return m.net.Host("client").Dial(ctx, network, address)
+	return invocation{dial: m.dialAsCommand, input: input, env: m.env, disk: m.nodes[1].disk, patience: 20 * time.Minute}.run(ctx, line)
 }

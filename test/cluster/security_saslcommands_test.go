@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,7 +21,6 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/kbroker/kbroker/internal/cli"
 	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
@@ -32,12 +30,8 @@ const adminProperties = "sasl.mechanism=PLAIN\nsasl.jaas.config=" + plainJAAS + 
 func (w *world) commandWith(properties, input, line string) (output string, code int) {
 	path := filepath.Join(w.TempDir(), "client.properties")
 	require.NoError(w, os.WriteFile(path, []byte("security.protocol=SASL_PLAINTEXT\n"+properties), 0o600))
-	var out bytes.Buffer
-	root := &cobra.Command{Use: "kbroker"}
-	cli.AddTo(root, command.Options{In: strings.NewReader(input), Out: &out, Err: &out, Client: []kgo.Opt{kgo.Dialer(w.net.Host("client").Dial)}})
-	root.SetArgs(append(strings.Fields(line), "--bootstrap", address, "--command-config", path))
-	code = command.Report(&out, root.ExecuteContext(w.Context()))
-	return out.String(), code
+	code, output = invocation{dial: w.net.Host("client").Dial, input: input}.run(w.Context(), line+" --bootstrap "+address+" --command-config "+path)
+	return output, code
 }
 
 func TestUserCommandManagesSCRAMUsers(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,8 +19,6 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
-	"github.com/kbroker/kbroker/internal/cli"
-	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
 // createCompacted creates the topic t with an assignment.
@@ -105,10 +102,7 @@ func TestValueThatOnlyADamagedLeaderLacksCanBeRestored(t *testing.T) {
 		require.NoError(t, err)
 		require.Regexp(t, `^\{"topic":"t","partition":0,"offset":0,.*"key":"lost","value":"precious"\}\n$`, string(saved))
 
-		root, output := &cobra.Command{Use: "kbroker"}, &sharedOutput{}
-		cli.AddTo(root, command.Options{In: bytes.NewReader(saved), Out: output, Err: output, Client: []kgo.Opt{kgo.Dialer(c.dial)}})
-		root.SetArgs([]string{"produce", "t", "--format", "json", "--bootstrap", hostOf(1)})
-		require.NoError(t, root.ExecuteContext(t.Context()))
+		c.terminal().typeIn(typedLine{"produce t --format json <<< " + string(saved), 0, ""})
 		require.Contains(t, c.expect(0, "consume t --from-beginning --count 3"), "precious")
 		require.NoError(t, follower.disk.Remove(file))
 		time.Sleep(10 * time.Second)

@@ -15,11 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 func TestRemediesOfTheSchemaRegistry(t *testing.T) {
-	followEach(t, map[string]func(*story){"refusals": inTurn(correctRegistryRequests, correctSchemaTexts, correctSchemaDocuments,
-		correctValidatedBatches, raiseTheMemoryForSchemas, tryTheRegistryAgain)})
+	followEach(t, map[string]func(*story){"refusals": inTurn(replaceASchemaThatCannotBeParsed, correctRegistryRequests, correctSchemaTexts,
+		correctSchemaDocuments, correctValidatedBatches, raiseTheMemoryForSchemas, tryTheRegistryAgain, useAnExistingContext)})
 }
 
 func schemaOfType(kind, text string) string {
@@ -31,6 +32,10 @@ func correctRegistryRequests(s *story) {
 	r, schema := s.nodes[1].registry(), schemaRequest(1)
 	for _, c := range [][]string{
 		{"GET /subjects/s/versions/first", "Use a number from 1", "GET /subjects/s/versions/1", "GET /subjects/s/versions/latest"},
+		{"POST /subjects/x/y/versions " + schema, "must be written as %2F", "POST /subjects/x%2Fy/versions " + schema, "POST /subjects/z/versions " + schema},
+		{"DELETE /subjects/x%2Fy?permanent=true", "without permanent=true first", "DELETE /subjects/x%2Fy", "DELETE /subjects/x%2Fy?permanent=true"},
+		{"DELETE /subjects/z/versions/1?permanent=true", "without permanent=true first", "DELETE /subjects/z/versions/1",
+			"DELETE /subjects/z/versions/1?permanent=true"},
 		{"GET /subjects/s/versions/1?format=x", "Use serialized for Protobuf, or resolved for Avro", "GET /subjects/s/versions/1?format=resolved",
 			"POST /subjects/p/versions " + schemaOfType("PROTOBUF", "message M {}"), "GET /subjects/p/versions/1?format=serialized"},
 		{"POST /subjects/a/versions {}", "Send its text as a JSON string in the field", "POST /subjects/a/versions " + schema},
@@ -73,6 +78,7 @@ func unionOfEnums(name string) string {
 // Each correction gets a subject of its own, with the same previous version.
 func correctSchemaTexts(s *story) {
 	const fixed, imports = `{"type":"fixed","size":1,"name":"F"}`, `syntax = "proto3"; import "a.proto"; message B { A a = 1; }`
+	const unlabeled, withOption = "message M { int32 a = 1; }", `message M { option (note) = "d"; }`
 	const pair = `{"type":"record","name":"R","fields":[{"name":"a","type":` + fixed + `},{"name":"b","type":%s}]}`
 	const branch = `{"type":"object","required":["k"],"properties":{"k":{"const":%d}}}`
 	const dynamic = `{"$schema":"https://json-schema.org/draft/2020-12/schema","$id":"urn:root",%s"properties":{"a":{"$ref":"urn:a"}},"$defs":{` +
@@ -85,6 +91,8 @@ func correctSchemaTexts(s *story) {
 	}
 	r.want(http.StatusOK, "POST /subjects/F/versions", avro(fixed))
 	r.want(http.StatusOK, "POST /subjects/a.proto/versions", schemaOfType("PROTOBUF", `syntax = "proto3"; message A {}`))
+	r.want(http.StatusOK, "POST /subjects/note.proto/versions",
+		schemaOfType("PROTOBUF", `import "google/protobuf/descriptor.proto"; extend google.protobuf.MessageOptions { optional string note = 50000; }`))
 	for i, c := range [][]string{
 		{"", avro(`["F"]`), "define it, or add a reference to a schema that does", avro("[" + fixed + "]"), referring(avro(`["F"]`), "F")},
 		{"", avro(strings.Replace(fixed, "F", "1-F", 1)), "use letters, digits and _, and no digit first", avro(strings.Replace(fixed, "F", "F_1", 1))},
@@ -94,6 +102,9 @@ func correctSchemaTexts(s *story) {
 		{avro(unionOfEnums(`"name":"n%d.E"`)), avro(unionOfEnums(`"name":"n%d.E","doc":"new"`)), "distinct names, with the present full names as aliases",
 			avro(unionOfEnums(`"name":"n%d.E%[1]d","aliases":["n%[1]d.E"]`))},
 		{"", schemaOfType("PROTOBUF", imports), "register the file, and add a reference with this name", referring(schemaOfType("PROTOBUF", imports), "a.proto")},
+		{"", schemaOfType("PROTOBUF", unlabeled), "if the file is proto3, begin it with syntax", schemaOfType("PROTOBUF", `syntax = "proto3"; `+unlabeled)},
+		{"", schemaOfType("PROTOBUF", withOption), "import the file that declares this option",
+			referring(schemaOfType("PROTOBUF", `import "note.proto"; `+withOption), "note.proto")},
 		{json(fmt.Sprintf(branch, 1)), json(`{"oneOf":[{"type":"object"},{"required":["b"]}]}`), "use anyOf, or tell them apart by type or by a required property with const",
 			json(`{"anyOf":[{"type":"object"},{"required":["b"]}]}`), json(`{"oneOf":[{"type":"object"},{"type":"string"}]}`),
 			json(fmt.Sprintf(`{"oneOf":[`+branch+","+branch+"]}", 1, 2))},
@@ -128,6 +139,9 @@ func correctSchemaDocuments(s *story) {
 	nested := func(open, end string) string {
 		return `{"v":1,"n":` + strings.Repeat(open, 30) + "null" + strings.Repeat(end, 30) + "}"
 	}
+	s.expectCommand(1, "schema register latin --type json "+file("{\"title\":\"caf\xe9\"}"), "save the file as UTF-8")
+	s.mustRun("schema register latin --type json " + file(`{"title":"café"}`))
+	s.expectCommand(0, "schema show latin", "café")
 	for _, kind := range []string{"avro", "json"} {
 		s.expectCommand(2, "schema register either-"+kind+" "+file(`{"type":"string"}`), "give --type avro or --type json")
 		s.mustRun("schema register either-" + kind + " " + path + " --type " + kind)
@@ -136,6 +150,10 @@ func correctSchemaDocuments(s *story) {
 		{"avro", `"bytes"`, `"€"`, `write each byte as a character from \u0000 to \u00ff`, `"\u00e2\u0082\u00ac"`, "€"},
 		{"avro", `{"type":"array","items":{"type":"record","name":"R","fields":[{"name":"a","type":"string","default":"` + strings.Repeat("x", 100_000) + `"}]}}`,
 			"[" + strings.Repeat("{},", 50) + "{}]", "give all fields", "[" + strings.Repeat(`{"a":"b"},`, 50) + `{"a":"last"}]`, "last"},
+		{"avro", `{"type":"bytes","logicalType":"decimal","precision":5,"scale":2}`, `"167.06"`, "as a number, without quotes", "167.06", "\x41\x42"},
+		{"protobuf", `syntax = "proto3"; message M { bytes b = 1; }`, `{"b":"text!"}`, "write the bytes in base64", `{"b":"dGV4dCE="}`, "text!"},
+		{"protobuf", `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M { google.protobuf.Timestamp t = 1; }`,
+			`{"t":"1970-01-01T00:00:01,000000005Z"}`, "with a point", `{"t":"1970-01-01T00:00:01.000000005Z"}`, "\x08\x01\x10\x05"},
 		{"avro", chain, nested(`{"v":"deep","n":`, "}"), "name the branches", nested(`{"B":{"v":"deep","n":`, "}}"), "deep"},
 		{"protobuf", `syntax = "proto3"; import "google/protobuf/any.proto"; message M { google.protobuf.Any a = 1; }`,
 			`{"a":{"@type":"t/Other","b":"text"}}`, `give its encoding in base64 as "value"`, `{"a":{"@type":"t/Other","value":"CgR0ZXh0"}}`, "text"},
@@ -216,4 +234,30 @@ func tryTheRegistryAgain(s *story) {
 	}
 	require.Contains(s, string(answer), "Too many large requests are under way. Try again.")
 	r.want(http.StatusOK, "POST /subjects/padded/versions", body)
+}
+
+func replaceASchemaThatCannotBeParsed(s *story) {
+	r := s.nodes[1].registry()
+	s.appendRecords(model.SchemasTopic, `{"keytype":"SCHEMA","subject":"broken","version":1,"magic":1}={"id":50,"schema":"{"}`)
+	s.mustRun("config alter topic " + model.SchemasTopic + " --delete flush.messages") // It then counts as that of another registry.
+	s.restartAllWith()
+	s.awaitHealthSays("set the subject's compatibility level to NONE while you register a corrected version")
+	r.want(http.StatusOK, "PUT /config/broken", `{"compatibility":"NONE"}`)
+	s.nodes[4].registry().wantSchema(r.register("broken", 2), 2)
+	r.want(http.StatusOK, "DELETE /config/broken", "")
+	time.Sleep(time.Minute)
+	require.NotContains(s, s.mustRun("health"), "cannot be parsed")
+	s.setTopicConfigs(model.SchemasTopic, "flush.messages=1")
+}
+
+// One entry in the metadata is cheaper than a schema in each context.
+func useAnExistingContext(s *story) {
+	var contexts []metadata.Record
+	for i := range 10_000 {
+		contexts = append(contexts, &metadata.SchemaIDsRecord{Context: fmt.Sprint(".c", i), Highest: 1})
+	}
+	s.activeController().node.Parts().Quorum.Propose(s.Context(), contexts)
+	s.restartAllWith()
+	s.nodes[1].registry().refuses(http.MethodPost, "/subjects/:.new:a/versions", schemaRequest(2), "which is the limit. Use one of them")
+	require.Equal(s, 2, s.nodes[1].registry().register(":.c7:a", 2))
 }

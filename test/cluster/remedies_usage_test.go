@@ -1,16 +1,20 @@
 package cluster
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 // Each refused command line is followed by those that its message suggests.
 func TestRemediesForCommandLines(t *testing.T) {
-	followInTurn(t, correctNamesAndFlags, correctAddressesAndProfiles, correctRecordsAndKeys, correctKafkasScripts, createTheFirstTopics)
+	followInTurn(t, correctNamesAndFlags, correctAddressesAndProfiles, correctRecordsAndKeys, correctKafkasScripts, createTheFirstTopics,
+		spreadKeysAnew, correctLargeInputs, giveCommandsMoreTime, repeatAnErasure)
 }
 
 func correctNamesAndFlags(s *story) {
@@ -28,6 +32,13 @@ func correctNamesAndFlags(s *story) {
 		{"quorum remove 9", 1, "is not a voter"}, {"kbroker quorum describe", 0, "leader"},
 		{"config describe topic plain retention", 1, "no key"}, {"kbroker config describe topic plain --all", 0, "retention.ms"},
 		{"config describe broker 1 retention", 1, "no key"}, {"kbroker config describe broker 1 --all", 0, "log.retention.ms"},
+		{"config describe group g", 0, "--all shows the defaults"}, {"config describe group g --all", 0, "consumer.session.timeout.ms"},
+		{"audit events", 2, "--topic names topics"}, {"audit --topic events", 0, "all replicas agree"},
+		{"group reset new --topic state --to-offset 3", 0, "--execute makes the change"},
+		{"group reset new --topic state --to-offset 3 --execute", 0, ""}, {"consume state --group new --count 1 --format %o:%k", 0, "3:last"},
+		{"produce plain <<< old", 0, ""}, {"topic delete-records plain --all", 0, "--execute deletes the records"}, {"consume plain --until end", 0, "old"},
+		{"topic delete-records plain --all --execute", 0, ""}, {"consume plain --offset 0 --partition 0 --count 1", 1, "no record at this --offset"},
+		{"tier check --read-throttle 1MB", 2, "needs --verify"}, {"tier check --read-throttle 1MB --verify", 0, ""},
 		{"compaction describe", 0, "name the topic to see them"}, {"compaction describe __consumer_offsets", 0, "__consumer_offsets"},
 		{"tier describe plain", 1, "remote.storage.enable=true turns that on"},
 		{"tier leave plain --cancel", 1, "set remote.storage.enable=true"},
@@ -47,6 +58,9 @@ func correctNamesAndFlags(s *story) {
 		{"user set ann --password secret --mechanism SCRAM-SHA-256 --mechanism SCRAM-SHA-512", 2, "leave the flag out for both"},
 		{"user set ann --password secret", 0, ""}, {"user list ann", 0, "ann SCRAM-SHA-512"},
 
+		{"quota set request_percentage=900", 2, "name an entity with --user"},
+		{"quota set --user= request_percentage=900", 2, "--default-user selects the default"},
+		{"quota set --default-user request_percentage=900", 0, ""}, {"quota list", 0, "900"}, {"quota delete --default-user", 0, ""},
 		{"quota set --user ann request_percentage=1MiB", 2, "only for bytes"},
 		{"quota set --user ann request_percentage=1 producer_byte_rate=1MiB", 0, ""},
 		{"quota delete --user anne", 1, "no such quota"}, {"kbroker quota list", 0, "ann"},
@@ -63,6 +77,7 @@ func correctNamesAndFlags(s *story) {
 		{`schema register t@2 - --type avro <<< "int"`, 2, "give only the subject"}, {`schema register t - --type avro <<< "int"`, 0, ""},
 		{"topic delete plai.*", 2, "--regex takes a pattern"}, {"topic delete --regex plai.*", 0, "--execute deletes"},
 		{"topic delete --regex plai.* --execute", 0, "plain"}, {"topic create plain", 0, ""},
+		{"topic delete __transaction_state", 2, "--internal deletes it all the same"}, {"topic delete __transaction_state --internal", 0, "deleted"},
 	}...)
 }
 
@@ -83,10 +98,18 @@ func correctAddressesAndProfiles(s *story) {
 	m.save("profiles.yaml", "profiles: [")
 	m.typeIn(typedLine{"topic list", 1, "correct the file or delete it"})
 	m.save("profiles.yaml", "profiles: []")
+	m.save("client", "client.id=operator")
 	m.typeIn([]typedLine{
 		{"profile set p --bootstrap " + hostOf(1) + ":9099", 0, ""}, {"topic list", 1, "the address comes from profile p"},
 		{"profile set p --bootstrap $BROKER", 0, ""}, {"topic list", 0, "events"},
 		{"topic list --profile q", 2, "there is no profile"}, {"kbroker profile list", 0, "p true"},
+		{"profile set q --bootstrap $BROKER --user ann", 2, "--user reads it from the terminal or from standard input"},
+		{"profile set q --bootstrap $BROKER --user ann <<< secret", 0, ""}, {"profile list", 0, "ann"},
+		{"profile set q --command-config $DIR/client", 2, "an empty value removes a setting"},
+		{"profile set q --command-config $DIR/client --user=", 0, ""}, {"topic list --profile q", 0, "events"},
+		{"cluster init a.invalid,b.invalid --dir $DIR", 2, "one name or IP address for each node, separated by blanks"},
+		{"cluster init a.invalid b.invalid --dir $DIR", 2, "choose another directory with --dir"},
+		{"cluster init a.invalid b.invalid --dir $DIR/nodes", 0, "node-2 to b.invalid"},
 	}...)
 }
 
@@ -111,6 +134,10 @@ func correctRecordsAndKeys(s *story) {
 		{"kbroker copy… keyed copied --acks 1", 0, ""}, {"key get copied 0001 --key-format hex --json", 0, `"valueBase64": "/w=="`},
 		{"produce keyed --key wide <<< " + utf16, 1, `convert it to UTF-8, or keep its bytes with --delimiter '\n'`},
 		{`produce keyed --key wide --delimiter \n <<< ` + utf16, 0, ""}, {"key get keyed wide --format value", 0, utf16},
+		{`produce keyed --format json <<< {"key":"far","value":"away","partition":7}`, 1, "--partition -1 chooses by key"},
+		{`produce keyed --format json --partition -1 --acks 1 <<< {"key":"far","value":"away","partition":7}`, 0, ""}, {"key get keyed far", 0, "away"},
+		{`produce keyed --format json <<< {"key":"far"}`, 1, `a tombstone has "value":null`},
+		{`produce keyed --format json --acks 1 <<< {"key":"far","value":null}`, 0, ""}, {"key get keyed far", 3, ""},
 		{"copy keyed copied", 1, "--append adds to it"}, {"copy keyed copied --append --acks 1", 0, ""}, {"key get copied wide --format value", 0, utf16},
 		{"copy keyed plain", 1, "--repartition chooses"}, {"copy keyed plain --repartition", 0, ""}, {"key get plain large", 0, large},
 
@@ -121,6 +148,7 @@ func correctRecordsAndKeys(s *story) {
 		{"kbroker group reset… h --topic state --to-offset 3 --execute", 0, ""}, {"consume state --group h --count 1 --format %o:%k", 0, "3:last"},
 
 		{erase + "--file $DIR/binary", 2, "write binary keys for --key-format hex"},
+		{erase + "b --file $DIR/hex", 2, "give either keys or --file"},
 		{"key erase keyed --file $DIR/hex", 2, "check the spelling, --key-format and --key-schema"},
 		{erase + "--file $DIR/hex --key-format hex", 0, "Receipt:"}, {"key get keyed 0001 --key-format hex", 3, ""},
 		{erase + `"a"`, 2, "correct the spelling, or add --exact if it is right"},
@@ -161,6 +189,15 @@ func correctKafkasScripts(s *story) {
 		{"kafka-consumer-perf-test --topic state --num-records 1" + server, 0, "nMsg"},
 		{"kafka-producer-perf-test --topic plain --num-records 1 --record-size 1 --throughput -1 --producer-props acks=all" + server, 0, "Use --command-property"},
 		{"kafka-producer-perf-test --topic plain --num-records 1 --record-size 1 --throughput -1 --command-property acks=all" + server, 0, "1 records sent"},
+		{"kafka-console-consumer --topic state --max-messages 1 --from-beginning --command-property auto.offset.reset=latest" + server, 1, "remove one option"},
+		{"kafka-console-consumer --topic state --max-messages 1 --from-beginning" + server, 0, "total of 1 messages"},
+		{"kafka-consumer-groups --reset-offsets --group h --topic state --to-latest" + server, 0, "You should add the --dry-run option"},
+		{"kafka-consumer-groups --reset-offsets --group h --topic state --to-latest --dry-run" + server, 0, "NEW-OFFSET"},
+		{"kafka-acls --remove --topic state" + server, 1, "--force removes without asking"}, {"acl list --topic state --principal User:ann", 0, "User:ann"},
+		{"kafka-acls --remove --topic state --force" + server, 0, ""}, {"acl list --topic state --principal User:ann --json", 0, "[]"},
+		{"kafka-features" + server, 1, "Type --help for help"}, {"kafka-features --help", 0, "describe"},
+		{"zookeeper-shell", 1, "needs no ZooKeeper"}, {"kbroker --help", 0, "topic"},
+		{"kafka-streams-groups", 1, ""}, {"kbroker group… list", 0, " g "},
 		{"kafka-replica-verification", 1, "does not replace"}, {"kbroker audit --topic …events", 0, "of 1 partition compared: all replicas agree"},
 		{"kafka-mirror-maker", 1, ""}, {"kbroker copy… state mirrored", 0, ""}, {"key get mirrored k0 --format value", 0, "0"},
 		{"kafka-streams-application-reset", 1, ""},
@@ -171,4 +208,69 @@ func correctKafkasScripts(s *story) {
 		{"kafka-metadata-shell", 1, "Use kafka-dump-log --cluster-metadata-decoder on the files in __cluster_metadata-0"},
 		{"kafka-dump-log --cluster-metadata-decoder --files " + strings.Join(s.nodes[1].pathsIn("/data/__cluster_metadata-0", ".raftlog"), ","), 0, "events"},
 	}...)
+}
+
+// The second warning comes to an operator who has ignored the first. correctRecordsAndKeys explains --acks 1.
+func spreadKeysAnew(s *story) {
+	m := s.terminal()
+	m.typeIn([]typedLine{
+		{"topic create narrow --partitions 1 --config cleanup.policy=compact", 0, ""}, {"produce narrow --key d <<< old", 0, ""},
+		{"topic alter narrow --partitions 2", 0, "produce the records again to a new topic instead"},
+		{"topic create wider --partitions 2 --config cleanup.policy=compact", 0, ""}, {"copy narrow wider --repartition --acks 1", 0, ""},
+		{"key get wider d", 0, "old"}, {`produce wider --format json --acks 1 <<< {"key":"d","value":null}`, 0, ""}, {"key get wider d", 3, ""},
+
+		{`produce narrow --format json --acks 1 <<< {"key":"d","value":null}`, 0, ""},
+		{"audit --topic narrow", 0, "an old value needs a tombstone in its own partition"},
+		{`produce narrow --format json --acks 1 --partition 0 <<< {"key":"d","value":null}`, 0, ""}, {"key get narrow d", 3, ""},
+		{"compaction run narrow", 0, "--wait shows its progress"}, {"compaction run narrow --wait", 0, "compacted narrow"},
+	}...)
+}
+
+func correctLargeInputs(s *story) {
+	const plan, table = "reassign plan many --replication-factor 2", "consume large --table --format %k,"
+
+	m := s.terminal()
+	s.createTopic("many", 51, 1)
+	m.typeIn(typedLine{plan, 0, "and 1 more; --json lists all"})
+	require.Contains(s, m.screen, "--json writes the plan for kbroker reassign start")
+	m.typeIn(typedLine{"reassign start - <<< " + s.mustRun(plan+" --json"), 0, "moved 51 partitions"})
+	s.mustRun("topic delete many")
+
+	s.createTopic("large", 1, 3)
+	for i := range 40 {
+		s.appendRecords("large", fmt.Sprint(i, "=", strings.Repeat("x", 900_000)))
+	}
+	s.Setenv("TMPDIR", filepath.Join(m.dir, "missing"))
+	m.typeIn(typedLine{table, 1, "TMPDIR names another directory"})
+	s.Setenv("TMPDIR", m.dir)
+	require.Equal(s, 40, strings.Count(s.mustRun(table), ","))
+}
+
+// A join must end before the client's first commit is due, which would wait for it on a mutex and stop the virtual clock.
+func giveCommandsMoreTime(s *story) {
+	const perfTest = "kafka-consumer-perf-test --topic events --num-records 1 --bootstrap-server $BROKER --timeout "
+
+	s.restartAllWith("group.initial.rebalance.delay.ms=2000")
+	s.terminal().typeIn([]typedLine{
+		{"consume events --group slow --from-beginning --count 1 --timeout 500ms", 1, "has not let us in within 500ms; --timeout gives more"},
+		{"consume events --group slow --from-beginning --count 1 --timeout 2m --format %k", 0, "k0"},
+		{"schema show s --timeout 1ms --registry http://" + hostOf(1) + ":8081", 1, "--timeout gives more time"},
+		{"schema show s --timeout 1s --registry http://" + hostOf(1) + ":8081", 0, "record"},
+		{"group describe g --timeout 1ms", 1, "--timeout gives more"}, {"group describe g --timeout 10s", 0, "events"},
+		{perfTest + "500", 0, "use the --timeout option"},
+	}...)
+	require.NotContains(s, s.terminal().typeIn(typedLine{perfTest + "60000", 0, "nMsg"}), "WARNING")
+}
+
+// The tombstones are refused while the topic lacks a replica in sync.
+func repeatAnErasure(s *story) {
+	s.restartAllWith("remote.log.storage.timeout.ms=2000")
+	s.appendRecords("state", "alice="+markedValue)
+	s.setTopicConfigs("state", "min.insync.replicas=3")
+	follower := s.nodes[s.leader("state", 0).id%3+1]
+	require.NoError(s, follower.stop())
+	s.expectCommand(1, eraseFromState+"5s", "not all tombstones were acknowledged, so erase the keys again")
+	require.NoError(s, follower.start())
+	s.awaitInSync()
+	s.requireErasure()
 }

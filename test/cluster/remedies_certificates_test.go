@@ -18,7 +18,7 @@ import (
 
 func TestRemediesForTLS(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"settings": withSecuredListener("SSL", correctTLSSettings, correctKeyStores),
+		"settings": withSecuredListener("SSL", correctTLSSettings, correctKeyStores, trustTheIssuerOfTheNodes),
 		"changes":  withSecuredListener("SSL", renewCertificates, changeTheIdentityOfAListener, correctDynamicStores, keepRevocationListsCurrent),
 	})
 }
@@ -67,6 +67,8 @@ func correctTLSSettings(b *securedStory) {
 	b.correct(rules+"CN=node/admin", "write DEFAULT or RULE:pattern/replacement/ with an optional L or U", rules+"DEFAULT", rules+"RULE:CN=node/ADMIN/L")
 	b.correct(rules+"RULE:CN=[a-z&&[^x]]+/admin/", "list the characters", rules+"RULE:CN=[a-wyz]+/admin/")
 	b.correct(rules+"RULE:OU=.*/x/", "add one, or end the list with DEFAULT", rules+"RULE:OU=.*/x/,RULE:CN=.*/admin/", rules+"RULE:OU=.*/x/,DEFAULT")
+	b.Setenv("KAFKA_OPTS", "-Djdk.tls.server.protocols=TLSv1.3")
+	b.correctBy("", "use ssl.enabled.protocols and ssl.cipher.suites instead", func() { b.Setenv("KAFKA_OPTS", "") }, protocols+"TLSv1.3")
 	b.usual += " | " + securedListenerIs("SASL_SSL")
 	b.correct(withClientCertificate, "set listener.name.secure.ssl.client.auth to ask", "listener.name.secure."+withClientCertificate)
 	_, complete := b.attempt("listener.name.secure.ssl.client.auth=required")
@@ -135,6 +137,11 @@ func convertKeyStores(b *securedStory) {
 	run("openssl pkcs12 -export -in node.pem -name second -passout pass:secret -out two.p12")()
 	run(keytool + "node.p12 -destkeystore two.p12")()
 	b.correctBy(store("two.p12"), "export one with keytool -importkeystore -srcalias NAME", run(keytool+"two.p12 -destkeystore one.p12"), store("one.p12"))
+
+	const trusting = withClientCertificate + " | ssl.truststore.password=secret | ssl.truststore.location=$DIR/"
+	run("openssl pkcs12 -export -legacy -nokeys -in ca.pem -passout pass:secret -out trust.p12")()
+	b.correctBy(trusting+"trust.p12", "convert it to PEM with openssl pkcs12 -legacy -nokeys",
+		run("openssl pkcs12 -legacy -nokeys -in trust.p12 -passin pass:secret -out trust.pem"), trusting+"trust.pem")
 
 	run(keytool + "node.p12 -destkeystore node.jceks -deststoretype JCEKS")()
 	b.provoke(store("node.jceks")+" | ssl.keystore.type=JCEKS", "convert the store to PEM, PKCS12 or JKS")
@@ -241,4 +248,16 @@ func keepRevocationListsCurrent(b *securedStory) {
 	}
 	b.pki.revokeAt(time.Now().Add(-2*time.Hour), b.dir+"/crl")
 	b.correctBy(lists, "replace it in ssl.crl.location", publish, lists)
+}
+
+func trustTheIssuerOfTheNodes(b *securedStory) {
+	const alter = "config alter broker 4 --set listener.name.secure.ssl.truststore.location="
+
+	b.restarted = []int32{1, 2, 3, 4}
+	b.attempt("inter.broker.listener.name=SECURE")
+	next := newTestPKI(b.T).ca.CertificatePEM
+	b.put("issuers.pem", next)
+	b.expectCommand(1, alter+b.dir+"/issuers.pem", "the trust store must hold the issuer of every node's certificate")
+	b.put("issuers.pem", next, b.pki.ca.CertificatePEM)
+	b.mustRun(alter + b.dir + "/issuers.pem")
 }

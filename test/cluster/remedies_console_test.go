@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,11 +13,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/node"
 )
 
 func TestRemediesForTheConsole(t *testing.T) {
-	followInTurn(t, showMetricsOfASecuredNode, giveTheConsoleARegistry, checkAnUnacknowledgedRecord, correctRequestsToTheConsole)
+	followInTurn(t, showMetricsOfASecuredNode, giveTheConsoleARegistry, checkAnUnacknowledgedRecord, correctRequestsToTheConsole,
+		nameTheContentType, openTheConsoleOfABroker)
 }
 
 // localhostListener has a loopback address, which the in-memory network lacks.
@@ -50,6 +51,7 @@ func showMetricsOfASecuredNode(s *story) {
 	n.restart("http.listener=" + consoleAddress)
 	require.Contains(s, v.ask(http.StatusForbidden, "metrics", ""), "set http.auth.username and http.auth.password, or bind http.listener to localhost")
 	n.restart("http.listener="+consoleAddress, "http.auth.username=u", "http.auth.password=p")
+	require.Contains(s, v.ask(http.StatusUnauthorized, "metrics", ""), "log in with http.auth.username and http.auth.password")
 	resp, err := v.http.Get("http://u:p@" + consoleAddress + "/metrics")
 	require.NoError(s, err)
 	require.NoError(s, resp.Body.Close())
@@ -98,19 +100,17 @@ func correctRequestsToTheConsole(s *story) {
 	require.Contains(s, v.ask(http.StatusBadRequest, search+strings.Repeat("a{0,1000}", 20)+"last", ""), "lower the counts of its repetitions")
 	require.Contains(s, v.ask(http.StatusOK, search+strings.Repeat("a{0,2}", 20)+"last", ""), `"last"`)
 
-	var refusal []byte
-	for attempt := 0; !bytes.Contains(refusal, []byte("an audit is running on this node: wait for it")); attempt++ { // An audit takes only a moment.
+	var refusal string
+	for attempt := 0; !strings.Contains(refusal, "an audit is running on this node: wait for it"); attempt++ { // An audit takes only a moment.
 		require.Less(s, attempt, 100, "%s", refusal)
-		resp, err := v.http.Post("http://"+consoleAddress+"/api/audit/start", "application/json", strings.NewReader("{}"))
-		require.NoError(s, err)
-		refusal, err = io.ReadAll(resp.Body)
-		require.NoError(s, errors.Join(err, resp.Body.Close()))
+		refusal = v.post(consoleAddress+"/api/audit/start", "application/json", "{}")
 	}
-	s.follow(string(refusal), "audit", "all replicas agree")
+	s.follow(refusal, "audit", "all replicas agree")
 	s.await("the audit", func() bool { return !strings.Contains(v.ask(http.StatusOK, "api/audit", ""), "running") })
 	v.ask(http.StatusOK, "api/audit/start?name=state", "{}")
 
 	s.appendRecords("state", "alice="+markedValue)
+	require.Contains(s, v.ask(http.StatusBadRequest, erase, `{"key":"alice"}`), "type the name state to confirm")
 	require.Contains(s, v.ask(http.StatusBadRequest, erase, `{"key":"alice ","confirm":"state"}`), "correct the spelling, or write the key in hexadecimal")
 	eraseKey := func(key string) {
 		answer := struct{ Progress json.RawMessage }{json.RawMessage("null")}
@@ -125,4 +125,39 @@ func correctRequestsToTheConsole(s *story) {
 	s.expectCommand(0, "key get state alice", markedValue)
 	eraseKey(`"key":"alice"`)
 	require.Empty(s, s.placesOfMarked())
+}
+
+// post returns the answer, whatever its status.
+func (v *visitor) post(target, contentType, body string) string {
+	resp, err := v.http.Post("http://"+target, contentType, strings.NewReader(body))
+	require.NoError(v, err)
+	answer, err := io.ReadAll(resp.Body)
+	require.NoError(v, errors.Join(err, resp.Body.Close()))
+	return string(answer)
+}
+
+// The wrong type is the default of curl.
+func nameTheContentType(s *story) {
+	v := s.asWorld().visitor()
+	for _, c := range []struct{ target, body, proof string }{
+		{consoleAddress + "/api/topic/create?name=typed", "{}", "topic describe typed"},
+		{hostOf(1) + ":8081/subjects/typed/versions", schemaRequest(1), "schema show typed"},
+	} {
+		require.Contains(s, v.post(c.target, "application/x-www-form-urlencoded", c.body), "Content-Type: application/json")
+		s.expectCommand(1, c.proof)
+		v.post(c.target, "application/json", c.body)
+		time.Sleep(time.Second)
+		s.mustRun(c.proof)
+	}
+}
+
+func openTheConsoleOfABroker(s *story) {
+	s.makeDynamic()
+	s.useBootstrapServer()
+	n, v := &clusterNode{c: s.cluster, id: 4, roles: controllerOnly, disk: memfs.New()}, s.asWorld().visitor()
+	require.NoError(s, n.start("http.listener="+hostOf(4)+":9644", "http.auth.username=u", "http.auth.password=p"))
+	answer := v.post("u:p@"+hostOf(4)+":9644/api/login", "application/json", "{}")
+	require.NoError(s, n.stop())
+	require.Contains(s, answer, "open the console of a broker")
+	require.Contains(s, v.ask(http.StatusOK, "api/records?name=state", ""), `"k0"`)
 }

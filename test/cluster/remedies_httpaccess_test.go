@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -13,7 +14,7 @@ import (
 
 // No address of the in-memory network counts as a loopback one.
 func TestRemediesForAccessOverHTTP(t *testing.T) {
-	followEach(t, map[string]func(*story){"console and registry": withSecuredListener("SASL_PLAINTEXT", openTheConsole, openTheRegistry)})
+	followEach(t, map[string]func(*story){"console and registry": withSecuredListener("SASL_PLAINTEXT", openTheConsole, chooseAnotherUserOrConsole, openTheRegistry)})
 }
 
 const (
@@ -57,6 +58,7 @@ func openTheConsole(b *securedStory) {
 	b.correct("", "set http.ssl.enable=true, or http.console.access=read behind a proxy with HTTPS", https, read)
 	b.correct(read+" | client:host=console.invalid", "add it to http.console.hosts", read+" | client:host=console.invalid | http.console.hosts=console.invalid")
 	b.correct(https+" | "+onlyCertificates, "does not require client certificates: add one", https)
+	b.correct(https+" | http.console.listener.name=CONTROLLER", "want a broker listener", https+" | http.console.listener.name=SECURE")
 	b.provoke(onlyCertificates, "or name a listener for anonymous use in http.console.listener.name")
 	b.correct(anonymous+" | "+read+" | http.auth.username= | http.auth.password=", "set http.auth.username and http.auth.password", anonymous+" | "+read)
 	b.correct(anonymous, "set http.console.access=read to open the console to them, or http.console.access=metadata to do so without records",
@@ -85,6 +87,7 @@ func openTheRegistry(b *securedStory) {
 
 	b.attempt(named + "PLAINTEXT") // The story reads its schema without a login.
 	b.restarted = []int32{4}
+	b.correct(named+"CONTROLLER", "want a broker listener", named+"SECURE")
 	b.correct(onlyCertificates, "add one, require client certificates with schema.registry.ssl.enable=true and "+
 		"listener.name.schemas.ssl.client.auth=required, or name a listener for anonymous use in schema.registry.auth.listener.name",
 		https, onlyCertificates+" | "+named+"PLAINTEXT",
@@ -99,4 +102,27 @@ func openTheRegistry(b *securedStory) {
 	b.correct("", "to give credentials for the schema registry, see kbroker schema --help", login,
 		"client:basic.auth.credentials.source=SASL_INHERIT", "client:schema.registry.url=http://admin:hush@$HOST:8081",
 		"client:bearer.auth.token="+string(signedLoginToken(b.T, "sub", time.Now().Add(time.Hour))))
+}
+
+// A user has eight sessions at most, so it takes sixteen users to fill a console.
+func chooseAnotherUserOrConsole(b *securedStory) {
+	var users strings.Builder
+	for i := range 16 {
+		fmt.Fprintf(&users, " user_u%d=hush", i)
+	}
+	b.restarted = []int32{1, 2, 3, 4}
+	b.mustRun("acl create --allow-principal User:ann --allow-host 127.0.20.1 --topic state --operation read")
+	b.attempt("http.listener=$HOST:9644 | http.console.access=read | " + securedPlainKey + plainJAAS + "user_admin=hush user_ann=hush" + users.String() + ";")
+	v := b.asWorld().visitor()
+	logIn := func(id int32, user string) string {
+		return v.post(hostOf(id)+":9644/api/login", "application/json", fmt.Sprintf(`{"user":%q,"password":"hush"}`, user))
+	}
+	require.Contains(b, v.ask(http.StatusUnauthorized, "api/records?name=state", ""), "log in first")
+	require.Contains(b, logIn(1, "ann"), "log in as a user without such ACLs")
+	for i := range 16 * 8 {
+		require.Equal(b, "{}", logIn(4, fmt.Sprint("u", i%16)))
+	}
+	require.Contains(b, logIn(4, "admin"), "use that of another broker")
+	logIn(1, "admin")
+	require.Contains(b, v.ask(http.StatusOK, "api/records?name=state", ""), `"k0"`)
 }

@@ -67,6 +67,8 @@ func correctKerberos(b *securedStory) {
 	b.correct(jaas, "or give "+module+`useKeyTab=true keyTab="FILE" principal="NAME@REALM";`, "")
 	b.correct(ofBroker+"kafka;", "set principal to one of ["+principal, "")
 	b.correct("client:sasl.kerberos.service.name=", "want the first part of the brokers' principal, such as kafka", "")
+	const rules = "sasl.kerberos.principal.to.local.rules="
+	b.correct(rules+"admin", "want DEFAULT or RULE:[n:format](regex)s/pattern/replacement/", rules+"DEFAULT", rules+"RULE:[1:$1]")
 	require.NoError(b, os.Remove(b.dir+"/cache"))
 	b.provoke("", "this client cannot log in at "+hostOf(4)+":9094: no Kerberos ticket")
 	b.correctBy("", "run kinit with a cache of type FILE", kinit, "")

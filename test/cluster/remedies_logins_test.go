@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
 func TestRemediesForLogins(t *testing.T) {
@@ -28,7 +29,7 @@ func TestRemediesForLogins(t *testing.T) {
 	}))
 	defer provider.Close()
 	followEach(t, map[string]func(*story){
-		"of clients": withSecuredListener("SASL_PLAINTEXT", correctClientProperties, correctLoginModules, correctAuthorizers,
+		"of clients": withSecuredListener("SASL_PLAINTEXT", correctClientProperties, correctLoginModules, correctAuthorizers, actAsAnotherUser,
 			func(b *securedStory) { correctOAuth(b, provider.URL) }),
 		"of nodes": withSecuredListener("SSL", secureTheControllers),
 	})
@@ -84,6 +85,7 @@ func correctLoginModules(b *securedStory) {
 	b.correct(securedPlainKey, `want `+plainJAAS+`user_NAME="PASSWORD";`, securedPlainKey+plainJAAS+`user_admin="hush";`)
 	b.correct(securedPlainKey+"KafkaServer { "+module+" };", "give only what stands between the braces", securedPlainKey+module)
 	b.correct(securedPlainKey+module+module, "give one login module only", securedPlainKey+module)
+	b.correct(securedPlainKey+"/* users "+module, "end it with */", securedPlainKey+"/* users */ "+module)
 	for wrong, advice := range map[string]string{`two words`: "put a value with blanks in quotes", `"two words`: "add the missing one"} {
 		b.correct(securedPlainKey+plainJAAS+"user_admin=hush user_bob="+wrong+";", advice, securedPlainKey+plainJAAS+`user_admin=hush user_bob="two words";`)
 	}
@@ -151,4 +153,33 @@ func secureTheControllers(b *securedStory) {
 	const betweenBrokers = "inter.broker.listener.name=SECURE | ssl.crl.distribution.points.enable=true"
 	b.pki.revoke(b.dir + "/crl")
 	b.correct(betweenBrokers, "name no distribution point or responder: set ssl.crl.location", betweenBrokers+" | ssl.crl.location=$DIR/crl")
+}
+
+// The user ann gets all rights on the cluster, but none on topics.
+func actAsAnotherUser(b *securedStory) {
+	b.restarted = []int32{1, 2, 3, 4}
+	b.attempt(securedPlainKey + plainJAAS + "user_admin=hush user_ann=hush;")
+	as := func(user, line string, succeeds bool, says string) {
+		b.Helper()
+		output, ok := b.commandAs(map[string]string{"bootstrap.servers": hostOf(4) + ":9094", "security.protocol": "SASL_PLAINTEXT",
+			"sasl.mechanism": "PLAIN", "sasl.jaas.config": plainJAAS + "username=" + user + " password=hush;"}, line)
+		require.Equal(b, succeeds, ok, output)
+		require.Contains(b, output, says)
+	}
+	const grant = "acl create --allow-principal User:ann --cluster --operation all"
+	as("ann", grant, false, "authenticate as another user with --command-config")
+	as("admin", grant, true, "User:ann")
+	as("ann", "broker drain 4", false, "drain again with the permission to describe all topics")
+	as("admin", "broker drain 4", true, "broker 4 is empty")
+	b.mustRun("broker uncordon 4")
+	b.assignTo("4")
+	for user, flag := range map[string]string{"admin": "", "ann": " --force"} {
+		empty := &clusterNode{c: b.cluster, id: 5, roles: brokerOnly, disk: memfs.New()}
+		require.NoError(b, empty.start("listeners=PLAINTEXT://"+hostOf(5)+":9092,SECURE://"+hostOf(5)+":9094",
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:PLAINTEXT"))
+		require.NoError(b, empty.stop())
+		time.Sleep(time.Second)
+		as("ann", "broker remove 5", false, "authenticate as a user who may, or --force")
+		as(user, "broker remove 5"+flag, true, "removed")
+	}
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/reading"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -19,7 +21,8 @@ import (
 
 func TestRemediesForAdministration(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"in one cluster": inTurn(makeRoomForReportsOfMisses, raiseTheThrottles, importSchemas, deleteSchemasInOrder, deleteACLsInParts),
+		"in one cluster":          inTurn(makeRoomForReportsOfMisses, raiseTheThrottles, importSchemas, deleteSchemasInOrder, deleteACLsInParts),
+		"drains and long reports": inTurn(drainAgain, askAboutOneGroup, listAllOverdueErasures),
 	})
 }
 
@@ -176,6 +179,7 @@ func deleteACLsInParts(s *story) {
 			_, err := a.CreateACLs(ctx, reading(user).Topics(topics...))
 			require.NoError(s, err)
 		}
+		sendAFilterAlone(s)
 		results, err := a.DeleteACLs(ctx, reading().Topics())
 		require.NoError(s, err)
 		require.Contains(s, results[0].ErrMessage, "use narrower filters")
@@ -186,4 +190,81 @@ func deleteACLsInParts(s *story) {
 		}
 		require.Zero(s, count())
 	})
+}
+
+// Each filter looks at all of the ten thousand ACLs, and only the last one matches any.
+func sendAFilterAlone(s *story) {
+	s.mustRun("acl create --allow-principal User:c --topic state --operation write")
+	conn := s.connectToLeader("events")
+	defer conn.Close()
+	filters := slices.Repeat([]kmsg.DeleteACLsRequestFilter{{ResourceType: kmsg.ACLResourceTypeAny,
+		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAlter, PermissionType: kmsg.ACLPermissionTypeAny}}, 501)
+	filters[500].Operation = kmsg.ACLOperationWrite
+	lastResult := func(filters []kmsg.DeleteACLsRequestFilter) kmsg.DeleteACLsResponseResult {
+		return s.ask(conn, &kmsg.DeleteACLsRequest{Version: 3, Filters: filters}).(*kmsg.DeleteACLsResponse).Results[len(filters)-1]
+	}
+	require.Contains(s, *cmp.Or(lastResult(filters).ErrorMessage, new("")), "send this filter in another request")
+	require.Len(s, lastResult(filters[500:]).MatchingACLs, 1)
+}
+
+// Another operator opens the broker during a slow drain, and gives it a replica.
+func drainAgain(s *story) {
+	s.assignTo("1,2,3")
+	s.createTopic("late", 1, 2)
+	s.mustRun("reassign start plain:0=4,1 late:0=1,2")
+	s.appendRecords("late", "a=1")
+	s.appendInBatchesOfOne("plain", slices.Repeat([]string{"k=" + noise(600_000)}, 4)...)
+	drained := make(chan string, 1)
+	go func() {
+		_, output := s.commandLine("broker drain 4 --throttle 50000")
+		drained <- output
+	}()
+	time.Sleep(3 * time.Second)
+	s.mustRun("broker uncordon 4")
+	s.mustRun("reassign start late:0=1,4 --detach")
+	require.Contains(s, <-drained, "in the meantime; drain it again")
+	s.expectCommand(0, "broker drain 4", "broker 4 is empty")
+	s.mustRun("broker uncordon 4")
+	require.Equal(s, []string{"0 a=1"}, s.committedRecords("late"))
+	require.Len(s, s.consume("plain", 4), 4)
+}
+
+// The report has an entry for each group and partition.
+func askAboutOneGroup(s *story) {
+	s.mustRun("topic create wide --partitions 50 --replication-factor 1 --config cleanup.policy=compact --config compaction.coordination.groups=* " +
+		"--config max.compaction.lag.ms=1000")
+	cl := s.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite())
+	defer cl.Close()
+	offsets := kadm.Offsets{}
+	for p := range int32(50) {
+		for _, value := range [][]byte{{1}, nil} {
+			require.NoError(s, cl.ProduceSync(s.Context(), &kgo.Record{Topic: "wide", Partition: p, Key: []byte("k"), Value: value}).FirstErr())
+		}
+		offsets.AddOffset("wide", p, 1, -1)
+	}
+	s.admin(func(ctx context.Context, a *kadm.Client) {
+		for i := range 201 {
+			require.NoError(s, a.CommitAllOffsets(ctx, fmt.Sprint("reader", i), offsets))
+		}
+	})
+	time.Sleep(15 * time.Second)
+	s.expectCommand(0, "compaction describe", "ask about one topic or group")
+	require.NotContains(s, s.expectCommand(0, "compaction describe state", "state"), "left out")
+	require.NotContains(s, s.expectCommand(0, "group describe reader200", "wide"), "left out")
+	s.mustRun("topic delete wide")
+}
+
+// A broker names five topics at most, and three brokers share the sixteen.
+func listAllOverdueErasures(s *story) {
+	var topics []string
+	for i := range 16 {
+		topics = append(topics, fmt.Sprintf("erased%02d", i))
+		s.mustRun("topic create " + topics[i] + " --partitions 1 --replication-factor 4 --config cleanup.policy=compact --config max.compaction.lag.ms=10000")
+	}
+	require.NoError(s, s.nodes[4].stop())
+	time.Sleep(90 * time.Second) // The deadlines run from the first survey, which comes within a minute.
+	s.returnAfterAnHourWithout(s.nodes[4])
+	s.awaitHealthSays("more topics is overdue; see kbroker compaction describe")
+	s.expectCommand(0, "compaction describe", append(topics, "missed by")...)
+	require.NoError(s, s.nodes[4].start())
 }

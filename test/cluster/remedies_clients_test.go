@@ -37,6 +37,7 @@ func TestRemediesForRefusedClients(t *testing.T) {
 		),
 		askForLessOrRaise(clientLimit{"max.incremental.fetch.session.cache.slots", "19", "1000", servesFetchSessions}),
 		admitLegacyClients,
+		splitARequest,
 	)})
 }
 
@@ -183,18 +184,24 @@ func servesShareMembers(s *story, amount int) bool {
 	return true
 }
 
+// joinStreams adds a member whose subtopologies all read the topic events.
+func (s *story) joinStreams(group, member string, subtopologies int, tags ...kmsg.StreamsGroupHeartbeatRequestClientTag) *kmsg.StreamsGroupHeartbeatResponse {
+	conn := s.connectToLeader(model.GroupMetadataTopic)
+	defer conn.Close()
+	join := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+	join.Version, join.Group, join.MemberID, join.RebalanceTimeoutMillis, join.ProcessID = 1, group, member, 10_000, new("p")
+	join.ActiveTasks, join.StandbyTasks, join.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+	join.Topology, join.ClientTags = &kmsg.StreamsGroupHeartbeatRequestTopology{}, tags
+	for i := range subtopologies {
+		join.Topology.Subtopologies = append(join.Topology.Subtopologies,
+			kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{SubtopologyID: fmt.Sprint(i), SourceTopics: []string{"events"}})
+	}
+	return s.ask(conn, join).(*kmsg.StreamsGroupHeartbeatResponse)
+}
+
 func servesStreamsMembers(s *story, amount int) bool {
-	cl := s.client()
-	defer cl.Close()
 	for i := range amount {
-		join := kmsg.NewPtrStreamsGroupHeartbeatRequest()
-		join.Group, join.MemberID, join.RebalanceTimeoutMillis, join.ProcessID = "streams", fmt.Sprint("m", i), 10_000, new("p")
-		join.ActiveTasks, join.StandbyTasks, join.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
-		join.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
-			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"events"}}},
-		}
-		coordinator := cl.Broker(int(s.leader(model.GroupMetadataTopic, 0).id))
-		if err := kerr.ErrorForCode(s.ask(coordinator, join).(*kmsg.StreamsGroupHeartbeatResponse).ErrorCode); err != nil {
+		if err := kerr.ErrorForCode(s.joinStreams("streams", fmt.Sprint("m", i), 1).ErrorCode); err != nil {
 			require.ErrorIs(s, err, kerr.GroupMaxSizeReached)
 			return false
 		}
@@ -219,4 +226,20 @@ func admitLegacyClients(s *story) {
 	resp, err := fetch()
 	require.NoError(s, err)
 	require.Contains(s, string(resp.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches), "k0")
+}
+
+func splitARequest(s *story) {
+	awaitWarning := s.watchLog()
+	s.restartAllWith()
+	find := func(groups int) (kmsg.Response, error) {
+		conn := s.connectToLeader("events")
+		defer conn.Close()
+		return conn.Request(s.Context(), &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: slices.Repeat([]string{"g"}, groups)})
+	}
+	_, err := find(3_000_000)
+	require.Error(s, err)
+	awaitWarning("times its size: split it")
+	part, err := find(1000)
+	require.NoError(s, err)
+	require.Equal(s, s.leader(model.GroupMetadataTopic, 0).id, part.(*kmsg.FindCoordinatorResponse).Coordinators[0].NodeID)
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -14,7 +15,8 @@ import (
 
 func TestRemediesForGroups(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"in one cluster": inTurn(correctRefusedSubscriptions, enableAndResetAShareGroup, raiseTheFetchLimitForALegacyConsumer, reconnectACoordinator),
+		"in one cluster":              inTurn(correctRefusedSubscriptions, enableAndResetAShareGroup, raiseTheFetchLimitForALegacyConsumer, reconnectACoordinator),
+		"streams and internal topics": inTurn(correctAStreamsApplication, lowerTheReplicationOfInternalTopics),
 	})
 }
 
@@ -61,6 +63,12 @@ func correctRefusedSubscriptions(s *story) {
 	require.Empty(s, s.refusalOfMember("matches", new("x.*")))
 }
 
+func (s *story) setShareOffset(coordinator kmsg.Requestor, offset int64) (refusal *string) {
+	return s.ask(coordinator, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "share0", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: "events", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}}},
+	}}).(*kmsg.AlterShareGroupOffsetsResponse).ErrorMessage
+}
+
 // The group is set beyond the end of the log. servesShareSessions resets it, and reads the first record.
 func enableAndResetAShareGroup(s *story) {
 	const reset = "group reset share0 --share --topic events --to-latest --execute"
@@ -73,9 +81,7 @@ func enableAndResetAShareGroup(s *story) {
 	defer leader.Close()
 	s.follow(s.expectCommand(1, reset), "feature upgrade")
 	s.mustRun(reset)
-	require.Nil(s, s.ask(coordinator, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "share0", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
-		{Topic: "events", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1000}}},
-	}}).(*kmsg.AlterShareGroupOffsetsResponse).ErrorMessage)
+	require.Nil(s, s.setShareOffset(coordinator, 1000))
 	s.ask(leader, &kmsg.ShareFetchRequest{
 		Version: 2, GroupID: new("share0"), MemberID: new("early"), MaxWaitMillis: 1000, MaxBytes: 1000, MaxRecords: 1, BatchSize: 1,
 		Topics: []kmsg.ShareFetchRequestTopic{{
@@ -127,4 +133,42 @@ func reconnectACoordinator(s *story) {
 	s.mustRun("health --wait 2m")
 	s.commitOffset("cut", "events", 3)
 	require.EqualValues(s, 3, s.committedOffset("cut", "events").At)
+}
+
+func correctAStreamsApplication(s *story) {
+	const noTag = "Configure them via 'client.tag.<tagKey>'"
+
+	require.Contains(s, *cmp.Or(s.joinStreams("whole", "m", 20_002).ErrorMessage, new("")), "Split the application")
+	for _, half := range []string{"first", "second"} {
+		require.Zero(s, s.joinStreams(half, "m", 10_001).ErrorCode)
+	}
+	s.mustRun("config alter group zoned --set streams.rack.aware.assignment.tags=zone")
+	require.Contains(s, fmt.Sprint(s.joinStreams("zoned", "m", 1).Status), noTag)
+	tagged := s.joinStreams("zoned", "m", 1, kmsg.StreamsGroupHeartbeatRequestClientTag{Key: "zone", Value: "a"})
+	require.Zero(s, tagged.ErrorCode)
+	require.NotContains(s, fmt.Sprint(tagged.Status), noTag)
+}
+
+// The topics are deleted first, because only their creation needs that many brokers.
+func lowerTheReplicationOfInternalTopics(s *story) {
+	const offsets, transactions, shares = "offsets.topic.replication.factor", "transaction.state.log.replication.factor",
+		"share.coordinator.state.topic.replication.factor"
+
+	awaitWarning := s.watchLog()
+	s.restartAllWith(offsets+"=5", transactions+"=5", shares+"=5", "share.coordinator.state.topic.num.partitions=1")
+	conn := s.connectToLeader(model.GroupMetadataTopic)
+	defer conn.Close()
+	require.Contains(s, *cmp.Or(s.setShareOffset(conn, 0), new("")), "see "+shares)
+	s.mustRun("topic delete --internal " + model.GroupMetadataTopic + " " + model.TransactionStateTopic)
+	for kind, key := range []string{offsets, transactions} {
+		s.ask(conn, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g", CoordinatorType: int8(kind)})
+		awaitWarning("cannot work until it succeeds (see " + key)
+	}
+	s.close()
+	s.settings = append(s.settings, offsets+"=3", transactions+"=3", shares+"=3")
+	s.startAll()
+	s.awaitInSync()
+	s.commitOffset("g", "events", 1)
+	s.writeNext()
+	require.True(s, servesShareSessions(s, 1))
 }

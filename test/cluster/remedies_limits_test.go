@@ -86,6 +86,7 @@ func makeRoomForTransactionalIDs(s *story) {
 		require.ErrorIs(s, err, kerr.PolicyViolation)
 	}
 	s.write(2) // It reuses its id.
+	s.expectCommand(1, "topic alter "+model.TransactionStateTopic+" --config cleanup.policy=delete", "transactional.id.expiration.ms to expire old state")
 	s.restartAllWith("transactional.id.expiration.ms=5000", "transaction.remove.expired.transaction.cleanup.interval.ms=5000")
 	time.Sleep(15 * time.Second)
 	require.NoError(s, begin(refused))

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/test/long"
@@ -18,8 +19,9 @@ import (
 
 func TestRemediesForWaits(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"a disk that hangs": inTurn(waitForOtherScrubs, waitForACreationBeforeAnErasure),
-		"tombstones":        endLongHoldsOfTombstones,
+		"a disk that hangs":                inTurn(waitForOtherScrubs, waitForACreationBeforeAnErasure),
+		"tombstones":                       endLongHoldsOfTombstones,
+		"tombstones without a coordinator": startTheCoordinatorThatHoldsTombstones,
 	})
 }
 
@@ -72,7 +74,19 @@ func waitForACreationBeforeAnErasure(s *story) {
 	require.NotContains(s, s.mustRun("compaction describe state"), "being created")
 }
 
-// The warnings take an hour, which passes while all nodes are down. stopWaitingForAReplica has the other remedies for a replica.
+// returnAfterAnHourWithout lets the hour pass while all nodes are down, which is cheaper.
+func (s *story) returnAfterAnHourWithout(n *clusterNode) {
+	s.close()
+	time.Sleep(time.Hour)
+	s.each(func(other *clusterNode) error {
+		if other == n {
+			return nil
+		}
+		return other.start("log.cleaner.backoff.ms=15000", "remote.log.backup.interval.ms=600000")
+	})
+}
+
+// The warnings take an hour. stopWaitingForAReplica has the other remedies for a replica.
 func endLongHoldsOfTombstones(s *story) {
 	n := s.nodes[4]
 	s.setTopicConfigs("state", "compaction.coordination.groups=resumed,deleted,late")
@@ -83,15 +97,8 @@ func endLongHoldsOfTombstones(s *story) {
 	require.NoError(s, n.stop())
 	s.appendRecords("plain", "k", "last=1")
 	time.Sleep(20 * time.Second)
-	s.close()
-	time.Sleep(time.Hour)
 	awaitWarning := s.watchLog()
-	s.each(func(other *clusterNode) error {
-		if other == n {
-			return nil
-		}
-		return other.start("log.cleaner.backoff.ms=15000", "remote.log.backup.interval.ms=600000")
-	})
+	s.returnAfterAnHourWithout(n)
 	time.Sleep(10 * time.Minute)
 	awaitWarning("because a replica has not compacted past them: bring its broker back")
 	awaitWarning("resume or delete the group, or set compaction.coordination.group.timeout.ms; kbroker compaction describe names it")
@@ -149,4 +156,22 @@ func TestRemedyForAClockThatJumpsOnASingleNode(t *testing.T) {
 		c.awaitLocalStart("t", 2, c.nodes[1])
 		require.Equal(t, []string{"0 a=1", "1 b=2"}, c.committedRecords("t"))
 	})
+}
+
+func startTheCoordinatorThatHoldsTombstones(s *story) {
+	s.restartAllWith("offsets.topic.replication.factor=1")
+	s.assignTo("1,2,3")
+	s.mustRun("reassign start " + model.GroupMetadataTopic + ":0=4")
+	s.setTopicConfigs("state", "compaction.coordination.groups=reader")
+	table := s.deleteBehind("reader")[0]
+	time.Sleep(20 * time.Second)
+	awaitWarning := s.watchLog()
+	s.returnAfterAnHourWithout(s.nodes[4])
+	time.Sleep(10 * time.Minute)
+	awaitWarning("a coordinator or the controller cannot be asked; kbroker health tells more")
+	s.expectCommand(1, "health", "without a leader: "+model.GroupMetadataTopic, "broker 4")
+	require.NoError(s, s.nodes[4].start())
+	s.awaitInSync()
+	s.requireCatchesUp(table)
+	s.awaitRemovalOfTombstone("state")
 }

@@ -11,12 +11,17 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/cli"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools/names"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
+	"github.com/kbroker/kbroker/internal/node"
+	"github.com/kbroker/kbroker/internal/security/nodeauth"
 )
 
 // sharedOutput collects what a command and its client's goroutines write.
@@ -36,7 +41,7 @@ type invocation struct {
 	dial  func(ctx context.Context, network, address string) (net.Conn, error)
 	input string
 	env   command.Environment
-	// disk has the files that Kafka's scripts read.
+	// disk has the files that Kafka's scripts read and format.
 	disk vfs.FS
 	// access and registry are for listeners that need more than a plain connection.
 	access   []kgo.Opt
@@ -51,10 +56,16 @@ func (v invocation) run(ctx context.Context, line string) (code int, output stri
 	defer cancel()
 	in, out := strings.NewReader(v.input), &sharedOutput{}
 	if script, args, ok := names.Find(strings.Fields(line)); ok {
-		code = kafkatools.Run(ctx, script, args, kafkatools.Env{In: in, Out: out, Err: out, Dial: v.dial, FS: v.disk})
+		format := func(cfg *config.Config, b quorum.Bootstrap) error {
+			return node.FormatWith(node.Options{Config: cfg, FS: v.disk, Logger: zap.NewNop()}, b)
+		}
+		code = kafkatools.Run(ctx, script, args, kafkatools.Env{In: in, Out: out, Err: out, Dial: v.dial, FS: v.disk, Format: format})
 	} else {
 		root := &cobra.Command{Use: "kbroker"}
 		cli.AddTo(root, command.Options{In: in, Out: out, Err: out, Env: v.env, Client: append([]kgo.Opt{kgo.Dialer(v.dial)}, v.access...),
+			CheckCredentials: func(ctx context.Context, cfg, effective *config.Config) error {
+				return nodeauth.Check(ctx, cfg, effective, v.dial)
+			},
 			RegistryTransport: cmp.Or(v.registry, &http.Transport{DialContext: v.dial, DisableKeepAlives: true})})
 		root.SetOut(out)
 		root.SetArgs(strings.Fields(line))

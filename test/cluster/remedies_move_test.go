@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
@@ -48,6 +51,8 @@ func TestRemediesThatTheCheckOfAMoveNames(t *testing.T) {
 		awaitASettledCluster(c, m)
 		changeTopicsBeforeAMove(c, m)
 		repairBeforeAMove(c, m)
+		correctTheFileOfANode(c, m)
+		removeAKafkaBrokerThatIsDown(c, m)
 		startAKafkaBrokerAsItIs(c)
 		nameTheClusterOfANewBroker(c)
 		m.typeIn([]typedLine{
@@ -98,8 +103,49 @@ func repairBeforeAMove(c *handoverCluster, m *terminal) {
 	})
 	m.typeIn([]typedLine{
 		{"takeover repair", 1, "is not a repair"}, {"kbroker group delete… " + repair.JournalGroup, 0, ""},
+		{"takeover check", 1, "run kbroker takeover repair before you replace a broker"}, {"takeover check --skip-audit", 0, readyToMove},
+		{"takeover repair t", 2, "--topic names topics"}, {"takeover repair --topic t", 1, "t-0"},
 		{"takeover controllers", 1, "shows what to do"}, {"kbroker takeover repair", 1, "--execute makes the repairs"},
+		{"takeover repair --execute --save-dir $DIR/missing", 1, "--save-dir names another directory"},
 		{"takeover repair --execute --save-dir $DIR", 0, "t-0: repaired"},
+	}...)
+}
+
+// The check reads the real file system, so the terminal's directory stands in for that of broker 4.
+func correctTheFileOfANode(c *handoverCluster, m *terminal) {
+	const check = "takeover check --skip-audit --config $DIR/"
+
+	right := fmt.Sprintf("process.roles=broker\nnode.id=4\ncontroller.quorum.voters=%s\ncontroller.listener.names=CONTROLLER\n"+
+		"listeners=PLAINTEXT://%s:9092\nlog.dirs=%s\n", c.voters(), hostOf(4), m.dir)
+	m.save("right", right)
+	m.save("meta.properties", string(c.nodes[4].file("/data/meta.properties")))
+	m.typeIn([]typedLine{{"takeover check $DIR/right", 2, "--config names a file"}, {check + "missing", 1, "name the file that Apache Kafka starts with"}}...)
+	for setting, says := range map[string]string{
+		"node.id=5":                        "name the right file with --config",
+		"log.dirs=" + m.dir + "/elsewhere": "run the check on that node",
+		"num.partitions=0":                 "change the setting before kbroker starts on that node",
+		"listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT\ninter.broker.listener.name=PLAINTEXT": "with its environment, or change the setting",
+	} {
+		m.save("wrong", right+setting)
+		m.typeIn(typedLine{check + "wrong", 1, says})
+	}
+	c.Setenv("KAFKA_LOG_DIRS", m.dir+"/elsewhere")
+	refusal := m.typeIn(typedLine{check + "right", 1, "unset the variable KAFKA_LOG_DIRS, which replaces log.dirs of the file"})
+	require.Contains(c, refusal, "unset the variable, unless it is meant as that setting")
+	require.NoError(c, os.Unsetenv("KAFKA_LOG_DIRS"))
+	require.NotContains(c, m.typeIn(typedLine{check + "right", 0, readyToMove}), "KAFKA_LOG_DIRS")
+}
+
+// The mock removes only a broker that it has registered, so the broker runs kbroker first.
+func removeAKafkaBrokerThatIsDown(c *handoverCluster, m *terminal) {
+	n := &clusterNode{c: c.cluster, id: 5, roles: brokerOnly, disk: memfs.New()}
+	require.NoError(c, n.start())
+	require.NoError(c, n.stop())
+	b := c.kafka.Image().Broker(5)
+	c.kafka.Commit(&kraft.RegisterBroker{BrokerID: 5, BrokerEpoch: b.Epoch, Fenced: true, Endpoints: []kraft.Endpoint{{Name: "PLAINTEXT", Host: hostOf(5), Port: 9092}}})
+	time.Sleep(time.Second)
+	m.typeIn([]typedLine{
+		{"takeover controllers", 1, "run 'kbroker broker remove ID --force' for a broker that is down"}, {"broker remove 5 --force", 0, "removed"},
 	}...)
 }
 
@@ -165,9 +211,9 @@ func reopenASealedController(c *handoverCluster) {
 }
 
 // A producer stands in for the previous registry.
-func TestRemedyForAChangeOfSchemasDuringAMove(t *testing.T) {
+func TestRemediesForChangesThatWaitForTheEndOfAMove(t *testing.T) {
 	withRecordsUnderKafka(t, threeCombined, func(c *handoverCluster) {
-		const post = "POST /subjects/s/versions"
+		const post, hold = "POST /subjects/s/versions", "config alter topic state --set compaction.coordination.groups=g"
 
 		r := c.nodes[1].registry()
 		c.createCompactedSchemasTopic(3)
@@ -176,8 +222,12 @@ func TestRemedyForAChangeOfSchemasDuringAMove(t *testing.T) {
 		defer previous.Close()
 		record := kgo.KeyStringRecord(`{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}`, strings.Replace(schemaRequest(1), "{", `{"id":5,`, 1))
 		require.NoError(c, previous.ProduceSync(c.Context(), record).FirstErr())
+		c.expectCommand(1, hold, "finish the takeover first")
+		c.expectCommand(1, eraseFromState+"3m", "run kbroker on every node, then kbroker feature upgrade")
 		c.stopAllOfKafka()
 		c.follow(r.want(http.StatusUnprocessableEntity, post, schemaRequest(2)), "feature upgrade")
 		require.Equal(c, []int{5, 6}, []int{r.register("s", 1), r.register("s", 2)})
+		c.expectCommand(0, hold)
+		c.expectCommand(0, eraseFromState+"3m", "Receipt:")
 	}, withRegistry, "schema.registry.auth.listener.name=PLAINTEXT")
 }

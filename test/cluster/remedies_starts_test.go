@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"syscall"
 	"testing"
@@ -21,7 +22,8 @@ func TestRemediesForRefusedStarts(t *testing.T) {
 		"drills": inTurn(keepOnlyOnControllers, inADrill(recoverForgottenNodes), inADrill(emptyOrLeaveOutControllers),
 			inADrill(repairDirectoriesForARecovery), inADrill(nameAllControllersOfARecovery),
 			inADrill(replaceAControllerOfAnotherCluster), uploadAgain),
-		"backups": inTurn(restoreABackupOfAllVoters, giveUpNewerMetadata),
+		"backups":       inTurn(restoreABackupOfAllVoters, giveUpNewerMetadata),
+		"kafka-storage": formatANewDisk,
 	})
 }
 
@@ -250,4 +252,39 @@ func giveUpNewerMetadata(s *story) {
 	require.NoError(s, n.start("log.dirs=/new"))
 	s.awaitInSync()
 	s.mustRun("tier take-over")
+}
+
+// Node 1 has lost its disk. It is first formatted for a cluster of its own, in a directory that is never used.
+func formatANewDisk(s *story) {
+	const dynamic, user = "kafka-storage format --config $DIR/dynamic --cluster-id=", " --add-scram SCRAM-SHA-512=[name=ann"
+
+	n, m := s.nodes[1], s.terminal()
+	static := "kafka-storage format --config $DIR/static --cluster-id=" + n.node.Parts().Disks.ClusterID()
+	require.NoError(s, n.stop())
+	n.disk = memfs.New()
+	common := fmt.Sprintf("process.roles=%s\nnode.id=1\ncontroller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://%s:9092,CONTROLLER://%[2]s:9093\n", combined, hostOf(1))
+	m.save("dynamic", common+"log.dirs=/unused\ncontroller.quorum.bootstrap.servers="+hostOf(1)+":9093")
+	m.save("static", "")
+	m.typeIn(typedLine{static, 1, "restore its content"})
+	m.save("static", "\x00\x00\x00\x00")
+	m.typeIn(typedLine{static, 1, "save the file as UTF-8"})
+	m.save("static", common+"log.dirs=/data\ncontroller.quorum.voters="+s.voters())
+	id := m.typeIn([]typedLine{
+		{static + " --standalone", 1, "remove controller.quorum.voters and specify controller.quorum.bootstrap.servers instead"},
+		{dynamic + "?", 1, "kafka-storage random-uuid makes one"}, {"kafka-storage random-uuid", 0, ""},
+	}...)
+	founder := dynamic + id + " --initial-controllers 1@" + hostOf(1) + ":9093"
+	founder += ":" + m.typeIn([]typedLine{
+		{dynamic + id, 1, "you must specify one of the following"},
+		{founder, 1, "kafka-storage random-uuid makes a directory id"}, {"kafka-storage random-uuid", 0, ""},
+	}...)
+	m.typeIn([]typedLine{
+		{founder + user + "]", 1, "give either password or saltedpassword"},
+		{founder + user + ",password=a,b]", 1, "put a value with a comma in double quotes"}, {founder + user + `,password="a,b"]`, 0, "/unused"},
+		{static, 0, "/data"},
+	}...)
+	m.save("static", common+"log.dirs=/data,/more\ncontroller.quorum.voters="+s.voters())
+	m.typeIn([]typedLine{{static, 1, "Use --ignore-formatted"}, {static + " --ignore-formatted", 0, "/more"}}...)
+	require.NoError(s, n.start("log.dirs=/data,/more"))
+	s.check()
 }

@@ -163,14 +163,18 @@ func TestRemediesForAnExport(t *testing.T) {
 		s.close()
 		_, err = offline.Export(s.nodes[1].offlineOptions())
 		require.ErrorContains(t, err, "repeat --save on every controller")
+		moveAFolderThatIsNoPartition(s)
 		restoreTheBackupOfAnExport(s)
 		s.convertOffline(offline.Kbroker, offline.Export)
+		_, err = s.nodes[1].exportForKafka40()
+		require.ErrorContains(t, err, "import the cluster, and export it again with --release")
 
 		s.settings = storySettings
 		require.ErrorContains(t, s.nodes[1].start(), "run 'kbroker takeover import'")
 		gatherTheFilesOfAnImport(s)
 		splitElsewhereAndUndo(s)
 		s.convertOffline(offline.Kafka, offline.Import)
+		exportAgainForAnOlderRelease(s)
 		s.startAll()
 		s.write(2)
 		s.check()
@@ -249,4 +253,24 @@ func unpackTheBackupOfAnExport(s *story, n *clusterNode) {
 		require.NoError(s, err)
 		require.NoError(s, vfs.WriteFileAtomic(n.disk, "/data/"+header.Name, content))
 	}
+}
+
+// The caller repeats the export.
+func moveAFolderThatIsNoPartition(s *story) {
+	n := s.nodes[4]
+	s.gatherCopies(offline.Kbroker)
+	require.NoError(s, n.disk.MkdirAll("/data/notes", 0o700))
+	_, err := offline.Export(n.offlineOptions())
+	require.ErrorContains(s, err, "move it out of the log directory")
+	require.NoError(s, n.disk.Rename("/data/notes", "/notes"))
+}
+
+// The last import takes the place of Kafka, so that the records can be read.
+func exportAgainForAnOlderRelease(s *story) {
+	s.gatherCopies(offline.Kbroker)
+	for _, n := range s.nodes {
+		_, err := n.exportForKafka40()
+		require.NoError(s, err)
+	}
+	s.convertOffline(offline.Kafka, offline.Import)
 }

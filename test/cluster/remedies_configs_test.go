@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,7 +17,7 @@ import (
 func TestRemediesForConfigs(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"in one cluster": inTurn(correctRefusedConfigs, correctConfigsThatHaveNoEffect, correctWarningsOfAStart,
-			moveTheConsole, agreeOnListenerNames),
+			correctRefusedStarts, advertiseAKnownHost, endATierAsKafkaDoes, moveTheConsole, agreeOnListenerNames),
 	})
 }
 
@@ -68,7 +70,7 @@ func correctRefusedConfigs(s *story) {
 func correctConfigsThatHaveNoEffect(s *story) {
 	n := s.nodes[4]
 	for setting, says := range map[string]string{
-		"create.topic.policy.class.name=a.B": "remove them once nothing depends on them",
+		"create.topic.policy.class.name=a.B": "(use the topic.policy properties instead); remove them once nothing depends on them",
 		"ssl.client.auth=required":           "or remove the settings",
 	} {
 		n.restart(setting)
@@ -90,6 +92,7 @@ func correctWarningsOfAStart(s *story) {
 	for _, c := range []struct{ wrong, says, right string }{
 		{`log.dirs="/data"`, "If the data is elsewhere, correct log.dirs", "log.dirs=/data"},
 		{"remote.log.storage.url=", "stays off until remote.log.storage.url names a store", "remote.log.storage.url=file:///tier"},
+		{"advertised.listeners=PLAINTEXT://[::]:9092", "advertise a name or an address of this one", "advertised.listeners=PLAINTEXT://" + hostOf(4) + ":9092"},
 	} {
 		require.Contains(s, warnings(c.wrong), c.says)
 		require.NotContains(s, warnings(c.right), c.says)
@@ -132,4 +135,43 @@ func agreeOnListenerNames(s *story) {
 	addListener(s.nodes[4])
 	s.onTiered("leader elect TOPIC")
 	outer.expectCommand(0, "key get state k0", "0")
+}
+
+func correctRefusedStarts(s *story) {
+	n := s.nodes[4]
+	for _, c := range []struct{ wrong, says, right string }{
+		{"broker.id=5", "please use `node.id` instead", "node.id=4"},
+		{"advertised.listeners=PLAINTEXT://0.0.0.0:9092", "Use a routable IP address", "advertised.listeners=PLAINTEXT://" + hostOf(4) + ":9092"},
+		{"logging.levels=debug", "write each entry as LOGGER=LEVEL", "logging.levels=broker=debug"},
+	} {
+		require.NoError(s, n.stop())
+		require.ErrorContains(s, n.start(c.wrong), c.says)
+		require.NoError(s, n.start(c.right))
+	}
+}
+
+func advertiseAKnownHost(s *story) {
+	n := s.nodes[4]
+	warningsWith := func(host string) []string {
+		require.NoError(s, n.stop())
+		require.NoError(s, n.start("advertised.listeners=PLAINTEXT://"+host+":9092"))
+		return n.node.Parts().Settings.Current().UnreachableAdvertised(s.Context(), func(context.Context, string) ([]string, error) {
+			return nil, &net.DNSError{IsNotFound: true}
+		})
+	}
+	require.Contains(s, fmt.Sprint(warningsWith("kafka.invalid")), "set advertised.listeners")
+	require.Empty(s, warningsWith(hostOf(4)))
+}
+
+func endATierAsKafkaDoes(s *story) {
+	const alter = "config alter topic ended --set "
+
+	s.createTiered("ended", 3, uploadSoon)
+	s.uploadEach("ended", "a=1")
+	for _, remedy := range []string{"remote.storage.enable=true,remote.log.copy.disable=true", "remote.storage.enable=false,remote.log.delete.on.disable=true"} {
+		s.expectCommand(1, alter+"remote.storage.enable=false", "please set `"+remedy+"`")
+		s.mustRun(alter + strings.ReplaceAll(remedy, ",", " --set "))
+		time.Sleep(5 * time.Second)
+		require.Equal(s, []string{"0 a=1"}, s.committedRecords("ended"))
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/node"
 )
 
@@ -139,6 +140,8 @@ func recoverFromJournals(s *story) {
 	s.nodes[2].disk, s.nodes[3].disk = memfs.New(), memfs.New()
 	s.recoverNodes(1, 4)
 	s.check()
+	before := s.nodes[1].node.Parts().Metadata.Image().Offset()
+	s.terminal().interrupt("tier take-over", "the takeover is unfinished, so run it again", func(img *metadata.Image) bool { return img.Offset() > before })
 	s.expectCommand(0, "tier take-over")
 	s.onTiered(tierAgain)
 }

@@ -30,6 +30,7 @@ func TestRemediesForTheQuorum(t *testing.T) {
 		"a node at a new address":    inTurn(moveABroker, moveAfterAnUnrecordedStart, changeVotersOverSlowLinks),
 		"a controller moves":         moveAController,
 		"a lone voter":               addVotersToALoneOne,
+		"a voter names only itself":  nameOtherBootstrapServers,
 		"a recovery that is refused": completeARecovery,
 		"a node after the recovery":  admitALateNode,
 		"a lost disk is formatted":   undoAFormat,
@@ -245,11 +246,14 @@ func moveAController(s *story) {
 }
 
 func addVotersToALoneOne(s *story) {
+	awaitWarning := s.watchLog()
+	s.restartAllWith()
 	s.expectCommand(0, "feature upgrade kraft.version=1")
 	s.useBootstrapServer()
 	s.expectCommand(0, "quorum remove 1")
 	s.expectCommand(0, "quorum remove 3")
 	s.expectCommand(1, "quorum remove 2", "add another one first")
+	awaitWarning("add the others, or set controller.quorum.auto.join.enable=true on them")
 	s.write(2)
 	s.follow(s.expectCommand(0, "health --wait 1m", "is the only voter"), `quorum add \d \d`)
 	s.awaitVoters(1, 2, 3)
@@ -352,4 +356,15 @@ func admitALateNode(s *story) {
 	s.recoverNodes(2, 3, 4)
 	s.expectCommand(0, "quota list", "later")
 	s.mustRun("tier take-over")
+}
+
+// With the others in its configuration, the node joins them even after it has lost its disk.
+func nameOtherBootstrapServers(s *story) {
+	s.makeDynamic()
+	s.useBootstrapServer()
+	awaitWarning := s.watchLog()
+	s.nodes[1].restart()
+	awaitWarning("name others in controller.quorum.bootstrap.servers")
+	s.settings = append(s.settings, "controller.quorum.bootstrap.servers="+hostOf(2)+":9093,"+hostOf(3)+":9093")
+	s.restartWith(s.nodes[1], memfs.New())
 }

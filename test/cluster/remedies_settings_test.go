@@ -1,11 +1,16 @@
 package cluster
 
 import (
+	"net"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/node"
 )
 
 func TestRemediesForSettings(t *testing.T) {
@@ -72,6 +77,17 @@ func chooseOtherPorts(s *story) {
 	listener, registry := "listeners=PLAINTEXT://"+hostOf(4)+":9094", "schema.registry.listener=:8082"
 	require.ErrorContains(s, n.start(registry), "choose another port with listeners")
 	require.ErrorContains(s, n.start(listener), "choose another address")
+	o, err := n.options("listeners=PLAINTEXT://"+hostOf(4)+":443", registry)
+	require.NoError(s, err)
+	listen := o.Listen
+	o.Listen = func(network, address string) (net.Listener, error) {
+		if strings.HasSuffix(address, ":443") {
+			return nil, syscall.EACCES
+		}
+		return listen(network, address)
+	}
+	_, err = node.Start(s.Context(), o)
+	require.ErrorContains(s, err, "ports below 1024 need privileges; choose another port with listeners")
 	require.NoError(s, n.start(listener, registry))
 }
 

@@ -20,20 +20,23 @@ import (
 
 func TestRemediesForTheStore(t *testing.T) {
 	followEach(t, map[string]func(*story){
-		"a deleted topic":                  restoreDeletedTopics,
-		"bad manifests":                    rewriteBadManifests,
-		"a follower has the lost object":   electTheReplicaWithTheRecords,
-		"a hole is given up":               giveUpAHole,
-		"a download meets a hole":          inTurn(putBackWhatADownloadLacks, interruptDownloads),
-		"a move to an empty store":         func(s *story) { moveToAnEmptyStore(s, "") },
-		"a long outage":                    endALongOutage,
-		"a lost store":                     discardALostStore,
-		"a deleted tier is put back":       putADeletedTierBack,
-		"a deleted tier is left for good":  discardADeletedTier,
-		"an older copy of the store":       func(s *story) { putTheNewestObjectsBack(s, false) },
-		"an older copy is rewritten":       func(s *story) { putTheNewestObjectsBack(s, true) },
-		"no bucket":                        func(s *story) { endARefusal(s, objectstore.ErrNoBucket, "Mount the volume") },
-		"no credentials":                   func(s *story) { endARefusal(s, objectstore.ErrDenied, "Give the broker credentials") },
+		"a deleted topic":                 restoreDeletedTopics,
+		"bad manifests":                   rewriteBadManifests,
+		"a follower has the lost object":  electTheReplicaWithTheRecords,
+		"a hole is given up":              giveUpAHole,
+		"a download meets a hole":         inTurn(putBackWhatADownloadLacks, interruptDownloads),
+		"a move to an empty store":        func(s *story) { moveToAnEmptyStore(s, "") },
+		"a long outage":                   endALongOutage,
+		"a lost store":                    discardALostStore,
+		"a deleted tier is put back":      putADeletedTierBack,
+		"a deleted tier is left for good": discardADeletedTier,
+		"an older copy of the store":      func(s *story) { putTheNewestObjectsBack(s, false) },
+		"an older copy is rewritten":      func(s *story) { putTheNewestObjectsBack(s, true) },
+		"no bucket":                       func(s *story) { endARefusal(s, objectstore.ErrNoBucket, "Mount the volume") },
+		"no credentials":                  func(s *story) { endARefusal(s, objectstore.ErrDenied, "Give the broker credentials") },
+		"no right to the KMS key": func(s *story) {
+			endARefusal(s, refusalOfS3("AccessDenied", "kms:Decrypt"), "need kms:GenerateDataKey and kms:Decrypt")
+		},
 		"archived objects":                 bringArchivedObjectsBack,
 		"a log start in doubt":             startTheReplicaWithTheFirstRecords,
 		"a replica that is given up":       removeTheReplicaWithTheFirstRecords,
@@ -85,6 +88,7 @@ func restoreDeletedTopics(s *story) {
 	s.settle()
 	s.onTiered("topic delete TOPIC")
 	s.expectCommand(0, "tier backups", tieredOfStory...)
+	s.expectCommand(2, "tier restore", "give either the names of topics or --all")
 	s.onTiered("tier restore TOPIC")
 }
 
@@ -264,7 +268,7 @@ func endARefusal(s *story, refusal error, remedy string) {
 // An archived object is never given up, and a waiting consumer goes on once it can be read again.
 func bringArchivedObjectsBack(s *story) {
 	s.settle()
-	m, archived := s.storedManifest("events"), refusalOfS3("InvalidObjectState")
+	m, archived := s.storedManifest("events"), refusalOfS3("InvalidObjectState", "archived")
 	key := m.Objects[0].Key(m.Partition)
 	s.close() // It empties the caches.
 	s.startAll()

@@ -89,10 +89,10 @@ func refusingRegionsAndCRC(server http.Handler) http.HandlerFunc {
 }
 
 // refusalOfS3 returns what the S3 store makes of a server that refuses a read with an error code.
-func refusalOfS3(code string) error {
+func refusalOfS3(code, message string) error {
 	return outsideBubble(func(ctx context.Context) error {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, "<Error><Code>"+code+"</Code></Error>", http.StatusForbidden)
+			http.Error(w, "<Error><Code>"+code+"</Code><Message>"+message+"</Message></Error>", http.StatusForbidden)
 		}))
 		defer server.Close()
 		store, err := s3store.New(ctx, s3store.Options{

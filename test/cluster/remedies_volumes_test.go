@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -26,7 +27,7 @@ import (
 func TestRemediesForVolumes(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"of one broker": inTurn(repairTheDiskOfTheAuditLog, stopACoordinatorThatCannotLoad, speedUpADisk, mountOrRemoveALink,
-			closeTheMetadataLogToOthers),
+			restartOnADiskThatWasMountedLate, closeTheMetadataLogToOthers),
 	})
 }
 
@@ -146,6 +147,24 @@ func mountOrRemoveALink(s *story) {
 	s.expectCommand(1, "health", "state-0")
 	restartAfter(func() error { return os.Remove(link) })
 	uploadAgain(s)
+}
+
+// Only the real file system tells two directories at one path apart.
+func restartOnADiskThatWasMountedLate(s *story) {
+	n, root, awaitWarning := s.nodes[4], s.TempDir(), s.watchLog()
+	startIn := func(dir string) {
+		require.NoError(s, n.startOn(vfs.OS{}, "log.dirs="+root+dir, "remote.log.cache.dir="+root+"/cache"))
+		s.check()
+	}
+	for _, dir := range []string{"/disk", "/data"} {
+		require.NoError(s, n.stop())
+		startIn(dir)
+	}
+	synctest.Wait() // A mount has no moment in which the path is missing.
+	require.NoError(s, errors.Join(os.Rename(root+"/data", root+"/hidden"), os.Rename(root+"/disk", root+"/data")))
+	awaitWarning("nothing is written to it until the node is restarted")
+	_ = n.stop() // It has failed.
+	startIn("/data")
 }
 
 // foreignFiles is the real file system for a user who may write the files, but does not own them.

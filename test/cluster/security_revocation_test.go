@@ -46,6 +46,7 @@ func TestRevocationProblemsAreReportedOnce(t *testing.T) {
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,A:SSL,B:SSL")...)
 		w.start()
 		defer w.stop()
+		time.Sleep(time.Second) // A file that changes at the moment of a check may reach only one of the listeners.
 		expect := func(pattern string) {
 			time.Sleep(3 * nodeauth.CertificateCheckInterval)
 			problems := w.node.Parts().Problems.Problems()

@@ -97,7 +97,11 @@ func changeTopicsBeforeAMove(c *handoverCluster, m *terminal) {
 }
 
 func repairBeforeAMove(c *handoverCluster, m *terminal) {
-	c.bite(3, 1)
+	away := c.nodes[c.bite(3, 1)[2]]
+	require.NoError(c, away.stop())
+	c.expectCommand(1, "takeover repair --topic t", "try again when all replicas are in sync")
+	require.NoError(c, away.start())
+	c.awaitInSync()
 	c.admin(func(ctx context.Context, a *kadm.Client) {
 		require.NoError(c, a.CommitAllOffsets(ctx, repair.JournalGroup, kadm.Offsets{"t": {0: {Topic: "t", Metadata: "other"}}}))
 	})
@@ -129,6 +133,11 @@ func correctTheFileOfANode(c *handoverCluster, m *terminal) {
 		m.save("wrong", right+setting)
 		m.typeIn(typedLine{check + "wrong", 1, says})
 	}
+	m.save("reporting", right+"metric.reporters=a.B")
+	m.typeIn(typedLine{check + "reporting", 0, "scrape /metrics at http.listener"})
+	c.nodes[1].restartWithLocalConsole("metric.reporters=a.B")
+	require.Contains(c, (&world{T: c.T, net: c.net}).visitor().ask(http.StatusOK, "metrics", ""), "kbroker_")
+	time.Sleep(time.Second)
 	c.Setenv("KAFKA_LOG_DIRS", m.dir+"/elsewhere")
 	refusal := m.typeIn(typedLine{check + "right", 1, "unset the variable KAFKA_LOG_DIRS, which replaces log.dirs of the file"})
 	require.Contains(c, refusal, "unset the variable, unless it is meant as that setting")

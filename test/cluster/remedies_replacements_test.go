@@ -163,6 +163,7 @@ func copySchemas(original *story) {
 	defer s.close()
 	source, target := original.nodes[1].registry(), s.nodes[11].registry()
 	line, second := "schema copy --from "+source.url, source.register("second", 2)
+	s.expectCommand(2, "schema copy", "want the address of the source: --from URL")
 	require.NoError(s, s.nodes[13].stop())
 	s.mustRun("broker remove 13")
 	s.expectCommand(1, line+" --timeout 10s", "Start the other brokers", "the same command continues the copy")

@@ -102,6 +102,7 @@ func correctSchemaTexts(s *story) {
 		{avro(unionOfEnums(`"name":"n%d.E"`)), avro(unionOfEnums(`"name":"n%d.E","doc":"new"`)), "distinct names, with the present full names as aliases",
 			avro(unionOfEnums(`"name":"n%d.E%[1]d","aliases":["n%[1]d.E"]`))},
 		{"", schemaOfType("PROTOBUF", imports), "register the file, and add a reference with this name", referring(schemaOfType("PROTOBUF", imports), "a.proto")},
+		{"", schemaOfType("PROTOBUF", "enum E { A = 0; B = 0; }"), "use allow_alias option", schemaOfType("PROTOBUF", "enum E { option allow_alias = true; A = 0; B = 0; }")},
 		{"", schemaOfType("PROTOBUF", unlabeled), "if the file is proto3, begin it with syntax", schemaOfType("PROTOBUF", `syntax = "proto3"; `+unlabeled)},
 		{"", schemaOfType("PROTOBUF", withOption), "import the file that declares this option",
 			referring(schemaOfType("PROTOBUF", `import "note.proto"; `+withOption), "note.proto")},

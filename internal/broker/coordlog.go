@@ -172,6 +172,9 @@ func (b *Broker) DescribeLeadersProducer(tp model.TopicPartition, id int64) ([]p
 		return nil, r.notLeaderLocked()
 	}
 	if state, known := r.log().DescribeProducer(id); known {
+		if t := r.tier.Load(); t != nil {
+			t.FenceIfDecided(&state)
+		}
 		return []partition.ProducerState{state}, nil
 	}
 	return nil, nil

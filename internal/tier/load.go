@@ -167,6 +167,7 @@ func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded
 	}
 	p.fenced.Store(false)
 	p.loaded.Store(l)
+	p.firstSeen.CompareAndSwap(nil, &tierExtent{end: l.End, epoch: latestEpoch(l.Manifest)})
 	if changed {
 		p.reportPlaceholders(l.Manifest)
 		p.replica.ManifestChanged()

@@ -30,6 +30,22 @@ func (t *term) lacksMarker(log *partition.Partition, m *manifest.Manifest) bool 
 	return !t.beganRecovering && len(m.Objects) > 0 && len(openBelow(log, m.End)) > 0
 }
 
+// tierExtent is the end of a tier and its latest leader epoch.
+type tierExtent struct {
+	end   int64
+	epoch int32
+}
+
+// FenceIfDecided gives a producer the next epoch, for its coordinator, if the tier had passed its open transaction before this start.
+// The leader leaves such a transaction open if the last object has expired or is damaged, or during a conflict, because the
+// coordinator may still know the outcome. Records that are deleted later, or were written in a later epoch, say nothing about a restore.
+func (p *Partition) FenceIfDecided(s *partition.ProducerState) {
+	seen, first := p.firstSeen.Load(), s.TxnFirstOffset
+	if seen != nil && p.startAtOpen <= first && first < min(seen.end, p.endAtOpen) && p.replica.Log().EpochAt(first) <= seen.epoch {
+		s.Epoch = fencingEpoch(*s)
+	}
+}
+
 // openBelow returns the producers whose open transactions began below an offset.
 func openBelow(log *partition.Partition, offset int64) []partition.ProducerState {
 	return slices.DeleteFunc(log.DescribeProducers(), func(s partition.ProducerState) bool {

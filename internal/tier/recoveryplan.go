@@ -111,19 +111,21 @@ func (plan *recoveryPlan) sortProducers(log *partition.Partition) (fenced []part
 			return nil, err
 		}
 	}
-	goesOn := map[int64]bool{}
-	for _, s := range tiered {
-		own, known := log.DescribeProducer(s.ProducerID)
-		open := s.TxnFirstOffset >= 0
-		if !plan.otherProducers && known && own.Epoch == s.Epoch && (!open || plan.end.committed[s.ProducerID]) {
-			kept, goesOn[s.ProducerID] = append(kept, s), true
-		} else if open {
-			kept = append(kept, withoutBatches(s.ProducerID, own.Epoch, s.TxnFirstOffset))
-		}
-	}
 	endedBelow := plan.End
 	if plan.restart {
 		endedBelow = log.LogEndOffset()
+	}
+	goesOn := map[int64]bool{}
+	for _, s := range tiered {
+		own, known := log.DescribeProducer(s.ProducerID)
+		switch open := s.TxnFirstOffset >= 0; {
+		case known && own.TxnFirstOffset >= 0 && own.TxnFirstOffset != s.TxnFirstOffset: // The tier has ended the log's transaction.
+			kept = append(kept, withoutBatches(s.ProducerID, fencingEpoch(own), s.TxnFirstOffset))
+		case known && !plan.otherProducers && own.Epoch == s.Epoch && (!open || plan.end.committed[s.ProducerID]):
+			kept, goesOn[s.ProducerID] = append(kept, s), true
+		case open:
+			kept = append(kept, withoutBatches(s.ProducerID, own.Epoch, s.TxnFirstOffset))
+		}
 	}
 	fenced = slices.DeleteFunc(openBelow(log, endedBelow), func(s partition.ProducerState) bool { return goesOn[s.ProducerID] })
 	// If a crash comes between the restart and the markers, the next leader finds only the transactions that the tier has open.

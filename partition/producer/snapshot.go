@@ -86,7 +86,7 @@ func entryOf(p Info) entry {
 	return e
 }
 
-// SnapshotOf is the inverse of ParseSnapshot.
+// SnapshotOf is the inverse of ParseSnapshot. Of several entries for one producer, the last counts.
 func SnapshotOf(producers []Info) []byte {
 	var s State
 	for _, p := range producers {

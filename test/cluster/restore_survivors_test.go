@@ -220,6 +220,122 @@ func TestRestoreRefusesTheCommitOfATransactionThatTheTierHasDeleted(t *testing.T
 	})
 }
 
+// alsoWrite adds a topic to the open transaction.
+func (p *survivor) alsoWrite(topic string) {
+	require.NoError(p.c, p.cl.ProduceSync(p.c.Context(), &kgo.Record{Topic: topic, Key: []byte("txn"), Value: []byte("1")}).FirstErr())
+}
+
+// requireAborted checks a transaction that includes the topic plain.
+func (s *story) requireAborted(p *survivor) {
+	s.Helper()
+	require.ErrorIs(s, p.cl.EndTransaction(s.Context(), kgo.TryCommit), kerr.ProducerFenced)
+	s.check()
+	require.Len(s, s.committedRecords("plain"), 1, "only the marker")
+}
+
+// The backup has all records of the transaction, and the tier cannot say how it has ended.
+func TestRestoreRefusesTheCommitOfATransactionThatTheTierHasPassed(t *testing.T) {
+	for _, lastObject := range []string{"expired", "missing"} {
+		t.Run(lastObject, func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				p := original.newSurvivor(false)
+				defer p.cl.Close()
+				original.createTiered("t", 3, "compression.type=uncompressed")
+				p.write("txn=1")
+				p.alsoWrite("plain")
+				original.appendInBatchesOfOne("t", "b="+overHalfASegment, "c="+overHalfASegment, "d="+overHalfASegment)
+				s := original.backUp()
+				defer s.close()
+				original.awaitInSync()
+				original.restartProducer()
+				if original.awaitUploaded("t", 3); lastObject == "expired" {
+					original.setTopicConfigs("t", "local.retention.bytes=1000", "retention.bytes=1000")
+					original.leader("t", 0).awaitTier("t", "an empty tier", func(st tier.Status) bool { return st.Objects == 0 })
+				}
+				m := original.storedManifest("t")
+				if original.close(); lastObject == "missing" {
+					require.NoError(t, s.bucket.Delete(t.Context(), []string{m.Objects[len(m.Objects)-1].Key(m.Partition)}))
+				}
+				p.reaches.Store(s.cluster)
+				s.startAll()
+				s.requireAborted(p)
+			})
+		})
+	}
+}
+
+// With the old protocol an abort keeps the epoch, so the next commit would include the aborted records of the topic plain.
+func TestRestoreThatCrashesKeepsTheAbortOfTheProducerItself(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		p := original.newSurvivor(true)
+		defer p.cl.Close()
+		original.createTiered("t", 3, uploadSoon)
+		p.write("txn=1")
+		p.alsoWrite("plain")
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		p.end(kgo.TryAbort)
+		original.awaitUploaded("t", 2)
+		p.write("next=1")
+		original.close()
+		p.reaches.Store(s.cluster)
+		s.crashBeforeTheComparison()
+		s.startAll()
+		s.requireAborted(p)
+	})
+}
+
+func TestRestoreAbortsATransactionThatHasAnOfflinePartition(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, original *story) {
+		p := original.newSurvivor(false)
+		defer p.cl.Close()
+		original.createTiered("t", 3, uploadSoon)
+		original.createTiered("u", 1, "min.insync.replicas=1")
+		original.mustRun("reassign start t:0=1,2,3 u:0=4")
+		p.write("txn=1")
+		p.alsoWrite("plain")
+		p.alsoWrite("u")
+		require.NoError(t, original.nodes[4].stop())
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		original.restartProducer()
+		original.awaitUploaded("t", 2)
+		original.close()
+		p.reaches.Store(s.cluster)
+		awaitWarning, late := s.watchLog(), s.nodes[4]
+		delete(s.nodes, 4)
+		s.startAll()
+		awaitWarning("restart the producer")
+		s.nodes[4] = late
+		require.NoError(t, late.start())
+		s.requireAborted(p)
+	})
+}
+
+// DeleteRecords moves the tier past an open transaction too, and Kafka commits the rest of it.
+func TestDeletedRecordsAreNoRestoreForAnOpenTransaction(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		p := s.newSurvivor(false)
+		defer p.cl.Close()
+		s.createTiered("t", 3, uploadSoon)
+		s.appendInBatchesOfOne("t", "a=1")
+		s.awaitUploaded("t", 1)
+		p.write("txn=1")
+		p.alsoWrite("plain")
+		s.crashAll()
+		s.awaitInSync()
+		s.mustRun("topic delete-records t --all --execute")
+		s.awaitUploaded("t", 2)
+		time.Sleep(10 * time.Second)
+		s.crashAll()
+		p.end(kgo.TryCommit)
+		s.check()
+		require.Contains(t, s.committedRecords("plain"), "0 txn=1")
+	})
+}
+
 // The restored cluster gives out the ids and epochs again that the original's last producers had.
 func TestRestoreThatCrashesTakesNoNewRecordForADuplicate(t *testing.T) {
 	runStory(t, func(t *testing.T, original *story) {

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -29,36 +30,38 @@ func (t *txnRouter) fenced(ctx context.Context, id int64, epoch int16, partition
 			byLeader[p.Leader] = append(byLeader[p.Leader], tp)
 		}
 	}
-	for _, leader := range lists.SortedKeys(byLeader) {
-		if latest, err := t.latestEpoch(ctx, leader, id, byLeader[leader]); err != nil || latest > epoch {
-			return err == nil, err
+	var failed error
+	for _, leader := range lists.SortedKeys(byLeader) { // One that cannot answer must not hide the others.
+		latest, err := t.latestEpoch(ctx, leader, id, byLeader[leader])
+		if latest > epoch {
+			return true, nil
 		}
+		failed = cmp.Or(failed, err)
 	}
-	return false, nil
+	return false, failed
 }
 
-// latestEpoch returns the highest epoch that some partitions of one leader know of a producer.
-func (t *txnRouter) latestEpoch(ctx context.Context, leader int32, id int64, partitions []model.TopicPartition) (int16, error) {
+// latestEpoch returns the highest epoch that some partitions of one leader know of a producer. Beside an error, it is that of
+// the partitions that have answered.
+func (t *txnRouter) latestEpoch(ctx context.Context, leader int32, id int64, partitions []model.TopicPartition) (latest int16, failed error) {
 	if leader == model.NoLeader {
 		return 0, fmt.Errorf("%s: %w", partitions[0], kerr.LeaderNotAvailable)
 	}
 	if leader != t.o.Broker.NodeID {
 		return t.askLatestEpoch(ctx, leader, id, partitions)
 	}
-	latest := model.NoProducerEpoch
+	latest = model.NoProducerEpoch
 	for _, tp := range partitions {
 		states, err := t.plane.Broker.DescribeLeadersProducer(tp, id)
-		if err != nil {
-			return 0, err
-		}
+		failed = cmp.Or(failed, err)
 		for _, s := range states {
 			latest = max(latest, s.Epoch)
 		}
 	}
-	return latest, nil
+	return latest, failed
 }
 
-func (t *txnRouter) askLatestEpoch(ctx context.Context, leader int32, id int64, partitions []model.TopicPartition) (int16, error) {
+func (t *txnRouter) askLatestEpoch(ctx context.Context, leader int32, id int64, partitions []model.TopicPartition) (latest int16, failed error) {
 	req := kmsg.NewPtrDescribeProducersRequest()
 	private.SetAskedProducer(req, id)
 	for _, tp := range partitions {
@@ -74,11 +77,11 @@ func (t *txnRouter) askLatestEpoch(ctx context.Context, leader int32, id int64, 
 	if !ok {
 		return 0, fmt.Errorf("broker %d answered %T to DescribeProducers", leader, answer)
 	}
-	latest := model.NoProducerEpoch
+	latest = model.NoProducerEpoch
 	for _, topic := range resp.Topics {
 		for _, p := range topic.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return 0, fmt.Errorf("%s: %w", model.TopicPartition{Topic: topic.Topic, Partition: p.Partition}, err)
+				failed = fmt.Errorf("%s: %w", model.TopicPartition{Topic: topic.Topic, Partition: p.Partition}, err)
 			}
 			for _, s := range p.ActiveProducers {
 				if s.ProducerID == id {
@@ -87,5 +90,5 @@ func (t *txnRouter) askLatestEpoch(ctx context.Context, leader int32, id int64, 
 			}
 		}
 	}
-	return latest, nil
+	return latest, failed
 }

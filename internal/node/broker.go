@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 
+	"go.uber.org/zap"
+
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/broker/erasure"
@@ -20,13 +22,29 @@ import (
 
 // prepareLogs settles whether the logs are Apache Kafka's or kbroker's, before the broker opens any.
 func (n *Node) prepareLogs() error {
-	if err := n.takeover.LeaveKRaft(); err != nil || !n.image().Policy().KeepKafkaLayout {
+	if err := n.takeover.LeaveKRaft(); err != nil {
 		return err
+	}
+	if !n.image().Policy().KeepKafkaLayout {
+		n.guardJournal()
+		return nil
 	}
 	if err := n.disks.OpenKafkaMetadataDir(); err != nil {
 		return err
 	}
 	return n.takeover.KeepKafkaOut()
+}
+
+// guardJournal keeps Apache Kafka off a broker that crashes and then misses an export. Kafka stops by itself at a controller's metadata
+// log, and at a separate metadata.log.dir, which a broker does not format. A bad disk must not keep the broker from serving the others.
+func (n *Node) guardJournal() {
+	d := n.disks.MetadataDir()
+	if n.o.Config.Node.Controller || d == nil || d.Err() != nil || n.image().Feature(metadata.FeatureKbrokerVersion) < metadata.LevelJournal {
+		return
+	}
+	if err := n.takeover.KeepKafkaOut(); err != nil {
+		n.log.Warn("the log directories could not be closed to Apache Kafka", zap.Error(err))
+	}
 }
 
 func (n *Node) startBroker() error {

@@ -29,7 +29,7 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	}
 	introduced := n.startMembership()
 	if err := n.awaitMetadata(ctx); err != nil {
-		return err
+		return n.takeover.ExplainSilence(err)
 	}
 	id := n.image().ClusterID()
 	if own := n.disks.ClusterID(); own != "" && own != id {

@@ -5,19 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path"
 	"regexp"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
-	"github.com/kbroker/kbroker/partition/seglog"
 )
 
 func (s *story) leaveAllTiers() {
@@ -94,27 +93,64 @@ func TestRemedyForTheImportOfABrokerThatWasAway(t *testing.T) {
 	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
 		n := missTheExport(s)
 		s.gatherCopies(offline.Kafka)
-		require.ErrorContains(t, n.importWithoutTier(), "move every partition directory that has a file tiered-*.log out of the log directories")
-		for _, dir := range n.pathsIn("/data", "-0") {
-			if tiered, _ := seglog.IsTiered(n.disk, dir); tiered {
-				require.NoError(t, n.disk.Rename(dir, "/"+path.Base(dir)))
-			}
-		}
+		s.settings = storySettings
+		result, err := offline.Import(n.offlineOptions())
+		require.NoError(t, err)
+		stray := regexp.MustCompile(`events-0 has missed the end of its tier.*?remove (\S+) afterwards`).FindStringSubmatch(fmt.Sprint(result.Notes))
+		require.NotEmpty(t, stray, result.Notes)
 		s.importAndStart()
+		require.NoError(t, n.disk.RemoveAll(stray[1]))
+		n.restart()
+		s.check()
 	})
 }
 
-// Broker 4 loses power, and only its journal has the last record of a topic without other replicas.
+// Broker 4 loses power, and only its journal has the last records of two topics without other replicas. One of them had a tier.
 func TestImportKeepsTheJournalOfABrokerThatWasNotExported(t *testing.T) {
 	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		n := s.nodes[4]
 		s.leaveAllTiers()
+		s.createTiered("tiered", 1, "min.insync.replicas=1", "flush.messages=1", "compression.type=uncompressed")
 		s.mustRun("topic create t --partitions 1 --replication-factor 1 --config flush.messages=1 --config min.insync.replicas=1")
-		s.mustRun("reassign start t:0=4")
-		s.appendInBatchesOfOne("t", "a=1", "b=1", "c=1")
-		s.nodes[4].kill(1, 0)
+		s.mustRun("reassign start t:0=4 tiered:0=4")
+		s.appendInBatchesOfOne("tiered", "a="+overHalfASegment, "b="+overHalfASegment)
+		s.awaitUploaded("tiered", 1)
+		for _, topic := range []string{"t", "tiered"} {
+			s.appendInBatchesOfOne(topic, "a=1", "b=1", "c=1")
+		}
+		n.kill(1, 0)
+		require.True(t, offline.IsMarkedInUse(n.disk, "/data"), "Kafka would start without the journal")
+		time.Sleep(20 * time.Second)
+		s.mustRun("tier leave tiered --discard --accept-loss")
 		s.exportControllers()
 		s.importAndStart()
-		require.Equal(t, []string{"0 a=1", "1 b=1", "2 c=1"}, s.committedRecords("t"))
+		for _, topic := range []string{"t", "tiered"} {
+			require.Equal(t, map[string]string{"a": "1", "b": "1", "c": "1"}, s.serves(n, topic, kgo.ReadCommitted()).values)
+		}
+	})
+}
+
+// Broker 4 was imported before, so the second import finds nothing to do. The export has forgotten that its log is outdated.
+func TestBrokerThatMissesAnExportAndAnImportBringsNoKeyBack(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		s.leaveAllTiers()
+		s.close()
+		s.convertOffline(offline.Kbroker, offline.Export)
+		s.importAndStart()
+		s.createTopic("t", 1, 4)
+		s.setTopicConfigs("t", "cleanup.policy=compact", "delete.retention.ms=1000", "max.compaction.lag.ms=1000")
+		s.appendInBatchesOfOne("t", "gone=1", "a=1")
+		require.NoError(t, s.nodes[4].stop())
+		s.mustRun("reassign start t:0=1,2,3")
+		for _, record := range []string{"gone", "b=1", "b=1", "b=1"} {
+			s.appendInBatchesOfOne("t", record)
+			time.Sleep(20 * time.Second)
+		}
+		require.Equal(t, []string{"1 a=1", "5 b=1"}, s.committedRecords("t"))
+		s.assignToStopped("t", 1, 2, 3, 4)
+		s.exportControllers()
+		s.importAndStart()
+		require.Equal(t, map[string]string{"a": "1", "b": "1"}, s.serves(s.nodes[4], "t", kgo.ReadCommitted()).values)
 	})
 }
 

@@ -123,6 +123,23 @@ func TestRemedyForAMissingLogOfASplitNode(t *testing.T) {
 	})
 }
 
+// An earlier takeover has closed the broker to Kafka's controllers.
+func TestRemedyForABrokerThatMissedAnExport(t *testing.T) {
+	const state = "/data/" + kraft.Folder + "/quorum-state"
+
+	withRecordsUnderKafka(t, []string{brokerOnly, brokerOnly, brokerOnly, controllerOnly}, func(c *handoverCluster) {
+		n := c.nodes[1]
+		require.NoError(c, errors.Join(n.stop(), offline.RetireObserver(n.disk, "/data")))
+		c.stopKafka(4) // The mock would report kbroker's own requests.
+		require.ErrorContains(c, n.start("initial.broker.registration.timeout.ms=5000"), "delete "+state+" and start kbroker again")
+		c.restartKafka(4)
+		require.NoError(c, n.disk.Remove(state))
+		require.NoError(c, n.start())
+		c.stopKafka(4)
+		require.NoError(c, c.nodes[4].start())
+	})
+}
+
 func TestRemediesForARefusedSuccessor(t *testing.T) {
 	withRecordsUnderKafka(t, []string{brokerOnly, brokerOnly, brokerOnly, controllerOnly, controllerOnly}, func(c *handoverCluster) {
 		n := c.nodes[4]

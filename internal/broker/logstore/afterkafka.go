@@ -2,7 +2,6 @@ package logstore
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -16,22 +15,6 @@ import (
 
 // The metadata also call a broker Apache Kafka's that has missed an export, or was unregistered. So only the files tell whether Kafka has
 // run in a directory. It opens all logs before it serves, and deletes their summaries and the files of an interrupted swap as it does.
-
-// CheckAdoptable refuses a directory with logs that cannot be served under metadata that come from Apache Kafka.
-func CheckAdoptable(d *logdir.Dir) error {
-	found, _, err := d.Scan()
-	if err != nil {
-		return err
-	}
-	for _, f := range found {
-		if tiered, _ := seglog.IsTiered(d.FS(), f.Path); tiered && f.State == logdir.Live { // DropPlans reports what cannot be read.
-			return fmt.Errorf("%s may lack records that were in kbroker's tiered storage, because this broker has missed the end of that tier "+
-				"and was not exported: move every partition directory that has a file tiered-*.log out of the log directories, and keep it until "+
-				"the broker has copied its partition from another replica", f.Path)
-		}
-	}
-	return logdir.CheckFormats(d.FS(), d.Path())
-}
 
 // DropPlans removes the plans and the journal that a crash of kbroker has left in a directory, if Apache Kafka has run there since. Kafka
 // has recovered those logs in its own way, so they would now delete or overwrite its records. Call it before New.

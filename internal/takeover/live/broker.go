@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/journal"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
-	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/controller/controlnet"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -40,7 +40,7 @@ func (t *Takeover) followKRaft(ctx context.Context, publish quorum.Subscriber) e
 	return nil
 }
 
-// KeepKafkaOut marks the node before the broker opens a log under Kafka's controllers.
+// KeepKafkaOut marks the node before the broker opens a log.
 func (t *Takeover) KeepKafkaOut() error {
 	return offline.MarkInUse(t.o.FS, t.o.Config.Node.MetadataLogDir)
 }
@@ -53,7 +53,11 @@ func (t *Takeover) LetKafkaIn(clean map[*logdir.Dir]bool) error {
 		return nil
 	}
 	for _, d := range t.o.Dirs {
-		if !clean[d] && seglog.FirstNeedingOwnRecovery(t.o.FS, []string{d.Path()}) != "" {
+		if clean[d] {
+			continue
+		}
+		files, _ := journal.List(t.o.FS, d.Path()) // Kafka reports a directory that cannot be read.
+		if len(files) > 0 || seglog.FirstNeedingOwnRecovery(t.o.FS, []string{d.Path()}) != "" {
 			return nil
 		}
 	}
@@ -72,7 +76,7 @@ func (t *Takeover) Admit(img *metadata.Image) error {
 	// The registration tells whether Kafka has run here last. It does so until this process has registered, so a crash
 	// in between only repeats the step.
 	if img.IsKafkaBroker(t.o.Config.Node.ID) {
-		if err := t.adoptKafkasLogs(); err != nil {
+		if err := t.adoptKafkasLogs(img); err != nil {
 			return err
 		}
 	}
@@ -82,18 +86,28 @@ func (t *Takeover) Admit(img *metadata.Image) error {
 
 // adoptKafkasLogs refuses logs that kbroker cannot read. It then removes kbroker's notes on them, which Kafka has not
 // kept up.
-func (t *Takeover) adoptKafkasLogs() error {
+func (t *Takeover) adoptKafkasLogs(img *metadata.Image) error {
 	for _, d := range t.o.Dirs {
-		if err := d.Err(); err != nil { // A later start would no longer know that Kafka has run there.
-			return fmt.Errorf("the first start after Apache Kafka needs all of log.dirs; repair %s, or take it out "+
-				"for good: %w", d.Path(), err)
-		}
-		if err := logstore.CheckAdoptable(d); err != nil {
+		if err := logdir.CheckFormats(t.o.FS, d.Path()); err != nil {
 			return err
 		}
 	}
+	return t.prepareDirs(img, offline.AdoptLogs)
+}
+
+func (t *Takeover) prepareDirs(img *metadata.Image, prepare func(*logdir.Dir, *metadata.Image, int32) (notes []string, err error)) error {
 	for _, d := range t.o.Dirs {
-		if err := errors.Join(logstore.DropPlans(d), d.DropOwnCheckpoints()); err != nil {
+		if err := d.Err(); err != nil { // A later start would no longer know that Kafka has run.
+			return fmt.Errorf("the first start after Apache Kafka needs all of log.dirs; repair %s, or take it out "+
+				"for good: %w", d.Path(), err)
+		}
+	}
+	for _, d := range t.o.Dirs {
+		notes, err := prepare(d, img, t.o.Config.Node.ID)
+		for _, note := range notes {
+			t.o.Logger.Warn(note)
+		}
+		if err != nil {
 			return fmt.Errorf("log directory %s: %w", d.Path(), err)
 		}
 	}

@@ -9,8 +9,10 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/takeover/handover"
+	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 )
@@ -19,6 +21,15 @@ import (
 // they were restored from a backup.
 func (t *Takeover) handedOver() bool {
 	return t.o.Combined == nil && handover.ClosedToKafka(t.o.FS, t.o.Config.Node.MetadataLogDir)
+}
+
+// ExplainSilence adds to the error of a broker that has got no metadata, if it would have ignored Apache Kafka's controllers.
+func (t *Takeover) ExplainSilence(err error) error {
+	if t.kraft == nil || !t.handedOver() {
+		return err
+	}
+	return fmt.Errorf("%w. This broker ignores Apache Kafka's controllers: if the cluster was exported without it, delete %s and start kbroker again",
+		err, filepath.Join(t.o.Config.Node.MetadataLogDir, kraft.Folder, quorum.StateFile))
 }
 
 // NoticeHandover notices the handover while the broker runs. LeaveKRaft notices it at a start.
@@ -41,6 +52,8 @@ func (t *Takeover) LeaveKRaft() error {
 		foreign = cmp.Or(foreign, d.Foreign())
 	}
 	switch {
+	case !followed && t.handedOver() && img.FromKafka() && !img.RunsKbroker(t.o.Config.Node.ID):
+		return t.prepareDirs(img, offline.DistrustLogs)
 	case !followed && (foreign == nil || t.handedOver()):
 		return nil
 	case !followed && !img.FromKafka():
@@ -51,7 +64,7 @@ func (t *Takeover) LeaveKRaft() error {
 		if err := t.o.Config.CheckTakeover(); err != nil {
 			return err
 		}
-		if err := t.adoptKafkasLogs(); err != nil {
+		if err := t.adoptKafkasLogs(img); err != nil {
 			return err
 		}
 	}

@@ -1,11 +1,9 @@
 package offline
 
 import (
-	"errors"
-
 	"github.com/kbroker/kbroker/internal/broker/logdir"
-	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 )
 
@@ -19,7 +17,7 @@ func (n *node) importMetadata() (*Result, error) {
 	} else if n.owner == Kbroker || !n.Controller && state == quorum.KeepOut {
 		return n.confirmImport()
 	}
-	if err := inOrder(n.Config.CheckTakeover, n.checkLogs); err != nil {
+	if err := inOrder(n.Config.CheckTakeover, n.checkFormats); err != nil {
 		return nil, err
 	}
 	source, err := n.source(Kafka)
@@ -37,10 +35,10 @@ func (n *node) importMetadata() (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := n.prepareDirs(state.Image().IsKafkaBroker(n.ID)); err != nil {
+	result := n.result(Converted, Kbroker)
+	if err := n.prepareDirs(state.Image(), result); err != nil {
 		return nil, err
 	}
-	result := n.result(Converted, Kbroker)
 	result.Source, result.Fingerprint = summarize(source, img), fingerprint(source.end(), source.Metadata)
 	if n.Controller {
 		result.Backup, err = Install(n.FS, n.MetadataLogDir, n.ID, source.voterIDs(), img)
@@ -50,19 +48,23 @@ func (n *node) importMetadata() (*Result, error) {
 	return result, err
 }
 
-func (n *node) checkLogs() error { return n.eachDir(logstore.CheckAdoptable) }
+func (n *node) checkFormats() error {
+	return n.eachDir(func(d *logdir.Dir) error { return logdir.CheckFormats(n.FS, d.Path()) })
+}
 
 // prepareDirs makes kbroker accept the partitions. Kafka ignores the files concerned, so this may precede the commit. If Kafka ran
 // here last, the plans and checkpoints of an earlier kbroker describe other logs.
-func (n *node) prepareDirs(kafkaRanLast bool) error {
+func (n *node) prepareDirs(kafkas *metadata.Image, result *Result) error {
 	if err := n.removeOwnFiles(); err != nil {
 		return err
 	}
 	return n.eachDir(func(d *logdir.Dir) error {
-		if kafkaRanLast {
-			if err := errors.Join(logstore.DropPlans(d), d.DropOwnCheckpoints()); err != nil {
+		if kafkas.IsKafkaBroker(n.ID) {
+			notes, err := AdoptLogs(d, kafkas, n.ID)
+			if err != nil {
 				return err
 			}
+			result.Notes = append(result.Notes, notes...)
 		}
 		if exists(n.FS, d.Path(), string(logdir.Compacted)) {
 			return nil

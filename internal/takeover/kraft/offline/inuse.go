@@ -7,9 +7,9 @@ import (
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 )
 
-// inUseText is the quorum-state of a broker while kbroker has its logs open under Apache Kafka's controllers. Kafka cannot parse
+// inUseText is the quorum-state of a broker while kbroker has its logs open. Apache Kafka cannot parse
 // it, so it prints it and stops. Its key is not that of a split or sealed node, which earlier versions of kbroker would act on.
-const inUseText = `{"kbrokerInUse":"kbroker has not stopped cleanly here, and Apache Kafka could lose records of an interrupted ` +
+const inUseText = `{"kbrokerInUse":"kbroker has not stopped cleanly here, and Apache Kafka could lose records of its journal or of an interrupted ` +
 	`compaction: start kbroker once more and stop it with SIGTERM. If it does not start, see 'The way back' in its manual"}` + "\n"
 
 // MarkInUse keeps Apache Kafka off a broker's directories until ReleaseForKafka. A service manager may start Kafka after a crash

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/printable"
@@ -141,12 +142,35 @@ func (c *Client) ResetOffsets(ctx context.Context, g *Group, moves []OffsetMove)
 	case len(moves) == 0:
 		return nil
 	case g.Type == ShareGroup:
-		done, err := c.Kadm.AlterShareGroupOffsets(ctx, g.Group, offsets)
-		return GroupError(g.Group, cmp.Or(err, done.Error()))
+		return c.resetShareOffsets(ctx, g.Group, offsets)
 	}
 	err := c.Kadm.CommitAllOffsets(ctx, g.Group, offsets)
 	if errors.Is(err, kerr.InvalidCommitOffsetSize) {
 		err = fmt.Errorf("%w The coordinator may be full (group.coordinator.max.bytes); see kbroker health", err)
 	}
 	return GroupError(g.Group, err)
+}
+
+// resetShareOffsets does not use kadm, which drops the broker's messages.
+func (c *Client) resetShareOffsets(ctx context.Context, group string, offsets kadm.Offsets) error {
+	req := &kmsg.AlterShareGroupOffsetsRequest{GroupID: group}
+	for topic, partitions := range offsets {
+		t := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: topic}
+		for p, o := range partitions {
+			t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p, StartOffset: o.At})
+		}
+		req.Topics = append(req.Topics, t)
+	}
+	resp, err := req.RequestWith(ctx, c.Kgo)
+	if err != nil {
+		return GroupError(group, err)
+	}
+	what := "group " + printable.Escape(group)
+	err = refusedCode(what, resp.ErrorCode, resp.ErrorMessage)
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, refusedCode(what, p.ErrorCode, p.ErrorMessage))
+		}
+	}
+	return err
 }

@@ -158,7 +158,7 @@ func lowerTheReplicationOfInternalTopics(s *story) {
 	s.restartAllWith(offsets+"=5", transactions+"=5", shares+"=5", "share.coordinator.state.topic.num.partitions=1")
 	conn := s.connectToLeader(model.GroupMetadataTopic)
 	defer conn.Close()
-	require.Contains(s, *cmp.Or(s.setShareOffset(conn, 0), new("")), "see "+shares)
+	s.expectCommand(1, "group reset share0 --share --topic events --to-earliest --execute", "see "+shares)
 	s.mustRun("topic delete --internal " + model.GroupMetadataTopic + " " + model.TransactionStateTopic)
 	for kind, key := range []string{offsets, transactions} {
 		s.ask(conn, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g", CoordinatorType: int8(kind)})

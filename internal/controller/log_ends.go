@@ -107,6 +107,7 @@ func (v *view) exchangeLogEnds(req *kmsg.BrokerHeartbeatRequest, d decision) (de
 	records := after.takeLogEnds(id, s, private.LogEnds(req))
 	if len(records) == 0 && after.ignoresQueries(id) {
 		records = after.electWithout(id)
+		v.sessions.elections.surveyDue = true // No record tells that a report is overdue.
 	}
 	if after, err = after.withAny(records); err != nil {
 		return d, refuse(kerr.UnknownServerError, "The log ends of broker %d do not fit the metadata: %v", id, err)

@@ -12,7 +12,10 @@ import (
 )
 
 func TestRemediesForElections(t *testing.T) {
-	followEach(t, map[string]func(*story){"an awaited broker": inTurn(keepOnlyOnBroker4, bringTheAwaitedLogsBack, uploadAgain)})
+	followEach(t, map[string]func(*story){
+		"an awaited broker": inTurn(keepOnlyOnBroker4, bringTheAwaitedLogsBack, uploadAgain),
+		"a slow broker":     inTurn(keepOnlyOnBroker4, waitForAStartingBroker, freeTheDiskOfASilentBroker, uploadAgain),
+	})
 }
 
 // Broker 4 is first down, then has a failed directory, and then lacks that directory.
@@ -37,6 +40,46 @@ func bringTheAwaitedLogsBack(s *story) {
 	require.NoError(s, n.start("log.dirs=/more"))
 	awaitWarning("stop this broker, and mount the missing disk or put its directory back into log.dirs")
 	n.restart(both)
+}
+
+// Broker 4 has registered, and takes long to create a replica that it got while it was down.
+func waitForAStartingBroker(s *story) {
+	n, started := s.nodes[4], make(chan error, 1)
+	s.mustRun("reassign start plain:0=1,2,3")
+	s.loseBroker(4)
+	s.assignToStopped("plain", 1, 2, 3, 4)
+	disk := faultfs.New(n.disk, 1)
+	hook, release := hangingAt(faultfs.OpMkdirAll, "/data/plain-0")
+	defer release()
+	disk.SetHook(hook)
+	go func() { started <- n.startOn(disk) }()
+	time.Sleep(5 * time.Second)
+	s.expectCommand(1, "health", "broker 4, which is starting: wait for it")
+	release()
+	require.NoError(s, <-started)
+	s.mustRun("health --wait 1m")
+}
+
+// The disk of broker 2 hangs while it creates a replica. The leader crashes and loses a record, which broker 2 might have.
+func freeTheDiskOfASilentBroker(s *story) {
+	hook, release := hangingAt(faultfs.OpMkdirAll, "/data/young-0")
+	defer release()
+	s.nodes[2].restartOnFaultyDisk().SetHook(hook)
+	s.terminal().typeIn(typedLine{"kafka-topics --bootstrap-server $BROKER --create --topic young --replica-assignment 4:2 --config min.insync.replicas=1", 0, ""})
+	time.Sleep(5 * time.Second)
+	n := s.nodes[4]
+	older := n.disk.CrashClone(1, 100)
+	s.appendRecords("young", "unsynced=1")
+	time.Sleep(5 * time.Second)
+	s.loseBroker(4)
+	n.disk = older
+	require.NoError(s, n.start())
+	time.Sleep(20 * time.Second)
+	s.expectCommand(1, "health", "broker 2, which has not yet told where its logs end: check its log and its disks")
+	release()
+	s.awaitInSync()
+	s.appendRecords("young", "next=2")
+	require.Equal(s, []string{"0 next=2"}, s.committedRecords("young"))
 }
 
 // Below kbroker.version 4, the last leader is elected again although its logs have lost their ends. Broker 2 has those records but is

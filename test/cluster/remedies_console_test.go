@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -160,4 +161,25 @@ func openTheConsoleOfABroker(s *story) {
 	require.NoError(s, n.stop())
 	require.Contains(s, answer, "open the console of a broker")
 	require.Contains(s, v.ask(http.StatusOK, "api/records?name=state", ""), `"k0"`)
+}
+
+// Lookups in the tier take all turns while the store is away.
+func TestRemedyForABusyConsole(t *testing.T) {
+	const lookUp, key = "api/topic/key?name=state", `{"key":"k0"}`
+
+	followInTurn(t, func(s *story) {
+		v, answers := s.asWorld().visitor(), make([]string, 40)
+		s.crashAll() // It empties the caches.
+		s.nodes[1].restartWithLocalConsole()
+		s.setStoreAway(true)
+		var visitors sync.WaitGroup
+		for i := range answers {
+			visitors.Go(func() { answers[i] = v.post(consoleAddress+"/"+lookUp, "application/json", key) })
+		}
+		visitors.Wait()
+		require.Contains(s, fmt.Sprint(answers), "the console is busy: try again")
+		s.setStoreAway(false)
+		s.mustRun("health --wait 2m")
+		require.Contains(s, v.ask(http.StatusOK, lookUp, key), `"k0"`)
+	})
 }

@@ -17,6 +17,7 @@ import (
 func TestRemediesForCoordinators(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"transactions and offsets": inTurn(releaseADecidedTransaction, scrubTheOnlyCopyOfOffsets),
+		"a completion":             bringTheTransactionLogBack,
 		"schemas":                  inTurn(stopThePreviousRegistry, correctRecordsOfAnotherRegistry, keepSchemasFromExpiring, restoreOrGiveUpTheSchemas),
 	})
 }
@@ -53,6 +54,29 @@ func releaseADecidedTransaction(s *story) {
 		}
 		s.writeNext()
 	}
+}
+
+// The marker waits for broker 4. When it is written, the coordinator has too few replicas to record that.
+func bringTheTransactionLogBack(s *story) {
+	awaitWarning := s.watchLog()
+	s.restartAllWith("transaction.state.log.replication.factor=2")
+	s.setTopicConfigs("plain", "min.insync.replicas=1")
+	s.mustRun("reassign start plain:0=4 " + model.TransactionStateTopic + ":0=1,2")
+	s.mustRun("leader elect " + model.TransactionStateTopic)
+	x := s.txn("plain")
+	defer x.cl.Close()
+	x.write("decided=1")
+	require.NoError(s, s.nodes[4].stop())
+	x.end(kgo.TryCommit)
+	require.NoError(s, s.nodes[2].stop())
+	require.NoError(s, s.nodes[4].start())
+	awaitWarning("cannot be used meanwhile; bring the partition's replicas back")
+	awaitWarning("partition:" + model.TransactionStateTopic + "-0 transactional_id:plain")
+	require.NoError(s, s.nodes[2].start())
+	s.awaitInSync()
+	x.commitAndAbort("next=2")
+	time.Sleep(time.Second)
+	require.Equal(s, map[string]string{"decided": "1", "next": "2"}, s.serves(s.nodes[4], "plain", kgo.ReadCommitted()).values)
 }
 
 // Only the damaged commit is lost.

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -21,6 +23,7 @@ func TestRemediesForDisks(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"refused writes":     inTurn(endRefusalsOfADisk, raiseTheLimitOfOpenFiles, freeTheDiskOfAController),
 		"no room for a copy": inTurn(makeRoomForADownload, makeRoomForAMove, makeRoomForARepair),
+		"bad blocks":         inTurn(replaceADiskThatDamagesIndexes, endReadErrorsOfADisk, uploadAgain),
 		"directories":        inTurn(keepOnlyOnBroker4, correctTheIdentity, putALogDirectoryBack, moveASecondFolderAway, uploadAgain),
 	})
 }
@@ -200,4 +203,40 @@ func moveASecondFolderAway(s *story) {
 	require.NoError(s, n.stop())
 	require.NoError(s, n.disk.Rename("/data/state-0", "/away"))
 	require.NoError(s, n.start("log.dirs=/data,/more"))
+}
+
+// The rebuilt indexes serve the records, and so does the new disk.
+func replaceADiskThatDamagesIndexes(s *story) {
+	n, awaitWarning := s.nodes[4], s.watchLog()
+	s.keepOnDisks()
+	n.restart()
+	for _, path := range n.pathsIn("/data/events-0", ".timeindex") {
+		require.NoError(s, vfs.WriteFile(n.disk, path, bytes.Repeat([]byte{1}, len(n.file(path)))))
+	}
+	s.expectCommand(0, "scrub events", "1 repaired")
+	awaitWarning("have been rebuilt from the log; check the disk")
+	s.check()
+	n.replaceDisk()
+	s.awaitInSync()
+	require.NotContains(s, s.mustRun("scrub events"), "were wrong")
+}
+
+// As with a loose cable, a read and its two repetitions fail, and the check that follows finds no bad block.
+// Nothing else has the last round, and the broker needs no restart.
+func endReadErrorsOfADisk(s *story) {
+	keepOnlyOnBroker4(s)
+	awaitWarning := s.watchLog()
+	disk := s.nodes[4].restartOnFaultyDisk()
+	var reads atomic.Int32
+	disk.SetReadHook(func(call faultfs.Call) error {
+		if strings.HasPrefix(call.Path, "/data/events-0/") && strings.HasSuffix(call.Path, ".log") && reads.Add(1)%4 != 0 {
+			return syscall.EIO
+		}
+		return nil
+	})
+	_, output := invocation{dial: s.dialAsCommand, patience: 5 * time.Second}.run(s.Context(), "consume events --until end --format %k, --bootstrap "+hostOf(1))
+	require.NotContains(s, output, fmt.Sprint("k", s.rounds[len(s.rounds)-1]))
+	awaitWarning("has failed with an I/O error: check the kernel's log and the disk")
+	disk.SetReadHook(nil)
+	s.mustRun("health --wait 2m")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -42,6 +43,7 @@ func TestRemediesForErasures(t *testing.T) {
 		"compaction has to wait":        erasing(endTheWaitsOfCompaction),
 		"a former tier":                 erasing(outlastAFormerTier),
 		"a topic without compaction":    deleteRecordsInsteadOfCompacting,
+		"a write during the search":     eraseWhatTheSearchHasMissed,
 		"a schema":                      eraseASchema,
 		"a throttled replica":           erasing(letAReplicaCatchUp),
 		"a move":                        erasing(endAMove),
@@ -307,4 +309,14 @@ func eraseASchema(s *story) {
 	registry.deleteForGood("secret")
 	s.follow(advice, `compaction run \w+ --wait`)
 	require.NotContains(s, served(), markedValue)
+}
+
+// The command asks for the log ends after its search.
+func eraseWhatTheSearchHasMissed(s *story) {
+	s.restartAllWith("remote.log.storage.timeout.ms=2000")
+	code, output := s.raceWith(eraseFromState+"1m", kmsg.ListOffsets, func() { s.appendRecords("state", "alice="+markedValue) })
+	require.Equal(s, 4, code, output)
+	require.Regexp(s, "(?s)was written during the search.*erase the key again", output)
+	require.NotEmpty(s, s.placesOfMarked())
+	s.requireErasure()
 }

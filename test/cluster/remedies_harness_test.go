@@ -1,12 +1,17 @@
 package cluster
 
 import (
+	"context"
+	"encoding/binary"
 	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
@@ -79,4 +84,33 @@ func (c *cluster) setStoreHook(hook func(memstore.Request) memstore.Fault) {
 	for _, n := range c.running() {
 		n.store.SetHook(hook)
 	}
+}
+
+// raceWith runs a command, and does something just before its first request of a kind.
+func (c *cluster) raceWith(line string, kind kmsg.Key, do func()) (code int, output string) {
+	var done atomic.Bool
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := c.dialAsCommand(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &watchedConn{conn, func(frame []byte) {
+			if len(frame) >= 6 && kmsg.Key(binary.BigEndian.Uint16(frame[4:])) == kind && !done.Swap(true) {
+				do()
+			}
+		}}, nil
+	}
+	code, output = invocation{dial: dial}.run(c.Context(), line+" --bootstrap "+hostOf(1))
+	require.True(c, done.Load(), "%s has sent no %s", line, kind.Name())
+	return code, output
+}
+
+type watchedConn struct {
+	net.Conn
+	beforeWrite func([]byte)
+}
+
+func (c *watchedConn) Write(b []byte) (int, error) {
+	c.beforeWrite(b)
+	return c.Conn.Write(b)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -21,6 +22,7 @@ import (
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
+	"github.com/kbroker/kbroker/internal/takeover/repair"
 	"github.com/kbroker/kbroker/test/long"
 )
 
@@ -290,4 +292,89 @@ func exportAgainForAnOlderRelease(s *story) {
 		require.NoError(s, err)
 	}
 	s.convertOffline(offline.Kafka, offline.Import)
+}
+
+func TestRemedyForASplitNodeThatKnowsNoController(t *testing.T) {
+	withRecordsUnderKafka(t, threeCombined, func(c *handoverCluster) {
+		const noVoters = "controller.quorum.voters="
+
+		n, awaitWarning := c.nodes[1], c.watchLog()
+		require.NoError(c, n.stop())
+		require.Error(c, n.startInVain(noVoters))
+		awaitWarning("no controller is known: set controller.quorum.voters or controller.quorum.bootstrap.servers")
+		require.NoError(c, n.start(noVoters, "controller.quorum.bootstrap.servers="+hostOf(2)+":9093"))
+		n.restart()
+		c.stopAllOfKafka()
+	})
+}
+
+// The nodes and the operator share a principal, which is a super user only at times.
+func TestRemediesForACheckThatCannotReadEverything(t *testing.T) {
+	withRecordsUnderKafka(t, []string{brokerOnly, brokerOnly, brokerOnly, controllerOnly}, func(c *handoverCluster) {
+		c.expectCommand(0, "takeover controllers --cancel")
+		startTheBrokerWithTheSchemas(c)
+		restartBrokers := func(settings ...string) {
+			for _, n := range c.running() {
+				n.restart(settings...)
+			}
+		}
+		restartBrokers("super.users=User:other", openWithoutACLs)
+		m := c.terminal()
+		for _, denied := range []struct{ resource, operation, says string }{
+			{"--topic state", "DescribeConfigs", "run the check again, as a user who may describe the cluster, all topics and their settings"},
+			{"--group " + repair.JournalGroup, "Describe", "fix that; --skip-audit goes on without the comparison"},
+		} {
+			acls := "kafka-acls --bootstrap-server $BROKER --force " + denied.resource
+			denial := acls + " --deny-principal User:ANONYMOUS --operation " + denied.operation
+			m.typeIn([]typedLine{
+				{acls + " --add --allow-principal User:ANONYMOUS --operation All", 0, ""}, {denial + " --add", 0, ""}, {"takeover check", 1, denied.says},
+			}...)
+			if strings.Contains(denied.says, "--skip-audit") {
+				m.typeIn(typedLine{"takeover check --skip-audit", 0, readyToMove})
+			}
+			m.typeIn([]typedLine{{denial + " --remove", 0, ""}, {"takeover check", 0, readyToMove}}...)
+		}
+		restartBrokers()
+		c.expectCommand(0, "takeover controllers --no-wait")
+		c.stopKafka(4)
+		require.NoError(c, c.nodes[4].start())
+	})
+}
+
+func startTheBrokerWithTheSchemas(c *handoverCluster) {
+	const unread = "its schemas cannot be read"
+
+	c.expectCommand(0, "topic create _schemas --partitions 1 --replication-factor 1 --config cleanup.policy=compact")
+	c.appendRecords(model.SchemasTopic, `{"keytype":"CONFIG","magic":0}={"compatibilityLevel":"FULL"}`)
+	c.expectCommand(0, "reassign start _schemas:0=2")
+	require.NoError(c, c.nodes[2].stop())
+	c.expectCommand(1, "takeover check", unread, "fix that; --skip-audit goes on without them")
+	require.NotContains(c, c.expectCommand(1, "takeover check --skip-audit", "broker 2"), unread)
+	require.NoError(c, c.nodes[2].start())
+	c.expectCommand(0, "health --wait 1m")
+	c.expectCommand(0, "takeover check", readyToMove)
+}
+
+// After the audit, somebody gives the partition a third replica, whose disk is slow. It copies the wrong leader.
+func TestRemedyForAReassignmentDuringARepair(t *testing.T) {
+	followInTurn(t, func(s *story) {
+		ids, line := s.bite(2, 1), "takeover repair --topic t --accept-likely --execute --save-dir "+s.TempDir()
+		third := 1 + 2 + 3 - ids[0] - ids[1]
+		hook, release := hangingAt(faultfs.OpMkdirAll, "/data/t-0")
+		defer release()
+		s.nodes[third].restartOnFaultyDisk().SetHook(hook)
+		code, refusal := s.raceWith(line, kmsg.ListPartitionReassignments, func() {
+			s.mustRun(fmt.Sprintf("reassign start t:0=%d,%d,%d --detach", ids[0], ids[1], third))
+		})
+		require.Equal(s, 1, code, refusal)
+		time.AfterFunc(5*time.Second, release)
+		s.follow(refusal, "reassign wait")
+		from := fmt.Sprint(" --from t-0=", ids[1])
+		require.Contains(s, refusal, "then repair it with"+from)
+		s.expectCommand(0, line+from, "t-0: repaired")
+		require.Len(s, s.replicasOf("t"), 3)
+		for _, n := range s.replicasOf("t") {
+			require.Equal(s, map[string]string{"kept": "v"}, s.serves(n, "t", kgo.ReadCommitted()).values)
+		}
+	})
 }

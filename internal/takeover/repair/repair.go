@@ -41,7 +41,8 @@ func (rp *Repairer) checkAssignment(ctx context.Context, r *Repair) error {
 	}
 	moving, err := rp.Client.Kadm.ListPartitionReassignments(ctx, r.set())
 	if err == nil && len(moving[r.Topic]) > 0 && !r.resumed {
-		return errors.New("it is being reassigned; kbroker reassign wait waits for that")
+		return fmt.Errorf("it is being reassigned; kbroker reassign wait waits for that. New replicas may copy a wrong leader "+
+			"and outvote the right replica, so then repair it with --from %s=%d", r.Key(), r.Source)
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/node"
@@ -112,6 +113,53 @@ func TestRemediesForADedicatedController(t *testing.T) {
 		s.awaitHealthSays("has little more than the reserve left; free space on it")
 		n.disk.SetCapacity(total)
 		s.mustRun("health --wait 1m")
+		s.writeNext()
+		s.settle()
+	})
+}
+
+// The first node of a replacement is started before it is formatted.
+func TestRemedyForAFormatAfterTheFirstStart(t *testing.T) {
+	followInTurn(t, func(s *story) {
+		from := s.loseAfterBackup()
+		s.useBootstrapServer()
+		for _, n := range s.nodes {
+			n.disk = memfs.New()
+		}
+		n, m := s.nodes[1], s.terminal()
+		m.save("node", fmt.Sprintf("process.roles=%s\nnode.id=1\nlog.dirs=/data\ncontroller.listener.names=CONTROLLER\n"+
+			"listeners=PLAINTEXT://%s:9092,CONTROLLER://%[2]s:9093\ncontroller.quorum.bootstrap.servers=%[2]s:9093", combined, hostOf(1)))
+		format := fmt.Sprintf("kafka-storage format --config $DIR/node --cluster-id=%s --initial-controllers 1@%s:9093:%s", model.NewUUID(), hostOf(1), model.NewUUID())
+		require.Error(s, n.startInVain("controller.quorum.bootstrap.servers="+hostOf(2)+":9093"))
+		m.typeIn(typedLine{format, 1, "if its cluster has never run, format it again in new directories"})
+		n.disk = memfs.New()
+		m.typeIn(typedLine{format, 0, "/data"})
+		s.startAll()
+		s.mustRun("health --wait 1m")
+		s.restore("--all" + from)
+	})
+}
+
+// Node 1 is the whole quorum. It needs the user to follow the other brokers.
+func TestRemedyForANodeWithoutALogin(t *testing.T) {
+	runStoryOn(t, []string{combined, brokerOnly, brokerOnly}, func(t *testing.T, s *story) {
+		start := func(n *clusterNode, user string) error {
+			_, err := n.startSecured([]string{
+				"listeners=PLAINTEXT://$HOST:9092,SECURE://$HOST:9094", "inter.broker.listener.name=SECURE",
+				"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_PLAINTEXT",
+				"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "super.users=User:ANONYMOUS;User:admin",
+				securedPlainKey + plainJAAS + user + " user_admin=hush;",
+			})
+			return err
+		}
+		s.close()
+		awaitWarning := s.watchLog()
+		require.NoError(t, start(s.nodes[1], ""))
+		awaitWarning("this node cannot log in at other nodes; set its user before you add any")
+		s.close()
+		s.each(func(n *clusterNode) error { return start(n, "username=admin password=hush") })
+		s.awaitInSync()
+		s.assignTo("2,1,3")
 		s.writeNext()
 		s.settle()
 	})

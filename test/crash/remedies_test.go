@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -75,18 +76,12 @@ func TestRemediesOfADevelopmentCluster(t *testing.T) {
 	expect(true, "cluster stop --dir second", "commands use profile local")
 	expect(true, "consume hello --until end", "kept")
 
-	// The command runs in this process, so that a context can shorten its wait for the frozen node.
 	pid, err := os.ReadFile(filepath.Join(dir, "first", "1", "pid"))
 	require.NoError(t, err)
 	frozen, err := strconv.Atoi(strings.TrimSpace(string(pid)))
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(frozen, syscall.SIGSTOP))
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	stop := localcluster.Command(command.Options{Out: io.Discard, Err: io.Discard})
-	stop.SilenceErrors, stop.SilenceUsage = true, true
-	stop.SetArgs([]string{"stop", "1", "--dir", filepath.Join(dir, "first")})
-	require.ErrorContains(t, stop.ExecuteContext(ctx), "kbroker cluster stop 1 --kill --dir")
+	require.ErrorContains(t, impatiently(t, "stop", "1", "--dir", filepath.Join(dir, "first")), "kbroker cluster stop 1 --kill --dir")
 	expect(true, "cluster stop 1 --kill --dir first", "stopped 1 node")
 	expect(true, "cluster start --dir first", "2 nodes")
 	expect(true, "consume hello --until end", "kept")
@@ -108,23 +103,78 @@ func TestRemediesForTheStartOfAProcess(t *testing.T) {
 
 	p, file := newProcess(t), filepath.Join(t.TempDir(), "server.properties")
 	require.NoError(t, os.WriteFile(file, []byte("num.partitions=7\n"), 0o600))
-	run := func(args ...string) string {
-		cmd := exec.Command(kbroker(t), args...)
-		cmd.Stdin = strings.NewReader("kept\n")
-		out, _ := cmd.CombinedOutput() // The caller checks the output.
-		return string(out)
-	}
-	require.Contains(t, run(file), "kbroker --config "+file)
+	require.Contains(t, p.command(file), "kbroker --config "+file)
 	p.args, p.prefix = append(p.args, "--config", file), []string{"sh", "-c", `ulimit -n 1024 && exec "$0" "$@"`}
 	p.start()
-	require.Contains(t, run("topic", "create", "hello", "--bootstrap", p.addr), "7 partitions")
-	run("produce", "hello", "--bootstrap", p.addr)
+	require.Contains(t, p.command("topic", "create", "hello", "--bootstrap", p.addr), "7 partitions")
+	p.command("produce", "hello", "--bootstrap", p.addr)
 	require.Zero(t, p.terminate())
 	require.Contains(t, p.log.String(), low)
 
 	p.prefix, p.log = nil, output{}
 	p.start()
-	require.Contains(t, run("consume", "hello", "--until", "end", "--bootstrap", p.addr), "kept")
+	require.Contains(t, p.command("consume", "hello", "--until", "end", "--bootstrap", p.addr), "kept")
 	require.Zero(t, p.terminate())
 	require.NotContains(t, p.log.String(), low)
+}
+
+// command runs kbroker with one record as its input.
+func (p *process) command(args ...string) string {
+	cmd := exec.Command(kbroker(p.T), args...)
+	cmd.Stdin = strings.NewReader("kept\n")
+	out, _ := cmd.CombinedOutput() // The caller checks the output.
+	return string(out)
+}
+
+// A folder in the place of a file makes the start fail after the node has found its cluster.
+func TestRemedyForASecondRecovery(t *testing.T) {
+	long.Test(t)
+	p := newProcess(t)
+	p.start()
+	p.command("produce", "hello", "--bootstrap", p.addr)
+	require.Zero(t, p.terminate())
+	line, obstacle := append([]string{"recover", "--yes"}, p.args...), filepath.Join(p.dir, "kbroker-pending-vote")
+	require.Contains(t, p.command(line...), "is ready for the recovery")
+	require.NoError(t, os.Mkdir(obstacle, 0o700))
+	require.Contains(t, p.command(p.args...), obstacle)
+	require.NoError(t, os.Remove(obstacle))
+
+	require.Contains(t, p.command(line...), "start it to complete that recovery")
+	p.start()
+	require.Equal(t, "kept\n", p.command("consume", "hello", "--until", "end", "--bootstrap", p.addr))
+}
+
+// A node of three is started alone. A second start leaves it running, and only waits for it.
+func TestRemedyForADevelopmentNodeThatDoesNotServe(t *testing.T) {
+	long.Test(t)
+	t.Setenv("KBROKER_PROFILES", filepath.Join(t.TempDir(), "profiles.yaml"))
+	p, dir := newProcess(t), t.TempDir()
+	cluster := func(args ...string) string { return p.command(append([]string{"cluster", "--dir=" + dir}, args...)...) }
+	defer cluster("stop", "--kill")
+	require.Contains(t, cluster("start", "--port", "0"), "3 nodes")
+	p.command("produce", "hello")
+	require.Contains(t, cluster("stop"), "stopped 3 nodes")
+
+	log := filepath.Join(dir, "1", "output.log")
+	require.NoError(t, os.Remove(log))
+	p.args = []string{"cluster", "start", "1", "--dir", dir}
+	p.launch()
+	require.Eventually(t, func() bool {
+		content, err := os.ReadFile(log)
+		return err == nil && strings.Contains(string(content), "a controller cannot be reached")
+	}, waitTimeout, 50*time.Millisecond)
+	p.kill()
+	require.Regexp(t, "(?s)node 1 does not serve.*see "+regexp.QuoteMeta(log), impatiently(t, "start", "1", "--dir", dir))
+	require.Contains(t, cluster("start"), "3 nodes")
+	require.Contains(t, p.command("consume", "hello", "--until", "end"), "kept")
+}
+
+// impatiently runs kbroker cluster in this process, so that a context can shorten its wait.
+func impatiently(t *testing.T, args ...string) error {
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	c := localcluster.Command(command.Options{Out: io.Discard, Err: io.Discard})
+	c.SilenceErrors, c.SilenceUsage = true, true
+	c.SetArgs(args)
+	return c.ExecuteContext(ctx)
 }

@@ -225,26 +225,27 @@ func TestRemedyForAStoreWithAnAbandonedHistory(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		prefix := manifest.TopicPrefix(original.storedManifest("events").Partition.Topic)
 		original.close()
-		replaceTier := func(from *memstore.Store) {
-			synctest.Wait()
-			require.NoError(t, s.bucket.Delete(t.Context(), s.bucket.Keys(prefix)))
-			for _, key := range from.Keys(prefix) {
-				putInto(t, s.bucket, key, from.Content(key))
-			}
-		}
 
 		s.startAll()
 		s.restartAllWith()
 		s.inOneUpload(func() { s.write(1) })
 		s.settle()
 		newest := s.bucket.Clone()
-		replaceTier(original.bucket)
+		s.replaceObjects(prefix, original.bucket)
 		s.write(2)
 		time.Sleep(10 * time.Second)
 		s.expectCommand(1, "health", "Put the newest objects and manifests back", "kbroker tier check TOPIC --rewrite-manifests")
-		replaceTier(newest)
+		s.replaceObjects(prefix, newest)
 		s.expectCommand(0, "tier check events --rewrite-manifests", "1 manifest rewritten") // The brokers have seen a higher generation.
 		s.expectCommand(0, "health --wait 2m")
 		s.settle()
 	})
+}
+
+func (s *story) replaceObjects(prefix string, from *memstore.Store) {
+	synctest.Wait()
+	require.NoError(s, s.bucket.Delete(s.Context(), s.bucket.Keys(prefix)))
+	for _, key := range from.Keys(prefix) {
+		putInto(s.T, s.bucket, key, from.Content(key))
+	}
 }

@@ -198,3 +198,26 @@ func moveOneVoter(s *story) {
 	s.mustRun("quorum add 3")
 	s.awaitVoters(1, 2, 3)
 }
+
+// The metadata come from a backup that lacks a compacted topic, whose log broker 4 has.
+func TestRemedyForATopicThatARecoveryMakesFromItsLog(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		older := s.backUp()
+		s.awaitInSync()
+		s.mustRun("topic create later --partitions 1 --replication-factor 4 --config cleanup.policy=compact")
+		s.appendRecords("later", "a=1", "a=2")
+		s.close()
+		for id := int32(1); id <= 3; id++ {
+			s.nodes[id].disk = older.nodes[id].disk
+		}
+		awaitWarning := s.watchLog()
+		s.recoverNodes(1, 2, 3, 4)
+		awaitWarning("were made from their logs; check the configuration of their topics")
+		require.NotContains(t, s.mustRun("topic describe later"), "cleanup.policy=compact")
+		s.mustRun("topic alter later --config cleanup.policy=compact")
+		s.mustRun("compaction run later --wait")
+		require.Equal(t, []string{"1 a=2"}, s.committedRecords("later"))
+		s.writeNext()
+		s.check()
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
@@ -130,4 +131,55 @@ func completeTheCopyOfABucket(original *story) {
 	s.restore(arguments)
 	s.writeNext()
 	s.settle()
+}
+
+func TestRemedyForARestoreThatCannotCreateTheOffsets(t *testing.T) {
+	const factor = "offsets.topic.replication.factor"
+
+	followInTurn(t, func(s *story) {
+		from := s.loseAfterBackup()
+		s.each(func(n *clusterNode) error {
+			n.disk = memfs.New()
+			return n.start(factor + "=5")
+		})
+		time.Sleep(5 * time.Second)
+		s.expectCommand(1, "tier restore --all"+from, "cannot be created (see "+factor)
+		for _, n := range s.running() {
+			n.restart(factor + "=3")
+		}
+		s.mustRun("health --wait 1m")
+		s.restore("--all" + from)
+	})
+}
+
+// A job copies the topic in to the topic out, whose uploads lag. It keeps its position outside the cluster.
+func TestRemedyForAJobThatKeepsItsOwnOffsets(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		original.createTiered("in", 3, uploadSoon)
+		original.createTiered("out", 3, uploadSoon)
+		input, copiedAt := []string{"a=1", "b=2", "c=3"}, map[string]time.Time{}
+		for _, record := range input {
+			original.appendRecords("in", record)
+			original.appendRecords("out", record)
+			copiedAt[record] = time.Now()
+			time.Sleep(10 * time.Second)
+			original.setTopicConfigs("out", "remote.upload.interval.ms=3600000")
+		}
+		from, s := original.loseAfterBackup(), original.replacement()
+		defer s.close()
+		s.expectCommand(0, "tier restore --all --dry-run"+from, "Put jobs that keep their offsets elsewhere back to where they were then")
+		safe := s.restore("--all" + from).SafeTime
+		require.False(t, safe.IsZero())
+		require.Equal(t, []string{"0 a=1"}, s.committedRecords("out"))
+		for _, record := range input {
+			if copiedAt[record].After(safe) {
+				s.appendRecords("out", record)
+			}
+		}
+		// The safe time is a lower bound, so the job may repeat a record, but skips none.
+		for _, topic := range []string{"in", "out"} {
+			require.Equal(t, map[string]string{"a": "1", "b": "2", "c": "3"}, s.serves(s.leader(topic, 0), topic, kgo.ReadCommitted()).values)
+		}
+		s.check()
+	})
 }

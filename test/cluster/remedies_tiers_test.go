@@ -195,3 +195,90 @@ func finishDeletionsByHand(s *story) {
 	s.awaitOnlyFence(state.Partition.Topic)
 	uploadAgain(s)
 }
+
+func TestRemediesForMissingUploads(t *testing.T) {
+	followInTurn(t, tierAgainAfterALateCancel, letTheLeaderUploadAgain, takeOverToUpload)
+}
+
+func tierAgainAfterALateCancel(s *story) {
+	s.mustRun("tier leave events")
+	s.expectCommand(1, "tier leave events --cancel", "set remote.storage.enable=true to upload the topic to a new tier")
+	s.setTopicConfigs("events", "remote.storage.enable=true")
+	s.awaitUploaded("events", 4)
+	s.onTiered(holdUploads)
+	s.writeNext()
+	s.expectCommand(0, "tier describe events", "remote.upload.interval.ms limits that wait")
+	s.setTopicConfigs("events", uploadSoon)
+	s.awaitUploaded("events", 8)
+}
+
+func letTheLeaderUploadAgain(s *story) {
+	m := s.storedManifest("events")
+	require.NoError(s, s.bucket.Delete(s.Context(), []string{m.Objects[len(m.Objects)-1].Key(m.Partition)}))
+	s.expectCommand(1, "tier check events", "the leader uploads the records again")
+	time.Sleep(10 * time.Second)
+	uploadAgain(s)
+	s.settle()
+}
+
+func takeOverToUpload(s *story) {
+	s.close()
+	s.recoverNodes(1, 2, 3)
+	s.writeNext()
+	s.follow(s.expectCommand(0, "tier describe events", "the tier is only read until"), "tier take-over")
+}
+
+// The disks go back to a time before the topic was created.
+func TestRemedyOfAnErasureThatRemovesAForgottenTier(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		s := original.backUp()
+		defer s.close()
+		original.awaitInSync()
+		original.createTiered("later", 3, uploadSoon, "cleanup.policy=compact")
+		prefix := manifest.TopicPrefix(original.uploadEach("later", "alice="+markedValue)[0].Partition.Topic)
+		original.loseAfterBackup()
+		s.restartAllWith("remote.log.storage.timeout.ms=2000")
+		s.mustRun("topic create later --partitions 1 --config cleanup.policy=compact")
+		s.expectCommand(4, eraseAliceIn("later", "10s"), prefix, "remove it if no other cluster uses it")
+		require.NoError(t, s.bucket.Delete(t.Context(), s.bucket.Keys(prefix)))
+		s.expectCommand(0, eraseAliceIn("later", "3m"), "Receipt:")
+		require.Empty(t, s.placesOfMarked())
+		s.writeNext()
+		s.settle()
+	})
+}
+
+// The disks have all records, and the store gets the tier of another history of the cluster.
+func TestRemedyForADownloadFromATierThatTheLogDoesNotContinue(t *testing.T) {
+	const leave = "tier leave events"
+
+	runStory(t, func(t *testing.T, original *story) {
+		original.write(1)
+		original.keepOnDisks()
+		s := original.backUp()
+		defer s.close()
+		s.bucket = original.bucket.Clone()
+		original.uploadEach("events", "a=1", "b=1", "c=1", "d=1")
+		time.Sleep(10 * time.Second)
+		prefix := manifest.TopicPrefix(original.storedManifest("events").Partition.Topic)
+		original.close()
+
+		s.startAll()
+		s.restartAllWith()
+		s.inOneUpload(func() { s.write(2) })
+		s.awaitUploaded("events", 12)
+		newest := s.bucket.Clone()
+		s.replaceObjects(prefix, original.bucket)
+		s.write(3)
+		time.Sleep(10 * time.Second)
+		s.mustRun(leave + " --no-wait")
+		time.Sleep(5 * time.Second)
+		s.expectCommand(0, leave+" --no-wait", "the log does not continue the tier", "see kbroker health")
+		s.expectCommand(1, "health", "Put the newest objects and manifests back")
+		s.replaceObjects(prefix, newest)
+		_, output := s.commandLine("tier check events --rewrite-manifests") // The topic may leave its tier before the check has ended.
+		require.Contains(t, output, "1 manifest rewritten")
+		s.expectCommand(0, leave, leftTheTier)
+		s.check()
+	})
+}

@@ -56,9 +56,11 @@ func TestTakeOverOfOneTopicDoesNotNeedTheManifestOfAnother(t *testing.T) {
 		s.close()
 		s.recoverNodes(1, 2, 3)
 		putInto(t, s.bucket, key, []byte("damaged"))
-		s.expectCommand(0, "tier take-over events --force", "took over 1 partition")
+		s.expectCommand(0, "tier take-over events --force", "took over 1 partition", "kbroker tier take-over without a topic rebuilds its manifest")
 		s.expectCommand(0, "tier take-over --force", "took over 1 partition")
 		require.NotContains(t, s.expectCommand(0, "health"), "take-over")
+		s.writeNext()
+		s.settle()
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/loop"
 )
 
 // The helpers in this file make do with the brokers that are up (invariant 1).
@@ -62,20 +63,25 @@ func OffsetRanges(ctx context.Context, adm *kadm.Client, topics []string) (start
 	defer cancel()
 	var wg sync.WaitGroup
 	var startErr error
-	wg.Go(func() { starts, startErr = listAroundDeadBroker(ctx, adm.ListStartOffsets, topics) })
-	ends, err = listAroundDeadBroker(ctx, adm.ListEndOffsets, topics)
+	wg.Go(func() { starts, startErr = listWithRetries(ctx, adm.ListStartOffsets, topics) })
+	ends, err = listWithRetries(ctx, adm.ListEndOffsets, topics)
 	wg.Wait()
 	return starts, ends, cmp.Or(err, startErr)
 }
 
-// listAroundDeadBroker repeats a listing whose request for metadata went to a broker that is down. The client tries only one other
-// broker, and while a second request is under way its turn may come to the same one again.
-func listAroundDeadBroker(
+// newLeaderPause is the time between two listings while a new leader waits for the first fetch of its followers.
+const newLeaderPause = 500 * time.Millisecond
+
+// listWithRetries repeats a listing that came right after an election, or whose request for metadata went to a broker that is down. The
+// client tries only one other broker, and while a second request is under way its turn may come to the same one again.
+func listWithRetries(
 	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics []string,
 ) (kadm.ListedOffsets, error) {
 	for attempt := 0; ; attempt++ {
 		listed, err := perPartition(list(ctx, topics...))
-		if !errors.As(err, new(*net.OpError)) || attempt == lookupRetries {
+		early := false
+		listed.Each(func(o kadm.ListedOffset) { early = early || errors.Is(o.Err, kerr.OffsetNotAvailable) })
+		if !early && !errors.As(err, new(*net.OpError)) || attempt == lookupRetries || early && !loop.Sleep(ctx, newLeaderPause, nil) {
 			return listed, err
 		}
 	}
@@ -85,7 +91,9 @@ func listAroundDeadBroker(
 func OffsetsAfter(ctx context.Context, adm *kadm.Client, at time.Time, topics []string) (kadm.ListedOffsets, error) {
 	ctx, cancel := halfOfDeadline(ctx)
 	defer cancel()
-	return perPartition(adm.ListOffsetsAfterMilli(ctx, max(0, at.UnixMilli()), topics...)) // negative times are special values
+	return listWithRetries(ctx, func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
+		return adm.ListOffsetsAfterMilli(ctx, max(0, at.UnixMilli()), topics...) // negative times are special values
+	}, topics)
 }
 
 // perPartition moves the failures of single brokers into the entries of the partitions that they lead.

@@ -38,10 +38,10 @@ type tierExtent struct {
 
 // FenceIfDecided gives a producer the next epoch, for its coordinator, if the tier had passed its open transaction before this start.
 // The leader leaves such a transaction open if the last object has expired or is damaged, or during a conflict, because the
-// coordinator may still know the outcome. Records that are deleted later, or were written in a later epoch, say nothing about a restore.
+// coordinator may still know the outcome. Records that this cluster has deleted, or has written in a later epoch, say nothing about a restore.
 func (p *Partition) FenceIfDecided(s *partition.ProducerState) {
-	seen, first := p.firstSeen.Load(), s.TxnFirstOffset
-	if seen != nil && p.startAtOpen <= first && first < min(seen.end, p.endAtOpen) && p.replica.Log().EpochAt(first) <= seen.epoch {
+	seen, start, first := p.firstSeen.Load(), p.firstStart.Load(), s.TxnFirstOffset
+	if seen != nil && start != nil && *start <= first && first < min(seen.end, p.endAtOpen) && p.replica.Log().EpochAt(first) <= seen.epoch {
 		s.Epoch = fencingEpoch(*s)
 	}
 }

@@ -336,6 +336,31 @@ func TestDeletedRecordsAreNoRestoreForAnOpenTransaction(t *testing.T) {
 	})
 }
 
+// A follower that has missed the deletion starts with a log that looks like a backup. It leads when the coordinator is loaded again.
+func TestMissedDeletionIsNoRestoreForAnOpenTransaction(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		p := s.newSurvivor(false)
+		defer p.cl.Close()
+		s.createTiered("t", 3, uploadSoon)
+		s.mustRun("reassign start t:0=3,1,2")
+		s.uploadEach("t", "a=1")
+		p.write("txn=1")
+		p.alsoWrite("plain")
+		require.NoError(t, s.nodes[3].stop())
+		s.mustRun("topic delete-records t --all --execute")
+		s.awaitUploaded("t", 2)
+		require.NoError(t, s.nodes[3].start())
+		for id := int32(1); id <= 2; id++ {
+			s.awaitInSync()
+			s.nodes[id].restart()
+		}
+		require.Same(t, s.nodes[3], s.leader("t", 0))
+		p.end(kgo.TryCommit)
+		s.check()
+		require.Contains(t, s.committedRecords("plain"), "0 txn=1")
+	})
+}
+
 // The restored cluster gives out the ids and epochs again that the original's last producers had.
 func TestRestoreThatCrashesTakesNoNewRecordForADuplicate(t *testing.T) {
 	runStory(t, func(t *testing.T, original *story) {

@@ -105,6 +105,24 @@ func TestRemedyForTheImportOfABrokerThatWasAway(t *testing.T) {
 	})
 }
 
+func TestRemedyForABrokerThatHasMissedTheImportToo(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {
+		n := missTheExport(s)
+		s.gatherCopies(offline.Kafka)
+		delete(s.nodes, 4)
+		for _, controller := range s.nodes {
+			require.NoError(t, controller.importWithoutTier())
+		}
+		s.startAll()
+		s.nodes[4] = n
+		require.ErrorContains(t, n.start(), "run 'kbroker takeover import' here with the same copies")
+		require.NoError(t, n.importWithoutTier())
+		require.NoError(t, n.start())
+		s.writeNext()
+		s.check()
+	})
+}
+
 // Broker 4 loses power, and only its journal has the last records of two topics without other replicas. One of them had a tier.
 func TestImportKeepsTheJournalOfABrokerThatWasNotExported(t *testing.T) {
 	runStoryOn(t, withOneBroker, func(t *testing.T, s *story) {

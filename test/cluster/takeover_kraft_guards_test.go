@@ -9,12 +9,14 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/takeover/handover"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/follow"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
+	"github.com/kbroker/kbroker/partition/seglog"
 )
 
 const interruptedSwap = "/data/orders-0/segments.plan"
@@ -37,6 +39,66 @@ func TestKafkaIsKeptOutAfterACrash(t *testing.T) {
 		require.NoError(t, n.stop())
 		_, err := n.disk.Stat("/data/" + kraft.Folder + "/quorum-state")
 		require.ErrorIs(t, err, fs.ErrNotExist)
+	})
+}
+
+// The mark has the text of release 0.3.0, and a stray had a tier.
+func TestCleanStopLeavesNothingThatStopsKafka(t *testing.T) {
+	const (
+		state = "/data/" + kraft.Folder + "/quorum-state"
+		stray = "/data/gone-0.0123456789abcdef0123456789abcdef-stray/"
+	)
+	synctest.Test(t, func(t *testing.T) {
+		c := newKRaftCluster(t, []string{brokerOnly, controllerOnly})
+		defer c.close()
+		n, tierMark := c.nodes[1], stray+seglog.TierMark{LocalStart: 5}.FileName()
+		n.kill(1, 0)
+		require.NoError(t, vfs.WriteFileAtomic(n.disk, state, []byte(`{"kbrokerInUse":"kbroker has not stopped cleanly here, and Apache Kafka `+
+			`could lose records of an interrupted compaction: start kbroker once more and stop it with SIGTERM. If it does not start, see `+
+			`'The way back' in its manual"}`+"\n")))
+		require.NoError(t, n.disk.MkdirAll(stray, 0o700))
+		require.NoError(t, vfs.WriteFileAtomic(n.disk, tierMark, nil))
+		require.NoError(t, n.start())
+		require.NoError(t, n.stop())
+		require.Empty(t, n.pathsIn(stray, ".log"))
+		_, err := n.disk.Stat(state)
+		require.ErrorIs(t, err, fs.ErrNotExist)
+	})
+}
+
+func TestMarkOfACrashedBrokerDoesNoHarm(t *testing.T) {
+	const folder = "/data/" + kraft.Folder
+
+	followEach(t, map[string]func(*story){
+		"other order of directories": func(s *story) {
+			n := s.nodes[4]
+			n.kill(1, 100)
+			require.NoError(s, n.start("log.dirs=/more,/data"))
+			require.NoError(s, n.stop())
+			for _, path := range []string{folder, "/more/" + kraft.Folder} {
+				_, err := n.disk.Stat(path)
+				require.ErrorIs(s, err, fs.ErrNotExist)
+			}
+			require.NoError(s, n.start("log.dirs=/data,/more"))
+		},
+		"Kafka has refused to start": func(s *story) {
+			n := s.nodes[4]
+			n.kill(1, 100)
+			require.NoError(s, vfs.WriteFileAtomic(n.disk, folder+"/"+kraft.SegmentName(0), nil))
+			require.NoError(s, n.start())
+			n.restart()
+		},
+		"it becomes a controller": func(s *story) {
+			n := s.nodes[4]
+			s.makeDynamic()
+			s.useBootstrapServer()
+			n.kill(1, 100)
+			n.roles = combined
+			require.NoError(s, n.start())
+			require.NoError(s, n.stop())
+			require.Equal(s, quorum.KeepOut, string(n.file(folder+"/quorum-state")))
+			require.NoError(s, n.start())
+		},
 	})
 }
 

@@ -33,20 +33,31 @@ func refuseForeign(fsys vfs.FS, path string) error {
 	if slices.ContainsFunc(files, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ownMetadataSuffix) }) {
 		return nil
 	}
+	own := slices.ContainsFunc(ownCheckpoints, func(k Kind) bool {
+		_, err := fsys.Stat(filepath.Join(path, string(k)))
+		return err == nil
+	})
+	if own {
+		files = slices.DeleteFunc(files, isEmptyFirstSegment)
+	}
 	// kafka-storage leaves a checkpoint there before anything was written; such a directory is as good as a new one.
 	if slices.ContainsFunc(files, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) == ".log" }) {
 		return foreign(path, metadata)
 	}
-	for _, own := range ownCheckpoints {
-		if _, err := fsys.Stat(filepath.Join(path, string(own))); err == nil {
-			return nil
-		}
+	if own {
+		return nil
 	}
 	folder, err := firstWithRecords(fsys, path)
 	if err == nil && folder != "" && !lostOwnCheckpoints(fsys, path) {
 		err = foreign(path, folder)
 	}
 	return err
+}
+
+// isEmptyFirstSegment recognizes the metadata log of a Kafka that was started by mistake. Without metadata it has opened no other log.
+func isEmptyFirstSegment(e fs.DirEntry) bool {
+	info, err := e.Info()
+	return err == nil && info.Size() == 0 && strings.TrimLeft(e.Name(), "0") == ".log"
 }
 
 // lostOwnCheckpoints recognizes a directory of kbroker's whose checkpoints were deleted by hand. Giving one to Kafka removes its

@@ -196,8 +196,11 @@ func (s *Startup) CheckBroker(ctx context.Context, img *metadata.Image) error {
 	}
 	id := s.disk().ReadIdentity()
 	if id.History.Contradicts(img.HistoryID()) && s.Disks.HasRecords() { // mutant: follow-other-history
-		return fmt.Errorf("the controllers have founded another cluster with the id of this broker's: %s",
-			membership.OtherClusterAdvice)
+		advice := membership.OtherClusterAdvice
+		if img.FromKafka() && !img.RunsKbroker(c.ID) {
+			advice = "if they were imported without this broker, run 'kbroker takeover import' here with the same copies. Otherwise " + advice
+		}
+		return fmt.Errorf("the controllers have founded another cluster with the id of this broker's: %s", advice)
 	}
 	if err := s.refuseCopy(ctx, img, ""); err != nil {
 		return err

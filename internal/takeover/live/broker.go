@@ -61,7 +61,17 @@ func (t *Takeover) LetKafkaIn(clean map[*logdir.Dir]bool) error {
 			return nil
 		}
 	}
-	return offline.ReleaseForKafka(t.o.FS, c.MetadataLogDir)
+	var errs []error
+	for _, d := range t.o.Dirs {
+		if !clean[d] {
+			continue
+		}
+		if t.o.Cluster.Image().UnderKRaft() {
+			errs = append(errs, offline.UnmarkStrays(d))
+		}
+		errs = append(errs, offline.ReleaseForKafka(t.o.FS, d.Path())) // It may have been the first of log.dirs at a crash.
+	}
+	return errors.Join(append(errs, offline.ReleaseForKafka(t.o.FS, c.MetadataLogDir))...)
 }
 
 // Admit decides on the first image of Kafka's controllers, before the broker reads its directories.

@@ -48,9 +48,18 @@ func (n *node) exportMetadata() (*Result, error) {
 	}
 	return result, inOrder(
 		func() error { return n.home.Claim(n.clusterID, n.ID) },
+		func() error { return n.eachDir(n.releaseDir) },
 		func() error { return n.folder.giveToKafka(func() error { return n.writeKafkaLog(snapshot) }) },
 		n.tidyUp,
 	)
+}
+
+// releaseDir removes what would stop Kafka outside the metadata folder.
+func (n *node) releaseDir(d *logdir.Dir) error {
+	if err := UnmarkStrays(d); err != nil || d == n.home {
+		return err
+	}
+	return ReleaseForKafka(n.FS, d.Path())
 }
 
 // exported returns the chosen log, its image, and what Kafka gets of it.

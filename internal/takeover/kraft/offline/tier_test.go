@@ -31,3 +31,18 @@ func TestExportRefusesALogThatIsPartlyInATier(t *testing.T) {
 	put(t, o.FS, "/1/b/t-0/"+seglog.TierMark{Tier: topicID, LocalStart: 5}.FileName(), "")
 	refuse(t, Export, o, "/1/b/t-0: a part of this log was moved")
 }
+
+func TestExportRemovesWhatWouldStopKafkaInOtherDirectories(t *testing.T) {
+	const stray = "/1/b/gone-0.0123456789abcdef0123456789abcdef-stray/"
+
+	o := kafkaNode(t, memfs.New(), 1, combined, 1)
+	succeed(t, Import, o)
+	mark := stray + seglog.TierMark{Tier: topicID, LocalStart: 5}.FileName()
+	put(t, o.FS, mark, "")
+	put(t, o.FS, stray+"00000000000000000005.log", "records")
+	require.NoError(t, MarkInUse(o.FS, "/1/b"))
+	succeed(t, Export, o)
+	require.False(t, exists(o.FS, mark))
+	require.True(t, exists(o.FS, stray+"00000000000000000005.log"))
+	require.False(t, exists(o.FS, folderIn(o.FS, "/1/b").path))
+}

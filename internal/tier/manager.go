@@ -102,7 +102,7 @@ func (m *Manager) newQueue(name string, workers func() int, run func(*Partition)
 
 // Open adds a replica, as a follower. id has the topic's tier ID. name is for people.
 func (m *Manager) Open(id model.PartitionID, name model.TopicPartition, r Replica) *Partition {
-	p := &Partition{m: m, id: id, name: name, replica: r, endAtOpen: r.Log().LogEndOffset()}
+	p := &Partition{m: m, id: id, name: name, replica: r, opened: time.Now(), endAtOpen: r.Log().LogEndOffset()}
 	p.mu.verification.ledUpTo = p.endAtOpen
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,11 +1,13 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
@@ -40,10 +42,28 @@ type tierExtent struct {
 // The leader leaves such a transaction open if the last object has expired or is damaged, or during a conflict, because the
 // coordinator may still know the outcome. Records that this cluster has deleted, or has written in a later epoch, say nothing about a restore.
 func (p *Partition) FenceIfDecided(s *partition.ProducerState) {
-	seen, start, first := p.firstSeen.Load(), p.firstStart.Load(), s.TxnFirstOffset
-	if seen != nil && start != nil && *start <= first && first < min(seen.end, p.endAtOpen) && p.replica.Log().EpochAt(first) <= seen.epoch {
+	if seen := p.firstSeen.Load(); seen != nil && p.wasPassed(s.TxnFirstOffset, seen) {
 		s.Epoch = fencingEpoch(*s)
 	}
+}
+
+func (p *Partition) wasPassed(txnFirstOffset int64, by *tierExtent) bool {
+	start := p.firstStart.Load()
+	return start != nil && *start <= txnFirstOffset && txnFirstOffset < min(by.end, p.endAtOpen) && p.replica.Log().EpochAt(txnFirstOffset) <= by.epoch
+}
+
+// maxCoordinatorWait lets retention go on if no coordinator knows the transaction. It is four times the default of transaction.max.timeout.ms.
+const maxCoordinatorWait = time.Hour
+
+// HoldsLogStart reports whether a leader has a transaction open that FenceIfDecided applies to, or may once the manifest is read.
+// After an election or a restart, only the log start tells it from one whose records this cluster has deleted.
+func (p *Partition) HoldsLogStart() bool {
+	if time.Since(p.opened) >= maxCoordinatorWait {
+		return false
+	}
+	log, seen := p.replica.Log(), cmp.Or(p.firstSeen.Load(), &tierExtent{end: math.MaxInt64, epoch: math.MaxInt32})
+	return log.Offsets().LastStable < p.endAtOpen &&
+		slices.ContainsFunc(openBelow(log, p.endAtOpen), func(s partition.ProducerState) bool { return p.wasPassed(s.TxnFirstOffset, seen) })
 }
 
 // openBelow returns the producers whose open transactions began below an offset.

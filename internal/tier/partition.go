@@ -55,6 +55,7 @@ type Partition struct {
 	id      model.PartitionID
 	name    model.TopicPartition
 	replica Replica
+	opened  time.Time
 
 	// endAtOpen is the log end at Open. compared is set while a leader has found that the log has the batches of the tier.
 	endAtOpen int64

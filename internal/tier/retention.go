@@ -18,6 +18,9 @@ const maxUpdateDelay = 24 * time.Hour
 // applyRetention moves the log start past the objects that have expired. Once the disk holds the whole log, the
 // retention of the log itself takes over.
 func (p *Partition) applyRetention(t *term, l *loaded) error {
+	if p.HoldsLogStart() {
+		return nil
+	}
 	if err := errors.Join(t.ctx.Err(), p.followLogStart(l)); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/tier"
@@ -233,35 +234,65 @@ func (s *story) requireAborted(p *survivor) {
 	require.Len(s, s.committedRecords("plain"), 1, "only the marker")
 }
 
-// The backup has all records of the transaction, and the tier cannot say how it has ended.
+// backUpBeforeTheTierPasses returns a backup with all records of the survivor's transaction. The tier cannot say that it was aborted,
+// because its last object is "expired" or "missing".
+func (s *story) backUpBeforeTheTierPasses(p *survivor, lastObject string) *story {
+	s.createTiered("t", 3, "compression.type=uncompressed")
+	p.write("txn=1")
+	p.alsoWrite("plain")
+	s.appendInBatchesOfOne("t", "b="+overHalfASegment, "c="+overHalfASegment, "d="+overHalfASegment)
+	restored := s.backUp()
+	s.awaitInSync()
+	s.restartProducer()
+	if s.awaitUploaded("t", 3); lastObject == "expired" {
+		s.setTopicConfigs("t", "local.retention.bytes=1000", "retention.bytes=1000")
+		s.leader("t", 0).awaitTier("t", "an empty tier", func(st tier.Status) bool { return st.Objects == 0 })
+	}
+	m := s.storedManifest("t")
+	if s.close(); lastObject == "missing" {
+		require.NoError(s, s.bucket.Delete(s.Context(), []string{m.Objects[len(m.Objects)-1].Key(m.Partition)}))
+	}
+	p.reaches.Store(restored.cluster)
+	return restored
+}
+
 func TestRestoreRefusesTheCommitOfATransactionThatTheTierHasPassed(t *testing.T) {
 	for _, lastObject := range []string{"expired", "missing"} {
 		t.Run(lastObject, func(t *testing.T) {
 			runStory(t, func(t *testing.T, original *story) {
 				p := original.newSurvivor(false)
 				defer p.cl.Close()
-				original.createTiered("t", 3, "compression.type=uncompressed")
-				p.write("txn=1")
-				p.alsoWrite("plain")
-				original.appendInBatchesOfOne("t", "b="+overHalfASegment, "c="+overHalfASegment, "d="+overHalfASegment)
-				s := original.backUp()
+				s := original.backUpBeforeTheTierPasses(p, lastObject)
 				defer s.close()
-				original.awaitInSync()
-				original.restartProducer()
-				if original.awaitUploaded("t", 3); lastObject == "expired" {
-					original.setTopicConfigs("t", "local.retention.bytes=1000", "retention.bytes=1000")
-					original.leader("t", 0).awaitTier("t", "an empty tier", func(st tier.Status) bool { return st.Objects == 0 })
-				}
-				m := original.storedManifest("t")
-				if original.close(); lastObject == "missing" {
-					require.NoError(t, s.bucket.Delete(t.Context(), []string{m.Objects[len(m.Objects)-1].Key(m.Partition)}))
-				}
-				p.reaches.Store(s.cluster)
 				s.startAll()
 				s.requireAborted(p)
 			})
 		})
 	}
+}
+
+// Only broker 4 has the transaction log. Before it starts, the others apply retention and restart.
+func TestRestoredLogKeepsAPassedTransactionForALateCoordinator(t *testing.T) {
+	runStoryOn(t, withOneBroker, func(t *testing.T, original *story) {
+		original.restartAllWith("transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1")
+		original.setTopicConfigs(model.TransactionStateTopic, "min.insync.replicas=1")
+		original.mustRun("reassign start " + model.TransactionStateTopic + ":0=4")
+		original.mustRun("config alter broker 4 --set cordoned.log.dirs=*")
+		p := original.newSurvivor(false)
+		defer p.cl.Close()
+		s := original.backUpBeforeTheTierPasses(p, "expired")
+		defer s.close()
+		late := s.nodes[4]
+		delete(s.nodes, 4)
+		s.startAll()
+		s.setTopicConfigs("t", "local.retention.bytes=1000", "retention.bytes=1000")
+		time.Sleep(time.Minute)
+		s.close()
+		s.nodes[4] = late
+		s.startAll()
+		s.requireAborted(p)
+		s.leader("t", 0).awaitTier("t", "the tier's log start", func(st tier.Status) bool { return st.LogStart >= 3 })
+	})
 }
 
 // With the old protocol an abort keeps the epoch, so the next commit would include the aborted records of the topic plain.

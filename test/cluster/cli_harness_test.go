@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,6 +55,18 @@ type invocation struct {
 func (v invocation) run(ctx context.Context, line string) (code int, output string) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(v.patience, time.Hour))
 	defer cancel()
+	// Cobra keeps every command with flag completions in a global map. The dialer would keep all disks of its cluster there.
+	var dial atomic.Pointer[func(context.Context, string, string) (net.Conn, error)]
+	if v.dial != nil {
+		dial.Store(new(v.dial))
+		defer dial.Store(nil)
+		v.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if d := dial.Load(); d != nil {
+				return (*d)(ctx, network, address)
+			}
+			return nil, net.ErrClosed
+		}
+	}
 	in, out := strings.NewReader(v.input), &sharedOutput{}
 	if script, args, ok := names.Find(strings.Fields(line)); ok {
 		format := func(cfg *config.Config, b quorum.Bootstrap) error {

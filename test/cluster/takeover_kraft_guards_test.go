@@ -86,7 +86,10 @@ func TestMarkOfACrashedBrokerDoesNoHarm(t *testing.T) {
 			n.kill(1, 100)
 			require.NoError(s, vfs.WriteFileAtomic(n.disk, folder+"/"+kraft.SegmentName(0), nil))
 			require.NoError(s, n.start())
-			n.restart()
+			require.NoError(s, n.stop())
+			_, err := n.disk.Stat(folder)
+			require.ErrorIs(s, err, fs.ErrNotExist)
+			require.NoError(s, n.start())
 		},
 		"it becomes a controller": func(s *story) {
 			n := s.nodes[4]

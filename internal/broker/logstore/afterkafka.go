@@ -18,26 +18,27 @@ import (
 
 // DropPlans removes the plans and the journal that a crash of kbroker has left in a directory, if Apache Kafka has run there since. Kafka
 // has recovered those logs in its own way, so they would now delete or overwrite its records. Call it before New.
-func DropPlans(d *logdir.Dir) error {
+func DropPlans(d *logdir.Dir) (hadJournal bool, err error) {
 	logs, err := listLogs(d)
 	if err != nil {
-		return err
+		return hadJournal, err
 	}
 	kafkaHasServed := !slices.ContainsFunc(logs, func(l listedLog) bool { return l.hasSummary && l.State == logdir.Live })
 	if kafkaHasServed {
 		files, err := journal.List(d.FS(), d.Path())
+		hadJournal = len(files) > 0
 		if err = errors.Join(err, journal.Remove(files...)); err != nil {
-			return err
+			return hadJournal, err
 		}
 	}
 	for _, l := range logs {
 		if kafkaHasServed || !l.hasSummary && !l.hasSwap { // Kafka may have stopped after opening some logs.
 			if err := seglog.DropPlan(d.FS(), l.Path); err != nil {
-				return err
+				return hadJournal, err
 			}
 		}
 	}
-	return nil
+	return hadJournal, nil
 }
 
 // listedLog is what the file names in a partition's directory say about it.

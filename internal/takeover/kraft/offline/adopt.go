@@ -12,10 +12,16 @@ import (
 
 // AdoptLogs prepares a directory for metadata in which its broker is Apache Kafka's. It returns notes for the operator.
 func AdoptLogs(d *logdir.Dir, img *metadata.Image, broker int32) (notes []string, err error) {
-	if err := errors.Join(logstore.DropPlans(d), d.DropOwnCheckpoints()); err != nil {
-		return nil, err
+	hadJournal, err := logstore.DropPlans(d)
+	if hadJournal {
+		notes = []string{fmt.Sprintf("Apache Kafka has run in %s without the journal that a crash of kbroker had left, so that is removed; "+
+			"after a power failure, partitions without another replica may have lost the last records before it", d.Path())}
 	}
-	return setTieredAside(d, img, broker)
+	if err = errors.Join(err, d.DropOwnCheckpoints()); err != nil {
+		return notes, err
+	}
+	more, err := setTieredAside(d, img, broker)
+	return append(notes, more...), err
 }
 
 // DistrustLogs is AdoptLogs for a broker that was closed to Apache Kafka, and may have missed an export and the way back. Its files are

@@ -2,6 +2,8 @@ package offline
 
 import (
 	"errors"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -36,7 +38,7 @@ func IsMarkedInUse(fsys vfs.FS, metadataDir string) bool {
 	return strings.HasPrefix(state, quorum.InUsePrefix)
 }
 
-// ReleaseForKafka removes the mark of MarkInUse, if there is one. An empty metadata folder goes too, because Kafka refuses one in
+// ReleaseForKafka removes the mark of MarkInUse, if there is one. An unused metadata folder goes too, because Kafka refuses one in
 // any but the first of log.dirs, and their order may change.
 func ReleaseForKafka(fsys vfs.FS, dir string) error {
 	f := folderIn(fsys, dir)
@@ -45,11 +47,16 @@ func ReleaseForKafka(fsys vfs.FS, dir string) error {
 			return err
 		}
 	}
-	if names, err := vfs.ReadNames(fsys, f.path); err == nil && len(names) == 0 {
-		return errors.Join(fsys.Remove(f.path), fsys.SyncDir(dir))
+	if names, err := vfs.ReadNames(fsys, f.path); err == nil && !slices.ContainsFunc(names, showsUse) && !logdir.HasRecords(fsys, f.path) {
+		return errors.Join(fsys.RemoveAll(f.path), fsys.SyncDir(dir))
 	}
 	return nil
 }
+
+// newLogFiles are those that Kafka creates before it stops at the mark.
+var newLogFiles = regexp.MustCompile(`^(0{20}\.(log|index|timeindex)|leader-epoch-checkpoint|partition\.metadata)$`)
+
+func showsUse(name string) bool { return !newLogFiles.MatchString(name) }
 
 // UnmarkStrays removes the tier's marks from the logs that are set aside or about to be deleted. Kafka opens those too, and would stop.
 func UnmarkStrays(d *logdir.Dir) error {

@@ -281,7 +281,8 @@ func TestImportKeepsThePlansOfLogsThatKafkaHasNotOpened(t *testing.T) {
 		for _, file := range append(c.files, plan, wal) {
 			put(t, o.FS, "/1/b/"+file, "")
 		}
-		succeed(t, Import, o)
+		notes := strings.Join(succeed(t, Import, o).Notes, " ")
+		require.Equal(t, !c.keepsJournal, strings.Contains(notes, "without the journal"), name)
 		kept := []bool{exists(o.FS, "/1/b", plan), exists(o.FS, "/1/b", wal)}
 		require.Equal(t, []bool{c.keepsPlan, c.keepsJournal}, kept, name)
 	}

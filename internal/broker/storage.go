@@ -73,8 +73,13 @@ func (r *replica) SegmentsChanged() {
 // RetentionAuthority implements logstore.Owner. A follower's clock or settings may be wrong without anybody noticing, and it would pass
 // its log start on to the intact replicas when it is elected.
 func (r *replica) RetentionAuthority(now time.Time) removal.Authority {
-	if t := r.tier.Load(); !r.role.is(leading) || t != nil && t.HoldsLogStart() {
+	if !r.role.is(leading) {
 		return removal.None()
+	}
+	if t := r.tier.Load(); t != nil {
+		if _, limited := t.LogStartLimit(); limited {
+			return removal.None()
+		}
 	}
 	return removal.Retention(r.b.ClockTrusted(now))
 }

@@ -54,7 +54,7 @@ func (p *Partition) follow(ctx context.Context) error {
 		if clean := l.Compaction.CleanUpTo; p.agreed.Swap(end) < clean && clean <= end {
 			p.replica.ManifestChanged() // The disk may be compacted now.
 		}
-		if err = p.followLogStart(l); l.End >= l.WholeFrom {
+		if err = p.followLogStart(l, l.LogStart); l.End >= l.WholeFrom {
 			return errors.Join(err, p.dropLocal(ctx))
 		}
 	}

@@ -96,7 +96,7 @@ func (p *Partition) Lead(l Leadership) {
 	t.held.Store(doubtful && !l.Recovering)
 	t.needsOwnEpoch.Store(doubtful && p.m.o.Reelect != nil)
 	t.ownFrom.Store(p.replica.Log().LogEndOffset())
-	p.firstStart.CompareAndSwap(nil, new(p.replica.Log().LogStartOffset()))
+	p.firstElected.CompareAndSwap(nil, new(p.replica.Log().Offsets()))
 	p.setTerm(t)
 	p.Wake()
 }

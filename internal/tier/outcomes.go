@@ -38,7 +38,7 @@ type tierExtent struct {
 	epoch int32
 }
 
-// FenceIfDecided gives a producer the next epoch, for its coordinator, if the tier had passed its open transaction before this start.
+// FenceIfDecided gives a producer the next epoch, for its coordinator, if the tier had passed its open transaction when this replica first saw it.
 // The leader leaves such a transaction open if the last object has expired or is damaged, or during a conflict, because the
 // coordinator may still know the outcome. Records that this cluster has deleted, or has written in a later epoch, say nothing about a restore.
 func (p *Partition) FenceIfDecided(s *partition.ProducerState) {
@@ -48,22 +48,27 @@ func (p *Partition) FenceIfDecided(s *partition.ProducerState) {
 }
 
 func (p *Partition) wasPassed(txnFirstOffset int64, by *tierExtent) bool {
-	start := p.firstStart.Load()
-	return start != nil && *start <= txnFirstOffset && txnFirstOffset < min(by.end, p.endAtOpen) && p.replica.Log().EpochAt(txnFirstOffset) <= by.epoch
+	o := p.firstElected.Load()
+	return o != nil && o.LogStart <= txnFirstOffset && txnFirstOffset < min(by.end, o.LogEnd) && p.replica.Log().EpochAt(txnFirstOffset) <= by.epoch
 }
 
 // maxCoordinatorWait lets retention go on if no coordinator knows the transaction. It is four times the default of transaction.max.timeout.ms.
 const maxCoordinatorWait = time.Hour
 
-// HoldsLogStart reports whether a leader has a transaction open that FenceIfDecided applies to, or may once the manifest is read.
+// LogStartLimit returns the start of a leader's oldest transaction that FenceIfDecided applies to, or may once the manifest is read.
 // After an election or a restart, only the log start tells it from one whose records this cluster has deleted.
-func (p *Partition) HoldsLogStart() bool {
-	if time.Since(p.opened) >= maxCoordinatorWait {
-		return false
+func (p *Partition) LogStartLimit() (limit int64, limited bool) {
+	log, elected := p.replica.Log(), p.firstElected.Load()
+	if limit = math.MaxInt64; elected == nil || log.Offsets().LastStable >= elected.LogEnd || time.Since(p.opened) >= maxCoordinatorWait {
+		return limit, false
 	}
-	log, seen := p.replica.Log(), cmp.Or(p.firstSeen.Load(), &tierExtent{end: math.MaxInt64, epoch: math.MaxInt32})
-	return log.Offsets().LastStable < p.endAtOpen &&
-		slices.ContainsFunc(openBelow(log, p.endAtOpen), func(s partition.ProducerState) bool { return p.wasPassed(s.TxnFirstOffset, seen) })
+	seen := cmp.Or(p.firstSeen.Load(), &tierExtent{end: math.MaxInt64, epoch: math.MaxInt32})
+	for _, s := range openBelow(log, elected.LogEnd) {
+		if p.wasPassed(s.TxnFirstOffset, seen) {
+			limit, limited = min(limit, s.TxnFirstOffset), true
+		}
+	}
+	return limit, limited
 }
 
 // openBelow returns the producers whose open transactions began below an offset.

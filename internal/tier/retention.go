@@ -2,10 +2,12 @@ package tier
 
 import (
 	"errors"
+	"fmt"
 	"sort"
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/partition"
@@ -18,11 +20,13 @@ const maxUpdateDelay = 24 * time.Hour
 // applyRetention moves the log start past the objects that have expired. Once the disk holds the whole log, the
 // retention of the log itself takes over.
 func (p *Partition) applyRetention(t *term, l *loaded) error {
-	if p.HoldsLogStart() {
-		return nil
-	}
-	if err := errors.Join(t.ctx.Err(), p.followLogStart(l)); err != nil {
+	limit, _ := p.LogStartLimit()
+	if err := errors.Join(t.ctx.Err(), p.followLogStart(l, min(l.LogStart, limit))); err != nil {
 		return err
+	}
+	if limit < l.LogStart {
+		return fmt.Errorf("the transaction at offset %d is from before a restore, and its coordinator has to end it first; "+
+			"start the brokers of %s", limit, model.TransactionStateTopic)
 	}
 	log := p.replica.Log()
 	start, cfg := log.LogStartOffset(), log.Config()
@@ -35,7 +39,7 @@ func (p *Partition) applyRetention(t *term, l *loaded) error {
 		size += behind
 	}
 	now := p.m.trustedTime()
-	return p.moveLogStart(retainedFrom(l.Objects, start, size, cfg, now), removal.Retention(!now.IsZero()))
+	return p.moveLogStart(min(limit, retainedFrom(l.Objects, start, size, cfg, now)), removal.Retention(!now.IsZero()))
 }
 
 // trustedTime returns the time by which things are deleted. While the clock cannot be trusted it is zero, so that nothing is old.
@@ -61,15 +65,15 @@ func retainedFrom(objects []manifest.Object, start, size int64, cfg *config.Topi
 	return start
 }
 
-// followLogStart adopts the log start that a leader has written to the manifest. If the tier has expired wherever it could be compared
-// with the log, it may have had other records than the disk, whatever the epochs say. Those are then set aside.
-func (p *Partition) followLogStart(l *loaded) error {
+// followLogStart adopts the log start that a leader has written to the manifest, up to an offset. If the tier has expired wherever it could
+// be compared with the log, it may have had other records than the disk, whatever the epochs say. Those are then set aside.
+func (p *Partition) followLogStart(l *loaded, to int64) error {
 	by, o := removal.LeaderStart(l.LogStart), p.replica.Log().Offsets()
-	if l.LogStart < min(l.End, o.LogEnd) || min(l.LogStart, o.HighWatermark) <= o.LogStart {
-		return p.moveLogStart(min(l.LogStart, o.HighWatermark), by)
+	if l.LogStart < min(l.End, o.LogEnd) || min(to, o.HighWatermark) <= o.LogStart {
+		return p.moveLogStart(min(to, o.HighWatermark), by)
 	}
 	return p.replica.Change(func(log *partition.Partition) error {
-		return log.By(by).SetAsideBelow(min(l.LogStart, log.HighWatermark()))
+		return log.By(by).SetAsideBelow(min(to, log.HighWatermark()))
 	})
 }
 

@@ -238,13 +238,14 @@ func (s *story) requireAborted(p *survivor) {
 // because its last object is "expired" or "missing".
 func (s *story) backUpBeforeTheTierPasses(p *survivor, lastObject string) *story {
 	s.createTiered("t", 3, "compression.type=uncompressed")
+	s.appendInBatchesOfOne("t", "a=1")
 	p.write("txn=1")
 	p.alsoWrite("plain")
 	s.appendInBatchesOfOne("t", "b="+overHalfASegment, "c="+overHalfASegment, "d="+overHalfASegment)
 	restored := s.backUp()
 	s.awaitInSync()
 	s.restartProducer()
-	if s.awaitUploaded("t", 3); lastObject == "expired" {
+	if s.awaitUploaded("t", 4); lastObject == "expired" {
 		s.setTopicConfigs("t", "local.retention.bytes=1000", "retention.bytes=1000")
 		s.leader("t", 0).awaitTier("t", "an empty tier", func(st tier.Status) bool { return st.Objects == 0 })
 	}
@@ -271,7 +272,7 @@ func TestRestoreRefusesTheCommitOfATransactionThatTheTierHasPassed(t *testing.T)
 	}
 }
 
-// Only broker 4 has the transaction log. Before it starts, the others apply retention and restart.
+// Only broker 4 has the transaction log. Before it starts, the others apply retention, elect a new replica and restart.
 func TestRestoredLogKeepsAPassedTransactionForALateCoordinator(t *testing.T) {
 	runStoryOn(t, withOneBroker, func(t *testing.T, original *story) {
 		original.restartAllWith("transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1")
@@ -286,12 +287,17 @@ func TestRestoredLogKeepsAPassedTransactionForALateCoordinator(t *testing.T) {
 		delete(s.nodes, 4)
 		s.startAll()
 		s.setTopicConfigs("t", "local.retention.bytes=1000", "retention.bytes=1000")
+		s.mustRun("reassign start t:0=1,2")
+		s.mustRun("reassign start t:0=3,1,2")
+		s.mustRun("leader elect t")
 		time.Sleep(time.Minute)
+		require.Equal(t, int64(1), s.nodes[3].tierStatus("t").LogStart, "only the record before the transaction is deleted")
+		s.expectCommand(0, "tier describe t", "the transaction at offset 1", "start the brokers of "+model.TransactionStateTopic)
 		s.close()
 		s.nodes[4] = late
 		s.startAll()
 		s.requireAborted(p)
-		s.leader("t", 0).awaitTier("t", "the tier's log start", func(st tier.Status) bool { return st.LogStart >= 3 })
+		s.leader("t", 0).awaitTier("t", "the tier's log start", func(st tier.Status) bool { return st.LogStart >= 4 })
 	})
 }
 

@@ -14,6 +14,7 @@
 //	standing.go   a tier that is ahead of the cluster, or another cluster's; takeover.go makes it this one's
 //	compare.go    whether the tier has the very batches of a disk; orphan.go whether the partition has those of an object
 //	outcomes.go   the transactions that are open at the end of an object
+//	passed.go     the restored transactions whose outcome the tier does not know
 //	agreement.go  whether a log and the tier have one history, which all that a replica gives up rests on
 //	ownepoch.go   how records that are written without the store stay recognizable
 //	borrowed.go   whether the manifest that a copy reads is outdated

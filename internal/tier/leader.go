@@ -96,7 +96,7 @@ func (p *Partition) Lead(l Leadership) {
 	t.held.Store(doubtful && !l.Recovering)
 	t.needsOwnEpoch.Store(doubtful && p.m.o.Reelect != nil)
 	t.ownFrom.Store(p.replica.Log().LogEndOffset())
-	p.firstElected.CompareAndSwap(nil, new(p.replica.Log().Offsets()))
+	p.endAtElection.CompareAndSwap(nil, new(p.replica.Log().LogEndOffset()))
 	p.setTerm(t)
 	p.Wake()
 }

@@ -1,13 +1,12 @@
 package tier
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
@@ -28,47 +27,45 @@ var (
 )
 
 // lacksMarker reports whether a leader has to recover for that. If a recovery has left the transaction open, so would the next.
-func (t *term) lacksMarker(log *partition.Partition, m *manifest.Manifest) bool {
-	return !t.beganRecovering && len(m.Objects) > 0 && len(openBelow(log, m.End)) > 0
-}
-
-// tierExtent is the end of a tier and its latest leader epoch.
-type tierExtent struct {
-	end   int64
-	epoch int32
-}
-
-// FenceIfDecided gives a producer the next epoch, for its coordinator, if the tier had passed its open transaction when this replica first saw it.
-// The leader leaves such a transaction open if the last object has expired or is damaged, or during a conflict, because the
-// coordinator may still know the outcome. Records that this cluster has deleted, or has written in a later epoch, say nothing about a restore.
-func (p *Partition) FenceIfDecided(s *partition.ProducerState) {
-	if seen := p.firstSeen.Load(); seen != nil && p.wasPassed(s.TxnFirstOffset, seen) {
-		s.Epoch = fencingEpoch(*s)
+func (p *Partition) lacksMarker(t *term, m *manifest.Manifest) (bool, error) {
+	if t.beganRecovering || len(m.Objects) == 0 {
+		return false, nil
 	}
-}
-
-func (p *Partition) wasPassed(txnFirstOffset int64, by *tierExtent) bool {
-	o := p.firstElected.Load()
-	return o != nil && o.LogStart <= txnFirstOffset && txnFirstOffset < min(by.end, o.LogEnd) && p.replica.Log().EpochAt(txnFirstOffset) <= by.epoch
-}
-
-// maxCoordinatorWait lets retention go on if no coordinator knows the transaction. It is four times the default of transaction.max.timeout.ms.
-const maxCoordinatorWait = time.Hour
-
-// LogStartLimit returns the start of a leader's oldest transaction that FenceIfDecided applies to, or may once the manifest is read.
-// After an election or a restart, only the log start tells it from one whose records this cluster has deleted.
-func (p *Partition) LogStartLimit() (limit int64, limited bool) {
-	log, elected := p.replica.Log(), p.firstElected.Load()
-	if limit = math.MaxInt64; elected == nil || log.Offsets().LastStable >= elected.LogEnd || time.Since(p.opened) >= maxCoordinatorWait {
-		return limit, false
-	}
-	seen := cmp.Or(p.firstSeen.Load(), &tierExtent{end: math.MaxInt64, epoch: math.MaxInt32})
-	for _, s := range openBelow(log, elected.LogEnd) {
-		if p.wasPassed(s.TxnFirstOffset, seen) {
-			limit, limited = min(limit, s.TxnFirstOffset), true
+	for _, open := range openBelow(p.replica.Log(), m.End) {
+		if decided, err := p.decides(t.ctx, m, open); decided || err != nil {
+			return decided, err
 		}
 	}
-	return limit, limited
+	return false, nil
+}
+
+// decides reports whether the tier knows the outcome of a transaction that is open at its end. If the first records of one are deleted,
+// it begins later for a replica that is new or has restarted. That replica uploads up to the next record while the producer still writes.
+func (p *Partition) decides(ctx context.Context, m *manifest.Manifest, open partition.ProducerState) (bool, error) {
+	log := p.replica.Log()
+	start := max(m.LogStart, log.LogStartOffset())
+	if open.TxnFirstOffset >= start {
+		return true, nil
+	}
+	local := max(start, log.LocalStart())
+	if _, found, err := firstTransactional(ctx, log, open.ProducerID, local, m.End); found || err != nil {
+		return found, err
+	}
+	return p.serves(ctx, m, open.ProducerID, start, local, true)
+}
+
+// dropUndecided returns the outcomes of the last object without those that it only seems to know.
+func (p *Partition) dropUndecided(ctx context.Context, m *manifest.Manifest, end tierEnd) (committed map[int64]bool, err error) {
+	committed = maps.Clone(end.committed)
+	open, _ := openTransactions(end.snapshot) // Its checksum was verified.
+	for _, txn := range open {
+		if decided, err := p.decides(ctx, m, txn); err != nil {
+			return nil, err
+		} else if !decided {
+			delete(committed, txn.ProducerID)
+		}
+	}
+	return committed, nil
 }
 
 // openBelow returns the producers whose open transactions began below an offset.
@@ -95,16 +92,23 @@ func committedAtEnd(last *object.Footer, snapshot []byte) map[int64]bool {
 
 // addCompactedOutcomes decides the transactions that only the log has open at the end of the tier. They were compacted before their
 // upload, which leaves the records of a committed one and no trace of an aborted one.
-func (p *Partition) addCompactedOutcomes(ctx context.Context, m *manifest.Manifest, committed map[int64]bool) (err error) {
+func (p *Partition) addCompactedOutcomes(ctx context.Context, m *manifest.Manifest, committed map[int64]bool) error {
 	for _, open := range openBelow(p.replica.Log(), m.End) {
-		if _, known := committed[open.ProducerID]; !known && err == nil {
+		if _, known := committed[open.ProducerID]; known {
+			continue
+		}
+		decided, err := p.decides(ctx, m, open)
+		if decided {
 			committed[open.ProducerID], err = p.servesAsCommitted(ctx, m, open.ProducerID, open.TxnFirstOffset, m.End)
 		}
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
-// endAsDecided appends the markers of the transactions that began below the end of the tier. The markers of the fenced producers
+// endAsDecided appends the markers of the open transactions that the tier has decided. The markers of the fenced producers
 // have a later epoch, so that they can neither continue nor commit a transaction that their coordinator still has as open.
 func endAsDecided(log *partition.Partition, t *term, end int64, committed map[int64]bool, fenced []partition.ProducerState) error {
 	appendMarker := func(open partition.ProducerState, epoch int16) error {
@@ -119,6 +123,9 @@ func endAsDecided(log *partition.Partition, t *term, end int64, committed map[in
 		}
 	}
 	for _, open := range openBelow(log, end) {
+		if _, decided := committed[open.ProducerID]; !decided {
+			continue
+		}
 		if err := appendMarker(open, open.Epoch); err != nil {
 			return err
 		}
@@ -240,6 +247,10 @@ func nextMarker(log *partition.Partition, producerID, at int64) (commit, found b
 
 // servesAsCommitted reports whether readers of committed data get a producer's records from a range of the tier. It passes over damage.
 func (p *Partition) servesAsCommitted(ctx context.Context, m *manifest.Manifest, producerID, from, to int64) (bool, error) {
+	return p.serves(ctx, m, producerID, from, to, false)
+}
+
+func (p *Partition) serves(ctx context.Context, m *manifest.Manifest, producerID, from, to int64, alsoAborted bool) (bool, error) {
 	for _, o := range objectsBetween(m, from, to) {
 		if o.Empty() {
 			continue
@@ -249,7 +260,7 @@ func (p *Partition) servesAsCommitted(ctx context.Context, m *manifest.Manifest,
 			aborted := newAbortedBatches(footer)
 			err = bucket.ReadBlocks(ctx, p.m.o.Store, footer, footer.Find(from), len(footer.Blocks), func(block []byte) error {
 				return visitBatches(block, func(b record.Batch) error {
-					if hasRecordsOf(b, producerID) && b.BaseOffset() >= from && !aborted.has(b) {
+					if hasRecordsOf(b, producerID) && b.BaseOffset() >= from && (alsoAborted || !aborted.has(b)) {
 						return errFound
 					}
 					return nil

@@ -60,9 +60,9 @@ type Partition struct {
 	// endAtOpen is the log end at Open. compared is set while a leader has found that the log has the batches of the tier.
 	endAtOpen int64
 	compared  atomic.Bool
-	// firstElected has the offsets at the first election since Open, and firstSeen describes the first manifest. Both are nil before.
-	firstElected atomic.Pointer[partition.Offsets]
-	firstSeen    atomic.Pointer[tierExtent]
+	// endAtElection is the log end at the first election since Open, and firstSeen describes the first manifest. Both are nil before.
+	endAtElection atomic.Pointer[int64]
+	firstSeen     atomic.Pointer[tierExtent]
 	// agreed is the result of AgreedUpTo.
 	agreed atomic.Int64
 	// followedClaim is the claim whose last batch followsTier has found in the log. It belongs to the rounds. otherBatches is set while

@@ -92,13 +92,15 @@ func (p *Partition) planTransactions(t *term, plan *recoveryPlan) (err error) {
 	if len(plan.Objects) == 0 || plan.endsAtRestore() || !plan.restart && log.LogEndOffset() <= plan.End && len(openBelow(log, plan.End)) == 0 {
 		return nil
 	}
-	if plan.end, err = p.readEnd(t, plan.Manifest); err != nil || !plan.end.known {
+	if plan.end, err = p.readEnd(t, plan.Manifest); err != nil || !plan.end.known || plan.restart {
 		return err
 	}
-	if plan.restart = plan.restart || plan.outcomeWins && contradicts(log, plan.End, plan.end.committed); !plan.restart {
-		return p.addCompactedOutcomes(t.ctx, plan.Manifest, plan.end.committed)
+	committed, err := p.dropUndecided(t.ctx, plan.Manifest, plan.end)
+	if plan.restart = plan.outcomeWins && contradicts(log, plan.End, committed); err != nil || plan.restart {
+		return err
 	}
-	return nil
+	plan.end.committed = committed
+	return p.addCompactedOutcomes(t.ctx, plan.Manifest, committed)
 }
 
 // sortProducers leaves in the plan's snapshot only the producers that go on, and returns those whose open transactions must not.
@@ -127,7 +129,10 @@ func (plan *recoveryPlan) sortProducers(log *partition.Partition) (fenced []part
 			kept = append(kept, withoutBatches(s.ProducerID, own.Epoch, s.TxnFirstOffset))
 		}
 	}
-	fenced = slices.DeleteFunc(openBelow(log, endedBelow), func(s partition.ProducerState) bool { return goesOn[s.ProducerID] })
+	fenced = slices.DeleteFunc(openBelow(log, endedBelow), func(s partition.ProducerState) bool {
+		_, decided := plan.end.committed[s.ProducerID]
+		return goesOn[s.ProducerID] || !decided && !plan.restart
+	})
 	// If a crash comes between the restart and the markers, the next leader finds only the transactions that the tier has open.
 	for _, s := range fenced {
 		if _, open := plan.end.committed[s.ProducerID]; !open {
@@ -171,7 +176,7 @@ type tierEnd struct {
 	// known is false if that object is damaged or was not read.
 	known    bool
 	snapshot []byte
-	// committed is the result of committedAtEnd.
+	// committed is the result of committedAtEnd. If the log stays, it has exactly the transactions that the tier decides.
 	committed map[int64]bool
 }
 

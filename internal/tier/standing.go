@@ -105,8 +105,12 @@ func (p *Partition) checkStanding(t *term, l *loaded) error {
 		return nil
 	}
 	var lacking error
-	if !behind && t.lacksMarker(p.replica.Log(), l.Manifest) {
-		behind, lacking = true, errLacksMarker
+	if !behind {
+		if lacks, err := p.lacksMarker(t, l.Manifest); err != nil {
+			return errors.Join(err, deposed)
+		} else if lacks {
+			behind, lacking = true, errLacksMarker
+		}
 	}
 	err := p.conflict(t.ctx, t, l.Manifest)
 	p.compared.Store(err == nil && !behind)

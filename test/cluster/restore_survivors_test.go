@@ -398,6 +398,85 @@ func TestMissedDeletionIsNoRestoreForAnOpenTransaction(t *testing.T) {
 	})
 }
 
+// openWithDeletedStart writes a transaction whose first record is deleted. The record c lies before its second one, and has a segment of
+// its own. Broker 1 leads.
+func (s *story) openWithDeletedStart(p *survivor, beforeDeletion func()) {
+	s.createTiered("t", 3, uploadSoon, "segment.ms=1000")
+	s.assignT("1,2,3")
+	s.nodes[2].restart() // It may have led, and would not compare its log with the tier again.
+	s.awaitInSync()
+	s.uploadEach("t", "a=1")
+	p.write("deleted=1")
+	p.alsoWrite("plain")
+	time.Sleep(2 * time.Second)
+	s.appendInBatchesOfOne("t", "c=1")
+	time.Sleep(2 * time.Second)
+	beforeDeletion()
+	s.mustRun("topic delete-records t:0 --before-offset 2 --execute")
+	s.awaitUploaded("t", 2)
+	p.alsoWrite("t")
+}
+
+func (s *story) assignT(replicas string) {
+	s.mustRun("reassign start t:0=" + replicas)
+	s.mustRun("leader elect t")
+	time.Sleep(5 * time.Second)
+}
+
+// endUnderANewCoordinator checks the transaction of openWithDeletedStart in both topics.
+func (s *story) endUnderANewCoordinator(p *survivor, how kgo.TransactionEndTry) {
+	next := s.leader(model.TransactionStateTopic, 0).id%3 + 1
+	s.mustRun(fmt.Sprintf("reassign start %s:0=%d,%d,%d", model.TransactionStateTopic, next, next%3+1, (next+1)%3+1))
+	s.mustRun("leader elect " + model.TransactionStateTopic)
+	p.end(how)
+	time.Sleep(10 * time.Second)
+	s.check()
+	for _, n := range s.running() {
+		require.Equal(s, bool(how), s.servesFrom(n, "t", kgo.ReadCommitted(), 2).values["txn"] == "1")
+		require.Equal(s, bool(how), s.serves(n, "plain", kgo.ReadCommitted()).values["txn"] == "1")
+	}
+}
+
+// For a replica that is new or has restarted, the transaction begins at its second record. So it uploads c, which broker 1 would not.
+func TestTierDecidesNoTransactionOfWhichItHasNoRecord(t *testing.T) {
+	for i := range 4 {
+		c := struct{ newReplica, commits bool }{i&1 != 0, i&2 != 0}
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			runStory(t, func(t *testing.T, s *story) {
+				p := s.newSurvivor(false)
+				defer p.cl.Close()
+				s.openWithDeletedStart(p, func() {})
+				if time.Sleep(70 * time.Second); c.newReplica {
+					s.assignT("1,2")
+				} else {
+					s.nodes[3].restart()
+					s.awaitInSync()
+				}
+				s.assignT("3,1,2")
+				s.awaitUploaded("t", 3)
+				s.assignT("2,1,3")
+				s.endUnderANewCoordinator(p, kgo.TransactionEndTry(c.commits))
+			})
+		})
+	}
+}
+
+// Broker 2 leads without the store before the deletion, and first sees the tier after it.
+func TestDeletionDuringAnOutageIsNoRestoreForAnOpenTransaction(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		p := s.newSurvivor(false)
+		defer p.cl.Close()
+		s.openWithDeletedStart(p, func() {
+			s.nodes[2].store.SetAway(true)
+			s.assignT("2,1,3")
+			s.assignT("1,2,3")
+		})
+		s.setStoreAway(false)
+		s.assignT("2,1,3")
+		s.endUnderANewCoordinator(p, kgo.TryCommit)
+	})
+}
+
 // The restored cluster gives out the ids and epochs again that the original's last producers had.
 func TestRestoreThatCrashesTakesNoNewRecordForADuplicate(t *testing.T) {
 	runStory(t, func(t *testing.T, original *story) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -62,16 +63,21 @@ func (t *Takeover) LetKafkaIn(clean map[*logdir.Dir]bool) error {
 		}
 	}
 	var errs []error
-	for _, d := range t.o.Dirs {
-		if !clean[d] {
+	isSeparate := true
+	for _, d := range t.o.Dirs { // Each may have been the first of log.dirs at a crash.
+		isSeparate = isSeparate && filepath.Clean(d.Path()) != filepath.Clean(c.MetadataLogDir)
+		if d.Err() != nil { // Another disk may be mounted there now.
 			continue
 		}
-		if t.o.Cluster.Image().UnderKRaft() {
+		if clean[d] && t.o.Cluster.Image().UnderKRaft() {
 			errs = append(errs, offline.UnmarkStrays(d))
 		}
-		errs = append(errs, offline.ReleaseForKafka(t.o.FS, d.Path())) // It may have been the first of log.dirs at a crash.
+		errs = append(errs, offline.ReleaseForKafka(d.FS(), d.Path()))
 	}
-	return errors.Join(append(errs, offline.ReleaseForKafka(t.o.FS, c.MetadataLogDir))...)
+	if isSeparate {
+		errs = append(errs, offline.ReleaseForKafka(t.o.FS, c.MetadataLogDir))
+	}
+	return errors.Join(errs...)
 }
 
 // Admit decides on the first image of Kafka's controllers, before the broker reads its directories.

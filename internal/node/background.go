@@ -23,6 +23,7 @@ func (n *Node) startBackground() {
 	if n.quorum != nil {
 		n.problems.Add(n.health.MetadataDiskProblems)
 		n.spawn(func(ctx context.Context) { n.disks.WatchMetadataSpace(ctx, n.settings.Current) })
+		n.run("metadata log", n.disks.WatchMetadataPlace)
 		changed := n.watchConfigs()
 		n.spawn(func(ctx context.Context) { membership.WatchLoneVoter(ctx, changed, n.image, n.log) })
 	}

@@ -82,7 +82,7 @@ func (n *Node) startMembership() bool {
 		return n.quorum == nil
 	}
 	n.run("quorum membership", membership.New(membership.Options{
-		Config: n.o.Config, FS: n.o.FS, Quorum: n.quorum, Directory: n.links.Directory, Self: n.disks.Self(),
+		Config: n.o.Config, FS: n.disks.FS(), Quorum: n.quorum, Directory: n.links.Directory, Self: n.disks.Self(),
 		ClusterID: n.disks.ClusterID(), Forward: brokerLink{n}.Forward, FindLeader: n.links.FindLeader, Logger: n.log,
 	}).Run)
 	return true

@@ -307,11 +307,11 @@ func (n *Node) prepareCluster() error {
 		Leader: n.quorumLeader, Voters: n.links.Voters, Pool: n.surveys, Problems: &n.problems, Logger: n.log,
 	})
 	n.takeover = live.New(live.Options{
-		FS: n.o.FS, Config: c, Combined: n.combined, Dirs: n.disks.Logs, Peer: n.links.ToControllers(),
+		FS: n.disks.FS(), Config: c, Combined: n.combined, Dirs: n.disks.Logs, Peer: n.links.ToControllers(),
 		Surveys: n.surveys, Cluster: takeoverView{n.links, n}, Logger: n.log,
 	})
 	n.recovery = &recovery.Startup{
-		FS: n.o.FS, Config: c, Process: n.process, Disks: n.disks, Links: n.links, Listeners: n.sockets.Registered,
+		FS: n.disks.FS(), Config: c, Process: n.process, Disks: n.disks, Links: n.links, Listeners: n.sockets.Registered,
 		Serve: n.serveRecovery, Obstacle: &n.health.Obstacle, Logger: n.log,
 	}
 	if recovery.Pending(n.disks) {
@@ -322,7 +322,7 @@ func (n *Node) prepareCluster() error {
 
 // openLossJournal makes the losses that this node sees known to health and to Prometheus.
 func (n *Node) openLossJournal() error {
-	n.losses = dataloss.Open(n.o.FS, n.o.Config.Node.MetadataLogDir, n.o.Config.Node.ID, n.log)
+	n.losses = dataloss.Open(n.disks.FS(), n.o.Config.Node.MetadataLogDir, n.o.Config.Node.ID, n.log)
 	n.problems.Add(n.losses.Problems)                               // mutant: hide-loss
 	n.o.Registry.MustRegister(monitoring.Losses{Journal: n.losses}) // mutant: uncounted-loss
 	n.spawn(n.losses.Run)

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -28,6 +30,7 @@ func TestRemediesForVolumes(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"of one broker": inTurn(repairTheDiskOfTheAuditLog, stopACoordinatorThatCannotLoad, speedUpADisk, mountOrRemoveALink,
 			restartOnADiskThatWasMountedLate, closeTheMetadataLogToOthers),
+		"replaced by a copy": inTurn(putTheOriginalBack(4, "data"), putTheOriginalBack(2, "metadata")),
 	})
 }
 
@@ -165,6 +168,56 @@ func restartOnADiskThatWasMountedLate(s *story) {
 	awaitWarning("nothing is written to it until the node is restarted")
 	_ = n.stop() // It has failed.
 	startIn("/data")
+}
+
+// putTheOriginalBack replaces a directory of a running node with an older copy. The node has the only replica of a topic.
+func putTheOriginalBack(id int32, dir string) func(*story) {
+	return func(s *story) {
+		n, root, topic := s.nodes[id], s.TempDir(), "only-"+dir
+		path, older, hidden := filepath.Join(root, dir), root+"/older", root+"/hidden"
+		start := func() {
+			require.NoError(s, n.startOn(vfs.OS{}, "log.dirs="+root+"/data", "metadata.log.dir="+path, "remote.log.cache.dir="+root+"/cache"))
+			s.awaitInSync()
+		}
+		require.NoError(s, n.stop())
+		start()
+		s.createTopic(topic, 1, 1)
+		s.mustRun(fmt.Sprintf("reassign start %s:0=%d", topic, id))
+		s.appendRecords(topic, "a=1")
+		synctest.Wait()
+		require.NoError(s, os.CopyFS(older, os.DirFS(path)))
+		s.appendRecords(topic, "b=2")
+		s.writeNext()
+
+		before := checksumsBelow(s, older)
+		synctest.Wait()
+		require.NoError(s, errors.Join(os.Rename(path, hidden), os.Rename(older, path)))
+		select {
+		case err := <-n.node.Failed():
+			require.ErrorContains(s, err, "if it is a copy, first put the original back")
+		case <-time.After(10 * time.Second):
+			s.Fatal("the node has not noticed the copy")
+		}
+		_ = n.stop() // It has failed.
+		require.Equal(s, before, checksumsBelow(s, path))
+
+		require.NoError(s, errors.Join(os.Rename(path, older), os.Rename(hidden, path)))
+		start()
+		s.expectCommand(0, "consume "+topic+" --until end --format %k=%v,", "a=1,b=2,")
+	}
+}
+
+func checksumsBelow(s *story, dir string) map[string]uint32 {
+	files, sums := os.DirFS(dir), map[string]uint32{}
+	require.NoError(s, fs.WalkDir(files, ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(files, name)
+		sums[name] = crc32.ChecksumIEEE(content)
+		return err
+	}))
+	return sums
 }
 
 // foreignFiles is the real file system for a user who may write the files, but does not own them.

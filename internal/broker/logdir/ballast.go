@@ -82,6 +82,9 @@ func (d *Dir) shrinkBallast(steps int64) bool {
 }
 
 func (d *Dir) resizeBallastLocked(size int64) error {
+	if err := d.CheckPlace(); err != nil {
+		return err
+	}
 	old, flag := d.Ballast(), os.O_RDWR
 	if size > old {
 		flag |= os.O_CREATE

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 
 	"github.com/kbroker/kbroker/internal/base/loop"
@@ -31,9 +32,9 @@ type Dir struct {
 	known bool // meta came from the disk
 	clean CleanShutdown
 
-	// place is the directory that path led to when it was opened, or nil if that is not known. placeID is its stored id.
-	place   atomic.Pointer[fs.FileInfo]
-	placeID atomic.Pointer[model.UUID]
+	// place is the directory that path led to when it was opened, or nil if that is not known.
+	place        atomic.Pointer[fs.FileInfo]
+	checkingLock sync.Mutex
 
 	offline   atomic.Pointer[error]
 	strays    strayCount
@@ -110,9 +111,6 @@ func (d *Dir) load() error {
 	if d.meta, d.known, err = ReadMeta(d.fs, d.path); err != nil {
 		return err
 	}
-	if d.known {
-		d.placeID.Store(new(d.meta.DirectoryID))
-	}
 	d.clean, err = takeCleanShutdown(d.fs, d.path)
 	return err
 }
@@ -157,7 +155,6 @@ func (d *Dir) Claim(clusterID string, nodeID int32) error {
 		return fmt.Errorf("log directory %s cannot be marked as this node's: %w", d.path, err)
 	}
 	d.meta, d.known = m, true
-	d.placeID.Store(&m.DirectoryID)
 	return nil
 }
 

@@ -32,5 +32,5 @@
 //	logdir.D5  An error on one directory takes only that directory offline.
 //	logdir.D6  A directory with data that Apache Kafka has written is used only with the metadata of Kafka's cluster.
 //	logdir.D7  Records are refused while a reserve is still free (space.go), and never get space from the ballast.
-//	logdir.D8  If another directory takes the place of an open one, as when a disk is mounted late, nothing in it is changed (replaced.go).
+//	logdir.D8  If another directory takes the place of an open one, be it a disk that is mounted late or a copy, nothing in it is changed (replaced.go).
 package logdir

@@ -6,11 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
 // ErrReplaced means that the path of an open directory leads to another one now (logdir.D8).
 var ErrReplaced = errors.New("a disk was mounted there or the directory was replaced while the node was running; " +
-	"nothing is written to it until the node is restarted")
+	"nothing is written to it until the node is restarted; if it is a copy, first put the original back, which has the newer records")
 
 // sameFile is os.SameFile for any file system. One that is not the operating system's may give its fs.FileInfo a method SameFile.
 func sameFile(a, b fs.FileInfo) bool {
@@ -27,9 +29,9 @@ func (d *Dir) rememberPlace() {
 	}
 }
 
-// checkPlace must precede every change that goes by a path. A node that was started before its disk was mounted would otherwise
+// CheckPlace must precede every change that goes by a path. A node that was started before its disk was mounted would otherwise
 // write the checkpoints and segments of the empty mount point over those on the disk.
-func (d *Dir) checkPlace() error {
+func (d *Dir) CheckPlace() error {
 	place := d.place.Load()
 	if place == nil {
 		return nil
@@ -38,12 +40,14 @@ func (d *Dir) checkPlace() error {
 	if err != nil || sameFile(*place, info) { // mutant: write-over-mount
 		return nil //nolint:nilerr // the change itself reports what is wrong with the path
 	}
-	// Some network file systems renumber their files, so the id decides.
-	meta, found, err := ReadMeta(d.base, d.path)
+	// Some network file systems renumber their files. The directory's id cannot decide, because a copy has it too.
+	d.checkingLock.Lock()
+	defer d.checkingLock.Unlock()
+	same, err := vfs.LeadsToLock(d.base, filepath.Join(d.path, lockFile), d.lock)
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot tell whether log directory %s was replaced: %w", d.path, err)
 	}
-	if id := d.placeID.Load(); id != nil && found && meta.DirectoryID == *id {
+	if same {
 		d.place.Store(&info)
 		return nil
 	}
@@ -52,7 +56,7 @@ func (d *Dir) checkPlace() error {
 
 // change is retry for an operation that changes the directory.
 func (d *Dir) change(op func() error) error {
-	if err := d.checkPlace(); err != nil {
+	if err := d.CheckPlace(); err != nil {
 		return err
 	}
 	return d.retry(op)

@@ -51,7 +51,7 @@ func (d *Dir) noted(err error) error {
 }
 
 func (f dirFS) Open(name string, flag int, perm fs.FileMode) (file vfs.File, err error) {
-	if err := f.d.checkPlace(); err != nil { // a reader would get another log's records
+	if err := f.d.CheckPlace(); err != nil { // a reader would get another log's records
 		return nil, err
 	}
 	err = f.d.retry(func() (err error) {

@@ -59,6 +59,9 @@ const restFactor = 4
 func (s *Store) spaceLoop(ctx context.Context, d *dir) {
 	wasFull := false
 	for wait := time.Duration(0); s.o.Loops.Sleep(ctx, wait, d.Filled()); {
+		if err := d.CheckPlace(); errors.Is(err, logdir.ErrReplaced) { // Appends to open files do not notice it.
+			s.failDir(d, err)
+		}
 		wait = s.checkSpace(d)
 		if err := d.FullError(); err != nil && !wasFull {
 			wasFull = true

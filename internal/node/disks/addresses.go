@@ -46,7 +46,7 @@ func (s *Set) SaveControllers(img *metadata.Image, d *metadata.Delta) {
 		if dir.Err() != nil {
 			continue
 		}
-		err := vfs.WriteFileAtomic(s.fs, filepath.Join(dir.Path(), ControllersFile), []byte(b.String()))
+		err := vfs.WriteFileAtomic(s.FS(), filepath.Join(dir.Path(), ControllersFile), []byte(b.String()))
 		if err == nil {
 			return
 		}

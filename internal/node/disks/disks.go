@@ -28,6 +28,8 @@ type Set struct {
 	separateMetadataDir *logdir.Dir
 	// watched holds the file system of each directory, by path.
 	watched map[string]*vfs.Watched
+	// guarded holds the directories that FS checks.
+	guarded atomic.Pointer[[]*logdir.Dir]
 	// clusterID points to an empty string until the node knows its cluster.
 	clusterID atomic.Pointer[string]
 }
@@ -36,6 +38,7 @@ type Set struct {
 func New(fsys vfs.FS, cfg *config.Config, log *zap.Logger) *Set {
 	s := &Set{fs: fsys, cfg: cfg, log: log, started: time.Now(), watched: map[string]*vfs.Watched{}}
 	s.clusterID.Store(new(string))
+	s.guard()
 	return s
 }
 
@@ -63,6 +66,7 @@ func (s *Set) Open(admitKafka bool) error {
 			return err
 		}
 	}
+	s.guard()
 	for _, err := range errs {
 		s.log.Error("log directory is offline; the others are served", zap.Error(err))
 	}
@@ -93,6 +97,7 @@ func (s *Set) OpenKafkaMetadataDir() (err error) {
 	if s.separateMetadataDir, err = logdir.OpenAny(s.watched[path], path); err != nil {
 		return err
 	}
+	s.guard()
 	return s.separateMetadataDir.Claim(s.ClusterID(), s.cfg.Node.ID)
 }
 

@@ -289,8 +289,17 @@ func (x *takeover) awaitStable(ctx context.Context, offset int64) (end int64, er
 	end, err = batchEndAt(log, offset)
 	for began := time.Now(); err == nil && log.Offsets().LastStable < end; {
 		if time.Since(began) > maxStableWait || !x.p.m.loops.Sleep(ctx, minRetry, nil) {
-			err = fmt.Errorf("offset %d is not replicated yet, or belongs to an open transaction", log.Offsets().LastStable)
+			err = x.whyUnstable()
 		}
 	}
 	return end, cmp.Or(err, log.Flush())
+}
+
+func (x *takeover) whyUnstable() error {
+	o := x.p.replica.Log().Offsets()
+	if o.LastStable < o.HighWatermark {
+		return fmt.Errorf("a transaction is open at offset %d: repeat the command when it has ended; kbroker transaction list shows it, "+
+			"and kbroker transaction abort ID discards its records", o.LastStable)
+	}
+	return fmt.Errorf("offset %d is not replicated yet", o.LastStable)
 }

@@ -101,7 +101,7 @@ func (c securityContext) unwrap(from sender, token []byte) error {
 		return errors.New("the GSSAPI wrap token has a wrong checksum")
 	}
 	if t.Payload[0]&noSecurityLayer[0] == 0 {
-		return errors.New("the peer demands a GSSAPI security layer: use SASL_SSL for encryption")
+		return errors.New("the peer demands a GSSAPI security layer: turn that off there, and use SASL_SSL for encryption")
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func checkMAC(data []byte, password string) error {
 	return nil
 }
 
-func keysOfBags(data []byte, password string) ([]tls.Certificate, error) {
+func keysOfBags(data []byte, password, keyPassword string) ([]tls.Certificate, error) {
 	if err := checkMAC(data, password); err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func keysOfBags(data []byte, password string) ([]tls.Certificate, error) {
 		case oidKeyBag:
 			keys = append(keys, content)
 		case oidShroudedKeyBag:
-			content, failed = decryptPKCS8(content, password)
+			content, failed = decryptPKCS8(content, keyPassword)
 			keys = append(keys, content)
 		case oidCertificateBag:
 			var cert typedBytes

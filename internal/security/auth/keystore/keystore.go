@@ -37,7 +37,7 @@ func DecodeKeys(data []byte, storePassword, keyPassword string) (keys []tls.Cert
 	case isJKS(data):
 		keys, err = jksKeys(data, storePassword, keyPassword)
 	case isDER(data):
-		keys, err = pkcs12Keys(data, storePassword)
+		keys, err = pkcs12Keys(data, storePassword, keyPassword)
 	default:
 		keys, err = pemKeys(data, keyPassword)
 	}

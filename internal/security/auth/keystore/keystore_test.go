@@ -39,7 +39,7 @@ func chainOf(t *testing.T, data []byte) string {
 func TestDecodeKeysOfOpenSSLAndKeytool(t *testing.T) { // keystore.D3
 	for _, file := range []string{
 		"unordered.pem", "sec1.pem", "traditional-aes.pem", "pbes1.pem", "pbes2.pem", "pbes2-des3.pem",
-		"openssl.p12", "legacy.p12", "keytool.p12", "keytool.jks", "nomac.p12", "sha384.p12", "des3.p12", "md5.pem",
+		"openssl.p12", "legacy.p12", "keytool.p12", "keytool.jks", "nomac.p12", "sha384.p12", "des3.p12", "md5.pem", "two-passwords.p12",
 	} {
 		t.Run(file, func(t *testing.T) { require.Equal(t, "node middle root", chainOf(t, read(t, file))) })
 	}
@@ -100,6 +100,15 @@ func TestDecodeKeysErrors(t *testing.T) {
 		_, err := DecodeKeys(read(t, c.file), c.store, c.key)
 		require.ErrorContains(t, err, c.want, c.file)
 		require.NotContains(t, err.Error(), "-secret", "keystore.D2")
+	}
+}
+
+// Some of these passwords happen to give a valid padding.
+func TestEveryWrongPasswordOfAKeyInPKCS12IsCalledWrong(t *testing.T) {
+	data := read(t, "two-passwords.p12")
+	for i := range 1000 {
+		_, err := DecodeKeys(data, storeSecret, strings.Repeat("x", i))
+		require.ErrorIs(t, err, ErrKeyPassword, i)
 	}
 }
 

@@ -73,7 +73,11 @@ func decryptPKCS8(der []byte, password string) ([]byte, error) {
 	if err := unmarshal(der, &info); err != nil {
 		return nil, err
 	}
-	return decrypt(info.Algorithm, info.Bytes, password)
+	key, err := decrypt(info.Algorithm, info.Bytes, password)
+	if err == nil && unmarshal(key, &struct{ Version int }{}) != nil { // One wrong password in 256 gives a valid padding.
+		return nil, x509.IncorrectPasswordError
+	}
+	return key, err
 }
 
 // decrypt returns x509.IncorrectPasswordError if the padding is wrong.

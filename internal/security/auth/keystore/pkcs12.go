@@ -13,16 +13,29 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-func pkcs12Keys(data []byte, password string) ([]tls.Certificate, error) {
+func pkcs12Keys(data []byte, password, keyPassword string) ([]tls.Certificate, error) {
 	key, first, others, err := pkcs12.DecodeChain(data, password)
 	if isBeyondLibrary(err) {
-		return keysOfBags(data, password)
+		return keysOfBags(data, password, password)
+	}
+	if hasOwnKeyPassword(err) {
+		keys, err := keysOfBags(data, password, keyPassword)
+		if errors.Is(err, ErrStorePassword) { // The library has verified that one.
+			err = ErrKeyPassword
+		}
+		return keys, err
 	}
 	if err != nil {
 		return nil, explainPKCS12(err)
 	}
 	pair, err := assemble(key, append([]*x509.Certificate{first}, others...))
 	return []tls.Certificate{pair}, err
+}
+
+// hasOwnKeyPassword reports whether the library has opened a store but not its key. Java programs can write and read such a store, but
+// keytool cannot convert it.
+func hasOwnKeyPassword(err error) bool {
+	return err != nil && (strings.Contains(err.Error(), "shrouded key bag") || strings.Contains(err.Error(), "decrypted private key"))
 }
 
 var errSeveralKeys = errors.New("it holds several private keys: export one with keytool -importkeystore -srcalias NAME")
@@ -38,8 +51,6 @@ func explainPKCS12(err error) error {
 		return errSeveralKeys
 	case strings.Contains(text, "error reading P12 data"):
 		return errors.New("it is cut short, or is not a PKCS12 store in DER encoding: rewrite it with keytool -importkeystore")
-	case strings.Contains(text, "shrouded key bag"):
-		return errors.New("its private key does not open with the store's password: give both the same password")
 	default:
 		return fmt.Errorf("it cannot be read as PKCS12: %w", err)
 	}

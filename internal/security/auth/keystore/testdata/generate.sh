@@ -35,6 +35,8 @@ p12 -inkey node.key -in node.crt -certfile issuers -nomac -out nomac.p12
 p12 -inkey node.key -in node.crt -certfile issuers -macalg sha384 -out sha384.p12
 p12 -inkey node.key -in node.crt -certfile issuers -keypbe des-ede3-cbc -certpbe des-ede3-cbc -out des3.p12
 p12 -nokeys -in issuers -out nokeys.p12
+printf '%s\n' store-secret store-secret key-secret key-secret |
+	setsid --wait openssl pkcs12 -export -twopass -certpbe NONE -iter 1 -inkey node.key -in node.crt -certfile issuers -out two-passwords.p12
 
 copy() { keytool -importkeystore -srckeystore openssl.p12 -srcstorepass store-secret -srcalias node -deststorepass store-secret "$@" 2>/dev/null; }
 trust() { keytool -importcert -noprompt -alias root -file root.crt -storepass store-secret "$@" 2>/dev/null; }

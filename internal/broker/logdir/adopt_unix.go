@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -28,8 +29,9 @@ func KeepOwners(dirs []string) (handOver func() error) {
 	return func() (err error) {
 		for _, d := range owned {
 			if cause := d.handOver(); cause != nil {
+				top, _, _ := strings.Cut(d.rest, "/") // New parents belong to root too.
 				err = errors.Join(err, fmt.Errorf("user %d cannot write the new files; if the node runs as that user, run chown -R %d:%d %s: %w",
-					d.uid, d.uid, d.gid, filepath.Join(d.parent, d.rest), cause))
+					d.uid, d.uid, d.gid, filepath.Join(d.parent, top), cause))
 			}
 		}
 		return err

@@ -53,10 +53,15 @@ func startDaemon(s *session, o config.Options) error {
 		args = append(args, "--override", pair)
 	}
 	dir := cmp.Or(s.getenv("LOG_DIR"), "logs")
+	const elsewhere = "%w; LOG_DIR names another directory for the output"
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("%w; LOG_DIR names another directory for the output", err)
+		return fmt.Errorf(elsewhere, err)
 	}
-	p, err := process.Start(args, s.env.Environ, filepath.Join(dir, "kafkaServer.out"))
+	file := filepath.Join(dir, "kafkaServer.out")
+	p, err := process.Start(args, s.env.Environ, file)
+	if failed, ok := errors.AsType[*os.PathError](err); ok && failed.Path == file {
+		return fmt.Errorf(elsewhere, err)
+	}
 	if err != nil {
 		return err
 	}

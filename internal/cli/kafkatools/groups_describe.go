@@ -20,6 +20,11 @@ const consumerGroup = "consumer"
 // groupState fails with GROUP_ID_NOT_FOUND for a missing group and for one of another type.
 func groupState(s *session, name, groupType string) (*admin.Group, error) {
 	g, err := s.admin.GroupState(s.deadline(), name)
+	if groupType == admin.ShareGroup && errors.Is(err, admin.ErrNoGroup) { // All share groups seem to be missing while they are turned off.
+		if _, _, refusal := s.admin.ShareOffsets(s.deadline(), name); errors.Is(refusal, kerr.UnsupportedVersion) {
+			return nil, refusal
+		}
+	}
 	switch {
 	case errors.Is(err, admin.ErrNoGroup):
 		return nil, explained(kerr.GroupIDNotFound, "Group "+name+" not found.")

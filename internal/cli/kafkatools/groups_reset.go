@@ -69,6 +69,9 @@ func resetOffsets(s *session, groups []string, groupType string) error {
 			break
 		}
 		if err := s.admin.ResetOffsets(s.deadline(), &admin.Group{Group: group, Type: groupType}, plans[group]); err != nil {
+			if errors.As(err, new(*admin.Refusal)) { // It has the broker's message.
+				return err
+			}
 			return cmp.Or(errors.Unwrap(err), err) // Kafka's tools do not name the group
 		}
 	}

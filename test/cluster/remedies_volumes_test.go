@@ -30,7 +30,7 @@ func TestRemediesForVolumes(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"of one broker": inTurn(repairTheDiskOfTheAuditLog, stopACoordinatorThatCannotLoad, speedUpADisk, mountOrRemoveALink,
 			restartOnADiskThatWasMountedLate, closeTheMetadataLogToOthers),
-		"replaced by a copy": inTurn(putTheOriginalBack(4, "data"), putTheOriginalBack(2, "metadata")),
+		"replaced by a copy": inTurn(chooseAfterASwap(4, "data", true), chooseAfterASwap(2, "metadata", true), chooseAfterASwap(3, "data", false)),
 	})
 }
 
@@ -170,17 +170,16 @@ func restartOnADiskThatWasMountedLate(s *story) {
 	startIn("/data")
 }
 
-// putTheOriginalBack replaces a directory of a running node with an older copy. The node has the only replica of a topic.
-func putTheOriginalBack(id int32, dir string) func(*story) {
+// chooseAfterASwap replaces a directory of a running node with an older copy. The node has the only replica of a topic.
+func chooseAfterASwap(id int32, dir string, keepOriginal bool) func(*story) {
 	return func(s *story) {
-		n, root, topic := s.nodes[id], s.TempDir(), "only-"+dir
+		n, root, topic := s.nodes[id], s.TempDir(), fmt.Sprint("only-on-", id)
 		path, older, hidden := filepath.Join(root, dir), root+"/older", root+"/hidden"
-		start := func() {
-			require.NoError(s, n.startOn(vfs.OS{}, "log.dirs="+root+"/data", "metadata.log.dir="+path, "remote.log.cache.dir="+root+"/cache"))
-			s.awaitInSync()
+		start := func() error {
+			return n.startOn(vfs.OS{}, "log.dirs="+root+"/data", "metadata.log.dir="+path, "remote.log.cache.dir="+root+"/cache")
 		}
-		require.NoError(s, n.stop())
-		start()
+		require.NoError(s, errors.Join(n.stop(), start()))
+		s.awaitInSync()
 		s.createTopic(topic, 1, 1)
 		s.mustRun(fmt.Sprintf("reassign start %s:0=%d", topic, id))
 		s.appendRecords(topic, "a=1")
@@ -199,11 +198,18 @@ func putTheOriginalBack(id int32, dir string) func(*story) {
 			s.Fatal("the node has not noticed the copy")
 		}
 		_ = n.stop() // It has failed.
+		require.ErrorContains(s, start(), "put the original back; or delete "+path+"/kbroker-replaced")
+		require.NoError(s, os.Remove(path+"/kbroker-replaced"))
 		require.Equal(s, before, checksumsBelow(s, path))
 
-		require.NoError(s, errors.Join(os.Rename(path, older), os.Rename(hidden, path)))
-		start()
-		s.expectCommand(0, "consume "+topic+" --until end --format %k=%v,", "a=1,b=2,")
+		want := "a=1,"
+		if keepOriginal {
+			require.NoError(s, errors.Join(os.Rename(path, older), os.Rename(hidden, path)))
+			want += "b=2,"
+		}
+		require.NoError(s, start())
+		s.awaitInSync()
+		require.Equal(s, want, s.expectCommand(0, "consume "+topic+" --until end --format %k=%v,"))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 
 	"github.com/kbroker/kbroker/internal/base/loop"
@@ -32,9 +31,7 @@ type Dir struct {
 	known bool // meta came from the disk
 	clean CleanShutdown
 
-	// place is the directory that path led to when it was opened, or nil if that is not known.
-	place        atomic.Pointer[fs.FileInfo]
-	checkingLock sync.Mutex
+	place place
 
 	offline   atomic.Pointer[error]
 	strays    strayCount
@@ -78,7 +75,7 @@ func OpenAny(fsys vfs.FS, path string) (*Dir, error) {
 	}
 	d := newDir(fsys, path, lock)
 	if err := d.load(); err != nil {
-		_ = lock.Close() // the load error is the one to report
+		_ = d.unlock() // the load error is the one to report
 		return nil, err
 	}
 	return d, nil
@@ -105,11 +102,16 @@ func Unavailable(fsys vfs.FS, path string, cause error) *Dir {
 }
 
 func (d *Dir) load() error {
-	d.rememberPlace()
+	err := d.rememberPlace()
+	if err != nil {
+		return err
+	}
 	d.findBallast()
-	var err error
 	if d.meta, d.known, err = ReadMeta(d.fs, d.path); err != nil {
 		return err
+	}
+	if d.known {
+		d.place.id.Store(new(d.meta.DirectoryID))
 	}
 	d.clean, err = takeCleanShutdown(d.fs, d.path)
 	return err
@@ -155,6 +157,7 @@ func (d *Dir) Claim(clusterID string, nodeID int32) error {
 		return fmt.Errorf("log directory %s cannot be marked as this node's: %w", d.path, err)
 	}
 	d.meta, d.known = m, true
+	d.place.id.Store(&m.DirectoryID)
 	return nil
 }
 
@@ -195,10 +198,15 @@ func (d *Dir) Close(clean bool, brokerEpoch int64) error {
 		brokerEpoch = d.clean.BrokerEpoch
 	}
 	var err error
-	if clean && d.Err() == nil {
+	switch failure := d.Err(); {
+	case failure == nil && clean:
 		err = writeCleanShutdown(d.fs, d.path, brokerEpoch)
+	case failure == nil:
+		err = d.CheckPlace()
+	case errors.Is(failure, ErrReplaced) || errors.Is(failure, fs.ErrNotExist):
+		_ = d.CheckPlace() // It marks a copy that has arrived since the failure, which is reported already.
 	}
-	return errors.Join(err, d.lock.Close())
+	return errors.Join(err, d.unlock())
 }
 
 // Kind names one of the checkpoint files.

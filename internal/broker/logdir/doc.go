@@ -4,6 +4,7 @@
 //	DIR/
 //	  .lock                                 held while a process uses the directory
 //	  .ballast                              zeros that are given up when something else has filled the disk
+//	  kbroker-replaced                      empty; this copy has replaced the directory of a running node
 //	  meta.properties                       cluster.id, node.id, directory.id
 //	  .kafka_cleanshutdown                  JSON; there only between a clean stop and the next start
 //	  recovery-point-offset-checkpoint      per partition: synced below
@@ -32,5 +33,6 @@
 //	logdir.D5  An error on one directory takes only that directory offline.
 //	logdir.D6  A directory with data that Apache Kafka has written is used only with the metadata of Kafka's cluster.
 //	logdir.D7  Records are refused while a reserve is still free (space.go), and never get space from the ballast.
-//	logdir.D8  If another directory takes the place of an open one, be it a disk that is mounted late or a copy, nothing in it is changed (replaced.go).
+//	logdir.D8  If another directory takes the place of an open one, be it a disk that is mounted late or a copy, none of its files is changed.
+//	           A copy is marked, and is not opened until the operator removes the mark (replaced.go).
 package logdir

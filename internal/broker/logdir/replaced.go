@@ -4,15 +4,47 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"syscall"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
-// ErrReplaced means that the path of an open directory leads to another one now (logdir.D8).
-var ErrReplaced = errors.New("a disk was mounted there or the directory was replaced while the node was running; " +
-	"nothing is written to it until the node is restarted; if it is a copy, first put the original back, which has the newer records")
+// A directory's id cannot tell it from its copies, so the lock file does. Each start gives that file a random length, which takes
+// no space. A backup that is copied over the directory brings another length. The lowest bit is left to holdsLock.
+
+const (
+	lockLengths = 2048
+	// replacedFile keeps a supervisor from restarting the node on a copy before the operator has seen the error.
+	replacedFile = "kbroker-replaced"
+)
+
+var (
+	// ErrReplaced means that the path of an open directory leads to another one now (logdir.D8).
+	ErrReplaced = errors.New("a disk was mounted there or the directory was replaced while the node was running; " +
+		"nothing is written to it until the node is restarted; if it is a copy, first put the original back, which has the newer records")
+	// ErrUnconfirmedCopy refuses a directory that has replacedFile.
+	ErrUnconfirmedCopy = errors.New("was replaced with a copy while the node was running")
+)
+
+// place is what the path of a directory led to when it was opened.
+type place struct {
+	// files is nil if the file system cannot tell files apart, and after Close.
+	files atomic.Pointer[placeFiles]
+	// id is the directory's stored id, if it has one.
+	id atomic.Pointer[model.UUID]
+	// mu is held while a change is examined.
+	mu sync.Mutex
+}
+
+type placeFiles struct{ dir, lock fs.FileInfo }
+
+func (p placeFiles) sameLength(lock fs.FileInfo) bool { return lock.Size()/2 == p.lock.Size()/2 }
 
 // sameFile is os.SameFile for any file system. One that is not the operating system's may give its fs.FileInfo a method SameFile.
 func sameFile(a, b fs.FileInfo) bool {
@@ -22,36 +54,112 @@ func sameFile(a, b fs.FileInfo) bool {
 	return os.SameFile(a, b)
 }
 
-// rememberPlace notes which directory the path leads to, if the file system can tell.
-func (d *Dir) rememberPlace() {
-	if info, err := d.base.Stat(d.path); err == nil && sameFile(info, info) {
-		d.place.Store(&info)
+func (d *Dir) statLock() (fs.FileInfo, error) { return d.base.Stat(filepath.Join(d.path, lockFile)) }
+
+func (d *Dir) resizeLock(size int64) error {
+	if f, ok := d.lock.(*os.File); ok {
+		return f.Truncate(size)
 	}
+	return nil
+}
+
+// rememberPlace notes which directory the path leads to, if the file system can tell. It refuses a marked copy.
+func (d *Dir) rememberPlace() error {
+	dir, err := d.base.Stat(d.path)
+	if err != nil || !sameFile(dir, dir) {
+		return nil //nolint:nilerr // reading the directory reports the error
+	}
+	mark := filepath.Join(d.path, replacedFile)
+	if _, err := d.base.Stat(mark); err == nil {
+		return fmt.Errorf("log directory %s %w: put the original back; or delete %s to start on the copy, which loses newer records "+
+			"that no other replica has", d.path, ErrUnconfirmedCopy, mark)
+	}
+	_ = d.resizeLock(2 + 2*rand.Int64N(lockLengths)) // a full disk must not prevent the start
+	if lock, err := d.statLock(); err == nil {
+		d.place.files.Store(&placeFiles{dir, lock})
+	}
+	return nil
+}
+
+// unlock ends the checks, because the next process changes the lock file.
+func (d *Dir) unlock() error {
+	d.place.mu.Lock()
+	defer d.place.mu.Unlock()
+	if d.place.files.Swap(nil) != nil && d.Err() == nil {
+		_ = d.resizeLock(0) // any length will do, as after a crash
+	}
+	return d.lock.Close()
 }
 
 // CheckPlace must precede every change that goes by a path. A node that was started before its disk was mounted would otherwise
 // write the checkpoints and segments of the empty mount point over those on the disk.
 func (d *Dir) CheckPlace() error {
-	place := d.place.Load()
-	if place == nil {
+	was := d.place.files.Load()
+	if was == nil {
 		return nil
 	}
-	info, err := d.base.Stat(d.path)
-	if err != nil || sameFile(*place, info) { // mutant: write-over-mount
+	dir, err := d.base.Stat(d.path)
+	if err != nil {
 		return nil //nolint:nilerr // the change itself reports what is wrong with the path
 	}
-	// Some network file systems renumber their files. The directory's id cannot decide, because a copy has it too.
-	d.checkingLock.Lock()
-	defer d.checkingLock.Unlock()
-	same, err := vfs.LeadsToLock(d.base, filepath.Join(d.path, lockFile), d.lock)
-	if err != nil {
-		return fmt.Errorf("cannot tell whether log directory %s was replaced: %w", d.path, err)
-	}
-	if same {
-		d.place.Store(&info)
+	// A missing lock file proves nothing, because operators delete such files.
+	lock, err := d.statLock()
+	if sameFile(was.dir, dir) && (err != nil || sameFile(was.lock, lock) && was.sameLength(lock)) { // mutant: write-over-mount
 		return nil
 	}
+	return d.examinePlace(dir)
+}
+
+// examinePlace tells a replacement from a network file system that has renumbered its files.
+func (d *Dir) examinePlace(dir fs.FileInfo) error {
+	d.place.mu.Lock()
+	defer d.place.mu.Unlock()
+	was := d.place.files.Load()
+	if was == nil {
+		return nil
+	}
+	held := false
+	lock, err := d.statLock()
+	if err == nil && was.sameLength(lock) {
+		held, err = d.holdsLock(lock)
+	}
+	switch {
+	case held:
+		d.place.files.Store(&placeFiles{dir, lock})
+		return nil
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("cannot tell whether log directory %s was replaced: %w", d.path, err)
+	}
+	if err := d.markCopy(); err != nil { // A full disk must not make the replacement look like a passing error.
+		return fmt.Errorf("log directory %s: %w (it could not be marked: %s)", d.path, ErrReplaced, err.Error())
+	}
 	return fmt.Errorf("log directory %s: %w", d.path, ErrReplaced)
+}
+
+// holdsLock changes the length of the open lock file, and reports whether the file that the path leads to has changed too.
+func (d *Dir) holdsLock(found fs.FileInfo) (bool, error) {
+	if st, ok := found.Sys().(*syscall.Stat_t); ok && st.Nlink > 1 { // A copy may consist of hard links.
+		return false, nil
+	}
+	size := found.Size() ^ 1
+	if err := d.resizeLock(size); err != nil {
+		return false, err
+	}
+	after, err := d.statLock()
+	return err == nil && after.Size() == size, err
+}
+
+// markCopy creates replacedFile if the path leads to a copy. A disk that was mounted late has another id, and a restart is right for it.
+func (d *Dir) markCopy() error {
+	mark := filepath.Join(d.path, replacedFile)
+	if _, err := d.base.Stat(mark); err == nil {
+		return nil
+	}
+	meta, found, err := ReadMeta(d.base, d.path)
+	if id := d.place.id.Load(); err != nil || !found || id == nil || meta.DirectoryID != *id {
+		return err
+	}
+	return vfs.WriteFileAtomic(d.base, mark, nil)
 }
 
 // change is retry for an operation that changes the directory.

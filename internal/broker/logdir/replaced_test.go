@@ -3,6 +3,7 @@ package logdir
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -47,34 +48,58 @@ func TestDiskThatIsMountedOverAnOpenDirectoryIsLeftAlone(t *testing.T) {
 	require.ElementsMatch(t, before, after)
 }
 
-// The copy is made while the directory is open, so none of its files tells it from the original.
-func TestCopyThatReplacesAnOpenDirectoryIsLeftAlone(t *testing.T) {
-	for name, copyLock := range map[string]func(from, to string) error{
-		"plain":        func(_, to string) error { return os.WriteFile(to, nil, 0o600) },
-		"longer lock":  func(_, to string) error { return os.WriteFile(to, []byte{0}, 0o600) },
-		"without lock": func(_, _ string) error { return nil },
-		"hard links":   os.Link,
+func shell(t *testing.T, line string) {
+	out, err := exec.Command("sh", "-ec", line).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
+func TestCopyThatReplacesAnOpenDirectoryIsOnlyMarked(t *testing.T) {
+	for name, replace := range map[string]string{
+		"of this run":    "mv data old; cp -Rp old data",
+		"without a lock": "mv data old; mkdir data; cp old/* data",
+		"of hard links":  "mv data old; mkdir data; ln old/* old/.lock data",
+		"of the files":   "mkdir old; mv data/* data/.lock old; cp -Rp old/. data",
+		"over the files": "cp -Rp backup/. data",
 	} {
 		t.Run(name, func(t *testing.T) {
-			root := t.TempDir()
-			path, moved := filepath.Join(root, "data"), filepath.Join(root, "moved")
-			d := openClaimed(t, path)
-			require.NoError(t, os.Rename(path, moved))
-			require.NoError(t, os.CopyFS(path, os.DirFS(moved)))
-			require.NoError(t, os.Remove(filepath.Join(path, lockFile)))
-			require.NoError(t, copyLock(filepath.Join(moved, lockFile), filepath.Join(path, lockFile)))
-			before, err := vfs.ReadNames(vfs.OS{}, path)
+			t.Chdir(t.TempDir())
+			require.NoError(t, openClaimed(t, "data").Close(false, -1))
+			shell(t, "cp -Rp data backup")
+			d := openClaimed(t, "data")
+			shell(t, replace)
+			before, err := vfs.ReadNames(vfs.OS{}, "data")
 			require.NoError(t, err)
 
 			d.KeepBallast()
 			d.CheckSpace(1<<20, 0)
 			require.ErrorIs(t, d.Try(), ErrReplaced)
 			require.ErrorIs(t, d.Close(true, 1), ErrReplaced)
-			after, err := vfs.ReadNames(vfs.OS{}, path)
+			after, err := vfs.ReadNames(vfs.OS{}, "data")
 			require.NoError(t, err)
-			require.Equal(t, before, after)
+			require.ElementsMatch(t, append(before, replacedFile), after)
+
+			_, err = Open(vfs.OS{}, "data")
+			require.ErrorIs(t, err, ErrUnconfirmedCopy)
+			require.ErrorContains(t, err, "delete data/kbroker-replaced")
+			shell(t, "rm data/kbroker-replaced")
+			require.NoError(t, openClaimed(t, "data").Close(true, 1))
 		})
 	}
+}
+
+func TestMaintenanceOfAnOpenDirectoryIsNoReplacement(t *testing.T) {
+	t.Chdir(t.TempDir())
+	d := openClaimed(t, "data")
+	for _, line := range []string{
+		"cp -Rp data backup", "ln data/.lock link", "chmod -R g+w data", "touch data/.lock", "mv data moved; ln -s moved data", "rm data/.lock",
+	} {
+		shell(t, line)
+		require.NoError(t, d.Try(), line)
+	}
+	require.NoError(t, d.Close(true, 1))
+	next := openClaimed(t, "data")
+	require.NoError(t, d.CheckPlace())
+	require.NoError(t, next.Close(true, 1))
 }
 
 // renumberingFS gives a file another number whenever it is asked.

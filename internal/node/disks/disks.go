@@ -48,7 +48,7 @@ func (s *Set) Open(admitKafka bool) error {
 	var errs []error
 	for _, path := range s.cfg.Node.LogDirs {
 		d, err := s.open(path, admitKafka)
-		if errors.Is(err, vfs.ErrLocked) || errors.Is(err, logdir.ErrForeign) || vfs.IsFileLimit(err) {
+		if errors.Is(err, vfs.ErrLocked) || errors.Is(err, logdir.ErrForeign) || errors.Is(err, logdir.ErrUnconfirmedCopy) || vfs.IsFileLimit(err) {
 			return err
 		}
 		if err != nil {

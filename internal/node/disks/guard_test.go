@@ -32,6 +32,6 @@ func TestFSChangesNothingInADirectoryThatWasReplaced(t *testing.T) {
 			require.ErrorIs(t, err, logdir.ErrReplaced, "%s, change %d", replaced, i)
 		}
 		require.FileExists(t, mark)
-		require.NoError(t, s.CloseUnused())
+		require.ErrorIs(t, s.CloseUnused(), logdir.ErrReplaced)
 	}
 }

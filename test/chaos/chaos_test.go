@@ -57,6 +57,7 @@ var actions = []action{
 	{name: "first-upload", do: (*chaos).interruptFirstUpload, restarts: true},
 	{name: "restore-drill", do: (*chaos).restoreDrill, restarts: true},
 	{name: "revert-disk", do: (*chaos).revertDisk, restarts: true},
+	{name: "swap-disk", do: (*chaos).swapDisk, restarts: true},
 	{name: "delete-files", do: (*chaos).deleteFiles, restarts: true},
 	{name: "lose-manifests", do: (*chaos).loseManifests, restarts: true},
 	{name: "flip-log", do: (*chaos).flipLogs, restarts: true},

@@ -73,6 +73,40 @@ func (c *chaos) revertDisk(n *kafka.Node) {
 	clear(c.erasures.times)
 }
 
+// swapDisk replaces a disk of a running node with an older copy. When the node has noticed that, the operator keeps one of the two.
+func (c *chaos) swapDisk(n *kafka.Node) {
+	dir := oneOf(c, disks(n))
+	mark, original := filepath.Join(dir, "kbroker-replaced"), dir+".original"
+	c.whileDown(n, func() { c.must(copyTree(dir, dir+".snapshot")) })
+	c.awaitInSync()
+	c.lead(n)
+	c.progress()
+	c.erasures.mu.Lock()
+	defer c.erasures.mu.Unlock()
+	c.notef("  swap %s", c.relative(dir))
+	resume := c.freeze(n) // The node must not see the moment without a directory.
+	c.await("the node to stand still", func(context.Context) error { return c.frozen(n) })
+	c.must(errors.Join(os.Rename(dir, original), os.Rename(dir+".snapshot", dir)))
+	delete(c.up, n) // It ends by itself if this disk has its metadata log.
+	resume()
+	c.await("the node to mark the copy", func(context.Context) error {
+		_, err := os.Stat(mark)
+		return err
+	})
+	c.linger()
+	n.Kill()
+	if c.coin() {
+		c.notef("  put the original back")
+		c.must(errors.Join(os.RemoveAll(dir), os.Rename(original, dir)))
+	} else {
+		c.notef("  keep the copy")
+		c.must(errors.Join(os.Remove(mark), os.RemoveAll(original)))
+	}
+	c.start(n)
+	c.awaitInSync()
+	clear(c.erasures.times)
+}
+
 // frozen returns an error while a thread of a node has yet to finish a system call and stop. Only Linux tells.
 func (c *chaos) frozen(n *kafka.Node) error {
 	for _, file := range c.glob(fmt.Sprint("/proc/", n.PID()), "task/*/status") {

@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// keptSuffix marks the bad bytes of a hole that has outlived its segment.
+// keptSuffix marks the bad bytes of a hole that has outlived its segment, and a segment that overlapped another one.
 const keptSuffix = ".damaged"
 
 // keepBytes saves the bad bytes of a hole that stays, because they may be the last trace of its records.

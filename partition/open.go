@@ -111,7 +111,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 		return nil, err
 	}
 	_, ifEmpty := reconcileStarts(o.LogStartOffset, 0, m, nil, false)
-	log, others, err := seglog.Open(&p.in, ifEmpty, &p.mu.Mutex)
+	log, others, err := p.openSegments(m, ifEmpty)
 	if err != nil {
 		return nil, err
 	}

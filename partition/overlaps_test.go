@@ -1,0 +1,46 @@
+package partition
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+func TestASegmentThatComesBackAfterItsMergeIsLeftOut(t *testing.T) {
+	for _, clean := range []bool{true, false} {
+		b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.CleanupCompact = 100, true })
+		var batches []record.Batch
+		for offset, value := range []string{"first", "deleted", "third", "last"} {
+			batches = append(batches, batchOf(t, record.Options{BaseOffset: int64(offset)}, value))
+			_, err := b.part.AppendAsFollower(batches[offset], 0)
+			require.NoError(t, err)
+		}
+		b.part.SetHighWatermark(4)
+		require.NoError(t, b.part.Flush())
+		old := b.part.Segments()[:3]
+		path, kept := old[1].LogPath(), old[1].Path(keptSuffix)
+		merged, err := b.part.CreateCleaned(0)
+		require.NoError(t, err)
+		require.NoError(t, merged.Append(batches[0], 4096))
+		require.NoError(t, merged.Append(batches[2], 4096))
+		require.NoError(t, b.part.Replace(b.part.Generation(), old, []*segment.Segment{merged}))
+
+		b = b.twin(clean)
+		require.NoError(t, vfs.WriteFileAtomic(b.mem, path, batches[1]))
+		b.open(clean)
+		require.Equal(t, []string{"2=third", "3=last"}, b.values(1, LogEnd))
+		_, err = b.mem.Stat(kept)
+		require.NoError(t, err)
+		b.outlives(func() {
+			require.Equal(t, []string{"0=first", "2=third", "3=last"}, b.values(0, LogEnd))
+			require.Equal(t, scrubbed{}, b.scrub())
+		})
+		_, err = b.mem.Stat(kept)
+		require.Error(t, err, "an erasure would wait for this file")
+	}
+}

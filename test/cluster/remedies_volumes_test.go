@@ -30,7 +30,8 @@ func TestRemediesForVolumes(t *testing.T) {
 	followEach(t, map[string]func(*story){
 		"of one broker": inTurn(repairTheDiskOfTheAuditLog, stopACoordinatorThatCannotLoad, speedUpADisk, mountOrRemoveALink,
 			restartOnADiskThatWasMountedLate, closeTheMetadataLogToOthers),
-		"replaced by a copy": inTurn(chooseAfterASwap(4, "data", true), chooseAfterASwap(2, "metadata", true), chooseAfterASwap(3, "data", false)),
+		"replaced by a copy": inTurn(chooseAfterASwap(1, "data", "original"), chooseAfterASwap(2, "metadata", "original"),
+			chooseAfterASwap(3, "data", "nothing"), chooseAfterASwap(4, "data", "copy")),
 	})
 }
 
@@ -170,8 +171,9 @@ func restartOnADiskThatWasMountedLate(s *story) {
 	startIn("/data")
 }
 
-// chooseAfterASwap replaces a directory of a running node with an older copy. The node has the only replica of a topic.
-func chooseAfterASwap(id int32, dir string, keepOriginal bool) func(*story) {
+// chooseAfterASwap replaces a directory of a running node with an older copy. The node has the only replica of a topic, unless it
+// is to keep nothing.
+func chooseAfterASwap(id int32, dir, keep string) func(*story) {
 	return func(s *story) {
 		n, root, topic := s.nodes[id], s.TempDir(), fmt.Sprint("only-on-", id)
 		path, older, hidden := filepath.Join(root, dir), root+"/older", root+"/hidden"
@@ -181,7 +183,11 @@ func chooseAfterASwap(id int32, dir string, keepOriginal bool) func(*story) {
 		require.NoError(s, errors.Join(n.stop(), start()))
 		s.awaitInSync()
 		s.createTopic(topic, 1, 1)
-		s.mustRun(fmt.Sprintf("reassign start %s:0=%d", topic, id))
+		replicas := fmt.Sprint(id)
+		if keep == "nothing" {
+			replicas += ",1,2"
+		}
+		s.mustRun("reassign start " + topic + ":0=" + replicas)
 		s.appendRecords(topic, "a=1")
 		synctest.Wait()
 		require.NoError(s, os.CopyFS(older, os.DirFS(path)))
@@ -198,14 +204,18 @@ func chooseAfterASwap(id int32, dir string, keepOriginal bool) func(*story) {
 			s.Fatal("the node has not noticed the copy")
 		}
 		_ = n.stop() // It has failed.
-		require.ErrorContains(s, start(), "put the original back; or delete "+path+"/kbroker-replaced")
+		require.ErrorContains(s, start(), "or start empty if other nodes have the data; to start on it although it may lack newer records, delete "+path+"/kbroker-replaced")
 		require.NoError(s, os.Remove(path+"/kbroker-replaced"))
 		require.Equal(s, before, checksumsBelow(s, path))
 
-		want := "a=1,"
-		if keepOriginal {
+		want := "a=1,b=2,"
+		switch keep {
+		case "original":
 			require.NoError(s, errors.Join(os.Rename(path, older), os.Rename(hidden, path)))
-			want += "b=2,"
+		case "nothing":
+			require.NoError(s, os.Rename(path, older))
+		case "copy":
+			want = "a=1,"
 		}
 		require.NoError(s, start())
 		s.awaitInSync()

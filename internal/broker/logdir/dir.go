@@ -249,6 +249,9 @@ func (d *Dir) ReadChecked(k Kind) (m checkpoint.Offsets, checked bool, err error
 // WriteCheckpoint replaces one checkpoint file, durably.
 func (d *Dir) WriteCheckpoint(k Kind, offsets checkpoint.Offsets) error {
 	path := filepath.Join(d.path, string(k))
+	if k == HighWatermarks { // It is written whenever there are new records.
+		d.renewLock()
+	}
 	switch k {
 	case Incarnations: // every new topic waits for it
 		return checkpoint.WriteCheckedUnsorted(d.fs, path, offsets)

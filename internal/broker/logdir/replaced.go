@@ -15,11 +15,11 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
-// A directory's id cannot tell it from its copies, so the lock file does. Each start gives that file a random length, which takes
-// no space. A backup that is copied over the directory brings another length. The lowest bit is left to holdsLock.
+// A directory's id cannot tell it from its copies, so the lock file does. Each start and each checkpoint gives that file a random length,
+// which takes no space. A backup that is copied over the directory brings another length. The lowest bit is left to holdsLock.
 
 const (
-	lockLengths = 2048
+	lockLengths = 32 << 10
 	// replacedFile keeps a supervisor from restarting the node on a copy before the operator has seen the error.
 	replacedFile = "kbroker-replaced"
 )
@@ -29,7 +29,7 @@ var (
 	ErrReplaced = errors.New("a disk was mounted there or the directory was replaced while the node was running; " +
 		"nothing is written to it until the node is restarted; if it is a copy, first put the original back, which has the newer records")
 	// ErrUnconfirmedCopy refuses a directory that has replacedFile.
-	ErrUnconfirmedCopy = errors.New("was replaced with a copy while the node was running")
+	ErrUnconfirmedCopy = errors.New("or its .lock file was replaced with a copy while the node was running")
 )
 
 // place is what the path of a directory led to when it was opened.
@@ -38,13 +38,17 @@ type place struct {
 	files atomic.Pointer[placeFiles]
 	// id is the directory's stored id, if it has one.
 	id atomic.Pointer[model.UUID]
-	// mu is held while a change is examined.
+	// mu is held while the lock file is changed or examined.
 	mu sync.Mutex
 }
 
 type placeFiles struct{ dir, lock fs.FileInfo }
 
 func (p placeFiles) sameLength(lock fs.FileInfo) bool { return lock.Size()/2 == p.lock.Size()/2 }
+
+func (p placeFiles) matches(dir, lock fs.FileInfo) bool {
+	return sameFile(p.dir, dir) && sameFile(p.lock, lock) && p.sameLength(lock)
+}
 
 // sameFile is os.SameFile for any file system. One that is not the operating system's may give its fs.FileInfo a method SameFile.
 func sameFile(a, b fs.FileInfo) bool {
@@ -71,14 +75,32 @@ func (d *Dir) rememberPlace() error {
 	}
 	mark := filepath.Join(d.path, replacedFile)
 	if _, err := d.base.Stat(mark); err == nil {
-		return fmt.Errorf("log directory %s %w: put the original back; or delete %s to start on the copy, which loses newer records "+
-			"that no other replica has", d.path, ErrUnconfirmedCopy, mark)
+		return fmt.Errorf("log directory %s %w: move it aside and put the original back, or start empty if other nodes have the data; "+
+			"to start on it although it may lack newer records, delete %s", d.path, ErrUnconfirmedCopy, mark)
 	}
-	_ = d.resizeLock(2 + 2*rand.Int64N(lockLengths)) // a full disk must not prevent the start
 	if lock, err := d.statLock(); err == nil {
 		d.place.files.Store(&placeFiles{dir, lock})
 	}
+	d.renewLock()
 	return nil
+}
+
+// renewLock makes the lock file differ from all copies so far. A failure only leaves it as it was.
+func (d *Dir) renewLock() {
+	d.place.mu.Lock()
+	defer d.place.mu.Unlock()
+	was := d.place.files.Load()
+	f, ok := d.lock.(*os.File)
+	if was == nil || !ok {
+		return
+	}
+	if before, err := f.Stat(); err != nil || !was.sameLength(before) { // The next check must see that it was overwritten.
+		return
+	}
+	_ = f.Truncate(2 + 2*rand.Int64N(lockLengths)) // the length tells whether it has worked
+	if lock, err := f.Stat(); err == nil {
+		d.place.files.Store(&placeFiles{was.dir, lock})
+	}
 }
 
 // unlock ends the checks, because the next process changes the lock file.
@@ -104,7 +126,7 @@ func (d *Dir) CheckPlace() error {
 	}
 	// A missing lock file proves nothing, because operators delete such files.
 	lock, err := d.statLock()
-	if sameFile(was.dir, dir) && (err != nil || sameFile(was.lock, lock) && was.sameLength(lock)) { // mutant: write-over-mount
+	if err != nil && sameFile(was.dir, dir) || err == nil && was.matches(dir, lock) { // mutant: write-over-mount
 		return nil
 	}
 	return d.examinePlace(dir)
@@ -120,6 +142,9 @@ func (d *Dir) examinePlace(dir fs.FileInfo) error {
 	}
 	held := false
 	lock, err := d.statLock()
+	if err == nil && was.matches(dir, lock) { // It was being renewed.
+		return nil
+	}
 	if err == nil && was.sameLength(lock) {
 		held, err = d.holdsLock(lock)
 	}

@@ -55,21 +55,29 @@ func shell(t *testing.T, line string) {
 
 func TestCopyThatReplacesAnOpenDirectoryIsOnlyMarked(t *testing.T) {
 	for name, replace := range map[string]string{
-		"of this run":    "mv data old; cp -Rp old data",
-		"without a lock": "mv data old; mkdir data; cp old/* data",
-		"of hard links":  "mv data old; mkdir data; ln old/* old/.lock data",
-		"of the files":   "mkdir old; mv data/* data/.lock old; cp -Rp old/. data",
-		"over the files": "cp -Rp backup/. data",
+		"of this run":                 "mv data old; cp -Rp old data",
+		"without a lock":              "mv data old; mkdir data; cp old/* data",
+		"of hard links":               "mv data old; mkdir data; ln old/* old/.lock data",
+		"of the files":                "mkdir old; mv data/* data/.lock old; cp -Rp old/. data",
+		"over the files":              "cp -Rp backup/. data",
+		"of this run, over the files": "cp -Rp recent/. data",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
 			require.NoError(t, openClaimed(t, "data").Close(false, -1))
 			shell(t, "cp -Rp data backup")
 			d := openClaimed(t, "data")
+			shell(t, "cp -Rp data recent")
+			for range 3 { // One length may be drawn twice.
+				if exec.Command("cmp", "-s", "data/.lock", "recent/.lock").Run() == nil {
+					require.NoError(t, d.WriteCheckpoint(HighWatermarks, nil))
+				}
+			}
 			shell(t, replace)
 			before, err := vfs.ReadNames(vfs.OS{}, "data")
 			require.NoError(t, err)
 
+			require.ErrorIs(t, d.WriteCheckpoint(HighWatermarks, nil), ErrReplaced)
 			d.KeepBallast()
 			d.CheckSpace(1<<20, 0)
 			require.ErrorIs(t, d.Try(), ErrReplaced)
@@ -94,6 +102,7 @@ func TestMaintenanceOfAnOpenDirectoryIsNoReplacement(t *testing.T) {
 		"cp -Rp data backup", "ln data/.lock link", "chmod -R g+w data", "touch data/.lock", "mv data moved; ln -s moved data", "rm data/.lock",
 	} {
 		shell(t, line)
+		checkWhileRenewing(t, d)
 		require.NoError(t, d.Try(), line)
 	}
 	require.NoError(t, d.Close(true, 1))
@@ -118,13 +127,17 @@ func TestOpenDirectoryMayGetANewInode(t *testing.T) {
 	d, err := Open(renumberingFS{}, t.TempDir())
 	require.NoError(t, err)
 	require.NoError(t, d.Claim("cluster", 1))
-	results := make(chan error, 100)
+	checkWhileRenewing(t, d)
+	require.NoError(t, d.Try())
+	require.NoError(t, d.Close(true, 1))
+}
+
+func checkWhileRenewing(t *testing.T, d *Dir) {
+	results := make(chan error, 500)
 	for range cap(results) {
-		go func() { results <- d.CheckPlace() }()
+		go func() { d.renewLock(); results <- d.CheckPlace() }()
 	}
 	for range cap(results) {
 		require.NoError(t, <-results)
 	}
-	require.NoError(t, d.Try())
-	require.NoError(t, d.Close(true, 1))
 }

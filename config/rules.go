@@ -47,7 +47,8 @@ func (l *loader) rule(holds bool, text string, keys ...string) {
 func (l *loader) checkRoles(c *Config) {
 	if l.where["zookeeper.connect"] != "" && c.Node.Standalone {
 		l.warnf("zookeeper.connect: there is no ZooKeeper here, and this node is a cluster of its own;" +
-			" name the controllers in controller.quorum.voters if it is to join others")
+			" name the controllers in controller.quorum.voters if it is to join others, and give it new directories if it has run" +
+			" alone, because its topics cannot come along")
 	}
 	n := &c.Node
 	const voters = "controller.quorum.voters"

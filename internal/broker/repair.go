@@ -107,7 +107,7 @@ func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
 		switch {
 		case h.lost() && !before.lost():
 			d.r.b.log.Error("no replica has these damaged records; "+repairTheDiskFirst(h.Unreadable)+
-				"readers stop there until kbroker scrub --accept-loss gives them up", damageFields(d.r, h.Damage)...)
+				"readers stop there until kbroker scrub TOPIC --accept-loss gives them up", damageFields(d.r, h.Damage)...)
 		case before.obstacle == nil:
 			log.Warn("damaged records cannot be repaired yet; trying again", zap.Error(err))
 		}

@@ -43,9 +43,10 @@ type scrub struct {
 	logs           int32
 	total, checked int64
 	// holes are all that the selected replicas had during the scrub. other are the findings that are no holes.
-	holes   []scrubbedHole
-	other   []private.ScrubFinding
-	omitted int32
+	holes []scrubbedHole
+	other []private.ScrubFinding
+	// omitted and omittedHoles count what had no room in other and in holes.
+	omitted, omittedHoles int32
 }
 
 type scrubbedHole struct {
@@ -62,7 +63,7 @@ func (sc *scrub) noteHole(r *replica, found partition.Damage) {
 	case len(sc.holes) < maxFindings:
 		sc.holes = append(sc.holes, scrubbedHole{r: r, Damage: found})
 	default:
-		sc.omitted++
+		sc.omittedHoles++
 	}
 }
 
@@ -193,9 +194,11 @@ func (s *damageState) describeLocked(sc *scrub) *private.ScrubResponse {
 		resp.Done = false
 	}
 	left := len(resp.Findings)
+	unnoted := int32(left) // These holes are among the findings although sc.holes lacks them, so they must not count twice.
 	for _, h := range sc.holes {
 		switch d := s.mu.replicas[h.r]; {
 		case d != nil && slices.ContainsFunc(d.holes, func(open hole) bool { return overlap(open.Damage, h.Damage) }):
+			unnoted--
 		case h.r.stored.Deleted():
 		case h.r.log().Err() != nil:
 			add(h.r, h.Damage, private.ScrubUnreadable, h.r.log().Err())
@@ -205,6 +208,7 @@ func (s *damageState) describeLocked(sc *scrub) *private.ScrubResponse {
 			add(h.r, h.Damage, private.ScrubRepaired, nil)
 		}
 	}
+	resp.Omitted += max(sc.omittedHoles-max(unnoted, 0), 0)
 	resp.Findings = slices.Insert(resp.Findings, left, sc.other...)
 	if excess := len(resp.Findings) - maxFindings; excess > 0 {
 		resp.Findings, resp.Omitted = resp.Findings[:maxFindings], resp.Omitted+int32(excess)

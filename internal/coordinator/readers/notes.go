@@ -139,7 +139,8 @@ func (s *Service) Acknowledge(ctx context.Context, topic string, selected func(*
 	}
 	unsent, dropped, err := s.writeNotes(ctx, notes)
 	if err == nil && len(dropped) > 0 {
-		err = fmt.Errorf("the metadata have no room for %d acknowledgements; acknowledge the clients first: %w", len(dropped), kerr.PolicyViolation)
+		err = fmt.Errorf("the metadata have no room for %d acknowledgements; acknowledge the clients first; if that makes no room, "+
+			"follow the remedy that kbroker group describe gives: %w", len(dropped), kerr.PolicyViolation)
 	}
 	if err == nil && len(notes) > 0 {
 		s.awaitAcknowledgement(ctx, notes[len(notes)-1])

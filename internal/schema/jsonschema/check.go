@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -19,7 +20,11 @@ func Check(reader, writer *Schema, lenient bool, account *memory.Account) []stri
 	}
 	reasons := c.covers(c.and(unknown, writer.root), reader.root)
 	if c.err != nil {
-		return []string{fmt.Sprintf("the reader and the writer cannot be compared: %v", c.err)}
+		reason := fmt.Sprintf("the reader and the writer cannot be compared: %v", c.err)
+		if errors.Is(c.err, errTooComplex) {
+			reason += "; if a registered version is the complex one, set the subject's compatibility level to NONE while you register a simpler one"
+		}
+		return []string{reason}
 	}
 	return source.Sentences("$", reasons)
 }

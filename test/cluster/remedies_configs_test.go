@@ -78,6 +78,8 @@ func correctConfigsThatHaveNoEffect(s *story) {
 		n.restart()
 		s.mustRun("health --wait 1m")
 	}
+	s.mustRun("config alter broker default --set topic.policy.max.partitions=5")
+	s.expectCommand(1, "topic create wide --partitions 6", "topic.policy.max.partitions")
 }
 
 func correctWarningsOfAStart(s *story) {

@@ -48,6 +48,7 @@ func TestRemediesForErasures(t *testing.T) {
 		"a throttled replica":           erasing(letAReplicaCatchUp),
 		"a move":                        erasing(endAMove),
 		"damaged files":                 erasing(giveUpDamagedBytes),
+		"a journal file":                erasing(outlastAJournalFile),
 		"the cache":                     erasing(emptyTheCache),
 		"settings that stop compaction": erasing(turnCompactionOn),
 	})
@@ -232,6 +233,18 @@ func giveUpDamagedBytes(s *story) {
 	for _, n := range s.replicasOf("plain") {
 		require.Equal(s, map[string]string{"a": "1", "repaired": "1", "b": "1"}, s.serves(n, "plain", kgo.ReadCommitted()).values)
 	}
+}
+
+// Broker 4 cannot remove its journal files for a while.
+func outlastAJournalFile(s *story) {
+	disk := s.nodes[4].restartOnFaultyDisk()
+	disk.SetHook(failing(faultfs.OpRemove|faultfs.OpRename, "/data/journal-", syscall.EIO))
+	s.writeNext()
+	s.appendRecords("state", "alice="+markedValue)
+	s.obstacleToErasure("has recent writes", "it goes within a minute; if it stays, see kbroker health")
+	time.Sleep(time.Minute)
+	s.expectCommand(0, "health", "check the disk, and do not delete the file")
+	disk.SetHook(nil)
 }
 
 func emptyTheCache(s *story) {

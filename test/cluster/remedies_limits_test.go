@@ -51,9 +51,11 @@ func makeRoomForGroups(s *story) {
 		defer cl.Close()
 		return kadm.NewClient(cl).CommitAllOffsets(s.Context(), fmt.Sprint("g", i), kadm.Offsets{"events": {0: {Topic: "events", At: 2}}})
 	}
+	awaitWarning := s.watchLog()
 	s.restartAllWith("group.coordinator.max.bytes=10000")
 	refused, err := s.fillUp(0, commit)
 	require.ErrorIs(s, err, kerr.InvalidCommitOffsetSize)
+	awaitWarning("delete unused groups, or raise group.coordinator.max.bytes")
 	s.expectCommand(1, "health", "delete unused ones with kbroker group delete")
 	s.mustRun("group delete g0 g1")
 	s.mustRun("health")
@@ -78,13 +80,14 @@ func makeRoomForTransactionalIDs(s *story) {
 	x := s.txn("plain")
 	defer x.cl.Close()
 	x.write("open=1")
-	refused := 0
+	refused, awaitWarning := 0, s.watchLog()
 	for _, limit := range []string{"3000", "6000"} {
 		s.restartAllWith("transaction.coordinator.max.bytes=" + limit)
 		var err error
 		refused, err = s.fillUp(refused, begin)
 		require.ErrorIs(s, err, kerr.PolicyViolation)
 	}
+	awaitWarning("reuse ids, lower transactional.id.expiration.ms, or raise transaction.coordinator.max.bytes")
 	s.write(2) // It reuses its id.
 	s.expectCommand(1, "topic alter "+model.TransactionStateTopic+" --config cleanup.policy=delete", "transactional.id.expiration.ms to expire old state")
 	s.restartAllWith("transactional.id.expiration.ms=5000", "transaction.remove.expired.transaction.cleanup.interval.ms=5000")

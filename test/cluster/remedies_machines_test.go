@@ -66,6 +66,8 @@ func makeRoom(s *story) {
 func moveAPartitionOffAFullDisk(s *story) {
 	const reserve = 1 << 20
 
+	awaitWarning := s.watchLog()
+	s.nodes[4].restart()
 	disk, value := s.nodes[4].disk, noise(600_000)
 	s.setTopicConfigs("plain", "min.insync.replicas=1")
 	s.mustRun("reassign start plain:0=4")
@@ -75,6 +77,7 @@ func moveAPartitionOffAFullDisk(s *story) {
 	require.NoError(s, err)
 	disk.SetCapacity(total - free + reserve - 100_000)
 	s.awaitHealthSays("or move partitions")
+	awaitWarning("MiB are free; lower retention.ms or retention.bytes, delete records or topics, or move partitions")
 	s.mustRun("reassign start plain:0=3")
 	s.mustRun("health --wait 30s")
 	require.Equal(s, map[string]string{"a": value, "b": value}, s.serves(s.nodes[3], "plain", kgo.ReadCommitted()).values)

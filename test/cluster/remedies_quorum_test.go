@@ -46,7 +46,7 @@ func replaceVoters(s *story) {
 	s.follow(s.expectCommand(1, "quorum remove 2"), `feature upgrade kraft.version=1`)
 	s.useBootstrapServer()
 	s.restartWith(s.nodes[2], memfs.New())
-	s.follow(s.expectCommand(1, "quorum add 2"), `quorum remove \d`)
+	s.follow(s.expectCommand(1, "quorum add 2", "the former disk of controller 2 is still a voter"), `quorum remove \d`)
 	s.expectCommand(0, "quorum add 2")
 	s.awaitVoters(1, 2, 3)
 	s.check()

@@ -228,6 +228,8 @@ func TestRemedyForAMarkerOfAnUnknownTransaction(t *testing.T) {
 // Nothing is left of a commit marker. All replicas abort its transaction, and the report includes that.
 func TestRemedyForAMarkerThatHasLeftNoTrace(t *testing.T) {
 	runStory(t, func(t *testing.T, s *story) {
+		awaitWarning := s.watchLog()
+		s.restartAllWith()
 		s.setStoreAway(true)
 		x := s.txn("events")
 		defer x.cl.Close()
@@ -239,7 +241,9 @@ func TestRemedyForAMarkerThatHasLeftNoTrace(t *testing.T) {
 		s.wipeHeaderOfEvent(5)
 		s.expectCommand(0, "scrub events --accept-loss", "5-5 given up")
 		s.expectCommand(1, "health", "(offsets 4 to 5)")
+		awaitWarning("count as aborted; read_uncommitted shows them")
 		for _, n := range s.running() {
+			require.Contains(t, s.servesFrom(n, "events", kgo.ReadUncommitted(), 4).records, "4 unknown=1")
 			require.Equal(t, []string{"5 ABORT", "6 kept=1", "7 COMMIT"}, s.servesFrom(n, "events", kgo.ReadCommitted(), 4).records)
 		}
 	})

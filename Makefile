@@ -166,6 +166,10 @@ upgrade: ## upgrades from each release, which is built from git history: RUN=Rol
 takeover: ## Apache Kafka 3.9.1, 4.2.0 and 4.4.0 move to kbroker and back under load; needs Java and Maven: SHORT=1 RUN=WholeMove/3.9
 	$(GO) test -v -count=1 -timeout 90m $(if $(SHORT),-short) -run '$(or $(RUN),$(if $(SHORT),WholeMove/4.4|Manual))' ./test/takeover -takeover
 
+.PHONY: remedies
+remedies: ## follow the advice of messages, including that which takes huge input or real time; needs 4 GB of memory: RUN=HugeInput
+	$(GO) test -count=1 -p 1 -timeout 60m -run '$(or $(RUN),Remed)' ./test/cluster ./test/crash -nightly
+
 .PHONY: tier
 tier: ## tiered storage on a directory, SeaweedFS and MinIO; installs those with micromamba unless they are in PATH: KBROKER=binary RUN=minio; SHORT=1 runs only six of the recovery procedures
 	$(GO) test -v -count=1 -parallel 3 -timeout 60m $(if $(SHORT),-short) $(if $(RUN),-run '/$(RUN)') ./test/tier -tier $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')

@@ -24,6 +24,7 @@ jobs:
           - isolation
           - upgrade
           - takeover
+          - remedies
           - tier
           - containers
           - compat

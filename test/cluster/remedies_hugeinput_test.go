@@ -17,11 +17,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // No property lowers these limits, so the tests have to reach them.
 func TestRemediesForHugeInput(t *testing.T) {
-	skipUnlessLong(t)
+	long.Nightly(t)
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(4 << 30)) // A high GOGC would multiply the gigabyte of the share partitions.
 	followEach(t, map[string]func(*story){
 		"audit":                   giveAnAuditAnotherDirectory,

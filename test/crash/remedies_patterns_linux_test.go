@@ -3,7 +3,6 @@ package crash
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,15 +14,13 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-var slowPatterns = flag.Bool("slow-patterns", false, "run TestRemediesForSlowPatterns")
+	"github.com/kbroker/kbroker/test/long"
+)
 
 // A virtual clock stands still during a computation, so these limits take real time. Each slow pattern would need many times its limit.
 func TestRemediesForSlowPatterns(t *testing.T) {
-	if !*slowPatterns {
-		t.Skip("it takes half a minute; -slow-patterns runs it")
-	}
+	long.Nightly(t)
 	n := newFullNode(t)
 	n.configure("http.listener="+n.spare, "http.console.access=read", "http.console.listener.name=PLAINTEXT")
 	n.start()

@@ -2,7 +2,20 @@
 // than about two seconds.
 package long
 
-import "testing"
+import (
+	"flag"
+	"testing"
+)
+
+var nightly = flag.Bool("nightly", false, "also run the tests that are too slow for every change")
+
+// Nightly skips a test unless -nightly is given. The test needs a target in the nightly workflow.
+func Nightly(t testing.TB) {
+	t.Helper()
+	if !*nightly {
+		t.Skip("this test is too slow for every change; -nightly runs it")
+	}
+}
 
 // Test skips a test under -short.
 func Test(t testing.TB) {

@@ -198,6 +198,9 @@ func decode(resp kmsg.Response, b []byte, flexible bool) (err error) {
 		}
 		b = b[1:]
 	}
+	if resp.Key() == kmsg.ApiVersions.Int16() && len(b) >= 2 && int16(binary.BigEndian.Uint16(b)) == kerr.UnsupportedVersion.Code {
+		resp.SetVersion(0) // A node that does not know the request's version answers in the first one (KIP-511).
+	}
 	if err := resp.ReadFrom(b); err != nil {
 		return fmt.Errorf("%w: %s: %w", errBadAnswer, kmsg.NameForKey(resp.Key()), err)
 	}

@@ -102,6 +102,7 @@ func TestCheckOfTheLocalNode(t *testing.T) {
 		credentials         error
 	}{
 		{"", "", own, nil},
+		{"", "", "version=0\ncluster.id=c\nbroker.id=1\n", nil},
 		{"obstacle .*server.properties: num.partitions=x", "num.partitions=x", own, nil},
 		{"warning .*: kbroker does not know vendor.key", "vendor.key=1", own, nil},
 		{"obstacle .*: no key store", "", own, errors.New("no key store")},

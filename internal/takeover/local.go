@@ -160,7 +160,8 @@ func (s *Survey) checkLocal(r *Report, n *LocalNode) {
 	n.checkProtections(r)
 	n.checkSources(r)
 	for _, d := range n.dirs {
-		switch cluster, node := d.meta["cluster.id"], d.meta["node.id"]; {
+		// A directory keeps its broker.id through a migration from ZooKeeper.
+		switch cluster, node := d.meta["cluster.id"], cmp.Or(d.meta["node.id"], d.meta["broker.id"]); {
 		case d.err != nil:
 			r.refuse("directory "+d.path, d.err.Error(), n.directoryRemedy())
 		case cluster != s.health.ClusterID || node != fmt.Sprint(n.config.Node.ID):

@@ -35,7 +35,7 @@ func (n *node) exportMetadata() (*Result, error) {
 	}
 	result := n.result(Converted, Kafka)
 	result.Source, result.Fingerprint = summarize(source, snapshot.image), fingerprint(snapshot.at, snapshot.data)
-	result.Notes = append(append(result.Notes, snapshot.notes...), n.missingSettings(snapshot.dynamic)...)
+	result.Notes = slices.Concat(result.Notes, snapshot.notes, n.missingSettings(snapshot.dynamic), n.singleNodeSettings(img))
 	if result.Backup, err = n.folder.backUp(); err != nil {
 		return nil, err
 	}
@@ -205,4 +205,27 @@ func (n *node) missingSettings(dynamicQuorum bool) []string {
 		return nil
 	}
 	return []string{"add these keys to the configuration before you start Kafka: " + strings.Join(missing, ", ")}
+}
+
+// singleNodeSettings notes what only kbroker does by itself on a single node: it needs no port for its controller, and creates
+// internal topics with one replica.
+func (n *node) singleNodeSettings(img *metadata.Image) (notes []string) {
+	if n.Controller && len(n.ControllerEndpoints()) == 0 {
+		notes = append(notes, fmt.Sprintf("Kafka's controller needs a port: add %s://HOST:PORT to listeners, and that name to any "+
+			"listener.security.protocol.map", n.ControllerListeners[0]))
+	}
+	var factors []string
+	for _, internal := range []struct{ topic, key string }{
+		{model.GroupMetadataTopic, "offsets.topic.replication.factor"},
+		{model.TransactionStateTopic, "transaction.state.log.replication.factor"},
+		{model.ShareGroupStateTopic, "share.coordinator.state.topic.replication.factor"},
+	} {
+		if img.Topic(internal.topic) == nil && !n.Config.IsGiven(internal.key) {
+			factors = append(factors, internal.key+"=1")
+		}
+	}
+	if len(factors) > 0 && n.Broker && len(slices.Collect(img.Brokers())) == 1 {
+		notes = append(notes, "for groups and transactions, a single broker of Kafka also needs "+strings.Join(factors, ", "))
+	}
+	return notes
 }

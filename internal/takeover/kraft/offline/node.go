@@ -72,7 +72,7 @@ func (n *node) identify() error {
 		case !found && !n.Controller && !n.isLogDir(path): // kbroker does not format a broker's metadata.log.dir
 		case !found:
 			return fmt.Errorf("%s has no meta.properties: give this command the configuration that the node ran with, and check that its disks are mounted", path)
-		case meta.Version == 0:
+		case meta.Version == 0 && !exists(n.FS, n.folder.path): // A migration to KRaft leaves the version at 0.
 			return fmt.Errorf("%s belongs to a broker that uses ZooKeeper: migrate the cluster to KRaft first", path)
 		case meta.NodeID != n.ID:
 			return fmt.Errorf("%s belongs to node %d, not to node %d: correct node.id or log.dirs", path, meta.NodeID, n.ID)

@@ -233,7 +233,6 @@ func TestImportRefusals(t *testing.T) {
 		"stop the node first":         func(o *Options) { o.FS.Lock("/1/b/.lock") },
 		"/1/b has no meta.properties": func(o *Options) { o.FS.RemoveAll("/1/b") },
 		"belongs to node 1, not to":   func(o *Options) { o.Config.Node.ID = 2 },
-		"uses ZooKeeper":              func(o *Options) { put(t, o.FS, "/1/a/meta.properties", "version=0\nbroker.id=1") },
 		"no metadata log of Apache":   func(o *Options) { o.FS.RemoveAll(o.folder().path) },
 		"split --undo":                func(o *Options) { o.folder().setState(`{"kbroker":"split","controllerDir":"/c"}`) },
 		"middle of a handover":        func(o *Options) { o.folder().setState(quorum.KeepOut) },
@@ -241,6 +240,10 @@ func TestImportRefusals(t *testing.T) {
 		"has other nodes":             func(o *Options) { o.append(t, 1, &kraft.RegisterBroker{BrokerID: 2, BrokerEpoch: 4}) },
 		"is not finalized":            func(o *Options) { o.append(t, 1, &kraft.ZKMigrationState{State: 1}) },
 		"had the voters [1 2]":        func(o *Options) { o.append(t, 2, &kraft.LeaderChange{Voters: []kraft.VoterKey{{ID: 2}, {ID: 1}}}) },
+		"uses ZooKeeper": func(o *Options) {
+			o.FS.RemoveAll(o.folder().path)
+			put(t, o.FS, "/1/a/meta.properties", "version=0\nbroker.id=1")
+		},
 		"comes from directory": func(o *Options) {
 			o.append(t, 1, &kraft.Voters{Voters: []kraft.Voter{{ID: 1, Directory: model.UUID{9}}}})
 		},
@@ -249,6 +252,15 @@ func TestImportRefusals(t *testing.T) {
 		spoil(&o)
 		refuse(t, Import, o, text)
 	}
+}
+
+func TestImportOfANodeThatWasMigratedFromZooKeeper(t *testing.T) {
+	o := kafkaNode(t, memfs.New(), 1, combined, 1)
+	for i, dir := range o.Config.Node.LogDirs {
+		put(t, o.FS, dir+"/meta.properties", fmt.Sprint("version=0\nbroker.id=1\ncluster.id=c\ndirectory.id=", model.UUID{1, byte(i)}))
+	}
+	o.append(t, 1, &kraft.ZKMigrationState{State: 3})
+	require.Equal(t, Converted, succeed(t, Import, o).Outcome)
 }
 
 func TestImportDropsKbrokersFilesOnlyIfKafkaRanLast(t *testing.T) {
@@ -300,7 +312,8 @@ func TestExportLeavesKafkaOnlyLogsThatItMayServe(t *testing.T) {
 	put(t, o.FS, "/1/b/"+string(logdir.Incarnations), "0\n1\nt 0 0\n")
 	put(t, o.FS, "/1/b/addresses", "")
 	o.OwnFiles = []string{"addresses"}
-	require.Regexp(t, `^\[the log of t-0 is outdated.* /1/b/t-0\.\w+-stray afterwards]$`, succeed(t, Export, o).Notes)
+	require.Regexp(t, `^\[for groups and transactions, a single broker of Kafka also needs (\S+factor=1,? ){3}`+
+		`the log of t-0 is outdated.* /1/b/t-0\.\w+-stray afterwards]$`, succeed(t, Export, o).Notes)
 	require.False(t, exists(o.FS, "/1/b/t-0") || exists(o.FS, "/1/b/addresses"))
 }
 

@@ -137,7 +137,7 @@ func (run *CompactionRun) add(broker int32, targets []private.CompactTarget, ans
 	switch run.Replicas += len(targets); {
 	case errors.Is(err, peer.ErrUnsupported):
 		return &Refusal{Err: err, Advice: fmt.Sprintf("broker %d cannot compact on request, because it runs Apache Kafka or an earlier kbroker; "+
-			"upgrade it, or lower the topic's max.compaction.lag.ms", broker)}
+			"upgrade it, or lower the topic's max.compaction.lag.ms and segment.ms and then write a record to each partition", broker)}
 	case errors.Is(err, kerr.PolicyViolation):
 		return &Refusal{Err: err, Advice: fmt.Sprintf("topic %s is not compacted, so a tombstone or a newer value removes nothing from it; "+
 			"add compact to its cleanup.policy, or use kbroker topic delete-records", run.Topic)}

@@ -138,7 +138,7 @@ func (m *mover) drain(ctx context.Context, ids []int32, p *admin.Proposal) error
 			case b.State == admin.BrokerUp:
 				err = errors.Join(err, refused)
 			case refused != nil: // Apache Kafka takes a broker's settings only from that broker
-				m.Warnf("%v; run kbroker broker cordon %d if it returns", refused, b.ID)
+				m.Warnf("%v; run kbroker broker cordon %d if it returns (Kafka's controllers ignore that before 4.3)", refused, b.ID)
 			}
 		}
 		return err

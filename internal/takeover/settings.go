@@ -114,7 +114,9 @@ func (s *Survey) checkInternalTopics(r *Report) {
 			r.refuse("topic "+topic, "it does not exist yet, and "+configured+" depending on the broker", "give all brokers the same value and restart them")
 		case n > 0 && len(counts) > 0 && !slices.Equal(counts, []string{fmt.Sprint(n)}):
 			r.Warn("topic "+topic, fmt.Sprintf("it has %d partitions, but %s", n, configured),
-				"restart the Kafka brokers that have run since before it got that many, or they disagree with kbroker about coordinators")
+				"restart the Kafka brokers that have run since before it got that many, or they disagree with kbroker about coordinators. "+
+					"That restart loses the state of groups and transactions whose partition changes: stop their clients first, "+
+					"note the groups' offsets, and set them again with kbroker group reset")
 		}
 	}
 }

@@ -102,7 +102,9 @@ func TestRemedyForADamagedBallotThatEveryMajorityNeeds(t *testing.T) {
 				n.damageBallot()
 				_, err := offline.Import(n.offlineOptions())
 				require.ErrorContains(c, err, "start kbroker on a majority of the controllers to complete it")
+				awaitWarning := c.watchLog()
 				require.NoError(c, n.start())
+				awaitWarning("repeats its part; check the disk")
 			})
 		})
 	}

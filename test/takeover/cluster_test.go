@@ -35,6 +35,8 @@ type layout struct {
 	settings             map[string]string
 	// java has further options for Java.
 	java []string
+	// format has further arguments for kafka-storage format.
+	format []string
 }
 
 // cluster is a set of real nodes, each of which runs Apache Kafka or kbroker.
@@ -59,7 +61,7 @@ func prepare(t *testing.T, l layout) *cluster {
 	c := &cluster{layout: l, t: t}
 	o := kafka.Options{
 		Software: kafka.ApacheKafka, Version: l.version, Binary: *binary, JVM: slices.Concat(l.java, jvm),
-		Nodes: l.brokers, Controllers: l.controllers, DynamicQuorum: l.dynamic,
+		Nodes: l.brokers, Controllers: l.controllers, DynamicQuorum: l.dynamic, Format: l.format,
 		Config: map[string]string{
 			"http.listener":                "", // the nodes share a machine
 			"broker.session.timeout.ms":    fmt.Sprint(session.Milliseconds()),

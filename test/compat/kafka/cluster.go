@@ -278,6 +278,11 @@ func (c *Cluster) setRoles(p map[string]string, n *Node) {
 	}
 }
 
+// SetKafka replaces Options.Version and Options.JVM for later calls of Node.Use. No other method may run meanwhile.
+func (c *Cluster) SetKafka(version string, jvm []string) {
+	c.options.Version, c.options.JVM = version, jvm
+}
+
 // Name returns the software's name for reports.
 func (c *Cluster) Name() string {
 	if c.options.Software == KBroker {

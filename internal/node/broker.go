@@ -25,6 +25,9 @@ func (n *Node) prepareLogs() error {
 	if err := n.takeover.LeaveKRaft(); err != nil {
 		return err
 	}
+	for _, d := range n.disks.Logs {
+		d.UpgradeMeta()
+	}
 	if !n.image().Policy().KeepKafkaLayout {
 		n.guardJournal()
 		return nil

@@ -148,6 +148,9 @@ func (d *Dir) Claim(clusterID string, nodeID int32) error {
 			d.renewMeta()
 			return nil
 		}
+		if !d.meta.DirectoryID.IsZero() && d.meta.ClusterID != "" { // UpgradeMeta follows.
+			return nil
+		}
 	}
 	m := Meta{Version: metaVersion, ClusterID: clusterID, NodeID: nodeID, DirectoryID: d.meta.DirectoryID}
 	if m.DirectoryID.IsZero() {

@@ -90,6 +90,19 @@ func TestKafkasOldDirectoriesAreTakenOver(t *testing.T) {
 	require.False(t, d.ID().IsZero())
 }
 
+func TestDirectoryOfAMigrationFromZooKeeperKeepsItsVersionUntilTheUpgrade(t *testing.T) {
+	fsys, id := memfs.New(), model.NewUUID()
+	write(t, fsys, "/d/meta.properties", "version=0\nbroker.id=5\ncluster.id=abc\ndirectory.id="+id.String())
+	d := open(t, fsys)
+	require.NoError(t, d.Claim("abc", 5))
+	for version := range 2 {
+		m, _, err := ReadMeta(fsys, "/d")
+		require.NoError(t, err)
+		require.Equal(t, Meta{Version: version, ClusterID: "abc", NodeID: 5, DirectoryID: id}, m)
+		d.UpgradeMeta()
+	}
+}
+
 func TestDamagedMetaNamesTheFile(t *testing.T) {
 	for text, why := range map[string]string{
 		"":                                     `version "" is not a number`,

@@ -30,7 +30,7 @@ type Meta struct {
 	Version     int
 	ClusterID   string
 	NodeID      int32
-	DirectoryID model.UUID // zero in version 0 and in files of Kafka before 3.7
+	DirectoryID model.UUID // zero in files of Kafka before 3.7
 }
 
 func (m Meta) encode() []byte {
@@ -89,6 +89,15 @@ func (d *Dir) renewMeta() {
 		d.NoteDamagedFile(metaFile)
 	}
 	_ = vfs.WriteFileAtomic(d.fs, name, want) // a full disk must not stop the start; the next one tries again
+}
+
+// UpgradeMeta rewrites a meta.properties of version 0. Call it only once the cluster has admitted the node, because a broker of
+// Apache Kafka needs that version to return to ZooKeeper.
+func (d *Dir) UpgradeMeta() {
+	if m := d.meta; d.known && m.Version != metaVersion && d.Err() == nil {
+		m.Version = metaVersion
+		_ = vfs.WriteFileAtomic(d.fs, filepath.Join(d.path, metaFile), m.encodeChecked()) // the next start tries again
+	}
 }
 
 // ReadMeta reads the meta.properties of a directory without locking it. A missing file is no error.

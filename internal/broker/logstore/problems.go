@@ -6,13 +6,16 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// Shortages describes the logs and moves that wait for space or file descriptors. It answers from memory.
+// Shortages describes the logs and moves that wait for space or file descriptors, and the logs that cannot be opened.
+// It answers from memory.
 func (s *Store) Shortages(nodeID int32) (problems []model.Problem) {
-	var offline, moves int
-	var cause, moveCause error
+	var offline, refused, moves int
+	var cause, refusal, moveCause error
 	for _, l := range s.logs() {
 		if l.Reopenable() {
 			offline, cause = offline+1, l.Err()
+		} else if st := l.state.Load(); st.phase == unopened && st.home.path != "" && !l.dir().offline() {
+			refused, refusal = refused+1, st.err
 		}
 	}
 	for _, m := range s.moves.all() {
@@ -27,6 +30,10 @@ func (s *Store) Shortages(nodeID int32) (problems []model.Problem) {
 		problems = append(problems, model.Problem{Check: "disks", Message: fmt.Sprintf(
 			"%d replicas on broker %d are offline, and are opened again by themselves once this has passed: %v",
 			offline, nodeID, cause)})
+	}
+	if refused > 0 {
+		problems = append(problems, model.Problem{Check: "disks", Message: fmt.Sprintf(
+			"%d replicas on broker %d cannot be opened: %v", refused, nodeID, refusal)})
 	}
 	if moves > 0 {
 		problems = append(problems, model.Problem{Warning: true, Check: "disks", Message: fmt.Sprintf(

@@ -1,12 +1,16 @@
 package partition
 
 import (
+	"io"
+	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -32,7 +36,18 @@ func TestASegmentThatComesBackAfterItsMergeIsLeftOut(t *testing.T) {
 
 		b = b.twin(clean)
 		require.NoError(t, vfs.WriteFileAtomic(b.mem, path, batches[1]))
-		b.open(clean)
+		o := b.options(clean)
+		o.SetAside = func(int64, int64, io.Reader, int64) error { return syscall.ENOSPC }
+		_, err = Open(t.Context(), o)
+		require.ErrorIs(t, err, syscall.ENOSPC)
+		var saved []byte
+		o.SetAside = func(_, _ int64, batches io.Reader, _ int64) (err error) {
+			saved, err = io.ReadAll(batches)
+			return err
+		}
+		b.part, err = Open(t.Context(), o)
+		require.NoError(t, err)
+		require.EqualValues(t, batches[1], saved)
 		require.Equal(t, []string{"2=third", "3=last"}, b.values(1, LogEnd))
 		_, err = b.mem.Stat(kept)
 		require.NoError(t, err)
@@ -42,5 +57,23 @@ func TestASegmentThatComesBackAfterItsMergeIsLeftOut(t *testing.T) {
 		})
 		_, err = b.mem.Stat(kept)
 		require.Error(t, err, "an erasure would wait for this file")
+	}
+}
+
+func TestANewerSecondSummaryStopsOnlyALogWithNewGaps(t *testing.T) {
+	source := history(t)
+	end := source.part.LogEndOffset()
+	newer := filepath.Join(dir, seglog.Summary{End: end, GapsBelow: end}.FileName())
+
+	crashed := source.twin(false)
+	require.NoError(t, vfs.WriteFileAtomic(crashed.mem, newer, nil))
+	mixed := crashed.twinOfStopped()
+	crashed.open(false)
+	crashed.equals(source)
+
+	mixed.remove(filesOf(source.part.Segments()[1])...)
+	for range 2 { // The first attempt must leave the evidence.
+		_, err := Open(t.Context(), mixed.options(false))
+		require.ErrorIs(t, err, errMixed)
 	}
 }

@@ -14,7 +14,8 @@ import (
 // segments are outdated. Otherwise newer segments may be overwritten, and the log cannot be used.
 
 var errMixed = errors.New("files of a backup were copied over newer ones, which can bring deleted keys back: stop the node, " +
-	"move its log directory aside, and start it empty or restore the backup into an empty directory")
+	"move its log directory aside, and start it empty if other nodes have all its data; otherwise restore the backup into an empty " +
+	"directory, which undoes the later writes and deletions that no other replica has")
 
 // openSegments is seglog.Open without the segments that compaction has merged into another one. They would serve deleted keys,
 // and hide the rest of the merged segment. m may be nil.

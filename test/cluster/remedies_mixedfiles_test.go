@@ -34,7 +34,7 @@ func TestRemediesForABackupThatWasCopiedOverNewerFiles(t *testing.T) {
 			require.NoError(s, n.stop())
 			s.copyFiles(backup, n.disk, "/data")
 			require.NoError(s, n.start())
-			s.awaitHealthSays("move its log directory aside, and start it empty or restore the backup into an empty directory")
+			s.awaitHealthSays("move its log directory aside, and start it empty if other nodes have all its data; otherwise restore the backup")
 			require.NoError(s, n.stop())
 			require.NoError(s, n.disk.Rename("/data", "/aside"))
 			if restore {

@@ -14,7 +14,7 @@ func (s *Store) Shortages(nodeID int32) (problems []model.Problem) {
 	for _, l := range s.logs() {
 		if l.Reopenable() {
 			offline, cause = offline+1, l.Err()
-		} else if st := l.state.Load(); st.phase == unopened && st.home.path != "" && !l.dir().offline() {
+		} else if st := l.state.Load(); st.phase == unopened && st.path != "" && !l.dir().offline() {
 			refused, refusal = refused+1, st.err
 		}
 	}

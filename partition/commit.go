@@ -36,7 +36,6 @@ type swap struct {
 	gapsBelow int64
 	// keepsRecords is set if the new segments have every readable record of the old ones.
 	keepsRecords bool
-	samples      samples // of the new segments
 }
 
 // raiseStart moves the log start up to an offset.
@@ -210,10 +209,9 @@ func (p committer) weakenManifest() error {
 		m.Tier = ""
 	}
 	if s := p.swap; s != nil {
-		replaced := func(listed listedSegment) bool {
+		m.Segments = slices.DeleteFunc(m.Segments, func(listed listedSegment) bool {
 			return listed.Base >= s.old[0].Base() && listed.Base <= s.old[len(s.old)-1].Base()
-		}
-		m.Segments, m.Empty = slices.DeleteFunc(m.Segments, replaced), slices.DeleteFunc(m.Empty, replaced)
+		})
 	}
 	return p.manifest.weaken(m)
 }
@@ -240,9 +238,6 @@ func (p committer) segmentsLeft(paths []string, err error) error {
 	defer p.mu.Unlock()
 	p.scheduleDeleteLocked(paths)
 	if err == nil {
-		if p.swap != nil {
-			p.mu.samples = p.mu.samples.add(p.swap.samples)
-		}
 		p.mu.dirty = true
 		p.snapshots.prune(p.log, math.MaxInt)
 		p.recovery.Store(max(p.recovery.Load(), p.FirstSegmentBase()))

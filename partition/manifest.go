@@ -28,8 +28,6 @@ type manifest struct {
 	EpochsFrom int64         `json:"epochs_from"`
 	// Segments lists those whose loss the offsets would not reveal in time: those that may have gaps or have aborted transactions.
 	Segments []listedSegment `json:"segments,omitempty"`
-	// Empty lists the segments of which compaction has left nothing. Their loss would be no damage.
-	Empty []listedSegment `json:"empty,omitempty"`
 	// Damage holds the first offset and the end of each hole.
 	Damage [][2]int64 `json:"damage,omitempty"`
 	// Tier repeats the name of the mark of a tiered log, in case that file is lost. Start is the local start then.
@@ -37,15 +35,10 @@ type manifest struct {
 }
 
 type listedSegment struct {
-	Base       int64    `json:"base"`
-	End        int64    `json:"end"`
-	Size       int64    `json:"size"`
-	AbortedSum uint32   `json:"txnindex,omitempty"`
-	Samples    []sample `json:"samples,omitempty"`
-}
-
-func (l listedSegment) describes(s *segment.Segment) bool {
-	return s.Base() == l.Base && s.Size() == l.Size
+	Base       int64  `json:"base"`
+	End        int64  `json:"end"`
+	Size       int64  `json:"size"`
+	AbortedSum uint32 `json:"txnindex,omitempty"`
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -78,7 +71,7 @@ func (p *Partition) describeFromLocked(start, end int64) *manifest {
 	}
 	segs := p.log.From(m.Start)
 	for i, s := range segs {
-		listed := listedSegment{Base: s.Base(), End: p.LogEndOffset(), Size: s.Size(), Samples: p.mu.samples[s]}
+		listed := listedSegment{Base: s.Base(), End: p.LogEndOffset(), Size: s.Size()}
 		if i+1 < len(segs) {
 			listed.End = segs[i+1].Base()
 		}
@@ -88,12 +81,9 @@ func (p *Partition) describeFromLocked(start, end int64) *manifest {
 		}
 		// In a compacted log, GapsBelow may pass any segment before a read has noticed its loss.
 		mayHaveGaps := s.Base() < m.GapsBelow || p.Config().CleanupCompact
-		switch {
-		case listed.End > end || len(s.Holes()) > 0: // The size of a segment with holes says nothing about what it should hold.
-		case s.Size() > 0 && (hasAborted || mayHaveGaps):
+		// The size of a segment with holes says nothing about what it should hold.
+		if listed.End <= end && s.Size() > 0 && len(s.Holes()) == 0 && (hasAborted || mayHaveGaps) {
 			m.Segments = append(m.Segments, listed)
-		case s.Size() == 0 && listed.Base < min(listed.End, m.GapsBelow):
-			m.Empty = append(m.Empty, listed)
 		}
 	}
 	for _, d := range p.Damage() {

@@ -3,7 +3,6 @@ package partition
 import (
 	"io"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"testing"
 
@@ -16,35 +15,30 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// mergedLog returns a log whose first three segments were merged without the second batch, and all four batches.
-func mergedLog(t *testing.T) (*bench, []record.Batch) {
-	b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.CleanupCompact = 100, true })
-	var batches []record.Batch
-	for offset, value := range []string{"first", "deleted", "third", "last"} {
-		batches = append(batches, batchOf(t, record.Options{BaseOffset: int64(offset)}, value))
-		_, err := b.part.AppendAsFollower(batches[offset], 0)
-		require.NoError(t, err)
-	}
-	b.part.SetHighWatermark(4)
-	require.NoError(t, b.part.Flush())
-	old := b.part.Segments()[:3]
-	merged, err := b.part.CreateCleaned(0)
-	require.NoError(t, err)
-	require.NoError(t, merged.Append(batches[0], 4096))
-	require.NoError(t, merged.Append(batches[2], 4096))
-	require.NoError(t, b.part.Replace(b.part.Generation(), old, []*segment.Segment{merged}))
-	return b, batches
-}
-
 func TestASegmentThatComesBackAfterItsMergeIsLeftOut(t *testing.T) {
 	for _, clean := range []bool{true, false} {
-		b, batches := mergedLog(t)
-		path, kept := filepath.Join(dir, segment.FileName(1, segment.LogSuffix)), filepath.Join(dir, segment.FileName(1, keptSuffix))
+		b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.CleanupCompact = 100, true })
+		var batches []record.Batch
+		for offset, value := range []string{"first", "deleted", "third", "last"} {
+			batches = append(batches, batchOf(t, record.Options{BaseOffset: int64(offset)}, value))
+			_, err := b.part.AppendAsFollower(batches[offset], 0)
+			require.NoError(t, err)
+		}
+		b.part.SetHighWatermark(4)
+		require.NoError(t, b.part.Flush())
+		old := b.part.Segments()[:3]
+		path, kept := old[1].LogPath(), old[1].Path(keptSuffix)
+		merged, err := b.part.CreateCleaned(0)
+		require.NoError(t, err)
+		require.NoError(t, merged.Append(batches[0], 4096))
+		require.NoError(t, merged.Append(batches[2], 4096))
+		require.NoError(t, b.part.Replace(b.part.Generation(), old, []*segment.Segment{merged}))
+
 		b = b.twin(clean)
 		require.NoError(t, vfs.WriteFileAtomic(b.mem, path, batches[1]))
 		o := b.options(clean)
 		o.SetAside = func(int64, int64, io.Reader, int64) error { return syscall.ENOSPC }
-		_, err := Open(t.Context(), o)
+		_, err = Open(t.Context(), o)
 		require.ErrorIs(t, err, syscall.ENOSPC)
 		var saved []byte
 		o.SetAside = func(_, _ int64, batches io.Reader, _ int64) (err error) {
@@ -82,29 +76,4 @@ func TestANewerSecondSummaryStopsOnlyALogWithNewGaps(t *testing.T) {
 		_, err := Open(t.Context(), mixed.options(false))
 		require.ErrorIs(t, err, errMixed)
 	}
-}
-
-func TestATruncationDropsTheSamplesOfItsSegment(t *testing.T) {
-	b, _ := mergedLog(t)
-	roomy := *b.part.Config()
-	roomy.SegmentBytes = 1000
-	b.part.SetConfig(&roomy)
-	require.NoError(t, b.part.Truncate(1))
-	_, err := b.part.AppendAsFollower(batchOf(t, record.Options{BaseOffset: 1}, "other"), 0)
-	require.NoError(t, err)
-	require.Len(t, b.part.Segments(), 1)
-	b.restart()
-	require.Equal(t, []string{"0=first", "1=other"}, b.values(0, LogEnd))
-}
-
-func TestARefusedLogOpensWithoutItsManifestAndSummary(t *testing.T) {
-	b, batches := mergedLog(t)
-	first := b.part.Segments()[0].LogPath()
-	require.NoError(t, b.part.Close())
-	require.NoError(t, vfs.WriteFile(b.mem, first, slices.Concat(batches[:3]...)))
-	_, err := Open(t.Context(), b.options(true))
-	require.ErrorIs(t, err, errMixed)
-	b.remove(filepath.Join(dir, seglog.ManifestFile), filepath.Join(dir, b.part.manifest.summary))
-	b.open(true)
-	require.Equal(t, []string{"0=first", "1=deleted", "2=third", "3=last"}, b.values(0, LogEnd))
 }

@@ -119,7 +119,6 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
 	p.mu.epochsFrom = math.MaxInt64
 	p.snapshots.find(others)
-	p.adoptSamples(m)
 	for _, id := range journal.FindIDs(others) { // the owner has replayed their entries, and syncRecovered follows
 		if err := p.removeJournalID(id); err != nil {
 			return nil, err

@@ -32,9 +32,7 @@ func (p committer) truncateLocked(to int64) error {
 	})
 	p.recovery.Store(min(p.recovery.Load(), to))
 	p.journal.truncate(to)
-	cut := p.log.From(max(0, to-1))[0]
-	delete(p.mu.samples, cut)
-	err := p.activateLocked(cut)
+	err := p.activateLocked(p.log.From(max(0, to-1))[0]) // its end is what will be cut
 	if err == nil {
 		var paths []string
 		paths, err = p.log.TruncateTo(to)

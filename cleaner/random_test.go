@@ -23,6 +23,17 @@ func TestRandomLogs(t *testing.T) {
 	}
 }
 
+func randomRecords(r *rand.Rand) (records []string) {
+	for range 1 + r.IntN(3) {
+		rec := fmt.Sprintf("k%d", r.IntN(12))
+		if r.IntN(4) > 0 {
+			rec += fmt.Sprintf("=%0*d", 1+r.IntN(50), r.IntN(100))
+		}
+		records = append(records, rec)
+	}
+	return records
+}
+
 func randomHistory(t *testing.T, r *rand.Rand) {
 	l := newLab(t)
 	open := map[int64]bool{}
@@ -32,15 +43,7 @@ func randomHistory(t *testing.T, r *rand.Rand) {
 		case n < 12:
 			pid := int64(r.IntN(4))
 			l.codec = record.Codec(r.IntN(5))
-			var records []string
-			for range 1 + r.IntN(3) {
-				rec := fmt.Sprintf("k%d", r.IntN(12))
-				if r.IntN(4) > 0 {
-					rec += fmt.Sprintf("=%0*d", 1+r.IntN(50), r.IntN(100))
-				}
-				records = append(records, rec)
-			}
-			l.put(pid, records...)
+			l.put(pid, randomRecords(r)...)
 			open[pid] = pid > 0
 		case n < 15:
 			for pid := range open {

@@ -36,6 +36,7 @@ type swap struct {
 	gapsBelow int64
 	// keepsRecords is set if the new segments have every readable record of the old ones.
 	keepsRecords bool
+	samples      samples // of the new segments
 }
 
 // raiseStart moves the log start up to an offset.
@@ -209,9 +210,13 @@ func (p committer) weakenManifest() error {
 		m.Tier = ""
 	}
 	if s := p.swap; s != nil {
-		m.Segments = slices.DeleteFunc(m.Segments, func(listed listedSegment) bool {
-			return listed.Base >= s.old[0].Base() && listed.Base <= s.old[len(s.old)-1].Base()
-		})
+		replaced := listedSegment{Base: s.old[0].Base(), End: math.MaxInt64}
+		if next, ok := p.NextSegment(s.old[len(s.old)-1].Base()); ok {
+			replaced.End = next
+		}
+		for _, list := range []*[]listedSegment{&m.Segments, &m.Empty, &m.Damaged} {
+			*list = slices.DeleteFunc(*list, replaced.overlaps)
+		}
 	}
 	return p.manifest.weaken(m)
 }
@@ -238,6 +243,9 @@ func (p committer) segmentsLeft(paths []string, err error) error {
 	defer p.mu.Unlock()
 	p.scheduleDeleteLocked(paths)
 	if err == nil {
+		if p.swap != nil {
+			p.mu.samples = p.mu.samples.add(p.swap.samples)
+		}
 		p.mu.dirty = true
 		p.snapshots.prune(p.log, math.MaxInt)
 		p.recovery.Store(max(p.recovery.Load(), p.FirstSegmentBase()))

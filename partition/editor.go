@@ -167,6 +167,7 @@ func (p editor) replace(s *swap) error {
 	if err := p.log.Finish(s.new); err != nil { // other changes do not wait for that
 		return fmt.Errorf("%s: %w", p.tp, err)
 	}
+	s.samples = p.takeSamples(s.new)
 	return p.commit(p.by, func(c *change) error {
 		c.swap, s.gapsBelow = s, p.LogEndOffset()
 		if next, ok := p.NextSegment(s.old[len(s.old)-1].Base()); ok {

@@ -88,3 +88,21 @@ func (p opener) epochsAgree(from, end int64) (bool, error) {
 	}
 	return true, nil
 }
+
+// doubtEpochsInGaps looks for epochs in a range that begin right after lost offsets. If such an epoch was read from the log, it may
+// have begun among them, and a repair must accept that.
+func (p opener) doubtEpochsInGaps(from, end int64) error {
+	for _, e := range p.mu.epochs.Entries() {
+		if e.Start <= max(from, p.mu.epochsFrom, p.GapsBelow()) || e.Start >= end {
+			continue
+		}
+		h, ok, err := p.firstBatchFrom(e.Start - 1)
+		if err != nil {
+			return err
+		}
+		if ok && h.BaseOffset == e.Start {
+			p.mu.epochsFrom = e.Start
+		}
+	}
+	return nil
+}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -47,4 +49,31 @@ func TestAnUnreadableEpochFileDoesNotMakeTheLastBatchDamaged(t *testing.T) {
 	b.open(false)
 	require.Empty(t, b.part.Damage())
 	require.EqualValues(t, 4, b.part.EpochAt(1))
+}
+
+func TestARepairAcceptsAnEpochThatOutdatedFilesDoNotKnow(t *testing.T) {
+	source := newBench(t, func(c *config.Topic) { c.SegmentBytes = 250 })
+	var backup *bench
+	for offset := range int64(6) {
+		batch := batchOf(t, record.Options{BaseOffset: offset, LeaderEpoch: int32(min(offset, 1))}, "v")
+		_, err := source.part.AppendAsFollower(batch, 1)
+		require.NoError(t, err)
+		source.part.SetHighWatermark(offset + 1)
+		if offset == 0 {
+			backup = source.twin(true)
+		}
+	}
+	for _, clean := range []bool{true, false} {
+		b := source.twin(clean)
+		for _, path := range []string{manifestInTests, b.part.epochPath(), source.part.Segments()[0].LogPath()} {
+			old, err := vfs.ReadFile(backup.mem, path)
+			require.NoError(t, err)
+			b.editFile(path, func([]byte) []byte { return old })
+		}
+		b.open(clean)
+		require.Len(t, b.scrub().damage, 1)
+		b.restart()
+		b.repairFrom(source)
+		b.equals(source)
+	}
 }

@@ -28,17 +28,31 @@ type manifest struct {
 	EpochsFrom int64         `json:"epochs_from"`
 	// Segments lists those whose loss the offsets would not reveal in time: those that may have gaps or have aborted transactions.
 	Segments []listedSegment `json:"segments,omitempty"`
+	// Empty lists the segments of which compaction has left nothing. Their loss would be no damage.
+	Empty []listedSegment `json:"empty,omitempty"`
 	// Damage holds the first offset and the end of each hole.
 	Damage [][2]int64 `json:"damage,omitempty"`
+	// Damaged lists the compacted segments among them as they were before.
+	Damaged []listedSegment `json:"damaged,omitempty"`
 	// Tier repeats the name of the mark of a tiered log, in case that file is lost. Start is the local start then.
 	Tier string `json:"tier,omitempty"`
 }
 
 type listedSegment struct {
-	Base       int64  `json:"base"`
-	End        int64  `json:"end"`
-	Size       int64  `json:"size"`
-	AbortedSum uint32 `json:"txnindex,omitempty"`
+	Base       int64    `json:"base"`
+	End        int64    `json:"end"`
+	Size       int64    `json:"size"`
+	AbortedSum uint32   `json:"txnindex,omitempty"`
+	Samples    []sample `json:"samples,omitempty"`
+	GapsBelow  int64    `json:"gaps_below,omitempty"` // only in Damaged
+}
+
+func (l listedSegment) overlaps(other listedSegment) bool {
+	return l.Base < other.End && other.Base < l.End
+}
+
+func (l listedSegment) describes(s *segment.Segment) bool {
+	return s.Base() == l.Base && s.Size() == l.Size
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -69,9 +83,10 @@ func (p *Partition) describeFromLocked(start, end int64) *manifest {
 	if mark, ok := p.TierMark(); ok {
 		m.Tier = mark.FileName()
 	}
+	var damaged []listedSegment
 	segs := p.log.From(m.Start)
 	for i, s := range segs {
-		listed := listedSegment{Base: s.Base(), End: p.LogEndOffset(), Size: s.Size()}
+		listed := listedSegment{Base: s.Base(), End: p.LogEndOffset(), Size: s.Size(), Samples: p.mu.samples[s]}
 		if i+1 < len(segs) {
 			listed.End = segs[i+1].Base()
 		}
@@ -81,11 +96,17 @@ func (p *Partition) describeFromLocked(start, end int64) *manifest {
 		}
 		// In a compacted log, GapsBelow may pass any segment before a read has noticed its loss.
 		mayHaveGaps := s.Base() < m.GapsBelow || p.Config().CleanupCompact
-		// The size of a segment with holes says nothing about what it should hold.
-		if listed.End <= end && s.Size() > 0 && len(s.Holes()) == 0 && (hasAborted || mayHaveGaps) {
+		switch {
+		case len(s.Holes()) > 0: // Its size says nothing about what it should hold.
+			damaged = append(damaged, listed)
+		case listed.End > end:
+		case s.Size() > 0 && (hasAborted || mayHaveGaps):
 			m.Segments = append(m.Segments, listed)
+		case s.Size() == 0 && listed.Base < min(listed.End, m.GapsBelow):
+			m.Empty = append(m.Empty, listed)
 		}
 	}
+	m.Damaged = p.manifest.beforeDamage(damaged)
 	for _, d := range p.Damage() {
 		m.Damage = append(m.Damage, [2]int64{d.From, d.To})
 	}

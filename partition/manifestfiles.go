@@ -20,8 +20,9 @@ type manifestFiles struct {
 	// mark is nil unless a part of the log is in tiered storage.
 	mark atomic.Pointer[seglog.TierMark]
 	// summary is the name of the seglog.Summary, if there may be one. It implies mayExist.
-	summary string
-	end     int64 // manifest.End of the last one
+	summary   string
+	end       int64           // manifest.End of the last one
+	compacted []listedSegment // of the last one
 	// tried is set once a manifest was read or a write was attempted.
 	tried    atomic.Bool
 	mayExist bool
@@ -45,7 +46,7 @@ func (f *manifestFiles) read() (*manifest, error) {
 }
 
 func (f *manifestFiles) note(m *manifest) {
-	f.end, f.mayExist = m.End, true
+	f.end, f.compacted, f.mayExist = m.End, m.compacted(), true
 	f.tried.Store(true)
 }
 
@@ -98,7 +99,7 @@ func (f *manifestFiles) remove() error {
 		err = syncFolder(f.in)
 	}
 	if err == nil {
-		f.end, f.mayExist, f.summary = 0, false, ""
+		f.end, f.compacted, f.mayExist, f.summary = 0, nil, false, ""
 		f.tried.Store(false)
 	}
 	return err

@@ -1,17 +1,21 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// A backup that is copied into a folder which is not empty leaves files of two times. If the newer manifest has survived, it shows which
-// segments are outdated. Otherwise newer segments may be overwritten, and the log cannot be used.
+// A backup that is copied into a folder which is not empty leaves files of two times. An outdated segment may hold keys whose
+// tombstones are gone from every replica, so no repair can make the log right. It is refused, unless all newer segments have survived.
 
 var errMixed = errors.New("files of a backup were copied over newer ones, which can bring deleted keys back: stop the node, " +
 	"move its log directory aside, and start it empty if other nodes have all its data; otherwise restore the backup into an empty " +
@@ -24,7 +28,7 @@ func (p opener) openSegments(m *manifest, ifEmpty int64) (log *seglog.Log, other
 	if err != nil || m == nil {
 		return log, others, err
 	}
-	if err := m.refuseMixed(log, others); err != nil {
+	if err := cmp.Or(m.refuseOlderSegments(log), m.refuseNewerSegments(log, others)); err != nil {
 		log.Retire()
 		return nil, nil, err
 	}
@@ -47,14 +51,28 @@ func (p opener) openSegments(m *manifest, ifEmpty int64) (log *seglog.Log, other
 // overlapping returns the segments that begin within a listed one. The files must confirm the manifest: the listed segment has its
 // size, and another one begins at its end.
 func (m *manifest) overlapping(log *seglog.Log) (found []*segment.Segment) {
-	for _, listed := range m.Segments {
-		from, after := log.From(listed.Base), log.From(listed.End)
-		if from[0].Base() == listed.Base && from[0].Size() == listed.Size && after[0].Base() == listed.End && len(from) > len(after) {
-			found = append(found, from[1:len(from)-len(after)]...)
+	for _, listed := range slices.Concat(m.Segments, m.Empty, m.Damaged) {
+		if listed.describes(log.From(listed.Base)[0]) && listed.sealedIn(log) {
+			found = append(found, listed.segmentsWithin(log)...)
 		}
 	}
 	return found
 }
+
+// segmentsWithin returns the other segments that begin among its offsets.
+func (l listedSegment) segmentsWithin(log *seglog.Log) (found []*segment.Segment) {
+	for _, s := range log.From(l.Base) {
+		if s.Base() >= l.End {
+			break
+		}
+		if s.Base() > l.Base {
+			found = append(found, s)
+		}
+	}
+	return found
+}
+
+func (l listedSegment) sealedIn(log *seglog.Log) bool { return log.From(l.End)[0].Base() == l.End }
 
 // leaveOut sets a segment aside, because it may also be one that was given up as lost and has been found again.
 func (p opener) leaveOut(s *segment.Segment, end int64) error {
@@ -70,20 +88,83 @@ func (p opener) leaveOut(s *segment.Segment, end int64) error {
 	return p.in.FS.Rename(s.LogPath(), s.Path(keptSuffix))
 }
 
-// refuseMixed fails if the log has gaps that only a second, newer summary allows. They would pass for damage, and their repair cannot
-// bring back the tombstones for the older segments. A crash can leave two summaries as well, but only before there are such gaps.
-func (m *manifest) refuseMixed(log *seglog.Log, names []string) error {
-	summaries, gapsBelow := 0, m.GapsBelow
-	for _, name := range names {
-		if s, ok := seglog.ParseSummary(name); ok {
-			summaries, gapsBelow = summaries+1, max(gapsBelow, s.GapsBelow)
+// refuseOlderSegments fails if a compacted segment is an earlier version than the listed one. Of a healthy one it reads one header.
+func (m *manifest) refuseOlderSegments(log *seglog.Log) error {
+	for _, listed := range m.compacted() {
+		s := log.From(listed.Base)[0]
+		// Open creates an empty first segment in the place of a lost one.
+		foreign := func(within *segment.Segment) bool { return within != log.Segments()[0] || listed.hasOffsetsOf(within) }
+		if (!listed.describes(s) || !listed.sealedIn(log)) && slices.ContainsFunc(listed.segmentsWithin(log), foreign) {
+			return errMixed
+		}
+		if s.Base() != listed.Base {
+			continue
+		}
+		if err := listed.refuseOtherBatches(s); err != nil {
+			return err
 		}
 	}
-	if summaries < 2 || gapsBelow == m.GapsBelow {
+	return nil
+}
+
+func (l listedSegment) hasOffsetsOf(s *segment.Segment) bool {
+	return hasHeader(s, 0, func(h record.Header) bool { return h.BaseOffset < l.End })
+}
+
+// refuseOtherBatches fails if the file has a batch that the listed version had not, or if it ends between two batches where
+// samples are lacking. Only intact batches count, so damage stays damage.
+func (l listedSegment) refuseOtherBatches(s *segment.Segment) error {
+	fits := s.Size() <= l.Size || hasHeader(s, l.Size, func(h record.Header) bool { return h.BaseOffset >= l.End })
+	unproven := false
+	for _, at := range slices.Backward(l.Samples) {
+		if at.Pos < s.Size() { // Those before it come from earlier rewrites.
+			fits, unproven = fits && at.holdsFor(s), at.Incomplete && s.Size() < l.Size
+			break
+		}
+	}
+	if fits && !unproven {
+		return nil
+	}
+	x := segment.Expect{GapsBelow: math.MaxInt64, Size: -1}
+	_, err := s.NewChecker().Run(nil, x, segment.Visitor{Batch: func(b record.Batch, pos int64) error {
+		end := pos + int64(len(b))
+		displaced := func(at sample) bool { return pos < at.Pos && at.Pos < end || pos == at.Pos && b.CRC() != at.CRC }
+		if b.BaseOffset() < l.End && (end > l.Size || unproven && end == s.Size() || slices.ContainsFunc(l.Samples, displaced)) {
+			return fmt.Errorf("%s: %w", s.LogPath(), errMixed)
+		}
+		return nil
+	}})
+	return err
+}
+
+func hasHeader(s *segment.Segment, pos int64, want func(record.Header) bool) (ok bool) {
+	_ = s.Headers(pos, func(f segment.Found) bool { // the caller reads the whole file after an error
+		ok = want(f.Header)
+		return false
+	})
+	return ok
+}
+
+// refuseNewerSegments fails if the log is compacted further than the manifest allows, and a newer summary explains that. A crash can
+// leave such a summary as well, but only before the segments change.
+func (m *manifest) refuseNewerSegments(log *seglog.Log, names []string) error {
+	gapsBelow := m.GapsBelow
+	for _, name := range names {
+		if s, ok := seglog.ParseSummary(name); ok {
+			gapsBelow = max(gapsBelow, s.GapsBelow)
+		}
+	}
+	if gapsBelow == m.GapsBelow {
 		return nil
 	}
 	isNew := func(h segment.Hole) bool {
 		return h.To > m.Start && !slices.ContainsFunc(m.Damage, func(d [2]int64) bool { return d[0] < h.To && h.From < d[1] })
+	}
+	refuseThinned := func(b record.Batch, _ int64) error {
+		if b.BaseOffset() >= max(m.End, m.GapsBelow) && int64(b.Count()) < b.NextOffset()-b.BaseOffset() {
+			return errMixed
+		}
+		return nil
 	}
 	for segs := log.From(m.GapsBelow); len(segs) > 1 && segs[0].Base() < gapsBelow; segs = segs[1:] {
 		if segs[1].Provisional() { // A power failure may have cost the segment its end.
@@ -91,7 +172,7 @@ func (m *manifest) refuseMixed(log *seglog.Log, names []string) error {
 		}
 		checker := segs[0].NewChecker()
 		x := segment.Expect{Start: m.Start, GapsBelow: m.GapsBelow, End: segs[1].Base(), Size: segs[0].Size()}
-		if _, err := checker.Run(nil, x, segment.Visitor{}); err != nil {
+		if _, err := checker.Run(nil, x, segment.Visitor{Batch: refuseThinned}); err != nil {
 			return err
 		}
 		if slices.ContainsFunc(checker.Holes(), isNew) {

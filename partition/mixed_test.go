@@ -3,6 +3,7 @@ package partition
 import (
 	"io"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -15,30 +16,35 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
+// mergedLog returns a log whose first three segments were merged without the second batch, and all four batches.
+func mergedLog(t *testing.T) (*bench, []record.Batch) {
+	b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.CleanupCompact = 100, true })
+	var batches []record.Batch
+	for offset, value := range []string{"first", "deleted", "third", "last"} {
+		batches = append(batches, batchOf(t, record.Options{BaseOffset: int64(offset)}, value))
+		_, err := b.part.AppendAsFollower(batches[offset], 0)
+		require.NoError(t, err)
+	}
+	b.part.SetHighWatermark(4)
+	require.NoError(t, b.part.Flush())
+	old := b.part.Segments()[:3]
+	merged, err := b.part.CreateCleaned(0)
+	require.NoError(t, err)
+	require.NoError(t, merged.Append(batches[0], 4096))
+	require.NoError(t, merged.Append(batches[2], 4096))
+	require.NoError(t, b.part.Replace(b.part.Generation(), old, []*segment.Segment{merged}))
+	return b, batches
+}
+
 func TestASegmentThatComesBackAfterItsMergeIsLeftOut(t *testing.T) {
 	for _, clean := range []bool{true, false} {
-		b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.CleanupCompact = 100, true })
-		var batches []record.Batch
-		for offset, value := range []string{"first", "deleted", "third", "last"} {
-			batches = append(batches, batchOf(t, record.Options{BaseOffset: int64(offset)}, value))
-			_, err := b.part.AppendAsFollower(batches[offset], 0)
-			require.NoError(t, err)
-		}
-		b.part.SetHighWatermark(4)
-		require.NoError(t, b.part.Flush())
-		old := b.part.Segments()[:3]
-		path, kept := old[1].LogPath(), old[1].Path(keptSuffix)
-		merged, err := b.part.CreateCleaned(0)
-		require.NoError(t, err)
-		require.NoError(t, merged.Append(batches[0], 4096))
-		require.NoError(t, merged.Append(batches[2], 4096))
-		require.NoError(t, b.part.Replace(b.part.Generation(), old, []*segment.Segment{merged}))
-
+		b, batches := mergedLog(t)
+		path, kept := filepath.Join(dir, segment.FileName(1, segment.LogSuffix)), filepath.Join(dir, segment.FileName(1, keptSuffix))
 		b = b.twin(clean)
 		require.NoError(t, vfs.WriteFileAtomic(b.mem, path, batches[1]))
 		o := b.options(clean)
 		o.SetAside = func(int64, int64, io.Reader, int64) error { return syscall.ENOSPC }
-		_, err = Open(t.Context(), o)
+		_, err := Open(t.Context(), o)
 		require.ErrorIs(t, err, syscall.ENOSPC)
 		var saved []byte
 		o.SetAside = func(_, _ int64, batches io.Reader, _ int64) (err error) {
@@ -76,4 +82,50 @@ func TestANewerSecondSummaryStopsOnlyALogWithNewGaps(t *testing.T) {
 		_, err := Open(t.Context(), mixed.options(false))
 		require.ErrorIs(t, err, errMixed)
 	}
+}
+
+func TestATruncationDropsTheSamplesOfItsSegment(t *testing.T) {
+	b, _ := mergedLog(t)
+	roomy := *b.part.Config()
+	roomy.SegmentBytes = 1000
+	b.part.SetConfig(&roomy)
+	require.NoError(t, b.part.Truncate(1))
+	_, err := b.part.AppendAsFollower(batchOf(t, record.Options{BaseOffset: 1}, "other"), 0)
+	require.NoError(t, err)
+	require.Len(t, b.part.Segments(), 1)
+	b.restart()
+	require.Equal(t, []string{"0=first", "1=other"}, b.values(0, LogEnd))
+}
+
+func TestAnEarlierVersionIsRefusedAlsoAfterARepair(t *testing.T) {
+	source, batches := mergedLog(t)
+	b, first := source.twin(true), source.part.Segments()[0].LogPath()
+	b.cfg.SegmentBytes = 1000
+	earlier := slices.Concat(batches[0], batchOf(t, record.Options{BaseOffset: 1}, "old"))
+	for range 2 {
+		require.NoError(t, vfs.WriteFile(b.mem, first, earlier))
+		_, err := Open(t.Context(), b.options(true))
+		require.ErrorIs(t, err, errMixed)
+		require.ErrorContains(t, err, first)
+		b.remove(first)
+		b.open(true)
+		b.repairFrom(source)
+		require.Equal(t, []string{"0=first", "2=third", "3=last"}, b.values(0, LogEnd))
+		require.NoError(t, b.part.Close())
+	}
+}
+
+func TestASegmentThatIsPutBackHasItsTransactionsAndProducersAgain(t *testing.T) {
+	forEachPlace(t, func(t *testing.T, source *bench, s *segment.Segment, clean bool) {
+		b := source.twin(clean)
+		content, err := vfs.ReadFile(b.mem, s.LogPath())
+		require.NoError(t, err)
+		b.remove(s.LogPath())
+		b.open(clean)
+		require.NotEmpty(t, b.scrub().damage)
+		b = b.twin(clean)
+		require.NoError(t, vfs.WriteFileAtomic(b.mem, s.LogPath(), content))
+		b.open(clean)
+		b.outlives(func() { b.equals(source) })
+	})
 }

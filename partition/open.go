@@ -31,7 +31,11 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 	p.LimitGaps(math.MaxInt64)
 	p.mu.upkeep = true // the owner calls Upkeep after Open
 	p.cfg.Store(o.Config)
-	if err := (opener{p}).open(ctx, &o); err != nil {
+	err := opener{p}.open(ctx, &o)
+	if err == nil {
+		err = opener{p}.finishDamage(ctx)
+	}
+	if p.checks.opening = nil; err != nil {
 		if p.log != nil {
 			p.log.Retire()
 		}
@@ -53,7 +57,6 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { p.checks.opening = nil }()
 	logStart, start := reconcileStarts(o.LogStartOffset, p.FirstSegmentBase(), m, p.manifest.mark.Load(), o.Config.Tier.Enabled)
 	if err := p.expect(m, o, start); err != nil {
 		return err
@@ -94,14 +97,21 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 		end, scannedFrom = start, model.NoOffset
 	}
 	o.LogStartOffset = logStart
-	if err := p.finishOpen(o, start, end, scannedFrom, doubtFrom); err != nil || !o.EndInDoubt || len(p.Damage()) == 0 {
+	return p.finishOpen(o, start, end, scannedFrom, doubtFrom)
+}
+
+// finishDamage handles the damage that has ended since the last run, and that which only this Open can know of.
+func (p opener) finishDamage(ctx context.Context) error {
+	if err := p.adoptPutBack(ctx); err != nil || !p.checks.opening.endInDoubt || len(p.Damage()) == 0 {
 		return err
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	// Nothing else tells the next Open of a hole at the end.
 	if err := p.log.SyncProvisional(); err != nil {
 		return err
 	}
-	return p.manifest.storeDurably(p.describeLocked(end))
+	return p.manifest.storeDurably(p.describeLocked(p.LogEndOffset()))
 }
 
 // openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if nothing is left of it.
@@ -119,6 +129,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
 	p.mu.epochsFrom = math.MaxInt64
 	p.snapshots.find(others)
+	p.adoptSamples(m)
 	for _, id := range journal.FindIDs(others) { // the owner has replayed their entries, and syncRecovered follows
 		if err := p.removeJournalID(id); err != nil {
 			return nil, err
@@ -150,11 +161,12 @@ func (p opener) expect(m *manifest, o *Options, start int64) error {
 		p.checks.gapsBelow.Store(m.GapsBelow)
 		opening.end, opening.synced = m.End, max(m.End, o.RecoveryPoint)
 		opening.lost = m.lostSegments(p.log) // mutant: ignore-short-segment
-		for _, d := range m.Damage {
-			opening.lost = append(opening.lost, segment.Hole{From: d[0], To: d[1]})
-		}
+		opening.lost = append(opening.lost, m.stillLost(p.log)...)
 	}
 	unlisted := !p.manifest.tried.Load()
+	if m != nil && !unlisted { // A summary only gives suspects.
+		opening.knownDamage = m.Damage
+	}
 	if unlisted && !o.AfterKafka {
 		opening.lost = append(opening.lost, p.lostTails(min(opening.synced, p.GapsBelow()))...)
 	}
@@ -209,6 +221,9 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 		return err
 	}
 	if err := p.completeEpochs(start, end); err != nil {
+		return err
+	}
+	if err := p.doubtEpochsInGaps(max(start, p.manifest.end), end); err != nil {
 		return err
 	}
 	if err := p.snapshots.dropAbove(end); err != nil {

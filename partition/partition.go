@@ -56,6 +56,7 @@ type Partition struct {
 		sync.Mutex
 		producers producer.State
 		epochs    epoch.Cache
+		samples   samples
 		// epochsFrom is the offset below which the epochs have not been compared with the batches yet.
 		epochsFrom int64
 		// epochsUnsaved is set while the epoch file is out of date (partition.P7).

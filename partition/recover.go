@@ -19,6 +19,8 @@ type opening struct {
 	unscanned int64
 	// lost are the offsets that the manifest shows to be damaged or missing.
 	lost []segment.Hole
+	// knownDamage is manifest.Damage.
+	knownDamage [][2]int64
 	// end is the offset that the log must reach. Bad bytes below synced are damage; only the manifest proves that records are missing,
 	// because a truncation lowers the recovery point before its checkpoint.
 	end, synced int64
@@ -275,13 +277,18 @@ func (p opener) findLost() error {
 	o.unscanned = math.MaxInt64
 	epochs, examined := p.epochsOnRecordLocked(), map[*segment.Segment]bool{}
 	for _, h := range o.lost {
-		s := p.log.From(h.To - 1)[0]
-		if h.To <= p.LocalStart() || examined[s] {
+		if h.To <= p.LocalStart() {
 			continue
 		}
-		examined[s] = true
-		if err := s.Examine(nil, func(x *segment.Expect) { x.Epoch = epochs }); err != nil {
-			return err
+		// A file that was put back divides a range among several segments.
+		for segs := p.log.From(max(p.LocalStart(), min(h.From, h.To-1))); len(segs) > 0 && segs[0].Base() < h.To; segs = segs[1:] {
+			if examined[segs[0]] {
+				continue
+			}
+			examined[segs[0]] = true
+			if err := segs[0].Examine(nil, func(x *segment.Expect) { x.Epoch = epochs }); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

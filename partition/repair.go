@@ -84,7 +84,7 @@ func (r *repair) run(ctx context.Context) error {
 		err = p.log.Finish(r.new.Segments())
 	}
 	if err == nil {
-		err = r.correctLater(ctx)
+		err = r.correctFrom(ctx, r.end)
 	}
 	if err == nil {
 		err = r.swap()
@@ -245,6 +245,7 @@ func (r *repair) swap() error {
 	p := r.p
 	err := p.commit(removal.None(), func(c *change) error {
 		c.swap = &swap{generation: r.generation, old: []*segment.Segment{r.old}, new: r.new.Segments(), gapsBelow: r.lastGap, keepsRecords: true}
+		c.swap.samples = p.samplesAfterRepair(c.swap.new)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.Generation() == r.generation && r.epochsDiffer {

@@ -11,23 +11,25 @@ import (
 	"github.com/kbroker/kbroker/partition/seglog"
 )
 
-// correctLater corrects what was derived without the damaged batches, or from a more compacted copy of them: the transaction
-// indexes and snapshots of later segments, and the producers in memory. It stops at a snapshot that agrees with the repaired log, or
+// correctFrom corrects what was derived without the damaged batches, or from a more compacted copy of them: the transaction
+// indexes and snapshots from a segment on, and the producers in memory. It stops at a later snapshot that agrees with the repaired log, or
 // at another hole, whose repair will go on from there. All of this is true of the damaged log too, so it precedes the swap (partition.P9).
-func (r *repair) correctLater(ctx context.Context) error {
+func (r *repair) correctFrom(ctx context.Context, base int64) error {
 	p := r.p
 	p.checks.rebuilding.Lock()
 	defer p.checks.rebuilding.Unlock()
-	for base, done := r.end, r.holed; !done; {
+	for done := r.holed; !done; {
 		s := p.log.From(base)[0]
 		saved, err := p.snapshots.at(base)
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if saved != nil && r.agreesWith(saved) && !r.leavesTxnOpen() { // mutant: stale-after-repair
-			break
+		if base >= r.end {
+			if saved != nil && r.agreesWith(saved) && !r.leavesTxnOpen() { // mutant: stale-after-repair
+				break
+			}
+			r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
 		}
-		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
 		err = p.reindex(s, r.producers, func() error {
 			if p.Generation() != r.generation || s.Base() != base {
 				return seglog.ErrChanged

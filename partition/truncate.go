@@ -22,6 +22,7 @@ func (p committer) truncateLocked(to int64) error {
 	for i := range m.Damage {
 		m.Damage[i][1] = min(m.Damage[i][1], to)
 	}
+	m.Damaged = slices.DeleteFunc(m.Damaged, func(listed listedSegment) bool { return listed.End > m.End })
 	if err := p.manifest.weaken(m); err != nil {
 		return p.ioFailed(err)
 	}
@@ -32,7 +33,9 @@ func (p committer) truncateLocked(to int64) error {
 	})
 	p.recovery.Store(min(p.recovery.Load(), to))
 	p.journal.truncate(to)
-	err := p.activateLocked(p.log.From(max(0, to-1))[0]) // its end is what will be cut
+	cut := p.log.From(max(0, to-1))[0]
+	delete(p.mu.samples, cut)
+	err := p.activateLocked(cut)
 	if err == nil {
 		var paths []string
 		paths, err = p.log.TruncateTo(to)

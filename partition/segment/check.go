@@ -207,7 +207,7 @@ func (c *Checker) forbidden(end int64) bool { return end > max(c.x.GapsBelow, c.
 
 // lost reports whether the offsets from the due one to end include some that are known to be missing.
 func (c *Checker) lost(end int64) bool {
-	return end > c.next && slices.ContainsFunc(c.x.Lost, func(h Hole) bool { return h.From < end && h.To > c.next })
+	return end > c.next && slices.ContainsFunc(c.x.Lost, func(h Hole) bool { return max(h.From, c.next) < min(h.To, end) })
 }
 
 func (c *Checker) missing(end int64) string {

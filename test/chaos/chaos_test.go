@@ -58,6 +58,7 @@ var actions = []action{
 	{name: "restore-drill", do: (*chaos).restoreDrill, restarts: true},
 	{name: "revert-disk", do: (*chaos).revertDisk, restarts: true},
 	{name: "swap-disk", do: (*chaos).swapDisk, restarts: true},
+	{name: "overwrite-disks", do: (*chaos).overwriteDisks, restarts: true},
 	{name: "delete-files", do: (*chaos).deleteFiles, restarts: true},
 	{name: "lose-manifests", do: (*chaos).loseManifests, restarts: true},
 	{name: "flip-log", do: (*chaos).flipLogs, restarts: true},

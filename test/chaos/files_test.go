@@ -73,6 +73,44 @@ func (c *chaos) revertDisk(n *kafka.Node) {
 	clear(c.erasures.times)
 }
 
+// overwriteDisks unpacks a backup over the files of a node, apart from its metadata log. The node must become healthy, or else refuse a
+// log. The operator then unpacks the backup into empty directories.
+func (c *chaos) overwriteDisks(n *kafka.Node) {
+	tar := func(mode string, args ...string) {
+		for _, dir := range disks(n) {
+			c.must(os.MkdirAll(dir, 0o755))
+			c.must(kafka.Command(c.ctx, "tar", slices.Concat([]string{mode, dir + ".tar", "-C", dir}, args, []string{"."})...).Run())
+		}
+	}
+	c.whileDown(n, func() { tar("-cf", "--exclude=.ballast") })
+	t := c.topic("compacted")
+	t.awaitCompaction(t.end(0))
+	c.awaitInSync()
+	c.erasures.mu.Lock()
+	defer c.erasures.mu.Unlock()
+	excluded := []string{"--exclude=__cluster_metadata-0", "--exclude=*.deleted", "--exclude=*.tmp"}[:oneOf(c, []int{1, 2, 3})]
+	c.notef("  unpack with %v", excluded)
+	c.whileDown(n, func() { tar("-xf", excluded...) })
+	var refused bool
+	c.await("health or a refusal", func(ctx context.Context) error {
+		out, err := c.command(ctx, "health")
+		if refused = strings.Contains(out, "copied over newer ones"); refused {
+			return nil
+		}
+		return err
+	})
+	if refused {
+		c.notef("  unpack into empty directories")
+		c.whileDown(n, func() {
+			c.must(errors.Join(os.RemoveAll(disks(n)[0]), os.RemoveAll(disks(n)[1])))
+			tar("-xf")
+		})
+	}
+	c.awaitInSync()
+	c.scrub(n)
+	clear(c.erasures.times)
+}
+
 // swapDisk replaces a disk of a running node with an older copy. When the node has noticed that, the operator keeps one of the two.
 func (c *chaos) swapDisk(n *kafka.Node) {
 	dir := oneOf(c, disks(n))

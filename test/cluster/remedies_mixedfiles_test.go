@@ -1,63 +1,135 @@
 package cluster
 
 import (
+	"fmt"
 	"path"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
-// The newest segment survives the copy, so the log is as long as before, and only seems to have a hole where the tombstone was.
-func TestRemediesForABackupThatWasCopiedOverNewerFiles(t *testing.T) {
-	follow := func(restore bool) func(*story) {
-		return func(s *story) {
-			n := s.nodes[4]
-			s.mustRun("topic create table --partitions 1 --replication-factor 3 --config cleanup.policy=compact --config segment.ms=1000 " +
-				"--config delete.retention.ms=1000 --config min.cleanable.dirty.ratio=0.01")
-			s.mustRun("reassign start table:0=4,1,2")
-			s.appendRecords("table", "gone=1", "kept=1")
-			require.NoError(s, n.stop())
-			backup := n.disk.CrashClone(1, 100)
-			require.NoError(s, n.start())
-			s.awaitInSync()
-			s.appendRecords("table", "gone")
-			for range 20 {
-				time.Sleep(2 * time.Second)
-				s.appendRecords("table", "last=1")
-			}
-			require.NotContains(s, s.mustRun("consume table --until end --format %k,"), "gone")
-			s.writeNext()
+const adviceForMixedFiles = "move its log directory aside, and start it empty if other nodes have all its data; otherwise restore the backup"
 
-			require.NoError(s, n.stop())
-			s.copyFiles(backup, n.disk, "/data")
-			require.NoError(s, n.start())
-			s.awaitHealthSays("move its log directory aside, and start it empty if other nodes have all its data; otherwise restore the backup")
-			require.NoError(s, n.stop())
-			require.NoError(s, n.disk.Rename("/data", "/aside"))
-			if restore {
-				s.copyFiles(backup, n.disk, "/data")
-			}
-			require.NoError(s, n.start())
-			s.awaitInSync()
-			s.mustRun("leader elect table")
-			require.NotContains(s, s.expectCommand(0, "consume table --until end --format %k,", "kept,"), "gone")
-			s.expectCommand(0, "audit --topic table", "all replicas agree")
+func TestRemediesForABackupThatWasCopiedOverNewerFiles(t *testing.T) {
+	follow := func(restore bool, excluded ...string) func(*story) {
+		return func(s *story) {
+			backup := s.copyBackupOverNewerFiles("", excluded...)
+			s.awaitHealthSays(adviceForMixedFiles)
+			s.whileStopped(4, func(disk vfs.FS) {
+				require.NoError(s, disk.Rename("/data", "/aside"))
+				if restore {
+					s.copyFiles(backup, disk, "/data", excluded...)
+				}
+			})
+			s.requireKeyStaysDeleted()
 		}
 	}
-	followEach(t, map[string]func(*story){"start empty": follow(false), "restore again": follow(true)})
+	followEach(t, map[string]func(*story){"start empty": follow(false), "restore again": follow(true, ".deleted", ".tmp")})
 }
 
-func (c *cluster) copyFiles(from, to vfs.FS, dir string) {
+func TestRemediesForALostSegmentOfAnOnlyReplica(t *testing.T) {
+	const file = "/data/table-0/00000000000000000000.log"
+	followEach(t, map[string]func(*story){"put a copy back": func(s *story) {
+		s.mustRun("topic create table --partitions 1 --replication-factor 1 --config cleanup.policy=compact --config segment.ms=1000 " +
+			"--config delete.retention.ms=1000 --config min.cleanable.dirty.ratio=0.01")
+		s.mustRun("reassign start table:0=4")
+		s.appendRecords("table", "gone=1", "kept=1")
+		outdated, err := vfs.ReadFile(s.nodes[4].disk, file)
+		require.NoError(s, err)
+		s.deleteKeyForGood()
+		s.whileStopped(4, func(disk vfs.FS) {
+			require.NoError(s, disk.Rename(file, "/copy"))
+		})
+		s.awaitHealthSays("--accept-loss")
+		s.whileStopped(4, func(disk vfs.FS) { require.NoError(s, vfs.WriteFile(disk, file, outdated)) })
+		s.awaitHealthSays(adviceForMixedFiles)
+		s.whileStopped(4, func(disk vfs.FS) { require.NoError(s, disk.Rename(file, "/outdated")) })
+		s.awaitHealthSays("--accept-loss")
+		s.whileStopped(4, func(disk vfs.FS) { require.NoError(s, disk.Rename("/copy", file)) })
+		s.awaitInSync()
+		require.NotContains(s, s.expectCommand(0, "consume table --until end --format %k,", "kept,"), "gone")
+		s.mustRun("scrub table")
+	}})
+}
+
+// Such a log is either refused or made right from the tier.
+func TestRemediesForABackupThatWasCopiedOverATieredLog(t *testing.T) {
+	cases := map[string]func(*story){}
+	for name, settings := range map[string]string{
+		"compacted on the disk":      "local.retention.ms=30000",
+		"compacted only in the tier": "local.retention.ms=1000 --config min.compaction.lag.ms=15000",
+	} {
+		for _, excluded := range [][]string{nil, {".deleted", ".tmp"}} {
+			cases[fmt.Sprint(name, excluded)] = func(s *story) {
+				s.copyBackupOverNewerFiles("--config remote.storage.enable=true --config "+uploadSoon+" --config "+settings, excluded...)
+				time.Sleep(20 * time.Second)
+				if _, health := s.commandLine("health"); strings.Contains(health, adviceForMixedFiles) {
+					s.restartWith(s.nodes[4], memfs.New())
+				}
+				s.requireKeyStaysDeleted()
+				s.mustRun("tier leave table")
+				s.requireKeyStaysDeleted()
+			}
+		}
+	}
+	followEach(t, cases)
+}
+
+// copyBackupOverNewerFiles gives node 4 files from before the deletion of a key whose tombstone is gone. The newest segment survives
+// the copy, so the log is as long as before.
+func (s *story) copyBackupOverNewerFiles(flags string, excluded ...string) (backup vfs.FS) {
+	s.mustRun("topic create table --partitions 1 --replication-factor 3 --config cleanup.policy=compact --config segment.ms=1000 " +
+		"--config delete.retention.ms=1000 --config min.cleanable.dirty.ratio=0.01 " + flags)
+	s.mustRun("reassign start table:0=4,1,2")
+	s.appendRecords("table", "gone=1", "kept=1")
+	s.whileStopped(4, func(vfs.FS) { backup = s.nodes[4].disk.CrashClone(1, 100) })
+	s.awaitInSync()
+	s.deleteKeyForGood()
+	s.writeNext()
+	s.whileStopped(4, func(disk vfs.FS) { s.copyFiles(backup, disk, "/data", excluded...) })
+	return backup
+}
+
+func (s *story) deleteKeyForGood() {
+	s.appendRecords("table", "gone")
+	for range 20 {
+		time.Sleep(2 * time.Second)
+		s.appendRecords("table", "last=1")
+	}
+	require.NotContains(s, s.mustRun("consume table --until end --format %k,"), "gone")
+}
+
+func (s *story) requireKeyStaysDeleted() {
+	s.awaitInSync()
+	s.mustRun("leader elect table")
+	require.Same(s, s.nodes[4], s.leader("table", 0))
+	require.NotContains(s, s.expectCommand(0, "consume table --until end --format %k,", "kept,"), "gone")
+	s.expectCommand(0, "audit --topic table", "all replicas agree")
+}
+
+func (s *story) whileStopped(id int32, do func(disk vfs.FS)) {
+	n := s.nodes[id]
+	require.NoError(s, n.stop())
+	do(n.disk)
+	require.NoError(s, n.start())
+}
+
+func (c *cluster) copyFiles(from, to vfs.FS, dir string, excluded ...string) {
 	entries, err := from.ReadDir(dir)
 	require.NoError(c, err)
 	require.NoError(c, to.MkdirAll(dir, 0o755))
 	for _, e := range entries {
 		name := path.Join(dir, e.Name())
 		if e.IsDir() {
-			c.copyFiles(from, to, name)
+			c.copyFiles(from, to, name, excluded...)
+		}
+		if e.IsDir() || slices.Contains(excluded, path.Ext(name)) {
 			continue
 		}
 		content, err := vfs.ReadFile(from, name)

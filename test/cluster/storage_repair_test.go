@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/takeover/repair"
+	"github.com/kbroker/kbroker/partition/seglog"
 )
 
 // bite creates the topic t, in which a deleted key is alive on the first replicas. One of them leads. It returns the assignment.
@@ -42,6 +43,7 @@ func (c *cluster) bite(replicas, wrong int) []int32 {
 		rest, err := vfs.ReadFile(n.disk, segment)
 		require.NoError(c, err)
 		require.NoError(c, vfs.WriteFileAtomic(n.disk, segment, append(value, rest...)))
+		require.NoError(c, seglog.DropPlan(n.disk, "/data/t-0")) // Kafka leaves no manifest that would contradict the segment.
 		require.NoError(c, n.start())
 		c.awaitInSync()
 	}

@@ -1,0 +1,106 @@
+package partition
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// Compaction keeps a segment's name, so a short file may be an earlier version as well as one that has lost its end. Only the second
+// can be repaired. The manifest tells them apart by a few batches that the earlier versions did not have at those positions.
+
+// sample identifies the batch at a position of a segment.
+type sample struct {
+	Pos int64  `json:"pos"`
+	CRC uint32 `json:"crc"`
+	// Incomplete is set if samples between this one and the next were dropped. A file that ends there may be an earlier version.
+	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// samples has those of the segments that compaction has rewritten, in the order of their positions.
+type samples map[*segment.Segment][]sample
+
+// maxSamples bounds those of one segment. Only a rewrite that leaves all sampled batches in place increases their number.
+const maxSamples = 32
+
+// add takes over more samples, and forgets the segments that have left the log.
+func (s samples) add(more samples) samples {
+	if s == nil {
+		return more
+	}
+	maps.DeleteFunc(s, func(seg *segment.Segment, _ []sample) bool { return seg.Retired() })
+	maps.Copy(s, more)
+	return s
+}
+
+// takeSamples compares each replacement with the log's segment of its name.
+func (p *Partition) takeSamples(replacements []*segment.Segment) samples {
+	taken := samples{}
+	for _, s := range replacements {
+		if old := p.log.From(s.Base())[0]; old.Base() == s.Base() {
+			p.mu.Lock()
+			earlier := p.mu.samples[old]
+			p.mu.Unlock()
+			taken[s] = sampleChange(old, s, earlier)
+		}
+	}
+	return taken
+}
+
+// sampleChange returns the first batch that differs from the old segment, after the earlier samples that still hold. If there are
+// none, the first batch that shows an earlier compaction stands in for them. Any batch is a true sample, so a failed read does no harm.
+func sampleChange(old, new *segment.Segment, earlier []sample) (taken []sample) {
+	nextOld, stop := iter.Pull(func(yield func(segment.Found) bool) { _ = old.Headers(0, yield) })
+	defer stop()
+	due := new.Base()
+	_ = new.Headers(0, func(f segment.Found) bool {
+		was, _ := nextOld()
+		due += int64(f.Header.Count)
+		switch n := len(taken); {
+		case was != f || len(earlier)+n == 0 && due <= f.Header.LastOffset():
+			taken = append(taken, sample{Pos: f.Pos, CRC: f.Header.CRC})
+		case n < len(earlier) && earlier[n].Pos == f.Pos && earlier[n].CRC == f.Header.CRC:
+			taken = append(taken, earlier[n])
+		}
+		return was == f
+	})
+	if len(taken) > maxSamples {
+		taken[0].Incomplete = true
+		taken = slices.Delete(taken, 1, 2)
+	}
+	return taken
+}
+
+// samplesAfterRepair returns the samples from before the damage that hold for the repaired segments. The caller holds changing.
+func (p *Partition) samplesAfterRepair(repaired []*segment.Segment) samples {
+	kept := samples{}
+	for _, s := range repaired {
+		if i := slices.IndexFunc(p.manifest.compacted, func(l listedSegment) bool { return l.Base == s.Base() }); i >= 0 {
+			kept[s] = slices.DeleteFunc(slices.Clone(p.manifest.compacted[i].Samples), func(at sample) bool { return !at.holdsFor(s) })
+		}
+	}
+	return kept
+}
+
+func (at sample) holdsFor(s *segment.Segment) bool {
+	return hasHeader(s, at.Pos, func(h record.Header) bool { return h.CRC == at.CRC })
+}
+
+// adoptSamples takes the manifest's samples of the segments that are whole. m may be nil.
+func (p opener) adoptSamples(m *manifest) {
+	if m == nil {
+		return
+	}
+	found := samples{}
+	for _, listed := range m.compacted() {
+		if s := p.log.From(listed.Base)[0]; len(listed.Samples) > 0 && listed.describes(s) {
+			found[s] = listed.Samples
+		}
+	}
+	if len(found) > 0 {
+		p.mu.samples = found
+	}
+}

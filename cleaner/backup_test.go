@@ -21,7 +21,7 @@ import (
 
 var backups = flag.Uint64("backups", 60, "the number of histories in which a backup is copied over a log")
 
-// A log with files of two times must be refused, or be right after its repair, or simply be the backup.
+// A log with old and new files must be refused, or be right after its repair, or simply be the backup.
 func TestABackupThatIsCopiedOverALogRevivesNothing(t *testing.T) {
 	outcomes := map[string]int{}
 	for seed := range *backups {
@@ -128,7 +128,7 @@ func TestACompactedSegmentThatIsPutBackEndsItsDamageAndNoOther(t *testing.T) {
 	}
 }
 
-// live writes and compacts. Some seeds use transactions, and some write batches of one size, so that files of two times are equally long.
+// live writes and compacts. Some seeds use transactions, and some write batches of one size, so that old and new files are equally long.
 func (l *lab) live(r *rand.Rand, seed uint64, steps int) {
 	for range steps {
 		l.now = l.now.Add(time.Millisecond)

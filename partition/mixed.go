@@ -14,7 +14,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// A backup that is copied into a folder which is not empty leaves files of two times. An outdated segment may hold keys whose
+// A backup that is copied into a folder which is not empty leaves old and new files. An outdated segment may hold keys whose
 // tombstones are gone from every replica, so no repair can make the log right. It is refused, unless all newer segments have survived.
 
 var errMixed = errors.New("files of a backup were copied over newer ones, which can bring deleted keys back: stop the node, " +

@@ -51,7 +51,7 @@ func (p *Partition) takeSamples(replacements []*segment.Segment) samples {
 }
 
 // sampleChange returns the first batch that differs from the old segment, after the earlier samples that still hold. If there are
-// none, the first batch that shows an earlier compaction stands in for them. Any batch is a true sample, so a failed read does no harm.
+// none, the first batch that shows an earlier compaction stands in for them. A failed read costs samples, but never gives a wrong one.
 func sampleChange(old, new *segment.Segment, earlier []sample) (taken []sample) {
 	nextOld, stop := iter.Pull(func(yield func(segment.Found) bool) { _ = old.Headers(0, yield) })
 	defer stop()

@@ -19,6 +19,7 @@ type erasureState struct {
 	needs, fetchedTo atomic.Int64
 	// refills counts the times that older records were copied into the log.
 	refills atomic.Int64
+	opened  copies.Reached
 	// memo is nil until the first search. Searches take turns.
 	memo *struct{ disk, tier erasure.Memo }
 }
@@ -37,6 +38,13 @@ func (r *replica) noteRefill() {
 	r.erasure.refills.Add(1)
 }
 
+// noteOpened records how far the files are erased before the replica changes them. The opening has removed their leftovers.
+func (r *replica) noteOpened() {
+	first := r.log().FirstSegmentBase()
+	r.erasure.opened = copies.Reached{Erased: max(r.stored.CompactedOffset(), first), Gone: first}
+	r.noteRefill()
+}
+
 // LogsOf implements erasure.Host.
 func (b *Broker) LogsOf(id model.PartitionID) ([]erasure.Log, error) {
 	r, err := b.lookup(TopicRef{ID: id.Topic}, id.Partition)
@@ -52,7 +60,7 @@ func (b *Broker) LogsOf(id model.PartitionID) ([]erasure.Log, error) {
 		return nil, err
 	}
 	if s.memo == nil {
-		s.memo = &struct{ disk, tier erasure.Memo }{}
+		s.memo = &struct{ disk, tier erasure.Memo }{disk: erasure.NewMemo(s.opened)}
 	}
 	disk := erasure.Log{Memo: &s.memo.disk, Version: s.refills.Load() + int64(log.Generation()), Leftovers: r.stored.Leftovers}
 	progress, _ := r.compaction.Offsets()

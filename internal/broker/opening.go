@@ -116,7 +116,7 @@ func (b *Broker) activate(batch []*opening) {
 			continue
 		}
 		r.compaction = b.compactor.NewReplica(r.stored, r.stored.CompactedOffset())
-		r.noteRefill()
+		r.noteOpened()
 		r.setTier(o.topic.TierID)
 		if r.electableThoughEmpty(o.img) {
 			r.role.change(following, refilling)

@@ -32,7 +32,7 @@ func (c *chaos) report() {
 	defer cancel()
 	health, err := c.command(ctx, "health")
 	if err == nil && errors.Is(context.Cause(c.ctx), errWrongData) {
-		c.t.Errorf("seed %d: kbroker health is green over this loss", c.seed)
+		c.t.Errorf("seed %d: kbroker health is green despite this failure: %s", c.seed, context.Cause(c.ctx))
 	}
 	c.t.Logf("kbroker health says:\n%s", health)
 	c.quit()

@@ -166,3 +166,39 @@ func (s *story) addPartitionWithMarkedValue(topic string) {
 	defer cl.Close()
 	require.NoError(s, cl.ProduceSync(s.Context(), &kgo.Record{Partition: 1, Key: []byte("alice"), Value: []byte(markedValue)}).FirstErr())
 }
+
+// The replica has caught up before anybody asks, but the files that it has dropped are still there.
+func TestErasureTimeIsWithdrawnForADiskFromASnapshot(t *testing.T) {
+	test := func(c *cluster, remove func()) {
+		n := c.nodes[3]
+		require.NoError(c, n.stop())
+		snapshot := n.disk.CrashClone(1, 0)
+		require.NoError(c, n.start())
+		c.awaitInSync()
+		remove()
+		removed := time.Now()
+		c.awaitErasure(10 * time.Minute)
+
+		require.NoError(c, n.stop())
+		n.disk = snapshot
+		require.NoError(c, n.start())
+		c.awaitInSync()
+		c.expectCommand(0, "compaction run t --wait")
+		require.NotEmpty(c, c.placesOfMarked())
+		require.False(c, c.erasureOf().Time.After(removed))
+		c.awaitErasure(10 * time.Minute)
+	}
+	t.Run("overwritten", func(t *testing.T) {
+		withCompactedTier(t, 2, "", func(c *cluster) {
+			c.putAndWait(0, "alice="+markedValue)
+			test(c, func() { c.putAndWait(0, "alice=1") })
+		})
+	})
+	t.Run("below the log start", func(t *testing.T) {
+		withMarkedValue(t, func(c *cluster) {
+			c.setTopicConfigs("t", "cleanup.policy=compact,delete")
+			c.putAndWait(5*time.Minute, "bob=1")
+			test(c, func() { c.moveLogStartTo(1) })
+		})
+	})
+}

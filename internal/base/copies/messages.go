@@ -66,6 +66,9 @@ type Log struct {
 	Start  int64 `json:"start,omitempty"`
 	Purged int64 `json:"purged,omitempty"`
 	Gone   int64 `json:"gone,omitempty"`
+	// Reached is what a replica's files had at their opening, or the highest Erased and Gone since. Compaction alone does not raise it, so it
+	// still shows a disk from a snapshot while the replaced files await their removal.
+	Reached Reached `json:"reached,omitzero"`
 	// OrphanAt is the lowest Leftover.OrphanAt of a tier.
 	OrphanAt *int64 `json:"orphanAt,omitempty"`
 	// WaitsFor is what even a forced compaction beyond the offset WaitsAt would wait for.
@@ -73,4 +76,10 @@ type Log struct {
 	WaitsAt  int64  `json:"waitsAt,omitempty"`
 	// Obstacle is what keeps Erased or Gone back, unless that is only compaction.
 	Obstacle *Obstacle `json:"obstacle,omitempty"`
+}
+
+// Reached is a Log.Erased and a Log.Gone of the past.
+type Reached struct {
+	Erased int64 `json:"erased,omitempty"`
+	Gone   int64 `json:"gone,omitempty"`
 }

@@ -53,7 +53,7 @@ func oneReplica(t *testing.T) (*metadata.Image, func(minute, erased int64) *surv
 	topic := &metadata.Topic{Partitions: []*metadata.Partition{{Leader: 1, Replicas: []int32{1}, Incarnations: []int64{0}}}}
 	return img, func(minute, erased int64) *survey {
 		return &survey{topic: topic, began: time.Unix(60*minute, 0), brokers: []int32{1},
-			logs: []heldLog{{1, copies.Log{End: minute, Clean: erased, Erased: erased}}}}
+			logs: []heldLog{{1, copies.Log{End: minute, Clean: erased, Erased: erased, Reached: copies.Reached{Erased: erased}}}}}
 	}
 }
 
@@ -105,8 +105,12 @@ func TestErasureTimeIsUnknownUntilARestartedBrokerWasSearched(t *testing.T) {
 	img, _, err := img.Apply([]metadata.Record{&metadata.RegisterBrokerRecord{ID: 1, Epoch: 2}})
 	require.NoError(t, err)
 	require.False(t, img.Broker(1).Fenced)
-	l.observe(silent, img)
-	require.Zero(t, l.time())
+	opening, leftover := at(2, 0), at(2, 1)
+	opening.logs[0].End, leftover.general = -1, []copies.Obstacle{{Kind: copies.KindFile, Broker: 1}}
+	for _, v := range []*survey{silent, opening, leftover} {
+		l.observe(v, img)
+		require.Zero(t, l.time())
+	}
 	l.observe(at(3, 1), img)
 	require.Equal(t, time.Unix(60, 0), l.time())
 }

@@ -89,7 +89,7 @@ func (l *ledger) noteSearched(v *survey, img *metadata.Image) {
 	newest, all := l.searchedEpoch, true
 	l.unsearched = false
 	for b := range img.Brokers() {
-		if newest = max(newest, b.Epoch); b.Epoch > l.searchedEpoch && !slices.Contains(v.brokers, b.ID) {
+		if newest = max(newest, b.Epoch); b.Epoch > l.searchedEpoch && !v.covers(b.ID) {
 			all, l.unsearched = false, l.unsearched || !b.Fenced
 		}
 	}
@@ -102,8 +102,8 @@ func (l *ledger) noteSearched(v *survey, img *metadata.Image) {
 func (l *ledger) contradicts(v *survey) bool {
 	return slices.ContainsFunc(v.general, func(o copies.Obstacle) bool { return o.Kind == copies.KindKept }) ||
 		slices.ContainsFunc(v.logs, func(h heldLog) bool {
-			return !h.Tier && h.End >= 0 && int(h.Partition) < len(l.Proven.Ends) && h.Clean < l.Proven.Ends[h.Partition] &&
-				v.topic.Partitions[h.Partition].Incarnation(h.broker) < l.Incarnations
+			behind := min(h.Clean, h.Reached.Erased) < h.among(l.Proven.Ends) || h.Reached.Gone < h.among(l.Proven.Starts)
+			return behind && !h.Tier && h.End >= 0 && v.topic.Partitions[h.Partition].Incarnation(h.broker) < l.Incarnations
 		})
 }
 

@@ -40,8 +40,8 @@ type Host interface {
 
 // Log is a replica's disk, or a tier.
 type Log struct {
-	// Log lacks Partition, Erased and Gone. Needs is above the records that were copied from a compacted log. Such a copy may have skipped a
-	// tombstone in favor of a later record, and then only that record removes the value.
+	// Log lacks Partition, Erased, Gone and Reached. Needs is above the records that were copied from a compacted log. Such a copy may have
+	// skipped a tombstone in favor of a later record, and then only that record removes the value.
 	copies.Log
 	// Version changes when records may have come back.
 	Version int64
@@ -56,11 +56,15 @@ type Log struct {
 type Memo struct {
 	version       int64
 	clean, purged progress
+	reached       copies.Reached // of all versions
 	// The last listing was at listed, with this Log.disturbed. orphan is the one with the lowest offset in it, or nil.
 	listed    time.Time
 	disturbed int64
 	orphan    *copies.Leftover
 }
+
+// NewMemo returns the memo of a replica whose files were erased so far when it was opened.
+func NewMemo(opened copies.Reached) Memo { return Memo{reached: opened} }
 
 // progress follows Log.Clean or Log.Purged, and reaches each of its values when the leftovers of that time are gone.
 type progress struct {
@@ -74,7 +78,7 @@ type progress struct {
 func (l *Log) needsListing(hurry bool) bool {
 	m := l.Memo
 	if m.version != l.Version || l.Clean < m.clean.next {
-		*m = Memo{version: l.Version}
+		*m = Memo{version: l.Version, reached: m.reached}
 	}
 	if l.Purged < m.purged.next {
 		m.purged = progress{}
@@ -92,6 +96,7 @@ func (l *Log) record(found []copies.Leftover) {
 	m := l.Memo
 	m.clean.advance(l.Clean, found)
 	m.purged.advance(l.Purged, found)
+	m.reached = copies.Reached{Erased: max(m.reached.Erased, m.clean.erased), Gone: max(m.reached.Gone, m.purged.erased)}
 	m.listed, m.disturbed, m.orphan = time.Now(), l.disturbed, nil
 	for _, f := range found {
 		if f.OrphanAt != nil && (m.orphan == nil || *f.OrphanAt < *m.orphan.OrphanAt) {
@@ -116,6 +121,7 @@ func (m *progress) advance(clean int64, found []copies.Leftover) {
 
 func (l *Log) report() copies.Log {
 	r, m := l.Log, &l.Memo.clean
+	r.Reached = l.Memo.reached
 	if r.Erased, r.Gone = m.erased, l.Memo.purged.erased; len(m.awaited) == 0 {
 		m = &l.Memo.purged
 	}

@@ -148,6 +148,13 @@ func (v *survey) add(broker int32, r *copies.Report) {
 	}
 }
 
+// covers reports whether a broker has answered with all its replicas open, and has no other copy or place that it could not search.
+func (v *survey) covers(broker int32) bool {
+	return slices.Contains(v.brokers, broker) &&
+		!slices.ContainsFunc(v.general, func(o copies.Obstacle) bool { return o.Broker == broker && o.Kind != copies.KindTier }) &&
+		!slices.ContainsFunc(v.logs, func(l heldLog) bool { return l.broker == broker && !l.Tier && l.End < 0 })
+}
+
 // ends returns the highest log end of each partition. If complete is set, every record that was committed when the survey began lies
 // below them, whoever led then.
 func (v *survey) ends(img *metadata.Image) (ends []int64, complete bool) {

@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 var backups = flag.Uint64("backups", 60, "the number of histories in which a backup is copied over a log")
@@ -47,6 +48,17 @@ func TestABackupThatIsCopiedOverALogRevivesNothing(t *testing.T) {
 				mixed.copyOver(backup, excluded, deletes)
 				outcomes[mixed.outcome(l, then, limits)]++
 			})
+		}
+		for _, name := range l.logFiles(disk) {
+			repaired := disk.CrashClone(0, 100)
+			(&lab{TB: t, fs: repaired, dir: dir, cfg: l.cfg}).damageAndRepair(r, name, l)
+			for _, old := range l.logFiles(backup) {
+				t.Run(fmt.Sprint(seed, path.Base(old), " after a repair of ", path.Base(name)), func(t *testing.T) {
+					mixed := &lab{TB: t, fs: repaired.CrashClone(0, 100), dir: dir, cfg: l.cfg}
+					mixed.copyFile(backup, old)
+					outcomes[mixed.outcome(l, then, limits)]++
+				})
+			}
 		}
 		for _, name := range l.logFiles(backup) {
 			for _, lostFirst := range []bool{false, true} {
@@ -193,6 +205,35 @@ func (l *lab) startWithout(names ...string) {
 	require.NoError(l, l.open(false))
 	l.scrub()
 	require.NoError(l, l.log.Close())
+}
+
+// damageAndRepair removes a file or damages some of its batches. The repair may leave a hole, and must give a log that opens.
+func (l *lab) damageAndRepair(r *rand.Rand, name string, leader *lab) {
+	content, err := vfs.ReadFile(l.fs, name)
+	require.NoError(l, err)
+	require.NoError(l, l.fs.Remove(name))
+	if len(content) > 0 && r.IntN(2) == 0 {
+		for batch := range record.Split(content) {
+			batch[len(batch)-1] ^= byte(r.IntN(2))
+		}
+		require.NoError(l, vfs.WriteFile(l.fs, name, content))
+	}
+	require.NoError(l, l.open(false))
+	l.log.SetHighWatermark(l.log.LogEndOffset())
+	source := func(_ context.Context, from, to int64) ([]byte, int64, error) {
+		batches, next, err := leader.log.ReadVerified(from, to, 1)
+		if r.IntN(4) == 0 {
+			return nil, 0, &partition.DamageError{Damage: partition.Damage{From: from, To: next}}
+		}
+		return batches, next, err
+	}
+	for _, d := range l.scrub() {
+		if err := l.log.Repair(l.Context(), d, partition.RepairOptions{Source: source}); err != nil {
+			require.ErrorAs(l, err, new(*partition.DamageError))
+		}
+	}
+	require.NoError(l, l.log.Close())
+	l.startWithout()
 }
 
 func (l *lab) outcome(leader *lab, backup view, limits coord.Limits) string {

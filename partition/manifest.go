@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -32,7 +33,7 @@ type manifest struct {
 	Empty []listedSegment `json:"empty,omitempty"`
 	// Damage holds the first offset and the end of each hole.
 	Damage [][2]int64 `json:"damage,omitempty"`
-	// Damaged lists the compacted segments among them as they were before.
+	// Damaged lists the compacted segments among them as they were before, or as a partial repair has left them.
 	Damaged []listedSegment `json:"damaged,omitempty"`
 	// Tier repeats the name of the mark of a tiered log, in case that file is lost. Start is the local start then.
 	Tier string `json:"tier,omitempty"`
@@ -106,7 +107,7 @@ func (p *Partition) describeFromLocked(start, end int64) *manifest {
 			m.Empty = append(m.Empty, listed)
 		}
 	}
-	m.Damaged = p.manifest.beforeDamage(damaged)
+	m.listDamaged(damaged, p.manifest.compacted)
 	for _, d := range p.Damage() {
 		m.Damage = append(m.Damage, [2]int64{d.From, d.To})
 	}
@@ -157,11 +158,11 @@ func (p *Partition) allowGapsLocked(below int64) error {
 // lostSegments compares the list of segments with the files. For each that is missing or short it returns a range of offsets that
 // lies in the resulting gap. It also tells the segments the checksums of their transaction indexes.
 func (m *manifest) lostSegments(log *seglog.Log) (lost []segment.Hole) {
-	for _, listed := range m.Segments {
+	for i, listed := range slices.Concat(m.Segments, m.Damaged) {
 		s := log.From(listed.Base)[0]
-		if s.Base() != listed.Base || s.Size() < listed.Size {
+		if listed.Size > 0 && (s.Base() != listed.Base || s.Size() < listed.Size) {
 			lost = append(lost, segment.Hole{From: listed.End - 1, To: listed.End})
-		} else if listed.AbortedSum != 0 {
+		} else if listed.AbortedSum != 0 && i < len(m.Segments) { // That of a damaged one may have been rebuilt.
 			s.ExpectAbortedSum(listed.AbortedSum)
 		}
 	}

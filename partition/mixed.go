@@ -21,6 +21,12 @@ var errMixed = errors.New("files of a backup were copied over newer ones, which 
 	"move its log directory aside, and start it empty if other nodes have all its data; otherwise restore the backup into an empty " +
 	"directory, which undoes the later writes and deletions that no other replica has")
 
+// foreignSegment is errMixed with the easier remedy for a single file.
+func foreignSegment(s *segment.Segment) error {
+	return fmt.Errorf("%s is not the segment that this log had. If only this file was copied in, stop the node, move the file away, "+
+		"and put back the one that it replaced if you have it. If not, %w", s.LogPath(), errMixed)
+}
+
 // openSegments is seglog.Open without the segments that compaction has merged into another one. They would serve deleted keys,
 // and hide the rest of the merged segment. m may be nil.
 func (p opener) openSegments(m *manifest, ifEmpty int64) (log *seglog.Log, others []string, err error) {
@@ -94,8 +100,11 @@ func (m *manifest) refuseOlderSegments(log *seglog.Log) error {
 		s := log.From(listed.Base)[0]
 		// Open creates an empty first segment in the place of a lost one.
 		foreign := func(within *segment.Segment) bool { return within != log.Segments()[0] || listed.hasOffsetsOf(within) }
-		if (!listed.describes(s) || !listed.sealedIn(log)) && slices.ContainsFunc(listed.segmentsWithin(log), foreign) {
-			return errMixed
+		if !listed.describes(s) || !listed.sealedIn(log) {
+			within := listed.segmentsWithin(log)
+			if i := slices.IndexFunc(within, foreign); i >= 0 {
+				return foreignSegment(within[i])
+			}
 		}
 		if s.Base() != listed.Base {
 			continue
@@ -130,7 +139,7 @@ func (l listedSegment) refuseOtherBatches(s *segment.Segment) error {
 		end := pos + int64(len(b))
 		displaced := func(at sample) bool { return pos < at.Pos && at.Pos < end || pos == at.Pos && b.CRC() != at.CRC }
 		if b.BaseOffset() < l.End && (end > l.Size || unproven && end == s.Size() || slices.ContainsFunc(l.Samples, displaced)) {
-			return fmt.Errorf("%s: %w", s.LogPath(), errMixed)
+			return foreignSegment(s)
 		}
 		return nil
 	}})

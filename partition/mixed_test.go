@@ -11,6 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -115,17 +116,63 @@ func TestAnEarlierVersionIsRefusedAlsoAfterARepair(t *testing.T) {
 	}
 }
 
+func TestTheLostEndOfADamagedSegmentDoesNotPassForCompaction(t *testing.T) {
+	source, batches := mergedLog(t)
+	_, err := source.part.Roll()
+	require.NoError(t, err)
+	require.NoError(t, source.part.Flush())
+	merged, err := source.part.CreateCleaned(0)
+	require.NoError(t, err)
+	for _, i := range []int{0, 2, 3} {
+		require.NoError(t, merged.Append(batches[i], 4096))
+	}
+	require.NoError(t, source.part.Replace(source.part.Generation(), source.part.Segments()[:2], []*segment.Segment{merged}))
+
+	b, content := source.twin(true), slices.Concat(batches[0], batches[2], batches[3])
+	content[len(batches[0])-1] ^= 1
+	for i, size := range []int{len(content), len(content) - len(batches[3])} {
+		require.NoError(t, vfs.WriteFile(b.mem, merged.LogPath(), content[:size]))
+		b.open(true)
+		require.Len(t, b.scrub().damage, i+1)
+		require.NoError(t, b.part.Close())
+	}
+}
+
 func TestASegmentThatIsPutBackHasItsTransactionsAndProducersAgain(t *testing.T) {
 	forEachPlace(t, func(t *testing.T, source *bench, s *segment.Segment, clean bool) {
-		b := source.twin(clean)
-		content, err := vfs.ReadFile(b.mem, s.LogPath())
-		require.NoError(t, err)
-		b.remove(s.LogPath())
-		b.open(clean)
-		require.NotEmpty(t, b.scrub().damage)
-		b = b.twin(clean)
-		require.NoError(t, vfs.WriteFileAtomic(b.mem, s.LogPath(), content))
+		b := source.loseAndPutBack(s, clean)
 		b.open(clean)
 		b.outlives(func() { b.equals(source) })
 	})
+}
+
+func TestAStartThatIsInterruptedStillAdoptsASegmentThatWasPutBack(t *testing.T) {
+	forEachPlace(t, func(t *testing.T, source *bench, s *segment.Segment, clean bool) {
+		putBack := source.loseAndPutBack(s, clean)
+		for n, stopped := 0, true; stopped; n++ {
+			b := putBack.twinOfStopped()
+			disk, o, left := faultfs.New(b.mem, 1), b.options(clean), b.mem
+			o.FS, stopped = disk, false
+			disk.SetSerialHook(powerFailsAt(n, func() { left, stopped = b.mem.CrashClone(uint64(n), 50*(n%3)), true }))
+			if p, err := Open(t.Context(), o); err == nil {
+				_ = p.Flush() // It replaces the manifest, unless the power fails first.
+			}
+			b.mem, b.fs = left, left
+			b.open(false)
+			b.equals(source)
+		}
+	})
+}
+
+// loseAndPutBack returns a stopped twin that has run without a segment's log file, and has it again.
+func (b *bench) loseAndPutBack(s *segment.Segment, clean bool) *bench {
+	twin := b.twin(clean)
+	content, err := vfs.ReadFile(twin.mem, s.LogPath())
+	require.NoError(b, err)
+	twin.remove(s.LogPath())
+	twin.open(clean)
+	require.NotEmpty(b, twin.scrub().damage)
+	twin = twin.twin(clean)
+	require.NoError(b, vfs.WriteFileAtomic(twin.mem, s.LogPath(), content))
+	return twin
 }

@@ -23,17 +23,19 @@ func (m *manifest) compacted() []listedSegment {
 	return found
 }
 
-// beforeDamage returns the last entries for the offsets of the damaged segments.
-func (f *manifestFiles) beforeDamage(damaged []listedSegment) (found []listedSegment) {
-	if len(damaged) == 0 {
-		return nil
-	}
-	for _, listed := range f.compacted {
+// listDamaged sets Damaged to the earlier entries for the offsets of the damaged segments. A compacted one that has none, as after a
+// partial repair, is listed as it is. Its entry has no GapsBelow, so no file can end its damage.
+func (m *manifest) listDamaged(damaged, earlier []listedSegment) {
+	for _, listed := range earlier {
 		if slices.ContainsFunc(damaged, listed.overlaps) {
-			found = append(found, listed)
+			m.Damaged = append(m.Damaged, listed)
 		}
 	}
-	return found
+	for _, listed := range damaged {
+		if listed.Base < min(listed.End, m.GapsBelow) && listed.End <= m.End && !slices.ContainsFunc(m.Damaged, listed.overlaps) {
+			m.Damaged = append(m.Damaged, listed)
+		}
+	}
 }
 
 // stillLost returns the known damage without the gaps that segments of the right size have always had. Empty ranges remain in

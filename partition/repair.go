@@ -245,7 +245,7 @@ func (r *repair) swap() error {
 	p := r.p
 	err := p.commit(removal.None(), func(c *change) error {
 		c.swap = &swap{generation: r.generation, old: []*segment.Segment{r.old}, new: r.new.Segments(), gapsBelow: r.lastGap, keepsRecords: true}
-		c.swap.samples = p.samplesAfterRepair(c.swap.new)
+		c.swap.samples = p.samplesAfterRepair(c.swap.new, max(r.lastGap, p.GapsBelow()))
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.Generation() == r.generation && r.epochsDiffer {

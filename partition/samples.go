@@ -16,11 +16,11 @@ import (
 type sample struct {
 	Pos int64  `json:"pos"`
 	CRC uint32 `json:"crc"`
-	// Incomplete is set if samples between this one and the next were dropped. A file that ends there may be an earlier version.
+	// Incomplete is set if samples between this one and the next are lacking. A file that ends there may be an earlier version.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 
-// samples has those of the segments that compaction has rewritten, in the order of their positions.
+// samples has those of the segments that compaction or a repair has rewritten, in the order of their positions.
 type samples map[*segment.Segment][]sample
 
 // maxSamples bounds those of one segment. Only a rewrite that leaves all sampled batches in place increases their number.
@@ -74,15 +74,33 @@ func sampleChange(old, new *segment.Segment, earlier []sample) (taken []sample) 
 	return taken
 }
 
-// samplesAfterRepair returns the samples from before the damage that hold for the repaired segments. The caller holds changing.
-func (p *Partition) samplesAfterRepair(repaired []*segment.Segment) samples {
-	kept := samples{}
+// samplesAfterRepair keeps the samples of a segment that is again what it was before its damage. The caller holds changing.
+func (p *Partition) samplesAfterRepair(repaired []*segment.Segment, gapsBelow int64) samples {
+	taken := samples{}
 	for _, s := range repaired {
-		if i := slices.IndexFunc(p.manifest.compacted, func(l listedSegment) bool { return l.Base == s.Base() }); i >= 0 {
-			kept[s] = slices.DeleteFunc(slices.Clone(p.manifest.compacted[i].Samples), func(at sample) bool { return !at.holdsFor(s) })
+		same := func(l listedSegment) bool {
+			return l.describes(s) && !slices.ContainsFunc(l.Samples, func(at sample) bool { return !at.holdsFor(s) })
+		}
+		if i := slices.IndexFunc(p.manifest.compacted, same); i >= 0 {
+			taken[s] = p.manifest.compacted[i].Samples
+		} else if s.Base() < gapsBelow && s.Size() > 0 {
+			taken[s] = sampleEnds(s)
 		}
 	}
-	return kept
+	return taken
+}
+
+// sampleEnds returns the first and the last batch of a segment from which earlier files of its name may differ anywhere.
+func sampleEnds(s *segment.Segment) (taken []sample) {
+	_ = s.Headers(0, func(f segment.Found) bool {
+		taken = append(taken, sample{Pos: f.Pos, CRC: f.Header.CRC, Incomplete: true})
+		return false
+	})
+	var last sample
+	if s.Last(func(h record.Header) { last = sample{Pos: s.Size() - h.Size(), CRC: h.CRC} }) == nil && last.Pos > 0 && last.holdsFor(s) {
+		taken = append(taken, last)
+	}
+	return taken
 }
 
 func (at sample) holdsFor(s *segment.Segment) bool {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
 	"path"
 	"slices"
@@ -48,7 +49,7 @@ func TestRemediesForALostSegmentOfAnOnlyReplica(t *testing.T) {
 		})
 		s.awaitHealthSays("--accept-loss")
 		s.whileStopped(4, func(disk vfs.FS) { require.NoError(s, vfs.WriteFile(disk, file, outdated)) })
-		s.awaitHealthSays(adviceForMixedFiles)
+		s.awaitHealthSays(file + " is not the segment that this log had. If only this file was copied in, stop the node, move the file away")
 		s.whileStopped(4, func(disk vfs.FS) { require.NoError(s, disk.Rename(file, "/outdated")) })
 		s.awaitHealthSays("--accept-loss")
 		s.whileStopped(4, func(disk vfs.FS) { require.NoError(s, disk.Rename("/copy", file)) })
@@ -56,6 +57,34 @@ func TestRemediesForALostSegmentOfAnOnlyReplica(t *testing.T) {
 		require.NotContains(s, s.expectCommand(0, "consume table --until end --format %k,", "kept,"), "gone")
 		s.mustRun("scrub table")
 	}})
+}
+
+// Health names the damaged file, so no later record may be in it.
+func TestACopyOfADamagedActiveSegmentCostsNoLaterRecords(t *testing.T) {
+	const file = "/data/single-0/00000000000000000000.log"
+	runStory(t, func(t *testing.T, s *story) {
+		s.mustRun("topic create single --partitions 1 --replication-factor 1")
+		s.mustRun("reassign start single:0=2")
+		s.appendRecords("single", "first=1")
+		s.appendRecords("single", "second=1")
+		n := s.nodes[2]
+		intact, err := vfs.ReadFile(n.disk, file)
+		require.NoError(t, err)
+		s.whileStopped(2, func(disk vfs.FS) {
+			require.NoError(t, vfs.WriteFile(disk, file, bytes.Replace(intact, []byte("first"), []byte("wrong"), 1)))
+		})
+		s.awaitInSync()
+		s.commandLine("scrub single --wait 1s")
+		s.awaitHealthSays("--accept-loss")
+		time.Sleep(2 * time.Second)
+		s.appendRecords("single", "third=1")
+		n.killProcess()
+		require.NoError(t, vfs.WriteFile(n.disk, file, intact))
+		require.NoError(t, n.start())
+		s.awaitInSync()
+		s.expectCommand(0, "consume single --until end --format %k,", "first,second,third,")
+		s.mustRun("scrub single")
+	})
 }
 
 // Such a log is either refused or made right from the tier.

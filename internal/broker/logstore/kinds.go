@@ -5,7 +5,7 @@ type Kind uint8
 
 // The kinds of job. Each needs a row and a column in conflicts, and a job in the test of pairs.
 const (
-	Upkeep       Kind = iota // removes the files of dropped segments, and rebuilds indexes
+	Upkeep       Kind = iota // removes the files of dropped segments, rebuilds indexes, and rolls a damaged segment
 	Scrub                    // verifies a piece of the log, and records the damage
 	Retention                // drops expired segments
 	Tier                     // rolls for an upload, or drops what the tier holds or has deleted

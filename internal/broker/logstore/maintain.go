@@ -102,6 +102,17 @@ func (l *Log) needsUpkeep() {
 	}
 }
 
+// sealDamage rolls an active segment that is damaged. An operator may replace that file, which must not cost later records.
+func (l *Log) sealDamage() (err error) {
+	p := l.Partition()
+	segs := p.Segments()
+	inActive := func(d partition.Damage) bool { return !d.Unreadable && d.From >= segs[len(segs)-1].Base() }
+	if p.Err() == nil && slices.ContainsFunc(p.Damage(), inActive) {
+		_, err = l.Roll()
+	}
+	return err
+}
+
 // upkeep removes the files of dropped segments and enforces flush.ms.
 func upkeep(ctx context.Context, l *Log) {
 	expired := false
@@ -112,7 +123,7 @@ func upkeep(ctx context.Context, l *Log) {
 		} else if flushDue {
 			l.RequestFlush()
 		}
-		if more {
+		if l.sealDamage() != nil || more {
 			l.needsUpkeep()
 		}
 		expired = expiredAsAWhole(l.Partition())

@@ -138,8 +138,13 @@ func (l listedSegment) refuseOtherBatches(s *segment.Segment) error {
 	_, err := s.NewChecker().Run(nil, x, segment.Visitor{Batch: func(b record.Batch, pos int64) error {
 		end := pos + int64(len(b))
 		displaced := func(at sample) bool { return pos < at.Pos && at.Pos < end || pos == at.Pos && b.CRC() != at.CRC }
-		if b.BaseOffset() < l.End && (end > l.Size || unproven && end == s.Size() || slices.ContainsFunc(l.Samples, displaced)) {
+		switch {
+		case b.BaseOffset() >= l.End:
+		case end > l.Size || slices.ContainsFunc(l.Samples, displaced):
 			return foreignSegment(s)
+		case unproven && end == s.Size():
+			return fmt.Errorf("%w. If you are sure that nothing was copied, the file was cut short: stop the node and add a byte to it "+
+				"with truncate -s +1, so that it counts as damaged and keeps its records", foreignSegment(s))
 		}
 		return nil
 	}})

@@ -59,6 +59,60 @@ func TestRemediesForALostSegmentOfAnOnlyReplica(t *testing.T) {
 	}})
 }
 
+// loseOnAllReplicas changes the first segment of a compacted topic on three brokers, and gives up what that has cost.
+func (s *story) loseOnAllReplicas(change func(content []byte) []byte) {
+	s.mustRun("topic create table --partitions 1 --replication-factor 3 --config cleanup.policy=compact")
+	s.mustRun("reassign start table:0=4,1,2")
+	for _, r := range []string{"alice=1", "bob=1", "carol=1", "alice=2"} {
+		s.appendRecords("table", r)
+	}
+	s.mustRun("compaction run table --wait")
+	s.appendRecords("table", "last=1")
+	time.Sleep(2 * time.Minute) // The metadata record the progress.
+	for _, id := range []int32{4, 1, 2} {
+		s.nodes[id].killProcess()
+		s.changeFirstSegment(s.nodes[id].disk, change)
+	}
+	s.startTogether(4, 1, 2)
+	s.awaitInSync()
+	s.commandLine("scrub table --wait 5s")
+	s.awaitHealthSays("--accept-loss")
+	s.commandLine("scrub table --accept-loss --broker 4")
+	s.commandLine("scrub table --accept-loss")
+	s.mustRun("scrub table")
+}
+
+func (s *story) changeFirstSegment(disk vfs.FS, change func(content []byte) []byte) {
+	const file = "/data/table-0/00000000000000000000.log"
+	content, err := vfs.ReadFile(disk, file)
+	require.NoError(s, err)
+	require.NoError(s, vfs.WriteFile(disk, file, change(content)))
+}
+
+func TestRemediesForACompactedSegmentThatNoReplicaHas(t *testing.T) {
+	followEach(t, map[string]func(*story){
+		// The first replica that gives it up has no byte left to compact, and the others wait for that pass.
+		"all of it": func(s *story) {
+			s.loseOnAllReplicas(func([]byte) []byte { return nil })
+			s.expectCommand(0, "consume table --until end --format %k,", "last,")
+		},
+		"one batch, and later its end": func(s *story) {
+			s.loseOnAllReplicas(func(content []byte) []byte { return bytes.Replace(content, []byte("bob"), []byte("bad"), 1) })
+			s.whileStopped(4, func(disk vfs.FS) {
+				s.changeFirstSegment(disk, func(content []byte) []byte { return content[:bytes.Index(content, []byte("carol"))+len("carol")+3] })
+			})
+			s.awaitHealthSays("truncate -s +1")
+			s.whileStopped(4, func(disk vfs.FS) {
+				s.changeFirstSegment(disk, func(content []byte) []byte { return append(content, 0) })
+			})
+			s.awaitInSync()
+			s.mustRun("scrub table")
+			s.expectCommand(0, "consume table --until end --format %k,", "carol,alice,last,")
+			s.expectCommand(0, "audit --topic table", "all replicas agree")
+		},
+	})
+}
+
 // Health names the damaged file, so no later record may be in it.
 func TestACopyOfADamagedActiveSegmentCostsNoLaterRecords(t *testing.T) {
 	const file = "/data/single-0/00000000000000000000.log"

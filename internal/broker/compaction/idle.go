@@ -48,7 +48,7 @@ const rollsPerLag = 10
 // addIdleWork applies the two rules. backoff is log.cleaner.backoff.ms.
 func (p *plan) addIdleWork(log *partition.Partition, backoff time.Duration) error {
 	s, cfg, end := p.idle, log.Config(), log.LogEndOffset()
-	if s.cleanTo > p.From && p.DirtyBytes > 0 && !p.sealing {
+	if min(s.cleanTo, p.End.Offset) > p.From && !p.sealing { // Empty segments count too, because others wait for the progress.
 		p.add(rolled, p.notBefore)
 	}
 	if min(s.cleanTo, end) > max(p.unsealedFrom, p.From) && !p.sealing { // see catchUpLocked

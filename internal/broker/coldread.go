@@ -107,9 +107,9 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 	if tiered && src.awaitsManifest(req.Offset) {
 		return r.emptyRead(), true, reader.ErrPending
 	}
-	for {
+	for damagedAt := int64(-1); ; {
 		log := r.log()
-		if tiered && req.Offset < r.diskFrom() && req.Offset >= log.LogStartOffset() && log.Err() == nil {
+		if tiered && (req.Offset < r.diskFrom() || req.Offset == damagedAt) && req.Offset >= log.LogStartOffset() && log.Err() == nil {
 			res, after, err := r.readCold(src, req)
 			if after > 0 && after >= res.End(req.UpTo) {
 				err = r.passGap(req, &res)
@@ -125,6 +125,8 @@ func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRe
 		switch {
 		case err == nil:
 			return res, false, nil
+		case tiered && req.Offset != damagedAt && src.replacesDamage(req.Offset, err):
+			damagedAt = req.Offset
 		case !errors.Is(err, partition.ErrBelowLocalStart):
 			return res, false, r.diskReadError(err)
 		case !tiered:

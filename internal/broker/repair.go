@@ -69,7 +69,8 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 			break
 		}
 		if err != nil && r.inTier(h.Damage) {
-			err = errors.New("the tier has them, so this broker removes them from its disk once the store confirms that")
+			job.requestUpload(ctx)
+			err = errAwaitsDrop
 		}
 		s.finish(d, job, err)
 		resign, rest = resign || job.needsOtherLeader(err), max(rest, job.rest(err))
@@ -193,6 +194,9 @@ func (l *lostOffsets) add(from, to int64) {
 // run returns nil if the hole is closed.
 func (j *repair) run(ctx context.Context) error {
 	r := j.r
+	if uploaded := r.uploadedBelow(); j.hole.From < min(uploaded, r.log().FetchFloor()) && uploaded < j.hole.To {
+		j.hole.From = uploaded // Once that part is repaired and uploaded, the segment can be dropped.
+	}
 	if j.hole.From < r.log().FetchFloor() { // T14
 		return errors.New("another replica may still have values there whose tombstones this one has removed")
 	}
@@ -290,7 +294,8 @@ func (j *repair) reportLoss() {
 // giveUp turns what is left of the hole into a gap, as compaction leaves one, with the markers that transactions need.
 func (j *repair) giveUp(ctx context.Context) error {
 	for _, rest := range j.r.log().Damage() {
-		if rest.From < j.hole.From || rest.To > j.hole.To {
+		rest.From = max(rest.From, j.r.uploadedBelow())
+		if rest.From < j.hole.From || rest.To > j.hole.To || rest.From >= rest.To {
 			continue
 		}
 		markers, err := j.r.log().LostMarkers(rest)

@@ -45,6 +45,7 @@ func (b *Broker) readRange(req *private.RangeRequest) (res private.RangeResponse
 	if _, unverified := r.stored.UnverifiedFrom(); unverified || r.role.is(outdated) || r.stored.Incarnation() != req.Incarnation {
 		return res, fmt.Errorf("%s is not the replica that is asked for, or not verified: %w", r.tp, kerr.ReplicaNotAvailable)
 	}
+	r.uploadForRepair(req.From, req.To)
 	log, synced := r.log(), r.syncedEpoch()
 	generation, o := log.Generation(), log.Offsets()
 	switch {

@@ -80,18 +80,3 @@ func (r *replica) Restarted(err error) {
 	r.b.tiers.CountRestart(err)
 	r.wakeTier()
 }
-
-// inTier reports whether the tier holds damaged offsets. If so, it has the disk give them up.
-func (r *replica) inTier(d partition.Damage) bool {
-	t := r.tier.Load()
-	if t == nil || t.InConflict() {
-		return false
-	}
-	if r.reportedWhole(r.partitionState()) { // the report has to be withdrawn first, or the tier could go too
-		r.b.registration.ReportDirs(r)
-	} else {
-		t.DropDamaged(d.To)
-	}
-	mark, _ := r.log().TierMark()
-	return d.To <= mark.End
-}

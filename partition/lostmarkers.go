@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/lists"
@@ -24,13 +25,23 @@ type LostMarkers struct {
 	Presumed []AbortedTxn
 }
 
-// LostMarkers works out the markers for an entry of Damage. It changes nothing. Open is valid with an error too.
-func (p *Partition) LostMarkers(d Damage) (LostMarkers, error) {
-	open, err := p.openAt(d.From)
+// TierEnd is what a tier knows about the transactions at its end. The zero value knows nothing.
+type TierEnd struct {
+	Offset int64
+	// Snapshot is the state of the producers at Offset, in the format of a .snapshot file.
+	Snapshot []byte
+	// Committed has the outcomes of transactions that are open there, by producer id.
+	Committed map[int64]bool
+}
+
+// LostMarkers works out the markers for an entry of Damage, or for its part above the tier. It changes nothing. Open is valid with an
+// error too.
+func (p *Partition) LostMarkers(d Damage, tier TierEnd) (LostMarkers, error) {
+	m := &markerSearch{p: p, d: d, s: p.log.From(d.From)[0], placed: map[int64]record.Batch{}}
+	open, err := m.openTransactions(tier)
 	if err != nil || len(open) == 0 {
 		return LostMarkers{}, err
 	}
-	m := &markerSearch{p: p, d: d, s: p.log.From(d.From)[0], placed: map[int64]record.Batch{}}
 	if err := m.run(open); err != nil {
 		return LostMarkers{Open: true}, err
 	}
@@ -44,9 +55,13 @@ func (p *Partition) LostMarkers(d Damage) (LostMarkers, error) {
 	return result, nil
 }
 
-// openAt returns the producers whose transactions are open at an offset.
-func (p *Partition) openAt(offset int64) (open []producer.Info, err error) {
-	producers, err := p.producersAt(offset)
+// openTransactions returns the producers whose transactions are open where the damage begins.
+func (m *markerSearch) openTransactions(tier TierEnd) (open []producer.Info, err error) {
+	p, offset := m.p, m.d.From
+	producers, err := m.replayFrom(tier)
+	if err == nil && len(p.damageIn(0, m.tierEnd)) == 0 { // Only the log has the transactions that were compacted before their upload.
+		producers, err = p.producersAt(offset)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -59,6 +74,25 @@ func (p *Partition) openAt(offset int64) (open []producer.Info, err error) {
 	return open, err
 }
 
+// replayFrom returns the producers at the damage without a look below the end of the tier, and notes what the tier has decided. It
+// returns nil if the tier is of no help.
+func (m *markerSearch) replayFrom(tier TierEnd) (producers *producer.State, err error) {
+	if len(tier.Snapshot) == 0 || tier.Offset < m.p.LocalStart() || tier.Offset > m.d.From {
+		return producers, nil
+	}
+	producers = &producer.State{}
+	if err := producers.Load(tier.Snapshot, 0, math.MaxInt64); err != nil {
+		return nil, err
+	}
+	err = m.p.replay(producers, tier.Offset, m.d.From)
+	m.tierEnd, m.decided = tier.Offset, maps.Clone(tier.Committed)
+	maps.DeleteFunc(m.decided, func(id int64, _ bool) bool {
+		txn, known := producers.Get(id)
+		return !known || txn.TxnFirstOffset < 0 || txn.TxnFirstOffset >= tier.Offset
+	})
+	return producers, err
+}
+
 // markerSearch is one call of LostMarkers.
 type markerSearch struct {
 	p *Partition
@@ -68,6 +102,9 @@ type markerSearch struct {
 	// rebuilt since lacks their markers, so its silence proves no commit.
 	aborted  []segment.Aborted
 	complete bool
+	// Damage below tierEnd hides nothing. decided has the outcomes of the open transactions that began there.
+	tierEnd int64
+	decided map[int64]bool
 
 	// placed has the markers by offset, and unplaced those whose offset is unknown.
 	placed   map[int64]record.Batch
@@ -124,7 +161,7 @@ func (m *markerSearch) loadIndex(h segment.Hole) (err error) {
 
 // decide adds the marker that a transaction needs, if any.
 func (m *markerSearch) decide(txn producer.Info) error {
-	if earlier := m.p.damageIn(txn.TxnFirstOffset, m.d.From); len(earlier) > 0 {
+	if earlier := m.p.damageIn(max(txn.TxnFirstOffset, m.tierEnd), m.d.From); len(earlier) > 0 && m.tierEnd < m.d.From {
 		return fmt.Errorf("a transaction also runs through the damage at offset %d, which must be repaired or given up first", earlier[0].From)
 	}
 	marker := func(commit bool) record.Batch {
@@ -136,8 +173,12 @@ func (m *markerSearch) decide(txn producer.Info) error {
 		return nil
 	}
 	next, err := m.p.sequelOf(txn, m.d)
-	switch {
+	switch commit, decided := m.decided[txn.ProducerID]; {
 	case err != nil || next.continues:
+	case decided:
+		if next.in == nil || next.aborts == commit { // Otherwise the producer's next marker does as well.
+			m.unplaced = append(m.unplaced, marker(commit))
+		}
 	case next.separate && (m.complete || next.in == m.s):
 		m.unplaced = append(m.unplaced, marker(true))
 	case !m.complete:

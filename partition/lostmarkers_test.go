@@ -79,7 +79,7 @@ func TestGivingUpDamageKeepsTheOutcomesOfTransactions(t *testing.T) {
 			name := fmt.Sprintf("offsets %d to %d, bump %t, dense %t, wipe %t, rebuild %t", from, to-1, bump, dense, wipe, rebuild)
 			b := transactions(t, script, bump, dense)
 			d := b.harm(from, to, wipe, rebuild)
-			markers, err := b.part.LostMarkers(d)
+			markers, err := b.part.LostMarkers(d, TierEnd{})
 			if err != nil && !evident && to-from == 1 && strings.Contains(err.Error(), "which of 2 open") {
 				continue
 			}
@@ -108,6 +108,6 @@ func TestGivingUpDamageKeepsTheOutcomesOfTransactions(t *testing.T) {
 
 func TestDamageIsNotGivenUpWithoutRoomForItsMarkers(t *testing.T) {
 	b := transactions(t, "dDadcC", false, false)
-	_, err := b.part.LostMarkers(b.harm(2, 3, true, true))
+	_, err := b.part.LostMarkers(b.harm(2, 3, true, true), TierEnd{})
 	require.ErrorContains(t, err, "delete the records before offset 3")
 }

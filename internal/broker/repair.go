@@ -54,11 +54,11 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 		return
 	}
 	s.refreshLocked(d)
-	holes, request, acceptLoss := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r)
+	holes, request, acceptLoss, foundAt := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r), d.foundAt
 	s.mu.Unlock()
 	resign, rest := false, time.Duration(0)
 	for _, h := range holes {
-		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost()}
+		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost(), foundAt: foundAt}
 		err := job.run(ctx)
 		job.reportLoss()
 		if ctx.Err() != nil {
@@ -68,9 +68,8 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 			request = d.served
 			break
 		}
-		if err != nil && r.inTier(h.Damage) {
-			job.requestUpload(ctx)
-			err = errAwaitsDrop
+		if err != nil {
+			err = job.leaveToTier(ctx, h.Damage, err)
 		}
 		s.finish(d, job, err)
 		resign, rest = resign || job.needsOtherLeader(err), max(rest, job.rest(err))
@@ -165,6 +164,7 @@ type repair struct {
 	acceptLoss bool
 	// wasLost is set if no replica had the records at the last attempt.
 	wasLost bool
+	foundAt time.Time
 
 	want replication.Range
 	// firstHeld is the first offset that a source has, or the end of the hole.
@@ -293,12 +293,16 @@ func (j *repair) reportLoss() {
 
 // giveUp turns what is left of the hole into a gap, as compaction leaves one, with the markers that transactions need.
 func (j *repair) giveUp(ctx context.Context) error {
+	tier, unread := j.r.tierEnd(ctx)
 	for _, rest := range j.r.log().Damage() {
-		rest.From = max(rest.From, j.r.uploadedBelow())
+		rest.From = max(rest.From, j.r.uploadedBelow(), tier.Offset)
 		if rest.From < j.hole.From || rest.To > j.hole.To || rest.From >= rest.To {
 			continue
 		}
-		markers, err := j.r.log().LostMarkers(rest)
+		markers, err := j.r.log().LostMarkers(rest, tier)
+		if unread != nil && j.r.tierMayContradict(markers) {
+			err = fmt.Errorf("the tier may know how their transactions have ended, and cannot be read: %w", unread)
+		}
 		if markers.Open && j.r.partitionState().Leader != j.r.b.o.NodeID { // The followers copy its markers, so all agree.
 			err = errors.New("a transaction is open there, so the leader must give them up first")
 		}

@@ -38,6 +38,44 @@ func (r *replica) inTier(d partition.Damage) bool {
 	return d.To <= r.uploadedBelow()
 }
 
+// leaveToTier follows a failed attempt on a hole, and returns what that waits for now.
+func (j *repair) leaveToTier(ctx context.Context, hole partition.Damage, failure error) error {
+	t := j.r.tier.Load()
+	unread := t != nil && t.Writable() == nil && !t.InConflict() && t.Confirmed().Before(j.foundAt)
+	switch {
+	case j.r.inTier(j.r.restOf(hole)):
+		j.requestUpload(ctx)
+		return errAwaitsDrop
+	case unread && errors.Is(failure, replication.ErrNoCopy): // A follower hears of uploads late.
+		t.Refresh()
+		return errors.New("the tier may have them, and has not been read yet; if that lasts, see kbroker tier describe")
+	}
+	return failure
+}
+
+// restOf returns a hole without the part above the tier, if that is closed.
+func (r *replica) restOf(hole partition.Damage) partition.Damage {
+	above := partition.Damage{From: r.uploadedBelow(), To: hole.To}
+	if hole.From < above.From && !slices.ContainsFunc(r.log().Damage(), func(d partition.Damage) bool { return overlap(d, above) }) {
+		hole.To = min(hole.To, above.From)
+	}
+	return hole
+}
+
+func (r *replica) tierEnd(ctx context.Context) (partition.TierEnd, error) {
+	if t := r.tier.Load(); t != nil && !t.InConflict() {
+		return t.End(ctx)
+	}
+	return partition.TierEnd{}, nil
+}
+
+// tierMayContradict reports whether markers that were worked out without the store could give a transaction a second outcome.
+func (r *replica) tierMayContradict(markers partition.LostMarkers) bool {
+	uploaded := r.uploadedBelow()
+	return slices.ContainsFunc(markers.Presumed, func(txn partition.AbortedTxn) bool { return txn.FirstOffset < uploaded }) ||
+		slices.ContainsFunc(r.log().Damage(), func(d partition.Damage) bool { return d.From < uploaded })
+}
+
 // requestUpload has the leader upload the rest of the damaged segment. Its own segments end elsewhere, so on an idle topic that could
 // take until the next roll.
 func (j *repair) requestUpload(ctx context.Context) {

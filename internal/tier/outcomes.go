@@ -68,6 +68,19 @@ func (p *Partition) dropUndecided(ctx context.Context, m *manifest.Manifest, end
 	return committed, nil
 }
 
+// End asks the store what the tier knows about the transactions at its end. A tier with another history says nothing about this log.
+func (p *Partition) End(ctx context.Context) (partition.TierEnd, error) {
+	l, err := p.reload(ctx)
+	if err != nil || l.borrowed || len(l.Objects) == 0 || p.InConflict() {
+		return partition.TierEnd{}, err
+	}
+	end, err := p.readEnd(ctx, l.Manifest)
+	if err == nil {
+		end.committed, err = p.dropUndecided(ctx, l.Manifest, end)
+	}
+	return partition.TierEnd{Offset: l.End, Snapshot: end.snapshot, Committed: end.committed}, err
+}
+
 // openBelow returns the producers whose open transactions began below an offset.
 func openBelow(log *partition.Partition, offset int64) []partition.ProducerState {
 	return slices.DeleteFunc(log.DescribeProducers(), func(s partition.ProducerState) bool {
@@ -97,6 +110,11 @@ func (p *Partition) addCompactedOutcomes(ctx context.Context, m *manifest.Manife
 		if _, known := committed[open.ProducerID]; known {
 			continue
 		}
+		if later, err := beganAfterLostMarker(ctx, p.replica.Log(), open, m.End); err != nil {
+			return err
+		} else if later {
+			continue
+		}
 		decided, err := p.decides(ctx, m, open)
 		if decided {
 			committed[open.ProducerID], err = p.servesAsCommitted(ctx, m, open.ProducerID, open.TxnFirstOffset, m.End)
@@ -106,6 +124,18 @@ func (p *Partition) addCompactedOutcomes(ctx context.Context, m *manifest.Manife
 		}
 	}
 	return nil
+}
+
+// beganAfterLostMarker reports whether a transaction that the tier does not have open really began above its end. It seems older if
+// damage, which may have been dropped since, has hidden the previous marker. Only its coordinator may end it.
+func beganAfterLostMarker(ctx context.Context, log *partition.Partition, open partition.ProducerState, end int64) (bool, error) {
+	first := open.TxnFirstOffset
+	dropped := log.LogStartOffset() <= first && first < log.LocalStart()
+	if !dropped && !slices.ContainsFunc(log.Damage(), func(d partition.Damage) bool { return first < d.To && d.From < end }) {
+		return false, nil
+	}
+	_, found, err := firstTransactional(ctx, log, open.ProducerID, end, log.LogEndOffset())
+	return found, err
 }
 
 // endAsDecided appends the markers of the open transactions that the tier has decided. The markers of the fenced producers
@@ -160,6 +190,11 @@ func (p *Partition) compareOutcomes(ctx context.Context, m *manifest.Manifest, o
 	disputed, err := abortedByOneSide(log, footer)
 	if err != nil {
 		return err
+	}
+	for _, d := range log.Damage() { // It may hide a marker, so earlier batches may belong to another transaction.
+		if d.From < o.End {
+			from = max(from, min(d.To, o.End))
+		}
 	}
 	for _, txn := range disputed {
 		// An index that was rebuilt after compaction can begin a transaction too early, at batches that are no longer transactional.

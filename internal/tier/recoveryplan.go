@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -92,7 +93,7 @@ func (p *Partition) planTransactions(t *term, plan *recoveryPlan) (err error) {
 	if len(plan.Objects) == 0 || plan.endsAtRestore() || !plan.restart && log.LogEndOffset() <= plan.End && len(openBelow(log, plan.End)) == 0 {
 		return nil
 	}
-	if plan.end, err = p.readEnd(t, plan.Manifest); err != nil || !plan.end.known || plan.restart {
+	if plan.end, err = p.readEnd(t.ctx, plan.Manifest); err != nil || !plan.end.known || plan.restart {
 		return err
 	}
 	committed, err := p.dropUndecided(t.ctx, plan.Manifest, plan.end)
@@ -180,9 +181,9 @@ type tierEnd struct {
 	committed map[int64]bool
 }
 
-func (p *Partition) readEnd(t *term, m *manifest.Manifest) (end tierEnd, err error) {
+func (p *Partition) readEnd(ctx context.Context, m *manifest.Manifest) (end tierEnd, err error) {
 	o := &m.Objects[len(m.Objects)-1]
-	last, snapshot, err := p.readLastTail(t, o)
+	last, snapshot, err := p.readLastTail(ctx, o)
 	if bucket.Damaged(err) { // waiting would not bring the producers back
 		p.ReportDamage(o.ID, err)
 		return end, nil
@@ -198,9 +199,9 @@ const tailReads = 5
 
 // readLastTail is bucket.ReadTail with repeats. Without the tail, the transactions that are open at the end of the tier may get
 // another outcome for good, which one garbled download must not cause.
-func (p *Partition) readLastTail(t *term, o *manifest.Object) (last *object.Footer, snapshot []byte, err error) {
+func (p *Partition) readLastTail(ctx context.Context, o *manifest.Object) (last *object.Footer, snapshot []byte, err error) {
 	for range tailReads {
-		last, snapshot, err = bucket.ReadTail(t.ctx, p.m.o.Store, p.id, o)
+		last, snapshot, err = bucket.ReadTail(ctx, p.m.o.Store, p.id, o)
 		if !bucket.Damaged(err) { // mutant: trust-one-download
 			break
 		}

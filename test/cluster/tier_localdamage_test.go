@@ -1,12 +1,18 @@
 package cluster
 
 import (
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // withSegmentAcrossTheTierEnd runs a test on an idle topic whose last record is not uploaded. The leader, broker 2, has only that one on
@@ -42,14 +48,17 @@ func (c *cluster) leadWithEmptySegment() {
 	require.NoError(c, n.start())
 }
 
-func (c *cluster) requireRepairedWithKeys(last string) {
+func (c *cluster) requireRepairedWithKeys(keys string) {
 	c.awaitInSync()
 	time.Sleep(time.Minute)
+	_, health := c.commandLine("health")
+	require.NotContains(c, health, "has damaged records")
 	c.expectCommand(0, "scrub t")
 	c.putAndWait(0, "next=1")
 	for _, order := range [][]int32{{3, 2}, {2, 3}} {
 		c.reorder(order...)
-		c.expectCommand(0, "consume t --until end --format %k,", "alice,", last+",next,")
+		got := c.expectCommand(0, "consume t --until end --isolation read_committed --format %k,")
+		require.Contains(c, strings.ReplaceAll(got, "gone,", ""), keys+",next,")
 	}
 }
 
@@ -57,7 +66,7 @@ func TestAnIdleLeaderUploadsWhatADamagedFollowerHasToDrop(t *testing.T) {
 	withSegmentAcrossTheTierEnd(t, func(c *cluster, follower *clusterNode) {
 		follower.flipBit(firstSegmentOfT, 0)
 		c.commandLine("scrub t --wait 1s")
-		c.requireRepairedWithKeys("bob,last")
+		c.requireRepairedWithKeys("alice,bob,last")
 	})
 }
 
@@ -66,7 +75,7 @@ func TestALeaderWithDamageAcrossTheTierEndServesTheTierAndRepairsTheRest(t *test
 		c.leadWithEmptySegment()
 		c.expectCommand(0, "consume t --until 4 --format %k,", "alice,", "bob,")
 		require.NoError(c, c.nodes[2].start())
-		c.requireRepairedWithKeys("bob,last")
+		c.requireRepairedWithKeys("alice,bob,last")
 	})
 }
 
@@ -79,6 +88,104 @@ func TestAcceptedLossAcrossTheTierEndKeepsWhatTheTierHas(t *testing.T) {
 		c.commandLine("scrub t --accept-loss")
 		_, health := c.commandLine("health")
 		require.Contains(c, health, "t-0 on broker 3 (offsets 4 to 4")
-		c.requireRepairedWithKeys("bob")
+		c.requireRepairedWithKeys("alice,bob")
 	})
+}
+
+// withTransactionAcrossTheTierEnd is like withSegmentAcrossTheTierEnd. The tier ends at offset 5, inside a transaction, and the offsets 1, 3
+// and 7 are markers. The first is all that ends its producer's work.
+func withTransactionAcrossTheTierEnd(t *testing.T, how kgo.TransactionEndTry, test func(c *cluster, first txn)) {
+	withCompactedTier(t, 2, "cleanup.policy=delete local.retention.bytes=1", func(c *cluster) {
+		c.reorder(2, 3)
+		once, x := txn{c, c.client(kgo.DefaultProduceTopic("t"), kgo.TransactionalID("once"))}, c.txn("t")
+		defer once.cl.Close()
+		defer x.cl.Close()
+		for _, each := range []txn{once, x} {
+			each.write("early=1")
+			each.end(kgo.TryCommit)
+			time.Sleep(time.Second)
+		}
+		x.write("below=1")
+		c.setTopicConfigs("t", "remote.upload.interval.ms=5000")
+		time.Sleep(20 * time.Second)
+		c.setTopicConfigs("t", "remote.upload.interval.ms=86400000")
+		require.NoError(c, x.cl.ProduceSync(c.Context(), recordOf("above=1")).FirstErr())
+		c.putAndWait(0, "plain=1")
+		x.end(how)
+		time.Sleep(time.Minute)
+		c.putAndWait(0, "last=1")
+		c.awaitLocalStart("t", 5, c.nodes[2])
+		require.EqualValues(c, 5, c.storedManifest("t").End)
+		test(c, once)
+	}, "transaction.state.log.replication.factor=2", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1")
+}
+
+func TestAcceptedLossKeepsTheOutcomeThatTheTierHas(t *testing.T) {
+	for how, want := range map[kgo.TransactionEndTry]string{kgo.TryCommit: "early,early,below,above,last", kgo.TryAbort: "early,early,last"} {
+		for _, order := range [][]int32{{2, 3}, {3, 2}} {
+			t.Run(fmt.Sprint(how, order), func(t *testing.T) {
+				withTransactionAcrossTheTierEnd(t, how, func(c *cluster, _ txn) {
+					c.reorder(order...)
+					c.nodes[3].flipBit(firstSegmentOfT, 3)
+					c.nodes[3].zeroBatch(firstSegmentOfT, 6)
+					c.nodes[2].zeroBatch("/data/t-0/00000000000000000005.log", 6)
+					leader := c.nodes[order[0]]
+					leader.store.SetAway(true)
+					c.expectCommand(1, "scrub t --accept-loss --wait 5s", "the tier may know how their transactions have ended")
+					leader.store.SetAway(false)
+					c.commandLine("scrub t --accept-loss")
+					c.requireRepairedWithKeys(want)
+				})
+			})
+		}
+	}
+}
+
+func TestAMarkerThatOnlyTheTierHasStillEndsItsTransaction(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		t.Run(fmt.Sprint("leads=", leads), func(t *testing.T) {
+			withTransactionAcrossTheTierEnd(t, kgo.TryCommit, func(c *cluster, _ txn) {
+				n := c.nodes[3]
+				if leads {
+					c.expectCommand(0, "reassign start t:0=3")
+				}
+				n.killProcess()
+				n.flipBit(firstSegmentOfT, 1)
+				require.NoError(c, n.start())
+				c.requireRepairedWithKeys("early,early,below,above,plain,last")
+				require.Positive(c, n.total("kbroker_damage_found_total"))
+			})
+		})
+	}
+}
+
+// Without the marker, the log takes the running transaction for the rest of the one that the tier has committed.
+func TestAMarkerThatOnlyTheTierHasDecidesNoLaterTransaction(t *testing.T) {
+	withTransactionAcrossTheTierEnd(t, kgo.TryCommit, func(c *cluster, first txn) {
+		c.expectCommand(0, "reassign start t:0=3")
+		first.write("aborted=1")
+		n := c.nodes[3]
+		n.killProcess()
+		n.flipBit(firstSegmentOfT, 1)
+		require.NoError(c, n.start())
+		time.Sleep(20 * time.Second)
+		if err := first.cl.EndTransaction(c.Context(), kgo.TryAbort); err != nil { // A new coordinator aborts it first, as after a restore.
+			require.ErrorIs(c, err, kerr.ProducerFenced)
+		}
+		c.requireRepairedWithKeys("early,early,below,above,plain,last")
+	})
+}
+
+func (n *clusterNode) zeroBatch(path string, offset int64) {
+	f, err := n.disk.Open(path, os.O_RDWR, 0)
+	require.NoError(n.c, err)
+	defer f.Close()
+	pos := 0
+	for b := range record.Split(n.file(path)) {
+		if b.BaseOffset() == offset {
+			_, err = f.WriteAt(make([]byte, len(b)), int64(pos))
+			require.NoError(n.c, err)
+		}
+		pos += len(b)
+	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -136,6 +138,38 @@ func TestACompactedSegmentThatIsPutBackEndsItsDamageAndNoOther(t *testing.T) {
 			require.Empty(t, only.log.Damage(), "seed %d", seed)
 			require.Equal(t, l.read(partition.LastStable), only.read(partition.LastStable), "seed %d", seed)
 			require.Empty(t, only.scrub(), "seed %d", seed)
+		}
+	}
+}
+
+// The manifest cannot list either the old or the new segments while they are swapped.
+func TestASegmentThatIsLostAfterACrashInAPassIsRepaired(t *testing.T) {
+	for seed := range *backups / 15 {
+		l := newLab(t)
+		l.live(rand.New(rand.NewPCG(seed, 7)), seed, 40)
+		require.NoError(t, l.log.Close())
+		disk := faultfs.New(l.mem, 1)
+		l.fs = disk
+		require.NoError(t, l.open(true))
+		var crashes []*memfs.FS
+		disk.SetSerialHook(func(faultfs.Call) error {
+			crashes = append(crashes, l.mem.CrashClone(seed, 50*(len(crashes)%3)))
+			return nil
+		})
+		l.mustPass(coord.Limits{})
+		disk.SetSerialHook(func(faultfs.Call) error { return nil })
+		for i, crashed := range crashes {
+			whole := &lab{TB: t, fs: crashed.CrashClone(0, 100), dir: dir, cfg: l.cfg}
+			require.NoError(t, whole.open(false))
+			require.Empty(t, whole.scrub(), "seed %d, crash %d", seed, i)
+			for _, name := range l.logFiles(crashed) {
+				t.Run(fmt.Sprint(seed, i, " ", path.Base(name)), func(t *testing.T) {
+					lost := &lab{TB: t, fs: crashed.CrashClone(0, 100), dir: dir, cfg: l.cfg}
+					require.NoError(t, lost.fs.Remove(name))
+					require.NoError(t, lost.open(false)) // This start is killed too.
+					require.Equal(t, "right", lost.outcome(l, view{}, coord.Limits{}))
+				})
+			}
 		}
 	}
 }

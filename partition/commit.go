@@ -205,18 +205,17 @@ func (p committer) weakenManifest() error {
 	}
 	p.mu.Lock()
 	m := p.describeLocked(p.RecoveryPoint())
+	// Any other swap is going to be refused.
+	if s := p.swap; s != nil && s.generation == p.Generation() && !slices.ContainsFunc(s.old, (*segment.Segment).Retired) {
+		end, sealed := p.NextSegment(s.old[len(s.old)-1].Base())
+		if !sealed {
+			end = math.MaxInt64
+		}
+		m.listSwap(s, end, p.mu.samples)
+	}
 	p.mu.Unlock()
 	if !p.tiered {
 		m.Tier = ""
-	}
-	if s := p.swap; s != nil {
-		replaced := listedSegment{Base: s.old[0].Base(), End: math.MaxInt64}
-		if next, ok := p.NextSegment(s.old[len(s.old)-1].Base()); ok {
-			replaced.End = next
-		}
-		for _, list := range []*[]listedSegment{&m.Segments, &m.Empty, &m.Damaged} {
-			*list = slices.DeleteFunc(*list, replaced.overlaps)
-		}
 	}
 	return p.manifest.weaken(m)
 }

@@ -35,6 +35,8 @@ type manifest struct {
 	Damage [][2]int64 `json:"damage,omitempty"`
 	// Damaged lists the compacted segments among them as they were before, or as a partial repair has left them.
 	Damaged []listedSegment `json:"damaged,omitempty"`
+	// Swap has the segments that are being replaced, which the other lists leave out.
+	Swap listedSwap `json:"swap,omitzero"`
 	// Tier repeats the name of the mark of a tiered log, in case that file is lost. Start is the local start then.
 	Tier string `json:"tier,omitempty"`
 }
@@ -158,6 +160,9 @@ func (p *Partition) allowGapsLocked(below int64) error {
 // lostSegments compares the list of segments with the files. For each that is missing or short it returns a range of offsets that
 // lies in the resulting gap. It also tells the segments the checksums of their transaction indexes.
 func (m *manifest) lostSegments(log *seglog.Log) (lost []segment.Hole) {
+	if _, ok := m.Swap.outcome(log); !ok { // Any of the gaps there may be the loss.
+		lost = append(lost, segment.Hole{From: m.Swap.From, To: m.Swap.To})
+	}
 	for i, listed := range slices.Concat(m.Segments, m.Damaged) {
 		s := log.From(listed.Base)[0]
 		if listed.Size > 0 && (s.Base() != listed.Base || s.Size() < listed.Size) {

@@ -159,6 +159,7 @@ func (p opener) expect(m *manifest, o *Options, start int64) error {
 	opening.unscanned, opening.afterKafka = p.log.Active().Base(), m == nil && o.AfterKafka
 	if m != nil {
 		p.checks.gapsBelow.Store(m.GapsBelow)
+		p.checks.manifestDue.Store(m.Swap.To > 0)
 		opening.end, opening.synced = m.End, max(m.End, o.RecoveryPoint)
 		opening.lost = m.lostSegments(p.log) // mutant: ignore-short-segment
 		opening.lost = append(opening.lost, m.stillLost(p.log)...)

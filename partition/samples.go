@@ -78,10 +78,7 @@ func sampleChange(old, new *segment.Segment, earlier []sample) (taken []sample) 
 func (p *Partition) samplesAfterRepair(repaired []*segment.Segment, gapsBelow int64) samples {
 	taken := samples{}
 	for _, s := range repaired {
-		same := func(l listedSegment) bool {
-			return l.describes(s) && !slices.ContainsFunc(l.Samples, func(at sample) bool { return !at.holdsFor(s) })
-		}
-		if i := slices.IndexFunc(p.manifest.compacted, same); i >= 0 {
+		if i := slices.IndexFunc(p.manifest.compacted, func(l listedSegment) bool { return l.identifies(s) }); i >= 0 {
 			taken[s] = p.manifest.compacted[i].Samples
 		} else if s.Base() < gapsBelow && s.Size() > 0 {
 			taken[s] = sampleEnds(s)
@@ -103,6 +100,11 @@ func sampleEnds(s *segment.Segment) (taken []sample) {
 	return taken
 }
 
+// identifies is describes with a look at the sampled batches.
+func (l listedSegment) identifies(s *segment.Segment) bool {
+	return l.describes(s) && !slices.ContainsFunc(l.Samples, func(at sample) bool { return !at.holdsFor(s) })
+}
+
 func (at sample) holdsFor(s *segment.Segment) bool {
 	return hasHeader(s, at.Pos, func(h record.Header) bool { return h.CRC == at.CRC })
 }
@@ -113,7 +115,8 @@ func (p opener) adoptSamples(m *manifest) {
 		return
 	}
 	found := samples{}
-	for _, listed := range m.compacted() {
+	swapped, _ := m.Swap.outcome(p.log)
+	for _, listed := range append(m.compacted(), swapped...) {
 		if s := p.log.From(listed.Base)[0]; len(listed.Samples) > 0 && listed.describes(s) {
 			found[s] = listed.Samples
 		}

@@ -167,6 +167,9 @@ func (p editor) replace(s *swap) error {
 	if err := p.log.Finish(s.new); err != nil { // other changes do not wait for that
 		return fmt.Errorf("%s: %w", p.tp, err)
 	}
+	if next, _ := p.NextSegment(s.old[len(s.old)-1].Base()); next > p.RecoveryPoint() {
+		_ = p.Flush() // The manifest lists only synced segments. A full disk must not stop a swap that makes room.
+	}
 	s.samples = p.takeSamples(s.new)
 	return p.commit(p.by, func(c *change) error {
 		c.swap, s.gapsBelow = s, p.LogEndOffset()

@@ -65,6 +65,12 @@ func TestNoSyncIsWaitedForUnderTheLock(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.Retention = 100, time.Hour })
 			ff := b.faulty()
+			require.NoError(t, b.part.Close())
+			o := b.options(true)
+			o.Files = segment.NewCache(1024) // Each append rolls, and would have to sync a file that it evicts.
+			var err error
+			b.part, err = Open(t.Context(), o)
+			require.NoError(t, err)
 			for i := range 5 {
 				require.NoError(t, b.part.BecomeLeader(int32(i)))
 				b.produce("before")

@@ -144,7 +144,8 @@ func TestACompactedSegmentThatIsPutBackEndsItsDamageAndNoOther(t *testing.T) {
 
 // The manifest cannot list either the old or the new segments while they are swapped.
 func TestASegmentThatIsLostAfterACrashInAPassIsRepaired(t *testing.T) {
-	for seed := range *backups / 15 {
+	for n := range *backups / 15 {
+		seed := 48 + n // In 50, the power failure also tears the previous manifest.
 		l := newLab(t)
 		l.live(rand.New(rand.NewPCG(seed, 7)), seed, 40)
 		require.NoError(t, l.log.Close())
@@ -171,12 +172,8 @@ func TestASegmentThatIsLostAfterACrashInAPassIsRepaired(t *testing.T) {
 				t.Run(fmt.Sprint(seed, i, " ", path.Base(name)), func(t *testing.T) {
 					lost := &lab{TB: t, fs: crashed.CrashClone(0, 100), dir: dir, cfg: l.cfg}
 					require.NoError(t, lost.fs.Remove(name))
-					want := "right"
-					// This start is killed too. A power failure that keeps only the newer summary makes the loss look like a backup.
-					if lost.open(false) != nil && i%3 == 1 {
-						want = "refused"
-					}
-					require.Equal(t, want, lost.outcome(l, view{}, coord.Limits{}))
+					require.NoError(t, lost.open(false)) // This start is killed too.
+					require.Equal(t, "right", lost.outcome(l, view{}, coord.Limits{}))
 				})
 			}
 		}

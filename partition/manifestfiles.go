@@ -67,6 +67,11 @@ func (f *manifestFiles) store(m *manifest) error {
 	if err := vfs.ReplaceFile(f.in.FS, f.path(seglog.ManifestFile), encodeChecked(m)); err != nil {
 		return err
 	}
+	if m.Swap.To > 0 { // The summary does not count those segments, so it must not reach the disk first.
+		if err := syncFolder(f.in); err != nil {
+			return err
+		}
+	}
 	return f.summarize(m)
 }
 
@@ -80,8 +85,14 @@ func (f *manifestFiles) storeDurably(m *manifest) error {
 // weaken durably puts a manifest in the place of one that a change would make wrong. On a full disk it removes the manifest, so that
 // deletions can make room.
 func (f *manifestFiles) weaken(m *manifest) error {
-	if f.mayExist && f.store(m) == nil {
+	if !f.mayExist {
+		return nil
+	}
+	switch err := f.store(m); {
+	case err == nil:
 		return syncFolder(f.in)
+	case errors.Is(err, segment.ErrSync):
+		return err
 	}
 	return f.remove()
 }

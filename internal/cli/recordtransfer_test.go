@@ -175,3 +175,12 @@ func TestCopyCarriesTheSourcesDefaultRetention(t *testing.T) {
 	require.Contains(t, own, `"retention.ms": "604800000"`)
 	require.Contains(t, own, `"cleanup.policy": "delete"`)
 }
+
+func TestCopyCarriesTheLimitThatAdmitsFutureTimestamps(t *testing.T) {
+	s := shellFor(t, fake(t))
+	s.pipe("", "topic create t --config message.timestamp.after.max.ms=86400000 --config message.timestamp.before.max.ms=1000")
+	s.pipe("", "copy t u")
+	own := s.pipe("", "topic describe u --json").out
+	require.Contains(t, own, `"message.timestamp.after.max.ms": "86400000"`)
+	require.NotContains(t, own, "message.timestamp.before.max.ms")
+}

@@ -213,7 +213,8 @@ func createCommand(topic string, spec admin.NewTopic) string {
 func (j *topicCopy) createTarget(ctx context.Context, a *admin.Client, source admin.Topic) error {
 	configs := map[string]*string{timestampTypeKey: new("CreateTime")}
 	for key, value := range source.Configs {
-		if !strings.HasSuffix(key, ".replicas") && !strings.HasPrefix(key, "message.timestamp.") {
+		affectsOldTimestamps := strings.HasPrefix(key, "message.timestamp.") && key != "message.timestamp.after.max.ms"
+		if !strings.HasSuffix(key, ".replicas") && !affectsOldTimestamps {
 			configs[key] = &value
 		}
 	}

@@ -55,10 +55,12 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 	}
 	s.refreshLocked(d)
 	holes, request, acceptLoss, foundAt := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r), d.foundAt
+	tier := d.tier
+	d.tier = nil
 	s.mu.Unlock()
 	resign, rest := false, time.Duration(0)
 	for _, h := range holes {
-		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost(), foundAt: foundAt}
+		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost(), foundAt: foundAt, tier: tier}
 		err := job.run(ctx)
 		job.reportLoss()
 		if ctx.Err() != nil {
@@ -68,8 +70,14 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 			request = d.served
 			break
 		}
+		s.countGivenUp(job)
+		if job.needsTier { // The hole keeps its state, and a scrub waits, until the answer brings the next attempt.
+			s.tierReads.Add(r)
+			request = d.served
+			continue
+		}
 		if err != nil {
-			err = job.leaveToTier(ctx, h.Damage, err)
+			err = job.leaveToTier(ctx, err)
 		}
 		s.finish(d, job, err)
 		resign, rest = resign || job.needsOtherLeader(err), max(rest, job.rest(err))
@@ -112,15 +120,18 @@ func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
 			log.Warn("damaged records cannot be repaired yet; trying again", zap.Error(err))
 		}
 	}
-	switch {
-	case job.givenUp.count > 0:
-		s.offsetsGivenUp.Add(job.givenUp.count)
-		for _, sc := range s.mu.scrubs {
-			sc.noteGivenUp(d.r, job.hole)
-		}
-	case err == nil:
+	if err == nil && job.givenUp.count == 0 {
 		s.repaired.Add(1)
 		log.Info("damaged records were repaired", zap.Int32s("from_brokers", job.used))
+	}
+}
+
+func (s *damageState) countGivenUp(job *repair) {
+	s.offsetsGivenUp.Add(job.givenUp.count)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sc := range s.mu.scrubs {
+		sc.noteGivenUp(job.r, max(job.hole.From, job.givenUp.from), job.givenUp.to)
 	}
 }
 
@@ -165,6 +176,9 @@ type repair struct {
 	// wasLost is set if no replica had the records at the last attempt.
 	wasLost bool
 	foundAt time.Time
+	// tier is nil unless the store was asked just before this attempt. needsTier is set if that kept it from giving records up.
+	tier      *tierAnswer
+	needsTier bool
 
 	want replication.Range
 	// firstHeld is the first offset that a source has, or the end of the hole.
@@ -195,8 +209,16 @@ func (l *lostOffsets) add(from, to int64) {
 func (j *repair) run(ctx context.Context) error {
 	r := j.r
 	if uploaded := r.uploadedBelow(); j.hole.From < min(uploaded, r.log().FetchFloor()) && uploaded < j.hole.To {
+		defer func(whole partition.Damage) { j.hole = whole }(j.hole)
 		j.hole.From = uploaded // Once that part is repaired and uploaded, the segment can be dropped.
+		return cmp.Or(j.fill(ctx), errAwaitsDrop)
 	}
+	return j.fill(ctx)
+}
+
+// fill closes the hole with what other replicas have, or with a gap if its loss is accepted.
+func (j *repair) fill(ctx context.Context) error {
+	r := j.r
 	if j.hole.From < r.log().FetchFloor() { // T14
 		return errors.New("another replica may still have values there whose tombstones this one has removed")
 	}
@@ -293,7 +315,10 @@ func (j *repair) reportLoss() {
 
 // giveUp turns what is left of the hole into a gap, as compaction leaves one, with the markers that transactions need.
 func (j *repair) giveUp(ctx context.Context) error {
-	tier, unread := j.r.tierEnd(ctx)
+	tier, unread := j.tierEnd()
+	if j.needsTier {
+		return nil
+	}
 	for _, rest := range j.r.log().Damage() {
 		rest.From = max(rest.From, j.r.uploadedBelow(), tier.Offset)
 		if rest.From < j.hole.From || rest.To > j.hole.To || rest.From >= rest.To {

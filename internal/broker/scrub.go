@@ -52,7 +52,8 @@ type scrub struct {
 type scrubbedHole struct {
 	r *replica
 	partition.Damage
-	givenUp bool
+	// givenUp leaves out the ends that another replica or the tier had.
+	givenUp lostOffsets
 }
 
 func (sc *scrub) selects(r *replica) bool { return sc.topics == nil || sc.topics[r.stored.TopicID()] }
@@ -67,10 +68,10 @@ func (sc *scrub) noteHole(r *replica, found partition.Damage) {
 	}
 }
 
-func (sc *scrub) noteGivenUp(r *replica, closed partition.Damage) {
+func (sc *scrub) noteGivenUp(r *replica, from, to int64) {
 	for i := range sc.holes {
-		if h := &sc.holes[i]; h.r == r && overlap(h.Damage, closed) {
-			h.givenUp = true
+		if h := &sc.holes[i]; h.r == r {
+			h.givenUp.add(max(from, h.From), min(to, h.To))
 		}
 	}
 }
@@ -196,15 +197,18 @@ func (s *damageState) describeLocked(sc *scrub) *private.ScrubResponse {
 	left := len(resp.Findings)
 	unnoted := int32(left) // These holes are among the findings although sc.holes lacks them, so they must not count twice.
 	for _, h := range sc.holes {
+		if h.givenUp.count > 0 {
+			part := h.Damage
+			part.From, part.To = h.givenUp.from, h.givenUp.to
+			add(h.r, part, private.ScrubGivenUp, nil)
+		}
 		switch d := s.mu.replicas[h.r]; {
 		case d != nil && slices.ContainsFunc(d.holes, func(open hole) bool { return overlap(open.Damage, h.Damage) }):
 			unnoted--
 		case h.r.stored.Deleted():
 		case h.r.log().Err() != nil:
 			add(h.r, h.Damage, private.ScrubUnreadable, h.r.log().Err())
-		case h.givenUp:
-			add(h.r, h.Damage, private.ScrubGivenUp, nil)
-		default:
+		case h.givenUp.count == 0:
 			add(h.r, h.Damage, private.ScrubRepaired, nil)
 		}
 	}

@@ -39,11 +39,11 @@ func (r *replica) inTier(d partition.Damage) bool {
 }
 
 // leaveToTier follows a failed attempt on a hole, and returns what that waits for now.
-func (j *repair) leaveToTier(ctx context.Context, hole partition.Damage, failure error) error {
+func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 	t := j.r.tier.Load()
 	unread := t != nil && t.Writable() == nil && !t.InConflict() && t.Confirmed().Before(j.foundAt)
 	switch {
-	case j.r.inTier(j.r.restOf(hole)):
+	case j.r.inTier(j.r.restOf(j.hole)):
 		j.requestUpload(ctx)
 		return errAwaitsDrop
 	case unread && errors.Is(failure, replication.ErrNoCopy): // A follower hears of uploads late.
@@ -62,9 +62,34 @@ func (r *replica) restOf(hole partition.Damage) partition.Damage {
 	return hole
 }
 
-func (r *replica) tierEnd(ctx context.Context) (partition.TierEnd, error) {
-	if t := r.tier.Load(); t != nil && !t.InConflict() {
-		return t.End(ctx)
+// tierAnswer is what the store has said about the end of a tier.
+type tierAnswer struct {
+	end partition.TierEnd
+	err error
+}
+
+// readTierEnd asks the store for the next attempt on a replica. It has its own worker, so a store that hangs delays no repair.
+func (s *damageState) readTierEnd(ctx context.Context, r *replica) {
+	var answer tierAnswer
+	if t := r.tier.Load(); t != nil {
+		answer.end, answer.err = t.End(ctx)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d := s.mu.replicas[r]; d != nil {
+		d.tier = &answer
+		s.repairs.Add(r)
+	}
+}
+
+// tierEnd returns the answer of readTierEnd, or sets needsTier.
+func (j *repair) tierEnd() (partition.TierEnd, error) {
+	switch t := j.r.tier.Load(); {
+	case t == nil || t.InConflict():
+	case j.tier == nil:
+		j.needsTier = true
+	default:
+		return j.tier.end, j.tier.err
 	}
 	return partition.TierEnd{}, nil
 }

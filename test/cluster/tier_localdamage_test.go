@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -85,9 +87,43 @@ func TestAcceptedLossAcrossTheTierEndKeepsWhatTheTierHas(t *testing.T) {
 		require.NoError(c, vfs.WriteFile(c.nodes[2].disk, "/data/t-0/00000000000000000004.log", nil))
 		require.NoError(c, c.nodes[2].start())
 		time.Sleep(time.Minute)
-		c.commandLine("scrub t --accept-loss")
+		_, listed := c.commandLine("scrub t --accept-loss")
+		require.Regexp(c, `t-0 +3 +4-4 +given up`, listed)
+		require.NotContains(c, listed, "lost")
 		_, health := c.commandLine("health")
 		require.Contains(c, health, "t-0 on broker 3 (offsets 4 to 4")
+		c.requireRepairedWithKeys("alice,bob")
+	})
+}
+
+func TestAcceptedLossThatWaitsForTheStoreDelaysNoOtherRepair(t *testing.T) {
+	withSegmentAcrossTheTierEnd(t, func(c *cluster, n *clusterNode) {
+		const other = "/data/other-0/00000000000000000000.log"
+		c.expectCommand(0, "topic create other --partitions 1 --replication-factor 2")
+		c.expectCommand(0, "copy t other")
+		intact := n.file(other)
+		n.zeroBatch(firstSegmentOfT, 4)
+		c.nodes[2].zeroBatch("/data/t-0/00000000000000000004.log", 4)
+		answers := make(chan struct{})
+		for _, id := range []int32{2, 3} {
+			c.nodes[id].store.SetHook(func(memstore.Request) memstore.Fault {
+				<-answers
+				return memstore.Fault{}
+			})
+		}
+		var scrubs sync.WaitGroup
+		var listed string
+		scrubs.Go(func() { _, listed = c.commandLine("scrub t --accept-loss") })
+		time.Sleep(5 * time.Second)
+		n.flipBit(other, 0)
+		scrubs.Go(func() { c.commandLine("scrub other") })
+		time.Sleep(5 * time.Second)
+		repaired := n.total("kbroker_damage_repaired_total")
+		close(answers)
+		scrubs.Wait()
+		require.EqualValues(c, 1, repaired)
+		require.Equal(c, intact, n.file(other))
+		require.Contains(c, listed, "given up")
 		c.requireRepairedWithKeys("alice,bob")
 	})
 }

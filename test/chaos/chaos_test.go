@@ -61,6 +61,7 @@ var actions = []action{
 	{name: "overwrite-disks", do: (*chaos).overwriteDisks, restarts: true},
 	{name: "delete-files", do: (*chaos).deleteFiles, restarts: true},
 	{name: "lose-manifests", do: (*chaos).loseManifests, restarts: true},
+	{name: "damage-tier-end", do: (*chaos).damageTierEnd, restarts: true},
 	{name: "flip-log", do: (*chaos).flipLogs, restarts: true},
 	{name: "flip-checkpoint", do: (*chaos).flipCheckpoints, restarts: true},
 }

@@ -9,23 +9,16 @@ import (
 
 // leaveTier takes the tiered topics out of the tier while a node crashes, and tiers them again. The node may miss all of that.
 func (c *chaos) leaveTier(n *kafka.Node) {
-	eachTiered := func(do func(*topic)) {
-		for _, t := range c.topics {
-			if strings.Contains(t.configs, tiered) {
-				do(t)
-			}
-		}
-	}
-	eachTiered(func(t *topic) { c.alter(t.name, "remote.log.leave=download", "remote.log.leave=download") })
+	c.eachTiered(func(t *topic) { c.alter(t.name, "remote.log.leave=download", "remote.log.leave=download") })
 	c.kill(n)
-	eachTiered((*topic).leaveTier)
+	c.eachTiered((*topic).leaveTier)
 	if c.progress(); c.coin() {
 		defer c.start(n)
 	} else {
 		c.start(n)
 		c.verify()
 	}
-	eachTiered(func(t *topic) { c.alter(t.name, tiered, t.configs) })
+	c.eachTiered(func(t *topic) { c.alter(t.name, tiered, t.configs) })
 }
 
 func (t *topic) leaveTier() {
@@ -33,4 +26,12 @@ func (t *topic) leaveTier() {
 		_, err := t.c.command(ctx, "tier", "leave", t.name)
 		return err
 	})
+}
+
+func (c *chaos) eachTiered(do func(*topic)) {
+	for _, t := range c.topics {
+		if strings.Contains(t.configs, tiered) {
+			do(t)
+		}
+	}
 }

@@ -106,12 +106,17 @@ func (c *Client) Scrub(ctx context.Context, o ScrubOptions) (*ScrubReport, error
 		s.relay = -1
 	}
 	var wg sync.WaitGroup
+	var asked []string
 	for i, b := range brokers {
 		if errs[i] == nil {
+			asked = append(asked, b.Address)
 			wg.Go(func() { errs[i] = s.follow(ctx, i, b.Address) })
 		}
 	}
 	wg.Wait()
+	if o.AcceptLoss {
+		s.stopAcceptingLoss(ctx, asked)
+	}
 	for _, err := range errs {
 		if errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, kerr.TopicAuthorizationFailed) {
 			return nil, err
@@ -199,6 +204,19 @@ func (s *scrub) follow(ctx context.Context, i int, address string) error {
 			return err
 		}
 	}
+}
+
+// stopAcceptingLoss keeps the brokers from giving up records that the report does not show. One that misses this stops when its scrub
+// expires.
+func (s *scrub) stopAcceptingLoss(ctx context.Context, addresses []string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastScrubPoll)
+	defer cancel()
+	s.request.AcceptLoss = false
+	var wg sync.WaitGroup
+	for _, address := range addresses {
+		wg.Go(func() { _, _ = s.ask(ctx, address, false) })
+	}
+	wg.Wait()
 }
 
 func (s *scrub) ask(ctx context.Context, address string, relay bool) (*private.ScrubResponse, error) {

@@ -189,7 +189,7 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 	b.leaving.downloads.Start(b.ctx)
 	b.recalls.Start(b.ctx)
 	b.damage.repairs.Start(b.ctx)
-	b.damage.tierReads.Start(b.ctx)
+	b.damage.tierQueries.Start(b.ctx)
 	b.damage.suspects.Start(b.ctx)
 	for i, d := range b.o.Dirs {
 		b.loops.Go("scrubs in "+d.Path(), func() { b.scrubLoop(b.ctx, i) })

@@ -33,8 +33,8 @@ import (
 type damageState struct {
 	// repairs holds the replicas with holes. The key nil ends a round of them.
 	repairs *loop.WorkQueue[*replica]
-	// tierReads holds those that need an answer of the store before they give records up.
-	tierReads *loop.WorkQueue[*replica]
+	// tierQueries holds those that need an answer of the store before they give records up.
+	tierQueries *loop.WorkQueue[*damagedReplica]
 	// reader serves one round, and is nil between two. It belongs to the worker of repairs.
 	reader *replication.RangeReader
 	stream throttle.Stream
@@ -66,8 +66,7 @@ type damagedReplica struct {
 	resignedAt        time.Time
 	// foundAt is when the newest hole was found.
 	foundAt time.Time
-	// tier serves only the next attempt, and may be nil.
-	tier *tierAnswer
+	tier    tierQuery
 }
 
 // hole is damage with the result of the last attempt to repair it.
@@ -85,7 +84,9 @@ func (s *damageState) init(b *Broker) {
 	s.repairs = loop.NewWorkQueue(&b.loops, loop.WorkOptions[*replica]{
 		Name: "repairs", Run: b.repairReplica, FirstRetry: minRepairBackoff, LongestRetry: maxRepairBackoff,
 	})
-	s.tierReads = loop.NewWorkQueue(&b.loops, loop.WorkOptions[*replica]{Name: "reads of the tier for repairs", Run: s.readTierEnd})
+	s.tierQueries = loop.NewWorkQueue(&b.loops, loop.WorkOptions[*damagedReplica]{
+		Name: "reads of the tier for repairs", Run: s.queryTier, Workers: func() int { return tierQueryWorkers },
+	})
 	s.suspects = loop.NewWorkQueue(&b.loops, loop.WorkOptions[*replica]{Name: "checks of repeated reads", Run: checkSuspect})
 	s.mu.replicas = map[*replica]*damagedReplica{}
 	for range b.o.Dirs {

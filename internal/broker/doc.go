@@ -16,7 +16,7 @@
 //	an election  apply.go, then setRole in replica.go; role.go has the states
 //	a new log    opening.go has the steps, and logwork.go the loop that takes them and deletes logs
 //	a tier       tier.go connects a replica with package tier; tierfollowers.go lets followers skip what is uploaded;
-//	             tierdamage.go handles damage that the tier holds
+//	             tierdamage.go handles damage that the tier holds, and tierquery.go asks the store before records are given up
 //	a wrong log  logstart.go if it starts too late, dispute.go if a leader's ends too early, outdated.go if it went back in time
 //	damage       damage.go; check.go and scrub.go find it, repair.go and repairsource.go repair it
 //

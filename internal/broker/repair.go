@@ -55,8 +55,7 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 	}
 	s.refreshLocked(d)
 	holes, request, acceptLoss, foundAt := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r), d.foundAt
-	tier := d.tier
-	d.tier = nil
+	tier := d.tier.take()
 	s.mu.Unlock()
 	resign, rest := false, time.Duration(0)
 	for _, h := range holes {
@@ -72,7 +71,7 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 		}
 		s.countGivenUp(job)
 		if job.needsTier { // The hole keeps its state, and a scrub waits, until the answer brings the next attempt.
-			s.tierReads.Add(r)
+			s.askTier(d)
 			request = d.served
 			continue
 		}
@@ -316,7 +315,9 @@ func (j *repair) reportLoss() {
 // giveUp turns what is left of the hole into a gap, as compaction leaves one, with the markers that transactions need.
 func (j *repair) giveUp(ctx context.Context) error {
 	tier, unread := j.tierEnd()
-	if j.needsTier {
+	if unread != nil {
+		j.missing = fmt.Errorf("they are given up only once the tier can be used, because it may have them or their transactions: %w; "+
+			"if the tier is lost, run kbroker tier leave %s --discard first", unread, j.r.tp.Topic)
 		return nil
 	}
 	for _, rest := range j.r.log().Damage() {
@@ -325,9 +326,6 @@ func (j *repair) giveUp(ctx context.Context) error {
 			continue
 		}
 		markers, err := j.r.log().LostMarkers(rest, tier)
-		if unread != nil && j.r.tierMayContradict(markers) {
-			err = fmt.Errorf("the tier may know how their transactions have ended, and cannot be read: %w", unread)
-		}
 		if markers.Open && j.r.partitionState().Leader != j.r.b.o.NodeID { // The followers copy its markers, so all agree.
 			err = errors.New("a transaction is open there, so the leader must give them up first")
 		}

@@ -109,8 +109,9 @@ func (b *Broker) Scrub(req *private.ScrubRequest) *private.ScrubResponse {
 		sc := b.newScrubLocked(req)
 		i, s.mu.scrubs = len(s.mu.scrubs), append(s.mu.scrubs, sc)
 	}
-	s.mu.scrubs[i].askedAt = time.Now()
-	return s.describeLocked(s.mu.scrubs[i])
+	sc := s.mu.scrubs[i]
+	sc.askedAt, sc.acceptLoss = time.Now(), sc.acceptLoss && req.AcceptLoss
+	return s.describeLocked(sc)
 }
 
 func (s *damageState) expireScrubsLocked() {

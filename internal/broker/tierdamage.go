@@ -42,6 +42,12 @@ func (r *replica) inTier(d partition.Damage) bool {
 func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 	t := j.r.tier.Load()
 	unread := t != nil && t.Writable() == nil && !t.InConflict() && t.Confirmed().Before(j.foundAt)
+	if t != nil && errors.Is(failure, replication.ErrNoCopy) {
+		if err := t.AwaitsTakeOver(); err != nil {
+			t.Refresh()
+			return err
+		}
+	}
 	switch {
 	case j.r.inTier(j.r.restOf(j.hole)):
 		j.requestUpload(ctx)
@@ -60,45 +66,6 @@ func (r *replica) restOf(hole partition.Damage) partition.Damage {
 		hole.To = min(hole.To, above.From)
 	}
 	return hole
-}
-
-// tierAnswer is what the store has said about the end of a tier.
-type tierAnswer struct {
-	end partition.TierEnd
-	err error
-}
-
-// readTierEnd asks the store for the next attempt on a replica. It has its own worker, so a store that hangs delays no repair.
-func (s *damageState) readTierEnd(ctx context.Context, r *replica) {
-	var answer tierAnswer
-	if t := r.tier.Load(); t != nil {
-		answer.end, answer.err = t.End(ctx)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if d := s.mu.replicas[r]; d != nil {
-		d.tier = &answer
-		s.repairs.Add(r)
-	}
-}
-
-// tierEnd returns the answer of readTierEnd, or sets needsTier.
-func (j *repair) tierEnd() (partition.TierEnd, error) {
-	switch t := j.r.tier.Load(); {
-	case t == nil || t.InConflict():
-	case j.tier == nil:
-		j.needsTier = true
-	default:
-		return j.tier.end, j.tier.err
-	}
-	return partition.TierEnd{}, nil
-}
-
-// tierMayContradict reports whether markers that were worked out without the store could give a transaction a second outcome.
-func (r *replica) tierMayContradict(markers partition.LostMarkers) bool {
-	uploaded := r.uploadedBelow()
-	return slices.ContainsFunc(markers.Presumed, func(txn partition.AbortedTxn) bool { return txn.FirstOffset < uploaded }) ||
-		slices.ContainsFunc(r.log().Damage(), func(d partition.Damage) bool { return d.From < uploaded })
 }
 
 // requestUpload has the leader upload the rest of the damaged segment. Its own segments end elsewhere, so on an idle topic that could

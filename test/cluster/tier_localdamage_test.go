@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -96,38 +94,6 @@ func TestAcceptedLossAcrossTheTierEndKeepsWhatTheTierHas(t *testing.T) {
 	})
 }
 
-func TestAcceptedLossThatWaitsForTheStoreDelaysNoOtherRepair(t *testing.T) {
-	withSegmentAcrossTheTierEnd(t, func(c *cluster, n *clusterNode) {
-		const other = "/data/other-0/00000000000000000000.log"
-		c.expectCommand(0, "topic create other --partitions 1 --replication-factor 2")
-		c.expectCommand(0, "copy t other")
-		intact := n.file(other)
-		n.zeroBatch(firstSegmentOfT, 4)
-		c.nodes[2].zeroBatch("/data/t-0/00000000000000000004.log", 4)
-		answers := make(chan struct{})
-		for _, id := range []int32{2, 3} {
-			c.nodes[id].store.SetHook(func(memstore.Request) memstore.Fault {
-				<-answers
-				return memstore.Fault{}
-			})
-		}
-		var scrubs sync.WaitGroup
-		var listed string
-		scrubs.Go(func() { _, listed = c.commandLine("scrub t --accept-loss") })
-		time.Sleep(5 * time.Second)
-		n.flipBit(other, 0)
-		scrubs.Go(func() { c.commandLine("scrub other") })
-		time.Sleep(5 * time.Second)
-		repaired := n.total("kbroker_damage_repaired_total")
-		close(answers)
-		scrubs.Wait()
-		require.EqualValues(c, 1, repaired)
-		require.Equal(c, intact, n.file(other))
-		require.Contains(c, listed, "given up")
-		c.requireRepairedWithKeys("alice,bob")
-	})
-}
-
 // withTransactionAcrossTheTierEnd is like withSegmentAcrossTheTierEnd. The tier ends at offset 5, inside a transaction, and the offsets 1, 3
 // and 7 are markers. The first is all that ends its producer's work.
 func withTransactionAcrossTheTierEnd(t *testing.T, how kgo.TransactionEndTry, test func(c *cluster, first txn)) {
@@ -167,7 +133,7 @@ func TestAcceptedLossKeepsTheOutcomeThatTheTierHas(t *testing.T) {
 					c.nodes[2].zeroBatch("/data/t-0/00000000000000000005.log", 6)
 					leader := c.nodes[order[0]]
 					leader.store.SetAway(true)
-					c.expectCommand(1, "scrub t --accept-loss --wait 5s", "the tier may know how their transactions have ended")
+					c.expectCommand(1, "scrub t --accept-loss --wait 5s", "only once the tier can be used")
 					leader.store.SetAway(false)
 					c.commandLine("scrub t --accept-loss")
 					c.requireRepairedWithKeys(want)

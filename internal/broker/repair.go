@@ -317,8 +317,11 @@ func (j *repair) giveUp(ctx context.Context) error {
 	tier, unread := j.tierEnd()
 	if unread != nil {
 		j.missing = fmt.Errorf("they are given up only once the tier can be used, because it may have them or their transactions: %w; "+
-			"if the tier is lost, run kbroker tier leave %s --discard first", unread, j.r.tp.Topic)
+			"only if its objects are lost for good, run kbroker tier leave %s --discard first", unread, j.r.tp.Topic)
 		return nil
+	}
+	if t := j.r.tier.Load(); t != nil && t.InConflict() && j.hole.From < tier.Offset {
+		j.missing = errAwaitsChoice
 	}
 	for _, rest := range j.r.log().Damage() {
 		rest.From = max(rest.From, j.r.uploadedBelow(), tier.Offset)

@@ -66,7 +66,7 @@ func (s *damageState) queryTier(ctx context.Context, d *damagedReplica) {
 
 // tierEnd returns the answer that the attempt began with. It sets needsTier if there is none.
 func (j *repair) tierEnd() (partition.TierEnd, error) {
-	if t := j.r.tier.Load(); t == nil || t.InConflict() {
+	if j.r.tier.Load() == nil {
 		return partition.TierEnd{}, nil
 	}
 	if j.needsTier = j.tier == nil; j.needsTier {

@@ -97,6 +97,18 @@ func (p *Partition) newComparison(o *manifest.Object, footer *object.Footer) *co
 	return &comparison{store: p.m.o.Store, log: log, footer: footer, thinned: thinned}
 }
 
+// compareObject returns an ErrConflict unless an object has the disk's batches and gives their transactions the same outcomes.
+func (p *Partition) compareObject(ctx context.Context, m *manifest.Manifest, o *manifest.Object) error {
+	footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
+	if err == nil {
+		err = p.newComparison(o, footer).run(ctx, o.Base, o.End)
+	}
+	if err == nil {
+		err = p.compareOutcomes(ctx, m, o, footer, o.Base)
+	}
+	return err
+}
+
 // run returns an ErrConflict unless the object holds what the disk has from from up to to. It goes backwards, because two logs
 // that have parted stay apart. So in a compacted object one download that finds common records vouches for those before them.
 func (c *comparison) run(ctx context.Context, from, to int64) error {

@@ -68,39 +68,6 @@ func (p *Partition) dropUndecided(ctx context.Context, m *manifest.Manifest, end
 	return committed, nil
 }
 
-// End asks the store what the tier knows about the transactions at its end. A tier with another history says nothing about this log.
-func (p *Partition) End(ctx context.Context) (partition.TierEnd, error) {
-	l, err := p.reload(ctx)
-	if err != nil || len(l.Objects) == 0 || p.InConflict() {
-		return partition.TierEnd{}, err
-	}
-	if l.borrowed {
-		return partition.TierEnd{}, p.awaitsTakeOver(l)
-	}
-	end, err := p.readEnd(ctx, l.Manifest)
-	if err == nil {
-		end.committed, err = p.dropUndecided(ctx, l.Manifest, end)
-	}
-	return partition.TierEnd{Offset: l.End, Snapshot: end.snapshot, Committed: end.committed}, err
-}
-
-// AwaitsTakeOver returns an error if the log has damaged records that a borrowed tier had when it was last read. No segment is dropped
-// for such a tier, so it cannot end the damage yet.
-func (p *Partition) AwaitsTakeOver() error {
-	if l := p.loaded.Load(); l != nil && l.borrowed && !p.InConflict() {
-		return p.awaitsTakeOver(l)
-	}
-	return nil
-}
-
-func (p *Partition) awaitsTakeOver(l *loaded) error {
-	if !slices.ContainsFunc(p.replica.Log().Damage(), func(d partition.Damage) bool { return d.From < l.End && l.LogStart < d.To }) {
-		return nil
-	}
-	return errors.New("the original's tier has records that are damaged in this copy; if the original is gone for good, " +
-		"kbroker tier take-over brings them back")
-}
-
 // openBelow returns the producers whose open transactions began below an offset.
 func openBelow(log *partition.Partition, offset int64) []partition.ProducerState {
 	return slices.DeleteFunc(log.DescribeProducers(), func(s partition.ProducerState) bool {

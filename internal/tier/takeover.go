@@ -19,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
+	"github.com/kbroker/kbroker/partition"
 )
 
 // An operator can give a leader a tier that another cluster has, or that contradicts its log. Where both have used the same offsets,
@@ -140,14 +141,7 @@ func (x *takeover) findConflicting(ctx context.Context) (obstacle string, err er
 		return "", nil
 	}
 	for rest := m.From(log.LocalStart()); len(rest) > 0 && x.conflicting == nil; rest = rest[1:] {
-		footer, err := bucket.ReadFooter(ctx, x.p.m.o.Store, x.p.id, &rest[0])
-		if err == nil {
-			err = x.p.newComparison(&rest[0], footer).run(ctx, rest[0].Base, rest[0].End)
-		}
-		if err == nil {
-			err = x.p.compareOutcomes(ctx, m, &rest[0], footer, rest[0].Base)
-		}
-		switch {
+		switch err := x.p.compareObject(ctx, m, &rest[0]); {
 		case errors.Is(err, ErrConflict):
 			x.conflicting = rest
 		case bucket.Damaged(err):
@@ -267,6 +261,9 @@ func (x *takeover) replaceConflicting(ctx context.Context, next *manifest.Manife
 			to = min(to, base)
 		}
 		entry, err := x.p.putRange(x.t, x.t.nextIDOf(next.Claim, next.End), from, to)
+		if errors.As(err, new(*partition.DamageError)) {
+			return fmt.Errorf("%w; choose --keep tier, or run kbroker scrub %s and follow its advice first", err, x.p.name.Topic)
+		}
 		if err != nil {
 			return err
 		}
@@ -278,7 +275,7 @@ func (x *takeover) replaceConflicting(ctx context.Context, next *manifest.Manife
 	return nil
 }
 
-// awaitStable returns the first end of a batch from an offset on, once the log may be uploaded up to there (tier.I2).
+// awaitStable returns the first possible end of an object from an offset on, once the log may be uploaded up to there (tier.I2).
 func (x *takeover) awaitStable(ctx context.Context, offset int64) (end int64, err error) {
 	if x.t.recovering.Load() { // the followers cannot fetch until then
 		if err := x.p.beginToLead(x.t, leaveLog); err != nil {
@@ -287,6 +284,10 @@ func (x *takeover) awaitStable(ctx context.Context, offset int64) (end int64, er
 	}
 	log := x.p.replica.Log()
 	end, err = batchEndAt(log, offset)
+	holes := segmentAt(log, end-1).Holes()
+	if next, sealed := log.NextSegment(end - 1); sealed && len(holes) > 0 && holes[0].From < end {
+		end = next // Behind damage, the producers are known again only at the next segment.
+	}
 	for began := time.Now(); err == nil && log.Offsets().LastStable < end; {
 		if time.Since(began) > maxStableWait || !x.p.m.loops.Sleep(ctx, minRetry, nil) {
 			err = x.whyUnstable()

@@ -3,12 +3,15 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // withLastRecordLost damages the record that is not uploaded on both replicas.
@@ -128,4 +131,44 @@ func TestRemedyForAcceptedLossInACopyKeepsWhatTheOriginalHasUploaded(t *testing.
 		successor.expectCommand(0, "scrub events")
 		successor.check()
 	})
+}
+
+// The offsets 0 and 1 are in an object that both sides have written alike. From 2 on they differ.
+func TestRemedyForAcceptedLossInAConflictKeepsTheCommonRecords(t *testing.T) {
+	want := map[string][]string{"log": {"0 common=1", "1 a=1", "2 b=1", "4 c=1"}, "tier": {"0 common=1", "1 a=1", "2 theirs=1", "3 theirs=2"}}
+	for _, name := range []string{"log", "tier", "log after a refusal", "tier after a refusal"} {
+		keep, _, refused := strings.Cut(name, " ")
+		t.Run(name, func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				original.createTiered("t", 3, uploadSoon)
+				original.appendRecords("t", "common=1", "a=1")
+				original.awaitUploaded("t", 2)
+				s := original.backUp()
+				defer s.close()
+				s.recoverNodes(1, 2, 3)
+				s.appendRecords("t", "b=1", "ours=1", "c=1")
+				original.appendRecords("t", "theirs=1", "theirs=2")
+				original.awaitUploaded("t", 4)
+				original.loseAfterBackup()
+				s.close()
+				s.startAll()
+				s.awaitInSync()
+				for _, n := range s.running() {
+					n.damageBatches("t", func(b record.Batch) bool { return b.BaseOffset() == 0 || b.BaseOffset() == 3 })
+				}
+				if refused {
+					s.expectCommand(1, "tier take-over --keep log", "kbroker scrub t and follow its advice")
+					s.expectCommand(1, "scrub t --wait 10s", "--accept-loss")
+				}
+				require.NotRegexp(t, "0-0 +given up", s.expectCommand(1, "scrub t --accept-loss --wait 10s", "3-3 given up", "kbroker tier take-over"))
+				s.expectCommand(0, "tier take-over --keep "+keep)
+				time.Sleep(10 * time.Second)
+				s.expectCommand(0, "scrub t")
+				s.expectCommand(0, "tier leave t")
+				for _, n := range s.running() {
+					require.Equal(t, want[keep], s.serves(n, "t", kgo.ReadCommitted()).records)
+				}
+			})
+		})
+	}
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -119,10 +121,22 @@ func scrubAndAcceptLoss(s *story) {
 	s.check()
 }
 
-// damageMarkers leaves the store away. The markers are a commit before an abort, an abort before a commit, and the last batch.
+// failUploads makes the store refuse writes and still answer reads, or ends that.
+func (c *cluster) failUploads(fail bool) {
+	for _, n := range c.running() {
+		n.store.SetHook(func(r memstore.Request) (f memstore.Fault) {
+			if fail && r.Op == objectstore.OpPut {
+				f.Err = objectstore.ErrUnavailable
+			}
+			return f
+		})
+	}
+}
+
+// damageMarkers leaves the uploads failing. The markers are a commit before an abort, an abort before a commit, and the last batch.
 func (s *story) damageMarkers() {
 	s.settle()
-	s.setStoreAway(true)
+	s.failUploads(true)
 	s.write(2, 4)
 	awaitFailedUploads()
 	for _, n := range s.running() {
@@ -133,7 +147,7 @@ func (s *story) damageMarkers() {
 func giveUpMarkers(s *story) {
 	s.damageMarkers()
 	s.expectCommand(0, "scrub events --accept-loss", "11-11 given up")
-	s.setStoreAway(false)
+	s.failUploads(false)
 	s.check()
 }
 
@@ -149,7 +163,7 @@ func TestRemedyForLostMarkersWhileTheLeaderChanges(t *testing.T) {
 			require.NoError(s, s.nodes[4].start())
 			time.Sleep(5 * time.Second)
 			s.expectCommand(0, giveUp)
-			s.setStoreAway(false)
+			s.failUploads(false)
 			s.check()
 		}
 	}
@@ -230,7 +244,7 @@ func TestRemedyForAMarkerThatHasLeftNoTrace(t *testing.T) {
 	runStory(t, func(t *testing.T, s *story) {
 		awaitWarning := s.watchLog()
 		s.restartAllWith()
-		s.setStoreAway(true)
+		s.failUploads(true)
 		x := s.txn("events")
 		defer x.cl.Close()
 		for _, r := range []string{"unknown=1", "kept=1"} {

@@ -320,7 +320,7 @@ func (j *repair) giveUp(ctx context.Context) error {
 			"only if its objects are lost for good, run kbroker tier leave %s --discard first", unread, j.r.tp.Topic)
 		return nil
 	}
-	if t := j.r.tier.Load(); t != nil && t.InConflict() && j.hole.From < tier.Offset {
+	if t := j.r.tier.Load(); t != nil && (t.InConflict() || t.Fenced() != nil) && j.hole.From < tier.Offset {
 		j.missing = errAwaitsChoice
 	}
 	for _, rest := range j.r.log().Damage() {

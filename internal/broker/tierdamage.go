@@ -15,8 +15,8 @@ import (
 var errAwaitsDrop = errors.New("the tier has them, so this broker removes them from its disk once their whole segment is uploaded " +
 	"and the store confirms that; if that lasts, see kbroker tier describe")
 
-var errAwaitsChoice = errors.New("the tier has them, but differs from this log at later offsets; they come back when " +
-	"kbroker tier take-over has resolved that, whichever side you keep")
+var errAwaitsChoice = errors.New("the tier has them, but has another owner or differs from this log at later offsets; " +
+	"they come back after kbroker tier take-over, whichever side you keep")
 
 // uploadedBelow returns the offset below which the tier is known to hold this log, or 0.
 func (r *replica) uploadedBelow() int64 {

@@ -106,6 +106,9 @@ func (p *Partition) compareObject(ctx context.Context, m *manifest.Manifest, o *
 	if err == nil {
 		err = p.compareOutcomes(ctx, m, o, footer, o.Base)
 	}
+	if err == nil { // Damage, or the gap that it has left, may hide every batch that differs.
+		err = compareEpochs(p.replica.Log(), m, o.End)
+	}
 	return err
 }
 

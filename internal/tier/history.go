@@ -19,6 +19,24 @@ func sameHistory(log *partition.Partition, m *manifest.Manifest, end int64) bool
 	return end <= log.GapsBelow() && !hasBatchAt(log, end-1)
 }
 
+// compareEpochs is sameHistory for a log that is known to part from the tier somewhere. A gap does not explain its lower epoch if the
+// next batch has one too.
+func compareEpochs(log *partition.Partition, m *manifest.Manifest, end int64) error {
+	next := log.LogEndOffset() - 1
+	for _, s := range segmentsFrom(log, end-1) {
+		if batch, found, err := s.Find(end - 1); err != nil {
+			return err
+		} else if found {
+			next = batch.Header.LastOffset()
+			break
+		}
+	}
+	if own := log.EpochAt(next); !sameHistory(log, m, end) || own >= 0 && own < m.EpochAt(end-1) {
+		return conflictAt(end - 1)
+	}
+	return nil
+}
+
 func hasBatchAt(log *partition.Partition, offset int64) bool {
 	next, found, err := segmentAt(log, offset).Find(offset)
 	return err == nil && found && next.Header.BaseOffset <= offset

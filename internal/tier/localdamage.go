@@ -12,10 +12,17 @@ import (
 
 // A replica must not give up damaged records that the tier has, also if it can use the tier only after a takeover.
 
-// End asks the store what the tier knows about the transactions at its end. In a conflict, only the common objects count.
+// End asks the store what the tier knows about the transactions at its end. In a conflict, or if another cluster has taken the
+// tier, only the common objects count.
 func (p *Partition) End(ctx context.Context) (partition.TierEnd, error) {
 	l, err := p.reload(ctx)
 	switch {
+	case errors.Is(err, ErrTaken):
+		taken, err := bucket.Load(ctx, p.m.o.Store, p.id, nil)
+		if err != nil {
+			return partition.TierEnd{}, err
+		}
+		return p.commonEnd(ctx, taken.Manifest)
 	case err != nil || len(l.Objects) == 0:
 		return partition.TierEnd{}, err
 	case p.InConflict():
@@ -36,7 +43,7 @@ func (p *Partition) commonEnd(ctx context.Context, m *manifest.Manifest) (partit
 	log := p.replica.Log()
 	damage, common := log.Damage(), &manifest.Manifest{}
 	for _, o := range m.From(log.LocalStart()) {
-		if len(damage) == 0 || o.Base >= damage[len(damage)-1].To || o.End > log.LogEndOffset() || !sameHistory(log, m, o.End) {
+		if len(damage) == 0 || o.Base >= damage[len(damage)-1].To || o.End > log.LogEndOffset() {
 			break
 		}
 		if err := p.compareObject(ctx, m, &o); errors.Is(err, ErrConflict) || bucket.Damaged(err) {

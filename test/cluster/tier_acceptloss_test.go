@@ -172,3 +172,43 @@ func TestRemedyForAcceptedLossInAConflictKeepsTheCommonRecords(t *testing.T) {
 		})
 	}
 }
+
+// Only the leader epochs show that the object with offset 1 differs. A copy has the higher one there, and its original the lower one.
+func TestKeptLogGetsNoRecordOfTheOtherSideInItsHole(t *testing.T) {
+	for _, keeper := range []string{"copy", "original"} {
+		t.Run(keeper, func(t *testing.T) {
+			runStory(t, func(t *testing.T, other *story) {
+				other.createTiered("t", 3, uploadSoon)
+				other.appendRecords("t", "common=1")
+				other.awaitUploaded("t", 1)
+				other.setTopicConfigs("t", "remote.upload.interval.ms=3600000")
+				s := other.backUp()
+				defer s.close()
+				if s.recoverNodes(1, 2, 3); keeper == "original" {
+					s, other = other, s
+				}
+				s.appendRecords("t", "lost=1", "a=1", "b=1")
+				if s.close(); keeper == "original" {
+					other.mustRun("tier take-over")
+				}
+				other.setTopicConfigs("t", uploadSoon)
+				for end := range int64(2) {
+					other.appendRecords("t", "theirs=1")
+					other.awaitUploaded("t", 2+end)
+				}
+				other.loseAfterBackup()
+				s.startAll()
+				s.awaitInSync()
+				for _, n := range s.running() {
+					n.damageBatches("t", containing("lost"))
+				}
+				s.expectCommand(1, "tier take-over --keep log", "kbroker scrub t and follow its advice")
+				s.expectCommand(0, "scrub t --accept-loss", "1-1 given up")
+				s.expectCommand(0, "tier take-over --keep log")
+				s.setTopicConfigs("t", uploadSoon, dropSoon)
+				s.awaitLocalStart("t", 4, s.running()...)
+				require.Equal(t, []string{"0 common=1", "2 a=1", "3 b=1"}, s.committedRecords("t"))
+			})
+		})
+	}
+}

@@ -42,6 +42,17 @@ func (c *Client) Cordon(ctx context.Context, id int32, closed bool) error {
 	return nil
 }
 
+// IgnoresCordons reports whether the controllers are known to place replicas on cordoned brokers too. Kafka's store the setting all
+// the same.
+func (c *Client) IgnoresCordons(ctx context.Context) bool {
+	features, err := c.Features(ctx, nil)
+	if level := features.ByName[metadata.FeatureMetadataVersion].Level; err != nil || level == 0 || level >= metadata.VersionCordons {
+		return false
+	}
+	handover, err := c.Handover(ctx)
+	return err == nil && !handover.Moved()
+}
+
 // cordonedByFile reports whether a running broker would stay cordoned without its dynamic config. It returns false if the
 // user may not read that.
 func (c *Client) cordonedByFile(ctx context.Context, id int32) bool {

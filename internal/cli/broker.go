@@ -83,8 +83,19 @@ func brokerCordon(o command.Options, closed bool, verb, short string) *cobra.Com
 	r := o.Remote(c)
 	r.Complete(c, -1, brokerIDs)
 	return eachNode(r, c, verb+"ed", verb+"ed broker %d", func(a *admin.Client, ctx context.Context, id int32) error {
-		return a.Cordon(ctx, id, closed)
+		if closed {
+			return cordon(ctx, r, a, id)
+		}
+		return a.Cordon(ctx, id, false)
 	})
+}
+
+func cordon(ctx context.Context, r *command.Remote, a *admin.Client, id int32) error {
+	err := a.Cordon(ctx, id, true)
+	if err == nil && a.IgnoresCordons(ctx) {
+		r.Warnf("broker %d still gets new replicas until kbroker's controllers take over: Kafka's ignore a cordon below metadata.version 4.3", id)
+	}
+	return err
 }
 
 func brokerRemove(o command.Options) *cobra.Command {
@@ -134,7 +145,7 @@ func (m *mover) drain(ctx context.Context, ids []int32, p *admin.Proposal) error
 			if !slices.Contains(ids, b.ID) || b.State == admin.BrokerUnregistered {
 				continue
 			}
-			switch refused := a.Cordon(ctx, b.ID, true); {
+			switch refused := cordon(ctx, m.Remote, a, b.ID); {
 			case b.State == admin.BrokerUp:
 				err = errors.Join(err, refused)
 			case refused != nil: // Apache Kafka takes a broker's settings only from that broker

@@ -8,6 +8,7 @@ const (
 	VersionDelegationTokens    int16 = 14 // 3.6-IV2
 	VersionBootstrapController int16 = 15 // 3.7-IV0
 	VersionELR                 int16 = 23 // 4.0-IV1
+	VersionCordons             int16 = 30 // 4.3-IV0
 )
 
 // MetadataVersionBelow reports whether the cluster has finalized a lower metadata.version than level.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -41,15 +40,11 @@ func (e *env) withTier(fn func(settings []string) error) error {
 	if e.beside != apacheKafka {
 		return fn(settings)
 	}
-	plugIn, err := kafka.InstallTierPlugIn(e.ctx)
+	plugIn, err := kafka.TierPlugInSettings(e.ctx, dir)
 	if err != nil {
 		return err
 	}
-	const metadataTopic = "rlmm.config.remote.log.metadata.topic."
-	return fn(append(settings, "remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
-		"remote.log.storage.manager.class.path="+filepath.Join(plugIn, "*"), "rsm.config.dir="+dir,
-		"remote.log.metadata.manager.listener.name=PLAINTEXT",
-		metadataTopic+"replication.factor=1", metadataTopic+"min.isr=1", metadataTopic+"num.partitions=1"))
+	return fn(append(settings, plugIn...))
 }
 
 // withTieredKbroker calls fn with a running cluster that has a store.

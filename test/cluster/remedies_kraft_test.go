@@ -35,7 +35,7 @@ func removeWhatOnlyKafkaServes(c *handoverCluster) {
 	}))
 	awaitWarning("this broker will not start again while it is there")
 	require.NoError(c, n.stop())
-	require.ErrorContains(c, n.start(), "copy its records to a topic without remote.storage.enable, and delete it")
+	require.ErrorContains(c, n.start(), "create a topic without remote.storage.enable, copy the records there with kbroker copy, and delete this one")
 	c.expectCommand(0, "topic delete tiered") // It has no records, and only Kafka could copy them.
 	require.NoError(c, n.start())
 }

@@ -19,7 +19,18 @@ import (
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 
-const readyToMove = "nothing stands in the way"
+const (
+	readyToMove   = "nothing stands in the way"
+	ignoredCordon = "still gets new replicas until kbroker's controllers take over"
+)
+
+// allOutput runs a command that has to succeed, and returns its warnings too.
+func (c *cluster) allOutput(line string) string {
+	c.t.Helper()
+	out, err := kafka.Command(c.t.Context(), *binary, strings.Fields(line+" "+c.connection())...).CombinedOutput()
+	require.NoError(c.t, err, "%s", out)
+	return string(out)
+}
 
 // says repeats a command until its output or error matches a pattern, and returns what the last group matches.
 func (c *cluster) says(pattern, line string) string {
@@ -201,9 +212,7 @@ func TestAdviceToCordonABrokerThatReturns(t *testing.T) {
 	n := c.broker(3)
 	c.stop(n)
 	c.says(`(?m)^3 .*fenced`, "broker list")
-	out, err := kafka.Command(t.Context(), *binary, strings.Fields("broker drain 3 "+c.connection())...).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "run kbroker broker cordon 3 if it returns")
+	require.Contains(t, c.allOutput("broker drain 3"), "run kbroker broker cordon 3 if it returns")
 	c.start(kafka.ApacheKafka, n)
 	adm := c.admin()
 	awaitThreeReplicas := func(want error) {
@@ -215,10 +224,60 @@ func TestAdviceToCordonABrokerThatReturns(t *testing.T) {
 	}
 	c.awaitInSync()
 	awaitThreeReplicas(nil)
-	c.run("broker cordon 3")
+	require.NotContains(t, c.allOutput("broker cordon 3"), ignoredCordon)
 	awaitThreeReplicas(kerr.InvalidReplicationFactor)
 	c.requireFilled("t", 20)
 	c.says("all replicas agree", "audit --topic t")
+}
+
+func TestAdviceAboutACordonThatKafkaIgnores(t *testing.T) {
+	c := start(t, layout{version: "3.9.1", brokers: 1, controllers: 1})
+	placement := func() error {
+		created, err := c.admin().ValidateCreateTopics(t.Context(), 1, 1, nil, "new")
+		require.NoError(t, err)
+		return created.Error()
+	}
+	require.Contains(t, c.allOutput("broker cordon 1"), ignoredCordon)
+	require.NoError(t, placement())
+	c.replace(c.broker(1), kafka.KBroker)
+	require.Contains(t, c.allOutput("broker drain 1"), ignoredCordon)
+	require.NoError(t, placement())
+
+	c.awaitHandover("approved")
+	c.replace(c.Voters()[0], kafka.KBroker)
+	c.awaitHandover("done")
+	require.ErrorIs(t, placement(), kerr.InvalidReplicationFactor)
+	require.NotContains(t, c.allOutput("broker cordon 1"), ignoredCordon)
+}
+
+// The first records are only in the tier of Kafka's plug-in.
+func TestAdviceAboutKafkasTier(t *testing.T) {
+	const tierSwitch = "remote.log.storage.system.enable"
+	c := prepare(t, layout{version: kafka.DefaultVersion, brokers: 1, controllers: 1, settings: map[string]string{tierSwitch: "true"}})
+	n := c.broker(1)
+	plugIn, err := kafka.TierPlugInSettings(t.Context(), t.TempDir())
+	require.NoError(t, err)
+	require.NoError(t, n.Configure(append(plugIn, "remote.log.manager.task.interval.ms=100",
+		"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")...))
+	c.start(kafka.ApacheKafka, c.All()...)
+	require.NoError(t, c.AwaitBrokers(t.Context(), 1))
+	c.fill("tiered", 150, 1)
+	c.run("config alter topic tiered --set remote.storage.enable=true --set local.retention.bytes=1")
+	c.eventually(func(t *assert.CollectT) {
+		require.NoFileExists(t, filepath.Join(n.LogDir(), "tiered-0", "00000000000000000000.log"))
+	})
+
+	c.says("create a topic without remote.storage.enable, copy the records there with kbroker copy, and delete this one", "takeover check")
+	c.run("topic create plain --partitions 1")
+	c.run("copy tiered plain")
+	c.run("topic delete tiered")
+	c.says("(?s)"+tierSwitch+".*once no client depends on", c.localCheck(n))
+	require.NoError(t, n.Configure(tierSwitch+"=false"))
+	c.restartAs(c.version, n)
+	c.says(readyToMove, c.localCheck(n))
+	c.replace(n, kafka.KBroker)
+	c.awaitInSync()
+	c.requireFilled("plain", 150)
 }
 
 // Kafka's user is that of the test, and the other one may read all but the metadata log.

@@ -107,7 +107,7 @@ func topicObstacles(defaults *config.Config, topic string, overrides map[string]
 		if tiered, _ := config.ParseBool(overrides[key]); tiered {
 			return []Obstacle{{
 				"topic " + topic, "it uses tiered storage, which kbroker cannot read",
-				"copy its records to a topic without " + key + ", and delete it",
+				"create a topic without " + key + ", copy the records there with kbroker copy, and delete this one",
 			}}
 		}
 	}

@@ -182,15 +182,12 @@ func (t *Takeover) Visible(ctx context.Context, end int64) error {
 	return t.o.Cluster.WaitPublished(ctx, t.o.Cluster.Image().Offset())
 }
 
-// cordonLevel is the metadata.version from which Kafka's controllers know cordoned directories.
-const cordonLevel = 30
-
 // FitRequest adapts one of the broker's own requests to Kafka's controllers. Older ones close the connection on a list of
 // cordoned directories. Newer ones take a missing list for an unchanged one.
 func FitRequest(img *metadata.Image, req kmsg.Request) {
 	switch h, ok := req.(*kmsg.BrokerHeartbeatRequest); {
 	case !ok || !img.UnderKRaft():
-	case img.Feature(metadata.FeatureMetadataVersion) < cordonLevel:
+	case img.Feature(metadata.FeatureMetadataVersion) < metadata.VersionCordons:
 		h.Version, h.CordonedLogDirs = 1, nil
 	case h.CordonedLogDirs == nil:
 		h.Version, h.CordonedLogDirs = 2, [][16]byte{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"path/filepath"
 	"slices"
 )
 
@@ -24,6 +25,18 @@ func InstallTests(ctx context.Context, release string) (string, error) {
 func InstallTierPlugIn(ctx context.Context) (string, error) {
 	wanted := kafkaJars(DefaultVersion, "test-fixtures", "kafka-storage")
 	return Installed("kafka-tier-"+DefaultVersion, func(dir string) error { return copyJars(ctx, dir, wanted...) })
+}
+
+// TierPlugInSettings installs that plug-in, and returns the settings with which one broker keeps its tier in a directory.
+func TierPlugInSettings(ctx context.Context, dir string) ([]string, error) {
+	plugIn, err := InstallTierPlugIn(ctx)
+	const metadataTopic = "rlmm.config.remote.log.metadata.topic."
+	return []string{
+		"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
+		"remote.log.storage.manager.class.path=" + filepath.Join(plugIn, "*"), "rsm.config.dir=" + dir,
+		"remote.log.metadata.manager.listener.name=PLAINTEXT",
+		metadataTopic + "replication.factor=1", metadataTopic + "min.isr=1", metadataTopic + "num.partitions=1",
+	}, err
 }
 
 var testJars = map[string][]artifact{

@@ -106,3 +106,28 @@ func (p opener) doubtEpochsInGaps(from, end int64) error {
 	}
 	return nil
 }
+
+// AdoptEpochs takes those leader epochs of the tier that may have begun in a hole, where the log could not read its own. A repair learns
+// them from its source, but a hole that is left to the tier has none.
+func (p *Partition) AdoptEpochs(tiered []epoch.Entry) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	damage := p.Damage()
+	for _, e := range tiered {
+		end := e.Start
+		for _, d := range damage {
+			if d.From <= end && end < d.To {
+				end = d.To
+			}
+		}
+		own := p.mu.epochs.At(e.Start)
+		inDoubt := e.Start < end && end <= p.mu.epochsFrom && own == p.mu.epochs.At(end-1)
+		if inDoubt && own < e.Epoch && e.Epoch <= p.mu.epochs.At(end) {
+			var adopted epoch.Cache
+			adopted.Assign(e.Epoch, e.Start)
+			p.mu.epochs.Splice(adopted, end)
+			p.mu.epochsUnsaved, p.mu.dirty = true, true
+			p.checks.manifestDue.Store(true)
+		}
+	}
+}

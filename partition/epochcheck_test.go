@@ -9,6 +9,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -51,29 +52,65 @@ func TestAnUnreadableEpochFileDoesNotMakeTheLastBatchDamaged(t *testing.T) {
 	require.EqualValues(t, 4, b.part.EpochAt(1))
 }
 
-func TestARepairAcceptsAnEpochThatOutdatedFilesDoNotKnow(t *testing.T) {
-	source := newBench(t, func(c *config.Topic) { c.SegmentBytes = 250 })
-	var backup *bench
+// epochInAHole is a log whose epoch 3 begins at offset 1, in the segment that a backup ends in.
+type epochInAHole struct{ source, backup *bench }
+
+func newEpochInAHole(t *testing.T) (h epochInAHole) {
+	h.source = newBench(t, func(c *config.Topic) { c.SegmentBytes = 250 })
 	for offset := range int64(6) {
-		batch := batchOf(t, record.Options{BaseOffset: offset, LeaderEpoch: int32(min(offset, 1))}, "v")
-		_, err := source.part.AppendAsFollower(batch, 1)
+		batch := batchOf(t, record.Options{BaseOffset: offset, LeaderEpoch: 3 * int32(min(offset, 1))}, "v")
+		_, err := h.source.part.AppendAsFollower(batch, 3)
 		require.NoError(t, err)
-		source.part.SetHighWatermark(offset + 1)
+		h.source.part.SetHighWatermark(offset + 1)
 		if offset == 0 {
-			backup = source.twin(true)
+			h.backup = h.source.twin(true)
 		}
 	}
+	return h
+}
+
+// open puts the backup's first segment back, and perhaps its epochs.
+func (h epochInAHole) open(t *testing.T, clean, oldEpochs bool) *bench {
+	b, paths := h.source.twin(clean), []string{h.source.part.Segments()[0].LogPath()}
+	if oldEpochs {
+		paths = append(paths, manifestInTests, b.part.epochPath())
+	}
+	for _, path := range paths {
+		old, err := vfs.ReadFile(h.backup.mem, path)
+		require.NoError(t, err)
+		b.editFile(path, func([]byte) []byte { return old })
+	}
+	b.open(clean)
+	require.Len(t, b.scrub().damage, 1)
+	return b
+}
+
+func TestARepairAcceptsAnEpochThatOutdatedFilesDoNotKnow(t *testing.T) {
+	h := newEpochInAHole(t)
 	for _, clean := range []bool{true, false} {
-		b := source.twin(clean)
-		for _, path := range []string{manifestInTests, b.part.epochPath(), source.part.Segments()[0].LogPath()} {
-			old, err := vfs.ReadFile(backup.mem, path)
-			require.NoError(t, err)
-			b.editFile(path, func([]byte) []byte { return old })
-		}
-		b.open(clean)
-		require.Len(t, b.scrub().damage, 1)
+		b := h.open(t, clean, true)
 		b.restart()
-		b.repairFrom(source)
-		b.equals(source)
+		b.repairFrom(h.source)
+		b.equals(h.source)
+	}
+}
+
+func TestOnlyEpochsThatAHoleMayHideAreAdopted(t *testing.T) {
+	h := newEpochInAHole(t)
+	for name, c := range map[string]struct {
+		oldEpochs bool
+		tiered    []epoch.Entry
+		want      []int32
+	}{
+		"the next batch's": {true, []epoch.Entry{{Epoch: 3, Start: 1}}, []int32{0, 3, 3, 3}},
+		"an earlier one":   {true, []epoch.Entry{{Epoch: 2, Start: 1}, {Epoch: 3, Start: 2}}, []int32{0, 2, 3, 3}},
+		"a later one":      {true, []epoch.Entry{{Epoch: 4, Start: 1}}, []int32{0, 0, 0, 3}},
+		"before the hole":  {true, []epoch.Entry{{Epoch: 2, Start: 0}}, []int32{0, 0, 0, 3}},
+		"known epochs":     {false, []epoch.Entry{{Epoch: 2, Start: 1}, {Epoch: 4, Start: 2}}, []int32{0, 3, 3, 3}},
+	} {
+		b := h.open(t, true, c.oldEpochs)
+		b.part.AdoptEpochs(c.tiered)
+		b.restart()
+		require.Equal(t, c.want, []int32{b.part.EpochAt(0), b.part.EpochAt(1), b.part.EpochAt(2), b.part.EpochAt(3)}, name)
 	}
 }

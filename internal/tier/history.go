@@ -5,6 +5,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/epoch"
 )
 
 // sameHistory reports whether the log and the tier have the same leader epoch just below an offset, as far as can be told.
@@ -59,6 +60,13 @@ func divergence(log *partition.Partition, m *manifest.Manifest) error {
 func epochsBelow(log *partition.Partition, end int64) (epochs []manifest.Epoch) {
 	for _, e := range log.EpochsBelow(end) {
 		epochs = append(epochs, manifest.Epoch(e))
+	}
+	return epochs
+}
+
+func tieredEpochs(m *manifest.Manifest) (epochs []epoch.Entry) {
+	for _, e := range m.Epochs {
+		epochs = append(epochs, epoch.Entry(e))
 	}
 	return epochs
 }

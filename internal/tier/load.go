@@ -161,6 +161,9 @@ func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded
 		l.shown = new(*l.Manifest)
 		l.shown.Compaction = rules.Compaction{}
 	}
+	if log := p.replica.Log(); len(log.Damage()) > 0 { // An epoch that is unknown must not pass for another history.
+		log.AdoptEpochs(tieredEpochs(l.Manifest))
+	}
 	if !l.borrowed {
 		// The mark comes first, because whoever sees the manifest may rely on it. A failure is repeated before a drop.
 		_ = p.noteOnDisk(l.Manifest)

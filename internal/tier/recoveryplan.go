@@ -14,7 +14,6 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/partition"
-	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/producer"
 )
 
@@ -211,9 +210,7 @@ func (p *Partition) readLastTail(ctx context.Context, o *manifest.Object) (last 
 
 func (p *Partition) restartLeader(log *partition.Partition, plan *recoveryPlan) error {
 	start := partition.StartPoint{Tier: p.id.Topic, LogStart: plan.LogStart, Offset: plan.End, Snapshot: plan.end.snapshot}
-	for _, e := range plan.Epochs {
-		start.Epochs = append(start.Epochs, epoch.Entry(e))
-	}
+	start.Epochs = tieredEpochs(plan.Manifest)
 	end, by := log.LogEndOffset(), removal.TierCopy(start.Offset)
 	if plan.setAside { // the tier may have had other records at those offsets
 		if plan.End < plan.WholeFrom && end > log.LocalStart() {

@@ -191,3 +191,41 @@ func (n *clusterNode) zeroBatch(path string, offset int64) {
 		pos += len(b)
 	}
 }
+
+// The copy brings back a segment that the disk had dropped, and epochs from before the elections. The offsets between the old and the new
+// segments are a hole that only the tier can fill, and no batch on the disk says in which epoch they were written.
+func TestOutdatedFilesDoNotSetALogAgainstItsTier(t *testing.T) {
+	cases := map[string]func(*story){}
+	for _, killed := range []bool{false, true} {
+		for _, orders := range [][]string{{"2,1,4"}, {"2,1,4", "1,2,4"}} {
+			cases[fmt.Sprintf("killed %t, %d elections", killed, len(orders))] = func(s *story) {
+				n := s.nodes[4]
+				s.assignTo("1,2,4")
+				s.writeNext()
+				var backup vfs.FS
+				s.whileStopped(4, func(vfs.FS) { backup = n.disk.CrashClone(1, 100) })
+				s.writeNext()
+				s.assignTo(orders[0])
+				s.writeNext()
+				s.settle()
+				s.onTiered(holdUploads)
+				s.assignTo(orders[len(orders)-1])
+				s.writeNext()
+				if killed {
+					n.killProcess()
+				} else {
+					require.NoError(s, n.stop())
+				}
+				s.copyFiles(backup, n.disk, "/data/events-0")
+				require.NoError(s, n.start())
+				s.mustRun("health --wait 1m")
+				s.mustRun("scrub events")
+				n.restart()
+				s.assignTo("4,1,2")
+				s.check()
+				uploadAgain(s)
+			}
+		}
+	}
+	followEach(t, cases)
+}

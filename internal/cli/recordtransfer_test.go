@@ -184,3 +184,11 @@ func TestCopyCarriesTheLimitThatAdmitsFutureTimestamps(t *testing.T) {
 	require.Contains(t, own, `"message.timestamp.after.max.ms": "86400000"`)
 	require.NotContains(t, own, "message.timestamp.before.max.ms")
 }
+
+// The limit may have been lowered after the records were written.
+func TestCopyLeavesOutALimitThatAdmitsFewerTimestamps(t *testing.T) {
+	s := shellFor(t, fake(t))
+	s.pipe("", "topic create t --config message.timestamp.after.max.ms=1000")
+	s.pipe("", "copy t u")
+	require.NotContains(t, s.pipe("", "topic describe u --json").out, "message.timestamp.after.max.ms")
+}

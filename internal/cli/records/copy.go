@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,7 +21,12 @@ import (
 	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-const timestampTypeKey = "message.timestamp.type"
+const (
+	timestampTypeKey = "message.timestamp.type"
+	// futureLimitKey limits how far timestamps may lie ahead, by default to defaultFutureLimit.
+	futureLimitKey     = "message.timestamp.after.max.ms"
+	defaultFutureLimit = time.Hour
+)
 
 // retentionKeys are the settings that a new target gets even if the source has them from its broker's defaults.
 var retentionKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}
@@ -200,7 +207,7 @@ func sameCluster(a, b kadm.Metadata, topic string) bool {
 // createCommand names the settings without which the target could refuse or delete the copied records.
 func createCommand(topic string, spec admin.NewTopic) string {
 	line := fmt.Sprintf("kbroker topic create %s --partitions %d", topic, spec.Partitions)
-	for _, key := range append(slices.Clone(retentionKeys), "max.message.bytes") {
+	for _, key := range append(slices.Clone(retentionKeys), "max.message.bytes", futureLimitKey) {
 		if value := spec.Configs[key]; value != nil {
 			line += fmt.Sprintf(" --config %s=%s", key, strings.ReplaceAll(*value, " ", ""))
 		}
@@ -209,12 +216,13 @@ func createCommand(topic string, spec admin.NewTopic) string {
 }
 
 // createTarget leaves out the settings about replicas, which depend on the cluster, and those that would replace or refuse
-// old timestamps.
+// the records' timestamps.
 func (j *topicCopy) createTarget(ctx context.Context, a *admin.Client, source admin.Topic) error {
 	configs := map[string]*string{timestampTypeKey: new("CreateTime")}
 	for key, value := range source.Configs {
-		affectsOldTimestamps := strings.HasPrefix(key, "message.timestamp.") && key != "message.timestamp.after.max.ms"
-		if !strings.HasSuffix(key, ".replicas") && !affectsOldTimestamps {
+		ms, _ := strconv.ParseInt(value, 10, 64)
+		admitsMore := key == futureLimitKey && ms > defaultFutureLimit.Milliseconds()
+		if !strings.HasSuffix(key, ".replicas") && !strings.HasPrefix(key, "message.timestamp.") || admitsMore {
 			configs[key] = &value
 		}
 	}

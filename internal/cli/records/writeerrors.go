@@ -29,6 +29,9 @@ func (r *transfer) produceError(topic string, err error) error {
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("topic %s takes no record this large (%w); kbroker topic alter %s --config max.message.bytes=BYTES changes that", topic,
 			admin.Code(kerr.MessageTooLarge), topic)
+	case errors.Is(err, kerr.InvalidTimestamp):
+		return fmt.Errorf("topic %s refuses a timestamp (%w); kbroker topic alter %s --config %s=MS admits later ones, and "+
+			"message.timestamp.before.max.ms earlier ones", topic, admin.Code(kerr.InvalidTimestamp), topic, futureLimitKey)
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.InvalidTxnState):
 		return fmt.Errorf("the transaction took longer than --transaction-timeout, or another producer has its --transactional-id: %w", err)
 	case errors.Is(err, kgo.ErrRecordTimeout):

@@ -67,6 +67,8 @@ type damagedReplica struct {
 	// foundAt is when the newest hole was found.
 	foundAt time.Time
 	tier    tierQuery
+	// lastAnswer is nil until the store was asked.
+	lastAnswer *tierAnswer
 }
 
 // hole is damage with the result of the last attempt to repair it.

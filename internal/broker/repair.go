@@ -10,7 +10,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -31,6 +30,8 @@ const (
 	// resignInterval keeps replicas that all cannot repair themselves from passing the leadership around.
 	resignInterval = time.Minute
 )
+
+var errBelowFetchFloor = errors.New("another replica may still have values there whose tombstones this one has removed")
 
 // repairReplica tries each hole of a replica once.
 func (b *Broker) repairReplica(ctx context.Context, r *replica) {
@@ -55,11 +56,12 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 	}
 	s.refreshLocked(d)
 	holes, request, acceptLoss, foundAt := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r), d.foundAt
-	tier := d.tier.take()
+	fresh, recent := d.tierAnswersLocked()
 	s.mu.Unlock()
 	resign, rest := false, time.Duration(0)
 	for _, h := range holes {
-		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost(), foundAt: foundAt, tier: tier}
+		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost(), foundAt: foundAt,
+			freshTier: fresh, recentTier: recent}
 		err := job.run(ctx)
 		job.reportLoss()
 		if ctx.Err() != nil {
@@ -70,13 +72,13 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 			break
 		}
 		s.countGivenUp(job)
+		if err != nil && !job.needsTier {
+			err = job.leaveToTier(ctx, err)
+		}
 		if job.needsTier { // The hole keeps its state, and a scrub waits, until the answer brings the next attempt.
 			s.askTier(d)
 			request = d.served
 			continue
-		}
-		if err != nil {
-			err = job.leaveToTier(ctx, err)
 		}
 		s.finish(d, job, err)
 		resign, rest = resign || job.needsOtherLeader(err), max(rest, job.rest(err))
@@ -125,15 +127,6 @@ func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
 	}
 }
 
-func (s *damageState) countGivenUp(job *repair) {
-	s.offsetsGivenUp.Add(job.givenUp.count)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, sc := range s.mu.scrubs {
-		sc.noteGivenUp(job.r, max(job.hole.From, job.givenUp.from), job.givenUp.to)
-	}
-}
-
 // scheduleRetry ends an attempt that served a request. It reports whether the wish to resign may be acted on.
 func (s *damageState) scheduleRetry(d *damagedReplica, request int, rest time.Duration, resign bool) bool {
 	s.mu.Lock()
@@ -175,9 +168,9 @@ type repair struct {
 	// wasLost is set if no replica had the records at the last attempt.
 	wasLost bool
 	foundAt time.Time
-	// tier is nil unless the store was asked just before this attempt. needsTier is set if that kept it from giving records up.
-	tier      *tierAnswer
-	needsTier bool
+	// freshTier and recentTier are the results of tierAnswersLocked. needsTier is set if the attempt has missed one.
+	freshTier, recentTier *tierAnswer
+	needsTier             bool
 
 	want replication.Range
 	// firstHeld is the first offset that a source has, or the end of the hole.
@@ -188,20 +181,9 @@ type repair struct {
 	used    []int32
 	// gaps are the offsets that the sources have skipped, and givenUp those that are lost for good.
 	gaps, givenUp lostOffsets
-	written       int64 // bytes
-}
-
-// lostOffsets counts offsets that lie from from up to to.
-type lostOffsets struct{ from, to, count int64 }
-
-func (l *lostOffsets) add(from, to int64) {
-	if from >= to {
-		return
-	}
-	if l.count == 0 {
-		l.from = from
-	}
-	l.from, l.to, l.count = min(l.from, from), max(l.to, to), l.count+to-from
+	// presumed are the offsets from the start of each transaction that has lost its marker up to the hole.
+	presumed lostOffsets
+	written  int64 // bytes
 }
 
 // run returns nil if the hole is closed.
@@ -218,10 +200,10 @@ func (j *repair) run(ctx context.Context) error {
 // fill closes the hole with what other replicas have, or with a gap if its loss is accepted.
 func (j *repair) fill(ctx context.Context) error {
 	r := j.r
-	if j.hole.From < r.log().FetchFloor() { // T14
-		return errors.New("another replica may still have values there whose tombstones this one has removed")
-	}
 	j.want = r.rangeFor(j.hole)
+	if j.hole.From < r.log().FetchFloor() && len(j.want.Sources) > 0 { // T14
+		return errBelowFetchFloor
+	}
 	j.firstHeld = j.hole.From
 	readable := j.hole.Unreadable && r.log().ReadableAgain(j.hole)
 	// The search comes first, so that nothing is rewritten or canceled while no source has anything.
@@ -301,34 +283,26 @@ func (j *repair) replace(ctx context.Context) (err error) {
 }
 
 func (j *repair) mayGiveUp() bool {
-	return j.acceptLoss && errors.Is(j.missing, replication.ErrNoCopy) && !j.r.inTier(j.hole) // mutant: give-up-unasked
-}
-
-func (j *repair) reportLoss() {
-	if r, lost := j.r, j.givenUp; lost.count > 0 && r.b.o.DataLost != nil {
-		r.b.o.DataLost(dataloss.Event{
-			Kind: dataloss.GivenUp, Topic: r.tp.Topic, Partition: r.tp.Partition, Broker: r.b.o.NodeID, From: lost.from, Committed: lost.to,
-		})
-	}
+	return j.acceptLoss && errors.Is(j.missing, replication.ErrNoCopy) && !j.r.surelyInTier(j.hole) // mutant: give-up-unasked
 }
 
 // giveUp turns what is left of the hole into a gap, as compaction leaves one, with the markers that transactions need.
 func (j *repair) giveUp(ctx context.Context) error {
-	tier, unread := j.tierEnd()
+	tier, unread := j.tierReach(j.freshTier)
 	if unread != nil {
 		j.missing = fmt.Errorf("they are given up only once the tier can be used, because it may have them or their transactions: %w; "+
 			"only if its objects are lost for good, run kbroker tier leave %s --discard first", unread, j.r.tp.Topic)
 		return nil
 	}
-	if t := j.r.tier.Load(); t != nil && (t.InConflict() || t.Fenced() != nil) && j.hole.From < tier.Offset {
+	if j.r.tierIsDisputed() && j.hole.From < tier.Offset {
 		j.missing = errAwaitsChoice
 	}
 	for _, rest := range j.r.log().Damage() {
-		rest.From = max(rest.From, j.r.uploadedBelow(), tier.Offset)
+		rest = tier.Lacks(rest, j.r.uploadedBelow())
 		if rest.From < j.hole.From || rest.To > j.hole.To || rest.From >= rest.To {
 			continue
 		}
-		markers, err := j.r.log().LostMarkers(rest, tier)
+		markers, err := j.r.log().LostMarkers(rest, tier.TierEnd)
 		if markers.Open && j.r.partitionState().Leader != j.r.b.o.NodeID { // The followers copy its markers, so all agree.
 			err = errors.New("a transaction is open there, so the leader must give them up first")
 		}
@@ -342,7 +316,7 @@ func (j *repair) giveUp(ctx context.Context) error {
 		}
 		j.givenUp.add(rest.From, rest.To)
 		for _, txn := range markers.Presumed {
-			j.givenUp.from = min(j.givenUp.from, txn.FirstOffset)
+			j.presumed.add(txn.FirstOffset, rest.From)
 			j.r.b.log.Error("a transaction may have lost its marker, so its records before the damage count as aborted; read_uncommitted shows them",
 				append(damageFields(j.r, rest), zap.Int64("producer_id", txn.ProducerID), zap.Int64("transaction_offset", txn.FirstOffset))...)
 		}

@@ -62,6 +62,8 @@ func (b *Broker) readRange(req *private.RangeRequest) (res private.RangeResponse
 	r.stored.HandleError(err)
 	var damaged *partition.DamageError
 	switch {
+	case errors.As(err, &damaged) && r.tierMayYetGet(damaged.Damage):
+		return private.RangeResponse{}, kerr.ReplicaNotAvailable
 	case errors.As(err, &damaged):
 		return private.RangeResponse{Next: min(damaged.To, req.To)}, err
 	case err != nil || log.Generation() != generation || r.syncedEpoch() != synced: // the epochs may describe other records

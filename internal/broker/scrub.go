@@ -45,15 +45,17 @@ type scrub struct {
 	// holes are all that the selected replicas had during the scrub. other are the findings that are no holes.
 	holes []scrubbedHole
 	other []private.ScrubFinding
-	// omitted and omittedHoles count what had no room in other and in holes.
+	// givenUp are the parts of them that neither another replica nor the tier had.
+	givenUp []scrubbedHole
+	// omitted counts what had no room in other or givenUp, and omittedHoles in holes.
 	omitted, omittedHoles int32
 }
 
 type scrubbedHole struct {
 	r *replica
 	partition.Damage
-	// givenUp leaves out the ends that another replica or the tier had.
-	givenUp lostOffsets
+	// givenUp is set once a part of it is among scrub.givenUp.
+	givenUp bool
 }
 
 func (sc *scrub) selects(r *replica) bool { return sc.topics == nil || sc.topics[r.stored.TopicID()] }
@@ -68,11 +70,17 @@ func (sc *scrub) noteHole(r *replica, found partition.Damage) {
 	}
 }
 
-func (sc *scrub) noteGivenUp(r *replica, from, to int64) {
+func (sc *scrub) noteGivenUp(r *replica, lost partition.Damage) {
 	for i := range sc.holes {
-		if h := &sc.holes[i]; h.r == r {
-			h.givenUp.add(max(from, h.From), min(to, h.To))
-		}
+		h := &sc.holes[i]
+		h.givenUp = h.givenUp || h.r == r && overlap(h.Damage, lost)
+	}
+	switch {
+	case !sc.selects(r):
+	case len(sc.givenUp) < maxFindings:
+		sc.givenUp = append(sc.givenUp, scrubbedHole{r: r, Damage: lost})
+	default:
+		sc.omitted++
 	}
 }
 
@@ -197,19 +205,17 @@ func (s *damageState) describeLocked(sc *scrub) *private.ScrubResponse {
 	}
 	left := len(resp.Findings)
 	unnoted := int32(left) // These holes are among the findings although sc.holes lacks them, so they must not count twice.
+	for _, h := range sc.givenUp {
+		add(h.r, h.Damage, private.ScrubGivenUp, nil)
+	}
 	for _, h := range sc.holes {
-		if h.givenUp.count > 0 {
-			part := h.Damage
-			part.From, part.To = h.givenUp.from, h.givenUp.to
-			add(h.r, part, private.ScrubGivenUp, nil)
-		}
 		switch d := s.mu.replicas[h.r]; {
 		case d != nil && slices.ContainsFunc(d.holes, func(open hole) bool { return overlap(open.Damage, h.Damage) }):
 			unnoted--
 		case h.r.stored.Deleted():
 		case h.r.log().Err() != nil:
 			add(h.r, h.Damage, private.ScrubUnreadable, h.r.log().Err())
-		case h.givenUp.count == 0:
+		case !h.givenUp:
 			add(h.r, h.Damage, private.ScrubRepaired, nil)
 		}
 	}

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -41,25 +42,67 @@ func (r *replica) inTier(d partition.Damage) bool {
 	return d.To <= r.uploadedBelow()
 }
 
-// leaveToTier follows a failed attempt on a hole, and returns what that waits for now.
+// surelyInTier is inTier if no object with those offsets may be damaged too.
+func (r *replica) surelyInTier(d partition.Damage) bool { return r.inTier(d) && !r.tierMayLack(d) }
+
+func (r *replica) tierMayLack(d partition.Damage) bool {
+	t := r.tier.Load()
+	return t != nil && t.SuspectsObjectWith(d)
+}
+
+func (r *replica) tierMayYetGet(d partition.Damage) bool {
+	t := r.tier.Load()
+	return t != nil && t.MayYetGet(d)
+}
+
+// tierIsDisputed reports whether only a takeover lets the replica use its tier.
+func (r *replica) tierIsDisputed() bool {
+	t := r.tier.Load()
+	return t != nil && (t.InConflict() || t.Fenced() != nil)
+}
+
+// leaveToTier follows a failed attempt on a hole, and returns what that waits for now. It may set needsTier instead.
 func (j *repair) leaveToTier(ctx context.Context, failure error) error {
-	t := j.r.tier.Load()
-	unread := t != nil && t.Writable() == nil && !t.InConflict() && t.Confirmed().Before(j.foundAt)
-	if t != nil && errors.Is(failure, replication.ErrNoCopy) {
-		if err := t.AwaitsTakeOver(); err != nil {
-			t.Refresh()
-			return err
-		}
+	r, t := j.r, j.r.tier.Load()
+	if t == nil {
+		return failure
 	}
+	noCopy := errors.Is(failure, replication.ErrNoCopy)
+	if err := t.AwaitsTakeOver(); noCopy && err != nil {
+		t.Refresh()
+		return err
+	}
+	inTier := r.inTier(r.restOf(j.hole))
 	switch {
-	case j.r.inTier(j.r.restOf(j.hole)):
-		j.requestUpload(ctx)
-		return errAwaitsDrop
-	case unread && errors.Is(failure, replication.ErrNoCopy): // A follower hears of uploads late.
+	case noCopy && (r.tierIsDisputed() || r.tierMayLack(j.hole)):
+		return j.judgeByStore(failure)
+	case errors.Is(failure, errBelowFetchFloor) && r.tierMayLack(j.hole):
+		return errors.New("their object in the tier cannot be read either, and no disk may copy them from another; make a broker " +
+			"that has them the leader, or if none has, reassign the partition to its leader alone and repeat the scrub")
+	case inTier:
+		return j.requestUpload(ctx)
+	case noCopy && t.MayYetGet(j.hole):
+		return errors.New("an upload that may have them has not ended; if that lasts, see kbroker tier describe")
+	case noCopy && t.Writable() == nil && t.Confirmed().Before(j.foundAt): // A follower hears of uploads late.
 		t.Refresh()
 		return errors.New("the tier may have them, and has not been read yet; if that lasts, see kbroker tier describe")
 	}
 	return failure
+}
+
+// judgeByStore is leaveToTier where the end of the tier does not say which records it has.
+func (j *repair) judgeByStore(noCopy error) error {
+	reach, err := j.tierReach(j.recentTier)
+	switch lacking := reach.Lacks(j.hole, j.r.uploadedBelow()); {
+	case err != nil:
+		return fmt.Errorf("the tier may have them, but cannot be read: %w", err)
+	case lacking.From < lacking.To:
+		return noCopy
+	case j.r.tierIsDisputed():
+		return errAwaitsChoice
+	}
+	return fmt.Errorf("an object in the tier with these offsets may be damaged too; kbroker tier check %s --verify --give-up-missing "+
+		"replaces it by what it and the leader's disk have left", j.r.tp.Topic)
 }
 
 // restOf returns a hole without the part above the tier, if that is closed.
@@ -71,14 +114,17 @@ func (r *replica) restOf(hole partition.Damage) partition.Damage {
 	return hole
 }
 
-// requestUpload has the leader upload the rest of the damaged segment. Its own segments end elsewhere, so on an idle topic that could
-// take until the next roll.
-func (j *repair) requestUpload(ctx context.Context) {
+// requestUpload has the leader upload the rest of the damaged segment, and returns what the hole waits for. The leader's own segments
+// end elsewhere, so on an idle topic that could take until the next roll.
+func (j *repair) requestUpload(ctx context.Context) error {
 	r := j.r
 	t, uploaded, leader := r.tier.Load(), r.uploadedBelow(), r.partitionState().Leader
 	end, sealed := r.log().NextSegment(j.hole.To - 1)
 	switch {
 	case t == nil || !sealed || end <= uploaded:
+	case r.log().Config().Tier.CopyDisabled:
+		return errors.New("the tier has them, but this broker can remove them from its disk only once their whole segment is uploaded; " +
+			"set remote.log.copy.disable=false until then")
 	case leader == r.b.o.NodeID:
 		t.UploadNow(end)
 	default:
@@ -87,6 +133,7 @@ func (j *repair) requestUpload(ctx context.Context) {
 		_, _ = j.reader.Read(ctx, &want, uploaded-1) // The next attempt asks again.
 		t.Refresh()
 	}
+	return errAwaitsDrop
 }
 
 // uploadForRepair is the leader's side of requestUpload. A range that begins in the tier is uploaded to its end.

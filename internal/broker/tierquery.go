@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/internal/tier"
 )
 
 // A replica may not have heard of the last uploads, so it gives up no record without asking the store. Other workers do that than the
@@ -19,7 +19,7 @@ const (
 
 var errStoreSilent = errors.New("the store has not answered yet")
 
-// tierQuery asks where the tier of a damaged replica ends. damageState.mu guards it.
+// tierQuery asks what the tier has of a damaged replica. damageState.mu guards it.
 type tierQuery struct {
 	// askedAt is zero unless an answer is awaited.
 	askedAt time.Time
@@ -27,8 +27,10 @@ type tierQuery struct {
 }
 
 type tierAnswer struct {
-	end partition.TierEnd
-	err error
+	reach tier.Reach
+	err   error
+	// at is when the store was asked.
+	at time.Time
 }
 
 // take returns nil if there is no answer. Each serves one attempt, because the tier moves on.
@@ -38,6 +40,19 @@ func (q *tierQuery) take() (answer *tierAnswer) {
 	}
 	answer, q.answer = q.answer, nil
 	return answer
+}
+
+// tierAnswersLocked returns what an attempt begins with. Records are given up only on a new answer. A recent one is enough to say what a
+// hole waits for, so that attempts every few seconds do not compare the log with the tier each time.
+func (d *damagedReplica) tierAnswersLocked() (fresh, recent *tierAnswer) {
+	if fresh = d.tier.take(); fresh != nil {
+		d.lastAnswer = fresh
+		return fresh, fresh
+	}
+	if a := d.lastAnswer; a != nil && a.err == nil && d.served == d.requested && time.Since(a.at) < lostRepairBackoff {
+		return nil, a
+	}
+	return nil, nil
 }
 
 // askTier leads to another attempt when the answer is there or overdue.
@@ -54,9 +69,9 @@ func (s *damageState) askTier(d *damagedReplica) {
 }
 
 func (s *damageState) queryTier(ctx context.Context, d *damagedReplica) {
-	var answer tierAnswer
+	answer := tierAnswer{at: time.Now()}
 	if t := d.r.tier.Load(); t != nil {
-		answer.end, answer.err = t.End(ctx)
+		answer.reach, answer.err = t.Reach(ctx)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,13 +79,14 @@ func (s *damageState) queryTier(ctx context.Context, d *damagedReplica) {
 	s.repairs.Add(d.r)
 }
 
-// tierEnd returns the answer that the attempt began with. It sets needsTier if there is none.
-func (j *repair) tierEnd() (partition.TierEnd, error) {
-	if j.r.tier.Load() == nil {
-		return partition.TierEnd{}, nil
+// tierReach unpacks one of the answers that the attempt began with. It sets needsTier if there is none.
+func (j *repair) tierReach(answer *tierAnswer) (tier.Reach, error) {
+	switch {
+	case j.r.tier.Load() == nil:
+		return tier.Reach{}, nil
+	case answer == nil:
+		j.needsTier = true
+		return tier.Reach{}, errStoreSilent
 	}
-	if j.needsTier = j.tier == nil; j.needsTier {
-		return partition.TierEnd{}, errStoreSilent
-	}
-	return j.tier.end, j.tier.err
+	return answer.reach, answer.err
 }

@@ -101,7 +101,7 @@ func (p *Partition) newComparison(o *manifest.Object, footer *object.Footer) *co
 func (p *Partition) compareObject(ctx context.Context, m *manifest.Manifest, o *manifest.Object) error {
 	footer, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
 	if err == nil {
-		err = p.newComparison(o, footer).run(ctx, o.Base, o.End)
+		err = p.newComparison(o, footer).run(ctx, o.Base, min(o.End, p.replica.Log().LogEndOffset()))
 	}
 	if err == nil {
 		err = p.compareOutcomes(ctx, m, o, footer, o.Base)

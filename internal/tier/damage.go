@@ -60,6 +60,12 @@ func (p *Partition) suspectIndexLocked(id manifest.ID) int {
 	return slices.IndexFunc(p.mu.suspects, func(s suspect) bool { return s.id == id })
 }
 
+func (p *Partition) isSuspect(id manifest.ID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.suspectIndexLocked(id) >= 0
+}
+
 // replaced reports whether an object is known to be no longer live.
 func (p *Partition) replaced(id manifest.ID) bool {
 	m := p.Current()

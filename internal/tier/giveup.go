@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"go.uber.org/zap"
@@ -11,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // GiveUp replaces a damaged or missing object by what is left of its records, in the object itself and on the leader's disk.
@@ -34,12 +36,18 @@ func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) error {
 		return err
 	}
 	end := min(o.End, p.replica.Log().LocalStart())
+	spare, err := p.spareBatches(ctx, l.Manifest, &o)
+	if err != nil {
+		return err
+	} else if spare != nil {
+		end = o.End
+	}
 	if end <= max(o.Base, l.LogStart) {
 		return errors.New("the leader has the records, and uploads them again")
 	}
 	var names []manifest.ID
 	defer func() { p.Abandon(names...) }()
-	rest, err := rebuild.Salvage(ctx, p.m.o.Store, l.Manifest, &o, end, func(base int64) (manifest.ID, *object.Lineage, error) {
+	rest, err := rebuild.Salvage(ctx, p.m.o.Store, l.Manifest, &o, end, spare, func(base int64) (manifest.ID, *object.Lineage, error) {
 		id, err := p.newID(ctx, t, base)
 		names = append(names, id)
 		return id, p.Lineage(base), err
@@ -56,4 +64,40 @@ func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) error {
 			zap.Int64("first_offset", o.Base), zap.Int64("last_offset", end-1))
 	}
 	return err
+}
+
+// spareBatches returns nil unless damage keeps the disk from uploading its part of an object again. The object's footer then has the
+// outcomes of the transactions, and the disk's intact batches stand in for its damaged blocks.
+func (p *Partition) spareBatches(ctx context.Context, m *manifest.Manifest, o *manifest.Object) (spare rebuild.Spare, err error) {
+	log, last := p.replica.Log(), int64(0)
+	for _, d := range log.Damage() {
+		if d.From < o.End && o.Base < d.To {
+			last = d.To
+		}
+	}
+	if last == 0 || p.Writable() == nil {
+		return spare, nil
+	}
+	p.mu.Lock()
+	unrepaired := last <= p.mu.dropThrough
+	p.mu.Unlock()
+	if lost, err := p.lostWhole(ctx, o); err != nil {
+		return nil, err
+	} else if lost || !unrepaired {
+		return nil, fmt.Errorf("the leader has the records except for damaged ones, and uploads them again without those; "+
+			"run kbroker scrub %s and follow its advice", p.name.Topic)
+	}
+	return func(from, to int64, add func(record.Batch) error) error {
+		if !m.Compaction.MayReplaceFromDisk(o.Base, p.replica.CompactedOffset()) { // It may have values that the tier has deleted.
+			return nil
+		}
+		first := firstBatch{deletedBelow: log.LogStartOffset()}
+		return visitLocal(log, max(from, first.deletedBelow), to, func(b record.Batch) error {
+			b, err := first.filter(b)
+			if err != nil {
+				return err
+			}
+			return add(b)
+		})
+	}, nil
 }

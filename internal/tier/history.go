@@ -6,10 +6,12 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/epoch"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // sameHistory reports whether the log and the tier have the same leader epoch just below an offset, as far as can be told.
-// A replica that has copied a compacted log takes a gap at the start of an epoch for a part of the epoch before.
+// A replica that has copied a compacted log takes a gap at the start of an epoch for a part of the epoch before. That does not explain
+// a lower epoch in the next batch too.
 func sameHistory(log *partition.Partition, m *manifest.Manifest, end int64) bool {
 	switch own, tiered := log.EpochAt(end-1), m.EpochAt(end-1); {
 	case own == tiered || own < 0 || tiered < 0 || end <= log.LogStartOffset():
@@ -17,25 +19,32 @@ func sameHistory(log *partition.Partition, m *manifest.Manifest, end int64) bool
 	case own > tiered: // such a replica may have uploaded it
 		return end <= m.WholeFrom && end <= log.GapsBelow()
 	}
-	return end <= log.GapsBelow() && !hasBatchAt(log, end-1)
+	if end > log.GapsBelow() {
+		return false
+	}
+	next, found, err := batchFrom(log, end-1)
+	return err != nil || !found || next.BaseOffset >= end && log.EpochAt(next.BaseOffset) >= m.EpochAt(end-1)
 }
 
-// compareEpochs is sameHistory for a log that is known to part from the tier somewhere. A gap does not explain its lower epoch if the
-// next batch has one too.
+// compareEpochs is sameHistory for a tier that another cluster may have written. There a lower epoch counts also if the log ends in a gap.
 func compareEpochs(log *partition.Partition, m *manifest.Manifest, end int64) error {
-	next := log.LogEndOffset() - 1
-	for _, s := range segmentsFrom(log, end-1) {
-		if batch, found, err := s.Find(end - 1); err != nil {
-			return err
-		} else if found {
-			next = batch.Header.LastOffset()
-			break
-		}
-	}
-	if own := log.EpochAt(next); !sameHistory(log, m, end) || own >= 0 && own < m.EpochAt(end-1) {
+	end = min(end, log.LogEndOffset())
+	_, _, err := batchFrom(log, end-1)
+	last := log.EpochAt(log.LogEndOffset() - 1)
+	if !sameHistory(log, m, end) || end > log.LogStartOffset() && last >= 0 && last < m.EpochAt(end-1) {
 		return conflictAt(end - 1)
 	}
-	return nil
+	return err
+}
+
+// batchFrom returns the first intact batch that ends at or after an offset.
+func batchFrom(log *partition.Partition, offset int64) (h record.Header, found bool, err error) {
+	for _, s := range segmentsFrom(log, offset) {
+		if batch, found, err := s.Find(offset); found || err != nil {
+			return batch.Header, found, err
+		}
+	}
+	return h, false, nil
 }
 
 func hasBatchAt(log *partition.Partition, offset int64) bool {

@@ -1,13 +1,16 @@
 package tier
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/partition"
 )
 
 // No listing shows an upload that is on its way, and its sender cannot call it back. So each broker answers for its own uploads, also
@@ -86,4 +89,40 @@ func (m *Manager) AbandonedUploads(everTiered func(topic model.UUID) bool) []cop
 	})
 	return []copies.Loose{{Obstacle: mayArrive("an upload from an earlier leader epoch"),
 		Of: func(name string, _ model.UUID) bool { return topics[name] }}}
+}
+
+// appending is an upload that extends the tier from an offset on. damage is what the log had when it began.
+type appending struct {
+	from   int64
+	damage []partition.Damage
+}
+
+// MayYetGet reports whether an upload that is running or unanswered may have read a hole's records, or the outcome of a transaction
+// from them, while they were intact.
+func (p *Partition) MayYetGet(hole partition.Damage) bool {
+	t := p.term.Load()
+	if t == nil {
+		return false
+	}
+	known := func(d partition.Damage) bool { return d.From <= hole.From && hole.To <= d.To }
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc([]*appending{t.running, t.unanswered}, func(a *appending) bool {
+		return a != nil && a.from < hole.To && !slices.ContainsFunc(a.damage, known)
+	})
+}
+
+// beginAppend notes an upload for MayYetGet. end takes its result.
+func (p *Partition) beginAppend(t *term, from int64) (end func(error)) {
+	a := &appending{from, p.replica.Log().Damage()}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t.running = a
+	return func(err error) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if t.running = nil; t.unanswered == nil && errors.Is(err, objectstore.ErrOutcomeUnknown) {
+			t.unanswered = a
+		}
+	}
 }

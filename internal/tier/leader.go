@@ -53,6 +53,8 @@ type term struct {
 	// Partition.mu guards the following fields.
 	// pending are the names that were handed out, and are neither in the manifest nor abandoned.
 	pending map[manifest.ID]bool
+	// running is the upload at the end of the tier, and unanswered the first one whose manifest may still arrive. Both may be nil.
+	running, unanswered *appending
 	// deleted are the doomed objects that are gone. The next write strikes them out.
 	deleted map[manifest.ID]bool
 	// sweepAt is zero if there can be no orphan.

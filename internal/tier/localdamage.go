@@ -3,38 +3,113 @@ package tier
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/rebuild"
 	"github.com/kbroker/kbroker/partition"
 )
 
 // A replica must not give up damaged records that the tier has, also if it can use the tier only after a takeover.
 
-// End asks the store what the tier knows about the transactions at its end. In a conflict, or if another cluster has taken the
-// tier, only the common objects count.
-func (p *Partition) End(ctx context.Context) (partition.TierEnd, error) {
+// Reach says which of a log's damaged offsets the tier has: those below Offset, with the transactions that are open there.
+type Reach struct {
+	partition.TierEnd
+	// LostBelow is the end of a lost object that begins at Offset, or 0. The tier has the offsets from there on too.
+	LostBelow int64
+}
+
+// Lacks returns the part of a hole that the tier cannot bring back, which may be empty. uploaded is the end of the tier as the log knows it.
+func (r Reach) Lacks(hole partition.Damage, uploaded int64) partition.Damage {
+	switch {
+	case r.LostBelow == 0:
+		hole.From = max(hole.From, r.Offset, uploaded)
+	case hole.To <= r.LostBelow:
+		hole.From = max(hole.From, r.Offset)
+	default:
+		hole.From = hole.To
+	}
+	return hole
+}
+
+// Reach asks the store. In a conflict, or if another cluster has taken the tier, only the common objects count.
+func (p *Partition) Reach(ctx context.Context) (r Reach, err error) {
+	if slices.ContainsFunc(p.replica.Log().Damage(), p.MayYetGet) {
+		return r, errors.New("an upload that began before the damage has not ended")
+	}
 	l, err := p.reload(ctx)
 	switch {
 	case errors.Is(err, ErrTaken):
-		taken, err := bucket.Load(ctx, p.m.o.Store, p.id, nil)
-		if err != nil {
-			return partition.TierEnd{}, err
+		var taken bucket.Stored
+		if taken, err = bucket.Load(ctx, p.m.o.Store, p.id, nil); err == nil {
+			r.TierEnd, err = p.commonEnd(ctx, taken.Manifest)
 		}
-		return p.commonEnd(ctx, taken.Manifest)
 	case err != nil || len(l.Objects) == 0:
-		return partition.TierEnd{}, err
 	case p.InConflict():
-		return p.commonEnd(ctx, l.Manifest)
+		r.TierEnd, err = p.commonEnd(ctx, l.Manifest)
 	case l.borrowed:
-		return partition.TierEnd{}, p.awaitsTakeOver(l)
+		err = p.awaitsTakeOver(l)
+	default:
+		return p.ownReach(ctx, l.Manifest)
 	}
-	end, err := p.readEnd(ctx, l.Manifest)
+	return r, err
+}
+
+func (p *Partition) ownReach(ctx context.Context, m *manifest.Manifest) (r Reach, err error) {
+	switch lost, err := p.firstLostWithDamage(ctx, m); {
+	case err != nil:
+		return r, err
+	case lost >= 0:
+		o := &m.Objects[lost]
+		if r.LostBelow = o.End; o.End == m.End {
+			r.LostBelow = math.MaxInt64
+		}
+		m = &manifest.Manifest{LogStart: m.LogStart, Objects: m.Objects[:lost], End: o.Base}
+	}
+	var end tierEnd
+	if len(m.Objects) > 0 {
+		end, err = p.readEnd(ctx, m)
+	}
 	if err == nil {
-		end.committed, err = p.dropUndecided(ctx, l.Manifest, end)
+		end.committed, err = p.dropUndecided(ctx, m, end)
 	}
-	return partition.TierEnd{Offset: l.End, Snapshot: end.snapshot, Committed: end.committed}, err
+	r.TierEnd = partition.TierEnd{Offset: m.End, Snapshot: end.snapshot, Committed: end.committed}
+	return r, err
+}
+
+// firstLostWithDamage returns the index of the first object in which a hole of the disk ends, and of which nothing can be read. It is -1
+// if there is none. The disk has to give up that hole before it can replace the object.
+func (p *Partition) firstLostWithDamage(ctx context.Context, m *manifest.Manifest) (int, error) {
+	for _, d := range p.replica.Log().Damage() {
+		rest := m.From(min(d.To, m.End) - 1)
+		if len(rest) == 0 || d.From >= m.End || d.To <= m.LogStart || !p.isSuspect(rest[0].ID) {
+			continue
+		}
+		if lost, err := p.lostWhole(ctx, &rest[0]); lost || err != nil {
+			return len(m.Objects) - len(rest), err
+		}
+	}
+	return -1, nil
+}
+
+// lostWhole reports whether an object's footer is missing or damaged, without which none of its blocks can be read.
+func (p *Partition) lostWhole(ctx context.Context, o *manifest.Object) (bool, error) {
+	err := rebuild.Confirm(func() error {
+		_, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
+		return err
+	})
+	if bucket.Damaged(err) {
+		return true, nil
+	}
+	return false, err
+}
+
+// SuspectsObjectWith reports whether an object with offsets of a hole may be damaged too.
+func (p *Partition) SuspectsObjectWith(hole partition.Damage) bool {
+	m := p.Current()
+	return m != nil && slices.ContainsFunc(objectsBetween(m, hole.From, hole.To), func(o manifest.Object) bool { return p.isSuspect(o.ID) })
 }
 
 // commonEnd returns the end of the objects that stay whichever side of a conflict is kept, as far as they reach into the damage. The
@@ -43,7 +118,7 @@ func (p *Partition) commonEnd(ctx context.Context, m *manifest.Manifest) (partit
 	log := p.replica.Log()
 	damage, common := log.Damage(), &manifest.Manifest{}
 	for _, o := range m.From(log.LocalStart()) {
-		if len(damage) == 0 || o.Base >= damage[len(damage)-1].To || o.End > log.LogEndOffset() {
+		if len(damage) == 0 || o.Base >= damage[len(damage)-1].To {
 			break
 		}
 		if err := p.compareObject(ctx, m, &o); errors.Is(err, ErrConflict) || bucket.Damaged(err) {

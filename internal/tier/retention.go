@@ -103,8 +103,9 @@ func (p *Partition) updateManifest(t *term) error {
 	patience := min(maxUpdateDelay, 2*max(t.cadence, p.m.o.Config().TaskInterval))
 	uploadExpected := time.Since(t.lastUpload) < patience
 	due := startMoved && urgent || (startMoved || len(t.deleted) > 0) && !uploadExpected
+	unanswered := t.unanswered != nil
 	p.mu.Unlock()
-	if !due {
+	if !due && (!unanswered || len(p.replica.Log().Damage()) == 0) { // Damage stops the next upload, whose write would settle that.
 		return nil
 	}
 	err := p.swap(t.ctx, t, func(*manifest.Manifest) error { return nil })

@@ -208,5 +208,6 @@ func (p *Partition) noteWritten(t *term, m *manifest.Manifest) {
 	defer p.mu.Unlock()
 	maps.DeleteFunc(t.pending, func(id manifest.ID, _ bool) bool { return names[id] })
 	maps.DeleteFunc(t.deleted, func(id manifest.ID, _ bool) bool { return !names[id] })
+	t.unanswered = nil
 	t.sweepBy(time.Now().Add(sweepInterval))
 }

@@ -117,6 +117,9 @@ func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) 
 		s.Rebuilt, s.Holes = true, len(x.repair.Holes)
 	}
 	conflict := cmp.Or(x.p.verifiedConflict(), x.p.conflict(ctx, x.t, m))
+	if conflict == nil && foreign {
+		conflict = compareEpochs(log, m, m.End)
+	}
 	if mark, _ := log.TierMark(); conflict == nil && s.Needed && max(mark.End, log.LocalStart()) < s.LogEnd && s.LogEnd <= m.LogStart {
 		conflict = fmt.Errorf("%w: it begins at offset %d, above the whole log", ErrConflict, m.LogStart)
 	}

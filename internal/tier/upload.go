@@ -36,7 +36,9 @@ func (p *Partition) transfer() {
 			return
 		}
 		t.refilledTo.Store(math.MaxInt64)
+		end := p.beginAppend(t, u.from)
 		err = p.upload(t, u)
+		end(err)
 	}
 	if errors.Is(err, manifest.ErrStale) { // the log start has passed it, or an earlier attempt has arrived
 		err = nil

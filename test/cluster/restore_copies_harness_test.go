@@ -133,9 +133,9 @@ func (s *story) check() {
 }
 
 // replicasOf returns the nodes to which partition 0 is assigned.
-func (s *story) replicasOf(topic string) (nodes []*clusterNode) {
-	for _, id := range s.running()[0].node.Parts().Metadata.Image().Topic(topic).Partitions[0].Replicas {
-		nodes = append(nodes, s.nodes[id])
+func (c *cluster) replicasOf(topic string) (nodes []*clusterNode) {
+	for _, id := range c.running()[0].node.Parts().Metadata.Image().Topic(topic).Partitions[0].Replicas {
+		nodes = append(nodes, c.nodes[id])
 	}
 	return nodes
 }

@@ -2,15 +2,23 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"path"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -175,8 +183,17 @@ func TestRemedyForAcceptedLossInAConflictKeepsTheCommonRecords(t *testing.T) {
 
 // Only the leader epochs show that the object with offset 1 differs. A copy has the higher one there, and its original the lower one.
 func TestKeptLogGetsNoRecordOfTheOtherSideInItsHole(t *testing.T) {
-	for _, keeper := range []string{"copy", "original"} {
-		t.Run(keeper, func(t *testing.T) {
+	for name, c := range map[string]struct {
+		fenced bool
+		theirs int64
+		later  []string
+	}{
+		"copy":                             {false, 2, []string{"a=1", "b=1"}},
+		"original":                         {true, 2, []string{"a=1", "b=1"}},
+		"the hole is at the tier's end":    {true, 1, []string{"a=1", "b=1"}},
+		"the hole is at the log's end too": {true, 1, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
 			runStory(t, func(t *testing.T, other *story) {
 				other.createTiered("t", 3, uploadSoon)
 				other.appendRecords("t", "common=1")
@@ -184,15 +201,15 @@ func TestKeptLogGetsNoRecordOfTheOtherSideInItsHole(t *testing.T) {
 				other.setTopicConfigs("t", "remote.upload.interval.ms=3600000")
 				s := other.backUp()
 				defer s.close()
-				if s.recoverNodes(1, 2, 3); keeper == "original" {
+				if s.recoverNodes(1, 2, 3); c.fenced {
 					s, other = other, s
 				}
-				s.appendRecords("t", "lost=1", "a=1", "b=1")
-				if s.close(); keeper == "original" {
+				s.appendRecords("t", append([]string{"lost=1"}, c.later...)...)
+				if s.close(); c.fenced {
 					other.mustRun("tier take-over")
 				}
 				other.setTopicConfigs("t", uploadSoon)
-				for end := range int64(2) {
+				for end := range c.theirs {
 					other.appendRecords("t", "theirs=1")
 					other.awaitUploaded("t", 2+end)
 				}
@@ -203,12 +220,144 @@ func TestKeptLogGetsNoRecordOfTheOtherSideInItsHole(t *testing.T) {
 					n.damageBatches("t", containing("lost"))
 				}
 				s.expectCommand(1, "tier take-over --keep log", "kbroker scrub t and follow its advice")
+				s.expectCommand(1, "scrub t", "--accept-loss")
 				s.expectCommand(0, "scrub t --accept-loss", "1-1 given up")
+				s.expectCommand(1, "tier take-over", "--keep")
 				s.expectCommand(0, "tier take-over --keep log")
 				s.setTopicConfigs("t", uploadSoon, dropSoon)
-				s.awaitLocalStart("t", 4, s.running()...)
-				require.Equal(t, []string{"0 common=1", "2 a=1", "3 b=1"}, s.committedRecords("t"))
+				s.appendRecords("t", "next=1")
+				want := []string{"0 common=1"}
+				for i, r := range append(c.later, "next=1") {
+					want = append(want, fmt.Sprint(2+i, " ", r))
+				}
+				s.awaitLocalStart("t", int64(len(want)+1), s.running()...)
+				require.Equal(t, want, s.committedRecords("t"))
 			})
 		})
 	}
+}
+
+// The log of the fenced cluster ends inside an object that its successor has uploaded.
+func TestAcceptedLossInAFencedClusterKeepsWhatALongerTierHas(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		s.createTiered("t", 3)
+		x := s.txn("t")
+		x.commitAndAbort("a=1")
+		x.cl.Close()
+		time.Sleep(time.Second)
+		other := s.backUp()
+		defer other.close()
+		s.close()
+		other.recoverNodes(1, 2, 3)
+		other.mustRun("tier take-over")
+		other.appendRecords("t", "b=1")
+		other.setTopicConfigs("t", uploadSoon)
+		other.awaitUploaded("t", 5)
+		want := other.committedRecords("t")
+		other.loseAfterBackup()
+		s.startAll()
+		s.awaitInSync()
+		for _, n := range s.running() {
+			n.zeroBatch(firstSegmentOfT, 1)
+		}
+		require.NotContains(t, s.expectCommand(1, "scrub t --wait 10s", "kbroker tier take-over"), "--accept-loss")
+		s.expectCommand(1, "scrub t --accept-loss --wait 10s", "0 repaired, 3 left", "kbroker tier take-over")
+		s.expectCommand(0, "tier take-over")
+		s.expectCommand(0, "health --wait 1m")
+		require.Equal(t, want, s.committedRecords("t"))
+	})
+}
+
+// The upload has read the records before they were damaged. One that has to repeat the request for its object fails.
+func TestAcceptedLossWaitsForAnUploadThatHasTheRecords(t *testing.T) {
+	for held, arrives := range map[string]bool{"object": false, "manifest": true, "late manifest": true, "lost manifest": false} {
+		for _, damaged := range []int64{0, 2} {
+			t.Run(fmt.Sprint(held, ", offset ", damaged), func(t *testing.T) {
+				withCompactedTier(t, 2, "cleanup.policy=delete", func(c *cluster) {
+					x := c.txn("t")
+					defer x.cl.Close()
+					c.putAndWait(0, "alice=1")
+					x.write("bob=1")
+					x.end(kgo.TryCommit)
+					time.Sleep(time.Second)
+					c.putAndWait(0, "carol=1")
+					release := sync.OnceFunc(c.holdUpload(held))
+					defer release()
+					for _, n := range c.running()[1:] {
+						n.zeroBatch(firstSegmentOfT, damaged)
+					}
+					c.expectCommand(1, "scrub t --accept-loss --wait 3s", "0 repaired, 2 left")
+					release()
+					want := "alice,bob,carol"
+					if listed := c.expectCommand(0, "scrub t --accept-loss --wait 5m"); arrives {
+						require.NotContains(c, listed, "given up")
+					} else if want = "bob,carol"; damaged == 2 {
+						want = "alice,carol"
+					}
+					c.requireKeysInTierAndOnDisks(want + ",")
+				}, oneTransactionLog...)
+			})
+		}
+	}
+}
+
+// holdUpload begins the first upload of t, and stops it once the store has all its bytes.
+func (c *cluster) holdUpload(held string) (release func()) {
+	var uploaded atomic.Bool
+	store := c.leader("t", 0).store
+	waiting, resume := context.WithCancel(c.Context())
+	unanswered := strings.HasPrefix(held, "l")
+	store.SetHook(func(r memstore.Request) memstore.Fault {
+		if !strings.HasPrefix(r.Key, manifest.TopicsPrefix) || r.Op != objectstore.OpPut && held != "object" {
+			return memstore.Fault{}
+		}
+		switch isManifest := path.Base(r.Key) == "manifest"; {
+		case !isManifest && r.Op == objectstore.OpPut && !uploaded.Swap(true):
+			return memstore.Fault{LoseResponse: held == "object"}
+		case uploaded.Load() && unanswered:
+			return memstore.Fault{ArriveLate: true}
+		case uploaded.Load() && isManifest != (held == "object"):
+			<-waiting.Done()
+		}
+		return memstore.Fault{}
+	})
+	c.setTopicConfigs("t", uploadSoon)
+	c.await("the upload", uploaded.Load)
+	time.Sleep(time.Second)
+	return func() {
+		if held == "late manifest" {
+			require.Positive(c, store.DeliverLate())
+		}
+		store.SetHook(nil)
+		resume()
+	}
+}
+
+func TestAcceptedLossListsTheOffsetsThatConsumersLack(t *testing.T) {
+	withCompactedTier(t, 2, "cleanup.policy=delete", func(c *cluster) {
+		c.reorder(2, 3)
+		c.putAndWait(0, "a=1", "b=1", "c=1", "d=1")
+		x := c.txn("t")
+		defer x.cl.Close()
+		x.write("e=1")
+		x.end(kgo.TryCommit)
+		time.Sleep(time.Second)
+		c.putAndWait(time.Second, "f=1")
+		c.nodes[2].flipBit(firstSegmentOfT, 1)
+		for _, n := range c.running()[1:] {
+			n.flipBit(firstSegmentOfT, 0, 2)
+			n.zeroBatch(firstSegmentOfT, 5)
+		}
+		var report admin.ScrubReport
+		require.NoError(c, json.Unmarshal([]byte(c.expectCommand(0, "scrub t --accept-loss --json")), &report))
+		var givenUp []string
+		for _, f := range report.Findings {
+			if f.Broker == 2 && f.State == private.ScrubGivenUp {
+				givenUp = append(givenUp, fmt.Sprint(f.FirstOffset, "-", f.LastOffset))
+			}
+		}
+		require.Equal(c, []string{"0-0", "2-2", "4-4", "5-5"}, givenUp)
+		c.expectCommand(1, "health", "broker 2 (offsets 0 to 0)", "broker 2 (offsets 2 to 2)", "broker 2 (offsets 4 to 5)")
+		c.requireRepairedWithKeys("b,d,f")
+	}, oneTransactionLog...)
 }

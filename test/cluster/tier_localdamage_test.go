@@ -70,6 +70,16 @@ func TestAnIdleLeaderUploadsWhatADamagedFollowerHasToDrop(t *testing.T) {
 	})
 }
 
+func TestRemedyForDamageAcrossTheEndOfATierWithoutUploads(t *testing.T) {
+	withSegmentAcrossTheTierEnd(t, func(c *cluster, follower *clusterNode) {
+		c.setTopicConfigs("t", "cleanup.policy=delete", "local.retention.bytes=-2", "remote.log.copy.disable=true")
+		follower.flipBit(firstSegmentOfT, 0)
+		c.expectCommand(1, "scrub t --wait 5s", "set remote.log.copy.disable=false until")
+		c.setTopicConfigs("t", "remote.log.copy.disable=false")
+		c.requireRepairedWithKeys("alice,bob,last")
+	})
+}
+
 func TestALeaderWithDamageAcrossTheTierEndServesTheTierAndRepairsTheRest(t *testing.T) {
 	withSegmentAcrossTheTierEnd(t, func(c *cluster, _ *clusterNode) {
 		c.leadWithEmptySegment()

@@ -20,6 +20,9 @@ const salvageBytes = 64 << 20
 // Namer returns an unused name for an object that begins at base, and its lineage.
 type Namer func(base int64) (manifest.ID, *object.Lineage, error)
 
+// Spare passes the batches that another copy has of a range of offsets to add.
+type Spare func(from, to int64, add func(record.Batch) error) error
+
 // salvage is one call of Salvage.
 type salvage struct {
 	store objectstore.Store
@@ -35,9 +38,12 @@ type salvage struct {
 	written []manifest.Object
 }
 
-// Salvage writes the objects that replace a damaged or missing one of m up to the offset end. They have its intact blocks, and the
-// abort markers that a footer places in the others: without those, consumers would skip the producers' later records too.
-func Salvage(ctx context.Context, store objectstore.Store, m *manifest.Manifest, lost *manifest.Object, end int64, name Namer) ([]manifest.Object, error) {
+// Salvage writes the objects that replace a damaged or missing one of m up to the offset end. They have its intact blocks, and for the
+// others what spare has, which may be nil. They also have the abort markers that a footer places in the rest: without those, consumers would
+// skip the producers' later records too.
+func Salvage(
+	ctx context.Context, store objectstore.Store, m *manifest.Manifest, lost *manifest.Object, end int64, spare Spare, name Namer,
+) ([]manifest.Object, error) {
 	s := &salvage{store: store, m: m, name: name, time: lost.Newest(), at: lost.Base}
 	s.next = object.Description{Partition: m.Partition, ID: lost.ID, Written: lost.Written}
 	footer, snapshot, err := s.readTail(ctx, lost)
@@ -58,9 +64,12 @@ func Salvage(ctx context.Context, store objectstore.Store, m *manifest.Manifest,
 		err := Confirm(func() error {
 			return bucket.ReadBlocks(ctx, store, footer, i, i+1, func(b []byte) error { block = slices.Clone(b); return nil })
 		})
-		if err == nil {
+		switch at := footer.Blocks[i]; {
+		case err == nil:
 			err = s.addBlock(ctx, block, end)
-		} else if bucket.Damaged(err) {
+		case bucket.Damaged(err) && spare != nil:
+			err = spare(at.Base, at.End, func(b record.Batch) error { return s.addBlock(ctx, b, end) })
+		case bucket.Damaged(err):
 			continue
 		}
 		if err != nil {

@@ -217,7 +217,7 @@ func (j *job) closeHoles(ctx context.Context, p *partition) error {
 	}
 	next := p.Clone()
 	for _, hole := range p.holes {
-		rest, err := rebuild.Salvage(ctx, j.store, next, &hole, hole.End, func(base int64) (id manifest.ID, lineage *object.Lineage, _ error) {
+		rest, err := rebuild.Salvage(ctx, j.store, next, &hole, hole.End, nil, func(base int64) (id manifest.ID, lineage *object.Lineage, _ error) {
 			if j.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage {
 				lineage = object.LineageOf(p.Manifest, base)
 			}

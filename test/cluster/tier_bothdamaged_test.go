@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+var oneTransactionLog = []string{"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1"}
+
+// withObjectOnDisks has the offsets 0 to 5 in one object and on the disks: three records, a transaction of one with its marker, and
+// another record. The offset 6 is in a second object.
+func withObjectOnDisks(t *testing.T, replicas, configs string, test func(c *cluster, key string)) {
+	withCompactedTier(t, 2, "min.insync.replicas=1 "+configs, func(c *cluster) {
+		c.expectCommand(0, "reassign start t:0="+replicas)
+		c.putAndWait(0, "alice=1", "bob=1", "carol=1")
+		x := c.txn("t")
+		defer x.cl.Close()
+		x.write("aborted=1")
+		x.end(kgo.TryAbort)
+		time.Sleep(time.Second)
+		c.putAndWait(0, "dave=1")
+		c.setTopicConfigs("t", uploadSoon)
+		c.awaitUploaded("t", 6)
+		c.putAndWait(time.Minute, "erin=1")
+		m := c.storedManifest("t")
+		test(c, m.Objects[0].Key(m.Partition))
+	}, oneTransactionLog...)
+}
+
+func (c *cluster) damageAllReplicas(chosen func(record.Batch) bool) {
+	for _, n := range c.replicasOf("t") {
+		n.damageBatches("t", chosen)
+	}
+}
+
+func atOffset(offset int64) func(record.Batch) bool {
+	return func(b record.Batch) bool { return b.BaseOffset() == offset }
+}
+
+// requireKeysInTierAndOnDisks reads the topic from the tier alone, and after its download.
+func (c *cluster) requireKeysInTierAndOnDisks(keys string) {
+	c.Helper()
+	const consume = "consume t --until end --isolation read_committed --format %k,"
+	c.expectCommand(0, "health --wait 5m")
+	c.expectCommand(0, "tier check t --verify")
+	c.expectCommand(0, "scrub t")
+	require.Equal(c, keys, c.expectCommand(0, consume))
+	c.setTopicConfigs("t", dropSoon)
+	c.awaitLocalStart("t", c.storedManifest("t").End, c.replicasOf("t")...)
+	require.Equal(c, keys, c.expectCommand(0, consume))
+	c.expectCommand(0, "tier leave t", leftTheTier)
+	require.Equal(c, keys, c.expectCommand(0, consume))
+}
+
+func TestRemedyForAMissingObjectWhoseRecordsAreDamagedOnTheDisks(t *testing.T) {
+	for _, replicas := range []string{"2", "2,3"} {
+		for offset, keys := range map[int64]string{1: "alice,carol,dave,erin,", 4: "alice,bob,carol,dave,erin,"} {
+			t.Run(fmt.Sprintf("replicas %s, offset %d", replicas, offset), func(t *testing.T) {
+				withObjectOnDisks(t, replicas, "cleanup.policy=delete", func(c *cluster, key string) {
+					require.NoError(c, c.bucket.Delete(c.Context(), []string{key}))
+					c.damageAllReplicas(atOffset(offset))
+					c.expectCommand(1, "scrub t", "lost", "--accept-loss")
+					c.expectCommand(1, "tier check t --verify --give-up-missing", "kbroker scrub t")
+					c.expectCommand(0, "scrub t --accept-loss", fmt.Sprintf("%d-%[1]d", offset))
+					c.requireKeysInTierAndOnDisks(keys)
+				})
+			})
+		}
+	}
+}
+
+// The tier has removed a tombstone, so no replica may copy those offsets from another's disk.
+func TestRemedyForAMissingCompactedObjectWhoseRecordsAreDamagedOnTheDisks(t *testing.T) {
+	withObjectOnDisks(t, "2,3", "", func(c *cluster, _ string) {
+		c.putAndWait(3*time.Minute, "erin")
+		c.putAndWait(3*time.Minute, "frank=1")
+		require.NotContains(c, c.inBucket("t"), "erin")
+		m := c.storedManifest("t")
+		require.NoError(c, c.bucket.Delete(c.Context(), []string{m.Objects[0].Key(m.Partition)}))
+		c.damageAllReplicas(containing("bob"))
+		c.expectCommand(1, "scrub t --accept-loss", "reassign the partition to its leader alone")
+		leader := c.leader("t", 0).id
+		c.expectCommand(0, fmt.Sprint("reassign start t:0=", leader))
+		c.expectCommand(0, "scrub t --accept-loss", "1-1")
+		c.expectCommand(0, "health --wait 5m")
+		c.expectCommand(0, "reassign start t:0=2,3")
+		c.requireKeysInTierAndOnDisks("alice,carol,dave,frank,")
+	})
+}
+
+func TestRemedyForADamagedObjectTakesWhatTheDamagedDiskHas(t *testing.T) {
+	for offset, keys := range map[int64]string{1: "alice,carol,dave,erin,", 4: "alice,bob,carol,dave,erin,"} {
+		t.Run(fmt.Sprint("offset ", offset), func(t *testing.T) {
+			withObjectOnDisks(t, "2,3", "cleanup.policy=delete", func(c *cluster, key string) {
+				require.True(c, c.bucket.Damage(key, int64(strings.Index(string(c.bucket.Content(key)), "carol"))))
+				c.damageAllReplicas(atOffset(offset))
+				c.expectCommand(1, "scrub t --accept-loss", "kbroker tier check t --verify --give-up-missing")
+				c.expectCommand(0, "tier check t --verify --give-up-missing", "gave up the unreadable records")
+				c.requireKeysInTierAndOnDisks(keys)
+			})
+		})
+	}
+}

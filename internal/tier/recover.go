@@ -22,6 +22,7 @@ func (p *Partition) recover(t *term) error {
 		t.needsOwnEpoch.Store(false)
 	}
 	gone := p.m.cluster().ReadOnly() && errors.Is(err, ErrDeleted) // the original has deleted the topic, and the disk is what is left
+	gone = gone || errors.Is(err, ErrTaken)                        // A fenced leader takes no writes, and its disk may have the only copy of the last records.
 	if err != nil && t.ctx.Err() == nil && (gone || errors.Is(err, errWroteWithoutStore) || p.hasAllItUploaded(t, err)) {
 		fit, err = leaveLog, nil
 	}

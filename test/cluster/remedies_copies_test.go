@@ -34,6 +34,11 @@ func (s *story) neighbor() *story {
 }
 
 func TestRemedyOfAFencedClusterThatCopiesAndDeletes(t *testing.T) {
+	t.Run("running", func(t *testing.T) { copyFromAFencedCluster(t, false) })
+	t.Run("after a crash", func(t *testing.T) { copyFromAFencedCluster(t, true) })
+}
+
+func copyFromAFencedCluster(t *testing.T, crashes bool) {
 	runStory(t, func(t *testing.T, original *story) {
 		other := original.neighbor()
 		defer other.close()
@@ -42,7 +47,9 @@ func TestRemedyOfAFencedClusterThatCopiesAndDeletes(t *testing.T) {
 		other.expectCommand(0, "tier restore --all --from "+original.storeOwner().String(), "events 0 0 4", "state 0 0 4")
 		other.write(2)
 		other.settle()
-		original.setStoreAway(false)
+		if original.setStoreAway(false); crashes {
+			original.crashAll()
+		}
 		original.requireFenced("events")
 		original.expectCommand(1, "health", "before you delete the topic here", "kbroker copy", "the END that the restore has printed")
 
@@ -57,6 +64,23 @@ func TestRemedyOfAFencedClusterThatCopiesAndDeletes(t *testing.T) {
 		require.Equal(t, want, other.serves(other.leader("events", 0), "events", kgo.ReadCommitted()).values)
 		want["last"] = "1"
 		require.Equal(t, want, other.serves(other.leader("state", 0), "state", kgo.ReadCommitted()).values)
+	})
+}
+
+func TestFencedClusterTakesItsTierBackAfterACrash(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		other := original.replacement()
+		defer other.close()
+		other.restore("--all --force --from " + original.storeOwner().String())
+		other.write(1)
+		other.settle()
+		other.close()
+		original.crashAll()
+		original.requireFenced("events")
+		original.mustRun("tier take-over")
+		original.rounds = other.rounds
+		original.write(2)
+		original.settle()
 	})
 }
 

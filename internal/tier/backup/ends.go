@@ -30,6 +30,24 @@ type Ends struct {
 	Time int64
 	// ByTier has the ends of each tier in the order of its partitions.
 	ByTier map[model.UUID][]int64
+	// Others are the ids of the topics that ByTier does not name, in order. They tell a topic that is tiered later from a new one.
+	Others []model.UUID
+}
+
+// Predates reports whether a topic existed then without the tier that it has now. So the ends do not say what was written to it.
+func (e *Ends) Predates(topic, tier model.UUID) bool {
+	_, known := e.ByTier[tier]
+	_, hadFirstTier := e.ByTier[topic]
+	_, other := slices.BinarySearchFunc(e.Others, topic, compareIDs)
+	return !known && (hadFirstTier || other)
+}
+
+func compareIDs(a, b model.UUID) int { return bytes.Compare(a[:], b[:]) }
+
+func (v *Copy) othersLayout(c *flex.Codec) {
+	if v.Ends != nil {
+		flex.Array(c, &v.Ends.Others, (*flex.Codec).UUID)
+	}
 }
 
 func (v *Copy) endsLayout(c *flex.Codec) {
@@ -37,7 +55,7 @@ func (v *Copy) endsLayout(c *flex.Codec) {
 		v.Ends = &Ends{ByTier: map[model.UUID][]int64{}}
 	}
 	c.Int64(&v.Ends.Time)
-	tiers := lists.SortedFunc(maps.Keys(v.Ends.ByTier), func(a, b model.UUID) int { return bytes.Compare(a[:], b[:]) })
+	tiers := lists.SortedFunc(maps.Keys(v.Ends.ByTier), compareIDs)
 	flex.Array(c, &tiers, func(c *flex.Codec, tier *model.UUID) {
 		c.UUID(tier)
 		ends := v.Ends.ByTier[*tier]
@@ -47,10 +65,15 @@ func (v *Copy) endsLayout(c *flex.Codec) {
 	})
 }
 
-// complete reports whether all leaders had answered. e may be nil.
-func (e *Ends) complete() bool {
+// complete reports whether all leaders had answered, and no topic has been tiered since. e may be nil.
+func (e *Ends) complete(img *metadata.Image) bool {
 	if e == nil {
 		return false
+	}
+	for t := range img.AllTopics() {
+		if t.Tiered() && e.Predates(t.ID, t.TierID) {
+			return false
+		}
 	}
 	for _, ends := range e.ByTier {
 		if slices.Contains(ends, unknownEnd) {
@@ -109,7 +132,11 @@ func (w *Writer) takeEnds(ctx context.Context) *Ends {
 		if t.Tiered() {
 			e.ByTier[t.TierID] = slices.Repeat([]int64{unknownEnd}, len(t.Partitions))
 		}
+		if !t.Tiered() || t.TierID != t.ID {
+			e.Others = append(e.Others, t.ID)
+		}
 	}
+	lists.SortFunc(e.Others, compareIDs)
 	for id, p := range all {
 		for len(e.ByTier[id.Topic]) <= int(id.Partition) { // The leader has newer metadata.
 			e.ByTier[id.Topic] = append(e.ByTier[id.Topic], unknownEnd)

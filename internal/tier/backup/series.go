@@ -62,7 +62,7 @@ func (v *Copy) layout(c *flex.Codec) {
 	c.String(&v.ClusterID)
 	c.Int64(&v.MetadataOffset)
 	c.Bytes(&v.Content)
-	c.End(flex.Tag{Present: v.Ends != nil, Layout: v.endsLayout})
+	c.End(flex.Tag{Present: v.Ends != nil, Layout: v.endsLayout}, flex.Tag{Present: v.Ends != nil && len(v.Ends.Others) > 0, Layout: v.othersLayout})
 }
 
 // Series is the numbered copies below one prefix. It is not safe for concurrent use.

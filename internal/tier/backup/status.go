@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // status describes the series that has been failing for the longest time. It is zero if all are saved.
@@ -48,14 +49,33 @@ func (w *Writer) currentStatus() status {
 }
 
 // Problems is a source for the node's list of problems.
-func (w *Writer) Problems() []model.Problem {
+func (w *Writer) Problems() (problems []model.Problem) {
+	if img := w.o.Image(); w.interval() > 0 && w.savesMetadata(img) && lacksSchemas(img) {
+		problems = append(problems, model.Problem{Check: "partitions", Warning: true, Message: "a restore from tiered storage would bring " +
+			"back no schemas, because their topic is not tiered; run kbroker topic alter " + model.SchemasTopic +
+			" --config remote.storage.enable=true --config remote.upload.interval.ms=10000"})
+	}
 	s := w.currentStatus()
 	if !s.repeated {
-		return nil
+		return problems
 	}
-	return []model.Problem{{Check: "brokers", Warning: true, Message: fmt.Sprintf("the backup of broker %d in tiered storage has "+
+	return append(problems, model.Problem{Check: "brokers", Warning: true, Message: fmt.Sprintf("the backup of broker %d in tiered storage has "+
 		"been failing since %s, so a restore would bring back older metadata or offsets: %v. It catches up once that is fixed.",
-		w.o.NodeID, s.since.UTC().Format(time.RFC3339), s.err)}}
+		w.o.NodeID, s.since.UTC().Format(time.RFC3339), s.err)})
+}
+
+// lacksSchemas reports whether the store has records, but not the schemas that they may need. A registry tiers its topic only when it
+// creates it.
+func lacksSchemas(img *metadata.Image) bool {
+	if schemas := img.Topic(model.SchemasTopic); schemas == nil || schemas.Tiered() || img.TierStore().ReadOnly() {
+		return false
+	}
+	for t := range img.AllTopics() {
+		if t.Tiered() {
+			return true
+		}
+	}
+	return false
 }
 
 // Collector returns the writer's metric.

@@ -163,7 +163,11 @@ func (w *Writer) round(ctx context.Context) {
 	w.progress = next
 	w.forEach(tasks, func(t task, p *progress) error { return w.prepare(ctx, t, p) })
 	var ends *Ends
-	if slices.ContainsFunc(tasks, func(t task) bool { p := next[t.prefix]; return t.offsets && p.err == nil && (p.due || p.lacksEnds()) }) {
+	needsEnds := func(t task) bool {
+		p := next[t.prefix]
+		return t.offsets && p.err == nil && (p.due || p.lacksEnds(img))
+	}
+	if slices.ContainsFunc(tasks, needsEnds) {
 		ends = w.takeEnds(ctx) // backup.BK6
 	}
 	w.forEach(tasks, func(t task, p *progress) error {
@@ -171,7 +175,7 @@ func (w *Writer) round(ctx context.Context) {
 		if t.offsets {
 			c.Ends, c.MetadataOffset = ends, w.o.Image().Offset()
 		}
-		if p.due || p.lacksEnds() && c.Ends.complete() { // backup.BK2
+		if p.due || p.lacksEnds(img) && c.Ends.complete(img) { // backup.BK2
 			return p.series.Append(ctx, c)
 		}
 		return nil
@@ -181,7 +185,9 @@ func (w *Writer) round(ctx context.Context) {
 	}
 }
 
-func (p *progress) lacksEnds() bool { return len(p.next) > 0 && !p.series.Newest.Ends.complete() }
+func (p *progress) lacksEnds(img *metadata.Image) bool {
+	return len(p.next) > 0 && !p.series.Newest.Ends.complete(img)
+}
 
 // forEach does a step for the series that have not failed in this round.
 func (w *Writer) forEach(tasks []task, step func(task, *progress) error) {

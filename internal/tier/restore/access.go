@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/auditlog"
+	"github.com/kbroker/kbroker/internal/tier/backup"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/holder"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -51,13 +52,69 @@ func (j *job) obtainAccess(ctx context.Context, topics []*topic) error {
 	return j.requireStopped(ctx, j.from, taken, "Stop it, rehearse with --read-only, or add --force")
 }
 
+// mayTake refuses a manifest that a third cluster uses. One whose restore has never ended does not. Nor does one that has stopped before
+// it has uploaded or saved anything of the topic: only the original's backup has its configs and offsets.
+func (j *job) mayTake(ctx context.Context, m *manifest.Manifest) error {
+	switch restored := m.Restored.From == j.from; {
+	case m.Deleted:
+		return errErased
+	case !m.Exists(), m.Owner == j.from, m.Owner == j.owner, restored && awaitsLeader(m):
+		return nil
+	case restored && m.End == m.Restored.End && !j.args.ReadOnly:
+		if unsaved, err := j.mayTakeFromSuccessor(ctx, m); unsaved || err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("partition %d belongs to another cluster; restore the topic with --from %s", m.Partition.Partition, m.Owner)
+}
+
+// successor is a cluster that has restored the same backup before.
+type successor struct {
+	saved source
+	// watched is set once the restore has looked for signs of life, and alive is then the refusal or nil.
+	watched bool
+	alive   error
+}
+
+// mayTakeFromSuccessor reports whether the owner's backup lacks the topic, and then fails unless that cluster has stopped.
+func (j *job) mayTakeFromSuccessor(ctx context.Context, m *manifest.Manifest) (unsaved bool, err error) {
+	if err := j.successorsTurn.Acquire(ctx, 1); err != nil {
+		return false, err
+	}
+	defer j.successorsTurn.Release(1)
+	s := j.successors[m.Owner]
+	if s == nil {
+		s = &successor{saved: source{owner: m.Owner}}
+		if err := s.saved.read(ctx, j.store); err != nil {
+			return false, err
+		}
+		j.successors[m.Owner] = s
+	}
+	if slices.ContainsFunc(s.saved.Topics, func(t backup.Topic) bool { return t.TierID == m.Partition.Topic }) {
+		return false, nil
+	}
+	if !s.watched && !j.args.DryRun && !j.args.Force {
+		s.alive = j.requireStopped(ctx, m.Owner, []model.PartitionID{m.Partition}, "Stop it, or add --force")
+	}
+	s.watched = true
+	return true, s.alive
+}
+
 // notifyOriginal makes an original that still runs refuse writes now, and not only at its next upload.
 func (j *job) notifyOriginal(ctx context.Context) {
 	if !j.takes {
 		return
 	}
-	if err := holder.Notify(ctx, j.store, j.from); err != nil {
-		j.warn("if the original still runs, it takes writes until its next upload: %v", err)
+	owners := []model.UUID{j.from}
+	for owner, s := range j.successors {
+		if s.watched && s.alive == nil {
+			owners = append(owners, owner)
+		}
+	}
+	for _, owner := range owners {
+		if err := holder.Notify(ctx, j.store, owner); err != nil {
+			j.warn("if the original still runs, it takes writes until its next upload: %v", err)
+		}
 	}
 }
 

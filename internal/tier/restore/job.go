@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/lists"
@@ -36,6 +37,9 @@ type job struct {
 	metadataOffset int64
 	// takes is set if another cluster loses partitions.
 	takes bool
+	// successorsTurn guards successors. It is no mutex, because its holder waits for the store.
+	successorsTurn *semaphore.Weighted
+	successors     map[model.UUID]*successor
 
 	done, total atomic.Int64
 	// Others may read err and report once ended is closed.
@@ -52,6 +56,7 @@ func (j *job) run(ctx context.Context) error {
 	*r = tierapi.RestoreReport{
 		DryRun: j.args.DryRun, Topics: []tierapi.RestoredTopic{}, Groups: []tierapi.RestoredGroup{}, Warnings: []string{}, Failures: []string{},
 	}
+	j.successorsTurn, j.successors = semaphore.NewWeighted(1), map[model.UUID]*successor{}
 	err := j.steps(ctx)
 	lists.SortFunc(r.Topics, func(a, b tierapi.RestoredTopic) int { return cmp.Compare(a.Name, b.Name) })
 	lists.SortFunc(r.Groups, func(a, b tierapi.RestoredGroup) int { return cmp.Compare(a.Name, b.Name) })

@@ -49,7 +49,7 @@ func (j *job) loadPartitions(ctx context.Context, t *topic) ([]*partition, error
 	}
 	var losses []string
 	for _, p := range partitions {
-		if err := j.mayTake(p.stored.Manifest); err != nil {
+		if err := j.mayTake(ctx, p.stored.Manifest); err != nil {
 			return nil, err
 		}
 		if err := j.mayKeepManifest(t, p); err != nil {
@@ -231,17 +231,6 @@ func (j *job) closeHoles(ctx context.Context, p *partition) error {
 		}
 	}
 	return j.swap(ctx, p, next)
-}
-
-// mayTake refuses a manifest that a third cluster uses. One whose restore has never ended does not.
-func (j *job) mayTake(m *manifest.Manifest) error {
-	switch {
-	case m.Deleted:
-		return errErased
-	case !m.Exists(), m.Owner == j.from, m.Owner == j.owner, awaitsLeader(m) && m.Restored.From == j.from:
-		return nil
-	}
-	return fmt.Errorf("partition %d belongs to another cluster; restore the topic with --from %s", m.Partition.Partition, m.Owner)
 }
 
 func (p *partition) describe() tierapi.RestoredPartition {

@@ -25,7 +25,7 @@ type reach struct {
 	written int64
 }
 
-// reachOf ignores what was added to the tier since it was restored from a cluster.
+// reachOf ignores what was added to the tier since it was restored or taken over from a cluster.
 func reachOf(p *partition, from model.UUID) reach {
 	r := reach{name: p.name, start: p.LogStart, end: p.End}
 	restored := p.Restored.From == from && p.Owner != from
@@ -36,6 +36,8 @@ func reachOf(p *partition, from model.UUID) reach {
 				r.end = min(r.end, e.Start)
 			}
 		}
+	} else if p.Exists() && p.Owner != from {
+		r.end = min(r.end, firstForeignOffset(p.Epochs))
 	}
 	if len(p.holes) > 0 {
 		r.end = min(r.end, p.holes[0].Base)
@@ -50,17 +52,32 @@ func reachOf(p *partition, from model.UUID) reach {
 	return r
 }
 
+// firstForeignOffset returns where the leader epochs first jump as they do in a recovery or a restore. A takeover leaves no other trace.
+// If the original came from one itself, the result is too low, so jobs only repeat more.
+func firstForeignOffset(epochs []manifest.Epoch) int64 {
+	var previous int32
+	for _, e := range epochs {
+		if e.Epoch-previous >= epochGap/2 {
+			return e.Start
+		}
+		previous = e.Epoch
+	}
+	return math.MaxInt64
+}
+
 // horizon is how much the store has of all tiered topics.
 type horizon struct {
 	// tiers has no partitions for a topic that was deleted. metadataOffset is that of the saved metadata.
 	tiers          map[model.UUID][]reach
 	metadataOffset int64
+	// topics has the topic id of each tier.
+	topics map[model.UUID]model.UUID
 }
 
 // findHorizon includes the topics that were not chosen, because another command may restore a job's output.
 func (j *job) findHorizon(ctx context.Context) (horizon, error) {
 	var mu sync.Mutex
-	h := horizon{tiers: map[model.UUID][]reach{}, metadataOffset: j.metadataOffset}
+	h := horizon{tiers: map[model.UUID][]reach{}, metadataOffset: j.metadataOffset, topics: map[model.UUID]model.UUID{}}
 	return h, inParallel(ctx, j.known, func(ctx context.Context, t *topic) error {
 		if t.TierID.IsZero() {
 			return nil
@@ -72,7 +89,7 @@ func (j *job) findHorizon(ctx context.Context) (horizon, error) {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		h.tiers[t.TierID] = t.reach
+		h.tiers[t.TierID], h.topics[t.TierID] = t.reach, t.ID
 		return nil
 	})
 }
@@ -90,13 +107,19 @@ func (h horizon) oldest() reach {
 	return oldest
 }
 
-// lacks returns the first partition that may lack records which were written before a copy was made, or "".
-func (h horizon) lacks(c backup.Copy) (first string) {
+// lacks returns the first partition that may lack records which were written before a copy was made, or "". reached has the partitions that
+// are whole up to a later copy, and gets those that are whole up to this one.
+func (h horizon) lacks(c backup.Copy, reached map[model.PartitionID]bool) (first string) {
 	if c.Ends == nil { // An idle partition cannot be told from one whose uploads lag.
 		if oldest := h.oldest(); oldest.written < c.Written {
 			return oldest.name.String()
 		}
 		return ""
+	}
+	note := func(name model.TopicPartition) {
+		if first == "" || name.String() < first {
+			first = name.String()
+		}
 	}
 	for tier, ends := range c.Ends.ByTier {
 		partitions, known := h.tiers[tier]
@@ -105,10 +128,19 @@ func (h horizon) lacks(c backup.Copy) (first string) {
 		}
 		for i := 0; i < len(ends) && len(partitions) > 0; i++ {
 			if i < len(partitions) && ends[i] <= partitions[i].end || ends[i] == 0 {
-				continue
+				reached[model.PartitionID{Topic: tier, Partition: int32(i)}] = true
+			} else {
+				note(model.TopicPartition{Topic: partitions[0].name.Topic, Partition: int32(i)})
 			}
-			if name := (model.TopicPartition{Topic: partitions[0].name.Topic, Partition: int32(i)}).String(); first == "" || name < first {
-				first = name
+		}
+	}
+	for tier, partitions := range h.tiers {
+		if !c.Ends.Predates(h.topics[tier], tier) {
+			continue
+		}
+		for _, r := range partitions {
+			if r.written < c.Written && !reached[model.PartitionID{Topic: tier, Partition: r.name.Partition}] {
+				note(r.name)
 			}
 		}
 	}
@@ -135,7 +167,8 @@ func (j *job) rewind(ctx context.Context, kinds []*savedOffsets) error {
 	for _, saved := range kinds {
 		saved.safe = map[position]int64{}
 		err := inParallel(ctx, saved.series, func(ctx context.Context, s *backup.Series) error {
-			safe, err := s.Find(ctx, func(c backup.Copy) bool { return h.lacks(c) == "" })
+			reached := map[model.PartitionID]bool{}
+			safe, err := s.Find(ctx, func(c backup.Copy) bool { return h.lacks(c, reached) == "" })
 			if err != nil {
 				return err
 			}
@@ -162,7 +195,7 @@ func (j *job) rewind(ctx context.Context, kinds []*savedOffsets) error {
 }
 
 func (j *job) explainRewind(h horizon, newest, safe backup.Copy) {
-	behind, result := h.lacks(newest), "get earlier offsets"
+	behind, result := h.lacks(newest, map[model.PartitionID]bool{}), "get earlier offsets"
 	if safe.Written == 0 {
 		result = "begin at the log start, because no saved offsets are old enough"
 	}

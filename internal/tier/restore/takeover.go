@@ -43,7 +43,7 @@ func (j *job) takeOver(ctx context.Context, p *partition, topic string) error {
 		case p.Owner == j.owner || attempt == fenceAttempts || p.incomplete: // restore.RS2
 			return fmt.Errorf("%s: %w; run the restore again", p.name, err)
 		}
-		if err := j.mayTake(p.Manifest); err != nil {
+		if err := j.mayTake(ctx, p.Manifest); err != nil {
 			return err
 		}
 	}

@@ -55,13 +55,12 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 		return
 	}
 	s.refreshLocked(d)
-	holes, request, acceptLoss, foundAt := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r), d.foundAt
+	holes, request, acceptLoss := slices.Clone(d.holes), d.requested, s.acceptsLossLocked(r)
 	fresh, recent := d.tierAnswersLocked()
 	s.mu.Unlock()
 	resign, rest := false, time.Duration(0)
 	for _, h := range holes {
-		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost(), foundAt: foundAt,
-			freshTier: fresh, recentTier: recent}
+		job := &repair{r: r, hole: h.Damage, reader: s.reader, acceptLoss: acceptLoss, wasLost: h.lost(), freshTier: fresh, recentTier: recent}
 		err := job.run(ctx)
 		job.reportLoss()
 		if ctx.Err() != nil {
@@ -167,7 +166,6 @@ type repair struct {
 	acceptLoss bool
 	// wasLost is set if no replica had the records at the last attempt.
 	wasLost bool
-	foundAt time.Time
 	// freshTier and recentTier are the results of tierAnswersLocked. needsTier is set if the attempt has missed one.
 	freshTier, recentTier *tierAnswer
 	needsTier             bool
@@ -178,6 +176,8 @@ type repair struct {
 	// missing is why a part of the hole was left, and failed is set if this replica could not store what it got.
 	missing error
 	failed  bool
+	// refused is set if missing says why the transactions at the hole keep it from being given up.
+	refused bool
 	used    []int32
 	// gaps are the offsets that the sources have skipped, and givenUp those that are lost for good.
 	gaps, givenUp lostOffsets
@@ -307,7 +307,7 @@ func (j *repair) giveUp(ctx context.Context) error {
 			err = errors.New("a transaction is open there, so the leader must give them up first")
 		}
 		if err != nil {
-			j.missing = err
+			j.missing, j.refused = err, true
 			break
 		}
 		source := func(_ context.Context, _, to int64) ([]byte, int64, error) { return markers.Batches, to, nil }

@@ -75,8 +75,9 @@ func (sc *scrub) noteGivenUp(r *replica, lost partition.Damage) {
 		h := &sc.holes[i]
 		h.givenUp = h.givenUp || h.r == r && overlap(h.Damage, lost)
 	}
+	listed := func(h scrubbedHole) bool { return h.r == r && h.From <= lost.From && lost.To <= h.To }
 	switch {
-	case !sc.selects(r):
+	case !sc.selects(r) || slices.ContainsFunc(sc.givenUp, listed):
 	case len(sc.givenUp) < maxFindings:
 		sc.givenUp = append(sc.givenUp, scrubbedHole{r: r, Damage: lost})
 	default:

@@ -74,8 +74,10 @@ func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 	}
 	inTier := r.inTier(r.restOf(j.hole))
 	switch {
-	case noCopy && (r.tierIsDisputed() || r.tierMayLack(j.hole)):
-		return j.judgeByStore(failure)
+	case j.refused:
+		return failure
+	case noCopy && (r.tierIsDisputed() || r.tierMayLack(j.hole) || !inTier && t.Writable() == nil): // A follower hears of uploads late.
+		return j.judgeByStore(ctx, failure)
 	case errors.Is(failure, errBelowFetchFloor) && r.tierMayLack(j.hole):
 		return errors.New("their object in the tier cannot be read either, and no disk may copy them from another; make a broker " +
 			"that has them the leader, or if none has, reassign the partition to its leader alone and repeat the scrub")
@@ -83,15 +85,12 @@ func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 		return j.requestUpload(ctx)
 	case noCopy && t.MayYetGet(j.hole):
 		return errors.New("an upload that may have them has not ended; if that lasts, see kbroker tier describe")
-	case noCopy && t.Writable() == nil && t.Confirmed().Before(j.foundAt): // A follower hears of uploads late.
-		t.Refresh()
-		return errors.New("the tier may have them, and has not been read yet; if that lasts, see kbroker tier describe")
 	}
 	return failure
 }
 
 // judgeByStore is leaveToTier where the end of the tier does not say which records it has.
-func (j *repair) judgeByStore(noCopy error) error {
+func (j *repair) judgeByStore(ctx context.Context, noCopy error) error {
 	reach, err := j.tierReach(j.recentTier)
 	switch lacking := reach.Lacks(j.hole, j.r.uploadedBelow()); {
 	case err != nil:
@@ -100,6 +99,8 @@ func (j *repair) judgeByStore(noCopy error) error {
 		return noCopy
 	case j.r.tierIsDisputed():
 		return errAwaitsChoice
+	case !j.r.tierMayLack(j.hole):
+		return j.requestUpload(ctx)
 	}
 	return fmt.Errorf("an object in the tier with these offsets may be damaged too; kbroker tier check %s --verify --give-up-missing "+
 		"replaces it by what it and the leader's disk have left", j.r.tp.Topic)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -12,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
+	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -69,28 +71,24 @@ func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) error {
 // spareBatches returns nil unless damage keeps the disk from uploading its part of an object again. The object's footer then has the
 // outcomes of the transactions, and the disk's intact batches stand in for its damaged blocks.
 func (p *Partition) spareBatches(ctx context.Context, m *manifest.Manifest, o *manifest.Object) (spare rebuild.Spare, err error) {
-	log, last := p.replica.Log(), int64(0)
-	for _, d := range log.Damage() {
-		if d.From < o.End && o.Base < d.To {
-			last = d.To
-		}
-	}
-	if last == 0 || p.Writable() == nil {
+	log := p.replica.Log()
+	holes := slices.DeleteFunc(log.Damage(), func(d partition.Damage) bool { return d.From >= o.End || d.To <= o.Base })
+	if len(holes) == 0 || p.Writable() == nil {
 		return spare, nil
 	}
 	p.mu.Lock()
-	unrepaired := last <= p.mu.dropThrough
+	unrepaired := holes[len(holes)-1].To <= p.mu.dropThrough
 	p.mu.Unlock()
-	if lost, err := p.lostWhole(ctx, o); err != nil {
+	switch needsDisk, err := p.needsWholeDisk(ctx, m, o, holes[0]); {
+	case err != nil:
 		return nil, err
-	} else if lost || !unrepaired {
+	case needsDisk || !unrepaired:
 		return nil, fmt.Errorf("the leader has the records except for damaged ones, and uploads them again without those; "+
 			"run kbroker scrub %s and follow its advice", p.name.Topic)
+	case !m.Compaction.MayReplaceFromDisk(o.Base, p.replica.CompactedOffset()): // It may have values that the tier has deleted.
+		return nil, fmt.Errorf("%w; repeat the command later", errNotCompacted)
 	}
 	return func(from, to int64, add func(record.Batch) error) error {
-		if !m.Compaction.MayReplaceFromDisk(o.Base, p.replica.CompactedOffset()) { // It may have values that the tier has deleted.
-			return nil
-		}
 		first := firstBatch{deletedBelow: log.LogStartOffset()}
 		return visitLocal(log, max(from, first.deletedBelow), to, func(b record.Batch) error {
 			b, err := first.filter(b)

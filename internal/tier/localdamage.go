@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 
@@ -46,8 +47,9 @@ func (p *Partition) Reach(ctx context.Context) (r Reach, err error) {
 		if taken, err = bucket.Load(ctx, p.m.o.Store, p.id, nil); err == nil {
 			r.TierEnd, err = p.commonEnd(ctx, taken.Manifest)
 		}
-	case err != nil || len(l.Objects) == 0:
-	case p.InConflict():
+	case err != nil:
+	case len(l.Objects) == 0 && (l.borrowed || p.m.cluster().ReadOnly()):
+	case len(l.Objects) > 0 && p.InConflict():
 		r.TierEnd, err = p.commonEnd(ctx, l.Manifest)
 	case l.borrowed:
 		err = p.awaitsTakeOver(l)
@@ -58,6 +60,9 @@ func (p *Partition) Reach(ctx context.Context) (r Reach, err error) {
 }
 
 func (p *Partition) ownReach(ctx context.Context, m *manifest.Manifest) (r Reach, err error) {
+	if err := p.requireAllObjectsListed(ctx); err != nil {
+		return r, err
+	}
 	switch lost, err := p.firstLostWithDamage(ctx, m); {
 	case err != nil:
 		return r, err
@@ -79,24 +84,47 @@ func (p *Partition) ownReach(ctx context.Context, m *manifest.Manifest) (r Reach
 	return r, err
 }
 
-// firstLostWithDamage returns the index of the first object in which a hole of the disk ends, and of which nothing can be read. It is -1
-// if there is none. The disk has to give up that hole before it can replace the object.
+// requireAllObjectsListed fails if the manifest may lack objects, which a replica that has not read it before cannot know. Only the
+// leader can tell a last object that it has given up from one whose manifest was lost.
+func (p *Partition) requireAllObjectsListed(ctx context.Context) error {
+	remains, err := rebuild.Survey(ctx, p.m.o.Store, p.id)
+	if err != nil {
+		return err
+	}
+	remedy := fmt.Sprintf("kbroker tier check %s --rewrite-manifests", p.name.Topic)
+	switch err = remains.Check(ctx); {
+	case errors.Is(err, manifest.ErrInvalid):
+		return fmt.Errorf("%w; run %s", err, remedy)
+	case err == nil && remains.Continued() && p.term.Load() == nil:
+		return fmt.Errorf("the store has an object that its manifest lacks, so the leader has to give records up first; "+
+			"if an older manifest was put back, run %s", remedy)
+	}
+	return err
+}
+
+// firstLostWithDamage returns the index of the first object in which a hole of the disk ends, and which needsWholeDisk. It is -1 if
+// there is none.
 func (p *Partition) firstLostWithDamage(ctx context.Context, m *manifest.Manifest) (int, error) {
 	for _, d := range p.replica.Log().Damage() {
 		rest := m.From(min(d.To, m.End) - 1)
 		if len(rest) == 0 || d.From >= m.End || d.To <= m.LogStart || !p.isSuspect(rest[0].ID) {
 			continue
 		}
-		if lost, err := p.lostWhole(ctx, &rest[0]); lost || err != nil {
+		if lost, err := p.needsWholeDisk(ctx, m, &rest[0], d); lost || err != nil {
 			return len(m.Objects) - len(rest), err
 		}
 	}
 	return -1, nil
 }
 
-// lostWhole reports whether an object's footer is missing or damaged, without which none of its blocks can be read.
-func (p *Partition) lostWhole(ctx context.Context, o *manifest.Object) (bool, error) {
+// needsWholeDisk reports whether an object is damaged, and can be replaced only after the disk has given up a hole. That is so without
+// its footer, and if the hole keeps the disk from being compacted as far as the tier.
+func (p *Partition) needsWholeDisk(ctx context.Context, m *manifest.Manifest, o *manifest.Object, hole partition.Damage) (bool, error) {
+	behind := hole.From < m.Compaction.CleanUpTo && !m.Compaction.MayReplaceFromDisk(o.Base, p.replica.CompactedOffset())
 	err := rebuild.Confirm(func() error {
+		if behind {
+			return bucket.Verify(ctx, p.m.o.Store, p.id, o)
+		}
 		_, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
 		return err
 	})

@@ -361,3 +361,29 @@ func TestAcceptedLossListsTheOffsetsThatConsumersLack(t *testing.T) {
 		c.requireRepairedWithKeys("b,d,f")
 	}, oneTransactionLog...)
 }
+
+// The follower has never read the manifest, so only the objects tell it that the tier has the record.
+func TestAcceptedLossKeepsWhatOnlyALostManifestNames(t *testing.T) {
+	for _, putBack := range []bool{false, true} {
+		t.Run(fmt.Sprint("an older one is put back: ", putBack), func(t *testing.T) {
+			withCompactedTier(t, 2, "cleanup.policy=delete "+uploadSoon, func(c *cluster) {
+				c.reorder(2, 3)
+				c.putAndWait(10*time.Second, "alice=1")
+				key := manifest.Key(c.storedManifest("t").Partition)
+				older := c.bucket.Content(key)
+				c.putAndWait(10*time.Second, "bob=1", "carol=1")
+				require.NoError(c, c.bucket.Delete(c.Context(), []string{key}))
+				if putBack {
+					putInto(c.T, c.bucket, key, older)
+				}
+				c.damageAllReplicas(containing("bob"))
+				require.NotContains(c, c.expectCommand(1, "scrub t --wait 5s", "--rewrite-manifests"), "--accept-loss")
+				require.NotRegexp(c, "1-1 +given up", c.expectCommand(1, "scrub t --accept-loss --wait 5s", "--rewrite-manifests"))
+				c.expectCommand(0, "tier check t --rewrite-manifests")
+				c.expectCommand(0, "scrub t")
+				c.expectCommand(0, "tier leave t", leftTheTier)
+				c.requireRepairedWithKeys("alice,bob,carol")
+			})
+		})
+	}
+}

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -107,4 +109,53 @@ func TestRemedyForADamagedObjectTakesWhatTheDamagedDiskHas(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The cleaner stops before the damage, so the disk stays less compacted than the tier, and may not replace any of the object.
+func TestRemedyForADamagedObjectSparesTheRecordsOfADiskThatIsLessCompacted(t *testing.T) {
+	withCompactedTier(t, 2, "min.insync.replicas=1 min.compaction.lag.ms=10000 "+uploadSoon, func(c *cluster) {
+		c.expectCommand(0, "reassign start t:0=2")
+		c.putAndWait(3*time.Second, "alice=1", "bob=1", "carol=1", "alice=2")
+		c.damageAllReplicas(containing("bob"))
+		c.nodes[2].store.SetHook(func(r memstore.Request) memstore.Fault { // The segment must not be dropped first.
+			if r.Op == objectstore.OpHead {
+				return memstore.Fault{Err: objectstore.ErrUnavailable}
+			}
+			return memstore.Fault{}
+		})
+		c.await("the compaction of the tier", func() bool { return c.storedManifest("t").Compaction.CleanUpTo >= 4 })
+		m := c.storedManifest("t")
+		key := m.Objects[0].Key(m.Partition)
+		require.True(c, c.bucket.Damage(key, int64(strings.Index(string(c.bucket.Content(key)), "carol"))))
+		c.nodes[2].store.SetHook(nil)
+		c.expectCommand(1, "scrub t")
+		c.expectCommand(1, "tier check t --verify --give-up-missing", "kbroker scrub t")
+		c.expectCommand(0, "scrub t --accept-loss", "1-1")
+		c.requireKeysInTierAndOnDisks("carol,alice,")
+	})
+}
+
+// One offset cannot hold the markers of two transactions.
+func TestAcceptedLossInAMissingObjectSaysWhyItIsRefused(t *testing.T) {
+	withCompactedTier(t, 2, "min.insync.replicas=1 cleanup.policy=delete", func(c *cluster) {
+		c.expectCommand(0, "reassign start t:0=2")
+		x, y := c.txn("t"), txn{c, c.client(kgo.DefaultProduceTopic("t"), kgo.TransactionalID("other"))}
+		defer x.cl.Close()
+		defer y.cl.Close()
+		x.write("a=1")
+		y.write("b=1")
+		c.putAndWait(0, "plain=1")
+		x.end(kgo.TryCommit)
+		y.end(kgo.TryCommit)
+		time.Sleep(time.Second)
+		c.setTopicConfigs("t", uploadSoon)
+		c.awaitUploaded("t", 5)
+		c.putAndWait(time.Minute, "later=1")
+		m := c.storedManifest("t")
+		require.NoError(c, c.bucket.Delete(c.Context(), []string{m.Objects[0].Key(m.Partition)}))
+		c.nodes[2].zeroBatch(firstSegmentOfT, 2)
+		c.expectCommand(1, "scrub t --accept-loss --wait 10s", "nothing shows which of 2 open transactions", "delete the records before offset 3")
+		c.expectCommand(0, "topic delete-records t --before-offset 5 --execute")
+		c.requireKeysInTierAndOnDisks("later,")
+	}, oneTransactionLog...)
 }

@@ -60,24 +60,30 @@ func TestRestoredJobsRepeatWorkWhoseOutputWasTieredLater(t *testing.T) {
 
 // The disks' backup has only the output topic. Records of the successor must not pass for the output that was lost.
 func TestRestoredJobsRepeatWorkAfterARecoveredClusterHasTakenOverTheirOutput(t *testing.T) {
-	runStory(t, func(t *testing.T, original *story) {
-		original.createTiered("out", 3, holdUpload)
-		s := original.backUp()
-		defer s.close()
-		original.createTiered("in", 3, uploadSoon)
-		original.copyAsJob(1)
-		original.copyAsJob(2)
-		from := original.loseAfterBackup()
-		s.recoverNodes(1, 2, 3)
-		s.mustRun("tier take-over")
-		s.appendRecords("out", "other=1", "other=2", "other=3")
-		s.setTopicConfigs("out", uploadSoon)
-		s.awaitUploaded("out", 3)
-		s.expectCommand(1, "tier restore --all --dry-run"+from, "in 0 0 2 ", "Topic 'plain' already exists")
-		s.restore("in" + from)
-		require.Zero(t, s.committedOffset("job", "in").At)
-		s.check()
-	})
+	for _, meanwhile := range []string{"health", "topic delete-records out --before-offset 2 --execute", "tier leave out"} {
+		t.Run(meanwhile, func(t *testing.T) {
+			runStory(t, func(t *testing.T, original *story) {
+				original.createTiered("out", 3, holdUpload)
+				s := original.backUp()
+				defer s.close()
+				original.createTiered("in", 3, uploadSoon)
+				original.copyAsJob(1)
+				original.copyAsJob(2)
+				from := original.loseAfterBackup()
+				s.recoverNodes(1, 2, 3)
+				s.mustRun("tier take-over")
+				s.appendRecords("out", "other=1", "other=2", "other=3")
+				s.setTopicConfigs("out", uploadSoon)
+				s.awaitUploaded("out", 3)
+				s.mustRun(meanwhile)
+				time.Sleep(10 * time.Second)
+				s.expectCommand(1, "tier restore --all --dry-run"+from, "in 0 0 2 ", "Topic 'plain' already exists")
+				s.restore("in" + from)
+				require.Zero(t, s.committedOffset("job", "in").At)
+				s.check()
+			})
+		})
+	}
 }
 
 func TestRestoreIsRepeatedIfItsResultIsLostBeforeItsFirstBackup(t *testing.T) {

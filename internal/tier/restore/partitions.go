@@ -21,7 +21,10 @@ import (
 // maxLossesNamed bounds the length of a refusal. A dry run with --give-up-missing names all.
 const maxLossesNamed = 5
 
-var errErased = errors.New("its tier was deleted after the metadata were saved")
+var (
+	errErased          = errors.New("its tier was deleted after the metadata were saved")
+	errErasedByAnother = fmt.Errorf("%w, by a cluster that had taken it over", errErased)
+)
 
 // partition is one partition of a topic that is restored. Its manifest is absent if the topic was not tiered.
 type partition struct {
@@ -133,7 +136,9 @@ func (j *job) surveyPartition(ctx context.Context, p *partition) error {
 	if err != nil {
 		return err
 	}
-	if p.Stored, p.stored, p.damage = remains.Stored, remains.Stored, remains.Damage; p.Deleted {
+	if p.Stored, p.stored, p.damage = remains.Stored, remains.Stored, remains.Damage; p.Deleted && p.Owner != j.from {
+		return errErasedByAnother
+	} else if p.Deleted {
 		return errErased
 	}
 	err = remains.Check(ctx)

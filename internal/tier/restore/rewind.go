@@ -55,12 +55,13 @@ func reachOf(p *partition, from model.UUID) reach {
 // firstForeignOffset returns where the leader epochs first jump as they do in a recovery or a restore. A takeover leaves no other trace.
 // If the original came from one itself, the result is too low, so jobs only repeat more.
 func firstForeignOffset(epochs []manifest.Epoch) int64 {
-	var previous int32
-	for _, e := range epochs {
-		if e.Epoch-previous >= epochGap/2 {
-			return e.Start
+	if len(epochs) > 0 && epochs[0].Epoch >= epochGap/2 { // The log start may have passed that offset.
+		return 0
+	}
+	for i := 1; i < len(epochs); i++ {
+		if epochs[i].Epoch-epochs[i-1].Epoch >= epochGap/2 {
+			return epochs[i].Start
 		}
-		previous = e.Epoch
 	}
 	return math.MaxInt64
 }
@@ -83,7 +84,10 @@ func (j *job) findHorizon(ctx context.Context) (horizon, error) {
 			return nil
 		}
 		if t.reach == nil && !t.deleted {
-			if _, err := j.surveyPartitions(ctx, t); err != nil && !errors.Is(err, errErased) {
+			switch _, err := j.surveyPartitions(ctx, t); {
+			case errors.Is(err, errErasedByAnother): // Nothing says how much of it that cluster has got.
+				t.reach = []reach{{name: model.TopicPartition{Topic: t.Name}}}
+			case err != nil && !errors.Is(err, errErased):
 				return fmt.Errorf("it is unknown how much of topic %s can be restored: %w", t.Name, err)
 			}
 		}

@@ -21,6 +21,8 @@ type LostMarkers struct {
 	Open bool
 	// Batches has the markers, with offsets inside the damage.
 	Batches []byte
+	// Implied has the markers that are left out because the producer's next one has the same outcome. They have no offsets.
+	Implied []byte
 	// Presumed has the transactions that count as aborted because nothing shows how they have ended.
 	Presumed []AbortedTxn
 }
@@ -32,20 +34,25 @@ type TierEnd struct {
 	Snapshot []byte
 	// Committed has the outcomes of transactions that are open there, by producer id.
 	Committed map[int64]bool
+	// CommitsAtDamage has the producers whose transactions are open where the damage begins, and are known to have committed.
+	CommitsAtDamage []int64
 }
 
 // LostMarkers works out the markers for an entry of Damage, or for its part above the tier. It changes nothing. Open is valid with an
 // error too.
 func (p *Partition) LostMarkers(d Damage, tier TierEnd) (LostMarkers, error) {
-	m := &markerSearch{p: p, d: d, s: p.log.From(d.From)[0], placed: map[int64]record.Batch{}}
+	m := &markerSearch{p: p, d: d, s: p.log.From(d.From)[0], placed: map[int64]record.Batch{}, decided: map[int64]bool{}}
 	open, err := m.openTransactions(tier)
 	if err != nil || len(open) == 0 {
 		return LostMarkers{}, err
 	}
+	for _, id := range tier.CommitsAtDamage {
+		m.decided[id] = true
+	}
 	if err := m.run(open); err != nil {
 		return LostMarkers{Open: true}, err
 	}
-	result := LostMarkers{Open: true, Presumed: m.presumed}
+	result := LostMarkers{Open: true, Implied: m.implied, Presumed: m.presumed}
 	for _, at := range lists.SortedKeys(m.placed) {
 		b := m.placed[at]
 		b.SetBaseOffset(at)
@@ -85,7 +92,8 @@ func (m *markerSearch) replayFrom(tier TierEnd) (producers *producer.State, err 
 		return nil, err
 	}
 	err = m.p.replay(producers, tier.Offset, m.d.From)
-	m.tierEnd, m.decided = tier.Offset, maps.Clone(tier.Committed)
+	m.tierEnd = tier.Offset
+	maps.Copy(m.decided, tier.Committed)
 	maps.DeleteFunc(m.decided, func(id int64, _ bool) bool {
 		txn, known := producers.Get(id)
 		return !known || txn.TxnFirstOffset < 0 || txn.TxnFirstOffset >= tier.Offset
@@ -109,6 +117,7 @@ type markerSearch struct {
 	// placed has the markers by offset, and unplaced those whose offset is unknown.
 	placed   map[int64]record.Batch
 	unplaced []record.Batch
+	implied  []byte
 	presumed []AbortedTxn
 }
 
@@ -177,17 +186,23 @@ func (m *markerSearch) decide(txn producer.Info) error {
 	switch commit, decided := m.decided[txn.ProducerID]; {
 	case err != nil || next.continues:
 	case decided:
-		if next.in == nil || next.aborts == commit { // Otherwise the producer's next marker does as well.
-			m.unplaced = append(m.unplaced, marker(commit))
-		}
+		m.end(marker(commit), next.in != nil && next.aborts != commit)
 	case next.separate && (m.complete || next.in == m.s):
 		m.unplaced = append(m.unplaced, marker(true))
 	case !m.complete:
-		if m.presumed = append(m.presumed, AbortedTxn{txn.ProducerID, txn.TxnFirstOffset}); !next.aborts {
-			m.unplaced = append(m.unplaced, marker(false))
-		}
+		m.presumed = append(m.presumed, AbortedTxn{txn.ProducerID, txn.TxnFirstOffset})
+		m.end(marker(false), next.aborts)
 	}
 	return err
+}
+
+// end adds a marker, which needs no offset if the producer's next marker implies it.
+func (m *markerSearch) end(marker record.Batch, implied bool) {
+	if implied {
+		m.implied = append(m.implied, marker...)
+	} else {
+		m.unplaced = append(m.unplaced, marker)
+	}
 }
 
 // nextAbort returns the producer's first entry whose marker is not below an offset.

@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -170,7 +171,9 @@ type repair struct {
 	freshTier, recentTier *tierAnswer
 	needsTier             bool
 
-	want replication.Range
+	// remnant is set if the tier takes the place of the other replicas.
+	remnant *tier.Remnant
+	want    replication.Range
 	// firstHeld is the first offset that a source has, or the end of the hole.
 	firstHeld int64
 	// missing is why a part of the hole was left, and failed is set if this replica could not store what it got.
@@ -189,7 +192,8 @@ type repair struct {
 // run returns nil if the hole is closed.
 func (j *repair) run(ctx context.Context) error {
 	r := j.r
-	if uploaded := r.uploadedBelow(); j.hole.From < min(uploaded, r.log().FetchFloor()) && uploaded < j.hole.To {
+	staysOnDisk := j.acceptLoss && r.tierMayLack(j.hole)
+	if uploaded := r.uploadedBelow(); !staysOnDisk && j.hole.From < min(uploaded, r.log().FetchFloor()) && uploaded < j.hole.To {
 		defer func(whole partition.Damage) { j.hole = whole }(j.hole)
 		j.hole.From = uploaded // Once that part is repaired and uploaded, the segment can be dropped.
 		return cmp.Or(j.fill(ctx), errAwaitsDrop)
@@ -197,8 +201,23 @@ func (j *repair) run(ctx context.Context) error {
 	return j.fill(ctx)
 }
 
-// fill closes the hole with what other replicas have, or with a gap if its loss is accepted.
+// fill closes the hole with what other replicas or the tier have, or with a gap if its loss is accepted.
 func (j *repair) fill(ctx context.Context) error {
+	r := j.r
+	if j.remnant = j.wholeRemnant(j.freshTier); j.remnant == nil {
+		if err := j.search(ctx); err != nil {
+			return err
+		}
+	}
+	if err := j.admit(); err != nil {
+		j.failed = true
+		return err
+	}
+	return r.stored.Try(ctx, logstore.Repair, func() { r.b.damage.repairs.Add(r) }, j.store)
+}
+
+// search sets firstHeld, and fails if nothing can be done. It comes first, so that nothing is rewritten or canceled while no source has anything.
+func (j *repair) search(ctx context.Context) error {
 	r := j.r
 	j.want = r.rangeFor(j.hole)
 	if j.hole.From < r.log().FetchFloor() && len(j.want.Sources) > 0 { // T14
@@ -206,7 +225,6 @@ func (j *repair) fill(ctx context.Context) error {
 	}
 	j.firstHeld = j.hole.From
 	readable := j.hole.Unreadable && r.log().ReadableAgain(j.hole)
-	// The search comes first, so that nothing is rewritten or canceled while no source has anything.
 	for !readable && j.firstHeld < j.hole.To {
 		piece, err := j.read(ctx, j.firstHeld)
 		if err == nil {
@@ -217,11 +235,7 @@ func (j *repair) fill(ctx context.Context) error {
 	if j.firstHeld == j.hole.To && !j.mayGiveUp() {
 		return j.missing
 	}
-	if err := j.admit(); err != nil {
-		j.failed = true
-		return err
-	}
-	return r.stored.Try(ctx, logstore.Repair, func() { r.b.damage.repairs.Add(r) }, j.store)
+	return nil
 }
 
 // store closes the hole as far as it can.
@@ -230,7 +244,11 @@ func (j *repair) store(ctx context.Context) error {
 	r.compaction.Repairing(j.hole.From) // mutant: stale-progress
 	r.noteRefill()
 	err := r.stored.SyncCompactedOffset()
-	if err == nil && j.firstHeld < j.hole.To {
+	switch {
+	case err != nil:
+	case j.remnant != nil:
+		err = j.rewrite(ctx, j.hole, j.remnant.Copy, false)
+	case j.firstHeld < j.hole.To:
 		err = j.replace(ctx)
 	}
 	if err == nil && j.mayGiveUp() {
@@ -280,48 +298,6 @@ func (j *repair) replace(ctx context.Context) (err error) {
 		return nil
 	}
 	return err
-}
-
-func (j *repair) mayGiveUp() bool {
-	return j.acceptLoss && errors.Is(j.missing, replication.ErrNoCopy) && !j.r.surelyInTier(j.hole) // mutant: give-up-unasked
-}
-
-// giveUp turns what is left of the hole into a gap, as compaction leaves one, with the markers that transactions need.
-func (j *repair) giveUp(ctx context.Context) error {
-	tier, unread := j.tierReach(j.freshTier)
-	if unread != nil {
-		j.missing = fmt.Errorf("they are given up only once the tier can be used, because it may have them or their transactions: %w; "+
-			"only if its objects are lost for good, run kbroker tier leave %s --discard first", unread, j.r.tp.Topic)
-		return nil
-	}
-	if j.r.tierIsDisputed() && j.hole.From < tier.Offset {
-		j.missing = errAwaitsChoice
-	}
-	for _, rest := range j.r.log().Damage() {
-		rest = tier.Lacks(rest, j.r.uploadedBelow())
-		if rest.From < j.hole.From || rest.To > j.hole.To || rest.From >= rest.To {
-			continue
-		}
-		markers, err := j.r.log().LostMarkers(rest, tier.TierEnd)
-		if markers.Open && j.r.partitionState().Leader != j.r.b.o.NodeID { // The followers copy its markers, so all agree.
-			err = errors.New("a transaction is open there, so the leader must give them up first")
-		}
-		if err != nil {
-			j.missing, j.refused = err, true
-			break
-		}
-		source := func(_ context.Context, _, to int64) ([]byte, int64, error) { return markers.Batches, to, nil }
-		if err := j.rewrite(ctx, rest, source, true); err != nil {
-			return err
-		}
-		j.givenUp.add(rest.From, rest.To)
-		for _, txn := range markers.Presumed {
-			j.presumed.add(txn.FirstOffset, rest.From)
-			j.r.b.log.Error("a transaction may have lost its marker, so its records before the damage count as aborted; read_uncommitted shows them",
-				append(damageFields(j.r, rest), zap.Int64("producer_id", txn.ProducerID), zap.Int64("transaction_offset", txn.FirstOffset))...)
-		}
-	}
-	return nil
 }
 
 // source implements partition.RepairSource.

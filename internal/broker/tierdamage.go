@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication"
 )
@@ -47,7 +48,7 @@ func (r *replica) surelyInTier(d partition.Damage) bool { return r.inTier(d) && 
 
 func (r *replica) tierMayLack(d partition.Damage) bool {
 	t := r.tier.Load()
-	return t != nil && t.SuspectsObjectWith(d)
+	return t != nil && t.SuspectsObjectFor(d)
 }
 
 func (r *replica) tierMayYetGet(d partition.Damage) bool {
@@ -72,45 +73,66 @@ func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 		t.Refresh()
 		return err
 	}
-	inTier := r.inTier(r.restOf(j.hole))
+	rest := r.restOf(j.hole)
+	inTier := r.inTier(rest)
 	switch {
-	case j.refused:
+	case j.refused || j.remnant != nil:
 		return failure
-	case noCopy && (r.tierIsDisputed() || r.tierMayLack(j.hole) || !inTier && t.Writable() == nil): // A follower hears of uploads late.
-		return j.judgeByStore(ctx, failure)
-	case errors.Is(failure, errBelowFetchFloor) && r.tierMayLack(j.hole):
-		return errors.New("their object in the tier cannot be read either, and no disk may copy them from another; make a broker " +
+	case noCopy && (r.tierIsDisputed() || r.tierMayLack(rest) || !inTier && t.Writable() == nil): // A follower hears of uploads late.
+		return j.judgeByStore(ctx, rest, failure)
+	case errors.Is(failure, errBelowFetchFloor) && r.tierMayLack(rest):
+		j.awaitWholeRemnant()
+		return errors.New("an object in the tier cannot be read either, and no disk may copy them from another; make a broker " +
 			"that has them the leader, or if none has, reassign the partition to its leader alone and repeat the scrub")
 	case inTier:
 		return j.requestUpload(ctx)
-	case noCopy && t.MayYetGet(j.hole):
+	case noCopy && t.MayYetGet(rest):
 		return errors.New("an upload that may have them has not ended; if that lasts, see kbroker tier describe")
 	}
 	return failure
 }
 
 // judgeByStore is leaveToTier where the end of the tier does not say which records it has.
-func (j *repair) judgeByStore(ctx context.Context, noCopy error) error {
+func (j *repair) judgeByStore(ctx context.Context, rest partition.Damage, noCopy error) error {
+	j.awaitWholeRemnant()
 	reach, err := j.tierReach(j.recentTier)
-	switch lacking := reach.Lacks(j.hole, j.r.uploadedBelow()); {
+	switch lacking := reach.Lacks(rest, j.r.uploadedBelow()); {
 	case err != nil:
 		return fmt.Errorf("the tier may have them, but cannot be read: %w", err)
 	case lacking.From < lacking.To:
 		return noCopy
 	case j.r.tierIsDisputed():
 		return errAwaitsChoice
-	case !j.r.tierMayLack(j.hole):
+	case !j.r.tierMayLack(rest):
 		return j.requestUpload(ctx)
 	}
 	return fmt.Errorf("an object in the tier with these offsets may be damaged too; kbroker tier check %s --verify --give-up-missing "+
 		"replaces it by what it and the leader's disk have left", j.r.tp.Topic)
 }
 
-// restOf returns a hole without the part above the tier, if that is closed.
+// wholeRemnant returns nil unless the hole must be closed on the disk, and the tier has all of its records.
+func (j *repair) wholeRemnant(answer *tierAnswer) *tier.Remnant {
+	if answer == nil || answer.err != nil {
+		return nil
+	}
+	if remnant := answer.reach.RemnantOf(j.hole); remnant != nil && remnant.Whole {
+		return remnant
+	}
+	return nil
+}
+
+// awaitWholeRemnant sets needsTier if a new answer of the store may let the next attempt close the hole.
+func (j *repair) awaitWholeRemnant() {
+	j.needsTier = j.recentTier == nil || j.wholeRemnant(j.recentTier) != nil
+}
+
+// restOf returns a hole without the end that an attempt has closed.
 func (r *replica) restOf(hole partition.Damage) partition.Damage {
-	above := partition.Damage{From: r.uploadedBelow(), To: hole.To}
-	if hole.From < above.From && !slices.ContainsFunc(r.log().Damage(), func(d partition.Damage) bool { return overlap(d, above) }) {
-		hole.To = min(hole.To, above.From)
+	for _, d := range slices.Backward(r.log().Damage()) {
+		if overlap(d, hole) {
+			hole.To = min(hole.To, d.To)
+			break
+		}
 	}
 	return hole
 }

@@ -236,6 +236,9 @@ func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest
 	}
 	entry.Written = o.Written
 	return p.swap(t.ctx, t, func(m *manifest.Manifest) error {
+		if c, last := &m.Compaction, min(o.End, m.Compaction.CleanUpTo)-1; from <= last { // The tier may have removed more than the disk.
+			c.Tombstones, c.Markers = c.Tombstones.Covering(from, last), c.Markers.Covering(from, last)
+		}
 		return errors.Join(mayReplace(m), m.Replace([]manifest.ID{o.ID}, append(head, entry), time.Now().UnixMilli()))
 	})
 }

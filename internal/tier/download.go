@@ -172,9 +172,17 @@ func newAbortedBatches(f *object.Footer) abortedBatches {
 }
 
 func (a abortedBatches) has(b record.Batch) bool {
+	_, found := a.find(b)
+	return found
+}
+
+func (a abortedBatches) find(b record.Batch) (txn object.Aborted, found bool) {
 	list, at := a[b.ProducerID()], b.BaseOffset()
 	i := sort.Search(len(list), func(i int) bool { return list[i].LastOffset >= at })
-	return i < len(list) && list[i].FirstOffset <= at
+	if i == len(list) || list[i].FirstOffset > at {
+		return txn, false
+	}
+	return list[i], true
 }
 
 // downloadFailureLocked forgets a failure whose cause is gone, because the next attempt may be far off or take long.

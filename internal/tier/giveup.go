@@ -72,14 +72,14 @@ func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) error {
 // outcomes of the transactions, and the disk's intact batches stand in for its damaged blocks.
 func (p *Partition) spareBatches(ctx context.Context, m *manifest.Manifest, o *manifest.Object) (spare rebuild.Spare, err error) {
 	log := p.replica.Log()
-	holes := slices.DeleteFunc(log.Damage(), func(d partition.Damage) bool { return d.From >= o.End || d.To <= o.Base })
+	holes := slices.DeleteFunc(log.Damage(), func(d partition.Damage) bool { return !overlaps(o, d) })
 	if len(holes) == 0 || p.Writable() == nil {
 		return spare, nil
 	}
 	p.mu.Lock()
 	unrepaired := holes[len(holes)-1].To <= p.mu.dropThrough
 	p.mu.Unlock()
-	switch needsDisk, err := p.needsWholeDisk(ctx, m, o, holes[0]); {
+	switch needsDisk, err := p.needsWholeDisk(ctx, m, o, holes[0], damagedObjects{}); {
 	case err != nil:
 		return nil, err
 	case needsDisk || !unrepaired:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/tier/bucket"
@@ -15,22 +14,29 @@ import (
 
 // A replica must not give up damaged records that the tier has, also if it can use the tier only after a takeover.
 
-// Reach says which of a log's damaged offsets the tier has: those below Offset, with the transactions that are open there.
+// Reach says which of a log's damaged offsets the tier has: those below its end, except for the remnants.
 type Reach struct {
+	// TierEnd describes the objects before the first remnant.
 	partition.TierEnd
-	// LostBelow is the end of a lost object that begins at Offset, or 0. The tier has the offsets from there on too.
-	LostBelow int64
+	end      int64
+	remnants []*Remnant
 }
 
-// Lacks returns the part of a hole that the tier cannot bring back, which may be empty. uploaded is the end of the tier as the log knows it.
+// RemnantOf returns nil unless a damaged object keeps a hole on the disk.
+func (r Reach) RemnantOf(hole partition.Damage) *Remnant {
+	for _, remnant := range r.remnants {
+		if remnant.from == hole.From && remnant.to == hole.To {
+			return remnant
+		}
+	}
+	return nil
+}
+
+// Lacks returns the part of a hole that does not end when its segment is dropped, which may be empty. uploaded is the end of the tier as
+// the log knows it.
 func (r Reach) Lacks(hole partition.Damage, uploaded int64) partition.Damage {
-	switch {
-	case r.LostBelow == 0:
-		hole.From = max(hole.From, r.Offset, uploaded)
-	case hole.To <= r.LostBelow:
-		hole.From = max(hole.From, r.Offset)
-	default:
-		hole.From = hole.To
+	if r.RemnantOf(hole) == nil {
+		hole.From = max(hole.From, r.Offset, r.end, uploaded)
 	}
 	return hole
 }
@@ -63,15 +69,12 @@ func (p *Partition) ownReach(ctx context.Context, m *manifest.Manifest) (r Reach
 	if err := p.requireAllObjectsListed(ctx); err != nil {
 		return r, err
 	}
-	switch lost, err := p.firstLostWithDamage(ctx, m); {
-	case err != nil:
+	if r.remnants, err = p.remnants(ctx, m); err != nil {
 		return r, err
-	case lost >= 0:
-		o := &m.Objects[lost]
-		if r.LostBelow = o.End; o.End == m.End {
-			r.LostBelow = math.MaxInt64
-		}
-		m = &manifest.Manifest{LogStart: m.LogStart, Objects: m.Objects[:lost], End: o.Base}
+	}
+	if r.end = m.End; len(r.remnants) > 0 {
+		rest := m.From(r.remnants[0].from)
+		m = &manifest.Manifest{LogStart: m.LogStart, Objects: m.Objects[:len(m.Objects)-len(rest)], End: rest[0].Base}
 	}
 	var end tierEnd
 	if len(m.Objects) > 0 {
@@ -102,42 +105,79 @@ func (p *Partition) requireAllObjectsListed(ctx context.Context) error {
 	return err
 }
 
-// firstLostWithDamage returns the index of the first object in which a hole of the disk ends, and which needsWholeDisk. It is -1 if
-// there is none.
-func (p *Partition) firstLostWithDamage(ctx context.Context, m *manifest.Manifest) (int, error) {
-	for _, d := range p.replica.Log().Damage() {
-		rest := m.From(min(d.To, m.End) - 1)
-		if len(rest) == 0 || d.From >= m.End || d.To <= m.LogStart || !p.isSuspect(rest[0].ID) {
-			continue
-		}
-		if lost, err := p.needsWholeDisk(ctx, m, &rest[0], d); lost || err != nil {
-			return len(m.Objects) - len(rest), err
+// remnants returns one for each hole that a damaged object keeps on the disk.
+func (p *Partition) remnants(ctx context.Context, m *manifest.Manifest) (remnants []*Remnant, err error) {
+	damaged := damagedObjects{}
+	for _, hole := range p.replica.Log().Damage() {
+		for _, o := range p.suspectsFor(m, hole) {
+			if needs, err := p.needsWholeDisk(ctx, m, &o, hole, damaged); err != nil {
+				return nil, err
+			} else if needs {
+				remnant, err := p.newRemnant(ctx, m, hole.From, hole.To)
+				if err != nil {
+					return nil, err
+				}
+				remnants = append(remnants, remnant)
+				break
+			}
 		}
 	}
-	return -1, nil
+	return remnants, nil
 }
 
-// needsWholeDisk reports whether an object is damaged, and can be replaced only after the disk has given up a hole. That is so without
-// its footer, and if the hole keeps the disk from being compacted as far as the tier.
-func (p *Partition) needsWholeDisk(ctx context.Context, m *manifest.Manifest, o *manifest.Object, hole partition.Damage) (bool, error) {
+// suspectsFor returns the objects that may be damaged, and that have offsets of a hole or keep its segment on the disk.
+func (p *Partition) suspectsFor(m *manifest.Manifest, hole partition.Damage) (suspects []manifest.Object) {
+	if !p.hasSuspects() || hole.From >= m.End || hole.To <= m.LogStart {
+		return nil
+	}
+	log := p.replica.Log()
+	end, sealed := log.NextSegment(hole.To - 1)
+	if !sealed {
+		end = log.LogEndOffset()
+	}
+	for _, o := range objectsBetween(m, log.LocalStart(), end) {
+		if (overlaps(&o, hole) || max(o.Base, log.LogStartOffset()) >= log.LocalStart()) && p.isSuspect(o.ID) {
+			suspects = append(suspects, o)
+		}
+	}
+	return suspects
+}
+
+func overlaps(o *manifest.Object, hole partition.Damage) bool {
+	return o.Base < hole.To && hole.From < o.End
+}
+
+// damagedObjects keeps the results of verifications, so that many holes do not download one object again and again.
+type damagedObjects map[manifest.ID]bool
+
+// needsWholeDisk reports whether an object is damaged, and can be replaced only after the disk has closed a hole. The exception is an
+// object that has offsets of the hole and a footer, for which GiveUp does, unless the hole keeps the disk from being compacted as far as
+// the tier (T15).
+func (p *Partition) needsWholeDisk(ctx context.Context, m *manifest.Manifest, o *manifest.Object, hole partition.Damage, known damagedObjects,
+) (bool, error) {
 	behind := hole.From < m.Compaction.CleanUpTo && !m.Compaction.MayReplaceFromDisk(o.Base, p.replica.CompactedOffset())
-	err := rebuild.Confirm(func() error {
-		if behind {
-			return bucket.Verify(ctx, p.m.o.Store, p.id, o)
-		}
-		_, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o)
-		return err
-	})
-	if bucket.Damaged(err) {
-		return true, nil
+	if overlaps(o, hole) && !behind {
+		return isDamaged(func() error { _, err := bucket.ReadFooter(ctx, p.m.o.Store, p.id, o); return err })
 	}
-	return false, err
+	if damaged, ok := known[o.ID]; ok {
+		return damaged, nil
+	}
+	damaged, err := isDamaged(func() error { return bucket.Verify(ctx, p.m.o.Store, p.id, o) })
+	known[o.ID] = damaged
+	return damaged, err
 }
 
-// SuspectsObjectWith reports whether an object with offsets of a hole may be damaged too.
-func (p *Partition) SuspectsObjectWith(hole partition.Damage) bool {
+func isDamaged(read func() error) (bool, error) {
+	if err := rebuild.Confirm(read); !bucket.Damaged(err) {
+		return false, err
+	}
+	return true, nil
+}
+
+// SuspectsObjectFor reports whether an object that may be damaged keeps the tier from ending a hole.
+func (p *Partition) SuspectsObjectFor(hole partition.Damage) bool {
 	m := p.Current()
-	return m != nil && slices.ContainsFunc(objectsBetween(m, hole.From, hole.To), func(o manifest.Object) bool { return p.isSuspect(o.ID) })
+	return m != nil && len(p.suspectsFor(m, hole)) > 0
 }
 
 // commonEnd returns the end of the objects that stay whichever side of a conflict is kept, as far as they reach into the damage. The

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 )
 
 // Compaction is what a manifest records about the compaction of its partition. The zero value describes a tier that
@@ -46,6 +47,18 @@ func (s Spans) Total() (count, bytes int64) {
 
 // AnyBelow reports whether a record lies below an offset.
 func (s Spans) AnyBelow(offset int64) bool { return len(s) > 0 && s[0].First < offset }
+
+// Covering returns spans in which any offset from first to last may have a record, until a removal counts them.
+func (s Spans) Covering(first, last int64) Spans {
+	from := sort.Search(len(s), func(i int) bool { return s[i].Last >= first })
+	to := sort.Search(len(s), func(i int) bool { return s[i].First > last })
+	all := Span{First: first, Last: last, Count: 1}
+	if from < to {
+		all = merged(s[from:to])
+		all.First, all.Last = min(all.First, first), max(all.Last, last)
+	}
+	return slices.Concat(s[:from], Spans{all}, s[to:]).Bounded()
+}
 
 // Bounded returns at most maxSpans spans. It merges the neighbors that cover the fewest offsets together. The last span
 // stays as it is, because it may be the record that ends the log.

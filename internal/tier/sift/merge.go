@@ -144,16 +144,23 @@ func (o *MergeOptions) groups(m *manifest.Manifest) iter.Seq[group] {
 	}
 }
 
-// joinAborted adds the aborted transactions of the next object to those before it. Where a transaction goes on into that object,
-// its footer decides: a restore or an unclean election may have put the marker at another offset than was expected.
+// joinAborted adds the aborted transactions of the next object to those before it. Each footer decides for its own offsets: a restore, an
+// unclean election or a loss that was given up may have moved a marker. A client would extend a second entry for one marker to the
+// producer's next transaction.
 func joinAborted(before []object.Aborted, next *object.Footer) []object.Aborted {
-	joined := before[:0]
+	base, joined, added := next.ID.Base, before[:0], slices.Clone(next.Aborted)
 	for _, a := range before {
-		same := func(b object.Aborted) bool { return a.ProducerID == b.ProducerID && a.FirstOffset == b.FirstOffset }
-		if a.LastOffset < next.ID.Base || !slices.ContainsFunc(next.Aborted, same) {
-			a.LastOffset = min(a.LastOffset, next.ID.Base-1)
-			joined = append(joined, a)
+		i := slices.IndexFunc(added, func(b object.Aborted) bool {
+			return b.ProducerID == a.ProducerID && b.FirstOffset <= a.LastOffset && (b.FirstOffset < base || b.LastOffset == a.LastOffset)
+		})
+		if i >= 0 && a.LastOffset >= base {
+			added[i].FirstOffset = a.FirstOffset
+			continue
 		}
+		if a.LastOffset = min(a.LastOffset, base-1); i >= 0 {
+			added[i].FirstOffset = a.LastOffset + 1
+		}
+		joined = append(joined, a)
 	}
-	return append(joined, next.Aborted...)
+	return append(joined, added...)
 }

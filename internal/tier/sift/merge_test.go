@@ -151,3 +151,18 @@ func TestMergeGoesAroundADamagedObject(t *testing.T) {
 		require.Zero(l, l.merge())
 	})
 }
+
+// An object that was uploaded again after a loss may disagree with its neighbors about the ends of a transaction.
+func TestMergedFootersListEachMarkerOnce(t *testing.T) {
+	txn := func(first, last int64) object.Aborted {
+		return object.Aborted{ProducerID: 1, FirstOffset: first, LastOffset: last}
+	}
+	for name, c := range map[string]struct{ before, next, want []object.Aborted }{
+		"the next marker ends it":   {[]object.Aborted{txn(0, 12)}, []object.Aborted{txn(11, 12)}, []object.Aborted{txn(0, 12)}},
+		"its beginning is lost":     {[]object.Aborted{txn(5, 12)}, []object.Aborted{txn(0, 12)}, []object.Aborted{txn(5, 12)}},
+		"it has an earlier end too": {[]object.Aborted{txn(0, 4)}, []object.Aborted{txn(0, 12)}, []object.Aborted{txn(0, 4), txn(5, 12)}},
+		"another one follows":       {[]object.Aborted{txn(0, 11)}, []object.Aborted{txn(0, 11), txn(13, 14)}, []object.Aborted{txn(0, 11), txn(13, 14)}},
+	} {
+		require.Equal(t, c.want, joinAborted(c.before, &object.Footer{ID: manifest.ID{Base: 10}, Aborted: c.next}), name)
+	}
+}

@@ -1,0 +1,88 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"github.com/kbroker/kbroker/internal/tier"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/replication"
+)
+
+// kbroker scrub --accept-loss lets a repair give up what neither another replica nor the tier has.
+
+func (j *repair) mayGiveUp() bool {
+	return j.acceptLoss && errors.Is(j.missing, replication.ErrNoCopy) && !j.r.surelyInTier(j.hole) // mutant: give-up-unasked
+}
+
+// giveUp turns what is left of the hole into a gap, as compaction leaves one, with the markers that transactions need.
+func (j *repair) giveUp(ctx context.Context) error {
+	reach, unread := j.tierReach(j.freshTier)
+	if unread != nil {
+		j.missing = fmt.Errorf("they are given up only once the tier can be used, because it may have them or their transactions: %w; "+
+			"only if its objects are lost for good, run kbroker tier leave %s --discard first", unread, j.r.tp.Topic)
+		return nil
+	}
+	if j.r.tierIsDisputed() && j.hole.From < reach.Offset {
+		j.missing = errAwaitsChoice
+	}
+	for _, rest := range j.r.log().Damage() {
+		remnant := reach.RemnantOf(rest)
+		rest = reach.Lacks(rest, j.r.uploadedBelow())
+		if rest.From < j.hole.From || rest.To > j.hole.To || rest.From >= rest.To {
+			continue
+		}
+		before := lostOffsets{slices.Clone(j.givenUp.ranges), j.givenUp.count}
+		source, presumed, err := j.replacement(ctx, rest, reach.TierEnd, remnant)
+		if err != nil {
+			j.missing, j.refused = err, true
+			break
+		}
+		err = j.rewrite(ctx, rest, source, true)
+		if err != nil && slices.ContainsFunc(j.r.log().Damage(), func(d partition.Damage) bool { return d.From <= rest.From && rest.To <= d.To }) {
+			j.givenUp = before
+			return err
+		}
+		j.notePresumed(rest, presumed) // A long hole is closed in steps, and a failure does not undo the first ones.
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replacement returns what takes the place of a hole, and the transactions that then count as aborted. The source notes what it gives up.
+// remnant may be nil.
+func (j *repair) replacement(ctx context.Context, hole partition.Damage, end partition.TierEnd, remnant *tier.Remnant,
+) (partition.RepairSource, []partition.AbortedTxn, error) {
+	markers, err := j.r.log().LostMarkers(hole, end)
+	if markers.Open && j.r.partitionState().Leader != j.r.b.o.NodeID { // The followers copy its markers, so all agree.
+		err = errors.New("a transaction is open there, so the leader must give them up first")
+	}
+	if err != nil || remnant == nil {
+		return func(_ context.Context, from, to int64) ([]byte, int64, error) {
+			j.givenUp.add(from, to)
+			return markers.Batches, to, nil
+		}, markers.Presumed, err
+	}
+	if end.CommitsAtDamage, err = remnant.Commits(ctx, markers.Presumed); err == nil && len(end.CommitsAtDamage) > 0 {
+		markers, err = j.r.log().LostMarkers(hole, end)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	source, err := remnant.Rest(ctx, markers, j.givenUp.add)
+	return source, markers.Presumed, err
+}
+
+func (j *repair) notePresumed(hole partition.Damage, presumed []partition.AbortedTxn) {
+	for _, txn := range presumed {
+		j.presumed.add(txn.FirstOffset, hole.From)
+		j.r.b.log.Error("a transaction may have lost its marker, so its records before the damage count as aborted; read_uncommitted shows them",
+			append(damageFields(j.r, hole), zap.Int64("producer_id", txn.ProducerID), zap.Int64("transaction_offset", txn.FirstOffset))...)
+	}
+}

@@ -1,0 +1,182 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/tier/bucket"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/internal/tier/object"
+	"github.com/kbroker/kbroker/internal/tier/rebuild"
+	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// A damaged segment usually leaves the disk. It cannot while a damaged object needs it, and that object cannot be uploaded again from a
+// disk with holes. Such a hole is closed with what the intact blocks of the tier have left of it.
+
+// Remnant is what the tier has left of a hole. One goroutine may use it at a time.
+type Remnant struct {
+	// Whole is set if the tier has a record for every offset, so that nothing is lost.
+	Whole bool
+
+	p        *Partition
+	m        *manifest.Manifest
+	from, to int64
+	// footer is that of the last object that was read.
+	footer  *object.Footer
+	aborted abortedBatches
+}
+
+var errNotWhole = errors.New("the tier no longer has all of them")
+
+func (p *Partition) newRemnant(ctx context.Context, m *manifest.Manifest, from, to int64) (*Remnant, error) {
+	r := &Remnant{p: p, m: m, from: from, to: to}
+	var err error
+	for at := from; at < to && err == nil; {
+		_, at, err = r.Copy(ctx, at, to)
+	}
+	if r.Whole = err == nil; errors.Is(err, errNotWhole) {
+		err = nil
+	}
+	return r, err
+}
+
+// Copy is the partition.RepairSource of a Whole remnant.
+func (r *Remnant) Copy(ctx context.Context, from, to int64) (batches []byte, next int64, err error) {
+	found, next, err := r.read(ctx, from, to)
+	for _, b := range found {
+		if b.BaseOffset() > from || b.Count() <= b.LastOffsetDelta() {
+			return nil, 0, errNotWhole
+		}
+		batches, from = append(batches, b...), b.NextOffset()
+	}
+	if err == nil && from < next {
+		err = errNotWhole
+	}
+	return batches, next, err
+}
+
+// read returns the batches from an offset up to next, which come from one block. A damaged block has none, and neither has one that
+// contradicts the disk.
+func (r *Remnant) read(ctx context.Context, from, to int64) (batches []record.Batch, next int64, err error) {
+	objects := objectsBetween(r.m, from, to)
+	if len(objects) == 0 {
+		return nil, to, nil
+	}
+	o, log := &objects[0], r.p.replica.Log()
+	var block []byte
+	err = rebuild.Confirm(func() (err error) {
+		block, next, err = r.readBlock(ctx, o, from)
+		return err
+	})
+	switch next = min(next, to); {
+	case bucket.Damaged(err) && r.p.replaced(o.ID):
+		return nil, 0, fmt.Errorf("%w: %s was replaced meanwhile", manifest.ErrStale, o.ID)
+	case bucket.Damaged(err) || errors.Is(err, ErrConflict):
+		return nil, next, nil
+	case err != nil:
+		return nil, 0, err
+	}
+	err = visitBatches(block, func(b record.Batch) error {
+		begins := b.BaseOffset() >= from || from == log.LocalStart() // The log may start inside a batch.
+		if begins && from <= b.LastOffset() && b.LastOffset() < to {
+			batches = append(batches, b)
+		}
+		return nil
+	})
+	return batches, next, err
+}
+
+// readBlock returns the first block of an object that ends above an offset. end is valid with an error too.
+func (r *Remnant) readBlock(ctx context.Context, o *manifest.Object, offset int64) (block []byte, end int64, err error) {
+	if r.footer == nil || r.footer.ID != o.ID {
+		footer, err := bucket.ReadFooter(ctx, r.p.m.o.Store, r.p.id, o)
+		if err != nil {
+			return nil, o.End, err
+		}
+		r.footer, r.aborted = footer, newAbortedBatches(footer)
+	}
+	i := r.footer.Find(offset)
+	if i == len(r.footer.Blocks) {
+		return nil, o.End, nil
+	}
+	at := r.footer.Blocks[i]
+	err = bucket.ReadBlocks(ctx, r.p.m.o.Store, r.footer, i, i+1, func(content []byte) error {
+		block = slices.Clone(content)
+		return r.p.newComparison(o, r.footer).compareBatches(block, at.Base, at.End)
+	})
+	return block, at.End, err
+}
+
+// visit passes the readable batches of a range to a function.
+func (r *Remnant) visit(ctx context.Context, from, to int64, visit func(record.Batch)) error {
+	for from < to {
+		batches, next, err := r.read(ctx, from, to)
+		if err != nil {
+			return err
+		}
+		for _, b := range batches {
+			visit(b)
+		}
+		from = next
+	}
+	return nil
+}
+
+// Commits returns the producers of those transactions that are open at the hole, and whose earlier records the tier serves as committed.
+func (r *Remnant) Commits(ctx context.Context, open []partition.AbortedTxn) (producers []int64, err error) {
+	from, firstOffsets := r.from, map[int64]int64{}
+	for _, txn := range open {
+		from, firstOffsets[txn.ProducerID] = min(from, txn.FirstOffset), txn.FirstOffset
+	}
+	err = r.visit(ctx, from, r.from, func(b record.Batch) {
+		if first, ok := firstOffsets[b.ProducerID()]; ok && b.BaseOffset() >= first && b.Count() > 0 && !b.IsControl() && !r.aborted.has(b) {
+			producers = append(producers, b.ProducerID())
+			delete(firstOffsets, b.ProducerID())
+		}
+	})
+	return producers, err
+}
+
+// Rest returns the partition.RepairSource that gives up what the tier lacks, and passes those offsets to lost. They include the gaps of
+// compaction, because the tier may have removed a tombstone there that the disk has not applied. Committed batches lose their
+// transactional bit, as in compaction, so that they need no marker.
+func (r *Remnant) Rest(ctx context.Context, markers partition.LostMarkers, lost func(from, to int64)) (partition.RepairSource, error) {
+	added, err := r.placeMarkers(ctx, markers)
+	return func(ctx context.Context, from, to int64) ([]byte, int64, error) {
+		batches, next, err := r.read(ctx, from, to)
+		if err != nil {
+			return nil, 0, err
+		}
+		noteMissing(batches, from, next, lost)
+		for _, b := range batches {
+			if b.IsTransactional() && !b.IsControl() && !r.aborted.has(b) {
+				b.ClearTransactional()
+			}
+		}
+		return withMarkers(batches, added, from, next), next, nil
+	}, err
+}
+
+// noteMissing passes the offsets of a range that have no record to lost.
+func noteMissing(batches []record.Batch, from, to int64, lost func(from, to int64)) {
+	decoder := record.NewDecoder(maxComparedBatchBytes)
+	defer decoder.Release()
+	for _, b := range batches {
+		if b.Count() > b.LastOffsetDelta() {
+			lost(from, b.BaseOffset())
+			from = b.NextOffset()
+			continue
+		}
+		for rec, err := range b.Records(decoder) {
+			if err == nil && rec.Offset >= from {
+				lost(from, rec.Offset)
+				from = rec.Offset + 1
+			}
+		}
+	}
+	lost(from, to)
+}

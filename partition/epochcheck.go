@@ -12,6 +12,16 @@ import (
 // The epoch file has no checksum, so Open compares the epochs that the manifest lacks with the batches. That cannot wait for a scrub:
 // a follower with a wrong epoch would truncate committed records at its first fetch.
 
+// forgetOutdatedEpochs leaves the epochs to the batches if their files are older than the drop of the records below the local start. Later
+// epochs may have begun there, so the last known one would pass for another history than that of the tier and the leader. m may be nil.
+func (p opener) forgetOutdatedEpochs(m *manifest, logStart, localStart int64) {
+	if latest, _ := p.mu.epochs.Latest(); m != nil && max(m.Start, m.End, logStart, latest.Start) < localStart {
+		p.mu.epochs.Clear()
+		p.mu.epochsUnsaved, p.mu.dirty = true, true
+		p.checks.manifestDue.Store(true)
+	}
+}
+
 // doubtEpochs returns the offset from which the epochs rest on the epoch file alone. If that file is unreadable or contradicts the
 // manifest, it reads them from the log, because recovery would take their batches for damaged.
 func (p opener) doubtEpochs(m *manifest, start int64) (from int64, err error) {

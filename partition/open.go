@@ -64,6 +64,7 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 	// A clean stop leaves no provisional segment, so one proves that the stop was unclean.
 	o.CleanShutdown = o.CleanShutdown && !p.log.Active().Provisional()
 	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
+	p.forgetOutdatedEpochs(m, logStart, start)
 	doubtFrom, err := p.doubtEpochs(m, start)
 	if err != nil {
 		return err

@@ -239,3 +239,38 @@ func TestOutdatedFilesDoNotSetALogAgainstItsTier(t *testing.T) {
 	}
 	followEach(t, cases)
 }
+
+// The copy is older than the replica's first segment, so nothing on the disk shows the epochs below it.
+func TestOutdatedEpochsBelowTheDiskDoNotSetALogAgainstItsTier(t *testing.T) {
+	for name, later := range map[string][]string{"empty log": nil, "later records": {"late=1"}} {
+		t.Run(name, func(t *testing.T) {
+			withCompactedTier(t, 2, "min.insync.replicas=1 cleanup.policy=delete", func(c *cluster) {
+				n := c.nodes[3]
+				c.reorder(2, 3)
+				c.putAndWait(time.Second, "first=1")
+				require.NoError(c, n.stop())
+				backup := n.disk.CrashClone(1, 100)
+				require.NoError(c, n.start())
+				c.setTopicConfigs("t", uploadSoon, dropSoon)
+				for _, order := range [][]int32{{3, 2}, {2, 3}} {
+					c.awaitInSync()
+					c.reorder(order...)
+					c.putAndWait(time.Minute, "next=1")
+				}
+				c.awaitLocalStart("t", 3, c.replicasOf("t")...)
+				c.setTopicConfigs("t", "remote.upload.interval.ms=3600000", "local.retention.ms=-2")
+				c.putAndWait(time.Second, later...)
+				require.NoError(c, n.stop())
+				c.copyFiles(backup, n.disk, "/data/t-0")
+				require.NoError(c, n.start())
+				c.awaitInSync()
+				c.reorder(3, 2)
+				c.setTopicConfigs("t", uploadSoon)
+				c.putAndWait(2*time.Minute, "last=1")
+				require.NotContains(c, c.expectCommand(0, "health"), "removed committed records")
+				c.awaitUploaded("t", int64(4+len(later)))
+				c.requireKeysInTierAndOnDisks("first,next,next," + strings.Repeat("late,", len(later)) + "last,")
+			})
+		})
+	}
+}

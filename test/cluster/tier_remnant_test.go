@@ -223,6 +223,8 @@ func holeInACompactedObject(t *testing.T, rng *rand.Rand) {
 		near := max(0, from-4+rng.IntN(8))
 		return doubleDamage{from, to, remnantKey(near + slices.Index(h.committed[near:], true))}
 	}, func(c *cluster, damaged object.Block) {
-		h.requireOnlyLoss(c, func(offset int) bool { return max(from, int(damaged.Base)) <= offset && offset < min(to, int(damaged.End)) })
+		h.requireOnlyLoss(c, func(offset int) bool {
+			return max(from, int(damaged.Base)) <= offset && offset < min(to, int(damaged.End))
+		})
 	})
 }

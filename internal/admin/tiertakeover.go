@@ -86,6 +86,9 @@ func (c *Client) takeOverTier(ctx context.Context, o TierTakeoverOptions) ([]Tak
 		if p.Owner != "" && !slices.Contains(takeover.Owners, p.Owner) {
 			takeover.Owners = append(takeover.Owners, p.Owner)
 		}
+		if p.ClaimedByCopy && len(takeover.Claimed) < tierapi.MaxWatched {
+			takeover.Claimed = append(takeover.Claimed, p.Partition)
+		}
 	}
 	if _, err := tierStep(ctx, k, k.spare, tierapi.BeginTakeover, takeover); err != nil {
 		return nil, err

@@ -19,9 +19,13 @@ func (b *Broker) newTiers() *tier.Manager {
 	return tier.New(tier.Options{
 		NodeID: b.o.NodeID, Store: b.o.TierStore, Config: func() *config.Tier { return &b.Config().Tier },
 		Logger: b.log.Named("tier"), Scheduler: b.o.Scheduler, ClockTrusted: b.ClockTrusted,
-		Cluster: func() metadata.TierStore { return b.newest.Load().TierStore() }, Reelect: b.reelect,
+		Cluster: func() metadata.TierStore { return b.newest.Load().TierStore() }, Reelect: b.reelect, MayReelect: b.mayReelect,
 		WritesLineage: func() bool { return b.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage },
 	})
+}
+
+func (b *Broker) mayReelect() bool {
+	return b.newest.Load().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierAccess
 }
 
 // reelect implements tier.Options.Reelect.
@@ -31,7 +35,7 @@ func (b *Broker) reelect(ctx context.Context, tp model.TopicPartition, e tier.Re
 	if p == nil || p.Leader != b.o.NodeID || p.LeaderEpoch != e.Epoch || b.o.ProposeRecord == nil {
 		return tier.ErrNotLeader
 	}
-	if img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelTierAccess {
+	if !b.mayReelect() {
 		return tier.ErrLevel
 	}
 	want := metadata.Partition{Leader: p.Leader, LeaderEpoch: e.Wanted, PartitionEpoch: p.PartitionEpoch, Recovering: e.Recovering}

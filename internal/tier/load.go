@@ -181,9 +181,28 @@ func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded
 
 func (p *Partition) refusal(m *manifest.Manifest, seen seglog.TierMark) error {
 	if !m.Deleted && p.isTaken(m) {
-		return fmt.Errorf("%w: its owner is %s", ErrTaken, m.Owner)
+		return fmt.Errorf("%w: its owner is %s, which lacks this log from offset %d on", ErrTaken, m.Owner, p.partedAt(m, seen))
 	}
 	return p.outdated(m, seen)
+}
+
+// partedAt returns where another cluster has continued the tier, with its records or with the markers of a restore. If that has expired, the
+// result may be too low, so that a copy repeats records and skips none.
+func (p *Partition) partedAt(m *manifest.Manifest, seen seglog.TierMark) int64 {
+	own := p.replica.Log().LatestEpoch()
+	for i, e := range m.Epochs {
+		switch {
+		case e.Epoch-own < foreignEpochs:
+		case i > 0 || e.Start == 0:
+			return e.Start
+		default:
+			return min(e.Start, seen.End)
+		}
+	}
+	if m.LogStart == m.End {
+		return min(m.End, seen.End)
+	}
+	return m.End
 }
 
 func (p *Partition) isTaken(m *manifest.Manifest) bool {

@@ -44,6 +44,8 @@ type Options struct {
 	// Cluster returns what the newest metadata say about the store, and Reelect asks the controller. Both may be nil.
 	Cluster func() metadata.TierStore
 	Reelect func(context.Context, model.TopicPartition, Reelection) error
+	// MayReelect reports whether the cluster has the feature level for Reelect. It may be nil.
+	MayReelect func() bool
 	// Scheduler is nil in production.
 	Scheduler loop.Scheduler
 	// Paging and BlockBytes are zero in production.

@@ -35,7 +35,7 @@ type Status struct {
 func (p *Partition) Status() Status {
 	s, t, l := p.counts(), p.term.Load(), p.loaded.Load()
 	p.mu.Lock()
-	err := cmp.Or(p.mu.upload.err, p.mu.upkeep.err)
+	err := cmp.Or(p.mu.upkeep.err, p.mu.upload.err) // A fenced leader never repeats its last upload.
 	p.mu.Unlock()
 	var u upload
 	switch {
@@ -123,7 +123,7 @@ var (
 		effect: "refuses writes and cannot read the tier",
 		remedy: "Stop that cluster and take the tier back with kbroker tier take-over. Or move the clients there, and copy the " +
 			"records that only this cluster has before you delete the topic here: run kbroker copy --append for each --partition, " +
-			"with the END that the restore has printed as --offset",
+			"with the --offset that kbroker tier describe names for it",
 	}
 	troubleClaimed = &trouble{
 		effect: troubleMismatch.effect,

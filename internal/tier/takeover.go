@@ -113,6 +113,7 @@ func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) 
 	if !m.Owner.IsZero() && m.Owner != x.p.m.cluster().Owner {
 		s.Owner = m.Owner.String()
 	}
+	s.ClaimedByCopy = s.Owner == "" && x.t.claimedByCopy(m)
 	if x.repair != nil {
 		s.Rebuilt, s.Holes = true, len(x.repair.Holes)
 	}
@@ -127,6 +128,9 @@ func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) 
 		return s, conflict
 	}
 	s.Needed, s.Conflict = true, conflict.Error()
+	if may := x.p.m.o.MayReelect; may != nil && !may() {
+		s.TierCannotStay = ErrLevel.Error()
+	}
 	s.LogCannotStay, err = x.findConflicting(ctx)
 	return s, err
 }

@@ -51,7 +51,9 @@ func copyFromAFencedCluster(t *testing.T, crashes bool) {
 			original.crashAll()
 		}
 		original.requireFenced("events")
-		original.expectCommand(1, "health", "before you delete the topic here", "kbroker copy", "the END that the restore has printed")
+		original.expectCommand(1, "health", "before you delete the topic here", "kbroker copy", "the --offset that kbroker tier describe names")
+		time.Sleep(time.Minute) // until every broker has found the store again
+		original.expectCommand(0, "tier describe events", "lacks this log from offset 4 on")
 
 		original.expectCommand(2, "copy events events --append --to-bootstrap "+hostOf(2), "the same topic")
 		original.onTiered("copy TOPIC TOPIC --partition 0 --offset 4 --append --to-bootstrap " + other.bootstrap)
@@ -64,6 +66,52 @@ func copyFromAFencedCluster(t *testing.T, crashes bool) {
 		require.Equal(t, want, other.serves(other.leader("events", 0), "events", kgo.ReadCommitted()).values)
 		want["last"] = "1"
 		require.Equal(t, want, other.serves(other.leader("state", 0), "state", kgo.ReadCommitted()).values)
+	})
+}
+
+// The restore appends a marker for each transaction that is open at the end of the tier, so its end is too high for the copy.
+func TestFencedClusterNamesTheFirstOffsetThatARestoreLacks(t *testing.T) {
+	withCompactedTier(t, 2, "cleanup.policy=delete", func(c *cluster) {
+		x := c.txn("t")
+		defer x.cl.Close()
+		x.write("open=1")
+		c.setTopicConfigs("t", uploadSoon)
+		time.Sleep(10 * time.Second) // The segment is closed, and waits for the outcome.
+		c.setTopicConfigs("t", "remote.upload.interval.ms=3600000")
+		c.putAndWait(0, "later=1")
+		x.end(kgo.TryCommit)
+		c.awaitUploaded("t", 1)
+		time.Sleep(time.Minute)
+		other := newClusterOnBucket(c.T, c.bucket, 1)
+		defer other.close()
+		other.expectCommand(0, "tier restore t --force --replication-factor 1 --from "+c.storedManifest("t").Owner.String(), "t 0 0 2", "ends within 1 transaction")
+		time.Sleep(time.Minute)
+		c.expectCommand(0, "tier describe t", "lacks this log from offset 1 on")
+	}, oneTransactionLog...)
+}
+
+func TestFencedClusterStaysFencedUntilItsLevelLetsItKeepTheTier(t *testing.T) {
+	runStory(t, func(t *testing.T, original *story) {
+		other := original.replacement()
+		defer other.close()
+		original.lowerToLevel3()
+		original.setStoreAway(true)
+		original.write(1)
+		other.restore("--all --force --from " + original.storeOwner().String())
+		other.write(2)
+		other.settle()
+		want := other.committedRecords("events")
+		other.close()
+		original.setStoreAway(false)
+		original.requireFenced("events")
+		for _, flag := range []string{" --dry-run", ""} {
+			original.expectCommand(1, "tier take-over events --keep tier --force"+flag, "--keep tier is impossible", "kbroker feature upgrade")
+		}
+		original.requireFenced("events")
+		original.mustRun("feature upgrade")
+		original.mustRun("tier take-over events --keep tier --force")
+		original.awaitInSync()
+		require.Equal(t, want, original.committedRecords("events"))
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -83,6 +84,15 @@ func takeBackWhatAnOldCopyHasClaimed(s *story) {
 	}
 	s.writeNext()
 	s.awaitHealthSays("Stop that copy for good, and take the tier back with kbroker tier take-over")
+	var copyWrites sync.WaitGroup
+	copyWrites.Go(func() {
+		time.Sleep(time.Second)
+		m := s.storedManifest("events")
+		m.Generation, m.Nonce = m.Generation+1, model.NewUUID()
+		putInto(s.T, s.bucket, manifest.Key(m.Partition), m.Encode())
+	})
+	s.expectCommand(1, "tier take-over", "a recovered copy of this cluster is running", "Stop it, or add --force")
+	copyWrites.Wait()
 	require.NoError(s, s.nodes[2].stop())
 	s.expectCommand(1, "tier take-over", "state-0 over: it has no leader; see kbroker health")
 	s.expectCommand(1, "tier leave state --discard", "may lose further offsets", "see kbroker health")

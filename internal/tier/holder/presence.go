@@ -89,7 +89,7 @@ func SignOfLife(ctx context.Context, s objectstore.Store, cfg *config.Tier, owne
 	if err != nil && !errors.Is(err, objectstore.ErrNotFound) {
 		return "", err
 	}
-	keys, watch := []string{PulseKey(owner)}, min(max(0, cfg.BackupInterval)+pulseInterval(cfg.TaskInterval), longestWatch)
+	keys, watch := []string{PulseKey(owner)}, watchWithoutPulse(cfg)
 	if json.Unmarshal(content, &last) == nil {
 		watch = missedPulses * pulseInterval(time.Duration(last.IntervalMs)*time.Millisecond)
 		if time.Since(last.Written) > longSilence { // it may run, but cannot reach the store or has no tiered topic
@@ -97,10 +97,24 @@ func SignOfLife(ctx context.Context, s objectstore.Store, cfg *config.Tier, owne
 		}
 	}
 	keys = append(keys, manifests...)
-	before, err := versions(ctx, s, owner, keys)
+	return firstWritten(ctx, watch, func() (map[string]objectstore.Version, error) { return clusterVersions(ctx, s, owner, keys) })
+}
+
+// SignOfLifeIn is SignOfLife for a cluster that has the owner id of this one, so that only some manifests can show it.
+func SignOfLifeIn(ctx context.Context, s objectstore.Store, cfg *config.Tier, manifests []string) (string, error) {
+	return firstWritten(ctx, watchWithoutPulse(cfg), func() (map[string]objectstore.Version, error) { return versions(ctx, s, manifests) })
+}
+
+func watchWithoutPulse(cfg *config.Tier) time.Duration {
+	return min(max(0, cfg.BackupInterval)+pulseInterval(cfg.TaskInterval), longestWatch)
+}
+
+// firstWritten returns a key that appears or changes within some time, or an empty string.
+func firstWritten(ctx context.Context, watch time.Duration, look func() (map[string]objectstore.Version, error)) (string, error) {
+	before, err := look()
 	for i := 0; i < missedPulses && err == nil && loop.Sleep(ctx, watch/missedPulses, nil); i++ {
 		var after map[string]objectstore.Version
-		after, err = versions(ctx, s, owner, keys)
+		after, err = look()
 		for _, key := range lists.SortedKeys(after) {
 			if version, known := before[key]; err == nil && (!known || version != after[key]) {
 				return key, nil
@@ -110,8 +124,8 @@ func SignOfLife(ctx context.Context, s objectstore.Store, cfg *config.Tier, owne
 	return "", cmp.Or(err, ctx.Err())
 }
 
-// versions returns the versions of those keys that exist, and empty ones for the other objects of a cluster, which never change.
-func versions(ctx context.Context, s objectstore.Store, owner model.UUID, keys []string) (map[string]objectstore.Version, error) {
+// versions returns the versions of those keys that exist.
+func versions(ctx context.Context, s objectstore.Store, keys []string) (map[string]objectstore.Version, error) {
 	found := map[string]objectstore.Version{}
 	for _, key := range keys {
 		if info, err := s.Head(ctx, key); err == nil {
@@ -119,6 +133,15 @@ func versions(ctx context.Context, s objectstore.Store, owner model.UUID, keys [
 		} else if !errors.Is(err, objectstore.ErrNotFound) {
 			return nil, err
 		}
+	}
+	return found, nil
+}
+
+// clusterVersions adds empty versions for the other objects of a cluster, which never change.
+func clusterVersions(ctx context.Context, s objectstore.Store, owner model.UUID, keys []string) (map[string]objectstore.Version, error) {
+	found, err := versions(ctx, s, keys)
+	if err != nil {
+		return nil, err
 	}
 	return found, objectstore.Walk(ctx, s, objectstore.Query{Prefix: ClusterPrefix(owner)}, func(page objectstore.Page) error {
 		for _, o := range page.Objects {

@@ -22,8 +22,8 @@ import (
 
 // This file decides when the cluster may take something from another one: in a restore, and in kbroker tier take-over.
 
-// maxOwners bounds the clusters that one takeover watches and notifies, and maxWatchedManifests the partitions.
-const maxOwners, maxWatchedManifests = 100, 20
+// maxOwners bounds the clusters that one takeover watches and notifies.
+const maxOwners = 100
 
 // writes reports whether the restore changes the store.
 func (j *job) writes() bool { return !j.args.DryRun && !j.args.ReadOnly }
@@ -124,7 +124,7 @@ func (s *Service) requireStopped(ctx context.Context, owner model.UUID, partitio
 		return err
 	}
 	var manifests []string
-	for _, id := range partitions[:min(len(partitions), maxWatchedManifests)] {
+	for _, id := range partitions[:min(len(partitions), tierapi.MaxWatched)] {
 		// Whoever takes the partition over reports a manifest that cannot be read.
 		if m, err := bucket.Load(ctx, store, id, nil); err == nil && m.Owner == owner {
 			manifests = append(manifests, manifest.Key(id))
@@ -136,6 +136,24 @@ func (s *Service) requireStopped(ctx context.Context, owner model.UUID, partitio
 	}
 	return refuse("the cluster with the backup %s is running: it has just written %s. It would refuse writes to the partitions that "+
 		"are taken over, and lose access to their tiered records. %s", owner, sign, remedy)
+}
+
+func (s *Service) requireCopyStopped(ctx context.Context, img *metadata.Image, claimed []tierapi.Partition) error {
+	store, _, err := s.o.Open()
+	if err != nil {
+		return err
+	}
+	var manifests []string
+	for _, p := range claimed[:min(len(claimed), tierapi.MaxWatched)] {
+		if t := img.Topic(p.Topic); t != nil {
+			manifests = append(manifests, manifest.Key(model.PartitionID{Topic: t.TierID, Partition: p.Partition}))
+		}
+	}
+	sign, err := holder.SignOfLifeIn(ctx, store, &s.o.Config().Tier, manifests)
+	if sign == "" {
+		return err
+	}
+	return refuse("a recovered copy of this cluster is running: it has just written %s, and would claim the tier again. Stop it, or add --force", sign)
 }
 
 func (s *Service) setAccess(ctx context.Context, r *metadata.TierAccessRecord, dryRun bool) error {
@@ -190,6 +208,9 @@ func (s *Service) beginTakeover(ctx context.Context, who tierapi.Caller, a tiera
 		err = inParallel(ctx, owners, func(ctx context.Context, owner model.UUID) error {
 			return s.requireStopped(ctx, owner, tieredPartitions(img), "Stop it, or add --force")
 		})
+	}
+	if err == nil && !a.Force && len(a.Claimed) > 0 {
+		err = s.requireCopyStopped(ctx, img, a.Claimed)
 	}
 	if err != nil || a.DryRun {
 		return none, err

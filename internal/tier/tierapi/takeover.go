@@ -25,10 +25,15 @@ const (
 	KeepTier Keep = "tier"
 )
 
+// MaxWatched bounds the manifests that are watched for signs of life.
+const MaxWatched = 20
+
 // Takeover describes one run of kbroker tier take-over.
 type Takeover struct {
 	// Owners are the clusters that lose partitions.
 	Owners []string `json:"owners"`
+	// Claimed has up to MaxWatched partitions whose Standing is ClaimedByCopy.
+	Claimed []Partition `json:"claimed,omitempty"`
 	// Force goes on without looking for signs of life.
 	Force  bool `json:"force"`
 	DryRun bool `json:"dryRun"`
@@ -54,17 +59,22 @@ type Standing struct {
 	Owner   string `json:"owner,omitempty"`
 	LogEnd  int64  `json:"logEndOffset"`
 	TierEnd int64  `json:"tierEndOffset"`
+	// ClaimedByCopy is set if a cluster that release 0.3.0 has recovered has the tier. It uses the backup id of this one.
+	ClaimedByCopy bool `json:"claimedByCopy,omitempty"`
 	// Rebuilt is set if the manifest is lost, damaged or outdated, so that the objects decide. Holes counts the ranges that none has.
 	Rebuilt bool `json:"rebuilt,omitempty"`
 	Holes   int  `json:"holes,omitempty"`
-	// Conflict says where the two differ, if they do. LogCannotStay then says why KeepLog is impossible, if it is.
-	Conflict      string `json:"conflict,omitempty"`
-	LogCannotStay string `json:"logCannotStay,omitempty"`
+	// Conflict says where the two differ, if they do. The other two then say why KeepLog or KeepTier is impossible, if it is.
+	Conflict       string `json:"conflict,omitempty"`
+	LogCannotStay  string `json:"logCannotStay,omitempty"`
+	TierCannotStay string `json:"tierCannotStay,omitempty"`
 }
 
 // Refusal returns an error if the partition cannot be taken over with that choice. It names it as the command line does.
 func (s *Standing) Refusal(keep Keep) error {
 	switch {
+	case keep == KeepTier && s.TierCannotStay != "":
+		return fmt.Errorf("%s. --keep tier is impossible, because %s", s.Conflict, s.TierCannotStay)
 	case s.Conflict == "", keep == KeepTier, keep == KeepLog && s.LogCannotStay == "":
 		return nil
 	case s.LogCannotStay != "":

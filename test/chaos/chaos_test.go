@@ -62,6 +62,7 @@ var actions = []action{
 	{name: "delete-files", do: (*chaos).deleteFiles, restarts: true},
 	{name: "lose-manifests", do: (*chaos).loseManifests, restarts: true},
 	{name: "damage-tier-end", do: (*chaos).damageTierEnd, restarts: true},
+	{name: "damage-tier-and-disks", do: (*chaos).damageTierAndDisks},
 	{name: "flip-log", do: (*chaos).flipLogs, restarts: true},
 	{name: "flip-checkpoint", do: (*chaos).flipCheckpoints, restarts: true},
 }

@@ -184,14 +184,14 @@ func (f *manifestFiles) removeMark() error {
 }
 
 // findMark adopts the mark that the files of a log and its manifest give, and leaves exactly one file for it.
-func (f *manifestFiles) findMark(names []string, m *manifest) error {
+func (f *manifestFiles) findMark(names []string, m *manifest, log *seglog.Log) error {
 	var found []seglog.TierMark
 	for _, name := range names {
 		if mark, ok := seglog.ParseTierMark(name); ok {
 			found = append(found, mark)
 		}
 	}
-	mark, ok := reconcileMarks(found, m)
+	mark, ok := reconcileMarks(found, m, log)
 	if !ok {
 		return nil
 	}

@@ -138,7 +138,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	}
 	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
 	summary, hasSummary, err := p.manifest.findSummary(others)
-	if err = errors.Join(err, p.manifest.findMark(others, m)); err != nil {
+	if err = errors.Join(err, p.manifest.findMark(others, m, log)); err != nil {
 		return nil, err
 	}
 	if slices.Contains(others, restartFile) {

@@ -8,7 +8,8 @@ import (
 
 // reconcileMarks returns the mark of a log that has these marks and this manifest, which may be nil. A name has no checksum, so the
 // manifest's copy decides where the log starts. No change of a start completes before that copy is durable.
-func reconcileMarks(found []seglog.TierMark, m *manifest) (mark seglog.TierMark, ok bool) {
+// An older manifest that was copied in brings its own mark along. Then the other mark says where the disk begins, if a segment confirms it.
+func reconcileMarks(found []seglog.TierMark, m *manifest, log *seglog.Log) (mark seglog.TierMark, ok bool) {
 	if m != nil {
 		mark, ok = seglog.ParseTierMark(m.Tier)
 	}
@@ -22,6 +23,9 @@ func reconcileMarks(found []seglog.TierMark, m *manifest) (mark seglog.TierMark,
 	})
 	if !ok {
 		return newest, true
+	}
+	if slices.Contains(found, mark) && newest.Tier == mark.Tier && log.From(newest.LocalStart)[0].Base() == newest.LocalStart {
+		mark.LocalStart = newest.LocalStart
 	}
 	mark.FetchFloor = max(mark.FetchFloor, newest.FetchFloor)
 	mark.Generation, mark.End = max(mark.Generation, newest.Generation), max(mark.End, newest.End)

@@ -181,13 +181,14 @@ func (p *Partition) adoptInTurn(stored bucket.Stored, before knowledge) (*loaded
 
 func (p *Partition) refusal(m *manifest.Manifest, seen seglog.TierMark) error {
 	if !m.Deleted && p.isTaken(m) {
-		return fmt.Errorf("%w: its owner is %s, which lacks this log from offset %d on", ErrTaken, m.Owner, p.partedAt(m, seen))
+		from := max(p.partedAt(m, seen), p.replica.Log().LocalStart()) // Only the disk can be read.
+		return fmt.Errorf("%w: its owner is %s, which lacks this log from offset %d on", ErrTaken, m.Owner, from)
 	}
 	return p.outdated(m, seen)
 }
 
-// partedAt returns where another cluster has continued the tier, with its records or with the markers of a restore. If that has expired, the
-// result may be too low, so that a copy repeats records and skips none.
+// partedAt returns where another cluster has continued the tier, with its records or with the markers of a restore. If that has expired, it
+// returns the end that this replica knows.
 func (p *Partition) partedAt(m *manifest.Manifest, seen seglog.TierMark) int64 {
 	own := p.replica.Log().LatestEpoch()
 	for i, e := range m.Epochs {

@@ -121,9 +121,10 @@ var (
 	}
 	troubleTaken = &trouble{
 		effect: "refuses writes and cannot read the tier",
-		remedy: "Stop that cluster and take the tier back with kbroker tier take-over. Or move the clients there, and copy the " +
-			"records that only this cluster has before you delete the topic here: run kbroker copy --append for each --partition, " +
-			"with the --offset that kbroker tier describe names for it",
+		remedy: "Stop that cluster and take the tier back with kbroker tier take-over. Or copy the records that only this " +
+			"cluster has, then move the clients there and delete the topic here: run kbroker copy --append for each --partition, " +
+			"with the --offset that kbroker tier describe names for it. If that cluster has taken over with --keep log, it has moved " +
+			"earlier records to set-aside/ in the store",
 	}
 	troubleClaimed = &trouble{
 		effect: troubleMismatch.effect,

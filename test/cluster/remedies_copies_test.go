@@ -51,7 +51,7 @@ func copyFromAFencedCluster(t *testing.T, crashes bool) {
 			original.crashAll()
 		}
 		original.requireFenced("events")
-		original.expectCommand(1, "health", "before you delete the topic here", "kbroker copy", "the --offset that kbroker tier describe names")
+		original.expectCommand(1, "health", "delete the topic here", "kbroker copy", "the --offset that kbroker tier describe names")
 		time.Sleep(time.Minute) // until every broker has found the store again
 		original.expectCommand(0, "tier describe events", "lacks this log from offset 4 on")
 

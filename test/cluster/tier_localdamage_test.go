@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -240,14 +241,17 @@ func TestOutdatedFilesDoNotSetALogAgainstItsTier(t *testing.T) {
 	followEach(t, cases)
 }
 
-// The copy is older than the replica's first segment, so nothing on the disk shows the epochs below it.
+// The copy is older than the replica's first segment, so nothing on the disk shows the epochs below it. It may have a mark of its own.
 func TestOutdatedEpochsBelowTheDiskDoNotSetALogAgainstItsTier(t *testing.T) {
-	for name, later := range map[string][]string{"empty log": nil, "later records": {"late=1"}} {
-		t.Run(name, func(t *testing.T) {
+	for mode := range 8 {
+		late, marked, leads := mode&1, mode&2 != 0, mode&4 != 0
+		t.Run(fmt.Sprintf("%d late records, marked %t, leads at once %t", late, marked, leads), func(t *testing.T) {
 			withCompactedTier(t, 2, "min.insync.replicas=1 cleanup.policy=delete", func(c *cluster) {
 				n := c.nodes[3]
-				c.reorder(2, 3)
-				c.putAndWait(time.Second, "first=1")
+				if c.reorder(2, 3); marked {
+					c.setTopicConfigs("t", uploadSoon, dropSoon)
+				}
+				c.putAndWait(time.Minute, "first=1")
 				require.NoError(c, n.stop())
 				backup := n.disk.CrashClone(1, 100)
 				require.NoError(c, n.start())
@@ -259,17 +263,22 @@ func TestOutdatedEpochsBelowTheDiskDoNotSetALogAgainstItsTier(t *testing.T) {
 				}
 				c.awaitLocalStart("t", 3, c.replicasOf("t")...)
 				c.setTopicConfigs("t", "remote.upload.interval.ms=3600000", "local.retention.ms=-2")
-				c.putAndWait(time.Second, later...)
+				if c.putAndWait(time.Second, slices.Repeat([]string{"late=1"}, late)...); leads {
+					require.NoError(c, c.nodes[2].stop())
+				}
 				require.NoError(c, n.stop())
 				c.copyFiles(backup, n.disk, "/data/t-0")
-				require.NoError(c, n.start())
+				if require.NoError(c, n.start()); leads {
+					time.Sleep(time.Minute)
+					require.NoError(c, c.nodes[2].start())
+				}
 				c.awaitInSync()
 				c.reorder(3, 2)
 				c.setTopicConfigs("t", uploadSoon)
 				c.putAndWait(2*time.Minute, "last=1")
 				require.NotContains(c, c.expectCommand(0, "health"), "removed committed records")
-				c.awaitUploaded("t", int64(4+len(later)))
-				c.requireKeysInTierAndOnDisks("first,next,next," + strings.Repeat("late,", len(later)) + "last,")
+				c.awaitUploaded("t", int64(4+late))
+				c.requireKeysInTierAndOnDisks("first,next,next," + strings.Repeat("late,", late) + "last,")
 			})
 		})
 	}

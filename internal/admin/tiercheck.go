@@ -270,10 +270,10 @@ func (k *tierCheck) giveUp(ctx context.Context, leader kadm.BrokerDetail, p *Tie
 		}
 		err := p.checkLeaderHasMost(f)
 		if err == nil {
-			_, err = tierStep(ctx, k, leader, tierapi.GiveUp, tierapi.Damage{Partition: p.Partition, Keys: []string{f.Key}})
+			f.Lost, err = tierStep(ctx, k, leader, tierapi.GiveUp, tierapi.Damage{Partition: p.Partition, Keys: []string{f.Key}})
 		}
 		if err != nil {
-			f.Detail += fmt.Sprintf("; it was not given up: %v", err)
+			f.Detail += fmt.Sprintf("; giving it up has failed: %v", err)
 			rest = append(rest, f)
 			continue
 		}
@@ -327,7 +327,7 @@ func (p *TierPartition) localCopy(offset int64) string {
 		switch {
 		case r.LocalStart < 0 || r.LocalStart > offset:
 		case r.Broker == p.Leader:
-			return "the leader uploads the records again, unless kbroker health reports a conflict"
+			return "the leader uploads the records again, unless kbroker health reports a conflict or damage on its disk"
 		default:
 			advice = fmt.Sprintf("broker %d has the records, and uploads them again if it becomes the leader", r.Broker)
 		}

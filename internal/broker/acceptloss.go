@@ -61,7 +61,8 @@ func (j *repair) replacement(ctx context.Context, hole partition.Damage, end par
 ) (partition.RepairSource, []partition.AbortedTxn, error) {
 	markers, err := j.r.log().LostMarkers(hole, end)
 	if markers.Open && j.r.partitionState().Leader != j.r.b.o.NodeID { // The followers copy its markers, so all agree.
-		err = errors.New("a transaction is open there, so the leader must give them up first")
+		err = errors.New("a transaction is open there, so the leader must give them up first; if its disk begins above them, " +
+			"make this broker the leader")
 	}
 	if err != nil || remnant == nil {
 		return func(_ context.Context, from, to int64) ([]byte, int64, error) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/dataloss"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -39,18 +40,18 @@ func (l *lostOffsets) add(from, to int64) {
 }
 
 func (j *repair) reportLoss() {
-	r := j.r
-	if r.b.o.DataLost == nil {
-		return
-	}
 	var all lostOffsets
 	for _, lost := range slices.Concat(j.presumed.ranges, j.givenUp.ranges) {
 		all.add(lost.from, lost.to)
 	}
 	for _, lost := range all.ranges {
-		r.b.o.DataLost(dataloss.Event{
-			Kind: dataloss.GivenUp, Topic: r.tp.Topic, Partition: r.tp.Partition, Broker: r.b.o.NodeID, From: lost.from, Committed: lost.to,
-		})
+		j.r.b.reportGivenUp(j.r.tp, lost.from, lost.to)
+	}
+}
+
+func (b *Broker) reportGivenUp(tp model.TopicPartition, from, to int64) {
+	if b.o.DataLost != nil {
+		b.o.DataLost(dataloss.Event{Kind: dataloss.GivenUp, Topic: tp.Topic, Partition: tp.Partition, Broker: b.o.NodeID, From: from, Committed: to})
 	}
 }
 

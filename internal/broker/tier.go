@@ -20,6 +20,7 @@ func (b *Broker) newTiers() *tier.Manager {
 		NodeID: b.o.NodeID, Store: b.o.TierStore, Config: func() *config.Tier { return &b.Config().Tier },
 		Logger: b.log.Named("tier"), Scheduler: b.o.Scheduler, ClockTrusted: b.ClockTrusted,
 		Cluster: func() metadata.TierStore { return b.newest.Load().TierStore() }, Reelect: b.reelect, MayReelect: b.mayReelect,
+		GaveUp:        b.reportGivenUp,
 		WritesLineage: func() bool { return b.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage },
 	})
 }
@@ -166,6 +167,9 @@ func (t tieredReplica) RequestFlush() { t.r.stored.RequestFlush() }
 
 // CompactedOffset implements tier.Replica.
 func (t tieredReplica) CompactedOffset() int64 { return t.r.stored.CompactedOffset() }
+
+// IsAlone implements tier.Replica.
+func (t tieredReplica) IsAlone() bool { return len(t.r.partitionState().Replicas) == 1 }
 
 // ReleasedOffset implements tier.Replica.
 func (t tieredReplica) ReleasedOffset() int64 {

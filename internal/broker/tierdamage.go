@@ -82,8 +82,7 @@ func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 		return j.judgeByStore(ctx, rest, failure)
 	case errors.Is(failure, errBelowFetchFloor) && r.tierMayLack(rest):
 		j.awaitWholeRemnant()
-		return errors.New("an object in the tier cannot be read either, and no disk may copy them from another; make a broker " +
-			"that has them the leader, or if none has, reassign the partition to its leader alone and repeat the scrub")
+		return tier.ErrBelowFetchFloor
 	case inTier:
 		return j.requestUpload(ctx)
 	case noCopy && t.MayYetGet(rest):

@@ -92,12 +92,7 @@ func showTierCheck(r *command.Remote, report *admin.TierCheckReport) error {
 			return err
 		}
 	}
-	for _, f := range report.GivenUp {
-		r.Warnf("gave up the unreadable records of %s between the offsets %d and %d", model.TopicPartition(f.Partition), f.FirstOffset, f.LastOffset)
-	}
-	if len(report.GivenUp) > 0 {
-		r.Warnf("%s", tierapi.EffectOfAHole)
-	}
+	showGivenUp(r, report.GivenUp)
 	if report.Omitted > 0 {
 		r.Warnf("not shown: %s", output.Plural(report.Omitted, "more finding"))
 	}
@@ -137,4 +132,20 @@ func countTierFindings(report *admin.TierCheckReport) string {
 		text += fmt.Sprintf(", %d that may be the only copy of records", doubtful)
 	}
 	return text
+}
+
+func showGivenUp(r *command.Remote, replaced []tierapi.Finding) {
+	anyLost := false
+	for _, f := range replaced {
+		if len(f.Lost) == 0 {
+			r.Warnf("replaced %s of %s without a loss", f.Key, model.TopicPartition(f.Partition))
+		}
+		for _, lost := range f.Lost {
+			r.Warnf("gave up the unreadable records of %s between the offsets %d and %d", model.TopicPartition(f.Partition), lost.First, lost.Last)
+			anyLost = true
+		}
+	}
+	if anyLost {
+		r.Warnf("%s", tierapi.EffectOfAHole)
+	}
 }

@@ -9,43 +9,45 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
+	"github.com/kbroker/kbroker/internal/tier/tierapi"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // GiveUp replaces a damaged or missing object by what is left of its records, in the object itself and on the leader's disk.
-// The caller vouches that no other replica has more of them.
-func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) error {
+// It returns the offsets that are lost. The caller vouches that no other replica has more of them.
+func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) ([]tierapi.Offsets, error) {
 	t, err := p.leading()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	l, err := p.reload(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	o, live := l.Find(id)
 	if !live {
-		return errors.New("the object has been replaced or has expired meanwhile")
+		return nil, errors.New("the object has been replaced or has expired meanwhile")
 	}
 	if err := rebuild.Confirm(func() error { return bucket.Verify(ctx, p.m.o.Store, p.id, &o) }); err == nil {
-		return errors.New("the object is intact")
+		return nil, errors.New("the object is intact")
 	} else if !bucket.Damaged(err) {
-		return err
+		return nil, err
 	}
 	end := min(o.End, p.replica.Log().LocalStart())
 	spare, err := p.spareBatches(ctx, l.Manifest, &o)
 	if err != nil {
-		return err
+		return nil, err
 	} else if spare != nil {
 		end = o.End
 	}
 	if end <= max(o.Base, l.LogStart) {
-		return errors.New("the leader has the records, and uploads them again")
+		return nil, errors.New("the leader has the records, and uploads them again")
 	}
 	var names []manifest.ID
 	defer func() { p.Abandon(names...) }()
@@ -54,19 +56,52 @@ func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) error {
 		names = append(names, id)
 		return id, p.Lineage(base), err
 	})
-	switch {
-	case err != nil:
-	case end < o.End:
-		err = p.repairFromDisk(t, &o, rest)
-	default:
-		err = p.swap(ctx, t, func(m *manifest.Manifest) error { return m.Replace([]manifest.ID{id}, rest, time.Now().UnixMilli()) })
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		p.m.o.Logger.Warn("unreadable records in the tier were given up", zap.Stringer("partition", p.name),
-			zap.Int64("first_offset", o.Base), zap.Int64("last_offset", end-1))
+	lost := p.missingOnDisk(rest.Unreadable)
+	p.m.o.Logger.Warn("a damaged object in the tier is replaced by what is left of it", zap.Stringer("partition", p.name),
+		zap.Stringer("object", id), zap.Stringers("lost_offsets", lost)) // first, in case the broker is killed
+	if end < o.End {
+		err = p.repairFromDisk(t, &o, rest.Objects)
+	} else {
+		err = p.swap(ctx, t, func(m *manifest.Manifest) error {
+			return m.Replace([]manifest.ID{id}, rest.Objects, time.Now().UnixMilli())
+		})
 	}
-	return err
+	if unknown := errors.Is(err, objectstore.ErrOutcomeUnknown); unknown {
+		err = fmt.Errorf("%w; the store may have replaced the object all the same, so kbroker health counts its unreadable records as lost", err)
+	} else if err != nil {
+		return nil, err
+	}
+	for i := 0; i < len(lost) && p.m.o.GaveUp != nil; i++ {
+		p.m.o.GaveUp(p.name, lost[i].First, lost[i].Last+1)
+	}
+	return lost, err
 }
+
+// missingOnDisk returns the offsets of some ranges that the log has, and its disk cannot read.
+func (p *Partition) missingOnDisk(ranges []rebuild.Range) (missing []tierapi.Offsets) {
+	log := p.replica.Log()
+	holes := slices.Insert(log.Damage(), 0, partition.Damage{From: log.LogStartOffset(), To: log.LocalStart()})
+	for _, r := range ranges {
+		for _, hole := range holes {
+			switch first, last, n := max(r.Base, hole.From), min(r.End, hole.To)-1, len(missing); {
+			case first > last:
+			case n > 0 && missing[n-1].Last+1 == first:
+				missing[n-1].Last = last
+			default:
+				missing = append(missing, tierapi.Offsets{First: first, Last: last})
+			}
+		}
+	}
+	return missing
+}
+
+// ErrBelowFetchFloor is the way out if an object and a disk are damaged where no disk may copy from another (T14).
+var ErrBelowFetchFloor = errors.New("both an object in the tier and the disk are damaged, and no disk may copy these records from another. " +
+	"Make the broker with most of that object's records the leader: kbroker scrub lists the damage of each, and kbroker tier describe " +
+	"--replicas where its disk begins. If the damage stays, then reassign the partition to its leader alone and repeat the scrub")
 
 // spareBatches returns nil unless damage keeps the disk from uploading its part of an object again. The object's footer then has the
 // outcomes of the transactions, and the disk's intact batches stand in for its damaged blocks.
@@ -82,6 +117,8 @@ func (p *Partition) spareBatches(ctx context.Context, m *manifest.Manifest, o *m
 	switch needsDisk, err := p.needsWholeDisk(ctx, m, o, holes[0], damagedObjects{}); {
 	case err != nil:
 		return nil, err
+	case holes[0].From < log.FetchFloor() && !p.replica.IsAlone(): // Another disk may have them intact.
+		return nil, ErrBelowFetchFloor
 	case needsDisk || !unrepaired:
 		return nil, fmt.Errorf("the leader has the records except for damaged ones, and uploads them again without those; "+
 			"run kbroker scrub %s and follow its advice", p.name.Topic)

@@ -44,6 +44,8 @@ type Options struct {
 	// Cluster returns what the newest metadata say about the store, and Reelect asks the controller. Both may be nil.
 	Cluster func() metadata.TierStore
 	Reelect func(context.Context, model.TopicPartition, Reelection) error
+	// GaveUp takes the offsets from from up to to that Partition.GiveUp has lost. It may be nil.
+	GaveUp func(tp model.TopicPartition, from, to int64)
 	// MayReelect reports whether the cluster has the feature level for Reelect. It may be nil.
 	MayReelect func() bool
 	// Scheduler is nil in production.

@@ -45,6 +45,8 @@ type Replica interface {
 	CompactedOffset() int64
 	// ReleasedOffset returns the offset after the last tombstone that may have been removed.
 	ReleasedOffset() int64
+	// IsAlone reports whether the partition has no other replica.
+	IsAlone() bool
 	// ManifestChanged is called when Partition.Current or Partition.Writable has a new manifest. It must not block.
 	ManifestChanged()
 }

@@ -2,6 +2,7 @@ package tier
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"testing"
 
@@ -139,9 +140,12 @@ func TestGivingUpKeepsTheIntactBlocks(t *testing.T) {
 		r.write(2)
 		settle()
 		first := r.stored().Objects[0]
-		require.ErrorContains(t, r.GiveUp(r.Context(), first.ID), "intact")
+		_, err := r.GiveUp(r.Context(), first.ID)
+		require.ErrorContains(t, err, "intact")
 		require.True(t, r.bucket.Damage(first.Key(testID), segmentBytes+30))
-		require.NoError(t, r.GiveUp(r.Context(), first.ID))
+		lost, err := r.GiveUp(r.Context(), first.ID)
+		require.NoError(t, err)
+		require.Equal(t, "[2-3]", fmt.Sprint(lost))
 		first = r.stored().Objects[0]
 		var offsets []int64
 		for b := range record.Split(r.bucket.Content(first.Key(testID))[:first.DataBytes]) {
@@ -184,7 +188,8 @@ func TestStalledDownloadIsReportedUntilItsObjectIsGivenUp(t *testing.T) {
 		require.ErrorIs(r.T, r.Download(r.Context(), unhindered{}), objectstore.ErrNotFound)
 		settle()
 		assert.Contains(r.T, r.problem(), "cannot download the tier")
-		require.NoError(r.T, r.GiveUp(r.Context(), lost.ID))
+		_, err := r.GiveUp(r.Context(), lost.ID)
+		require.NoError(r.T, err)
 		status, _ := r.DownloadStatus()
 		require.NoError(r.T, status.Obstacle)
 		require.Empty(r.T, r.problem())

@@ -11,6 +11,7 @@ import (
 // verifies their checksums: this is the last moment at which it can replace them. Followers rely on that, or each
 // object would be downloaded once for every replica. They may drop first, so a former leader keeps the duty for what
 // was uploaded by the end of its term. After a restart a replica does not know whether it has led, and assumes so.
+// A damaged follower downloads them too: it drops long before its time, and may have the last intact copy of the other records.
 
 // verification is the progress of that work. Partition.mu guards it.
 type verification struct {
@@ -94,7 +95,7 @@ func (p *Partition) verify(o *manifest.Object, end int64) error {
 	if err == nil {
 		err = p.compareOutcomes(p.m.ctx, p.Current(), o, footer, o.Base)
 	}
-	if err != nil || p.term.Load() == nil && v.doneTo >= v.ledUpTo {
+	if err != nil || p.term.Load() == nil && v.doneTo >= v.ledUpTo && len(p.replica.Log().Damage()) == 0 {
 		return err
 	}
 	return bucket.ReadBlocks(p.m.ctx, p.m.o.Store, footer, 0, len(footer.Blocks), func([]byte) error { return nil })

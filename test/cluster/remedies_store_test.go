@@ -358,7 +358,7 @@ func keepAnObjectThatIsBack(s *story) {
 		}
 		return memstore.Fault{}
 	})
-	s.expectCommand(1, "tier check events --give-up-missing", "it was not given up", "the object is intact")
+	s.expectCommand(1, "tier check events --give-up-missing", "giving it up has failed", "the object is intact")
 	s.leader("events", 0).store.SetHook(nil)
 }
 
@@ -367,7 +367,7 @@ func keepWhatTheLeaderHas(s *story) {
 	s.write(222)
 	time.Sleep(5 * time.Second)
 	s.loseObjectsWith("k222")
-	s.expectCommand(1, giveUpMissing, "it was not given up", "the leader has the records")
+	s.expectCommand(1, giveUpMissing, "giving it up has failed", "the leader has the records")
 	time.Sleep(5 * time.Second)
 	s.expectCommand(0, "tier check --verify")
 	s.onTiered(tierAgain + " --config min.compaction.lag.ms=0")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -104,11 +105,66 @@ func TestRemedyForADamagedObjectTakesWhatTheDamagedDiskHas(t *testing.T) {
 				require.True(c, c.bucket.Damage(key, int64(strings.Index(string(c.bucket.Content(key)), "carol"))))
 				c.damageAllReplicas(atOffset(offset))
 				c.expectCommand(1, "scrub t --accept-loss", "kbroker tier check t --verify --give-up-missing")
-				c.expectCommand(0, "tier check t --verify --give-up-missing", "gave up the unreadable records")
+				c.expectCommand(0, "tier check t --verify --give-up-missing", fmt.Sprintf("between the offsets %d and %[1]d", offset))
+				c.expectCommand(1, "health", fmt.Sprintf("were given up: t-0 on broker 2 (offsets %d to %[1]d)", offset))
 				c.requireKeysInTierAndOnDisks(keys)
 			})
 		})
 	}
+}
+
+// The follower's own damage is in the intact block, and the leader has yet to notice its own.
+func TestDamagedFollowerKeepsTheLastCopyOfARecord(t *testing.T) {
+	withCompactedTier(t, 2, "min.insync.replicas=1 cleanup.policy=delete segment.bytes=100000000", func(c *cluster) {
+		c.reorder(2, 3)
+		c.putAndWait(0, halfBlock("alice"), halfBlock("bob"), "carol=1", "dave=1")
+		c.uploadAll(4)
+		c.damageBlockWith(c.storedManifest("t"), "alice")
+		c.nodes[2].damageBatches("t", containing("alice"))
+		c.damageAllReplicas(containing("carol"))
+		c.commandLine("scrub t --broker 3 --wait 1m")
+		c.commandLine("scrub t --wait 1m")
+		c.expectCommand(0, "tier check t --verify --give-up-missing", "without a loss")
+		c.requireKeysInTierAndOnDisks("alice,bob,carol,dave,")
+	})
+}
+
+// Below the fetch floor, the leader cannot get its damaged record from the follower.
+func TestObjectIsNotGivenUpWhileAFollowerMayHaveMore(t *testing.T) {
+	withObjectOnDisks(t, "2,3", "", func(c *cluster, _ string) {
+		c.putAndWait(3*time.Minute, "erin")
+		c.putAndWait(3*time.Minute, "frank=1")
+		c.reorder(2, 3)
+		c.damageBlockWith(c.storedManifest("t"), "bob")
+		c.nodes[2].damageBatches("t", containing("bob"))
+		c.nodes[3].damageBatches("t", containing("carol"))
+		c.expectCommand(1, "tier check t --verify")
+		c.expectCommand(1, "scrub t", "Make the broker with most of that object's records the leader")
+		c.expectCommand(1, "tier check t --verify --give-up-missing", "no disk may copy these records")
+		c.expectCommand(0, "reassign start t:0=3")
+		c.expectCommand(1, "scrub t", "--give-up-missing")
+		c.expectCommand(0, "tier check t --verify --give-up-missing", "between the offsets 2 and")
+		c.requireKeysInTierAndOnDisks("alice,bob,dave,frank,")
+	})
+}
+
+func TestLossInTheTierIsReportedIfTheStoreDoesNotAnswer(t *testing.T) {
+	withObjectOnDisks(t, "2", "cleanup.policy=delete "+dropSoon, func(c *cluster, key string) {
+		c.awaitLocalStart("t", 7, c.nodes[2])
+		require.NoError(c, c.bucket.Delete(c.Context(), []string{key}))
+		store := c.nodes[2].store
+		store.SetHook(func(r memstore.Request) (f memstore.Fault) {
+			if r.Op == objectstore.OpPut && strings.HasSuffix(r.Key, manifest.FileName) {
+				store.SetHook(func(memstore.Request) memstore.Fault { return memstore.Fault{Err: objectstore.ErrUnavailable} })
+				f.LoseResponse = true
+			}
+			return f
+		})
+		c.expectCommand(1, "tier check t --give-up-missing", "the store may have replaced the object")
+		store.SetHook(nil)
+		c.expectCommand(1, "health", "were given up: t-0 on broker 2 (offsets 0 to 5)")
+		c.requireKeysInTierAndOnDisks("erin,")
+	})
 }
 
 // The cleaner stops before the damage, so the disk stays less compacted than the tier, and may not replace any of the object.

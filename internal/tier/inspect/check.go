@@ -237,24 +237,26 @@ func (in *inspector) rewriteManifest(ctx context.Context, who tierapi.Caller, na
 }
 
 // giveUp removes records, so it needs the permission of DeleteRecords too.
-func (in *inspector) giveUp(ctx context.Context, who tierapi.Caller, d tierapi.Damage) (none struct{}, err error) {
+func (in *inspector) giveUp(ctx context.Context, who tierapi.Caller, d tierapi.Damage) (lost []tierapi.Offsets, err error) {
 	t, err := in.find(who, d.Partition)
 	switch {
 	case err != nil:
-		return none, err
+		return lost, err
 	case !who.May(kmsg.ACLOperationDelete, kmsg.ACLResourceTypeTopic, d.Topic):
-		return none, kerr.TopicAuthorizationFailed
+		return lost, kerr.TopicAuthorizationFailed
 	case t.replica == nil:
-		return none, tier.ErrNotLeader
+		return lost, tier.ErrNotLeader
 	}
 	for _, key := range d.Keys {
 		id, ok := t.parseKey(key)
 		if !ok {
-			return none, fmt.Errorf("%.200q is no object of the partition: %w", key, kerr.InvalidRequest)
+			return lost, fmt.Errorf("%.200q is no object of the partition: %w", key, kerr.InvalidRequest)
 		}
-		if err := t.replica.GiveUp(ctx, id); err != nil {
-			return none, err
+		offsets, err := t.replica.GiveUp(ctx, id)
+		if err != nil {
+			return nil, err
 		}
+		lost = append(lost, offsets...)
 	}
-	return none, nil
+	return lost, nil
 }

@@ -23,6 +23,16 @@ type Namer func(base int64) (manifest.ID, *object.Lineage, error)
 // Spare passes the batches that another copy has of a range of offsets to add.
 type Spare func(from, to int64, add func(record.Batch) error) error
 
+// Range has the offsets from Base up to End.
+type Range struct{ Base, End int64 }
+
+// Salvaged is the result of Salvage.
+type Salvaged struct {
+	Objects []manifest.Object
+	// Unreadable has the offsets of the damaged blocks, or all if the footer is damaged too.
+	Unreadable []Range
+}
+
 // salvage is one call of Salvage.
 type salvage struct {
 	store objectstore.Store
@@ -43,18 +53,20 @@ type salvage struct {
 // skip the producers' later records too.
 func Salvage(
 	ctx context.Context, store objectstore.Store, m *manifest.Manifest, lost *manifest.Object, end int64, spare Spare, name Namer,
-) ([]manifest.Object, error) {
+) (result Salvaged, err error) {
 	s := &salvage{store: store, m: m, name: name, time: lost.Newest(), at: lost.Base}
 	s.next = object.Description{Partition: m.Partition, ID: lost.ID, Written: lost.Written}
 	footer, snapshot, err := s.readTail(ctx, lost)
 	if err != nil {
-		return nil, err
+		return result, err
 	}
-	s.next.Aborted = footer.Aborted
+	if s.next.Aborted = footer.Aborted; footer.End == 0 {
+		result.Unreadable = []Range{{lost.Base, lost.End}}
+	}
 	if before := m.From(lost.Base - 1); footer.End == 0 && before[0].End == lost.Base {
 		previous, _, err := s.readTail(ctx, &before[0])
 		if err != nil {
-			return nil, err
+			return result, err
 		}
 		s.next.Aborted = previous.Aborted
 	}
@@ -64,7 +76,11 @@ func Salvage(
 		err := Confirm(func() error {
 			return bucket.ReadBlocks(ctx, store, footer, i, i+1, func(b []byte) error { block = slices.Clone(b); return nil })
 		})
-		switch at := footer.Blocks[i]; {
+		at := footer.Blocks[i]
+		if bucket.Damaged(err) {
+			result.Unreadable = append(result.Unreadable, Range{at.Base, at.End})
+		}
+		switch {
 		case err == nil:
 			err = s.addBlock(ctx, block, end)
 		case bucket.Damaged(err) && spare != nil:
@@ -73,17 +89,18 @@ func Salvage(
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return result, err
 		}
 	}
 	if err := s.reach(end); err != nil {
-		return nil, err
+		return result, err
 	}
 	if end == lost.End {
 		s.next.Snapshot = snapshot
 	}
 	err = s.close(ctx)
-	return s.written, err
+	result.Objects = s.written
+	return result, err
 }
 
 // readTail returns an empty footer, or a snapshot without producers, in the place of a damaged one.

@@ -231,7 +231,7 @@ func (j *job) closeHoles(ctx context.Context, p *partition) error {
 		if err != nil {
 			return err
 		}
-		if err := next.Replace([]manifest.ID{hole.ID}, rest, time.Now().UnixMilli()); err != nil {
+		if err := next.Replace([]manifest.ID{hole.ID}, rest.Objects, time.Now().UnixMilli()); err != nil {
 			return err
 		}
 	}

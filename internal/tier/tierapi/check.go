@@ -1,5 +1,7 @@
 package tierapi
 
+import "fmt"
+
 // The steps of a check. The broker keeps no state between them.
 const (
 	// Check compares a listing of a partition with its manifest. It downloads no records.
@@ -11,8 +13,8 @@ const (
 	ReportDamage Operation[Damage, struct{}] = "report-damage"
 	// RewriteManifest makes a leader rebuild the manifest from the objects.
 	RewriteManifest Operation[Partition, struct{}] = "rewrite-manifest"
-	// GiveUp makes a leader replace damaged or missing objects by what is left of them.
-	GiveUp Operation[Damage, struct{}] = "give-up"
+	// GiveUp makes a leader replace damaged or missing objects by what is left of them. It returns the offsets that are lost.
+	GiveUp Operation[Damage, []Offsets] = "give-up"
 	// FindUnused looks for tiers of this cluster that its metadata do not mention.
 	FindUnused Operation[UnusedArguments, Unused] = "find-unused"
 )
@@ -29,6 +31,15 @@ type Partition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 }
+
+// Offsets is a range that includes both ends.
+type Offsets struct {
+	First int64 `json:"first"`
+	Last  int64 `json:"last"`
+}
+
+// String implements fmt.Stringer.
+func (o Offsets) String() string { return fmt.Sprintf("%d-%d", o.First, o.Last) }
 
 // Kind says what a check has found.
 type Kind string
@@ -66,6 +77,8 @@ type Finding struct {
 	FirstOffset int64  `json:"firstOffset"`
 	LastOffset  int64  `json:"lastOffset"`
 	Detail      string `json:"detail"`
+	// Lost has the offsets that GiveUp has lost with the object.
+	Lost []Offsets `json:"lost,omitempty"`
 }
 
 // Checked is the result of Check.

@@ -100,9 +100,10 @@ func (p *Partition) missingOnDisk(ranges []rebuild.Range) (missing []tierapi.Off
 
 // ErrBelowFetchFloor is the way out if an object and a disk are damaged where no disk may copy from another (T14).
 var ErrBelowFetchFloor = errors.New("both an object in the tier and the disk are damaged, and no disk may copy these records from another. " +
-	"Make the broker the leader whose disk has most of the offsets that kbroker tier check TOPIC --verify calls damaged or missing: " +
-	"kbroker scrub lists the damage of each disk, and kbroker tier describe --replicas where it begins. If the damage stays, save " +
-	"the partition's directory of the other brokers, which may have the last copy of a record and which kbroker kafka-dump-log prints. " +
+	"kbroker tier check TOPIC --verify names the object's unreadable offsets under DETAIL, unless all are. Make the broker the leader " +
+	"whose disk has most of the offsets that are unreadable: kbroker scrub lists the damage of each disk, and kbroker tier describe " +
+	"--replicas where it begins. If the damage stays, save the partition's directory of the other brokers, which may have the last " +
+	"copy of a record; kbroker kafka-dump-log prints its numbered segments, and marks damaged batches with isvalid: false. " +
 	"Then reassign the partition to its leader alone and repeat the scrub")
 
 // spareBatches returns nil unless damage keeps the disk from uploading its part of an object again. The object's footer then has the

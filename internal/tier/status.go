@@ -123,8 +123,8 @@ var (
 		effect: "refuses writes and cannot read the tier",
 		remedy: "Stop that cluster and take the tier back with kbroker tier take-over. Or copy the records that only this " +
 			"cluster has, then move the clients there and delete the topic here: run kbroker copy --append for each --partition, " +
-			"with the --offset that kbroker tier describe names for it. If that cluster has taken over with --keep log, it has moved " +
-			"earlier records to set-aside/ in the store",
+			"with the --offset that kbroker tier describe names for it. If that cluster has run kbroker tier take-over --keep log, " +
+			"it has moved earlier records to set-aside/ in the store",
 	}
 	troubleClaimed = &trouble{
 		effect: troubleMismatch.effect,

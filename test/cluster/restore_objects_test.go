@@ -249,7 +249,8 @@ func TestGivingUpAHoleKeepsTheRestAndTheOutcomesOfTransactions(t *testing.T) {
 		c.awaitInSync()
 		c.expectCommand(0, giveUp, "between the offsets 2 and 2", "between the offsets 3 and 3", "on a compacted topic")
 		require.Equal(t, []string{"0 a=1", "2 ABORT", "4 committed=1", "5 COMMIT"}, c.committedRecords("events"))
-		c.expectCommand(0, "health --wait 10s")
+		c.expectCommand(1, "health", "were given up", "(offsets 2 to 2)", "(offsets 3 to 3)")
+		c.expectCommand(0, "health --wait 70s") // A loss is an error for a minute.
 	})
 }
 

@@ -305,6 +305,20 @@ func turnCompactionOn(s *story) {
 	s.setTopicConfigs("state", "remote.log.copy.disable=false", "cleanup.policy=compact")
 }
 
+// Some of the timeouts end while a question to the brokers is under way.
+func TestErasureThatRunsOutOfTimeNamesItsObstacle(t *testing.T) {
+	runStory(t, func(t *testing.T, s *story) {
+		s.appendRecords("state", "alice="+markedValue)
+		s.setTopicConfigs("events", "cleanup.policy=delete")
+		s.mustRun("config alter topic state --delete local.retention.ms")
+		s.mustRun("config alter topic state --delete cleanup.policy --set remote.log.copy.disable=true")
+		s.mustRun("config alter broker default --set log.cleanup.policy=compact")
+		for ms := 1000; ms < 2200; ms += 10 {
+			require.NotContains(t, s.expectCommand(4, fmt.Sprint(eraseFromState, ms, "ms")), "the broker that watches the topic", "%d ms", ms)
+		}
+	})
+}
+
 func deleteRecordsInsteadOfCompacting(s *story) {
 	s.appendRecords("plain", "alice="+markedValue, "bob=1")
 	s.terminal().typeIn(typedLine{"compaction run plain", 1, "is not compacted"},

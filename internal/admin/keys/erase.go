@@ -181,6 +181,9 @@ func (t *Topic) advanceErasure(ctx context.Context, e *Erasure) error {
 	if err != nil {
 		return err
 	}
+	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) && len(e.Obstacles) > 0 {
+		return context.DeadlineExceeded // A question that was cut short would replace the real obstacle by a silent broker.
+	}
 	uncompacted := func(o admin.ErasureObstacle) bool { return o.Kind == copies.KindCompaction }
 	if e.Obstacles = state.Obstacles; !slices.ContainsFunc(e.Obstacles, uncompacted) {
 		return nil

@@ -62,7 +62,7 @@ func (c *chaos) restoreInTransaction(commit bool) {
 		switch {
 		case end.Commit && err == nil:
 			return wrongf("the commit of a transaction that the tier has aborted is acknowledged")
-		case end.Commit && errors.Is(err, kerr.ProducerFenced):
+		case errors.Is(err, kerr.ProducerFenced): // The coordinator may notice the tier's outcome before an abort arrives.
 			return nil
 		}
 		return err

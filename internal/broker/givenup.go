@@ -60,6 +60,10 @@ func (s *damageState) countGivenUp(job *repair) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sc := range s.mu.scrubs {
+		listed := func(h scrubbedHole) bool { return h.r == job.r && overlap(h.Damage, job.hole) }
+		if job.givenUp.count > 0 && sc.omittedHoles > 0 && sc.selects(job.r) && !slices.ContainsFunc(sc.holes, listed) {
+			sc.omittedHoles-- // Its ranges count in its place.
+		}
 		for _, lost := range job.presumed.ranges {
 			sc.noteGivenUp(job.r, partition.Damage{From: lost.from, To: lost.to, File: job.hole.File,
 				Cause: "only the records of transactions that may have lost their markers, which count as aborted"})

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -15,7 +16,7 @@ const (
 	minSegmentBytes = 8 << 20
 	// freeMergeBytes is the size up to which neighbors are always merged.
 	freeMergeBytes = 256 << 10
-	// retentionShare is the part of retention.ms that a merged segment may span. It expires with its newest record.
+	// retentionShare is the part of its time on the disk that a merged segment may span. It expires with its newest record.
 	retentionShare = 10
 )
 
@@ -39,15 +40,15 @@ func (p *pass) mergeable(segs []*segment.Segment) (n int) {
 	if p.ReadOnly {
 		return 1
 	}
-	cfg, bytes, oldest, newest := p.config(), int64(0), int64(math.MaxInt64), int64(0)
+	retention, bytes, oldest, newest := timeOnDisk(p.config()), int64(0), int64(math.MaxInt64), int64(0)
 	var untimed *segment.Segment
 	for ; n < len(segs) && segs[n].Base() < p.end; n++ {
 		s := segs[n]
 		fits := bytes+s.Size() <= p.segmentBytes && segs[0].FitsOffset(nextBase(segs, n, p.upTo))
-		if cfg.CleanupDelete && cfg.Retention >= 0 {
+		if retention >= 0 {
 			first, _ := s.FirstTime() // reading the segment reports the error
 			last, _, _ := s.MaxTime()
-			if untimed != nil && !samePeriod(untimed, s, cfg.Retention/retentionShare) {
+			if untimed != nil && !samePeriod(untimed, s, retention/retentionShare) {
 				break
 			}
 			if first < 0 && s.Size() > 0 {
@@ -55,13 +56,24 @@ func (p *pass) mergeable(segs []*segment.Segment) (n int) {
 			} else if first >= 0 {
 				oldest, newest = min(oldest, first), max(newest, last)
 			}
-			fits = fits && (bytes == 0 || newest-oldest <= cfg.Retention.Milliseconds()/retentionShare)
+			fits = fits && (bytes == 0 || newest-oldest <= retention.Milliseconds()/retentionShare)
 		}
 		if bytes += s.Size(); !fits && n > 0 && s.Size() > 0 {
 			break
 		}
 	}
 	return n
+}
+
+// timeOnDisk returns the age at which a segment is removed from the disk, or a negative one.
+func timeOnDisk(cfg *config.Topic) time.Duration {
+	switch tier := &cfg.Tier; {
+	case tier.Enabled && !tier.CopyDisabled && !tier.Leaving():
+		return tier.LocalRetention
+	case cfg.CleanupDelete:
+		return cfg.Retention
+	}
+	return -1
 }
 
 // samePeriod is for records without timestamps, which expire by the last write of their segment. A merge moves that forward, so the

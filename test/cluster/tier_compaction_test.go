@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -135,6 +136,19 @@ func (c *cluster) disturbTier(fault func(number int64) memstore.Fault, nodes ...
 		})
 	}
 	return requests
+}
+
+// Passes come more often than segments expire, so a segment that they kept merging with new ones would stay for good.
+func TestLocalRetentionAppliesToACompactedTopicThatIsWrittenSteadily(t *testing.T) {
+	withCompactedTier(t, 1, "min.insync.replicas=1 local.retention.ms=60000", func(c *cluster) {
+		for i := range 60 {
+			c.putAndWait(5*time.Second, fmt.Sprintf("key%d=1", i))
+		}
+		c.nodes[2].awaitTier("t", "local retention", func(s tier.Status) bool {
+			require.Greater(c, s.LocalStart, int64(40), "the disk has records that are older than 100 seconds")
+			return true
+		})
+	})
 }
 
 func TestTombstoneOfAnIdleTopicLeavesTheTier(t *testing.T) {

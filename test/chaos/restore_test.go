@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -62,8 +64,11 @@ func (c *chaos) restoreInTransaction(commit bool) {
 		switch {
 		case end.Commit && err == nil:
 			return wrongf("the commit of a transaction that the tier has aborted is acknowledged")
-		case errors.Is(err, kerr.ProducerFenced): // The coordinator may notice the tier's outcome before an abort arrives.
+		case !errors.Is(err, kerr.ProducerFenced):
+		case end.Commit || c.hasLogged("it is from before a restore, and the tier has ended it"): // That may come before the abort.
 			return nil
+		default:
+			return wrongf("the producer is fenced, although the coordinator has not learned the tier's outcome")
 		}
 		return err
 	})
@@ -83,6 +88,10 @@ func (c *chaos) restoreInTransaction(commit bool) {
 	}
 	t.judgeReplicas("from the tier")
 	c.awaitCommand("health")
+}
+
+func (c *chaos) hasLogged(text string) bool {
+	return slices.ContainsFunc(c.nodes, func(n *kafka.Node) bool { return strings.Contains(n.Output(), text) })
 }
 
 // beginTransaction fills more than a segment in a transaction, and returns the request that would end it.

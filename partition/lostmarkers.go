@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -148,10 +149,7 @@ func (m *markerSearch) run(open []producer.Info) error {
 		}
 	}
 	if len(m.unplaced) > 0 {
-		return fmt.Errorf("nothing shows which of %d open transactions have ended there, and the offsets are too few to abort them all; "+
-			"copy what you need with kbroker copy --until %d, and delete the records before offset %d, which needs delete in "+
-			"cleanup.policy; the copy stops at the first of those transactions, also for plain records behind it, and only "+
-			"--isolation read_uncommitted copies those transactions too, and all aborted ones", len(open), m.d.From, m.d.To)
+		return problem.TooFewOffsets(len(open), m.d.From, m.d.To)
 	}
 	return nil
 }

@@ -42,6 +42,9 @@ type Range struct {
 	// leader's, or -1.
 	EpochAt     func(offset int64) int32
 	SyncedEpoch int32
+	// TierMayLack, CleanUpTo and FetchFloor are as in private.RangeRequest.
+	TierMayLack           bool
+	CleanUpTo, FetchFloor int64
 	// Incomplete is set by Read when a source was asked and has not said what it has.
 	Incomplete bool
 }
@@ -140,7 +143,7 @@ func (r *RangeReader) ask(ctx context.Context, s Source, want *Range, from int64
 		r.open[s.Broker] = r.peers.Peer(s.Broker)
 	}
 	req := private.RangeRequest{TopicID: want.Topic, Partition: want.Partition, From: from, To: want.To, MaxBytes: pieceBytes,
-		Incarnation: s.Incarnation}
+		Incarnation: s.Incarnation, TierMayLack: want.TierMayLack, CleanUpTo: want.CleanUpTo, FetchFloor: want.FetchFloor}
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	resp, err := r.open[s.Broker].Do(ctx, req.Fetch())

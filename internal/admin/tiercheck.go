@@ -308,7 +308,9 @@ func (k *tierCheck) reportDamage(ctx context.Context, p *TierPartition, findings
 	for i := range findings {
 		if f := &findings[i]; f.FirstOffset >= 0 {
 			damage.Keys = append(damage.Keys, f.Key)
-			f.Detail += "; " + p.localCopy(max(f.FirstOffset, p.Start))
+			if !k.GiveUpMissing { // Otherwise the refusal has the remedy.
+				f.Detail += "; " + p.localCopy(max(f.FirstOffset, p.Start))
+			}
 		}
 	}
 	for _, r := range p.Replicas {

@@ -31,13 +31,13 @@ func (j *repair) giveUp(ctx context.Context) error {
 		j.missing = errAwaitsChoice
 	}
 	for _, rest := range j.r.log().Damage() {
-		remnant := reach.RemnantOf(rest)
+		intact := reach.IntactPartOf(rest)
 		rest = reach.Lacks(rest, j.r.uploadedBelow())
 		if rest.From < j.hole.From || rest.To > j.hole.To || rest.From >= rest.To {
 			continue
 		}
 		before := lostOffsets{slices.Clone(j.givenUp.ranges), j.givenUp.count}
-		source, presumed, err := j.replacement(ctx, rest, reach.TierEnd, remnant)
+		source, presumed, err := j.replacement(ctx, rest, reach.TierEnd, intact)
 		if err != nil {
 			j.missing, j.refused = err, true
 			break
@@ -56,27 +56,27 @@ func (j *repair) giveUp(ctx context.Context) error {
 }
 
 // replacement returns what takes the place of a hole, and the transactions that then count as aborted. The source notes what it gives up.
-// remnant may be nil.
-func (j *repair) replacement(ctx context.Context, hole partition.Damage, end partition.TierEnd, remnant *tier.Remnant,
+// intact may be nil.
+func (j *repair) replacement(ctx context.Context, hole partition.Damage, end partition.TierEnd, intact *tier.IntactPart,
 ) (partition.RepairSource, []partition.AbortedTxn, error) {
 	markers, err := j.r.log().LostMarkers(hole, end)
 	if markers.Open && j.r.partitionState().Leader != j.r.b.o.NodeID { // The followers copy its markers, so all agree.
 		err = errors.New("a transaction is open there, so the leader must give them up first; if its disk begins above them, " +
 			"make this broker the leader")
 	}
-	if err != nil || remnant == nil {
+	if err != nil || intact == nil {
 		return func(_ context.Context, from, to int64) ([]byte, int64, error) {
 			j.givenUp.add(from, to)
 			return markers.Batches, to, nil
 		}, markers.Presumed, err
 	}
-	if end.CommitsAtDamage, err = remnant.Commits(ctx, markers.Presumed); err == nil && len(end.CommitsAtDamage) > 0 {
+	if end.CommitsAtDamage, err = intact.Commits(ctx, markers.Presumed); err == nil && len(end.CommitsAtDamage) > 0 {
 		markers, err = j.r.log().LostMarkers(hole, end)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	source, err := remnant.Rest(ctx, markers, j.givenUp.add)
+	source, err := intact.Rest(ctx, markers, j.givenUp.add)
 	return source, markers.Presumed, err
 }
 

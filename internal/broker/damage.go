@@ -76,6 +76,7 @@ type hole struct {
 	partition.Damage
 	// obstacle is nil before the first attempt.
 	obstacle error
+	onDisks  verdict
 }
 
 func (h *hole) lost() bool { return errors.Is(h.obstacle, replication.ErrNoCopy) }
@@ -115,7 +116,7 @@ func (s *damageState) refreshLocked(d *damagedReplica) {
 		for _, found := range r.log().Damage() {
 			h := hole{Damage: found}
 			if i := slices.IndexFunc(known, func(k hole) bool { return k.From <= h.From && h.To <= k.To }); i >= 0 {
-				h.obstacle = known[i].obstacle
+				h.obstacle, h.onDisks = known[i].obstacle, known[i].onDisks
 			} else {
 				s.announceLocked(d, found)
 			}

@@ -32,8 +32,6 @@ const (
 	resignInterval = time.Minute
 )
 
-var errBelowFetchFloor = errors.New("another replica may still have values there whose tombstones this one has removed")
-
 // repairReplica tries each hole of a replica once.
 func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 	s := &b.damage
@@ -72,6 +70,7 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 			break
 		}
 		s.countGivenUp(job)
+		job.onDisks = job.verdictOfDisks(err)
 		if err != nil && !job.needsTier {
 			err = job.leaveToTier(ctx, err)
 		}
@@ -112,7 +111,7 @@ func (s *damageState) finish(d *damagedReplica, job *repair, err error) {
 			continue
 		}
 		before := *h
-		h.obstacle = err
+		h.obstacle, h.onDisks = err, job.onDisks
 		switch {
 		case h.lost() && !before.lost():
 			d.r.b.log.Error("no replica has these damaged records; "+repairTheDiskFirst(h.Unreadable)+
@@ -171,14 +170,17 @@ type repair struct {
 	freshTier, recentTier *tierAnswer
 	needsTier             bool
 
-	// remnant is set if the tier takes the place of the other replicas.
-	remnant *tier.Remnant
-	want    replication.Range
+	// intact is set if the tier takes the place of the other replicas.
+	intact *tier.IntactPart
+	want   replication.Range
 	// firstHeld is the first offset that a source has, or the end of the hole.
 	firstHeld int64
 	// missing is why a part of the hole was left, and failed is set if this replica could not store what it got.
 	missing error
 	failed  bool
+	// onDisks is what the attempt has learned of the other replicas. tierMayLack is set if it has asked them for that reason.
+	onDisks     verdict
+	tierMayLack bool
 	// refused is set if missing says why the transactions at the hole keep it from being given up.
 	refused bool
 	used    []int32
@@ -192,10 +194,11 @@ type repair struct {
 // run returns nil if the hole is closed.
 func (j *repair) run(ctx context.Context) error {
 	r := j.r
-	staysOnDisk := j.acceptLoss && r.tierMayLack(j.hole)
+	j.tierMayLack = r.tierMayLack(j.hole)
+	staysOnDisk := j.tierMayLack && (j.acceptLoss || r.mayRepairBelowFloor())
 	if uploaded := r.uploadedBelow(); !staysOnDisk && j.hole.From < min(uploaded, r.log().FetchFloor()) && uploaded < j.hole.To {
 		defer func(whole partition.Damage) { j.hole = whole }(j.hole)
-		j.hole.From = uploaded // Once that part is repaired and uploaded, the segment can be dropped.
+		j.hole.From, j.tierMayLack = uploaded, false // Once that part is repaired and uploaded, the segment can be dropped.
 		return cmp.Or(j.fill(ctx), errAwaitsDrop)
 	}
 	return j.fill(ctx)
@@ -204,7 +207,10 @@ func (j *repair) run(ctx context.Context) error {
 // fill closes the hole with what other replicas or the tier have, or with a gap if its loss is accepted.
 func (j *repair) fill(ctx context.Context) error {
 	r := j.r
-	if j.remnant = j.wholeRemnant(j.freshTier); j.remnant == nil {
+	j.want = r.rangeFor(j.hole)
+	j.want.CleanUpTo, j.want.FetchFloor = r.stored.CompactedOffset(), r.log().FetchFloor()
+	j.want.TierMayLack = j.tierMayLack && r.mayRepairBelowFloor()
+	if j.intact = j.wholeInTier(j.freshTier); j.intact == nil {
 		if err := j.search(ctx); err != nil {
 			return err
 		}
@@ -219,11 +225,10 @@ func (j *repair) fill(ctx context.Context) error {
 // search sets firstHeld, and fails if nothing can be done. It comes first, so that nothing is rewritten or canceled while no source has anything.
 func (j *repair) search(ctx context.Context) error {
 	r := j.r
-	j.want = r.rangeFor(j.hole)
-	if j.hole.From < r.log().FetchFloor() && len(j.want.Sources) > 0 { // T14
+	if j.hole.From < j.want.FetchFloor && len(j.want.Sources) > 0 && !j.want.TierMayLack { // T14
 		return errBelowFetchFloor
 	}
-	j.firstHeld = j.hole.From
+	j.firstHeld, j.missing = j.hole.From, nil
 	readable := j.hole.Unreadable && r.log().ReadableAgain(j.hole)
 	for !readable && j.firstHeld < j.hole.To {
 		piece, err := j.read(ctx, j.firstHeld)
@@ -231,6 +236,14 @@ func (j *repair) search(ctx context.Context) error {
 			break
 		}
 		j.firstHeld = piece.Next
+	}
+	if floor := min(r.tierFloor(), j.want.CleanUpTo, j.hole.To); errors.Is(j.missing, errBelowFetchFloor) && floor > j.want.FetchFloor {
+		if err := r.log().RaiseFetchFloor(floor); err != nil { // The damage has kept the cleaner from following the sources.
+			r.stored.HandleError(err)
+			return err
+		}
+		j.want.FetchFloor = floor
+		return j.search(ctx)
 	}
 	if j.firstHeld == j.hole.To && !j.mayGiveUp() {
 		return j.missing
@@ -241,13 +254,16 @@ func (j *repair) search(ctx context.Context) error {
 // store closes the hole as far as it can.
 func (j *repair) store(ctx context.Context) error {
 	r := j.r
-	r.compaction.Repairing(j.hole.From) // mutant: stale-progress
+	if j.floorHasChanged() {
+		return seglog.ErrChanged
+	}
+	r.compaction.RepairingFromCompacted(j.hole.From, min(j.want.FetchFloor, r.tierCleanUpTo())) // mutant: stale-progress
 	r.noteRefill()
 	err := r.stored.SyncCompactedOffset()
 	switch {
 	case err != nil:
-	case j.remnant != nil:
-		err = j.rewrite(ctx, j.hole, j.remnant.Copy, false)
+	case j.intact != nil:
+		err = j.rewrite(ctx, j.hole, j.intact.Copy, false)
 	case j.firstHeld < j.hole.To:
 		err = j.replace(ctx)
 	}
@@ -329,6 +345,9 @@ func (j *repair) noteGaps(from int64, piece replication.Piece) {
 // read keeps the reason for a missing piece. One that may pass outweighs a loss.
 func (j *repair) read(ctx context.Context, from int64) (replication.Piece, error) {
 	piece, err := j.reader.Read(ctx, &j.want, from)
+	if j.want.TierMayLack && errors.Is(err, errUnsafeCopy) {
+		err = errBelowFetchFloor
+	}
 	switch {
 	case err == nil && !slices.Contains(j.used, piece.Source):
 		j.used = append(j.used, piece.Source)

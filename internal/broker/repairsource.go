@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/tier/rules"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -48,15 +49,21 @@ func (b *Broker) readRange(req *private.RangeRequest) (res private.RangeResponse
 	r.uploadForRepair(req.From, req.To)
 	log, synced := r.log(), r.syncedEpoch()
 	generation, o := log.Generation(), log.Offsets()
+	to := min(req.To, o.LogEnd)
+	if limit := r.repairableUpTo(log, req); limit > req.From { // Otherwise the read only shows whether this disk has the records.
+		to = min(to, limit)
+	}
 	switch {
-	case !mayCopy(log, req.From):
+	case req.TierMayLack && req.From < log.LocalStart():
+		return private.RangeResponse{Next: min(log.LocalStart(), req.To)}, kerr.OffsetOutOfRange
+	case !req.TierMayLack && !mayCopy(log, req.From):
 		return private.RangeResponse{Next: min(max(log.LocalStart(), log.FetchFloor()), req.To)}, kerr.OffsetOutOfRange
 	case r.compaction.CatchingUp(r.partitionState(), req.From):
 		return res, kerr.ReplicaNotAvailable
 	case req.From >= o.LogEnd:
 		return private.RangeResponse{Next: req.To}, kerr.OffsetOutOfRange
 	}
-	res.Batches, res.Next, err = log.ReadVerified(req.From, min(req.To, o.LogEnd), int(min(max(req.MaxBytes, 1), maxRepairBytes)))
+	res.Batches, res.Next, err = log.ReadVerified(req.From, to, int(min(max(req.MaxBytes, 1), maxRepairBytes)))
 	res.Next = min(res.Next, req.To)
 	res.LastEpoch, res.SyncedEpoch = log.EpochAt(res.Next-1), synced
 	r.stored.HandleError(err)
@@ -68,8 +75,23 @@ func (b *Broker) readRange(req *private.RangeRequest) (res private.RangeResponse
 		return private.RangeResponse{Next: min(damaged.To, req.To)}, err
 	case err != nil || log.Generation() != generation || r.syncedEpoch() != synced: // the epochs may describe other records
 		return private.RangeResponse{}, kerr.ReplicaNotAvailable
-	case !mayCopy(log, req.From):
-		return private.RangeResponse{}, kerr.ReplicaNotAvailable
+	case r.repairableUpTo(log, req) >= res.Next:
+		return res, nil
+	case req.TierMayLack:
+		return private.RangeResponse{}, errUnsafeCopy
 	}
-	return res, nil
+	return private.RangeResponse{}, kerr.ReplicaNotAvailable
+}
+
+// repairableUpTo returns how far a request may be served from a log (T14). Ask again after a read, because compaction may have removed a
+// tombstone meanwhile.
+func (r *replica) repairableUpTo(log *partition.Partition, req *private.RangeRequest) int64 {
+	switch {
+	case req.TierMayLack && req.From >= log.LocalStart():
+		damaged := rules.Disk{CleanUpTo: req.CleanUpTo, FetchFloor: req.FetchFloor}
+		return damaged.RepairableUpTo(rules.Disk{CleanUpTo: r.stored.CompactedOffset(), FetchFloor: log.FetchFloor()}, req.From)
+	case mayCopy(log, req.From):
+		return req.To
+	}
+	return req.From
 }

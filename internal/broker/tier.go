@@ -168,8 +168,8 @@ func (t tieredReplica) RequestFlush() { t.r.stored.RequestFlush() }
 // CompactedOffset implements tier.Replica.
 func (t tieredReplica) CompactedOffset() int64 { return t.r.stored.CompactedOffset() }
 
-// IsAlone implements tier.Replica.
-func (t tieredReplica) IsAlone() bool { return len(t.r.partitionState().Replicas) == 1 }
+// TierFloor implements tier.Replica.
+func (t tieredReplica) TierFloor() int64 { return t.r.tierFloor() }
 
 // ReleasedOffset implements tier.Replica.
 func (t tieredReplica) ReleasedOffset() int64 {

@@ -76,12 +76,12 @@ func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 	rest := r.restOf(j.hole)
 	inTier := r.inTier(rest)
 	switch {
-	case j.refused || j.remnant != nil:
+	case j.refused || j.intact != nil:
 		return failure
 	case noCopy && (r.tierIsDisputed() || r.tierMayLack(rest) || !inTier && t.Writable() == nil): // A follower hears of uploads late.
 		return j.judgeByStore(ctx, rest, failure)
 	case errors.Is(failure, errBelowFetchFloor) && r.tierMayLack(rest):
-		j.awaitWholeRemnant()
+		j.awaitWholeInTier()
 		return tier.ErrBelowFetchFloor
 	case inTier:
 		return j.requestUpload(ctx)
@@ -93,7 +93,7 @@ func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 
 // judgeByStore is leaveToTier where the end of the tier does not say which records it has.
 func (j *repair) judgeByStore(ctx context.Context, rest partition.Damage, noCopy error) error {
-	j.awaitWholeRemnant()
+	j.awaitWholeInTier()
 	reach, err := j.tierReach(j.recentTier)
 	switch lacking := reach.Lacks(rest, j.r.uploadedBelow()); {
 	case err != nil:
@@ -109,20 +109,20 @@ func (j *repair) judgeByStore(ctx context.Context, rest partition.Damage, noCopy
 		"replaces it by what it and the leader's disk have left", j.r.tp.Topic)
 }
 
-// wholeRemnant returns nil unless the hole must be closed on the disk, and the tier has all of its records.
-func (j *repair) wholeRemnant(answer *tierAnswer) *tier.Remnant {
+// wholeInTier returns nil unless the hole must be closed on the disk, and the tier has all of its records.
+func (j *repair) wholeInTier(answer *tierAnswer) *tier.IntactPart {
 	if answer == nil || answer.err != nil {
 		return nil
 	}
-	if remnant := answer.reach.RemnantOf(j.hole); remnant != nil && remnant.Whole {
-		return remnant
+	if intact := answer.reach.IntactPartOf(j.hole); intact != nil && intact.Whole {
+		return intact
 	}
 	return nil
 }
 
-// awaitWholeRemnant sets needsTier if a new answer of the store may let the next attempt close the hole.
-func (j *repair) awaitWholeRemnant() {
-	j.needsTier = j.recentTier == nil || j.wholeRemnant(j.recentTier) != nil
+// awaitWholeInTier sets needsTier if a new answer of the store may let the next attempt close the hole.
+func (j *repair) awaitWholeInTier() {
+	j.needsTier = j.recentTier == nil || j.wholeInTier(j.recentTier) != nil
 }
 
 // restOf returns a hole without the end that an attempt has closed.

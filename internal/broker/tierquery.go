@@ -9,7 +9,7 @@ import (
 )
 
 // A replica may not have heard of the last uploads, so it gives up no record without asking the store. Other workers do that than the
-// one that repairs, so a store that hangs delays no repair.
+// one that repairs, so a store that hangs delays no repair. That one reads blocks only right after an answer, and with a timeout.
 
 const (
 	tierQueryWorkers = 8

@@ -34,6 +34,8 @@ const (
 	LevelJournal int16 = 4
 	// LevelProducerChecks adds the question of a transaction coordinator whether a tiered partition has fenced a producer.
 	LevelProducerChecks int16 = 4
+	// LevelRepairBelowFloor adds the request for records below a fetch floor, for a hole that the tier may lack too.
+	LevelRepairBelowFloor int16 = 4
 	// LatestLevel is the highest level that this binary supports.
 	LatestLevel int16 = 4
 )

@@ -150,7 +150,7 @@ func (p *Partition) repairOne() {
 	var confirmed error
 	if bucket.Damaged(err) {
 		damage := err
-		if err = p.replace(&o); errors.Is(err, errNoCopy) {
+		if err = p.replaceFromAnyCopy(l.Manifest, &o); errors.Is(err, errNoCopy) {
 			pause = recheckInterval
 		}
 		confirmed = errors.Join(damage, err)
@@ -174,6 +174,23 @@ var (
 	errNotCompacted = errors.New("this broker's disk is not compacted as far as the tier yet")
 )
 
+// replaceFromAnyCopy tries the disk, and then the objects that a damaged one has replaced.
+func (p *Partition) replaceFromAnyCopy(m *manifest.Manifest, o *manifest.Object) error {
+	fromDisk := p.replace(o)
+	t, err := p.leading()
+	if fromDisk == nil || err != nil {
+		return fromDisk
+	}
+	from, err := p.predecessors(t.ctx, m, o)
+	if err != nil {
+		return err
+	}
+	if done, err := p.restoreFrom(t.ctx, t, m, o, from); done || err != nil {
+		return err
+	}
+	return fromDisk
+}
+
 // replace uploads the range of a damaged object again.
 func (p *Partition) replace(o *manifest.Object) error {
 	log := p.replica.Log()
@@ -187,12 +204,12 @@ func (p *Partition) replace(o *manifest.Object) error {
 	case err != nil:
 		return fmt.Errorf("%w: this broker has the records, but does not lead", errNoCopy)
 	}
-	return p.repairFromDisk(t, o, nil)
+	return p.repairFromDisk(t, p.Current(), o, nil)
 }
 
 // repairFromDisk is replaceFromDisk for damage, which the operator has to hear of.
-func (p *Partition) repairFromDisk(t *term, o *manifest.Object, head []manifest.Object) error {
-	err := p.replaceFromDisk(t, o, head)
+func (p *Partition) repairFromDisk(t *term, before *manifest.Manifest, o *manifest.Object, head []manifest.Object) error {
+	err := p.replaceFromDisk(t, before, o, head)
 	if err == nil {
 		p.m.stats.replaced.Add(1)
 		p.m.o.Logger.Warn("a damaged object in the tier was uploaded again", zap.Stringer("partition", p.name), zap.Stringer("object", o.ID))
@@ -200,21 +217,20 @@ func (p *Partition) repairFromDisk(t *term, o *manifest.Object, head []manifest.
 	return err
 }
 
-// replaceFromDisk replaces an object by head, which may be empty, and an upload of the rest of its range.
-func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest.Object) error {
+// replaceFromDisk replaces an object by head, which may be empty, and an upload of the rest of its range. head was made for the manifest before.
+func (p *Partition) replaceFromDisk(t *term, before *manifest.Manifest, o *manifest.Object, head []manifest.Object) error {
 	base := o.Base
 	if len(head) > 0 {
 		base = head[len(head)-1].End
 	}
 	compacted := p.replica.CompactedOffset() // a pass may raise it during the upload, and a repair may lower it
-	before := p.Current()
 	clean := before != nil && o.Base < before.Compaction.CleanUpTo
 	mayReplace := func(m *manifest.Manifest) error {
 		if m == nil || !m.Compaction.MayReplaceFromDisk(o.Base, min(compacted, p.replica.CompactedOffset())) {
 			return errNotCompacted
 		}
-		if !clean && o.Base < m.Compaction.CleanUpTo {
-			return fmt.Errorf("%w: %s was compacted during its repair", manifest.ErrStale, o.ID)
+		if !clean || len(head) > 0 {
+			return requireNotCompactedSince(before, m, o)
 		}
 		return nil
 	}
@@ -236,9 +252,6 @@ func (p *Partition) replaceFromDisk(t *term, o *manifest.Object, head []manifest
 	}
 	entry.Written = o.Written
 	return p.swap(t.ctx, t, func(m *manifest.Manifest) error {
-		if c, last := &m.Compaction, min(o.End, m.Compaction.CleanUpTo)-1; from <= last { // The tier may have removed more than the disk.
-			c.Tombstones, c.Markers = c.Tombstones.Covering(from, last), c.Markers.Covering(from, last)
-		}
-		return errors.Join(mayReplace(m), m.Replace([]manifest.ID{o.ID}, append(head, entry), time.Now().UnixMilli()))
+		return errors.Join(mayReplace(m), replaceDamaged(m, o, append(head, entry)))
 	})
 }

@@ -20,7 +20,8 @@
 //	borrowed.go   whether the manifest that a copy reads is outdated
 //	leftovers.go  what an erasure waits for in the store; inflight.go the uploads that may still arrive
 //	damage.go     damaged objects; verify.go looks for them before a drop; firstbatch.go what a repair leaves out
-//	localdamage.go  what the tier has of a damaged disk; remnant.go closes a hole from it, and remnantmarkers.go adds the markers
+//	localdamage.go  what the tier has of a damaged disk; intactpart.go closes a hole from it, and intactmarkers.go adds the markers
+//	predecessors.go  a damaged object whose sources are still in the store
 //	refill.go     a first upload that another leader has begun; setaside.go keeps the batches of a replaced object
 //	download.go   the way back to the disk, for a topic that leaves the tier
 //	rewrite.go    a damaged or missing manifest; lineage.go prepares for that; giveup.go a lost object

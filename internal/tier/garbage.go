@@ -22,7 +22,8 @@ import (
 // may arrive after the sweep that follows a claim.
 const sweepInterval = 24 * time.Hour
 
-// deleteDoomed deletes the doomed objects whose grace is over, at most one request's worth in each round.
+// deleteDoomed deletes the doomed objects whose grace is over, at most one request's worth in each round. Those that a damaged object
+// may need stay, unless an erasure waits for them.
 func (p *Partition) deleteDoomed(t *term) error {
 	m, now := p.Current(), p.m.trustedTime()
 	if m == nil || now.IsZero() {
@@ -39,7 +40,7 @@ func (p *Partition) deleteDoomed(t *term) error {
 			p.m.rounds.AddAt(p, at)
 			break
 		}
-		if !t.deleted[d.ID] {
+		if erased := d.Since <= t.hurriedAt.Load(); !t.deleted[d.ID] && (erased || !p.mayStandInLocked(m, d)) {
 			due, keys = append(due, d), append(keys, d.Key(p.id))
 			if compacted && !d.Page && d.Bytes >= manifest.MinSummarizedBytes {
 				keys = append(keys, d.SummaryKey(p.id))

@@ -5,22 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
-	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
 	"github.com/kbroker/kbroker/internal/tier/tierapi"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// GiveUp replaces a damaged or missing object by what is left of its records, in the object itself and on the leader's disk.
-// It returns the offsets that are lost. The caller vouches that no other replica has more of them.
+// GiveUp replaces a damaged or missing object by what is left of its records, in the object itself, in those that it has replaced
+// and on the leader's disk. It returns the offsets that are lost. The caller vouches that no other replica has more of them.
 func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) ([]tierapi.Offsets, error) {
 	t, err := p.leading()
 	if err != nil {
@@ -39,23 +37,24 @@ func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) ([]tierapi.Offse
 	} else if !bucket.Damaged(err) {
 		return nil, err
 	}
-	end := min(o.End, p.replica.Log().LocalStart())
-	spare, err := p.spareBatches(ctx, l.Manifest, &o)
-	if err != nil {
+	var copies rebuild.Copies
+	if copies.Predecessors, err = p.predecessors(ctx, l.Manifest, &o); err != nil {
 		return nil, err
-	} else if spare != nil {
+	}
+	if done, err := p.restoreFrom(ctx, t, l.Manifest, &o, copies.Predecessors); done || err != nil {
+		return nil, err
+	}
+	end := min(o.End, p.replica.Log().LocalStart())
+	if copies.Spare, err = p.spareBatches(ctx, l.Manifest, &o); err != nil {
+		return nil, err
+	} else if copies.Spare != nil {
 		end = o.End
 	}
 	if end <= max(o.Base, l.LogStart) {
 		return nil, errors.New("the leader has the records, and uploads them again")
 	}
-	var names []manifest.ID
-	defer func() { p.Abandon(names...) }()
-	rest, err := rebuild.Salvage(ctx, p.m.o.Store, l.Manifest, &o, end, spare, func(base int64) (manifest.ID, *object.Lineage, error) {
-		id, err := p.newID(ctx, t, base)
-		names = append(names, id)
-		return id, p.Lineage(base), err
-	})
+	rest, abandon, err := p.salvage(ctx, t, l.Manifest, &o, end, copies)
+	defer abandon()
 	if err != nil {
 		return nil, err
 	}
@@ -63,11 +62,9 @@ func (p *Partition) GiveUp(ctx context.Context, id manifest.ID) ([]tierapi.Offse
 	p.m.o.Logger.Warn("a damaged object in the tier is replaced by what is left of it", zap.Stringer("partition", p.name),
 		zap.Stringer("object", id), zap.Stringers("lost_offsets", lost)) // first, in case the broker is killed
 	if end < o.End {
-		err = p.repairFromDisk(t, &o, rest.Objects)
+		err = p.repairFromDisk(t, l.Manifest, &o, rest.Objects)
 	} else {
-		err = p.swap(ctx, t, func(m *manifest.Manifest) error {
-			return m.Replace([]manifest.ID{id}, rest.Objects, time.Now().UnixMilli())
-		})
+		err = p.swapSalvaged(ctx, t, l.Manifest, &o, rest.Objects)
 	}
 	if unknown := errors.Is(err, objectstore.ErrOutcomeUnknown); unknown {
 		err = fmt.Errorf("%w; the store may have replaced the object all the same, so kbroker health counts its unreadable records as lost", err)
@@ -98,11 +95,10 @@ func (p *Partition) missingOnDisk(ranges []rebuild.Range) (missing []tierapi.Off
 	return missing
 }
 
-// ErrBelowFetchFloor is the way out if an object and a disk are damaged where no disk may copy from another (T14).
-var ErrBelowFetchFloor = errors.New("both an object in the tier and the disk are damaged, and no disk may copy these records from another. " +
-	"kbroker tier check TOPIC --verify names the object's unreadable offsets under DETAIL, unless all are. Make the broker the leader " +
-	"whose disk has most of the offsets that are unreadable: kbroker scrub lists the damage of each disk, and kbroker tier describe " +
-	"--replicas where it begins. If the damage stays, save the partition's directory of the other brokers, which may have the last " +
+// ErrBelowFetchFloor is the way out if an object and a disk are damaged, and the disk may not copy the records from another (T14).
+var ErrBelowFetchFloor = errors.New("both an object in the tier and the disk are damaged, and another broker's copy cannot repair the disk: " +
+	"that could bring deleted keys back, or kbroker.version is below 4. Make the broker the leader whose disk has the least damage in " +
+	"kbroker scrub, and repeat the scrub. If this message stays, save the partition's directory on the other brokers, which may have the last " +
 	"copy of a record; kbroker kafka-dump-log prints its numbered segments, and marks damaged batches with isvalid: false. " +
 	"Then reassign the partition to its leader alone and repeat the scrub")
 
@@ -114,15 +110,18 @@ func (p *Partition) spareBatches(ctx context.Context, m *manifest.Manifest, o *m
 	if len(holes) == 0 || p.Writable() == nil {
 		return spare, nil
 	}
-	p.mu.Lock()
-	unrepaired := holes[len(holes)-1].To <= p.mu.dropThrough
-	p.mu.Unlock()
+	var repairable error
+	for _, hole := range holes {
+		if repairable = p.replica.Unrepairable(hole); repairable != nil {
+			break
+		}
+	}
 	switch needsDisk, err := p.needsWholeDisk(ctx, m, o, holes[0], damagedObjects{}); {
 	case err != nil:
 		return nil, err
-	case holes[0].From < log.FetchFloor() && !p.replica.IsAlone(): // Another disk may have them intact.
-		return nil, ErrBelowFetchFloor
-	case needsDisk || !unrepaired:
+	case errors.Is(repairable, ErrBelowFetchFloor):
+		return nil, repairable
+	case needsDisk || repairable != nil:
 		return nil, fmt.Errorf("the leader has the records except for damaged ones, and uploads them again without those; "+
 			"run kbroker scrub %s and follow its advice", p.name.Topic)
 	case !m.Compaction.MayReplaceFromDisk(o.Base, p.replica.CompactedOffset()): // It may have values that the tier has deleted.

@@ -14,19 +14,19 @@ import (
 
 // A replica must not give up damaged records that the tier has, also if it can use the tier only after a takeover.
 
-// Reach says which of a log's damaged offsets the tier has: those below its end, except for the remnants.
+// Reach says which of a log's damaged offsets the tier has: those below its end, except for the intact parts.
 type Reach struct {
-	// TierEnd describes the objects before the first remnant.
+	// TierEnd describes the objects before the first intact part.
 	partition.TierEnd
-	end      int64
-	remnants []*Remnant
+	end         int64
+	intactParts []*IntactPart
 }
 
-// RemnantOf returns nil unless a damaged object keeps a hole on the disk.
-func (r Reach) RemnantOf(hole partition.Damage) *Remnant {
-	for _, remnant := range r.remnants {
-		if remnant.from == hole.From && remnant.to == hole.To {
-			return remnant
+// IntactPartOf returns nil unless a damaged object keeps a hole on the disk.
+func (r Reach) IntactPartOf(hole partition.Damage) *IntactPart {
+	for _, intact := range r.intactParts {
+		if intact.from == hole.From && intact.to == hole.To {
+			return intact
 		}
 	}
 	return nil
@@ -35,7 +35,7 @@ func (r Reach) RemnantOf(hole partition.Damage) *Remnant {
 // Lacks returns the part of a hole that does not end when its segment is dropped, which may be empty. uploaded is the end of the tier as
 // the log knows it.
 func (r Reach) Lacks(hole partition.Damage, uploaded int64) partition.Damage {
-	if r.RemnantOf(hole) == nil {
+	if r.IntactPartOf(hole) == nil {
 		hole.From = max(hole.From, r.Offset, r.end, uploaded)
 	}
 	return hole
@@ -69,11 +69,11 @@ func (p *Partition) ownReach(ctx context.Context, m *manifest.Manifest) (r Reach
 	if err := p.requireAllObjectsListed(ctx); err != nil {
 		return r, err
 	}
-	if r.remnants, err = p.remnants(ctx, m); err != nil {
+	if r.intactParts, err = p.intactParts(ctx, m); err != nil {
 		return r, err
 	}
-	if r.end = m.End; len(r.remnants) > 0 {
-		rest := m.From(r.remnants[0].from)
+	if r.end = m.End; len(r.intactParts) > 0 {
+		rest := m.From(r.intactParts[0].from)
 		m = &manifest.Manifest{LogStart: m.LogStart, Objects: m.Objects[:len(m.Objects)-len(rest)], End: rest[0].Base}
 	}
 	var end tierEnd
@@ -105,24 +105,24 @@ func (p *Partition) requireAllObjectsListed(ctx context.Context) error {
 	return err
 }
 
-// remnants returns one for each hole that a damaged object keeps on the disk.
-func (p *Partition) remnants(ctx context.Context, m *manifest.Manifest) (remnants []*Remnant, err error) {
+// intactParts returns one for each hole that a damaged object keeps on the disk.
+func (p *Partition) intactParts(ctx context.Context, m *manifest.Manifest) (intactParts []*IntactPart, err error) {
 	damaged := damagedObjects{}
 	for _, hole := range p.replica.Log().Damage() {
 		for _, o := range p.suspectsFor(m, hole) {
 			if needs, err := p.needsWholeDisk(ctx, m, &o, hole, damaged); err != nil {
 				return nil, err
 			} else if needs {
-				remnant, err := p.newRemnant(ctx, m, hole.From, hole.To)
+				intact, err := p.newIntactPart(ctx, m, hole.From, hole.To)
 				if err != nil {
 					return nil, err
 				}
-				remnants = append(remnants, remnant)
+				intactParts = append(intactParts, intact)
 				break
 			}
 		}
 	}
-	return remnants, nil
+	return intactParts, nil
 }
 
 // suspectsFor returns the objects that may be damaged, and that have offsets of a hole or keep its segment on the disk.

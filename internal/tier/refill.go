@@ -54,7 +54,7 @@ func (p *Partition) replaceIfThinner(t *term, o *manifest.Object) error {
 			return err
 		}
 	}
-	if err = p.replaceFromDisk(t, o, nil); errors.Is(err, errNotCompacted) && !c.log.Config().CleanupCompact {
+	if err = p.replaceFromDisk(t, p.Current(), o, nil); errors.Is(err, errNotCompacted) && !c.log.Config().CleanupCompact {
 		return fmt.Errorf("%w; the tier is that of a compacted topic, so set cleanup.policy=compact", err)
 	}
 	return err

@@ -234,7 +234,8 @@ func (x rigReplica) Log() *partition.Partition                        { return x
 func (x rigReplica) HandleError(error)                                {}
 func (x rigReplica) CompactedOffset() int64                           { return 0 }
 func (x rigReplica) ReleasedOffset() int64                            { return 0 }
-func (x rigReplica) IsAlone() bool                                    { return true }
+func (x rigReplica) TierFloor() int64                                 { return 0 }
+func (x rigReplica) Unrepairable(partition.Damage) error              { return nil }
 func (x rigReplica) ManifestChanged()                                 {}
 func (x rigReplica) Change(fn func(*partition.Partition) error) error { return fn(x.r.log) }
 

@@ -26,7 +26,7 @@ func (p *Partition) setAside(ctx context.Context, o *manifest.Object) error {
 			return nil
 		})
 		if err == nil {
-			key := fmt.Sprintf("%s%s/%020d.log", manifest.SetAsidePrefix(p.id), o.ID, footer.Blocks[first].Base)
+			key := fmt.Sprintf("%s%020d.log", o.SetAsidePrefix(p.id), footer.Blocks[first].Base)
 			_, err = p.m.o.Store.Put(ctx, key, objectstore.Bytes(piece), objectstore.Condition{})
 		}
 		first = end

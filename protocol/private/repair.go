@@ -29,6 +29,10 @@ type RangeRequest struct {
 	MaxBytes  int32
 	// Incarnation is that of the replica that is asked.
 	Incarnation int64
+	// TierMayLack asks for offsets below a fetch floor too. CleanUpTo and FetchFloor are then those of the damaged log. It needs
+	// kbroker.version 4.
+	TierMayLack           bool
+	CleanUpTo, FetchFloor int64
 }
 
 // RangeResponse says what a replica has of the offsets from RangeRequest.From up to Next.
@@ -98,7 +102,11 @@ func onlyPartition(q *kmsg.FetchRequest) *kmsg.FetchRequestTopicPartition {
 // Fetch returns the request as it is sent.
 func (r *RangeRequest) Fetch() *kmsg.FetchRequest {
 	q := repairFetch(r.TopicID, r.Partition, model.NoEpoch, r.From, r.MaxBytes)
-	q.UnknownTags.Set(rangeTag, kbin.AppendInt64(kbin.AppendInt64(nil, r.To), r.Incarnation))
+	tag := kbin.AppendInt64(kbin.AppendInt64(nil, r.To), r.Incarnation)
+	if r.TierMayLack {
+		tag = kbin.AppendInt64(kbin.AppendInt64(tag, r.CleanUpTo), r.FetchFloor)
+	}
+	q.UnknownTags.Set(rangeTag, tag)
 	return q
 }
 
@@ -110,6 +118,9 @@ func RangeRequestOf(q *kmsg.FetchRequest) (r RangeRequest, ok bool) {
 	}
 	r = RangeRequest{TopicID: q.Topics[0].TopicID, Partition: p.Partition, From: p.FetchOffset, MaxBytes: p.PartitionMaxBytes,
 		To: tag.Int64(), Incarnation: tag.Int64()}
+	if r.TierMayLack = len(tag.Src) > 0; r.TierMayLack {
+		r.CleanUpTo, r.FetchFloor = tag.Int64(), tag.Int64()
+	}
 	return r, tag.Ok()
 }
 

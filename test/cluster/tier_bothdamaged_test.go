@@ -79,7 +79,7 @@ func TestRemedyForAMissingObjectWhoseRecordsAreDamagedOnTheDisks(t *testing.T) {
 	}
 }
 
-// The tier has removed a tombstone, so no replica may copy those offsets from another's disk.
+// The tier has removed a tombstone, so the damage is below the fetch floor.
 func TestRemedyForAMissingCompactedObjectWhoseRecordsAreDamagedOnTheDisks(t *testing.T) {
 	withObjectOnDisks(t, "2,3", "", func(c *cluster, _ string) {
 		c.putAndWait(3*time.Minute, "erin")
@@ -88,12 +88,7 @@ func TestRemedyForAMissingCompactedObjectWhoseRecordsAreDamagedOnTheDisks(t *tes
 		m := c.storedManifest("t")
 		require.NoError(c, c.bucket.Delete(c.Context(), []string{m.Objects[0].Key(m.Partition)}))
 		c.damageAllReplicas(containing("bob"))
-		c.expectCommand(1, "scrub t --accept-loss", "reassign the partition to its leader alone")
-		leader := c.leader("t", 0).id
-		c.expectCommand(0, fmt.Sprint("reassign start t:0=", leader))
 		c.expectCommand(0, "scrub t --accept-loss", "1-1")
-		c.expectCommand(0, "health --wait 5m")
-		c.expectCommand(0, "reassign start t:0=2,3")
 		c.requireKeysInTierAndOnDisks("alice,carol,dave,frank,")
 	})
 }
@@ -126,26 +121,6 @@ func TestDamagedFollowerKeepsTheLastCopyOfARecord(t *testing.T) {
 		c.commandLine("scrub t --wait 1m")
 		c.expectCommand(0, "tier check t --verify --give-up-missing", "without a loss")
 		c.requireKeysInTierAndOnDisks("alice,bob,carol,dave,")
-	})
-}
-
-// Below the fetch floor, the leader cannot get its damaged record from the follower.
-func TestObjectIsNotGivenUpWhileAFollowerMayHaveMore(t *testing.T) {
-	withObjectOnDisks(t, "2,3", "", func(c *cluster, _ string) {
-		c.putAndWait(3*time.Minute, "erin")
-		c.putAndWait(3*time.Minute, "frank=1")
-		c.reorder(2, 3)
-		c.damageBlockWith(c.storedManifest("t"), "bob")
-		c.nodes[2].damageBatches("t", containing("bob"))
-		c.nodes[3].damageBatches("t", containing("carol"))
-		c.expectCommand(1, "tier check t --verify")
-		c.expectCommand(1, "scrub t", "whose disk has most of the offsets", "save the partition's directory")
-		c.expectCommand(1, "tier check t --verify --give-up-missing", "no disk may copy these records")
-		require.Contains(c, c.dumpedRecords(c.nodes[2].disk, firstSegmentOfT), "carol=1")
-		c.expectCommand(0, "reassign start t:0=3")
-		c.expectCommand(1, "scrub t", "--give-up-missing")
-		c.expectCommand(0, "tier check t --verify --give-up-missing", "between the offsets 2 and")
-		c.requireKeysInTierAndOnDisks("alice,bob,dave,frank,")
 	})
 }
 
@@ -184,6 +159,7 @@ func TestRemedyForADamagedObjectSparesTheRecordsOfADiskThatIsLessCompacted(t *te
 		m := c.storedManifest("t")
 		key := m.Objects[0].Key(m.Partition)
 		require.True(c, c.bucket.Damage(key, int64(strings.Index(string(c.bucket.Content(key)), "carol"))))
+		c.deleteObjects(m, doomedObjects(m)...)
 		c.nodes[2].store.SetHook(nil)
 		c.expectCommand(1, "scrub t")
 		c.expectCommand(1, "tier check t --verify --give-up-missing", "kbroker scrub t")

@@ -30,10 +30,10 @@ import (
 func withCompactedTier(t *testing.T, brokers int, configs string, test func(c *cluster), settings ...string) {
 	synctest.Test(t, func(t *testing.T) {
 		roles := append([]string{controllerOnly}, slices.Repeat([]string{brokerOnly}, brokers)...)
-		c := newTieredCluster(t, roles, slices.Concat(rare, settings, []string{
+		c := newTieredCluster(t, roles, slices.Concat(rare, []string{
 			"remote.log.delete.grace.ms=20000", "log.cleaner.backoff.ms=1000", "offsets.topic.replication.factor=1",
 			"replica.fetch.wait.max.ms=1000",
-		})...)
+		}, settings)...)
 		defer c.close()
 		c.createTiered("t", int16(brokers), strings.Fields("cleanup.policy=compact max.compaction.lag.ms=10000 delete.retention.ms=60000 "+configs)...)
 		test(c)

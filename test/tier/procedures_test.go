@@ -12,7 +12,7 @@ import (
 // These patterns select the tests of test/cluster that back up, restore, repair or leave a tier.
 const (
 	allProcedures = "Remed|Restore|Backup|Copy|Outdated|Rebuilds|GivingUp|LostMark|Download|Discard|TheTier|OneTier|FailedRequests|SmallObjects|" +
-		"InAConflict|TakeOver|AcceptedLoss|KeptLog|ItsTierBack|IntactBlock|LastCopyOfARecord|ObjectIsNotGivenUp|FencedCluster"
+		"InAConflict|TakeOver|AcceptedLoss|KeptLog|ItsTierBack|IntactBlock|LastCopyOfARecord|BelowTheFetchFloor|ThatItHasReplaced|FencedCluster"
 	// shortProcedures replace or delete objects and manifests behind the back of a cluster, or need a real server.
 	shortProcedures = "RemediesForTheStore/(bad_manifests|older_copy_of|deleted_tier_is_put_back)|WantsItsTierBack|SettingsOfS3|OnlyTheStoreHas"
 )

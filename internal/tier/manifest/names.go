@@ -84,3 +84,6 @@ func ParseID(name string) (ID, bool) {
 func SetAsidePrefix(id model.PartitionID) string {
 	return "set-aside/" + strings.TrimPrefix(Prefix(id), TopicsPrefix)
 }
+
+// SetAsidePrefix begins those of one object.
+func (id ID) SetAsidePrefix(p model.PartitionID) string { return SetAsidePrefix(p) + id.String() + "/" }

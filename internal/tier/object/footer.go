@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/flex"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
+	"github.com/kbroker/kbroker/partition/segment"
 )
 
 const footerMagic = "KBTO"
@@ -50,6 +51,15 @@ type Block struct {
 // Aborted is an aborted transaction. It may begin before the object, and its marker, at LastOffset, may lie after it.
 type Aborted struct {
 	ProducerID, FirstOffset, LastOffset int64
+}
+
+// IndexEntries returns the aborted transactions as a log's transaction index has them, without the last stable offsets.
+func (f *Footer) IndexEntries() []segment.Aborted {
+	list := make([]segment.Aborted, len(f.Aborted))
+	for i, a := range f.Aborted {
+		list[i] = segment.Aborted{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset, LastOffset: a.LastOffset}
+	}
+	return list
 }
 
 // ParseFooter reads the bytes of an object from entry.DataBytes to entry.SnapshotAt(). Its error is an ErrDamaged,

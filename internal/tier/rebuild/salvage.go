@@ -23,13 +23,19 @@ type Namer func(base int64) (manifest.ID, *object.Lineage, error)
 // Spare passes the batches that another copy has of a range of offsets to add.
 type Spare func(from, to int64, add func(record.Batch) error) error
 
+// Copies stand in for what an object lacks, in this order. Each may be nil.
+type Copies struct {
+	Predecessors *Predecessors
+	Spare        Spare
+}
+
 // Range has the offsets from Base up to End.
 type Range struct{ Base, End int64 }
 
 // Salvaged is the result of Salvage.
 type Salvaged struct {
 	Objects []manifest.Object
-	// Unreadable has the offsets of the damaged blocks, or all if the footer is damaged too.
+	// Unreadable has the offsets that neither the object nor a predecessor has.
 	Unreadable []Range
 }
 
@@ -38,6 +44,10 @@ type salvage struct {
 	store objectstore.Store
 	m     *manifest.Manifest
 	name  Namer
+	Copies
+	Salvaged
+	// own is the lost object, and current the source that was read last. Both may be nil.
+	own, current *source
 	// time is the timestamp of the batches that it makes up.
 	time int64
 	// next, builder and content describe the object that is being built, which has the offsets below at.
@@ -45,87 +55,112 @@ type salvage struct {
 	builder object.Builder
 	content []byte
 	at      int64
-	written []manifest.Object
 }
 
 // Salvage writes the objects that replace a damaged or missing one of m up to the offset end. They have its intact blocks, and for the
-// others what spare has, which may be nil. They also have the abort markers that a footer places in the rest: without those, consumers would
+// others what the copies have. They also have the abort markers that a footer places in the rest: without those, consumers would
 // skip the producers' later records too.
 func Salvage(
-	ctx context.Context, store objectstore.Store, m *manifest.Manifest, lost *manifest.Object, end int64, spare Spare, name Namer,
-) (result Salvaged, err error) {
-	s := &salvage{store: store, m: m, name: name, time: lost.Newest(), at: lost.Base}
+	ctx context.Context, store objectstore.Store, m *manifest.Manifest, lost *manifest.Object, end int64, copies Copies, name Namer,
+) (_ Salvaged, err error) {
+	s := &salvage{store: store, m: m, name: name, Copies: copies, time: lost.Newest(), at: lost.Base}
 	s.next = object.Description{Partition: m.Partition, ID: lost.ID, Written: lost.Written}
-	footer, snapshot, err := s.readTail(ctx, lost)
-	if err != nil {
-		return result, err
+	if s.own, err = openSource(ctx, store, m, lost); err != nil {
+		return Salvaged{}, err
 	}
-	if s.next.Aborted = footer.Aborted; footer.End == 0 {
-		result.Unreadable = []Range{{lost.Base, lost.End}}
-	}
-	if before := m.From(lost.Base - 1); footer.End == 0 && before[0].End == lost.Base {
-		previous, _, err := s.readTail(ctx, &before[0])
-		if err != nil {
-			return result, err
-		}
-		s.next.Aborted = previous.Aborted
-	}
-	lists.SortFunc(s.next.Aborted, func(a, b object.Aborted) int { return cmp.Compare(a.LastOffset, b.LastOffset) })
-	for i := 0; i < len(footer.Blocks) && footer.Blocks[i].Base < end; i++ {
-		var block []byte
-		err := Confirm(func() error {
-			return bucket.ReadBlocks(ctx, store, footer, i, i+1, func(b []byte) error { block = slices.Clone(b); return nil })
-		})
-		at := footer.Blocks[i]
-		if bucket.Damaged(err) {
-			result.Unreadable = append(result.Unreadable, Range{at.Base, at.End})
-		}
-		switch {
-		case err == nil:
-			err = s.addBlock(ctx, block, end)
-		case bucket.Damaged(err) && spare != nil:
-			err = spare(at.Base, at.End, func(b record.Batch) error { return s.addBlock(ctx, b, end) })
-		case bucket.Damaged(err):
-			continue
+	if before := m.From(lost.Base - 1); s.own == nil && before[0].End == lost.Base {
+		previous, err := openSource(ctx, store, m, &before[0])
+		if err == nil {
+			err = s.use(ctx, previous, lost.Base)
 		}
 		if err != nil {
-			return result, err
+			return Salvaged{}, err
 		}
 	}
-	if err := s.reach(end); err != nil {
-		return result, err
+	err = copies.Predecessors.after(s.own).visit(ctx, store, lost.Base, end, func(from int64, p piece) error { return s.addPiece(ctx, from, p) })
+	if err == nil {
+		err = s.finish(ctx, lost, end)
 	}
-	if end == lost.End {
-		s.next.Snapshot = snapshot
-	}
-	err = s.close(ctx)
-	result.Objects = s.written
-	return result, err
+	return s.Salvaged, err
 }
 
-// readTail returns an empty footer, or a snapshot without producers, in the place of a damaged one.
-func (s *salvage) readTail(ctx context.Context, o *manifest.Object) (footer *object.Footer, snapshot []byte, err error) {
-	err = Confirm(func() (err error) {
-		footer, snapshot, err = bucket.ReadTail(ctx, s.store, s.m.Partition, o)
+func (s *salvage) addPiece(ctx context.Context, from int64, p piece) error {
+	if err := s.use(ctx, cmp.Or(p.source, s.own), from); err != nil {
 		return err
-	})
-	if bucket.Damaged(err) {
-		return cmp.Or(footer, &object.Footer{}), new(producer.State).AppendSnapshot(nil), nil
 	}
-	return footer, snapshot, err
+	if p.source != nil {
+		batches, err := s.Predecessors.compact(p)
+		return cmp.Or(err, s.addBatches(ctx, batches))
+	}
+	if s.Unreadable = append(s.Unreadable, Range{from, p.end}); s.Spare == nil {
+		return nil
+	}
+	return s.Spare(from, p.end, func(b record.Batch) error {
+		if b.NextOffset() > p.end {
+			return nil
+		}
+		return s.addBatches(ctx, []record.Batch{b})
+	})
 }
 
-func (s *salvage) addBlock(ctx context.Context, block []byte, end int64) error {
-	first := true
-	for b, err := range record.Split(block) {
-		if err != nil || b.NextOffset() > end {
+// use begins another object if the source changes at an offset, because the aborted transactions of a footer hold only for its own
+// batches. It ignores nil.
+func (s *salvage) use(ctx context.Context, next *source, at int64) error {
+	if next == nil || next == s.current {
+		return nil
+	}
+	if at > s.next.ID.Base {
+		if err := s.addMarkers(at); err != nil {
 			return err
 		}
+		s.at = at
+		s.next.Snapshot, _ = s.snapshotAt(at)
+		if err := s.close(ctx); err != nil {
+			return err
+		}
+	}
+	s.current, s.next.Aborted = next, slices.Clone(next.Aborted)
+	lists.SortFunc(s.next.Aborted, func(a, b object.Aborted) int { return cmp.Compare(a.LastOffset, b.LastOffset) })
+	return nil
+}
+
+// snapshotAt returns the producer snapshot of a source that ends at an offset.
+func (s *salvage) snapshotAt(end int64) (snapshot []byte, found bool) {
+	for _, from := range s.Predecessors.after(s.own) {
+		if from.End == end && from.hasSnapshot {
+			return from.snapshot, true
+		}
+	}
+	return nil, false
+}
+
+// finish closes the last object. Unless predecessors have made up for all that was lost, the objects are marked as given up.
+func (s *salvage) finish(ctx context.Context, lost *manifest.Object, end int64) error {
+	snapshot, found := s.snapshotAt(end)
+	if !found && end == lost.End {
+		snapshot = new(producer.State).AppendSnapshot(nil)
+	}
+	whole := s.Predecessors != nil && len(s.Unreadable) == 0 && (found || end < lost.End)
+	if !whole {
+		if err := s.reach(end); err != nil {
+			return err
+		}
+	}
+	s.at, s.next.Snapshot = end, snapshot
+	err := s.close(ctx)
+	for i := 0; i < len(s.Objects) && !whole; i++ {
+		s.Objects[i].Flags |= manifest.GivenUp
+	}
+	return err
+}
+
+func (s *salvage) addBatches(ctx context.Context, batches []record.Batch) (err error) {
+	for i, b := range batches {
 		if len(s.content) >= salvageBytes {
 			err = s.close(ctx)
 		}
-		if first && err == nil {
-			first, err = false, s.addMarkers(b.BaseOffset())
+		if i == 0 && err == nil {
+			err = s.addMarkers(b.BaseOffset())
 		}
 		if err := cmp.Or(err, s.add(b)); err != nil {
 			return err
@@ -180,7 +215,7 @@ func (s *salvage) close(ctx context.Context) (err error) {
 	if err := bucket.Put(ctx, s.store, s.m.Partition, entry.ID, objectstore.Bytes(append(s.content, tail...))); err != nil {
 		return err
 	}
-	entry.Flags |= manifest.GivenUp
-	s.written, s.builder, s.content, s.next.ID = append(s.written, entry), object.Builder{}, nil, manifest.ID{Base: s.at}
+	s.Objects, s.builder, s.content = append(s.Objects, entry), object.Builder{}, nil
+	s.next.ID, s.next.Snapshot = manifest.ID{Base: s.at}, nil
 	return bucket.Verify(ctx, s.store, s.m.Partition, &entry)
 }

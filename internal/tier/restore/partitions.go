@@ -222,12 +222,13 @@ func (j *job) closeHoles(ctx context.Context, p *partition) error {
 	}
 	next := p.Clone()
 	for _, hole := range p.holes {
-		rest, err := rebuild.Salvage(ctx, j.store, next, &hole, hole.End, nil, func(base int64) (id manifest.ID, lineage *object.Lineage, _ error) {
+		name := func(base int64) (id manifest.ID, lineage *object.Lineage, _ error) {
 			if j.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage {
 				lineage = object.LineageOf(p.Manifest, base)
 			}
 			return p.newID(base, p.Claim.Number), lineage, nil
-		})
+		}
+		rest, err := rebuild.Salvage(ctx, j.store, next, &hole, hole.End, rebuild.Copies{}, name)
 		if err != nil {
 			return err
 		}

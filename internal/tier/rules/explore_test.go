@@ -151,7 +151,7 @@ func TestNoFaultIsFound(t *testing.T) {
 	at, c, err := explore(*seed, *steps, 0, nil)
 	require.NoError(t, err, "step %d", at)
 	t.Logf("%d steps: %+v", at, c)
-	assert.Positive(t, min(c.removedUnseen, c.uncleanElections, c.beganAnew, c.readers, c.groups, c.lateSwaps, c.deletedObjects))
+	assert.Positive(t, min(c.removedUnseen, c.uncleanElections, c.beganAnew, c.readers, c.groups, c.lateSwaps, c.deletedObjects, c.repairsBelowFloors))
 }
 
 // weights replace the random weights of some events.
@@ -183,7 +183,7 @@ var everyRule = []struct {
 	{deleteByRecord, "only doomed objects and those of earlier claims are deleted", nil},
 	{cleanOnlySameLog, "a replica cleans only the log that was uploaded", calm(weights{"unclean": 4, "lag": 8, "clean": 30})},
 	{outcomeIsFinal, "a new leader ends transactions as the tier says", calm(weights{"unclean": 4, "lag": 8})},
-	{repairAboveFloors, "a hole is repaired only above the floors of both replicas", calm(weights{"repair": 10, "clean": 5})},
+	{repairAboveFloors, "a repair below a floor needs two compacted disks", calm(weights{"repair": 10, "clean": 5})},
 	{replaceFromCleanDisk, "an object is replaced only from a disk that is as clean", calm(weights{"replace": 10})},
 	{holdForGroups, "tombstones wait for held groups", calm(weights{"group": 40})},
 	{siftedObjectsUnchanged, "CleanUpTo moves only if the sifted objects are still live", calm(weights{"replace": 10})},

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -93,6 +94,22 @@ func (c Compaction) DiskServedFrom(cleanUpTo int64, grace time.Duration, now tim
 // MayCopy reports whether another replica may copy a log from an offset on, as a follower (T2) or to repair a hole
 // (T14). Below the floor a tombstone or a marker may be missing that the other replica needs.
 func MayCopy(from, localStart, fetchFloor int64) bool { return from >= max(localStart, fetchFloor) }
+
+// Disk is how far a replica has compacted its log, and its fetch floor.
+type Disk struct{ CleanUpTo, FetchFloor int64 }
+
+// RepairableUpTo returns how far a disk may copy a hole from a source, beginning at an offset, if the tier lacks the records too (T14).
+// The source must have applied every tombstone that the disk may have removed. Where the source may have removed one, the disk must have
+// applied it, and must keep its own followers from copying there.
+func (d Disk) RepairableUpTo(source Disk, from int64) int64 {
+	switch {
+	case from < d.FetchFloor && source.CleanUpTo < d.FetchFloor:
+		return from
+	case from < source.FetchFloor:
+		return max(from, min(d.CleanUpTo, d.FetchFloor))
+	}
+	return math.MaxInt64
+}
 
 // MayReplaceFromDisk reports whether a damaged object may be uploaded again from a disk that is compacted up to
 // cleanUpTo (T15). A disk that is behind the tier has values whose tombstones no later sift would apply.

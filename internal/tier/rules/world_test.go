@@ -117,7 +117,9 @@ type world struct {
 }
 
 // counts shows that a search has met the situations that it is meant for.
-type counts struct{ removedUnseen, uncleanElections, beganAnew, readers, groups, lateSwaps, deletedObjects int }
+type counts struct {
+	removedUnseen, uncleanElections, beganAnew, readers, groups, lateSwaps, deletedObjects, repairsBelowFloors int
+}
 
 func newWorld(r *rand.Rand, without rule, c *counts) *world {
 	w := &world{r: r, without: without, now: time.UnixMilli(0), aborted: map[int32]bool{}, counts: c}
@@ -410,12 +412,21 @@ func (w *world) repair(n *node) bool {
 		return false
 	}
 	from := low + w.r.Int64N(high-low)
-	if w.keeps(repairAboveFloors) && !MayCopy(from, low, max(n.floor, peer.floor)) {
+	if w.r.IntN(4) == 0 {
+		n.floor = max(n.floor, min(peer.floor, n.cleanUpTo))
+	}
+	if w.keeps(repairAboveFloors) {
+		high = min(high, Disk{n.cleanUpTo, n.floor}.RepairableUpTo(Disk{peer.cleanUpTo, peer.floor}, from))
+	}
+	if from >= high {
 		return false
+	}
+	if from < max(n.floor, peer.floor) {
+		w.counts.repairsBelowFloors++
 	}
 	to := from + 1 + w.r.Int64N(high-from)
 	n.log = slices.Concat(within(n.log, 0, from), within(peer.log, from, to), within(n.log, to, n.end()))
-	n.cleanUpTo = min(n.cleanUpTo, from)
+	n.cleanUpTo = min(n.cleanUpTo, max(from, n.floor))
 	return true
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/internal/tier/rules"
-	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -191,13 +190,7 @@ func (s *sift) lastBatchEnd(ctx context.Context) (int64, error) {
 }
 
 // setAborted gives the filter the aborted transactions of one object. They hold only for that object's batches.
-func (s *sift) setAborted(f *object.Footer, _ []byte) {
-	list := make([]segment.Aborted, len(f.Aborted))
-	for i, a := range f.Aborted {
-		list[i] = segment.Aborted{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset, LastOffset: a.LastOffset}
-	}
-	s.filter.SetAborted(list)
-}
+func (s *sift) setAborted(f *object.Footer, _ []byte) { s.filter.SetAborted(f.IndexEntries()) }
 
 // expired reports whether retention or DeleteRecords has removed an object since the sift began. The sift goes on with
 // the others, as a pass over a disk does (cleaner.C10).

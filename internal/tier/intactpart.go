@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -17,8 +18,8 @@ import (
 // A damaged segment usually leaves the disk. It cannot while a damaged object needs it, and that object cannot be uploaded again from a
 // disk with holes. Such a hole is closed with what the intact blocks of the tier have left of it.
 
-// Remnant is what the tier has left of a hole. One goroutine may use it at a time.
-type Remnant struct {
+// IntactPart is what the tier has left of a hole. One goroutine may use it at a time.
+type IntactPart struct {
 	// Whole is set if the tier has a record for every offset, so that nothing is lost.
 	Whole bool
 
@@ -30,10 +31,13 @@ type Remnant struct {
 	aborted abortedBatches
 }
 
+// blockTimeout bounds the read of one block. A broker repairs one hole at a time, so all others wait for it.
+const blockTimeout = 30 * time.Second
+
 var errNotWhole = errors.New("the tier no longer has all of them")
 
-func (p *Partition) newRemnant(ctx context.Context, m *manifest.Manifest, from, to int64) (*Remnant, error) {
-	r := &Remnant{p: p, m: m, from: from, to: to}
+func (p *Partition) newIntactPart(ctx context.Context, m *manifest.Manifest, from, to int64) (*IntactPart, error) {
+	r := &IntactPart{p: p, m: m, from: from, to: to}
 	var err error
 	for at := from; at < to && err == nil; {
 		_, at, err = r.Copy(ctx, at, to)
@@ -44,8 +48,8 @@ func (p *Partition) newRemnant(ctx context.Context, m *manifest.Manifest, from, 
 	return r, err
 }
 
-// Copy is the partition.RepairSource of a Whole remnant.
-func (r *Remnant) Copy(ctx context.Context, from, to int64) (batches []byte, next int64, err error) {
+// Copy is the partition.RepairSource of a Whole intact part.
+func (r *IntactPart) Copy(ctx context.Context, from, to int64) (batches []byte, next int64, err error) {
 	found, next, err := r.read(ctx, from, to)
 	for _, b := range found {
 		if b.BaseOffset() > from || b.Count() <= b.LastOffsetDelta() {
@@ -61,12 +65,14 @@ func (r *Remnant) Copy(ctx context.Context, from, to int64) (batches []byte, nex
 
 // read returns the batches from an offset up to next, which come from one block. A damaged block has none, and neither has one that
 // contradicts the disk.
-func (r *Remnant) read(ctx context.Context, from, to int64) (batches []record.Batch, next int64, err error) {
+func (r *IntactPart) read(ctx context.Context, from, to int64) (batches []record.Batch, next int64, err error) {
 	objects := objectsBetween(r.m, from, to)
 	if len(objects) == 0 {
 		return nil, to, nil
 	}
 	o, log := &objects[0], r.p.replica.Log()
+	ctx, cancel := context.WithTimeout(ctx, blockTimeout)
+	defer cancel()
 	var block []byte
 	err = rebuild.Confirm(func() (err error) {
 		block, next, err = r.readBlock(ctx, o, from)
@@ -91,7 +97,7 @@ func (r *Remnant) read(ctx context.Context, from, to int64) (batches []record.Ba
 }
 
 // readBlock returns the first block of an object that ends above an offset. end is valid with an error too.
-func (r *Remnant) readBlock(ctx context.Context, o *manifest.Object, offset int64) (block []byte, end int64, err error) {
+func (r *IntactPart) readBlock(ctx context.Context, o *manifest.Object, offset int64) (block []byte, end int64, err error) {
 	if r.footer == nil || r.footer.ID != o.ID {
 		footer, err := bucket.ReadFooter(ctx, r.p.m.o.Store, r.p.id, o)
 		if err != nil {
@@ -112,7 +118,7 @@ func (r *Remnant) readBlock(ctx context.Context, o *manifest.Object, offset int6
 }
 
 // visit passes the readable batches of a range to a function.
-func (r *Remnant) visit(ctx context.Context, from, to int64, visit func(record.Batch)) error {
+func (r *IntactPart) visit(ctx context.Context, from, to int64, visit func(record.Batch)) error {
 	for from < to {
 		batches, next, err := r.read(ctx, from, to)
 		if err != nil {
@@ -127,7 +133,7 @@ func (r *Remnant) visit(ctx context.Context, from, to int64, visit func(record.B
 }
 
 // Commits returns the producers of those transactions that are open at the hole, and whose earlier records the tier serves as committed.
-func (r *Remnant) Commits(ctx context.Context, open []partition.AbortedTxn) (producers []int64, err error) {
+func (r *IntactPart) Commits(ctx context.Context, open []partition.AbortedTxn) (producers []int64, err error) {
 	from, firstOffsets := r.from, map[int64]int64{}
 	for _, txn := range open {
 		from, firstOffsets[txn.ProducerID] = min(from, txn.FirstOffset), txn.FirstOffset
@@ -144,7 +150,7 @@ func (r *Remnant) Commits(ctx context.Context, open []partition.AbortedTxn) (pro
 // Rest returns the partition.RepairSource that gives up what the tier lacks, and passes those offsets to lost. They include the gaps of
 // compaction, because the tier may have removed a tombstone there that the disk has not applied. Committed batches lose their
 // transactional bit, as in compaction, so that they need no marker.
-func (r *Remnant) Rest(ctx context.Context, markers partition.LostMarkers, lost func(from, to int64)) (partition.RepairSource, error) {
+func (r *IntactPart) Rest(ctx context.Context, markers partition.LostMarkers, lost func(from, to int64)) (partition.RepairSource, error) {
 	added, err := r.placeMarkers(ctx, markers)
 	return func(ctx context.Context, from, to int64) ([]byte, int64, error) {
 		batches, next, err := r.read(ctx, from, to)

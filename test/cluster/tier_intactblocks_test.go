@@ -21,7 +21,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-var remnantSeeds = flag.Int("remnant-seeds", 8, "histories of each kind in TestAcceptedLossKeepsWhatTheTierCanRead")
+var acceptedLossSeeds = flag.Int("accepted-loss-seeds", 8, "histories of each kind in TestAcceptedLossKeepsWhatTheTierCanRead")
 
 // halfBlock returns a value that does not compress. Two of them fill a block of an object.
 func halfBlock(name string) string {
@@ -90,12 +90,12 @@ func TestIntactBlockRepairsADiskThatADamagedObjectNeeds(t *testing.T) {
 }
 
 // A history is written by two transactional producers and a plain one. The key of a record names its offset.
-type remnantHistory struct {
+type transactionHistory struct {
 	// committed has an entry for each offset, which is set for the records that consumers get.
 	committed []bool
 }
 
-func (h *remnantHistory) write(c *cluster, rng *rand.Rand, value func(key string) string, pause func()) {
+func (h *transactionHistory) write(c *cluster, rng *rand.Rand, value func(key string) string, pause func()) {
 	producers := []txn{c.txn("t"), {c, c.client(kgo.DefaultProduceTopic("t"), kgo.TransactionalID("other"), kgo.TransactionTimeout(10*time.Minute))}}
 	open := make([][]int, len(producers))
 	end := func(i int) {
@@ -109,7 +109,7 @@ func (h *remnantHistory) write(c *cluster, rng *rand.Rand, value func(key string
 	}
 	for range 24 {
 		i, offset := rng.IntN(5)/2, len(h.committed)
-		text := value(remnantKey(offset))
+		text := value(offsetKey(offset))
 		switch {
 		case i == len(producers):
 			c.putAndWait(0, text)
@@ -131,12 +131,12 @@ func (h *remnantHistory) write(c *cluster, rng *rand.Rand, value func(key string
 		}
 		x.cl.Close()
 	}
-	c.putAndWait(0, value(remnantKey(len(h.committed))))
+	c.putAndWait(0, value(offsetKey(len(h.committed))))
 	h.committed = append(h.committed, true)
 	c.uploadAll(int64(len(h.committed)))
 }
 
-func remnantKey(offset int) string { return fmt.Sprintf("key%02d", offset) }
+func offsetKey(offset int) string { return fmt.Sprintf("key%02d", offset) }
 
 // zeroOffsets overwrites the batches of a range in the first segment of "t".
 func (n *clusterNode) zeroOffsets(from, to int64) {
@@ -156,7 +156,7 @@ func (n *clusterNode) zeroOffsets(from, to int64) {
 var presumedRange = regexp.MustCompile(`(\d+)-(\d+) .*count as aborted`)
 
 // requireOnlyLoss gives up the damage. Of the committed records, only the unreadable ones and those that the scrub calls aborted may be gone.
-func (h *remnantHistory) requireOnlyLoss(c *cluster, unreadable func(offset int) bool) {
+func (h *transactionHistory) requireOnlyLoss(c *cluster, unreadable func(offset int) bool) {
 	c.commandLine("scrub t")
 	report := c.expectCommand(0, "scrub t --accept-loss --wait 5m")
 	presumed := make([]bool, len(h.committed))
@@ -170,7 +170,7 @@ func (h *remnantHistory) requireOnlyLoss(c *cluster, unreadable func(offset int)
 	c.expectCommand(0, "health --wait 5m")
 	keys := c.expectCommand(0, "consume t --until end --isolation read_committed --format %k,")
 	for offset, committed := range h.committed {
-		if got := strings.Contains(keys, remnantKey(offset)); got || !presumed[offset] {
+		if got := strings.Contains(keys, offsetKey(offset)); got || !presumed[offset] {
 			require.Equal(c, committed && !unreadable(offset), got, "offset %d of %s\n%s", offset, keys, report)
 		}
 	}
@@ -179,7 +179,7 @@ func (h *remnantHistory) requireOnlyLoss(c *cluster, unreadable func(offset int)
 
 // A hole of the only disk runs through intact and unreadable parts of the tier.
 func TestAcceptedLossKeepsWhatTheTierCanRead(t *testing.T) {
-	for seed := range uint64(*remnantSeeds) {
+	for seed := range uint64(*acceptedLossSeeds) {
 		t.Run(fmt.Sprint("missing objects ", seed), func(t *testing.T) { holeAcrossMissingObjects(t, rand.New(rand.NewPCG(seed, 1))) })
 		t.Run(fmt.Sprint("compacted object ", seed), func(t *testing.T) { holeInACompactedObject(t, rand.New(rand.NewPCG(seed, 2))) })
 	}
@@ -189,7 +189,7 @@ func TestAcceptedLossKeepsWhatTheTierCanRead(t *testing.T) {
 func holeAcrossMissingObjects(t *testing.T, rng *rand.Rand) {
 	withCompactedTier(t, 2, "min.insync.replicas=1 cleanup.policy=delete "+uploadSoon, func(c *cluster) {
 		c.reorder(3, 2)
-		var h remnantHistory
+		var h transactionHistory
 		h.write(c, rng, func(key string) string { return key + "=1" }, func() { time.Sleep(time.Duration(rng.IntN(3)/2) * 3 * time.Second) })
 		c.putAndWait(time.Minute, "last=1")
 		c.expectCommand(0, "reassign start t:0=2")
@@ -214,14 +214,14 @@ func holeAcrossMissingObjects(t *testing.T, rng *rand.Rand) {
 }
 
 func holeInACompactedObject(t *testing.T, rng *rand.Rand) {
-	var h remnantHistory
+	var h transactionHistory
 	var from, to int
 	withDiskBehindTheTier(t, func(c *cluster) doubleDamage {
 		h.write(c, rng, halfBlock, func() {})
 		from = rng.IntN(len(h.committed) - 8)
 		to = from + 3 + rng.IntN(5)
 		near := max(0, from-4+rng.IntN(8))
-		return doubleDamage{from, to, remnantKey(near + slices.Index(h.committed[near:], true))}
+		return doubleDamage{from, to, offsetKey(near + slices.Index(h.committed[near:], true))}
 	}, func(c *cluster, damaged object.Block) {
 		h.requireOnlyLoss(c, func(offset int) bool {
 			return max(from, int(damaged.Base)) <= offset && offset < min(to, int(damaged.End))

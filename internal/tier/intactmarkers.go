@@ -3,26 +3,26 @@ package tier
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// The markers of a hole go between the batches of its remnant. A transaction that is open where the hole begins must end before its
-// producer's first batch with another outcome, and an aborted one of the remnant needs its marker back if that is unreadable.
+// The markers of a hole go between the batches of its intact part. A transaction that is open where the hole begins must end before its
+// producer's first batch with another outcome, and an aborted one of the intact part needs its marker back if that is unreadable.
 
 // markerPlan collects what decides their offsets.
 type markerPlan struct {
-	r *Remnant
+	r *IntactPart
 	// footer is that of the last batch.
 	footer *object.Footer
-	// open has the transactions that are open at the start of the hole, by producer, unless the remnant ends them as it should.
+	// open has the transactions that are open at the start of the hole, by producer, unless the intact part ends them as it should.
 	open map[int64]*openTxn
 	// aborts has the markers that the aborted batches so far still need, by offset.
 	aborts map[int64]marker
@@ -50,8 +50,8 @@ type openTxn struct {
 
 const noDeadline = math.MaxInt64
 
-// placeMarkers returns the markers that the remnant lacks, in the order of their offsets.
-func (r *Remnant) placeMarkers(ctx context.Context, lost partition.LostMarkers) ([]record.Batch, error) {
+// placeMarkers returns the markers that the intact part lacks, in the order of their offsets.
+func (r *IntactPart) placeMarkers(ctx context.Context, lost partition.LostMarkers) ([]record.Batch, error) {
 	plan := &markerPlan{r: r, open: map[int64]*openTxn{}, aborts: map[int64]marker{}}
 	if err := cmp.Or(plan.want(lost.Batches, false), plan.want(lost.Implied, true)); err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (m *markerPlan) seeFooter(f *object.Footer) {
 	}
 }
 
-// see takes the next batch of the remnant.
+// see takes the next batch of the intact part.
 func (m *markerPlan) see(b record.Batch) {
 	if commit, _, ok, _ := record.ParseEndTxnMarker(b); ok { // Its checksum was verified.
 		delete(m.aborts, b.BaseOffset())
@@ -125,7 +125,7 @@ func (m *markerPlan) seeMarker(producer int64, commit bool, offset int64) {
 	}
 }
 
-// skip takes offsets that the remnant lacks, and keeps up to wanted of them in free.
+// skip takes offsets that the intact part lacks, and keeps up to wanted of them in free.
 func (m *markerPlan) skip(from, to, time int64, wanted int) {
 	if from >= to {
 		return
@@ -154,9 +154,7 @@ func (m *markerPlan) endOpen() error {
 		case txn.optional && txn.before == noDeadline:
 		case len(m.free) == 0 || m.free[0].offset >= txn.before: // It cannot have lost a marker, so the log shows its outcome.
 		case len(free) == 0 || free[0].offset >= txn.before:
-			return fmt.Errorf("nothing shows which of %d open transactions have ended there, and the offsets are too few to abort them all; "+
-				"copy what you need with kbroker copy --until %d, and delete the records before offset %d, which needs delete in cleanup.policy",
-				len(m.open), m.r.from, m.r.to)
+			return problem.TooFewOffsets(len(m.open), m.r.from, m.r.to)
 		default:
 			m.add(txn.marker, free[0])
 			free = free[1:]

@@ -1,0 +1,134 @@
+package cluster
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+// withKeysOnTwoDisks has six keys at the offsets 1 to 6 in one block and on both disks. The key at 0 is deleted at 7, and the tombstone
+// is still there. Broker 2 leads.
+func withKeysOnTwoDisks(t *testing.T, test func(c *cluster)) {
+	withCompactedTier(t, 2, "min.insync.replicas=1", func(c *cluster) {
+		c.reorder(2, 3)
+		c.putAndWait(45*time.Second, "gone=1", "alice=1", "bob=1", "carol=1", "dave=1", "erin=1", "frank=1", "gone", "last=1")
+		require.Equal(c, "1 alice=1, 2 bob=1, 3 carol=1, 4 dave=1, 5 erin=1, 6 frank=1, 7 gone, 8 last=1", c.inBucket("t"))
+		test(c)
+	})
+}
+
+const untilTombstonesAreGone = 3 * time.Minute
+
+func (c *cluster) deleteObjects(m *manifest.Manifest, ids ...manifest.ID) {
+	for _, id := range ids {
+		require.NoError(c, c.bucket.Delete(c.Context(), []string{id.Key(m.Partition)}))
+	}
+}
+
+// Each disk lacks a record of its own, and both lack a third one.
+func TestDisksCompleteEachOtherBelowTheFetchFloor(t *testing.T) {
+	damages := map[string]func(c *cluster, m *manifest.Manifest){
+		"damaged block":  func(c *cluster, m *manifest.Manifest) { c.damageBlockWith(m, "alice") },
+		"missing object": func(c *cluster, m *manifest.Manifest) { c.deleteObjects(m, m.Objects[0].ID) },
+	}
+	for name, damage := range damages {
+		for _, own := range [][2]string{{"alice", "erin"}, {"erin", "alice"}} {
+			t.Run(fmt.Sprint(name, own), func(t *testing.T) {
+				withKeysOnTwoDisks(t, func(c *cluster) {
+					time.Sleep(untilTombstonesAreGone)
+					damage(c, c.storedManifest("t"))
+					c.damageAllReplicas(containing("carol"))
+					c.nodes[2].damageBatches("t", containing(own[0]))
+					c.nodes[3].damageBatches("t", containing(own[1]))
+					c.expectCommand(1, "tier check t --verify")
+					c.expectCommand(1, "scrub t --wait 1m", "--accept-loss")
+					c.expectCommand(0, "scrub t --accept-loss", "3-3")
+					c.requireKeysInTierAndOnDisks("alice,bob,dave,erin,frank,last,")
+				})
+			})
+		}
+	}
+}
+
+func TestObjectIsGivenUpIfNoDiskHasTheRecordBelowTheFetchFloor(t *testing.T) {
+	withKeysOnTwoDisks(t, func(c *cluster) {
+		time.Sleep(untilTombstonesAreGone)
+		c.damageBlockWith(c.storedManifest("t"), "alice")
+		c.damageAllReplicas(containing("carol"))
+		c.expectCommand(1, "scrub t --wait 1m", "--give-up-missing")
+		c.expectCommand(0, "tier check t --verify --give-up-missing", "between the offsets 3 and 3")
+		c.requireKeysInTierAndOnDisks("alice,bob,dave,erin,frank,last,")
+	})
+}
+
+// Broker 2 was away while the other removed the tombstone, and its damage keeps it from doing the same.
+func TestDiskCopiesBelowTheFetchFloorOfAnother(t *testing.T) {
+	withKeysOnTwoDisks(t, func(c *cluster) {
+		require.NoError(c, c.nodes[2].stop())
+		time.Sleep(untilTombstonesAreGone)
+		m := c.storedManifest("t")
+		c.deleteObjects(m, m.Objects[0].ID)
+		c.damageAllReplicas(containing("erin"))
+		c.nodes[2].damageBatches("t", containing("alice"))
+		c.commandLine("scrub t --broker 3")
+		require.NoError(c, c.nodes[2].start())
+		c.awaitInSync()
+		c.reorder(2, 3)
+		c.expectCommand(1, "tier check t --verify")
+		c.expectCommand(0, "scrub t --accept-loss --wait 1m", "5-5")
+		time.Sleep(untilTombstonesAreGone)
+		c.requireKeysInTierAndOnDisks("alice,bob,carol,dave,frank,last,")
+	})
+}
+
+// withLeaderBehindTheFloor has a leader, broker 2, that still has the value of a deleted key and has lost the tombstone and a value. Broker 3 has
+// compacted both away. The object is missing.
+func withLeaderBehindTheFloor(t *testing.T, test func(c *cluster)) {
+	withCompactedTier(t, 2, "min.insync.replicas=1", func(c *cluster) {
+		behind := c.nodes[2]
+		c.reorder(3, 2)
+		require.NoError(c, behind.stop())
+		require.NoError(c, behind.start("log.cleaner.enable=false"))
+		c.awaitInSync()
+		c.putAndWait(untilTombstonesAreGone, "gone=1", "alice=1", "gone", "bob=1", "carol=1")
+		c.reorder(2, 3)
+		m := c.storedManifest("t")
+		c.deleteObjects(m, m.Objects[0].ID)
+		behind.zeroOffsets(2, 4)
+		test(c)
+	})
+}
+
+func (c *cluster) restartWithCleaner(n *clusterNode) {
+	require.NoError(c, n.stop())
+	require.NoError(c, n.start("log.cleaner.enable=true"))
+}
+
+func TestRecordsBelowTheFetchFloorOfAFollowerAreNotGivenUp(t *testing.T) {
+	withLeaderBehindTheFloor(t, func(c *cluster) {
+		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "Make the broker the leader whose disk has the least damage")
+		c.expectCommand(1, "tier check t --verify --give-up-missing", "could bring deleted keys back")
+		c.reorder(3, 2)
+		c.expectCommand(0, "scrub t --wait 5m")
+		c.restartWithCleaner(c.nodes[2])
+		c.requireKeysInTierAndOnDisks("alice,bob,carol,")
+	})
+}
+
+// Nothing shows that the value which only broker 2 has was not deleted by the tombstone that it has lost.
+func TestRemedyForRecordsThatMayNotBeCopiedBelowTheFetchFloor(t *testing.T) {
+	withLeaderBehindTheFloor(t, func(c *cluster) {
+		c.nodes[3].damageBatches("t", containing("alice"))
+		c.expectCommand(1, "tier check t --verify")
+		c.reorder(3, 2)
+		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "save the partition's directory", "to its leader alone")
+		require.Contains(c, c.dumpedRecords(c.nodes[2].disk, firstSegmentOfT), "alice=1")
+		c.expectCommand(0, "reassign start t:0=3")
+		c.expectCommand(0, "scrub t --accept-loss", "given up")
+		c.requireKeysInTierAndOnDisks("bob,carol,")
+	})
+}

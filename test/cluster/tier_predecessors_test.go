@@ -1,0 +1,169 @@
+package cluster
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/internal/base/objectstore"
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
+	"github.com/kbroker/kbroker/internal/tier/manifest"
+)
+
+var predecessorSeeds = flag.Int("predecessor-seeds", 8, "histories in each test of objects that stand in for a lost one")
+
+// A replaced object stays for ten minutes.
+const longGrace = "remote.log.delete.grace.ms=600000"
+
+func doomedObjects(m *manifest.Manifest) (ids []manifest.ID) {
+	for _, d := range m.Doomed {
+		ids = append(ids, d.ID)
+	}
+	return ids
+}
+
+func withLongGrace(t *testing.T, configs string, test func(c *cluster)) {
+	withCompactedTier(t, 2, "min.insync.replicas=1 "+configs, test, append(oneTransactionLog, longGrace)...)
+}
+
+// awaitReplacement returns the manifests before and after the first object is replaced by a merge or a compaction.
+func (c *cluster) awaitReplacement(configs string) (before, after *manifest.Manifest) {
+	before = c.storedManifest("t")
+	c.setTopicConfigs("t", strings.Fields(configs)...)
+	time.Sleep(2 * time.Minute)
+	after = c.storedManifest("t")
+	require.NotEqual(c, before.Objects[0].ID, after.Objects[0].ID)
+	return before, after
+}
+
+// loseWithSomeSources deletes or damages the first object, and deletes some that it has replaced. It returns those.
+func (c *cluster) loseWithSomeSources(rng *rand.Rand, before, after *manifest.Manifest, share int) (missing []manifest.Object) {
+	if lost := after.Objects[0]; rng.IntN(2) == 0 {
+		c.deleteObjects(after, lost.ID)
+	} else {
+		require.True(c, c.bucket.Damage(lost.Key(after.Partition), lost.DataBytes/2))
+	}
+	for _, o := range before.Objects {
+		if o.End <= after.Objects[0].End && rng.IntN(100) < share {
+			missing = append(missing, o)
+			c.deleteObjects(after, o.ID)
+		}
+	}
+	c.commandLine("tier check t --verify")
+	time.Sleep(15 * time.Minute) // longer than the grace
+	if len(missing) > 0 {
+		c.expectCommand(0, "tier check t --verify --give-up-missing", fmt.Sprint(" and ", missing[len(missing)-1].End-1))
+	}
+	return missing
+}
+
+func inAny(objects []manifest.Object, offset int) bool {
+	return slices.ContainsFunc(objects, func(o manifest.Object) bool { return o.Base <= int64(offset) && int64(offset) < o.End })
+}
+
+func TestMergedObjectIsRestoredFromThoseThatItHasReplaced(t *testing.T) {
+	for seed := range uint64(*predecessorSeeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			withLongGrace(t, "cleanup.policy=delete "+uploadSoon, func(c *cluster) {
+				rng := rand.New(rand.NewPCG(seed, 3))
+				var h transactionHistory
+				for len(h.committed) < 60 {
+					h.write(c, rng, func(key string) string { return key + "=1" }, func() { time.Sleep(3 * time.Second) })
+				}
+				before, after := c.awaitReplacement(dropSoon)
+				missing := c.loseWithSomeSources(rng, before, after, int(seed%2)*30)
+				var keys string
+				for offset, committed := range h.committed {
+					if committed && !inAny(missing, offset) {
+						keys += offsetKey(offset) + ","
+					}
+				}
+				c.requireKeysInTierAndOnDisks(keys)
+			})
+		})
+	}
+}
+
+// writeTable writes values and tombstones for a few keys, some in transactions. It returns the offset of each key's last value.
+func (c *cluster) writeTable(rng *rand.Rand) map[string]int64 {
+	table, x := map[string]int64{}, c.txn("t")
+	defer x.cl.Close()
+	for range 20 {
+		var records []*kgo.Record
+		for range 1 + rng.IntN(3) {
+			records = append(records, recordOf(fmt.Sprint("key", rng.IntN(12), []string{"=1", "=2", ""}[rng.IntN(3)])))
+		}
+		require.NoError(c, x.cl.BeginTransaction())
+		require.NoError(c, x.cl.ProduceSync(c.Context(), records...).FirstErr())
+		commit := rng.IntN(4) > 0
+		x.end(kgo.TransactionEndTry(commit))
+		for _, r := range records {
+			if commit && r.Value == nil {
+				delete(table, string(r.Key))
+			} else if commit {
+				table[string(r.Key)] = r.Offset
+			}
+		}
+		time.Sleep(3 * time.Second)
+	}
+	last := recordOf("last=1") // Compaction would keep a tombstone at the end.
+	plain := c.client(kgo.DefaultProduceTopic("t"))
+	defer plain.Close()
+	require.NoError(c, plain.ProduceSync(c.Context(), last).FirstErr())
+	table["last"] = last.Offset
+	time.Sleep(3 * time.Second)
+	return table
+}
+
+// The replaced objects have aborted, superseded and deleted values, which must not come back. A missing one may have had the tombstone
+// for any value below it.
+func TestCompactedObjectIsRestoredFromThoseThatItHasReplaced(t *testing.T) {
+	const notYet = "min.compaction.lag.ms=3600000 max.compaction.lag.ms=3600000 delete.retention.ms=1800000 "
+	for seed := range uint64(*predecessorSeeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			withLongGrace(t, notYet+uploadSoon+" "+dropSoon, func(c *cluster) {
+				rng := rand.New(rand.NewPCG(seed, 4))
+				table := c.writeTable(rng)
+				before, after := c.awaitReplacement("min.compaction.lag.ms=0 max.compaction.lag.ms=10000")
+				missing := c.loseWithSomeSources(rng, before, after, int(seed%2)*10)
+				time.Sleep(time.Hour) // The tombstones go.
+				var keys string
+				for _, key := range slices.SortedFunc(maps.Keys(table), func(a, b string) int { return int(table[a] - table[b]) }) {
+					if len(missing) == 0 || table[key] >= missing[len(missing)-1].End {
+						keys += key + ","
+					}
+				}
+				c.requireKeysInTierAndOnDisks(keys)
+			})
+		})
+	}
+}
+
+// The store refuses to delete the replaced object until the tombstone for its value has left the tier.
+func TestDeletedKeyIsNotRestoredFromAnObjectThatItHasReplaced(t *testing.T) {
+	withCompactedTier(t, 2, "min.insync.replicas=1 "+uploadSoon+" "+dropSoon, func(c *cluster) {
+		c.leader("t", 0).store.SetHook(func(r memstore.Request) (f memstore.Fault) {
+			if r.Op == objectstore.OpDelete {
+				f.Err = objectstore.ErrUnavailable
+			}
+			return f
+		})
+		c.putAndWait(3*time.Second, "gone=1", "alice=1")
+		c.putAndWait(untilTombstonesAreGone, "gone", "bob=1")
+		m := c.storedManifest("t")
+		require.Equal(c, "1 alice=1, 3 bob=1", c.inBucket("t"))
+		require.Contains(c, string(c.bucket.Content(m.Doomed[0].Key(m.Partition))), "gone")
+		c.deleteObjects(m, m.Objects[0].ID)
+		c.deleteObjects(m, doomedObjects(m)[1:]...)
+		c.expectCommand(0, "tier check t --give-up-missing", "between the offsets 0 and")
+		require.NotContains(c, c.inBucket("t"), "gone")
+	})
+}

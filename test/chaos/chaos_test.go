@@ -63,6 +63,7 @@ var actions = []action{
 	{name: "lose-manifests", do: (*chaos).loseManifests, restarts: true},
 	{name: "damage-tier-end", do: (*chaos).damageTierEnd, restarts: true},
 	{name: "damage-tier-and-disks", do: (*chaos).damageTierAndDisks},
+	{name: "lose-merged-object", do: (*chaos).loseMergedObject},
 	{name: "flip-log", do: (*chaos).flipLogs, restarts: true},
 	{name: "flip-checkpoint", do: (*chaos).flipCheckpoints, restarts: true},
 }

@@ -62,7 +62,7 @@ func (c *chaos) damageLastUpload(n *kafka.Node, t *topic) {
 // their repair, and the tier needs them.
 func (c *chaos) damageTierAndDisks(*kafka.Node) {
 	const keeps = "local.retention.ms=3600000 remote.upload.interval.ms=1000"
-	t := c.topics[slices.IndexFunc(c.topics, func(t *topic) bool { return t.name == "tiered" })]
+	t := c.topic("tiered")
 	c.alter(t.name, keeps, keeps)
 	c.progress()
 	from := t.end(0)

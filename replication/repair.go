@@ -55,7 +55,8 @@ type Piece struct {
 	Next int64
 	// Batches are all that the source has in the piece. They are valid until the next Read.
 	Batches []byte
-	Source  int32
+	// With Range.TierMayLack, Source is also set beside an error that names a broker.
+	Source int32
 }
 
 // RangeReader reads the records that a repair needs from any replica that has them, leader or follower. It serves one round of repairs,
@@ -90,6 +91,9 @@ func (r *RangeReader) Read(ctx context.Context, want *Range, from int64) (Piece,
 		case errors.Is(err, ErrNoCopy):
 			missing.Next = min(missing.Next, piece.Next)
 		default:
+			if want.TierMayLack {
+				missing.Source = s.Broker
+			}
 			obstacle, want.Incomplete = fmt.Errorf("broker %d may have the records, but %w", s.Broker, err), true // mutant: silence-means-lost
 		}
 	}

@@ -76,7 +76,8 @@ type hole struct {
 	partition.Damage
 	// obstacle is nil before the first attempt.
 	obstacle error
-	onDisks  verdict
+	// onDisks is repair.onDisks of that attempt.
+	onDisks error
 }
 
 func (h *hole) lost() bool { return errors.Is(h.obstacle, replication.ErrNoCopy) }
@@ -219,7 +220,9 @@ func (s *damageState) summarize() (waiting, lost holeSummary) {
 
 func (s *holeSummary) String() string {
 	text := fmt.Sprintf("offsets %d to %d of %s in %s", s.first.From, s.first.To-1, s.tp, s.first.File)
-	if s.count > 1 {
+	if s.count == 2 {
+		text += ", and 1 more place that kbroker scrub lists"
+	} else if s.count > 2 {
 		text += fmt.Sprintf(", and %d more places that kbroker scrub lists", s.count-1)
 	}
 	return text

@@ -70,7 +70,7 @@ func (b *Broker) repairReplica(ctx context.Context, r *replica) {
 			break
 		}
 		s.countGivenUp(job)
-		job.onDisks = job.verdictOfDisks(err)
+		job.onDisks = job.resultOnDisks(err)
 		if err != nil && !job.needsTier {
 			err = job.leaveToTier(ctx, err)
 		}
@@ -178,8 +178,8 @@ type repair struct {
 	// missing is why a part of the hole was left, and failed is set if this replica could not store what it got.
 	missing error
 	failed  bool
-	// onDisks is what the attempt has learned of the other replicas. tierMayLack is set if it has asked them for that reason.
-	onDisks     verdict
+	// onDisks is why no other disk can close the hole, if the attempt has shown that. tierMayLack is set if an object may be damaged too.
+	onDisks     error
 	tierMayLack bool
 	// refused is set if missing says why the transactions at the hole keep it from being given up.
 	refused bool
@@ -208,8 +208,9 @@ func (j *repair) run(ctx context.Context) error {
 func (j *repair) fill(ctx context.Context) error {
 	r := j.r
 	j.want = r.rangeFor(j.hole)
-	j.want.CleanUpTo, j.want.FetchFloor = r.stored.CompactedOffset(), r.log().FetchFloor()
-	j.want.TierMayLack = j.tierMayLack && r.mayRepairBelowFloor()
+	if err := j.describeDisk(); err != nil {
+		return err
+	}
 	if j.intact = j.wholeInTier(j.freshTier); j.intact == nil {
 		if err := j.search(ctx); err != nil {
 			return err
@@ -226,9 +227,12 @@ func (j *repair) fill(ctx context.Context) error {
 func (j *repair) search(ctx context.Context) error {
 	r := j.r
 	if j.hole.From < j.want.FetchFloor && len(j.want.Sources) > 0 && !j.want.TierMayLack { // T14
+		if j.tierMayLack {
+			return errFloorNeedsLevel
+		}
 		return errBelowFetchFloor
 	}
-	j.firstHeld, j.missing = j.hole.From, nil
+	j.firstHeld = j.hole.From
 	readable := j.hole.Unreadable && r.log().ReadableAgain(j.hole)
 	for !readable && j.firstHeld < j.hole.To {
 		piece, err := j.read(ctx, j.firstHeld)
@@ -236,14 +240,6 @@ func (j *repair) search(ctx context.Context) error {
 			break
 		}
 		j.firstHeld = piece.Next
-	}
-	if floor := min(r.tierFloor(), j.want.CleanUpTo, j.hole.To); errors.Is(j.missing, errBelowFetchFloor) && floor > j.want.FetchFloor {
-		if err := r.log().RaiseFetchFloor(floor); err != nil { // The damage has kept the cleaner from following the sources.
-			r.stored.HandleError(err)
-			return err
-		}
-		j.want.FetchFloor = floor
-		return j.search(ctx)
 	}
 	if j.firstHeld == j.hole.To && !j.mayGiveUp() {
 		return j.missing
@@ -257,7 +253,7 @@ func (j *repair) store(ctx context.Context) error {
 	if j.floorHasChanged() {
 		return seglog.ErrChanged
 	}
-	r.compaction.RepairingFromCompacted(j.hole.From, min(j.want.FetchFloor, r.tierCleanUpTo())) // mutant: stale-progress
+	r.compaction.RepairingFromCompacted(j.hole.From, j.sourcesCleanUpTo()) // mutant: stale-progress
 	r.noteRefill()
 	err := r.stored.SyncCompactedOffset()
 	switch {
@@ -345,10 +341,7 @@ func (j *repair) noteGaps(from int64, piece replication.Piece) {
 // read keeps the reason for a missing piece. One that may pass outweighs a loss.
 func (j *repair) read(ctx context.Context, from int64) (replication.Piece, error) {
 	piece, err := j.reader.Read(ctx, &j.want, from)
-	if j.want.TierMayLack && errors.Is(err, errUnsafeCopy) {
-		err = errBelowFetchFloor
-	}
-	switch {
+	switch err = j.explainFloor(piece.Source, err); {
 	case err == nil && !slices.Contains(j.used, piece.Source):
 		j.used = append(j.used, piece.Source)
 	case err != nil && (j.missing == nil || !errors.Is(err, replication.ErrNoCopy)):

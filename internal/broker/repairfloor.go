@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -15,6 +16,9 @@ import (
 // brings no deleted key back (T14).
 
 var errBelowFetchFloor = errors.New("a copy from another replica could bring deleted keys back, because tombstones have been removed there")
+
+var errFloorNeedsLevel = fmt.Errorf("%w, and the disks can repair each other there only at kbroker.version 4; upgrade all nodes and run "+
+	"kbroker feature upgrade", tier.ErrBelowFetchFloor)
 
 // errUnsafeCopy is how a source that has the records says so.
 var errUnsafeCopy = kerr.OffsetNotAvailable
@@ -36,32 +40,62 @@ func (r *replica) tierCleanUpTo() int64 {
 	return 0
 }
 
-// floorHasChanged reports whether a pass or a download has outdated what the sources are told about this log.
+// describeDisk completes the request with what the sources must know of this log. The damage keeps the cleaner from raising the fetch
+// floor as the sources have, so that is done here.
+func (j *repair) describeDisk() error {
+	r, want := j.r, &j.want
+	want.TierMayLack, want.CleanUpTo = j.tierMayLack && r.mayRepairBelowFloor(), r.stored.CompactedOffset()
+	if floor := min(r.tierFloor(), want.CleanUpTo, r.uploadedBelow()); want.TierMayLack && j.hole.From < floor {
+		if err := r.log().RaiseFetchFloor(floor); err != nil {
+			r.stored.HandleError(err)
+			return err
+		}
+	}
+	want.FetchFloor = r.log().FetchFloor()
+	return nil
+}
+
+// floorHasChanged reports whether a pass or a download has outdated that.
 func (j *repair) floorHasChanged() bool {
 	want := &j.want
 	return j.r.log().FetchFloor() > max(want.FetchFloor, j.hole.From) || j.r.stored.CompactedOffset() < min(want.CleanUpTo, want.FetchFloor)
 }
 
-// verdict says what the other disks have of a hole whose records the tier may lack too.
-type verdict int8
+// sourcesCleanUpTo returns how far all records that the attempt may store are compacted.
+func (j *repair) sourcesCleanUpTo() int64 {
+	if j.intact == nil && j.firstHeld < j.hole.To {
+		return min(j.want.FetchFloor, j.r.tierCleanUpTo())
+	}
+	return j.r.tierCleanUpTo()
+}
 
-const (
-	notSearched verdict = iota
-	onNoDisk
-	mayNotBeCopied
-)
+// explainFloor replaces the error of a read by the remedy, if the hole has to stay because of T14. A disk that may have lost a removed
+// tombstone gives nothing up beside other replicas: it would then pass for compacted, and hand them the value.
+func (j *repair) explainFloor(source int32, err error) error {
+	floor := j.r.tierFloor()
+	switch isBehind := j.hole.From < floor && j.want.CleanUpTo < min(floor, j.hole.To); {
+	case !j.want.TierMayLack || len(j.want.Sources) == 0:
+	case isBehind && (errors.Is(err, errUnsafeCopy) || errors.Is(err, replication.ErrNoCopy)):
+		return fmt.Errorf("%w, and broker %d is behind in compaction, so it may still have deleted keys. Make another broker the leader, and "+
+			"repeat the scrub. Only if all others are behind too or lack the records, reassign the partition to this one alone; "+
+			"keys that were deleted in its damage then come back", tier.ErrBelowFetchFloor, j.r.b.o.NodeID)
+	case errors.Is(err, errUnsafeCopy):
+		return fmt.Errorf("%w. Broker %d has the records, but is behind in compaction, so they may include deleted keys. If that lasts, save "+
+			"the partition's directory there, remove that broker from the replicas, and repeat the scrub. kbroker kafka-dump-log prints "+
+			"the saved numbered segments, and marks damaged batches with isvalid: false", tier.ErrBelowFetchFloor, source)
+	}
+	return err
+}
 
-// verdictOfDisks takes the result of an attempt. Unless it is told that the tier may lack the records, a source denies those below
-// its fetch floor.
-func (j *repair) verdictOfDisks(failure error) verdict {
+// resultOnDisks returns nil unless an attempt has shown that no other disk can close the hole. Unless it is told that the tier may lack
+// the records, a source denies those below its fetch floor.
+func (j *repair) resultOnDisks(failure error) error {
 	switch {
 	case !j.tierMayLack && len(j.want.Sources) > 0:
-	case errors.Is(failure, replication.ErrNoCopy):
-		return onNoDisk
-	case errors.Is(failure, errBelowFetchFloor):
-		return mayNotBeCopied
+	case errors.Is(failure, replication.ErrNoCopy), errors.Is(failure, tier.ErrBelowFetchFloor):
+		return failure
 	}
-	return notSearched
+	return nil
 }
 
 // Unrepairable implements tier.Replica.
@@ -71,11 +105,12 @@ func (t tieredReplica) Unrepairable(d partition.Damage) error {
 	defer s.mu.Unlock()
 	if damaged := s.mu.replicas[t.r]; damaged != nil {
 		for _, h := range damaged.holes {
-			switch covers := h.From <= d.From && d.To <= h.To; {
-			case covers && h.onDisks == onNoDisk:
+			switch {
+			case h.From > d.From || d.To > h.To || h.onDisks == nil:
+			case errors.Is(h.onDisks, replication.ErrNoCopy):
 				return nil
-			case covers && h.onDisks == mayNotBeCopied:
-				return tier.ErrBelowFetchFloor
+			default:
+				return h.onDisks
 			}
 		}
 	}

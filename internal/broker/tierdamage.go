@@ -80,9 +80,9 @@ func (j *repair) leaveToTier(ctx context.Context, failure error) error {
 		return failure
 	case noCopy && (r.tierIsDisputed() || r.tierMayLack(rest) || !inTier && t.Writable() == nil): // A follower hears of uploads late.
 		return j.judgeByStore(ctx, rest, failure)
-	case errors.Is(failure, errBelowFetchFloor) && r.tierMayLack(rest):
+	case errors.Is(failure, tier.ErrBelowFetchFloor):
 		j.awaitWholeInTier()
-		return tier.ErrBelowFetchFloor
+		return failure
 	case inTier:
 		return j.requestUpload(ctx)
 	case noCopy && t.MayYetGet(rest):

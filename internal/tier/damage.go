@@ -251,7 +251,8 @@ func (p *Partition) replaceFromDisk(t *term, before *manifest.Manifest, o *manif
 		return err
 	}
 	entry.Written = o.Written
+	lossy := len(head) > 0 || from == o.Base && entry.Records < o.Records // The disk may have given records up.
 	return p.swap(t.ctx, t, func(m *manifest.Manifest) error {
-		return errors.Join(mayReplace(m), replaceDamaged(m, o, append(head, entry)))
+		return errors.Join(mayReplace(m), replaceDamaged(m, o, append(head, entry), lossy))
 	})
 }

@@ -40,7 +40,7 @@ func (p *Partition) deleteDoomed(t *term) error {
 			p.m.rounds.AddAt(p, at)
 			break
 		}
-		if erased := d.Since <= t.hurriedAt.Load(); !t.deleted[d.ID] && (erased || !p.mayStandInLocked(m, d)) {
+		if erased := d.Since <= t.hurriedAt.Load(); !t.deleted[d.ID] && (erased || !p.mayStandInLocked(t, m, d)) {
 			due, keys = append(due, d), append(keys, d.Key(p.id))
 			if compacted && !d.Page && d.Bytes >= manifest.MinSummarizedBytes {
 				keys = append(keys, d.SummaryKey(p.id))
@@ -48,6 +48,9 @@ func (p *Partition) deleteDoomed(t *term) error {
 		}
 	}
 	p.mu.Unlock()
+	if p.nextSuccessor(t) != nil {
+		p.m.transfers.Add(p)
+	}
 	if err := p.delete(t, keys); err != nil {
 		return err
 	}

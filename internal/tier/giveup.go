@@ -95,12 +95,8 @@ func (p *Partition) missingOnDisk(ranges []rebuild.Range) (missing []tierapi.Off
 	return missing
 }
 
-// ErrBelowFetchFloor is the way out if an object and a disk are damaged, and the disk may not copy the records from another (T14).
-var ErrBelowFetchFloor = errors.New("both an object in the tier and the disk are damaged, and another broker's copy cannot repair the disk: " +
-	"that could bring deleted keys back, or kbroker.version is below 4. Make the broker the leader whose disk has the least damage in " +
-	"kbroker scrub, and repeat the scrub. If this message stays, save the partition's directory on the other brokers, which may have the last " +
-	"copy of a record; kbroker kafka-dump-log prints its numbered segments, and marks damaged batches with isvalid: false. " +
-	"Then reassign the partition to its leader alone and repeat the scrub")
+// ErrBelowFetchFloor begins the errors that say why a disk may not be repaired from another, or give its records up (T14).
+var ErrBelowFetchFloor = errors.New("both an object in the tier and the disk are damaged")
 
 // spareBatches returns nil unless damage keeps the disk from uploading its part of an object again. The object's footer then has the
 // outcomes of the transactions, and the disk's intact batches stand in for its damaged blocks.

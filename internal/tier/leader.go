@@ -57,6 +57,9 @@ type term struct {
 	running, unanswered *appending
 	// deleted are the doomed objects that are gone. The next write strikes them out.
 	deleted map[manifest.ID]bool
+	// verifiedSuccessors are the objects of earlier terms whose predecessors may be deleted. nextSuccessor waits for that, or is nil.
+	verifiedSuccessors map[manifest.ID]bool
+	nextSuccessor      *manifest.ID
 	// sweepAt is zero if there can be no orphan.
 	sweepAt time.Time
 	// forceUpTo is the offset below which remote.copy.lag.* does not apply.
@@ -90,7 +93,7 @@ func (p *Partition) Lead(l Leadership) {
 		return
 	}
 	t := &term{epoch: l.Epoch, alone: l.Alone, unclean: l.Unclean, beganRecovering: l.Recovering,
-		pending: map[manifest.ID]bool{}, deleted: map[manifest.ID]bool{}}
+		pending: map[manifest.ID]bool{}, deleted: map[manifest.ID]bool{}, verifiedSuccessors: map[manifest.ID]bool{}}
 	t.ctx, t.cancel = context.WithCancel(p.m.ctx)
 	t.recovering.Store(l.Recovering)
 	t.began = time.Now()

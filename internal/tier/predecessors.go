@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/internal/tier/rebuild"
@@ -65,7 +65,7 @@ func (p *Partition) salvage(ctx context.Context, t *term, m *manifest.Manifest, 
 // swapSalvaged replaces an object by others that were made for the manifest before.
 func (p *Partition) swapSalvaged(ctx context.Context, t *term, before *manifest.Manifest, o *manifest.Object, with []manifest.Object) error {
 	return p.swap(ctx, t, func(m *manifest.Manifest) error {
-		return errors.Join(requireNotCompactedSince(before, m, o), replaceDamaged(m, o, with))
+		return errors.Join(requireNotCompactedSince(before, m, o), replaceDamaged(m, o, with, with[0].Flags&manifest.GivenUp != 0))
 	})
 }
 
@@ -77,17 +77,66 @@ func requireNotCompactedSince(before, m *manifest.Manifest, o *manifest.Object) 
 }
 
 // replaceDamaged also has the tombstones and markers counted again, because the tier may have removed more than the copy.
-func replaceDamaged(m *manifest.Manifest, o *manifest.Object, with []manifest.Object) error {
+// lossy is set if the new objects may lack records.
+func replaceDamaged(m *manifest.Manifest, o *manifest.Object, with []manifest.Object, lossy bool) error {
 	if c, first, last := &m.Compaction, max(o.Base, m.LogStart), min(o.End, m.Compaction.CleanUpTo)-1; first <= last {
 		c.Tombstones, c.Markers = c.Tombstones.Covering(first, last), c.Markers.Covering(first, last)
+	}
+	if lossy && o.Base < m.Compaction.CleanUpTo {
+		rebuild.Disqualify(m, o.End)
 	}
 	return m.Replace([]manifest.ID{o.ID}, with, time.Now().UnixMilli())
 }
 
-// mayStandInLocked reports whether a doomed object begins in a live one that may be damaged.
-func (p *Partition) mayStandInLocked(m *manifest.Manifest, d manifest.Doomed) bool {
-	return !d.Page && slices.ContainsFunc(p.mu.suspects, func(s suspect) bool {
-		o, live := m.Find(s.id)
-		return live && o.Base <= d.Base && d.Base < o.End
-	})
+// mayStandInLocked reports whether a doomed object begins in a live one that may be damaged. An earlier leader may have known that, so what
+// it has written is verified first.
+func (p *Partition) mayStandInLocked(t *term, m *manifest.Manifest, d manifest.Doomed) bool {
+	rest := m.From(d.Base)
+	if d.Page || d.Since == 0 || len(rest) == 0 || d.Base < rest[0].Base {
+		return false
+	}
+	successor := rest[0].ID
+	if p.suspectIndexLocked(successor) >= 0 {
+		return true
+	}
+	if d.Since >= t.began.UnixMilli() || t.verifiedSuccessors[successor] {
+		return false
+	}
+	t.nextSuccessor = &successor
+	return true
+}
+
+func (p *Partition) nextSuccessor(t *term) *manifest.ID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return t.nextSuccessor
+}
+
+// verifySuccessor does the verification that mayStandInLocked has asked for.
+func (p *Partition) verifySuccessor() {
+	t, m := p.term.Load(), p.Current()
+	if t == nil || m == nil {
+		return
+	}
+	id := p.nextSuccessor(t)
+	if id == nil {
+		return
+	}
+	var err error
+	if o, live := m.Find(*id); live {
+		err = bucket.Verify(t.ctx, p.m.o.Store, p.id, &o)
+	}
+	if bucket.Damaged(err) {
+		p.ReportDamage(*id, err)
+		err = nil
+	}
+	p.mu.Lock()
+	t.nextSuccessor, t.verifiedSuccessors[*id] = nil, err == nil
+	p.mu.Unlock()
+	if err != nil {
+		p.m.rareLog.Warn("replaced objects stay until their successor can be verified", zap.Stringer("partition", p.name), zap.Error(err))
+		p.m.rounds.AddAt(p, time.Now().Add(p.m.o.Config().TaskInterval))
+		return
+	}
+	p.Wake()
 }

@@ -19,6 +19,7 @@ import (
 // transfer does one piece of the work that moves whole objects. The round that follows queues the next, so partitions
 // take turns.
 func (p *Partition) transfer() {
+	p.verifySuccessor()
 	p.repairOne()
 	t, err := p.leading()
 	l, now := p.loaded.Load(), time.Now()

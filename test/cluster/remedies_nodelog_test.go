@@ -41,7 +41,7 @@ func giveUpRecordsAsTheLogSays(s *story) {
 		n.damageBatches("plain", containing(doomedKey))
 	}
 	s.expectCommand(1, "scrub plain")
-	s.terminal().typeIn(typedLine{"health", 1, "and 1 more places that kbroker scrub lists"}, typedLine{"kbroker scrub", 1, "3-3 lost"})
+	s.terminal().typeIn(typedLine{"health", 1, "and 1 more place that kbroker scrub lists"}, typedLine{"kbroker scrub", 1, "3-3 lost"})
 	lost := logs.FilterMessageSnippet("no replica has these damaged records").All()
 	require.NotEmpty(s, lost)
 	s.follow(strings.Replace(lost[0].Message, "TOPIC", "plain", 1), `scrub .*--accept-loss`, "1-1 given up", "3-3 given up")

@@ -14,17 +14,17 @@ import (
 )
 
 // lowerToLevel3 gives the cluster the feature level of release 0.3.0, which no command can.
-func (s *story) lowerToLevel3() {
-	for _, n := range s.running() { // Only the active controller succeeds.
+func (c *cluster) lowerToLevel3() {
+	for _, n := range c.running() { // Only the active controller succeeds.
 		if n.roles == brokerOnly {
 			continue
 		}
-		n.node.Parts().Quorum.Propose(s.Context(), []metadata.Record{
+		n.node.Parts().Quorum.Propose(c.Context(), []metadata.Record{
 			&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelTieredStorage},
 		})
 	}
-	s.await("the level", func() bool {
-		return s.nodes[1].node.Parts().Metadata.Image().Feature(metadata.FeatureKbrokerVersion) == metadata.LevelTieredStorage
+	c.await("the level", func() bool {
+		return c.nodes[1].node.Parts().Metadata.Image().Feature(metadata.FeatureKbrokerVersion) == metadata.LevelTieredStorage
 	})
 }
 

@@ -45,8 +45,13 @@ func TestDisksCompleteEachOtherBelowTheFetchFloor(t *testing.T) {
 					c.nodes[2].damageBatches("t", containing(own[0]))
 					c.nodes[3].damageBatches("t", containing(own[1]))
 					c.expectCommand(1, "tier check t --verify")
-					c.expectCommand(1, "scrub t --wait 1m", "--accept-loss")
-					c.expectCommand(0, "scrub t --accept-loss", "3-3")
+					if name == "missing object" {
+						c.expectCommand(1, "scrub t --wait 1m", "--accept-loss")
+						c.expectCommand(0, "scrub t --accept-loss", "3-3")
+					} else {
+						c.expectCommand(1, "scrub t --wait 1m", "--give-up-missing")
+						c.expectCommand(0, "tier check t --verify --give-up-missing", "between the offsets 3 and 3")
+					}
 					c.requireKeysInTierAndOnDisks("alice,bob,dave,erin,frank,last,")
 				})
 			})
@@ -62,6 +67,26 @@ func TestObjectIsGivenUpIfNoDiskHasTheRecordBelowTheFetchFloor(t *testing.T) {
 		c.expectCommand(1, "scrub t --wait 1m", "--give-up-missing")
 		c.expectCommand(0, "tier check t --verify --give-up-missing", "between the offsets 3 and 3")
 		c.requireKeysInTierAndOnDisks("alice,bob,dave,erin,frank,last,")
+	})
+}
+
+func TestRemedyForDisksThatCannotRepairEachOtherBelowTheFetchFloorAtLevel3(t *testing.T) {
+	withKeysOnTwoDisks(t, func(c *cluster) {
+		time.Sleep(untilTombstonesAreGone)
+		c.lowerToLevel3()
+		require.NoError(c, c.nodes[1].stop()) // The active controller has not seen that record.
+		require.NoError(c, c.nodes[1].start())
+		time.Sleep(10 * time.Second)
+		m := c.storedManifest("t")
+		c.deleteObjects(m, m.Objects[0].ID)
+		c.nodes[2].damageBatches("t", containing("alice"))
+		c.nodes[3].damageBatches("t", containing("erin"))
+		c.expectCommand(1, "tier check t --verify")
+		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "kbroker feature upgrade")
+		c.expectCommand(0, "feature upgrade")
+		time.Sleep(time.Second) // The brokers learn of it.
+		c.expectCommand(0, "scrub t --wait 1m")
+		c.requireKeysInTierAndOnDisks("alice,bob,carol,dave,erin,frank,last,")
 	})
 }
 
@@ -110,8 +135,8 @@ func (c *cluster) restartWithCleaner(n *clusterNode) {
 
 func TestRecordsBelowTheFetchFloorOfAFollowerAreNotGivenUp(t *testing.T) {
 	withLeaderBehindTheFloor(t, func(c *cluster) {
-		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "Make the broker the leader whose disk has the least damage")
-		c.expectCommand(1, "tier check t --verify --give-up-missing", "could bring deleted keys back")
+		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "broker 2 is behind in compaction", "Make another broker the leader")
+		c.expectCommand(1, "tier check t --verify --give-up-missing", "broker 2 is behind in compaction")
 		c.reorder(3, 2)
 		c.expectCommand(0, "scrub t --wait 5m")
 		c.restartWithCleaner(c.nodes[2])
@@ -125,10 +150,29 @@ func TestRemedyForRecordsThatMayNotBeCopiedBelowTheFetchFloor(t *testing.T) {
 		c.nodes[3].damageBatches("t", containing("alice"))
 		c.expectCommand(1, "tier check t --verify")
 		c.reorder(3, 2)
-		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "save the partition's directory", "to its leader alone")
+		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "Broker 2 has the records, but is behind", "save the partition's directory")
 		require.Contains(c, c.dumpedRecords(c.nodes[2].disk, firstSegmentOfT), "alice=1")
 		c.expectCommand(0, "reassign start t:0=3")
 		c.expectCommand(0, "scrub t --accept-loss", "given up")
 		c.requireKeysInTierAndOnDisks("bob,carol,")
 	})
+}
+
+// No copy has the tombstone. If broker 2 gave it up and compacted, it would pass for a source, and hand the value to the other.
+func TestDiskThatIsBehindGivesNothingUpBelowTheFetchFloor(t *testing.T) {
+	for _, order := range [][]int32{{2, 3}, {3, 2}} {
+		withLeaderBehindTheFloor(t, func(c *cluster) {
+			c.nodes[3].zeroOffsets(1, 4)
+			c.expectCommand(1, "tier check t --verify")
+			c.commandLine("scrub t")
+			c.restartWithCleaner(c.nodes[2])
+			c.awaitInSync()
+			c.reorder(order...)
+			c.expectCommand(1, "tier check t --verify")
+			c.expectCommand(1, "scrub t --accept-loss --wait 5m", "broker 2 is behind in compaction")
+			c.expectCommand(0, "reassign start t:0=3")
+			c.expectCommand(0, "scrub t --accept-loss", "given up")
+			c.requireKeysInTierAndOnDisks("carol,")
+		})
+	}
 }

@@ -132,7 +132,7 @@ func TestCompactedObjectIsRestoredFromThoseThatItHasReplaced(t *testing.T) {
 			withLongGrace(t, notYet+uploadSoon+" "+dropSoon, func(c *cluster) {
 				rng := rand.New(rand.NewPCG(seed, 4))
 				table := c.writeTable(rng)
-				before, after := c.awaitReplacement("min.compaction.lag.ms=0 max.compaction.lag.ms=10000")
+				before, after := c.awaitReplacement(compactNow)
 				missing := c.loseWithSomeSources(rng, before, after, int(seed%2)*10)
 				time.Sleep(time.Hour) // The tombstones go.
 				var keys string
@@ -165,5 +165,90 @@ func TestDeletedKeyIsNotRestoredFromAnObjectThatItHasReplaced(t *testing.T) {
 		c.deleteObjects(m, doomedObjects(m)[1:]...)
 		c.expectCommand(0, "tier check t --give-up-missing", "between the offsets 0 and")
 		require.NotContains(c, c.inBucket("t"), "gone")
+	})
+}
+
+// withMergedObject has twelve objects of one record merged into one.
+func withMergedObject(t *testing.T, test func(c *cluster, before, after *manifest.Manifest)) {
+	withLongGrace(t, "cleanup.policy=delete "+uploadSoon, func(c *cluster) {
+		for i := range 12 {
+			c.putAndWait(3*time.Second, fmt.Sprint(i, "=1"))
+		}
+		before, after := c.awaitReplacement(dropSoon)
+		test(c, before, after)
+	})
+}
+
+func TestNewLeaderOfADamagedObjectKeepsThoseThatItHasReplaced(t *testing.T) {
+	withMergedObject(t, func(c *cluster, before, after *manifest.Manifest) {
+		require.True(c, c.bucket.Damage(after.Objects[0].Key(after.Partition), 70))
+		c.deleteObjects(after, before.Objects[3].ID)
+		for _, n := range c.replicasOf("t") {
+			require.NoError(c, n.stop())
+			require.NoError(c, n.start())
+			c.awaitInSync()
+		}
+		time.Sleep(15 * time.Minute)
+		c.expectCommand(0, "tier check t --verify --give-up-missing", "between the offsets 3 and 3")
+		c.requireKeysInTierAndOnDisks("0,1,2,4,5,6,7,8,9,10,11,")
+	})
+}
+
+func TestObjectNeedsNoneThatItHasReplacedBelowTheLogStart(t *testing.T) {
+	withMergedObject(t, func(c *cluster, before, after *manifest.Manifest) {
+		c.expectCommand(0, "topic delete-records t --before-offset 5 --execute")
+		time.Sleep(time.Minute)
+		c.deleteObjects(after, after.Objects[0].ID, before.Objects[3].ID)
+		c.commandLine("tier check t --verify")
+		time.Sleep(time.Minute)
+		c.requireKeysInTierAndOnDisks("5,6,7,8,9,10,11,")
+	})
+}
+
+// withLargeObjects does not compact until the test asks for it. A pass closes its objects at 4 MiB.
+func withLargeObjects(t *testing.T, test func(c *cluster, padding []string)) {
+	const configs = "cleanup.policy=compact,delete segment.bytes=100000000 min.compaction.lag.ms=3600000 max.compaction.lag.ms=3600000 "
+	withLongGrace(t, configs+"delete.retention.ms=1800000 "+dropSoon, func(c *cluster) {
+		var padding []string
+		for i := range 10 {
+			padding = append(padding, halfBlock(fmt.Sprint(i)))
+		}
+		test(c, padding)
+	})
+}
+
+const compactNow = "min.compaction.lag.ms=0 max.compaction.lag.ms=10000"
+
+func TestPartOfASplitObjectIsRestoredFromTheOneThatItHasReplaced(t *testing.T) {
+	withLargeObjects(t, func(c *cluster, padding []string) {
+		c.putAndWait(0, slices.Concat([]string{"last=1"}, padding, []string{"last=2"})...)
+		c.uploadAll(12)
+		_, after := c.awaitReplacement(compactNow)
+		require.EqualValues(c, 9, after.Objects[1].Base)
+		c.expectCommand(0, "topic delete-records t --before-offset 9 --execute")
+		time.Sleep(time.Minute)
+		c.deleteObjects(after, after.Objects[1].ID)
+		c.commandLine("tier check t --verify")
+		time.Sleep(time.Minute)
+		c.requireKeysInTierAndOnDisks("8,9,last,")
+	})
+}
+
+// The tombstone is given up after it was applied, and the next pass hides that gap.
+func TestObjectIsNotRestoredFromOneThatItHasReplacedAfterALoss(t *testing.T) {
+	withLargeObjects(t, func(c *cluster, padding []string) {
+		c.putAndWait(0, append([]string{"gone=1"}, padding[:8]...)...)
+		c.uploadAll(9)
+		c.putAndWait(5*time.Second, "gone", "a=1", "a=2")
+		c.putAndWait(5*time.Second, "b=1", "b=2")
+		before, after := c.awaitReplacement(compactNow)
+		c.deleteObjects(after, after.Objects[1].ID, before.Objects[1].ID)
+		c.expectCommand(0, "tier check t --give-up-missing", "between the offsets 9 and 11")
+		c.putAndWait(time.Minute, "b=3")
+		c.deleteObjects(after, after.Objects[0].ID)
+		c.commandLine("tier check t --verify")
+		time.Sleep(time.Minute)
+		c.expectCommand(0, "tier check t --give-up-missing", "between the offsets 0 and 8")
+		c.requireKeysInTierAndOnDisks("b,")
 	})
 }

@@ -1,6 +1,7 @@
 package rebuild
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -40,9 +41,9 @@ func FindPredecessors(
 	ctx context.Context, store objectstore.Store, m *manifest.Manifest, lost *manifest.Object, removedBelow int64, cfg *config.Topic,
 ) (*Predecessors, error) {
 	p := &Predecessors{store: store, m: m, lost: lost, dirtyFrom: m.Compaction.CleanUpTo}
-	for _, d := range slices.Backward(m.Doomed) {
+	for i, d := range slices.Backward(m.Doomed) {
 		clean := max(cleanWhenReplaced(m, d), d.Base)
-		if d.Page || d.Base < m.Objects[0].Base || d.Base >= max(lost.End, m.Compaction.CleanUpTo) || clean < removedBelow {
+		if d.Page || endsBy(m.Doomed[i:], lost.Base) || d.Base >= max(lost.End, m.Compaction.CleanUpTo) || clean < removedBelow {
 			continue
 		}
 		if d.Base < m.WholeFrom && clean == d.Base { // A leader may have replaced it because it lacked records.
@@ -63,6 +64,11 @@ func FindPredecessors(
 	return p, p.mapKeys(ctx, cfg)
 }
 
+// endsBy reports whether the first object is known to end at an offset or below, because one swap dooms consecutive objects.
+func endsBy(doomed []manifest.Doomed, offset int64) bool {
+	return len(doomed) > 1 && doomed[1].Since == doomed[0].Since && doomed[0].Base < doomed[1].Base && doomed[1].Base <= offset
+}
+
 // cleanWhenReplaced returns how far the tier was compacted while an object was still live.
 func cleanWhenReplaced(m *manifest.Manifest, d manifest.Doomed) (clean int64) {
 	for _, s := range m.Compaction.Sifts {
@@ -74,7 +80,18 @@ func cleanWhenReplaced(m *manifest.Manifest, d manifest.Doomed) (clean int64) {
 	return clean
 }
 
-// open returns nil for an object that is of no use. A restore or a takeover may have given its offsets to other records.
+// Disqualify ends the grace of the replaced objects that begin below an offset, so that none is used again. Call it if records
+// below there are lost: a tombstone for their values may be among those, and after the next pass nothing shows the gap.
+func Disqualify(m *manifest.Manifest, below int64) {
+	for i := range m.Doomed {
+		if d := &m.Doomed[i]; !d.Page && d.Base < below {
+			d.Since = 0
+		}
+	}
+	slices.SortStableFunc(m.Doomed, func(a, b manifest.Doomed) int { return cmp.Compare(min(a.Since, 1), min(b.Since, 1)) })
+}
+
+// open returns nil for an object that is disqualified or of no use. A restore or a takeover may have given its offsets to other records.
 func (p *Predecessors) open(ctx context.Context, d manifest.Doomed) (*source, error) {
 	f, err := Identify(ctx, p.store, p.m.Partition, d.ID, d.Bytes)
 	switch {
@@ -141,7 +158,7 @@ func (p *Predecessors) Complete(ctx context.Context) (complete bool, err error) 
 		return false, err
 	}
 	complete = true
-	err = p.after(own).visit(ctx, p.store, p.lost.Base, p.lost.End, func(_ int64, piece piece) error {
+	err = p.after(own).visit(ctx, p.store, max(p.lost.Base, p.m.LogStart), p.lost.End, func(_ int64, piece piece) error {
 		complete = complete && piece.source != nil
 		return nil
 	})

@@ -35,7 +35,7 @@ type Range struct{ Base, End int64 }
 // Salvaged is the result of Salvage.
 type Salvaged struct {
 	Objects []manifest.Object
-	// Unreadable has the offsets that neither the object nor a predecessor has.
+	// Unreadable has the offsets that neither the object nor a predecessor has, except for ranges below the log start.
 	Unreadable []Range
 }
 
@@ -92,7 +92,10 @@ func (s *salvage) addPiece(ctx context.Context, from int64, p piece) error {
 		batches, err := s.Predecessors.compact(p)
 		return cmp.Or(err, s.addBatches(ctx, batches))
 	}
-	if s.Unreadable = append(s.Unreadable, Range{from, p.end}); s.Spare == nil {
+	if p.end > s.m.LogStart {
+		s.Unreadable = append(s.Unreadable, Range{from, p.end})
+	}
+	if s.Spare == nil {
 		return nil
 	}
 	return s.Spare(from, p.end, func(b record.Batch) error {

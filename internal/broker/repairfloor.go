@@ -76,9 +76,9 @@ func (j *repair) explainFloor(source int32, err error) error {
 	switch isBehind := j.hole.From < floor && j.want.CleanUpTo < min(floor, j.hole.To); {
 	case !j.want.TierMayLack || len(j.want.Sources) == 0:
 	case isBehind && (errors.Is(err, errUnsafeCopy) || errors.Is(err, replication.ErrNoCopy)):
-		return fmt.Errorf("%w, and broker %d is behind in compaction, so it may still have deleted keys. Make another broker the leader, and "+
-			"repeat the scrub. Only if all others are behind too or lack the records, reassign the partition to this one alone; "+
-			"keys that were deleted in its damage then come back", tier.ErrBelowFetchFloor, j.r.b.o.NodeID)
+		return fmt.Errorf("%w, and broker %d is behind in compaction, so it may still have deleted keys. Let another broker lead, and follow "+
+			"the advice for that one. Only if all others are behind too, or their disks begin above these offsets, reassign the partition to "+
+			"this one alone; keys that were deleted in its damage then come back", tier.ErrBelowFetchFloor, j.r.b.o.NodeID)
 	case errors.Is(err, errUnsafeCopy):
 		return fmt.Errorf("%w. Broker %d has the records, but is behind in compaction, so they may include deleted keys. If that lasts, save "+
 			"the partition's directory there, remove that broker from the replicas, and repeat the scrub. kbroker kafka-dump-log prints "+

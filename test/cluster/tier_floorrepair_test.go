@@ -135,7 +135,7 @@ func (c *cluster) restartWithCleaner(n *clusterNode) {
 
 func TestRecordsBelowTheFetchFloorOfAFollowerAreNotGivenUp(t *testing.T) {
 	withLeaderBehindTheFloor(t, func(c *cluster) {
-		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "broker 2 is behind in compaction", "Make another broker the leader")
+		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "broker 2 is behind in compaction", "Let another broker lead")
 		c.expectCommand(1, "tier check t --verify --give-up-missing", "broker 2 is behind in compaction")
 		c.reorder(3, 2)
 		c.expectCommand(0, "scrub t --wait 5m")
@@ -175,4 +175,32 @@ func TestDiskThatIsBehindGivesNothingUpBelowTheFetchFloor(t *testing.T) {
 			c.requireKeysInTierAndOnDisks("carol,")
 		})
 	}
+}
+
+// Broker 3 has dropped the segment, so nothing else is left.
+func TestRemedyForTheLastDiskThatIsBehindBelowTheFetchFloor(t *testing.T) {
+	withCompactedTier(t, 2, "min.insync.replicas=1", func(c *cluster) {
+		behind := c.nodes[2]
+		c.reorder(3, 2)
+		c.putAndWait(0, "gone=1", "alice=1", "gone", "bob=1", "carol=1")
+		c.awaitInSync()
+		require.NoError(c, behind.stop())
+		c.setTopicConfigs("t", dropSoon)
+		time.Sleep(untilTombstonesAreGone)
+		c.setTopicConfigs("t", "local.retention.ms=-2")
+		m := c.storedManifest("t")
+		c.deleteObjects(m, m.Objects[0].ID)
+		behind.zeroOffsets(3, 4)
+		behind.store.SetAway(true) // It would start over at the end of the tier.
+		require.NoError(c, behind.start())
+		c.awaitInSync()
+		c.reorder(2, 3)
+		behind.store.SetAway(false)
+		c.expectCommand(1, "tier check t --verify")
+		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "reassign the partition to this one alone")
+		c.expectCommand(0, "reassign start t:0=2")
+		c.expectCommand(0, "scrub t --accept-loss", "3-3")
+		time.Sleep(untilTombstonesAreGone)
+		c.requireKeysInTierAndOnDisks("alice,carol,")
+	})
 }

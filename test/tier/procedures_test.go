@@ -23,7 +23,9 @@ func runProcedures(t *testing.T, storeFlag string) {
 	if testing.Short() {
 		pattern = shortProcedures
 	}
-	output, err := kafka.Command(t.Context(), "go", "test", "-count=1", "-timeout=50m", "-run", pattern, "../cluster", storeFlag).CombinedOutput()
+	const fewHistories = "-predecessor-seeds=2" // Each takes a minute on a server.
+	output, err := kafka.Command(t.Context(), "go", "test", "-count=1", "-timeout=50m", "-run", pattern, "../cluster", storeFlag, fewHistories).
+		CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	require.NotContains(t, string(output), "no tests to run")
 	t.Logf("%s", output)

@@ -74,7 +74,11 @@ func (j *repair) sourcesCleanUpTo() int64 {
 func (j *repair) explainFloor(source int32, err error) error {
 	floor := j.r.tierFloor()
 	switch isBehind := j.hole.From < floor && j.want.CleanUpTo < min(floor, j.hole.To); {
-	case !j.want.TierMayLack || len(j.want.Sources) == 0:
+	case !j.tierMayLack || len(j.want.Sources) == 0:
+	case !j.want.TierMayLack: // A source then denies what it has below its floor, which may be anywhere in the compacted part.
+		if errors.Is(err, replication.ErrNoCopy) && j.hole.From < j.r.tierCleanUpTo() {
+			return errFloorNeedsLevel
+		}
 	case isBehind && (errors.Is(err, errUnsafeCopy) || errors.Is(err, replication.ErrNoCopy)):
 		return fmt.Errorf("%w, and broker %d is behind in compaction, so it may still have deleted keys. Let another broker lead, and follow "+
 			"the advice for that one. Only if all others are behind too, or their disks begin above these offsets, reassign the partition to "+

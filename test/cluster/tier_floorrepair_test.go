@@ -70,13 +70,31 @@ func TestObjectIsGivenUpIfNoDiskHasTheRecordBelowTheFetchFloor(t *testing.T) {
 	})
 }
 
+func (c *cluster) runAtLevel3() {
+	c.lowerToLevel3()
+	require.NoError(c, c.nodes[1].stop()) // The active controller has not seen that record.
+	require.NoError(c, c.nodes[1].start())
+	time.Sleep(10 * time.Second)
+}
+
+// At that level, the follower answers as if it lacked them.
+func TestRecordsBelowTheFetchFloorOfAFollowerAreNotGivenUpAtLevel3(t *testing.T) {
+	withLeaderBehindTheFloor(t, func(c *cluster) {
+		c.runAtLevel3()
+		c.expectCommand(1, "scrub t --accept-loss --wait 1m", "kbroker feature upgrade")
+		c.expectCommand(1, "tier check t --verify --give-up-missing", "kbroker feature upgrade")
+		c.reorder(3, 2)
+		c.expectCommand(0, "scrub t --wait 5m")
+		c.expectCommand(0, "feature upgrade")
+		c.restartWithCleaner(c.nodes[2])
+		c.requireKeysInTierAndOnDisks("alice,bob,carol,")
+	})
+}
+
 func TestRemedyForDisksThatCannotRepairEachOtherBelowTheFetchFloorAtLevel3(t *testing.T) {
 	withKeysOnTwoDisks(t, func(c *cluster) {
 		time.Sleep(untilTombstonesAreGone)
-		c.lowerToLevel3()
-		require.NoError(c, c.nodes[1].stop()) // The active controller has not seen that record.
-		require.NoError(c, c.nodes[1].start())
-		time.Sleep(10 * time.Second)
+		c.runAtLevel3()
 		m := c.storedManifest("t")
 		c.deleteObjects(m, m.Objects[0].ID)
 		c.nodes[2].damageBatches("t", containing("alice"))

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 	"github.com/kbroker/kbroker/test/rig"
 )
 
@@ -91,8 +92,8 @@ func (c *chaos) overwriteDisks(n *kafka.Node) {
 	c.whileDown(n, func() { tar("-xf", excluded...) })
 	var refused bool
 	c.Await("health or a refusal", func(ctx context.Context) error {
-		out, err := c.Command(ctx, "health")
-		if refused = strings.Contains(out, "copied over newer ones"); refused {
+		out, err := c.Command(ctx, "health", "--json")
+		if refused = healthreport.Parse(out).Has("replica-cannot-open", "copied over newer ones"); refused {
 			return nil
 		}
 		return err

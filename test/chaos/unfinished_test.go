@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 	"github.com/kbroker/kbroker/test/rig"
 )
 
@@ -68,10 +68,8 @@ func (c *chaos) electUnfinishedCopy(leader *kafka.Node) {
 	c.awaitHolds(leader, strays, "successor", true)
 	c.Await("the report of the loss", func(ctx context.Context) error {
 		want := fmt.Sprintf("%s on broker %d (offsets from %d on, and earlier values of their keys", id, copying.ID, copied)
-		if out, _ := c.Command(ctx, "health"); !strings.Contains(out, want) { // it fails for a minute, and only warns after that
-			return fmt.Errorf("kbroker health does not say %q:\n%s", want, out)
-		}
-		return nil
+		out, _ := c.Command(ctx, "health", "--json") // it fails for a minute, and only warns after that
+		return healthreport.Parse(out).Check("data-loss", want)
 	})
 
 	t.Producer.Close()

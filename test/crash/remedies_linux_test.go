@@ -20,6 +20,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/security/auth/pki"
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 	"github.com/kbroker/kbroker/test/long"
 )
 
@@ -206,7 +207,7 @@ func TestRemedyForAProviderOfFIPS(t *testing.T) {
 	n.start()
 	n.expect(true, "$KBROKER user set ann --password hush", "")
 	n.fill()
-	n.expect(false, "$KBROKER health", advice)
+	require.NoError(t, healthreport.Parse(n.expect(false, "$KBROKER health --json", "")).Check("protection-not-applied", advice))
 	require.NoError(t, handshake())
 	require.Zero(t, n.terminate())
 
@@ -215,7 +216,7 @@ func TestRemedyForAProviderOfFIPS(t *testing.T) {
 	require.ErrorContains(t, handshake(), "handshake failure")
 	n.check()
 	n.expect(true, "$KBROKER key get state k --command-config client --bootstrap "+n.spare, "committed")
-	require.NotContains(t, n.expect(true, "$KBROKER health --wait 1m", ""), advice)
+	require.NoError(t, healthreport.Parse(n.expect(true, "$KBROKER health --wait 1m --json", "")).CheckWithout("protection-not-applied"))
 }
 
 // The flag has a fixed port, so the broker gets a loopback address of its own.

@@ -38,10 +38,10 @@ func TestDisksPage(t *testing.T) {
 		first.Run("kbroker topic create orders --replication-factor 3 --bootstrap HOST:9092")
 		first.produce(t, "orders")
 		if *volumeType != "" {
-			first.Await("kbroker health --bootstrap HOST:9092", "is full")
+			first.AwaitFinding("kbroker health --bootstrap HOST:9092", "disk-full")
 			crowdAndRestart(t, nodes, round)
 			first.produce(t, "orders") // a start may find a little more than the reserve free
-			first.Await("kbroker health --bootstrap HOST:9092", "is full")
+			first.AwaitFinding("kbroker health --bootstrap HOST:9092", "disk-full")
 		}
 		if round == 0 {
 			require.Contains(t, page.Run(heading, first), "orders")
@@ -74,7 +74,7 @@ func giveUpDamagedRecords(t *testing.T, page *Page, first *Machine) {
 	content, err := os.ReadFile(segment)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(segment, bytes.Replace(content, []byte("second"), []byte("broken"), 1), 0o600))
-	first.Await("kbroker scrub; kbroker health", "no other replica has:")
+	first.AwaitFinding("kbroker scrub >/dev/null 2>&1; kbroker health", "records-unrecoverable")
 	assertShown(t, page.Listing(heading), first.Run("kbroker health || true"))
 	page.Run(heading, first)
 	require.Equal(t, "first\nthird\n", first.Run("kbroker consume orders --until end 2>/dev/null"))

@@ -62,7 +62,7 @@ func TestMirrorMigrationPage(t *testing.T) {
 	require.Equal(t, "new\n", m.Run("kbroker consume orders --group billing --until end 2>/dev/null"))
 
 	source.Run("echo eve:Riga | kbroker produce customers --key-separator :")
-	m.Await("kbroker health --json", "mirror-late-write")
+	m.AwaitFinding("kbroker health", "mirror-late-write")
 	page.Run("A producer was forgotten", m)
 	page.Run("A producer was forgotten", m)
 	require.Contains(t, m.Run("kbroker consume customers-late --until end"), "Riga")

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 	"github.com/kbroker/kbroker/test/long"
 )
 
@@ -38,7 +39,7 @@ func TestReadersAndTopicTools(t *testing.T) {
 	page.Run("Keep tombstones for a group", m)
 
 	m.Run(dropHold + "86400000")
-	m.Await("kbroker health", "no longer in")
+	m.AwaitFinding("kbroker health", "hold-ending")
 	assertShown(t, tools.Listing("When a tool has dropped a hold"), m.Run("kbroker health"))
 	tools.Run("When a tool has dropped a hold", m)
 	m.Await(describe, "held beyond")
@@ -48,7 +49,7 @@ func TestReadersAndTopicTools(t *testing.T) {
 	m.Run(consume + "1")
 	readAs("indexer-1", 2)
 	readAs("rdkafka", 1)
-	m.Await("kbroker health", `group "search" has missed`, `client "indexer-1"`)
+	m.AwaitFinding("kbroker health", "tombstones-missed", `group "search"`, `client "indexer-1"`)
 	m.Await(describe, "rdkafka")
 	assertShown(t, page.Listing("When a reader misses tombstones"), m.Run("kbroker health"))
 	assertShown(t, page.Listing("Readers that keep their own offsets"), m.Run(describe))
@@ -56,7 +57,8 @@ func TestReadersAndTopicTools(t *testing.T) {
 	page.Run("When a reader misses tombstones", m)
 	require.Contains(t, m.Run(consume+"2"), "Lima")
 	page.Run("End a report", m)
-	require.NotContains(t, m.Run("kbroker health"), "tombstones")
+	health := healthreport.Parse(m.Run("kbroker health --json"))
+	require.NoError(t, health.CheckWithout("tombstones-missed", "tombstone-reports-dropped", "hold-ending", "tombstones-wait-for-replica"))
 	page.Run("Make Kafka Streams rebuild its state", m)
 	tools.Run("Web UIs", m)
 }

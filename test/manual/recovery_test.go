@@ -119,7 +119,7 @@ func loseTheOnlyReplica(t *testing.T, page *Page, first, third *Machine) {
 	third.Run("systemctl stop kbroker")
 	third.Run("rm -r /var/lib/kbroker/data/clicks-0")
 	third.Run("systemctl start kbroker")
-	first.Await("kbroker health", "clicks-0 waits for broker 3, whose log is in none of its directories")
+	first.AwaitFinding("kbroker health", "election-waiting", "clicks-0 waits for broker 3, whose log is in none of its directories")
 	page.Run(heading, first)
 	first.Run("echo new | kbroker produce clicks")
 	require.Equal(t, "new\n", first.Run("kbroker consume clicks --until end"))
@@ -156,7 +156,7 @@ func putAStrayBack(t *testing.T, page *Page, first, second, third *Machine) {
 	second.Run("rm -r /var/lib/kbroker/data/orders-0")
 	second.Run("systemctl start kbroker")
 	third.Run("systemctl start kbroker")
-	first.Await("kbroker health --bootstrap HOST:9092 || true", "partitions that have no leader (1, such as orders-0)", heading)
+	first.AwaitFinding("kbroker health --bootstrap HOST:9092", "stray-of-offline-partition", "(1, such as orders-0)", heading)
 	page.Run("Put a stray directory back", third)
 	expectOrders(t, first, 50)
 }

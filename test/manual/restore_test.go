@@ -62,7 +62,7 @@ func backupOf(m *Machine) string {
 func claimTheBucket(t *testing.T, old, restored *Machine) {
 	const claim, conflict = "Claim the bucket after a restore", "Choose a side in a conflict"
 	page := Open(t, "operate/claim-bucket.md")
-	restored.Await("kbroker health", "only reads")
+	restored.AwaitFinding("kbroker health", "tier-read-only")
 	assertShown(t, page.Listing(claim), restored.Run("kbroker health"))
 	old.Run("seq 5 | kbroker produce orders")
 	old.Await("kbroker tier describe orders --json | tr -d ' '", `"localStartOffset":105`)

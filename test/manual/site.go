@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
 
 var (
@@ -221,12 +222,27 @@ func (m *Machine) Run(line string) string {
 // Await repeats a line until its output holds all the given texts, whatever its exit code.
 func (m *Machine) Await(line string, texts ...string) {
 	m.site.t.Helper()
+	m.repeatUntil(line, texts, func(out string) bool {
+		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) })
+	})
+}
+
+// AwaitFinding adds --json to a line that ends with kbroker health, and repeats it until it reports a code with the details.
+func (m *Machine) AwaitFinding(line, code string, details ...string) {
+	m.site.t.Helper()
+	m.repeatUntil(line+" --json", append([]string{code}, details...), func(out string) bool {
+		return healthreport.Parse(out).Has(code, details...)
+	})
+}
+
+func (m *Machine) repeatUntil(line string, wanted []string, isDone func(output string) bool) {
+	m.site.t.Helper()
 	for end := time.Now().Add(commandTimeout); ; time.Sleep(200 * time.Millisecond) {
 		out, _ := m.Try(line)
-		if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
+		if isDone(out) {
 			return
 		}
-		require.True(m.site.t, time.Now().Before(end), "on %s, %s never printed %q, but:\n%s", m.Name, line, texts, out)
+		require.True(m.site.t, time.Now().Before(end), "on %s, %s never printed %q, but:\n%s", m.Name, line, wanted, out)
 	}
 }
 

@@ -27,7 +27,8 @@ func TestTieredStoragePage(t *testing.T) {
 	}
 
 	m.Run("mv " + store + " " + store + "-away && mkdir " + store) // an empty mount point
-	m.Await("kbroker tier check; kbroker health", "the check is incomplete", "Mount the volume")
+	m.Await("kbroker tier check", "the check is incomplete")
+	m.AwaitFinding("kbroker tier check >/dev/null 2>&1; kbroker health", "tier-store-unusable", "Mount the volume")
 	m.Run("seq 101 110 | kbroker produce events")
 	require.Contains(t, m.Run("kbroker kafka-get-offsets --bootstrap-server kafka1:9092 --topic events --time -6"), "events:0:100\n")
 	m.Run("rm -r " + store + " && mv " + store + "-away " + store)

@@ -14,7 +14,7 @@ import (
 func (g *target) requireDiverged(original *site, topic, other string, kept []string) {
 	g.t.Helper()
 	g.awaitOutput("diverged", "mirror describe prod", topic)
-	g.awaitUnhealthy(topic)
+	g.awaitUnhealthy("mirror-diverged", topic)
 	g.fails(topic, "mirror wait prod")
 	g.fails(topic, "mirror verify prod", topic)
 	g.try("mirror resume prod", topic) // It may be refused at once, or the topic stops again.
@@ -83,7 +83,7 @@ func (c *trial) damagedBatch() {
 	k.overwrite(topic, "victim", "Victim")
 	g := c.mirror()
 	g.awaitOutput("damaged", "mirror describe prod")
-	g.awaitUnhealthy(topic)
+	g.awaitUnhealthy("mirror-source-damaged", topic)
 	k.put(other, "goes=on")
 	g.requireCaughtUp(k, other)
 	g.awaitEnd(topic, 1)

@@ -41,7 +41,7 @@ func (c *trial) promotion() {
 	g.run(promote)
 	g.run("health")
 	k.put(later, "too=late")
-	g.awaitUnhealthy(later)
+	g.awaitUnhealthy("mirror-late-write", later)
 	require.EqualValues(c.t, 1, g.ends(later)[0])
 	g.run("mirror delete prod")
 	g.run("health")

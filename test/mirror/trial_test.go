@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
 
 // target is a kbroker cluster. Its mirror is called prod.
@@ -101,12 +102,12 @@ func (g *target) awaitHealthy() {
 	})
 }
 
-// awaitUnhealthy waits until health fails and names a topic.
-func (g *target) awaitUnhealthy(topic string) {
+// awaitUnhealthy waits until health fails and reports a code for a topic.
+func (g *target) awaitUnhealthy(code, topic string) {
 	g.t.Helper()
 	awaitValue(g.site, true, func() bool {
-		out, err := g.try("health")
-		return err != nil && strings.Contains(out, topic)
+		out, err := g.try("health --json")
+		return err != nil && healthreport.Parse(out).Has(code, topic)
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin/audit"
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
 
 // history is what happens to one partition before, while and after broker 3 is away. A step is "key=value" or "key" for a
@@ -240,7 +241,7 @@ func TestVerificationAgainstADamagedLeaderSavesTheValues(t *testing.T) {
 	c.start(kafka.KBroker, n)
 	c.awaitInSync()
 	require.NotContains(t, r.served(t, 1, p).values, "a")
-	require.Contains(t, c.run("health"), "kbroker-removed-")
+	require.NoError(t, healthreport.Parse(c.run("health --json")).Check("removed-values-saved", "kbroker-removed-"))
 
 	files, err := filepath.Glob(filepath.Join(n.LogDir(), fmt.Sprintf("kbroker-removed-t-%d-*", p)))
 	require.NoError(t, err)

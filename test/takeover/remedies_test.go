@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
 
 // refusal runs a command that has to fail, and returns the part of its message that the pattern's last group matches.
@@ -86,8 +87,9 @@ func TestRemedyOfAnImportWithoutOneVoter(t *testing.T) {
 	c.start(kafka.KBroker, c.All()...)
 	const elect = "leader elect --unclean t"
 	c.eventually(func(t *assert.CollectT) {
-		out, _ := c.try("health")
-		require.Regexp(t, "in none of its directories.*kbroker "+elect, out)
+		out, _ := c.try("health --json")
+		waiting := healthreport.Parse(out).WithCode("election-waiting")
+		require.Regexp(t, "in none of its directories.*kbroker "+elect, healthreport.Messages(waiting), out)
 	})
 	c.run(elect)
 	c.awaitInSync()

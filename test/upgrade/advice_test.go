@@ -77,10 +77,10 @@ func TestAdviceToUpgradeABrokerThatAnElectionWaitsFor(t *testing.T) {
 	for _, n := range brokers {
 		n.Kill()
 	}
-	c.awaitOutput("health", "which may hold records that the other replicas lack")
+	c.awaitFinding("election-waiting", "which may hold records that the other replicas lack")
 	c.start(second.binary, brokers...)
 	for _, n := range brokers {
-		c.awaitOutput("health", fmt.Sprintf("waits for broker %d, whose version cannot tell where its logs end: upgrade it", n.ID))
+		c.awaitFinding("election-waiting", fmt.Sprintf("broker %d, whose version cannot tell where its logs end: upgrade it", n.ID))
 		c.stop(n)
 		c.start(current, n)
 	}

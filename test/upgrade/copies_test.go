@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
 
 // startTiered starts a node of the third release with topics whose first record is only in the tier.
@@ -45,6 +46,15 @@ func (c *cluster) awaitOutput(line, text string) {
 	})
 }
 
+// awaitFinding waits until health reports a code with the details. Nodes before 0.5.0 send no codes.
+func (c *cluster) awaitFinding(code string, details ...string) {
+	c.t.Helper()
+	c.eventually(func(t *assert.CollectT) {
+		out, err := c.try(current, "health --json")
+		require.NoError(t, healthreport.Parse(out).Check(code, details...), err)
+	})
+}
+
 // startCopy restarts the node, and recovers a copy of it with a binary.
 func (c *cluster) startCopy(binary string, store map[string]string) *cluster {
 	n := c.Nodes()[0]
@@ -69,7 +79,7 @@ func TestTiersThatADrillOfTheReleaseHasClaimedAreTakenBack(t *testing.T) {
 	c.Nodes()[0].Kill()
 
 	c.start(current, c.Nodes()...)
-	c.awaitOutput("health", "take the tier back with kbroker tier take-over")
+	c.awaitFinding("tier-claimed-by-copy", "kbroker tier take-over")
 	_, err := c.try(current, "tier take-over --keep log")
 	require.NoError(t, err)
 	c.extendTier("claimed", "a", "b", "c")
@@ -89,10 +99,10 @@ func TestTiersThatARestoreOfTheReleaseHasTakenAreTakenBack(t *testing.T) {
 	_, err := c.try(current, "tier take-over")
 	require.ErrorContains(t, err, "upgrade it")
 	c.restart(current)
-	c.awaitOutput("health", "take the tier back with kbroker tier take-over")
+	c.awaitFinding("tier-taken-over", "kbroker tier take-over")
 	c.awaitOutput("tier take-over", "took over 2 partitions")
 	c.extendTier("here", "a", "b", "c")
-	c.awaitOutput("health", "that needs kbroker.version 4")
+	c.awaitFinding("tier-needs-upgrade", "kbroker.version 4")
 	_, err = c.try(current, "feature upgrade")
 	require.NoError(t, err)
 	c.extendTier("there", "a", "b", "c")
@@ -114,7 +124,7 @@ func TestTiersSurviveTheRestoreOfABackupOfTheRelease(t *testing.T) {
 	c.stop(n)
 	require.NoError(t, errors.Join(os.RemoveAll(n.LogDir()), os.CopyFS(n.LogDir(), os.DirFS(backup))))
 	c.start(current, n)
-	c.awaitOutput("health", "that needs kbroker.version 4") // The release has no message that asks for a later leader epoch.
+	c.awaitFinding("tier-needs-upgrade", "kbroker.version 4") // The release has no message that asks for a later leader epoch.
 	_, err := c.try(current, "feature upgrade")
 	require.NoError(t, err)
 	c.extendTier("t", "a", "b", "c")

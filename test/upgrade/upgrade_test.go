@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
 
 func TestOneNode(t *testing.T) { forEachRelease(t, testOneNode) }
@@ -155,10 +156,8 @@ func (c *cluster) finishUpgrade(from *release, n *kafka.Node) {
 		c.requireDowngradeRefused(n)
 		return
 	}
-	out, err := c.try(current, "health --wait 1m")
-	require.NoError(c.t, err, out)
-	require.NotContains(c.t, out, "run kbroker feature upgrade")
-	out, err = c.try(current, "feature upgrade")
+	require.NoError(c.t, c.awaitHealthy().CheckWithout("upgrade-not-finalized"))
+	out, err := c.try(current, "feature upgrade")
 	require.NoError(c.t, err)
 	require.NotContains(c.t, out, "changed kbroker.version")
 	for _, binary := range []string{from.binary, current} {
@@ -166,6 +165,13 @@ func (c *cluster) finishUpgrade(from *release, n *kafka.Node) {
 		c.start(binary, n)
 		c.awaitInSync()
 	}
+}
+
+// awaitHealthy waits until the cluster is healthy, and returns the report with its warnings.
+func (c *cluster) awaitHealthy() healthreport.Report {
+	out, err := c.try(current, "health --wait 1m --json")
+	require.NoError(c.t, err, out)
+	return healthreport.Parse(out)
 }
 
 // finalize raises the features, and checks that this is what lets new records in.
@@ -176,12 +182,7 @@ func (c *cluster) finalize(from *release) {
 		require.NoError(c.t, err)
 		require.Contains(c.t, refused["u"].ErrMessage, "kbroker feature upgrade")
 	}
-	health := func() string {
-		out, err := c.try(current, "health --wait 1m")
-		require.NoError(c.t, err, out)
-		return out
-	}
-	require.Contains(c.t, health(), "run kbroker feature upgrade")
+	require.NoError(c.t, c.awaitHealthy().Check("upgrade-not-finalized", "kbroker feature upgrade"))
 	c.eventually(func(t *assert.CollectT) { // a controller that has just started may not have reported yet
 		out, err := c.try(current, "feature upgrade")
 		require.NoError(t, err)

@@ -23,10 +23,10 @@ func TestMetadataListsABrokerWhileAllAreFenced(t *testing.T) {
 		require.NoError(t, c.Nodes[3].Node.Parts().Broker.Registration().ControlledShutdown(t.Context()))
 		time.Sleep(time.Second)
 
-		code, out := c.CommandLine("health")
-		require.NotZero(t, code, out)
-		require.Contains(t, out, "0 of 2 brokers up")
-		require.Contains(t, out, "1 without a leader")
+		c.ExpectCommand(1, "health", "0 of 2 brokers up")
+		health := c.ExpectHealth(1)
+		require.NoError(t, health.Check("partitions-offline"))
+		require.Equal(t, []string{"t-0"}, health.Offline)
 
 		cl := c.Client()
 		defer cl.Close()

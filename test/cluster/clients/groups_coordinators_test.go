@@ -72,7 +72,8 @@ func TestCoordinatorPartitionThatCannotLoadIsShown(t *testing.T) {
 
 		problems := w.Node.Parts().Problems.Problems()
 		require.Len(t, problems, 1)
-		require.Regexp(t, "cannot load __transaction_state-0.*offset 1.*version 99", problems[0].Message)
+		require.Equal(t, "coordinator-load-failed", problems[0].Code)
+		require.Regexp(t, "__transaction_state-0.*offset 1.*version 99", problems[0].Message)
 		require.EqualValues(t, 1, seriesOf(w, "kbroker_coordinator_partitions")["/failed/__transaction_state"])
 		require.Empty(t, seriesOf(w, "kbroker_transactional_ids"))
 		cl := w.Client()

@@ -25,16 +25,17 @@ func TestRevocationProblemsAreReportedOnce(t *testing.T) {
 		w.Start()
 		defer w.Stop()
 		time.Sleep(time.Second) // A file that changes at the moment of a check may reach only one of the listeners.
-		expect := func(pattern string) {
+		expect := func(code, pattern string) {
 			time.Sleep(3 * nodeauth.CertificateCheckInterval)
 			problems := w.Node.Parts().Problems.Problems()
 			require.Len(t, problems, 1)
+			require.Equal(t, code, problems[0].Code)
 			require.Regexp(t, "^listeners A, B of node 1: "+pattern, problems[0].Message)
 		}
 		require.NoError(t, os.WriteFile(list, nil, 0o600))
-		expect("the previous revocation lists stay in use")
+		expect("revocation-check-incomplete", "the previous revocation lists stay in use")
 		p.Revoke(list, own)
-		expect("peers refuse the node's own key store: .* it is revoked")
+		expect("certificate-revoked", ".* it is revoked")
 		require.Equal(t, 1, w.Logs.FilterLevelExact(zap.ErrorLevel).FilterMessageSnippet("it is revoked").Len())
 		p.Issue("node", p.KeyStore)
 		time.Sleep(2 * nodeauth.CertificateCheckInterval)

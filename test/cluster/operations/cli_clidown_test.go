@@ -43,16 +43,19 @@ func newHalfLostCluster(t *testing.T) *harness.Cluster {
 
 func TestCommandsWhileABrokerIsDown(t *testing.T) {
 	long.Test(t)
-	for name, takeDown := range map[string]func(c *harness.Cluster){
-		"stopped":              func(c *harness.Cluster) { require.NoError(c, c.Nodes[3].Stop()) },
-		"killed, still listed": func(c *harness.Cluster) { c.Nodes[3].Kill(1, 100) },
-		"silent, still listed": func(c *harness.Cluster) { c.Net.Cut(harness.HostOf(3), "client") },
+	for name, outage := range map[string]struct {
+		finding string
+		begin   func(c *harness.Cluster)
+	}{
+		"stopped":              {"broker-down", func(c *harness.Cluster) { require.NoError(c, c.Nodes[3].Stop()) }},
+		"killed, still listed": {"broker-unreachable", func(c *harness.Cluster) { c.Nodes[3].Kill(1, 100) }},
+		"silent, still listed": {"broker-unreachable", func(c *harness.Cluster) { c.Net.Cut(harness.HostOf(3), "client") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newHalfLostCluster(t)
 				defer c.Close()
-				takeDown(c)
+				outage.begin(c)
 				time.Sleep(time.Second)
 				for _, tc := range []struct {
 					line string
@@ -87,7 +90,7 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 					{"feature downgrade transaction.version=1 --dry-run", 0, nil},
 					{"broker list", 0, []string{"controller 1", harness.HostOf(3)}},
 					{"quorum describe", 0, []string{"leader"}},
-					{"health", command.ExitFailed, []string{"2 of 3 brokers up, controller 1", "broker 3"}},
+					{"health", command.ExitFailed, []string{"2 of 3 brokers up, controller 1"}},
 					{"logdir list", 0, []string{"/data", "missing: broker 3"}},
 					{"transaction list", 0, nil},
 					{"transaction hanging", 0, []string{"may be missing"}},
@@ -114,6 +117,7 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 						assert.Contains(t, output, want, tc.line)
 					}
 				}
+				c.ExpectFinding(command.ExitFailed, outage.finding, "broker 3")
 			})
 		})
 	}

@@ -187,7 +187,8 @@ func TestQuorumCommandsAndLoneVoterWarning(t *testing.T) {
 		c.ExpectCommand(1, "quorum add 4", "no controller 4")
 		c.ExpectCommand(0, "quorum add 2 3")
 		c.AwaitVoters(1, 2, 3)
-		require.NotContains(t, c.ExpectCommand(0, "health", "3 voters"), "warning")
+		c.ExpectCommand(0, "health", "3 voters")
+		require.Empty(t, c.Findings())
 		require.Empty(t, membership.StandbysOfLoneVoter(c.Nodes[3].Node.Parts().Metadata.Image()))
 
 		c.Nodes[1].Kill(1, 100) // the active controller
@@ -200,7 +201,9 @@ func TestQuorumCommandsAndLoneVoterWarning(t *testing.T) {
 
 		c.Nodes[2].Kill(1, 100)
 		time.Sleep(5 * time.Second)
-		c.ExpectCommand(1, "health --timeout 10s", "no active controller answers", "broker 2 does not answer")
+		health := c.ExpectHealth(1, "--timeout 10s")
+		require.NoError(t, health.Check("quorum-unavailable", admin.ErrNoController.Error()))
+		require.NoError(t, health.Check("broker-unreachable", "broker 2"))
 		c.ExpectCommand(0, "broker list --timeout 10s", "controller unknown", "unreachable")
 	})
 }

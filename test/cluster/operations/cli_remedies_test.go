@@ -90,8 +90,11 @@ func TestHealthAdvisesNoRemovalThatWouldBeRefused(t *testing.T) {
 		c.CreateTopic("__internal", 50, 3)
 		c.CreateTopic("orders", 3, 3)
 		c.LoseBroker(2)
-		health := c.ExpectCommand(1, "health", "53 under-replicated: orders (3 partitions), __internal (50 partitions)",
-			"broker drain 2 once another broker can take its replicas, then kbroker broker remove 2", "another node with its id and address")
+		report := c.ExpectHealth(1)
+		require.Len(t, report.UnderReplicated, 53)
+		require.NoError(t, report.Check("partitions-under-replicated", "53 ", "orders (3 partitions), __internal (50 partitions)"))
+		require.NoError(t, report.Check("voter-down", "another node with its id and address"))
+		health := c.ExpectFinding(1, "broker-down", "broker drain 2 once another broker can take its replicas, then kbroker broker remove 2")
 		require.NotContains(t, health, "quorum remove")
 		c.ExpectCommand(1, "quorum remove 2")
 

@@ -164,21 +164,30 @@ func TestUnusedTLSSettingsAreReported(t *testing.T) {
 	const required = "ssl.client.auth=required"
 	for name, c := range map[string]struct {
 		settings []string
-		want     string
+		unused   string // the settings that the finding names, if there is one
+		warning  bool
 	}{
-		"plaintext":       {[]string{required}, "false config node 1 does not apply ssl.keystore.location and " + required},
-		"key store alone": {nil, "true config node 1 does not apply ssl.keystore.location, because"},
-		"HTTP":            {[]string{"http.listener=" + harness.HostOf(1) + ":9644", "http.ssl.enable=true"}, "[]"},
+		"plaintext":       {[]string{required}, "ssl.keystore.location and " + required, false},
+		"key store alone": {nil, "ssl.keystore.location", true},
+		"HTTP":            {[]string{"http.listener=" + harness.HostOf(1) + ":9644", "http.ssl.enable=true"}, "", false},
 		"named listener": {[]string{
 			required, "listeners=PLAINTEXT://" + harness.Address + ",A://" + harness.HostOf(1) + ":9094",
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,A:SSL",
-		}, "[]"},
+		}, "", false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := harness.NewWorld(t, harness.NewPKI(t).Settings(c.settings...)...)
 			w.Start()
 			defer w.Stop()
-			require.Contains(t, fmt.Sprint(w.Node.Parts().Problems.Problems()), c.want, name)
+			problems := w.Node.Parts().Problems.Problems()
+			if c.unused == "" {
+				require.Empty(t, problems, name)
+				return
+			}
+			require.Len(t, problems, 1, name)
+			p := problems[0]
+			require.Equal(t, []any{"tls-unused", "config", c.warning}, []any{p.Code, p.Check, p.Warning}, name)
+			require.Regexp(t, "^node 1 [a-z ]+"+c.unused+",", p.Message, name)
 		})
 	}
 }

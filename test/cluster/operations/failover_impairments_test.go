@@ -72,15 +72,15 @@ func refusePort(c *harness.FrailCluster, id int32) func() {
 func TestBrokerThatCannotWorkGivesWayAndComesBack(t *testing.T) {
 	long.Test(t)
 	for name, tc := range map[string]struct {
-		begin   impairment
-		cause   model.ImpairmentCause
-		problem string
+		begin impairment
+		cause model.ImpairmentCause
+		code  string
 	}{
-		"full disk":      {fill, model.DiskFull, "the disk of /data is full"},
-		"read-only disk": {makeReadOnly, model.DiskReadOnly, "the disk of /data is read-only"},
-		"hanging disk":   {hangSyncs, model.DiskHanging, "the disk of /data is not responding"},
-		"dropped port":   {dropPort, model.Unreachable, "its inter-broker listener is unreachable"},
-		"refused port":   {refusePort, model.Unreachable, "its inter-broker listener is unreachable"},
+		"full disk":      {fill, model.DiskFull, "disk-full"},
+		"read-only disk": {makeReadOnly, model.DiskReadOnly, "disk-read-only"},
+		"hanging disk":   {hangSyncs, model.DiskHanging, "disk-not-responding"},
+		"dropped port":   {dropPort, model.Unreachable, "broker-isolated"},
+		"refused port":   {refusePort, model.Unreachable, "broker-isolated"},
 	} {
 		var settings []string
 		if tc.cause == model.DiskHanging {
@@ -93,7 +93,7 @@ func TestBrokerThatCannotWorkGivesWayAndComesBack(t *testing.T) {
 						if controller {
 							victim = active
 						}
-						checkGivingWay(c, victim, tc.begin, tc.cause, tc.problem)
+						checkGivingWay(c, victim, tc.begin, tc.cause, tc.code)
 					}, settings...)
 				})
 			})
@@ -101,7 +101,7 @@ func TestBrokerThatCannotWorkGivesWayAndComesBack(t *testing.T) {
 	}
 }
 
-func checkGivingWay(c *harness.FrailCluster, victim int32, begin impairment, cause model.ImpairmentCause, problem string) {
+func checkGivingWay(c *harness.FrailCluster, victim int32, begin impairment, cause model.ImpairmentCause, code string) {
 	start, before := time.Now(), c.Changes()
 	end := sync.OnceFunc(begin(c, victim))
 	defer end()
@@ -117,20 +117,24 @@ func checkGivingWay(c *harness.FrailCluster, victim int32, begin impairment, cau
 	require.Equal(c, settled, c.Changes())
 	require.False(c, c.Image().Broker(victim).Fenced, "its heartbeats arrive")
 	require.Equal(c, cause, c.Image().Broker(victim).Impairments[0].Cause)
+	where := fmt.Sprintf("broker %d gives way", victim) // A node that keeps its partitions reports the same code.
+	if cause != model.Unreachable {
+		where += ".* /data "
+	}
 	for id := range c.Nodes {
-		require.Contains(c, c.Problems(id), fmt.Sprintf("broker %d gives way to other replicas: %s", victim, problem))
+		require.Regexp(c, where, c.Problems(id)[code])
 	}
 
 	end()
 	time.Sleep(9 * time.Second)
 	require.False(c, c.InAnyISR(victim), "it has not worked for long enough")
-	require.Contains(c, harness.ProblemsOf(c.Nodes[victim].Node)["broker-recovering"], fmt.Sprint("broker ", victim))
+	require.Contains(c, c.Problems(victim)["broker-recovering"], fmt.Sprint("broker ", victim))
 	time.Sleep(11 * time.Second)
 	for _, p := range c.Partitions() {
 		require.Len(c, p.ISR, 3)
 		require.Equal(c, p.Replicas[0], p.Leader)
 	}
-	require.NotContains(c, c.Problems(victim), "broker")
+	require.Empty(c, c.Problems(victim))
 	c.AwaitWrites()
 }
 

@@ -104,7 +104,8 @@ func TestHealthWaitsForANodeWhoseBrokerHasNotRegistered(t *testing.T) {
 		defer resume()
 		go func() { done <- n.StartOn(disk) }()
 		time.Sleep(5 * time.Second)
-		c.ExpectCommand(0, "health --wait 2s", "2 of 2 brokers up", "node 3 is starting")
+		c.ExpectCommand(0, "health --wait 2s", "2 of 2 brokers up")
+		c.ExpectFinding(0, "node-starting", "node 3")
 
 		time.AfterFunc(2500*time.Millisecond, resume)
 		out := c.ExpectCommand(0, "health --wait 1m")

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/kbroker/kbroker/test/internal/harness"
+	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
 
 func TestRemediesForLostAuditLines(t *testing.T) {
@@ -21,7 +22,7 @@ func TestRemediesForLostAuditLines(t *testing.T) {
 
 // A burst is a request for so many topics that the lines of one fit into memory, and those of two do not.
 func keepUpWithTheAuditLog(s *harness.Story) {
-	const advice = "use a faster disk or a lower audit.log.level"
+	const code, advice = "audit-log-lines-lost", "use a faster disk or a lower audit.log.level"
 
 	var stalls atomic.Bool
 	core := zapcore.NewCore(zapcore.NewJSONEncoder(zapcore.EncoderConfig{}), zapcore.AddSync(io.Discard), zap.InfoLevel)
@@ -35,7 +36,7 @@ func keepUpWithTheAuditLog(s *harness.Story) {
 	for i := range 20_000 {
 		burst.Topics = append(burst.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprintf("%0240d", i))})
 	}
-	healthAfterBursts := func(level string, slow bool) string {
+	healthAfterBursts := func(level string, slow bool) healthreport.Report {
 		s.Nodes[4].Restart("audit.log.level="+level, "audit.log.client.lines.per.second=0")
 		cl := s.Client()
 		defer cl.Close()
@@ -45,9 +46,9 @@ func keepUpWithTheAuditLog(s *harness.Story) {
 		ask(s, cl.Broker(4), burst)
 		stalls.Store(false)
 		time.Sleep(10 * time.Second)
-		return s.MustRun("health --wait 1m")
+		return s.ExpectHealth(0, "--wait 1m")
 	}
-	require.Contains(s, healthAfterBursts("all", true), advice)
-	require.NotContains(s, healthAfterBursts("all", false), advice)
-	require.NotContains(s, healthAfterBursts("denied", true), advice)
+	require.NoError(s, healthAfterBursts("all", true).Check(code, advice))
+	require.NoError(s, healthAfterBursts("all", false).CheckWithout(code))
+	require.NoError(s, healthAfterBursts("denied", true).CheckWithout(code))
 }

@@ -3,7 +3,6 @@ package remedies
 import (
 	"bytes"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -151,7 +150,7 @@ func TestRemediesForABackupThatWasCopiedOverATieredLog(t *testing.T) {
 			cases[fmt.Sprint(name, excluded)] = func(s *harness.Story) {
 				copyBackupOverNewerFiles(s, "--config remote.storage.enable=true --config "+harness.UploadSoon+" --config "+settings, excluded...)
 				time.Sleep(20 * time.Second)
-				if _, health := s.CommandLine("health"); strings.Contains(health, adviceForMixedFiles) {
+				if s.AskHealth().Has("replica-cannot-open", adviceForMixedFiles) {
 					restartWith(s, s.Nodes[4], memfs.New())
 				}
 				requireKeyStaysDeleted(s)

@@ -42,7 +42,8 @@ func giveUpRecordsAsTheLogSays(s *harness.Story) {
 		n.DamageBatches("plain", harness.Containing(harness.DoomedKey))
 	}
 	s.ExpectCommand(1, "scrub plain")
-	s.Terminal().TypeIn(harness.TypedLine{Line: "health", Code: 1, Says: "and 1 more place that kbroker scrub lists"}, harness.TypedLine{Line: "kbroker scrub", Code: 1, Says: "3-3 lost"})
+	s.ExpectFinding(1, "records-unrecoverable", "and 1 more place that kbroker scrub lists")
+	s.ExpectCommand(1, "scrub", "3-3 lost")
 	lost := logs.FilterMessageSnippet("no replica has these damaged records").All()
 	require.NotEmpty(s, lost)
 	s.Follow(strings.Replace(lost[0].Message, "TOPIC", "plain", 1), `scrub .*--accept-loss`, "1-1 given up", "3-3 given up")

@@ -58,7 +58,7 @@ func openACordonedBrokerThatIsDown(s *harness.Story) {
 	m := s.Terminal()
 	s.MustRun("broker cordon 4")
 	s.LoseBroker(4)
-	m.TypeIn(harness.TypedLine{Line: "health", Code: 1, Says: "broker 4 is cordoned"}, harness.TypedLine{Line: "kbroker broker uncordon 4", Code: 0, Says: ""})
+	s.Follow(s.ExpectFinding(1, "broker-cordoned", "broker 4"), "broker uncordon 4")
 	require.NoError(s, s.Nodes[4].Start())
 	m.TypeIn(harness.TypedLine{Line: "topic create wide --replication-factor 4", Code: 0, Says: ""}, harness.TypedLine{Line: "topic delete wide", Code: 0, Says: ""})
 }

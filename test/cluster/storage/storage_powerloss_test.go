@@ -116,7 +116,7 @@ func TestGoingOnWithoutTheOnlyCompleteReplicaIsReported(t *testing.T) {
 		}
 		findings := []string{"an unclean election may have lost", "t-0 on broker 3 (offsets 40 to 59)"}
 		c.ExpectFinding(1, "data-loss", findings...)
-		c.ExpectCommand(0, "health --wait 2m", findings...)
+		require.NoError(t, c.ExpectHealth(0, "--wait 2m").Check("data-loss", findings...))
 	})
 }
 

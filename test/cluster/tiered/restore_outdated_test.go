@@ -165,10 +165,10 @@ func TestDownloadGoesOnAtOnceAfterAGiveUp(t *testing.T) {
 		require.NoError(t, s.Bucket.Delete(t.Context(), []string{m.Objects[0].Key(m.Partition)}))
 		s.ExpectCommand(0, "tier leave events --no-wait")
 		time.Sleep(65 * time.Second)
-		_, stalled := s.CommandLine("health")
+		stalled := s.AskHealth()
 		s.ExpectCommand(0, "tier check events --verify --give-up-missing")
 		time.Sleep(3 * time.Second)
 		require.False(t, s.Nodes[1].Node.Parts().Metadata.Image().Topic("events").Tiered())
-		require.Contains(t, stalled, "cannot download the tier")
+		require.NoError(t, stalled.Check("tier-download-failing"))
 	})
 }

@@ -173,7 +173,9 @@ func TestUncleanElectionOfAnEmptyReplicaKeepsTheTier(t *testing.T) {
 		cl.Produce(t.Context(), harness.TierRecord("t", 20), func(_ *kgo.Record, err error) { written <- err })
 		time.Sleep(20 * time.Second)
 		require.Empty(t, written, "its offsets may be taken")
-		require.Contains(t, empty.Node.Parts().Broker.TierProblems()[0].Message, "takes no requests")
+		waiting := empty.Node.Parts().Broker.TierProblems()[0]
+		require.Equal(t, "tier-comparison-waiting", waiting.Code)
+		require.Contains(t, waiting.Message, "takes no requests", "it refuses more than writes")
 		empty.Store.SetAway(false)
 		require.NoError(t, <-written)
 

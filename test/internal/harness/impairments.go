@@ -127,10 +127,7 @@ func (c *FrailCluster) InAnyISR(id int32) bool {
 	return slices.ContainsFunc(c.Partitions(), func(p *metadata.Partition) bool { return slices.Contains(p.ISR, id) })
 }
 
-// Problems returns the messages of a node's problems, one on each line.
-func (c *FrailCluster) Problems(id int32) (text string) {
-	for _, p := range c.Nodes[id].Node.Parts().Problems.Problems() {
-		text += p.Message + "\n"
-	}
-	return text
+// Problems returns the messages of a node's problems by code.
+func (c *FrailCluster) Problems(id int32) map[string]string {
+	return ProblemsOf(c.Nodes[id].Node)
 }

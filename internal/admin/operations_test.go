@@ -125,6 +125,7 @@ func TestDrainAndRemoveABroker(t *testing.T) {
 		require.NoError(c, err)
 		require.False(c, h.Healthy)
 		require.Equal(c, []string{"t-0"}, h.UnderReplicated)
+		require.Equal(c, "broker-down", h.Findings[0].Code)
 		require.Contains(c, h.Findings[0].Message, "run kbroker broker drain 3, then kbroker broker remove 3")
 
 		require.NoError(c, c.Cordon(ctx, 3, true))

@@ -63,7 +63,8 @@ func TestALogThatCannotBeCleanedHoldsNoOtherUp(t *testing.T) {
 		require.Less(t, tries.Load(), int64(30))
 		require.Equal(t, 1, seen.FilterMessageSnippet("cannot be compacted").Len())
 		require.Len(t, n.b.CompactionProblems(), 1)
-		require.Regexp(t, "cannot compact bad-0.*"+errDisk.Error(), n.b.CompactionProblems()[0].Message)
+		require.Equal(t, "compaction-failing", n.b.CompactionProblems()[0].Code)
+		require.Regexp(t, "bad-0.*"+errDisk.Error(), n.b.CompactionProblems()[0].Message)
 		n.faults.SetHook(nil)
 		time.Sleep(10*time.Minute + time.Second) // the longest backoff
 		require.EqualValues(t, 4, n.cleanUpTo("bad"))
@@ -157,6 +158,7 @@ func TestAFollowerCompactsByItsDefaultOnlyIfTheLeaderDoes(t *testing.T) {
 		leader.overwrite("t", 5)
 		compactByDefault("2")
 		require.Equal(t, leader.replica("t").log().Size(), follower.replica("t").log().Size())
+		require.Equal(t, "compaction-failing", follower.b.CompactionProblems()[0].Code)
 		require.Contains(t, follower.b.CompactionProblems()[0].Message, "log.cleanup.policy")
 
 		compactByDefault("1")

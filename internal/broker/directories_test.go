@@ -92,6 +92,7 @@ func TestASecondSpellingLeavesTheFirstLogAlone(t *testing.T) {
 				time.Sleep(20 * time.Second)
 				n.must("orders", "later")
 				require.Len(t, n.b.Shortages(), 1)
+				require.Equal(t, "topic-names-collide", n.b.Shortages()[0].Code)
 				require.Contains(t, n.b.Shortages()[0].Message, "Orders-0 cannot be stored beside data/orders-0")
 				n.crash(1, 100)
 				c.startInTurn(1)

@@ -93,6 +93,7 @@ func TestDisputeUnderControllersThatCannotCompareLogs(t *testing.T) {
 				c := build(t)
 				c.shortenLastLeader(2, 12, true)
 				c.startInTurn(1, 3)
+				require.Equal(t, "leader-lacks-records", c.nodes[1].b.DisputeProblems()[0].Code)
 				require.Contains(t, c.nodes[1].b.DisputeProblems()[0].Message, "start one of the brokers [2]")
 				c.startInTurn(2)
 				c.requireBounds(0, 28)

@@ -116,7 +116,7 @@ func TestAReplicaThatIsNotOpenYet(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, logs[0].Obstacle.What, "being created")
 		require.Zero(t, n.metric("kbroker_partitions", "offline"))
-		require.Contains(t, n.b.Shortages()[0].Message, "create or delete logs")
+		require.Equal(t, "log-creation-stalled", n.b.Shortages()[0].Code)
 		require.EqualValues(t, 1, c.partition("new").Leader)
 		require.Empty(t, told.epochs)
 

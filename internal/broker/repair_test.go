@@ -73,6 +73,7 @@ func TestARepairWaitsForRoom(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Zero(t, written.Load())
 		require.False(t, n.b.o.Dirs[0].Full())
+		require.Equal(t, "records-damaged", n.b.DamageProblems()[0].Code)
 		require.Contains(t, n.b.DamageProblems()[0].Message, "needs at least 2 MiB more in data")
 		require.NoError(t, n.fs.Remove("other"))
 		time.Sleep(15 * time.Second)

@@ -317,7 +317,8 @@ func TestATopicCreatedOnFullDisksGetsLeadersLater(t *testing.T) {
 		c.createTopic("late", []int32{1, 2, 3})
 		time.Sleep(time.Minute)
 		require.Equal(t, model.NoLeader, c.partition("late").Leader)
-		require.Contains(t, c.nodes[1].b.Shortages()[0].Message, "1 replicas on broker 1 are offline")
+		require.Equal(t, "replica-offline", c.nodes[1].b.Shortages()[0].Code)
+		require.Contains(t, c.nodes[1].b.Shortages()[0].Message, "1 replicas on broker 1")
 		for _, n := range c.nodes {
 			n.fs.SetCapacity(smallVolume)
 		}
@@ -399,6 +400,7 @@ func TestAMoveWaitsForRoomInItsTarget(t *testing.T) {
 		time.Sleep(6 * time.Second)
 		require.NoError(t, n.move("t", "more"))
 		time.Sleep(time.Minute)
+		require.Equal(t, "log-move-waiting", n.b.Shortages()[0].Code)
 		require.Contains(t, n.b.Shortages()[0].Message, "1 moves between the log directories of broker 1 wait")
 		n.must("t", "the disk is not full")
 		n.fs.SetCapacity(2 * smallVolume)

@@ -30,7 +30,7 @@ func TestReplicaKeepsBatchesThatTheTierDoesNotHave(t *testing.T) {
 			settle()
 			require.LessOrEqual(t, twin.log.LocalStart(), int64(2))
 			require.EqualValues(t, 6, r.stored().End)
-			require.Contains(t, twin.problem(), "has other records than the tier")
+			require.Contains(t, twin.problems(), "tier-conflict")
 		})
 	}
 }
@@ -96,7 +96,7 @@ func TestMissingObjectIsRepairedOnlyFromItsOwnHistory(t *testing.T) {
 				return
 			}
 			require.Equal(t, []int64{0, 0, 4}, twin.offsets())
-			require.Contains(t, twin.problem(), "has other records than the tier")
+			require.Contains(t, twin.problems(), "tier-conflict")
 		})
 	}
 }

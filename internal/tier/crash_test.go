@@ -26,7 +26,7 @@ func (r *rig) requireBusyDone() (garbage int) {
 	r.Helper()
 	require.Equal(r.T, []int64{4, 10, 12}, r.offsets())
 	r.requireWhole(12)
-	require.Empty(r.T, r.problem())
+	require.Empty(r.T, r.problems())
 	return len(r.garbage())
 }
 
@@ -127,7 +127,7 @@ func TestTierWinsOverALeaderThatLacksIt(t *testing.T) {
 				r.store.SetAway(true)
 				r.elect(Leadership{Epoch: 2, Recovering: true, Unclean: true})
 				settle()
-				require.Contains(t, r.problem(), "takes no requests")
+				require.Contains(t, r.problems()["tier-comparison-waiting"], "takes no requests")
 
 				r.store.SetAway(false)
 				time.Sleep(maxRecoveryRetry)
@@ -152,7 +152,7 @@ func TestLeaderOfACleanElectionLeavesATierAloneThatItDoesNotContinue(t *testing.
 		r.elect(Leadership{Epoch: 2})
 		r.write(4)
 		settle()
-		require.Contains(t, r.problem(), ErrDiverged.Error())
+		require.Contains(t, r.problems()["tier-conflict"], ErrDiverged.Error())
 		require.Equal(t, []int64{0, 0, 4}, r.offsets())
 		require.Zero(t, r.store.Counts().Puts+r.store.Counts().Deletes)
 	})

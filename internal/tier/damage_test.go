@@ -36,10 +36,10 @@ func TestFollowerSoonForgetsDamageThatTheLeaderHasRepaired(t *testing.T) {
 		require.True(t, r.bucket.Damage(o.Key(testID), 70))
 		follower.ReportDamage(o.ID, context.Canceled)
 		settle()
-		require.Contains(t, follower.problem(), "does not lead")
+		require.Contains(t, follower.problems()["tier-objects-damaged"], "does not lead")
 		r.ReportDamage(o.ID, context.Canceled)
 		time.Sleep(3 * taskInterval)
-		require.Empty(t, follower.problem())
+		require.Empty(t, follower.problems())
 	})
 }
 
@@ -51,7 +51,7 @@ func TestLeaderRepairsAManifestThatWasDamagedInPlace(t *testing.T) {
 		r.Refresh()
 		settle()
 		r.write(1)
-		require.Empty(t, r.problem())
+		require.Empty(t, r.problems())
 		require.Equal(t, []int64{0, 0, 6}, r.offsets())
 	})
 }
@@ -65,8 +65,9 @@ func TestBadManifestIsReportedAtOnceWithItsOwnRemedy(t *testing.T) {
 			r.elect(Leadership{Epoch: 1, Recovering: recovering})
 			time.Sleep(reportRecoveryAfter)
 			synctest.Wait()
-			require.Contains(t, r.problem(), "--rewrite-manifests")
-			require.NotContains(t, r.problem(), "reachable")
+			require.Contains(t, r.problems()["tier-manifest-unusable"], "--rewrite-manifests")
+			require.NotContains(t, r.problems(), "tier-comparison-waiting")
+			require.NotContains(t, r.problems()["tier-manifest-unusable"], "reachable")
 		})
 	}
 }

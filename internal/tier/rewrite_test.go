@@ -37,7 +37,7 @@ func TestRewriteBringsALostManifestBack(t *testing.T) {
 				settle()
 				require.NoError(r.T, r.RewriteManifest(r.Context()))
 				settle()
-				require.Empty(r.T, r.problem())
+				require.Empty(r.T, r.problems())
 				require.Equal(r.T, []int64{0, 12, 14}, r.offsets())
 				r.requireWhole(14)
 				require.Empty(r.T, r.garbage())
@@ -110,7 +110,7 @@ func TestHoleOfARebuiltManifestIsFilledFromTheDiskOrByItsObject(t *testing.T) {
 		require.NoError(t, r.term.Load().garbage.sweep())
 		require.NoError(t, r.RewriteManifest(r.Context()))
 		settle()
-		require.Empty(t, r.problem())
+		require.Empty(t, r.problems())
 		r.requireWhole(8)
 	})
 }
@@ -172,7 +172,7 @@ func TestHoleIsReportedAfterARestartAndStopsADownload(t *testing.T) {
 		defer r.stop()
 		r.elect(Leadership{Epoch: 2})
 		settle()
-		assert.Contains(t, r.problem(), "--give-up-missing")
+		assert.Contains(t, r.problems()["tier-objects-damaged"], "--give-up-missing")
 		require.ErrorIs(t, r.Download(r.Context(), unhindered{}), objectstore.ErrNotFound)
 	})
 }
@@ -187,12 +187,12 @@ func TestStalledDownloadIsReportedUntilItsObjectIsGivenUp(t *testing.T) {
 		r.configure("remote.log.leave=download")
 		require.ErrorIs(r.T, r.Download(r.Context(), unhindered{}), objectstore.ErrNotFound)
 		settle()
-		assert.Contains(r.T, r.problem(), "cannot download the tier")
+		assert.Contains(r.T, r.problems(), "tier-download-failing")
 		_, err := r.GiveUp(r.Context(), lost.ID)
 		require.NoError(r.T, err)
 		status, _ := r.DownloadStatus()
 		require.NoError(r.T, status.Obstacle)
-		require.Empty(r.T, r.problem())
+		require.Empty(r.T, r.problems())
 	})
 }
 

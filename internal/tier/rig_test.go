@@ -227,12 +227,13 @@ func (r *rig) garbage() (keys []string) {
 	return keys
 }
 
-func (r *rig) problem() string {
-	var texts []string
+// problems returns the messages of the replica's problems by code.
+func (r *rig) problems() map[string]string {
+	messages := map[string]string{}
 	for _, p := range r.m.Problems() {
-		texts = append(texts, p.Message)
+		messages[p.Code] += p.Message + "\n"
 	}
-	return strings.Join(texts, "\n")
+	return messages
 }
 
 type rigReplica struct{ r *rig }

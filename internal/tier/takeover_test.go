@@ -1,7 +1,6 @@
 package tier
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -95,13 +94,17 @@ func TestLogFromABackupDoesNotContinueAnOutdatedManifest(t *testing.T) {
 			r.elect(Leadership{Epoch: 1, Recovering: c.recovering})
 			settle()
 			require.True(r.T, r.HoldsWrites() || r.term.Load().is(recovering), c)
-			require.Contains(r.T, r.problem(), "kbroker tier take-over")
+			code := "tier-objects-ahead"
+			if c.recovering { // A recovering leader only checks whether the manifest is the newest.
+				code = "tier-manifest-unusable"
+			}
+			require.Contains(r.T, r.problems()[code], "kbroker tier take-over")
 			_, err := r.TakeOver(r.Context(), "", false)
 			require.NoError(r.T, err)
 			r.elect(Leadership{Epoch: 3, Recovering: true})
 			r.write(1)
 			settle()
-			require.Empty(r.T, r.problem())
+			require.Empty(r.T, r.problems())
 			r.requireWhole(8)
 		})
 	}
@@ -122,12 +125,12 @@ func TestCopyReportsAnOutdatedManifest(t *testing.T) {
 			}
 			r.elect(Leadership{Epoch: 1})
 			settle()
-			require.Equal(r.T, lacking > 0, strings.Contains(r.problem(), "reads an outdated manifest"), r.problem())
+			require.Equal(r.T, lacking > 0, r.problems()["tier-manifest-outdated"] != "", r.problems())
 			r.beginTakeover()
 			_, err := r.TakeOver(r.Context(), "", false)
 			require.NoError(r.T, err)
 			r.elect(Leadership{Epoch: 3, Recovering: true})
-			require.Empty(r.T, r.problem())
+			require.Empty(r.T, r.problems())
 			r.requireWhole(int64(2 + 2*lacking))
 		})
 	}

@@ -183,7 +183,7 @@ func TestStoreAwayAndBack(t *testing.T) {
 		r.write(3)
 		time.Sleep(time.Hour)
 		require.Equal(t, []int64{0, 2, 4}, r.offsets())
-		require.Contains(t, r.problem(), "its disk fills")
+		require.Contains(t, r.problems(), "tier-upload-failing")
 		s := r.Status()
 		require.True(t, s.Failing)
 		require.Equal(t, []int64{3, 3 * segmentBytes}, []int64{s.LagSegments, s.LagBytes})
@@ -191,7 +191,7 @@ func TestStoreAwayAndBack(t *testing.T) {
 		r.store.SetAway(false)
 		settle()
 		require.Equal(t, []int64{0, 8, 10}, r.offsets())
-		require.Empty(t, r.problem())
+		require.Empty(t, r.problems())
 		r.requireWhole(10)
 	})
 }
@@ -267,8 +267,12 @@ func TestNothingChangesOnTheWordOfAWrongManifest(t *testing.T) {
 			defer restarted.stop()
 			restarted.elect(Leadership{Epoch: 1})
 			settle()
+			code := "tier-manifest-unusable"
+			if problem == "another cluster has restored" {
+				code = "tier-taken-over"
+			}
 			for _, replica := range []*rig{r, restarted} {
-				require.Contains(t, replica.problem(), problem)
+				require.Contains(t, replica.problems()[code], problem)
 				require.Zero(t, replica.log.LocalStart())
 			}
 			require.Equal(t, wrong, r.bucket.Content(manifest.Key(testID)))
@@ -277,7 +281,7 @@ func TestNothingChangesOnTheWordOfAWrongManifest(t *testing.T) {
 			r.Follow()
 			r.overwrite(newest)
 			settle()
-			require.Empty(t, restarted.problem())
+			require.Empty(t, restarted.problems())
 			require.Equal(t, []int64{0, 4, 6}, restarted.offsets())
 		})
 	}
@@ -303,10 +307,10 @@ func TestDamagedObjectIsReplacedWhileTheDiskHasIt(t *testing.T) {
 		require.True(t, r.bucket.Damage(last.Key(testID), 70))
 		r.ReportDamage(last.ID, context.Canceled)
 		synctest.Wait()
-		require.Contains(t, r.problem(), "no longer has the records")
+		require.Contains(t, r.problems()["tier-objects-damaged"], "no longer has the records")
 		require.True(t, r.bucket.Damage(last.Key(testID), 70)) // as it was
 		time.Sleep(repair.RecheckInterval + taskInterval)
-		require.Empty(t, r.problem())
+		require.Empty(t, r.problems())
 	})
 }
 
@@ -319,14 +323,14 @@ func TestDamageInsideAnObjectIsFoundBeforeTheLastCopyGoes(t *testing.T) {
 		r.configure("local.retention.bytes=1")
 		settle()
 		require.Equal(t, []int64{0, 2, 8}, r.offsets())
-		require.Contains(t, r.problem(), "has the records, but does not lead")
+		require.Contains(t, r.problems()["tier-objects-damaged"], "has the records, but does not lead")
 
 		require.True(t, r.bucket.Damage(r.stored().Objects[2].Key(testID), 70))
 		r.elect(Leadership{Epoch: 1})
 		settle()
 		require.Equal(t, []int64{0, 6, 8}, r.offsets())
 		r.requireWhole(8)
-		require.Empty(t, r.problem())
+		require.Empty(t, r.problems())
 	})
 }
 
@@ -360,7 +364,7 @@ func TestALogStartInDoubtDoesNotReachTheManifest(t *testing.T) {
 		r.elect(Leadership{Epoch: 1, Recovering: true})
 		settle()
 		require.Zero(t, r.stored().LogStart)
-		require.Contains(t, r.problem(), "compared with all other replicas")
+		require.Contains(t, r.problems()["tier-comparison-waiting"], "compared with all other replicas")
 
 		r.startInDoubt.Store(false)
 		settle()

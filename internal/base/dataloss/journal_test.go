@@ -42,6 +42,7 @@ func TestAFindingSurvivesAPowerLossAndEndsByItself(t *testing.T) {
 		require.Equal(t, j.Problems(), next.Problems())
 		require.Len(t, next.Problems(), 1)
 		require.False(t, next.Problems()[0].Warning)
+		require.Equal(t, "data-loss", next.Problems()[0].Code)
 		require.Contains(t, next.Problems()[0].Message, "orders-4 on broker 2 (offsets 30 to 59) and 2 more")
 		time.Sleep(unhealthyFor)
 		require.True(t, next.Problems()[0].Warning)

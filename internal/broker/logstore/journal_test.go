@@ -262,7 +262,7 @@ func TestTheJournalOutlastsAFailedSyncOfItsSegment(t *testing.T) {
 			time.Sleep(2*journalFileAge + time.Second)
 			synctest.Wait() // Reopen would give way to a job that runs in the same instant
 			require.Error(t, l.Err())
-			require.Contains(t, f.Shortages(1)[0].Message, "keeps the journal file")
+			require.Equal(t, "journal-stuck", f.Shortages(1)[0].Code)
 			require.NoError(t, vfs.WriteFile(f.fs, l.Partition().Segments()[0].LogPath(), nil))
 			failing.Remove()
 			next(f, l)

@@ -300,6 +300,7 @@ func TestAStalledJobOfADeletedLogNeitherDelaysNorHarmsOthers(t *testing.T) {
 			Config: func() (*config.Topic, error) { return f.o.Config().Topic(nil) }}}
 		waiting := f.Open(t.Context(), specs)
 		f.Activate(waiting)
+		require.Equal(t, "replica-offline", f.Shortages(1)[0].Code)
 		require.Contains(t, f.Shortages(1)[0].Message, "still being deleted")
 		require.Nil(t, f.Reopen(t.Context(), waiting, specs)[0])
 		close(stall)

@@ -101,6 +101,7 @@ func TestJumpBetweenTwoComparisons(t *testing.T) {
 			w.set(0, week)
 			require.False(t, w.trustedAfter(0))
 			require.False(t, w.trustedAfter(settleTime-time.Minute))
+			require.Equal(t, "clock-untrusted", w.Problems()[0].Code)
 			require.Contains(t, w.Problems()[0].Message, "168h0m0s ahead")
 			w.set(0, 0)
 			require.True(t, w.trustedAfter(0))
@@ -137,6 +138,7 @@ func TestLoneNodeTrustsItsClockAfterASleep(t *testing.T) {
 			w.set(0, wrong)
 			require.False(t, w.trustedAfter(0))
 			require.False(t, w.trustedAfter(time.Minute))
+			require.Equal(t, "clock-untrusted", w.Problems()[0].Code)
 			require.Contains(t, w.Problems()[0].Message, "If it is right, restart the node")
 		}
 	})
@@ -165,6 +167,7 @@ func TestSleepAmongOtherNodes(t *testing.T) {
 func TestStartAmongDeadPeers(t *testing.T) {
 	withClocks(t, func(t *testing.T, w *world) {
 		require.False(t, w.trustedAfter(settleTime-time.Minute))
+		require.Equal(t, "clock-untrusted", w.Problems()[0].Code)
 		require.Contains(t, w.Problems()[0].Message, "no other node has confirmed its clock")
 		require.True(t, w.trustedAfter(2*time.Minute))
 		w.set(1, -week)

@@ -112,6 +112,7 @@ func TestHangingDiskBlocksNobody(t *testing.T) {
 		}
 		l.Record(Event{Kind: Change, Caller: from("quiet"), Outcome: Success})
 		time.Sleep(hangingAfter)
+		require.Equal(t, "audit-log-unwritable", l.Problems()[0].Code)
 		require.Contains(t, l.Problems()[0].Message, "hangs")
 		close(d.released)
 		time.Sleep(time.Minute)
@@ -132,6 +133,7 @@ func TestFullDiskDelaysLinesAndTearsNone(t *testing.T) {
 		l.Record(Event{Kind: Change, Resource: forgery, Outcome: Success})
 		l.Record(Event{Kind: Read, Details: Details{"a": strings.Repeat("\"", 1<<20)}})
 		time.Sleep(time.Minute)
+		require.Equal(t, "audit-log-unwritable", l.Problems()[0].Code)
 		require.Contains(t, l.Problems()[0].Message, "no space left")
 		d.setRoom(1 << 20)
 		time.Sleep(time.Minute)

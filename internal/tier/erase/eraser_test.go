@@ -239,6 +239,7 @@ func TestDamagedManifestIsReportedAndNotGuessedAt(t *testing.T) {
 		r.sleep(reportAfter)
 		require.Equal(r, before, r.store.Keys(manifest.Prefix(partition(0))))
 		require.Len(r, r.store.Keys(manifest.Prefix(partition(1))), 1, "the other partitions do not wait for it")
+		require.Equal(r, "tier-deletion-failing", e.Problems()[0].Code)
 		require.Contains(r, e.Problems()[0].Message, "delete the object "+damaged+" by hand")
 
 		require.NoError(r, r.store.Delete(r.Context(), []string{damaged}))

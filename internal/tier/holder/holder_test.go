@@ -85,9 +85,10 @@ func (r *rig) waitForACheck() {
 	synctest.Wait()
 }
 
-func (r *rig) problemOf(h *Holder) string {
+func (r *rig) whyUnusable(h *Holder) string {
 	problems := h.Problems()
 	require.Len(r, problems, 1)
+	require.Equal(r, "tier-store-unusable", problems[0].Code)
 	return problems[0].Message
 }
 
@@ -134,7 +135,7 @@ func TestStoreIsNotTouchedBelowItsLevel(t *testing.T) {
 	inRig(t, metadata.LevelTieredStorage-1, func(r *rig) {
 		store := memstore.New()
 		h := r.start("file:///tier", store, nil)
-		require.Contains(r, r.problemOf(h), "kbroker feature upgrade")
+		require.Contains(r, r.whyUnusable(h), "kbroker feature upgrade")
 		require.True(r, h.Problems()[0].Warning)
 		require.Zero(r, store.Counts())
 		r.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelTieredStorage})
@@ -152,7 +153,7 @@ func TestFirstStoreIsRefusedUntilItWorks(t *testing.T) {
 			store.SetHook(func(memstore.Request) memstore.Fault { return fault })
 			h := r.start("file:///tier", store, nil)
 			time.Sleep(61 * time.Second) // A request that hangs is repeated once.
-			require.Contains(r, r.problemOf(h), want)
+			require.Contains(r, r.whyUnusable(h), want)
 			require.Contains(r, h.Report().Refusal, want)
 			require.Zero(r, h.Report().Owner)
 			store.SetHook(nil)
@@ -173,7 +174,7 @@ func TestOutageIsReportedUntilItEnds(t *testing.T) {
 			require.ErrorIs(r, r.put(h), objectstore.ErrUnavailable)
 			time.Sleep(100 * time.Millisecond)
 		}
-		require.Contains(r, r.problemOf(h), "local data is served")
+		require.Contains(r, r.whyUnusable(h), "local data is served")
 		require.Empty(r, h.Report().Refusal)
 		require.Zero(r, r.valueOf(h.metrics.up))
 		require.EqualValues(r, 1005, r.valueOf(h.metrics.requests.WithLabelValues("put", "error")), "only the first is repeated")
@@ -209,7 +210,7 @@ func TestEmptiedStoreIsNotAStoreWithoutData(t *testing.T) {
 		require.NoError(r, store.Delete(r.Context(), store.Keys("")))
 		r.requireNotYet(h)
 		r.waitForACheck()
-		require.Contains(r, r.problemOf(h), "lacks the object clusters/")
+		require.Contains(r, r.whyUnusable(h), "lacks the object clusters/")
 		require.Error(r, r.put(h))
 		require.Empty(r, store.Keys(""))
 	})
@@ -249,7 +250,7 @@ func TestOtherStoreIsProposedOnlyWithoutTieredTopics(t *testing.T) {
 		require.Len(r, MissingStore(r.image.Load(), 3), 1)
 		other := memstore.New()
 		h := r.start("file:///second", other, nil)
-		require.Contains(r, r.problemOf(h), "not the store that the cluster began to use at file:///first")
+		require.Contains(r, r.whyUnusable(h), "not the store that the cluster began to use at file:///first")
 		require.Zero(r, other.Counts().Puts)
 		r.apply(&metadata.RemoveTopicRecord{ID: model.UUID{1}})
 		r.waitForACheck()

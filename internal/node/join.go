@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -92,13 +91,10 @@ func (n *Node) startMembership() bool {
 // from the beginning. Only a publication shows that they are current, and that a majority of the voters accepts this
 // node.
 func (n *Node) awaitMetadata(ctx context.Context) error {
-	why := func() string {
-		return cmp.Or(membership.Divergence(n.quorum), membership.Obstacle(n.quorum), membership.NoMajority)
-	}
-	defer n.health.Obstacle.Set(why)()
+	defer n.health.Obstacle.Set(func() string { return membership.WhyWaiting(n.quorum) })()
 	for offset := int64(0); ; {
 		if err := n.metadata.WaitPublished(ctx, offset); err != nil {
-			return fmt.Errorf("the cluster's metadata are not there: %s: %w", why(), err)
+			return fmt.Errorf("the cluster's metadata are not there: %s: %w", membership.WhyTimedOut(n.quorum), err)
 		}
 		img := n.image()
 		if img.ClusterID() != "" {

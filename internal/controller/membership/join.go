@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,8 +29,19 @@ const DivergedAdvice = "that happens when nodes are restored from backups of dif
 	"'kbroker recover' on each, and start them again. If clients have written since the restore, first read 'Controllers that " +
 	"disagree' in docs/operate/recovery.md"
 
-// NoMajority is the usual reason why a starting node has no metadata.
-const NoMajority = "no majority of the controllers could be reached (if it is lost for good, use 'kbroker recover')"
+// WhyWaiting says why a starting node has no metadata yet. Every start passes through this wait, so unless the node has found
+// damage, the text must not suggest a loss. q may be nil.
+func WhyWaiting(q *quorum.Quorum) string {
+	return cmp.Or(Divergence(q), Obstacle(q), "it is waiting for a majority of the controllers; if that takes long, "+checkControllers)
+}
+
+// WhyTimedOut replaces WhyWaiting when the node gives up. q may be nil.
+func WhyTimedOut(q *quorum.Quorum) string {
+	return cmp.Or(Divergence(q), Obstacle(q), "no majority of the controllers could be reached; "+checkControllers+
+		" (use 'kbroker recover' only if that majority is lost for good)")
+}
+
+const checkControllers = "check that they are running and that this node can reach them"
 
 // OpenLog opens the metadata log. A damaged one is replaced if the configuration names other controllers to fetch it
 // from. bootstrap are the first records of the cluster, which are then stored again.
@@ -58,7 +70,7 @@ func Obstacle(q *quorum.Quorum) string {
 		return q.Waiting()
 	case q.Refetching():
 		return "the metadata log was damaged, and this controller is fetching it again, which needs a majority of " +
-			"the other voters; if there is none, use 'kbroker recover'"
+			"the other voters. Start them and wait for that majority; if there is none, use 'kbroker recover'"
 	}
 	return ""
 }

@@ -61,7 +61,7 @@ func runAudit(ctx context.Context, r *command.Remote, topics []string, throttle 
 	}
 	// Most memory is in tables without pointers, which are cheap to collect. Frequent collections keep the process small.
 	defer command.CollectOften()()
-	bar := command.NewProgress(r.Err, partitions)
+	bar := command.NewAuditProgress(r.Err, partitions)
 	defer bar.Clear()
 	auditor := &audit.Auditor{Client: cl, Read: bar.Add, Throttle: audit.NewThrottle(int64(throttle))}
 	total := auditReport{audit.NewSummary()}

@@ -43,7 +43,7 @@ func scrubCommand(o command.Options) *cobra.Command {
 			return err
 		}
 		defer cl.Close()
-		bar := command.NewProgress(r.Err, nil)
+		bar := command.NewProgress(r.Err, "checking the logs")
 		options.Topics, options.Timeout, options.Progress = topics, r.Timeout, bar.Set
 		report, err := r.AdminClient(cl).Scrub(c.Context(), options)
 		bar.Clear()

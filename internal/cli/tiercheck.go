@@ -65,9 +65,9 @@ func runTierCheck(ctx context.Context, r *command.Remote, options admin.TierChec
 		return nil, err
 	}
 	defer cl.Close()
-	bar := command.NewProgress(r.Err, nil)
+	bar := command.NewProgress(r.Err, "checking the tier")
 	defer bar.Clear()
-	bar.Activity, options.Timeout, options.Progress = "checking the tier", r.Timeout, bar.Set
+	options.Timeout, options.Progress = r.Timeout, bar.Set
 	report, err := r.AdminClient(cl).CheckTier(ctx, options)
 	return report, command.Explain(err)
 }

@@ -102,7 +102,7 @@ func (l *tierExit) change(ctx context.Context, how string, done func() bool) err
 			return err
 		}
 	}
-	bar := command.NewProgress(l.Err, nil)
+	bar := command.NewProgress(l.Err, "downloading "+l.topic)
 	defer bar.Clear()
 	var total, remaining int64
 	for moved, alive := time.Now(), time.Now(); ; {

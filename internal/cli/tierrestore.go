@@ -100,7 +100,7 @@ func tierRestore(o command.Options) *cobra.Command {
 			return err
 		}
 		defer cl.Close()
-		bar := command.NewProgress(r.Err, nil)
+		bar := command.NewProgress(r.Err, "restoring topics")
 		report, err := r.AdminClient(cl).Restore(c.Context(), a, r.Timeout, bar.Set)
 		if bar.Clear(); err != nil {
 			return command.Explain(err)

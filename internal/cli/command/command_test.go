@@ -53,17 +53,25 @@ func TestProgressBar(t *testing.T) {
 	p.Clear()
 	p.Clear()
 	require.Equal(t, "\r"+Bar(1, 4)+"\r\x1b[K", out.String())
-	NewProgress(&out, nil).Add(1) // no terminal
+	NewAuditProgress(&out, nil).Add(1) // no terminal
 	require.Equal(t, "\r"+Bar(1, 4)+"\r\x1b[K", out.String())
 	out.Reset()
-	p = NewProgress(&out, nil)
+	p = NewAuditProgress(&out, nil)
 	p.total, p.mu.told = 4, time.Time{} // it has been silent for long
 	p.Add(1)
 	p.Add(1)
-	require.Equal(t, "comparing replicas: 25% read\n", out.String())
+	require.Equal(t, "comparing replicas: 25% done\n", out.String())
 	require.Equal(t, fmt.Sprintf("[%40s]   0%%", ""), Bar(0, 0))
 	require.Equal(t, "[##########                              ]  25%", Bar(1, 4))
 	require.Equal(t, "[########################################] 100%", Bar(9, 4))
+}
+
+func TestProgressNamesTheActivityOfItsCommand(t *testing.T) {
+	var out bytes.Buffer
+	p := NewProgress(&out, "restoring topics")
+	p.mu.told = time.Time{}
+	p.Set(1, 2)
+	require.Equal(t, "restoring topics: 50% done\n", out.String())
 }
 
 func TestTimesOfAReset(t *testing.T) {

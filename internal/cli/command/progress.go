@@ -40,10 +40,16 @@ type Progress struct {
 	}
 }
 
-// NewProgress returns the progress of reading all replicas of some partitions.
-func NewProgress(w io.Writer, partitions []audit.Partition) *Progress {
-	p := &Progress{Activity: "comparing replicas", w: w, terminal: output.IsTerminal(w)}
+// NewProgress returns the progress of an activity, such as "restoring topics". Set gives it its total.
+func NewProgress(w io.Writer, activity string) *Progress {
+	p := &Progress{Activity: activity, w: w, terminal: output.IsTerminal(w)}
 	p.mu.told = time.Now()
+	return p
+}
+
+// NewAuditProgress returns the progress of reading all replicas of some partitions.
+func NewAuditProgress(w io.Writer, partitions []audit.Partition) *Progress {
+	p := NewProgress(w, "comparing replicas")
 	for i := range partitions {
 		if n := len(partitions[i].Replicas) - len(partitions[i].Offline); partitions[i].Worthwhile() {
 			p.total += int64(n) * (partitions[i].End - partitions[i].Start)
@@ -64,7 +70,7 @@ func (p *Progress) Add(offsets int64) {
 		_, _ = io.WriteString(p.w, "\r"+Bar(p.mu.done, p.total))
 	case !p.terminal && now.Sub(p.mu.told) >= linePeriod:
 		p.mu.told = now
-		_, _ = fmt.Fprintf(p.w, "%s: %d%% read\n", p.Activity, min(100*p.mu.done/max(p.total, 1), 100))
+		_, _ = fmt.Fprintf(p.w, "%s: %d%% done\n", p.Activity, min(100*p.mu.done/max(p.total, 1), 100))
 	}
 }
 

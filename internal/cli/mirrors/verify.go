@@ -21,8 +21,7 @@ func verify(o command.Options) *cobra.Command {
 	c.RunE = func(c *cobra.Command, args []string) error {
 		var v *admin.MirrorVerification
 		err := withClient(c.Context(), r, func(cl *admin.Client) (err error) {
-			bar := command.NewProgress(r.Err, nil)
-			bar.Activity = "comparing with the source"
+			bar := command.NewProgress(r.Err, "comparing with the source")
 			defer bar.Clear()
 			v, err = cl.VerifyMirror(c.Context(), selection(args), r.Timeout, bar.Set)
 			return err

@@ -73,7 +73,7 @@ func (r *transfer) connectSearch(ctx context.Context, f *selectFlags, wholeKeys 
 	if err != nil {
 		return nil, err
 	}
-	s := &keySearch{Request: request, selected: selected, bar: command.NewProgress(r.Err, nil)}
+	s := &keySearch{Request: request, selected: selected, bar: command.NewProgress(r.Err, "searching")}
 	s.Client, s.Selector, s.Patience = r.AdminClient(cl), selected.Selector, r.Timeout
 	s.Registry = func(ctx context.Context) (_ *schemas.Client, err error) {
 		if s.registry == nil {

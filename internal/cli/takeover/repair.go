@@ -125,7 +125,7 @@ func planRepairs(ctx context.Context, r *command.Remote, mender *repair.Repairer
 	if err := noteRemovedBrokers(ctx, mender.Client, partitions); err != nil {
 		return nil, command.Explain(err)
 	}
-	bar := command.NewProgress(r.Err, partitions)
+	bar := command.NewAuditProgress(r.Err, partitions)
 	defer bar.Clear()
 	mender.Read = bar.Add
 	plan, err := mender.Plan(ctx, partitions)

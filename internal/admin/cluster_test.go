@@ -52,18 +52,18 @@ func onCluster(t *testing.T, brokers int32, test func(context.Context, *cluster)
 	})
 }
 
-func (c *cluster) start(id int32) {
+func (c *cluster) start(id int32, overrides ...string) {
 	roles, listeners := "broker", "PLAINTEXT://"+address(id)
 	if id == 1 {
 		roles, listeners = "broker,controller", listeners+",CONTROLLER://"+controllerAddress
 	}
-	cfg, _, err := config.Load(config.Options{Overrides: []string{
+	cfg, _, err := config.Load(config.Options{Overrides: append([]string{
 		fmt.Sprint("node.id=", id), "process.roles=" + roles, "listeners=" + listeners, "controller.listener.names=CONTROLLER",
 		"controller.quorum.voters=1@" + controllerAddress, "log.dirs=/a,/b", "http.listener=",
 		"offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1", "transaction.state.log.num.partitions=1",
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "group.initial.rebalance.delay.ms=0",
 		"authorizer.class.name=" + config.StandardAuthorizer, "super.users=User:ANONYMOUS",
-	}})
+	}, overrides...)})
 	require.NoError(c, err)
 	c.nodes[id], err = node.Start(context.Background(), node.Options{
 		Config: cfg, FS: memfs.New(), Listen: c.host.Listen, Dial: c.host.Dial, Logger: zap.NewNop(),

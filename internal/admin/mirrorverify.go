@@ -38,6 +38,20 @@ func (v *MirrorVerification) Count(verdict mirrorapi.Verdict) (n int) {
 	return n
 }
 
+// retries returns how often the unread partitions are worth trying again. No election brings a deleted topic back. It gets one more
+// attempt only because a broker of the source that has just started may not know its topics yet.
+func (v *MirrorVerification) retries() (n int) {
+	for i := range v.Partitions {
+		switch p := &v.Partitions[i]; {
+		case p.NotInSource:
+			n = 1
+		case p.Verdict == mirrorapi.Unread:
+			return len(verifyPauses)
+		}
+	}
+	return n
+}
+
 // mirrorVerifier is one run of VerifyMirror.
 type mirrorVerifier struct {
 	c         *Client
@@ -71,7 +85,7 @@ func (c *Client) VerifyMirror(
 		if unread < before {
 			failures = 0
 		}
-		if unread == 0 || failures == len(verifyPauses) {
+		if failures >= v.result.retries() {
 			return &v.result, nil
 		}
 		if err := Sleep(ctx, verifyPauses[failures]); err != nil {
@@ -160,7 +174,7 @@ func (v *mirrorVerifier) record(asked []*mirrorapi.Verified, results []mirrorapi
 	defer v.mu.Unlock()
 	if err != nil {
 		for _, p := range asked {
-			p.Verdict, p.Details, p.Percent = mirrorapi.Unread, []string{err.Error()}, 0
+			p.Verdict, p.Details, p.Percent, p.NotInSource = mirrorapi.Unread, []string{err.Error()}, 0, false
 		}
 		return nil
 	}

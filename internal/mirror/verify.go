@@ -72,7 +72,7 @@ func (s *Service) compare(
 	}
 	goal, err = r.survey.StableEnd(ctx, p.TopicPartition)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return result, 0, errors.New(plan.NotInSource(r.mirror.Name, t.Name))
+		return result, 0, notInSourceError{r.mirror.Name, t.Name}
 	}
 	if err != nil {
 		return result, 0, fmt.Errorf("the source does not tell its end: %w", err)
@@ -89,6 +89,11 @@ func (s *Service) compare(
 	result, err = follow.Verify(ctx, r.source, p, progress)
 	return result, goal, err
 }
+
+// notInSourceError is about a topic that the source has deleted or hides.
+type notInSourceError struct{ mirror, topic string }
+
+func (e notInSourceError) Error() string { return plan.NotInSource(e.mirror, e.topic) }
 
 func awaitCopy(ctx context.Context, p follow.Partition, goal int64) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
@@ -107,6 +112,7 @@ func verdictOf(r fill.Result, goal int64, err error) mirrorapi.Verified {
 		v.Verdict, v.Details = mirrorapi.Different, r.Examples
 	case err != nil:
 		v.Verdict, v.Details = mirrorapi.Unread, []string{err.Error()}
+		v.NotInSource = errors.As(err, new(notInSourceError))
 	case r.Inconclusive != "":
 		v.Verdict, v.Details = mirrorapi.Behind, []string{r.Inconclusive}
 	case r.To < goal:

@@ -50,6 +50,8 @@ type Verified struct {
 	Equal       int64 `json:"equal"`
 	Changed     int64 `json:"changed"`
 	Differences int64 `json:"differences"`
+	// NotInSource is set if the partition is Unread because the source has answered that it does not have it.
+	NotInSource bool `json:"notInSource,omitempty"`
 	// Details explain any verdict but Equal. They name offsets, but no keys or values.
 	Details []string `json:"details,omitempty"`
 }

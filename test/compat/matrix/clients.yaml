@@ -50,7 +50,9 @@
 - name: kafka-go
   about: segmentio/kafka-go 0.4.51, its own test suite
   product: segmentio/kafka-go 0.4.51 (Go)
-  caveat: Its tests of transaction requests skip themselves on Kafka 3.0 and later.
+  caveat: Its tests of transaction requests skip themselves on Kafka 3.0 and later. Its reader repeats records or panics
+    at batches without records. Compaction leaves those, as in Kafka. kbroker also sends one if the last records of a log were given up,
+    or if a restored log ends in a gap.
   runner: go tests
   with:
     module: &kafka-go github.com/segmentio/kafka-go@v0.4.51
@@ -483,7 +485,12 @@
     kafka-javascript: {driver: node, with: {client: confluent}}
     java: {driver: java}
     java-3.9: {driver: java, with: *java3}
-    kafka-go: {driver: go, with: {module: *kafka-go, package: driver, add: kafka-go-consumer.go.txt}, one isolation: true}
+    kafka-go:
+      driver: go
+      with: {module: *kafka-go, package: driver, add: kafka-go-consumer.go.txt}
+      one isolation: true
+      skips:
+        lost-tail: goes back to offset 1 after a fetch of only an empty batch, which Apache Kafka's cleaner leaves too
     sarama: {driver: go, with: {<<: *sarama, protocol: 4.0.0}}
     sarama-0.11: {driver: go, with: {<<: *sarama, protocol: 0.11.0.0}}
   config: &shapes

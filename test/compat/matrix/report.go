@@ -154,8 +154,20 @@ func details(clients []client, r results) []byte {
 		writeReasons(&b, clients, func(c client) map[string]string { return c.Later })
 	}
 	b.WriteString("\n## Not run\n\nThese cases are left out, for the reason given, and are not counted above.\n\n")
-	writeReasons(&b, clients, func(c client) map[string]string { return c.Skips })
+	writeReasons(&b, clients, casesNotRun)
 	return b.Bytes()
+}
+
+// casesNotRun returns the skipped cases of a client and the skipped shapes of its readers, with the reasons.
+func casesNotRun(c client) map[string]string {
+	reasons := map[string]string{}
+	maps.Copy(reasons, c.Skips)
+	for name, r := range c.Readers {
+		for topic, fault := range r.Skips {
+			reasons[name+"/"+topic] = fault
+		}
+	}
+	return reasons
 }
 
 func writeSecureRuns(b *bytes.Buffer, clients []client, r results) {

@@ -93,6 +93,10 @@ func (c *shapeCase) run(ctx context.Context) (err error) {
 		return err
 	}
 	return forShapes(4, func(s shape) error {
+		if fault := c.Skips[s.name]; fault != "" {
+			fmt.Fprintf(c.job.log, "%s, %s: not run: %s\n", c.name, s.name, fault)
+			return nil
+		}
 		err := c.read(ctx, s, readUncommitted)
 		if !c.OneIsolation && strings.Contains(s.writes, "(") {
 			err = errors.Join(err, c.read(ctx, s, readCommitted))

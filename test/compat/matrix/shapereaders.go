@@ -25,6 +25,8 @@ type reader struct {
 	// Prints is "values" if the driver prints nothing for a tombstone. It is "table" if the driver commits nothing, and prints
 	// the sorted values in one line when it has reached the end.
 	Prints string `yaml:"prints"`
+	// Skips names the shapes that the client cannot read because of a fault of its own, and that fault.
+	Skips map[string]string `yaml:"skips"`
 }
 
 var readerDrivers = map[string]struct {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin/findings"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/netcause"
 )
 
 // Severities of a finding. An error makes the cluster unhealthy. A warning is a risk that has done no harm yet.
@@ -155,11 +156,17 @@ func (h *Health) add(f Finding) {
 }
 
 func (h *Health) reportUnchecked(code model.FindingCode, check string, err error) {
-	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		h.report("check-not-permitted", SeverityWarning, check, "not checked: that needs the permission to describe the cluster")
-		return
+	if shards, _ := failedShards(err); len(shards) > 0 {
+		err = shards[0].Err
 	}
-	h.report(code, SeverityError, check, "%v", err)
+	switch {
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		h.report("check-not-permitted", SeverityWarning, check, "not checked: that needs the permission to describe the cluster")
+	case errors.Is(err, ErrNoController):
+		h.report(code, SeverityError, check, "%v", err)
+	default:
+		h.report(code, SeverityError, check, "the %s could not be checked: %s", check, netcause.Of(err))
+	}
 }
 
 func (h *Health) checkQuorum(q *Quorum, err error) {

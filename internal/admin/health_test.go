@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"context"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,4 +41,21 @@ func TestHealthWarnsOfChecksThatTheUserMayNotMake(t *testing.T) {
 	h := (&healthFacts{cluster: &Cluster{}, quorumErr: kerr.ClusterAuthorizationFailed, dirsErr: &kadm.AuthError{Err: kerr.ClusterAuthorizationFailed}}).judge()
 	require.True(t, h.Healthy)
 	require.Len(t, h.Findings, 2)
+}
+
+func TestHealthSaysWhyACheckFailed(t *testing.T) {
+	late := fmt.Errorf("read answer: %w", context.DeadlineExceeded)
+	f := healthFacts{
+		cluster: &Cluster{}, quorumErr: late, problems: notAsked(Broker{ID: 1}, late),
+		dirsErr: &kadm.ShardErrors{Name: "DescribeLogDirs", AllFailed: true, Errs: []kadm.ShardError{{Err: late}}},
+	}
+	var got []string
+	for _, found := range f.judge().Findings {
+		got = append(got, fmt.Sprintf("%s %s: %s", found.Severity, found.Code, found.Message))
+	}
+	require.Equal(t, []string{
+		"error quorum-unavailable: the quorum could not be checked: the request timed out",
+		"error disks-not-checked: the disks could not be checked: the request timed out",
+		"error broker-not-checked: broker 1 did not list its problems: the request timed out",
+	}, got)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -163,6 +164,22 @@ func TestPartitionWithoutALeaderIsGivenUpAsAdvised(t *testing.T) {
 		elected, err := c.ElectLeaders(ctx, kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}, 1: {}}})
 		require.NoError(c, err)
 		require.Equal(c, []string{"t-1"}, elected)
+	})
+}
+
+func TestHealthWithoutAControllerShowsNoClientErrors(t *testing.T) {
+	onCluster(t, 2, func(ctx context.Context, c *cluster) {
+		c.stop(1)
+		a := c.connect(address(2))
+		defer a.Kgo.Close()
+		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+		defer cancel()
+		h, err := a.Health(ctx)
+		require.NoError(c, err)
+		require.EqualValues(c, "quorum-unavailable", h.Findings[0].Code)
+		for _, f := range h.Findings {
+			assert.NotRegexp(c, "context deadline|dial |i/o timeout|shard", f.Message)
+		}
 	})
 }
 

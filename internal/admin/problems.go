@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kbroker/kbroker/internal/base/netcause"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -104,5 +105,5 @@ func notAsked(b Broker, err error) []Finding {
 			Message: "not checked: that needs the permission to describe the cluster"}}
 	}
 	return []Finding{{Code: "broker-not-checked", Severity: SeverityError, Check: "brokers",
-		Message: fmt.Sprintf("broker %d did not list its problems: %v", b.ID, err)}}
+		Message: fmt.Sprintf("broker %d did not list its problems: %s", b.ID, netcause.Of(err))}}
 }

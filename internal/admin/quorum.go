@@ -15,6 +15,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/netcause"
 )
 
 // Roles of a node in the metadata quorum, as Kafka names them. The leader and the followers vote.
@@ -77,7 +78,7 @@ func (c *Client) Quorum(ctx context.Context) (*Quorum, error) {
 	switch {
 	case errors.As(err, new(net.Error)), errors.Is(err, kerr.RequestTimedOut), errors.Is(err, kerr.NotController),
 		errors.Is(err, kerr.NotLeaderForPartition):
-		return nil, fmt.Errorf("%w (%s)", ErrNoController, err.Error())
+		return nil, fmt.Errorf("%w (%s)", ErrNoController, netcause.Of(err))
 	case err != nil:
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/netcause"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -89,11 +91,30 @@ func (r *Router) route(ctx context.Context, who sender, req kmsg.Request) (kmsg.
 			pause = kafkaPause
 		}
 		if !loop.Sleep(ctx, pause, tenure.Done()) {
-			return nil, fmt.Errorf("no active controller has answered in time: %w: %w", context.Cause(ctx), err)
+			return nil, &unansweredError{ended: context.Cause(ctx), last: err, controller: active.ID}
 		}
 		pause = loop.Backoff(pause, firstPause, longestPause)
 	}
 }
+
+// unansweredError ends the attempts of a request. Health findings quote it, so its text gives only the cause.
+type unansweredError struct {
+	// ended is why there is no further attempt, and last is the error of the attempt at controller.
+	ended, last error
+	controller  int32
+}
+
+func (e *unansweredError) Error() string {
+	cause := netcause.Of(e.last)
+	if errors.Is(e.last, kerr.NotController) { // Kafka's general description of the code adds nothing to the reason before it.
+		cause = strings.Replace(cause, ": "+kerr.NotController.Error(), " (NOT_CONTROLLER)", 1)
+	} else {
+		cause += fmt.Sprintf(" (controller %d was asked last)", e.controller)
+	}
+	return "no active controller has answered in time: " + cause
+}
+
+func (e *unansweredError) Unwrap() []error { return []error{e.ended, e.last} }
 
 // timeoutOf returns how long a request may take. It leaves time for the answer to arrive before the client gives up.
 func (r *Router) timeoutOf(req kmsg.Request) time.Duration {

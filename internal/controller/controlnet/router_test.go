@@ -182,7 +182,7 @@ func TestRequestsEndInTime(t *testing.T) {
 		d.SetActive(Active{ID: 2, Epoch: 1}) // which is not there
 		_, err := r.Forward(t.Context(), alice, create(time.Second))
 		require.ErrorIs(t, err, kerr.RequestTimedOut)
-		require.ErrorContains(t, err, "connection refused")
+		require.Regexp(t, "connection.* refused", err.Error())
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		_, err = r.Forward(ctx, alice, create(time.Second))

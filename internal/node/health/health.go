@@ -17,6 +17,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/netcause"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -106,7 +107,7 @@ func (h *Health) askController(ctx context.Context, m config.Voter) []private.Pr
 			return answer.Problems
 		}
 	}
-	message := fmt.Sprintf("controller %d at %s did not list its problems: %v", m.ID, address, err)
+	message := fmt.Sprintf("controller %d at %s did not list its problems: %s", m.ID, address, netcause.Of(err))
 	return []private.Problem{{Code: "controller-not-checked", Warning: true, Check: "quorum", Message: message}}
 }
 

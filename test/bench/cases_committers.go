@@ -72,6 +72,15 @@ func (producers committers) run(ctx context.Context, pause, length time.Duration
 	return took.all, err
 }
 
+// round is run with a measurement of the cluster.
+func (producers committers) round(e *env, c *mixCluster, pause, length time.Duration) (s sample, took []time.Duration, err error) {
+	s, err = e.measure(c.cluster, func() (_ int64, err error) {
+		took, err = producers.run(e.ctx, pause, length)
+		return 0, err
+	})
+	return s, took, err
+}
+
 // commit runs one transaction. It waits for each write before it sends the next.
 func commit(ctx context.Context, producer *kgo.Client, writes ...[]*kgo.Record) error {
 	if err := producer.BeginTransaction(); err != nil {
@@ -90,11 +99,7 @@ type commitFigures struct{ cpu, rate, p50, p99, busy series }
 
 // measure adds a round, and returns the number of its transactions.
 func (f *commitFigures) measure(e *env, c *mixCluster, producers committers, pause, length time.Duration) (float64, error) {
-	var took []time.Duration
-	s, err := e.measure(c.cluster, func() (_ int64, err error) {
-		took, err = producers.run(e.ctx, pause, length)
-		return 0, err
-	})
+	s, took, err := producers.round(e, c, pause, length)
 	if err != nil {
 		return 0, err
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"time"
@@ -20,9 +21,9 @@ const (
 
 	// lightRate is in records per second. calmPause lets the committers reach 25 transactions per second.
 	lightRate, calmPause = 100, 2 * time.Second
-	// saturatedPercent is the use of the cores above which a latency gets a remark.
-	saturatedPercent = 80
-	coresInUse       = "cores in use"
+	// Latencies are taken once the use of the cores has fallen to settledPercent. Above saturatedPercent they get a remark.
+	settledPercent, saturatedPercent = 40, 66
+	coresInUse                       = "cores in use"
 )
 
 // productionCell is one load on a pair of secured clusters.
@@ -76,6 +77,19 @@ func (e *env) warmUpTime(c *mixCluster) time.Duration {
 	return e.duration(time.Minute, 45*time.Second)
 }
 
+// settle repeats a light load on Apache Kafka until it leaves most of the cores free, or for three minutes. On a small machine, three JVMs
+// go on compiling long after the warm-up, and their compilers alone would saturate it.
+func (e *env) settle(k kind, round func() (sample, error)) error {
+	for end := time.Now().Add(e.duration(3*time.Minute, time.Minute)); k == apacheKafka && time.Now().Before(end); {
+		s, err := round()
+		if err != nil || s.busyPercent() <= settledPercent {
+			return err
+		}
+		fmt.Fprintf(os.Stderr, "%s still uses %.0f%% of the cores\n", k, s.busyPercent())
+	}
+	return nil
+}
+
 // remarkOnSaturation adds to the name of a cell if its latencies were taken on cores that were nearly used up.
 func remarkOnSaturation(name string, busy series) string {
 	if most := max(median(busy.ours), median(busy.theirs)); most > saturatedPercent {
@@ -89,13 +103,21 @@ func coresRow(name string, busy series) row {
 }
 
 func (e *env) lightLoad(on map[kind]*mixCluster, name string) (rows, error) {
-	m := varied(func(m *mix) { m.tls = true })
+	heavy := varied(func(m *mix) { m.tls = true })
+	m := heavy
+	m.rate = lightRate
 	for _, k := range e.brokers() {
-		if _, err := e.runMix(on[k], m, e.warmUpTime(on[k])); err != nil {
+		_, err := e.runMix(on[k], heavy, e.warmUpTime(on[k]))
+		if err == nil {
+			err = e.settle(k, func() (sample, error) {
+				s, err := e.runMix(on[k], m, e.roundTime())
+				return s.sample, err
+			})
+		}
+		if err != nil {
 			return nil, fmt.Errorf("warm %s up: %w", k, err)
 		}
 	}
-	m.rate = lightRate
 	var f mixFigures
 	if err := f.measure(e, on, m); err != nil {
 		return nil, err
@@ -118,6 +140,15 @@ func (e *env) calmCommits(on map[kind]*mixCluster, name string) (rows, error) {
 func (e *env) measureCommits(on map[kind]*mixCluster, pause time.Duration) (*commitFigures, error) {
 	f := &commitFigures{}
 	return f, e.withCommitters(on, func(all map[kind]committers) error {
+		if pause == calmPause {
+			err := e.settle(e.beside, func() (sample, error) {
+				s, _, err := all[e.beside].round(e, on[e.beside], pause, e.roundTime())
+				return s, err
+			})
+			if err != nil {
+				return err
+			}
+		}
 		return e.inTurn(e.brokers(), func(k kind) error {
 			_, err := f.measure(e, on[k], all[k], pause, e.roundTime())
 			return err

@@ -157,6 +157,8 @@ func (s sample) busyPercent() float64 {
 	return 100 * (s.cpu + s.clientCPU).Seconds() / s.wall.Seconds() / float64(runtime.NumCPU())
 }
 
+func (s sample) anonymousMegabytes() float64 { return float64(s.anonymous) / 1e6 }
+
 // measure runs load against a started cluster, and takes the profiles that -profiles asks for.
 func (e *env) measure(c *cluster, load func() (int64, error)) (s sample, err error) {
 	done := make(chan error, len(c.nodes))
@@ -342,7 +344,7 @@ func produceLarge(e *env) (rows, error) {
 	load := func(c *cluster) (int64, error) {
 		return produceRaw(c.leader.addr, c.topic, b, produceSize/largeBatch, 8)
 	}
-	s, err := e.pair(load, nil, sample.cpuPerGB, sample.mbPerSecond, sample.megabytes, func(s sample) float64 { return float64(s.anonymous) / 1e6 })
+	s, err := e.pair(load, nil, sample.cpuPerGB, sample.mbPerSecond, sample.megabytes, sample.anonymousMegabytes)
 	if err != nil {
 		return nil, err
 	}

@@ -73,12 +73,12 @@ func (e *env) onDevices(nodes int, fn func(*contender, *kgo.Client) error) error
 	})
 }
 
-func (c *contender) logFile(node, partition int32, name string) string {
-	return filepath.Join(c.dir, fmt.Sprint(node), "data", fmt.Sprintf("%s-%d", c.topic, partition), name)
+func (c *cluster) logFile(node, partition int32, name string) string {
+	return filepath.Join(c.nodes[node-1].data, fmt.Sprintf("%s-%d", c.topic, partition), name)
 }
 
 // segmentSize returns -1 if there is no such segment.
-func (c *contender) segmentSize(node, partition int32, base int) int64 {
+func (c *cluster) segmentSize(node, partition int32, base int) int64 {
 	info, err := os.Stat(c.logFile(node, partition, fmt.Sprintf("%020d.log", base)))
 	if err != nil {
 		return -1
@@ -103,21 +103,15 @@ func stampedRecord(partition int32, key int, at time.Time) *kgo.Record {
 func smallPasses(e *env) (rows, error) {
 	var many, one deviceCost
 	err := e.onDevices(1, func(c *contender, producer *kgo.Client) error {
-		configs := map[string]*string{"cleanup.policy": new("compact"), dirtyRatio: new("0.01"), "segment.ms": new("60000")}
-		if err := c.createTopic(e.ctx, configs, smallLogs); err != nil {
+		if err := e.createSmallLogs(c.cluster, producer); err != nil {
 			return err
 		}
-		for generation := range 3 {
-			if err := e.writeGeneration(c, producer, generation, 0, smallLogs); err != nil {
-				return err
-			}
-		}
-		if err := many.measure(c, smallLogs, func() error { return e.writeGeneration(c, producer, 3, 0, smallLogs) }); err != nil {
+		if err := many.measure(c, smallLogs, func() error { return e.writeGeneration(c.cluster, producer, firstGenerations, 0, smallLogs) }); err != nil {
 			return err
 		}
 		return one.measure(c, smallLogs, func() (err error) {
 			for p := int32(0); p < smallLogs && err == nil; p++ {
-				err = e.writeGeneration(c, producer, 4, p, p+1)
+				err = e.writeGeneration(c.cluster, producer, firstGenerations+1, p, p+1)
 			}
 			return err
 		})
@@ -125,8 +119,20 @@ func smallPasses(e *env) (rows, error) {
 	return append(many.rows(manyLogsCell, 0.5), one.rows(oneLogCell, 1)...), err
 }
 
+// firstGenerations is the number of generations after which a small log has been compacted.
+const firstGenerations = 3
+
+func (e *env) createSmallLogs(c *cluster, producer *kgo.Client) error {
+	configs := map[string]*string{"cleanup.policy": new("compact"), dirtyRatio: new("0.01"), "segment.ms": new("60000")}
+	err := c.createTopic(e.ctx, configs, smallLogs)
+	for generation := 0; generation < firstGenerations && err == nil; generation++ {
+		err = e.writeGeneration(c, producer, generation, 0, smallLogs)
+	}
+	return err
+}
+
 // writeGeneration writes to a range of partitions, and waits until the previous generation is merged into their first segments.
-func (e *env) writeGeneration(c *contender, producer *kgo.Client, generation int, from, to int32) error {
+func (e *env) writeGeneration(c *cluster, producer *kgo.Client, generation int, from, to int32) error {
 	var records []*kgo.Record
 	at := time.Now().Add(time.Duration(generation-10) * time.Hour)
 	for p := from; p < to; p++ {

@@ -139,7 +139,7 @@ const (
 
 // startEmpty times starts on an empty directory and measures the idle process.
 func startEmpty(e *env) (rows, error) {
-	var start, rss, busy series
+	var start, rss, anonymous, busy series
 	err := e.inTurn(e.brokers(), func(k kind) error {
 		return e.withNewCluster(k, func(c *cluster) error {
 			took, err := c.leader.start(e.ctx, "")
@@ -149,6 +149,7 @@ func startEmpty(e *env) (rows, error) {
 			start.add(k, milliseconds(took))
 			idle, err := c.leader.rest()
 			rss.add(k, idle.megabytes())
+			anonymous.add(k, idle.anonymousMegabytes())
 			busy.add(k, idle.percent())
 			return err
 		})
@@ -156,6 +157,7 @@ func startEmpty(e *env) (rows, error) {
 	return rows{
 		start.in(row{id: "T11", what: "start on an empty directory, to the first answer", unit: "ms", lower: true, limit: 50}),
 		rss.in(row{id: "T12", what: "RSS idle", unit: "MB", lower: true, limit: 30}),
+		anonymous.in(row{id: "T12", what: "RSS idle, without the pages of the binary", unit: "MB", lower: true}),
 		busy.in(row{id: "T12", what: "CPU idle", unit: "% of a core", lower: true}),
 	}, err
 }
@@ -233,6 +235,9 @@ func (b *broker) rest() (s sample, err error) {
 		return s, err
 	}
 	s.wall, s.cpu = idleTime, after-before
+	if s.anonymous, err = b.anonymous(); err != nil {
+		return s, err
+	}
 	s.rss, err = b.rss()
 	return s, err
 }

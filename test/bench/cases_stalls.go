@@ -33,7 +33,7 @@ func (e *env) stalls(nodes int, what string, event func(*stallWriter, context.Co
 		return nil, fmt.Errorf("-cells: %w", err)
 	}
 	configs := map[string]*string{"flush.messages": new("1"), "segment.ms": new(fmt.Sprint(stallSegmentAge.Milliseconds()))}
-	for _, partitions := range []int32{fewPartitions / 10, fewPartitions} {
+	for _, partitions := range []int32{fewPartitions / 10, fewPartitions, manyPartitions} {
 		cell := fmt.Sprintf("%d partitions %s", partitions, what)
 		if !match.MatchString(cell) {
 			continue

@@ -36,8 +36,6 @@ type contender struct {
 	mixCluster
 	software kind
 	synced   bool
-	// dir has a directory for each node.
-	dir string
 	// devices has one directory on each device of the cluster.
 	devices []string
 	// samples has the rounds by the number of partitions.
@@ -153,7 +151,7 @@ func (e *env) withContenders(all []*contender, fn func() error) error {
 	}
 	defer os.RemoveAll(dir)
 	c := all[0]
-	c.dir, c.created, c.samples = dir, map[string]bool{}, map[int][]keyedSample{}
+	c.created, c.samples = map[string]bool{}, map[int][]keyedSample{}
 	if !e.loopDevices {
 		c.devices = []string{dir}
 	}
@@ -165,13 +163,17 @@ func (e *env) withContenders(all []*contender, fn func() error) error {
 		defer disk.Unmount()
 		c.devices = append(c.devices, disk.Dir)
 	}
+	logDir := func(id string) string { return filepath.Join(dir, id, "data") }
 	return e.withNewCluster(c.software, func(started *cluster) error {
 		c.cluster = started
+		for i, b := range c.nodes {
+			b.data = logDir(fmt.Sprint(i + 1))
+		}
 		if err := c.start(e.ctx); err != nil {
 			return err
 		}
 		return e.withContenders(all[1:], fn)
-	}, "log.dirs="+filepath.Join(dir, "{id}", "data"))
+	}, "log.dirs="+logDir("{id}"))
 }
 
 // keyedRounds warms the contenders up and lets them take turns.

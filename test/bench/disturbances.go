@@ -21,12 +21,13 @@ type disturbance struct {
 
 // The sizes of the disturbances at full scale.
 const (
-	cleanedMB     = 2000
-	coldMB        = 10_000
-	backlogMB     = 1800 // an hour of the steady writer
-	floodMB       = 3000
-	churnedTopics = 1000
-	syncDelay     = 100 * time.Millisecond
+	cleanedMB      = 2000
+	coldMB         = 10_000
+	backlogMB      = 1800 // an hour of the steady writer
+	floodMB        = 3000
+	churnedTopics  = 1000
+	smallPassCount = 5
+	syncDelay      = 100 * time.Millisecond
 )
 
 // undisturbed names the state that the others are compared with.
@@ -36,6 +37,7 @@ func (e *env) disturbances() []disturbance {
 	list := []disturbance{
 		{undisturbed, func(t *trial) (func() error, error) { return t.wait, nil }},
 		{fmt.Sprintf("the cleaner compacts %d MB", e.scaled(cleanedMB)), (*trial).cleaning},
+		{fmt.Sprintf("the cleaner compacts %d small logs %d times", smallLogs, smallPassCount), (*trial).cleaningSmallLogs},
 		{fmt.Sprintf("a consumer reads %d MB from the disk", e.scaled(coldMB)), (*trial).coldRead},
 		{fmt.Sprintf("%d topics are made and deleted", e.scaled(churnedTopics)), func(t *trial) (func() error, error) { return t.churn, nil }},
 		{"another client writes at full rate", (*trial).flood},
@@ -79,6 +81,26 @@ func (t *trial) cleaning() (func() error, error) {
 		}
 		return old.awaitReplaced(t.ctx)
 	}, err
+}
+
+// cleaningSmallLogs makes the cleaner work on many logs at once, which it does beside log.cleaner.threads.
+func (t *trial) cleaningSmallLogs() (func() error, error) {
+	on := *t.cluster
+	on.topic += "-small"
+	producer, err := newProducer(&on, quickRetries, kgo.ProducerLinger(time.Millisecond))
+	if err != nil {
+		return nil, err
+	}
+	t.undo = append(t.undo, func() error {
+		producer.Close()
+		return on.deleteTopic(t.ctx)
+	})
+	return func() (err error) {
+		for pass := 0; pass < smallPassCount && err == nil; pass++ {
+			err = t.writeGeneration(&on, producer, firstGenerations+pass, 0, smallLogs)
+		}
+		return err
+	}, t.createSmallLogs(&on, producer)
 }
 
 func (t *trial) coldRead() (func() error, error) {

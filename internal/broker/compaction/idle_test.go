@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/throttle"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
@@ -74,6 +75,7 @@ func withLog(t *testing.T, settings []string, fn func(*testing.T, *fakeLog)) {
 		c := New(Options{NodeID: 1, Image: l.controller.image.Load, Applied: l.controller.image.Load, Controller: &l.controller,
 			Config: func() *config.Config { return cfg }, Logger: zap.NewNop(), Loops: &loop.Group{},
 			BrokerEpoch: func() int64 { return 1 }, Lookup: func(model.UUID, int32) (*Replica, error) { return l.replica, nil },
+			Background:   throttle.NewBackground(func() int64 { return 1 << 30 }, time.Now()),
 			ClockTrusted: func(time.Time) bool { return !l.wrongClock.Load() },
 			Replicas: func(yield func(*Replica) bool) {
 				if l.listed.Load() {

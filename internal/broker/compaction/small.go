@@ -2,15 +2,17 @@ package compaction
 
 import (
 	"context"
+	"runtime"
 	"sync/atomic"
+	"time"
 
 	"github.com/kbroker/kbroker/cleaner"
 )
 
 const (
-	// smallLogBytes is the size up to which a roll or a pass does little but wait for its syncs.
+	// smallLogBytes is the size up to which a roll or a pass costs little but its files and syncs.
 	smallLogBytes = 256 << 10
-	// smallLogsAtOnce is how many such logs a cleaner with one thread works on at a time.
+	// smallLogsAtOnce is how many such logs a cleaner with one thread works on at a time, at most.
 	smallLogsAtOnce = 16
 )
 
@@ -26,7 +28,17 @@ func isSmall(logBytes int64, bytesPerSecond float64) bool {
 
 // diskWorkers returns how many logs may be worked on now. Another one begins only while fewer than log.cleaner.threads large ones run.
 func (c *Compactor) diskWorkers() int {
-	return int(c.o.Config().Cleaner.Threads) + min(int(c.small.running.Load()), c.o.Loops.Parallelism(smallLogsAtOnce)-1)
+	atOnce := smallLogsAllowed(runtime.GOMAXPROCS(0), c.o.Background.Holding(time.Now()))
+	return int(c.o.Config().Cleaner.Threads) + min(int(c.small.running.Load()), c.o.Loops.Parallelism(atOnce)-1)
+}
+
+// smallLogsAllowed leaves half of the cores to small writes, whose producers wait for each response. On a fast disk, a pass spends
+// most of its time on creating and renaming files, and 16 of them would keep every core of a small broker busy.
+func smallLogsAllowed(cores int, besideSmallWrites bool) int {
+	if besideSmallWrites {
+		return min(max(1, cores/2), smallLogsAtOnce)
+	}
+	return smallLogsAtOnce
 }
 
 // workOnDisk is driver.work for a replica's own log.

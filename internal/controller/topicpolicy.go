@@ -19,7 +19,9 @@ import (
 
 // policyFor returns the rules for a topic, or nil if it is exempt. The empty name stands for the defaults of all topics.
 func (v *view) policyFor(topic string) *config.TopicPolicy {
-	if p := &v.cfg.TopicPolicy; topic == "" || !v.exemptFromPolicy && !model.IsInternalTopic(topic) && !v.isSchemasTopic(topic) && !p.Exempts(topic) {
+	p := &v.cfg.TopicPolicy
+	exempt := v.exemptFromPolicy || model.IsInternalTopic(topic) || v.isSchemasTopic(topic) || p.Exempts(topic)
+	if topic == "" || !exempt {
 		return p
 	}
 	return nil

@@ -59,7 +59,8 @@ func (k *comparer) compareLast(ctx context.Context, m *manifest.Manifest) (commo
 		}
 		common = err == nil && c.commonEnd >= end
 	}
-	if bucket.Damaged(err) || err == nil && !common && k.compactedBeyond(m) {
+	lastBatchCompacted := err == nil && !common && k.compactedBeyond(m)
+	if bucket.Damaged(err) || lastBatchCompacted {
 		return false, k.compareEarlier(ctx, m, end)
 	}
 	return common, err

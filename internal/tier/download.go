@@ -169,7 +169,7 @@ func (p *Partition) readObject(ctx context.Context, owner Downloader, o *manifes
 
 // downloadFailureLocked forgets a failure whose cause is gone, because the next attempt may be far off or take long.
 func (p *Partition) downloadFailureLocked() failure {
-	if !p.replica.Log().Config().Tier.Leaving() || p.mu.unreadable != nil && p.repairs.Replaced(*p.mu.unreadable) {
+	if !p.replica.Log().Config().Tier.Leaving() || (p.mu.unreadable != nil && p.repairs.Replaced(*p.mu.unreadable)) {
 		p.mu.download, p.mu.unreadable = failure{}, nil
 	}
 	return p.mu.download

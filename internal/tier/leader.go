@@ -75,7 +75,7 @@ type Leadership struct {
 
 // Lead makes the replica the writer of the tier. A call for the present epoch changes nothing.
 func (p *Partition) Lead(l Leadership) {
-	if t := p.term.Load(); t != nil && t.Epoch == l.Epoch || p.closed.Load() {
+	if t := p.term.Load(); (t != nil && t.Epoch == l.Epoch) || p.closed.Load() {
 		return
 	}
 	t := &term{Leadership: l, began: time.Now(), pending: map[manifest.ID]bool{}}

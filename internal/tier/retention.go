@@ -120,7 +120,8 @@ func (p *Partition) updateManifest(t *term) error {
 	p.mu.Lock()
 	patience := min(maxUpdateDelay, 2*max(t.cadence, p.m.o.Config().TaskInterval))
 	uploadExpected := time.Since(t.lastUpload) < patience
-	due := startMoved && urgent || (startMoved || len(t.garbage.deleted) > 0) && !uploadExpected
+	outdated := startMoved || len(t.garbage.deleted) > 0
+	due := (startMoved && urgent) || (outdated && !uploadExpected)
 	unanswered := t.unanswered != nil
 	p.mu.Unlock()
 	if !due && (!unanswered || len(p.replica.Log().Damage()) == 0) { // Damage stops the next upload, whose write would settle that.

@@ -14,12 +14,11 @@ import (
 
 // run is a sequence of batches that is appended with one write. They share a leader epoch and have no gaps between them.
 type run struct {
-	batches    []byte
-	epoch      int32
-	base, end  int64 // offsets, end exclusive
-	maxTime    int64
-	idempotent bool // some have a producer id
-	thinned    bool // compaction has removed records from some
+	batches   []byte
+	epoch     int32
+	base, end int64 // offsets, end exclusive
+	maxTime   int64
+	thinned   bool // compaction has removed records from some
 }
 
 // AppendAsFollower appends the leader's batches unchanged and returns their offsets. Offsets must increase and may have the
@@ -120,7 +119,7 @@ func nextRun(recs []byte, room int64) (r run, err error) {
 		}
 		n += h.Size()
 		r.batches, r.end = recs[:n], h.LastOffset()+1
-		r.maxTime, r.idempotent = max(r.maxTime, h.MaxTimestamp), r.idempotent || h.ProducerID >= 0
+		r.maxTime = max(r.maxTime, h.MaxTimestamp)
 		r.thinned = r.thinned || h.Count <= h.LastOffsetDelta
 	}
 	return r, nil
@@ -201,7 +200,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 		}
 		return err
 	}
-	for rest := r.batches; r.idempotent && len(rest) > 0; {
+	for rest := r.batches; len(rest) > 0; { // Batches without a producer count too: a sync marker has none.
 		b, err := record.ParseBatch(rest)
 		if err == nil {
 			err = applyBatch(&p.mu.producers, b, p.log.Active())

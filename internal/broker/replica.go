@@ -47,6 +47,8 @@ type replica struct {
 	consumers clients.Partition
 	// consumedUntil is 0 unless a consumer has read this replica as a follower; see HasConsumers.
 	consumedUntil atomic.Int64
+	// transactionSyncedAt is the Unix time when a transaction last needed a sync of a log without flush.messages.
+	transactionSyncedAt atomic.Int64
 	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
 	throttled atomic.Pointer[throttledSides]
 

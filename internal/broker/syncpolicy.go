@@ -201,13 +201,25 @@ func (r *replica) SyncDue() bool {
 	return due
 }
 
+// syncMemory is how long a log without flush.messages counts as synced after a transaction has made it sync. Its followers then fetch it
+// together with the synced topics, whose syncs delay it. A move back after every marker would interrupt both fetchers each time.
+const syncMemory = time.Minute
+
 // SyncsAppends implements replication.LogOwner.
 func (r *replica) SyncsAppends() bool {
-	return r.log().Config().FlushMessages != math.MaxInt64 || r.syncedTransactionsEnd() > 0
+	if r.log().Config().FlushMessages != math.MaxInt64 {
+		return true
+	}
+	return r.syncedTransactionsEnd() > 0 && (r.SyncDue() || time.Since(time.Unix(r.transactionSyncedAt.Load(), 0)) < syncMemory)
 }
 
 // RequestSync implements replication.LogOwner.
-func (r *replica) RequestSync() { r.stored.RequestSync() }
+func (r *replica) RequestSync() {
+	if r.log().Config().FlushMessages == math.MaxInt64 {
+		r.transactionSyncedAt.Store(time.Now().Unix())
+	}
+	r.stored.RequestSync()
+}
 
 // AwaitSync implements replication.LogOwner.
 func (r *replica) AwaitSync(ctx context.Context) error { return r.stored.AwaitSync(ctx, r.SyncDue) }

@@ -53,6 +53,7 @@ func TestAnUnsyncedTopicSyncsOnlyAtAbortsAndSyncMarkers(t *testing.T) {
 			c.createTopic("synced", []int32{2}, "flush.messages", "1")
 			time.Sleep(time.Second)
 			require.NoError(t, n.beginTransaction(func() {}, "plain"))
+			time.Sleep(time.Second) // The follower is to get the marker by itself.
 			require.Zero(t, n.durable("plain"))
 			require.NoError(t, n.b.WriteMarkers(t.Context(), []MarkerRequest{{Marker: m, Partitions: []model.TopicPartition{{Topic: "plain"}}}})[0][0])
 			for _, n := range c.nodes {
@@ -63,6 +64,45 @@ func TestAnUnsyncedTopicSyncsOnlyAtAbortsAndSyncMarkers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnOldAbortMakesNoWriteWaitForTheSyncsOfOtherTopics(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		leader, follower := c.nodes[1], c.nodes[2]
+		follower.shutDown(true)
+		follower.faults = faultfs.New(follower.fs, 1)
+		follower.start()
+		c.createTopic("plain", []int32{1, 2})
+		c.createTopic("t", []int32{1, 2}, "flush.messages", "1")
+		leader.must("t", "a")
+		require.NoError(t, leader.beginTransaction(func() {}, "plain"))
+		abort := MarkerRequest{Marker: model.Marker{ProducerID: 7}, Partitions: []model.TopicPartition{{Topic: "plain"}}}
+		require.NoError(t, leader.b.WriteMarkers(t.Context(), []MarkerRequest{abort})[0][0])
+		require.True(t, follower.replica("plain").SyncsAppends(), "frequent aborts must not move it between the fetchers each time")
+		time.Sleep(2 * time.Minute)
+		leader.must("plain", "a")
+		requireOnlyTheSyncedTopicWaits(t, leader, follower, ".wal")
+	})
+}
+
+// requireOnlyTheSyncedTopicWaits writes to the topics "t" and "plain" while the follower's syncs of a kind of file hang.
+func requireOnlyTheSyncedTopicWaits(t *testing.T, leader, follower *clusterNode, file string) {
+	slow := make(chan struct{})
+	follower.faults.SetHook(func(call faultfs.Call) error {
+		if call.Op == faultfs.OpSync && strings.HasSuffix(call.Path, file) {
+			<-slow
+		}
+		return nil
+	})
+	synced := leader.produce("t", "b", -1, time.Minute)
+	time.Sleep(time.Second)
+	plain := leader.produce("plain", "b", -1, time.Minute)
+	time.Sleep(time.Second)
+	answered := []int{len(synced), len(plain)}
+	close(slow)
+	require.Equal(t, []int{0, 1}, answered)
+	require.NoError(t, (<-synced).err)
 }
 
 func TestAFollowerAcknowledgesOnlyAfterItsSyncAndDelaysNoOtherTopic(t *testing.T) {
@@ -76,21 +116,7 @@ func TestAFollowerAcknowledgesOnlyAfterItsSyncAndDelaysNoOtherTopic(t *testing.T
 			c.createTopic("plain", []int32{1, 2})
 			c.createTopic("t", []int32{1, 2}, "flush.messages", "1")
 			leader.must("t", "a")
-			slow := make(chan struct{})
-			follower.faults.SetHook(func(call faultfs.Call) error {
-				if call.Op == faultfs.OpSync && strings.HasSuffix(call.Path, file) {
-					<-slow
-				}
-				return nil
-			})
-			synced := leader.produce("t", "b", -1, time.Minute)
-			time.Sleep(time.Second)
-			plain := leader.produce("plain", "b", -1, time.Minute)
-			time.Sleep(time.Second)
-			answered := []int{len(synced), len(plain)}
-			close(slow)
-			require.Equal(t, []int{0, 1}, answered)
-			require.NoError(t, (<-synced).err)
+			requireOnlyTheSyncedTopicWaits(t, leader, follower, file)
 
 			for _, n := range c.nodes {
 				n.crash(1, 0)

@@ -61,6 +61,8 @@ type delivery struct {
 	unwritten int
 	warnAt    time.Time
 	withdrawn bool
+	// synced has the partitions that are done, if written is set.
+	synced []model.TopicPartition
 }
 
 // pendingMarker is the marker of a delivery for one partition. Without a topic it stands for a retry of the completion.
@@ -151,12 +153,18 @@ func (s *markerSender) send(d *delivery) {
 	s.route(markers)
 }
 
-// withdraw ends the retries of a delivery of sync markers, and reports whether all were written.
-func (s *markerSender) withdraw(d *delivery) (written bool) {
+// withdraw ends the retries of a delivery of sync markers, and returns the partitions that have not committed theirs.
+func (s *markerSender) withdraw(d *delivery) (missing []model.TopicPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d.withdrawn = true
-	return d.unwritten == 0
+	if d.withdrawn = true; d.unwritten == 0 {
+		return nil
+	}
+	slices.SortFunc(d.synced, comparePartitions)
+	return slices.DeleteFunc(slices.Clone(d.Partitions), func(tp model.TopicPartition) bool {
+		_, found := slices.BinarySearchFunc(d.synced, tp, comparePartitions)
+		return found
+	})
 }
 
 // isCurrent reports whether this broker has led the home partition of d ever since d began.
@@ -262,6 +270,9 @@ func (s *markerSender) finish(markers []pendingMarker) {
 	s.mu.Lock()
 	s.mu.pending -= len(markers)
 	for _, m := range markers {
+		if m.onlySyncs() {
+			m.synced = append(m.synced, m.tp)
+		}
 		if m.unwritten--; m.unwritten == 0 {
 			delivered = append(delivered, m.delivery)
 		}

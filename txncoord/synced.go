@@ -71,9 +71,10 @@ func (c *Coordinator) prepareCommit(ctx context.Context, id string, open unsynce
 	d := &delivery{Decision: Decision{TransactionalID: id, Partitions: open.partitions, unsynced: open.partitions}, home: c.PartitionFor(id), written: written}
 	c.sender.send(d)
 	c.loops.Sleep(ctx, syncWait, written)
-	if !c.sender.withdraw(d) {
-		c.limitedLog.Info("a commit waits for partitions to sync its records, because the transaction includes a topic with flush.messages=1",
-			zap.String("transactional_id", id))
+	if missing := c.sender.withdraw(d); len(missing) > 0 {
+		c.limitedLog.Warn("a commit waits for a partition to sync its records, because the transaction includes a topic with flush.messages=1; "+
+			"bring back the partition's leader and in-sync replicas before the transaction times out",
+			zap.String("transactional_id", id), zap.Stringer("partition", missing[0]), zap.Int("partition_count", len(missing)))
 		return preparedCommit{}, kerr.CoordinatorLoadInProgress
 	}
 	return preparedCommit{open.txn, open.partitions}, nil

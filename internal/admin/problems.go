@@ -34,7 +34,9 @@ func (c *Client) problems(ctx context.Context, brokers []Broker, quorum *Quorum)
 		if except, all := coveredControllers(brokers, quorum); !all {
 			req := &private.DescribeProblemsRequest{AskControllers: true, Except: except}
 			more, err := askProblems(ctx, pool, brokers[i], req)
-			answers[i], errs[i] = append(answers[i], more...), err
+			if errs[i] = err; err == nil { // It repeats the broker's own problems, whose durations may have changed meanwhile.
+				answers[i] = more
+			}
 		}
 	}
 

@@ -174,6 +174,12 @@ func TestABrokerWithoutItsControllerSaysWhy(t *testing.T) {
 		c.Net.Cut(harness.HostOf(2), harness.HostOf(1))
 		time.Sleep(explainedWithin)
 		c.requireLogged("broker-heartbeat-failing", "broker 2 has no session")
+		c.Net.Cut("client", harness.HostOf(1))
+		c.Net.SetDelay("client", harness.HostOf(2), time.Second) // Health asks broker 2 twice, and the wait has grown in between.
+		c.Bootstrap = harness.HostOf(2)
+		report := c.ExpectHealth(1, "--timeout 2m")
+		require.Len(c, report.WithCode("broker-heartbeat-failing"), 1, "%+v", report)
+		c.Net.SetDelay("client", harness.HostOf(2), 0)
 		c.Net.HealAll()
 		time.Sleep(explainedWithin)
 		require.Empty(c, c.Findings())

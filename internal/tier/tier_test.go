@@ -364,7 +364,7 @@ func TestALogStartInDoubtDoesNotReachTheManifest(t *testing.T) {
 		r.elect(Leadership{Epoch: 1, Recovering: true})
 		settle()
 		require.Zero(t, r.stored().LogStart)
-		require.Contains(t, r.problems()["tier-comparison-waiting"], "compared with all other replicas")
+		require.Contains(t, r.problems()["tier-upload-failing"], "compared with all other replicas")
 
 		r.startInDoubt.Store(false)
 		settle()

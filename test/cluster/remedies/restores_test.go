@@ -25,6 +25,7 @@ func TestRemediesForRefusalsOfTheTier(t *testing.T) {
 }
 
 func upgradeAnUnsafeStore(s *harness.Story) {
+	time.Sleep(time.Minute) // Objects that compaction has replaced are deleted even in an unsafe store (holder.H1).
 	s.Close()
 	before := s.Bucket.Keys(manifest.TopicsPrefix)
 	require.NotEmpty(s, before)

@@ -138,7 +138,8 @@ const productionIntroduction = `
 ## Three nodes with TLS
 
 The brokers use mutual TLS among themselves. The delay between them is a round trip, added by a proxy; clients have none.
-Three JVMs are short of CPU on a small machine, and may still be compiling after the warm-up, so expect a smaller lead on servers.
+Latencies are taken once Kafka's compilers have settled. Under the two heavy loads, three JVMs are short of CPU on a small machine and
+may still be compiling, so expect a smaller lead on servers.
 
 - The **light load** is the base load at 100 records per second, over TLS.
 - A **transactional producer** writes 200 bytes to each of three partitions over TLS, commits, and pauses: for 100 ms if it is

@@ -12,7 +12,7 @@ import (
 func TestTieredStoragePage(t *testing.T) {
 	long.Test(t)
 	page, store := Open(t, "operate/tiered-storage.md"), t.TempDir()
-	m := NewSite(t).Machines("kafka", 1, page.Listing("Set up the store")...)[0]
+	m := NewSite(t).Machines("kafka", 1, page.Listing("Set up the bucket")...)[0]
 	m.Configure("remote.log.storage.url=file://"+store, "remote.log.manager.task.interval.ms=100",
 		"default.replication.factor=1", "min.insync.replicas=1")
 	m.Run("systemctl start kbroker")
@@ -21,7 +21,7 @@ func TestTieredStoragePage(t *testing.T) {
 	m.Run("seq 100 | kbroker produce events && kbroker config alter topic events --set local.retention.ms=1")
 	m.Await("kbroker tier describe --replicas", "the disk holds no records")
 	page.Run("See what is where", m)
-	require.Contains(t, page.Run("Check the store", m), "verified 1 object")
+	require.Contains(t, page.Run("Check the bucket", m), "verified 1 object")
 	for time, offset := range map[string]string{"earliest": "0", "earliest-local": "100", "latest-tiered": "99"} {
 		require.Contains(t, m.Run("kbroker kafka-get-offsets --bootstrap-server kafka1:9092 --topic events --time "+time), "events:0:"+offset+"\n")
 	}

@@ -13,14 +13,14 @@ var tier = []entry{
 		Meaning: "A broker cannot use the object store.",
 		Remedy: "Check the store, the network, the credentials and `remote.log.storage.url`; the message says what has failed. " +
 			"The broker keeps trying.",
-		Page: "operate/tiered-storage.md#while-the-store-is-down",
+		Page: "operate/tiered-storage.md#while-the-bucket-is-down",
 	},
 	{
 		Code:    "tier-not-configured",
 		Meaning: "The cluster has tiered topics, but a broker has no tiered storage.",
 		Remedy: "Set `remote.log.storage.system.enable=true` and `remote.log.storage.url` as on the other brokers, and restart " +
 			"it.",
-		Page: "operate/tiered-storage.md#set-up-the-store",
+		Page: "operate/tiered-storage.md#set-up-the-bucket",
 	},
 	{
 		Code:    "tier-mark-rewritten",
@@ -38,7 +38,7 @@ var tier = []entry{
 		Code:    "tier-read-failing",
 		Meaning: "A broker cannot read from the store, so consumers of old records wait.",
 		Remedy:  "Make the store reachable. If it is, find damaged and missing objects with `kbroker tier check`.",
-		Page:    "operate/tiered-storage.md#check-the-store",
+		Page:    "operate/tiered-storage.md#check-the-bucket",
 	},
 	{
 		Code:    "tier-download-failing",
@@ -66,34 +66,34 @@ var tier = []entry{
 		Code:    "schema-changes-waiting",
 		Meaning: "The schema registry takes no new schemas, because the disks may be from a backup and the store may have later ones.",
 		Remedy:  "Make the store reachable. If the cluster was not restored, you can set `schema.registry.wait.for.tier=false` instead.",
-		Page:    "operate/tiered-storage.md#while-the-store-is-down",
+		Page:    "operate/tiered-storage.md#while-the-bucket-is-down",
 	},
 	{
 		Code:    "tier-comparison-waiting",
 		Meaning: "A leader takes no requests until it has compared its log with the tier.",
 		Remedy:  "Make the store reachable. If its contents are gone for good, run `kbroker tier leave TOPIC --discard`.",
-		Page:    "operate/tiered-storage.md#while-the-store-is-down",
+		Page:    "operate/tiered-storage.md#while-the-bucket-is-down",
 	},
 	{
 		Code:    "tier-objects-damaged",
 		Meaning: "Objects in the store are damaged or missing.",
 		Remedy: "Elect a replica that still has the records, or put the objects back. Otherwise give the unreadable records up " +
 			"with `kbroker tier check TOPIC --verify --give-up-missing`.",
-		Page: "operate/tiered-storage.md#check-the-store",
+		Page: "operate/tiered-storage.md#check-the-bucket",
 	},
 	{
 		Code:    "tier-manifest-unusable",
 		Meaning: "A partition's manifest in the store cannot be used.",
 		Remedy: "Unless another cluster has restored the topic, run `kbroker tier check TOPIC --rewrite-manifests`. In a restored" +
 			" cluster that replaces its original, run `kbroker tier take-over`.",
-		Page: "operate/tiered-storage.md#check-the-store",
+		Page: "operate/tiered-storage.md#check-the-bucket",
 	},
 	{
 		Code:    "tier-mismatch",
 		Meaning: "The store's contents do not fit a partition's log, so nothing is uploaded or removed from the disk.",
 		Remedy: "Put the newest objects and manifests back and run `kbroker tier check TOPIC --rewrite-manifests`, or take the " +
 			"topic out of the tier with `kbroker tier leave TOPIC`.",
-		Page: "operate/tiered-storage.md#check-the-store",
+		Page: "operate/tiered-storage.md#check-the-bucket",
 	},
 	{
 		Code:    "tier-deleted",

@@ -116,7 +116,8 @@ func unreachable(seeds []string, err error) error {
 		return fmt.Errorf("no broker answers at %s (%w); start one with `kbroker`, or name another with --bootstrap HOST:PORT",
 			where, op.Err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("no broker answers at %s within %v; is that the address of a Kafka listener?", where, connectTimeout)
+		return fmt.Errorf("no broker answers at %s within %v; is that the address of a Kafka listener? "+
+			"If so, the node may be starting, and its log says what it is waiting for", where, connectTimeout)
 	}
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)), op != nil && op.Op == "remote error": // the latter is a TLS alert

@@ -11,9 +11,10 @@ TEST      = $(GO) test -vet=off -p $(AT_ONCE) -timeout 30m
 # $(call except,PATTERNS) lists the packages of PKGS that have tests and match none of the patterns.
 except    = $(filter-out $(shell $(GO) list -find $(1)),$(shell $(GO) list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(PKGS)))
 # Below ./test, make test takes only these packages. The others have long stories, suites with a target of their own, or the tools of
-# those suites, and compiling and linking them would take far longer than their quick tests.
-QUICK_SUITES = $(addprefix ./test/,cluster/... crash manual sim arch kbrokertest compat/diff)
-NOT_QUICK = ./test/cluster/remedies $(filter-out $(shell $(GO) list -find $(QUICK_SUITES)),$(shell $(GO) list -find ./test/...))
+# those suites, and compiling and linking them would take far longer than their quick tests. ./test/cluster itself is a short tour of
+# the features on whole clusters; the packages below it belong to make test-long.
+QUICK_SUITES = $(addprefix ./test/,cluster arch kbrokertest compat/diff)
+NOT_QUICK = $(filter-out $(shell $(GO) list -find $(QUICK_SUITES)),$(shell $(GO) list -find ./test/...))
 # The long tests of these packages run in one goroutine, start other processes or only try more cases, so
 # the race detector only slows them down.
 SERIAL    = ./test/chaos ./test/crash ./test/manual ./test/arch ./partition ./cleaner ./internal/broker/logstore
@@ -23,7 +24,7 @@ SHARING   = ./internal/broker ./internal/broker/compaction ./internal/broker/loo
             ./internal/server ./internal/controller/quorum ./internal/coordinator ./internal/tier ./internal/tier/reader \
             ./internal/base/loop ./internal/base/peer ./partition/seglog ./replication ./txncoord ./internal/mirror/follow
 OVERLAPS  = -run 'While|Concurrent|Rolling|Readers|Pair|Follows|Healthy|ColdRead|ATrial|Promotion' ./partition ./internal/broker/logstore \
-            $(addprefix ./test/cluster/,clients operations storage tiered mirror)
+            ./test/cluster $(addprefix ./test/cluster/,clients operations storage tiered mirror)
 # The detector needs cgo. Tests that build the binary must not inherit that, or they would compile everything once more.
 RACE_TEST = CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=$(CGO_ENABLED)'
 LINT_VERSION := 2.12.2

@@ -1,5 +1,7 @@
-// Package cluster groups the tests of whole nodes, which use real clients over a network and disks in memory, in virtual time.
-// They share test/internal/harness, and are divided by subject:
+// Package cluster is a short tour of the features on whole nodes, with real clients, a network and disks in memory, and virtual time.
+// It is part of make test, so each feature gets one small test here.
+//
+// The thorough tests are in the packages below, which make test-long runs. All of them share test/internal/harness:
 //
 //	clients     what applications use: groups, transactions, schemas, security and limits
 //	operations  what operators use: commands, configs, monitoring, the quorum, failover, recovery and takeovers

@@ -1,5 +1,6 @@
 // Package long marks the tests that make test leaves to make test-all. Call one of its functions first in a test that takes more
-// than about half a second of CPU, unless it is the only test of its feature.
+// than about half a second of CPU, unless it is the only test of its feature. The marks also matter in the packages that make test
+// leaves out, such as those below test/cluster, because make race SHORT=1 skips the marked tests too.
 package long
 
 import (

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,11 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest"
 
 	"github.com/kbroker/kbroker/internal/base/memnet"
-	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/metadata/mirrorapi"
 	"github.com/kbroker/kbroker/test/internal/harness"
 )
@@ -49,25 +45,7 @@ func withPair(t *testing.T, source, target side, test func(p *pair)) {
 }
 
 func (s side) start(t *testing.T, network *memnet.Network, firstID int32) *harness.Cluster {
-	nodes := max(s.nodes, 1)
-	c := &harness.Cluster{T: t, Net: network, Logger: zap.NewNop(), Nodes: map[int32]*harness.Node{}}
-	c.Settings = slices.Concat(harness.OneTransactionLog, []string{
-		fmt.Sprint("offsets.topic.replication.factor=", nodes), fmt.Sprint("default.replication.factor=", nodes),
-	}, s.settings)
-	if testing.Verbose() {
-		c.Logger = zaptest.NewLogger(t, zaptest.Level(zap.InfoLevel))
-	}
-	if slices.Contains(s.settings, harness.TierSwitch) {
-		c.Bucket = harness.NewBucket()
-	}
-	var addresses []string
-	for id := firstID; id < firstID+int32(nodes); id++ {
-		c.Nodes[id] = &harness.Node{Cluster: c, ID: id, Roles: harness.Combined, Disk: memfs.New()}
-		addresses = append(addresses, harness.HostOf(id)+":9092")
-	}
-	c.Bootstrap = strings.Join(addresses, ",")
-	c.Each(func(n *harness.Node) error { return n.Start() })
-	return c
+	return harness.NewClusterOnNetwork(t, network, firstID, max(s.nodes, 1), s.settings...)
 }
 
 // reversed is the pair for the way back.

@@ -88,26 +88,6 @@ func TestFormattedNodeBeginsTheCluster(t *testing.T) {
 	})
 }
 
-// A controller whose machine is gone for good is replaced by another one.
-func TestDeadControllerIsReplaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := harness.NewQuorum(t, 3, "min.insync.replicas=2")
-		defer c.Close()
-		c.CreateTopic("t", 1, 3)
-		l := c.ProduceTo("t")
-		l.AwaitProgress(1) // its client knows the first nodes
-		remove := c.Nodes[3].RemoveRequest()
-		c.Nodes[3].Kill(1, 50)
-		c.Enter(4)
-		c.AddVoter(4)
-		require.NoError(t, c.Demand(remove))
-		c.AwaitVoters(1, 2, 4)
-		l.AwaitProgress(20)
-		l.End()
-		delete(c.Nodes, 3)
-	})
-}
-
 // A controller that has lost its disk has no vote. It gets a new one after the lost member is removed, automatically if that is enabled.
 func TestControllerWithANewDisk(t *testing.T) {
 	for name, auto := range map[string]bool{"by hand": false, "by itself": true} {

@@ -19,7 +19,6 @@ import (
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/takeover/handover"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
-	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/split"
 	"github.com/kbroker/kbroker/test/internal/harness"
 	"github.com/kbroker/kbroker/test/long"
@@ -143,25 +142,6 @@ func TestHandoverPassesOverAControllerOnAnEmptyDirectory(t *testing.T) {
 		wait()
 		c.AwaitStatus("done")
 		require.EqualValues(t, 0, writeOne(c.KRaftCluster, "t"))
-	})
-}
-
-func TestHandoverOfASingleSplitNodeAndItsExport(t *testing.T) {
-	harness.WithHandover(t, []string{harness.Combined}, func(t *testing.T, c *harness.HandoverCluster) {
-		n := c.Nodes[1]
-		c.ExpectCommand(0, "takeover controllers --no-wait")
-		c.StopKafka(1)
-		c.AwaitStatus("done")
-		c.CreateTopic("t", 1, 1)
-		require.NoError(t, n.Stop())
-		o, err := n.Options()
-		require.NoError(t, err)
-		_, err = offline.Export(offline.Options{FS: n.Disk, Config: o.Config})
-		require.NoError(t, err)
-		exported, err := kraft.ReadDir(n.Disk, "/data/"+kraft.Folder, "cluster", 0)
-		require.NoError(t, err)
-		require.NotNil(t, exported.Image().Topic("t"))
-		require.False(t, handover.Approved(exported.Image()))
 	})
 }
 

@@ -1,5 +1,8 @@
-// Package harness runs whole nodes for the tests below test/cluster. The network, the disks and the bucket are in memory, and the
-// clients and commands are the real ones. A test runs in a testing/synctest bubble, so time.Sleep costs no real time.
+// Package harness runs whole nodes for the tour in test/cluster, which is part of make test, and for the packages below it, which are
+// part of make test-long.
+//
+// The network, the disks and the bucket are in memory, and the clients and commands are the real ones.
+// A test runs in a testing/synctest bubble, so time.Sleep costs no real time.
 //
 // Start with the smallest fixture that can show the behavior:
 //

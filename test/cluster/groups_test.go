@@ -1,4 +1,4 @@
-package clients
+package cluster
 
 import (
 	"context"
@@ -89,5 +89,25 @@ func TestStreamsGroupOnTheCommandLine(t *testing.T) {
 		require.NotContains(w, harness.GroupCommand(w, c, "reset g --topic t --to-earliest --execute"), "group g")
 		require.Regexp(w, `g +Empty +streams`, harness.GroupCommand(w, c, "list"))
 		require.Equal(w, "deleted group g\n", harness.GroupCommand(w, c, "delete g"))
+	})
+}
+
+func TestShareGroupRedeliversOnlyReleasedRecords(t *testing.T) {
+	harness.WithShareGroup(t, 1, func(r *harness.ShareRig) {
+		r.Configure(kmsg.ConfigResourceTypeGroupConfig, "g", "share.auto.offset.reset=earliest")
+		r.Produce(0, "accepted", "released")
+		cl := r.Client(kgo.ShareGroup("g"), kgo.ConsumeTopics("t"))
+		defer cl.Close()
+		ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
+		defer cancel()
+		records := cl.PollFetches(ctx).Records()
+		require.Len(r, records, 2)
+		cl.MarkAcks(kgo.AckAccept, records[0])
+		cl.MarkAcks(kgo.AckRelease, records[1])
+		require.NoError(r, cl.FlushAcks(ctx))
+
+		records = cl.PollFetches(ctx).Records()
+		require.Len(r, records, 1)
+		require.Equal(r, "released", string(records[0].Key))
 	})
 }

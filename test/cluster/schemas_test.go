@@ -1,4 +1,4 @@
-package clients
+package cluster
 
 import (
 	"crypto/md5"

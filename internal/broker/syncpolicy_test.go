@@ -69,13 +69,7 @@ func TestAnUnsyncedTopicSyncsOnlyAtAbortsAndSyncMarkers(t *testing.T) {
 func TestAnOldAbortMakesNoWriteWaitForTheSyncsOfOtherTopics(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, 2)
-		leader, follower := c.nodes[1], c.nodes[2]
-		follower.shutDown(true)
-		follower.faults = faultfs.New(follower.fs, 1)
-		follower.start()
-		c.createTopic("plain", []int32{1, 2})
-		c.createTopic("t", []int32{1, 2}, "flush.messages", "1")
-		leader.must("t", "a")
+		leader, follower := withPlainAndSyncedTopics(c)
 		require.NoError(t, leader.beginTransaction(func() {}, "plain"))
 		abort := MarkerRequest{Marker: model.Marker{ProducerID: 7}, Partitions: []model.TopicPartition{{Topic: "plain"}}}
 		require.NoError(t, leader.b.WriteMarkers(t.Context(), []MarkerRequest{abort})[0][0])
@@ -84,6 +78,18 @@ func TestAnOldAbortMakesNoWriteWaitForTheSyncsOfOtherTopics(t *testing.T) {
 		leader.must("plain", "a")
 		requireOnlyTheSyncedTopicWaits(t, leader, follower, ".wal")
 	})
+}
+
+// withPlainAndSyncedTopics creates the topics "plain" and "t", and gives their follower a disk that takes faults.
+func withPlainAndSyncedTopics(c *cluster) (leader, follower *clusterNode) {
+	leader, follower = c.nodes[1], c.nodes[2]
+	follower.shutDown(true)
+	follower.faults = faultfs.New(follower.fs, 1)
+	follower.start()
+	c.createTopic("plain", []int32{1, 2})
+	c.createTopic("t", []int32{1, 2}, "flush.messages", "1")
+	leader.must("t", "a")
+	return leader, follower
 }
 
 // requireOnlyTheSyncedTopicWaits writes to the topics "t" and "plain" while the follower's syncs of a kind of file hang.
@@ -109,13 +115,7 @@ func TestAFollowerAcknowledgesOnlyAfterItsSyncAndDelaysNoOtherTopic(t *testing.T
 	for level, file := range map[int16]string{metadata.LevelJournal: ".wal", metadata.LevelJournal - 1: ".log"} {
 		run(t, func(t *testing.T) {
 			c := newClusterAt(t, level, 2)
-			leader, follower := c.nodes[1], c.nodes[2]
-			follower.shutDown(true)
-			follower.faults = faultfs.New(follower.fs, 1)
-			follower.start()
-			c.createTopic("plain", []int32{1, 2})
-			c.createTopic("t", []int32{1, 2}, "flush.messages", "1")
-			leader.must("t", "a")
+			leader, follower := withPlainAndSyncedTopics(c)
 			requireOnlyTheSyncedTopicWaits(t, leader, follower, file)
 
 			for _, n := range c.nodes {

@@ -142,8 +142,9 @@ func (f *fetcher) adoptBounds(p *followed, l *partition.Partition, a *kmsg.Fetch
 func (f *fetcher) handleDivergence(p *followed, epoch int32, end int64) error {
 	return p.change(func(l *partition.Partition, _ *LogChange) error {
 		to := isr.CommonEnd(l, epoch, end)
-		if l.LogEndOffset() == p.offset { // even a truncation at the log end removes an epoch without records
-			if err := f.truncateToLeader(p, l, to); err != nil || to < p.offset {
+		if l.LogEndOffset() == p.offset {
+			// Even a truncation at the log end makes progress if it removes an epoch without records.
+			if err := f.truncateToLeader(p, l, to); err != nil || to < p.offset || l.LatestEpoch() < p.lastEpoch {
 				return err
 			}
 		}

@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -134,5 +135,32 @@ func TestFollowerCopiesACheckedGapAboveTheLeadersHighWatermark(t *testing.T) {
 		l.answer(gap)
 		l.next()
 		require.Equal(l, int64(7), l.logs[0].log.LogEndOffset())
+	})
+}
+
+// A broker that has led an idle partition has an epoch without records. Dropping it is an everyday event, and no sign of damage.
+func TestFormerLeaderDropsItsEmptyEpochWithoutAReportOrAPause(t *testing.T) {
+	following(t, 1, func(l *leader) {
+		l.hold(3)
+		log := l.logs[0].log
+		log.SetHighWatermark(3)
+		require.NoError(l, log.BecomeLeader(1))
+		l.answer(about(0, func(*kmsg.FetchResponseTopicPartition) {})) // the fetcher reads the new position
+		req, _, _ := l.next()
+		require.Equal(l, int32(1), req.Topics[0].Partitions[0].LastFetchedEpoch)
+
+		began := time.Now()
+		diverging := about(0, func(a *kmsg.FetchResponseTopicPartition) { a.DivergingEpoch.Epoch, a.DivergingEpoch.EndOffset = 0, 3 })
+		l.answer(diverging)
+		req, _, _ = l.next()
+		_, reported := private.CheckRequestOf(req)
+		require.False(l, reported)
+		require.Zero(l, time.Since(began))
+		require.Equal(l, int32(0), req.Topics[0].Partitions[0].LastFetchedEpoch)
+		require.Equal(l, int64(3), req.Topics[0].Partitions[0].FetchOffset)
+
+		l.answer(diverging) // a second time, it changes nothing
+		require.Equal(l, int64(2), l.answerCheck(private.CheckResponse{}).Offset)
+		require.GreaterOrEqual(l, time.Since(began), minBackoff)
 	})
 }

@@ -33,7 +33,7 @@ func recoverCommand(in io.Reader, out io.Writer) *cobra.Command {
 		Short: "Start a new cluster from a backup or from a minority of the nodes",
 		Long: "Prepare a stopped node for a recovery. Run it on every node that remains, with a configuration that names the controllers\n" +
 			"of the recovered cluster, and then start them all. They continue from the newest metadata that any of them has, under a\n" +
-			"new cluster id, so they can neither join nor disturb the original cluster. The old metadata log is kept.\n\n" +
+			"new cluster id, so they can neither join nor disturb the old cluster. The old metadata log is kept.\n\n" +
 			"The command says what may be lost and asks before it changes anything. Without a terminal it needs --yes. It can be\n" +
 			"repeated. See docs/operate/recovery.md.",
 		Example: "  kbroker recover --config server.properties --dry-run\n  kbroker recover --config server.properties",

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrUnsafe means that a store does not keep the promises of Store, so that two writers could overwrite each other.
-var ErrUnsafe = errors.New("the store is not safe for tiered storage")
+var ErrUnsafe = errors.New("the bucket is not safe for tiered storage")
 
 // Guard tries every kind of request on a key that nobody else uses, and leaves nothing behind if it succeeds. The key
 // must have a prefix, and nonce must never repeat. An error names the step. It wraps ErrUnsafe if the store ignores a

@@ -20,11 +20,11 @@ func TestGuardNamesWhatIsWrong(t *testing.T) {
 		"ignores conditional writes, for it replaced an object": func(r memstore.Request) memstore.Fault {
 			return memstore.Fault{IgnoreCondition: !r.Condition.Absent}
 		},
-		"does not return what was written":             memstore.Times(1, objectstore.OpGet, "", memstore.Fault{FlipByte: true}),
-		"writing an object: put g/k: the store denied": denying(objectstore.OpPut),
-		"reading an object: get g/k: the store denied": denying(objectstore.OpGet),
-		"listing objects: list g/: the store denied":   denying(objectstore.OpList),
-		"deleting an object: delete g/k":               denying(objectstore.OpDelete),
+		"does not return what was written":              memstore.Times(1, objectstore.OpGet, "", memstore.Fault{FlipByte: true}),
+		"writing an object: put g/k: the bucket denied": denying(objectstore.OpPut),
+		"reading an object: get g/k: the bucket denied": denying(objectstore.OpGet),
+		"listing objects: list g/: the bucket denied":   denying(objectstore.OpList),
+		"deleting an object: delete g/k":                denying(objectstore.OpDelete),
 	} {
 		s := memstore.New()
 		s.SetHook(hook)

@@ -325,7 +325,7 @@ func TestRemedyOfAReplacementWithoutItsBucket(t *testing.T) {
 		})
 		time.Sleep(5 * time.Second)
 		s.ExpectFinding(1, "tier-store-unusable", "Create the bucket")
-		s.ExpectCommand(1, "tier restore --all"+from, "the store does not exist")
+		s.ExpectCommand(1, "tier restore --all"+from, "the bucket does not exist")
 		for _, n := range s.Running() {
 			n.Store.SetHook(nil)
 		}

@@ -198,7 +198,7 @@ func endALongOutage(s *harness.Story) {
 	s.SetStoreAway(true)
 	s.Write(2)
 	s.AwaitFinding("tier-upload-failing", "kbroker tier describe")
-	s.OnTiered("tier describe TOPIC", "the store is unavailable")
+	s.OnTiered("tier describe TOPIC", "the bucket is unavailable")
 	s.SetStoreAway(false)
 }
 

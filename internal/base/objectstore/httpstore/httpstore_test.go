@@ -62,8 +62,8 @@ func TestTokensOutlastAShortOutage(t *testing.T) {
 		require.Equal(t, "Bearer 1", authorize(503))
 
 		time.Sleep(3 * time.Minute)
-		require.Equal(t, "the store is unavailable: no access token: you sent [hidden]", authorize(503))
-		require.Equal(t, "the store denied access: no access token: you sent [hidden]", authorize(401))
+		require.Equal(t, "the bucket is unavailable: no access token: you sent [hidden]", authorize(503))
+		require.Equal(t, "the bucket denied access: no access token: you sent [hidden]", authorize(401))
 		require.Equal(t, "Bearer 5", authorize(200))
 		tokens.Discard()
 		require.Equal(t, "Bearer 6", authorize(200))

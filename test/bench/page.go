@@ -36,6 +36,7 @@ var shownCompaction = []string{
 	"one deleted key in a log of 1000 MB: read",
 	"one deleted key in a log of 1000 MB: written",
 	"a trickle of recent keys in a log of 208 MB: written",
+	"a trickle of random keys in a log of 208 MB: read",
 	"a trickle of random keys in a log of 208 MB: written",
 }
 

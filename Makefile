@@ -17,7 +17,7 @@ QUICK_SUITES = $(addprefix ./test/,cluster arch kbrokertest compat/diff)
 NOT_QUICK = $(filter-out $(shell $(GO) list -find $(QUICK_SUITES)),$(shell $(GO) list -find ./test/...))
 # The long tests of these packages run in one goroutine, start other processes or only try more cases, so
 # the race detector only slows them down.
-SERIAL    = ./test/chaos ./test/crash ./test/manual ./test/arch ./partition ./cleaner ./internal/broker/logstore
+SERIAL    = ./test/chaos ./test/crash ./test/manual ./test/arch/... ./partition ./cleaner ./internal/broker/logstore
 # make race SHORT=1 takes the packages whose goroutines share the most, and those tests of the slow packages in which several
 # things happen at once.
 SHARING   = ./internal/broker ./internal/broker/compaction ./internal/broker/lookup ./internal/broker/sharefetch ./internal/storage/... \
@@ -77,7 +77,7 @@ windows: ## bin/windows/amd64/kbroker.exe, in which only the client commands wor
 	GOOS=windows GOARCH=amd64 $(BUILD) -o bin/windows/amd64/kbroker.exe ./cmd/kbroker
 
 windows-check: ## check the program's types for Windows, which takes seconds where compiling takes minutes
-	$(GO) test -count=1 -run 'WellTypedOnEverySystem/windows' ./test/arch
+	$(GO) test -count=1 -run 'WellTypedOnEverySystem/windows' ./test/arch/typed
 
 clean: ## remove build products
 	rm -rf bin
@@ -95,9 +95,10 @@ tidy-check: ## fail when generated files or go.mod are not up to date
 # Tests, the compiler and the linker are short-lived and allocate a lot, so fewer garbage collections save time.
 test test-long race: export GOGC ?= 400
 # No flag here may change how the product is compiled, so that the packages of a first `go run ./cmd/kbroker` are used again.
-# The code below ./test only drives the product, and optimizing it would take longer than it saves.
+# The code below ./test and these libraries only drive the product, and optimizing them would take longer than it saves.
+TEST_ONLY = ./test/... github.com/stretchr/testify/... github.com/cockroachdb/datadriven/... $(addprefix github.com/twmb/franz-go/pkg/,kfake sr/srfake)
 test: ## the quick tests, which need only Go
-	@$(TEST) -short -gcflags='./test/...=-N -l -dwarf=false' $(if $(filter file,$(origin PKGS)),$(call except,$(NOT_QUICK)),$(PKGS))
+	@$(TEST) -short $(foreach p,$(TEST_ONLY),-gcflags='$(p)=-N -l -dwarf=false') $(if $(filter file,$(origin PKGS)),$(call except,$(NOT_QUICK)),$(PKGS))
 
 test-all: test-long race ## all tests that need only Go: test-long and race
 

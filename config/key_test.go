@@ -81,7 +81,7 @@ var readByName = []string{
 	tierKeyIDKey, tierSecretKey, azureSecretKey,
 }
 
-// Package test/arch tests that other packages read these fields, because it sees the whole tree.
+// Package test/arch/typed tests that other packages read these fields, because it sees the whole tree.
 func TestWhatActsHasAPlace(t *testing.T) {
 	has := map[string]bool{}
 	for key := range taggedFields(reflect.TypeFor[Config]()) {

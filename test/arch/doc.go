@@ -1,6 +1,6 @@
 // Package arch holds only tests. They enforce the structure that docs/ARCHITECTURE.md describes: no import points
-// upwards, every package is documented, functions and files stay short, links lead somewhere, and the program is well typed on
-// every supported system. floors.tsv orders the packages within the parts, and the public ones among them.
+// upwards, every package is documented, functions and files stay short, and links lead somewhere.
+// floors.tsv orders the packages within the parts, and the public ones among them.
 package arch
 
 //go:generate go test . -run ArchitecturePage|MixedConditions -rewrite

@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -158,7 +157,7 @@ func (s *scan) composite(n *ast.CompositeLit, of ast.Expr) {
 			}
 		}
 	}
-	if of == nil || len(n.Elts) == 0 || !s.structs[types.ExprString(of)] {
+	if of == nil || len(n.Elts) == 0 || !s.structs[qualifiedName(of)] {
 		return
 	}
 	i := slices.IndexFunc(n.Elts, func(element ast.Expr) bool {
@@ -206,4 +205,12 @@ func nameOf(e ast.Expr) string {
 		return nameOf(e.Fun)
 	}
 	return ""
+}
+
+// qualifiedName returns the name of a type with its package, if the source names one.
+func qualifiedName(e ast.Expr) string {
+	if s, ok := e.(*ast.SelectorExpr); ok {
+		return nameOf(s.X) + "." + s.Sel.Name
+	}
+	return nameOf(e)
 }

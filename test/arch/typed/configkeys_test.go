@@ -1,4 +1,4 @@
-package arch
+package typed
 
 import (
 	"encoding/json"
@@ -91,7 +91,7 @@ type listedPackage struct {
 func fieldsRead(t *testing.T, path string) map[string]bool {
 	t.Helper()
 	cmd := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Dir,Export,GoFiles", "./cmd/kbroker")
-	cmd.Dir, cmd.Stderr = "../..", os.Stderr
+	cmd.Dir, cmd.Stderr = "../../..", os.Stderr
 	out, err := cmd.Output()
 	require.NoError(t, err)
 	var ours []listedPackage

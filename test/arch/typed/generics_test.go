@@ -1,4 +1,4 @@
-package arch
+package typed
 
 import (
 	"go/types"

@@ -1,4 +1,4 @@
-package arch
+package typed
 
 import (
 	"bytes"
@@ -17,6 +17,8 @@ import (
 
 	"github.com/kbroker/kbroker/test/long"
 )
+
+const modulePath = "github.com/kbroker/kbroker/"
 
 // Compiling for another system takes minutes. Checking the types takes seconds, and finds a system call or a field that it lacks.
 func TestTheProgramIsWellTypedOnEverySystem(t *testing.T) {
@@ -51,7 +53,7 @@ type sources struct {
 
 // sourcesFor lists the packages of the program, each after those that it imports.
 func sourcesFor(t *testing.T, system, arch string) (all []sources) {
-	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap", "../../cmd/kbroker")
+	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap", "../../../cmd/kbroker")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+system, "GOARCH="+arch)
 	out, err := cmd.Output()
 	require.NoError(t, err)

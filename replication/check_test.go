@@ -164,3 +164,26 @@ func TestFormerLeaderDropsItsEmptyEpochWithoutAReportOrAPause(t *testing.T) {
 		require.GreaterOrEqual(l, time.Since(began), minBackoff)
 	})
 }
+
+// Within a session, Apache Kafka says no more about an idle partition after it has reported a divergence.
+func TestFollowerAsksForAFullResponseAfterADivergenceIfTheLeaderMayBeKafka(t *testing.T) {
+	for _, kbroker := range []bool{false, true} {
+		following(t, 1, func(l *leader) {
+			l.hold(5)
+			l.fetchers.o.ExtendedSessions = func(int32) bool { return kbroker }
+			l.answer()
+			l.next()
+			l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) {
+				a.DivergingEpoch.Epoch, a.DivergingEpoch.EndOffset, a.HighWatermark = 0, 3, 3
+			}))
+			req, _, _ := l.next()
+			require.Equal(l, !kbroker, req.SessionEpoch == 0, "a new session begins")
+			require.Equal(l, int64(3), req.Topics[0].Partitions[0].FetchOffset)
+
+			l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) { a.HighWatermark = 3 }))
+			req, _, _ = l.next()
+			require.Equal(l, int64(3), l.logs[0].log.HighWatermark())
+			require.Positive(l, req.SessionEpoch, "the session goes on")
+		})
+	}
+}

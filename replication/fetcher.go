@@ -396,7 +396,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 // handleResponse applies a response to the logs.
 func (f *fetcher) handleResponse(ctx context.Context, r *kmsg.FetchResponse) error {
 	var outOfRange []*followed
-	responseBytes := recordBytes(r)
+	responseBytes, diverged := recordBytes(r), false
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		for j := range t.Partitions {
@@ -418,11 +418,18 @@ func (f *fetcher) handleResponse(ctx context.Context, r *kmsg.FetchResponse) err
 				outOfRange = append(outOfRange, p)
 			case err != nil:
 				f.handleError(p, err)
+			case a.DivergingEpoch.EndOffset >= 0:
+				diverged = true
 			case len(a.RecordBatches) > 0:
 				f.noteUnsynced(p)
 				f.weigh(p, len(a.RecordBatches), responseBytes, begin)
 			}
 		}
+	}
+	if diverged && !f.session.extended {
+		// The leader may be Apache Kafka, whose session would omit an idle partition from now on. Only a full response shows that
+		// the logs agree, and brings a high watermark that counts.
+		f.session.reset(f.active)
 	}
 	if len(outOfRange) == 0 {
 		return nil

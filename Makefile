@@ -95,8 +95,9 @@ tidy-check: ## fail when generated files or go.mod are not up to date
 # Tests, the compiler and the linker are short-lived and allocate a lot, so fewer garbage collections save time.
 test test-long race: export GOGC ?= 400
 # No flag here may change how the product is compiled, so that the packages of a first `go run ./cmd/kbroker` are used again.
-# The code below ./test and these libraries only drive the product, and optimizing them would take longer than it saves.
-TEST_ONLY = ./test/... github.com/stretchr/testify/... github.com/cockroachdb/datadriven/... $(addprefix github.com/twmb/franz-go/pkg/,kfake sr/srfake)
+# These packages only drive the product, and optimizing them would take longer than it saves.
+TEST_ONLY = ./test/... ./internal/admin/clustertest github.com/stretchr/testify/... github.com/cockroachdb/datadriven/... \
+            $(addprefix github.com/twmb/franz-go/pkg/,kfake sr/srfake)
 test: ## the quick tests, which need only Go
 	@$(TEST) -short $(foreach p,$(TEST_ONLY),-gcflags='$(p)=-N -l -dwarf=false') $(if $(filter file,$(origin PKGS)),$(call except,$(NOT_QUICK)),$(PKGS))
 

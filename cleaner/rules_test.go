@@ -18,11 +18,13 @@ import (
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // TestEveryRuleOfTheSwapMatters breaks the rules of segment replacement, one at a time. A history that passes with the rule must then
 // change the records that a reader gets. Package cleaner/coord tests the rules of the exchange between replicas.
 func TestEveryRuleOfTheSwapMatters(t *testing.T) {
+	long.Test(t)
 	const histories = 300
 	for _, c := range []struct {
 		rule string

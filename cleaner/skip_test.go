@@ -180,6 +180,7 @@ func TestPassWithoutHorizonsLeavesThemToALaterPass(t *testing.T) {
 }
 
 func TestDeletingAKeyCostsOneSegment(t *testing.T) {
+	long.Test(t)
 	for segmentBytes, limit := range map[int32]int64{1 << 20: 3 << 19, 1 << 30: 9 << 20} {
 		l := table(t, 30_000, segmentBytes)
 		require.NoError(t, l.open(false))

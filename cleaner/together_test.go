@@ -17,6 +17,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // large returns a lab with a log that several goroutines have something to do for.
@@ -46,6 +47,7 @@ func (l *lab) files() map[string]string {
 
 // Helpers make a pass faster, and nothing else.
 func TestHelpersMakeNoDifference(t *testing.T) {
+	long.Test(t)
 	for _, codec := range []record.Codec{record.None, record.Zstd} {
 		t.Run(codec.String(), func(t *testing.T) {
 			now := time.Now()

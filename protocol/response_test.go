@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // mirrorResponses are those that a mirror reads from its source.
@@ -52,6 +54,7 @@ func TestAnInventedCountInAResponseMultipliesNoMemory(t *testing.T) {
 }
 
 func TestGuardPassesTheMetadataOfALargeCluster(t *testing.T) {
+	long.Test(t)
 	replicas := []int32{1, 2, 3}
 	partitions := slices.Repeat([]kmsg.MetadataResponseTopicPartition{{Replicas: replicas, ISR: replicas}}, 10)
 	resp := kmsg.MetadataResponse{Version: 12, Topics: slices.Repeat([]kmsg.MetadataResponseTopic{{Topic: new("t"), Partitions: partitions}}, 100_000)}

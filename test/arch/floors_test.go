@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/long"
 )
 
 const modulePath = "github.com/kbroker/kbroker/"
@@ -122,6 +124,7 @@ func TestBinaryCarriesNoTestCode(t *testing.T) {
 
 // Tests that were written against a release may use S3, so leaving it out takes a tag.
 func TestKbrokertestBuildsWithoutTheAWSSDK(t *testing.T) {
+	long.Test(t)
 	for tags, want := range map[string]bool{"": true, "kbroker_nos3": false} {
 		out, err := exec.Command("go", "list", "-tags="+tags, "-deps", modulePath+"test/kbrokertest").Output()
 		require.NoError(t, err)

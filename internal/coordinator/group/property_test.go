@@ -21,6 +21,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/group/consumer"
 	"github.com/kbroker/kbroker/internal/coordinator/group/offsets"
 	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // chaos sends random requests for a few groups, with member ids, generations and producers that fit more often than not.
@@ -300,6 +301,7 @@ func offsetsOf(dump string) (lines []string) {
 
 // offsets.G1, classic.G2: the offsets equal those in the log, also when the log fails at times.
 func TestOffsetsOutliveFaults(t *testing.T) {
+	long.Test(t)
 	for seed := range uint64(24) {
 		inLab(t, func(l *lab) {
 			c := &chaos{t: l.t, l: l, rng: rand.New(rand.NewPCG(seed, 4))}

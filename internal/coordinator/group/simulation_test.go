@@ -22,6 +22,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 const (
@@ -280,6 +281,7 @@ func simulate(t *testing.T, newClient func(*world) *simClient, checkSettled func
 // Members of both protocols come, go, crash, stall, lose answers and repeat requests. Topics change, appends fail, and the
 // coordinator moves over a randomly compacted log (modern.N1-N3, modern.N5-N7).
 func TestConsumerGroupSimulation(t *testing.T) {
+	long.Test(t)
 	seen := simulate(t, func(w *world) *simClient {
 		if w.rng.IntN(5) < 2 {
 			return &simClient{step: (*world).stepClassic, topics: w.someTopics()}

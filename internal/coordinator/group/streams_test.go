@@ -19,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator/group/modern"
 	"github.com/kbroker/kbroker/internal/coordinator/group/offsets"
 	"github.com/kbroker/kbroker/internal/coordinator/group/streams"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 // streamsHeartbeat returns a request for group g. Each of the topics t and u has a subtopology of its name. That of t is
@@ -216,6 +217,7 @@ func (w *world) taskHolders() map[string]string {
 
 // The faults are those of TestConsumerGroupSimulation (modern.N1-N3, modern.N5, streams.N9).
 func TestStreamsGroupSimulation(t *testing.T) {
+	long.Test(t)
 	seen := simulate(t, func(w *world) *simClient {
 		if w.shard.find("g") == nil {
 			w.run(coordinator.Result{Records: []coordinator.Record{(&offsets.Value{ExpireMs: offsets.NoExpiry}).Record(offsets.Key{Group: "g", Topic: "v"}, kind.LatestVersions)}})

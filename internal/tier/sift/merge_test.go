@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 func inMergeLab(t *testing.T, test func(*lab)) {
@@ -46,6 +47,7 @@ func (l *lab) ends() (ends []int64) {
 }
 
 func TestMergesKeepFewObjectsAndWriteLittle(t *testing.T) {
+	long.Test(t)
 	inMergeLab(t, func(l *lab) {
 		const uploads = 6000 // three weeks
 		var written int64

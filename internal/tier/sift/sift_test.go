@@ -20,6 +20,7 @@ import (
 	"github.com/kbroker/kbroker/internal/tier/object"
 	"github.com/kbroker/kbroker/internal/tier/rules"
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/long"
 )
 
 func TestTombstonesAndMarkersGoOnlyBelowTheLimits(t *testing.T) {
@@ -307,6 +308,7 @@ func amplification(t testing.TB, key func() uint64, objects, batches int) (ratio
 }
 
 func TestAtMostTwoBytesAreWrittenForEachByteUploaded(t *testing.T) {
+	long.Test(t)
 	for _, keys := range keyDistributions {
 		ratio, _ := amplification(t, keys.new(rand.New(rand.NewPCG(1, 2)), 5000), 60, 40)
 		t.Logf("figure rewritten-per-uploaded-%s = %g", keys.name, ratio)

@@ -96,6 +96,7 @@ three if they agree on those. Rounds that differ more than twofold are shown as 
 "Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
 
 **All brokers and clients share one machine.** Three nodes under the base load saturate its cores, so only their CPU time is shown.
+In the table of synced writes, Kafka and its clients come close to that too, so expect lower latencies from it on a server.
 Absolute figures vary between runs, so compare only within a row.
 
 [All rows](../../` + resultsFile + `) are stored with the [benchmarks](../internals/benchmarks.md), each with its commit. They also cover

@@ -61,7 +61,7 @@ func encoderBytes(c Codec, level int) int {
 		return 0
 	case c != Zstd:
 		return windowBytes + 2<<20
-	case zstd.EncoderLevelFromZstd(level) == zstd.SpeedBestCompression:
+	case zstdLevel(level) == zstd.SpeedBestCompression:
 		return windowBytes + 48<<20
 	}
 	return windowBytes + 14<<20
@@ -81,10 +81,16 @@ func newLZ4Writer(level int) (*lz4.Writer, error) {
 
 func isFastLZ4(level int) bool { return level == DefaultLevel || level <= 9 }
 
+// zstdLevel maps Kafka's level to the library's. From level 18 on, the library would choose an encoder that takes many times the CPU
+// of the one below it. That one is left out, because a Produce request that waits for it holds up its whole connection.
+func zstdLevel(level int) zstd.EncoderLevel {
+	return min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
+}
+
 func newZstdWriter(level int) (*zstd.Encoder, error) {
 	opts := []zstd.EOption{zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false)}
 	if level != DefaultLevel {
-		opts = append(opts, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(level)))
+		opts = append(opts, zstd.WithEncoderLevel(zstdLevel(level)))
 	}
 	// Base64 has a small alphabet but few matches. Unlike Kafka's library, this one would store it as it is.
 	opts = append(opts, zstd.WithAllLitEntropyCompression(level != ZstdRawLiterals))

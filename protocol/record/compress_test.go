@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -68,6 +69,23 @@ func TestSmallAlphabetsShrinkAsInKafka(t *testing.T) {
 			back, err := Decompress(nil, codec, out[4:], c.size)
 			require.NoError(t, err)
 			require.Equal(t, plain, back)
+		}
+	}
+}
+
+func TestEncodersFitIntoTheMemoryThatIsReservedForThem(t *testing.T) {
+	plain := bytes.Repeat(randomText(digits, 1<<10), 256)
+	for codec, highest := range map[Codec]int{Gzip: 9, LZ4: 17, Zstd: 22} {
+		for level := 1; level <= highest; level++ {
+			allocated := allocatedBy(func() {
+				e, err := newEncoder(codec, level)
+				require.NoError(t, err)
+				e.Reset(io.Discard)
+				_, err = e.Write(plain)
+				require.NoError(t, err)
+				require.NoError(t, e.Close())
+			})
+			assert.LessOrEqual(t, allocated+windowBytes, encoderBytes(codec, level), "%s at level %d", codec, level)
 		}
 	}
 }

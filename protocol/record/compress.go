@@ -21,21 +21,29 @@ type encoder interface {
 	Reset(w io.Writer)
 }
 
-// encoderPools maps a level to a *sync.Pool of encoders, for each codec.
-var encoderPools [len(codecNames)]sync.Map
+// encoderKind selects a pool of encoders.
+type encoderKind struct {
+	codec Codec
+	level int
+	// A zstd encoder has separate tables for streams and for single calls. One that served both would outgrow encoderBytes.
+	streaming bool
+}
+
+// encoderPools maps an encoderKind to a *sync.Pool of encoders.
+var encoderPools sync.Map
 
 // getEncoder returns an encoder and the pool to put it back into.
-func getEncoder(c Codec, level int) (e encoder, pool *sync.Pool, err error) {
-	if !c.known() {
-		return nil, nil, fmt.Errorf("cannot compress with %s", c)
+func getEncoder(kind encoderKind) (e encoder, pool *sync.Pool, err error) {
+	if !kind.codec.known() {
+		return nil, nil, fmt.Errorf("cannot compress with %s", kind.codec)
 	}
-	found, ok := encoderPools[c].Load(level)
+	found, ok := encoderPools.Load(kind)
 	if !ok {
-		found, _ = encoderPools[c].LoadOrStore(level, new(sync.Pool))
+		found, _ = encoderPools.LoadOrStore(kind, new(sync.Pool))
 	}
 	pool = found.(*sync.Pool)
 	if e, ok = pool.Get().(encoder); !ok {
-		e, err = newEncoder(c, level)
+		e, err = newEncoder(kind.codec, kind.level)
 	}
 	return e, pool, err
 }
@@ -156,7 +164,7 @@ func hasStoredBlock(compressed, src []byte) bool {
 
 // appendEncoded compresses src with a pooled encoder.
 func appendEncoded(dst []byte, c Codec, level int, src []byte) ([]byte, error) {
-	e, pool, err := getEncoder(c, level)
+	e, pool, err := getEncoder(encoderKind{codec: c, level: level})
 	if err != nil {
 		return dst, err
 	}
@@ -223,7 +231,7 @@ func (c *compressor) flush() (err error) {
 		if isFastGzip(c.codec, c.level) { // A stream gets no second try.
 			c.level = thoroughGzip
 		}
-		if c.encoder, c.pool, err = getEncoder(c.codec, c.level); err != nil {
+		if c.encoder, c.pool, err = getEncoder(encoderKind{codec: c.codec, level: c.level, streaming: true}); err != nil {
 			return err
 		}
 		c.encoder.Reset(&c.out)

@@ -89,3 +89,14 @@ func TestEncodersFitIntoTheMemoryThatIsReservedForThem(t *testing.T) {
 		}
 	}
 }
+
+func TestALargeBatchDoesNotEnlargeTheEncoderOfOrdinaryOnes(t *testing.T) {
+	var large compressor
+	large.reset(nil, Zstd, DefaultLevel, unknownSize)
+	_, err := large.Write(make([]byte, windowBytes))
+	require.NoError(t, err)
+	_, ordinary, err := getEncoder(encoderKind{codec: Zstd, level: DefaultLevel})
+	require.NoError(t, err)
+	require.NotNil(t, large.pool)
+	assert.NotSame(t, ordinary, large.pool)
+}

@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"encoding/binary"
 	"io"
 	"math"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/pierrec/lz4/v4"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // lz4Frame compresses random bytes. With an alphabet of 256, the blocks are stored as they are.
@@ -79,6 +81,29 @@ func TestCommonLZ4FramesAreThoseOfTheStreamWriter(t *testing.T) {
 			streamed, err := appendEncoded(nil, LZ4, DefaultLevel, plain)
 			require.NoError(t, err)
 			require.True(t, bytes.Equal(streamed, frame), "%d bytes of %d letters", size, alphabet)
+		}
+	}
+}
+
+// The library accepts a block that ends after any run of literals, so only the check of the records notices some cuts.
+func TestABatchWithACutLZ4BlockIsRefused(t *testing.T) {
+	builder := NewBuilder(Options{Codec: LZ4})
+	for size := range 100 {
+		builder.Add(1000, []byte("key"), randomText(digits, size))
+	}
+	whole, err := builder.Finish()
+	require.NoError(t, err)
+	header, err := ParseHeader(whole)
+	require.NoError(t, err)
+	atSize := HeaderSize + len(commonLZ4Header)
+	block, end := whole[atSize+4:len(whole)-4], whole[len(whole)-4:]
+	for size := range len(block) + 1 {
+		length := binary.LittleEndian.AppendUint32(nil, uint32(size))
+		_, err := Validate(seal(slices.Concat(whole[:atSize], length, block[:size], end), header), options())
+		if size == len(block) {
+			require.NoError(t, err)
+		} else {
+			require.ErrorIs(t, err, kerr.InvalidRecord, "%d of %d bytes", size, len(block))
 		}
 	}
 }

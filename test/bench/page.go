@@ -121,6 +121,7 @@ const pageIntroduction = `# Performance
 
 kbroker's lead over Apache Kafka depends on the load. It is large for [many small writes](#many-small-writes) and for the deletion of a few keys from
 [a compacted log](#compaction). It is smaller [at full speed](#at-full-speed), where the client is often the limit.
+For small compressed records on one node it can vanish, and Kafka can reach the higher rate.
 `
 
 const smallWritesIntroduction = `

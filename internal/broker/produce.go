@@ -124,8 +124,8 @@ func (op *produceOp) awaitCodec(turn *compute.Turn, batch []byte, topicCompressi
 	}
 	op.codecBytes += len(batch)
 	if op.codecBytes >= CodecBytesPerTurn {
+		_ = turn.TakeFor(op.codecBytes) // Records that have arrived are appended even if their connection has ended.
 		op.codecBytes = 0
-		_ = turn.Take() // Records that have arrived are appended even if their connection has ended.
 	}
 }
 

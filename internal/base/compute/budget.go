@@ -16,30 +16,32 @@ const (
 	// ShortTurn is for work that a client can make as long as it likes. A batch that decompresses to gigabytes must not stop the
 	// other producers.
 	ShortTurn = 200 * time.Millisecond
-	// yieldInterval spaces the yields of a node that keeps up, where each would wake an idle thread for nothing.
-	yieldInterval = 5 * time.Millisecond
+	// BytesPerCore is the weight of a turn that has a core to itself. The slowest codec takes some tens of milliseconds for so much.
+	BytesPerCore = 1 << 20
 )
 
 // Budget grants turns for one kind of work. It is safe for concurrent use.
 type Budget struct {
+	// size is the total weight from which jobs have to wait.
 	size    int
 	maxTurn time.Duration
-	// yielding counts the holders that have yielded and are still in the run queue.
-	yielding atomic.Int32
 
 	mu struct {
 		sync.Mutex
 		// These are lists of *Turn, oldest first. The waiters in resumed have had a turn before, and those in fresh have not.
 		holders, resumed, fresh list.List
-		lastYield               time.Time
+		// held is the weight of the holders, and spent that of the turns which have ended but still count (compute.C3).
+		held, spent int
+		// refilling is set while refill is in the run queue.
+		refilling bool
 		// expiry is set while a check of the oldest holder is scheduled.
 		expiry *time.Timer
 	}
 }
 
-// NewBudget returns a budget with a turn for each core, so that it does not lower the throughput.
+// NewBudget returns a budget that can keep all cores busy, so that it does not lower the throughput.
 func NewBudget(maxTurn time.Duration) *Budget {
-	return &Budget{size: runtime.GOMAXPROCS(0), maxTurn: maxTurn}
+	return &Budget{size: runtime.GOMAXPROCS(0) * BytesPerCore, maxTurn: maxTurn}
 }
 
 // MaxTurn returns how long a turn can keep a waiter out.
@@ -63,6 +65,7 @@ type Turn struct {
 	// The budget's lock guards these. place is the element in the list that has the turn, if one has it.
 	list    *list.List
 	place   *list.Element
+	weight  int
 	since   time.Time
 	granted chan struct{}
 }
@@ -76,17 +79,16 @@ func (b *Budget) NewTurn(ctx context.Context) *Turn {
 }
 
 // Take waits until the job may compute, unless it may already. It fails only if the context ends during the wait.
-func (t *Turn) Take() error {
+func (t *Turn) Take() error { return t.TakeFor(BytesPerCore) }
+
+// TakeFor is Take for a job whose time grows with its input. Short jobs share a core: on a busy node each holder first waits in the
+// run queue, so one holder for each core would get far less CPU time than the requests that need no turn.
+func (t *Turn) TakeFor(bytes int) error {
 	if t == nil || t.taken.Load() {
 		return nil
 	}
 	began := time.Now()
-	granted, yield := t.budget.enter(t, began)
-	if yield {
-		runtime.Gosched()
-		t.budget.yielding.Add(-1)
-	}
-	if granted != nil {
+	if granted := t.budget.enter(t, min(bytes, BytesPerCore), began); granted != nil {
 		select {
 		case <-granted:
 		case <-t.ctx.Done():
@@ -119,25 +121,14 @@ func (t *Turn) Waited() time.Duration {
 }
 
 // enter grants a turn, or returns a channel that is closed when it is granted.
-//
-// Short jobs are never preempted. On one core, each job of a burst would find the turn free when it runs, while all others stay in
-// the run queue. So a holder yields now and then, and so do all that come before it runs again. If the run queue is long, that
-// uses up the turns, and the rest of the burst parks (compute.C3).
-//
-// A job yields only for its first turn. On a busy node, a Produce request with 30 batches would otherwise pass through the whole run
-// queue 30 times.
-func (b *Budget) enter(t *Turn, now time.Time) (granted <-chan struct{}, yield bool) {
+func (b *Budget) enter(t *Turn, weight int, now time.Time) (granted <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.mu.holders.Len() < b.size {
+	t.weight = weight
+	if b.hasRoomLocked() {
 		t.moveLocked(&b.mu.holders)
-		yield = t.since.IsZero() && (b.yielding.Load() > 0 || now.Sub(b.mu.lastYield) >= yieldInterval)
 		t.since = now
-		if yield {
-			b.mu.lastYield = now
-			b.yielding.Add(1)
-		}
-		return nil, yield
+		return nil
 	}
 	if t.since.IsZero() {
 		t.moveLocked(&b.mu.fresh)
@@ -146,22 +137,53 @@ func (b *Budget) enter(t *Turn, now time.Time) (granted <-chan struct{}, yield b
 	}
 	t.granted = make(chan struct{})
 	b.grantLocked()
-	return t.granted, false
+	return t.granted
 }
+
+func (b *Budget) hasRoomLocked() bool { return b.mu.held+b.mu.spent < b.size }
 
 func (b *Budget) leave(t *Turn) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if t.taken.Swap(false) { // Of two concurrent releases, the later must not drop a job that waits again.
-		t.moveLocked(nil)
-		b.grantLocked()
+	if !t.taken.Swap(false) { // Of two concurrent releases, the later must not drop a job that waits again.
+		return
+	}
+	if t.list == &b.mu.holders && b.nextLocked() == nil {
+		b.mu.spent += t.weight
+	}
+	t.moveLocked(nil)
+	b.grantLocked()
+	if b.mu.spent >= b.size/4 { // This is early enough that jobs rarely wait for it, and rare enough to cost nothing.
+		b.startRefillLocked()
 	}
 }
+
+func (b *Budget) startRefillLocked() {
+	if !b.mu.refilling {
+		b.mu.refilling = true
+		go b.refill()
+	}
+}
+
+// refill frees the turns that have ended, after it has waited in the run queue as another node's request would.
+//
+// Short jobs are never preempted. If a turn were free at once, each job of a burst would find one when it runs, while all others
+// stay in the run queue (compute.C3).
+func (b *Budget) refill() {
+	runtime.Gosched()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.refilling = false
+	b.mu.spent = 0
+	b.grantLocked()
+}
+
+func (b *Budget) nextLocked() *list.Element { return cmp.Or(b.mu.resumed.Front(), b.mu.fresh.Front()) }
 
 // grantLocked gives the free and the expired turns to waiters.
 func (b *Budget) grantLocked() {
 	for {
-		next := cmp.Or(b.mu.resumed.Front(), b.mu.fresh.Front())
+		next := b.nextLocked()
 		if next == nil || !b.makeRoomLocked() {
 			return
 		}
@@ -172,21 +194,24 @@ func (b *Budget) grantLocked() {
 	}
 }
 
-// makeRoomLocked reports whether a turn is free. It ends the oldest one if that has expired, or else schedules that (compute.C2).
+// makeRoomLocked reports whether a turn is free. It ends those that have expired (compute.C2). If that is not enough, it arranges
+// for another call.
 func (b *Budget) makeRoomLocked() bool {
-	if b.mu.holders.Len() < b.size {
-		return true
-	}
-	oldest := b.mu.holders.Front().Value.(*Turn)
-	left := b.maxTurn - time.Since(oldest.since)
-	if left <= 0 {
+	for !b.hasRoomLocked() {
+		if b.mu.spent > 0 {
+			b.startRefillLocked()
+			return false
+		}
+		oldest := b.mu.holders.Front().Value.(*Turn)
+		if left := b.maxTurn - time.Since(oldest.since); left > 0 {
+			if b.mu.expiry == nil {
+				b.mu.expiry = time.AfterFunc(left, b.expire)
+			}
+			return false
+		}
 		oldest.moveLocked(nil)
-		return true
 	}
-	if b.mu.expiry == nil {
-		b.mu.expiry = time.AfterFunc(left, b.expire)
-	}
-	return false
+	return true
 }
 
 func (b *Budget) expire() {
@@ -198,6 +223,13 @@ func (b *Budget) expire() {
 
 // moveLocked takes the turn off its list, and appends it to another unless that is nil.
 func (t *Turn) moveLocked(to *list.List) {
+	b := t.budget
+	if t.list == &b.mu.holders {
+		b.mu.held -= t.weight
+	}
+	if to == &b.mu.holders {
+		b.mu.held += t.weight
+	}
 	if t.list != nil {
 		t.list.Remove(t.place)
 	}

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -22,7 +21,7 @@ func ask(turn *Turn) *Turn {
 
 func TestJobsThatHaveBegunGoFirstAndOthersInOrder(t *testing.T) { // compute.C1
 	synctest.Test(t, func(t *testing.T) {
-		b := &Budget{size: 1, maxTurn: LongTurn}
+		b := &Budget{size: BytesPerCore, maxTurn: LongTurn}
 		var turns []*Turn
 		for range 4 {
 			turns = append(turns, ask(b.NewTurn(t.Context())))
@@ -42,7 +41,7 @@ func TestJobsThatHaveBegunGoFirstAndOthersInOrder(t *testing.T) { // compute.C1
 
 func TestLongJobKeepsOthersOutOnlyForOneTurn(t *testing.T) { // compute.C2
 	synctest.Test(t, func(t *testing.T) {
-		b := &Budget{size: 1, maxTurn: LongTurn}
+		b := &Budget{size: BytesPerCore, maxTurn: LongTurn}
 		long := ask(b.NewTurn(t.Context()))
 		next := b.NewTurn(t.Context())
 		require.NoError(t, next.Take())
@@ -54,7 +53,7 @@ func TestLongJobKeepsOthersOutOnlyForOneTurn(t *testing.T) { // compute.C2
 
 func TestWaiterThatGivesUpLeavesTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &Budget{size: 1, maxTurn: LongTurn}
+		b := &Budget{size: BytesPerCore, maxTurn: LongTurn}
 		ask(b.NewTurn(t.Context()))
 		ctx, cancel := context.WithTimeout(t.Context(), LongTurn/2)
 		defer cancel()
@@ -90,15 +89,41 @@ func TestBurstLeavesTheRunQueueOfOneCore(t *testing.T) { // compute.C3
 	require.Greater(t, queued.Load(), int64(bursts))
 }
 
-func TestJobYieldsOnlyForItsFirstTurn(t *testing.T) {
-	b := &Budget{size: 1, maxTurn: LongTurn}
-	turn := b.NewTurn(t.Context())
-	now := time.Now()
-	for i := range 3 {
-		_, yield := b.enter(turn, now)
-		require.Equal(t, i == 0, yield, "turn %d", i)
-		turn.taken.Store(true)
+func TestShortJobsShareACore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &Budget{size: BytesPerCore, maxTurn: ShortTurn}
+		for i := range 33 {
+			turn := b.NewTurn(t.Context())
+			require.NoError(t, turn.TakeFor(32<<10))
+			require.Equal(t, i == 32, turn.Waited() > 0, "job %d", i)
+		}
+	})
+}
+
+// The refill does not run here, as on a node whose run queue is long.
+func TestEndedTurnsCountUntilTheRefill(t *testing.T) { // compute.C3
+	synctest.Test(t, func(t *testing.T) {
+		b := &Budget{size: BytesPerCore, maxTurn: ShortTurn}
+		b.mu.refilling = true
+		turn := b.NewTurn(t.Context())
+		for range 32 {
+			require.NoError(t, turn.TakeFor(32<<10))
+			turn.Release()
+		}
+		require.False(t, ask(turn).Taken())
+		b.refill()
+		synctest.Wait()
+		require.True(t, turn.Taken())
+	})
+}
+
+func TestFewEndedTurnsKeepNobodyOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &Budget{size: BytesPerCore, maxTurn: ShortTurn}
+		require.NoError(t, b.NewTurn(t.Context()).TakeFor(BytesPerCore-1))
+		turn := b.NewTurn(t.Context())
+		require.NoError(t, turn.TakeFor(1))
 		turn.Release()
-		now = now.Add(10 * yieldInterval) // A yield takes that long on a busy node.
-	}
+		require.True(t, ask(turn).Taken())
+	})
 }

@@ -5,10 +5,11 @@
 //
 // Invariants (tests cite them):
 //
-//	compute.C1  A Budget grants a fixed number of turns at a time, in the order of arrival. A job that has had a turn goes first, so
+//	compute.C1  A Budget grants turns up to a fixed total weight, in the order of arrival. A job that has had a turn goes first, so
 //	    that work which has begun ends and frees its memory.
 //	compute.C2  A turn keeps a waiter out for MaxTurn at most. Its job then goes on beside the others.
-//	compute.C3  A burst moves from the run queue to the Budget's queue, even if there are as many turns as cores.
+//	compute.C3  A burst moves from the run queue to the Budget's queue, however short its jobs are: a turn that ends without a
+//	    waiter counts until the goroutines that are runnable have run. Jobs that fit into the Budget meanwhile do not wait.
 //
 // The Budget's lock is a leaf.
 package compute

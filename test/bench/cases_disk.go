@@ -137,6 +137,11 @@ const (
 	idleTime       = 2 * time.Second
 )
 
+const (
+	idleRSS       = "RSS idle"
+	idleAnonymous = "anonymous memory idle"
+)
+
 // startEmpty times starts on an empty directory and measures the idle process.
 func startEmpty(e *env) (rows, error) {
 	var start, rss, anonymous, busy series
@@ -156,8 +161,8 @@ func startEmpty(e *env) (rows, error) {
 	})
 	return rows{
 		start.in(row{id: "T11", what: "start on an empty directory, to the first answer", unit: "ms", lower: true, limit: 50}),
-		rss.in(row{id: "T12", what: "RSS idle", unit: "MB", lower: true, limit: 30}),
-		anonymous.in(row{id: "T12", what: "RSS idle, without the pages of the binary", unit: "MB", lower: true}),
+		rss.in(row{id: "T12", what: idleRSS, unit: "MB", lower: true, limit: 30}),
+		anonymous.in(row{id: "T12", what: idleAnonymous, unit: "MB", lower: true}),
 		busy.in(row{id: "T12", what: "CPU idle", unit: "% of a core", lower: true}),
 	}, err
 }

@@ -78,6 +78,9 @@ func readSide(e *env) (out rows, err error) {
 				continue
 			}
 			measured, err := t.run(c)
+			if err == nil && e.store != nil {
+				err = e.store(rows{measured}.against(e.beside))
+			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}

@@ -46,8 +46,15 @@ var shownFixedCosts = []string{
 	manyLogsCell + ": flushes", manyLogsCell + ": written", oneLogCell + ": flushes", oneLogCell + ": written",
 }
 
+func shownReads() (names []string) {
+	for _, c := range readCells {
+		names = append(names, c.name+cpuMeasure)
+	}
+	return names
+}
+
 func allShown() []string {
-	names := slices.Concat(shown, shownCodecChange, shownCompaction, shownFixedCosts)
+	names := slices.Concat(shown, shownReads(), shownCodecChange, shownCompaction, shownFixedCosts)
 	for _, c := range speedCells() {
 		names = append(names, c.rowNames()...)
 	}
@@ -64,7 +71,8 @@ func leftOut(cell string) bool {
 
 // readable turns the name of a row into the words of the page.
 var readable = strings.NewReplacer(
-	"one node", "One node", "three nodes", "Three nodes", "tailing and", "base load and", "tailing", "base load",
+	"one node", "One node", "three nodes", "Three nodes", "tailing consumers", "Tailing consumers",
+	"tailing and", "base load and", "tailing", "base load",
 	"everything", "full mix", "CPU for each record", "CPU time per record", ": backfill", ": backfill throughput",
 	"write, p50", "p50 produce latency", "write to read, p50", "p50 end-to-end latency",
 	"write, p99", "p99 produce latency", "write to read, p99", "p99 end-to-end latency",
@@ -95,8 +103,8 @@ const method = `
 The two brokers take turns with the same configuration. A round of these loads takes seven seconds, after Kafka has warmed up
 for a minute with the JVM flags of its start script. The clients are franz-go.
 
-A figure is the median of the rounds. It has two significant digits: only one if the rounds spread by a unit of the first, and
-three if they agree on those. Rounds that differ more than twofold are shown as a range.
+A figure is the median of the rounds. It has one to three significant digits, depending on how well the rounds agree.
+Rounds that differ more than twofold are shown as a range.
 "Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
 
 **All brokers and clients share one machine.** Three nodes under the base load saturate its cores, so only their CPU time is shown.
@@ -104,8 +112,8 @@ Three nodes at full speed do so too: their rates and latencies follow from the C
 In the table of synced writes, Kafka and its clients come close to that too, so expect lower latencies from it on a server.
 Absolute figures vary between runs, so compare only within a row.
 
-[All rows](../../` + resultsFile + `) are stored with the [benchmarks](../internals/benchmarks.md), each with its commit.
-[Tests at scale](../internals/scale.md#figures) has recovery and memory.
+[All rows](../../` + resultsFile + `) are stored with the [benchmarks](benchmarks.md), each with its commit.
+[Tests at scale](scale.md#figures) has recovery and memory.
 `
 
 const syncedIntroduction = `
@@ -117,11 +125,16 @@ column survives a power failure**: its topics have flush.messages=1. Bytes and f
 
 `
 
-const pageIntroduction = `# Performance
+const pageIntroduction = `# Benchmark results
 
-kbroker's lead over Apache Kafka depends on the load. It is large for [many small writes](#many-small-writes) and for the deletion of a few keys from
-[a compacted log](#compaction). It is smaller [at full speed](#at-full-speed), where the client is often the limit.
-For small compressed records on one node it can vanish, and Kafka can reach the higher rate.
+[Performance](../reference/performance.md) summarizes these results, and [Benchmarks](benchmarks.md) says how to run each case.
+`
+
+const readsIntroduction = `
+## The read side
+
+[These loads](benchmarks.md#the-read-side) run on one node. Without TLS, nearly all of the time for a backlog goes into sendfile.
+
 `
 
 const smallWritesIntroduction = `
@@ -149,10 +162,11 @@ These are the flushes and bytes that reach the device, as for synced writes. The
 
 `
 
-// page returns docs/reference/performance.md.
+// page returns the page with all tables.
 func (all results) page() string {
 	var b strings.Builder
-	b.WriteString(pageIntroduction + all.fullSpeedSection() + all.comparison(smallWritesIntroduction, shown))
+	b.WriteString(pageIntroduction + all.fullSpeedSection() + all.comparison(readsIntroduction, shownReads()))
+	b.WriteString(all.comparison(smallWritesIntroduction, shown))
 	shownRuns := map[int]bool{}
 	for _, r := range all.find(allShown()...) {
 		shownRuns[r.Run] = true
@@ -168,7 +182,7 @@ func (all results) page() string {
 	b.WriteString(method + "\nEach row compares both brokers in one run. `make bench-kafka` measures them again and rewrites this page. The rows come from:\n\n")
 	for i, o := range all.Runs {
 		if shownRuns[i] {
-			fmt.Fprintf(&b, "- %s and %s, on %s:\n  `%s`\n", o.Kbroker, o.Kafka, o.Machine, o.Command)
+			fmt.Fprintf(&b, "- %s:\n  `%s`\n", o.describe(), o.Command)
 		}
 	}
 	return b.String()

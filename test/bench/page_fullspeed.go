@@ -21,40 +21,15 @@ const notMeasured = "These loads have not been measured: "
 const fullSpeedLegend = `
 The **bare program** only receives, decodes, checksums and writes the same records, so it shows how much is left to gain. **The client is the
 limit** for a broker that reaches %.0f%% of the rate with that program. At full speed, latency is mostly the wait in the producer's own buffer.
-MB and GB are decimal and uncompressed, while the tool prints MiB. [Benchmarks](../internals/benchmarks.md#at-full-speed) has the method.
+MB and GB are decimal and uncompressed, while the tool prints MiB. [Benchmarks](benchmarks.md#at-full-speed) has the method.
 `
 
 const codecChangeIntroduction = "\nIf a topic's `compression.type` differs from the producer's, the broker has to compress every batch again:\n\n"
 
 var shownCodecChange = []string{codecChange.name() + cpuMeasure}
 
-const ownMachine = `
-### On your machine
-
-Run the tool of Kafka 4.4 against each broker, and repeat it until the rate stops rising. Kafka can need minutes for that.
-Each run writes up to 5 GB, so delete the topic in between.
-
-~~~sh
-kbroker topic create perf --partitions %d
-%s
-~~~
-
-The tool's own records are random letters, which lz4 cannot compress. So give a compressing producer your own records, one on each line, or these:
-
-~~~sh
-go run ./test/bench payloads 1000 > records.json
-%s
-~~~
-
-`
-
 func (c speedCell) rowNames() []string {
 	return []string{c.name() + rateMeasure, c.name() + cpuMeasure, c.name() + meanMeasure, c.name() + p99Measure}
-}
-
-func (c speedCell) commandLine() string {
-	return "kafka-producer-perf-test.sh " + strings.Join(producerArguments("localhost:9092", "perf", 5_000_000, nil), " ") +
-		" \\\n  " + strings.Join(c.arguments("records.json", ""), " ")
 }
 
 func (all results) fullSpeedSection() string {
@@ -81,10 +56,7 @@ func (all results) fullSpeedSection() string {
 	if len(missing) > 0 {
 		text += "\n" + notMeasured + strings.Join(missing, "; ") + ".\n"
 	}
-	text += all.comparison(codecChangeIntroduction, shownCodecChange)
-	plain, compressed := speedCell{size: 1000, codec: uncompressed}, speedCell{size: 1000, codec: "zstd"}
-	return text + fmt.Sprintf(strings.ReplaceAll(ownMachine, "~", "`"), fullSpeedPartitions, plain.commandLine(), compressed.commandLine()) +
-		"`make bench-kafka RUN='full speed'` starts both brokers itself, and [also measures their CPU time](../internals/benchmarks.md#at-full-speed).\n"
+	return text + all.comparison(codecChangeIntroduction, shownCodecChange)
 }
 
 func (c speedCell) throughput(rates []float64) string {

@@ -20,15 +20,23 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
+// newPagePath returns a path for the performance page, beside which the results page can be written.
+func newPagePath(t *testing.T) string {
+	folder := filepath.Join(t.TempDir(), "internals")
+	require.NoError(t, os.Mkdir(folder, 0o755))
+	return filepath.Join(folder, "page.md")
+}
+
 func TestPerformancePageShowsTheStoredRun(t *testing.T) {
 	const path = "../../docs/reference/performance.md"
 	all, err := readResults("results.json")
 	require.NoError(t, err)
 	page := all.page()
 	if *rewrite {
-		require.NoError(t, os.WriteFile(path, []byte(page), 0o644))
+		require.NoError(t, all.writePages(path))
 	}
-	require.Equal(t, page, readFile(t, path), "run go generate ./test/bench")
+	require.Equal(t, all.summaryPage(), readFile(t, path), "run go generate ./test/bench")
+	require.Equal(t, page, readFile(t, resultsPageOf(path)), "run go generate ./test/bench")
 
 	figures := regexp.MustCompile(`\| [\d.]+ (µs|ms|MB/s|MB|CPU-s/GB) \| [\d.]+ (µs|ms|MB/s|MB|CPU-s/GB) \|`).FindAllString(readFile(t, "../../README.md"), -1)
 	require.NotEmpty(t, figures)
@@ -48,14 +56,14 @@ func TestARunReplacesItsRowsAndThePageNamesTheirCommits(t *testing.T) {
 	table = append(table, row{id: sweepID, what: "gzip: CPU for each record", unit: "µs", rounds: series{[]float64{5, 5, 5}, []float64{4, 4, 4}}})
 	table.against(apacheKafka)
 	run := origin{Kbroker: "kbroker 1.2.3 (commit abc)", Kafka: string(apacheKafka), Machine: machine()}
-	stored, path := filepath.Join(t.TempDir(), "results.json"), filepath.Join(t.TempDir(), "page.md")
+	stored, path := filepath.Join(t.TempDir(), "results.json"), newPagePath(t)
 	tooFew := table[0]
 	tooFew.rounds = series{[]float64{1, 1}, []float64{4, 4}}
 	require.ErrorContains(t, updatePage(stored, path, run, rows{tooFew}), "no row has 3 rounds")
 	require.NoFileExists(t, path)
 
 	require.NoError(t, updatePage(stored, path, run, table))
-	page := readFile(t, path)
+	page := readFile(t, resultsPageOf(path))
 	require.Contains(t, page, "| One node, base load | p99 produce latency | 1 ms | 4 ms | 2–4× |\n")
 	require.Contains(t, page, "|\n\nMeasured at commit abc.\n")
 	require.Contains(t, page, "| One node, 300 partitions | p50 produce latency | 1 ms | 1 ms | 4 ms |\n")
@@ -65,19 +73,20 @@ func TestARunReplacesItsRowsAndThePageNamesTheirCommits(t *testing.T) {
 	require.Contains(t, page, run.Kbroker)
 	require.Contains(t, page, machine())
 	require.Contains(t, readFile(t, stored), "gzip")
+	require.Contains(t, readFile(t, path), "| Tailing consumers | 1 ms | 4 ms | 2–4× |\n\nMeasured with "+run.describe()+".\n")
 
 	later := origin{Kbroker: "kbroker 1.2.4 (commit def)"}
 	worse := row{id: mixedID, what: remarkOnSaturation("one node, tailing", series{theirs: []float64{95}}) + ": write, p50", unit: "ms",
 		rounds: series{[]float64{8, 8, 8}, []float64{4, 4, 4}}}
 	require.NoError(t, updatePage(stored, path, later, rows{worse}.against(apacheKafka)))
-	page = readFile(t, path)
+	page = readFile(t, resultsPageOf(path))
 	require.Contains(t, page, "| One node, base load (saturated: 95% of the cores) | p50 produce latency | 8 ms | 4 ms | 0.5× | def |\n"+
 		"| One node, base load | p99 produce latency | 1 ms | 4 ms | 2–4× | abc |\n")
 	require.Contains(t, page, run.Kbroker)
 	require.Contains(t, page, later.Kbroker)
 
 	require.NoError(t, updatePage(stored, path, later, table))
-	require.NotRegexp(t, "abc|saturated:", readFile(t, path)+readFile(t, stored))
+	require.NotRegexp(t, "abc|saturated:", readFile(t, path)+readFile(t, resultsPageOf(path))+readFile(t, stored))
 }
 
 func TestFiguresHaveTheDigitsThatTheRoundsSupport(t *testing.T) {

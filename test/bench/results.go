@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -17,6 +18,8 @@ import (
 const (
 	// resultsFile holds all rows of the runs that the performance page shows. The path is relative to the module.
 	resultsFile = "test/bench/results.json"
+	// resultsPage has all tables. The path is relative to the performance page.
+	resultsPage = "../internals/benchmark-results.md"
 	// pageRounds is the least number of rounds from which a page is written.
 	pageRounds = 3
 )
@@ -41,6 +44,10 @@ type origin struct {
 func (o origin) commit() string {
 	_, commit, _ := strings.Cut(o.Kbroker, "(commit ")
 	return strings.TrimSuffix(commit, ")")
+}
+
+func (o origin) describe() string {
+	return fmt.Sprintf("%s and %s, on %s", o.Kbroker, o.Kafka, o.Machine)
 }
 
 // result has a figure of each round for both brokers.
@@ -153,7 +160,7 @@ func readResults(path string) (all results, err error) {
 	return all, nil
 }
 
-// updatePage stores the rows of a run, and writes the page from all stored rows.
+// updatePage stores the rows of a run, and writes both pages from all stored rows.
 func updatePage(resultsPath, pagePath string, from origin, table rows) error {
 	measured := table.results()
 	if len(measured) == 0 {
@@ -168,7 +175,13 @@ func updatePage(resultsPath, pagePath string, from origin, table rows) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(resultsPath, append(text, '\n'), 0o644), os.WriteFile(pagePath, []byte(all.page()), 0o644))
+	return errors.Join(os.WriteFile(resultsPath, append(text, '\n'), 0o644), all.writePages(pagePath))
+}
+
+func resultsPageOf(pagePath string) string { return filepath.Join(filepath.Dir(pagePath), resultsPage) }
+
+func (all results) writePages(pagePath string) error {
+	return errors.Join(os.WriteFile(pagePath, []byte(all.summaryPage()), 0o644), os.WriteFile(resultsPageOf(pagePath), []byte(all.page()), 0o644))
 }
 
 // identify returns the version and the commit of a binary. For one that was just built, it asks git.

@@ -51,6 +51,7 @@ func (e timeEntry) append(dst []byte) []byte {
 type table interface {
 	len() int
 	entry(i int, buf *[timeEntrySize]byte) ([]byte, error)
+	entries(from, to int, buf []byte) ([]byte, error)
 }
 
 // fileTable is an index file.
@@ -63,27 +64,44 @@ type fileTable struct {
 func (t fileTable) len() int { return t.n }
 
 func (t fileTable) entry(i int, buf *[timeEntrySize]byte) ([]byte, error) {
-	b := buf[:t.size]
-	_, err := t.f.ReadAt(b, int64(i)*int64(t.size))
+	return t.entries(i, i+1, buf[:])
+}
+
+func (t fileTable) entries(from, to int, buf []byte) ([]byte, error) {
+	b := buf[:(to-from)*t.size]
+	_, err := t.f.ReadAt(b, int64(from)*int64(t.size))
 	return b, err
 }
+
+// entriesPerRead is how many entries a search reads together at its end. That costs less than the nine reads which it replaces.
+const entriesPerRead = 512
 
 // lastAtMost returns the index of the last entry for which over is false, -1 when there is none. Entries for which over is
 // true stand after all others.
 func lastAtMost(t table, over func(b []byte) bool) (int, error) {
-	var (
-		buf   [timeEntrySize]byte
-		first error
-	)
-	i := sort.Search(t.len(), func(i int) bool {
-		b, err := t.entry(i, &buf)
-		if err != nil {
-			first = err
-			return true
+	if t.len() == 0 {
+		return -1, nil
+	}
+	buf := chunks.Get().(*[]byte)
+	defer chunks.Put(buf)
+	from, to := 0, t.len()
+	for to-from > entriesPerRead {
+		middle := (from + to) / 2
+		switch b, err := t.entries(middle, middle+1, *buf); {
+		case err != nil:
+			return -1, err
+		case over(b):
+			to = middle
+		default:
+			from = middle + 1
 		}
-		return over(b)
-	})
-	return i - 1, first
+	}
+	b, err := t.entries(from, to, *buf)
+	if err != nil {
+		return -1, err
+	}
+	size := len(b) / (to - from)
+	return from + sort.Search(to-from, func(i int) bool { return over(b[i*size:][:size]) }) - 1, nil
 }
 
 // countTable counts the entries of an index file, without a partial last one and the trailing zeros of a preallocated file. A

@@ -13,7 +13,7 @@ func TestLogDirectoriesPage(t *testing.T) {
 	long.Test(t)
 	m := NewSite(t).Cluster("only", 1, "default.replication.factor=1", "min.insync.replicas=1")[0]
 	page := Open(t, "operate/log-directories.md")
-	page.Commands("Move a node") // TestRecoveryPage has a cluster for them.
+	page.Commands("Move a node") // TestBackupAndRecoveryPages has a cluster for them.
 	startAndRead := func() {
 		m.Run("systemctl start kbroker")
 		m.Await("kbroker consume orders --from-beginning --count 1", "first")

@@ -34,3 +34,8 @@ func TestASampleMayDifferOnlyInWhatChangesBetweenRuns(t *testing.T) {
 	wrong := []string{"verified 957 B", "checked ... some damage"}
 	require.Equal(t, wrong, notShown(wrong, output))
 }
+
+// in returns the page for a subtest. The blocks that the subtest runs count for the test that has opened the page.
+func (p *Page) in(t *testing.T) *Page {
+	return &Page{t: t, name: p.name, blocks: p.blocks}
+}

@@ -41,10 +41,17 @@ func expectArchive(m *Machine, count int) {
 	require.Equal(m.site.t, m.Run(fmt.Sprint("seq ", count)), m.Run("kbroker consume archive --until end"))
 }
 
-// One cluster goes through the restores of one page and all the bad days of the other.
-func TestRecoveryPage(t *testing.T) {
+func TestBackupAndRecoveryPages(t *testing.T) {
 	long.Test(t)
-	backups, page, site := Open(t, "operate/backup.md"), Open(t, "operate/recovery.md"), NewSite(t)
+	page := Open(t, "operate/backup.md")
+	t.Run("archives", func(t *testing.T) { restoreArchivesAndRecover(t, page.in(t)) })
+	t.Run("bucket", func(t *testing.T) { restoreFromTheBucket(t, page.in(t)) })
+}
+
+// One cluster goes through the restores of one page and all the bad days of the other.
+func restoreArchivesAndRecover(t *testing.T, backups *Page) {
+	page := Open(t, "operate/recovery.md")
+	site := NewSite(t)
 	features := allFeatures(t)
 	kafka := site.Cluster("kafka", 3, features...)
 	first := kafka[0]
@@ -75,7 +82,7 @@ func TestRecoveryPage(t *testing.T) {
 	for range 3 {
 		backups.Run(restoreSteps, kafka...)
 	}
-	OpenPart(t, "operate/claim-bucket.md").Run("Claim the bucket after a restore", first)
+	backups.Run("Claim the bucket", first)
 	expectOrders(t, first, 150)
 	expectArchive(first, 4)
 

@@ -5,23 +5,19 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/kbroker/kbroker/test/long"
 )
 
-func TestRestorePage(t *testing.T) {
-	long.Test(t)
+func restoreFromTheBucket(t *testing.T, page *Page) {
 	store := t.TempDir()
 	settings := []string{
 		"remote.log.storage.system.enable=true", "remote.log.storage.url=file://" + store,
 		"remote.log.backup.interval.ms=100", "remote.log.manager.task.interval.ms=100",
 		"default.replication.factor=1", "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1",
 	}
-	page, site := Open(t, "operate/restore.md"), NewSite(t)
+	site := NewSite(t)
 	lost := site.Cluster("lost", 1, settings...)[0]
 	lost.Await("kbroker tier backups", "this cluster")
-	page.Run("Prepare", lost)
-	page.Commands("Copy a live bucket") // They need a bucket, so test/tier runs them.
+	page.Run("Back up to the bucket", lost)
 	lost.Run("kbroker topic create clicks")
 	lost.Run("seq 100 | kbroker produce orders")
 	lost.Run("kbroker config alter topic orders --set remote.upload.interval.ms=1s --set local.retention.ms=1")
@@ -30,11 +26,10 @@ func TestRestorePage(t *testing.T) {
 	lost.Await("kbroker tier describe orders --json | tr -d ' '", `"localStartOffset":100`)
 
 	lost.Run("kbroker topic delete orders")
-	page.Run("Restore a deleted topic", lost)
 	require.Contains(t, page.Run("Restore a deleted topic", lost), "restored 1 topic, 1 group")
 	expectOrders(t, lost, 100)
 
-	const heading = "Restore a cluster"
+	const heading = "Restore from the bucket"
 	replacement, backup := site.Cluster("new", 1, settings...)[0], backupOf(lost)
 	replacement.words = []string{"VB9z4kLlT2K3327apLqBSA", backup}
 	lost.Run("kbroker group reset audit --topic orders --to-offset 1 --execute")
@@ -60,21 +55,23 @@ func backupOf(m *Machine) string {
 
 // Clients write to the old cluster and to the restored one, which then keeps its own records.
 func claimTheBucket(t *testing.T, old, restored *Machine) {
-	const claim, conflict = "Claim the bucket after a restore", "Choose a side in a conflict"
-	page := Open(t, "operate/claim-bucket.md")
+	const claim, conflict = "Claim the bucket", "Choose a side in a conflict"
+	page := OpenPart(t, "operate/backup.md")
+	reference := Open(t, "reference/restore.md")
+	reference.Commands("Copy a live bucket") // They need a bucket, so test/tier runs them.
 	restored.AwaitFinding("kbroker health", "tier-read-only")
 	assertShown(t, page.Listing(claim), restored.Run("kbroker health"))
 	old.Run("seq 5 | kbroker produce orders")
 	old.Await("kbroker tier describe orders --json | tr -d ' '", `"localStartOffset":105`)
 	restored.Run("seq 101 108 | kbroker produce orders")
 
-	refusal, err := restored.Try(page.Commands(claim)[0]) // TestRecoveryPage has the case in which it succeeds.
+	refusal, err := restored.Try(page.Commands(claim)[0]) // restoreArchivesAndRecover has the case in which it succeeds.
 	require.Error(t, err)
 	assertShown(t, page.Listing("If the old cluster is still running"), refusal)
 	old.Kill()
-	refusal, err = restored.Try(page.Commands(conflict)[0])
+	refusal, err = restored.Try(reference.Commands(conflict)[0])
 	require.Error(t, err)
-	assertShown(t, page.Listing(conflict), refusal)
-	page.Run(conflict, restored)
+	assertShown(t, reference.Listing(conflict), refusal)
+	reference.Run(conflict, restored)
 	require.Equal(t, restored.Run("seq 108"), restored.Run("kbroker consume orders --until end"))
 }

@@ -62,33 +62,3 @@ func TestStartPages(t *testing.T) {
 	t.Cleanup(func() { _, _ = laptop.Try("kbroker cluster stop --kill") }) // it runs only after a failure
 	require.Contains(t, page.Run("Try a failover", laptop), "healthy: 3 of 3")
 }
-
-func TestErasure(t *testing.T) {
-	long.Test(t)
-	page, m := Open(t, "operate/erasure.md"), NewSite(t).localhost()
-	m.Run("kbroker &")
-	m.Run("kbroker health --wait 2m && kbroker topic create orders")
-	for topic, records := range map[string]string{
-		"shop.customers": `{"id":1004}=Oslo\n{"id":1005}=Lima\n{"id":1006}=Rome`,
-		"shop.carts":     `{"id":1004,"cart":1}=Oslo\n{"id":1004,"cart":2}=Oslo`,
-		"shop.orders":    `{"id":7}={"customer_id":1004,"to":"Oslo"}\n{"id":1004}={"customer_id":1016,"to":"Bern"}`,
-		"newsletter":     `alice@example.com=Oslo\nAlice@example.com=Oslo`,
-	} {
-		m.Run("kbroker topic create --config cleanup.policy=compact " + topic)
-		m.Run("printf '" + records + "' | kbroker produce --compression none --key-separator = " + topic)
-	}
-	m.Run(`echo '{"id":1004}=book' | kbroker produce orders --key-separator = && printf 'case;customer\nDSR-813;1005\n' > requests.csv`)
-	require.Contains(t, page.Run("Find a person", m), `{"id":1004,"cart":2}`)
-	require.Contains(t, page.Run("Erase them", m), "Erased 3 keys in 2 topics.")
-	require.Contains(t, page.Run("Check a receipt", m), "(DSR-812) is for these keys, and no value is left")
-	require.Contains(t, page.Run("Erase their orders", m), "Erased 1 key in 1 topic.")
-	page.Run("Erase a list of people", m)
-	refusal, err := m.Try(page.Commands("When it refuses")[0])
-	require.Error(t, err)
-	require.Contains(t, refusal, strings.Join(page.Listing("When it refuses"), "\n"))
-	require.Contains(t, page.Run("When it refuses", m), "Erased 2 keys in 1 topic.")
-	require.Contains(t, page.Run("Topics without compaction", m), "until retention deletes the segment")
-	require.Equal(t, []string{"Bern", "Rome"}, strings.Fields(m.Run("grep -rhoaE --exclude=.ballast 'Bern|Oslo|Lima|Rome' /var/lib/kbroker-data | sort -u")))
-	require.Contains(t, page.Run("Set a deadline for all deletes", m), "ERASURE TIME")
-	require.Contains(t, page.Run("Set a deadline for all deletes", m), "compacted shop.customers")
-}

@@ -111,7 +111,7 @@ func runCopy(t *testing.T, workspace *kafka.Workspace, endpoint string) {
 	defer cancel()
 	original := startCluster(t, workspace, withQuickBackup(s), 1)
 	m := original.uploadAll(ctx, s.open(t))
-	cmd := kafka.Command(ctx, "sh", "-ec", strings.Join(manual.OpenPart(t, "operate/restore.md").Commands("Copy a live bucket"), "\n"))
+	cmd := kafka.Command(ctx, "sh", "-ec", strings.Join(manual.OpenPart(t, "reference/restore.md").Commands("Copy a live bucket"), "\n"))
 	cmd.Env = []string{
 		"PATH=" + filepath.Dir(rclone), "HOME=" + t.TempDir(), "BUCKET=:s3:" + bucketName + "/copied", "COPY=" + files, "RCLONE_S3_PROVIDER=Minio",
 		"RCLONE_S3_ENDPOINT=" + endpoint, "RCLONE_S3_ACCESS_KEY_ID=" + keyID, "RCLONE_S3_SECRET_ACCESS_KEY=" + secretKey,

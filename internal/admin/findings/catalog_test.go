@@ -27,7 +27,7 @@ Each element of ~findings~ in the output of ~kbroker health --json~ has these fi
 | ~code~ | The kind of finding, from the tables below. A code keeps its meaning, and later releases may add codes. Match this field in scripts. |
 | ~severity~ | An ~error~ makes the cluster unhealthy, and a ~warning~ does not. Some codes occur with both. |
 | ~check~ | The part of the cluster: ~brokers~, ~quorum~, ~partitions~, ~disks~, ~coordinators~, ~readers~ or ~config~. |
-| ~message~ | What is wrong and where, often with the exact command to run. Its wording may change. A user who [may not describe](authorization.md#names-in-health-findings) what it names gets the meaning instead. |
+| ~message~ | What is wrong and where, often with the exact command to run. Its wording may change. A user who [may not describe](security.md#names-in-health-findings) what it names gets the meaning instead. |
 | ~remedy~ | What to do about findings with this code, as in the tables below. |
 `
 

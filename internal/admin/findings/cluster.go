@@ -142,7 +142,7 @@ var cluster = []entry{
 		Code:    "check-not-permitted",
 		Meaning: "A check was skipped, because the user may not describe the cluster.",
 		Remedy:  "Run the command as a user with DESCRIBE on the cluster.",
-		Page:    "reference/authorization.md",
+		Page:    "reference/security.md#acls",
 	},
 	{
 		Code:    "unclassified",

@@ -53,13 +53,13 @@ var config = []entry{
 		Code:    "group-acls-ignored",
 		Meaning: "The cluster has ACLs for `Group:NAME`, but a broker reads no groups from OAuth tokens, or has admitted clients without them during an upgrade.",
 		Remedy:  "Set `sasl.oauthbearer.groups.claim.name` on every broker and finish the upgrade, or delete those ACLs. Clients get their groups with their next token.",
-		Page:    "reference/authorization.md#groups-of-users",
+		Page:    "reference/security.md#groups-of-users",
 	},
 	{
 		Code:    "group-logins-refused",
 		Meaning: "A broker refuses OAuth tokens with a group that a DENY names, because other nodes might ignore that DENY.",
 		Remedy:  "Finish the upgrade or the takeover, or remove `sasl.oauthbearer.groups.claim.name` until then.",
-		Page:    "reference/authorization.md#groups-of-users",
+		Page:    "reference/security.md#groups-of-users",
 	},
 	{
 		Code:    "groups-claim-missing",
@@ -72,7 +72,7 @@ var config = []entry{
 		Meaning: "Within the last day, a token had its groups in one string, such as `[eng, contractors]`. That counts as one name. " +
 			"Or its groups could not be read, which is accepted only until the upgrade is finished.",
 		Remedy: "Let the provider send a complete JSON array of names, or choose a claim that is one.",
-		Page:   "reference/authorization.md#groups-of-users",
+		Page:   "reference/security.md#groups-of-users",
 	},
 	{
 		Code:    "fallback-name-escapes-deny",
@@ -84,7 +84,7 @@ var config = []entry{
 		Code:    "deny-principal-not-a-pattern",
 		Meaning: "A DENY has a principal such as `User:*@partner.example`, which matches only exactly that name.",
 		Remedy:  "Deny each user or a group instead, and delete that ACL.",
-		Page:    "reference/authorization.md#groups-of-users",
+		Page:    "reference/security.md#groups-of-users",
 	},
 	{
 		Code:    "certificate-expiring",
@@ -108,13 +108,13 @@ var config = []entry{
 		Code:    "certificate-revoked",
 		Meaning: "Peers refuse a node's own certificate when they check it for revocation.",
 		Remedy:  "Replace the node's key store.",
-		Page:    "operate/access.md#revoke-a-certificate",
+		Page:    "deploy/security.md#revoke-a-certificate",
 	},
 	{
 		Code:    "revocation-check-incomplete",
 		Meaning: "A listener cannot fully check certificates for revocation.",
 		Remedy:  "Renew or correct the revocation list that the message names.",
-		Page:    "operate/access.md#revoke-a-certificate",
+		Page:    "deploy/security.md#revoke-a-certificate",
 	},
 	{
 		Code:    "erased-lists-nearly-full",

@@ -21,7 +21,7 @@ var schemas = []entry{
 		Code:    "schemas-not-tiered",
 		Meaning: "A restore from tiered storage would bring back no schemas.",
 		Remedy:  "Run `kbroker topic alter _schemas --config remote.storage.enable=true --config remote.upload.interval.ms=10000`.",
-		Page:    "operate/restore.md#prepare",
+		Page:    "operate/backup.md#back-up-to-the-bucket",
 	},
 	{
 		Code:    "schema-ids-low",

@@ -55,7 +55,7 @@ var tier = []entry{
 		Code:    "tier-backup-failing",
 		Meaning: "Metadata or committed offsets cannot be saved in the bucket, so a restore would bring back older ones.",
 		Remedy:  "Fix the cause in the message. The backup then catches up by itself.",
-		Page:    "operate/restore.md#prepare",
+		Page:    "operate/backup.md#back-up-to-the-bucket",
 	},
 	{
 		Code:    "tier-cache-unusable",
@@ -105,33 +105,33 @@ var tier = []entry{
 		Code:    "tier-read-only",
 		Meaning: "This restored cluster only reads the bucket. It saves no backup, and keeps all new records on disk.",
 		Remedy:  "If the old cluster is gone for good, run `kbroker tier take-over`.",
-		Page:    "operate/claim-bucket.md",
+		Page:    "operate/backup.md#claim-the-bucket",
 	},
 	{
 		Code:    "tier-takeover-unfinished",
 		Meaning: "Some partitions in the bucket are not taken over yet, and upload nothing.",
 		Remedy:  "Run `kbroker tier take-over` again.",
-		Page:    "operate/claim-bucket.md",
+		Page:    "operate/backup.md#claim-the-bucket",
 	},
 	{
 		Code:    "tier-taken-over",
 		Meaning: "Another cluster has taken over a tier, so this one refuses writes to the partition.",
 		Remedy: "Stop that cluster and run `kbroker tier take-over` here, or copy this cluster's newer records there and move the" +
 			" clients.",
-		Page: "operate/claim-bucket.md#another-cluster-has-claimed-the-bucket",
+		Page: "reference/restore.md#another-cluster-has-claimed-the-bucket",
 	},
 	{
 		Code:    "tier-claimed-by-copy",
 		Meaning: "A copy of this cluster has claimed a tier, so nothing is uploaded or removed from the disk.",
 		Remedy:  "Stop that copy for good, and run `kbroker tier take-over`.",
-		Page:    "operate/claim-bucket.md#another-cluster-has-claimed-the-bucket",
+		Page:    "reference/restore.md#another-cluster-has-claimed-the-bucket",
 	},
 	{
 		Code:    "tier-conflict",
 		Meaning: "A log and its tier have different records at the same offsets.",
 		Remedy: "Run `kbroker tier take-over --dry-run`, and then choose with `--keep log` or `--keep tier`. The other records " +
 			"are set aside.",
-		Page: "operate/claim-bucket.md#choose-a-side-in-a-conflict",
+		Page: "reference/restore.md#choose-a-side-in-a-conflict",
 	},
 	{
 		Code:    "tier-ahead-of-log",
@@ -153,14 +153,14 @@ var tier = []entry{
 		Code:    "tier-copy-overtaken",
 		Meaning: "This restored cluster may lack keys that the old cluster has written again.",
 		Remedy:  "Restore the cluster again if you need a complete state.",
-		Page:    "operate/restore.md",
+		Page:    "operate/backup.md#restore-only-some-topics",
 	},
 	{
 		Code:    "tier-manifest-outdated",
 		Meaning: "This restored cluster reads an outdated manifest, so it may lack records.",
 		Remedy: "If the old cluster is gone for good, run `kbroker tier take-over`. Otherwise run `kbroker tier check TOPIC " +
 			"--rewrite-manifests` there, and make a new copy.",
-		Page: "operate/restore.md",
+		Page: "operate/backup.md#restore-only-some-topics",
 	},
 	{
 		Code:    "tier-detached",
@@ -172,7 +172,7 @@ var tier = []entry{
 		Code:    "topic-only-in-tier",
 		Meaning: "The bucket has a topic that the cluster does not know, as after a restore of older disks.",
 		Remedy:  "Bring it back with `kbroker tier restore`, or delete its objects to give it up.",
-		Page:    "operate/restore.md#restore-a-deleted-topic",
+		Page:    "operate/backup.md#restore-a-deleted-topic",
 	},
 	{
 		Code:    "partitions-only-in-tier",

@@ -1,6 +1,6 @@
 // Package authorizer decides whether a caller may perform an operation, by the rules of Kafka's StandardAuthorizer. It also
 // validates new ACLs and applies filters to existing ones. The ACLs and their index belong to the metadata image, so this
-// package keeps no copy of them. docs/reference/authorization.md describes the rules for users.
+// package keeps no copy of them. docs/reference/security.md describes the rules for users.
 //
 // Invariants (tests cite them):
 //

@@ -15,7 +15,7 @@ Generated from the registrations in internal/server/api by ` + "`go generate ./i
 
 A request with an unlisted API key or version closes the connection, as in Apache Kafka, except that ApiVersions always
 gets a response. Versions in parentheses are served for [old clients](old-clients.md). See also the
-[permissions](authorization.md) that requests need and the
+[permissions](../deploy/security.md#grant-permissions) that requests need and the
 [differences from Kafka](#differences-from-kafka).
 
 | Key | API | Versions | What each version added |

@@ -1,5 +1,5 @@
 // Package revocation decides whether the certificates of a verified chain are revoked, by revocation lists from files or
-// distribution points (RFC 5280) and by OCSP (RFC 6960). docs/operate/access.md has the rules for users.
+// distribution points (RFC 5280) and by OCSP (RFC 6960). docs/reference/security.md has the rules for users.
 //
 // Invariants (tests cite them):
 //

@@ -153,14 +153,14 @@ var tier = []entry{
 		Code:    "tier-copy-overtaken",
 		Meaning: "This restored cluster may lack keys that the old cluster has written again.",
 		Remedy:  "Restore the cluster again if you need a complete state.",
-		Page:    "operate/backup.md#restore-only-some-topics",
+		Page:    "operate/backup.md#restore-from-the-bucket",
 	},
 	{
 		Code:    "tier-manifest-outdated",
 		Meaning: "This restored cluster reads an outdated manifest, so it may lack records.",
 		Remedy: "If the old cluster is gone for good, run `kbroker tier take-over`. Otherwise run `kbroker tier check TOPIC " +
 			"--rewrite-manifests` there, and make a new copy.",
-		Page: "operate/backup.md#restore-only-some-topics",
+		Page: "operate/backup.md#restore-from-the-bucket",
 	},
 	{
 		Code:    "tier-detached",

@@ -11,6 +11,10 @@ import (
 // audit runs the checks of `kbroker audit`, without knowledge of the scenarios. It must report exactly the topics of which a
 // replica serves wrong data.
 func (p *play) audit(ctx context.Context) error {
+	return p.until(ctx, "the audit can read all replicas", func() error { return p.auditOnce(ctx) })
+}
+
+func (p *play) auditOnce(ctx context.Context) error {
 	partitions, err := audit.Partitions(ctx, p.admin, p.topics()...)
 	if err != nil {
 		return fmt.Errorf("audit: %w", err)

@@ -34,7 +34,7 @@ func gone(lines ...string) step {
 }
 
 func (s *stage) awaitGone(ctx context.Context, nodes []int32, lines []string) error {
-	return s.until(ctx, "the logs are clean", func() error {
+	return s.until(ctx, s.topicName()+" is compacted", func() error {
 		for _, node := range nodes {
 			r, err := s.readFrom(ctx, node)
 			if err != nil {
@@ -68,7 +68,7 @@ func (p *play) checkKept(ctx context.Context) error {
 			return nil
 		}
 		for _, node := range present {
-			r, err := s.readFrom(ctx, node)
+			r, err := s.awaitRead(ctx, node)
 			if err != nil {
 				return err
 			}
@@ -89,7 +89,10 @@ func (p *play) compare(ctx context.Context) error {
 	return p.eachStage(func(s *stage) error {
 		var wrong []string
 		err := p.until(ctx, "all replicas serve the same", func() error {
-			err := s.sameAnswers(ctx, all)
+			if err := s.readReplicas(ctx, all); err != nil {
+				return err // s.seen may still be from before the absence, and must not be judged.
+			}
+			err := s.disagreement(all)
 			if err != nil && !s.sameEnd() && (!s.faulty || s.producer != nil) {
 				return err // the followers' high watermarks may lag; a resurrected key is permanent and needs no wait
 			}
@@ -108,6 +111,13 @@ func (p *play) compare(ctx context.Context) error {
 
 // sameAnswers reports whether all replicas answer like the first one.
 func (s *stage) sameAnswers(ctx context.Context, nodes []int32) error {
+	if err := s.readReplicas(ctx, nodes); err != nil {
+		return err
+	}
+	return s.disagreement(nodes)
+}
+
+func (s *stage) readReplicas(ctx context.Context, nodes []int32) error {
 	for _, node := range nodes {
 		r, err := s.readFrom(ctx, node)
 		if err != nil {
@@ -115,6 +125,11 @@ func (s *stage) sameAnswers(ctx context.Context, nodes []int32) error {
 		}
 		s.seen[node] = r
 	}
+	return nil
+}
+
+// disagreement describes a replica whose last answer differs from that of the first one.
+func (s *stage) disagreement(nodes []int32) error {
 	first := s.seen[nodes[0]]
 	for _, node := range nodes {
 		r := s.seen[node]

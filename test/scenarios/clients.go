@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,7 +16,7 @@ type led struct{ committed, uncommitted values }
 // ask reads all topics through ordinary clients while node leads them.
 func (p *play) ask(ctx context.Context, node int32) error {
 	for _, s := range p.stages {
-		r, err := s.readFrom(ctx, node)
+		r, err := s.awaitRead(ctx, node)
 		if err != nil {
 			return err
 		}
@@ -75,7 +77,7 @@ func (p *play) consume(ctx context.Context, node int32, level kgo.IsolationLevel
 			}
 		}
 		if len(missing) > 0 {
-			return fmt.Errorf("of %d topics the last records are missing", len(missing))
+			return fmt.Errorf("the last records of %v are missing", slices.Sorted(maps.Keys(missing)))
 		}
 		return nil
 	})

@@ -76,16 +76,29 @@ func startCluster(ctx context.Context, w *kafka.Workspace, o kafka.Options, tier
 			return nil, err
 		}
 	}
-	k, err := w.Start(ctx, o)
+	k, err := w.Prepare(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	c := &cluster{Cluster: k, tiered: tiered}
+	if err := c.start(ctx, all...); err != nil {
+		return nil, fmt.Errorf("%w\nthe output of the brokers is in %s", err, kit.Report(kit.LogTo(io.Discard), c.All()...))
+	}
 	if c.client, err = c.connect(kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.ManualPartitioner())); err != nil {
 		return nil, err
 	}
 	c.admin = kadm.NewClient(c.client)
 	return c, nil
+}
+
+// start runs stopped brokers, and returns once every broker knows at least that many.
+func (c *cluster) start(ctx context.Context, ids ...int32) error {
+	for _, id := range ids {
+		if err := c.node(id).Launch(); err != nil {
+			return err
+		}
+	}
+	return c.until(ctx, fmt.Sprintf("the brokers %v have started", ids), func() error { return c.AwaitBrokers(ctx, len(ids)) })
 }
 
 // connect makes a client. It speaks the last versions that name topics instead of giving their ids.
@@ -96,6 +109,8 @@ func (c *cluster) connect(o ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append([]kgo.Opt{
 		kit.Seeds(c.Bootstrap()), kgo.MaxVersions(versions),
 		kgo.MetadataMinAge(pause), kgo.RetryBackoffFn(func(int) time.Duration { return pause }), kgo.RequestRetries(int(waitTimeout / pause)),
+		// By default a write fails after five answers that its topic is unknown. A busy broker needs longer to learn of a new topic.
+		kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(waitTimeout), kgo.RetryTimeout(waitTimeout),
 	}, o...)...)
 }
 
@@ -115,14 +130,16 @@ func (c *cluster) create(ctx context.Context, topic string, replicas []int32, se
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.TimeoutMillis, req.Topics = 30_000, append(req.Topics, t)
-	resp, err := req.RequestWith(ctx, c.client)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
-	}
-	if err != nil {
-		return fmt.Errorf("create topic %s: %w", topic, err)
-	}
-	return nil
+	return c.until(ctx, "topic "+topic+" is created", func() error {
+		resp, err := req.RequestWith(ctx, c.client)
+		if err == nil {
+			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		}
+		if errors.Is(err, kerr.TopicAlreadyExists) {
+			return nil // An earlier attempt has timed out, but has taken effect.
+		}
+		return err
+	})
 }
 
 // configure changes settings of a topic that exists.
@@ -131,26 +148,22 @@ func (c *cluster) configure(ctx context.Context, topic string, settings map[stri
 	for key, value := range settings {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
 	}
-	resp, err := c.admin.AlterTopicConfigs(ctx, changes, topic)
-	if err == nil {
-		_, err = resp.On(topic, nil)
+	return c.until(ctx, "topic "+topic+" is configured", func() error {
+		return refusalOf(c.admin.AlterTopicConfigs(ctx, changes, topic))
+	})
+}
+
+// refusalOf returns the error of a request that alters configs, or the errors in its response.
+func refusalOf(responses kadm.AlterConfigsResponses, err error) error {
+	for _, r := range responses {
+		err = errors.Join(err, r.Err)
 	}
-	if err != nil {
-		return fmt.Errorf("configure topic %s: %w", topic, err)
-	}
-	return nil
+	return err
 }
 
 // configureBrokers changes what all brokers go by.
 func (c *cluster) configureBrokers(ctx context.Context, changes ...kadm.AlterConfig) error {
-	resp, err := c.admin.AlterBrokerConfigs(ctx, changes)
-	if err == nil {
-		_, err = resp.On("", nil)
-	}
-	if err != nil {
-		return fmt.Errorf("configure the brokers: %w", err)
-	}
-	return nil
+	return c.until(ctx, "the brokers are configured", func() error { return refusalOf(c.admin.AlterBrokerConfigs(ctx, changes)) })
 }
 
 // assign gives partition 0 of topics these replicas, the first of which is the preferred leader.
@@ -159,14 +172,13 @@ func (c *cluster) assign(ctx context.Context, replicas []int32, topics ...string
 	for _, t := range topics {
 		req.Assign(t, 0, replicas)
 	}
-	resp, err := c.admin.AlterPartitionAssignments(ctx, req)
-	if err == nil {
-		err = resp.Error()
-	}
-	if err != nil {
-		return fmt.Errorf("assign %v to replicas %v: %w", topics, replicas, err)
-	}
-	return nil
+	return c.until(ctx, fmt.Sprintf("%v are assigned to the replicas %v", topics, replicas), func() error {
+		resp, err := c.admin.AlterPartitionAssignments(ctx, req)
+		if err != nil {
+			return err
+		}
+		return resp.Error()
+	})
 }
 
 // lead makes one replica the leader of all topics.
@@ -194,7 +206,7 @@ func (c *cluster) lead(ctx context.Context, node int32, topics []string) error {
 
 // catchUp returns once every replica of the topics is in sync.
 func (c *cluster) catchUp(ctx context.Context, topics []string) error {
-	_, err := kit.InSync{Brokers: kit.RunningBrokers(c.Cluster), Topics: topics}.Await(ctx, wait)
+	_, err := kit.InSync{Brokers: kit.RunningBrokers(c.Cluster), Topics: topics}.Await(ctx, c.wait())
 	return err
 }
 
@@ -216,17 +228,27 @@ func (c *cluster) eachPartition(ctx context.Context, topics []string, check func
 }
 
 const (
-	// waitTimeout bounds every wait. On an idle machine a wait takes seconds.
-	waitTimeout = 60 * time.Second
-	// pause is the time between two checks.
+	// waitTimeout bounds every wait. On an idle machine a wait takes seconds, but three JVMs beside a compiler can need minutes.
+	waitTimeout = 5 * time.Minute
+	// pause is the time between two attempts of a client.
 	pause = 100 * time.Millisecond
 )
 
-var wait = kit.Wait{Patience: waitTimeout, Pause: pause}
+// wait returns the rules of all waits. They end at once if a broker has crashed, for example for lack of memory.
+func (c *cluster) wait() kit.Wait {
+	return kit.Wait{Patience: waitTimeout, Abort: func() error {
+		for _, n := range c.Nodes() {
+			if n.EndedByItself() {
+				return fmt.Errorf("the process of broker %d has ended", n.ID)
+			}
+		}
+		return nil
+	}}
+}
 
 // until polls until check succeeds. what describes the condition for the error message.
-func (*cluster) until(ctx context.Context, what string, check func() error) error {
-	return wait.For(ctx, "the condition that "+what, func(context.Context) error { return check() })
+func (c *cluster) until(ctx context.Context, what string, check func() error) error {
+	return c.wait().For(ctx, "the condition that "+what, func(context.Context) error { return check() })
 }
 
 // report prints the last lines of the nodes after a failure, and keeps their whole output.

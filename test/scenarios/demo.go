@@ -6,20 +6,41 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"text/tabwriter"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 // minJava is the oldest Java that runs the brokers of Apache Kafka 4.
 const minJava = 17
 
+// keepLogsOfFailure gives run a directory for logs, and copies its output into a file there. The directory stays only if run fails.
+func keepLogsOfFailure(out io.Writer, run func(out io.Writer, logs string) error) error {
+	logs, err := os.MkdirTemp("", "kbroker-demo-")
+	if err != nil {
+		return err
+	}
+	transcript, err := os.Create(filepath.Join(logs, "demo.log"))
+	if err != nil {
+		return err
+	}
+	defer transcript.Close()
+	if err := run(io.MultiWriter(transcript, out), logs); err != nil {
+		fmt.Fprintln(transcript, err)
+		return fmt.Errorf("%w\nthe logs of this run are kept in %s", err, logs)
+	}
+	return os.RemoveAll(logs)
+}
+
 // demo plays the scenarios that have a title, first on brokers that remove by the clock and then on kbroker.
-func demo(ctx context.Context, binary string, out io.Writer) error {
+func demo(ctx context.Context, binary, logs string, out io.Writer) error {
 	byTheClock := kafka.Options{Software: kafka.ApacheKafka, Version: kafka.DefaultVersion}
 	name := "Apache Kafka " + kafka.DefaultVersion
 	if version, _ := exec.CommandContext(ctx, "java", "-version").CombinedOutput(); javaRelease(string(version)) < minJava {
@@ -28,11 +49,11 @@ func demo(ctx context.Context, binary string, out io.Writer) error {
 		byTheClock, name = kafka.Options{Software: kafka.KBroker, Tags: "uncoordinated"}, "without coordination"
 	}
 	fmt.Fprintf(out, "Three brokers have compacted topics, with delete.retention.ms=%s instead of 24 hours.\n", compacted["delete.retention.ms"])
-	before, err := narrate(ctx, name, byTheClock, out)
+	before, err := narrate(ctx, name, byTheClock, filepath.Join(logs, "kafka"), out)
 	if err != nil {
 		return err
 	}
-	after, err := narrate(ctx, "kbroker", kafka.Options{Software: kafka.KBroker, Binary: binary}, out)
+	after, err := narrate(ctx, "kbroker", kafka.Options{Software: kafka.KBroker, Binary: binary}, filepath.Join(logs, "kbroker"), out)
 	if err != nil {
 		return err
 	}
@@ -49,17 +70,30 @@ func javaRelease(version string) int {
 	return release
 }
 
-// narrate plays the scenarios on a new cluster, and tells each step when it is done.
-func narrate(ctx context.Context, name string, o kafka.Options, out io.Writer) ([]*stage, error) {
+// demoSettings returns brokerSettings without the deadlines that a busy machine can miss. Both kinds of brokers get the same.
+func demoSettings() map[string]string {
+	settings := maps.Clone(brokerSettings)
+	// These scenarios need no transactional id to expire, and one could do so between two transactions.
+	delete(settings, "transactional.id.expiration.ms")
+	// A JVM can miss its heartbeats for three seconds, so the brokers get Kafka's default of nine.
+	delete(settings, "broker.session.timeout.ms")
+	// By default a broker exits if it has not registered within a minute, and the other controllers can take longer to start.
+	settings["initial.broker.registration.timeout.ms"] = "900000"
+	// Kafka forgets a pending verification after producer.id.expiration.ms, which is three seconds here. The first write of a
+	// transaction then fails with INVALID_TXN_STATE. That check is about late writes, and plays no part in compaction.
+	settings["transaction.partition.verification.enable"] = "false"
+	return settings
+}
+
+// narrate plays the scenarios on a new cluster, and tells each step when it is done. It saves the brokers' output in logs.
+func narrate(ctx context.Context, name string, o kafka.Options, logs string, out io.Writer) ([]*stage, error) {
 	fmt.Fprintf(out, "\n== %s: starting three brokers, which the first run downloads or compiles\n", name)
 	w, err := kafka.NewWorkspace()
 	if err != nil {
 		return nil, err
 	}
 	defer w.Close()
-	// These scenarios need no transactional id to expire, and on a busy machine one could do so between two transactions.
-	o.Config = maps.Clone(brokerSettings)
-	delete(o.Config, "transactional.id.expiration.ms")
+	o.Config = demoSettings()
 	c, err := startCluster(ctx, w, o, false)
 	if err != nil {
 		return nil, err
@@ -75,7 +109,7 @@ func narrate(ctx context.Context, name string, o kafka.Options, out io.Writer) (
 			s.producer.Close()
 		}
 	}
-	return p.stages, err
+	return p.stages, errors.Join(err, kit.SaveOutput(logs, c.All()...))
 }
 
 // tell narrates a step of the demonstration. Other runs have too many scenarios for that.

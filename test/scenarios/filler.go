@@ -13,19 +13,12 @@ import (
 // fillerInterval is a little longer than segment.ms, because Apache Kafka rolls a segment only on an append.
 const fillerInterval = 600 * time.Millisecond
 
-// fillerTimeout is how long the filler may keep failing. The client gives up on a killed coordinator before the cluster has
-// replaced it.
-const fillerTimeout = 30 * time.Second
-
 // fill writes to the topics that are still to be cleaned until ctx ends.
 func (p *play) fill(ctx context.Context) error {
-	well := time.Now()
 	for {
-		err := p.fillOnce(context.WithoutCancel(ctx), p.uncleanedTopics())
-		if err == nil {
-			well = time.Now()
-		} else if time.Since(well) > fillerTimeout {
-			return fmt.Errorf("filler: %w", err)
+		err := p.fillWithRetries(context.WithoutCancel(ctx), p.uncleanedTopics())
+		if err != nil {
+			return err
 		}
 		select {
 		case <-ctx.Done():
@@ -33,6 +26,11 @@ func (p *play) fill(ctx context.Context) error {
 		case <-time.After(fillerInterval):
 		}
 	}
+}
+
+// fillWithRetries outlasts a coordinator that is still loading, or that was killed and has not been replaced yet.
+func (p *play) fillWithRetries(ctx context.Context, topics []string) error {
+	return p.until(ctx, fmt.Sprintf("%v take writes", topics), func() error { return p.fillOnce(ctx, topics) })
 }
 
 // fillOnce appends to topics, so that their segments end and can be cleaned. It has few keys, and leaves no producer ids in the topics

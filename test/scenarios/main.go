@@ -56,7 +56,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	if *demonstrate {
-		return demo(ctx, o.Binary, out)
+		return keepLogsOfFailure(out, func(out io.Writer, logs string) error { return demo(ctx, o.Binary, logs, out) })
 	}
 	if *tiered && (o.Software != kafka.KBroker || o.Tags != "") {
 		return errors.New("-tiered takes kbroker without build tags")

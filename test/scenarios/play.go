@@ -89,7 +89,7 @@ func (p *play) run(ctx context.Context) error {
 		return err
 	}
 	p.logf("replica %d comes back", away)
-	if err := p.node(away).Start(ctx); err != nil {
+	if err := p.start(ctx, away); err != nil {
 		return err
 	}
 	if err := p.catchUp(ctx, p.topics()); err != nil {
@@ -139,7 +139,7 @@ func (p *play) prepare(ctx context.Context) error {
 	if err := p.each(ctx, func(s *stage) []step { return s.before }); err != nil {
 		return err
 	}
-	if err := p.fillOnce(ctx, p.topics()); err != nil { // from now on there are internal topics
+	if err := p.fillWithRetries(ctx, p.topics()); err != nil { // from now on there are internal topics
 		return err
 	}
 	for _, t := range p.topics() {

@@ -85,3 +85,12 @@ func (s *stage) readFrom(ctx context.Context, node int32) (*replica, error) {
 	}
 	return s.readReplica(ctx, node, s.topicName(), s.read)
 }
+
+// awaitRead repeats readFrom until the replica answers. On a busy machine, a leader can change at any time.
+func (s *stage) awaitRead(ctx context.Context, node int32) (r *replica, err error) {
+	err = s.until(ctx, fmt.Sprintf("replica %d serves %s", node, s.topicName()), func() (err error) {
+		r, err = s.readFrom(ctx, node)
+		return err
+	})
+	return r, err
+}

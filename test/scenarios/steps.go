@@ -34,7 +34,7 @@ func write(records ...string) step {
 	return func(ctx context.Context, s *stage) error {
 		for _, r := range records {
 			if err := s.client.ProduceSync(ctx, recordOf(s.name, r)).FirstErr(); err != nil {
-				return err
+				return fmt.Errorf("write %s: %w", r, err)
 			}
 			if strings.Contains(r, "=") {
 				s.tell("a producer writes %s", r)
@@ -55,7 +55,7 @@ func transact(records ...string) step {
 		for _, text := range records {
 			r := recordOf(s.name, text)
 			if err := s.producer.ProduceSync(ctx, r).FirstErr(); err != nil {
-				return err
+				return fmt.Errorf("write %s in a transaction: %w", text, err)
 			}
 			s.tell("a transaction writes %s", text)
 			if s.began < 0 {
@@ -71,7 +71,7 @@ func (s *stage) begin(ctx context.Context) (err error) {
 	if s.producer != nil {
 		return nil
 	}
-	s.producer, err = s.connect(kgo.TransactionalID(s.name), kgo.TransactionTimeout(5*time.Minute))
+	s.producer, err = s.connect(kgo.TransactionalID(s.name), kgo.TransactionTimeout(15*time.Minute))
 	if err != nil {
 		return err
 	}

@@ -20,6 +20,11 @@ func TestTheBinaryHasEveryPageForUsers(t *testing.T) {
 		require.NoError(t, err)
 		code, out, errOut := runCommand(t, "docs", file)
 		require.Zero(t, code, errOut)
+		_, body, _ := strings.Cut(string(want), "\n")
+		if !strings.Contains(strings.TrimSpace(body), "\n") && strings.Count(body, "](") == 1 {
+			require.NotContains(t, out, body, "%s only points to another page, which is printed instead", file)
+			continue
+		}
 		require.Equal(t, strings.TrimSpace(string(want)), strings.TrimSpace(out), file)
 	}
 }
@@ -29,6 +34,7 @@ func TestTheManualAnswersWhatPeopleType(t *testing.T) {
 		"tables":                       "# A topic as a table",
 		"operate/recovery#a-lost-disk": "# A lost disk",
 		"docs/upgrading.md":            "## Feature levels",
+		"Local: Message timed out":     "kbroker docs start/mistakes#",
 		"message too large":            "kbroker docs start/mistakes#",
 
 		"org.apache.kafka.common.errors.RecordTooLargeException:": "kbroker docs start/mistakes#",

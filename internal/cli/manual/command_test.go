@@ -19,6 +19,8 @@ func run(args ...string) (string, error) {
 		"deploy/limits.md":    {Data: []byte("# Planning\n\nNo disk stays full.\n\n## Zones\n")},
 		"operate/disks.md":    {Data: []byte(disks)},
 		"reference/limits.md": {Data: []byte("# Limits\n\nSet log.retention.ms.\n| `retention.ms` | A week |\n")},
+		"deploy/old.md":       {Data: []byte("# Old\nThis page is in [another](../operate/disks.md#afterwards).\n")},
+		"start/errors.md":     {Data: []byte("# Errors\n\n`NOT_ENOUGH_REPLICAS`\n`size too large`\n`FencedMemberException`\n`error`\n")},
 		"reference/many.md":   {Data: []byte(strings.Repeat("# Often\n", 12))},
 	})
 	var out strings.Builder
@@ -38,6 +40,10 @@ func TestPagesSectionsAndSearches(t *testing.T) {
 		`docs\operate\disks.md`: disks,
 		"disks#a-disk-is-full":  fullDisk,
 		"disks#A disk is full":  fullDisk,
+		"(docs/disks.md).":      disks,
+		"docs/deploy/old.md":    "### Afterwards\n\nWait.\n",
+		"old#a-disk-is-full":    fullDisk,
+		"How do I see a limit?": "kbroker docs operate/disks#flags\n    See the limits.\n",
 		"limits#zones":          "## Zones\n",
 		"limits":                "kbroker docs deploy/limits\n    Planning\nkbroker docs reference/limits\n    Limits\n",
 		"--search disks":        "kbroker docs operate/disks#disks\n    Disks\n",
@@ -47,6 +53,20 @@ func TestPagesSectionsAndSearches(t *testing.T) {
 		got, err := run(strings.Fields(line)...)
 		require.NoError(t, err, line)
 		require.Equal(t, want, got, line)
+	}
+}
+
+func TestAPastedMessageFindsTheLineThatQuotesIt(t *testing.T) {
+	for message, want := range map[string]string{
+		`KafkaError{val=10,str="Broker: Message size too large"}`:           "`size too large`",
+		"org.apache.kafka.common.errors.NotEnoughReplicasException: 1 of 2": "`NOT_ENOUGH_REPLICAS`",
+		"Caused by: FencedMemberException: member 7, see docs/other.md":     "`FencedMemberException`",
+		"error: size too large": "`size too large`",
+		"KAFKA_RETENTION_MS=5":  "`retention.ms` | A week",
+	} {
+		got, err := run(message)
+		require.NoError(t, err, message)
+		require.Equal(t, []string{"    " + want, ""}, strings.Split(got, "\n")[1:], message)
 	}
 }
 
@@ -66,6 +86,9 @@ func TestALongListIsCutUnlessAllAreAskedFor(t *testing.T) {
 
 func TestWhatIsNotFoundIsAnError(t *testing.T) {
 	for argument, want := range map[string]string{
+		"disks#full-disk":     "try kbroker docs operate/disks#a-disk-is-full",
+		"operate/disk":        "no page",
+		"some unknown error":  "nothing on",
 		"disks#no-heading":    "no section",
 		"internals/limits.md": "no page",
 		"disk week":           "nothing on",

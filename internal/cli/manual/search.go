@@ -22,13 +22,16 @@ type query []string
 
 // normalize lets a pasted error match whatever its case and punctuation. It puts a space before each word, and a search includes
 // that space, so that "lag" finds "lagging" but not "flag". The parts of a name such as retention.ms count as words.
+// Articles are left out, so that "delete a topic" finds "Delete the topic".
 func normalize(text string) string {
 	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) })
+	words = slices.DeleteFunc(words, func(word string) bool { return word == "a" || word == "an" || word == "the" })
 	return " " + strings.Join(words, " ")
 }
 
 func parseQuery(text string) query {
 	var q query
+	text = regexp.MustCompile(`(?i)^(how (do i|can i|to)|what (is|are)) `).ReplaceAllString(text, "")
 	for word := range strings.FieldsSeq(text) {
 		if strings.HasPrefix(word, "org.apache.kafka.") { // The manual names Java's exceptions without their package.
 			word = path.Ext(strings.TrimRight(word, "."))
@@ -62,12 +65,17 @@ func (q query) score(line string) int {
 
 // search returns the sections that have all words, the best first.
 func (q query) search(pages []page) []match {
-	link := regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
+	return rankSections(pages, q.match)
+}
+
+// rankSections returns the sections that judge accepts, the best first. judge sees only the texts of links, and not their targets.
+func rankSections(pages []page, judge func(heading, text string) (match, bool)) []match {
+	link := regexp.MustCompile(linkPattern)
 	var matches []match
 	for _, p := range pages {
 		for _, s := range p.sections {
 			text := link.ReplaceAllString(strings.Join(s.lines[1:], "\n"), "$1")
-			if m, found := q.match(s.heading, text); found {
+			if m, found := judge(s.heading, text); found {
 				m.address = p.name + "#" + anchorOf(s.heading)
 				matches = append(matches, m)
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -76,6 +77,9 @@ func startCluster(ctx context.Context, w *kafka.Workspace, o kafka.Options, tier
 			return nil, err
 		}
 	}
+	if o.Software == kafka.ApacheKafka {
+		o.Config = forBusyKafka(o.Config)
+	}
 	k, err := w.Prepare(ctx, o)
 	if err != nil {
 		return nil, err
@@ -89,6 +93,17 @@ func startCluster(ctx context.Context, w *kafka.Workspace, o kafka.Options, tier
 	}
 	c.admin = kadm.NewClient(c.client)
 	return c, nil
+}
+
+// forBusyKafka adds the settings without which Apache Kafka fails on a busy machine.
+func forBusyKafka(settings map[string]string) map[string]string {
+	settings = maps.Clone(settings)
+	// By default a broker exits if it has not registered within a minute, and the other controllers can take longer to start.
+	settings["initial.broker.registration.timeout.ms"] = "900000"
+	// Kafka forgets a pending verification after producer.id.expiration.ms, which is three seconds here. The first write of a
+	// transaction then fails with INVALID_TXN_STATE. That check is about late writes, and plays no part in compaction.
+	settings["transaction.partition.verification.enable"] = "false"
+	return settings
 }
 
 // start runs stopped brokers, and returns once every broker knows at least that many.

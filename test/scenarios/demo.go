@@ -70,18 +70,13 @@ func javaRelease(version string) int {
 	return release
 }
 
-// demoSettings returns brokerSettings without the deadlines that a busy machine can miss. Both kinds of brokers get the same.
+// demoSettings returns brokerSettings without the deadlines that a busy machine can miss.
 func demoSettings() map[string]string {
 	settings := maps.Clone(brokerSettings)
 	// These scenarios need no transactional id to expire, and one could do so between two transactions.
 	delete(settings, "transactional.id.expiration.ms")
 	// A JVM can miss its heartbeats for three seconds, so the brokers get Kafka's default of nine.
 	delete(settings, "broker.session.timeout.ms")
-	// By default a broker exits if it has not registered within a minute, and the other controllers can take longer to start.
-	settings["initial.broker.registration.timeout.ms"] = "900000"
-	// Kafka forgets a pending verification after producer.id.expiration.ms, which is three seconds here. The first write of a
-	// transaction then fails with INVALID_TXN_STATE. That check is about late writes, and plays no part in compaction.
-	settings["transaction.partition.verification.enable"] = "false"
 	return settings
 }
 

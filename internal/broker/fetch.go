@@ -136,6 +136,7 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 	if err != nil {
 		res.Err = err
 		res.LeaderID, res.LeaderEpoch = op.b.leaderHint(p.Topic, p.Partition, err)
+		op.redirectStrayConsumer(p, res)
 		return true
 	}
 	next := unseen.next

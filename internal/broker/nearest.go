@@ -80,6 +80,16 @@ func (op *fetchOp) sendBackToLeader(r *replica, res *FetchedPartition) {
 	}
 }
 
+// redirectStrayConsumer adds the leader as the preferred replica to NOT_LEADER_OR_FOLLOWER, if the consumer knows the current leader
+// epoch and still comes to a broker without a replica. That frees librdkafka from a race: when the follower that it reads becomes the
+// leader, it can go back to the former leader and believe that it is at the new one. No error or metadata moves it from there.
+// A consumer with an older epoch gets only the error, because librdkafka and franz-go ignore an error beside a preferred replica.
+func (op *fetchOp) redirectStrayConsumer(p *FetchPartition, res *FetchedPartition) {
+	if op.req.Rack != "" && op.req.ReplicaID < 0 && p.CurrentLeaderEpoch == res.LeaderEpoch {
+		res.PreferredReadReplica = res.LeaderID
+	}
+}
+
 // consumerMemory is how long a follower expects a consumer to come back after a fetch.
 const consumerMemory = 30 * time.Second
 

@@ -136,15 +136,38 @@ func TestRemovedReplicaNamesTheLeaderOfTheImageThatRemovedIt(t *testing.T) {
 		c := racks(t, rackAware)
 		n := c.nodes[4]
 		before := n.b.Image()
-		c.admin(&kmsg.AlterPartitionAssignmentsRequest{AllowReplicationFactorChange: true, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
-			{Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{2, 3}}}}}})
-		time.Sleep(time.Second)
+		c.keepReplicas(2, 3)
 		defer n.b.image.Store(n.b.image.Swap(before))
 		got := n.fetch("t", 3, from("c"))
 		require.ErrorIs(t, got.Err, kerr.NotLeaderForPartition)
 		require.EqualValues(t, 2, got.LeaderID)
 		require.Equal(t, c.partition("t").LeaderEpoch, got.LeaderEpoch)
 	})
+}
+
+// librdkafka can end up at the former leader with the new leader epoch, and then follows nothing but a preferred replica.
+func TestFormerReplicaRedirectsAConsumerThatKnowsTheLeader(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := racks(t, rackAware)
+		c.keepReplicas(2, 3)
+		preferred := func(rack string, epoch int32) int32 {
+			got := c.nodes[1].fetch("t", 3, from(rack), func(r *FetchRequest) { r.Partitions[0].CurrentLeaderEpoch = epoch })
+			require.ErrorIs(t, got.Err, kerr.NotLeaderForPartition)
+			return got.PreferredReadReplica
+		}
+		epoch := c.partition("t").LeaderEpoch
+		require.EqualValues(t, 2, preferred("b", epoch))
+		require.EqualValues(t, -1, preferred("b", epoch-1), "it has to see the error, and learn the epoch")
+		require.EqualValues(t, -1, preferred("b", -1))
+		require.EqualValues(t, -1, preferred("", epoch))
+	})
+}
+
+// keepReplicas takes t-0 off the other brokers.
+func (c *cluster) keepReplicas(ids ...int32) {
+	c.admin(&kmsg.AlterPartitionAssignmentsRequest{AllowReplicationFactorChange: true, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
+		{Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: ids}}}}})
+	time.Sleep(time.Second)
 }
 
 // The expected answers are those of a follower in Apache Kafka 4.4.0.

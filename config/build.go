@@ -23,6 +23,7 @@ func (l *loader) build() *Config {
 	l.buildNode(c)
 	l.buildTopicPolicy(c)
 	l.warnOfControllerKeys(c)
+	l.reportBrokerKeys(c)
 	l.checkRules(c)
 	l.checkTLS(c)
 	l.checkSignOn(c)

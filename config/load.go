@@ -24,6 +24,9 @@ type Report struct {
 	// WithoutEffect are keys that Kafka knows and kbroker does not use, set to another value than their default, sorted
 	// by name.
 	WithoutEffect []Origin
+	// ForBrokers are keys that only brokers apply, set to another value than their default on a dedicated controller,
+	// sorted by name.
+	ForBrokers []Origin
 	// FromEnvironment are known keys to which a variable gives another value than the file does, sorted by name. The list
 	// is empty without a file.
 	FromEnvironment []Origin

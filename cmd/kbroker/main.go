@@ -279,6 +279,10 @@ func logReport(log *zap.Logger, r *config.Report) {
 	if len(r.WithoutEffect) > 0 {
 		log.Info("settings that have no effect in kbroker", zap.Strings("keys", names(r.WithoutEffect)))
 	}
+	if len(r.ForBrokers) > 0 {
+		log.Info("this node is no broker, so these settings take effect only if the brokers have them too",
+			zap.Strings("keys", names(r.ForBrokers)))
+	}
 	for _, w := range r.Warnings {
 		log.Warn(w)
 	}

@@ -206,6 +206,18 @@ func TestBoundedPlanGivesANewBrokerLargeReplicasFirst(t *testing.T) {
 	require.EqualValues(t, 20*gib, c.After(moves).Usage()[4].Bytes)
 }
 
+func TestBusyPartitionsAreSpreadWhereBrokersHoldAlmostNoData(t *testing.T) {
+	for _, idle := range []int{12, 30, 60} {
+		c := openBrokers("", "", "")
+		c.add("t", 3, 30_000, 3000, 1)
+		c.add("t", idle, 2000, 0, 1)
+		moves, _ := Plan(c, Options{TolerancePercent: 10, MaxMoves: 2})
+		for _, b := range c.Brokers {
+			require.EqualValues(t, 3000, c.After(moves).Usage()[b.ID].Rate, "broker %d, beside %d idle partitions", b.ID, idle)
+		}
+	}
+}
+
 func TestNewBrokerGetsItsShareOfEachTopic(t *testing.T) {
 	c := openBrokers("", "", "", "")
 	c.add("a", 8, gib, 0, 1, 2, 3)

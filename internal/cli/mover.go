@@ -53,7 +53,7 @@ func (m *mover) propose(ctx context.Context, g moves.Goal) (*moves.Proposal, err
 
 // measure adds the write rates to a proposal that was planned without them. Moves can do without, so a failure is only a warning.
 func (m *mover) measure(ctx context.Context, p *moves.Proposal) {
-	if *m.throttle == 0 || len(p.Leaderless) > 0 {
+	if balancer.AreBrief(p.Moves, int64(*m.throttle)) || len(p.Leaderless) > 0 {
 		return
 	}
 	cl, err := m.Connect(ctx)
@@ -70,10 +70,13 @@ func (m *mover) measure(ctx context.Context, p *moves.Proposal) {
 
 // estimate returns the cost of a proposal, and a value for --throttle under which its moves end.
 func (m *mover) estimate(p *moves.Proposal) (cost balancer.Cost, ampleThrottle string) {
-	if m.detach {
-		return balancer.CostOf(p.Moves, int64(*m.throttle)), moves.FormatThrottle(balancer.AmpleThrottle(p.Moves, nil))
-	}
-	return balancer.CostInTurns(p.Moves, int64(*m.throttle)), moves.FormatThrottle(balancer.AmpleThrottle(nil, p.Moves))
+	cost, ample := balancer.Estimate(p.Moves, int64(*m.throttle), m.mayTakeTurns(p))
+	return cost, moves.FormatThrottle(ample)
+}
+
+// mayTakeTurns reports whether the cluster can queue moves, and the command will stay to start them.
+func (m *mover) mayTakeTurns(p *moves.Proposal) bool {
+	return p.CanQueue && !m.detach && len(p.Leaderless) == 0
 }
 
 // planFile is a proposal in JSON. It extends the file of kafka-reassign-partitions.
@@ -126,7 +129,7 @@ func (m *mover) showPlan(p *moves.Proposal, executed bool) error {
 		}
 		errs = append(errs, tab.Flush(), output.Say(m.Out, ""))
 	}
-	return errors.Join(append(errs, output.Say(m.Out, "%s", m.formatCost(p.Moves, cost, ample)))...)
+	return errors.Join(append(errs, output.Say(m.Out, "%s", m.formatCost(p, cost, ample)))...)
 }
 
 func formatChange(before, after any) string {
@@ -144,20 +147,20 @@ func formatWrites(before, after int64) string {
 	return formatChange(output.Size(before), output.Size(after))
 }
 
-func (m *mover) formatCost(moves []balancer.Move, c balancer.Cost, ampleThrottle string) string {
+func (m *mover) formatCost(p *moves.Proposal, c balancer.Cost, ampleThrottle string) string {
 	work := output.Size(c.Bytes) + " to copy"
 	if c.CompareBytes > 0 {
 		work += fmt.Sprintf(" and %s to compare", output.Size(c.CompareBytes))
 	}
-	text := fmt.Sprintf("%s: %s with %s, %s", output.Plural(len(moves), "move"), output.Plural(c.Replicas, "replica"), work,
+	text := fmt.Sprintf("%s: %s with %s, %s", output.Plural(len(p.Moves), "move"), output.Plural(c.Replicas, "replica"), work,
 		output.Plural(c.LeaderChanges, "leader change"))
-	_, later := balancer.Admit(nil, moves, int64(*m.throttle))
+	_, later := balancer.Admit(nil, p.Moves, int64(*m.throttle))
 	switch {
-	case len(moves) == 0:
+	case len(p.Moves) == 0:
 		return "no moves"
 	case c.Seconds < 0:
 		return fmt.Sprintf("%s; producers write faster than %s allows, and --throttle %s would do", text, m.throttle, ampleThrottle)
-	case len(later) > 0 && !m.detach:
+	case len(later) > 0 && m.mayTakeTurns(p):
 		return fmt.Sprintf("%s; they take turns, for at least %v at %s", text, time.Duration(c.Seconds)*time.Second, m.throttle)
 	case c.Seconds > 0:
 		return fmt.Sprintf("%s; about %v at %s", text, time.Duration(c.Seconds)*time.Second, m.throttle)
@@ -167,17 +170,17 @@ func (m *mover) formatCost(moves []balancer.Move, c balancer.Cost, ampleThrottle
 
 // execute starts a proposal, prints the moves that were not refused and waits for them.
 func (m *mover) execute(ctx context.Context, p *moves.Proposal) error {
-	run := &moves.Mover{Rate: int64(*m.throttle), Together: m.detach || len(p.Leaderless) > 0, Waiting: p.Moves}
+	run := &moves.Mover{Rate: int64(*m.throttle), Together: !m.mayTakeTurns(p), Moves: p.Moves}
 	refused := m.Ask(ctx, run.Start)
 	if refused != nil {
-		if len(run.Started) == 0 {
+		if len(run.Moves) == 0 {
 			return refused
 		}
-		p = &moves.Proposal{Moves: slices.Concat(run.Started, run.Waiting), Obstacles: p.Obstacles, Leaderless: p.Leaderless}
+		p = &moves.Proposal{Moves: run.Moves, CanQueue: p.CanQueue, Obstacles: p.Obstacles, Leaderless: p.Leaderless}
 	}
 	errs := []error{refused, obstacles(p), m.showPlan(p, true)}
 	switch {
-	case len(run.Started) == 0:
+	case len(run.Moves) == 0 && m.detach:
 	case len(p.Leaderless) > 0:
 		for _, tp := range p.Leaderless {
 			m.Warnf("%s has no leader, so its move waits for a broker that has the records; "+
@@ -198,13 +201,6 @@ const movesGoOn = "the moves go on; kbroker reassign wait follows them and remov
 
 // awaitMoves reports progress until the moves have ended. --timeout bounds each request, not the wait.
 func awaitMoves(ctx context.Context, r *command.Remote, run *moves.Mover) error {
-	defer func() {
-		if len(run.Waiting) > 0 {
-			// A new plan lacks the moves that have ended meanwhile, so it would leave their throttle behind.
-			r.Warnf("%s did not start; to continue, run kbroker reassign wait and then this command again",
-				output.Plural(len(run.Waiting), "move"))
-		}
-	}()
 	cl, err := r.Connect(ctx)
 	if err != nil {
 		r.Warnf(movesGoOn)
@@ -215,30 +211,33 @@ func awaitMoves(ctx context.Context, r *command.Remote, run *moves.Mover) error 
 	done := 0
 	err = run.Await(ctx, r.AdminClient(cl), r.Timeout, func(left []moves.Reassignment) {
 		var missing, uncompared int64
+		queued := 0
 		for _, m := range left {
+			if m.Queued {
+				queued++
+			}
 			missing += m.Bytes - m.CopiedBytes
 			uncompared += m.CompareBytes - m.ComparedBytes
 		}
-		missing += balancer.CostOf(run.Waiting, 0).Bytes
-		done = len(run.Started) - len(left)
-		total := len(run.Started) + len(run.Waiting)
+		total := len(run.Moves)
+		done = total - len(left)
 		line := fmt.Sprintf("%d of %s done, %s left to copy", done, output.Plural(total, "move"), output.Size(missing))
 		if uncompared > 0 {
 			line += fmt.Sprintf(" and %s to compare", output.Size(uncompared))
 		}
-		if len(run.Waiting) > 0 {
-			line += fmt.Sprintf(", %d waiting for room in the throttle", len(run.Waiting))
+		if queued > 0 {
+			line += fmt.Sprintf(", %d waiting for room in the throttle", queued)
 		}
 		if done < total && line != last {
 			r.Progressf("%s", line)
 		}
 		last = line
 	})
-	if done < len(run.Started) {
+	if done < len(run.Moves) {
 		r.Warnf(movesGoOn)
 	}
-	if err != nil || r.JSON {
+	if err != nil || r.JSON || len(run.Moves) == 0 {
 		return command.Explain(err)
 	}
-	return output.Say(r.Out, "moved %s", output.Plural(len(run.Started), "partition"))
+	return output.Say(r.Out, "moved %s", output.Plural(len(run.Moves), "partition"))
 }

@@ -117,6 +117,9 @@ func reassignStatus(o command.Options) *cobra.Command {
 				if left := m.CompareBytes - m.ComparedBytes; left > 0 {
 					progress += fmt.Sprintf(", %s left to compare", output.Size(left))
 				}
+				if m.Queued {
+					progress = "waits for its turn"
+				}
 				tab.Row(m.Key(), m.Target, m.Adding, m.Removing, output.Size(m.CopiedBytes), output.Size(m.Bytes), progress)
 			}
 			return tab.Flush()
@@ -165,7 +168,7 @@ func reassignWait(o command.Options) *cobra.Command {
 			return errors.Join(moves.ClearThrottle(ctx, a, nil), moves.Throttle(ctx, a, underWay, int64(throttle)))
 		})
 		if err == nil && len(underWay) > 0 {
-			err = awaitMoves(c.Context(), r, &moves.Mover{Started: underWay})
+			err = awaitMoves(c.Context(), r, &moves.Mover{Moves: underWay})
 		}
 		switch {
 		case err != nil:

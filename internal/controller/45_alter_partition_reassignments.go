@@ -39,15 +39,13 @@ func (v *view) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRe
 		for _, target := range t.Partitions {
 			p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			p.Partition = target.Partition
-			var r *metadata.PartitionChangeRecord
+			var changes []metadata.Record
 			err := refuse(kerr.InvalidRequest, "Partition %s:%d is mentioned more than once.", t.Topic, target.Partition)
 			if at := (model.TopicPartition{Topic: t.Topic, Partition: target.Partition}); !seen[at] {
 				seen[at] = true
-				r, err = v.reassign(t.Topic, target.Partition, target.Replicas, mayResize)
+				changes, err = v.alterReassignment(t.Topic, &target, mayResize)
 			}
-			if r != nil {
-				records = append(records, r)
-			}
+			records = append(records, changes...)
 			p.ErrorCode, p.ErrorMessage = answerOf(err)
 			if err == kerr.NoReassignmentInProgress { //nolint:errorlint // Kafka gives no text with this one
 				p.ErrorMessage = nil
@@ -122,7 +120,7 @@ func (v *view) checkTarget(p *metadata.Partition, target []int32, mayResize bool
 // cancelReassignment takes away the replicas that are being added and keeps those that were to go.
 func (v *view) cancelReassignment(t *metadata.Topic, index int32) (*metadata.PartitionChangeRecord, error) {
 	p := t.Partitions[index]
-	if len(p.Adding)+len(p.Removing) == 0 {
+	if !isMoving(p) {
 		return nil, kerr.NoReassignmentInProgress
 	}
 	c := v.newPartitionChange(t, index)

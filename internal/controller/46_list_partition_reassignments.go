@@ -4,18 +4,25 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // listPartitionReassignments answers ListPartitionReassignments (key 46). It omits partitions that are unknown or not moving.
 func (v *view) listPartitionReassignments(req *kmsg.ListPartitionReassignmentsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
+	if private.HasQueueMark(&req.UnknownTags) && v.img.QueuesMoves() {
+		private.SetQueueMark(&resp.UnknownTags)
+	}
 	list := func(t *metadata.Topic, indexes []int32) {
 		out := kmsg.NewListPartitionReassignmentsResponseTopic()
 		out.Topic = t.Name
 		for _, i := range indexes {
 			p := t.Partition(i)
-			if p == nil || len(p.Adding)+len(p.Removing) == 0 {
+			if p == nil || !isMoving(p) {
+				if t.QueuedMove(i) != nil {
+					out.Partitions = append(out.Partitions, listQueuedMove(t, i))
+				}
 				continue
 			}
 			one := kmsg.NewListPartitionReassignmentsResponseTopicPartition()

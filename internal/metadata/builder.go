@@ -48,6 +48,8 @@ type topicEdit struct {
 	ownsPartitionMirrors bool
 	// ownsErased says the same of the lists of erased records.
 	ownsErased bool
+	// ownsQueuedMoves says the same of the queued reassignments.
+	ownsQueuedMoves bool
 }
 
 // NewBuilder begins a batch on top of img.
@@ -103,6 +105,8 @@ func (b *Builder) Apply(r Record) error {
 		err = r.applyMirror(b)
 	case erasureRecord:
 		err = r.applyErasure(b)
+	case *QueuedMoveRecord:
+		err = r.apply(b)
 	case *ClientQuotaRecord:
 		err = b.clientQuota(r)
 	case *SchemaIDsRecord:

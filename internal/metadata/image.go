@@ -323,7 +323,7 @@ func (img *Image) yieldTopics(yield func(Record) bool) bool {
 				return false
 			}
 		}
-		if !t.yieldErased(yield) {
+		if !t.yieldErased(yield) || !t.yieldQueuedMoves(yield) {
 			return false
 		}
 	}

@@ -65,6 +65,8 @@ const (
 	LevelRecordErasure int16 = 6
 	// LevelDeletionProtection adds the topic config deletion.protection.enable, which an earlier release would not enforce.
 	LevelDeletionProtection int16 = 8
+	// LevelQueuedMoves adds the reassignments that wait for their turn.
+	LevelQueuedMoves int16 = 8
 	// LevelEqualCopies adds the comparison of copies before an erasure. It stores nothing, so it is used with every broker that
 	// supports the level, whether or not the cluster has finalized it.
 	LevelEqualCopies int16 = 7

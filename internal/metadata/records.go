@@ -183,6 +183,8 @@ func newRecord(k recordKind) Record {
 		return &BrokerAwayRecord{}
 	case kindBrokerImpaired:
 		return &BrokerImpairedRecord{}
+	case kindQueuedMove:
+		return &QueuedMoveRecord{}
 	case kindBrokerDemoted:
 		return &BrokerDemotedRecord{}
 	case kindUnregisterBroker:

@@ -82,6 +82,8 @@ type Topic struct {
 	partitionMirrors []PartitionMirror
 	// erased has the results of Erased by index. It may be shorter than Partitions.
 	erased []*erased.List
+	// queuedMoves has the results of QueuedMove by index.
+	queuedMoves map[int32][]int32
 }
 
 // Partition returns partition i, or nil when there is none.

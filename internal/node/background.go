@@ -51,6 +51,7 @@ func (n *Node) startBrokerBackground() {
 	}
 	changed := n.watchConfigs()
 	n.spawn(func(ctx context.Context) { balancer.Run(ctx, changed) })
+	n.spawn(balancer.ResumeQueuedMoves)
 	neighbors := n.links.WatchBrokers(n.metadata.Subscribe, n.broker.Registration().Suspect)
 	n.spawn(neighbors.Run)
 	guard := staleness.Options{

@@ -51,10 +51,12 @@ func (b *Balancer) Run(ctx context.Context, changed loop.Hint) {
 	})
 }
 
-func (b *Balancer) runsHere() bool {
+func (b *Balancer) runsHere() bool { return b.isFirstBroker() && b.Config().Balancer.Enable }
+
+func (b *Balancer) isFirstBroker() bool {
 	for broker := range b.Image().Brokers() { // by id
 		if !broker.Fenced {
-			return broker.ID == b.NodeID && b.Config().Balancer.Enable
+			return broker.ID == b.NodeID
 		}
 	}
 	return false
@@ -64,6 +66,10 @@ func (b *Balancer) balanceOnce(ctx context.Context) error {
 	if !b.runsHere() {
 		return nil
 	}
+	return b.withClient(ctx, b.balance)
+}
+
+func (b *Balancer) withClient(ctx context.Context, work func(context.Context, *admin.Client) error) error {
 	address, err := b.Address(b.NodeID)
 	if err != nil {
 		return err
@@ -75,12 +81,16 @@ func (b *Balancer) balanceOnce(ctx context.Context) error {
 	defer cl.Close()
 	a := admin.New(cl)
 	a.Warn = func(message string) { b.Logger.Info(message) }
+	return work(ctx, a)
+}
+
+func (b *Balancer) balance(ctx context.Context, a *admin.Client) (err error) {
 	mover, refused := b.startBalancing(ctx, a)
-	if mover == nil || len(mover.Started) == 0 {
+	if mover == nil || len(mover.Moves) == 0 {
 		return refused
 	}
 	if err = mover.Await(ctx, a, balancerTimeout, func([]moves.Reassignment) {}); err == nil {
-		b.Logger.Info("the balancer has moved its partitions", zap.Int("partitions", len(mover.Started)))
+		b.Logger.Info("the balancer has moved its partitions", zap.Int("partitions", len(mover.Moves)))
 	}
 	return errors.Join(refused, err)
 }
@@ -104,13 +114,12 @@ func (b *Balancer) startBalancing(ctx context.Context, a *admin.Client) (*moves.
 		b.Logger.Info("the balancer waits because a broker is down or partitions are moving")
 		return nil, nil
 	}
-	cost := balancer.CostInTurns(p.Moves, cfg.Rate)
+	cost, ample := balancer.Estimate(p.Moves, cfg.Rate, p.CanQueue)
 	if cost.Seconds < 0 {
-		return nil, fmt.Errorf("producers write faster than balancer.throttled.rate allows; raise it to %d",
-			balancer.AmpleThrottle(nil, p.Moves))
+		return nil, fmt.Errorf("producers write faster than balancer.throttled.rate allows; raise it to %d", ample)
 	}
 	b.Logger.Info("the balancer moves partitions", zap.Int("partitions", len(p.Moves)), zap.Int64("bytes", cost.Bytes),
 		zap.Int64("seconds", cost.Seconds))
-	mover := &moves.Mover{Rate: cfg.Rate, Waiting: p.Moves}
+	mover := &moves.Mover{Rate: cfg.Rate, Moves: p.Moves}
 	return mover, mover.Start(ctx, a)
 }

@@ -81,6 +81,8 @@ type Move struct {
 	ReadTwice []int32 `json:"readTwice,omitempty"`
 	// InSync are the replicas that get new records, beginning with the leader. If it is empty, From stands for them.
 	InSync []int32 `json:"-"`
+	// Queued is set while the move waits for its turn.
+	Queued bool `json:"-"`
 }
 
 func (m *Move) sources() []int32 {

@@ -54,10 +54,19 @@ func (t traffic) hasRoomFor(more traffic, throttle int64) bool {
 	return true
 }
 
+// briefSeconds is about what it takes to measure write rates, or to follow two turns.
+const briefSeconds = 2
+
+// AreBrief reports whether moves that start together end so soon that scheduling them would only delay them.
+func AreBrief(moves []Move, throttle int64) bool {
+	seconds := CostOf(moves, throttle).Seconds
+	return seconds >= 0 && seconds <= briefSeconds
+}
+
 // Admit divides waiting moves into those that can start beside the running ones, and the rest. If none is running, at least one starts.
 // A move that is too busy for the throttle even by itself comes last, because it would hold up the others for good.
 func Admit(running, waiting []Move, throttle int64) (now, later []Move) {
-	if throttle == 0 {
+	if throttle == 0 || AreBrief(slices.Concat(running, waiting), throttle) {
 		return waiting, nil
 	}
 	canEnd := func(m Move) bool { return trafficOf(m).peak() < throttle }
@@ -96,4 +105,12 @@ func CostInTurns(moves []Move, throttle int64) Cost {
 		c.Seconds += CostOf(turn, throttle).Seconds
 	}
 	return c
+}
+
+// Estimate returns the cost of moves that take turns or start together, and a throttle under which they end.
+func Estimate(moves []Move, throttle int64, inTurns bool) (c Cost, ampleThrottle int64) {
+	if inTurns {
+		return CostInTurns(moves, throttle), AmpleThrottle(nil, moves)
+	}
+	return CostOf(moves, throttle), AmpleThrottle(moves, nil)
 }

@@ -28,6 +28,12 @@ func TestAdmitLeavesRoomForCopying(t *testing.T) {
 	require.EqualValues(t, 200, CostInTurns(writing(20, 20), 100).Seconds)
 	require.EqualValues(t, -1, CostInTurns(writing(20, 40), 100).Seconds)
 
+	small := writing(10, 10)
+	small[0].Bytes = 40
+	small[1].Bytes = 40
+	_, later := Admit(nil, small, 100)
+	require.Empty(t, later, "together they end in two seconds")
+
 	afterFailover := writing(20, 20)
 	afterFailover[0].InSync = []int32{2, 3}
 	afterFailover[1].InSync = []int32{3, 2}

@@ -138,7 +138,7 @@ func TestDrainAndRemoveABroker(t *testing.T) {
 		started, err := moves.Start(ctx, c.Client, p.Moves, 1<<20)
 		require.NoError(c, err)
 		require.Equal(c, "0:2", c.property(topicResource, "t", "follower.replication.throttled.replicas"))
-		require.NoError(c, (&moves.Mover{Started: started}).Await(ctx, c.Client, time.Minute, func([]moves.Reassignment) {}))
+		require.NoError(c, (&moves.Mover{Moves: started}).Await(ctx, c.Client, time.Minute, func([]moves.Reassignment) {}))
 		require.Empty(c, c.property(topicResource, "t", "follower.replication.throttled.replicas"))
 
 		require.NoError(c, moves.RemoveBroker(ctx, c.Client, 3, false))

@@ -265,7 +265,9 @@ func (h *Report) checkBrokers(running []int32) {
 func (h *Report) checkPartitions(f *healthFacts) {
 	adding := map[model.TopicPartition][]int32{}
 	for _, m := range f.moving {
-		adding[m.Key()] = m.Adding
+		if !m.Queued {
+			adding[m.Key()] = m.Adding
+		}
 	}
 	for _, p := range f.cluster.Partitions {
 		switch {

@@ -11,54 +11,81 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
-	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// Mover carries out moves, and starts only as many at a time as their throttle can finish. The others wait in this process, and the
-// cluster knows nothing of them.
+// Mover carries out moves, and starts only as many at a time as their throttle can finish. The others are queued at the controller.
+// Every poll takes their state from there, so another command can cancel them, wait for them, or go on in place of this one.
 type Mover struct {
-	// Rate is the throttle; see Throttle.
+	// Rate is the throttle; see Throttle. Queued moves go by the rate that the brokers have when their turn comes.
 	Rate int64
-	// Together starts all moves at once, for a caller that will not wait for them.
+	// Together starts all moves at once. So does a cluster that cannot queue them.
 	Together bool
-	// Waiting are the moves that have not begun. Started are those that have, including the ones that have ended.
-	Waiting, Started []balancer.Move
+	// Moves are the moves to start or to wait for. Start removes those that the controller refuses.
+	Moves []balancer.Move
 
-	// running are the started moves that were under way at the last poll.
-	running []balancer.Move
+	// leftovers are the partitions that were throttled without a move when this mover started.
+	leftovers []balancer.Move
+	// unfinished is the number of moves that had not ended at the last poll.
+	unfinished int
+	// inTurns is set once a move was seen in the queue.
+	inTurns bool
+	// measured is set once the moves have their write rates.
+	measured bool
 	// refused has the errors of the moves that could not begin when their turn came.
 	refused []error
-	// halted is set once somebody has cancelled a move, and so does not want further ones to begin.
-	halted bool
+	// absent has the brokers that were reported as down.
+	absent []int32
 }
 
-// Start begins the first moves, and returns an error that names those which the controller refused.
+// Resume returns a Mover for all moves of the cluster, whoever has started them.
+func Resume(ctx context.Context, c *admin.Client) (*Mover, error) {
+	moving, err := Reassignments(ctx, c)
+	m := &Mover{}
+	for _, r := range moving {
+		m.Moves = append(m.Moves, r.Move())
+	}
+	return m, err
+}
+
+// Start hands all moves to the controller in one request, and returns an error that names those which it refused.
 func (m *Mover) Start(ctx context.Context, c *admin.Client) error {
-	now := m.Waiting
-	var later []balancer.Move
-	if !m.Together {
-		moving, err := ListReassignments(ctx, c)
-		if err != nil {
+	planned := slices.Clone(m.Moves)
+	m.Moves = nil
+	moving, canQueue, err := listReassignments(ctx, c)
+	if err != nil {
+		return err
+	}
+	listed := byPartition(moving)
+	if m.Rate > 0 {
+		if m.leftovers, err = findLeftovers(ctx, c, listed); err != nil {
 			return err
 		}
-		// The moves of an interrupted command use the throttle already.
-		resumed, fresh := splitMoving(m.Waiting, moving)
-		now, later = balancer.Admit(resumed, fresh, m.Rate)
-		now = slices.Concat(resumed, now)
 	}
-	started, err := Start(ctx, c, now, m.Rate)
-	m.noteStart(c, started, later)
+	waits := map[model.TopicPartition]bool{}
+	if canQueue && !m.Together {
+		// The moves of an interrupted command use the throttle already.
+		running, fresh := divide(planned, func(move *balancer.Move) bool { return listed[move.Key()].isRunning() })
+		_, later := balancer.Admit(running, fresh, m.Rate)
+		for _, move := range later {
+			waits[move.Key()] = true
+		}
+	}
+	for i := range planned {
+		planned[i].Queued = waits[planned[i].Key()]
+		m.measured = m.measured || planned[i].Rate > 0
+	}
+	m.Moves, err = Start(ctx, c, planned, m.Rate)
+	running, queued := divide(m.Moves, func(move *balancer.Move) bool { return !move.Queued })
+	m.warnIfEndless(c, running, queued)
 	return err
 }
 
-func (m *Mover) noteStart(c *admin.Client, started, waiting []balancer.Move) {
-	m.Started = append(m.Started, started...)
-	m.running = append(m.running, started...)
-	m.Waiting = waiting
-	if balancer.CostOf(m.running, m.Rate).Seconds < 0 { // This is no refusal, because the sample may have caught a burst.
+// warnIfEndless does not refuse, because the sample may have caught a burst.
+func (m *Mover) warnIfEndless(c *admin.Client, running, queued []balancer.Move) {
+	if balancer.CostOf(running, m.Rate).Seconds < 0 {
 		c.Warnf("producers write faster than the throttle allows, and the moves cannot end while that lasts; "+
-			"raise it with kbroker reassign wait --throttle %s", FormatThrottle(balancer.AmpleThrottle(m.running, m.Waiting)))
+			"raise it with kbroker reassign wait --throttle %s", FormatThrottle(balancer.AmpleThrottle(running, queued)))
 	}
 }
 
@@ -70,38 +97,48 @@ func FormatThrottle(rate int64) string {
 	return fmt.Sprintf("%dMiB", rate>>20+1)
 }
 
-// splitMoving divides moves by whether their partition is being reassigned.
-func splitMoving(moves []balancer.Move, moving []Reassignment) (underWay, others []balancer.Move) {
-	listed := map[model.TopicPartition]bool{}
-	for _, r := range moving {
-		listed[r.Key()] = true
+func byPartition(moving []Reassignment) map[model.TopicPartition]*Reassignment {
+	listed := map[model.TopicPartition]*Reassignment{}
+	for i := range moving {
+		listed[moving[i].Key()] = &moving[i]
 	}
+	return listed
+}
+
+// isRunning is false for nil.
+func (r *Reassignment) isRunning() bool { return r != nil && !r.Queued }
+
+func divide(moves []balancer.Move, test func(*balancer.Move) bool) (passed, others []balancer.Move) {
 	for _, m := range moves {
-		if listed[m.Key()] {
-			underWay = append(underWay, m)
+		if test(&m) {
+			passed = append(passed, m)
 		} else {
 			others = append(others, m)
 		}
 	}
-	return underWay, others
+	return passed, others
 }
 
-// Await starts the waiting moves as others end. When all have ended, it lifts their throttle and elects their preferred leaders. It fails
-// if one was cancelled or replaced, and starts no more after that. timeout bounds each poll, after which progress is called with the
-// moves that are under way.
+// Await starts the queued moves as others end, and lifts the throttle from each partition that no longer moves. In the end it elects
+// the preferred leaders. It fails if a move was cancelled or replaced. timeout bounds each poll, after which progress is called with the
+// moves that have not ended.
 func (m *Mover) Await(ctx context.Context, c *admin.Client, timeout time.Duration, progress func([]Reassignment)) error {
-	if len(m.Started) == 0 {
+	if len(m.Moves)+len(m.leftovers) == 0 {
 		return nil
 	}
-	m.running = slices.Clone(m.Started)
-	answered := time.Now()
+	m.unfinished = len(m.Moves)
+	begin := time.Now()
+	answered := begin
 	failing := false
-	for pause := pollInterval; len(m.running) > 0 || m.hasMore(); pause = min(pause+pause/4, maxPollInterval) {
+	for pause := pollInterval; m.unfinished+len(m.leftovers) > 0; pause = min(pause+pause/4, maxPollInterval) {
 		if err := admin.Sleep(ctx, pause); err != nil {
 			return err
 		}
-		waiting := len(m.Waiting)
-		switch err := m.poll(ctx, c, timeout, progress); {
+		before := m.unfinished
+		polling, cancel := context.WithTimeout(ctx, timeout+MeasureSample)
+		err := m.poll(polling, c, time.Since(begin), progress)
+		cancel()
+		switch {
 		case err == nil:
 			answered = time.Now()
 			failing = false
@@ -112,81 +149,131 @@ func (m *Mover) Await(ctx context.Context, c *admin.Client, timeout time.Duratio
 			failing = true
 			c.Warnf("cannot follow the moves (%v); trying again", err)
 		}
-		if len(m.Waiting) < waiting {
+		if m.inTurns && m.unfinished < before {
 			pause = pollInterval
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return errors.Join(append(m.refused, finishMoves(ctx, c, m.Started))...)
+	return errors.Join(append(m.refused, finishMoves(ctx, c, m.Moves))...)
 }
-
-func (m *Mover) hasMore() bool { return len(m.Waiting) > 0 && !m.halted }
 
 // poll notes which moves have ended, and starts others in their place.
-func (m *Mover) poll(ctx context.Context, c *admin.Client, timeout time.Duration, progress func([]Reassignment)) error {
+func (m *Mover) poll(ctx context.Context, c *admin.Client, elapsed time.Duration, progress func([]Reassignment)) error {
 	quiet := admin.New(c.Kgo) // without warnings, which every poll would repeat
-	if m.hasMore() {
-		m.Rate = rateInForce(ctx, quiet, m.running, m.Rate, timeout)
-	}
-	left, err := pollMoves(ctx, quiet, m.Started, len(m.running), timeout)
+	moving, err := Reassignments(ctx, quiet)
 	if err != nil {
 		return err
 	}
+	listed := byPartition(moving)
+	var left []Reassignment
+	for _, move := range m.Moves {
+		if r := listed[move.Key()]; r != nil {
+			left = append(left, *r)
+			m.inTurns = m.inTurns || r.Queued
+		}
+	}
+	if err := m.liftThrottle(ctx, c, len(left)); err != nil {
+		return err
+	}
+	m.unfinished = len(left)
 	progress(left)
-	running, ended := splitMoving(m.running, left)
-	ctx, cancel := context.WithTimeout(ctx, timeout+(admin.LookupRetries+1)*pollInterval)
-	defer cancel()
-	if m.hasMore() && len(ended) > 0 {
-		_, missed, err := checkOutcome(ctx, quiet, ended)
-		if err != nil {
+
+	// Moves that were resumed, or that were expected to be brief, have no write rates yet.
+	measures := !m.measured && len(left) > 0 && (m.inTurns || m.Rate > 0 && elapsed > maxPollInterval)
+	if measures {
+		if err := Measure(ctx, quiet, m.Moves); err != nil && m.inTurns { // Otherwise only a warning depends on them.
 			return err
 		}
-		m.halted = len(missed) > 0
+		m.measured = true
 	}
-	m.running = running
-	if !m.hasMore() {
-		return nil
+	running, others := divide(m.Moves, func(move *balancer.Move) bool { return listed[move.Key()].isRunning() })
+	queued, _ := divide(others, func(move *balancer.Move) bool {
+		r := listed[move.Key()]
+		return r != nil && slices.Equal(r.Target, move.To)
+	})
+	started, err := m.startNext(ctx, c, running, queued)
+	if measures || len(started) > 0 {
+		m.warnIfEndless(c, slices.Concat(running, started), queued)
 	}
-	return m.startNext(ctx, c)
+	return err
 }
 
-// startNext begins the moves whose turn has come. After an error they still wait, and starting them again does no harm.
-func (m *Mover) startNext(ctx context.Context, c *admin.Client) error {
-	now, later := balancer.Admit(m.running, m.Waiting, m.Rate)
-	if len(now) == 0 {
-		return nil
-	}
-	// Throttle extends the lists that some broker has, and those must no longer name the moves that have just ended.
-	if err := admin.Sleep(ctx, pollInterval); err != nil {
-		return err
-	}
-	placements, err := c.Placements(ctx)
-	if err != nil {
-		return err
-	}
-	var valid []balancer.Move
-	replaced := admin.PartitionErrors{}
-	for _, move := range now {
-		switch p := findPlacement(placements, move.Key()); {
-		case p == nil: // the topic was deleted
-		case isOnItsWay(&move, p.Replicas):
-			valid = append(valid, move)
-		default:
-			replaced.Add(move.Topic, move.Partition, errReplaced)
+// liftThrottle frees the partitions that no longer move, whose ordinary replication would use up the rate.
+func (m *Mover) liftThrottle(ctx context.Context, c *admin.Client, unfinished int) error {
+	quiet := admin.New(c.Kgo)
+	// Leftovers wait for the first poll, because a concurrent command sets its throttle just before it starts its moves.
+	if len(m.leftovers) > 0 {
+		err := ClearThrottle(ctx, quiet, slices.Concat(m.leftovers, m.Moves))
+		m.leftovers = nil
+		if err == nil {
+			return nil
 		}
+		c.Warnf("the throttle of earlier moves stays: %v", err) // They may be in topics that this user cannot alter.
 	}
-	started, err := Start(ctx, c, valid, m.Rate)
-	if err != nil && !errors.As(err, new(refusalError)) {
-		return err
+	// A turn extends the lists that some broker has. If that broker lags, this brings back the entries of the turn before.
+	if m.inTurns || unfinished < m.unfinished {
+		return ClearThrottle(ctx, quiet, m.Moves)
 	}
-	m.refused = append(m.refused, err, replaced.AsError())
-	m.noteStart(c, started, later)
 	return nil
 }
 
-// isOnItsWay reports whether a partition has the replicas that it should have before, during or after a move.
-func isOnItsWay(m *balancer.Move, replicas []int32) bool {
-	same := func(ids []int32) bool { return len(ids) == len(replicas) && len(lists.Without(ids, replicas)) == 0 }
-	return same(m.From) || same(slices.Concat(m.From, m.Added())) || same(m.To)
+// startNext begins the moves whose turn has come. The controller leaves out those that were cancelled since the poll.
+func (m *Mover) startNext(ctx context.Context, c *admin.Client, running, queued []balancer.Move) ([]balancer.Move, error) {
+	if len(queued) == 0 {
+		return nil, nil
+	}
+	quiet := admin.New(c.Kgo)
+	cluster, err := quiet.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ready, receiver := m.withoutAbsentTargets(c, cluster, queued)
+	if receiver != nil {
+		if m.Rate, err = rateInForce(ctx, quiet, receiver.ID); err != nil {
+			return nil, err
+		}
+	}
+	noteInSync(running, cluster.Partitions)
+	noteInSync(ready, cluster.Partitions)
+	now, _ := balancer.Admit(running, ready, m.Rate)
+	if len(now) == 0 {
+		return nil, nil
+	}
+	for i := range now {
+		now[i].Queued = false
+	}
+	if _, err := extendLists(ctx, c, cluster, replicasOf(now)); err != nil {
+		return nil, err
+	}
+	started, err := reassign(ctx, c, now, startQueued)
+	if errors.As(err, new(refusalError)) {
+		m.refused = append(m.refused, err)
+		return started, nil
+	}
+	return started, err
+}
+
+// withoutAbsentTargets leaves out the moves to a broker that is down, which would use the throttle and copy nothing. Those to a broker
+// that was removed stay, so that the controller refuses them. It also returns a running broker that is to get a replica, or nil.
+func (m *Mover) withoutAbsentTargets(
+	c *admin.Client, cluster *admin.Cluster, queued []balancer.Move,
+) (ready []balancer.Move, receiver *admin.Broker) {
+	ready, _ = divide(queued, func(move *balancer.Move) bool {
+		for _, id := range move.Added() {
+			switch b := cluster.Broker(id); {
+			case b == nil || b.State == admin.BrokerUnregistered:
+			case b.State == admin.BrokerUp:
+				receiver = b
+			default:
+				if !slices.Contains(m.absent, id) {
+					m.absent = append(m.absent, id)
+					c.Warnf("broker %d is %s, so the moves to it wait until it is back", id, b.State)
+				}
+				return false
+			}
+		}
+		return true
+	})
+	return ready, receiver
 }

@@ -13,19 +13,20 @@ import (
 	"github.com/kbroker/kbroker/internal/admin/balancer"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // Move returns the reassignment as a move from the replicas that a cancel would restore.
 func (r *Reassignment) Move() balancer.Move {
-	return balancer.Move{Topic: r.Topic, Partition: r.Partition,
+	return balancer.Move{Topic: r.Topic, Partition: r.Partition, Queued: r.Queued, Bytes: r.Bytes / int64(max(1, len(r.Adding))),
 		From: slices.Concat(lists.Without(r.Target, r.Adding), r.Removing), To: r.Target}
 }
 
 // Start throttles moves to a rate (see Throttle) and hands them to the controller. They go on without this client, but the
-// throttle stays until Mover.Await or ClearThrottle. It returns the moves that began, and an error that names the others.
+// throttle stays until Mover.Await or ClearThrottle. It returns the moves that were accepted, and an error that names the others.
 func Start(ctx context.Context, c *admin.Client, moves []balancer.Move, rate int64) (started []balancer.Move, err error) {
 	if err = Throttle(ctx, c, moves, rate); err == nil {
-		started, err = reassign(ctx, c, moves, false)
+		started, err = reassign(ctx, c, moves, startOrQueue)
 	}
 	if err != nil && rate > 0 {
 		if clearFreshThrottle(ctx, c, moves) != nil {
@@ -46,24 +47,36 @@ func clearFreshThrottle(ctx context.Context, c *admin.Client, moves []balancer.M
 // Cancel returns moving partitions to their former replicas and lifts their throttle. It returns the moves that it
 // cancelled, and an error that names those that the controller refused.
 func Cancel(ctx context.Context, c *admin.Client, moves []balancer.Move) ([]balancer.Move, error) {
-	cancelled, err := reassign(ctx, c, moves, true)
+	cancelled, err := reassign(ctx, c, moves, cancelMove)
 	if len(moves) == 0 {
 		return cancelled, err
 	}
 	return cancelled, errors.Join(err, ClearThrottle(ctx, c, moves))
 }
 
-// reassign starts or cancels moves and returns those that the controller accepted.
-func reassign(ctx context.Context, c *admin.Client, moves []balancer.Move, cancel bool) ([]balancer.Move, error) {
+// An action returns what to ask of the controller for a move.
+type action func(*balancer.Move) (target []int32, step private.MoveStep)
+
+func startOrQueue(m *balancer.Move) ([]int32, private.MoveStep) {
+	if m.Queued {
+		return m.To, private.QueueMove
+	}
+	return m.To, private.StartMove
+}
+
+func startQueued(m *balancer.Move) ([]int32, private.MoveStep) { return m.To, private.StartQueuedMove }
+
+func cancelMove(*balancer.Move) ([]int32, private.MoveStep) { return nil, private.StartMove }
+
+// reassign sends one request for all moves, and returns those that the controller accepted.
+func reassign(ctx context.Context, c *admin.Client, moves []balancer.Move, act action) ([]balancer.Move, error) {
 	targets := map[model.TopicPartition][]int32{}
+	steps := map[model.TopicPartition]private.MoveStep{}
 	for _, m := range moves {
-		targets[m.Key()] = m.To
-		if cancel {
-			targets[m.Key()] = nil
-		}
+		targets[m.Key()], steps[m.Key()] = act(&m)
 	}
 	accepted, failed := []balancer.Move{}, admin.PartitionErrors{}
-	refused, err := Reassign(ctx, c, targets, false)
+	refused, err := alterReassignments(ctx, c, targets, steps, false)
 	if err != nil {
 		return accepted, err
 	}
@@ -71,7 +84,7 @@ func reassign(ctx context.Context, c *admin.Client, moves []balancer.Move, cance
 		switch err := refused[m.Key()]; {
 		case err == nil:
 			accepted = append(accepted, m)
-		case !errors.Is(err, kerr.NoReassignmentInProgress): // it has ended meanwhile
+		case !errors.Is(err, kerr.NoReassignmentInProgress): // it has ended or left the queue meanwhile
 			failed.Add(m.Topic, m.Partition, err)
 		}
 	}
@@ -93,25 +106,6 @@ const (
 	// maxOutage is how long Await goes on while its requests fail. A failover of the controller must not end it.
 	maxOutage = 5 * time.Minute
 )
-
-// pollMoves returns those of moves that are under way. If they are fewer than count, it lifts the throttle from the others,
-// whose ordinary replication would use up the rate.
-func pollMoves(ctx context.Context, c *admin.Client, moves []balancer.Move, count int, timeout time.Duration) ([]Reassignment, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	left, err := Reassignments(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	own := map[model.TopicPartition]bool{}
-	for _, m := range moves {
-		own[m.Key()] = true
-	}
-	if left = slices.DeleteFunc(left, func(r Reassignment) bool { return !own[r.Key()] }); len(left) < count {
-		err = ClearThrottle(ctx, c, moves)
-	}
-	return left, err
-}
 
 // finishMoves checks the outcome and moves the leaderships.
 func finishMoves(ctx context.Context, c *admin.Client, moves []balancer.Move) error {

@@ -38,6 +38,8 @@ type Proposal struct {
 	Obstacles []string `json:"obstacles,omitempty"`
 	// Unsettled is set if a broker is down or other moves are under way.
 	Unsettled bool `json:"-"`
+	// CanQueue is set if moves can take turns, which needs kbroker's controllers and metadata.LevelQueuedMoves.
+	CanQueue bool `json:"-"`
 	// Leaderless are the moving partitions without a leader. Their moves do not end until they have one.
 	Leaderless []model.TopicPartition `json:"-"`
 }
@@ -57,10 +59,11 @@ const BrokerCordoned = "cordoned"
 // survey is the state of a cluster from which moves are planned.
 type survey struct {
 	*admin.Cluster
-	dirs   []admin.LogDir
-	sizes  admin.ReplicaSizes
-	rates  map[model.TopicPartition]int64
-	moving map[model.TopicPartition]*Reassignment
+	dirs     []admin.LogDir
+	sizes    admin.ReplicaSizes
+	rates    map[model.TopicPartition]int64
+	moving   map[model.TopicPartition]*Reassignment
+	canQueue bool
 }
 
 func takeSurvey(ctx context.Context, c *admin.Client) (s *survey, err error) {
@@ -74,10 +77,11 @@ func takeSurvey(ctx context.Context, c *admin.Client) (s *survey, err error) {
 	if s.Cluster, err = c.Cluster(ctx); err != nil {
 		return nil, err
 	}
-	after, err := ListReassignments(ctx, c)
+	after, canQueue, err := listReassignments(ctx, c)
 	if err != nil {
 		return nil, err
 	}
+	s.canQueue = canQueue
 	for _, m := range slices.Concat(before, after) {
 		s.moving[m.Key()] = &m
 	}
@@ -115,7 +119,7 @@ func Propose(ctx context.Context, c *admin.Client, g Goal) (*Proposal, error) {
 
 func (s *survey) propose(g *Goal) *Proposal {
 	var in balancer.Cluster
-	out := &Proposal{Unsettled: len(s.moving) > 0}
+	out := &Proposal{Unsettled: len(s.moving) > 0, CanQueue: s.canQueue}
 	var open []int32
 	draining := map[int32]bool{}
 	for _, b := range s.Brokers {
@@ -247,7 +251,7 @@ func ProposeAssignments(ctx context.Context, c *admin.Client, wanted []balancer.
 	if err != nil {
 		return nil, err
 	}
-	out, seen := &Proposal{Moves: []balancer.Move{}}, map[model.TopicPartition]bool{}
+	out, seen := &Proposal{Moves: []balancer.Move{}, CanQueue: s.canQueue}, map[model.TopicPartition]bool{}
 	for _, w := range wanted {
 		p := findPlacement(s.Partitions, w.Key())
 		switch {

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
 	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -36,7 +36,8 @@ type throttledReplicas map[throttleList][]string
 
 func (t throttledReplicas) isPermanent(l throttleList) bool { return slices.Contains(t[l], "*") }
 
-// replicasOf lists the replicas that send and receive the copies of moves.
+// replicasOf lists the replicas that send and receive the copies of moves. A queued move lists only its receivers. They do not
+// exist yet and so use nothing of the throttle, but their entries keep the brokers' rates in place between two turns.
 func replicasOf(moves []balancer.Move) throttledReplicas {
 	throttled := throttledReplicas{}
 	for _, m := range moves {
@@ -45,6 +46,9 @@ func replicasOf(moves []balancer.Move) throttledReplicas {
 		}
 		for l, brokers := range map[throttleList][]int32{{m.Topic, leaderReplicasKey}: m.From,
 			{m.Topic, followerReplicasKey}: m.Added()} {
+			if m.Queued && l.key == leaderReplicasKey {
+				continue
+			}
 			for _, id := range brokers {
 				throttled[l] = append(throttled[l], fmt.Sprintf("%d:%d", m.Partition, id))
 			}
@@ -197,20 +201,8 @@ func Throttle(ctx context.Context, c *admin.Client, moves []balancer.Move, rate 
 	if err != nil {
 		return err
 	}
-	present, err := readThrottledReplicas(ctx, c, cluster)
+	permanent, err := extendLists(ctx, c, cluster, throttled)
 	if err != nil {
-		return err
-	}
-	permanent := ""
-	for l, entries := range present {
-		if present.isPermanent(l) {
-			permanent = max(permanent, l.topic)
-			delete(throttled, l)
-		} else if throttled[l] != nil {
-			throttled[l] = append(throttled[l], entries...)
-		}
-	}
-	if err := fitAndWrite(ctx, c, throttled); err != nil {
 		return err
 	}
 	if permanent != "" {
@@ -221,26 +213,57 @@ func Throttle(ctx context.Context, c *admin.Client, moves []balancer.Move, rate 
 	return writeThrottleRate(ctx, c, cluster, strconv.FormatInt(rate, 10))
 }
 
-// rateInForce returns the throttle of running moves, which an operator may have changed. If it cannot be read, it returns the known one.
-func rateInForce(ctx context.Context, c *admin.Client, running []balancer.Move, known int64, timeout time.Duration) int64 {
-	i := slices.IndexFunc(running, func(m balancer.Move) bool { return len(m.Added()) > 0 })
-	if i < 0 {
-		return known
+// extendLists adds replicas to the lists of their topics. It returns the name of a topic with a permanent throttle, if there is one.
+func extendLists(ctx context.Context, c *admin.Client, cluster *admin.Cluster, throttled throttledReplicas) (permanent string, err error) {
+	present, err := readThrottledReplicas(ctx, c, cluster)
+	if err != nil {
+		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	brokers, _ := c.Kadm.DescribeBrokerConfigs(ctx, running[i].Added()[0])
-	for _, b := range brokers {
+	for l, entries := range present {
+		if present.isPermanent(l) {
+			permanent = max(permanent, l.topic)
+			delete(throttled, l)
+		} else if throttled[l] != nil {
+			throttled[l] = append(throttled[l], entries...)
+		}
+	}
+	return permanent, fitAndWrite(ctx, c, throttled)
+}
+
+// rateInForce returns the rate at which a broker may receive copies, or 0 if it has no limit.
+func rateInForce(ctx context.Context, c *admin.Client, broker int32) (int64, error) {
+	described, err := c.Kadm.DescribeBrokerConfigs(ctx, broker)
+	for _, b := range described {
+		if b.Err != nil {
+			return 0, b.Err
+		}
 		for _, setting := range b.Configs {
-			if setting.Key != followerRateKey || setting.Source != kmsg.ConfigSourceDynamicBrokerConfig {
-				continue
-			}
-			if rate, err := strconv.ParseInt(setting.MaybeValue(), 10, 64); err == nil && rate > 0 {
-				return rate
+			if setting.Key == followerRateKey && setting.Value != nil && setting.Source != kmsg.ConfigSourceDefaultConfig {
+				return strconv.ParseInt(strings.TrimSpace(*setting.Value), 10, 64)
 			}
 		}
 	}
-	return known
+	return 0, err
+}
+
+// findLeftovers returns the partitions that are throttled although they do not move, as after an interrupted command.
+func findLeftovers(ctx context.Context, c *admin.Client, moving map[model.TopicPartition]*Reassignment) ([]balancer.Move, error) {
+	cluster, err := c.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	present, err := readThrottledReplicas(ctx, c, cluster)
+	var leftovers []balancer.Move
+	for l, entries := range present {
+		for _, entry := range entries {
+			partition, _, _ := strings.Cut(entry, ":")
+			n, invalid := strconv.ParseInt(partition, 10, 32)
+			if m := (balancer.Move{Topic: l.topic, Partition: int32(n)}); invalid == nil && moving[m.Key()] == nil {
+				leftovers = append(leftovers, m)
+			}
+		}
+	}
+	return leftovers, err
 }
 
 // ClearThrottle lifts the throttle from the partitions of moves that no longer move, or from all such partitions if moves is

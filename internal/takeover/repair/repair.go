@@ -150,7 +150,7 @@ func (rp *Repairer) assign(ctx context.Context, r *Repair, to []int32) error {
 	if err != nil {
 		return err
 	}
-	mover := moves.Mover{Rate: rp.Throttle, Waiting: []balancer.Move{{Topic: r.Topic, Partition: r.Partition, From: p.ISR, To: to}}}
+	mover := moves.Mover{Rate: rp.Throttle, Moves: []balancer.Move{{Topic: r.Topic, Partition: r.Partition, From: p.ISR, To: to}}}
 	if err := mover.Start(ctx, rp.Client); err != nil {
 		return err
 	}

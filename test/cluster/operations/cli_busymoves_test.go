@@ -45,6 +45,20 @@ func runFor(c *harness.Cluster, patience time.Duration, line string) string {
 	return output
 }
 
+// replicasOn counts the replicas of t that a broker has or is copying.
+func replicasOn(c *harness.Cluster, broker int32) (count int) {
+	for _, p := range c.Nodes[5].Node.Parts().Metadata.Image().Topic("t").Partitions {
+		if p.HasReplica(broker) {
+			count++
+		}
+	}
+	return count
+}
+
+func awaitEndOfFirstTurn(c *harness.Cluster) {
+	c.Await("the end of the first move", func() bool { return replicasOn(c, 1) == 3 })
+}
+
 func TestBusyBrokerIsDrained(t *testing.T) {
 	const drain = "broker drain 1 --throttle 40kB"
 	for name, test := range map[string]func(c *harness.Cluster){
@@ -52,14 +66,42 @@ func TestBusyBrokerIsDrained(t *testing.T) {
 			require.Regexp(c, "(?s)they take turns.*3 waiting.*1 waiting.*broker 1 is empty", runFor(c, 3*time.Minute, drain))
 		},
 		"after an interruption": func(c *harness.Cluster) {
-			require.Contains(c, runFor(c, 5*time.Second, drain), "3 moves did not start")
+			require.Contains(c, runFor(c, 5*time.Second, drain), "the moves go on")
 			require.Contains(c, runFor(c, 3*time.Minute, drain), "broker 1 is empty")
 		},
-		"long after an interruption": func(c *harness.Cluster) {
-			require.Contains(c, runFor(c, 5*time.Second, drain), "run kbroker reassign wait and then this command again")
-			time.Sleep(30 * time.Second)
-			c.ExpectCommand(0, "reassign wait", "no partition is moving")
+		"by a rerun after the first turn has ended": func(c *harness.Cluster) {
+			runFor(c, 5*time.Second, drain)
+			awaitEndOfFirstTurn(c)
 			require.Contains(c, runFor(c, 5*time.Minute, drain), "broker 1 is empty")
+		},
+		"by a wait after an interruption": func(c *harness.Cluster) {
+			runFor(c, 5*time.Second, drain)
+			awaitEndOfFirstTurn(c)
+			c.ExpectCommand(0, "reassign status", "waits for its turn")
+			require.Regexp(c, "(?s)2 waiting.*moved 3 partitions", runFor(c, 5*time.Minute, "reassign wait"))
+		},
+		"by the cluster after an interruption": func(c *harness.Cluster) {
+			runFor(c, 5*time.Second, drain)
+			time.Sleep(5 * time.Minute)
+		},
+		"when a wait in another terminal returns": func(c *harness.Cluster) {
+			drained := make(chan string, 1)
+			go func() { drained <- runFor(c, 3*time.Minute, drain) }()
+			time.Sleep(5 * time.Second)
+			require.Contains(c, runFor(c, 3*time.Minute, "reassign wait"), "moved 4 partitions")
+			require.Zero(c, replicasOn(c, 1))
+			require.Contains(c, <-drained, "broker 1 is empty")
+		},
+		"at once if there is little to copy": func(c *harness.Cluster) {
+			begin := time.Now()
+			c.ExpectCommand(0, "broker drain 1 --throttle 1MB")
+			require.Less(c, time.Since(begin), 2500*time.Millisecond)
+		},
+		"by a rerun that finds nothing to move": func(c *harness.Cluster) {
+			c.ExpectCommand(0, "broker drain 1 --throttle 1MB --detach")
+			time.Sleep(10 * time.Second)
+			require.True(c, c.Throttled())
+			c.ExpectCommand(0, drain, "no moves")
 		},
 		"while the controller restarts": func(c *harness.Cluster) {
 			drained := make(chan string, 1)
@@ -77,8 +119,10 @@ func TestBusyBrokerIsDrained(t *testing.T) {
 			require.Contains(c, runFor(c, 5*time.Minute, "broker drain 1 "+advice), "broker 1 is empty")
 		},
 		"with a throttle that is raised meanwhile": func(c *harness.Cluster) {
-			time.AfterFunc(5*time.Second, func() { c.CommandLine("reassign wait --throttle 40kB") })
+			waited := make(chan string, 1)
+			time.AfterFunc(5*time.Second, func() { waited <- runFor(c, 3*time.Minute, "reassign wait --throttle 40kB") })
 			require.Contains(c, runFor(c, 3*time.Minute, "broker drain 1 --throttle 10kB"), "broker 1 is empty")
+			require.Contains(c, <-waited, "moved 4 partitions")
 		},
 		"detached": func(c *harness.Cluster) {
 			output := c.ExpectCommand(0, drain+" --detach")
@@ -90,6 +134,7 @@ func TestBusyBrokerIsDrained(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withBusyBroker(t, func(c *harness.Cluster) {
 				test(c)
+				require.Zero(c, replicasOn(c, 1))
 				require.False(c, c.Throttled())
 			})
 		})
@@ -103,12 +148,53 @@ func TestBusyMovesThatWaitYieldToTheOperator(t *testing.T) {
 	}
 	withBusyBroker(t, func(c *harness.Cluster) {
 		time.AfterFunc(4*time.Second, func() { c.CommandLine("reassign cancel --all") })
-		c.ExpectCommand(1, start, "t-0: the move was cancelled", "1 move did not start")
+		c.ExpectCommand(1, start, "t-0", "t-1", "the move was cancelled")
 		require.Equal(c, []int32{1, 2, 3}, replicasOfSecond(c))
 
 		time.AfterFunc(4*time.Second, func() { c.CommandLine("reassign start t:1=2,3") })
 		c.ExpectCommand(1, start, "t-1: the move was cancelled or replaced")
 		require.Equal(c, []int32{2, 3}, replicasOfSecond(c))
+		require.False(c, c.Throttled())
+	})
+}
+
+func TestBusyMovesAreCancelledBetweenTwoTurns(t *testing.T) {
+	withBusyBroker(t, func(c *harness.Cluster) {
+		drained := make(chan string, 1)
+		go func() { drained <- runFor(c, 3*time.Minute, "broker drain 1 --throttle 40kB") }()
+		awaitEndOfFirstTurn(c)
+		c.ExpectCommand(0, "reassign cancel --all", "t-1", "t-3")
+		require.Contains(c, <-drained, "the move was cancelled")
+		time.Sleep(70 * time.Second)
+		require.Equal(c, 1, replicasOn(c, 4))
+		require.False(c, c.Throttled())
+	})
+}
+
+func TestBusyMovesWaitForATargetThatIsDown(t *testing.T) {
+	withBusyBroker(t, func(c *harness.Cluster) {
+		c.ExpectCommand(0, "reassign start t:0=1,2 t:2=1,2")
+		moved := make(chan string, 1)
+		go func() {
+			moved <- runFor(c, 5*time.Minute, "reassign start t:0=1,2,3 t:1=1,2,4 t:2=1,2,3 --throttle 30kB")
+		}()
+		time.Sleep(4 * time.Second)
+		require.NoError(c, c.Nodes[4].Stop())
+		time.Sleep(90 * time.Second)
+		require.Zero(c, replicasOn(c, 4))
+		require.NotContains(c, c.ExpectCommand(0, "reassign status", "t-1", "waits for its turn"), "t-2")
+		require.NoError(c, c.Nodes[4].Start())
+		require.Regexp(c, "(?s)the moves to it wait.*moved 3 partitions", <-moved)
+		require.False(c, c.Throttled())
+	})
+}
+
+func TestBusyMovesGoOnAfterARefusedFirstTurn(t *testing.T) {
+	withBusyBroker(t, func(c *harness.Cluster) {
+		c.ExpectCommand(0, "reassign start t:1=1,2")
+		c.ExpectCommand(0, "broker cordon 4")
+		time.Sleep(5 * time.Second)
+		c.ExpectCommand(1, "reassign start t:0=1,2,4 t:1=1,2,3 t:2=1,2,4 --throttle 40kB", "t-0", "t-2", "cordoned", "moved 1 partition")
 		require.False(c, c.Throttled())
 	})
 }

@@ -180,7 +180,8 @@ func (m *Mover) poll(ctx context.Context, c *admin.Client, elapsed time.Duration
 	progress(left)
 
 	// Moves that were resumed, or that were expected to be brief, have no write rates yet.
-	measures := !m.measured && len(left) > 0 && (m.inTurns || m.Rate > 0 && elapsed > maxPollInterval)
+	mayBeEndless := m.Rate > 0 && elapsed > maxPollInterval
+	measures := !m.measured && len(left) > 0 && (m.inTurns || mayBeEndless)
 	if measures {
 		if err := Measure(ctx, quiet, m.Moves); err != nil && m.inTurns { // Otherwise only a warning depends on them.
 			return err

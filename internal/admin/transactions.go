@@ -221,7 +221,8 @@ func (c *Client) AbortTransaction(ctx context.Context, tp model.TopicPartition, 
 		return nil, err
 	case ids[0] != "":
 		return nil, fmt.Errorf("the transaction at offset %d of %s does not hang; "+
-			"kbroker transaction abort %s aborts it in all its partitions", startOffset, tp, printable.Escape(ids[0]))
+			"kbroker transaction abort %s aborts it in all its partitions, and discards records that its producer may still commit",
+			startOffset, tp, printable.Escape(ids[0]))
 	}
 	if t, err = find(); err != nil { // the marker would otherwise hit the producer's next transaction
 		return nil, err

@@ -164,8 +164,8 @@ func (c *creation) checkExisting(ctx context.Context) error {
 		return nil
 	}
 	if !c.Adopt {
-		return fmt.Errorf("these topics exist in this cluster already: %s. Delete them, or add them to topics.exclude. "+
-			"If the source was promoted from this cluster, use --adopt", mirrorapi.Some(existing))
+		return fmt.Errorf("these topics exist in this cluster already: %s. Add them to topics.exclude, or delete them "+
+			"if nobody needs their records. If the source was promoted from this cluster, use --adopt", mirrorapi.Some(existing))
 	}
 	promotions, err := c.source.Promotions(ctx, img.ClusterID())
 	if err != nil {
@@ -252,8 +252,8 @@ func (c *creation) describeSource(ctx context.Context) {
 	}
 	c.report.Groups, c.report.Link = len(c.snapshot.Groups), c.source.MeasureLink(ctx)
 	if open := c.source.OpenTransactions(ctx, c.snapshot); len(open) > 0 {
-		c.notef("a transaction is open in %s, and nothing after it is copied until it ends; "+
-			"'kbroker transaction hanging' in the source tells whether it hangs", mirrorapi.Some(open))
+		c.notef("a transaction is open in %s, and nothing after it is copied until it ends; %s",
+			mirrorapi.Some(open), mirrorapi.OpenTransactionAdvice)
 	}
 	if c.DryRun {
 		c.report.Size = c.estimate(ctx)

@@ -60,6 +60,7 @@ var cases = []testCase{
 	{name: "recreated", run: (*trial).recreatedTopic, short: newestAndOldest},
 	{name: "secure", run: (*trial).secureSource, short: newest},
 	{name: "switch", run: (*trial).promotion, short: newestAndOldest},
+	{name: "writers", run: (*trial).transactionalWriters},
 	{name: "deletions", run: (*trial).deletionsInSource},
 	{name: "busy-switch", run: (*trial).promotionOfBusySource, short: newest},
 	{name: "disaster", run: (*trial).failoverInTransaction, short: newest},

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -59,6 +60,9 @@ func (c *trial) secureSource() {
 	g.requireCaughtUp(k, topic)
 	require.EqualValues(c.t, 1, g.committed(group, topic))
 	g.fails("again", "mirror alter prod --set source.bootstrap.servers="+nobody)
+	if c.source.version == kafka.DefaultVersion && !testing.Short() {
+		c.hiddenWriter(g, topic)
+	}
 	g.run(promote)
 	g.requireNoSecret(console)
 }

@@ -51,7 +51,8 @@ var mirrors = []entry{
 	{
 		Code:    "mirror-stalled",
 		Meaning: "A partition has waited for five minutes, for a transaction in the source or for something in this cluster.",
-		Remedy:  "For a transaction, run `kbroker transaction hanging` against the source. Otherwise follow the other findings.",
+		Remedy: "Let the producer end its transaction in the source, because an abort or a timeout discards records that Flink has " +
+			"checkpointed. `kbroker transaction hanging` finds a transaction without a producer there. For other waits, follow the other findings.",
 	},
 	{
 		Code:    "mirror-behind",
@@ -68,7 +69,8 @@ var mirrors = []entry{
 	{
 		Code:    "mirror-source-damaged",
 		Meaning: "The source sends a batch with a wrong checksum. The partition waits there, and skips nothing.",
-		Remedy:  "In the source, move the leadership to an intact replica, or delete the records up to the damage.",
+		Remedy: "In the source, move the leadership to an intact replica. If there is none, delete the records up to the damage there. " +
+			"That deletes them here too, so first save this copy with `kbroker copy`.",
 	},
 	{
 		Code:    "mirror-fill-blocked",

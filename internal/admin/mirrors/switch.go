@@ -72,6 +72,7 @@ func PreviewPromotion(ctx context.Context, c *admin.Client, w Wait) (mirrorapi.P
 	for _, list := range []*[]string{&p.Topics, &p.Blockers, &p.Waits, &p.Notes} {
 		*list = append([]string{}, *list...)
 	}
+	adviseOnJobs(&p)
 	return p, err
 }
 

@@ -2,6 +2,8 @@ package mirrors
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/mirrors"
@@ -35,6 +37,7 @@ func (p *report) preview(v *mirrorapi.Preview) {
 			}
 		})
 	}
+	p.writers(v.Transactions)
 	if len(v.Settings) > 0 {
 		p.table("BROKER-SETTING SOURCE HERE", func(t *output.Table) {
 			for _, s := range v.Settings {
@@ -43,6 +46,12 @@ func (p *report) preview(v *mirrorapi.Preview) {
 		})
 	}
 	p.line("")
+	for _, text := range v.Transactions.Unknown {
+		p.line("transactional ids not known: %s", text)
+	}
+	if len(v.Transactions.Writers) == 0 && len(v.Transactions.Unknown) == 0 {
+		p.line("the source remembers no transactional producer of these topics")
+	}
 	if v.SettingsError != "" {
 		p.line("not compared: %s", v.SettingsError)
 	}
@@ -60,5 +69,23 @@ func (p *report) preview(v *mirrorapi.Preview) {
 		p.line("nothing has changed; the promotion needs these waits to end")
 	default:
 		p.line("nothing has changed; nothing is in the way of the promotion")
+	}
+}
+
+func (p *report) writers(v *mirrorapi.Transactions) {
+	if len(v.Writers) == 0 {
+		return
+	}
+	p.table("TRANSACTIONAL-ID IDS WRITES LAST-WRITE OPEN", func(t *output.Table) {
+		for _, w := range v.Writers {
+			open := strings.Join(w.OpenIDs, ", ")
+			if more := w.Open - len(w.OpenIDs); more > 0 {
+				open += fmt.Sprintf(", and %d more", more)
+			}
+			t.Row(w.Name, w.IDs, mirrorapi.Some(w.Topics), admin.TimeOf(w.LastWriteMs), open)
+		}
+	})
+	if v.OmittedIDs > 0 {
+		p.line("and %s; name fewer topics, or run 'kbroker transaction list' in the source", output.Plural(v.OmittedIDs, "more id"))
 	}
 }

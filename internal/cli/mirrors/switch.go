@@ -80,7 +80,8 @@ func promote(o command.Options) *cobra.Command {
 	quietFor := c.Flags().Duration("quiet-for", 10*time.Second, "how long the source must get no writes and no new group offsets")
 	keepLocal := c.Flags().Bool("keep-local-offsets", false, "let groups without members keep offsets that they have committed in this cluster")
 	leaveBehind := c.Flags().Bool("leave-behind", false, "promote although the source has older records that start.from has left out")
-	dryRun := c.Flags().Bool("dry-run", false, "only show what is in the way, the groups that move, and the broker settings that differ")
+	dryRun := c.Flags().Bool("dry-run", false,
+		"only show what is in the way, the groups that move, the transactional ids that write, and the broker settings that differ")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if *quietFor < 0 {
 			return command.Usagef("--quiet-for %v: want a time such as 10s", *quietFor)

@@ -163,6 +163,8 @@ type Preview struct {
 	// SettingsError is why some or all broker settings were not compared.
 	SettingsError string   `json:"settingsError,omitempty"`
 	Notes         []string `json:"notes"`
+	// Transactions is nil in the answer of a broker before release 0.8.0.
+	Transactions *Transactions `json:"transactions"`
 }
 
 // MovingGroup is a group of the source that has offsets in the topics of a promotion.
@@ -201,4 +203,5 @@ type Exposure struct {
 
 // NotCopied is what creation and promotion remind the operator of.
 const NotCopied = "ACLs, users, quotas, transactional ids and the offsets of share groups are not copied; " +
-	"'kbroker export' and 'kbroker apply' move ACLs and quotas"
+	"'kbroker export' and 'kbroker apply' move ACLs and quotas. " +
+	"A restart is not enough to move an exactly-once Flink job; see \"Flink and Spark\" in the manual"

@@ -117,6 +117,9 @@ type Progress struct {
 	SecondsLeft int64  `json:"secondsLeft"`
 }
 
+// CauseTransaction is the cause of a wait for an open transaction in the source.
+const CauseTransaction = "transaction"
+
 // Waiting says what holds a partition up.
 type Waiting struct {
 	// Cause is a follow.Cause.

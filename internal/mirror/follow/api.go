@@ -8,6 +8,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/erased"
 	"github.com/kbroker/kbroker/internal/base/keytable"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/metadata/mirrorapi"
 	"github.com/kbroker/kbroker/internal/mirror/batches"
 	"github.com/kbroker/kbroker/internal/mirror/fill"
 	"github.com/kbroker/kbroker/partition"
@@ -82,7 +83,7 @@ const (
 	// Permission means that the mirror's user may not read the topic or its configs.
 	Permission Cause = "permission"
 	// Transaction means that an open transaction in the source hides the next records.
-	Transaction Cause = "transaction"
+	Transaction Cause = mirrorapi.CauseTransaction
 	// Damage means that the source sends a damaged batch.
 	Damage Cause = "damage"
 	// NoRoom means that the source lacks more keys than it can have deleted.

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -74,7 +75,25 @@ func SplitApplications(s *Snapshot, l Local, scope []string) (notes []string) {
 	if output := KnownOutput(s, l, scope); len(output) > 0 {
 		notes = append(notes, "Kafka Streams cannot run here until these internal topics are promoted too: "+strings.Join(output, ", "))
 	}
+	if retries := retryTopics(s, scope, stays); len(retries) > 0 {
+		notes = append(notes, "applications cannot write to these retry and dead-letter topics here until they are promoted too: "+
+			strings.Join(retries, ", "))
+	}
 	return notes
+}
+
+// retrySuffix matches what Spring Kafka appends to the name of a topic by default, as in orders-retry-1000 and orders-dlt.
+var retrySuffix = regexp.MustCompile(`(-retry(-\d+)*|-dlt|\.DLT)$`)
+
+// retryTopics returns the selected retry and dead-letter topics of a sorted scope. Spring reads each of them with a group of its own,
+// so only their names show that they belong to the same application.
+func retryTopics(s *Snapshot, scope []string, selects func(topic string) bool) (topics []string) {
+	for _, name := range lists.SortedKeys(s.Topics) {
+		if selects(name) && Within(scope)(retrySuffix.ReplaceAllLiteralString(name, "")) {
+			topics = append(topics, name)
+		}
+	}
+	return topics
 }
 
 // ClientSettings are the broker settings that decide whether a client's requests succeed, or what the topics that it creates keep.

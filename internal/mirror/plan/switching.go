@@ -47,7 +47,8 @@ func (l Local) notFollowing(name string, s *Snapshot) string {
 	case !l.Selects(name), s != nil && s.Topics[name] == nil:
 		return *protocol.MessageOf(mirrorapi.NoSuchTopic(l.Mirror.Name, name))
 	case l.clashes(name):
-		return fmt.Sprintf("topic %s is not copied, because %s; delete that, or add it to topics.exclude", name, Clash)
+		return fmt.Sprintf("topic %s is not copied, because %s; add it to topics.exclude, "+
+			"or delete the topic here if nobody needs its records", name, Clash)
 	case l.Mirror.Paused:
 		return fmt.Sprintf("topic %s is not copied while the mirror is paused; run 'kbroker mirror resume %s'", name, l.Mirror.Name)
 	}
@@ -75,7 +76,8 @@ func Stopped(t *metadata.Topic) string {
 	case strings.Contains(t.Mirror.Detail, "kbroker audit"): // The source is at fault, so a new copy would be worse. The detail has the remedy.
 		return text
 	case t.Mirror.Reason == metadata.StopDiverged:
-		return text + fmt.Sprintf("; it keeps its records. To copy it anew, run 'kbroker topic delete %s'", t.Name)
+		return text + fmt.Sprintf("; it keeps its records, which the source may no longer have. To keep them for good, run "+
+			"'kbroker mirror failover %s %s'. To discard them and copy it anew, run 'kbroker topic delete %[2]s'", t.Mirror.Name, t.Name)
 	case t.Mirror.Reason == metadata.StopUnsupported:
 		return text + fmt.Sprintf("; once the cause is removed, run 'kbroker mirror resume %s %s'", t.Mirror.Name, t.Name)
 	}
@@ -84,7 +86,8 @@ func Stopped(t *metadata.Topic) string {
 
 // NotInSource describes a mirrored topic that the source has deleted or hides, and its remedy.
 func NotInSource(mirror, topic string) string {
-	return fmt.Sprintf("the source does not show topic %s; delete it here, or keep it with 'kbroker mirror failover %s %[1]s'", topic, mirror)
+	return fmt.Sprintf("the source does not show topic %s; check the permissions of the mirror's user there. If the topic is gone, "+
+		"this may be its last copy: keep it with 'kbroker mirror failover %s %[1]s', or delete it here", topic, mirror)
 }
 
 // InSource returns the topics of a scope that a snapshot has. missing describes the others, with their remedies.
@@ -167,6 +170,16 @@ func partitionBehind(log *mirrorapi.Partition, start, end int64, exactly bool) (
 		why += ": " + log.Waiting.Detail
 	}
 	return why
+}
+
+// HeldByTransactions names the partitions of a sorted scope whose copy waits for an open transaction in the source.
+func HeldByTransactions(l Local, scope []string) (partitions []string) {
+	for tp, log := range l.Logs {
+		if log.Waiting != nil && log.Waiting.Cause == mirrorapi.CauseTransaction && inScope(scope, tp) && l.MayName(tp.Topic) {
+			partitions = append(partitions, tp.String())
+		}
+	}
+	return lists.Sorted(partitions)
 }
 
 // Movement describes what has changed in some topics between two snapshots. It is empty if their ends and group offsets have

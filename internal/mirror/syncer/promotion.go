@@ -18,6 +18,8 @@ import (
 // previewWatch is the least time for which a preview watches the source for writes and commits.
 const previewWatch = time.Second
 
+const openTransactionText = "a transaction is open in %s; " + mirrorapi.OpenTransactionAdvice
+
 // PreparePromotion takes one step of a promotion. If that has no obstacles, the ends are those of the topics to promote.
 func (s *Syncer) PreparePromotion(ctx context.Context, a mirrorapi.StepArguments) (_ mirrorapi.Step, ends []mirrorapi.TopicEnds, _ error) {
 	quietFor := time.Duration(a.QuietForMs) * time.Millisecond
@@ -36,6 +38,9 @@ func (s *Syncer) PreparePromotion(ctx context.Context, a mirrorapi.StepArguments
 		}
 		r.goal = newest
 		step := mirrorapi.Step{Obstacles: slices.Concat(s.troubles(newest, l, p.Topics), s.behind(newest, l, p.Topics, true), p.Waits)}
+		if len(step.Obstacles) > 0 { // The advice comes first, because only the beginning of a long list is shown.
+			step.Obstacles = append(appendNote(nil, openTransactionText, plan.HeldByTransactions(l, p.Topics)), step.Obstacles...)
+		}
 		if !quiet {
 			step.Obstacles = slices.Concat(r.movement, step.Obstacles, []string{fmt.Sprintf("the source has to be quiet for %v", quietFor)})
 		}
@@ -105,14 +110,13 @@ func (s *Syncer) PreviewPromotion(ctx context.Context, a mirrorapi.StepArguments
 	for _, name := range p.Topics {
 		selected.Topics[name] = read.Topics[name]
 	}
-	p.Waits = appendNote(p.Waits, "a transaction is open in %s; 'kbroker transaction list' in the source shows its producer, which "+
-		"must end it there, because a timeout discards records that Flink has checkpointed; 'kbroker transaction hanging' finds one without a producer",
-		s.source.OpenTransactions(ctx, selected))
+	p.Waits = appendNote(p.Waits, openTransactionText, s.source.OpenTransactions(ctx, selected))
 	settings, err := s.source.BrokerSettings(ctx)
 	var unknown []string
 	if p.Settings, unknown = plan.CompareSettings(settings, s.cluster.Config()); len(unknown) > 0 {
 		p.SettingsError = cmp.Or(textOf(err), "the source does not show them") + ": " + strings.Join(unknown, ", ")
 	}
+	p.Transactions = s.source.TransactionalProducers(ctx, selected).Summary()
 	return p, nil
 }
 

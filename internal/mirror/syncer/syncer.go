@@ -53,6 +53,7 @@ type Source interface {
 	LookUpGroups(ctx context.Context, names []string) (map[string]plan.Offsets, error)
 	BrokerSettings(ctx context.Context) (map[string]string, error)
 	OpenTransactions(ctx context.Context, s *plan.Snapshot) []string
+	TransactionalProducers(ctx context.Context, s *plan.Snapshot) plan.Producers
 }
 
 // Syncer is safe for concurrent use.

@@ -73,7 +73,8 @@ const topicColumns = (name) => [
 function remedy(mirror, t) {
   if (t.detail?.includes('kbroker audit')) return []; // The source is at fault, and the detail has the remedy.
   if (t.reason !== 'diverged') return ['To go on, run ', h('code', `kbroker mirror resume ${mirror} ${t.name}`), '.'];
-  return ['Delete the topic to copy it anew, or keep it with ', h('code', `kbroker mirror failover ${mirror} ${t.name}`), '.'];
+  return ['The source may no longer have these records. Keep them with ', h('code', `kbroker mirror failover ${mirror} ${t.name}`),
+    ', or delete the topic to copy it anew.'];
 }
 
 const partitionColumns = [

@@ -1,0 +1,28 @@
+package mirrors
+
+import "github.com/kbroker/kbroker/internal/metadata/mirrorapi"
+
+// These notes are about the jobs that a promotion does not move.
+const (
+	writersNote = "this cluster cannot commit a transaction that began in the source, so shut each transactional application down " +
+		"cleanly before the promotion. That is enough for Kafka Streams, Kafka Connect and Spring"
+	flinkNote = "an exactly-once Flink job commits its last transaction again when it is restored, which fails here. Stop its input, " +
+		"let some checkpoints pass without output, and then stop it with a savepoint. Do not cancel it. " +
+		"See \"Flink and Spark\" in the manual"
+	readersNote = "the dry run cannot see readers without a group, such as Spark, and the group of a running Flink job has no members. " +
+		"Find such readers yourself: if they stay on the source, they get no new records and no error"
+)
+
+// adviseOnJobs completes a broker's preview. The client adds these notes, so that they also appear if the broker is older.
+func adviseOnJobs(p *mirrorapi.Preview) {
+	if p.Transactions == nil {
+		p.Transactions = &mirrorapi.Transactions{
+			Writers: []mirrorapi.TransactionalWriter{},
+			Unknown: []string{"the broker that runs the mirror is older than kbroker 0.8.0, and does not look for transactional ids"},
+		}
+	}
+	if len(p.Transactions.Writers) > 0 || len(p.Transactions.Unknown) > 0 {
+		p.Notes = append(p.Notes, writersNote, flinkNote)
+	}
+	p.Notes = append(p.Notes, readersNote)
+}

@@ -248,6 +248,10 @@ takeover: ## Apache Kafka 3.9.1, 4.2.0 and 4.4.0 move to kbroker and back under 
 mirror: ## mirrors of Apache Kafka 4.4.0 and, with ZooKeeper, 3.9.1, 2.8.2 and 2.4.1; needs Java and Maven: SHORT=1 RUN=Kafka/3.9/streams KBROKER=binary
 	$(GO) test -v -count=1 -parallel 4 -timeout 60m $(if $(SHORT),-short) $(if $(RUN),-run '$(RUN)') ./test/mirror -mirror $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
+.PHONY: pipelines
+pipelines: ## jobs of Flink and Spark through kills, pauses and migrations; needs Java and Maven: RUN=Engines/failover KBROKER=binary
+	$(GO) test -v -count=1 -timeout 60m $(if $(RUN),-run '$(RUN)') ./test/pipelines -pipelines $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+
 .PHONY: remedies
 remedies: ## follow the advice of messages, including that which takes huge input or real time; needs 4 GB of memory: RUN=HugeInput
 	$(GO) test -count=1 -p 1 -timeout 60m -run '$(or $(RUN),Remed)' ./test/cluster/... ./test/crash -nightly

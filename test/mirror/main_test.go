@@ -2,12 +2,11 @@ package mirror
 
 import (
 	"flag"
-	"fmt"
-	"os"
 	"slices"
 	"testing"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 var (
@@ -100,27 +99,4 @@ func requireEnabled(t *testing.T) {
 	}
 }
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	code, err := run(m)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
-}
-
-func run(m *testing.M) (code int, err error) {
-	if !*enabled {
-		return m.Run(), nil
-	}
-	if workspace, err = kafka.NewWorkspace(); err != nil {
-		return 1, err
-	}
-	defer workspace.Close()
-	if *binary == "" {
-		if *binary, err = workspace.Broker(""); err != nil {
-			return 1, err
-		}
-	}
-	return m.Run(), nil
-}
+func TestMain(m *testing.M) { kit.Main(m, enabled, binary, &workspace) }

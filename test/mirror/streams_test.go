@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -21,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
-	"github.com/kbroker/kbroker/test/lint"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 const (
@@ -115,16 +113,12 @@ func (s *site) requireExactTotals(payments int) {
 type totalsApp struct{ classpath string }
 
 func (c *trial) compileTotals() totalsApp {
-	k, classes := c.kafka, c.t.TempDir()
+	k := c.kafka
 	streams, err := kafka.InstallStreams(k.ctx, c.source.version)
 	k.must(err)
 	registry, err := kafka.InstallRegistryClient(k.ctx, "2.3.0", "7.2.2")
 	k.must(err)
-	classpath := strings.Join([]string{classes, filepath.Join(streams, "*"), filepath.Join(registry, "*")}, string(os.PathListSeparator))
-	file := filepath.Join("testdata", "Totals.java")
-	args := append(lint.JavacFlags(file), "-J-XX:TieredStopAtLevel=1", "-d", classes, "-cp", classpath, file)
-	k.must(kafka.Run(kafka.Command(k.ctx, "javac", args...), io.Discard))
-	return totalsApp{classpath}
+	return totalsApp{kit.CompileJava(c.t, []string{streams, registry}, filepath.Join("testdata", "Totals.java"))}
 }
 
 // run starts the application, shuts it down after meanwhile, and returns its output.

@@ -2,12 +2,11 @@ package takeover
 
 import (
 	"flag"
-	"fmt"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 var (
@@ -21,26 +20,4 @@ var (
 	workspace *kafka.Workspace
 )
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	code := 1
-	if err := build(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	} else {
-		code = m.Run()
-	}
-	if workspace != nil {
-		workspace.Close()
-	}
-	os.Exit(code)
-}
-
-func build() (err error) {
-	if !*enabled {
-		return nil
-	}
-	if workspace, err = kafka.NewWorkspace(); err == nil && *binary == "" {
-		*binary, err = workspace.Broker("")
-	}
-	return err
-}
+func TestMain(m *testing.M) { kit.Main(m, enabled, binary, &workspace) }

@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"os"
 	"os/exec"
@@ -157,6 +158,20 @@ func InstallRegistryClient(ctx context.Context, flink, wire string) (string, err
 			jar("com.squareup.wire", "wire-schema-jvm", wire), jar("org.slf4j", "slf4j-nop", "1.7.36"),
 			jar("io.swagger.core.v3", "swagger-annotations", "2.1.10"))
 	})
+}
+
+// InstallJars is Install for Maven coordinates, each group:artifact:version. Each list has a folder of its own.
+func InstallJars(ctx context.Context, name string, coordinates ...string) (string, error) {
+	var wanted []artifact
+	for _, c := range coordinates {
+		parts := strings.Split(c, ":")
+		if len(parts) != 3 {
+			return "", fmt.Errorf("%q is not of the form group:artifact:version", c)
+		}
+		wanted = append(wanted, jar(parts[0], parts[1], parts[2]))
+	}
+	folder := fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(strings.Join(coordinates, " "))))
+	return Installed(folder, func(dir string) error { return copyJars(ctx, dir, wanted...) })
 }
 
 // logBinding returns the SLF4J binding for the logging library among the jars. Kafka's dependencies omit it.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// smallJVM returns flags that favour little memory and a fast start. heap is in megabytes.
-func smallJVM(heap int) []string {
+// SmallJVM returns flags that favour little memory and a fast start. heap is in megabytes.
+func SmallJVM(heap int) []string {
 	return []string{fmt.Sprintf("-Xmx%dm", heap), "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"}
 }
 
@@ -20,7 +20,7 @@ func (w *Workspace) QuickJVM(ctx context.Context, version string) ([]string, err
 	const archive = "classes.jsa"
 	o := Options{Software: ApacheKafka, Version: version}.withDefaults()
 	flags := func(more string) []string {
-		return append(smallJVM(o.Heap), "-Xlog:disable", "-XX:MetaspaceSize=128m", more)
+		return append(SmallJVM(o.Heap), "-Xlog:disable", "-XX:MetaspaceSize=128m", more)
 	}
 	dir, err := Installed("kafka-classes-"+o.Version, func(dir string) error {
 		c, err := w.Prepare(ctx, o)

@@ -31,7 +31,7 @@ func (w *Workspace) launcher(ctx context.Context, o Options) (launcher, error) {
 	case ApacheKafka:
 		libs, err := Install(ctx, o.Version)
 		if o.JVM == nil {
-			o.JVM = smallJVM(o.Heap)
+			o.JVM = SmallJVM(o.Heap)
 		}
 		return javaBroker{libs: libs, jvm: o.JVM}, err
 	default:

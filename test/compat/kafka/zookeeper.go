@@ -21,7 +21,7 @@ func (c *Cluster) addZooKeeper(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.zooKeeper, n.run = n, zooKeeperServer{javaBroker{libs: n.run.(javaBroker).libs, jvm: smallJVM(128)}}
+	c.zooKeeper, n.run = n, zooKeeperServer{javaBroker{libs: n.run.(javaBroker).libs, jvm: SmallJVM(128)}}
 	host, port, _ := strings.Cut(n.controller, ":")
 	const settings = "dataDir=%s\nclientPortAddress=%s\nclientPort=%s\nadmin.enableServer=false\nforceSync=no\n"
 	return os.WriteFile(n.ConfigFile(), fmt.Appendf(nil, settings, n.LogDir(), host, port), 0o600)

@@ -12,25 +12,35 @@ const (
 	noWriters = "remembers no transactional producer"
 )
 
+// mirrorJobs mirrors three topics, each of which is written by a transactional id of the same name.
+func (p *pair) mirrorJobs() {
+	for _, name := range []string{"job-1", "job-2", "other"} {
+		p.fill(name)
+		txn := p.source.Txn(name)
+		txn.CommitAndAbort("a=1")
+		txn.Client.Close()
+	}
+	p.mirror()
+}
+
 func TestADryRunNamesTransactionalIDs(t *testing.T) {
-	withPair(t, side{nodes: 3, settings: withACLs.settings}, side{}, func(p *pair) {
+	withPair(t, side{nodes: 3}, side{}, func(p *pair) {
 		p.fill("plain", "a=1")
-		for _, name := range []string{"job-1", "job-2", "other"} {
-			p.fill(name)
-			txn := p.source.Txn(name)
-			txn.CommitAndAbort("a=1")
-			txn.Client.Close()
-		}
-		p.mirror()
+		p.mirrorJobs()
 		shown := p.target.ExpectCommand(0, dryRun, "job-* 2 job-1, job-2", "other 1 other", "Do not cancel it", "nothing is in the way")
 		require.NotContains(p, shown, "not known")
 		require.NotContains(p, p.target.Expect(0, dryRun+"--json"), "null")
 		require.NotContains(p, p.target.ExpectCommand(0, dryRun+"job-1", "job-1 1 job-1"), "job-2")
 		shown = p.target.ExpectCommand(0, dryRun+"plain", noWriters, "cannot see readers without a group")
 		require.NotContains(p, shown, "Do not cancel it")
+	})
+}
 
+func TestADryRunNamesThePermissionsThatHideProducers(t *testing.T) {
+	withPair(t, withACLs, side{}, func(p *pair) {
+		p.mirrorJobs()
 		p.source.ExpectCommand(0, hide+"--transactional-id other")
-		shown = p.target.ExpectCommand(0, dryRun+"other", "not known: transactions were written to other", "lacks DESCRIBE")
+		shown := p.target.ExpectCommand(0, dryRun+"other", "not known: transactions were written to other", "lacks DESCRIBE")
 		require.NotContains(p, shown, noWriters)
 		p.source.ExpectCommand(0, "acl create --allow-principal User:* --operation describe,describe-configs --topic job-1 --topic job-2")
 		p.target.ExpectCommand(0, dryRun, "the producers of job-1, job-2 could not be listed: the mirror's user lacks the permission READ")

@@ -72,7 +72,6 @@ func (a *springShop) start(t *testing.T, s *site) *jvm {
 		"--spring.kafka.producer.transaction-id-prefix=shop-",
 		"--spring.kafka.consumer.isolation-level=read_committed",
 		"--spring.kafka.consumer.auto-offset-reset=earliest",
-		"--spring.kafka.listener.immediate-stop=true",
 		"--logging.level.root=warn")
 }
 

@@ -249,7 +249,7 @@ mirror: ## mirrors of Apache Kafka 4.4.0 and, with ZooKeeper, 3.9.1, 2.8.2 and 2
 	$(GO) test -v -count=1 -parallel 4 -timeout 60m $(if $(SHORT),-short) $(if $(RUN),-run '$(RUN)') ./test/mirror -mirror $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: pipelines
-pipelines: ## jobs of Flink and Spark through kills, pauses and migrations; needs Java and Maven: RUN=Engines/failover KBROKER=binary
+pipelines: ## jobs of Flink and Spark through kills, pauses and migrations, and Spring and Debezium through a promotion; needs Java, Maven and PostgreSQL: RUN=Engines/failover KBROKER=binary
 	$(GO) test -v -count=1 -timeout 60m $(if $(RUN),-run '$(RUN)') ./test/pipelines -pipelines $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: remedies

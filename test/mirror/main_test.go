@@ -2,12 +2,11 @@ package mirror
 
 import (
 	"flag"
-	"fmt"
-	"os"
 	"slices"
 	"testing"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 var (
@@ -60,6 +59,7 @@ var cases = []testCase{
 	{name: "recreated", run: (*trial).recreatedTopic, short: newestAndOldest},
 	{name: "secure", run: (*trial).secureSource, short: newest},
 	{name: "switch", run: (*trial).promotion, short: newestAndOldest},
+	{name: "writers", run: (*trial).transactionalWriters},
 	{name: "deletions", run: (*trial).deletionsInSource},
 	{name: "busy-switch", run: (*trial).promotionOfBusySource, short: newest},
 	{name: "disaster", run: (*trial).failoverInTransaction, short: newest},
@@ -100,27 +100,4 @@ func requireEnabled(t *testing.T) {
 	}
 }
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	code, err := run(m)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
-}
-
-func run(m *testing.M) (code int, err error) {
-	if !*enabled {
-		return m.Run(), nil
-	}
-	if workspace, err = kafka.NewWorkspace(); err != nil {
-		return 1, err
-	}
-	defer workspace.Close()
-	if *binary == "" {
-		if *binary, err = workspace.Broker(""); err != nil {
-			return 1, err
-		}
-	}
-	return m.Run(), nil
-}
+func TestMain(m *testing.M) { kit.Main(m, enabled, binary, &workspace) }

@@ -10,8 +10,8 @@
 //	staleness.O1  A partition whose only in-sync replica is this leader is never refused, because nobody else can have been elected.
 //	    For the same reason, a broker that is cut off refuses no partition whose in-sync followers all fetch from it.
 //	staleness.O2  A broker that is cut off keeps serving consumers and their groups, because it may be the last one that runs.
-//	staleness.O3  One answered heartbeat or one fetch of a follower shows that the broker is not cut off. If there are several racks,
-//	    the follower must be in another one, because a whole rack can be cut off.
+//	staleness.O3  One answered heartbeat or one fetch of a follower shows that the broker is not cut off. If another rack has an
+//	    unfenced broker, the follower must be in another rack, because a whole rack can be cut off.
 //	staleness.O4  Time in which the process did not run does not count as silence.
 //	staleness.O5  A write is refused only before its append. One that is under way loses its connection and gets no answer, so its
 //	    producer knows that the outcome is open.

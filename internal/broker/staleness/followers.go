@@ -48,7 +48,8 @@ func (fs *followers) sample(img *metadata.Image, rack string, interval, patience
 			f = &follower{}
 		}
 		all[b.ID] = f
-		hasOtherRack = hasOtherRack || b.Rack != rack
+		// A fenced broker can take nothing over. It may have been switched off for good, in a cluster that now has one rack.
+		hasOtherRack = hasOtherRack || (b.Rack != rack && !b.Fenced)
 		if f.fetched.Swap(false) {
 			f.recent.Store(int64(patience))
 			fromAny = true

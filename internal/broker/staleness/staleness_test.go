@@ -73,3 +73,16 @@ func TestOnlyFollowersInOtherRacksShowContact(t *testing.T) {
 		require.Equal(t, errCutOff, g.CheckWrite(near))
 	}
 }
+
+func TestAFencedBrokerMakesNoSecondRack(t *testing.T) {
+	img, _, err := metadata.Empty().Apply([]metadata.Record{
+		&metadata.RegisterBrokerRecord{ID: 0, Epoch: 1, Rack: "a"},
+		&metadata.RegisterBrokerRecord{ID: 1, Epoch: 2, Rack: "a"},
+		&metadata.RegisterBrokerRecord{ID: 2, Epoch: 3, Rack: "b", Fenced: true},
+	})
+	require.NoError(t, err)
+	var fs followers
+	require.False(t, fs.sample(img, "a", minSampleInterval, minSampleInterval))
+	fs.noteFetch(1)
+	require.True(t, fs.sample(img, "a", minSampleInterval, minSampleInterval))
+}

@@ -208,9 +208,11 @@ eos: ## exactly once while brokers and clients are killed: FOR=5m CLIENTS=kgo,ja
 	$(GO) run ./test/eos -for $(FOR) -software $(SOFTWARE) $(if $(CLIENTS),-clients $(CLIENTS))
 
 chaos: SEEDS = 1
-chaos: SICK_CASES = $(or $(SICK),$(if $(RUN)$(SEED),,kbroker/(cut-off/leader|syncs-hang/controller)))
-chaos: ## three real nodes with all features, through faults and operators' mistakes: SEED=7 SEEDS=20 PARALLEL=4 ACTIONS=9 RUN=flip KBROKER=binary; T=10m also looks for leaks; SICK=kbroker measures how long a sick node stalls real clients
-ifndef SICK
+chaos: SICK_CASES = $(or $(SICK),$(if $(RUN)$(SEED)$(ZONES),,kbroker/(cut-off/leader|syncs-hang/controller)))
+chaos: ## three real nodes with all features, through faults and operators' mistakes: SEED=7 SEEDS=20 PARALLEL=4 ACTIONS=9 RUN=flip KBROKER=binary; T=10m also looks for leaks; SICK=kbroker measures how long a sick node stalls real clients; ZONES=1 takes nine brokers through the loss of zones
+ifdef ZONES
+	$(GO) test -v -count=1 -timeout 0 -run '^TestZoneFails$$' ./test/chaos -chaos.zones '$(or $(RUN),.)' $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+else ifndef SICK
 	$(GO) test -v -count=1 -timeout 0 -parallel $(or $(PARALLEL),4) -run '^TestClusterUnderChaos$$' ./test/chaos -chaos.seed $(or $(SEED),1) -chaos.seeds $(SEEDS) \
 	  -chaos.actions $(or $(ACTIONS),9) -chaos.only '$(RUN)' $(if $(filter file,$(origin T)),,-chaos.for $(T)) $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 endif
@@ -219,9 +221,13 @@ endif
 
 .PHONY: ordinary
 ordinary: SEEDS = 1
-ordinary: ## the same nodes through everyday events, which must cause no needless wait or finding: SHORT=1 SEED=7 SEEDS=3 RUN=bucket KBROKER=binary
+ordinary: ## the same nodes through everyday events, which must cause no needless wait or finding: SHORT=1 SEED=7 SEEDS=3 RUN=bucket KBROKER=binary; ZONES=1 takes nine brokers in three zones
+ifdef ZONES
+	$(GO) test -v -count=1 -timeout 0 -run '^TestOrdinaryDayInZones$$' ./test/ordinary -ordinary.zones '$(or $(RUN),.)' $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+else
 	$(GO) test -v -count=1 -timeout 0 -parallel $(or $(PARALLEL),2) $(if $(SHORT),-short) -run '^TestOrdinaryDay$$' ./test/ordinary -ordinary \
 	  -ordinary.seed $(or $(SEED),1) -ordinary.seeds $(SEEDS) -ordinary.only '$(RUN)' $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+endif
 
 .PHONY: readers
 readers: ## eight client libraries read compacted topics while replicas come and go; needs Java, Python and npm: SHORT=1 SEED=7 CLIENTS=java,kafkajs TOPICS=tiered RETENTION=1m SOFTWARE=kafka KBROKER=binary

@@ -9,6 +9,7 @@
 //	brokerMistakes    a property with which one node is started (operator_test.go)
 //	deletions         files that are deleted by hand (files_test.go)
 //	sicknesses        a fault whose stalls are measured at real clients, on a cluster of package apps (sick_test.go)
+//	zoneFaults        the same for a cluster in three zones (zones_test.go)
 //
 // Two rules keep a failure meaningful. Only one copy is damaged at a time, so the guarantees always apply. And no verdict depends on
 // how fast the machine is: a wrong answer fails at once, and everything else is awaited.

@@ -212,9 +212,5 @@ func (c *sickCluster) recordStalls(run *apps.Run, began, replaced time.Time) {
 	if !replaced.IsZero() {
 		fmt.Fprintf(&b, "the node left the ISR after %.1f s; ", replaced.Sub(began).Seconds())
 	}
-	b.WriteString("longest stalls in seconds:")
-	for _, name := range run.Names {
-		fmt.Fprintf(&b, " %s=%.1f", name, run.Stall(name, began).Seconds())
-	}
-	c.T.Log(b.String())
+	c.T.Log(b.String() + run.Stalls(began))
 }

@@ -14,4 +14,5 @@
 //	bucketFaults    a state of the bucket, which is combined with the events (events_test.go)
 //	services        something that users expect to work during an event (services_test.go)
 //	lookalikes      a situation in which a healthy leader must keep its clients (lookalikes_test.go)
+//	zoneEvents      something that happens to a cluster in three zones (zones_test.go)
 package ordinary

@@ -95,8 +95,10 @@ func (l lookalike) test(t *testing.T, w *kafka.Workspace, libraries []apps.Libra
 	h.run.Verify()
 }
 
+var sendsAway = regexp.MustCompile("sends its (clients|producers) to other brokers")
+
 func (h *healthyLeader) requireNoClientSentAway() {
-	require.NotRegexp(h.T, "sends its (clients|producers) to other brokers", h.leader.Output())
+	require.NotRegexp(h.T, sendsAway, h.leader.Output())
 }
 
 func (h *healthyLeader) outliveOthers() {

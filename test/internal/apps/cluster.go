@@ -20,13 +20,13 @@ import (
 // ControllerPort is the port of the quorum on every node.
 const ControllerPort = 9093
 
-// Cluster has three combined nodes, each on a host of its own.
+// Cluster has each node on a host of its own.
 type Cluster struct {
 	*kit.Cluster
 	Net *netns.Network
 }
 
-// Prepare configures a cluster and starts nothing. It skips the test on a machine without network namespaces.
+// Prepare configures three combined nodes and starts nothing. It skips the test on a machine without network namespaces.
 func Prepare(t *testing.T, w *kafka.Workspace, o kafka.Options) *Cluster {
 	o.Nodes = 3
 	c := &Cluster{Net: netns.New(t, 3)}
@@ -75,7 +75,8 @@ func (c *Cluster) ActiveController() (active *kafka.Node) {
 		if len(resp.Topics) == 0 || resp.Topics[0].Partitions[0].LeaderID < 1 {
 			return fmt.Errorf("the answer is %+v", resp)
 		}
-		active = c.Node(resp.Topics[0].Partitions[0].LeaderID)
+		leads := func(n *kafka.Node) bool { return n.ID == resp.Topics[0].Partitions[0].LeaderID }
+		active = c.Voters()[slices.IndexFunc(c.Voters(), leads)]
 		return nil
 	})
 	return active
@@ -83,13 +84,21 @@ func (c *Cluster) ActiveController() (active *kafka.Node) {
 
 // LeadAll makes a node the leader of all topics, and thus the only coordinator.
 func (c *Cluster) LeadAll(n *kafka.Node) {
-	admin, others := c.Admin(), c.Others(n)
+	others := c.Others(n)
+	c.arrange(fmt.Sprintf("node %d to lead everything", n.ID), func(kadm.PartitionDetail) []int32 {
+		return []int32{n.ID, others[0].ID, others[1].ID}
+	})
+}
+
+// arrange reassigns each partition that is not led by the first of its wanted replicas, and elects that one.
+func (c *Cluster) arrange(what string, wanted func(kadm.PartitionDetail) []int32) {
+	admin := c.Admin()
 	defer admin.Close()
-	c.Await(fmt.Sprintf("node %d to lead everything", n.ID), func(ctx context.Context) error {
+	c.Await(what, func(ctx context.Context) error {
 		var moves kadm.AlterPartitionAssignmentsReq
 		c.AwaitInSync().EachPartition(func(p kadm.PartitionDetail) {
-			if p.Leader != n.ID {
-				moves.Assign(p.Topic, p.Partition, []int32{n.ID, others[0].ID, others[1].ID})
+			if replicas := wanted(p); p.Leader != replicas[0] {
+				moves.Assign(p.Topic, p.Partition, replicas)
 			}
 		})
 		if len(moves) == 0 {

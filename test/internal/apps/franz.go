@@ -55,10 +55,11 @@ func runFranz(ctx context.Context, bootstrap string, r *Run) error {
 		cl.Produce(ctx, numbered(name, number), func(_ *kgo.Record, err error) { report(name, number, err) })
 		return nil
 	})
-	g.Go(func() error { return runTransactions(ctx, bootstrap, r) })
-	repeat("franz-consumer", func(cl *kgo.Client, name string, number int) error {
+	g.Go(func() error { return runTransactions(ctx, bootstrap, r, "franz-transactions", commitNumbered) })
+	poll := func(cl *kgo.Client, name string, number int) error {
 		return report(name, number, cl.PollFetches(ctx).Err())
-	}, kgo.ConsumeTopics(Feed))
+	}
+	repeat("franz-consumer", poll, kgo.ConsumeTopics(Feed))
 	repeat("franz-group", func(cl *kgo.Client, name string, number int) error {
 		fetches := cl.PollFetches(ctx)
 		if fetches.NumRecords() == 0 {
@@ -66,12 +67,37 @@ func runFranz(ctx context.Context, bootstrap string, r *Run) error {
 		}
 		return report(name, number, cl.CommitRecords(ctx, fetches.Records()...))
 	}, kgo.ConsumeTopics(Feed), kgo.ConsumerGroup("franz-group"))
+	if cacheZone := r.cacheZone("franz"); cacheZone != "" {
+		for _, zone := range ZoneNames {
+			repeat("franz-rack-"+zone, poll, kgo.ConsumeTopics(Feed), kgo.Rack(zone))
+		}
+		g.Go(func() error { return runTransactions(ctx, bootstrap, r, "franz-table", changeTable) })
+		repeat("franz-cache", func(cl *kgo.Client, name string, _ int) error {
+			fetches := cl.PollFetches(ctx)
+			fetches.EachRecord(func(record *kgo.Record) { r.cached(name, rowOf(record)) })
+			return fetches.Err()
+		}, kgo.ConsumeTopics(Table), kgo.Rack(cacheZone), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
 	return g.Wait()
 }
 
+// transaction runs one numbered transaction of an application.
+type transaction func(ctx context.Context, cl *kgo.Client, name string, number int) error
+
+func commitNumbered(ctx context.Context, cl *kgo.Client, name string, number int) error {
+	return transact(ctx, cl, kgo.TryCommit, numbered(name, number))
+}
+
+func changeTable(ctx context.Context, cl *kgo.Client, name string, number int) error {
+	records := []*kgo.Record{{Topic: Table, Key: []byte(tableKey(name, number)), Value: []byte("v")}}
+	if deletes(number) {
+		records = append(records, &kgo.Record{Topic: Table, Key: []byte(tableKey(name, number-keyLifetime))})
+	}
+	return transact(ctx, cl, kgo.TransactionEndTry(!aborts(number)), records...)
+}
+
 // runTransactions starts over with a new producer after an error, which aborts the open transaction.
-func runTransactions(ctx context.Context, bootstrap string, r *Run) error {
-	const name = "franz-transactions"
+func runTransactions(ctx context.Context, bootstrap string, r *Run, name string, do transaction) error {
 	for number := 0; ctx.Err() == nil; number++ {
 		cl, err := kgo.NewClient(kit.Seeds(bootstrap), kgo.TransactionalID(name))
 		if err != nil {
@@ -80,7 +106,7 @@ func runTransactions(ctx context.Context, bootstrap string, r *Run) error {
 		closeClient := sync.OnceFunc(cl.Close)
 		stop := context.AfterFunc(ctx, closeClient) // Nothing else ends the wait for a record that has been sent.
 		for ; loop.Sleep(ctx, pace, nil); number++ {
-			if err := transact(ctx, cl, numbered(name, number)); err != nil {
+			if err := do(ctx, cl, name, number); err != nil {
 				r.note(fmt.Sprint(name, ": ", err))
 				break
 			}
@@ -92,13 +118,13 @@ func runTransactions(ctx context.Context, bootstrap string, r *Run) error {
 	return nil
 }
 
-func transact(ctx context.Context, cl *kgo.Client, record *kgo.Record) error {
+func transact(ctx context.Context, cl *kgo.Client, end kgo.TransactionEndTry, records ...*kgo.Record) error {
 	err := cl.BeginTransaction()
 	if err == nil {
-		err = cl.ProduceSync(ctx, record).FirstErr()
+		err = cl.ProduceSync(ctx, records...).FirstErr()
 	}
 	if err == nil {
-		err = cl.EndTransaction(ctx, kgo.TryCommit)
+		err = cl.EndTransaction(ctx, end)
 	}
 	return err
 }

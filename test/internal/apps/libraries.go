@@ -65,7 +65,7 @@ func java(t *testing.T, source string) Library {
 	javac := kafka.Command(t.Context(), "javac", append(lint.JavacFlags(source), "-d", dir, "-cp", classpath, source)...)
 	require.NoError(t, kafka.Run(javac, io.Discard))
 	return Library{"java", writers, func(ctx context.Context, bootstrap string, r *Run) error {
-		return r.follow(kafka.Java(ctx, classpath, "Applications", bootstrap))
+		return r.follow(kafka.Java(ctx, classpath, "Applications", bootstrap, r.cacheZone("java")))
 	}}
 }
 
@@ -73,11 +73,11 @@ func librdkafka(t *testing.T, source string) Library {
 	python, err := clients.Python(t.Context(), io.Discard)
 	require.NoError(t, err)
 	return Library{"librdkafka", append([]string{"idempotent"}, writers...), func(ctx context.Context, bootstrap string, r *Run) error {
-		return r.follow(kafka.Command(ctx, python, source, bootstrap))
+		return r.follow(kafka.Command(ctx, python, source, bootstrap, r.cacheZone("librdkafka")))
 	}}
 }
 
-// follow runs a program, and records the successes that it prints.
+// follow runs a program, and records the successes and rows that it prints.
 func (r *Run) follow(cmd *exec.Cmd) error {
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -89,6 +89,11 @@ func (r *Run) follow(cmd *exec.Cmd) error {
 	}
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		var name string
+		var read row
+		if _, err := fmt.Sscanf(lines.Text(), "row %s %d %d %s %t", &name, &read.partition, &read.offset, &read.key, &read.deleted); err == nil {
+			r.cached(name, read)
+			continue
+		}
 		var number int
 		if _, err := fmt.Sscanf(lines.Text(), "done %s %d", &name, &number); err != nil {
 			r.note(lines.Text())

@@ -40,6 +40,8 @@ type Run struct {
 	c       *Cluster
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	// caches has the cache of each library by the application's name. It is empty unless the cluster is in zones.
+	caches map[string]*cache
 
 	mu        sync.Mutex
 	successes map[string][]success
@@ -48,6 +50,14 @@ type Run struct {
 
 // Start creates the topics on a leader, and returns once all applications work.
 func Start(c *Cluster, leader *kafka.Node, libraries ...Library) *Run {
+	r := newRun(c, libraries)
+	c.LeadAll(leader)
+	r.start(libraries)
+	return r
+}
+
+// newRun names the applications and creates their topics.
+func newRun(c *Cluster, libraries []Library) *Run {
 	r := &Run{c: c, successes: map[string][]success{}}
 	for _, l := range libraries {
 		for _, kind := range l.writers {
@@ -58,7 +68,11 @@ func Start(c *Cluster, leader *kafka.Node, libraries ...Library) *Run {
 		}
 	}
 	r.createTopics()
-	c.LeadAll(leader)
+	return r
+}
+
+func (r *Run) start(libraries []Library) {
+	c := r.c
 	ctx, cancel := context.WithCancel(c.T.Context())
 	r.cancel = cancel
 	c.T.Cleanup(func() {
@@ -77,7 +91,6 @@ func Start(c *Cluster, leader *kafka.Node, libraries ...Library) *Run {
 		})
 	}
 	r.AwaitWork()
-	return r
 }
 
 func (r *Run) createTopics() {
@@ -114,6 +127,14 @@ func (r *Run) note(line string) {
 	r.notes = append(r.notes[max(0, len(r.notes)-keptNotes):], time.Now().Format(time.TimeOnly)+" "+line)
 }
 
+// Named returns the applications of some kinds, such as "producer", of all libraries.
+func (r *Run) Named(kinds ...string) []string {
+	return slices.DeleteFunc(slices.Clone(r.Names), func(name string) bool {
+		_, kind, _ := strings.Cut(name, "-")
+		return !slices.Contains(kinds, kind)
+	})
+}
+
 // WorkedSince returns an error unless each named application has had several successes since a time. One could have been under way.
 func (r *Run) WorkedSince(since time.Time, names []string) error {
 	const several = 5
@@ -143,6 +164,16 @@ func (r *Run) Stall(name string, since time.Time) (longest time.Duration) {
 		}
 	}
 	return max(longest, time.Since(since))
+}
+
+// Stalls lists the Stall of each application, for a report.
+func (r *Run) Stalls(since time.Time) string {
+	var b strings.Builder
+	b.WriteString("longest stalls in seconds:")
+	for _, name := range r.Names {
+		fmt.Fprintf(&b, " %s=%.1f", name, r.Stall(name, since).Seconds())
+	}
+	return b.String()
 }
 
 // Verify ends the applications. Their topics must have every acknowledged record, and no record twice.

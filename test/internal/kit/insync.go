@@ -59,7 +59,7 @@ func (s InSync) Await(ctx context.Context, w Wait) (topics kadm.TopicDetails, er
 		brokers[id] = cl.SeedBrokers()[0]
 	}
 	err = w.For(ctx, "the replicas to be in sync", func(ctx context.Context) (err error) {
-		topics, err = s.check(func(id int32) (kadm.TopicDetails, error) { return describe(ctx, brokers[id], s.Topics) })
+		topics, err = s.check(func(id int32) (kadm.TopicDetails, error) { return Describe(ctx, brokers[id], s.Topics) })
 		return err
 	})
 	return topics, err
@@ -130,8 +130,9 @@ func firstDifference(a, b kadm.TopicDetails) string {
 	return ""
 }
 
-// describe sends Metadata to one broker. kadm would choose the broker itself, and may answer from its cache.
-func describe(ctx context.Context, broker *kgo.Broker, names []string) (kadm.TopicDetails, error) {
+// Describe sends Metadata for the named topics, or else for all, to one broker.
+// kadm would choose the broker itself, and may answer from its cache.
+func Describe(ctx context.Context, broker *kgo.Broker, names []string) (kadm.TopicDetails, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	for _, name := range names {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})

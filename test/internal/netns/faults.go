@@ -1,6 +1,9 @@
 package netns
 
-import "os/exec"
+import (
+	"os/exec"
+	"strings"
+)
 
 // Need skips the test unless the hosts have namespaces and the given programs are installed.
 func (w *Network) Need(programs ...string) {
@@ -20,6 +23,31 @@ func (w *Network) Filter(from, to int32, rule string) (heal func()) {
 	w.must("netns exec %s nft table ip from%d { chain arriving { type filter hook input priority 0 ; ip saddr %s %s ; } ; }",
 		w.host(to), from, w.Addr(from), rule)
 	return func() { w.must("netns exec %s nft delete table ip from%d", w.host(to), from) }
+}
+
+// Separate drops all packets between two sets of hosts. It takes one command for each host of the first set, so the paths break
+// almost at the same time.
+func (w *Network) Separate(these, those []int32) (heal func()) {
+	w.Need("nft")
+	for _, host := range these {
+		w.must("netns exec %[1]s nft table ip separated { "+
+			"chain arriving { type filter hook input priority 0 ; ip saddr %[2]s drop ; } ; "+
+			"chain leaving { type filter hook output priority 0 ; ip daddr %[2]s drop ; } ; }", w.host(host), w.addressSet(those))
+	}
+	return func() {
+		for _, host := range these {
+			w.must("netns exec %s nft delete table ip separated", w.host(host))
+		}
+	}
+}
+
+// addressSet returns the addresses of hosts in the syntax of nftables.
+func (w *Network) addressSet(hosts []int32) string {
+	var addresses []string
+	for _, host := range hosts {
+		addresses = append(addresses, w.Addr(host))
+	}
+	return "{ " + strings.Join(addresses, ", ") + " }"
 }
 
 // LoseLargePackets drops the packets above 1 kB from one host to another, as a wrong MTU does.

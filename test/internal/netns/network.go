@@ -39,16 +39,21 @@ func New(t *testing.T, n int32) *Network {
 	w.must("addr add %s/24 dev %s", w.Addr(ClientHost), w.bridge)
 	w.must("link set %s up", w.bridge)
 	for i := int32(1); i <= n; i++ {
-		ns, port := w.host(i), fmt.Sprintf("%sp%d", w.name, i)
-		w.must("netns add %s", ns)
-		t.Cleanup(func() { w.must("netns del %s", ns) })
-		w.must("link add %s type veth peer name eth0 netns %s", port, ns)
-		w.must("link set %s master %s up", port, w.bridge)
-		w.must("-n %s addr add %s/24 dev eth0", ns, w.Addr(i))
-		w.must("-n %s link set eth0 up", ns)
-		w.must("-n %s link set lo up", ns)
+		w.AddHost(i)
 	}
 	return w
+}
+
+// AddHost makes a host whose number is below ClientHost. The network must have a bridge.
+func (w *Network) AddHost(i int32) {
+	ns, port := w.host(i), fmt.Sprintf("%sp%d", w.name, i)
+	w.must("netns add %s", ns)
+	w.t.Cleanup(func() { w.must("netns del %s", ns) })
+	w.must("link add %s type veth peer name eth0 netns %s", port, ns)
+	w.must("link set %s master %s up", port, w.bridge)
+	w.must("-n %s addr add %s/24 dev eth0", ns, w.Addr(i))
+	w.must("-n %s link set eth0 up", ns)
+	w.must("-n %s link set lo up", ns)
 }
 
 // claimSubnet names the bridge after its subnet, so that no two runs on a machine get the same.

@@ -3,15 +3,21 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.ObjIntConsumer;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** The applications of the Java client, which ../doc.go describes. The only argument has the brokers' addresses. */
+/**
+ * The applications of the Java client, which ../doc.go describes. The arguments are the brokers' addresses and the zone of the
+ * cache, which is empty unless the cluster is in zones.
+ */
 public final class Applications {
     private static final Duration PACE = Duration.ofMillis(200);
     private final String brokers;
@@ -23,9 +29,16 @@ public final class Applications {
     public static void main(String[] args) {
         Applications all = new Applications(args[0]);
         new Thread(() -> all.produce("java-producer")).start();
-        new Thread(() -> all.transact("java-transactions")).start();
-        new Thread(() -> all.consume("java-group", true)).start();
-        all.consume("java-consumer", false);
+        new Thread(() -> all.transact("java-transactions", Applications::commitNumbered)).start();
+        new Thread(() -> all.consume("java-group", Map.of("group.id", "java-group"))).start();
+        if (!args[1].isEmpty()) {
+            for (String zone : List.of("a", "b", "c")) {
+                new Thread(() -> all.consume("java-rack-" + zone, Map.of("client.rack", zone))).start();
+            }
+            new Thread(() -> all.transact("java-table", Applications::changeTable)).start();
+            new Thread(() -> all.cache("java-cache", args[1])).start();
+        }
+        all.consume("java-consumer", Map.of());
     }
 
     private Map<String, Object> withBrokers(Map<String, Object> settings) {
@@ -55,16 +68,33 @@ public final class Applications {
         }
     }
 
+    private static void commitNumbered(KafkaProducer<String, String> producer, int number) {
+        producer.send(numbered("java-transactions", number));
+        producer.commitTransaction();
+    }
+
+    private static void changeTable(KafkaProducer<String, String> producer, int number) {
+        producer.send(new ProducerRecord<>("table", "java-table/" + number, "v"));
+        if (number % 2 == 1) {
+            producer.send(new ProducerRecord<>("table", "java-table/" + (number - 8), null));
+        }
+        if (number % 5 == 4) {
+            producer.flush();
+            producer.abortTransaction();
+        } else {
+            producer.commitTransaction();
+        }
+    }
+
     /** Starts over with a new producer after an error, which aborts the open transaction. */
-    private void transact(String name) {
+    private void transact(String name, ObjIntConsumer<KafkaProducer<String, String>> writeAndEnd) {
         for (int number = 0; ; number++) {
             KafkaProducer<String, String> producer = producer(Map.of("transactional.id", name));
             try {
                 producer.initTransactions();
                 for (; ; number++) {
                     producer.beginTransaction();
-                    producer.send(numbered(name, number));
-                    producer.commitTransaction();
+                    writeAndEnd.accept(producer, number);
                     report(name, number, null);
                     LockSupport.parkNanos(PACE.toNanos());
                 }
@@ -75,8 +105,21 @@ public final class Applications {
         }
     }
 
-    private void consume(String name, boolean inGroup) {
-        Map<String, Object> settings = withBrokers(inGroup ? Map.of("group.id", name) : Map.of());
+    private void cache(String name, String zone) {
+        Map<String, Object> settings =
+            withBrokers(Map.of("client.rack", zone, "isolation.level", "read_committed", "auto.offset.reset", "earliest"));
+        KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        consumer.assign(consumer.partitionsFor("table").stream().map(p -> new TopicPartition(p.topic(), p.partition())).toList());
+        while (true) {
+            for (ConsumerRecord<String, String> r : consumer.poll(PACE)) {
+                System.out.println("row " + name + " " + r.partition() + " " + r.offset() + " " + r.key() + " " + (r.value() == null));
+            }
+        }
+    }
+
+    private void consume(String name, Map<String, Object> ownSettings) {
+        boolean inGroup = ownSettings.containsKey("group.id");
+        Map<String, Object> settings = withBrokers(ownSettings);
         KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         if (inGroup) {
             consumer.subscribe(List.of("feed"));

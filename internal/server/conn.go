@@ -69,8 +69,11 @@ type conn struct {
 	used atomic.Int64
 	// affinity has the api.Affinity of all requests so far.
 	affinity atomic.Uint32
-	// askingSince is when the client began to ask a broker that is cut off for leaders, or zero. It belongs to the reader.
+	// askingSince is when the client began to ask a broker that is cut off for leaders or for new records, or zero. It belongs
+	// to the reader.
 	askingSince time.Time
+	// fetchedNothing is set if such a broker's last answer to a consumer's fetch had no records.
+	fetchedNothing atomic.Bool
 	// mutedUntil is the end of the current throttle, as time since the server's start. It is 0 without a throttle.
 	mutedUntil atomic.Int64
 	// background is the account of giveWay.

@@ -18,7 +18,7 @@ const sentAwayReason = "stale metadata"
 
 // checkAffinity records what the connection is used for. Only the reader may call it, before the request is served.
 //
-// It returns errSentAway for a producer of a broker that is cut off. Such a broker still names itself as the leader, and after an error
+// It returns errSentAway for a client of a broker that is cut off. Such a broker still names itself as the leader, and after an error
 // the client would ask it again on the same connection. A client that keeps losing its connection asks another broker.
 func (c *conn) checkAffinity(p *pending) error {
 	if p.intercepted || c.s.o.Image == nil {
@@ -34,16 +34,40 @@ func (c *conn) checkAffinity(p *pending) error {
 		c.askingSince = time.Time{}
 		return nil
 	}
-	if api.SeeksReplaceableLeader(img, p.request.Body, c.s.o.MayHaveNewLeader) || c.keepsAsking(img, p) {
+	if c.needsAnotherBroker(img, p, a) {
 		c.s.metrics.refused.WithLabelValues(sentAwayReason).Inc()
 		return errSentAway
 	}
 	return nil
 }
 
-// askingPatience is how long a connection may ask a broker that is cut off for leaders. Commands and new consumers need a few answers,
-// and no other node may be left to give them.
+// needsAnotherBroker reports whether a broker that is cut off can do nothing more for the client.
+func (c *conn) needsAnotherBroker(img *metadata.Image, p *pending, a api.Affinity) bool {
+	if a&api.Consumes != 0 {
+		return c.keepsFetchingNothing(p)
+	}
+	return api.SeeksReplaceableLeader(img, p.request.Body, c.s.o.MayHaveNewLeader) || c.keepsAsking(img, p)
+}
+
+// askingPatience is how long a connection may ask a broker that is cut off for leaders or for new records. Commands and new consumers
+// need a few answers, and no other node may be left to give them.
 const askingPatience = time.Second
+
+// noteFetchAnswer records whether a consumer is about to get records.
+func (c *conn) noteFetchAnswer(answer *api.FetchAnswer) {
+	if api.Affinity(c.affinity.Load())&api.Consumes != 0 {
+		c.fetchedNothing.Store(c.s.o.CutOff() && answer.RecordBytes() == 0)
+	}
+}
+
+// keepsFetchingNothing reports whether a consumer has read all that this broker has. New records go to another leader, if there is one.
+// The first fetch of a connection is always served, and so is each one after records, so the last running node stays readable.
+func (c *conn) keepsFetchingNothing(p *pending) bool {
+	if c.askingSince.IsZero() || !c.fetchedNothing.Load() {
+		c.askingSince = p.received
+	}
+	return p.received.Sub(c.askingSince) >= askingPatience
+}
 
 // keepsAsking reports whether the client only repeats its question for leaders that may have been replaced. Java and librdkafka ask a
 // broker to which they are connected. If that one is cut off together with the old leader, they would get the same answer for ever.
@@ -65,7 +89,7 @@ func (c *conn) keepsAsking(img *metadata.Image, p *pending) bool {
 func (s *Server) SendClientsAway() { s.sendAway(api.NeedsLeader, 0) }
 
 // SendProducersAway is SendClientsAway for the connections that this broker cannot serve at all without its followers.
-func (s *Server) SendProducersAway() { s.sendAway(api.NeedsFollowers, api.ServedAlone) }
+func (s *Server) SendProducersAway() { s.sendAway(api.NeedsFollowers, api.ServedAlone|api.Consumes) }
 
 func (s *Server) sendAway(with, without api.Affinity) {
 	s.mu.Lock()

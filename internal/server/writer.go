@@ -169,6 +169,7 @@ func (c *conn) encode(out *outBuffer, p *pending) error {
 	if r.Fetch != nil {
 		c.s.metrics.countErrors(p, r.Fetch.Message())
 		p.share.sending(p.request.Cost)
+		c.noteFetchAnswer(r.Fetch)
 		return c.encodeFetch(out, r, start)
 	}
 	if r.EncodedBytes >= heavyResponseBytes && p.request.Turn.Take() != nil {

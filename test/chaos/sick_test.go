@@ -35,16 +35,15 @@ type sickness struct {
 	// ofLog marks a fault of the standard error, for which the node must not be replaced.
 	ofLog   bool
 	onKafka bool
-	// keepsReaders marks a fault that a leader cannot tell from being the last running node. Its consumers stay with it, as on Kafka,
-	// and only have to work again once it is stopped.
-	keepsReaders bool
+	// namesItself marks a fault that a leader cannot tell from being the last running node, so it goes on naming itself to clients.
+	namesItself bool
 }
 
 var sicknesses = []sickness{
 	{name: "syncs-hang", begin: hangCalls(syncCalls), target: 10 * time.Second, afterElection: true},
 	{name: "writes-hang", begin: hangCalls(diskCalls), target: 10 * time.Second, afterElection: true},
-	{name: "cut-off", begin: (*sickCluster).cutOff, target: 18 * time.Second, onKafka: true, keepsReaders: true},
-	{name: "rejected", begin: (*sickCluster).reject, target: 18 * time.Second, keepsReaders: true},
+	{name: "cut-off", begin: (*sickCluster).cutOff, target: 18 * time.Second, onKafka: true, namesItself: true},
+	{name: "rejected", begin: (*sickCluster).reject, target: 18 * time.Second, namesItself: true},
 	{name: "large-packets", begin: (*sickCluster).loseLargePackets, target: 75 * time.Second, onKafka: true},
 	{name: "large-packets-both-ways", begin: (*sickCluster).loseLargePacketsBothWays, target: 75 * time.Second},
 	{name: "log-unread", begin: (*sickCluster).stopLogReader, target: 3 * time.Second, ofLog: true},
@@ -114,41 +113,34 @@ func (c *sickCluster) suffer(s sickness, role string, libraries []apps.Library) 
 	heal := sync.OnceFunc(s.begin(c, victim))
 	defer heal()
 	if c.Software() == kafka.ApacheKafka {
-		replaced, err := c.awaitRecovery(s, victim, run, run.Names)
+		replaced, err := c.awaitRecovery(s, victim, run)
 		c.recordStalls(run, began, replaced)
 		c.T.Log("what was still missing when the fault ended:", err)
 	} else {
-		c.requireRecovery(s, victim, run, began, s.keepsReaders && victim == leader)
+		c.requireRecovery(s, victim, run, began, s.namesItself && victim == leader)
 	}
 	heal()
-	if !victim.Running() {
-		c.StartNodes(victim)
-	}
 	c.AwaitInSync()
 	run.AwaitWork()
 	run.Verify()
 }
 
-// requireRecovery checks what kbroker promises while a fault lasts. With readersStay, it ends by stopping the sick node.
-func (c *sickCluster) requireRecovery(s sickness, victim *kafka.Node, run *apps.Run, began time.Time, readersStay bool) {
-	names := run.Names
-	if readersStay {
-		names = run.Writers
-	}
-	replaced, err := c.awaitRecovery(s, victim, run, names)
-	if readersStay && s.onKafka && *timed && err == nil { // Their stalls are measured for as long as on Kafka.
-		time.Sleep(time.Until(began.Add(c.Patience)))
-	}
+// requireRecovery checks what kbroker promises while a fault lasts.
+func (c *sickCluster) requireRecovery(s sickness, victim *kafka.Node, run *apps.Run, began time.Time, namesItself bool) {
+	replaced, err := c.awaitRecovery(s, victim, run)
 	c.recordStalls(run, began, replaced)
 	require.NoError(c.T, err)
 	if s.afterElection {
 		began = replaced
 	}
 	if *timed {
-		for _, name := range names {
+		for _, name := range run.Names {
+			if namesItself && !slices.Contains(run.Writers, name) {
+				continue // A consumer has worked again, but may have asked the sick node several times.
+			}
 			stall := run.Stall(name, began)
 			// franz-go asks a random broker every five seconds or more, and may draw the one that still names itself several times.
-			if stall > s.target && readersStay && strings.HasPrefix(name, "franz-") {
+			if stall > s.target && namesItself && strings.HasPrefix(name, "franz-") {
 				c.needsComparison = true
 				continue
 			}
@@ -156,14 +148,10 @@ func (c *sickCluster) requireRecovery(s sickness, victim *kafka.Node, run *apps.
 		}
 		c.checkAdvice(victim)
 	}
-	if readersStay {
-		victim.Kill()
-		run.AwaitWork()
-	}
 }
 
-// awaitRecovery waits until the sick node has left the ISR, and the named applications have worked since. It returns when the node left.
-func (c *sickCluster) awaitRecovery(s sickness, victim *kafka.Node, run *apps.Run, names []string) (replaced time.Time, err error) {
+// awaitRecovery waits until the sick node has left the ISR, and the applications have worked since. It returns when the node left.
+func (c *sickCluster) awaitRecovery(s sickness, victim *kafka.Node, run *apps.Run) (replaced time.Time, err error) {
 	since := time.Now()
 	witness := c.Client(kit.Seeds(c.Others(victim)[0].Addr)).SeedBrokers()[0]
 	wait := c.Wait()
@@ -175,7 +163,7 @@ func (c *sickCluster) awaitRecovery(s sickness, victim *kafka.Node, run *apps.Ru
 			}
 			replaced, since = time.Now(), time.Now()
 		}
-		return run.WorkedSince(since, names)
+		return run.WorkedSince(since, run.Names)
 	})
 	return replaced, err
 }

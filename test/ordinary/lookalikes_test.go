@@ -124,7 +124,8 @@ func (h *healthyLeader) loseOthers() {
 }
 
 // serveAlone ends the other nodes. A producer must keep writing to the single replica, and a new consumer must read both kinds of topic.
-// Readers share their address with the applications' producers, and must neither lose a connection nor be refused one.
+// Readers share their address with the applications' producers. While they get records, they must neither lose a connection nor be
+// refused one.
 func (h *healthyLeader) serveAlone(end func(*kafka.Node)) {
 	ctx, cancel := context.WithTimeout(h.T.Context(), 2*h.Patience)
 	defer cancel()
@@ -135,16 +136,16 @@ func (h *healthyLeader) serveAlone(end func(*kafka.Node)) {
 		unread["single"]++
 	}
 	write()
-	idle := h.connect()
-	h.fetchNothing(idle)
+	reader := h.connect()
+	h.fetchFirstBatch(reader)
 	for _, n := range h.Others(h.leader) {
 		end(n)
 	}
 	for range pastSession / time.Second {
 		time.Sleep(time.Second)
 		write()
-		h.fetchNothing(idle)
-		h.fetchNothing(h.connect())
+		h.fetchFirstBatch(reader)
+		h.fetchFirstBatch(h.connect())
 	}
 	consumer := h.DefaultClient(kit.Seeds(h.leader.Addr), kgo.ConsumeTopics(apps.Feed, "single"))
 	for unread[apps.Feed] > 0 || unread["single"] > 0 {
@@ -167,20 +168,15 @@ func (h *healthyLeader) connect() *peer.Link {
 	return link
 }
 
-// fetchNothing is a consumer at the end of the feed.
-func (h *healthyLeader) fetchNothing(link *peer.Link) {
+// fetchFirstBatch is a consumer that has records of the feed left to read.
+func (h *healthyLeader) fetchFirstBatch(link *peer.Link) {
 	ctx, cancel := context.WithTimeout(h.T.Context(), h.Patience)
 	defer cancel()
-	latest := kmsg.NewListOffsetsRequestTopicPartition()
-	latest.Timestamp = -1
-	resp, err := link.Do(ctx, &kmsg.ListOffsetsRequest{Version: 4, ReplicaID: -1,
-		Topics: []kmsg.ListOffsetsRequestTopic{{Topic: apps.Feed, Partitions: []kmsg.ListOffsetsRequestTopicPartition{latest}}}})
-	require.NoError(h.T, err)
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.FetchOffset = resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset
+	p.PartitionMaxBytes = 1
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.Topics = 11, []kmsg.FetchRequestTopic{{Topic: apps.Feed, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	resp, err = link.Do(ctx, req)
+	resp, err := link.Do(ctx, req)
 	require.NoError(h.T, err)
 	require.Zero(h.T, resp.(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode)
 }

@@ -10,6 +10,7 @@
 //	staleness.O1  A partition whose only in-sync replica is this leader is never refused, because nobody else can have been elected.
 //	    For the same reason, a broker that is cut off refuses no partition whose in-sync followers all fetch from it.
 //	staleness.O2  A broker that is cut off keeps serving consumers and their groups, because it may be the last one that runs.
+//	    The server only resets the connection of a consumer that gets no more records.
 //	staleness.O3  One answered heartbeat or one fetch of a follower shows that the broker is not cut off. If another rack has an
 //	    unfenced broker, the follower must be in another rack, because a whole rack can be cut off.
 //	staleness.O4  Time in which the process did not run does not count as silence.

@@ -170,7 +170,7 @@ func (g *Guard) publish(s state, log *zap.Logger) {
 	case outdated:
 		log.Warn("this broker sends its clients to other brokers, because a faulty disk or network keeps its metadata outdated")
 	case cutOff:
-		log.Warn("this broker sends its producers to other brokers, because it is cut off from the controllers and from followers; " +
+		log.Warn("this broker sends its clients to other brokers, because it is cut off from the controllers and from followers; " +
 			"check that the other nodes run and can reach it")
 	case current:
 		log.Info("this broker no longer sends its clients to other brokers")

@@ -19,8 +19,10 @@ const (
 	NeedsLeader Affinity = 1 << iota
 	// NeedsFollowers marks writes to replicated partitions, and transactions.
 	NeedsFollowers
-	// ServedAlone marks reads, and writes to partitions with one replica. The last running node still serves those.
+	// ServedAlone marks requests for partitions with one replica, and the reads of share groups. The last running node still serves those.
 	ServedAlone
+	// Consumes marks fetches from replicated partitions. The last running node serves the records that it has, but gets no new ones.
+	Consumes
 )
 
 // AffinityOf returns the affinity of a request. It does not allocate.
@@ -36,7 +38,7 @@ func AffinityOf(img *metadata.Image, req kmsg.Request) (a Affinity) {
 			return 0
 		}
 		for i := range q.Topics {
-			a |= topicAffinity(img, q.Topics[i].Topic, q.Topics[i].TopicID, NeedsLeader|ServedAlone)
+			a |= topicAffinity(img, q.Topics[i].Topic, q.Topics[i].TopicID, NeedsLeader|Consumes)
 		}
 	case *kmsg.ShareFetchRequest:
 		for i := range q.Topics {

@@ -145,8 +145,8 @@ func TestClientsLeaveASickBroker(t *testing.T) {
 		begin    impairment
 		stall    time.Duration
 		settings []string
-		// readersStay is set if the broker may be the last one that runs, for all it knows.
-		readersStay bool
+		// cutOff is set if the broker may be the last one that runs, for all it knows.
+		cutOff bool
 	}{
 		"hanging syncs":      {hangSyncs, 14 * time.Second, harness.SyncEveryWrite, false}, // The election takes 4 s.
 		"read-only disk":     {makeReadOnly, 14 * time.Second, nil, false},
@@ -160,7 +160,7 @@ func TestClientsLeaveASickBroker(t *testing.T) {
 						if controller {
 							victim = active
 						}
-						checkClientsLeave(c, victim, tc.begin, tc.stall, tc.readersStay)
+						checkClientsLeave(c, victim, tc.begin, tc.stall, tc.cutOff)
 					}, append([]string{"transaction.state.log.num.partitions=3"}, tc.settings...)...)
 				})
 			})
@@ -168,7 +168,7 @@ func TestClientsLeaveASickBroker(t *testing.T) {
 	}
 }
 
-func checkClientsLeave(c *harness.FrailCluster, victim int32, begin impairment, stall time.Duration, readersStay bool) {
+func checkClientsLeave(c *harness.FrailCluster, victim int32, begin impairment, stall time.Duration, cutOff bool) {
 	others := otherNodes(victim)
 	createOn(c, "plain", victim, others[0], others[1])
 	createOn(c, "led", victim, others[0], others[1])
@@ -178,25 +178,24 @@ func checkClientsLeave(c *harness.FrailCluster, victim int32, begin impairment, 
 		require.NoError(c, a.FindTxnCoordinators(ctx, "x").Error())
 	})
 	a := &applications{c: c, end: time.Now().Add(stall + 10*time.Second), stall: stall}
-	if readersStay {
+	if cutOff {
 		// Such a broker still names itself as the leader. franz-go asks a random broker, by default only every five seconds, so a few
 		// unlucky draws would exceed any bound. make chaos measures the defaults.
-		a.options = []kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 250 * time.Millisecond })}
+		a.options = []kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 250 * time.Millisecond }),
+			kgo.FetchMaxWait(500 * time.Millisecond)}
 	}
 	acked := map[string]*[]string{
 		"plain":    a.write("producer", "plain", ""),
 		"led":      a.write("transaction-on-its-partition", "led", coordinatedBy(c, others[0], model.TransactionStateTopic, "a")),
 		"followed": a.write("transaction-at-its-coordinator", "followed", coordinatedBy(c, victim, model.TransactionStateTopic, "b")),
 	}
-	if !readersStay {
-		a.repeat("consumer", func(ctx context.Context, cl *kgo.Client) error { return cl.PollFetches(ctx).Err() }, kgo.ConsumeTopics("plain"))
-		a.repeat("group", func(ctx context.Context, cl *kgo.Client) error {
-			if err := cl.PollFetches(ctx).Err(); err != nil {
-				return err
-			}
-			return cl.CommitUncommittedOffsets(ctx)
-		}, kgo.ConsumeTopics("plain"), kgo.ConsumerGroup(coordinatedBy(c, victim, model.GroupMetadataTopic, "g")))
-	}
+	a.repeat("consumer", func(ctx context.Context, cl *kgo.Client) error { return cl.PollFetches(ctx).Err() }, kgo.ConsumeTopics("plain"))
+	a.repeat("group", func(ctx context.Context, cl *kgo.Client) error {
+		if err := cl.PollFetches(ctx).Err(); err != nil {
+			return err
+		}
+		return cl.CommitUncommittedOffsets(ctx)
+	}, kgo.ConsumeTopics("plain"), kgo.ConsumerGroup(coordinatedBy(c, victim, model.GroupMetadataTopic, "g")))
 	time.Sleep(5 * time.Second)
 	end := begin(c, victim)
 	a.running.Wait()
@@ -317,6 +316,29 @@ func TestCutOffBrokerRefusesOnlyWritesThatItHasNotAppended(t *testing.T) {
 	})
 }
 
+func TestCutOffBrokerResetsOnlyConsumersThatGetNothing(t *testing.T) {
+	withTwoTopicsOnOneLeader(t, func(c *harness.FrailCluster, id int32, _ []byte) {
+		fetchSlowly := func(topic string, offset int64) (answers int) {
+			d := connectTo(c, id, "consumer")
+			defer d.link.Close()
+			for ; answers < 5; answers++ {
+				if _, err := d.fetch(topic, offset); err != nil {
+					require.ErrorContains(c, err, "connection reset")
+					break
+				}
+				time.Sleep(2 * time.Second)
+			}
+			return answers
+		}
+		require.Equal(c, 5, fetchSlowly("replicated", 1), "at the end of a healthy leader's log")
+		defer cutFromNodes(c, id)()
+		time.Sleep(sessionTimeout + time.Second)
+		require.Equal(c, 1, fetchSlowly("replicated", 1), "at the end of the log")
+		require.Equal(c, 5, fetchSlowly("replicated", 0), "with records to read")
+		require.Equal(c, 5, fetchSlowly("single", 0), "at the end of the only replica")
+	})
+}
+
 // Each client keeps its one connection, although it shares its host with the producers that are sent away.
 func TestClientsThatNoOtherBrokerCanServeStay(t *testing.T) {
 	cutQuorum := func(c *harness.FrailCluster, _ int32) {
@@ -336,10 +358,12 @@ func TestClientsThatNoOtherBrokerCanServeStay(t *testing.T) {
 	for name, tc := range map[string]struct {
 		begin   func(*harness.FrailCluster, int32)
 		written string
+		// readAt is the reader's offset. At the end of the log, which is 1, a broker that is cut off would send it away.
+		readAt int64
 	}{
-		"the others are silent":          {func(c *harness.FrailCluster, id int32) { cutFromNodes(c, id) }, "single"},
-		"the others have ended":          {killOthers, "single"},
-		"no quorum, but followers fetch": {cutQuorum, "replicated"},
+		"the others are silent":          {func(c *harness.FrailCluster, id int32) { cutFromNodes(c, id) }, "single", 0},
+		"the others have ended":          {killOthers, "single", 1},
+		"no quorum, but followers fetch": {cutQuorum, "replicated", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTwoTopicsOnOneLeader(t, func(c *harness.FrailCluster, id int32, batch []byte) {
@@ -354,7 +378,7 @@ func TestClientsThatNoOtherBrokerCanServeStay(t *testing.T) {
 				producer.Produce(c.Context(), &kgo.Record{Topic: "replicated"}, nil)
 				for range 30 {
 					require.NoError(c, writer.produce(tc.written, -1, batch))
-					_, err := reader.fetch("replicated", 1)
+					_, err := reader.fetch("replicated", tc.readAt)
 					require.NoError(c, err)
 					newcomer := connectTo(c, id, "client")
 					_, err = newcomer.fetch("replicated", 0)

@@ -3,7 +3,7 @@
 //
 // Each library has these applications, and each application has a client of its own:
 //
-//	producer        sends a numbered record every 200 ms, without waiting for the previous one
+//	producer        sends a numbered record every 200 ms (600 ms in zones), without waiting for the previous one
 //	idempotent      does the same with enable.idempotence; only for librdkafka, where that is not the default
 //	transactions    commits one numbered record after another
 //	group           reads the topic Feed in a group, and commits what it has read

@@ -15,8 +15,13 @@ import (
 	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
-// pace is the time between two records of an application.
-const pace = 200 * time.Millisecond
+// pace returns the time between two records of an application. A cluster in zones has more nodes and applications on the same machine.
+func (r *Run) pace() time.Duration {
+	if len(r.caches) > 0 {
+		return 600 * time.Millisecond
+	}
+	return 200 * time.Millisecond
+}
 
 // FranzGo runs in the test's own process, and needs no installation.
 var FranzGo = Library{"franz", writers, runFranz}
@@ -37,7 +42,7 @@ func runFranz(ctx context.Context, bootstrap string, r *Run) error {
 				return err
 			}
 			defer cl.Close()
-			for number := 0; loop.Sleep(ctx, pace, nil); number++ {
+			for number := 0; loop.Sleep(ctx, r.pace(), nil); number++ {
 				if err := step(cl, name, number); err != nil {
 					r.note(fmt.Sprint(name, ": ", err))
 				}
@@ -105,7 +110,7 @@ func runTransactions(ctx context.Context, bootstrap string, r *Run, name string,
 		}
 		closeClient := sync.OnceFunc(cl.Close)
 		stop := context.AfterFunc(ctx, closeClient) // Nothing else ends the wait for a record that has been sent.
-		for ; loop.Sleep(ctx, pace, nil); number++ {
+		for ; loop.Sleep(ctx, r.pace(), nil); number++ {
 			if err := do(ctx, cl, name, number); err != nil {
 				r.note(fmt.Sprint(name, ": ", err))
 				break
@@ -130,7 +135,7 @@ func transact(ctx context.Context, cl *kgo.Client, end kgo.TransactionEndTry, re
 }
 
 // feed writes the topic of the readers. It replaces its client after two seconds without an answer, and begins at the next broker.
-func feed(ctx context.Context, brokers []string) error {
+func feed(ctx context.Context, brokers []string, pace time.Duration) error {
 	for turn := 0; ctx.Err() == nil; turn++ {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(brokers[turn%len(brokers)]), kgo.DisableIdempotentWrite(), kgo.DisableClientMetrics())
 		if err != nil {

@@ -65,7 +65,7 @@ func java(t *testing.T, source string) Library {
 	javac := kafka.Command(t.Context(), "javac", append(lint.JavacFlags(source), "-d", dir, "-cp", classpath, source)...)
 	require.NoError(t, kafka.Run(javac, io.Discard))
 	return Library{"java", writers, func(ctx context.Context, bootstrap string, r *Run) error {
-		return r.follow(kafka.Java(ctx, classpath, "Applications", bootstrap, r.cacheZone("java")))
+		return r.follow(kafka.Java(ctx, classpath, "Applications", bootstrap, r.cacheZone("java"), fmt.Sprint(r.pace().Milliseconds())))
 	}}
 }
 
@@ -73,7 +73,7 @@ func librdkafka(t *testing.T, source string) Library {
 	python, err := clients.Python(t.Context(), io.Discard)
 	require.NoError(t, err)
 	return Library{"librdkafka", append([]string{"idempotent"}, writers...), func(ctx context.Context, bootstrap string, r *Run) error {
-		return r.follow(kafka.Command(ctx, python, source, bootstrap, r.cacheZone("librdkafka")))
+		return r.follow(kafka.Command(ctx, python, source, bootstrap, r.cacheZone("librdkafka"), fmt.Sprint(r.pace().Milliseconds())))
 	}}
 }
 

@@ -81,7 +81,7 @@ func (r *Run) start(libraries []Library) {
 			c.T.Logf("the last messages of the clients:\n%s", strings.Join(r.notes, "\n"))
 		}
 	})
-	r.running.Go(func() { assert.NoError(c.T, feed(ctx, strings.Split(c.Bootstrap(), ","))) })
+	r.running.Go(func() { assert.NoError(c.T, feed(ctx, strings.Split(c.Bootstrap(), ","), r.pace())) })
 	for _, l := range libraries {
 		r.running.Go(func() {
 			err := l.run(ctx, c.Bootstrap(), r)

@@ -39,6 +39,9 @@ func IDs(nodes []*kafka.Node) (ids []int32) {
 	return ids
 }
 
+// IDList returns the ids of nodes as the arguments of a command.
+func IDList(nodes []*kafka.Node) string { return strings.Trim(fmt.Sprint(IDs(nodes)), "[]") }
+
 // Zones is a cluster of nine brokers and three dedicated controllers, which run the files of docs/deploy/zones.md.
 type Zones struct {
 	*Cluster

@@ -15,19 +15,20 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * The applications of the Java client, which ../doc.go describes. The arguments are the brokers' addresses and the zone of the
- * cache, which is empty unless the cluster is in zones.
+ * The applications of the Java client, which ../doc.go describes. The arguments are the brokers' addresses, the zone of the
+ * cache or nothing, and the milliseconds between two records.
  */
 public final class Applications {
-    private static final Duration PACE = Duration.ofMillis(200);
+    private final Duration pace;
     private final String brokers;
 
-    private Applications(String brokers) {
+    private Applications(String brokers, Duration pace) {
+        this.pace = pace;
         this.brokers = brokers;
     }
 
     public static void main(String[] args) {
-        Applications all = new Applications(args[0]);
+        Applications all = new Applications(args[0], Duration.ofMillis(Long.parseLong(args[2])));
         new Thread(() -> all.produce("java-producer")).start();
         new Thread(() -> all.transact("java-transactions", Applications::commitNumbered)).start();
         new Thread(() -> all.consume("java-group", Map.of("group.id", "java-group"))).start();
@@ -64,7 +65,7 @@ public final class Applications {
         for (int next = 0; ; next++) {
             int number = next;
             producer.send(numbered(name, number), (metadata, error) -> report(name, number, error));
-            LockSupport.parkNanos(PACE.toNanos());
+            LockSupport.parkNanos(pace.toNanos());
         }
     }
 
@@ -96,7 +97,7 @@ public final class Applications {
                     producer.beginTransaction();
                     writeAndEnd.accept(producer, number);
                     report(name, number, null);
-                    LockSupport.parkNanos(PACE.toNanos());
+                    LockSupport.parkNanos(pace.toNanos());
                 }
             } catch (KafkaException e) {
                 report(name, number, e);
@@ -111,7 +112,7 @@ public final class Applications {
         KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
         consumer.assign(consumer.partitionsFor("table").stream().map(p -> new TopicPartition(p.topic(), p.partition())).toList());
         while (true) {
-            for (ConsumerRecord<String, String> r : consumer.poll(PACE)) {
+            for (ConsumerRecord<String, String> r : consumer.poll(pace)) {
                 System.out.println("row " + name + " " + r.partition() + " " + r.offset() + " " + r.key() + " " + (r.value() == null));
             }
         }
@@ -128,7 +129,7 @@ public final class Applications {
         }
         for (int number = 0; ; number++) {
             try {
-                if (consumer.poll(PACE).isEmpty()) {
+                if (consumer.poll(pace).isEmpty()) {
                     continue;
                 }
                 if (inGroup) {

@@ -1,6 +1,6 @@
 """The applications of librdkafka, which ../doc.go describes.
 
-The arguments are the brokers' addresses and the zone of the cache, which is empty unless the cluster is in zones.
+The arguments are the brokers' addresses, the zone of the cache or nothing, and the milliseconds between two records.
 """
 
 import itertools
@@ -13,7 +13,7 @@ from collections.abc import Callable
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
 
 BROKERS = {"bootstrap.servers": sys.argv[1]}
-PACE = 0.2
+PACE = int(sys.argv[3]) / 1000
 
 
 def say(line: str) -> None:

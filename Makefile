@@ -264,6 +264,10 @@ containers: ## the image, compose files and Testcontainers on your Docker engine
 hosts: ## the deb and the deployment pages under systemd, on Debian machines in namespaces; needs Debian or Ubuntu on amd64, and root: RUN=Upgrad KBROKER=binary OLD=binary-of-0.7.0
 	GO='$(GO)' KBROKER='$(abspath $(KBROKER))' OLD='$(abspath $(OLD))' test/hosts/run.sh -run '$(RUN)'
 
+.PHONY: macos-files
+macos-files: ## the quick tests on Linux, with the source files of macOS through an overlay: PKGS=./partition
+	GO='$(GO)' test/hosts/macos.sh $(MAKE) test
+
 .PHONY: kubernetes
 kubernetes: $(if $(KBROKER)$(CONTEXT),,build) ## the Helm chart on real pods, in a private cluster or with CONTEXT=name IMAGE=repository:tag in yours: SHORT=1 RUN=Secured KBROKER=binary
 	CGO_ENABLED=0 $(GO) test -v -count=1 -parallel $(or $(PARALLEL),3) -timeout 2h -run '$(or $(RUN),$(if $(SHORT),InstallAndUpdate))' ./test/kubernetes -kubernetes \

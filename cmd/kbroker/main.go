@@ -75,6 +75,17 @@ func allCommands(in io.Reader, out, errOut io.Writer) *cobra.Command {
 // configError marks a failure that the configuration caused. It gives exit code 2.
 type configError struct{ error }
 
+func (e configError) Unwrap() error { return e.error }
+
+// unusableConfig puts a heading above the lines of an error of config.Load.
+type unusableConfig struct{ cause error }
+
+func (e unusableConfig) Error() string {
+	return "the configuration cannot be used:\n  " + strings.ReplaceAll(e.cause.Error(), "\n", "\n  ")
+}
+
+func (e unusableConfig) Unwrap() error { return e.cause }
+
 func rootCommand(out, errOut io.Writer) *cobra.Command {
 	var o config.Options
 	c := &cobra.Command{
@@ -193,7 +204,7 @@ func load(o config.Options) (*config.Config, *config.Report, error) {
 	o.Env = os.Environ()
 	cfg, report, err := config.Load(withTrialDefaults(o))
 	if err != nil {
-		err = configError{fmt.Errorf("the configuration cannot be used:\n  %s", strings.ReplaceAll(err.Error(), "\n", "\n  "))}
+		err = configError{unusableConfig{err}}
 	}
 	return cfg, report, err
 }
@@ -206,7 +217,7 @@ func serve(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 func runNode(ctx context.Context, o config.Options, out, errOut io.Writer) error {
 	cfg, report, err := load(o)
 	if err != nil {
-		return err
+		return withServiceExitCode(err)
 	}
 	quiet := output.IsTerminal(errOut) && isTrial(o, cfg)
 	if quiet {
@@ -228,8 +239,9 @@ func runNode(ctx context.Context, o config.Options, out, errOut io.Writer) error
 		runtime.MemProfileRate = 0 // nobody can read the samples, and their table takes over a megabyte
 	}
 	executable, _ := os.Executable() // without it the banner uses the plain name
+	hostName := node.ChooseHostName(ctx, cfg, log)
 	wait, err := node.Serve(ctx, node.Options{
-		Config: cfg, FS: vfs.OS{}, Listen: net.Listen, Logger: log, LogOutput: logOutput,
+		Config: cfg, FS: vfs.OS{}, HostName: hostName, Listen: net.Listen, Logger: log, LogOutput: logOutput,
 		Banner: out, Command: shellCommand(executable), Version: command.BuildVersion(version).Version,
 	})
 	if err != nil {
@@ -239,7 +251,7 @@ func runNode(ctx context.Context, o config.Options, out, errOut io.Writer) error
 	if quiet {
 		_ = output.Say(logOutput, readyForTrial) // a closed terminal is no reason not to serve
 	}
-	for _, w := range advertisedWarnings(ctx, cfg) {
+	for _, w := range advertisedWarnings(ctx, hostName.Apply(cfg)) {
 		log.Warn(w)
 	}
 	return wait()

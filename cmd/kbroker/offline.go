@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools"
 	"github.com/kbroker/kbroker/internal/node/recovery"
+	"github.com/kbroker/kbroker/internal/server/hostname"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
 )
 
@@ -81,6 +82,7 @@ func (v *conversion) run() (*offline.Result, error) {
 		return nil, err
 	}
 	o := offline.Options{FS: vfs.OS{}, Config: cfg, From: v.copies, Without: v.without, OwnFiles: recovery.OwnFiles()}
+	o.OwnFiles = append(o.OwnFiles, hostname.File) // Kafka chooses its own name, which a later takeover keeps.
 	if v.release != "" {
 		if o.Levels, err = kafkatools.ReleaseLevels(v.release); err != nil {
 			return nil, configError{fmt.Errorf("--release: %w", err)}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools"
 	"github.com/kbroker/kbroker/internal/cli/kafkatools/names"
 	"github.com/kbroker/kbroker/internal/cli/process"
@@ -36,10 +37,18 @@ func runProgram(ctx context.Context, argv []string, in io.Reader, out, errOut io
 		defer unblocked.Flush(flushTimeout)
 		messages = unblocked
 	}
-	return kafkatools.Run(ctx, script, args, kafkatools.Env{
+	var nodeErr error
+	code := kafkatools.Run(ctx, script, args, kafkatools.Env{
 		In: in, Out: out, Err: messages, Environ: os.Environ(), FS: vfs.OS{}, Format: formatForScript, Servers: process.Servers,
-		Serve: func(o config.Options) error { return serve(ctx, o, out, errOut) },
+		Serve: func(o config.Options) error {
+			nodeErr = serve(ctx, o, out, errOut)
+			return nodeErr
+		},
 	})
+	if exit, ok := errors.AsType[*command.ExitError](nodeErr); ok {
+		return exit.Code
+	}
+	return code
 }
 
 func formatForScript(cfg *config.Config, b quorum.Bootstrap) error {

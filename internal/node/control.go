@@ -69,6 +69,7 @@ func (n *Node) startHosted(ctx context.Context, cfg *config.Config, log *zap.Log
 	o := n.o
 	o.Config, o.Logger, o.Banner, o.Registry = cfg, log, nil, prometheus.NewRegistry()
 	o.hostAuditLog = n.auditLog
+	o.HostName = nil // cfg has the name already
 	hosted, err := Start(ctx, o)
 	if err != nil {
 		return nil, err

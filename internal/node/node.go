@@ -55,6 +55,7 @@ import (
 	"github.com/kbroker/kbroker/internal/security/nodeauth"
 	"github.com/kbroker/kbroker/internal/security/quota"
 	"github.com/kbroker/kbroker/internal/server"
+	"github.com/kbroker/kbroker/internal/server/hostname"
 	"github.com/kbroker/kbroker/internal/server/sockets"
 	"github.com/kbroker/kbroker/internal/takeover/handover"
 	"github.com/kbroker/kbroker/internal/takeover/kraft/offline"
@@ -69,6 +70,8 @@ import (
 type Options struct {
 	Config *config.Config
 	FS     vfs.FS
+	// HostName is the result of ChooseHostName. Without it, listeners without a host advertise what hostname prints.
+	HostName *hostname.Choice
 	// Listen opens a socket; net.Listen in production.
 	Listen func(network, address string) (net.Listener, error)
 	// Dial opens a connection to another node. Nil means net.Dialer.
@@ -188,7 +191,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if own != o.Config {
 		combined, o.Config = o.Config, own
 	}
-	n := newNode(o, combined)
+	o.Config = o.HostName.Apply(o.Config)
+	n := newNode(o, o.HostName.Apply(combined))
 	ctx, n.abort = context.WithCancelCause(ctx)
 	if err := n.start(ctx); err != nil {
 		cause := context.Cause(ctx)
@@ -263,11 +267,13 @@ func (n *Node) start(ctx context.Context) error {
 		n.announce("it is waiting to take over from Apache Kafka's controllers; kbroker takeover status shows the next step"),
 		func() error { return n.takeover.AwaitHandover(ctx, n.serveHandover, n.admitsEarly()) },
 		n.announce("it is reading its metadata log; if that lasts, check the disk of metadata.log.dir"),
+		func() error { n.o.HostName.Save(); return nil },
 		func() error { return n.recovery.Await(ctx) },
 		func() error { return n.recovery.CheckMovedController(ctx) },
 		n.startControl,
 		n.announce("it is looking for the cluster; start the controllers if they have stopped, and check their addresses in its configuration"),
 		func() error { return n.joinCluster(ctx) },
+		func() error { return n.o.HostName.Compare(ctx, n.image().Broker(n.o.Config.Node.ID)) },
 		n.compareClocks,
 	}
 	if n.o.Config.Node.Broker {
@@ -290,6 +296,7 @@ func (n *Node) start(ctx context.Context) error {
 			return err
 		}
 	}
+	n.spawn(n.o.HostName.Retry)
 	n.startBackground()
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/operation"
@@ -14,7 +15,7 @@ import (
 
 // CheckCredentials is nodeauth.Check over the real network.
 func CheckCredentials(ctx context.Context, cfg, effective *config.Config) error {
-	return nodeauth.Check(ctx, cfg, effective, defaultDial)
+	return nodeauth.Check(ctx, ChooseHostName(ctx, cfg, zap.NewNop()).Apply(cfg), effective, defaultDial)
 }
 
 func (n *Node) loadCredentials() (err error) {

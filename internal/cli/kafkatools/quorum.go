@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/server/hostname"
 )
 
 var dryRun = option{"dry-run", flag, "print what would be done, and change nothing"}
@@ -128,6 +129,7 @@ func addController(s *session) error {
 	case !found:
 		return cmp.Or(err, tersef("Unable to read meta.properties from %s", cfg.Node.MetadataLogDir))
 	}
+	cfg = hostname.Choose(s.ctx, hostname.Options{Config: cfg, FS: s.env.FS}).Apply(cfg)
 	var endpoints []kmsg.AddRaftVoterRequestListener
 	for _, l := range cfg.Node.ControllerEndpoints() {
 		endpoints = append(endpoints, kmsg.AddRaftVoterRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})

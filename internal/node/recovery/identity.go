@@ -40,12 +40,17 @@ func (d *Disk) ReadIdentity() Identity {
 		if dir.Err() != nil {
 			continue
 		}
-		var id Identity
-		if text, err := vfs.ReadFile(d.FS, filepath.Join(dir.Path(), IdentityFile)); err == nil && json.Unmarshal(text, &id) == nil {
+		if id, ok := readIdentity(d.FS, dir.Path()); ok {
 			return id
 		}
 	}
 	return Identity{}
+}
+
+func readIdentity(fsys vfs.FS, dir string) (id Identity, ok bool) {
+	text, err := vfs.ReadFile(fsys, filepath.Join(dir, IdentityFile))
+	ok = err == nil && json.Unmarshal(text, &id) == nil
+	return id, ok
 }
 
 // WriteIdentity stores it durably.

@@ -196,7 +196,7 @@ func (c *Certificates) Reload() {
 	for _, listener := range lists.SortedKeys(c.byListener) {
 		e := c.byListener[listener]
 		err := c.apply(cfg, listener, e.Reload)
-		warnings := e.Warnings(advertisedHost(&cfg.Node, listener))
+		warnings := e.Warnings(advertisedHost(&c.static.Node, listener))
 		if err != nil {
 			warnings = append(warnings, "the previous certificates stay in use: "+err.Error())
 			stale = append(stale, model.Problem{Code: "certificate-reload-failed", Check: "config", Message: fmt.Sprintf(
@@ -237,9 +237,15 @@ func (c *Certificates) CheckStores(cfg *config.Config, affected func(listener st
 
 func advertisedHost(n *config.Node, listener string) string {
 	for _, l := range slices.Concat(n.Advertised, n.AdvertisedControllers) {
-		if l.Name == listener {
-			return l.Host
+		if l.Name != listener {
+			continue
 		}
+		// In a static quorum, the other nodes dial the address in controller.quorum.voters.
+		own := slices.IndexFunc(n.Voters, func(v config.Voter) bool { return v.ID == n.ID })
+		if own >= 0 && listener == n.ControllerListeners[0] {
+			return n.Voters[own].Host
+		}
+		return l.Host
 	}
 	return ""
 }

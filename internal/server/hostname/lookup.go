@@ -1,0 +1,69 @@
+package hostname
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+)
+
+// Resolver is the part of net.Resolver that this package uses.
+type Resolver interface {
+	LookupHost(ctx context.Context, host string) ([]string, error)
+	LookupAddr(ctx context.Context, address string) ([]string, error)
+}
+
+// lookUp returns the name for a machine that has advertised the previous one so far. With an error, it returns the best guess.
+func lookUp(ctx context.Context, r Resolver, machine, previous string) (string, error) {
+	addresses, err := r.LookupHost(ctx, machine)
+	if err != nil || len(addresses) == 0 {
+		return previous, err
+	}
+	if previous != machine && isFullName(previous) {
+		if valid, err := leadsTo(ctx, r, previous, addresses...); valid || err != nil {
+			return previous, err
+		}
+	}
+	firstIPv4 := slices.IndexFunc(addresses, func(a string) bool { return !strings.Contains(a, ":") })
+	name, err := canonicalName(ctx, r, addresses[max(0, firstIPv4)]) // Java prefers IPv4.
+	switch {
+	case err != nil && slices.Contains(addresses, previous):
+		return previous, err
+	case err != nil, isLoopback(name):
+		return machine, err
+	}
+	return name, nil
+}
+
+func canonicalName(ctx context.Context, r Resolver, address string) (string, error) {
+	names, err := r.LookupAddr(ctx, address)
+	if len(names) == 0 {
+		return address, unlessNotFound(err)
+	}
+	name := strings.TrimSuffix(names[0], ".")
+	if valid, err := leadsTo(ctx, r, name, address); !valid {
+		return address, err
+	}
+	return name, nil
+}
+
+// leadsTo reports whether a name has one of the addresses. An error means that the resolver cannot tell.
+func leadsTo(ctx context.Context, r Resolver, name string, addresses ...string) (bool, error) {
+	found, err := r.LookupHost(ctx, name)
+	return slices.ContainsFunc(found, func(a string) bool { return slices.Contains(addresses, a) }), unlessNotFound(err)
+}
+
+func unlessNotFound(err error) error {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
+		return nil
+	}
+	return err
+}
+
+func isFullName(host string) bool { return strings.Contains(host, ".") && net.ParseIP(host) == nil }
+
+func isLoopback(host string) bool {
+	first, _, _ := strings.Cut(host, ".")
+	return strings.EqualFold(first, "localhost") || net.ParseIP(host).IsLoopback()
+}

@@ -70,19 +70,24 @@ func TestNodeReturnsAfterASignal(t *testing.T) {
 func TestHangupStopsInOrder(t *testing.T) {
 	m := newMachine(t, install)
 	editUnit(m, "[Service]", "RestartSec=1h") // The next start would reset the exit status.
-	restart(m)
-	m.Run("sudo systemctl kill kbroker --signal HUP")
-	m.Await("systemctl show kbroker -P SubState", "auto-restart")
-	require.Equal(t, "129\n", m.Run("systemctl show kbroker -P ExecMainStatus"))
+	for _, command := range []string{"/usr/bin/kbroker --config ", "/usr/lib/kbroker/bin/kafka-server-start.sh "} {
+		editUnit(m, "ExecStart=", "ExecStart="+command+properties)
+		restart(m)
+		m.Run("sudo systemctl kill kbroker --signal HUP")
+		m.Await("systemctl show kbroker -P SubState", "auto-restart")
+		require.Equal(t, "129\n", m.Run("systemctl show kbroker -P ExecMainStatus"))
+		m.Run("sudo test -f /var/lib/kbroker/data/.kafka_cleanshutdown && sudo systemctl stop kbroker")
+	}
 }
 
 func TestWrongSettingFailsTheStart(t *testing.T) {
 	m := newMachine(t, install)
 	appendLines(m, properties, "num.partitions=three")
 	requireFailedStart(t, m, "num.partitions")
-	m.Await("systemctl show kbroker -P NRestarts", "1")
-	_, err := m.Try("systemctl is-active kbroker")
-	require.Error(t, err, "a further attempt does not count as active either")
+	m.Await("systemctl show kbroker -p ActiveState -p NRestarts -p ExecMainStatus", "=failed", "NRestarts=0", "Status=78")
+	require.Equal(t, "2\n", m.Run("sudo kbroker --config "+properties+" 2>/dev/null; echo $?"), "outside the service")
+	appendLines(m, properties, "num.partitions=3")
+	restart(m)
 }
 
 func TestNodeStartsOnceALateFileIsThere(t *testing.T) {

@@ -38,3 +38,45 @@ func TestCustomizedServiceSurvivesTheUpgrade(t *testing.T) {
 	restart(m)
 	m.Run("test ! -e /tmp/rendered")
 }
+
+func TestOverrideKeepsItsStateDirectory(t *testing.T) {
+	m := newMachine(t, installOld)
+	editUnit(m, "[Service]", "ReadWritePaths=", "ExecStart=",
+		"ExecStart=/usr/bin/kbroker --config "+properties+" --override log.dirs=${STATE_DIRECTORY}/own")
+	restart(m)
+	writeOrders(m)
+	require.Contains(t, m.Run(install), "00-state-directory.conf")
+	restart(m)
+	requireOrders(t, m)
+
+	m.Run("sudo rm /etc/systemd/system/kbroker.service.d/00-state-directory.conf")
+	require.NotContains(t, m.Run(install), "00-state-directory.conf", "a later upgrade does not bring it back")
+}
+
+func TestDataFollowTheUserOfTheService(t *testing.T) {
+	m := newMachine(t, installOld)
+	m.Run("sudo useradd --system first && sudo useradd --system second")
+	editUnit(m, "[Service]", "User=first")
+	restart(m)
+	writeOrders(m)
+	m.Run("sudo systemd-tmpfiles --create kbroker.conf") // In 0.7.0, this gave the directory back to kbroker.
+	require.NotContains(t, m.Run(install), "00-state-directory.conf")
+	for _, user := range []string{"first", "second"} {
+		editUnit(m, "User="+user)
+		restart(m)
+		requireOrders(t, m)
+	}
+}
+
+func TestUpgradeKeepsTheDataOfThePrivateTmp(t *testing.T) {
+	m := newMachine(t, installOld)
+	appendLines(m, properties, "log.dirs=/tmp/kraft-combined-logs", "metadata.log.dir=/var/tmp/kafka/metadata")
+	restart(m)
+	writeOrders(m)
+	m.Run("echo shared >/tmp/taken && echo private | sudo tee /proc/$(systemctl show kbroker -P MainPID)/root/tmp/taken")
+	m.Run(install)
+	restart(m)
+	requireOrders(t, m)
+	require.Equal(t, "shared\nprivate\n", m.Run("sudo sh -c 'cat /tmp/taken /tmp/kbroker-private.*/taken'"))
+	m.Await(journal+" -p err", "/tmp/taken is now in /tmp/kbroker-private.")
+}

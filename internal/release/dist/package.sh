@@ -65,7 +65,7 @@ stage() {
   install -Dm644 "$here/linux/sysusers.conf" "$root/usr/lib/sysusers.d/kbroker.conf"
   install -Dm644 "$here/linux/tmpfiles.conf" "$root/usr/lib/tmpfiles.d/kbroker.conf"
   install -Dm644 "$here/linux/needrestart.conf" "$root/etc/needrestart/conf.d/kbroker.conf"
-  install -D -t "$root/usr/lib/kbroker" "$here/linux/prepare-directories"
+  install -D -t "$root/usr/lib/kbroker" "$here"/linux/{prepare-directories,keep-private-tmp}
   link_scripts "$root/usr/lib/kbroker/bin" ../../../bin/kbroker
   mkdir -p "$root"/usr/share/{doc,bash-completion/completions}
   cp -R "$work/doc" "$root/usr/share/doc/kbroker"
@@ -80,7 +80,7 @@ build_rpm() {
 }
 
 build_deb() {
-  install -D -t "$root/DEBIAN" "$here"/linux/{postinst,prerm,postrm}
+  install -D -t "$root/DEBIAN" "$here"/linux/{preinst,postinst,prerm,postrm}
   cp LICENSE "$root/usr/share/doc/kbroker/copyright"
   # Everybody edits this file. As a conffile, it would stop an upgrade with a question whenever ours changes, so postinst copies it.
   mv "$root/etc/kbroker/server.properties" "$root/usr/lib/kbroker/"

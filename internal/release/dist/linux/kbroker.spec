@@ -22,6 +22,8 @@ Requires(post): systemd
 %install
 cp -a "%{staged}/." "%{buildroot}"
 
+%pre -f %{_sourcedir}/preinst
+
 %post -f %{_sourcedir}/postinst
 
 %preun -f %{_sourcedir}/prerm

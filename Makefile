@@ -257,12 +257,18 @@ tier: ## tiered storage on a directory, SeaweedFS, MinIO, fake-gcs-server, Azuri
 	$(GO) test -v -count=1 -parallel 3 -timeout 60m $(if $(SHORT),-short) $(if $(RUN),-run '/$(RUN)') ./test/tier -tier $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: containers
-containers: ## the image, compose files and Testcontainers on your Docker engine; without one, or with KBROKER=binary, on a private one: SHORT=1 RUN=Vendor
-	$(GO) test -v -count=1 -parallel 3 -timeout 30m $(if $(SHORT),-short) $(if $(RUN),-run '$(RUN)') ./test/containers -containers $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+containers: ## the image, compose files and Testcontainers on your Docker engine; without one, or with KBROKER=binary, on a private one: SHORT=1 RUN=Vendor; AUTOCRLF=1 builds from a clone as Git for Windows makes it
+	$(GO) test -v -count=1 -parallel 3 -timeout 30m $(if $(SHORT),-short) $(if $(RUN),-run '$(RUN)') ./test/containers -containers $(if $(AUTOCRLF),-autocrlf) $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: hosts
-hosts: ## the deb and the deployment pages under systemd, on Debian machines in namespaces; needs Debian or Ubuntu on amd64, and root: RUN=Upgrad KBROKER=binary OLD=binary-of-0.7.0
-	GO='$(GO)' KBROKER='$(abspath $(KBROKER))' OLD='$(abspath $(OLD))' test/hosts/run.sh -run '$(RUN)'
+hosts: ## the deb and the deployment pages under systemd, on Debian machines in namespaces; needs Debian or Ubuntu on amd64, Java and root: RUN=Upgrad KBROKER=binary OLD=binary-of-0.7.0
+	GO='$(GO)' KBROKER='$(abspath $(KBROKER))' OLD='$(abspath $(OLD))' test/hosts/run.sh -test.run '$(RUN)'
+
+.PHONY: arm64
+arm64: $(if $(KBROKER),,build) ## nodes on emulated arm64 and on amd64 take turns on the same data; needs Linux on amd64 and qemu-user: KBROKER=binary
+	$(MAKE) cross TARGETS=linux/arm64
+	$(GO) test -v -count=1 -timeout 30m -run BetweenArchitectures ./test/hosts -hosts.arm64 '$(abspath bin/linux/arm64/kbroker)' \
+	  -hosts.amd64 '$(abspath $(or $(KBROKER),bin/kbroker))'
 
 .PHONY: macos-files
 macos-files: ## the quick tests on Linux, with the source files of macOS through an overlay: PKGS=./partition
@@ -274,7 +280,7 @@ kubernetes: $(if $(KBROKER)$(CONTEXT),,build) ## the Helm chart on real pods, in
 	  $(if $(CONTEXT),-context '$(CONTEXT)' -image '$(IMAGE)' -released-image '$(RELEASED_IMAGE)',-kbroker '$(abspath $(or $(KBROKER),bin/kbroker))')
 
 .PHONY: console
-console: $(if $(KBROKER),,build) ## the web console in a browser; needs Node.js and Chromium: CHROMIUM=path KBROKER=binary SHOTS=folder
+console: $(if $(KBROKER),,build) ## the web console in a browser; needs Node.js and Chromium: CHROMIUM=path KBROKER=binary SHOTS=folder; FIREFOX=firefox-esr takes that browser
 	cd test/console && npm install --no-package-lock --no-audit --no-fund && $(if $(KBROKER),KBROKER='$(abspath $(KBROKER))') node --test --test-concurrency=2 --test-reporter=spec *.test.js
 
 .PHONY: keycloak

@@ -38,6 +38,12 @@ jobs:
       - if: startsWith(matrix.target, 'chaos') || startsWith(matrix.target, 'ordinary')
         name: Install what makes a node sick
         run: sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends nftables strace
+      - if: matrix.target == 'arm64'
+        name: Install the emulator
+        run: sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends qemu-user
+      - if: contains(matrix.target, 'firefox-esr')
+        name: Install Firefox ESR, which Ubuntu's own archive lacks
+        run: sudo add-apt-repository -y ppa:mozillateam/ppa && sudo apt-get install -qy --no-install-recommends firefox-esr
       - if: matrix.target == 'scale'
         name: Make room for 25 GB of logs
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /usr/local/.ghcup

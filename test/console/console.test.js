@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { after, afterEach, before, test } from 'node:test';
 import { startBrowser, startCluster, startProxy } from './harness.js';
-import { check, choose, fill, logIn, openPage, press, problems, see, shot, visit } from './steps.js';
+import { check, choose, download, fill, logIn, openPage, press, problems, see, shot, visit } from './steps.js';
 
 const markup = '<img/src=x>&../#?';
 // An escape sequence, a line break and a character that reverses the text behind it, and how the console shows them.
@@ -92,8 +92,8 @@ test('a downloaded page can be produced again', async () => {
   await cluster.command('produce original --format json', records.map((r) => JSON.stringify(r)).join('\n'));
   await visit('topic?name=original');
   await see('4 records');
-  const [file] = await Promise.all([page.waitForEvent('download'), press('Download page')]);
-  await cluster.command('produce copy --format json', readFileSync(await file.path()));
+  const file = await download('Download page');
+  await cluster.command('produce copy --format json', readFileSync(file));
   const read = async (topic) => (await cluster.command(`consume ${topic} --from-beginning --count 4 --format json`)).stdout;
   assert.equal(await read('copy'), (await read('original')).replaceAll('"topic":"original"', '"topic":"copy"'));
   await cluster.command('topic delete original copy');
@@ -364,9 +364,9 @@ test('a topic is compacted now, and a key is erased with a receipt', async () =>
   await press('Erase 2 keys');
   await see(/No copy that the cluster controls.*freed disk blocks/s, 'dialog');
   await shot('erase');
-  const [file] = await Promise.all([page.waitForEvent('download'), press('Download receipt')]);
-  assert.deepEqual(JSON.parse(readFileSync(await file.path())).tombstones, { 0: 1 }); // partition 1 has only a tombstone
-  await cluster.command(`key verify ${await file.path()} ${markup}`);
+  const file = await download('Download receipt');
+  assert.deepEqual(JSON.parse(readFileSync(file)).tombstones, { 0: 1 }); // partition 1 has only a tombstone
+  await cluster.command(`key verify ${file} ${markup}`);
   await press('Close');
   await cluster.command('topic delete people');
 });
@@ -684,7 +684,7 @@ test('every page fits a phone', async () => {
     await visit(path);
     await see(path.split('?')[0].replace('overview', 'health').replace('schema', 'subject'), 'main[aria-busy=false] footer');
     await shot(`phone-${path.replace(/\W/g, '-')}`);
-    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360, path);
+    assert.deepEqual(await page.locator('html').evaluate((e) => [innerWidth, e.scrollWidth - e.clientWidth]), [360, 0], path);
   }
 });
 

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
+import { startFirefox } from './firefox.js';
 
 const binary = process.env.KBROKER ?? join(import.meta.dirname, '../../bin/kbroker');
 const settings = [
@@ -67,6 +68,7 @@ export async function startProxy(target) {
 }
 
 export function startBrowser() {
+  if (process.env.FIREFOX) return startFirefox(execFileSync('which', [process.env.FIREFOX], { encoding: 'utf8' }).trim());
   return chromium.launch({
     executablePath: process.env.CHROMIUM ?? execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim(),
     args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync',

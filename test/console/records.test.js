@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, afterEach, before, test } from 'node:test';
 import { startBrowser, startCluster, startProxy } from './harness.js';
-import { check, choose, fill, logIn, openPage, press, problems, see, shot, visit } from './steps.js';
+import { check, choose, download, fill, logIn, openPage, press, problems, see, shot, visit } from './steps.js';
 
 const markup = '<img/src=x>,"&#?';
 let cluster, browser, page;
@@ -298,8 +298,8 @@ test('a record is erased once the cluster allows it', async () => {
   await see('Erased 1 record in 1 topic.', 'dialog');
   await see('1 record in');
   await look('erase-record-receipt');
-  const [file] = await Promise.all([page.waitForEvent('download'), press('Download receipt')]);
-  await cluster.command(`record verify ${await file.path()} --offset 0:1`);
+  const file = await download('Download receipt');
+  await cluster.command(`record verify ${file} --offset 0:1`);
   assert.deepEqual((await consume('logs')).map((r) => r.value), ['started']);
 });
 

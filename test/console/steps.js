@@ -1,4 +1,7 @@
 // What a visitor does in the browser. SHOTS names a folder for screenshots, and PATIENCE the seconds to wait for each step.
+import { downloadInFirefox } from './firefox.js';
+
+const patienceMs = 1000 * (process.env.PATIENCE ?? 120);
 
 /** Errors of scripts, violations of the security policy, and requests to other addresses. */
 export const problems = [];
@@ -13,7 +16,7 @@ let page, base;
 export async function openPage(browser, address) {
   base = address;
   page = await browser.newPage({ viewport: { width: 1200, height: 760 } });
-  page.setDefaultTimeout(1000 * (process.env.PATIENCE ?? 120));
+  page.setDefaultTimeout(patienceMs);
   page.on('pageerror', (error) => problems.push(error.stack));
   page.on('console', (message) => /Content Security|Trusted/.test(message.text()) && problems.push(message.text()));
   page.on('request', (request) => request.url().startsWith(base) || problems.push(request.url()));
@@ -40,4 +43,14 @@ export async function logIn(user, password) {
   await fill('User', user);
   await fill('Password', password);
   await press('Log in');
+}
+
+/**
+ * @param {string} button
+ * @returns {Promise<string>} The path of the file that the button saves.
+ */
+export async function download(button) {
+  if (process.env.FIREFOX) return downloadInFirefox(() => press(button), patienceMs);
+  const [file] = await Promise.all([page.waitForEvent('download'), press(button)]);
+  return file.path();
 }

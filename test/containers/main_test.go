@@ -12,9 +12,10 @@ import (
 )
 
 var (
-	enabled = flag.Bool("containers", false, "run the tests, which need a Docker engine")
-	binary  = flag.String("kbroker", "", "put this binary into the image, on a private engine")
-	inside  = flag.Bool("inside", false, "set by the test itself when it runs under engine.sh")
+	enabled  = flag.Bool("containers", false, "run the tests, which need a Docker engine")
+	binary   = flag.String("kbroker", "", "put this binary into the image, on a private engine")
+	autocrlf = flag.Bool("autocrlf", false, "build the image from a clone of the last commit with core.autocrlf=true")
+	inside   = flag.Bool("inside", false, "set by the test itself when it runs under engine.sh")
 )
 
 const repository = "../.."
@@ -34,7 +35,19 @@ func runOnEngine(ctx context.Context, m *testing.M) error {
 		return kafka.Run(kafka.Command(ctx, name, args...), io.Discard)
 	}
 	if *inside || *binary == "" && quietly("docker", "version") == nil {
-		if err := quietly("make", "-C", repository, "image"); err != nil {
+		source := repository
+		if *autocrlf {
+			clone, err := os.MkdirTemp("", "kbroker-clone-")
+			if err != nil {
+				return err
+			}
+			defer os.RemoveAll(clone)
+			if err := quietly("git", "clone", "--config", "core.autocrlf=true", repository, clone); err != nil {
+				return err
+			}
+			source = clone
+		}
+		if err := quietly("make", "-C", source, "image"); err != nil {
 			return err
 		}
 		m.Run()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prepares what needs the network, and then runs the tests without it. The arguments go to go test. KBROKER and OLD may name ready
+# Prepares what needs the network, and then runs the tests without it. The arguments go to the test. KBROKER and OLD may name ready
 # binaries of this tree and of 0.7.0.
 set -euo pipefail
 umask 022
@@ -35,7 +35,9 @@ trap 'rm -rf --one-file-system "$work"; find "$cgroup" -depth -type d -delete' E
 ) 9>"$cache/lock"
 make dist TARGETS=linux/amd64 BINARY="${KBROKER:-}"
 
+cd test/hosts
+"${GO:-go}" test -c -o "$work/hosts.test"
+"$work/hosts.test" -hosts.download
 # `ip netns` keeps its names in /run.
-isolated="unshare --net --pid --kill-child --mount-proc sh -c 'mount -t tmpfs tmpfs /run && \"\$@\"' sh"
-TMPDIR=$work "${GO:-go}" test -v -count=1 -timeout 30m -exec "$isolated" "$@" ./test/hosts \
-  -hosts.cache "$cache" -hosts.cgroup "$cgroup"
+TMPDIR=$work unshare --net --pid --kill-child --mount-proc sh -c 'mount -t tmpfs tmpfs /run && "$@"' sh \
+  "$work/hosts.test" -test.v -test.timeout 1h -hosts.cache "$cache" -hosts.cgroup "$cgroup" "$@"

@@ -18,7 +18,7 @@ and ACLs. ` + "`make compat`" + ` runs the tests and writes this page.
 
 const overviewFoot = `
 "Yes" means that all tests that were run passed. The [detailed results](../internals/client-tests.md) list the tests that
-were left out, and why. Kafka Streams is covered by the [exactly-once tests](../internals/testing.md).
+were left out, and why. [Other suites](../internals/testing.md) run Kafka Streams, Flink 2.2, Spark 4, Spring Kafka and Debezium on PostgreSQL.
 
 ## Not tested
 
@@ -28,8 +28,6 @@ No suite runs this software. It uses the client protocol, so check the [differen
 | Software | The closest evidence |
 |---|---|
 | Confluent's client for .NET | It is built on librdkafka, which is tested. |
-| Spring for Apache Kafka, and the Kafka connectors of Flink and Spark | They are built on Kafka's Java clients, which are tested. |
-| Debezium | Its connector for PostgreSQL has written the records that the tests of the console replay, to one kbroker node. |
 | Terraform, Ansible, AKHQ, Kafbat UI | Tests imitate some of their requests. Some of them [drop kbroker's topic configs](../operate/apply.md#terraform-ansible-and-web-uis). |
 | Confluent's Schema Registry, Karapace, kafka_exporter | None for the programs themselves |
 

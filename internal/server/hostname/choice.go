@@ -129,13 +129,23 @@ func (c *Choice) Retry(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
-	name, err := lookUp(ctx, c.o.Resolver, c.state.Machine, c.state.Name)
-	if err != nil || name == c.state.Name {
-		return
-	}
+	// Go's resolver heeds a deadline, but no cancellation while it waits for a name server. A stopping node must not wait with it.
 	next := c.state
-	next.Name = name
+	answered := make(chan error, 1)
+	go func() {
+		var err error
+		next.Name, err = lookUp(ctx, c.o.Resolver, next.Machine, next.Name)
+		answered <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return
+	case err := <-answered:
+		if err != nil || next == c.state {
+			return
+		}
+	}
 	c.store(next)
 	c.o.Logger.Warn("the resolver has answered late; restart this node to advertise the name that it gave",
-		zap.String("advertised", c.state.Name), zap.String("name", name))
+		zap.String("advertised", c.state.Name), zap.String("name", next.Name))
 }

@@ -42,12 +42,14 @@ func (z zone) LookupAddr(ctx context.Context, address string) ([]string, error) 
 	return z.LookupHost(ctx, address)
 }
 
+// slowZone ignores a cancellation, as Go's resolver does.
 type slowZone struct{ zone }
 
 func (z slowZone) LookupHost(ctx context.Context, host string) ([]string, error) {
+	deadline, _ := ctx.Deadline()
 	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	case <-time.After(time.Until(deadline)):
+		return nil, context.DeadlineExceeded
 	case <-time.After(5 * time.Second):
 		return z.zone.LookupHost(ctx, host)
 	}
@@ -126,8 +128,15 @@ func TestSlowResolverIsHeardAtTheNextStart(t *testing.T) {
 		n := newNode(t)
 		require.Equal(t, short, n.start(slowZone{working}))
 		began := time.Now()
-		require.Equal(t, full, Choose(t.Context(), n.Options).state.Name)
+		c := Choose(t.Context(), n.Options)
+		require.Equal(t, full, c.state.Name)
 		require.Equal(t, 2*time.Second, time.Since(began))
+
+		running, stop := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, stop)
+		c.Retry(running)
+		require.Equal(t, 3*time.Second, time.Since(began), "a stop does not wait for the resolver")
+		time.Sleep(retryTimeout) // The abandoned lookup has to end within the test.
 	})
 }
 

@@ -185,12 +185,18 @@ test('a wrong audience, issuer, state, nonce, challenge or redirect lets nobody 
     ['code_challenge', 'a'.repeat(43), 'invalid_grant'],
     ['redirect_uri', `${balancer.url}elsewhere`, 'invalid_redirect_uri'],
   ]) {
-    await page.route('**/api/signon', async (route) => {
-      const attempt = await (await route.fetch()).json();
-      const url = new URL(attempt.url);
-      url.searchParams.set(name, value);
-      await route.fulfill({ json: { ...attempt, url } });
-    }, { times: 1 });
+    // With page.route, the login does not go on in Firefox. The replacement lasts until the page leaves for the provider.
+    await page.evaluate((parameter) => {
+      const send = globalThis.fetch;
+      globalThis.fetch = async (...request) => {
+        const answer = await send(...request);
+        if (!answer.url.includes('/api/signon')) return answer;
+        const attempt = await answer.json();
+        const url = new URL(attempt.url);
+        url.searchParams.set(...parameter);
+        return Response.json({ ...attempt, url });
+      };
+    }, [name, value]);
     await press(signOn);
     await see(refusal);
   }

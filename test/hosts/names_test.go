@@ -77,9 +77,9 @@ func TestSilentNameServerNeitherFixesNorChangesTheName(t *testing.T) {
 	m.Run("sudo -u kbroker kbroker format --standalone --config " + properties)
 	m.Run(addDomain + " && cp /etc/hosts hosts")
 	// Only the service gets this name server, because sudo would wait for it too.
-	appendLines(m, "/srv/resolv.conf", "nameserver 127.0.0.1", "options timeout:30 attempts:5")
+	appendLines(m, "/srv/resolv.conf", "nameserver 127.0.0.53", "options timeout:30 attempts:5")
 	editUnit(m, "[Service]", "BindReadOnlyPaths=/srv/resolv.conf:/etc/resolv.conf")
-	appendLines(m, "/srv/silent.pl", `use IO::Socket; my $s = IO::Socket::INET->new(LocalAddr => "127.0.0.1:53", Proto => "udp"); sleep 3600`)
+	appendLines(m, "/srv/silent.pl", `use IO::Socket; my $s = IO::Socket::INET->new(LocalAddr => "127.0.0.53:53", Proto => "udp"); sleep 3600`)
 	m.Run("sudo systemd-run perl /srv/silent.pl")
 	const thisStart = "sudo journalctl -o cat _SYSTEMD_INVOCATION_ID=$(systemctl show kbroker -P InvocationID)"
 	for _, guess := range []string{"kafka1", "kafka1.prod.example"} {

@@ -114,6 +114,9 @@ func (v *view) growthAssignment(t *metadata.Topic, req *kmsg.CreatePartitionsReq
 	// During a reassignment the target replica count applies. Apache Kafka also counts the replicas that are being removed.
 	first := t.Partitions[0]
 	factor := len(first.Replicas) - len(first.Removing)
+	if target := t.QueuedMove(0); target != nil {
+		factor = len(target)
+	}
 	if req.Assignment == nil {
 		return v.place(more, factor)
 	}

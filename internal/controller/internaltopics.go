@@ -129,7 +129,7 @@ func (v *view) planGrowth(topic string) (plan growthPlan) {
 	room := maxGrowingPartitions
 	for i, p := range t.Partitions {
 		switch {
-		case !short(p) || p.Leader == model.NoLeader || len(p.Removing) > 0:
+		case !short(p) || p.Leader == model.NoLeader || len(p.Removing) > 0 || t.QueuedMove(int32(i)) != nil:
 		case len(p.Adding) == 0:
 			if len(p.Replicas) < plan.factor {
 				plan.grow = append(plan.grow, int32(i))

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -83,4 +84,20 @@ func TestQueuedMovesWaitForTheirLevel(t *testing.T) {
 	require.False(t, private.HasQueueMark(&w.listMoves().UnknownTags))
 	require.Zero(t, w.stepMove(private.QueueMove, 3, 2))
 	require.Equal(t, []int32{3}, w.part("t", 0).Adding)
+}
+
+func TestQueuedMoveGivesNewPartitionsItsReplicationFactor(t *testing.T) {
+	w := newWorldWithQueuedMove(t)
+	require.Zero(t, w.stepMove(private.QueueMove, 1, 2, 3))
+	assignment, err := w.v.growthAssignment(w.v.img.Topic("t"), &kmsg.CreatePartitionsRequestTopic{}, 1)
+	require.NoError(t, err)
+	require.Len(t, assignment[0], 3)
+}
+
+func TestQueuedMoveIsNotOvertakenByTheGrowthOfAnInternalTopic(t *testing.T) {
+	const topic = model.GroupMetadataTopic
+	w := newWorld(t, 4)
+	w.create(topic, []int32{1}, []int32{1})
+	w.apply(&metadata.QueuedMoveRecord{ID: model.PartitionID{Topic: w.v.img.Topic(topic).ID}, Target: []int32{2}})
+	require.Equal(t, []int32{1}, w.v.planGrowth(topic).grow)
 }

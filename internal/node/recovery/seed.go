@@ -159,6 +159,8 @@ func (s *seeder) carryOver(record metadata.Record) metadata.Record {
 		return s.unlessReplaced(r.ID.Topic, r)
 	case *metadata.DropErasedRecord:
 		return s.unlessReplaced(r.ID.Topic, r)
+	case *metadata.QueuedMoveRecord: // It may have been cancelled since, and its brokers may be lost.
+		return nil
 	case *metadata.TierDeletionRecord:
 		if r.Deletion.Phase == metadata.TierKept { // the topic may have been restored since
 			return nil

@@ -116,3 +116,14 @@ func TestSeedPausesMirrorsAndForgetsTheirReplacedTopics(t *testing.T) {
 func TestSummarize(t *testing.T) {
 	require.Equal(t, "a (2 partitions), b-3, __x-0", Summarize([]model.TopicPartition{tp("__x", 0), tp("a", 0), tp("a", 1), tp("b", 3)}))
 }
+
+func TestSeedDropsQueuedMoves(t *testing.T) {
+	old, _, err := oldImage(t, "kept", "recreated").Apply([]metadata.Record{
+		&metadata.QueuedMoveRecord{ID: model.PartitionID{Topic: uuid(0)}, Target: []int32{3}},
+		&metadata.QueuedMoveRecord{ID: model.PartitionID{Topic: uuid(1)}, Target: []int32{3}},
+	})
+	require.NoError(t, err)
+	img, _, err := Seed(SeedOptions{Old: old, OldClusterID: "old", Reports: []*private.RecoveryRequest{report(1, log("recreated", 10, 0, 7))}})
+	require.NoError(t, err)
+	require.False(t, img.Topic("kept").HasQueuedMoves())
+}

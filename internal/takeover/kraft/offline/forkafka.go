@@ -57,7 +57,8 @@ func snapshotForKafka(img *metadata.Image, limits map[string]int16, lost []int32
 	case f.version < levelELR:
 		f.levels[metadata.FeatureELRVersion] = 0
 	}
-	f.obstacles, f.notes = append(mirrors(img), tieredTopics(img)...), append(erasedPartitions(img), groupACLs(img)...)
+	f.obstacles = append(mirrors(img), tieredTopics(img)...)
+	f.notes = slices.Concat(erasedPartitions(img), groupACLs(img), queuedMoves(img))
 	b, err := kraft.Rebuild(img, f.edit)
 	if err = errors.Join(err, kraft.Refuse(f.obstacles)); err != nil {
 		return nil, err
@@ -212,4 +213,15 @@ func groupACLs(img *metadata.Image) []string {
 	}
 	return []string{fmt.Sprintf("the ACLs for Group:NAME (%d in all) will not act in Kafka: members lose what they allow, "+
 		"and are no longer kept from what they deny; replace them with ACLs for users", count)}
+}
+
+// queuedMoves warns of the reassignments that have not begun, because Kafka has no queue for them.
+func queuedMoves(img *metadata.Image) (notes []string) {
+	for t := range img.AllTopics() {
+		if t.HasQueuedMoves() {
+			notes = append(notes, fmt.Sprintf("the reassignments of topic %q that wait for their turn are left out; "+
+				"start them again on Kafka", t.Name))
+		}
+	}
+	return notes
 }

@@ -9,18 +9,31 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/moves"
+	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-const queueCheckInterval = time.Minute
+// queueCheckInterval is well above the time that a running command needs to start the next turn.
+const queueCheckInterval = 30 * time.Second
 
-// ResumeQueuedMoves does what kbroker reassign wait does whenever moves are queued and none runs, until ctx ends. So the moves of an
-// interrupted command end, as they would if they had all started at once. If the command is only between two turns, both follow the
-// same moves, and the controller starts each of them once.
+// ResumeQueuedMoves carries on the queue whenever two checks in a row find the same move due, until ctx ends. So the moves of an
+// interrupted command end, as they would if they had all started at once. If the command still runs, both follow the same moves, and
+// the controller starts each of them once.
 func (b *Balancer) ResumeQueuedMoves(ctx context.Context) {
+	var due map[model.PartitionID]bool
 	loop.RepeatWhile(ctx, nil, func() time.Duration { return queueCheckInterval }, func() {
-		if !b.isFirstBroker() || !queueStandsStill(b.Image()) {
+		before := due
+		due = nil
+		if b.isFirstBroker() {
+			due = dueMoves(b.Image())
+		}
+		overdue := false
+		for id := range due {
+			overdue = overdue || before[id]
+		}
+		if !overdue {
 			return
 		}
 		if err := b.withClient(ctx, b.resume); err != nil && ctx.Err() == nil {
@@ -29,27 +42,52 @@ func (b *Balancer) ResumeQueuedMoves(ctx context.Context) {
 	})
 }
 
-func queueStandsStill(img *metadata.Image) (queued bool) {
+// dueMoves returns the queued moves that have nothing to wait for: their new brokers run, and no move that is copying has the same
+// sender or receiver.
+func dueMoves(img *metadata.Image) map[model.PartitionID]bool {
+	var topics []*metadata.Topic
 	for t := range img.AllTopics() {
-		queued = queued || t.HasQueuedMoves()
-	}
-	if !queued {
-		return false
-	}
-	for t := range img.AllTopics() {
-		if slices.ContainsFunc(t.Partitions, func(p *metadata.Partition) bool { return len(p.Adding) > 0 }) {
-			return false
+		if t.HasQueuedMoves() {
+			topics = append(topics, t)
 		}
 	}
-	return true
+	if len(topics) == 0 {
+		return nil
+	}
+	sending, receiving := copyingBrokers(img)
+	mustWaitFor := func(id int32) bool { return receiving[id] || (img.Broker(id) != nil && img.Broker(id).Fenced) }
+	due := map[model.PartitionID]bool{}
+	for _, t := range topics {
+		for i, p := range t.Partitions {
+			target := t.QueuedMove(int32(i))
+			if target != nil && !sending[p.Leader] && !slices.ContainsFunc(lists.Without(target, p.Replicas), mustWaitFor) {
+				due[model.PartitionID{Topic: t.ID, Partition: int32(i)}] = true
+			}
+		}
+	}
+	return due
+}
+
+// copyingBrokers returns both ends of the running moves, except of those that lack a leader or a running receiver.
+func copyingBrokers(img *metadata.Image) (sending, receiving map[int32]bool) {
+	sending = map[int32]bool{}
+	receiving = map[int32]bool{}
+	for t := range img.AllTopics() {
+		for _, p := range t.Partitions {
+			for _, id := range lists.Without(p.Adding, p.ISR) {
+				if b := img.Broker(id); b != nil && !b.Fenced && p.Leader != model.NoLeader {
+					sending[p.Leader] = true
+					receiving[id] = true
+				}
+			}
+		}
+	}
+	return sending, receiving
 }
 
 func (b *Balancer) resume(ctx context.Context, a *admin.Client) error {
 	asking, cancel := context.WithTimeout(ctx, balancerTimeout)
 	defer cancel()
-	if err := moves.ClearThrottle(asking, a, nil); err != nil {
-		return err
-	}
 	mover, err := moves.Resume(asking, a)
 	if err != nil {
 		return err

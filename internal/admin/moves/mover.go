@@ -24,7 +24,7 @@ type Mover struct {
 	// Moves are the moves to start or to wait for. Start removes those that the controller refuses.
 	Moves []balancer.Move
 
-	// leftovers are the partitions that were throttled without a move when this mover started.
+	// leftovers are the partitions that had the throttle of an ended move when this mover started.
 	leftovers []balancer.Move
 	// unfinished is the number of moves that had not ended at the last poll.
 	unfinished int
@@ -36,16 +36,49 @@ type Mover struct {
 	refused []error
 	// absent has the brokers that were reported as down.
 	absent []int32
+	// fromQueue has the partitions that a mover of Resume has seen in the queue. It is nil in other movers.
+	fromQueue map[model.TopicPartition]bool
 }
 
-// Resume returns a Mover for all moves of the cluster, whoever has started them.
+// Resume returns a Mover for the queued moves of the cluster, including those that are queued while it waits.
 func Resume(ctx context.Context, c *admin.Client) (*Mover, error) {
 	moving, err := Reassignments(ctx, c)
-	m := &Mover{}
-	for _, r := range moving {
-		m.Moves = append(m.Moves, r.Move())
+	if err != nil {
+		return nil, err
 	}
+	m := &Mover{fromQueue: map[model.TopicPartition]bool{}}
+	m.followQueue(moving)
+	m.leftovers, err = findLeftovers(ctx, c, byPartition(moving))
 	return m, err
+}
+
+// followQueue brings the moves of a resumed mover up to date. Those that were running already share the throttle, so they count too.
+// But one of them may be stuck for good, so they count only until the queued ones have ended.
+func (m *Mover) followQueue(moving []Reassignment) {
+	targets := map[model.TopicPartition][]int32{}
+	for _, move := range m.Moves {
+		targets[move.Key()] = move.To
+	}
+	var hasNew, hasWork bool
+	for _, r := range moving {
+		if r.Queued {
+			m.fromQueue[r.Key()] = true
+			hasNew = hasNew || !slices.Equal(targets[r.Key()], r.Target)
+		}
+		hasWork = hasWork || m.fromQueue[r.Key()]
+	}
+	listed := byPartition(moving)
+	ended, _ := divide(m.Moves, func(move *balancer.Move) bool { return listed[move.Key()] == nil })
+	switch {
+	case !hasWork:
+		m.Moves = ended
+	case hasNew:
+		m.Moves = ended
+		for _, r := range moving {
+			m.Moves = append(m.Moves, r.Move())
+		}
+		m.measured = false
+	}
 }
 
 // Start hands all moves to the controller in one request, and returns an error that names those which it refused.
@@ -164,6 +197,9 @@ func (m *Mover) poll(ctx context.Context, c *admin.Client, elapsed time.Duration
 	moving, err := Reassignments(ctx, quiet)
 	if err != nil {
 		return err
+	}
+	if m.fromQueue != nil {
+		m.followQueue(moving)
 	}
 	listed := byPartition(moving)
 	var left []Reassignment

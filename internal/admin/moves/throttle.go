@@ -246,24 +246,49 @@ func rateInForce(ctx context.Context, c *admin.Client, broker int32) (int64, err
 	return 0, err
 }
 
-// findLeftovers returns the partitions that are throttled although they do not move, as after an interrupted command.
+// findLeftovers returns the partitions that still have the throttle of an ended move, as after an interrupted command.
 func findLeftovers(ctx context.Context, c *admin.Client, moving map[model.TopicPartition]*Reassignment) ([]balancer.Move, error) {
 	cluster, err := c.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
 	present, err := readThrottledReplicas(ctx, c, cluster)
+	senders := present.brokersIn(leaderReplicasKey)
 	var leftovers []balancer.Move
-	for l, entries := range present {
-		for _, entry := range entries {
-			partition, _, _ := strings.Cut(entry, ":")
-			n, invalid := strconv.ParseInt(partition, 10, 32)
-			if m := (balancer.Move{Topic: l.topic, Partition: int32(n)}); invalid == nil && moving[m.Key()] == nil {
-				leftovers = append(leftovers, m)
-			}
+	for tp, receivers := range present.brokersIn(followerReplicasKey) {
+		p := findPlacement(cluster.Partitions, tp)
+		if p != nil && moving[tp] == nil && isOfEndedMove(p, senders[tp], receivers) {
+			leftovers = append(leftovers, balancer.Move{Topic: tp.Topic, Partition: tp.Partition})
 		}
 	}
 	return leftovers, err
+}
+
+// isOfEndedMove tells the entries of a move from those that an operator has set for good, or for a replica that catches up. A move
+// lists some brokers as senders and others as receivers, and it ends when the receivers are in sync.
+func isOfEndedMove(p *admin.Placement, senders, receivers []int32) bool {
+	lagging := lists.Without(p.Replicas, p.InSync)
+	return len(senders) > 0 && !slices.ContainsFunc(receivers, func(id int32) bool {
+		return slices.Contains(senders, id) || slices.Contains(lagging, id)
+	})
+}
+
+// brokersIn returns the brokers that one kind of list names for each partition.
+func (t throttledReplicas) brokersIn(key string) map[model.TopicPartition][]int32 {
+	brokers := map[model.TopicPartition][]int32{}
+	for l, entries := range t {
+		if l.key != key {
+			continue
+		}
+		for _, entry := range entries {
+			tp := model.TopicPartition{Topic: l.topic}
+			var id int32
+			if _, err := fmt.Sscanf(entry, "%d:%d", &tp.Partition, &id); err == nil {
+				brokers[tp] = append(brokers[tp], id)
+			}
+		}
+	}
+	return brokers
 }
 
 // ClearThrottle lifts the throttle from the partitions of moves that no longer move, or from all such partitions if moves is

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/test/internal/harness"
@@ -196,5 +197,54 @@ func TestBusyMovesGoOnAfterARefusedFirstTurn(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.ExpectCommand(1, "reassign start t:0=1,2,4 t:1=1,2,3 t:2=1,2,4 --throttle 40kB", "t-0", "t-2", "cordoned", "moved 1 partition")
 		require.False(c, c.Throttled())
+	})
+}
+
+func TestBusyMovesLeaveAnOperatorsThrottle(t *testing.T) {
+	withBusyBroker(t, func(c *harness.Cluster) {
+		c.CreateTopic("other", 3, 3)
+		time.Sleep(time.Second)
+		c.ExpectCommand(0, "topic alter other --config leader.replication.throttled.replicas=0:1,2:1 "+
+			"--config follower.replication.throttled.replicas=1:2,2:1")
+		c.ExpectCommand(0, "reassign start t:0=1,2,4")
+		c.ExpectCommand(0, "topic describe other", "0:1,2:1", "1:2,2:1")
+
+		runFor(c, 5*time.Second, "reassign start t:1=1,2,4 t:2=1,2,4 --throttle 40kB")
+		time.Sleep(3 * time.Minute)
+		require.Equal(c, 3, replicasOn(c, 4))
+		c.ExpectCommand(0, "topic describe other", "0:1,2:1", "1:2,2:1")
+		require.NotContains(c, c.ExpectCommand(0, "topic describe t"), "throttled")
+	})
+}
+
+func TestBusyMovesAreResumedBesideAStuckOne(t *testing.T) {
+	withBusyBroker(t, func(c *harness.Cluster) {
+		c.CreateTopic("stuck", 1, 1)
+		time.Sleep(time.Second)
+		c.ExpectCommand(0, "reassign start stuck:0=1 t:0=1,2 t:1=1,2 t:2=1,2 t:3=1,2")
+		require.NoError(c, c.Nodes[4].Stop())
+		c.Admin(func(ctx context.Context, a *kadm.Client) {
+			_, err := a.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"stuck": {0: {4}}})
+			require.NoError(c, err)
+		})
+		runFor(c, 5*time.Second, "reassign start t:0=1,2,3 t:1=1,2,3 --throttle 30kB")
+		c.ExpectCommand(0, "reassign status", "stuck-0", "waits for its turn")
+		time.Sleep(3 * time.Minute)
+		require.NotContains(c, c.ExpectCommand(0, "reassign status", "stuck-0"), "t-1")
+		require.False(c, c.Throttled())
+	})
+}
+
+func TestBusyMovesAreResumedWhileEarlierOnesWaitForABroker(t *testing.T) {
+	withBusyBroker(t, func(c *harness.Cluster) {
+		c.ExpectCommand(0, "reassign start t:0=1,2 t:2=1,2")
+		runFor(c, 5*time.Second, "reassign start t:0=1,2,3 t:1=1,2,4 t:2=1,2,3 --throttle 30kB")
+		require.NoError(c, c.Nodes[4].Stop())
+		time.Sleep(2 * time.Minute)
+		c.ExpectCommand(0, "reassign start t:0=1,2 t:3=1,2")
+		runFor(c, 5*time.Second, "reassign start t:0=1,2,3 t:3=1,2,3 --throttle 30kB")
+		c.ExpectCommand(0, "reassign status", "t-3")
+		time.Sleep(5 * time.Minute)
+		require.NotContains(c, c.ExpectCommand(0, "reassign status", "t-1"), "t-3")
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/controller/membership"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // joinCluster waits for the metadata and checks that they belong to this node's cluster. A controller waits for the others
@@ -19,6 +20,9 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	}
 	if c := &n.o.Config.Node; n.quorum != nil && n.disks.ClusterID() == "" && len(c.Voters) == 0 && !c.Standalone {
 		id, err := membership.AskForCluster(ctx, n.links.FindLeader, n.log)
+		if err == nil {
+			err = n.o.HostName.CompareBeforeJoining(ctx, func() (*metadata.Image, error) { return n.links.FetchImage(ctx, nil) })
+		}
 		if err == nil {
 			err = n.disks.Claim(id)
 		}

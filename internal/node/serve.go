@@ -25,7 +25,7 @@ func ChooseHostName(ctx context.Context, cfg *config.Config, log *zap.Logger) *h
 func Serve(ctx context.Context, o Options) (wait func() error, err error) {
 	n, err := Start(ctx, o)
 	if errors.Is(err, hostname.ErrChanged) {
-		o.Logger.Info("starting again with the host name under which this broker is registered")
+		o.Logger.Info("starting again with the host name under which this node is registered")
 		n, err = Start(ctx, o)
 	}
 	if err != nil {

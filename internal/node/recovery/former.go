@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/server/hostname"
 )
 
 // FormerListeners returns the hosts that a node has advertised, as far as its directories tell. Those of the broker come first.
@@ -17,14 +18,7 @@ func FormerListeners(fsys vfs.FS, node *config.Node) (former []metadata.Listener
 	log := filepath.Join(node.MetadataLogDir, model.ClusterMetadataTopic+"-0")
 	// A log without a cluster id has only been formatted, so nobody has seen its addresses.
 	if stored, err := quorum.Salvage(fsys, log, node.ID); err == nil && stored.Image.ClusterID() != "" {
-		if b := stored.Image.Broker(node.ID); b != nil {
-			former = append(former, b.Listeners...)
-		}
-		for _, c := range stored.Image.Controllers() {
-			if c.Member.Node() == node.ID {
-				former = append(former, c.Listeners...)
-			}
-		}
+		former = hostname.Registered(stored.Image, node.ID)
 	}
 	add := func(listener, address string) {
 		if host, _, err := net.SplitHostPort(address); err == nil {

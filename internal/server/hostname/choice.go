@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -65,8 +66,9 @@ func Choose(ctx context.Context, o Options) *Choice {
 
 // adopt takes the first former host that is the machine's name, with or without a domain. Any other may be another machine's.
 func (c *Choice) adopt(former []metadata.Listener) {
+	machine := strings.ToLower(c.state.Machine)
 	for _, l := range former {
-		if slices.Contains(c.listeners, l.Name) && strings.HasPrefix(l.Host+".", c.state.Machine+".") {
+		if slices.Contains(c.listeners, l.Name) && strings.HasPrefix(strings.ToLower(l.Host)+".", machine+".") {
 			c.state.Name = l.Host
 			c.state.Fixed = l.Host == c.state.Machine
 			return
@@ -98,7 +100,7 @@ func (c *Choice) Save() {
 }
 
 // ErrChanged means that the node must start again with the same Choice. That happens only once.
-var ErrChanged = errors.New("the broker is registered under another name of this machine")
+var ErrChanged = errors.New("the node is registered under another name of this machine")
 
 // Compare takes the name from the broker's registration, which may be nil. The directories do not show that name if they are
 // Kafka's, or if they replace a lost disk. The node calls it before it registers again.
@@ -106,10 +108,28 @@ func (c *Choice) Compare(ctx context.Context, registered *metadata.Broker) error
 	if c == nil || c.state.Compared {
 		return nil
 	}
-	chosen := c.state.Name
-	if registered != nil {
-		c.adopt(registered.Listeners)
+	if registered == nil {
+		return c.compare(ctx, nil)
 	}
+	return c.compare(ctx, registered.Listeners)
+}
+
+// CompareBeforeJoining is Compare for a controller that is about to join a dynamic quorum with an empty disk. It gets the metadata
+// log only once the leader can dial it, which may work only under its former name. So it has to fetch the metadata itself.
+func (c *Choice) CompareBeforeJoining(ctx context.Context, fetch func() (*metadata.Image, error)) error {
+	if c == nil || c.state.Compared {
+		return nil
+	}
+	img, err := fetch()
+	if err != nil {
+		return fmt.Errorf("ask the controllers for this node's former host name: %w", err)
+	}
+	return c.compare(ctx, Registered(img, c.o.Config.Node.ID))
+}
+
+func (c *Choice) compare(ctx context.Context, registered []metadata.Listener) error {
+	chosen := c.state.Name
+	c.adopt(registered)
 	if c.state.Name != chosen {
 		c.resolve(ctx)
 	}

@@ -172,6 +172,21 @@ func TestNameFollowsAMove(t *testing.T) {
 	require.Equal(t, "new-container", n.start(zone{}))
 }
 
+// A machine without a name server is never told that its old name has gone.
+func TestNameFollowsTheHostsFileWithoutANameServer(t *testing.T) {
+	const corrected = "kafka1.test.example"
+	n := newNode(t)
+	n.start(working)
+	require.Equal(t, corrected, n.start(zone{short: {address}, address: {corrected}, corrected: {address}, full: {}}))
+}
+
+func TestKafkasNameStaysOnAMachineNamedInUpperCase(t *testing.T) {
+	n := newNode(t)
+	n.Machine = "KAFKA1"
+	n.registered = brokerAt(full)
+	require.Equal(t, full, n.start(zone{"KAFKA1": {}}))
+}
+
 func TestDamagedFileIsPassedOver(t *testing.T) {
 	n := newNode(t)
 	n.start(broken)

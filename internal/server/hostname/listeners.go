@@ -5,7 +5,21 @@ import (
 	"strings"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
+
+// Registered returns the listeners that an image has for a node, the broker's first.
+func Registered(img *metadata.Image, node int32) (listeners []metadata.Listener) {
+	if b := img.Broker(node); b != nil {
+		listeners = append(listeners, b.Listeners...)
+	}
+	for _, c := range img.Controllers() {
+		if c.Member.Node() == node {
+			listeners = append(listeners, c.Listeners...)
+		}
+	}
+	return listeners
+}
 
 // withoutHost returns the names of the listeners for which the package config has filled in the machine's name.
 func withoutHost(cfg *config.Config) (names []string) {

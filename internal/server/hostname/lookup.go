@@ -20,14 +20,20 @@ func lookUp(ctx context.Context, r Resolver, machine, previous string) (string, 
 	if err != nil || len(addresses) == 0 {
 		return previous, err
 	}
+	var previousErr error
 	if previous != machine && isFullName(previous) {
-		if valid, err := leadsTo(ctx, r, previous, addresses...); valid || err != nil {
+		valid, err := leadsTo(ctx, r, previous, addresses...)
+		if valid {
 			return previous, err
 		}
+		previousErr = err
 	}
 	firstIPv4 := slices.IndexFunc(addresses, func(a string) bool { return !strings.Contains(a, ":") })
 	name, err := canonicalName(ctx, r, addresses[max(0, firstIPv4)]) // Java prefers IPv4.
+	hasFullName := isFullName(name) && !isLoopback(name)
 	switch {
+	case previousErr != nil && !hasFullName:
+		return previous, previousErr
 	case err != nil && slices.Contains(addresses, previous):
 		return previous, err
 	case err != nil, isLoopback(name):

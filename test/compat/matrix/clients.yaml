@@ -50,9 +50,7 @@
 - name: kafka-go
   about: segmentio/kafka-go 0.4.51, its own test suite
   product: segmentio/kafka-go 0.4.51 (Go)
-  caveat: Its tests of transaction requests skip themselves on Kafka 3.0 and later. Its reader repeats records or panics
-    at batches without records. Compaction leaves those, as in Kafka. kbroker also sends one if the last records of a log were given up,
-    or if a restored log ends in a gap.
+  caveat: Its tests of transaction requests skip themselves on Kafka 3.0 and later.
   runner: go tests
   with:
     module: &kafka-go github.com/segmentio/kafka-go@v0.4.51

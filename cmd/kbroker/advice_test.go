@@ -63,7 +63,7 @@ func checkSuggestion(t *testing.T, c *cobra.Command, words []string, where strin
 		name, isFlag := strings.CutPrefix(word, "--")
 		name, _, _ = strings.Cut(strings.Split(name, "%")[0], "=")
 		switch {
-		case word == "kbroker", word == "|", word == "#":
+		case word == "kbroker", word == "|", word == "#", word == "--": // What follows -- is an argument, even if it looks like a flag.
 			return
 		case isFlag:
 			assert.True(t, name == "help" || c.Flag(name) != nil, "%s: no flag %s", where, word)

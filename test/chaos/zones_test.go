@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/test/internal/apps"
 	"github.com/kbroker/kbroker/test/internal/kit"
 	"github.com/kbroker/kbroker/test/internal/netns"
+	"github.com/kbroker/kbroker/test/manual"
 )
 
 var zoneCases = flag.String("chaos.zones", "", "run the faults of a cluster in three zones whose names match, such as kill-zone")
@@ -38,6 +39,8 @@ type zoneFault struct {
 	oneBroker bool
 	// replacedWithin is the target for the last faulty broker to leave every ISR.
 	replacedWithin time.Duration
+	// longerBackoff gives Java's consumers without a group the settings that the manual recommends against frozen brokers.
+	longerBackoff bool
 }
 
 var zoneFaults = map[string]zoneFault{
@@ -48,7 +51,7 @@ var zoneFaults = map[string]zoneFault{
 	"power-broker":       {do: (*failingZone).losePower, replacedWithin: 4 * time.Second, oneBroker: true},
 	"power-zone":         {do: (*failingZone).losePower, replacedWithin: 4 * time.Second},
 	"power-controller":   {do: (*failingZone).losePower, replacedWithin: defaultSession, withController: true},
-	"freeze-zone":        {do: (*failingZone).freeze, replacedWithin: 4 * time.Second},
+	"freeze-zone":        {do: (*failingZone).freeze, replacedWithin: 4 * time.Second, longerBackoff: true},
 	"cut-off-zone":       {do: (*failingZone).cutOff, replacedWithin: 4 * time.Second},
 	"cut-off-controller": {do: (*failingZone).cutOff, replacedWithin: defaultSession, withController: true},
 	"cut-link":           {do: (*failingZone).cutLink},
@@ -63,7 +66,7 @@ type failingZone struct {
 	faulty      []*kafka.Node
 }
 
-// Applications with default settings must work again while the fault lasts. No acknowledged record may be lost or doubled, every
+// Applications must work again while the fault lasts. No acknowledged record may be lost or doubled, every
 // table must be right, and no healthy broker may be evicted.
 func TestZoneFails(t *testing.T) {
 	if *zoneCases == "" {
@@ -81,7 +84,11 @@ func TestZoneFails(t *testing.T) {
 			z.zone = active
 		}
 		t.Logf("the fault is in zone %s, and the active controller in zone %s", z.zone, active)
-		z.StartApplications(z.zone, libraries)
+		var javaSettings []string
+		if z.longerBackoff {
+			javaSettings = manual.OpenPart(t, "deploy/zones.md").Listing("What a loss costs")
+		}
+		z.StartApplications(z.zone, libraries, javaSettings...)
 		z.faulty = z.In(z.zone)
 		if z.oneBroker {
 			z.faulty = []*kafka.Node{z.Node(z.AwaitInSync()[apps.Feed].Partitions[0].Leader)}

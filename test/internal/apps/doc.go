@@ -1,5 +1,6 @@
 // Package apps measures a fault where users feel it. It runs applications with the Java client, librdkafka and franz-go against
-// real nodes, and records when each gets its work done. The clients keep their default settings, and the brokers their default timeouts.
+// real nodes, and records when each gets its work done. The clients keep their default settings unless a test passes others,
+// and the brokers keep their default timeouts.
 //
 // Each library has these applications, and each application has a client of its own:
 //

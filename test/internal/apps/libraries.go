@@ -65,7 +65,8 @@ func java(t *testing.T, source string) Library {
 	javac := kafka.Command(t.Context(), "javac", append(lint.JavacFlags(source), "-d", dir, "-cp", classpath, source)...)
 	require.NoError(t, kafka.Run(javac, io.Discard))
 	return Library{"java", writers, func(ctx context.Context, bootstrap string, r *Run) error {
-		return r.follow(kafka.Java(ctx, classpath, "Applications", bootstrap, r.cacheZone("java"), fmt.Sprint(r.pace().Milliseconds())))
+		args := append([]string{bootstrap, r.cacheZone("java"), fmt.Sprint(r.pace().Milliseconds())}, r.javaSettings...)
+		return r.follow(kafka.Java(ctx, classpath, "Applications", args...))
 	}}
 }
 

@@ -125,8 +125,10 @@ func (z *Zones) Outside(zone string) []*kafka.Node {
 }
 
 // StartApplications returns once all applications work. Unless leaders is empty, that zone leads everything but the table.
-func (z *Zones) StartApplications(leaders string, libraries []Library) {
+// Java's consumers without a group get javaSettings, which have the form key=value.
+func (z *Zones) StartApplications(leaders string, libraries []Library, javaSettings ...string) {
 	r := newRun(z.Cluster, libraries)
+	r.javaSettings = javaSettings
 	z.Run("topic create %s --partitions 9 --config cleanup.policy=compact --config segment.ms=10000 "+
 		"--config min.cleanable.dirty.ratio=0.01", Table)
 	r.caches = map[string]*cache{}

@@ -133,7 +133,7 @@ const pageIntroduction = `# Benchmark results
 const readsIntroduction = `
 ## The read side
 
-[These loads](benchmarks.md#the-read-side) run on one node. Without TLS, nearly all of the time for a backlog goes into sendfile.
+[These loads](benchmarks.md#the-read-side) run on one node. Without TLS, most of the time for a backlog goes into sendfile.
 
 `
 

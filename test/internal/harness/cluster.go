@@ -140,6 +140,7 @@ func (c *Cluster) Client(opts ...kgo.Opt) *kgo.Client {
 			seeds = append(seeds, HostOf(id)+":9092")
 		}
 	}
+	slices.Sort(seeds) // Tests that ask the first seed of several clients expect the same broker each time.
 	cl, err := kgo.NewClient(slices.Concat([]kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(c.Dial)}, c.ClientOptions, opts)...)
 	require.NoError(c, err)
 	return cl

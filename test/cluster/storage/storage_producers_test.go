@@ -14,13 +14,14 @@ import (
 )
 
 // All producers write last week's timestamps. The follower fetches one batch at a time, so the retried one is not in its last response.
+// Its broker does not restart, because a log that opens before the clocks are compared keeps all producers until its first check.
 func TestFollowerThatCatchesUpKnowsTheProducersOfItsLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const expired, retrying, other = 1, 2, 3
 		c := harness.NewCluster(t, harness.ThreeCombined, append([]string{"replica.fetch.max.bytes=1", "log.retention.ms=-1"}, harness.RareHeartbeats...)...)
 		defer c.Close()
 		c.CreateTopic("t", 1, 3)
-		c.Reorder(1, 2, 3)
+		c.Reorder(1, 2)
 		client := c.Client()
 		defer client.Close()
 		produce := func(leader int, producer int64) (offset int64) {
@@ -37,13 +38,10 @@ func TestFollowerThatCatchesUpKnowsTheProducersOfItsLeader(t *testing.T) {
 			require.Zero(t, resp.Topics[0].Partitions[0].ErrorCode)
 			return resp.Topics[0].Partitions[0].BaseOffset
 		}
-		require.NoError(t, c.Nodes[3].Stop())
 		produce(1, expired)
 		time.Sleep(11 * time.Minute) // The leader looks for expired producers every ten minutes.
 		first := produce(1, retrying)
 		produce(1, other)
-		require.NoError(t, c.Nodes[3].Start())
-		c.AwaitInSync()
 		c.Reorder(3, 1, 2)
 		require.Equal(t, first, produce(3, retrying), "the retry is recognized")
 

@@ -63,6 +63,8 @@ func run(ctx context.Context) error {
 }`
 )
 
+const undo = "Undo a bad deploy"
+
 func TestTheManualsExamplesKeepATableRight(t *testing.T) {
 	if !*enabled {
 		t.Skip("run make tables")
@@ -86,7 +88,6 @@ func TestTheManualsExamplesKeepATableRight(t *testing.T) {
 	c.abortWrites()
 	c.requireCaches(examples, want)
 
-	const undo = "Undo a bad deploy"
 	const printedTime = "2026-01-31T12:00:00Z"
 	deployed := time.Now().UTC().Format(time.RFC3339Nano)
 	c.produce("prices", 0, 300, "-")
@@ -109,6 +110,12 @@ func TestTheManualsExamplesKeepATableRight(t *testing.T) {
 	c.Run("topic delete before")
 	c.page = manual.OpenPart(t, "start/tables.md")
 	require.Regexp(t, "warning: .*compact", c.follow(undo, printedTime, deployed), "it is now too late to undo the deploy")
+
+	c.Run("topic delete before")
+	c.undoWithoutRecords(t)
+	c.Run("topic create before -c cleanup.policy=compact")
+	c.undoWithoutRecords(t)
+	require.ElementsMatch(t, want, strings.Fields(c.pipe("", `consume prices --table --format %k=%v\n`)))
 }
 
 type exampleCluster struct {
@@ -143,14 +150,26 @@ func (c exampleCluster) requireCaches(examples [][]string, want []string) {
 
 // follow runs the next block of commands under a heading. The replacements are pairs of a printed text and the one to use.
 func (c exampleCluster) follow(heading string, replacements ...string) (output string) {
-	shell := kit.Program{Path: "sh", Dir: c.dir, Env: []string{"KBROKER=" + c.Binary, "KBROKER_BOOTSTRAP=" + c.Bootstrap()}}
-	replacer := strings.NewReplacer(append(replacements, "kbroker ", `"$KBROKER" `)...)
+	replacer := strings.NewReplacer(replacements...)
 	for _, line := range c.page.Commands(heading) {
-		printed, err := shell.CombinedOutput(c.T.Context(), "-c", replacer.Replace(line))
+		printed, err := c.shell(replacer.Replace(line))
 		require.NoError(c.T, err)
 		output += printed
 	}
 	return output
+}
+
+func (c exampleCluster) shell(line string) (string, error) {
+	shell := kit.Program{Path: "sh", Dir: c.dir, Env: []string{"KBROKER=" + c.Binary, "KBROKER_BOOTSTRAP=" + c.Bootstrap()}}
+	return shell.CombinedOutput(c.T.Context(), "-c", strings.ReplaceAll(line, "kbroker ", `"$KBROKER" `))
+}
+
+// undoWithoutRecords goes on although the copy is missing or empty. The command that deletes keys has to refuse.
+func (c exampleCluster) undoWithoutRecords(t *testing.T) {
+	page := manual.OpenPart(t, "start/tables.md")
+	page.Commands(undo) // This block would make the copy.
+	_, err := c.shell(strings.Join(page.Commands(undo), "\n"))
+	require.Error(t, err)
 }
 
 func (c exampleCluster) abortWrites() {

@@ -35,6 +35,7 @@ type zoneEvent struct {
 var zoneEvents = map[string]zoneEvent{
 	"restart":                 {do: restartZoneByZone},
 	"join-and-drain":          {do: joinAndDrain},
+	"interrupted-moves":       {do: interruptMoves},
 	"no-controllers":          {do: loseControllers},
 	"no-controllers-one-rack": {do: loseControllers, settings: []string{"broker.rack=only"}},
 	"no-controllers-no-racks": {do: loseControllers, settings: []string{"broker.rack="}},

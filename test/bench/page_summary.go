@@ -45,7 +45,7 @@ The lead is larger for [many small writes](` + resultsPage + `#many-small-writes
 
 ## Where Kafka wins
 
-- With small compressed records on one node, the lead in CPU time can vanish, and Kafka can reach the higher rate.
+- On one node, with small compressed records or large uncompressed ones, the lead in CPU time can vanish, and Kafka can reach the higher rate.
 - Compacting a single [small log](` + resultsPage + `#small-logs) writes more bytes than on Kafka.
 `
 	idleMemory = `

@@ -92,6 +92,7 @@ func TestTheManualsExamplesKeepATableRight(t *testing.T) {
 	deployed := time.Now().UTC().Format(time.RFC3339Nano)
 	c.produce("prices", 0, 300, "-")
 	c.produce("prices", 600, 2500, "bad")
+	c.pipe(`{"key": "", "value": "bad"}`, "produce prices --format json --partitioner java")
 	require.NotContains(t, c.follow(undo, printedTime, deployed), "warning")
 	c.follow(undo)
 	require.ElementsMatch(t, want, strings.Fields(c.pipe("", `consume prices --table --format %k=%v\n`)))

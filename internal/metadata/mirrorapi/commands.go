@@ -204,4 +204,4 @@ type Exposure struct {
 // NotCopied is what creation and promotion remind the operator of.
 const NotCopied = "ACLs, users, quotas, transactional ids and the offsets of share groups are not copied; " +
 	"'kbroker export' and 'kbroker apply' move ACLs and quotas. " +
-	"A restart is not enough to move an exactly-once Flink job; see \"Flink and Spark\" in the manual"
+	"A restart is not enough to move an exactly-once Flink job; see 'kbroker docs operate/flink-spark'"

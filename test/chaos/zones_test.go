@@ -39,7 +39,8 @@ type zoneFault struct {
 	oneBroker bool
 	// replacedWithin is the target for the last faulty broker to leave every ISR.
 	replacedWithin time.Duration
-	// longerBackoff gives Java's consumers without a group the settings that the manual recommends against frozen brokers.
+	// longerBackoff gives Java's clients the settings that the manual recommends against silent brokers. With their defaults they
+	// can outlast silentPatience, also on Apache Kafka.
 	longerBackoff bool
 }
 
@@ -48,9 +49,9 @@ var zoneFaults = map[string]zoneFault{
 	"kill-zone":          {do: (*failingZone).kill, replacedWithin: 2 * time.Second},
 	"kill-controller":    {do: (*failingZone).kill, replacedWithin: 4 * time.Second, withController: true},
 	"kill-during-drain":  {do: (*failingZone).killDuringDrain, replacedWithin: 2 * time.Second},
-	"power-broker":       {do: (*failingZone).losePower, replacedWithin: 4 * time.Second, oneBroker: true},
-	"power-zone":         {do: (*failingZone).losePower, replacedWithin: 4 * time.Second},
-	"power-controller":   {do: (*failingZone).losePower, replacedWithin: defaultSession, withController: true},
+	"power-broker":       {do: (*failingZone).losePower, replacedWithin: 4 * time.Second, oneBroker: true, longerBackoff: true},
+	"power-zone":         {do: (*failingZone).losePower, replacedWithin: 4 * time.Second, longerBackoff: true},
+	"power-controller":   {do: (*failingZone).losePower, replacedWithin: defaultSession, withController: true, longerBackoff: true},
 	"freeze-zone":        {do: (*failingZone).freeze, replacedWithin: 4 * time.Second, longerBackoff: true},
 	"cut-off-zone":       {do: (*failingZone).cutOff, replacedWithin: 4 * time.Second},
 	"cut-off-controller": {do: (*failingZone).cutOff, replacedWithin: defaultSession, withController: true},

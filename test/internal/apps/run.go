@@ -42,7 +42,7 @@ type Run struct {
 	running sync.WaitGroup
 	// caches has the cache of each library by the application's name. It is empty unless the cluster is in zones.
 	caches map[string]*cache
-	// javaSettings are for Java's consumers without a group, as key=value.
+	// javaSettings are for all Java clients, as key=value.
 	javaSettings []string
 
 	mu        sync.Mutex

@@ -125,7 +125,7 @@ func (z *Zones) Outside(zone string) []*kafka.Node {
 }
 
 // StartApplications returns once all applications work. Unless leaders is empty, that zone leads everything but the table.
-// Java's consumers without a group get javaSettings, which have the form key=value.
+// All Java clients get javaSettings, which have the form key=value.
 func (z *Zones) StartApplications(leaders string, libraries []Library, javaSettings ...string) {
 	r := newRun(z.Cluster, libraries)
 	r.javaSettings = javaSettings

@@ -16,12 +16,12 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
  * The applications of the Java client, which ../doc.go describes. The arguments are the brokers' addresses, the zone of the
- * cache or nothing, the milliseconds between two records, and any settings for the consumers without a group, as key=value.
+ * cache or nothing, the milliseconds between two records, and any settings for all clients, as key=value.
  */
 public final class Applications {
     private final Duration pace;
     private final String brokers;
-    private final Map<String, Object> grouplessSettings = new HashMap<>();
+    private final Map<String, Object> commonSettings = new HashMap<>();
 
     private Applications(String brokers, Duration pace) {
         this.pace = pace;
@@ -32,7 +32,7 @@ public final class Applications {
         Applications all = new Applications(args[0], Duration.ofMillis(Long.parseLong(args[2])));
         for (String setting : List.of(args).subList(3, args.length)) {
             String[] keyAndValue = setting.split("=", 2);
-            all.grouplessSettings.put(keyAndValue[0], keyAndValue[1]);
+            all.commonSettings.put(keyAndValue[0], keyAndValue[1]);
         }
         new Thread(() -> all.produce("java-producer")).start();
         new Thread(() -> all.transact("java-transactions", Applications::commitNumbered)).start();
@@ -49,6 +49,7 @@ public final class Applications {
 
     private Map<String, Object> withBrokers(Map<String, Object> settings) {
         Map<String, Object> all = new HashMap<>(settings);
+        all.putAll(commonSettings);
         all.put("bootstrap.servers", brokers);
         return all;
     }
@@ -114,7 +115,6 @@ public final class Applications {
     private void cache(String name, String zone) {
         Map<String, Object> settings =
             withBrokers(Map.of("client.rack", zone, "isolation.level", "read_committed", "auto.offset.reset", "earliest"));
-        settings.putAll(grouplessSettings);
         KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
         consumer.assign(consumer.partitionsFor("table").stream().map(p -> new TopicPartition(p.topic(), p.partition())).toList());
         while (true) {
@@ -127,9 +127,6 @@ public final class Applications {
     private void consume(String name, Map<String, Object> ownSettings) {
         boolean inGroup = ownSettings.containsKey("group.id");
         Map<String, Object> settings = withBrokers(ownSettings);
-        if (!inGroup) {
-            settings.putAll(grouplessSettings);
-        }
         KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         if (inGroup) {
             consumer.subscribe(List.of("feed"));

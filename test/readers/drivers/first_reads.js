@@ -46,11 +46,20 @@ async function consume(id, [topic, isolation, , pauseMs, slowMs]) {
   });
   running.set(id, consumer);
   let next = 0;
-  // A member that joins again, as after the loss of its coordinator, goes back to the group's offset. An application that keeps
-  // a table in memory knows its own position, and continues there.
-  consumer.on(consumer.events.GROUP_JOIN, () => {
+  /** @returns {void} */
+  function seekToNext() {
     if (next > 0) {
       consumer.seek({ topic, partition: 0, offset: String(next) });
+    }
+  }
+  // A member that joins again, as after the loss of its coordinator, goes back to the group's offset. An application that keeps
+  // a table in memory knows its own position, and continues there.
+  consumer.on(consumer.events.GROUP_JOIN, seekToNext);
+  // If KafkaJS learns of a new leader in the middle of a batch, it fetches from there meanwhile, and can deliver the batch's last
+  // record twice. That also happens on Apache Kafka. This seek does not change the position, but discards such a response.
+  consumer.on(consumer.events.END_BATCH_PROCESS, ({ payload }) => {
+    if (payload.batchSize > 0) {
+      seekToNext();
     }
   });
   await consumer.connect();

@@ -244,20 +244,21 @@ func (p *Partition) ReadyForCopy(now time.Time) bool {
 	}
 	behind, _ := backlog(log, l.End)
 	o := log.Offsets()
+	uploadFrom := max(l.End, o.LogStart) // Retention may delete the awaited records before they are uploaded.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.upload.err != nil || p.mu.upkeep.err != nil || !p.m.o.Store.Responsive() {
 		return true
 	}
 	// Below min.insync.replicas, the newest records cannot become stable without the new replica.
-	if now.Sub(t.copyAsked) >= copyPause && behind > l.dataBytes/copyShare && o.LastStable > max(l.End, o.LogStart) {
+	if now.Sub(t.copyAsked) >= copyPause && behind > l.dataBytes/copyShare && o.LastStable > uploadFrom {
 		t.copyAsked, t.copyUpTo = now, o.LastStable
 		t.forceUpTo = max(t.forceUpTo, o.LastStable)
 		p.Wake()
 	}
-	if l.End >= t.copyUpTo || now.Sub(t.copyAsked) >= maxCopyWait {
+	if uploadFrom >= t.copyUpTo || now.Sub(t.copyAsked) >= maxCopyWait {
 		return true
 	}
-	next, sealed := log.NextSegment(max(l.End, o.LogStart))
+	next, sealed := log.NextSegment(uploadFrom)
 	return sealed && next > o.LastStable && now.Sub(t.copyAsked) >= time.Second
 }

@@ -156,10 +156,8 @@ func (b *shapeBuilder) build(ctx context.Context, s shape) error {
 	if err := errors.Join(b.write(ctx, s.name, first.entries()), b.write(ctx, s.untouched(), s.entries())); err != nil {
 		return err
 	}
-	for setting := range strings.FieldsSeq(s.config) { // only now, so that a pause between the writes changes nothing
-		if err := b.command(ctx, "config", "alter", "topic", s.name, "--set", setting); err != nil {
-			return err
-		}
+	if err := b.configure(ctx, s); err != nil { // only now, so that a pause between the writes changes nothing
+		return err
 	}
 	if s.finish != nil {
 		if err := s.finish(b, ctx, first); err != nil {
@@ -170,6 +168,19 @@ func (b *shapeBuilder) build(ctx context.Context, s shape) error {
 		return err
 	}
 	return eventually(ctx, func() error { return b.checkRemoved(ctx, s.name, s.entries()) })
+}
+
+// configure applies all settings in one request. A pass that saw the short delete.retention.ms without the short segment.ms would
+// keep the tombstones for a week.
+func (b *shapeBuilder) configure(ctx context.Context, s shape) error {
+	if s.config == "" {
+		return nil
+	}
+	args := []string{"config", "alter", "topic", s.name}
+	for setting := range strings.FieldsSeq(s.config) {
+		args = append(args, "--set", setting)
+	}
+	return b.command(ctx, args...)
 }
 
 // writeAgain writes the entries from an offset on, once the first removal shows that the idle log was compacted.

@@ -90,9 +90,10 @@ func TestTheManualsExamplesKeepATableRight(t *testing.T) {
 
 	const printedTime = "2026-01-31T12:00:00Z"
 	deployed := time.Now().UTC().Format(time.RFC3339Nano)
+	c.pipe(`{"key": "key500", "value": "bad", "timestamp": "2020-01-01T00:00:00Z"}`, "produce prices --format json")
 	c.produce("prices", 0, 300, "-")
 	c.produce("prices", 600, 2500, "bad")
-	c.pipe(`{"key": "", "value": "bad"}`, "produce prices --format json --partitioner java")
+	c.pipe(`[{"key": "", "value": "bad"}, {"key": "NULL", "value": "bad"}]`, "produce prices --format json --partitioner java")
 	require.NotContains(t, c.follow(undo, printedTime, deployed), "warning")
 	c.follow(undo)
 	require.ElementsMatch(t, want, strings.Fields(c.pipe("", `consume prices --table --format %k=%v\n`)))

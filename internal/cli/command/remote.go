@@ -119,6 +119,9 @@ func (r *Remote) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 	all := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.ClientID("kbroker-cli"), kgo.DialTimeout(dialTimeout), kgo.RetryTimeout(r.Timeout),
 		kgo.RequestRetries(requestRetries),
+		// If a broker closes a new connection, the client assumes that TLS or SASL is missing, and gives up. But a broker that is
+		// killed does the same. The ping below is never repeated, so it still reports wrong settings at once.
+		kgo.AlwaysRetryEOF(),
 	}
 	all = append(all, r.destination.access...)
 	all, err := rememberTimeouts(append(all, r.Client...))

@@ -131,6 +131,7 @@ func (s *session) applyCommonProperties(clientID string) error {
 	s.clientOptions = append([]kgo.Opt{
 		kgo.Dialer(dial), kgo.ClientID(s.properties.take("client.id", clientID)), kgo.DisableClientMetrics(),
 		kgo.RetryTimeout(s.timeout),
+		kgo.AlwaysRetryEOF(), // Kafka's tools also repeat a request if its broker is killed before the connection's first response.
 		kgo.RequestTimeoutOverhead(min(max(millis(request), time.Second), 15*time.Minute)),
 		kgo.ProduceRequestTimeout(max(millis(request), pollInterval)),
 		kgo.MetadataMinAge(pollInterval), kgo.MetadataMaxAge(min(max(millis(maxAge), pollInterval), time.Hour)),

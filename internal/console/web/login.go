@@ -45,6 +45,7 @@ func (s *Server) newClient(login sasl.Mechanism, more ...kgo.Opt) (*kgo.Client, 
 		more = append(more, kgo.SASL(login))
 	}
 	defaults := []kgo.Opt{kgo.SeedBrokers(s.o.Seed), kgo.Dialer(s.o.Dial), kgo.ClientID(clientID), kgo.DisableClientMetrics(),
+		kgo.AlwaysRetryEOF(), // The listener is known, so a new connection that closes means a lost broker, not missing TLS or SASL.
 		kgo.MetadataMinAge(250 * time.Millisecond), kgo.RequestRetries(3), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond })}
 	return kgo.NewClient(append(defaults, more...)...)
 }

@@ -101,6 +101,7 @@ java kafka.tools.StorageTool format --standalone --cluster-id AAAAAAAAQACAAAAAAA
 java kafka.Kafka server.properties &
 ./kbroker health --wait 5m
 ./kbroker broker list >brokers
+./kbroker topic create orders
 seq 3 | ./kbroker produce orders
 kill $!
 wait`

@@ -216,8 +216,13 @@ class Consumer {
     return [...this.assigned].sort();
   }
 
+  /**
+   * Commits only the partitions that the member still has. Confluent's client returns before the broker has answered, so the old
+   * position in a partition that has changed hands could overwrite what the new owner commits next.
+   */
   async commit() {
-    const places = [...this.positions].map(([partition, offset]) => ({ topic: this.group, partition, offset: String(offset) }));
+    const owned = [...this.positions].filter(([partition]) => this.partitions().includes(partition));
+    const places = owned.map(([partition, offset]) => ({ topic: this.group, partition, offset: String(offset) }));
     await this.client.commitOffsets(places);
   }
 

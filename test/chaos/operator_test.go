@@ -74,8 +74,10 @@ var brokerMistakes = []mistake{
 	{"log.retention.bytes=1", &rig.Policy{MinRecords: 1}},
 	{"log.cleanup.policy=compact", &rig.Policy{Compact: true}},
 	{setting: "log.cleaner.enable=false"},
-	{setting: "log.dirs=DISK"},
+	{setting: onlyFirstDisk},
 }
+
+const onlyFirstDisk = "log.dirs=DISK"
 
 // misconfigureBroker runs a node with another config for a while, as a follower. A leader's defaults are the topic's, so what it
 // removes is no fault. On a busy machine, an election may make the node one.
@@ -86,6 +88,11 @@ func (c *chaos) misconfigureBroker(n *kafka.Node) {
 	c.Assign(c.Placement(c.Except(n), []*kafka.Node{n}))
 	c.Stop(n)
 	c.Progress()
+	if m.setting == onlyFirstDisk {
+		// A broker cannot see a directory that is not in log.dirs, so the erasure time does not cover it. The search includes that
+		// directory again once the node has it back.
+		defer c.SuspendErasureChecks()()
+	}
 	c.Notef("  start it with %s", m.setting)
 	c.Must(n.Configure(strings.ReplaceAll(m.setting, "DISK", rig.Disks(n)[0])))
 	printed := len(n.Output())
@@ -97,9 +104,9 @@ func (c *chaos) misconfigureBroker(n *kafka.Node) {
 	led := strings.Contains(n.Output()[printed:], "became the leader of partitions")
 	c.Must(os.WriteFile(n.ConfigFile(), original, 0o600))
 	c.Start(n)
+	c.AwaitInSync()
 	if led && m.allows != nil {
 		c.T.Logf("action %d: node %d was elected while it ran with %s, so that setting has applied", c.step, n.ID, m.setting)
-		c.AwaitInSync()
 		c.Paused(func() {
 			for _, t := range c.Topics {
 				t.AcceptRemovals(*m.allows)

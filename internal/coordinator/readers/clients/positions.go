@@ -91,7 +91,7 @@ func (t *Tracker) Served(p *Partition, f *Fetch) {
 		at = t.follow(p, f)
 	}
 	if begins {
-		at.beganMs, at.mayFillCopy = f.NowMs, f.Offset <= f.LogStart || p.stoppedAt(f, f.NowMs)
+		at.beganMs, at.mayFillCopy = f.NowMs, f.Offset <= f.LogStart || p.stoppedAt(f, f.FirstRecord, f.NowMs)
 	}
 	at.advance(f)
 }
@@ -126,11 +126,10 @@ func (p *Partition) isReadingOn(f *Fetch) bool {
 	return at != nil && at.mayFillCopy && f.Offset >= at.stop.To
 }
 
-// stoppedAt reports whether a read with the same client id had ended at the offset of a Fetch by a given time. The host does not
-// matter, because a container gets a new address when it restarts.
-func (p *Partition) stoppedAt(f *Fetch, byMs int64) bool {
+// stoppedAt reports whether a read with the same client id had ended at the offset of a Fetch by a given time, or between that
+// offset and firstRecord. The host does not matter, because a container gets a new address when it restarts.
+func (p *Partition) stoppedAt(f *Fetch, firstRecord, byMs int64) bool {
 	id, name, offset := f.Partition, f.connection().ID, f.Offset
-	firstRecord := f.FirstRecord
 	for c, at := range p.positions {
 		if c.ID == name && at.mayFillCopy && at.stop.AtMs <= byMs && at.stop.Covers(offset, firstRecord) {
 			return true

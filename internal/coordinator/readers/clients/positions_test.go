@@ -59,6 +59,33 @@ func TestOnlyEvidenceOfACopyMakesASureMiss(t *testing.T) {
 	}
 }
 
+// An earlier read has stopped at 30, and compaction has since removed the records from 1 to 29. A new read from the start that an
+// election moves to another broker arrives there with offset 1, like a client that resumes before those records.
+func TestStopBeyondRemovedRecordsIsNoEvidenceSoonAfterAnElection(t *testing.T) {
+	for name, tc := range map[string]struct {
+		offset, sinceElectionMs int64
+		want                    reading.Grade
+	}{
+		"before the removed records":        {1, stepMs, reading.Possible},
+		"before the removed records, later": {1, strangersMs, reading.Skipped},
+		"at the stop":                       {30, stepMs, reading.Skipped},
+	} {
+		w := newWorld(t, 1, false, "cache")
+		w.log = make([]entry, 30)
+		c := w.consumers[0]
+		w.judge(c)
+		w.removeBelow(32)
+		w.crash(0)
+		w.nowMs += tc.sinceElectionMs
+		b := w.brokers[c.broker]
+		f := &Fetch{Client: c.Client, Partition: partition, Offset: tc.offset, FirstRecord: 33, Arrival: true, EpochEnd: -1,
+			Image: b.img, Config: &w.cfg, NowMs: w.nowMs, End: 34}
+		require.Equal(t, Serve, b.Judge(&b.Partition, f))
+		w.pass(stepMs)
+		require.Equal(t, tc.want, w.note(c).Miss.Grade, name)
+	}
+}
+
 func TestReadThatARemovalOvertakesIsASureMiss(t *testing.T) {
 	w := newWorld(t, 1, false, "slow")
 	w.log = make([]entry, 30)

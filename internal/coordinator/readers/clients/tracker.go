@@ -208,11 +208,14 @@ func (v *visit) resume() Verdict {
 
 // hasOldCopy reports whether there is evidence that the client has kept records from before the release. Take one that fetches offset 30
 // after the tombstone at 31 was removed. If its last read ended at 30, it resumes. If that ended at 25, or there was none, it seeks.
+//
+// A stop that lies beyond markers and removed records is weaker evidence, because a new read from the start comes to such a gap too.
 func (v *visit) hasOldCopy() bool {
-	if v.partition.stoppedAt(&v.Fetch, v.removal.ReleasedMs) {
+	if v.partition.stoppedAt(&v.Fetch, v.Offset, v.removal.ReleasedMs) {
 		return !v.readsUnderAnotherAddress()
 	}
-	return (v.isStateful() || v.partition.isReadingOn(&v.Fetch)) && !v.mayHaveBegunElsewhere()
+	stoppedBeyondGap := v.partition.stoppedAt(&v.Fetch, v.FirstRecord, v.removal.ReleasedMs)
+	return (stoppedBeyondGap || v.isStateful() || v.partition.isReadingOn(&v.Fetch)) && !v.mayHaveBegunElsewhere()
 }
 
 // refuse makes a client start over, once every later leader will know of it (C3).

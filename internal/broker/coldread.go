@@ -100,47 +100,6 @@ func (r *replica) coldSource() (s coldSource, ok bool) {
 	return coldSource{r, t}, t != nil && r.b.cold != nil
 }
 
-// readForConsumer reads from the disk or the tier, wherever the next batch is. cold is set if the tier has answered.
-// After a gap it moves the offset of req. The result may have erased records, which consumerView hides.
-func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRequest) (read partition.ReadResult, cold bool, _ error) {
-	gate := r.stored.ReadGate(req.Offset)
-	gate.Enter()
-	defer func() {
-		gate.Leave()
-		read.Records.ReadThrough(gate)
-	}()
-	src, tiered := r.coldSource()
-	if tiered && src.awaitsManifest(req.Offset) {
-		return r.emptyRead(), true, reader.ErrPending
-	}
-	for damagedAt := int64(-1); ; {
-		log := r.log()
-		if tiered && (req.Offset < r.diskFrom() || req.Offset == damagedAt) && req.Offset >= log.LogStartOffset() && log.Err() == nil {
-			res, after, err := r.readCold(src, req)
-			if after > 0 && after >= res.End(req.UpTo) {
-				err = r.passGap(req, &res)
-				return res, true, err
-			}
-			if after == 0 {
-				return res, true, err
-			}
-			req.Offset = after
-			continue
-		}
-		res, err := r.readDisk(next, req)
-		switch {
-		case err == nil:
-			return res, false, nil
-		case tiered && req.Offset != damagedAt && src.replacesDamage(req.Offset, err):
-			damagedAt = req.Offset
-		case !errors.Is(err, partition.ErrBelowLocalStart):
-			return res, false, r.diskReadError(err)
-		case !tiered:
-			return res, false, r.tierMissing()
-		} // The segment has just been dropped.
-	}
-}
-
 // readCold reads the tier. after is positive if there is no batch up to that offset.
 func (r *replica) readCold(src coldSource, req *partition.ReadRequest) (res partition.ReadResult, after int64, err error) {
 	res = r.emptyRead()
@@ -167,15 +126,6 @@ func (r *replica) emptyRead() partition.ReadResult {
 // tierMissing is the error for offsets that are in a tier which the replica is not connected to.
 func (r *replica) tierMissing() error {
 	return fmt.Errorf("%s has its first records in tiered storage, which this broker has not opened: %w", r.tp, reader.ErrUnavailable)
-}
-
-// diskReadError reacts to a failed read of the log, and returns the error for the client.
-func (r *replica) diskReadError(err error) error {
-	if err == nil {
-		return nil
-	}
-	r.stored.HandleError(err)
-	return r.damage.ReadError(err)
 }
 
 // awaitTier handles a partition of a fetch whose records the tier has not delivered. As in Kafka, the request then waits for

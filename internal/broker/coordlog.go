@@ -30,26 +30,6 @@ func (c CoordinatorLog) leader(tp model.TopicPartition, leaderEpoch int32) (*rep
 // SetOwner registers the coordinator of a topic. It checks what clients produce to the topic and reloads afterwards.
 func (c CoordinatorLog) SetOwner(topic string, o coordinator.Owner) { c.b.owners.Store(topic, o) }
 
-// appendFromClient appends the batches of a Produce request. If they go to a coordinator's topic, the coordinator is involved.
-func (r *replica) appendFromClient(batches []byte, acks int16, o partition.AppendOptions, held *wakeups) (appended, error) {
-	var owner coordinator.Owner
-	if model.IsInternalTopic(r.tp.Topic) {
-		registered, _ := r.b.owners.Load(r.tp.Topic)
-		owner, _ = registered.(coordinator.Owner)
-	}
-	if owner == nil {
-		return r.appendAsLeader(batches, acks, o, held)
-	}
-	if err := owner.CheckExternal(batches); err != nil {
-		return appended{}, err
-	}
-	res, err := r.appendAsLeader(batches, acks, o, held)
-	if err == nil {
-		owner.Reload(r.tp.Partition)
-	}
-	return res, err
-}
-
 // Append appends one batch as the leader of the given epoch and returns its last offset. It does not wait for followers,
 // but is refused when fewer than min.insync.replicas are in sync, like any append whose writer asks for all.
 func (c CoordinatorLog) Append(_ context.Context, tp model.TopicPartition, leaderEpoch int32, batch []byte) (int64, error) {

@@ -14,7 +14,8 @@
 //
 //	a produce    produce.go up to the append, commit.go from there to the answer; txnverify.go if it begins a transaction;
 //	             lease.go if the broker may have been replaced
-//	a fetch      fetch.go; fetchwait.go, watch.go and wakeups.go if it waits; coldread.go below the local start
+//	a fetch      fetch.go down to the log; consumerview.go for what a consumer must not see; fetchwait.go, watch.go and wakeups.go
+//	             if it waits; coldread.go below the local start
 //	an election  apply.go, then setRole in replica.go; role.go has the states
 //	a new log    opening.go has the steps, and logwork.go the loop that takes them and deletes logs
 //	a tier       tier.go connects a replica with package tier; tierfollowers.go lets followers skip what is uploaded;

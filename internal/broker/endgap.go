@@ -6,16 +6,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// readDisk is Partition.ReadAfter for a reader that advances only by batches.
-func (r *replica) readDisk(next partition.Position, req *partition.ReadRequest) (partition.ReadResult, error) {
-	log := r.log()
-	res, err := log.ReadAfter(next, *req)
-	if err == nil && res.Len() == 0 && req.MinOneBatch && req.Offset < res.End(req.UpTo) && endsInGap(log, req.Offset) {
-		err = r.passGap(req, &res)
-	}
-	return res, err
-}
-
 // endsInGap reports whether the disk has no batch from an offset on.
 func endsInGap(log *partition.Partition, offset int64) bool {
 	res, err := log.Read(partition.ReadRequest{Offset: offset, MinOneBatch: true, UpTo: partition.LogEnd})

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -245,7 +246,8 @@ func (op *fetchOp) admit(r *replica, p *FetchPartition, res *FetchedPartition, a
 func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition, next partition.Position, first bool) {
 	budget := int(op.req.MaxBytes) - op.bytes
 	if op.req.ReplicaID >= 0 && r.throttlesLeader() {
-		if res.throttled = true; r.shouldThrottle(op.req.ReplicaID) {
+		res.throttled = true
+		if r.shouldThrottle(op.req.ReplicaID) {
 			budget, first = 0, false
 		}
 	}
@@ -273,6 +275,67 @@ func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition,
 		r.noteRead(p.Offset)
 	}
 	res.traffic = &r.topic.traffic
+}
+
+// readForConsumer reads from the disk or the tier, wherever the next batch is. cold is set if the tier has answered.
+// After a gap it moves the offset of req. The result may have erased records, which consumerView hides.
+func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRequest) (read partition.ReadResult, cold bool, _ error) {
+	gate := r.stored.ReadGate(req.Offset)
+	gate.Enter()
+	defer func() {
+		gate.Leave()
+		read.Records.ReadThrough(gate)
+	}()
+	src, tiered := r.coldSource()
+	if tiered && src.awaitsManifest(req.Offset) {
+		return r.emptyRead(), true, reader.ErrPending
+	}
+	for damagedAt := int64(-1); ; {
+		log := r.log()
+		if tiered && (req.Offset < r.diskFrom() || req.Offset == damagedAt) && req.Offset >= log.LogStartOffset() && log.Err() == nil {
+			res, after, err := r.readCold(src, req)
+			if after > 0 && after >= res.End(req.UpTo) {
+				err = r.passGap(req, &res)
+				return res, true, err
+			}
+			if after == 0 {
+				return res, true, err
+			}
+			req.Offset = after
+			continue
+		}
+		res, err := r.readDisk(next, req)
+		switch {
+		case err == nil:
+			return res, false, nil
+		case tiered && req.Offset != damagedAt && src.replacesDamage(req.Offset, err):
+			damagedAt = req.Offset
+		case !errors.Is(err, partition.ErrBelowLocalStart):
+			return res, false, r.diskReadError(err)
+		case !tiered:
+			return res, false, r.tierMissing()
+		} // The segment has just been dropped.
+	}
+}
+
+// readDisk reads the local log for a consumer or a follower. Both advance only by batches, so if compaction has left none between
+// the offset and the end, they get an empty batch that takes them there (endgap.go).
+func (r *replica) readDisk(next partition.Position, req *partition.ReadRequest) (partition.ReadResult, error) {
+	log := r.log()
+	res, err := log.ReadAfter(next, *req)
+	if err == nil && res.Len() == 0 && req.MinOneBatch && req.Offset < res.End(req.UpTo) && endsInGap(log, req.Offset) {
+		err = r.passGap(req, &res)
+	}
+	return res, err
+}
+
+// diskReadError reacts to a failed read of the log, and returns the error for the client.
+func (r *replica) diskReadError(err error) error {
+	if err == nil {
+		return nil
+	}
+	r.stored.HandleError(err)
+	return r.damage.ReadError(err)
 }
 
 // filterMode returns how a consumer gets past offsets without records. A debug consumer needs only READ, so it gets no erased

@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/compute"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -175,6 +176,26 @@ type appended struct {
 
 // end is the exclusive end of the appended records.
 func (a appended) end() int64 { return a.LastOffset + 1 }
+
+// appendFromClient appends the batches of a Produce request. If they go to a coordinator's topic, the coordinator is involved.
+func (r *replica) appendFromClient(batches []byte, acks int16, o partition.AppendOptions, held *wakeups) (appended, error) {
+	var owner coordinator.Owner
+	if model.IsInternalTopic(r.tp.Topic) {
+		registered, _ := r.b.owners.Load(r.tp.Topic)
+		owner, _ = registered.(coordinator.Owner)
+	}
+	if owner == nil {
+		return r.appendAsLeader(batches, acks, o, held)
+	}
+	if err := owner.CheckExternal(batches); err != nil {
+		return appended{}, err
+	}
+	res, err := r.appendAsLeader(batches, acks, o, held)
+	if err == nil {
+		owner.Reload(r.tp.Partition)
+	}
+	return res, err
+}
 
 // appendAsLeader appends client or coordinator batches. With acks -1 it is refused while too few replicas are in sync.
 func (r *replica) appendAsLeader(recs []byte, acks int16, o partition.AppendOptions, held *wakeups) (appended, error) {

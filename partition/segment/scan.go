@@ -177,12 +177,11 @@ func (r *Reader) fill(buf []byte) ([]byte, error) {
 
 // wholeBatches is the size of the whole batches that b begins with.
 func wholeBatches(b []byte) (n int) {
-	for len(b)-n >= record.HeaderSize {
-		h, err := record.ParseHeader(b[n:])
-		if err != nil || h.Size() > int64(len(b)-n) {
+	for batch, cut := range record.Split(b) {
+		if cut != nil {
 			break
 		}
-		n += int(h.Size())
+		n += len(batch)
 	}
 	return n
 }

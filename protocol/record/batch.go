@@ -65,27 +65,39 @@ type Header struct {
 // ParseHeader reads the header from the first HeaderSize bytes of a batch. It refuses impossible values, so that a scan
 // does not follow a garbage length.
 func ParseHeader(b []byte) (Header, error) {
-	if len(b) < HeaderSize {
-		return Header{}, fmt.Errorf("%w: %d bytes are fewer than a header of %d", ErrCorrupt, len(b), HeaderSize)
-	}
 	v := Batch(b)
+	if len(b) < HeaderSize {
+		return Header{}, v.checkHeader()
+	}
 	h := Header{
-		BaseOffset: v.BaseOffset(), Length: int32(binary.BigEndian.Uint32(b[atLength:])), LeaderEpoch: v.LeaderEpoch(), CRC: v.CRC(),
+		BaseOffset: v.BaseOffset(), Length: v.length(), LeaderEpoch: v.LeaderEpoch(), CRC: v.CRC(),
 		Attributes: v.Attributes(), LastOffsetDelta: v.LastOffsetDelta(), BaseTimestamp: v.BaseTimestamp(), MaxTimestamp: v.MaxTimestamp(),
 		ProducerID: v.ProducerID(), ProducerEpoch: v.ProducerEpoch(), BaseSequence: v.BaseSequence(), Count: v.Count(),
 	}
-	switch {
-	case b[atMagic] != Magic:
-		return h, fmt.Errorf("%w: magic %d, only %d is known", ErrCorrupt, int8(b[atMagic]), Magic)
-	case h.Length < HeaderSize-LogOverhead:
-		return h, fmt.Errorf("%w: length %d is less than a header", ErrCorrupt, h.Length)
-	case h.LastOffsetDelta < 0 || h.BaseOffset < 0 || h.BaseOffset+int64(h.LastOffsetDelta) < 0:
-		return h, fmt.Errorf("%w: base offset %d with last offset delta %d", ErrCorrupt, h.BaseOffset, h.LastOffsetDelta)
-	case h.Count < 0:
-		return h, fmt.Errorf("%w: %d records", ErrCorrupt, h.Count)
-	}
-	return h, nil
+	return h, v.checkHeader()
 }
+
+// checkHeader refuses impossible values. It reads the fields in place: a pass over small batches looks at each header several times,
+// and would otherwise spend a tenth of its instructions on copies.
+func (b Batch) checkHeader() error {
+	if len(b) < HeaderSize {
+		return fmt.Errorf("%w: %d bytes are fewer than a header of %d", ErrCorrupt, len(b), HeaderSize)
+	}
+	switch base, delta := b.BaseOffset(), b.LastOffsetDelta(); {
+	case b.Magic() != Magic:
+		return fmt.Errorf("%w: magic %d, only %d is known", ErrCorrupt, b.Magic(), Magic)
+	case b.length() < HeaderSize-LogOverhead:
+		return fmt.Errorf("%w: length %d is less than a header", ErrCorrupt, b.length())
+	case delta < 0 || base < 0 || base+int64(delta) < 0:
+		return fmt.Errorf("%w: base offset %d with last offset delta %d", ErrCorrupt, base, delta)
+	case b.Count() < 0:
+		return fmt.Errorf("%w: %d records", ErrCorrupt, b.Count())
+	}
+	return nil
+}
+
+// length is the size of the batch after the length field.
+func (b Batch) length() int32 { return int32(binary.BigEndian.Uint32(b[atLength:])) }
 
 // Size returns the bytes of the whole batch.
 func (h *Header) Size() int64 { return LogOverhead + int64(h.Length) }
@@ -109,14 +121,15 @@ func (h *Header) IsControl() bool { return h.Attributes&attrControl != 0 }
 
 // ParseBatch returns the batch that b begins with. b may be longer.
 func ParseBatch(b []byte) (Batch, error) {
-	h, err := ParseHeader(b)
-	if err != nil {
+	v := Batch(b)
+	if err := v.checkHeader(); err != nil {
 		return nil, err
 	}
-	if h.Size() > int64(len(b)) {
-		return nil, fmt.Errorf("%w: length %d, only %d bytes left", ErrCorrupt, h.Length, len(b)-LogOverhead)
+	size := LogOverhead + int64(v.length())
+	if size > int64(len(b)) {
+		return nil, fmt.Errorf("%w: length %d, only %d bytes left", ErrCorrupt, v.length(), len(b)-LogOverhead)
 	}
-	return Batch(b[:h.Size():h.Size()]), nil
+	return v[:size:size], nil
 }
 
 // Split iterates over consecutive batches in buf without verifying checksums. Anything but a complete batch, including a

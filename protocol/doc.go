@@ -8,6 +8,7 @@
 // Invariants:
 //
 //	protocol.F1  No frame causes a panic. A body that passes Guard decodes to at most 64 MiB plus four times its size.
-//	protocol.F2  A code is assigned to an error in one place, CodeOf.
+//	protocol.F2  An error carries its code as a *kerr.Error in its chain, and CodeOf never goes by its text. A caller may translate
+//	    that code: a coordinator does so for the errors of its log, and a handler for a version that does not know the code.
 //	protocol.F3  No string of a body that passes Guard, and no result of MessageOf, is longer than MaxStringBytes.
 package protocol

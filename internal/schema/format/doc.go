@@ -7,7 +7,7 @@
 //
 // Invariants:
 //   - Nothing here opens a file or a connection. A reference is resolved only by the caller's Resolver.
-//   - Parse accepts what other registries may have stored. Admit applies the stricter rules for a new schema.
+//   - ParseWithin accepts what other registries may have stored. Admit applies the stricter rules for a new schema.
 //   - Parsing the canonical or the normalized text of a schema gives a schema with the same key.
 //   - A Schema is immutable and safe for concurrent use.
 package format

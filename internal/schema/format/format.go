@@ -64,7 +64,7 @@ type Reference struct {
 	Version int32  `json:"version"`
 }
 
-// Resolver returns the schema that a reference points to. Parse asks once for each subject and version, and wraps the
+// Resolver returns the schema that a reference points to. ParseWithin asks once for each subject and version, and wraps the
 // errors. A resolver for subjects in several contexts qualifies the subjects in the references that it returns.
 type Resolver func(Reference) (Source, error)
 
@@ -83,11 +83,9 @@ type Schema struct {
 	account *memory.Account
 }
 
-// Parse parses a schema with all that it refers to. It is lenient, so that it suits stored schemas and requests that
+// ParseWithin parses a schema with all that it refers to. It is lenient, so that it suits stored schemas and requests that
 // look one up; call Admit before a new schema is stored. resolve may be nil if there are no references.
-func Parse(src Source, resolve Resolver) (*Schema, error) { return ParseWithin(nil, src, resolve) }
-
-// ParseWithin is Parse for a broker. The schema and all work with it are charged to the account, which must outlast them.
+// The schema and all work with it are charged to the account, which must outlast them. Nil sets no limit.
 func ParseWithin(account *memory.Account, src Source, resolve Resolver) (_ *Schema, err error) {
 	defer recoverAs(&err)
 	s := &Schema{text: src.Text, account: account}

@@ -111,3 +111,6 @@ func TestSizesAreLimited(t *testing.T) {
 		require.ErrorIs(t, err, ErrTooLarge)
 	}
 }
+
+// Parse parses without a limit on memory.
+func Parse(src Source, resolve Resolver) (*Schema, error) { return ParseWithin(nil, src, resolve) }

@@ -35,7 +35,7 @@ func avroLibs(ctx context.Context, c client, _ io.Writer) (string, error) {
 }
 
 func parseAvro(text string) (*format.Schema, error) {
-	schema, err := format.Parse(format.Source{Text: text}, nil)
+	schema, err := format.ParseWithin(nil, format.Source{Text: text}, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -105,11 +105,12 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	if err := p.writeLocked(b, b.LastOffset(), max(b.MaxTimestamp(), model.NoTimestamp), cfg, res); err != nil {
 		return err
 	}
+	known := p.mu.producers.Len()
 	if b.HasProducerID() {
 		p.mu.producers.Append(&pb)
 	}
 	p.journal.noteBatch(b)
-	p.publishEndLocked(b.NextOffset(), o.OnlyReplica)
+	p.publishEndLocked(b.NextOffset(), o.OnlyReplica, known)
 	res.Committed = o.OnlyReplica
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = base, b.LastOffset(), bounds.LogStart
 	return nil
@@ -169,11 +170,12 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 	if err := p.writeLocked(b, b.LastOffset(), b.MaxTimestamp(), p.cfg.Load(), &res); err != nil {
 		return res, err
 	}
+	known := p.mu.producers.Len()
 	if !syncmarker.Is(m) { // That belongs to no producer.
 		applyMarker(&p.mu.producers, &pm, p.log.Active())
 	}
 	p.journal.noteBatch(b)
-	p.publishEndLocked(b.NextOffset(), false)
+	p.publishEndLocked(b.NextOffset(), false, known)
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = b.BaseOffset(), b.LastOffset(), p.LogStartOffset()
 	return res, nil
 }
@@ -277,8 +279,12 @@ func (p *Partition) ioFailed(err error) error {
 	return p.fail(err)
 }
 
-// publishEndLocked publishes a new log end, and the high watermark with it when everything is committed at once.
-func (p *Partition) publishEndLocked(end int64, committed bool) {
+// publishEndLocked publishes a new log end, and the high watermark with it when everything is committed at once. known is the number
+// of producers before the append.
+func (p *Partition) publishEndLocked(end int64, committed bool, known int) {
+	if added := p.mu.producers.Len() - known; added > 0 && p.newIDs != nil {
+		p.newIDs(added)
+	}
 	active := p.log.Active()
 	p.publishLocked(func(b *bounds) {
 		b.LogEnd, b.activeBase, b.endPos = end, active.Base(), active.Size()

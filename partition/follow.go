@@ -232,6 +232,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 		}
 		return err
 	}
+	known := p.mu.producers.Len()
 	for rest := r.batches; len(rest) > 0; { // Batches without a producer count too: a sync marker has none.
 		b, err := record.ParseBatch(rest)
 		if err == nil {
@@ -243,7 +244,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 		p.journal.noteBatch(b)
 		rest = rest[len(b):]
 	}
-	p.publishEndLocked(r.end, false)
+	p.publishEndLocked(r.end, false, known)
 	if res.FirstOffset < 0 {
 		res.FirstOffset = r.base
 	}

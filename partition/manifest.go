@@ -64,19 +64,17 @@ func (l listedSegment) describes(s *segment.Segment) bool {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func checksumLine(body []byte) []byte {
-	return fmt.Appendf(nil, "\n%08x\n", crc32.Checksum(body, castagnoli))
-}
+func checksumLine(sum uint32) []byte { return fmt.Appendf(nil, "\n%08x\n", sum) }
 
 // encodeChecked returns a line of JSON and a line with its checksum.
 func encodeChecked(v any) []byte {
 	body, _ := json.Marshal(v) // numbers and bytes cannot fail
-	return append(body, checksumLine(body)...)
+	return append(body, checksumLine(crc32.Checksum(body, castagnoli))...)
 }
 
 func decodeChecked(text []byte, v any) (intact bool) {
 	body, _, _ := bytes.Cut(text, []byte("\n"))
-	return bytes.Equal(text[len(body):], checksumLine(body)) && json.Unmarshal(body, v) == nil
+	return bytes.Equal(text[len(body):], checksumLine(crc32.Checksum(body, castagnoli))) && json.Unmarshal(body, v) == nil
 }
 
 // describeLocked returns the manifest of the log as it is, with no statement about offsets from end on. end must be synced.

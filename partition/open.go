@@ -27,7 +27,7 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 	}
 	p := &Partition{
 		dir: vfs.NewRevocable(o.FS), tp: o.TP, expiration: o.ProducerIDExpiration,
-		needsUpkeep: o.NeedsUpkeep, pointDue: o.PointDue, damaged: o.Damaged, setAside: o.SetAside,
+		needsUpkeep: o.NeedsUpkeep, pointDue: o.PointDue, newIDs: o.ProducersAdded, damaged: o.Damaged, setAside: o.SetAside,
 	}
 	p.in = segment.Folder{FS: p.dir, Dir: o.Dir, Cache: o.Files, Tails: o.Tails, Owner: segmentOwner{p}}
 	p.manifest.in, p.snapshots.in, p.pointFile.in = &p.in, &p.in, &p.in

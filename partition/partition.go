@@ -27,10 +27,11 @@ type Partition struct {
 	in  segment.Folder
 	dir *vfs.Revocable
 	tp  model.TopicPartition
-	// expiration, needsUpkeep, pointDue, damaged and setAside are those of Options.
+	// expiration, needsUpkeep, pointDue, newIDs, damaged and setAside are those of Options.
 	expiration  time.Duration
 	needsUpkeep func()
 	pointDue    func()
+	newIDs      func(n int)
 	damaged     func()
 	setAside    func(from, to int64, batches io.Reader, size int64) error
 

@@ -93,7 +93,7 @@ func (a *pointAdvance) stage() (err error) {
 	if complete.Prefix, err = a.to.Identify(a.to.in); err != nil {
 		return err
 	}
-	return a.p.pointFile.stage(a.to, encodeChecked(&complete))
+	return a.p.pointFile.stage(a.to, complete.writeTo)
 }
 
 // Sync makes the files of this log durable.

@@ -1,17 +1,28 @@
 package partition
 
 import (
+	"bufio"
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"hash/crc32"
+	"io"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
+	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-const pointVersion = 1
+const (
+	pointVersion = 1
+	// pointWriteBytes is the most that is written to the file at a time.
+	pointWriteBytes = 64 << 10
+)
 
 // point is all that a scan knows when it has reached some position of a segment. It is immutable.
 // docs/internals/durable-point.md has the design.
@@ -20,10 +31,40 @@ type point struct {
 	segment.Prefix
 	// Epochs are the leader epochs of the prefix. Only the file has them.
 	Epochs []epoch.Entry `json:"epochs,omitempty"`
-	// Producers is a result of producer.State.AppendWindows.
+	// Producers is set in a point that was read from the file, in the format of producer.State.LoadWindows.
 	Producers []byte `json:"producers,omitempty"`
 
-	in *segment.Segment
+	// frozen has the producers of a point that was taken from the open log.
+	frozen *producer.Frozen
+	in     *segment.Segment
+}
+
+func (pt *point) loadProducers(into *producer.State) error {
+	if pt.frozen == nil {
+		return into.LoadWindows(pt.Producers)
+	}
+	into.Restore(pt.frozen)
+	return nil
+}
+
+// writeTo writes what encodeChecked would return if Producers held the frozen producers. It encodes those in pieces, because they can
+// take half of the broker's memory.
+func (pt *point) writeTo(file io.Writer) error {
+	fields, _ := json.Marshal(pt) // Numbers cannot fail.
+	sum := crc32.New(castagnoli)
+	out := bufio.NewWriterSize(file, min(len(fields)+producerBytes*(1+pt.frozen.Len()), pointWriteBytes))
+	line := io.MultiWriter(out, sum) // After an error, out drops what it gets, and Flush returns the error.
+	_, _ = line.Write(bytes.TrimSuffix(fields, []byte("}")))
+	if pt.frozen.Len() > 0 {
+		_, _ = io.WriteString(line, `,"producers":"`)
+		encoder := base64.NewEncoder(base64.StdEncoding, line)
+		_, _ = pt.frozen.WriteTo(encoder)
+		_ = encoder.Close()
+		_, _ = io.WriteString(line, `"`)
+	}
+	_, _ = io.WriteString(line, "}")
+	_, _ = out.Write(checksumLine(sum.Sum32()))
+	return out.Flush()
 }
 
 // place is what stays in memory of a point that is in the file.
@@ -60,13 +101,13 @@ type pointFile struct {
 func (f *pointFile) path() string { return filepath.Join(f.in.Dir, seglog.PointFile) }
 
 // stage writes the next point under a temporary name.
-func (f *pointFile) stage(pt *point, text []byte) error {
+func (f *pointFile) stage(pt *point, content func(io.Writer) error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.next.Load() != pt {
 		return seglog.ErrChanged
 	}
-	return vfs.BeginReplace(f.in.FS, f.path(), text)
+	return vfs.BeginReplaceFrom(f.in.FS, f.path(), content)
 }
 
 // publish gives the staged point its name. A power failure may bring the previous one back, which is still right.

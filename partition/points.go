@@ -96,8 +96,7 @@ func (ps points) takeLocked() {
 	if s.IndexSuspect() {
 		return
 	}
-	pt := &point{Version: pointVersion, Prefix: s.Prefix(p.LogEndOffset()), in: s}
-	pt.Producers = p.mu.producers.AppendWindows(make([]byte, 0, ps.stateBytesLocked()))
+	pt := &point{Version: pointVersion, Prefix: s.Prefix(p.LogEndOffset()), in: s, frozen: p.mu.producers.Freeze()}
 	recent, committed := p.mu.recentPoints, ps.countUpToLocked(p.HighWatermark())
 	recent = slices.Delete(recent, min(committed+1, len(recent)), len(recent))
 	p.mu.recentPoints = append(slices.Delete(recent, 0, max(0, committed-1)), pt)
@@ -130,7 +129,7 @@ func (ps points) loadLocked(into *producer.State, above, limit int64) (at int64,
 	if pt == nil || pt.End <= above || len(p.Damage()) > 0 {
 		return 0, false
 	}
-	return pt.End, into.LoadWindows(pt.Producers) == nil
+	return pt.End, pt.loadProducers(into) == nil
 }
 
 // producersAt is Partition.producersAt, but replays only from a point if there is one.

@@ -49,6 +49,9 @@ type Options struct {
 	// PointDue, if set, is called when the durable point may have to advance, which can be at every append. It runs under the log's
 	// lock, so it must not block or call back. The owner must also look at the log once after Open.
 	PointDue func()
+	// ProducersAdded, if set, is called when an append of any kind, also a marker or a follower's, has added n producer ids. It runs under
+	// the log's lock, so it must not block or call back. The ids that Open finds and those that go show only in Partition.ProducerCount.
+	ProducersAdded func(n int)
 	// Progress, if set, is called about once for each MiB that a recovery scans, with the bytes since the last call and those that are
 	// left. It must not call back.
 	Progress func(scanned, left int64)

@@ -22,7 +22,7 @@ func (e *Earlier) Add(b Batch) {
 
 // RecallSome is Recall for a search that has not covered all of the log, so the producer stays partial.
 func (s *State) RecallSome(id int64, earlier []Batch) {
-	if e := s.find(id); e != nil {
+	if e := s.changeable(id); e != nil {
 		s.Recall(id, earlier)
 		e.partial = true
 	}

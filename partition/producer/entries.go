@@ -15,10 +15,10 @@ func (m *entries) get(id int64) *entry {
 	return m.others[id]
 }
 
-// add is for an id that has no entry.
-func (m *entries) add(id int64, e *entry) {
+// set adds or replaces the entry of an id.
+func (m *entries) set(id int64, e *entry) {
 	switch {
-	case m.one == nil:
+	case m.one == nil && m.others[id] == nil, m.one != nil && m.oneID == id:
 		m.oneID, m.one = id, e
 	case m.others == nil:
 		m.others = map[int64]*entry{id: e}

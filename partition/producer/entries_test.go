@@ -18,7 +18,7 @@ func TestEntriesAgreeWithAMap(t *testing.T) {
 		require.Same(t, want[id], got.get(id))
 		if want[id] == nil {
 			want[id] = &entry{}
-			got.add(id, want[id])
+			got.set(id, want[id])
 		} else {
 			delete(want, id)
 			got.remove(id)

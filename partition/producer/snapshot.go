@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 )
 
 // ErrCorrupt marks a snapshot that cannot be used: the owner deletes it and takes an older one, or scans the log.
@@ -24,6 +25,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // producers by ascending id. Of each producer it keeps the last batch only.
 func (s *State) AppendSnapshot(dst []byte) []byte {
 	start := len(dst)
+	dst = slices.Grow(dst, headerSize+entrySize*s.Len())
 	dst = binary.BigEndian.AppendUint16(dst, snapshotVersion)
 	dst = binary.BigEndian.AppendUint32(dst, 0) // the checksum, below
 	dst = binary.BigEndian.AppendUint32(dst, uint32(s.Len()))
@@ -44,6 +46,19 @@ func (s *State) AppendSnapshot(dst []byte) []byte {
 
 // ParseSnapshot reads a snapshot. Every fault is an ErrCorrupt that says what and where; the caller names the file.
 func ParseSnapshot(b []byte) ([]Info, error) {
+	all, err := snapshotEntries(b)
+	if err != nil {
+		return nil, err
+	}
+	infos := make([]Info, 0, len(all)/entrySize)
+	for one := range slices.Chunk(all, entrySize) {
+		infos = append(infos, parseEntry(one))
+	}
+	return infos, nil
+}
+
+// snapshotEntries checks a snapshot, and returns what follows its header.
+func snapshotEntries(b []byte) ([]byte, error) {
 	if len(b) < headerSize {
 		return nil, fmt.Errorf("%w: %d bytes are less than the %d of a header", ErrCorrupt, len(b), headerSize)
 	}
@@ -57,11 +72,7 @@ func ParseSnapshot(b []byte) ([]Info, error) {
 	if n*entrySize != int64(len(rest)) {
 		return nil, fmt.Errorf("%w: %d producers of %d bytes in %d bytes", ErrCorrupt, n, entrySize, len(rest))
 	}
-	infos := make([]Info, 0, n)
-	for ; len(rest) > 0; rest = rest[entrySize:] {
-		infos = append(infos, parseEntry(rest))
-	}
-	return infos, nil
+	return rest, nil
 }
 
 func parseEntry(b []byte) Info {
@@ -117,11 +128,12 @@ func (s *State) CatchUp(snapshot *State, offset int64) {
 // log from there, or the last stable offset could pass a marker that is not replicated.
 func (s *State) Load(b []byte, nowMs, expirationMs int64) error {
 	s.Reset()
-	infos, err := ParseSnapshot(b)
+	all, err := snapshotEntries(b)
 	if err != nil {
 		return err
 	}
-	for _, p := range infos {
+	for one := range slices.Chunk(all, entrySize) {
+		p := parseEntry(one)
 		e := entryOf(p)
 		if e.expired(nowMs, expirationMs) {
 			continue

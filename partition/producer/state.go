@@ -114,6 +114,7 @@ type entry struct {
 	window           [windowSize]lastBatch
 	used, newest     uint8 // newest is the index of the youngest when used > 0
 	partial          bool  // batches before those of the window are in the log (producer.P9)
+	frozen           bool  // a Frozen has the entry, so it must not change
 	epoch            int16
 	coordinatorEpoch int32
 	txnFirst         int64
@@ -148,11 +149,10 @@ func (s *State) find(id int64) *entry {
 
 // entry returns the producer's entry and makes one of the given epoch when there is none.
 func (s *State) entry(id int64, epoch int16) *entry {
-	t := s.table()
-	e := t.producers.get(id)
+	e := s.changeable(id)
 	if e == nil {
 		e = &entry{epoch: epoch, coordinatorEpoch: -1, txnFirst: -1}
-		t.producers.add(id, e)
+		s.table().producers.set(id, e)
 	}
 	e.setEpoch(epoch)
 	return e
@@ -186,7 +186,7 @@ func (s *State) Partial(id int64) (below int64, partial bool) {
 
 // Recall adds the earlier batches of a partial producer, in log order. The producer is no longer partial afterwards.
 func (s *State) Recall(id int64, earlier []Batch) {
-	e := s.find(id)
+	e := s.changeable(id)
 	if e == nil {
 		return
 	}
@@ -228,7 +228,8 @@ func (e *entry) duplicate(b *Batch) (lastBatch, bool) {
 	return lastBatch{}, false
 }
 
-// Append records a data batch that the log has taken. It does not allocate for a producer that is known (producer.P4, producer.P5).
+// Append records a data batch that the log has taken. For a known producer it allocates only once after a Freeze
+// (producer.P4, producer.P5).
 func (s *State) Append(b *Batch) {
 	e := s.entry(b.ProducerID, b.ProducerEpoch)
 	e.push(newLastBatch(b))
@@ -306,10 +307,10 @@ func (s *State) CorrectOpen(begin func(producerID, first int64) (at int64, ok bo
 	for _, t := range list {
 		at, ok := begin(t.producerID, t.first)
 		if !ok {
-			s.t.producers.get(t.producerID).txnFirst = -1
+			s.changeable(t.producerID).txnFirst = -1
 			continue
 		}
-		s.t.producers.get(t.producerID).txnFirst = at
+		s.changeable(t.producerID).txnFirst = at
 		s.t.open = insert(s.t.open, txn{producerID: t.producerID, first: at})
 	}
 }

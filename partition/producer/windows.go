@@ -13,20 +13,25 @@ func (s *State) AppendWindows(dst []byte) []byte {
 		return dst
 	}
 	for id, e := range s.t.producers.all {
-		dst = kbin.AppendInt64(dst, id)
-		dst = kbin.AppendInt16(dst, e.epoch)
-		dst = kbin.AppendInt32(dst, e.coordinatorEpoch)
-		dst = kbin.AppendInt64(dst, e.txnFirst)
-		dst = kbin.AppendInt64(dst, e.lastTimestamp)
-		dst = kbin.AppendBool(dst, e.partial)
-		dst = append(dst, e.used)
-		for age := int(e.used) - 1; age >= 0; age-- {
-			b := &e.window[(int(e.newest)+windowSize-age)%windowSize]
-			dst = kbin.AppendInt64(dst, b.lastOffset)
-			dst = kbin.AppendInt64(dst, b.timestamp)
-			dst = kbin.AppendInt32(dst, b.lastSequence)
-			dst = kbin.AppendInt32(dst, b.delta)
-		}
+		dst = e.appendWindow(dst, id)
+	}
+	return dst
+}
+
+func (e *entry) appendWindow(dst []byte, id int64) []byte {
+	dst = kbin.AppendInt64(dst, id)
+	dst = kbin.AppendInt16(dst, e.epoch)
+	dst = kbin.AppendInt32(dst, e.coordinatorEpoch)
+	dst = kbin.AppendInt64(dst, e.txnFirst)
+	dst = kbin.AppendInt64(dst, e.lastTimestamp)
+	dst = kbin.AppendBool(dst, e.partial)
+	dst = append(dst, e.used)
+	for age := int(e.used) - 1; age >= 0; age-- {
+		b := &e.window[(int(e.newest)+windowSize-age)%windowSize]
+		dst = kbin.AppendInt64(dst, b.lastOffset)
+		dst = kbin.AppendInt64(dst, b.timestamp)
+		dst = kbin.AppendInt32(dst, b.lastSequence)
+		dst = kbin.AppendInt32(dst, b.delta)
 	}
 	return dst
 }

@@ -167,6 +167,11 @@ func BeginReplace(fsys FS, name string, data []byte) error {
 	return write(fsys, name+tmpSuffix, data, false)
 }
 
+// BeginReplaceFrom is BeginReplace for content that is too large to hold in memory.
+func BeginReplaceFrom(fsys FS, name string, content func(io.Writer) error) error {
+	return writeWith(fsys, name+tmpSuffix, func(f File) error { return content(io.NewOffsetWriter(f, 0)) })
+}
+
 // TempName returns the file that BeginReplace writes, for callers that sync and rename it themselves.
 func TempName(name string) string { return name + tmpSuffix }
 
@@ -181,15 +186,20 @@ func FinishReplace(fsys FS, name string) error {
 const tmpSuffix = ".tmp"
 
 func write(fsys FS, name string, data []byte, sync bool) error {
+	return writeWith(fsys, name, func(f File) error {
+		if _, err := f.WriteAt(data, 0); err != nil || !sync {
+			return err
+		}
+		return f.Sync()
+	})
+}
+
+func writeWith(fsys FS, name string, fill func(File) error) error {
 	f, err := fsys.Open(name, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteAt(data, 0)
-	if err == nil && sync {
-		err = f.Sync()
-	}
-	if err != nil {
+	if err := fill(f); err != nil {
 		_ = f.Close() // the first error is the one to report
 		return err
 	}

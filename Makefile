@@ -164,6 +164,10 @@ nightly: ## the slow suites that have gone longest without passing; also prints 
 isolation: ## the largest requests of every API under a memory limit; ten connections, and a cgroup of 512 MB; needs root and half an hour: RUN=^Fetch
 	$(GO) test -v -count=1 -timeout 0 -run '^TestLargestRequestsUnderAMemoryLimit$$' ./test/crash -isolation '$(or $(RUN),.)'
 
+.PHONY: leaks
+leaks: ## leak each kind of state until a broker in a cgroup of 128, 256 or 512 MiB refuses it; needs root and a quarter of an hour: RUN=128
+	$(GO) test -v -count=1 -timeout 0 -run '^TestLeaksEndInARefusal$$/$(or $(RUN),.)' ./test/crash -leaks
+
 jitter: ## repeat tests while their goroutines pause at random; finds what depends on their order: PKGS=./internal/controller/quorum RUN=Observer FOR=5m
 	$(GO) run ./test/jitter -for $(FOR) $(if $(RUN),-run '$(RUN)',-short) $(PKGS)
 

@@ -3,12 +3,12 @@ package config
 import "runtime/debug"
 
 // The functions of this file resolve the limits on state that clients create. A setting of 0 stands for a default that lies above
-// what large clusters need, or for a part of the process's memory limit if that is less.
+// what large clusters need, or for a part of the process's memory limit if that is less. A broker also bounds their sum.
 
 // The memory that one entry takes, in bytes.
 const (
-	producerIDBytes       = 200
-	sessionPartitionBytes = 400
+	ProducerIDBytes       = 200
+	SessionPartitionBytes = 400
 	sessionBytes          = 1500
 )
 
@@ -30,7 +30,7 @@ func (t *Transactions) MaxStateBytes() int64 { return stateLimit(t.StateBytes, 2
 // MaxProducerIDs resolves producer.id.max.count. The ids may take half of the memory, because Kafka keeps them until its heap is full,
 // and that is usually half of its container. With less, one application that leaks producers would lock others out sooner than there.
 func (l *Log) MaxProducerIDs() int64 {
-	return stateLimit(l.ProducerIDs, 10_000_000, 2, producerIDBytes)
+	return stateLimit(l.ProducerIDs, 10_000_000, 2, ProducerIDBytes)
 }
 
 // MaxFetchSessions resolves max.incremental.fetch.session.cache.slots. A setting of 0 turns sessions off, as in Kafka, so it is the
@@ -44,7 +44,7 @@ func (c *Config) MaxFetchSessions() int {
 
 // MaxSessionPartitions resolves max.incremental.fetch.session.cache.partitions.
 func (s *Sockets) MaxSessionPartitions() int64 {
-	return stateLimit(s.SessionPartitions, 5_000_000, 8, sessionPartitionBytes)
+	return stateLimit(s.SessionPartitions, 5_000_000, 8, SessionPartitionBytes)
 }
 
 // MaxLookupIndexBytes resolves key.lookup.index.bytes.

@@ -61,8 +61,8 @@ func (c *Coordinator) initProducer(ctx context.Context, req *initRequest) (p coo
 	err = c.retryConcurrent(ctx, func() error {
 		for {
 			p, err = c.assignProducer(ctx, req.id, func(s *Shard, now time.Time, fresh int64) (coordinator.Result, coordinator.Producer, error) {
-				if s.ids[req.id] == nil && s.memory.Reached(c.maxBytes) {
-					return coordinator.Result{}, coordinator.Producer{}, c.refuseNewID(req.id)
+				if s.ids[req.id] == nil && !c.admitNewID(s, req.id) {
+					return coordinator.Result{}, coordinator.Producer{}, kerr.PolicyViolation
 				}
 				return s.initProducer(now, req, fresh)
 			})
@@ -75,12 +75,22 @@ func (c *Coordinator) initProducer(ctx context.Context, req *initRequest) (p coo
 	return p, err
 }
 
-// refuseNewID logs why an id is refused, because the response has no field for that.
-func (c *Coordinator) refuseNewID(id string) error {
-	c.limitedLog.Warn("the transaction coordinator is full and refuses new transactional ids: "+
-		"reuse ids, lower transactional.id.expiration.ms, or raise transaction.coordinator.max.bytes",
-		zap.String("transactional_id", id), zap.Int64("limit", c.maxBytes))
-	return kerr.PolicyViolation
+// admitNewID logs why it refuses an id, because the response has no field for that.
+func (c *Coordinator) admitNewID(s *Shard, id string) bool {
+	if limit := c.limit(); s.memory.Reached(limit) {
+		c.limitedLog.Warn("the transaction coordinator is full and refuses new transactional ids: "+
+			"reuse ids, lower transactional.id.expiration.ms, or raise transaction.coordinator.max.bytes",
+			zap.String("transactional_id", id), zap.Int64("limit", limit))
+		return false
+	}
+	if c.o.AdmitID == nil {
+		return true
+	}
+	err := c.o.AdmitID()
+	if err != nil {
+		c.limitedLog.Warn("the transaction coordinator refuses new transactional ids", zap.String("transactional_id", id), zap.Error(err))
+	}
+	return err == nil
 }
 
 // EndTxn handles EndTxn 0-5.

@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/statebudget"
 	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
@@ -20,7 +21,8 @@ type ProducerIDs interface {
 	NextProducerID(ctx context.Context) (int64, error)
 }
 
-// Options configures a Coordinator. All fields but Led, PreferredLeader, Scheduler, ClockTrusted, Fenced and Durability are required.
+// Options configures a Coordinator. All fields but Led, PreferredLeader, Budget, AdmitID, Scheduler, ClockTrusted, Fenced and Durability
+// are required.
 type Options struct {
 	Log    coordinator.Log
 	Config config.Transactions
@@ -30,6 +32,10 @@ type Options struct {
 	Led func() []int32
 	// PreferredLeader returns the first replica of such a partition, whose limit on memory it counts against. It may be nil.
 	PreferredLeader func(partition int32) int32
+	// Budget is the memory that transactional ids share with other state.
+	Budget *statebudget.Budget
+	// AdmitID returns the reason to refuse a new transactional id although the coordinator has room, or nil. It must not block.
+	AdmitID func() error
 	// Version returns the finalized level of the feature transaction.version.
 	Version     func() int16
 	ProducerIDs ProducerIDs
@@ -61,7 +67,7 @@ type Coordinator struct {
 	memory coordinator.Memory
 	// inheritedChecks holds the transactional ids whose transactions a load has found open.
 	inheritedChecks *loop.WorkQueue[string]
-	// maxBytes is the memory of all ids from which new ones are refused.
+	// maxBytes is the memory of all ids from which new ones are refused, unless other state leaves less.
 	maxBytes int64
 	// limitedLog is for failures that repeat with every request.
 	limitedLog *zap.Logger
@@ -74,7 +80,7 @@ func New(o Options) (*Coordinator, error) {
 	}
 	c := &Coordinator{o: o, loops: loop.Group{Scheduler: o.Scheduler}, limitedLog: logging.Limit(o.Logger, time.Minute, 3)}
 	c.maxBytes = o.Config.MaxStateBytes()
-	c.memory.PreferredLeader = o.PreferredLeader
+	c.memory.PreferredLeader, c.memory.Share = o.PreferredLeader, o.Budget.Share(o.Config.StateBytes, 1)
 	c.sender = newMarkerSender(&o, c.complete)
 	c.inheritedChecks = c.newInheritedChecks()
 	rt, err := coordinator.New(coordinator.Options[*Shard]{

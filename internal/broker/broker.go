@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/statebudget"
 	"github.com/kbroker/kbroker/internal/base/throttle"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/compaction"
@@ -77,6 +78,8 @@ type Options struct {
 	ClockTrusted func(now time.Time) bool
 	// RetentionTime returns the time by which retention deletes records. Nil stands for time.Now.
 	RetentionTime func() time.Time
+	// Budget is the memory that producer ids share with other state. It may be nil.
+	Budget *statebudget.Budget
 	// Staleness refuses clients while the broker may have been replaced without its knowledge. It may be nil.
 	Staleness *staleness.Guard
 	// Lease says whether a write with acks=1 may be answered before its commit. It may be nil.
@@ -149,6 +152,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
 	b.rareLog = logging.Limit(o.Logger, time.Minute, 1)
 	b.producers.max, b.producers.arrived = o.Config.Log.MaxProducerIDs(), loop.NewHint()
+	b.producers.share = o.Budget.Share(o.Config.Log.ProducerIDs, config.ProducerIDBytes)
 	b.work.added = loop.NewHint()
 	b.leaseWaits = leaseWaits{b: b, parked: loop.NewHint()}
 	b.syncs.strictest = noFlush
@@ -167,7 +171,7 @@ func New(o Options) (*Broker, error) {
 	var err error
 	b.store, err = logstore.New(logstore.Options{Dirs: o.Dirs, Files: o.Files, Config: b.Config, Logger: b.log.Named("storage"), Loops: &b.loops, DirFailed: b.dirFailed,
 		Background: b.background, Damaged: logDamaged, ClockTrusted: b.ClockTrusted, SyncTimes: b.stats.syncTimes, InUse: b.hosts,
-		LossesSaved: o.LossesSaved})
+		LossesSaved: o.LossesSaved, ProducersAdded: b.producers.added})
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/statebudget"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -19,9 +20,12 @@ const (
 	// ordinaryProducers is how many producer ids a partition may have even on a broker that is at its limit. So one application
 	// that leaks producers does not lock the others out.
 	ordinaryProducers = 1000
+	// The reserve is how many ids a broker admits above its limit, for transactions and for those partitions. It is 1/reservePart of the
+	// limit, and at least minReserve.
+	reservePart, minReserve = 16, 10 * ordinaryProducers
 	// recountPause is the shortest time between two counts of all producer ids.
 	recountPause = 10 * time.Second
-	// recountInterval is the wait for the next count while no new producer comes, as on a broker that only follows.
+	// recountInterval is the wait for the next count while no new producer comes.
 	recountInterval = time.Minute
 	// recountDelay lets producers that start together arrive first, because a count can miss those that come while it runs.
 	recountDelay = 100 * time.Millisecond
@@ -29,11 +33,14 @@ const (
 	producerRefusalShown = time.Minute
 )
 
-// producerLimit applies producer.id.max.count. It counts new producers as they come. Those that expire, or that arrive by
-// replication, show in the next recount. It is safe for concurrent use.
+// producerLimit applies producer.id.max.count. It counts new producers as they come. Those that expire show in the next
+// recount. It is safe for concurrent use.
 type producerLimit struct {
 	max   int64
+	share *statebudget.Share
 	count atomic.Int64
+	// logs is the number of logs at the last recount.
+	logs atomic.Int64
 	// arrived is woken by every new producer.
 	arrived loop.Hint
 	// refusedMs is the time of the last refusal.
@@ -42,38 +49,51 @@ type producerLimit struct {
 	fullest atomic.Value
 }
 
-func (l *producerLimit) usage() (used, limit int64) { return l.count.Load(), l.max }
+func (l *producerLimit) usage() (used, limit int64) { return l.count.Load(), l.share.Limit(l.max) }
+
+func (l *producerLimit) reserve() int64 { return max(l.max/reservePart, minReserve) }
 
 func (l *producerLimit) fullestName() string {
 	name, _ := l.fullest.Load().(string)
 	return name
 }
 
+// added implements partition.Options.ProducersAdded.
+func (l *producerLimit) added(n int) {
+	l.count.Add(int64(n))
+	l.share.Add(int64(n))
+	l.arrived.Wake()
+}
+
 // forBatch returns the limit for a batch. One that its coordinator has confirmed is never refused. A running producer gets a new id after
-// 32,767 transactions, and a refusal would stop it without saving memory, because the ABORT marker would bring the id all the same.
+// 32,767 transactions, and a refusal would stop it without saving memory, because the ABORT marker would bring the id all the same. It is
+// the coordinators that end a leak of such producers; see Usage.FullOfProducers.
 func (l *producerLimit) forBatch(check *txnCheck) partition.ProducerLimit {
 	if check.confirmed {
-		return producerCounter{l}
+		return nil
 	}
 	return l
 }
 
-// producerCounter admits every producer.
-type producerCounter struct{ limit *producerLimit }
-
-// AdmitProducer implements partition.ProducerLimit.
-func (c producerCounter) AdmitProducer(int) error { return c.limit.AdmitProducer(0) }
-
 // AdmitProducer implements partition.ProducerLimit.
 func (l *producerLimit) AdmitProducer(known int) error {
-	l.arrived.Wake()
-	if known >= ordinaryProducers && l.count.Load() >= l.max {
-		l.refusedMs.Store(time.Now().UnixMilli())
-		return fmt.Errorf("the partition has %d producer ids, and the broker has reached producer.id.max.count (%d): "+
-			"reuse producers, or lower producer.id.expiration.ms: %w", known, l.max, kerr.PolicyViolation)
+	used, limit := l.usage()
+	allowed := int64(ordinaryProducers)
+	if used >= limit+l.reserve() { // A leak has spread over many partitions, which cannot all have that many.
+		allowed = min(allowed, l.reserve()/max(1, l.logs.Load()))
 	}
-	l.count.Add(1)
-	return nil
+	if used < limit || int64(known) < allowed {
+		return nil
+	}
+	l.arrived.Wake() // Others may have expired.
+	l.refusedMs.Store(time.Now().UnixMilli())
+	return fmt.Errorf("the partition has %d producer ids, and the broker has reached producer.id.max.count (%d): "+
+		"reuse producers, or lower producer.id.expiration.ms: %w", known, limit, kerr.PolicyViolation)
+}
+
+func (l *producerLimit) full() bool {
+	used, limit := l.usage()
+	return used >= limit+l.reserve()
 }
 
 // recountLoop corrects the count, more often while new producers come.
@@ -85,7 +105,7 @@ func (b *Broker) recountLoop(ctx context.Context) {
 }
 
 func (l *producerLimit) recount(replicas iter.Seq[*replica], logger *zap.Logger) {
-	var total, most int
+	var total, most, logs int
 	var fullest *replica
 	for r := range replicas {
 		log := r.log()
@@ -94,15 +114,17 @@ func (l *producerLimit) recount(replicas iter.Seq[*replica], logger *zap.Logger)
 		}
 		n := log.ProducerCount()
 		total += n
+		logs++
 		if n > most {
 			most, fullest = n, r
 		}
 	}
-	l.count.Store(int64(total))
+	l.share.Add(int64(total) - l.count.Swap(int64(total)))
+	l.logs.Store(int64(logs))
 	if fullest != nil {
 		l.fullest.Store(fullest.tp.String())
 	}
-	if int64(total) >= l.max && most >= ordinaryProducers {
+	if int64(total) >= l.share.Limit(l.max) && most >= ordinaryProducers {
 		logger.Warn("partitions with many producer ids refuse new producers (producer.id.max.count)",
 			zap.Int("producer_ids", total), zap.Stringer("fullest", fullest.tp), zap.Int("in_fullest", most))
 	}
@@ -115,5 +137,5 @@ func (b *Broker) ProducerProblems() []model.Problem {
 	}
 	return []model.Problem{{Code: "producer-limit-reached", Warning: true, Check: "partitions", Message: fmt.Sprintf(
 		"broker %d has reached producer.id.max.count (%d), and refuses new producers in the partitions that have many; "+
-			"reuse producers, or lower producer.id.expiration.ms", b.o.NodeID, b.producers.max)}}
+			"reuse producers, or lower producer.id.expiration.ms", b.o.NodeID, b.producers.share.Limit(b.producers.max))}}
 }

@@ -3,6 +3,8 @@ package coordinator
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/kbroker/kbroker/internal/base/statebudget"
 )
 
 // Memory adds up the estimated memory of a coordinator's state, for its limit. It is safe for concurrent use.
@@ -13,6 +15,8 @@ import (
 type Memory struct {
 	// PreferredLeader returns the first replica of a partition. If it is nil, all partitions count together.
 	PreferredLeader func(partition int32) int32
+	// Share counts all partitions towards the memory of the process. It may be nil.
+	Share *statebudget.Share
 
 	total atomic.Int64
 	// partitions maps the number of a partition to its *PartitionMemory.
@@ -67,6 +71,7 @@ func (p *PartitionMemory) Add(bytes int64) {
 	if p != nil {
 		p.bytes.Add(bytes)
 		p.all.total.Add(bytes)
+		p.all.Share.Add(bytes)
 	}
 }
 

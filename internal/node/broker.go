@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"runtime/debug"
 
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/statebudget"
 	"github.com/kbroker/kbroker/internal/base/waits"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/broker/erasure"
@@ -55,12 +57,13 @@ func (n *Node) guardJournal() {
 func (n *Node) startBroker() error {
 	id := n.o.Config.Node.ID
 	n.staleness = staleness.NewGuard(id)
+	n.stateBudget = statebudget.New(debug.SetMemoryLimit(-1)) // A negative value only reads the limit.
 	plane, err := dataplane.New(dataplane.Options{Image: n.image, Peers: n.links, Broker: broker.Options{
 		NodeID: id, Config: n.o.Config, Settings: n.settings, Logger: n.log, Dirs: n.disks.Logs, Files: n.files,
 		Controller: brokerLink{n}, Peers: n.links, DataLost: n.losses.Record, LossesSaved: n.losses.Saved, ScrubMetadata: n.health.Scrub,
 		TierStore: n.storeForBroker(), CacheFS: n.o.FS, ClockTrusted: n.clock.Trusted, ProposeRecord: n.proposeRecord,
 		BeforeTierVerdict: n.rollback.BeforeBackup, TierExisted: n.rollback.TierExisted, Staleness: n.staleness, Lease: n.lease,
-		RetentionTime: n.clock.RetentionTime,
+		RetentionTime: n.clock.RetentionTime, Budget: n.stateBudget,
 	}})
 	n.broker, n.groups, n.txns = plane.Broker, plane.Groups, plane.Transactions
 	n.shares, n.shareStates, n.readers = plane.Shares, plane.ShareStates, plane.Readers

@@ -27,7 +27,8 @@ func (n *Node) monitorLimits(sessions *fetchsession.Cache, lookups *lookup.Servi
 		},
 		{
 			Property: "producer.id.max.count", Usage: usage.ProducerIDs, Largest: usage.MostProducerIDs,
-			Consequence: "it refuses new producers in the partitions that have many", Remedy: "reuse producers, lower producer.id.expiration.ms",
+			Consequence: "it refuses new producers in the partitions that have many, and a little above it new transactional ids",
+			Remedy:      "reuse producers, lower producer.id.expiration.ms",
 		},
 		{
 			Property:    "max.incremental.fetch.session.cache.slots",
@@ -36,7 +37,7 @@ func (n *Node) monitorLimits(sessions *fetchsession.Cache, lookups *lookup.Servi
 		},
 		{
 			Property:    "max.incremental.fetch.session.cache.partitions",
-			Usage:       func() (int64, int64) { return liveSessions().Partitions, sessions.MaxPartitions },
+			Usage:       func() (int64, int64) { return liveSessions().Partitions, sessions.PartitionLimit() },
 			Consequence: fullFetches, Remedy: "close unused consumers",
 		},
 		{Property: "log.tail.cache.bytes", Usage: usage.TailCache, Cache: true},

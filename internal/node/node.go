@@ -24,6 +24,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/base/problem"
+	"github.com/kbroker/kbroker/internal/base/statebudget"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/broker/erasure"
@@ -142,6 +143,7 @@ type Node struct {
 	// These fields are nil unless the node is a broker.
 	broker      *broker.Broker
 	staleness   *staleness.Guard
+	stateBudget *statebudget.Budget
 	groups      *group.Coordinator
 	txns        *txncoord.Coordinator
 	shares      *sharefetch.Manager

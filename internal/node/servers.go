@@ -72,10 +72,12 @@ func (n *Node) startServer() (err error) {
 		Lookup: lookups, Access: n.accessOperations(authorizer), DescribeNode: n.newInspector().Describe,
 		Erasure: n.erasure.Answer, Compact: n.broker.Compact, RefuseWrites: n.rollback.Refusal, Console: n.console.ServeRelayed,
 		ErasedRecords: n.erasedOperations(), Clients: api.ClientOperations(clients, n.groups.Rebalances),
+		FullOfProducers: n.broker.Usage().FullOfProducers,
 	}, newRand())
 	n.problems.Add(n.erasedLists().Problems)
 	n.problems.Add(service.InternalTopicProblems)
 	n.health.OnRequest.Add(n.sasl.Tokens.ACLProblems)
+	service.FetchSessions().Share = n.stateBudget.Share(n.o.Config.Sockets.SessionPartitions, config.SessionPartitionBytes)
 	n.monitorLimits(service.FetchSessions(), lookups)
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
 	n.server, err = n.serve(&n.sockets.Brokers, server.Options{

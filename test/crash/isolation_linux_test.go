@@ -52,11 +52,7 @@ func TestLargestRequestsUnderAMemoryLimit(t *testing.T) {
 	// With one partition, the other client's group shares its coordinator with every group of the large requests.
 	p := newProcess(t, "auto.create.topics.enable=false", "offsets.topic.num.partitions=1",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
-	p.prefix = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, limitedCgroup(t)}
-	p.env = []string{"GOGC=", "GOMEMLIMIT="}
-	t.Cleanup(p.kill) // before the cgroup is removed
-	p.start()
-	require.Contains(t, p.log.String(), "memory is limited by the cgroup")
+	p.startInCgroup(memoryLimit)
 	other, topicID := newBystander(p)
 
 	for _, a := range api.NewTable(api.AtBrokers).Public() {
@@ -226,8 +222,17 @@ func (p *process) peakMiB() int {
 	return kiB >> 10
 }
 
-// limitedCgroup creates a cgroup with the memory limit and without swap, and returns its directory.
-func limitedCgroup(t *testing.T) string {
+// startInCgroup starts the broker under a memory limit, which also applies to its later starts.
+func (p *process) startInCgroup(limitBytes int) {
+	p.prefix = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, limitedCgroup(p.T, limitBytes)}
+	p.env = []string{"GOGC=", "GOMEMLIMIT="}
+	p.Cleanup(p.kill) // before the cgroup is removed
+	p.start()
+	require.Contains(p, p.log.String(), "memory is limited by the cgroup")
+}
+
+// limitedCgroup creates a cgroup with a memory limit and without swap, and returns its directory.
+func limitedCgroup(t *testing.T, limitBytes int) string {
 	own, err := os.ReadFile("/proc/self/cgroup")
 	require.NoError(t, err)
 	// In version 2 a cgroup with processes cannot hand on a controller, so the new one lies in the root.
@@ -239,7 +244,7 @@ func limitedCgroup(t *testing.T) string {
 	dir := filepath.Join(parent, fmt.Sprint("kbroker-test-", os.Getpid()))
 	require.NoError(t, os.Mkdir(dir, 0o755), "run this test as root")
 	t.Cleanup(func() { assert.NoError(t, os.Remove(dir)) })
-	require.NoError(t, os.WriteFile(filepath.Join(dir, limitFile), []byte(strconv.Itoa(memoryLimit)), 0))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, limitFile), []byte(strconv.Itoa(limitBytes)), 0))
 	_ = os.WriteFile(filepath.Join(dir, swapFile), []byte("0"), 0) // a kernel without swap has no such file
 	return dir
 }

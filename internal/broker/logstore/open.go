@@ -138,6 +138,7 @@ func (l *Log) openFolder(ctx context.Context, d *dir, path string, o partition.O
 		o.ProducerIDExpiration = l.s.o.Config().Log.ProducerIDExpiration
 	}
 	o.Damaged, o.SetAside, o.PointDue = l.reportDamage, l.setAsideIn(d), d.points.due.Wake
+	o.ProducersAdded = l.s.o.ProducersAdded
 	return partition.Open(ctx, o)
 }
 

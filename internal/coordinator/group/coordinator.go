@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/statebudget"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/readers"
@@ -47,6 +48,8 @@ type Options struct {
 	Led func() []int32
 	// PreferredLeader returns the first replica of such a partition, whose limit on memory it counts against. It may be nil.
 	PreferredLeader func(partition int32) int32
+	// Budget is the memory that groups share with other state. It may be nil.
+	Budget *statebudget.Budget
 	// ShareStates gives access to the progress of share groups. Only they need it.
 	ShareStates sharestate.Persister
 	// EndOffsets asks the leaders for their high watermarks. It leaves out the partitions for which it gets none, and it is
@@ -108,7 +111,7 @@ type Coordinator struct {
 	markers markerCounts
 	stats   counters
 	memory  coordinator.Memory
-	// maxBytes is the memory of all groups from which new ones are refused.
+	// maxBytes is the memory of all groups from which new ones are refused, unless other state leaves less.
 	maxBytes   int64
 	limitedLog *zap.Logger
 }
@@ -121,7 +124,7 @@ func New(o Options) (*Coordinator, error) {
 	}
 	c, cfg := &Coordinator{opts: o, loops: loop.Group{Scheduler: o.Scheduler}}, o.Config()
 	c.maxBytes, c.limitedLog = cfg.Groups.MaxStateBytes(), logging.Limit(o.Logger, time.Minute, 3)
-	c.memory.PreferredLeader = o.PreferredLeader
+	c.memory.PreferredLeader, c.memory.Share = o.PreferredLeader, o.Budget.Share(cfg.Groups.StateBytes, bytesPerEstimated)
 	rt, err := coordinator.New(coordinator.Options[*shard]{
 		Topic: model.GroupMetadataTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, Scheduler: o.Scheduler,
 		Workers: int(cfg.Groups.Threads), CommitTimeout: cfg.Offsets.CommitTimeout, LoadBytes: int(cfg.Offsets.LoadBuffer),

@@ -49,7 +49,7 @@ func (c *Coordinator) Stats() Stats {
 		Offsets: o.Offsets.Load(), PendingOffsets: o.Pending.Load(),
 		Commits: o.Commits.Load(), Expirations: o.Expirations.Load(), Deletions: o.Deletions.Load(),
 		Rebalances: c.stats.classic.Rebalances.Load(), UnknownRecords: c.stats.unknownRecords.Load(), Runtime: c.rt.Stats(),
-		Bytes: c.memory.Fullest(), MaxBytes: c.maxBytes,
+		Bytes: c.memory.Fullest(), MaxBytes: c.limit(),
 	}
 	for state := range c.stats.classic.Groups {
 		out.Groups[classic.State(state)] = c.stats.classic.Groups[state].Load()

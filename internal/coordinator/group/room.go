@@ -11,11 +11,14 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
+// bytesPerEstimated is the memory that groups take for each byte of their estimate.
+const bytesPerEstimated = 2
+
 // checkRoom implements kind.Env.Room. Existing groups may use a quarter more than the limit, so that they go on working
 // beside an application that creates groups without end.
 func (c *Coordinator) checkRoom(memory *coordinator.PartitionMemory, group string, exists bool) error {
-	limit := c.maxBytes
-	if !memory.Reached(limit) || (exists && !memory.Reached(limit+limit/4)) {
+	limit := c.limit()
+	if !memory.Reached(limit) || (exists && !memory.Reached(limit+c.maxBytes/4)) {
 		return nil
 	}
 	c.limitedLog.Warn("the group coordinator is full and refuses new state: delete unused groups, or raise group.coordinator.max.bytes",
@@ -24,15 +27,17 @@ func (c *Coordinator) checkRoom(memory *coordinator.PartitionMemory, group strin
 }
 
 // Usage returns the estimated memory that counts against group.coordinator.max.bytes, and that limit. It is safe for concurrent use.
-func (c *Coordinator) Usage() (used, limit int64) { return c.memory.Fullest(), c.maxBytes }
+func (c *Coordinator) Usage() (used, limit int64) { return c.memory.Fullest(), c.limit() }
+
+func (c *Coordinator) limit() int64 { return c.memory.Share.Limit(c.maxBytes) }
 
 // Problems reports a coordinator that refuses new groups. It is safe for concurrent use.
 func (c *Coordinator) Problems() []model.Problem {
-	if c.memory.Fullest() < c.maxBytes {
+	if c.memory.Fullest() < c.limit() {
 		return nil
 	}
 	return []model.Problem{{Code: "group-coordinator-full", Check: "coordinators", Message: fmt.Sprintf("a group coordinator has reached group.coordinator.max.bytes (%d) "+
-		"and refuses new groups: delete unused ones with kbroker group delete, or raise the property and restart the brokers", c.maxBytes)}}
+		"and refuses new groups: delete unused ones with kbroker group delete, or raise the property and restart the brokers", c.limit())}}
 }
 
 // logFullGroup implements kind.Env.Full.

@@ -63,14 +63,14 @@ func New(o Options) (p *Plane, err error) {
 		Partitions: func() int32 { return p.partitionCount(model.GroupMetadataTopic, config().Offsets.TopicPartitions) },
 		Led:        o.led(model.GroupMetadataTopic), PreferredLeader: o.preferredLeader(model.GroupMetadataTopic),
 		EndOffsets: shares.EndOffsets,
-		Readers:    p.Readers, ClockTrusted: b.ClockTrusted,
+		Readers:    p.Readers, ClockTrusted: b.ClockTrusted, Budget: b.Budget,
 	})
 	if err != nil {
 		return p, err
 	}
 	p.Transactions, err = txncoord.New(txncoord.Options{
 		Log: p.Broker.CoordinatorLog(), Config: b.Config.Transactions, ProducerIDs: p.Broker.Registration(),
-		Leaders: router, Markers: router, Fenced: router.fenced, Durability: router,
+		Leaders: router, Markers: router, Fenced: router.fenced, Durability: router, Budget: b.Budget, AdmitID: router.admitID,
 		Logger: log.Named("transactions"), Scheduler: b.Scheduler, ClockTrusted: b.ClockTrusted,
 		Partitions: func() int32 {
 			return p.partitionCount(model.TransactionStateTopic, config().Transactions.TopicPartitions)

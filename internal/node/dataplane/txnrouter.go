@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/txncoord"
 )
 
@@ -17,6 +18,7 @@ type txnRouter struct {
 	*txncoord.Client
 	o     Options
 	plane *Plane
+	full  fullBrokers
 }
 
 // Verify implements group.Verifier.
@@ -49,5 +51,6 @@ func (t *txnRouter) WriteTxnMarkers(ctx context.Context, broker int32, req *kmsg
 	if !ok {
 		return nil, fmt.Errorf("broker %d answered %T to WriteTxnMarkers", broker, answer)
 	}
+	t.full.note(broker, private.IsFullOfProducers(resp))
 	return resp, nil
 }

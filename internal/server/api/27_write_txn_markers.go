@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // WriteTxnMarkers (key 27) ends transactions in the logs of partitions. It is sent by transaction coordinators, and by
@@ -21,7 +22,11 @@ func writeTxnMarkersAPI() API {
 
 func (s *Service) writeTxnMarkers(ctx context.Context, r *Request, q *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
 	if s.mayClusterQuietly(r, kmsg.ACLOperationAlter) || s.mayCluster(r, kmsg.ACLOperationClusterAction) {
-		return WriteTxnMarkers(ctx, s.Data, q)
+		resp := WriteTxnMarkers(ctx, s.Data, q)
+		if s.FullOfProducers != nil && s.FullOfProducers() {
+			private.SetFullOfProducers(resp)
+		}
+		return resp
 	}
 	resp, _, slots := markerAnswers(q)
 	for _, p := range slices.Concat(slots...) {

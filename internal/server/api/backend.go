@@ -62,6 +62,8 @@ type Backends struct {
 	Console func(context.Context, *private.ConsoleRequest) *private.ConsoleResponse
 	// CheckSchemas validates the schema ids of produced records.
 	CheckSchemas broker.SchemaCheck
+	// FullOfProducers is that of broker.Usage. It may be nil.
+	FullOfProducers func() bool
 	// RefuseWrites returns an error if a topic takes no records, because the store has later ones. It may be nil.
 	RefuseWrites func(img *metadata.Image, topic string) error
 	// Tier, Mirror and ErasedRecords hold the operations of the private requests of those names.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/statebudget"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -38,6 +39,8 @@ type Cache struct {
 	// client that gets no session because of either bound. Both may be set before the first request.
 	MaxPartitions int64
 	Refused       func()
+	// Share may lower MaxPartitions. It may be nil, or be set before the first request.
+	Share *statebudget.Share
 
 	// implicit holds the implicit sessions, so that they take no room from the others. It is nil before AllowImplicit.
 	implicit *Cache
@@ -206,7 +209,15 @@ func hasImpossibleName(parts []broker.FetchPartition) bool {
 
 // hasRoomLocked reports whether the sessions may have so many more partitions.
 func (c *Cache) hasRoomLocked(privileged bool, more int) bool {
-	return privileged || more <= 0 || c.mu.partitions+int64(more) <= c.MaxPartitions
+	return privileged || more <= 0 || c.mu.partitions+int64(more) <= c.PartitionLimit()
+}
+
+// PartitionLimit returns MaxPartitions, or less while other state needs the memory.
+func (c *Cache) PartitionLimit() int64 { return c.Share.Limit(c.MaxPartitions) }
+
+func (c *Cache) countPartitionsLocked(more int) {
+	c.mu.partitions += int64(more)
+	c.Share.Add(int64(more))
 }
 
 // refuse returns the error for a request that switches between topic names and ids. A wrong epoch is reported first.
@@ -286,7 +297,7 @@ func (c *Cache) addLocked(now time.Time, fc *Context, results []broker.FetchedPa
 		c.mu.byFollower[fc.scope.Replica] = append(c.mu.byFollower[fc.scope.Replica], e)
 	}
 	c.sessions.Store(id, s)
-	c.mu.partitions += int64(e.partitions)
+	c.countPartitionsLocked(e.partitions)
 	return id
 }
 
@@ -346,7 +357,7 @@ func (c *Cache) dropLocked(e *sessionEntry) {
 	c.mu.order.remove(e)
 	delete(c.mu.byID, e.id)
 	c.sessions.Delete(e.id)
-	c.mu.partitions -= int64(e.partitions)
+	c.countPartitionsLocked(-e.partitions)
 	c.mu.dropped = append(c.mu.dropped, e.session)
 }
 
@@ -390,7 +401,7 @@ func (c *Cache) touch(s *session, now time.Time, partitions int, maxWait time.Du
 		return false, true
 	}
 	fits = c.hasRoomLocked(s.privileged, partitions-e.partitions)
-	c.mu.partitions += int64(partitions - e.partitions)
+	c.countPartitionsLocked(partitions - e.partitions)
 	e.used, e.maxWait, e.partitions = now, maxWait, partitions
 	if fits {
 		s.touched.Store(&sessionUse{at: now, partitions: partitions, maxWait: maxWait})

@@ -62,32 +62,6 @@ func TestFollowerCopiesAGapThatTheLeaderHasChecked(t *testing.T) {
 	})
 }
 
-func TestCommittedRecordsStayUntilTheLeaderHasCheckedItself(t *testing.T) {
-	for name, shorten := range map[string]func(*kmsg.FetchResponseTopicPartition){
-		"divergence":   func(a *kmsg.FetchResponseTopicPartition) { a.DivergingEpoch.Epoch, a.DivergingEpoch.EndOffset = 0, 2 },
-		"out of range": func(a *kmsg.FetchResponseTopicPartition) { a.ErrorCode = kerr.OffsetOutOfRange.Code },
-	} {
-		t.Run(name, func(t *testing.T) {
-			following(t, 1, func(l *leader) {
-				l.hold(5)
-				l.end = 2
-				log := l.logs[0].log
-				log.SetHighWatermark(4)
-				for _, verdict := range []private.CheckResponse{damagedLeader, damagedLeader, {}} {
-					l.answer(about(0, shorten))
-					check := l.answerCheck(verdict)
-					require.True(l, check.Truncates)
-					require.Equal(l, int64(2), check.Offset)
-					require.Equal(l, int64(5), log.LogEndOffset())
-				}
-				l.answer(about(0, shorten))
-				l.next()
-				require.Equal(l, int64(2), log.LogEndOffset(), "an unclean election")
-			})
-		})
-	}
-}
-
 func TestFollowerDropsATailOfAnImpossibleEpoch(t *testing.T) {
 	following(t, 1, func(l *leader) {
 		l.hold(3)

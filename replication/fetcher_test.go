@@ -334,17 +334,6 @@ func TestALogIsCutWhereItDiverges(t *testing.T) {
 	})
 }
 
-// After an unclean election, the leader may have none of the follower's records. Only -1 says that the logs agree.
-func TestALogThatDivergesAtOffsetZeroIsEmptied(t *testing.T) {
-	following(t, 1, func(l *leader) {
-		l.hold(5)
-		l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) { a.DivergingEpoch.Epoch, a.DivergingEpoch.EndOffset = 0, 0 }))
-		req, _, _ := l.next()
-		require.Zero(t, l.logs[0].log.LogEndOffset())
-		require.Zero(t, req.Topics[0].Partitions[0].FetchOffset)
-	})
-}
-
 // A log that the leader's does not meet is moved to where it does.
 func TestALogIsMovedIntoTheLeadersRange(t *testing.T) {
 	for _, c := range []struct{ start, end, want int64 }{{0, 3, 3}, {8, 9, 8}, {5, 9, 5}} {

@@ -16,29 +16,37 @@
 //	    +-------- not attempted, ineligible: as before ------------------+
 //	                                  fenced, outdated, unknown: wait for metadata;  anything else: send it again
 //
-// Rules that the code cites (Kafka's, checked against the byte code of 4.4.0, except isr.R8, isr.R9, and isr.R11 to isr.R13):
+// # Reading the code
 //
-//	isr.R1  The high watermark is the lowest log end of the leader and the *maximal* ISR: the committed one and what a pending
-//	    proposal adds. Either may be what the controller elects from next.
-//	isr.R2  It also waits for a replica outside the ISR that is caught up and may join, or that replica could never reach it.
-//	isr.R3  It does not move while the committed ISR is smaller than min.insync.replicas, capped at the number of replicas
-//	    (KIP-966), and never moves back.
-//	isr.R4  A follower is caught up when it is at the leader's log end or was so within replica.lag.time.max.ms; being at
-//	    what was the log end at its last fetch counts as of that fetch. Requests of its session that do not name the
-//	    partition are fetches too.
-//	isr.R5  A follower may join when it has reached the high watermark and the first offset of the leader's epoch, and its
-//	    broker is neither fenced nor shutting down and still has the epoch that it fetched with (KIP-903). A fetch from
-//	    an older incarnation of the broker is refused.
+// Every rule serves one promise: whichever replica the controller elects cleanly has all records below the high watermark. The stories in
+// replication/testdata/stories show what is lost without them.
+//
+//	watermark.go   how far the high watermark may advance, and min.insync.replicas
+//	followers.go   what a fetch shows, and when a follower joins or leaves
+//	proposal.go    the request to the controller, and what each answer proves
+//	leader.go      the state, and what new metadata does to it
+//	options.go     what the owner passes in
+//	truncation.go  the two rules that a follower applies
+//
+// There is no lock here. The owner holds one across a call and the move of the high watermark that follows it. Cluster, Session and the
+// functions in Options are called under that lock.
+//
+// # Rules
+//
+// The reasons stand at the lines that cite them. The rules are those of Kafka 4.4.0, except isr.R8, isr.R9, and isr.R11 to isr.R13.
+//
+//	isr.R1  The high watermark waits for the maximal ISR: the committed one, and what a pending proposal adds.
+//	isr.R2  It also waits for a replica outside the ISR that is caught up and may join.
+//	isr.R3  It does not move while the committed ISR is smaller than min.insync.replicas, and never moves back.
+//	isr.R4  A follower is caught up if it is at the leader's log end, or was so within replica.lag.time.max.ms.
+//	isr.R5  A follower may join when it has reached the high watermark and the start of the leader's epoch, and its broker is neither
+//	        fenced nor shutting down and has not restarted since that fetch.
 //	isr.R6  A member that is not caught up leaves.
-//	isr.R7  One proposal at a time. It names the epochs it was made in, and an answer to another one is ignored. A proposal
-//	    that may have been applied stays pending until metadata or an answer gives its outcome.
-//	isr.R8  Metadata with an unchanged partition epoch has no new ISR, so a pending proposal stays. (Kafka
-//	    drops it, and then counts less than what the controller may be committing.)
-//	isr.R9  A follower is a replica incarnation, not a broker id: fetches of another incarnation do not count, and a new
-//	    incarnation begins with nothing. An Apache Kafka broker names none and counts as the present one.
-//	isr.R10 In a new leader epoch nothing of the old one is known; members of the ISR have the time of isr.R4 to show up.
-//	isr.R11 A released replica does not fetch: it could copy a value and miss the tombstone that compaction removes meanwhile.
-//	isr.R12 A member that the controller removes has to catch up again before isr.R2 applies. Otherwise writes would wait for a failed
-//	    broker that is not fenced, and for one that returns with a backlog.
+//	isr.R7  There is one proposal at a time. One that may have been applied stays pending until metadata or an answer gives its outcome.
+//	isr.R8  Metadata with an unchanged partition epoch does not end a proposal, unless one of its members is no longer a replica.
+//	isr.R9  A follower is an incarnation of a replica, not a broker id. An Apache Kafka broker names none, and counts as the present one.
+//	isr.R10 In a new leader epoch, the members of the ISR get the time of isr.R4 to show up, and no other replica counts as caught up by time.
+//	isr.R11 A released replica, for which compaction no longer waits, does not fetch.
+//	isr.R12 A member that the controller removes loses the time of isr.R4, so isr.R2 does not wait for it once the log has grown.
 //	isr.R13 A replica whose broker gives way, because of a faulty disk for example, neither joins nor is waited for under isr.R2.
 package isr

@@ -30,7 +30,8 @@ func (p *Proposal) NewerThan(q *Proposal) bool {
 	return cmp.Or(cmp.Compare(p.LeaderEpoch, q.LeaderEpoch), cmp.Compare(p.PartitionEpoch, q.PartitionEpoch), cmp.Compare(p.ID, q.ID)) > 0
 }
 
-// propose makes the ISR pending (isr.R7).
+// propose makes the ISR pending. There is one proposal at a time, so the controller's ISR is always one of two (isr.R7). It names the broker
+// epochs of the fetches, so that the controller can refuse a follower that has restarted since.
 func (l *Leader) propose(isr []int32) *Proposal {
 	l.proposals++
 	p := &Proposal{ID: l.proposals, LeaderEpoch: l.epoch, PartitionEpoch: l.partEpoch, ISR: make([]Member, 0, len(isr))}
@@ -61,7 +62,9 @@ type Answer struct {
 	ISR                         []int32
 }
 
-// awaitMetadata lists the errors after which only newer metadata can tell what the ISR is.
+// awaitMetadata lists the errors after which only newer metadata can tell what the ISR is. Say that a proposal adds broker 3, that its answer
+// is lost, and that it is sent again. INVALID_UPDATE_VERSION may then mean that the first copy has succeeded. So the proposal stays pending,
+// and the high watermark goes on waiting for broker 3.
 var awaitMetadata = []*kerr.Error{
 	kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.FencedLeaderEpoch, kerr.InvalidUpdateVersion, kerr.InvalidRequest,
 	kerr.NewLeaderElected,
@@ -81,8 +84,10 @@ func (l *Leader) Answer(id uint64, a Answer) (resend *Proposal, changed bool) {
 			return nil, false
 		}
 	}
-	switch {
-	case errors.Is(a.Err, kerr.IneligibleReplica), errors.Is(a.Err, kerr.OperationNotAttempted) && !l.uncertain:
+	// INELIGIBLE_REPLICA comes after the controller has compared the partition epoch, so no earlier copy was applied. OPERATION_NOT_ATTEMPTED
+	// speaks only of this copy.
+	neverApplied := errors.Is(a.Err, kerr.IneligibleReplica) || (errors.Is(a.Err, kerr.OperationNotAttempted) && !l.uncertain)
+	if neverApplied {
 		l.pending = nil
 		return nil, false
 	}

@@ -2,24 +2,19 @@ package replication
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// The batches of a compacted log do not show where in a gap a leader epoch has begun. A replica that counted the gap to the earlier
-// epoch would, as a leader, let a follower keep uncommitted records there. So it asks its own leader first (replication.F15).
-
-var errEpochsUnknown = errors.New("a leader epoch may have begun in a gap")
-
-// epochEndVersion is the version of OffsetForLeaderEpoch that all supported leaders have.
-const epochEndVersion = 4
+// A follower learns the leader epochs from the batches that it copies. In a compacted log, those do not show where an epoch has begun:
+//
+//	the leader's log   epoch 1: ... 99   (100 to 149 are compacted away)   epoch 2: 150 ...     epoch 2 really began at 120
+//
+// A replica that counted the whole gap to epoch 1 would, as a leader, let a follower with epoch 1 up to 140 keep its offsets 120 to 139, which
+// were never committed. So it asks its own leader where the epochs begin before it appends such a response (replication.F15).
 
 // leaderEpochs are the leader's epochs after the follower's last one. They do not change during an assignment.
 type leaderEpochs struct {
@@ -27,37 +22,38 @@ type leaderEpochs struct {
 	entries []epoch.Entry
 }
 
-// lacksEpochs reports whether the epoch changes across a gap in a response, and the leader has not been asked yet.
-func (p *followed) lacksEpochs(a *kmsg.FetchResponseTopicPartition) bool {
+// lacksEpochs reports whether the epoch changes across a gap in an answer, and the leader has not been asked yet.
+func (p *followed) lacksEpochs(a *answer) bool {
 	if p.epochs.known || max(a.HighWatermark, p.checks.gapsBelow) <= p.offset { // Only committed offsets are compacted.
 		return false
 	}
-	for rest, next, last := a.RecordBatches, p.offset, max(p.lastEpoch, 0); ; {
-		h, err := record.ParseHeader(rest)
-		if err != nil || h.Size() > int64(len(rest)) {
-			return false
+	next, last := p.offset, max(p.lastEpoch, 0)
+	for b, cut := range record.Split(a.RecordBatches) {
+		if cut != nil { // The append stops here too.
+			break
 		}
-		if h.BaseOffset > next && h.LeaderEpoch > last {
-			_, owned := p.Replica.(LogOwner) // The Peers of another program need not know the request.
-			return owned
+		if b.BaseOffset() > next && b.LeaderEpoch() > last {
+			return !p.noOwner // The Peers of another program need not know the request.
 		}
-		rest, next, last = rest[h.Size():], h.LastOffset()+1, h.LeaderEpoch
+		next, last = b.NextOffset(), b.LeaderEpoch()
 	}
+	return false
 }
 
-// learnEpochsLater takes a request for each epoch, so the other partitions do not wait for it.
+// learnEpochsLater takes a request for each epoch, so the other partitions do not wait for it. The records are fetched again afterwards.
 func (f *fetcher) learnEpochsLater(p *followed) {
 	at := p.position
-	f.detach(p, f.restarts, func(ctx context.Context, own *followed) (err error) {
+	f.detach(p, f.jobs, func(ctx context.Context, own *followed) outcome {
 		own.position = at
-		p.epochs, err = f.askForEpochs(ctx, own) // The fetcher reads that only after the job.
-		return err
+		epochs, err := f.m.askForEpochs(ctx, own)
+		p.epochs = epochs // The fetcher reads that only after the job.
+		return failure(err)
 	})
 }
 
-// askForEpochs goes backwards, because an epoch begins where the one before it ends.
-func (f *fetcher) askForEpochs(ctx context.Context, p *followed) (leaderEpochs, error) {
-	leader := f.m.o.Peers.Peer(p.Leader)
+// askForEpochs goes backwards from the present epoch, because Kafka's request tells only where an epoch ends, which is where the next begins.
+func (f *Fetchers) askForEpochs(ctx context.Context, p *followed) (leaderEpochs, error) {
+	leader := f.o.Peers.Peer(p.Leader)
 	defer leader.Close()
 	var entries []epoch.Entry
 	for e := p.LeaderEpoch; e > max(p.lastEpoch, 0); {
@@ -66,31 +62,13 @@ func (f *fetcher) askForEpochs(ctx context.Context, p *followed) (leaderEpochs, 
 			return leaderEpochs{}, fmt.Errorf("ask where leader epoch %d begins: %w", e, err)
 		}
 		// All epochs before the leader's first one end where that begins.
-		if start < 0 || before >= e || len(entries) > 0 && start >= entries[len(entries)-1].Start {
+		pastFirst := len(entries) > 0 && start >= entries[len(entries)-1].Start
+		if start < 0 || before >= e || pastFirst {
 			break
 		}
-		entries, e = append(entries, epoch.Entry{Epoch: e, Start: start}), before
+		entries = append(entries, epoch.Entry{Epoch: e, Start: start})
+		e = before
 	}
 	slices.Reverse(entries)
 	return leaderEpochs{known: true, entries: entries}, nil
-}
-
-func (f *fetcher) askForEpochEnd(ctx context.Context, leader Peer, p *followed, e int32) (found int32, end int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, f.m.o.Config().SocketTimeout)
-	defer cancel()
-	resp, err := leader.Do(ctx, &kmsg.OffsetForLeaderEpochRequest{
-		Version: epochEndVersion, ReplicaID: f.m.o.NodeID,
-		Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: p.Name.Topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{
-			{Partition: p.Partition, CurrentLeaderEpoch: p.LeaderEpoch, LeaderEpoch: e},
-		}}},
-	})
-	if err != nil {
-		return 0, 0, err
-	}
-	r, ok := resp.(*kmsg.OffsetForLeaderEpochResponse)
-	if !ok || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return 0, 0, errors.New("the answer is not about the partition")
-	}
-	a := &r.Topics[0].Partitions[0]
-	return a.LeaderEpoch, a.EndOffset, kerr.ErrorForCode(a.ErrorCode)
 }

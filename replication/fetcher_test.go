@@ -393,3 +393,19 @@ func TestRecordsOfAnotherLeaderAreLeftOut(t *testing.T) {
 		require.Equal(t, int64(2), l.logs[0].log.LogEndOffset())
 	})
 }
+
+// A Resize assigns the partitions again, with the abilities that were filled in for them.
+func TestFollowerWithoutAnOwnerGainsNoneInAResize(t *testing.T) {
+	following(t, 1, func(l *leader) {
+		l.start, l.end = 8, 9
+		l.hold(5)
+		l.logs[0].log.SetHighWatermark(5)
+		synctest.Wait()
+		l.fetchers.o.Config().Fetchers = 2
+		l.fetchers.Resize()
+		l.next()
+		l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) { a.ErrorCode = kerr.OffsetOutOfRange.Code }))
+		l.next()
+		require.EqualValues(t, 8, l.logs[0].log.LogStartOffset(), "only an owner asks the leader first")
+	})
+}

@@ -7,7 +7,6 @@ import (
 	"hash/fnv"
 	"maps"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -17,7 +16,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/waits"
-	"github.com/kbroker/kbroker/partition"
 )
 
 // Peers opens connections to other brokers. It must be safe for concurrent use.
@@ -31,69 +29,6 @@ type Peer interface {
 	// Do sends a request and waits for its answer. The byte slices of the answer stay valid until the next request.
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	Close()
-}
-
-// Follower is a replica as its fetcher sees it. During a change of leader two fetchers may call it concurrently.
-type Follower interface {
-	// WhileFollowing runs fn on the log if the replica follows in the given leader epoch, and keeps the role fixed until fn returns.
-	// Otherwise it returns false. A replica with a closed log does not follow.
-	WhileFollowing(leaderEpoch int32, fn func(*partition.Partition)) bool
-	// LogChanged is called after a response has moved the log end, the high watermark or the log start. When it returns, the appended
-	// records must be as durable as the topic requires, unless the Follower is a LogOwner.
-	LogChanged(LogChange)
-	// SyncLogStart makes the log start durable (replication.F6), and SavedLogStart returns the durable one without blocking.
-	SyncLogStart() error
-	SavedLogStart() int64
-	// MatchedLeader is called once the log is known to be a prefix of the leader's log in that epoch.
-	MatchedLeader(leaderEpoch int32)
-	// CaughtUp is called once per assignment, when the log has reached the leader's high watermark.
-	CaughtUp()
-	// ThrottleDelay returns how long the replication throttle pauses the partition. It is called only while the log ends below the leader's
-	// high watermark.
-	ThrottleDelay() time.Duration
-	// CatchUpPause records bytes of a backlog, and returns how long the partition should give way to other work.
-	CatchUpPause(bytes int) time.Duration
-	// FetchFailed is called when the log has gone offline. The partition is no longer fetched.
-	FetchFailed(error)
-}
-
-// ReadReplica is a Follower that serves consumers (KIP-392).
-type ReadReplica interface {
-	// HasConsumers reports whether a new high watermark is worth a response of its own. It is called outside WhileFollowing.
-	HasConsumers() bool
-}
-
-// LogChange describes what a response has changed on a follower.
-type LogChange struct {
-	LogEnd, HighWatermark, LogStart bool
-	// Truncated is set when records were cut off.
-	Truncated bool
-	// FlushDue is partition.AppendResult.Rolled.
-	FlushDue bool
-	// Bytes were received.
-	Bytes int
-	// Behind is set if the log still ends below the leader's high watermark.
-	Behind bool
-	// CatchUpTo is that high watermark if Behind is set, and otherwise 0.
-	CatchUpTo int64
-}
-
-// Key names a partition by its topic's id, as the requests do.
-type Key = model.PartitionID
-
-// Assignment makes a replica follow a leader.
-type Assignment struct {
-	Key
-	Name        model.TopicPartition // for logs and hashing
-	Leader      int32
-	LeaderEpoch int32
-	Incarnation int64
-	Directory   model.UUID
-	Replica     Follower
-	// Verifiable is nil unless the cluster came from Apache Kafka.
-	Verifiable Verifiable
-
-	bulk, synced bool // the partition's lane
 }
 
 // Options are the dependencies of Fetchers. All are required unless noted.
@@ -181,7 +116,7 @@ func (f *Fetchers) Close() {
 }
 
 // Change releases some partitions and follows others, with one notification per fetcher. An assignment replaces the previous one of its
-// partition. Change does not block. A response in flight may still be handled, which replication.F1 makes harmless.
+// partition. Change does not block. A response in flight may still be handled, which replication.F1 and F2 make harmless.
 func (f *Fetchers) Change(release []Key, follow []Assignment) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -229,11 +164,13 @@ func (f *Fetchers) changeLocked(release []Key, follow []Assignment) {
 		f.releaseLocked(k, changes)
 	}
 	for _, a := range follow {
+		f.complete(&a)
 		if old := f.mu.assignments[a.Key]; old != nil && old.Leader == a.Leader {
-			a.bulk, a.synced = old.bulk, old.synced // the leader epoch may be the same (replication.F7)
+			// It stays with its fetcher. The leader epoch may be the same, and then nothing would stop two fetchers from using the log.
+			a.bulk, a.synced = old.bulk, old.synced
 		} else {
 			f.releaseLocked(a.Key, changes)
-			a.synced = a.syncsAppends()
+			a.synced = a.Abilities.SyncsAppends()
 		}
 		p := f.fetcherOfLocked(&a)
 		f.mu.assignments[a.Key] = &a

@@ -65,16 +65,19 @@ func (l *lane) observe(key Key, h *laneHistory, heavy bool, now time.Time) (move
 		l.users.add(key, now)
 		return false
 	}
-	if h.streak++; h.streak < laneStreak || now.Sub(other.at) > laneMemory || now.Sub(h.returned) < laneRest {
+	h.streak++
+	alone := now.Sub(other.at) > laneMemory // It delays no other partition, and none delays it.
+	if h.streak < laneStreak || alone || now.Sub(h.returned) < laneRest {
 		return false
 	}
-	if h.streak = 0; l.bulk {
+	h.streak = 0
+	if l.bulk {
 		h.returned = now
 	}
 	return true
 }
 
-// weigh takes note of records that the fetcher has been storing since begin.
+// weigh takes note of records that the fetcher has been storing since begin, and decides whether their partition changes lanes.
 func (f *fetcher) weigh(p *followed, bytes, responseBytes int, begin time.Time) {
 	if p.lag == steady {
 		f.lane.awaitedAt = begin
@@ -83,12 +86,21 @@ func (f *fetcher) weigh(p *followed, bytes, responseBytes int, begin time.Time) 
 		}
 	}
 	heavy := bytes >= heavyBytes || time.Since(begin) >= heavyTime
-	if p.synced != p.syncsAppends() || f.widen(p, bytes, responseBytes) || f.lane.observe(p.Key, &p.lanes, heavy, begin) {
+	move := p.synced != p.Abilities.SyncsAppends()
+	if !move {
+		move = f.widen(p, bytes, responseBytes)
+	}
+	if !move {
+		move = f.lane.observe(p.Key, &p.lanes, heavy, begin)
+	}
+	if move {
 		f.leaving = append(f.leaving, p)
 	}
 }
 
-// changeLanes hands the partitions that the last response has singled out to the twin fetcher. No request names them at this moment (replication.F7).
+// changeLanes hands the partitions that the last response has singled out to the twin fetcher. It runs between a response and the next
+// request, so two requests never ask for the same offset (replication.F7). A partition with a running trim stays, because this fetcher
+// has to collect that.
 func (f *fetcher) changeLanes() {
 	for _, p := range f.leaving {
 		if (p.state == fetching || p.state == paused) && p.trim == nil {
@@ -107,14 +119,10 @@ func (f *Fetchers) changeLane(p followed) {
 		return
 	}
 	a := *p.Assignment
-	if a.synced = a.syncsAppends(); a.synced == p.synced {
+	a.synced = a.Abilities.SyncsAppends()
+	if a.synced == p.synced {
 		a.bulk = !a.bulk
 	}
 	f.mu.assignments[a.Key], p.Assignment, p.marked = &a, &a, false
 	f.submitLocked(f.fetcherOfLocked(&a), []change{{key: a.Key, moved: &p}})
-}
-
-func (a *Assignment) syncsAppends() bool {
-	o, ok := a.Replica.(LogOwner)
-	return ok && o.SyncsAppends()
 }

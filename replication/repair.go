@@ -13,6 +13,12 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
+// A replica whose disk has damaged the offsets 100 to 149 reads them again from another replica, whether that leads or not.
+// internal/broker/repair finds the hole, and writes what this file has read. Two mistakes would be worse than the hole (replication.F12):
+//
+//   - Taking other records. A replica that has missed an election may hold uncommitted ones at those offsets.
+//   - Giving the offsets up too early. A replica that is down may have the only copy, so silence never counts as "I lack them".
+
 var (
 	// ErrNoCopy means that every other replica has answered that it lacks the offsets.
 	ErrNoCopy = errors.New("no other replica has these records")
@@ -93,7 +99,7 @@ func (r *RangeReader) Read(ctx context.Context, want *Range, from int64) (Piece,
 		switch {
 		case err == nil:
 			return piece, nil
-		case errors.Is(err, ErrNoCopy):
+		case errors.Is(err, ErrNoCopy): // It may have later offsets of the range.
 			missing.Next = min(missing.Next, piece.Next)
 		default:
 			if want.TierMayLack {
@@ -105,6 +111,7 @@ func (r *RangeReader) Read(ctx context.Context, want *Range, from int64) (Piece,
 	return missing, obstacle
 }
 
+// readFrom returns ErrNoCopy if the source surely lacks the piece, and another error if it may have it.
 func (r *RangeReader) readFrom(ctx context.Context, s Source, want *Range, from int64) (Piece, error) {
 	a, err := r.ask(ctx, s, want, from)
 	if err != nil {
@@ -115,7 +122,7 @@ func (r *RangeReader) readFrom(ctx context.Context, s Source, want *Range, from 
 	switch {
 	case a.ErrorCode != 0 && (!lacks || !a.Verified):
 		return Piece{}, fmt.Errorf("it answers %w", kerr.ErrorForCode(a.ErrorCode))
-	case !a.Verified:
+	case !a.Verified: // It has taken the request for an ordinary Fetch.
 		piece.Batches, piece.Next, err = gaplessPrefix(a.Batches, want, from)
 		if err != nil {
 			return piece, err
@@ -124,8 +131,8 @@ func (r *RangeReader) readFrom(ctx context.Context, s Source, want *Range, from 
 		return Piece{}, fmt.Errorf("its response to offsets %d to %d ends at %d", from, want.To, a.Next)
 	case lacks:
 		return piece, ErrNoCopy
-	case want.sharesHistory(&a):
-	case s.InSync:
+	case want.sharesHistory(&a): // This is the usual case.
+	case s.InSync: // Its records are committed, so the damaged log may be the one that is wrong.
 		return Piece{}, ErrOtherHistory
 	case a.LastEpoch > want.EpochAt(a.Next-1): // that epoch may have begun in the hole
 		return Piece{}, errors.New("it has yet to match its log with the leader's")
@@ -146,7 +153,8 @@ func (r *RangeReader) readFrom(ctx context.Context, s Source, want *Range, from 
 	return piece, nil
 }
 
-// checkCompaction refuses the records of a source that has not compacted far enough, and notes why.
+// checkCompaction refuses the records of a source that has not compacted far enough, and notes why. The damaged log may have removed
+// k=old at offset 120 and then its tombstone at 300. A source that still has offset 120 would bring k back for ever.
 func (want *Range) checkCompaction(a *private.RangeResponse) error {
 	if want.CompactedUpTo == 0 || a.Compacted {
 		return nil
@@ -186,7 +194,11 @@ func (r *RangeReader) ask(ctx context.Context, s Source, want *Range, from int64
 // hold others at the same offsets. Either test suffices: compaction can hide the start of an epoch from one replica, and without a leader
 // no replica is synced.
 func (want *Range) sharesHistory(a *private.RangeResponse) bool {
-	return a.SyncedEpoch >= 0 && a.SyncedEpoch == want.SyncedEpoch || a.LastEpoch >= 0 && a.LastEpoch == want.EpochAt(a.Next-1)
+	if matchedSameLeader := a.SyncedEpoch >= 0 && a.SyncedEpoch == want.SyncedEpoch; matchedSameLeader {
+		return true
+	}
+	// One leader writes each offset of its epoch once, so logs with the same epoch at an offset agree up to there.
+	return a.LastEpoch >= 0 && a.LastEpoch == want.EpochAt(a.Next-1)
 }
 
 // gaplessPrefix returns the batches that can be trusted although their source has not verified them: an older release, or Apache Kafka.

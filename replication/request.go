@@ -3,9 +3,9 @@ package replication
 import (
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol"
 )
@@ -16,16 +16,41 @@ const fetchVersion = 17
 // highWatermarkVersion adds the follower's high watermark (KIP-1166). Only requests that have one use it.
 const highWatermarkVersion = 18
 
-// session is the fetcher's side of a fetch session (KIP-227): the leader remembers where the partitions are and is told
-// only of those that moved. A leader without room for one answers with id 0; then every request names all partitions.
+// session is the fetcher's side of a fetch session (KIP-227). The leader remembers each partition's position, so a request names only those
+// that have moved, and counts as a fetch for the others too. A leader without room for a session answers with id 0.
 type session struct {
-	id, epoch int32
+	id, epoch int32 // A request with epoch 0 is a full one, and begins a new session.
 	forgotten []Key // in the leader's session, but no longer fetched
-	refused   bool  // the last answer had no session
+	refused   bool  // the last response had no session, so every request is a full one
 	extended  bool  // see Options.ExtendedSessions
+	first     int   // where in fetcher.active the next full request begins
+	tags      incarnationTags
 }
 
-// forget takes a partition out.
+// listing is what the leader's session knows of a partition's position.
+type listing uint8
+
+const (
+	unlisted listing = iota
+	upToDate
+	outdated
+)
+
+func (p *followed) positionChanged() {
+	if p.listing == upToDate {
+		p.listing = outdated
+	}
+}
+
+// markChanged has the next request look at a partition.
+func (f *fetcher) markChanged(p *followed) {
+	if !p.marked {
+		p.marked = true
+		f.changed = append(f.changed, p)
+	}
+}
+
+// forget takes a partition out. Otherwise the leader would go on counting the requests as fetches of a replica that has paused.
 func (s *session) forget(p *followed) {
 	if p.listing != unlisted {
 		p.listing = unlisted
@@ -34,100 +59,122 @@ func (s *session) forget(p *followed) {
 }
 
 // reset begins a new session with the next request.
-func (s *session) reset(parts []*followed) {
+func (s *session) reset(active []*followed) {
 	s.epoch, s.forgotten = 0, nil
-	for _, p := range parts {
+	for _, p := range active {
 		p.listing = unlisted
 	}
 }
 
-// update advances the session after a response. parts are the active partitions.
-func (s *session) update(r *kmsg.FetchResponse, parts []*followed) error {
-	if r.ErrorCode != 0 {
-		s.reset(parts)
-		return kerr.ErrorForCode(r.ErrorCode)
+// advance follows a response without an error.
+func (s *session) advance(id int32, active []*followed) {
+	s.id, s.refused, s.forgotten = id, id == 0, nil
+	if s.refused {
+		s.reset(active)
+		return
 	}
-	s.forgotten = nil
-	s.id = r.SessionID
-	if s.refused = s.id == 0; s.refused {
-		s.reset(parts)
-		return nil
-	}
-	if s.epoch++; s.epoch < 0 { // 0 would begin a new session
+	s.epoch++
+	if s.epoch < 0 { // It has overflowed, and 0 would begin a new session.
 		s.epoch = 1
 	}
-	return nil
 }
 
 // maxAdditions bounds the partitions that one request adds to a session. Each takes more than a kilobyte on both sides until it is
 // answered, and a failover brings tens of thousands.
 const maxAdditions = 5000
 
-// request builds the next Fetch. An incremental request includes only the partitions that have changed.
+// request builds the next Fetch.
 func (f *fetcher) request() *kmsg.FetchRequest {
 	c := f.m.o.Config()
-	req := kmsg.NewPtrFetchRequest()
-	req.Version = fetchVersion
-	req.ReplicaState.ID, req.ReplicaState.Epoch = f.m.o.NodeID, f.m.o.Epoch()
-	wait := min(c.FetchWaitMax, f.nextWake(time.Now())) // return in time to resume a paused partition
-	if f.unsettled = f.unsettled && time.Since(f.changedAt) < settleTime; f.unsettled && !f.session.refused {
-		wait = min(wait, unsettledWait)
-	}
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32((wait + time.Millisecond - 1).Milliseconds()), c.FetchMinBytes, c.ResponseMaxBytes
+	req := f.m.newRequest(c, f.maxWait(c))
 	req.SessionID, req.SessionEpoch = f.session.id, f.session.epoch
 	if f.session.epoch == 0 {
 		f.markAll()
 	}
 	f.session.extended = f.m.o.ExtendedSessions != nil && f.m.o.ExtendedSessions(f.leader)
 	free := make([]kmsg.FetchRequestTopicPartition, 0, min(len(f.changed), maxAdditions))
-	room, later := maxAdditions, f.changed[:0]
+	additions, later := 0, f.changed[:0]
 	for _, p := range f.changed {
 		if p.state == fetching && p.listing == unlisted && !f.session.refused {
-			if room--; room < 0 {
-				later, req.MaxWaitMillis = append(later, p), 0
+			additions++
+			if additions > maxAdditions {
+				later = append(later, p)
+				req.MaxWaitMillis = 0 // The rest must not wait for an idle request.
 				continue
 			}
 		}
-		if p.marked = false; p.state == fetching && p.listing != upToDate {
-			q := f.describe(p, f.fetchSize(p, c))
-			if p.awaitsHighWatermark = f.session.extended && p.hasConsumers(); p.awaitsHighWatermark {
-				req.Version, q.HighWatermark = highWatermarkVersion, p.highWatermark
-			}
-			free = addPartition(req, p.Topic, q, free)
+		p.marked = false
+		if p.state == fetching && p.listing != upToDate {
+			free = addPartition(req, p.Topic, f.list(req, p, c), free)
 		}
 	}
 	clear(f.changed[len(later):])
 	f.changed = later
 	for _, k := range f.session.forgotten {
-		if p := f.parts[k]; p == nil || p.listing == unlisted { // otherwise it was removed and added again since the last request
+		if p := f.parts[k]; p == nil || p.listing == unlisted { // Otherwise it was removed and added again since the last request.
 			forget(req, k)
 		}
 	}
 	return req
 }
 
-// markAll marks every active partition. It rotates the start, so that the byte limit starves no partition.
+// newRequest returns a Fetch without partitions.
+func (f *Fetchers) newRequest(c *config.Replication, wait time.Duration) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.Version = fetchVersion
+	req.ReplicaState.ID, req.ReplicaState.Epoch = f.o.NodeID, f.o.Epoch()
+	req.MaxWaitMillis = int32((wait + time.Millisecond - 1).Milliseconds())
+	req.MinBytes, req.MaxBytes = c.FetchMinBytes, c.ResponseMaxBytes
+	return req
+}
+
+// maxWait returns how long the leader may hold the next request. It has to return in time to resume a paused partition.
+func (f *fetcher) maxWait(c *config.Replication) time.Duration {
+	wait := min(c.FetchWaitMax, f.nextWake(time.Now()))
+	f.unsettled = f.unsettled && time.Since(f.changedAt) < settleTime
+	if f.unsettled && !f.session.refused {
+		return min(wait, unsettledWait)
+	}
+	return wait
+}
+
+// markAll marks every active partition. It rotates the start, because the leader fills a response in the order of the request, and the
+// byte limit would starve the last ones.
 func (f *fetcher) markAll() {
 	for _, p := range f.changed {
 		p.marked = false
 	}
 	clear(f.changed)
 	f.changed = f.changed[:0]
-	f.first++
+	f.session.first++
 	for i := range f.active {
-		f.markChanged(f.active[(f.first+i)%len(f.active)])
+		f.markChanged(f.active[(f.session.first+i)%len(f.active)])
 	}
 }
 
-// describe returns the entry of a partition in the next request.
-func (f *fetcher) describe(p *followed, maxBytes int32) kmsg.FetchRequestTopicPartition {
-	q := kmsg.NewFetchRequestTopicPartition()
-	q.Partition, q.CurrentLeaderEpoch, q.FetchOffset, q.LastFetchedEpoch = p.Partition, p.LeaderEpoch, p.offset, p.lastEpoch
-	q.LogStartOffset, q.PartitionMaxBytes, q.ReplicaDirectoryID = p.takeLogStart(), maxBytes, p.Directory
-	if p.listing == unlisted || !f.session.extended { // The tag costs both sides more than all other fields together.
-		q.UnknownTags = f.tags.of(p.Incarnation)
+// list returns the entry of a partition in req, and notes that the session knows it.
+func (f *fetcher) list(req *kmsg.FetchRequest, p *followed, c *config.Replication) kmsg.FetchRequestTopicPartition {
+	q := p.entry(position{offset: p.offset, logStart: p.takeLogStart(), lastEpoch: p.lastEpoch}, f.fetchSize(p, c))
+	// A request for offset 100 may still be on its way when the replica is replaced by an empty one. The incarnation keeps the leader from
+	// crediting it to the new copy (replication.F4). It costs more than all other fields together, so an extended session is told only once.
+	// A new incarnation comes with a new assignment, which is unlisted.
+	if p.listing == unlisted || !f.session.extended {
+		q.UnknownTags = f.session.tags.of(p.Incarnation)
 	}
 	p.listing = upToDate
+	// A follower that reports its high watermark is answered as soon as the leader's is higher. That adds a round trip to a write, and only
+	// consumers on this replica gain from it. It then has to report each change, or the leader would keep answering at once (replication.F16).
+	p.awaitsHighWatermark = f.session.extended && p.Abilities.HasConsumers()
+	if p.awaitsHighWatermark {
+		req.Version, q.HighWatermark = highWatermarkVersion, p.highWatermark
+	}
+	return q
+}
+
+func (a *Assignment) entry(at position, maxBytes int32) kmsg.FetchRequestTopicPartition {
+	q := kmsg.NewFetchRequestTopicPartition()
+	q.Partition, q.CurrentLeaderEpoch, q.ReplicaDirectoryID = a.Partition, a.LeaderEpoch, a.Directory
+	q.FetchOffset, q.LastFetchedEpoch, q.LogStartOffset, q.PartitionMaxBytes = at.offset, at.lastEpoch, at.logStart, maxBytes
 	return q
 }
 

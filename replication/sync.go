@@ -6,33 +6,32 @@ import (
 	"slices"
 )
 
-// NewReplica is a LogOwner that may have to sync all that it has copied before it joins the ISR.
-type NewReplica interface {
-	// AwaitsFirstSync reports whether the sync that is due is that one. It may take long, so the other partitions do not wait for it.
-	AwaitsFirstSync() bool
-}
+// In a topic that syncs its records, a request for offset 100 claims that everything below 100 is on the disk. If it went out before the
+// sync had ended, the leader would acknowledge offset 99, and a power cut in all brokers could lose it (replication.F14). Other topics
+// never have a sync due, and rely on their replicas as in Kafka.
 
 // noteUnsynced must follow whatever may have moved the log end of a partition that is being fetched.
 func (f *fetcher) noteUnsynced(p *followed) {
-	if f.owner(p).SyncDue() {
+	if p.Abilities.SyncDue() {
 		f.unsynced = append(f.unsynced, p)
 	}
 }
 
-// syncAppends makes durable what the next request acknowledges (replication.F14). It asks for all syncs first, so that they become one.
-// A partition whose sync fails backs off.
+// syncAppends makes durable what the next request acknowledges. A partition whose sync fails backs off, so the request leaves it out.
 func (f *fetcher) syncAppends(ctx context.Context) {
-	for _, p := range f.unsynced {
-		f.owner(p).RequestSync()
+	for _, p := range f.unsynced { // All are requested before any is awaited, so that they become one.
+		p.Abilities.RequestSync()
 	}
 	for _, p := range f.unsynced {
 		if p.state != fetching { // mutant: hasty-follower
 			continue
 		}
-		if r, ok := p.Replica.(NewReplica); ok && r.AwaitsFirstSync() {
-			f.detach(p, f.restarts, func(ctx context.Context, own *followed) error { return f.owner(own).AwaitSync(ctx) })
+		if p.Abilities.AwaitsFirstSync() { // A whole new copy may have gigabytes to sync.
+			f.detach(p, f.jobs, func(ctx context.Context, own *followed) outcome { return failure(own.Abilities.AwaitSync(ctx)) })
 			f.m.preparing.Note(p, fmt.Sprintf("%s has caught up, and waits for its disk to sync the copy", p.Name))
-		} else if err := f.owner(p).AwaitSync(ctx); err != nil {
+			continue
+		}
+		if err := p.Abilities.AwaitSync(ctx); err != nil {
 			f.backOff(p, err)
 		}
 	}

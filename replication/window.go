@@ -31,11 +31,9 @@ type window struct {
 	neededAt time.Time
 }
 
-// pacedReplica is a Follower whose CatchUpPause can make up only for responses up to some size.
-type pacedReplica interface{ CatchUpLimit() int64 }
-
 // fetchSize returns the byte limit of a partition in the request that is being built.
 func (f *fetcher) fetchSize(p *followed, c *config.Replication) int32 {
+	// A flooded partition is in sync, but gets so many records that its responses are full.
 	flooded := p.window != nil && time.Since(p.window.neededAt) <= windowPatience
 	if !c.FetchSizeGrows || (p.lag != behind && !flooded) {
 		p.window = nil
@@ -54,8 +52,8 @@ func (f *fetcher) fetchSize(p *followed, c *config.Replication) int32 {
 	if f.lane.bulk && now.Sub(awaitedAt) > laneMemory {
 		w.asked = w.bytes
 	}
-	if r, ok := p.Replica.(pacedReplica); ok && p.lag == behind {
-		w.asked = max(c.FetchMaxBytes, int32(min(int64(w.asked), r.CatchUpLimit())))
+	if p.lag == behind {
+		w.asked = max(c.FetchMaxBytes, int32(min(int64(w.asked), p.Abilities.CatchUpLimit())))
 	}
 	return w.asked
 }
@@ -73,6 +71,7 @@ func (f *fetcher) widen(p *followed, bytes, responseBytes int) (move bool) {
 	}
 	w.neededAt = now
 	limit := min(c.ResponseMaxBytes, maxWindow)
+	// The window grows only if it was the limit: not the size of the whole response, and not a pause that outlasts the round trip.
 	heldBack := p.state == paused && p.pausedUntil.Sub(now) > now.Sub(w.askedAt)
 	if bytes > int(w.asked)/2 && responseBytes <= int(limit)/2 && !heldBack {
 		w.bytes = min(2*w.bytes, windowLead*w.asked, limit)

@@ -42,8 +42,6 @@ func (c *firstCopy) noteFetched(m replication.LogChange, logEnd int64) {
 	}
 }
 
-var _ replication.NewReplica = (*replica)(nil)
-
 // AwaitsFirstSync implements replication.NewReplica.
 func (r *replica) AwaitsFirstSync() bool {
 	return r.firstCopy.running.Load() && r.log().Durability().End() < r.firstCopy.end.Load()

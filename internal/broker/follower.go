@@ -30,7 +30,7 @@ func (b *Broker) follow(rs ...*replica) {
 		default:
 			follow = append(slices.Grow(follow, len(rs)-i), replication.Assignment{
 				Key: r.key(), Name: r.tp, Leader: r.role.leader, LeaderEpoch: r.role.epoch, Incarnation: r.stored.Incarnation(),
-				Directory: r.stored.Dir().ID(), Replica: r, Verifiable: r.verifiable(),
+				Directory: r.stored.Dir().ID(), Replica: r, Abilities: r, Resumable: r.verifiable(),
 			})
 		}
 		r.role.RUnlock()
@@ -121,8 +121,6 @@ func (r *replica) SyncLogStart() error { return r.stored.SyncLogStart() }
 
 // SavedLogStart implements replication.Follower.
 func (r *replica) SavedLogStart() int64 { return r.stored.SavedLogStart() }
-
-var _ replication.LogOwner = (*replica)(nil)
 
 // RunTruncation implements replication.LogOwner.
 func (r *replica) RunTruncation(fn func() error) error { return r.runJob(logstore.Truncation, fn) }

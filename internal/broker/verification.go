@@ -19,7 +19,7 @@ type verifiableLog struct {
 var _ replication.Resumable = verifiableLog{}
 
 // verifiable returns nil unless Apache Kafka may have compacted a log of this cluster.
-func (r *replica) verifiable() replication.Verifiable {
+func (r *replica) verifiable() replication.Resumable {
 	if !r.b.newest.Load().Policy().VerifyLogs {
 		return nil
 	}

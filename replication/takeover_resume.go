@@ -29,22 +29,6 @@ type Resumable interface {
 	ReportComparison(done, left int64, growing bool)
 }
 
-// forgetful is the Resumable for a Verifiable that is none.
-type forgetful struct{ Verifiable }
-
-func (forgetful) StoreVerification([]byte) error            { return nil }
-func (forgetful) LoadVerification() ([]byte, error)         { return nil, nil }
-func (forgetful) SaveValues([]record.Batch) (string, error) { return "", nil }
-func (forgetful) IncarnationOn(int32) int64                 { return 0 }
-func (forgetful) ReportComparison(_, _ int64, _ bool)       {}
-
-func resumable(v Verifiable) Resumable {
-	if r, ok := v.(Resumable); ok {
-		return r
-	}
-	return forgetful{v}
-}
-
 // progress is the stored state of a verification.
 type progress struct {
 	cleaner.Comparison

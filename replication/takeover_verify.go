@@ -22,7 +22,6 @@ const (
 	// keepUpInterval is how often a verification copies the source's new records. Otherwise the source would compact them first, and each
 	// reading would call for another.
 	keepUpInterval = time.Second
-	reservePoll    = 100 * time.Millisecond
 	// saveBackoff is the pause after values could not be saved. That lasts until an operator has made room.
 	saveBackoff = 10 * time.Second
 )
@@ -32,12 +31,24 @@ var (
 	errNotStored  = errors.New("the verification waits for its disk")
 )
 
-// verification brings one follower past the gaps in its leader's log (replication.F8, replication.F9). It implements cleaner.Source.
+// verification brings one follower past the gaps in its leader's log; takeover_gaps.go has the case. It implements cleaner.Source.
+//
+// Between the first gap and the end of the comparison, the log may hold deleted keys. So it is marked durably before it skips that gap, and
+// a restart finds the mark. Its high watermark stays below the gap, so consumers see nothing beyond that. It asks only for offsets below
+// the leader's high watermark, so the leader does not add it to the ISR (replication.F8). The gap shows that it lacked committed records, so it
+// was not electable before either.
+//
+// The source is the leader at the first gap, and stays so after an election. That replica has removed offset 40 together with the tombstone
+// at 150. Another one may still have offset 40, and a comparison with it would keep k=old although the tombstone was skipped. So if the source
+// is lost, the log is cut back to its first gap, and copied again (replication.F9).
 type verification struct {
-	*fetcher // has its own connection, and neither a session nor a loop
-	p        *followed
-	stored   Resumable
-	local    *partition.Partition // the reservation keeps it from moving
+	m       *Fetchers
+	log     *zap.Logger
+	peer    Peer // its own connection to the source
+	backoff time.Duration
+	p       *followed
+	stored  Resumable
+	local   *partition.Partition // the reservation keeps it from moving
 	progress
 	// sourceStart is the source's log start, as last heard. Everything below committed is known to be committed.
 	sourceStart, committed int64
@@ -47,9 +58,9 @@ type verification struct {
 
 // verifyLater detaches a partition, and runs job once nothing else rewrites the log.
 func (f *fetcher) verifyLater(p *followed, job func(*verification, context.Context) error) {
-	f.detach(p, f.verifications, func(ctx context.Context, own *followed) error {
-		v := &verification{fetcher: &fetcher{m: f.m, log: f.log}, p: own, stored: resumable(own.Verifiable)}
-		return f.owner(own).RunVerification(ctx, func(ctx context.Context) error { return v.complete(ctx, job) })
+	f.detach(p, f.verifications, func(ctx context.Context, own *followed) outcome {
+		v := &verification{m: f.m, log: f.log, p: own, stored: own.Resumable}
+		return outcomeOf(own.Abilities.RunVerification(ctx, func(ctx context.Context) error { return v.complete(ctx, job) }))
 	})
 	f.m.preparing.Note(p, fmt.Sprintf("%s is being compared with the log of broker %d, because Apache Kafka may have compacted it", p.Name, p.Leader))
 }
@@ -60,21 +71,27 @@ func (v *verification) complete(ctx context.Context, job func(*verification, con
 	if !ok || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err := v.p.withLog(func(l *partition.Partition) error { v.local = l; return nil }); err != nil {
-		return err
+	o := v.p.withLog(func(l *partition.Partition) outcome {
+		v.local = l
+		return outcome{}
+	})
+	if o.kind != done {
+		return o.asError()
 	}
 	v.First, v.accounted = from, time.Now()
-	err := job(v, ctx)
-	err = v.p.withLog(func(*partition.Partition) error { // it also notices a log that the job has broken
-		if err == nil {
+	result := outcomeOf(job(v, ctx))
+	// The mark goes only if the replica still follows in this epoch. withLog also notices a log that the job has taken offline.
+	o = v.p.withLog(func(*partition.Partition) outcome {
+		if result.kind == done {
 			v.stored.SetUnverifiedFrom(0, false)
 		}
-		return err
+		return result
 	})
-	if err != nil {
-		return err
+	if o.kind != done {
+		return o.asError()
 	}
-	if err := v.stored.SyncUnverified(); err != nil { // a mark without the state would undo the work
+	// The mark goes before the state. After a crash, a mark without a state would undo all the work.
+	if err := v.stored.SyncUnverified(); err != nil {
 		return err
 	}
 	return v.stored.StoreVerification(nil)
@@ -102,7 +119,8 @@ func (v *verification) resume(ctx context.Context) error {
 		return err
 	}
 	var stored progress
-	if err := stored.decode(data); err != nil || stored.First != v.First {
+	err = stored.decode(data)
+	if err != nil || stored.First != v.First {
 		v.log.Warn("an interrupted verification cannot be resumed; the log is copied again from its first gap",
 			zap.Stringer("partition", v.p.Name), zap.Int64("from", v.First), zap.Error(err))
 		return v.rewind(ctx)
@@ -121,7 +139,7 @@ func (v *verification) rewind(ctx context.Context) error {
 	if _, err := v.listOffset(ctx, latest); err != nil {
 		return err
 	}
-	return v.refetchFrom(v.p, v.First)
+	return v.m.refetchFrom(v.p, v.First).asError()
 }
 
 // verify runs the verification. After an error it stores the work for resume, or drops it if it cannot go on.
@@ -151,12 +169,12 @@ func (v *verification) verify(ctx context.Context) error {
 
 // isInterruption reports whether a verification can go on after an error.
 func isInterruption(err error) bool {
-	var refused *partition.RefusedError
-	var suspected *suspicion
-	if errors.Is(err, errSourceLost) || errors.As(err, &refused) || errors.As(err, &suspected) || errors.Is(err, kerr.CorruptMessage) {
+	o := outcomeOf(err)
+	badRecords := o.suspicion != nil || errors.Is(err, kerr.CorruptMessage) // That includes all that the log refuses.
+	if badRecords || errors.Is(err, errSourceLost) {
 		return false
 	}
-	return errors.Is(err, errNotFollowing) || errors.Is(err, errLogBroken) || errors.Is(err, errNotStored) || vfs.IsTransient(err) ||
+	return o.kind == reassigned || o.kind == offline || errors.Is(err, errNotStored) || vfs.IsTransient(err) ||
 		kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch)
 }
 
@@ -170,7 +188,7 @@ func (v *verification) copyAndCompare(ctx context.Context) error {
 		if err := v.Comparison.Read(ctx, v.local.By(removal.Verification()), v); err != nil {
 			return fmt.Errorf("verification against the log of broker %d: %w", v.Source.ID, err)
 		}
-		if !v.NextReading() {
+		if again := v.NextReading(); !again {
 			return v.reload()
 		}
 		v.Reloaded = false
@@ -206,7 +224,8 @@ func (v *verification) copyPastGaps(ctx context.Context) error {
 
 // catchUp copies up to the source's present high watermark. The log's own high watermark stays (replication.F8).
 func (v *verification) catchUp(ctx context.Context) error {
-	if v.p.offset >= v.committed && time.Since(v.heard) >= keepUpInterval { // learn the high watermark from below it
+	if v.p.offset >= v.committed && time.Since(v.heard) >= keepUpInterval {
+		// A request for the log end could take the replica into the ISR, so it learns the high watermark from just below.
 		if _, err := v.fetchAt(ctx, v.committed-1, model.NoEpoch); err != nil {
 			return err
 		}
@@ -228,21 +247,28 @@ func (v *verification) copyOnce(ctx context.Context) error {
 		return err
 	}
 	if v.p.lacksEpochs(a) {
-		if v.p.epochs, err = v.askForEpochs(ctx, v.p); err != nil {
-			return fmt.Errorf("%w: %w", kerr.NetworkException, err) // see isInterruption
+		v.p.epochs, err = v.m.askForEpochs(ctx, v.p)
+		if err != nil {
+			return fmt.Errorf("%w: %w", kerr.NetworkException, err) // That makes it an interruption.
 		}
 	}
 	var next int64
 	a.RecordBatches, next = batchesBelow(a.RecordBatches, v.committed)
-	if hasGap(a.RecordBatches, end) && v.Skip(next) {
-		if err := v.store(); err != nil {
-			return err
+	// A new gap calls for another reading. That is stored before the append, or a crash would leave a gap that nobody compares.
+	if hasGap(a.RecordBatches, end) {
+		if mustStore := v.Skip(next); mustStore {
+			if err := v.store(); err != nil {
+				return err
+			}
 		}
 	}
-	err = v.p.change(func(l *partition.Partition, m *LogChange) error {
+	err = v.p.change(func(l *partition.Partition) outcome {
 		l.LimitGaps(v.committed)
-		return v.p.appendAnswer(l, a, m)
-	})
+		if len(a.RecordBatches) == 0 {
+			return outcome{}
+		}
+		return v.p.appendBatches(l, a)
+	}).asError()
 	if err == nil && v.p.offset == end {
 		return fmt.Errorf("the answer for offset %d holds no committed batch of this leader epoch: %w", end, kerr.OffsetNotAvailable)
 	}

@@ -159,7 +159,8 @@ func (l *hastyLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 	}
 	p := kmsg.NewFetchResponseTopicPartition()
 	read, err := l.log.Read(partition.ReadRequest{Offset: offset, MinOneBatch: true, UpTo: partition.LogEnd})
-	if p.ErrorCode, p.HighWatermark, p.LogStartOffset = protocol.CodeOf(err), read.HighWatermark, read.LogStartOffset; read.Records != nil {
+	p.ErrorCode, p.HighWatermark, p.LogStartOffset = protocol.CodeOf(err), read.HighWatermark, read.LogStartOffset
+	if read.Records != nil {
 		p.RecordBatches, _ = read.Records.ReadAll()
 	}
 	read.Release()
@@ -197,15 +198,16 @@ func (l *hastyLeader) committed(log *partition.Partition) map[string]int64 {
 	}
 	for _, s := range log.Segments() {
 		_, err := s.Scan(0, nil, func(b record.Batch, _ int64) error {
-			if b.IsControl() || b.BaseOffset() < log.LogStartOffset() || b.IsTransactional() && slices.ContainsFunc(index, func(a segment.Aborted) bool {
+			if b.IsControl() || b.BaseOffset() < log.LogStartOffset() || (b.IsTransactional() && slices.ContainsFunc(index, func(a segment.Aborted) bool {
 				return a.ProducerID == b.ProducerID() && a.FirstOffset <= b.BaseOffset() && b.BaseOffset() < a.LastOffset
-			}) {
+			})) {
 				return nil
 			}
 			for r, err := range b.Records(decoder) {
 				require.NoError(l, err)
 				require.NotContains(l, l.aborted, r.Offset, "aborted data is committed")
-				if values[string(r.Key)] = r.Offset; r.Value == nil {
+				values[string(r.Key)] = r.Offset
+				if r.Value == nil {
 					delete(values, string(r.Key))
 				}
 			}

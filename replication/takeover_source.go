@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -58,7 +59,8 @@ func verifiedBatches(data []byte, from int64) (out []record.Batch, err error) {
 			break // the limit of the answer may cut its last batch
 		}
 		if err := b.VerifyCRC(); err != nil {
-			return nil, &suspicion{offset: b.BaseOffset(), cause: fmt.Errorf("the leader's batch at offset %d: %w", b.BaseOffset(), err)}
+			s := &suspicion{offset: b.BaseOffset(), cause: fmt.Errorf("the leader's batch at offset %d: %w", b.BaseOffset(), err)}
+			return nil, s.outcome().asError()
 		}
 		if b.NextOffset() > from {
 			out = append(out, b)
@@ -76,15 +78,16 @@ func (v *verification) listOffset(ctx context.Context, which int64) (int64, erro
 	if which == earliest && !v.sourceLeads() {
 		replica = debugConsumerID
 	}
-	listed, err := v.listOffsetsAs(ctx, replica, []*followed{v.p}, which)
+	listed, err := v.m.listOffsets(ctx, v.peer, replica, []*followed{v.p}, which)
 	return listed[v.p.Key].offset, errors.Join(err, listed[v.p.Key].err)
 }
 
 // fetchAt returns the source's records from an offset on, which must be committed (replication.F8). The source must have lastEpoch up to that
 // offset, unless it is model.NoEpoch. fetchAt outlasts throttles, lost connections and restarts of the source.
-func (v *verification) fetchAt(ctx context.Context, offset int64, lastEpoch int32) (*kmsg.FetchResponseTopicPartition, error) {
+func (v *verification) fetchAt(ctx context.Context, offset int64, lastEpoch int32) (*answer, error) {
 	for pause := time.Duration(0); v.m.loops.Sleep(ctx, pause, nil); {
-		if pause = min(v.p.Replica.ThrottleDelay(), maxPause); pause > 0 {
+		pause = min(v.p.Replica.ThrottleDelay(), maxPause)
+		if pause > 0 {
 			continue
 		}
 		if v.stored.IncarnationOn(v.Source.ID) != v.Source.Incarnation {
@@ -112,14 +115,14 @@ func (v *verification) fetchAt(ctx context.Context, offset int64, lastEpoch int3
 			v.log.Warn("the source of a verification cannot be fetched from; the verification waits", zap.Stringer("partition", v.p.Name),
 				zap.Int32("source", v.Source.ID), zap.Error(err))
 		}
-		v.backoff = v.nextBackoff(v.backoff)
+		v.backoff = v.m.nextBackoff(v.backoff)
 		pause = v.backoff
 	}
 	return nil, ctx.Err()
 }
 
 // refusal returns the error of an answer that is not worth waiting out.
-func (v *verification) refusal(a *kmsg.FetchResponseTopicPartition) error {
+func (v *verification) refusal(a *answer) error {
 	switch err := kerr.ErrorForCode(a.ErrorCode); {
 	case err == nil && a.DivergingEpoch.EndOffset >= 0:
 		return fmt.Errorf("%w: its leader epoch %d ends at %d", errSourceLost, a.DivergingEpoch.Epoch, a.DivergingEpoch.EndOffset)
@@ -131,17 +134,17 @@ func (v *verification) refusal(a *kmsg.FetchResponseTopicPartition) error {
 	return nil
 }
 
-func (v *verification) fetchOnce(ctx context.Context, offset int64, lastEpoch int32) (*kmsg.FetchResponseTopicPartition, error) {
-	c, req := v.m.o.Config(), v.request()
+func (v *verification) fetchOnce(ctx context.Context, offset int64, lastEpoch int32) (*answer, error) {
+	c := v.m.o.Config()
+	req := v.m.newRequest(c, c.FetchWaitMax)
 	req.SessionEpoch, req.MinBytes = -1, 1 // no session
-	at := position{offset: offset, logStart: v.p.logStart, lastEpoch: lastEpoch}
-	addPartition(req, v.p.Topic, v.describe(&followed{Assignment: v.p.Assignment, position: at}, c.FetchMaxBytes), nil)
+	q := v.p.entry(position{offset: offset, logStart: v.p.logStart, lastEpoch: lastEpoch}, c.FetchMaxBytes)
+	protocol.SetIncarnation(&q.UnknownTags, v.p.Incarnation)
+	addPartition(req, v.p.Topic, q, nil)
 	if !v.sourceLeads() {
 		req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = consumerID, consumerID, -1
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.SocketTimeout)
-	defer cancel()
-	resp, err := v.peer.Do(ctx, req)
+	resp, err := v.m.ask(ctx, v.peer, req)
 	if err != nil {
 		return nil, err
 	}

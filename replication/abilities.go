@@ -2,6 +2,17 @@ package replication
 
 import "context"
 
+// Abilities is all that a fetcher can use of a replica beyond Follower. The broker's replicas have all of it.
+type Abilities interface {
+	LogOwner
+	Admitter
+	ReadReplica
+	NewReplica
+	RestartObserver
+	// CatchUpLimit returns the size of the largest response that Follower.CatchUpPause can make up for.
+	CatchUpLimit() int64
+}
+
 // LogOwner is a Follower that decides what may happen to its log. The Run methods run fn as one of the log's jobs, and return its
 // error. Except for RunVerification, Replace and the syncs, the methods are called inside WhileFollowing and must not wait for other jobs.
 type LogOwner interface {
@@ -30,38 +41,27 @@ type LogOwner interface {
 	AwaitSync(ctx context.Context) error
 }
 
-func (f *fetcher) owner(p *followed) LogOwner {
-	if o, ok := p.Replica.(LogOwner); ok {
-		return o
-	}
-	return soleUser{f.m, p.Verifiable}
+// Admitter is a Follower that may refuse records, for example to keep a reserve on its disk. A follower that refuses them
+// still adopts the leader's log start, because that is how DeleteRecords frees its disk.
+type Admitter interface {
+	// AdmitAppend returns an error if n bytes must not be appended now. The partition is fetched again after a pause.
+	AdmitAppend(n int) error
 }
 
-// soleUser is the LogOwner for a Follower that is none.
-type soleUser struct {
-	m *Fetchers
-	Verifiable
+// ReadReplica is a Follower that serves consumers (KIP-392).
+type ReadReplica interface {
+	// HasConsumers reports whether a new high watermark is worth a response of its own. It is called outside WhileFollowing.
+	HasConsumers() bool
 }
 
-func (soleUser) RunTruncation(fn func() error) error { return fn() }
-func (soleUser) RunTrim(fn func() error) error       { return fn() }
-func (soleUser) SyncsAppends() bool                  { return false }
-func (soleUser) SyncDue() bool                       { return false }
-func (soleUser) RequestSync()                        {}
-func (soleUser) AwaitSync(context.Context) error     { return nil }
-func (soleUser) Abandoned() bool                     { return true }
-func (soleUser) Replace(int32)                       {}
-func (soleUser) HeardLogStart(int64) error           { return nil }
-func (soleUser) DoubtLogStart(int64)                 {}
+// NewReplica is a LogOwner that may have to sync all that it has copied before it joins the ISR.
+type NewReplica interface {
+	// AwaitsFirstSync reports whether the sync that is due is that one. It may take long, so the other partitions do not wait for it.
+	AwaitsFirstSync() bool
+}
 
-func (soleUser) ReplacesIfCompacted(int64) (int64, bool) { return 0, false }
-
-func (s soleUser) RunVerification(ctx context.Context, fn func(context.Context) error) error {
-	for !s.BeginRewrite() {
-		if !s.m.loops.Sleep(ctx, reservePoll, nil) {
-			return ctx.Err()
-		}
-	}
-	defer s.EndRewrite()
-	return fn(ctx)
+// RestartObserver is a Follower that wants to know of restarts at the end of a tier.
+type RestartObserver interface {
+	// Restarted reports an attempt that has restarted the log, or that has failed.
+	Restarted(err error)
 }

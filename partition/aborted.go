@@ -44,8 +44,6 @@ type abortFree struct {
 	runs  []offsetRange
 }
 
-type offsetRange struct{ from, to int64 }
-
 // longRun is the number of segments from which a run is worth remembering.
 const longRun = 8
 
@@ -54,7 +52,7 @@ func (v *view) skipAbortFree(segs []*segment.Segment) ([]*segment.Segment, error
 	if len(segs) == 0 {
 		return nil, nil
 	}
-	shape := v.p.checks.shape.Load()
+	shape := v.p.log.editCount()
 	var runs []offsetRange
 	if known := v.p.checks.abortFree.Load(); known != nil && known.shape == shape {
 		runs = known.runs
@@ -95,7 +93,7 @@ type unsettled struct {
 // settledBelow returns the first offset of the oldest transaction that is open where some damage begins, or else that beginning.
 // Its marker may be among the lost records, so nobody knows whether it was aborted.
 func (p *Partition) settledBelow(d Damage) (int64, error) {
-	now := unsettled{p.checks.shape.Load(), map[int64]int64{}}
+	now := unsettled{p.log.editCount(), map[int64]int64{}}
 	if known := p.checks.unsettled.Load(); known != nil && known.shape == now.shape {
 		if offset, ok := known.from[d.From]; ok {
 			return offset, nil

@@ -11,10 +11,8 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/syncmarker"
-	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/producer"
-	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -26,7 +24,7 @@ func (p *Partition) AppendAsLeader(recs []byte, leaderEpoch int32, o AppendOptio
 	if err := p.Err(); err != nil {
 		return res, err
 	}
-	cfg := p.cfg.Load()
+	cfg := p.Config()
 	v := record.Validated{LogAppendTime: model.NoTimestamp}
 	var err error
 	if o.Origin == Client {
@@ -53,7 +51,7 @@ func (p *Partition) AppendAsLeader(recs []byte, leaderEpoch int32, o AppendOptio
 
 func (p *Partition) validation(c *config.Topic, produceVersion int16) record.ValidateOptions {
 	o := record.ValidateOptions{
-		Partition: p.tp, Now: time.Now(), Compacted: c.CleanupCompact, MaxMessageBytes: c.MaxMessageBytes,
+		Partition: p.log.name(), Now: time.Now(), Compacted: c.CleanupCompact, MaxMessageBytes: c.MaxMessageBytes,
 		MaxDecompressedBytes: record.MaxBatchContent, MaxRecordBytes: int(c.MaxDecompressedBytes), LogAppendTime: c.TimestampLogAppend,
 		TimestampBeforeMax: c.TimestampBeforeMax, TimestampAfterMax: c.TimestampAfterMax, ProduceVersion: produceVersion,
 	}
@@ -81,7 +79,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	if err := p.Err(); err != nil {
 		return err
 	}
-	bounds := p.bounds.Load()
+	bounds := p.log.bounds()
 	base := bounds.LogEnd
 	leaderEpoch = epochToStamp(&p.mu.epochs, leaderEpoch)
 	b.SetBaseOffset(base)
@@ -90,7 +88,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	if b.HasProducerID() {
 		d, duplicate, err := p.checkProducerLocked(&pb, &o)
 		if err != nil {
-			return fmt.Errorf("%s: %w", p.tp, err)
+			return fmt.Errorf("%s: %w", p.log.name(), err)
 		}
 		if duplicate {
 			res.FirstOffset, res.LastOffset = d.BaseOffset, d.LastOffset
@@ -99,7 +97,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 		}
 	}
 	if len(b) > int(cfg.SegmentBytes) {
-		return fmt.Errorf("%s: a batch of %d bytes is larger than segment.bytes %d: %w", p.tp, len(b), cfg.SegmentBytes, kerr.RecordListTooLarge)
+		return fmt.Errorf("%s: a batch of %d bytes is larger than segment.bytes %d: %w", p.log.name(), len(b), cfg.SegmentBytes, kerr.RecordListTooLarge)
 	}
 	p.maybeAssignEpochLocked(leaderEpoch, base)
 	if err := p.writeLocked(b, b.LastOffset(), max(b.MaxTimestamp(), model.NoTimestamp), cfg, res); err != nil {
@@ -128,7 +126,7 @@ func (p *Partition) checkProducerLocked(b *producer.Batch, o *AppendOptions) (pr
 	}
 	if below, partial := p.mu.producers.Partial(b.ProducerID); partial { // mutant: last-batch-only
 		if rerr := p.recallLocked(b.ProducerID, below); rerr != nil {
-			return d, false, p.ioFailed(rerr)
+			return d, false, p.log.ioFailed(rerr)
 		}
 		if d, duplicate, err = p.mu.producers.Check(b, o.Origin, o.Verification); err != nil && p.mu.producers.MayRepeat(b) {
 			err = &RecallError{b.ProducerID}
@@ -164,10 +162,10 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 	b.SetLeaderEpoch(leaderEpoch)
 	pm := producer.MarkerBatch{Marker: m, Offset: b.BaseOffset(), Timestamp: b.MaxTimestamp()}
 	if err := p.mu.producers.CheckMarker(&pm); err != nil {
-		return res, fmt.Errorf("%s: %w", p.tp, err)
+		return res, fmt.Errorf("%s: %w", p.log.name(), err)
 	}
 	p.maybeAssignEpochLocked(leaderEpoch, b.BaseOffset())
-	if err := p.writeLocked(b, b.LastOffset(), b.MaxTimestamp(), p.cfg.Load(), &res); err != nil {
+	if err := p.writeLocked(b, b.LastOffset(), b.MaxTimestamp(), p.Config(), &res); err != nil {
 		return res, err
 	}
 	known := p.mu.producers.Len()
@@ -215,10 +213,10 @@ func markerBatch(b record.Batch) (m producer.MarkerBatch, ok bool, err error) {
 func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *config.Topic, res *AppendResult) error {
 	rolled, err := p.rollIfDueLocked(int64(len(batches)), lastOffset, maxTime, cfg)
 	if err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	res.Rolled = res.Rolled || rolled
-	p.mu.dirty = true
+	p.log.markDirtyLocked()
 	// An unused partition needs no manifest. If another change is running, the next append writes it.
 	if !p.manifest.tried.Load() && p.changing.TryLock() {
 		p.ensureManifestLocked()
@@ -229,11 +227,11 @@ func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *
 	}
 	if err := p.log.Active().Append(batches, cfg.IndexIntervalBytes); err != nil {
 		if p.log.Active().Base() > p.LogEndOffset() { // the segment was rolled into a gap for this write
-			if err := p.unrollLocked(); err != nil {
-				return p.fail(err)
+			if err := p.log.undoRollLocked(); err != nil {
+				return p.log.fail(err)
 			}
 		}
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	return nil
 }
@@ -265,20 +263,6 @@ func (p *Partition) activateLocked(s *segment.Segment) error {
 	return s.Activate()
 }
 
-// ioFailed handles a failed read or write (partition.P3). A full disk leaves the log intact, so the next append may succeed. Bad
-// bytes and blocks concern only their readers. Any other error takes the partition offline. So does a failed sync or an
-// interrupted change of segments, even on a full disk.
-func (p *Partition) ioFailed(err error) error {
-	if errors.Is(err, record.ErrCorrupt) && !errors.Is(err, seglog.ErrInterrupted) {
-		return fmt.Errorf("%s: %w: %w", p.tp, kerr.CorruptMessage, err)
-	}
-	passing := vfs.IsTransient(err) || errors.Is(err, segment.ErrUnreadable)
-	if passing && !errors.Is(err, seglog.ErrInterrupted) && !errors.Is(err, segment.ErrSync) { // mutant: retry-failed-sync
-		return fmt.Errorf("%s: %w: %w", p.tp, kerr.KafkaStorageError, err)
-	}
-	return p.fail(err)
-}
-
 // publishEndLocked publishes a new log end, and the high watermark with it when everything is committed at once. known is the number
 // of producers before the append.
 func (p *Partition) publishEndLocked(end int64, committed bool, known int) {
@@ -286,7 +270,7 @@ func (p *Partition) publishEndLocked(end int64, committed bool, known int) {
 		p.newIDs(added)
 	}
 	active := p.log.Active()
-	p.publishLocked(func(b *bounds) {
+	p.log.publishLocked(func(b *bounds) {
 		b.LogEnd, b.activeBase, b.endPos = end, active.Base(), active.Size()
 		if committed {
 			p.setWatermarkLocked(b, end)

@@ -3,7 +3,6 @@ package partition
 import (
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -50,12 +49,12 @@ func correctOneBit(b record.Batch) bool {
 func (p *Partition) badBytes(s *segment.Segment, h segment.Hole) []byte {
 	path, pos, n := s.LogPath(), h.Pos, min(h.End-h.Pos, maxBadBytes)
 	if n == 0 {
-		path, pos, n = filepath.Join(p.in.Dir, segment.FileName(h.From, keptSuffix)), 0, maxBadBytes
+		path, pos, n = p.log.path(segment.FileName(h.From, keptSuffix)), 0, maxBadBytes
 	}
 	if h.Unreadable {
 		return nil
 	}
-	f, err := p.in.FS.Open(path, os.O_RDONLY, 0)
+	f, err := p.log.fs().Open(path, os.O_RDONLY, 0)
 	if err != nil {
 		return nil
 	}

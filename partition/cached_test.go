@@ -138,7 +138,7 @@ func TestCachedReadsAgreeWithTheFiles(t *testing.T) {
 			b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 4000 })
 			x := &cachedRun{bench: b, rng: rand.New(rand.NewPCG(seed, 1)), tails: tailcache.New(1 << 20)}
 			for range 250 {
-				x.part.in.Tails = x.tails
+				x.part.log.folder.Tails = x.tails
 				x.step()
 				x.compare()
 			}

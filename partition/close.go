@@ -36,18 +36,18 @@ func (p *Partition) beginCloseLocked() {
 		return
 	}
 	for _, d := range p.mu.pendingDelete.all() {
-		_ = p.in.FS.Remove(d.path) // as in Upkeep
+		_ = p.log.fs().Remove(d.path) // as in Upkeep
 	}
 	p.mu.pendingDelete.set(nil)
-	if p.mu.dirty {
+	if p.log.isDirtyLocked() {
 		points{p}.takeLocked()
 		if err := p.writeLastLocked(); err != nil {
-			c.err = fmt.Errorf("close %s: %w", p.tp, err)
+			c.err = fmt.Errorf("close %s: %w", p.log.name(), err)
 		} else {
 			c.point = points{p}.stageForCloseLocked()
 		}
 	} else if p.log.Active().Size() == 0 {
-		seglog.CreateLastIndex(p.in.FS, p.in.Dir)
+		seglog.CreateLastIndex(p.log.fs(), p.log.dir())
 	}
 	p.Fail(errClosed)
 }
@@ -57,13 +57,13 @@ func (p *Partition) writeLastLocked() error {
 	if err := p.log.Active().Seal(); err != nil {
 		return err
 	}
-	if err := p.snapshots.take(p.log, p.LogEndOffset(), &p.mu.producers); err != nil {
+	if err := p.snapshots.take(&p.mu.producers); err != nil {
 		return err
 	}
 	if !p.mu.epochsUnsaved {
 		return nil
 	}
-	return vfs.BeginReplace(p.in.FS, p.epochPath(), p.mu.epochs.AppendText(nil))
+	return vfs.BeginReplace(p.log.fs(), p.epochPath(), p.mu.epochs.AppendText(nil))
 }
 
 // Close flushes the log and saves the producers, so that the next Open need not scan. No call may follow.
@@ -81,9 +81,9 @@ func (p *Partition) Close() error {
 	if err := p.mu.closing.err; err != nil {
 		return err
 	}
-	if p.mu.dirty {
+	if p.log.isDirtyLocked() {
 		if err := p.syncLastLocked(); err != nil {
-			return fmt.Errorf("close %s: %w", p.tp, err)
+			return fmt.Errorf("close %s: %w", p.log.name(), err)
 		}
 	}
 	if pt := p.mu.closing.point; pt != nil {
@@ -93,7 +93,7 @@ func (p *Partition) Close() error {
 		_ = p.removeJournalID(p.journal.id) // otherwise the next Open does it
 	}
 	unlisted := !p.manifest.tried.Load() && p.log.Size() > 0
-	if p.mu.dirty && p.manifest.tried.Load() || unlisted || p.checks.manifestDue.Load() {
+	if p.log.isDirtyLocked() && p.manifest.tried.Load() || unlisted || p.checks.manifestDue.Load() {
 		p.manifest.overwrite(p.describeLocked(p.RecoveryPoint()))
 	}
 	return nil
@@ -110,11 +110,11 @@ func (p *Partition) syncLastLocked() error {
 		}
 	}
 	if p.mu.epochsUnsaved {
-		if err := vfs.FinishReplace(p.in.FS, p.epochPath()); err != nil {
+		if err := vfs.FinishReplace(p.log.fs(), p.epochPath()); err != nil {
 			return err
 		}
 	}
-	if err := p.in.FS.SyncDir(p.in.Dir); err != nil { // only once: syncs dominate the shutdown of thousands of logs
+	if err := p.log.fs().SyncDir(p.log.dir()); err != nil { // only once: syncs dominate the shutdown of thousands of logs
 		return err
 	}
 	p.recovery.Store(p.LogEndOffset())

@@ -106,7 +106,7 @@ func (p *Partition) commit(by removal.Authority, describe func(*change) error) e
 		}
 	}
 	if err := (points{p}).discardFor(c); err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	p.erasure.lowerFor(c, p.Offsets())
 	switch {
@@ -139,7 +139,7 @@ func (p committer) authorize(by removal.Authority) error {
 	o, local, policy := p.Offsets(), p.LocalStart(), p.policy()
 	if p.logStart > o.HighWatermark {
 		return fmt.Errorf("%s: the log cannot start at %d, its high watermark is %d: %w",
-			p.tp, p.logStart, o.HighWatermark, kerr.OffsetOutOfRange)
+			p.log.name(), p.logStart, o.HighWatermark, kerr.OffsetOutOfRange)
 	}
 	removed := p.removes(o, local)
 	if p.restart != nil { // the records below it must be in the tier, or else deleted
@@ -153,7 +153,7 @@ func (p committer) authorize(by removal.Authority) error {
 	if i < 0 {
 		return nil
 	}
-	refused := fmt.Errorf("%s: %w", p.tp, by.Refusal(removed[i]))
+	refused := fmt.Errorf("%s: %w", p.log.name(), by.Refusal(removed[i]))
 	if p.swap != nil { // the policy or the log start has changed since the segments were written
 		return fmt.Errorf("%w: %w", refused, seglog.ErrChanged)
 	}
@@ -171,17 +171,17 @@ func (p committer) authorize(by removal.Authority) error {
 func (p committer) changeSealed() error {
 	old, wasTiered := p.TierMark()
 	if p.tiered { // a log that leaves its tier keeps the old mark to the last, because its new start is only that of this disk
-		if err := p.manifest.saveMark(p.mark); err != nil {
-			return p.ioFailed(err)
+		if err := p.log.saveTierMark(p.mark); err != nil {
+			return p.log.ioFailed(err)
 		}
 	}
 	if to := p.logStart; to > p.LogStartOffset() {
 		p.deletedBelow.Store(to)
 		p.mu.Lock()
-		p.publishLocked(func(b *bounds) {
+		p.log.publishLocked(func(b *bounds) {
 			b.LogStart, b.LastStable, b.HighWatermark = to, max(to, b.LastStable), max(to, b.HighWatermark)
 		})
-		p.mu.dirty = true
+		p.log.markDirtyLocked()
 		p.mu.epochsUnsaved = p.mu.epochs.TruncateFromStart(to) || p.mu.epochsUnsaved // Open would do the same again
 		p.mu.Unlock()
 	}
@@ -198,10 +198,10 @@ func (p committer) changeSealed() error {
 		err = p.segmentsLeft(p.log.DropFirst(expired))
 	}
 	if err == nil && wasTiered && !p.tiered {
-		err = p.manifest.removeMark()
+		err = p.log.removeTierMark()
 	}
 	if err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	return nil
 }
@@ -231,15 +231,15 @@ func (p committer) weakerManifest() *manifest {
 // swapSegments orders its syncs so that they share the flushes of the disk; see docs/internals/syncs.md.
 func (p committer) swapSegments() error {
 	if err := p.saveEpochs(); err != nil { // compaction may remove the records that show where an epoch starts (partition.P7)
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	if err := p.syncSnapshotAfterSwap(); err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	p.checks.gapsBelow.Store(max(p.swap.gapsBelow, p.GapsBelow()))
 	var swapErr error
 	if err := p.manifest.weakenForSwap(p.weakerManifest(), func() { swapErr = p.log.Finish(p.swap.unsynced) }); err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	p.journal.swapping.Store(!p.checks.manifestDue.Load())
 	defer p.journal.swapping.Store(false)
@@ -247,12 +247,12 @@ func (p committer) swapSegments() error {
 	if swapErr == nil { // A failed sync of the new segments does not affect the log.
 		swapErr = p.installSegments()
 		if errors.Is(swapErr, seglog.ErrInterrupted) || errors.Is(swapErr, segment.ErrSync) {
-			return p.fail(swapErr)
+			return p.log.fail(swapErr)
 		}
 	}
 	if swapErr != nil {
 		p.updateManifest()
-		return fmt.Errorf("%s: %w", p.tp, swapErr)
+		return fmt.Errorf("%s: %w", p.log.name(), swapErr)
 	}
 	return nil
 }
@@ -270,9 +270,9 @@ func (p committer) syncSnapshotAfterSwap() error {
 // installSegments puts the new segments of the swap into the log and into its manifest.
 func (p committer) installSegments() error {
 	var staged *manifest
-	p.checks.shape.Add(1)
+	p.log.noteEdit()
 	err := p.log.ReplaceWith(p.swap.generation, p.swap.old, p.swap.new, func(pendingDelete []string) {
-		p.checks.shape.Add(1) // readers may have looked at the old segments meanwhile
+		p.log.noteEdit()      // readers may have looked at the old segments meanwhile
 		p.checks.found.Add(1) // the new ones may have holes
 		_ = p.segmentsLeft(pendingDelete, nil)
 		staged = p.stageManifest()
@@ -292,8 +292,8 @@ func (p committer) segmentsLeft(paths []string, err error) error {
 		if p.swap != nil {
 			p.mu.samples = p.mu.samples.add(p.swap.samples)
 		}
-		p.mu.dirty = true
-		p.snapshots.prune(p.log, math.MaxInt)
+		p.log.markDirtyLocked()
+		p.snapshots.prune(math.MaxInt)
 		p.recovery.Store(max(p.recovery.Load(), p.FirstSegmentBase()))
 	}
 	return err
@@ -304,7 +304,8 @@ func (p committer) lowerStart() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	lost := segment.Hole{From: max(p.logStart, p.mark.LocalStart), To: p.LocalStart()}
-	p.mu.dirty, p.mu.epochsFrom = true, max(p.mu.epochsFrom, lost.To)
+	p.log.markDirtyLocked()
+	p.mu.epochsFrom = max(p.mu.epochsFrom, lost.To)
 	m := p.describeLocked(p.RecoveryPoint())
 	if m.Start = lost.From; lost.From < lost.To {
 		m.Damage = slices.Insert(m.Damage, 0, [2]int64{lost.From, lost.To})
@@ -317,7 +318,7 @@ func (p committer) lowerStart() error {
 		err = p.log.Prepend(lost.From)
 	}
 	if err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	// The holes must be known before a reader can reach them.
 	for _, s := range p.log.From(lost.From) {
@@ -329,13 +330,13 @@ func (p committer) lowerStart() error {
 		err = p.completeEpochs(lost.From, p.LogEndOffset())
 	}
 	if err == nil && p.tiered {
-		err = p.manifest.saveMark(p.mark)
+		err = p.log.saveTierMark(p.mark)
 	}
 	if err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
-	p.publishLocked(func(b *bounds) { b.LogStart = p.logStart })
-	p.checks.shape.Add(1)
-	p.in.Owner.HolesChanged(nil)
+	p.log.publishLocked(func(b *bounds) { b.LogStart = p.logStart })
+	p.log.noteEdit()
+	(segmentOwner{p.Partition}).HolesChanged(nil)
 	return nil
 }

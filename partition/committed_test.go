@@ -24,7 +24,7 @@ func TestReadersOfCommittedDataSeeNothingElse(t *testing.T) {
 		c.SegmentBytes, c.IndexIntervalBytes, c.FileDeleteDelay = 700, 150, 0
 		c.RetentionBytes, c.Retention = 8000, -1
 	})
-	b.part.in.Cache = segment.NewCache(3)
+	b.part.log.folder.Cache = segment.NewCache(3)
 	stop := make(chan struct{})
 	var readers sync.WaitGroup
 	for seed := range uint64(3) {

@@ -61,9 +61,9 @@ func (p *Partition) Prepend(d Download) error {
 		return nil
 	}
 	if errors.Is(err, segment.ErrSync) {
-		err = p.fail(err)
+		err = p.log.fail(err)
 	}
-	return fmt.Errorf("%s: download of offsets %d to %d: %w", p.tp, d.From, d.To-1, errors.Join(err, w.new.Discard()))
+	return fmt.Errorf("%s: download of offsets %d to %d: %w", p.log.name(), d.From, d.To-1, errors.Join(err, w.new.Discard()))
 }
 
 func (w *download) run() error {
@@ -196,15 +196,15 @@ func (p committer) prependSegments() error {
 		p.mu.epochs.Splice(d.epochs, d.To)
 		p.mu.epochsUnsaved = true
 	}
-	p.mu.dirty = true
+	p.log.markDirtyLocked()
 	p.mu.Unlock()
 	if err := errors.Join(p.saveEpochs(), p.weakenManifest()); err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	err := p.log.Extend(d.new.Segments())
-	p.checks.shape.Add(1)
+	p.log.noteEdit()
 	if errors.Is(err, seglog.ErrInterrupted) {
-		return p.fail(err)
+		return p.log.fail(err)
 	}
 	for _, s := range d.snapshots {
 		if err == nil && s.offset > 0 {
@@ -219,10 +219,10 @@ func (p committer) prependSegments() error {
 		err = p.manifest.storeDurably(m)
 	}
 	if err == nil {
-		err = p.manifest.saveMark(p.mark)
+		err = p.log.saveTierMark(p.mark)
 	}
 	if err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ type pendingFile struct {
 
 // scheduleDeleteLocked remembers files to be removed when readers have had file.delete.delay.ms to finish.
 func (p *Partition) scheduleDeleteLocked(paths []string) {
-	at := time.Now().Add(p.cfg.Load().FileDeleteDelay)
+	at := time.Now().Add(p.Config().FileDeleteDelay)
 	// A rename has overwritten any file of the same name that was still waiting.
 	sorted := lists.Sorted(paths)
 	list := slices.DeleteFunc(p.mu.pendingDelete.all(), func(d pendingFile) bool {
@@ -66,6 +66,6 @@ func (p *Partition) RemoveDropped() {
 	p.mu.pendingDelete.set(nil)
 	p.mu.Unlock()
 	for _, f := range dropped {
-		_ = p.in.FS.Remove(f.path) // as in Upkeep
+		_ = p.log.fs().Remove(f.path) // as in Upkeep
 	}
 }

@@ -99,8 +99,8 @@ func (d durability) Attach() error {
 	if err := d.createID(); err != nil {
 		return err
 	}
-	if err := syncFolder(&p.in); err != nil {
-		return p.fail(err)
+	if err := p.log.syncFolder(); err != nil {
+		return p.log.fail(err)
 	}
 	p.journal.point.Store(&syncedEnd{id: p.journal.id})
 	return nil
@@ -116,7 +116,7 @@ func (d durability) createID() error {
 		p.manifest.overwrite(m)
 	}
 	p.journal.id = journal.NewID()
-	return vfs.WriteFile(p.in.FS, p.manifest.path(p.journal.id.FileName()), nil)
+	return vfs.WriteFile(p.log.fs(), p.log.path(p.journal.id.FileName()), nil)
 }
 
 // Detach makes the log independent of the journal. Unlike Flush, it needs no space.
@@ -143,7 +143,7 @@ func (d durability) void(ids ...*journal.ID) error {
 	p := d.p
 	for _, s := range p.log.Unsynced(p.RecoveryPoint()) {
 		if err := unlessMissing(s.Sync()); err != nil {
-			return p.ioFailed(err)
+			return p.log.ioFailed(err)
 		}
 	}
 	for _, id := range ids {
@@ -151,11 +151,11 @@ func (d durability) void(ids ...*journal.ID) error {
 			continue
 		}
 		if err := p.removeJournalID(*id); err != nil {
-			return p.ioFailed(err)
+			return p.log.ioFailed(err)
 		}
 	}
-	if err := syncFolder(&p.in); err != nil {
-		return p.ioFailed(err)
+	if err := p.log.syncFolder(); err != nil {
+		return p.log.ioFailed(err)
 	}
 	for _, id := range ids {
 		*id = 0
@@ -180,9 +180,9 @@ func (d durability) renewID() error {
 	if d.createID() != nil { // Detaching needs no space.
 		return p.detach()
 	}
-	err := syncFolder(&p.in)
+	err := p.log.syncFolder()
 	if err != nil {
-		err = p.ioFailed(err)
+		err = p.log.ioFailed(err)
 	} else {
 		j.switchID()
 		err = d.void(&j.previous)
@@ -203,7 +203,7 @@ func (j *journalState) switchID() {
 }
 
 func (p *Partition) removeJournalID(id journal.ID) error {
-	return unlessMissing(p.in.FS.Remove(p.manifest.path(id.FileName())))
+	return unlessMissing(p.log.fs().Remove(p.log.path(id.FileName())))
 }
 
 // unsyncedTail is the part of the active segment that is not durable yet.
@@ -225,9 +225,9 @@ func (d durability) Tail() (t unsyncedTail, ok bool) {
 func (d durability) TailOrBypass() (t unsyncedTail, bypass journal.Bypass) {
 	p := d.p
 	from := p.journal.point.Load()
-	to, s := p.bounds.Load(), p.log.Active()
+	to, s := p.log.bounds(), p.log.Active()
 	switch {
-	case p.failed.Load() != nil || (p.checks.manifestDue.Load() && !p.journal.swapping.Load()):
+	case p.log.isOffline() || (p.checks.manifestDue.Load() && !p.journal.swapping.Load()):
 		return t, journal.Unavailable
 	case from == nil || from.end == nil:
 		return t, journal.Joining
@@ -268,7 +268,7 @@ func (t unsyncedTail) Renewed() bool {
 
 // Journaled records that the journal has synced the bytes. It reports false if that no longer counts.
 func (t unsyncedTail) Journaled() bool {
-	return t.p.failed.Load() == nil && t.p.journal.advance(t.from, t.to)
+	return !t.p.log.isOffline() && t.p.journal.advance(t.from, t.to)
 }
 
 // lastSyncLocked is the time from which flush.ms counts.

@@ -81,7 +81,7 @@ func (p editor) Truncate(to int64) error {
 func (p editor) TruncateUnlessCompacted(to, cleanUpTo int64) error {
 	return p.commit(p.by, func(c *change) error {
 		if p.mayBeCompactedBeyond(to, cleanUpTo) {
-			return fmt.Errorf("%s cannot end at offset %d: %w", p.tp, to, removal.ErrCompactedBeyond)
+			return fmt.Errorf("%s cannot end at offset %d: %w", p.log.name(), to, removal.ErrCompactedBeyond)
 		}
 		p.describeTruncation(c, to)
 		return nil
@@ -109,7 +109,7 @@ func (p editor) TruncateFullyAndStartAt(offset int64) error {
 func (p editor) RestartAt(start StartPoint) error {
 	return p.commit(p.by, func(c *change) error {
 		c.restart = &start
-		return c.joinTier(p.tp, start.Tier)
+		return c.joinTier(p.log.name(), start.Tier)
 	})
 }
 
@@ -125,7 +125,7 @@ func (p editor) SetAsideBelow(to int64) error {
 	return p.commit(p.by, func(c *change) error {
 		if from := p.LocalStart(); from < to && p.setAside != nil {
 			if err := p.setAsideRange(from, to); err != nil {
-				return fmt.Errorf("%s: the records below offset %d cannot be set aside: %w", p.tp, to, err)
+				return fmt.Errorf("%s: the records below offset %d cannot be set aside: %w", p.log.name(), to, err)
 			}
 		}
 		c.raiseStart(to)
@@ -166,7 +166,7 @@ const quickSyncBytes = 256 << 10
 
 func (p editor) replace(s *swap) error {
 	if len(s.old) == 0 || len(s.new) == 0 {
-		return fmt.Errorf("%s: %d segments cannot replace %d", p.tp, len(s.new), len(s.old))
+		return fmt.Errorf("%s: %d segments cannot replace %d", p.log.name(), len(s.new), len(s.old))
 	}
 	var err error
 	if len(s.new) == 1 && s.new[0].Size() <= quickSyncBytes {
@@ -175,7 +175,7 @@ func (p editor) replace(s *swap) error {
 		err = p.log.Finish(s.new) // other changes do not wait for that
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", p.tp, err)
+		return fmt.Errorf("%s: %w", p.log.name(), err)
 	}
 	if next, _ := p.NextSegment(s.old[len(s.old)-1].Base()); next > p.RecoveryPoint() {
 		_ = p.Flush() // The manifest lists only synced segments. A full disk must not stop a swap that makes room.
@@ -196,11 +196,11 @@ func (p editor) replace(s *swap) error {
 			s.gapsBelow = next
 		}
 		if damage := p.damageIn(0, s.gapsBelow); len(damage) > 0 { // mutant: compact-across-damage
-			return fmt.Errorf("%s: %w", p.tp, &DamageError{damage[0]})
+			return fmt.Errorf("%s: %w", p.log.name(), &DamageError{damage[0]})
 		}
 		return nil
 	})
 }
 
 // Files is the handle for other files that the owner keeps in the log's folder (partition.P13).
-func (p editor) Files() *vfs.Revocable { return p.dir }
+func (p editor) Files() *vfs.Revocable { return p.log.fs() }

@@ -9,7 +9,7 @@ import (
 func TestCloseGivesAnEmptyLogTheIndexThatKafkaExpects(t *testing.T) {
 	b := newBench(t)
 	require.NoError(t, b.part.Close())
-	index := b.part.in.Dir + "/00000000000000000000.index"
+	index := b.part.Dir() + "/00000000000000000000.index"
 	require.NoError(t, b.mem.RemoveAll(index))
 	p, err := Open(t.Context(), b.options(true))
 	require.NoError(t, err)

@@ -17,7 +17,8 @@ import (
 func (p opener) forgetOutdatedEpochs(m *manifest, logStart, localStart int64) {
 	if latest, _ := p.mu.epochs.Latest(); m != nil && max(m.Start, m.End, logStart, latest.Start) < localStart {
 		p.mu.epochs.Clear()
-		p.mu.epochsUnsaved, p.mu.dirty = true, true
+		p.mu.epochsUnsaved = true
+		p.log.markDirtyLocked()
 		p.checks.manifestDue.Store(true)
 	}
 }
@@ -68,7 +69,7 @@ func (p opener) epochsFromLog(from, end int64, onRecord func(int64) (int32, bool
 			break
 		}
 		checker := s.NewChecker()
-		x, _ := p.in.Owner.Expect(s) // nothing else changes the log yet
+		x, _ := (segmentOwner{p.Partition}).Expect(s) // nothing else changes the log yet
 		x.Epoch = onRecord
 		if _, err := checker.Run(nil, x, segment.Visitor{Batch: note}); err != nil {
 			return err
@@ -77,7 +78,8 @@ func (p opener) epochsFromLog(from, end int64, onRecord func(int64) (int32, bool
 	}
 	if differ { // otherwise a single batch is wrong, and a scrub or a follower finds it
 		p.mu.epochs.Splice(seen, next)
-		p.mu.epochsUnsaved, p.mu.dirty = true, true
+		p.mu.epochsUnsaved = true
+		p.log.markDirtyLocked()
 	}
 	return nil
 }
@@ -91,7 +93,7 @@ func (p opener) epochsAgree(from, end int64) (bool, error) {
 		}
 	}
 	for _, offset := range offsets {
-		h, ok, err := p.firstBatchFrom(offset)
+		h, ok, err := p.log.firstBatchFrom(offset)
 		if err != nil || ok && h.LeaderEpoch >= 0 && h.LeaderEpoch != p.mu.epochs.At(max(offset, h.BaseOffset)) {
 			return false, err
 		}
@@ -106,7 +108,7 @@ func (p opener) doubtEpochsInGaps(from, end int64) error {
 		if e.Start <= max(from, p.mu.epochsFrom, p.GapsBelow()) || e.Start >= end {
 			continue
 		}
-		h, ok, err := p.firstBatchFrom(e.Start - 1)
+		h, ok, err := p.log.firstBatchFrom(e.Start - 1)
 		if err != nil {
 			return err
 		}
@@ -136,7 +138,8 @@ func (p *Partition) AdoptEpochs(tiered []epoch.Entry) {
 			var adopted epoch.Cache
 			adopted.Assign(e.Epoch, e.Start)
 			p.mu.epochs.Splice(adopted, end)
-			p.mu.epochsUnsaved, p.mu.dirty = true, true
+			p.mu.epochsUnsaved = true
+			p.log.markDirtyLocked()
 			p.checks.manifestDue.Store(true)
 		}
 	}

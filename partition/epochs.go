@@ -3,7 +3,6 @@ package partition
 import (
 	"errors"
 	"io/fs"
-	"path/filepath"
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -13,7 +12,7 @@ import (
 
 const epochFile = "leader-epoch-checkpoint"
 
-func (p *Partition) epochPath() string { return filepath.Join(p.in.Dir, epochFile) }
+func (p *Partition) epochPath() string { return p.log.path(epochFile) }
 
 // LatestEpoch is the leader epoch of the newest batch, or the one that BecomeLeader began; -1 for none.
 func (p *Partition) LatestEpoch() int32 {
@@ -70,20 +69,20 @@ func (p *Partition) saveEpochs() error {
 	if text == nil {
 		return nil
 	}
-	if err := vfs.ReplaceFile(p.in.FS, p.epochPath(), text); err != nil {
+	if err := vfs.ReplaceFile(p.log.fs(), p.epochPath(), text); err != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.mu.epochsUnsaved = true
 		return err
 	}
-	return syncFolder(&p.in)
+	return p.log.syncFolder()
 }
 
 // mustSaveEpochsLocked saves the epochs after a truncation, or takes the partition offline. With a stale file, recovery
 // would assign new records to the truncated epochs.
 func (p *Partition) mustSaveEpochsLocked() error {
 	if err := p.saveEpochsLocked(); err != nil {
-		return p.fail(err)
+		return p.log.fail(err)
 	}
 	return nil
 }
@@ -95,10 +94,10 @@ func (p *Partition) saveEpochsLocked() error {
 }
 
 func (p *Partition) writeEpochFile(epochs *epoch.Cache) error {
-	if err := vfs.ReplaceFile(p.in.FS, p.epochPath(), epochs.AppendText(nil)); err != nil {
+	if err := vfs.ReplaceFile(p.log.fs(), p.epochPath(), epochs.AppendText(nil)); err != nil {
 		return err
 	}
-	return syncFolder(&p.in)
+	return p.log.syncFolder()
 }
 
 // adoptEpochsLocked takes over the epochs that begin in the gap before a run. They must be durable before the run is written, because
@@ -109,7 +108,7 @@ func (p *Partition) adoptEpochsLocked(c *chunk, r *run) error {
 	if len(entries) > 0 && r.end > c.epochsSavedTo {
 		epochs, end := c.epochsAfter(&p.mu.epochs, p.LogEndOffset())
 		if err := p.writeEpochFile(&epochs); err != nil {
-			return p.ioFailed(err)
+			return p.log.ioFailed(err)
 		}
 		c.epochsSavedTo = end
 	}
@@ -129,9 +128,9 @@ func sameEpochs(a, b epoch.Cache, from int64) bool {
 
 // checkEpochFileLocked rewrites the epoch file if it differs from the epochs in memory. The caller holds changing.
 func (p *Partition) checkEpochFileLocked() error {
-	text, err := vfs.ReadFile(p.in.FS, p.epochPath())
+	text, err := vfs.ReadFile(p.log.fs(), p.epochPath())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	file, err := epoch.Parse(text)
 	synced := p.mu.epochs.Clone()
@@ -140,9 +139,10 @@ func (p *Partition) checkEpochFileLocked() error {
 	if err == nil && sameEpochs(file, synced, p.LogStartOffset()) {
 		return nil
 	}
-	p.mu.epochsUnsaved, p.mu.dirty = true, true
-	if err := vfs.WriteFileAtomic(p.in.FS, p.epochPath(), p.mu.epochs.AppendText(nil)); err != nil {
-		return p.ioFailed(err)
+	p.mu.epochsUnsaved = true
+	p.log.markDirtyLocked()
+	if err := vfs.WriteFileAtomic(p.log.fs(), p.epochPath(), p.mu.epochs.AppendText(nil)); err != nil {
+		return p.log.ioFailed(err)
 	}
 	return nil
 }

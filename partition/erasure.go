@@ -9,7 +9,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/seglog"
-	"github.com/kbroker/kbroker/partition/segment"
 )
 
 // erasureState says which erased records have left the segments (partition.P16). It changes only under Partition.changing.
@@ -91,7 +90,7 @@ func (m *manifest) erasureProgress() erased.Progress {
 
 // StoredErasure returns how far the log in a directory has removed its erased records, without opening it.
 func StoredErasure(fsys vfs.FS, dir string) (erased.Progress, error) {
-	m, err := (&manifestFiles{in: &segment.Folder{FS: fsys, Dir: dir}}).read()
+	m, _, err := readManifest(fsys, dir)
 	return m.erasureProgress(), err
 }
 
@@ -126,7 +125,7 @@ func (e erasure) finish(refills int64, done erasureDone) error {
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	if e.Refills() != refills {
-		return fmt.Errorf("%s: %w", p.tp, seglog.ErrChanged)
+		return fmt.Errorf("%s: %w", p.log.name(), seglog.ErrChanged)
 	}
 	before := e.Progress()
 	if p.erasure.done.Store(&done); done.progress != before {

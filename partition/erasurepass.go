@@ -50,7 +50,7 @@ func (e erasure) Pass(ctx context.Context, o erasing.Pass, room func(n int) erro
 		}
 		err := w.erase(ctx, s, end)
 		if e.Refills() != refills {
-			return w.result, fmt.Errorf("%s: %w", p.tp, seglog.ErrChanged)
+			return w.result, fmt.Errorf("%s: %w", p.log.name(), seglog.ErrChanged)
 		}
 		if stopped := cmp.Or(p.Err(), ctx.Err()); stopped != nil {
 			return w.result, stopped

@@ -118,7 +118,7 @@ func (v *view) abortedOverlapping(want offsetRange) (list []segment.Aborted, err
 func (p *Partition) exportSegment(s *segment.Segment, want offsetRange, e *Export, visit func(record.Batch) error) error {
 	checker := s.NewChecker()
 	first, found, err := s.Find(want.from)
-	x, current := p.in.Owner.Expect(s)
+	x, current := (segmentOwner{p}).Expect(s)
 	if err != nil || !current {
 		return p.exportFailed(s, want, err)
 	}
@@ -175,7 +175,7 @@ func (p *Partition) exportFailed(s *segment.Segment, want offsetRange, err error
 	if err == nil || s.Retired() || errors.Is(err, segment.ErrIndex) {
 		return seglog.ErrChanged
 	}
-	return p.ioFailed(err)
+	return p.log.ioFailed(err)
 }
 
 func (p *Partition) writtenAt(s *segment.Segment) (time.Time, error) {

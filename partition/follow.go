@@ -35,7 +35,7 @@ func (p *Partition) AppendAsFollower(recs []byte, leaderEpoch int32) (AppendResu
 // should come from one segment of the source, as those of a fetch do, because they are not divided by time.
 func (p editor) AppendCopied(recs []byte, leaderEpoch int32, source []epoch.Entry) (AppendResult, error) {
 	res := AppendResult{FirstOffset: model.NoOffset, LastOffset: model.NoOffset, LogAppendTime: model.NoTimestamp, LogStartOffset: p.LogStartOffset()}
-	cfg, c := p.cfg.Load(), chunk{rest: recs, source: source}
+	cfg, c := p.Config(), chunk{rest: recs, source: source}
 	defer p.endChunk(&c)
 	for {
 		r, err := nextRun(c.rest, int64(cfg.SegmentBytes)-p.log.Active().Size(), p.checks.gapLimit.Load())
@@ -90,14 +90,14 @@ func (p *Partition) endChunk(c *chunk) {
 	defer p.mu.Unlock()
 	if c.epochsSavedTo > p.LogEndOffset() && p.Err() == nil {
 		if err := p.saveEpochsLocked(); err != nil {
-			_ = p.ioFailed(err) // On a full disk the next Flush saves them, and Open compares them with the batches.
+			_ = p.log.ioFailed(err) // On a full disk the next Flush saves them, and Open compares them with the batches.
 		}
 	}
 }
 
 // refuse returns the error for batches from the log end up to an offset.
 func (p *Partition) refuse(end int64, cause error) *RefusedError {
-	return &RefusedError{Offset: p.LogEndOffset(), End: max(end, p.LogEndOffset()+1), Cause: fmt.Errorf("%s: %w", p.tp, cause)}
+	return &RefusedError{Offset: p.LogEndOffset(), End: max(end, p.LogEndOffset()+1), Cause: fmt.Errorf("%s: %w", p.log.name(), cause)}
 }
 
 // checkSuccessor refuses a single batch after a gap or with a new epoch if the next batch contradicts it. No checksum covers those
@@ -190,12 +190,12 @@ func (p *Partition) acceptGapLocked(base int64) error {
 		refused.Gap = true
 		return refused
 	}
-	p.checks.shape.Add(1)
+	p.log.noteEdit()
 	if base <= p.GapsBelow() {
 		return nil
 	}
 	if err := p.allowGapsLocked(limit); err != nil { // at once for all that may follow, since it costs syncs
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	return nil
 }
@@ -216,7 +216,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 	}
 	if limit := p.checks.gapLimit.Load(); r.thinned && p.GapsBelow() < r.end && r.end <= limit { // see mayBeCompactedBeyond
 		if err := p.allowGapsLocked(limit); err != nil {
-			return p.ioFailed(err)
+			return p.log.ioFailed(err)
 		}
 	}
 	if err := p.adoptEpochsLocked(c, r); err != nil {
@@ -239,7 +239,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 			err = applyBatch(&p.mu.producers, b, p.log.Active())
 		}
 		if err != nil {
-			return p.fail(err)
+			return p.log.fail(err)
 		}
 		p.journal.noteBatch(b)
 		rest = rest[len(b):]

@@ -37,7 +37,7 @@ func TestAFlushDoesNotVouchForWhatCameAfterATruncation(t *testing.T) {
 		if synced && !cut && c.Op == faultfs.OpSyncDir { // the last step of the segments' sync
 			cut = true
 			require.NoError(t, b.part.Truncate(1))
-			b.part.cfg.Load().SegmentBytes = 1 << 20 // the next ones stay in the first segment
+			b.part.log.cfg.Load().SegmentBytes = 1 << 20 // the next ones stay in the first segment
 			b.produce("B", "C", "D")
 		}
 		return nil

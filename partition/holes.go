@@ -10,7 +10,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition/segment"
-	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // checks is the state of the detection of damage. Segments use it in the middle of any read, so none of it needs the log's locks.
@@ -19,8 +18,6 @@ type checks struct {
 	gapLimit  atomic.Int64 // see LimitGaps
 	// found counts discoveries of holes. healthyAt is its value when the log was last seen to have none.
 	found, healthyAt atomic.Uint32
-	// shape counts the changes other than appends without a gap and deletions at the start.
-	shape atomic.Uint32
 	// indexesDue and manifestDue ask for work that a reader cannot do itself.
 	indexesDue, manifestDue atomic.Bool
 	// rebuilding is held while indexes are rebuilt. Lock order: rebuilding, then changing.
@@ -93,7 +90,7 @@ type segmentOwner struct{ p *Partition }
 // Expect implements segment.Owner.
 func (o segmentOwner) Expect(s *segment.Segment) (x segment.Expect, ok bool) {
 	p := o.p
-	b := p.bounds.Load()
+	b := p.log.bounds()
 	if b == nil { // Open is still listing the segments
 		return x, false
 	}
@@ -101,7 +98,7 @@ func (o segmentOwner) Expect(s *segment.Segment) (x segment.Expect, ok bool) {
 	if segs[0] != s || s.Retired() {
 		return x, false
 	}
-	x = segment.Expect{Start: p.localStart(b), End: b.LogEnd, Size: -1}
+	x = segment.Expect{Start: p.log.localStartOf(b), End: b.LogEnd, Size: -1}
 	switch {
 	case len(segs) > 1:
 		x.End, x.Size = segs[1].Base(), s.Size()
@@ -175,30 +172,21 @@ func (p *Partition) markLost() (marked bool) {
 		return false
 	}
 	for _, s := range p.log.Segments() {
-		x, _ := p.in.Owner.Expect(s)
-		if _, err := p.in.FS.Stat(s.LogPath()); !errors.Is(err, fs.ErrNotExist) {
+		x, _ := (segmentOwner{p}).Expect(s)
+		if _, err := p.log.fs().Stat(s.LogPath()); !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if s.MarkLost(x.End) != nil { // the whole directory is gone
 			return false
 		}
-		p.mu.dirty, marked = true, true
-		p.in.Owner.HolesChanged(s)
+		p.log.markDirtyLocked()
+		marked = true
+		(segmentOwner{p}).HolesChanged(s)
 		if s == p.log.Active() && s.Size() > 0 && p.rollLocked(p.LogEndOffset()) != nil {
 			return false
 		}
 	}
 	return marked
-}
-
-// firstBatchFrom returns the header of the first good batch that ends at or after an offset.
-func (p *Partition) firstBatchFrom(offset int64) (h record.Header, ok bool, err error) {
-	for _, s := range p.log.From(offset) {
-		if found, ok, err := s.Find(offset); ok || err != nil {
-			return found.Header, ok, err
-		}
-	}
-	return h, false, nil
 }
 
 // newestTime returns the largest time that the records of a segment may have, in ms. Those of a hole at its end are taken to be as
@@ -209,7 +197,7 @@ func (p *Partition) newestTime(s *segment.Segment) (int64, error) {
 	if err != nil || len(holes) == 0 || holes[len(holes)-1].End < s.Size() { // mutant: expire-hole
 		return newest, err
 	}
-	next, ok, err := p.firstBatchFrom(holes[len(holes)-1].To)
+	next, ok, err := p.log.firstBatchFrom(holes[len(holes)-1].To)
 	if !ok {
 		return math.MaxInt64, err
 	}

@@ -17,9 +17,9 @@ func (p *Partition) Roll() (base int64, err error) {
 		return 0, err
 	}
 	if p.log.Active().Size() > 0 {
-		p.mu.dirty = true
+		p.log.markDirtyLocked()
 		if err := p.rollLocked(p.LogEndOffset()); err != nil {
-			return 0, p.ioFailed(err)
+			return 0, p.log.ioFailed(err)
 		}
 	}
 	return p.log.Active().Base(), nil

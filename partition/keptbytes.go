@@ -15,7 +15,7 @@ const keptSuffix = ".damaged"
 // keepBytes saves the bad bytes of a hole that stays, because they may be the last trace of its records.
 func (r *repair) keepBytes(h segment.Hole) error {
 	name := segment.FileName(h.From, keptSuffix)
-	f, err := r.p.in.FS.Open(filepath.Join(r.p.in.Dir, name), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
+	f, err := r.p.log.fs().Open(r.p.log.path(name), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
@@ -35,10 +35,10 @@ func (p *Partition) removeKeptBytes() {
 	if !p.mu.hasKeptBytes || p.Err() != nil {
 		return
 	}
-	names, err := vfs.ReadNames(p.in.FS, p.in.Dir)
+	names, err := vfs.ReadNames(p.log.fs(), p.log.dir())
 	for _, name := range names {
 		if filepath.Ext(name) == keptSuffix {
-			err = errors.Join(err, p.in.FS.Remove(filepath.Join(p.in.Dir, name)))
+			err = errors.Join(err, p.log.fs().Remove(p.log.path(name)))
 		}
 	}
 	p.mu.hasKeptBytes = err != nil // An erasure waits for these files, so the next manifest or scrub tries again.

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/partition/epoch"
-	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -194,7 +193,7 @@ func (p *Partition) allowGapsLocked(below int64) error {
 
 // lostSegments compares the list of segments with the files. For each that is missing or short it returns a range of offsets that
 // lies in the resulting gap. It also tells the segments the checksums of their transaction indexes.
-func (m *manifest) lostSegments(log *seglog.Log) (lost []segment.Hole) {
+func (m *manifest) lostSegments(log *localLog) (lost []segment.Hole) {
 	if _, ok := m.Swap.outcome(log); !ok { // Any of the gaps there may be the loss.
 		lost = append(lost, segment.Hole{From: m.Swap.From, To: m.Swap.To})
 	}

@@ -3,23 +3,18 @@ package partition
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/seglog"
-	"github.com/kbroker/kbroker/partition/segment"
 )
 
 // manifestFiles keeps the three files that say what a log must hold: the manifest, its summary, and the mark of a tiered log. Its
 // methods need Partition.changing and no other lock, so appends do not wait for them.
 type manifestFiles struct {
-	in *segment.Folder
-	// mark is nil unless a part of the log is in tiered storage.
-	mark atomic.Pointer[seglog.TierMark]
+	log *localLog
 	// summary is the name of the seglog.Summary, if there may be one. It implies mayExist.
 	summary   string
 	end       int64           // manifest.End of the last one
@@ -31,21 +26,26 @@ type manifestFiles struct {
 	mayExist bool
 }
 
-func (f *manifestFiles) path(name string) string { return filepath.Join(f.in.Dir, name) }
-
 // read returns nil if there is no manifest, or none that can be used. A power failure may tear one.
-func (f *manifestFiles) read() (*manifest, error) {
-	text, err := vfs.ReadFile(f.in.FS, f.path(seglog.ManifestFile))
+func (f *manifestFiles) read() (m *manifest, err error) {
+	m, f.mayExist, err = readManifest(f.log.fs(), f.log.dir())
+	if m != nil {
+		f.note(m)
+	}
+	return m, err
+}
+
+// readManifest returns nil if there is no manifest, or none that can be used. A power failure may tear one.
+func readManifest(fsys vfs.FS, dir string) (m *manifest, hasFile bool, err error) {
+	text, err := vfs.ReadFile(fsys, filepath.Join(dir, seglog.ManifestFile))
 	if err != nil {
-		return nil, unlessMissing(err)
+		return nil, false, unlessMissing(err)
 	}
-	f.mayExist = true
-	m := &manifest{}
+	m = &manifest{}
 	if !decodeChecked(text, m) || m.Version != manifestVersion {
-		return nil, nil
+		return nil, true, nil
 	}
-	f.note(m)
-	return m, nil
+	return m, true, nil
 }
 
 func (f *manifestFiles) note(m *manifest) {
@@ -60,7 +60,7 @@ func (f *manifestFiles) overwrite(m *manifest) {
 		return
 	}
 	f.note(m)
-	_ = vfs.WriteFile(f.in.FS, f.path(seglog.ManifestFile), encodeChecked(m)) // a partial file is ignored
+	_ = vfs.WriteFile(f.log.fs(), f.log.path(seglog.ManifestFile), encodeChecked(m)) // a partial file is ignored
 	_ = f.summarize(m)
 }
 
@@ -74,11 +74,11 @@ func (f *manifestFiles) store(m *manifest) error {
 
 // draft writes the temporary file for a manifest that will probably be stored next. Nothing reads that file, so m need not be true yet.
 func (f *manifestFiles) draft(m *manifest) {
-	path := f.path(seglog.ManifestFile)
+	path := f.log.path(seglog.ManifestFile)
 	f.drafted = m
-	if vfs.BeginReplace(f.in.FS, path, encodeChecked(m)) != nil || f.in.PrepareSync(vfs.TempName(path)) != nil {
+	if vfs.BeginReplace(f.log.fs(), path, encodeChecked(m)) != nil || f.log.prepareSync(vfs.TempName(path)) != nil {
 		f.drafted = nil
-		_ = f.in.FS.Remove(vfs.TempName(path)) // stage writes it again
+		_ = f.log.fs().Remove(vfs.TempName(path)) // stage writes it again
 	}
 }
 
@@ -93,24 +93,24 @@ func (f *manifestFiles) publishDraft(m *manifest) {
 
 // stage is the first half of store. It syncs the manifest under a temporary name.
 func (f *manifestFiles) stage(m *manifest) (err error) {
-	path := f.path(seglog.ManifestFile)
+	path := f.log.path(seglog.ManifestFile)
 	if text := encodeChecked(m); f.drafted == nil || !bytes.Equal(text, encodeChecked(f.drafted)) {
-		err = vfs.BeginReplace(f.in.FS, path, text)
+		err = vfs.BeginReplace(f.log.fs(), path, text)
 	}
 	f.note(m)
 	if err == nil {
-		err = vfs.SyncFile(f.in.FS, vfs.TempName(path))
+		err = vfs.SyncFile(f.log.fs(), vfs.TempName(path))
 	}
 	if vfs.IsNoSpace(err) {
-		_ = f.in.FS.Remove(vfs.TempName(path)) // it would keep the last free blocks
+		_ = f.log.fs().Remove(vfs.TempName(path)) // it would keep the last free blocks
 	}
 	return err
 }
 
 // publish is the second half of store.
 func (f *manifestFiles) publish(m *manifest) error {
-	path := f.path(seglog.ManifestFile)
-	if err := f.in.FS.Rename(vfs.TempName(path), path); err != nil {
+	path := f.log.path(seglog.ManifestFile)
+	if err := f.log.fs().Rename(vfs.TempName(path), path); err != nil {
 		return err
 	}
 	return f.summarize(m)
@@ -120,7 +120,7 @@ func (f *manifestFiles) storeDurably(m *manifest) error {
 	if err := f.store(m); err != nil {
 		return err
 	}
-	return syncFolder(f.in)
+	return f.log.syncFolder()
 }
 
 // weaken durably puts a manifest in the place of one that a change would make wrong. On a full disk it removes the manifest, so that
@@ -132,7 +132,7 @@ func (f *manifestFiles) weaken(m *manifest) error {
 	if f.store(m) != nil {
 		return f.remove()
 	}
-	return syncFolder(f.in)
+	return f.log.syncFolder()
 }
 
 // weakenForSwap is weaken without the last sync of the folder, which the swap does before it writes its plan. It calls syncFiles at
@@ -141,14 +141,14 @@ func (f *manifestFiles) weakenForSwap(m *manifest, syncFiles func()) error {
 	stored := false
 	if f.mayExist {
 		f.note(m)
-		stored = vfs.ReplaceFile(f.in.FS, f.path(seglog.ManifestFile), encodeChecked(m)) == nil
+		stored = vfs.ReplaceFile(f.log.fs(), f.log.path(seglog.ManifestFile), encodeChecked(m)) == nil
 	}
 	syncFiles()
 	if !stored {
 		return f.remove()
 	}
 	// The summary does not count the segments of the swap, so it must not reach the disk before the manifest.
-	if err := syncFolder(f.in); err != nil {
+	if err := f.log.syncFolder(); err != nil {
 		return err
 	}
 	if f.summarize(m) != nil {
@@ -162,12 +162,12 @@ func (f *manifestFiles) remove() error {
 	if !f.mayExist {
 		return nil
 	}
-	err := unlessMissing(f.in.FS.Remove(f.path(seglog.ManifestFile)))
+	err := unlessMissing(f.log.fs().Remove(f.log.path(seglog.ManifestFile)))
 	if err == nil && f.summary != "" {
-		err = unlessMissing(f.in.FS.Remove(f.path(f.summary)))
+		err = unlessMissing(f.log.fs().Remove(f.log.path(f.summary)))
 	}
 	if err == nil {
-		err = syncFolder(f.in)
+		err = f.log.syncFolder()
 	}
 	if err == nil {
 		f.end, f.compacted, f.mayExist, f.summary = 0, nil, false, ""
@@ -190,7 +190,7 @@ func (f *manifestFiles) findSummary(names []string) (summary seglog.Summary, ok 
 	}
 	for _, name := range found {
 		f.mayExist = true // so that the next change syncs the removal
-		err = errors.Join(err, f.in.FS.Remove(f.path(name)))
+		err = errors.Join(err, f.log.fs().Remove(f.log.path(name)))
 	}
 	return summary, false, err
 }
@@ -201,84 +201,15 @@ func (f *manifestFiles) summarize(m *manifest) error {
 	if name == old {
 		return nil
 	}
-	path, err := f.path(name), fs.ErrNotExist
+	path, err := f.log.path(name), fs.ErrNotExist
 	if old != "" {
-		err = f.in.FS.Rename(f.path(old), path)
+		err = f.log.fs().Rename(f.log.path(old), path)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		_ = vfs.WriteFile(f.in.FS, path, nil) // a missing summary claims nothing
+		_ = vfs.WriteFile(f.log.fs(), path, nil) // a missing summary claims nothing
 	} else if err != nil {
 		return err
 	}
 	f.summary = name
-	return nil
-}
-
-// saveMark durably replaces the mark, and then puts it into effect.
-func (f *manifestFiles) saveMark(mark seglog.TierMark) error {
-	old, err := f.mark.Load(), fs.ErrNotExist
-	if old != nil {
-		if *old == mark {
-			return nil
-		}
-		err = f.in.FS.Rename(f.path(old.FileName()), f.path(mark.FileName()))
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		err = vfs.WriteFile(f.in.FS, f.path(mark.FileName()), nil)
-	}
-	if err == nil {
-		err = syncFolder(f.in)
-	}
-	if err == nil {
-		f.mark.Store(&mark)
-	}
-	return err
-}
-
-func (f *manifestFiles) removeMark() error {
-	if err := unlessMissing(f.in.FS.Remove(f.path(f.mark.Load().FileName()))); err != nil {
-		return err
-	}
-	f.mark.Store(nil)
-	return syncFolder(f.in)
-}
-
-// findMark adopts the mark that the files of a log and its manifest give, and leaves exactly one file for it.
-func (f *manifestFiles) findMark(names []string, m *manifest, log *seglog.Log) error {
-	var found []seglog.TierMark
-	for _, name := range names {
-		if mark, ok := seglog.ParseTierMark(name); ok {
-			found = append(found, mark)
-		}
-	}
-	mark, ok := reconcileMarks(found, m, log)
-	if !ok {
-		return nil
-	}
-	if len(found) > 0 {
-		i := max(0, slices.Index(found, mark))
-		f.mark.Store(new(found[i]))
-		found = slices.Delete(found, i, i+1)
-	}
-	err := f.saveMark(mark)
-	for _, other := range found {
-		if err == nil {
-			err = f.in.FS.Remove(f.path(other.FileName()))
-		}
-	}
-	return err
-}
-
-func unlessMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
-func syncFolder(in *segment.Folder) error {
-	if err := in.FS.SyncDir(in.Dir); err != nil {
-		return fmt.Errorf("%w: %w", segment.ErrSync, err)
-	}
 	return nil
 }

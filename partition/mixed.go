@@ -29,34 +29,34 @@ func foreignSegment(s *segment.Segment) error {
 
 // openSegments is seglog.Open without the segments that compaction has merged into another one. They would serve deleted keys,
 // and hide the rest of the merged segment. m may be nil.
-func (p opener) openSegments(m *manifest, ifEmpty int64) (log *seglog.Log, others []string, err error) {
-	log, others, err = seglog.Open(&p.in, ifEmpty, &p.mu.Mutex)
+func (p opener) openSegments(m *manifest, ifEmpty int64) (others []string, err error) {
+	log := &p.log
+	others, err = log.openSegments(ifEmpty, &p.mu.Mutex)
 	if err != nil || m == nil {
-		return log, others, err
+		return others, err
 	}
 	if err := cmp.Or(m.refuseOlderSegments(log), m.refuseNewerSegments(log, others)); err != nil {
-		log.Retire()
-		return nil, nil, err
+		return nil, err
 	}
 	outdated := m.overlapping(log)
 	if len(outdated) == 0 {
-		return log, others, nil
+		return others, nil
 	}
 	log.Retire()
 	for _, s := range outdated {
 		if err := p.leaveOut(s, log.From(s.Base())[1].Base()); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
-	if err := syncFolder(&p.in); err != nil {
-		return nil, nil, err
+	if err := log.syncFolder(); err != nil {
+		return nil, err
 	}
-	return seglog.Open(&p.in, ifEmpty, &p.mu.Mutex)
+	return log.openSegments(ifEmpty, &p.mu.Mutex)
 }
 
 // overlapping returns the segments that begin within a listed one. The files must confirm the manifest: the listed segment has its
 // size, and another one begins at its end.
-func (m *manifest) overlapping(log *seglog.Log) (found []*segment.Segment) {
+func (m *manifest) overlapping(log *localLog) (found []*segment.Segment) {
 	for _, listed := range slices.Concat(m.Segments, m.Empty, m.Damaged) {
 		if listed.describes(log.From(listed.Base)[0]) && listed.sealedIn(log) {
 			found = append(found, listed.segmentsWithin(log)...)
@@ -66,7 +66,7 @@ func (m *manifest) overlapping(log *seglog.Log) (found []*segment.Segment) {
 }
 
 // segmentsWithin returns the other segments that begin among its offsets.
-func (l listedSegment) segmentsWithin(log *seglog.Log) (found []*segment.Segment) {
+func (l listedSegment) segmentsWithin(log *localLog) (found []*segment.Segment) {
 	for _, s := range log.From(l.Base) {
 		if s.Base() >= l.End {
 			break
@@ -78,12 +78,12 @@ func (l listedSegment) segmentsWithin(log *seglog.Log) (found []*segment.Segment
 	return found
 }
 
-func (l listedSegment) sealedIn(log *seglog.Log) bool { return log.From(l.End)[0].Base() == l.End }
+func (l listedSegment) sealedIn(log *localLog) bool { return log.From(l.End)[0].Base() == l.End }
 
 // leaveOut sets a segment aside, because it may also be one that was given up as lost and has been found again.
 func (p opener) leaveOut(s *segment.Segment, end int64) error {
 	if p.setAside != nil && s.Size() > 0 {
-		f, err := p.in.FS.Open(s.LogPath(), os.O_RDONLY, 0)
+		f, err := p.log.fs().Open(s.LogPath(), os.O_RDONLY, 0)
 		if err != nil {
 			return err
 		}
@@ -91,11 +91,11 @@ func (p opener) leaveOut(s *segment.Segment, end int64) error {
 			return err
 		}
 	}
-	return p.in.FS.Rename(s.LogPath(), s.Path(keptSuffix))
+	return p.log.fs().Rename(s.LogPath(), s.Path(keptSuffix))
 }
 
 // refuseOlderSegments fails if a compacted segment is an earlier version than the listed one. Of a healthy one it reads one header.
-func (m *manifest) refuseOlderSegments(log *seglog.Log) error {
+func (m *manifest) refuseOlderSegments(log *localLog) error {
 	for _, listed := range m.compacted() {
 		s := log.From(listed.Base)[0]
 		// Open creates an empty first segment in the place of a lost one.
@@ -161,7 +161,7 @@ func hasHeader(s *segment.Segment, pos int64, want func(record.Header) bool) (ok
 
 // refuseNewerSegments fails if the log is compacted further than the manifest allows, and a newer summary explains that. A crash can
 // leave such a summary as well, but only before the segments change.
-func (m *manifest) refuseNewerSegments(log *seglog.Log, names []string) error {
+func (m *manifest) refuseNewerSegments(log *localLog, names []string) error {
 	gapsBelow := m.GapsBelow
 	for _, name := range names {
 		if s, ok := seglog.ParseSummary(name); ok {

@@ -26,14 +26,13 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 		o.FS = vfs.OS{}
 	}
 	p := &Partition{
-		dir: vfs.NewRevocable(o.FS), tp: o.TP, expiration: o.ProducerIDExpiration,
+		expiration:  o.ProducerIDExpiration,
 		needsUpkeep: o.NeedsUpkeep, pointDue: o.PointDue, newIDs: o.ProducersAdded, damaged: o.Damaged, setAside: o.SetAside,
 	}
-	p.in = segment.Folder{FS: p.dir, Dir: o.Dir, Cache: o.Files, Tails: o.Tails, Owner: segmentOwner{p}}
-	p.manifest.in, p.snapshots.in, p.pointFile.in = &p.in, &p.in, &p.in
+	p.log.init(&o, segmentOwner{p})
+	p.manifest.log, p.snapshots.log, p.pointFile.log = &p.log, &p.log, &p.log
 	p.LimitGaps(math.MaxInt64)
 	p.mu.upkeep = true // the owner calls Upkeep after Open
-	p.cfg.Store(o.Config)
 	err := opener{p}.open(ctx, &o)
 	if err == nil {
 		err = opener{p}.finishDamage(ctx)
@@ -46,9 +45,7 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 	}
 	p.checks.opening = nil
 	if err != nil {
-		if p.log != nil {
-			p.log.Retire()
-		}
+		p.log.release()
 		return nil, fmt.Errorf("open %s: %w", o.TP, err)
 	}
 	return p, nil
@@ -67,7 +64,7 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 	if err != nil {
 		return err
 	}
-	logStart, start := reconcileStarts(o.LogStartOffset, p.FirstSegmentBase(), m, p.manifest.mark.Load(), o.Config.Tier.Enabled)
+	logStart, start := reconcileStarts(o.LogStartOffset, p.FirstSegmentBase(), m, &p.log, o.Config.Tier.Enabled)
 	if err := p.expect(m, o, start); err != nil {
 		return err
 	}
@@ -76,7 +73,7 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 	}
 	// A clean stop leaves no provisional segment, so one proves that the stop was unclean.
 	o.CleanShutdown = o.CleanShutdown && !p.log.Active().Provisional()
-	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
+	p.log.resetBoundsLocked(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
 	p.forgetOutdatedEpochs(m, logStart, start)
 	doubtFrom, err := p.doubtEpochs(m, start)
 	if err != nil {
@@ -146,12 +143,12 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, ifEmpty := reconcileStarts(o.LogStartOffset, 0, m, nil, false)
-	log, others, err := p.openSegments(m, ifEmpty)
+	_, ifEmpty := reconcileStarts(o.LogStartOffset, 0, m, &p.log, false)
+	others, err := p.openSegments(m, ifEmpty)
 	if err != nil {
 		return nil, err
 	}
-	p.log, p.checks.opening = log, &opening{synced: o.RecoveryPoint, endInDoubt: o.EndInDoubt, progress: o.Progress, otherFiles: others}
+	p.checks.opening = &opening{synced: o.RecoveryPoint, endInDoubt: o.EndInDoubt, progress: o.Progress, otherFiles: others}
 	p.checks.opening.hasPoint = slices.Contains(others, seglog.PointFile)
 	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
 	p.mu.epochsFrom = math.MaxInt64
@@ -164,7 +161,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	}
 	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
 	summary, hasSummary, err := p.manifest.findSummary(others)
-	if err = errors.Join(err, p.manifest.findMark(others, m, log)); err != nil {
+	if err = errors.Join(err, p.log.findTierMark(others, m)); err != nil {
 		return nil, err
 	}
 	if slices.Contains(others, restartFile) {
@@ -190,8 +187,8 @@ func (p opener) expect(m *manifest, o *Options, start int64) error {
 		p.checks.gapsBelow.Store(m.GapsBelow)
 		p.checks.manifestDue.Store(m.Swap.To > 0)
 		opening.end, opening.synced = m.End, max(m.End, o.RecoveryPoint)
-		opening.lost = m.lostSegments(p.log) // mutant: ignore-short-segment
-		opening.lost = append(opening.lost, m.stillLost(p.log)...)
+		opening.lost = m.lostSegments(&p.log) // mutant: ignore-short-segment
+		opening.lost = append(opening.lost, m.stillLost(&p.log)...)
 	}
 	unlisted := !p.manifest.tried.Load()
 	if m != nil && !unlisted { // A summary only gives suspects.
@@ -223,7 +220,7 @@ func (p opener) expect(m *manifest, o *Options, start int64) error {
 func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64) error {
 	hw := min(max(o.HighWatermark, start), end)
 	active := p.log.Active()
-	p.bounds.Store(&bounds{Offsets: Offsets{LogStart: o.LogStartOffset, HighWatermark: hw, LastStable: hw, LogEnd: end}, activeBase: active.Base(), endPos: active.Size()})
+	p.log.resetBoundsLocked(&bounds{Offsets: Offsets{LogStart: o.LogStartOffset, HighWatermark: hw, LastStable: hw, LogEnd: end}, activeBase: active.Base(), endPos: active.Size()})
 	if o.CleanShutdown {
 		p.recovery.Store(end)
 	} else {
@@ -271,7 +268,7 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	if err := p.correctProducersLocked(hw, end); err != nil {
 		return err
 	}
-	p.publishLocked(func(b *bounds) { b.LastStable = max(b.LogStart, p.mu.producers.LastStable(hw)) })
+	p.log.publishLocked(func(b *bounds) { b.LastStable = max(b.LogStart, p.mu.producers.LastStable(hw)) })
 	return nil
 }
 
@@ -280,12 +277,13 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 func (p opener) readEpochs(m *manifest, hasFile bool) error {
 	var file epoch.Cache
 	if hasFile {
-		text, err := vfs.ReadFile(p.in.FS, p.epochPath())
+		text, err := vfs.ReadFile(p.log.fs(), p.epochPath())
 		if err != nil {
 			return err
 		}
 		if file, err = epoch.Parse(text); err != nil {
-			p.mu.epochsUnsaved, p.mu.dirty = true, true
+			p.mu.epochsUnsaved = true
+			p.log.markDirtyLocked()
 		}
 	}
 	p.mu.epochs = file
@@ -295,7 +293,8 @@ func (p opener) readEpochs(m *manifest, hasFile bool) error {
 	p.mu.epochsFrom = m.EpochsFrom
 	p.mu.epochs = m.mergeEpochs(&file) // mutant: trust-epoch-file
 	if !sameEpochs(p.mu.epochs, file, m.Start) {
-		p.mu.epochsUnsaved, p.mu.dirty = true, true
+		p.mu.epochsUnsaved = true
+		p.log.markDirtyLocked()
 	}
 	if p.RecoveryPoint() > m.End { // only the file covers the records between the two
 		if latest, _ := file.Latest(); p.mu.epochsUnsaved || latest.Start >= m.End && latest.Start < p.RecoveryPoint() {

@@ -2,7 +2,6 @@ package partition
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -10,11 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -23,10 +18,7 @@ import (
 
 // Partition is one replica's log. All methods are safe for concurrent use. Readers take no lock.
 type Partition struct {
-	// in reaches all files through dir, which Abandon revokes (partition.P13).
-	in  segment.Folder
-	dir *vfs.Revocable
-	tp  model.TopicPartition
+	log localLog
 	// expiration, needsUpkeep, pointDue, newIDs, damaged and setAside are those of Options.
 	expiration  time.Duration
 	needsUpkeep func()
@@ -34,11 +26,6 @@ type Partition struct {
 	newIDs      func(n int)
 	damaged     func()
 	setAside    func(from, to int64, batches io.Reader, size int64) error
-
-	cfg    atomic.Pointer[config.Topic]
-	log    *seglog.Log
-	bounds atomic.Pointer[bounds]
-	failed atomic.Pointer[error]
 
 	manifest  manifestFiles
 	snapshots snapshotFiles
@@ -73,7 +60,6 @@ type Partition struct {
 		epochsUnsaved bool
 		closed        bool
 		hasKeptBytes  bool // there may be files of bad bytes
-		dirty         bool // something was appended since Open
 		upkeep        bool // the owner knows that Upkeep has something to do
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
 		jitter float32
@@ -85,23 +71,15 @@ type Partition struct {
 	}
 }
 
-// bounds is the immutable state that readers use (partition.P1).
-type bounds struct {
-	Offsets
-	// activeBase and endPos are the base and size of the active segment when LogEnd was published. Bytes after endPos are
-	// not readable yet. endPos is -1 during a truncation, which makes readers wait.
-	activeBase, endPos int64
-}
-
 // Dir returns the folder.
-func (p *Partition) Dir() string { return p.in.Dir }
+func (p *Partition) Dir() string { return p.log.dir() }
 
 // Config returns the settings in effect.
-func (p *Partition) Config() *config.Topic { return p.cfg.Load() }
+func (p *Partition) Config() *config.Topic { return p.log.config() }
 
 // SetConfig replaces the settings.
 func (p *Partition) SetConfig(c *config.Topic) {
-	if old := p.cfg.Swap(c); c.FlushInterval < old.FlushInterval { // records that are already written may be due now
+	if old := p.log.swapConfig(c); c.FlushInterval < old.FlushInterval { // records that are already written may be due now
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.needsUpkeepLocked()
@@ -109,56 +87,38 @@ func (p *Partition) SetConfig(c *config.Topic) {
 }
 
 // Offsets returns the bounds.
-func (p *Partition) Offsets() Offsets { return p.bounds.Load().Offsets }
+func (p *Partition) Offsets() Offsets { return p.log.bounds().Offsets }
 
 // LogStartOffset is the first offset that can be read.
-func (p *Partition) LogStartOffset() int64 { return p.bounds.Load().LogStart }
+func (p *Partition) LogStartOffset() int64 { return p.log.bounds().LogStart }
 
 // HighWatermark is the end of what is replicated.
-func (p *Partition) HighWatermark() int64 { return p.bounds.Load().HighWatermark }
+func (p *Partition) HighWatermark() int64 { return p.log.bounds().HighWatermark }
 
 // LastStableOffset is the end of what is replicated and decided.
-func (p *Partition) LastStableOffset() int64 { return p.bounds.Load().LastStable }
+func (p *Partition) LastStableOffset() int64 { return p.log.bounds().LastStable }
 
 // LogEndOffset is the offset that the next record gets.
-func (p *Partition) LogEndOffset() int64 { return p.bounds.Load().LogEnd }
+func (p *Partition) LogEndOffset() int64 { return p.log.bounds().LogEnd }
 
 // RecoveryPoint is the end of what was synced.
 func (p *Partition) RecoveryPoint() int64 { return p.recovery.Load() }
 
 // FirstSegmentBase is the base offset of the first segment.
-func (p *Partition) FirstSegmentBase() int64 { return p.log.Segments()[0].Base() }
+func (p *Partition) FirstSegmentBase() int64 { return p.log.firstBase() }
 
 // Size is the number of bytes of the log.
 func (p *Partition) Size() int64 { return p.log.Size() }
 
 // Err returns why the partition is offline, nil when it is online.
-func (p *Partition) Err() error {
-	if e := p.failed.Load(); e != nil {
-		return fmt.Errorf("%s is offline: %w: %w", p.tp, kerr.KafkaStorageError, *e)
-	}
-	return nil
-}
+func (p *Partition) Err() error { return p.log.err() }
 
 // Fail takes the partition offline (partition.P4), for example when its disk has failed. The first cause is kept.
-func (p *Partition) Fail(cause error) { p.failed.CompareAndSwap(nil, &cause) }
-
-// fail takes the partition offline (partition.P4) and returns the error to report.
-func (p *Partition) fail(cause error) error {
-	p.failed.CompareAndSwap(nil, &cause)
-	return p.Err()
-}
-
-// publishLocked makes new bounds visible.
-func (p *Partition) publishLocked(change func(*bounds)) {
-	b := *p.bounds.Load()
-	change(&b)
-	p.bounds.Store(&b)
-}
+func (p *Partition) Fail(cause error) { _ = p.log.fail(cause) }
 
 // setWatermarkLocked moves the high watermark, clamped to the log, and with it the last stable offset.
 func (p *Partition) setWatermarkLocked(b *bounds, hw int64) {
-	b.HighWatermark = min(max(hw, p.localStart(b)), b.LogEnd)
+	b.HighWatermark = min(max(hw, p.log.localStartOf(b)), b.LogEnd)
 	b.LastStable = max(b.LogStart, p.mu.producers.LastStable(b.HighWatermark))
 }
 
@@ -171,21 +131,21 @@ func (p *Partition) RaiseHighWatermark(hw int64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before := p.HighWatermark()
-	p.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, max(hw, b.HighWatermark)) })
+	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, max(hw, b.HighWatermark)) })
 	return p.HighWatermark() != before
 }
 
 // SetHighWatermark moves the high watermark, clamped to the log, and with it the last stable offset. It reports whether
 // either moved.
 func (p *Partition) SetHighWatermark(hw int64) bool {
-	if b := p.bounds.Load(); hw == b.HighWatermark && b.LastStable == hw {
+	if b := p.log.bounds(); hw == b.HighWatermark && b.LastStable == hw {
 		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	before := p.bounds.Load().Offsets
-	p.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, hw) })
-	return p.bounds.Load().Offsets != before
+	before := p.log.bounds().Offsets
+	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, hw) })
+	return p.log.bounds().Offsets != before
 }
 
 // DescribeProducers lists the producers by id.
@@ -205,7 +165,7 @@ func (p *Partition) DescribeProducer(id int64) (ProducerState, bool) {
 // HasLateTransaction reports whether the oldest open transaction has been silent for longer than limit. Readers of committed data and
 // the cleaner stop there.
 func (p *Partition) HasLateTransaction(now time.Time, limit time.Duration) bool {
-	if b := p.bounds.Load(); b.LastStable == b.HighWatermark {
+	if b := p.log.bounds(); b.LastStable == b.HighWatermark {
 		return false // the common case takes no lock, because every metrics scrape asks every partition
 	}
 	p.mu.Lock()
@@ -248,7 +208,7 @@ func (p *Partition) WriteBack(more func(n int) bool) {
 	segs := p.log.Unsynced(p.recovery.Load())
 	for _, s := range segs[:max(0, len(segs)-1)] {
 		if err := s.WriteBack(more); errors.Is(err, segment.ErrSync) {
-			_ = p.fail(err)
+			_ = p.log.fail(err)
 		}
 	}
 }
@@ -260,7 +220,7 @@ func (p *Partition) flush() (done bool, err error) {
 		return false, err
 	}
 	generation, point := p.log.Generation(), p.journal.point.Load()
-	b := p.bounds.Load() // read before the sync, which need not cover later appends
+	b := p.log.bounds() // read before the sync, which need not cover later appends
 	from, end := p.recovery.Load(), b.LogEnd
 	if end <= from {
 		p.journal.advance(point, b)
@@ -284,7 +244,7 @@ func (p *Partition) flush() (done bool, err error) {
 		p.changing.Unlock()
 	}
 	if err != nil {
-		return false, p.ioFailed(err)
+		return false, p.log.ioFailed(err)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -308,7 +268,7 @@ func (p *Partition) flushedLocked(point *syncedEnd, b *bounds) {
 func (p *Partition) Upkeep(now time.Time) (flushDue, more bool) {
 	pendingDelete, flushDue, more := p.collectUpkeep(now)
 	for _, path := range pendingDelete { // outside the lock, because removing a large file is slow
-		_ = p.in.FS.Remove(path) // a file that stays is removed by the next start
+		_ = p.log.fs().Remove(path) // a file that stays is removed by the next start
 	}
 	if p.Err() != nil {
 		return flushDue, more
@@ -324,7 +284,7 @@ func (p *Partition) collectUpkeep(now time.Time) (pendingDelete []string, flushD
 		return nil, false, false
 	}
 	pendingDelete = p.mu.pendingDelete.popDue(now)
-	interval := p.cfg.Load().FlushInterval
+	interval := p.Config().FlushInterval
 	unflushed := interval != math.MaxInt64 && p.Durability().End() < p.LogEndOffset()
 	p.mu.upkeep = unflushed || len(p.mu.pendingDelete.all()) > 0
 	return pendingDelete, unflushed && now.Sub(p.lastSyncLocked()) >= interval, p.mu.upkeep
@@ -337,9 +297,6 @@ func (p *Partition) needsUpkeepLocked() {
 	}
 }
 
-// ErrDeleted is the cause that an abandoned log reports. It does not indicate a disk fault.
-var ErrDeleted = errors.New("the log was deleted")
-
 // Abandon takes a log that is being deleted out of use. Reads in progress finish; later calls get ErrDeleted. Once it has returned,
 // nothing that is still running touches the folder (partition.P13).
 func (p *Partition) Abandon() {
@@ -348,5 +305,5 @@ func (p *Partition) Abandon() {
 	p.Fail(ErrDeleted)
 	p.log.Retire()
 	p.mu.Unlock()
-	p.dir.Revoke(ErrDeleted)
+	p.log.fs().Revoke(ErrDeleted)
 }

@@ -52,7 +52,7 @@ func (d durability) BeginAdvance() (*pointAdvance, error) {
 	p := d.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.failed.Load() != nil || p.log.Active().Provisional() {
+	if p.log.isOffline() || p.log.Active().Provisional() {
 		return nil, seglog.ErrChanged
 	}
 	return points(d).beginAdvanceLocked()
@@ -99,20 +99,20 @@ func (a *pointAdvance) stage() (err error) {
 // Sync makes the files of this log durable.
 func (a *pointAdvance) Sync() error {
 	staged := vfs.TempName(a.p.pointFile.path())
-	if err := a.p.in.PrepareSync(staged); err != nil { // No record depends on that file.
+	if err := a.p.log.prepareSync(staged); err != nil { // No record depends on that file.
 		return err
 	}
 	if err := a.to.in.SyncPrefix(); err != nil { // mutant: unsynced-point
 		return a.failed(err)
 	}
-	return vfs.SyncFile(a.p.in.FS, staged)
+	return vfs.SyncFile(a.p.log.fs(), staged)
 }
 
 // failed takes the log offline after a failed write of its files, because the system reports that only once.
 func (a *pointAdvance) failed(err error) error {
 	switch {
 	case errors.Is(err, segment.ErrSync):
-		return a.p.fail(err)
+		return a.p.log.fail(err)
 	case err != nil && (a.to.in.Retired() || a.p.pointFile.next.Load() != a.to):
 		return seglog.ErrChanged
 	}
@@ -122,7 +122,7 @@ func (a *pointAdvance) failed(err error) error {
 // Publish makes the point the one that a recovery finds. It acknowledges nothing, and the recovery point stays where it is.
 func (a *pointAdvance) Publish() error {
 	p := a.p
-	if p.failed.Load() != nil { // Another sync may have been told of a failure instead of this one.
+	if p.log.isOffline() { // Another sync may have been told of a failure instead of this one.
 		return seglog.ErrChanged
 	}
 	if err := p.pointFile.publish(a.to); err != nil {

@@ -90,7 +90,7 @@ func readPoint(fsys vfs.FS, dir string) *point {
 
 // pointFile keeps the durable point of a log (partition.P15). Its lock comes after those of the Partition, and appends do not take it.
 type pointFile struct {
-	in *segment.Folder
+	log *localLog
 	// saved is nil if there is no file, even after a power failure.
 	saved atomic.Pointer[place]
 	// next is the point that is on its way to the file, until a change of the log makes it wrong.
@@ -98,7 +98,7 @@ type pointFile struct {
 	mu   sync.Mutex
 }
 
-func (f *pointFile) path() string { return filepath.Join(f.in.Dir, seglog.PointFile) }
+func (f *pointFile) path() string { return f.log.path(seglog.PointFile) }
 
 // stage writes the next point under a temporary name.
 func (f *pointFile) stage(pt *point, content func(io.Writer) error) error {
@@ -107,7 +107,7 @@ func (f *pointFile) stage(pt *point, content func(io.Writer) error) error {
 	if f.next.Load() != pt {
 		return seglog.ErrChanged
 	}
-	return vfs.BeginReplaceFrom(f.in.FS, f.path(), content)
+	return vfs.BeginReplaceFrom(f.log.fs(), f.path(), content)
 }
 
 // publish gives the staged point its name. A power failure may bring the previous one back, which is still right.
@@ -117,7 +117,7 @@ func (f *pointFile) publish(pt *point) error {
 	if f.next.Load() != pt {
 		return seglog.ErrChanged
 	}
-	if err := f.in.FS.Rename(vfs.TempName(f.path()), f.path()); err != nil {
+	if err := f.log.fs().Rename(vfs.TempName(f.path()), f.path()); err != nil {
 		f.saved.Store(&place{end: pt.End}) // The file may be either point, so every change below this one must remove it.
 		return err
 	}
@@ -131,7 +131,7 @@ func (f *pointFile) abandon(pt *point) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.next.CompareAndSwap(pt, nil) {
-		_ = f.in.FS.Remove(vfs.TempName(f.path())) // Otherwise the next point or the next Open does it.
+		_ = f.log.fs().Remove(vfs.TempName(f.path())) // Otherwise the next point or the next Open does it.
 	}
 }
 
@@ -145,9 +145,9 @@ func (f *pointFile) discard(wrong func(place) bool) error {
 	if saved := f.saved.Load(); saved == nil || !wrong(*saved) {
 		return nil
 	}
-	err := unlessMissing(f.in.FS.Remove(f.path()))
+	err := unlessMissing(f.log.fs().Remove(f.path()))
 	if err == nil {
-		err = syncFolder(f.in)
+		err = f.log.syncFolder()
 	}
 	if err == nil {
 		f.saved.Store(nil)

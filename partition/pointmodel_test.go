@@ -91,7 +91,7 @@ func (x *pointRun) round() {
 // truncate mostly drops a few batches, and sometimes more than the index has in memory.
 func (x *pointRun) truncate() {
 	back := x.r.Int64N([]int64{5, 30, 300}[x.r.IntN(3)])
-	h, ok, err := x.part.firstBatchFrom(x.part.LogEndOffset() - 1 - back)
+	h, ok, err := x.part.log.firstBatchFrom(x.part.LogEndOffset() - 1 - back)
 	if require.NoError(x, err); !ok || h.LastOffset()+1 == x.part.LogEndOffset() {
 		return
 	}

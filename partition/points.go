@@ -37,7 +37,7 @@ func (b *bounds) uncovered(by *place) int64 {
 
 // backlog returns the bytes of the active segment above the durable point, or 0 if they are too few to matter.
 func (ps points) backlog() int64 {
-	n := ps.p.bounds.Load().uncovered(ps.p.pointFile.saved.Load())
+	n := ps.p.log.bounds().uncovered(ps.p.pointFile.saved.Load())
 	if n < min(minPointGain, minPointEntries*int64(ps.p.Config().IndexIntervalBytes)) {
 		return 0
 	}
@@ -48,12 +48,12 @@ func (ps points) stateBytesLocked() int64 { return producerBytes * int64(ps.p.mu
 
 // dueLocked reports whether the durable point should advance. What is derived from a damaged log may be wrong (partition.P9).
 func (ps points) dueLocked() bool {
-	return ps.backlog() > ps.stateBytesLocked() && ps.p.failed.Load() == nil && len(ps.p.Damage()) == 0
+	return ps.backlog() > ps.stateBytesLocked() && !ps.p.log.isOffline() && len(ps.p.Damage()) == 0
 }
 
 // sinceNewestLocked returns the bytes of the active segment that no point covers.
 func (ps points) sinceNewestLocked() int64 {
-	b, recent := ps.p.bounds.Load(), ps.p.mu.recentPoints
+	b, recent := ps.p.log.bounds(), ps.p.mu.recentPoints
 	if len(recent) == 0 {
 		return b.uncovered(ps.p.pointFile.saved.Load())
 	}
@@ -92,7 +92,7 @@ func (ps points) takeLocked() {
 	if err != nil {
 		return
 	}
-	p.mu.dirty = true // Close must seal it again.
+	p.log.markDirtyLocked() // Close must seal it again.
 	if s.IndexSuspect() {
 		return
 	}
@@ -122,7 +122,7 @@ func (ps points) recentLocked(offset int64) *point {
 func (ps points) loadLocked(into *producer.State, above, limit int64) (at int64, ok bool) {
 	p, pt := ps.p, ps.recentLocked(limit)
 	if saved := p.pointFile.saved.Load(); pt == nil && saved != nil && above < saved.end && saved.end <= limit {
-		if pt = readPoint(p.in.FS, p.in.Dir); pt != nil && pt.place() != *saved {
+		if pt = readPoint(p.log.fs(), p.log.dir()); pt != nil && pt.place() != *saved {
 			return 0, false
 		}
 	}

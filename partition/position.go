@@ -16,14 +16,14 @@ type Position struct {
 // End returns the bounds together with the position of their log end. It takes no lock.
 func (p *Partition) End() (Offsets, Position) {
 	generation := p.log.Generation() // first, as in tryRead
-	b := p.bounds.Load()
+	b := p.log.bounds()
 	return b.Offsets, Position{Segment: b.activeBase, Byte: b.endPos, log: p, generation: generation, offset: b.LogEnd}
 }
 
 // ReadAfter is Read for a reader that may have been at the log end before. If end is what End returned then, and the reader
 // gets all that was appended since, it needs neither the index nor the file. Any other position is ignored.
 func (p *Partition) ReadAfter(end Position, r ReadRequest) (ReadResult, error) {
-	b := p.bounds.Load()
+	b := p.log.bounds()
 	n := b.endPos - end.Byte
 	holds := end.log == p && end.offset == r.Offset && end.Segment == b.activeBase && end.Byte >= 0 && r.Offset >= b.LogStart
 	takesAll := n > 0 && n <= int64(r.MaxBytes) && b.bound(r.UpTo) == b.LogEnd && !r.WithAborted

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -40,7 +39,7 @@ func (m *manifest) listDamaged(damaged, earlier []listedSegment) {
 
 // stillLost returns the known damage without the gaps that segments of the right size have always had. Empty ranges remain in
 // their place, so that Open still examines those segments for bad bytes.
-func (m *manifest) stillLost(log *seglog.Log) (lost []segment.Hole) {
+func (m *manifest) stillLost(log *localLog) (lost []segment.Hole) {
 	for _, d := range m.Damage {
 		lost = append(lost, segment.Hole{From: d[0], To: d[1]})
 	}
@@ -84,7 +83,7 @@ func (p opener) deriveAgain(ctx context.Context, s *segment.Segment) error {
 	if err != nil {
 		return err
 	}
-	x, _ := p.in.Owner.Expect(s) // nothing else changes the log yet
+	x, _ := (segmentOwner{p.Partition}).Expect(s) // nothing else changes the log yet
 	r := repair{p: p.Partition, want: offsetRange{s.Base(), x.End}, end: x.End, generation: p.Generation(), producers: producers}
 	return r.correctFrom(ctx, s.Base())
 }

@@ -23,7 +23,7 @@ func TestReadersAndOneBusyWriter(t *testing.T) {
 		c.SegmentBytes, c.IndexIntervalBytes, c.FileDeleteDelay = 600, 100, 0
 		c.RetentionBytes, c.Retention = 3000, -1
 	})
-	b.part.in.Cache = segment.NewCache(2)
+	b.part.log.folder.Cache = segment.NewCache(2)
 	stop := make(chan struct{})
 	var readers sync.WaitGroup
 	for g := range 3 {

@@ -19,7 +19,7 @@ import (
 // empty result. It ends before damage, and an offset in damage is a *DamageError. The caller must release the result.
 // An offset below LocalStart is ErrBelowLocalStart, and the result has the bounds.
 func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
-	if b := p.bounds.Load(); p.isAtBound(b, &r) && b.endPos >= 0 && p.Err() == nil {
+	if b := p.log.bounds(); p.isAtBound(b, &r) && b.endPos >= 0 && p.Err() == nil {
 		return b.emptyResult(p, &r), nil // most reads of idle partitions end here, without an allocation
 	}
 	if err := p.Unverified().beforeRead(&r); err != nil {
@@ -35,7 +35,7 @@ func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
 
 // isAtBound reports whether a reader has all that it may read, and its offset is on the disk.
 func (p *Partition) isAtBound(b *bounds, r *ReadRequest) bool {
-	return r.Offset == b.LogEnd || (r.Offset == b.bound(r.UpTo) && r.Offset >= p.localStart(b))
+	return r.Offset == b.LogEnd || (r.Offset == b.bound(r.UpTo) && r.Offset >= p.log.localStartOf(b))
 }
 
 // view is the log as one reader sees it. If segments are replaced, dropped or truncated during the read, the view is stale
@@ -63,7 +63,7 @@ func (p *Partition) readConsistent(run func(*view) error, undo func()) error {
 		case err == nil || protocolError(err):
 			return err
 		case errors.Is(err, segment.ErrIndex) && rebuilds > len(p.log.Segments()):
-			return fmt.Errorf("%s: %w: %w", p.tp, kerr.KafkaStorageError, err)
+			return fmt.Errorf("%s: %w: %w", p.log.name(), kerr.KafkaStorageError, err)
 		case errors.Is(err, segment.ErrIndex):
 			if _, err := p.rebuildIndexes(); err != nil {
 				return err
@@ -71,7 +71,7 @@ func (p *Partition) readConsistent(run func(*view) error, undo func()) error {
 			rebuilds++
 		case errors.Is(err, fs.ErrNotExist) && p.markLost():
 		case p.checks.found.Load() == found:
-			return p.ioFailed(err)
+			return p.log.ioFailed(err)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func (p *Partition) readUnchanged(run func(*view) error, undo func()) error {
 	if done, err := p.tryRead(run, undo); done {
 		return err
 	}
-	return p.fail(errors.New("the log changed under its lock")) // unreachable
+	return p.log.fail(errors.New("the log changed under its lock")) // unreachable
 }
 
 func (p *Partition) tryRead(run func(*view) error, undo func()) (done bool, err error) {
@@ -95,8 +95,8 @@ func (p *Partition) tryRead(run func(*view) error, undo func()) (done bool, err 
 		return true, err
 	}
 	v := &view{p: p, generation: p.log.Generation()}
-	v.b, v.used = p.bounds.Load(), v.few[:0]
-	v.local = p.localStart(v.b)
+	v.b, v.used = p.log.bounds(), v.few[:0]
+	v.local = p.log.localStartOf(v.b)
 	if v.b.endPos < 0 {
 		return false, nil // a truncation is running
 	}
@@ -125,8 +125,8 @@ func (v *view) use(s *segment.Segment) { v.used = append(v.used, s) }
 // stale reports whether a change of the log may have invalidated the result. That includes a roll: the formerly active
 // segment may have been replaced since, and endPos does not apply to its replacement.
 func (v *view) stale() bool {
-	now := v.p.bounds.Load()
-	return v.p.log.Generation() != v.generation || v.p.localStart(now) > v.local || now.activeBase != v.b.activeBase ||
+	now := v.p.log.bounds()
+	return v.p.log.Generation() != v.generation || v.p.log.localStartOf(now) > v.local || now.activeBase != v.b.activeBase ||
 		slices.ContainsFunc(v.used, (*segment.Segment).Retired)
 }
 
@@ -186,17 +186,6 @@ func (v *view) skippedDamage(s *segment.Segment, offset int64, found segment.Fou
 		}
 	}
 	return nil
-}
-
-func (b *bounds) bound(k Isolation) int64 {
-	switch k {
-	case LogEnd:
-		return b.LogEnd
-	case HighWatermark:
-		return b.HighWatermark
-	default:
-		return b.LastStable
-	}
 }
 
 // readFrom fills in the readable range of segs[0], starting at the batch first.
@@ -285,9 +274,9 @@ func (p *Partition) damageBefore(offset int64) error {
 		return nil
 	}
 	d := list[len(list)-1]
-	next, ok, err := p.firstBatchFrom(d.To)
+	next, ok, err := p.log.firstBatchFrom(d.To)
 	for ok && next.IsControl() && next.BaseOffset < offset { // markers have the broker's time, not the producers'
-		next, ok, err = p.firstBatchFrom(next.LastOffset() + 1)
+		next, ok, err = p.log.firstBatchFrom(next.LastOffset() + 1)
 	}
 	if err != nil || ok && next.BaseOffset < offset {
 		return err

@@ -38,7 +38,7 @@ func (p editor) CutFirstSegment(now time.Time, room int64) (freed int64, err err
 	case first.Retired() || p.Generation() != generation || errors.Is(err, seglog.ErrChanged):
 		return 0, p.Err()
 	}
-	return 0, fmt.Errorf("%s: the first segment cannot be shortened: %w", p.tp, err)
+	return 0, fmt.Errorf("%s: the first segment cannot be shortened: %w", p.log.name(), err)
 }
 
 // findCut returns the first batch of s that must stay. The position is 0 if it certainly lies before least. The check of

@@ -53,7 +53,7 @@ func (p opener) findEnd(m *manifest) (int64, error) {
 		if err := (points{p.Partition}).discardLocked(everywhere); err != nil {
 			return 0, err
 		}
-		return p.recover(context.Background(), p.bounds.Load().LogStart)
+		return p.recover(context.Background(), p.log.bounds().LogStart)
 	}
 	return end, err
 }
@@ -82,7 +82,7 @@ func (p opener) recover(ctx context.Context, start int64) (end int64, err error)
 	}
 	buf, release := borrowRecoveryBuffer(p.log.Size())
 	defer release()
-	p.mu.dirty = true // the next clean stop must save the rebuilt state; mutant: unsynced-recovery
+	p.log.markDirtyLocked() // the next clean stop must save the rebuilt state; mutant: unsynced-recovery
 	for i, torn := first, false; i < len(segs); i++ {
 		if err := ctx.Err(); err != nil {
 			return 0, err
@@ -143,8 +143,8 @@ func (p opener) recoverSegment(segs []*segment.Segment, hasProducers bool, buf [
 // leaveRoomForMarkers ends the log with a hole of one offset for each open transaction, and returns the new end.
 func (p opener) leaveRoomForMarkers(end int64) int64 {
 	s, to := p.log.Active(), end
-	for producer := range p.mu.producers.All() {
-		if producer.TxnFirstOffset >= 0 {
+	for known := range p.mu.producers.All() {
+		if known.TxnFirstOffset >= 0 {
 			to++
 		}
 	}
@@ -299,7 +299,7 @@ func (p opener) recordHolesLocked(s *segment.Segment, holes []segment.Hole) {
 		return
 	}
 	s.SetHoles(holes)
-	p.in.Owner.HolesChanged(s)
+	(segmentOwner{p.Partition}).HolesChanged(s)
 	if end := holes[len(holes)-1].To; end > p.checks.opening.end { // an epoch may have begun in a hole
 		p.mu.epochsFrom = max(p.mu.epochsFrom, end)
 	}
@@ -321,7 +321,7 @@ func (p opener) syncRecovered() error {
 	if err := p.log.Active().SyncFiles(); err != nil {
 		return err
 	}
-	return syncFolder(&p.in)
+	return p.log.syncFolder()
 }
 
 // findLost examines the segments in which the manifest shows damage, once the end of the log is known.

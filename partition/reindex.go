@@ -43,7 +43,7 @@ func (p *Partition) newReindexing(s *segment.Segment, producers *producer.State)
 
 // advance reads up to the present end of the segment. It takes no lock.
 func (r *reindexing) advance() error {
-	x, ok := r.p.in.Owner.Expect(r.s)
+	x, ok := (segmentOwner{r.p}).Expect(r.s)
 	if !ok {
 		return seglog.ErrChanged
 	}
@@ -83,9 +83,9 @@ func (r *reindexing) installLocked() error {
 		return err
 	}
 	r.s.SetIndexes(r.indexes)
-	p.checks.shape.Add(1)
+	p.log.noteEdit()
 	p.checks.manifestDue.Store(true)
-	p.mu.dirty = true
+	p.log.markDirtyLocked()
 	if r.s == p.log.Active() {
 		r.s.LimitIndexMemory()
 		return nil
@@ -143,7 +143,7 @@ func (p *Partition) rebuildIndexes() (n int, err error) {
 			p.checks.indexesDue.Store(true)
 		default:
 			p.checks.indexesDue.Store(true)
-			return n, p.ioFailed(err)
+			return n, p.log.ioFailed(err)
 		}
 	}
 	return n, nil

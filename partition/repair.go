@@ -62,7 +62,7 @@ func (p *Partition) Repair(ctx context.Context, d Damage, o RepairOptions) error
 			r.new.BeforeWrite = func(n int) error { return o.Pace(ctx, n) }
 		}
 		if err := r.run(ctx); err != nil {
-			return fmt.Errorf("%s: repair of offsets %d to %d: %w", p.tp, want.from, want.to-1, errors.Join(err, r.new.Discard()))
+			return fmt.Errorf("%s: repair of offsets %d to %d: %w", p.log.name(), want.from, want.to-1, errors.Join(err, r.new.Discard()))
 		}
 		if want.from = r.want.to; want.from >= want.to {
 			return nil
@@ -93,7 +93,7 @@ func (r *repair) run(ctx context.Context) error {
 		return nil
 	}
 	if errors.Is(err, segment.ErrSync) {
-		return p.fail(err)
+		return p.log.fail(err)
 	}
 	if r.old != nil && (r.old.Retired() || p.Generation() != r.generation) && p.Err() == nil {
 		err = seglog.ErrChanged
@@ -121,7 +121,7 @@ func (r *repair) sealDamaged() error {
 func (r *repair) rewrite(ctx context.Context) (err error) {
 	p := r.p
 	checker := r.old.NewChecker()
-	x, ok := p.in.Owner.Expect(r.old)
+	x, ok := (segmentOwner{p}).Expect(r.old)
 	if !ok || r.old == p.log.Active() {
 		return seglog.ErrChanged
 	}
@@ -261,8 +261,8 @@ func (r *repair) swap() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.correctOpenTxns(&p.mu.producers); err != nil {
-		return p.fail(err) // the next Open derives the producers again
+		return p.log.fail(err) // the next Open derives the producers again
 	}
-	p.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
+	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
 	return nil
 }

@@ -98,7 +98,7 @@ func (r *repair) adoptProducersLocked() error {
 	}
 	p.mu.producers.Adopt(r.producers)
 	p.mu.producers.Expire(time.Now().UnixMilli(), p.expirationMs())
-	p.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
+	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
 	// Those of clean stops were taken from the producers in memory.
 	for _, at := range p.snapshots.between(r.want.from+1, math.MaxInt64) {
 		if p.log.From(at)[0].Base() != at {
@@ -107,7 +107,7 @@ func (r *repair) adoptProducersLocked() error {
 			}
 		}
 	}
-	return syncFolder(&p.in)
+	return p.log.syncFolder()
 }
 
 func (r *repair) replaceSnapshot(s snapshot) error {

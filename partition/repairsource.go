@@ -84,7 +84,7 @@ func (r *repair) newSourceCheck(from int64, h segment.Hole) (*sourceCheck, error
 	if c.onRecord = x.Epoch; x.Epoch == nil {
 		return nil, seglog.ErrChanged
 	}
-	after, ok, err := r.p.firstBatchFrom(h.To)
+	after, ok, err := r.p.log.firstBatchFrom(h.To)
 	if ok {
 		c.epochAfter = after.LeaderEpoch
 	}

@@ -20,7 +20,7 @@ func (p *Partition) CreateCleaned(base int64) (*segment.Segment, error) {
 	}
 	s, err := p.log.CreateCleaned(base)
 	if errors.Is(err, segment.ErrSync) {
-		return nil, p.fail(err)
+		return nil, p.log.fail(err)
 	}
 	return s, err
 }
@@ -29,7 +29,7 @@ func (p *Partition) CreateCleaned(base int64) (*segment.Segment, error) {
 // next Open may have to complete a swap with them.
 func (p *Partition) Discard(segs []*segment.Segment) error {
 	segs = slices.DeleteFunc(slices.Clone(segs), func(s *segment.Segment) bool { return s.State() != segment.CleanedSuffix })
-	if p.failed.Load() == nil {
+	if !p.log.isOffline() {
 		return p.log.Discard(segs)
 	}
 	for _, s := range segs {
@@ -48,14 +48,14 @@ func (p *Partition) ReloadProducers() error {
 	if err := p.Err(); err != nil {
 		return err
 	}
-	p.mu.dirty = true
+	p.log.markDirtyLocked()
 	end := p.LogEndOffset()
 	if err := errors.Join(points{p}.discardLocked(everywhere), p.snapshots.dropAbove(-1), p.loadProducersLocked(-1, end)); err != nil {
-		return p.fail(err)
+		return p.log.fail(err)
 	}
-	p.publishLocked(func(b *bounds) { b.LastStable = max(b.LogStart, p.mu.producers.LastStable(b.HighWatermark)) })
-	if err := p.snapshots.take(p.log, p.LogEndOffset(), &p.mu.producers); err != nil {
-		return p.ioFailed(err)
+	p.log.publishLocked(func(b *bounds) { b.LastStable = max(b.LogStart, p.mu.producers.LastStable(b.HighWatermark)) })
+	if err := p.snapshots.take(&p.mu.producers); err != nil {
+		return p.log.ioFailed(err)
 	}
 	return nil
 }

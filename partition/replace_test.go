@@ -75,7 +75,7 @@ func TestReplaceSegments(t *testing.T) {
 // Readers never see anything but the records that are there, whatever happens to the segments under them.
 func TestReadersWhileSegmentsAreReplacedAndDropped(t *testing.T) {
 	b := newBench(t, func(c *config.Topic) { c.SegmentBytes, c.IndexIntervalBytes, c.FileDeleteDelay = 500, 100, 0 })
-	b.part.in.Cache = segment.NewCache(3)
+	b.part.log.folder.Cache = segment.NewCache(3)
 	for i := range 100 {
 		b.produce(fmt.Sprint(i))
 	}

@@ -86,7 +86,8 @@ func (p *Partition) correctOpenTxns(producers *producer.State) (err error) {
 // firstTxnBatch finds the first transactional batch of a producer from an offset on. If that offset is damaged, it is taken to be one.
 func (p *Partition) firstTxnBatch(id, from int64) (at int64, ok bool, err error) {
 	// A log that began inside the transaction may have no batch of it. Without gaps it cannot have lost the marker.
-	if start := p.LocalStart(); from < start && p.manifest.mark.Load() != nil && p.GapsBelow() <= start {
+	_, tiered := p.TierMark()
+	if start := p.LocalStart(); from < start && tiered && p.GapsBelow() <= start {
 		return from, true, nil
 	}
 	for _, s := range p.log.From(from) {

@@ -2,7 +2,6 @@ package partition
 
 import (
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,7 +42,7 @@ func (p *Partition) StartPointAt(offset int64) (start StartPoint, err error) {
 	err = p.readConsistent(func(v *view) error {
 		mark, ok := p.TierMark()
 		if !ok || offset < v.local || offset > min(max(mark.End, v.local), v.b.LogEnd) {
-			return fmt.Errorf("%s cannot be continued from offset %d: %w", p.tp, offset, kerr.OffsetNotAvailable)
+			return fmt.Errorf("%s cannot be continued from offset %d: %w", p.log.name(), offset, kerr.OffsetNotAvailable)
 		}
 		start = StartPoint{Tier: mark.Tier, LogStart: v.b.LogStart, Offset: offset}
 		start.Snapshot, err = v.snapshot(offset)
@@ -99,16 +98,16 @@ func (p committer) restartLocked(start StartPoint) error {
 		if plan, err = p.planRestart(start); err != nil {
 			return err
 		}
-		err = vfs.ReplaceFile(p.in.FS, filepath.Join(p.in.Dir, restartFile), encodeChecked(plan))
+		err = vfs.ReplaceFile(p.log.fs(), p.log.path(restartFile), encodeChecked(plan))
 	} else {
 		err = p.manifest.remove()
 	}
 	if err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	// From here on the next Open would carry the plan out, so the log must take no append until it is gone.
-	p.checks.shape.Add(1)
-	p.publishLocked(func(b *bounds) { b.endPos = -1 })
+	p.log.noteEdit()
+	p.log.publishLocked(func(b *bounds) { b.endPos = -1 })
 	p.mu.producers.Reset()
 	p.producersExpiredBelow.Store(0)
 	if !p.tiered {
@@ -117,15 +116,16 @@ func (p committer) restartLocked(start StartPoint) error {
 		err = p.mu.producers.Load(plan.Snapshot, time.Now().UnixMilli(), p.expirationMs())
 	}
 	if err != nil {
-		return p.fail(err)
+		return p.log.fail(err)
 	}
-	p.mu.dirty, p.mu.epochsFrom, p.mu.rollBase = true, 0, time.Now().UnixMilli()
+	p.log.markDirtyLocked()
+	p.mu.epochsFrom, p.mu.rollBase = 0, time.Now().UnixMilli()
 	p.checks.gapsBelow.Store(0)
 	p.recovery.Store(start.Offset)
 	p.journal.truncate(0)
 	b := &bounds{Offsets: Offsets{LogStart: start.LogStart, LogEnd: start.Offset}, activeBase: start.Offset}
 	p.setWatermarkLocked(b, start.Offset)
-	p.bounds.Store(b)
+	p.log.resetBoundsLocked(b)
 	return nil
 }
 
@@ -133,14 +133,14 @@ func (p committer) restartLocked(start StartPoint) error {
 func (p committer) planRestart(start StartPoint) (*restartPlan, error) {
 	mark := p.mark
 	if start.LogStart < 0 || start.Offset < start.LogStart {
-		return nil, fmt.Errorf("%s cannot start at %d and continue at %d", p.tp, start.LogStart, start.Offset)
+		return nil, fmt.Errorf("%s cannot start at %d and continue at %d", p.log.name(), start.LogStart, start.Offset)
 	}
 	producers := &producer.State{}
 	if len(start.Snapshot) == 0 {
 		start.Snapshot = producers.AppendSnapshot(nil)
 	}
 	if err := producers.Load(start.Snapshot, 0, p.expirationMs()); err != nil {
-		return nil, fmt.Errorf("%s cannot continue at %d: %w", p.tp, start.Offset, err)
+		return nil, fmt.Errorf("%s cannot continue at %d: %w", p.log.name(), start.Offset, err)
 	}
 	mark.LogStart, mark.LocalStart, mark.FetchFloor = start.LogStart, start.Offset, 0
 	if start.Offset > start.LogStart {
@@ -151,27 +151,27 @@ func (p committer) planRestart(start StartPoint) (*restartPlan, error) {
 
 // applyLocked changes the files as a written plan says, and removes the plan.
 func (plan *restartPlan) applyLocked(p *Partition) error {
-	path := filepath.Join(p.in.Dir, restartFile)
+	path := p.log.path(restartFile)
 	mark, ok := seglog.ParseTierMark(plan.Mark)
 	if !ok {
 		return fmt.Errorf("%s is damaged", path)
 	}
-	if err := syncFolder(&p.in); err != nil { // for the plan's name
+	if err := p.log.syncFolder(); err != nil { // for the plan's name
 		return err
 	}
 	if err := p.manifest.remove(); err != nil {
 		return err
 	}
-	if err := p.manifest.saveMark(mark); err != nil {
+	if err := p.log.saveTierMark(mark); err != nil {
 		return err
 	}
 	if err := plan.emptyLocked(p, mark.LogStart, mark.LocalStart); err != nil {
 		return err
 	}
-	if err := p.in.FS.Remove(path); err != nil {
+	if err := p.log.fs().Remove(path); err != nil {
 		return err
 	}
-	return syncFolder(&p.in)
+	return p.log.syncFolder()
 }
 
 // emptyLocked leaves one empty segment at an offset, with the plan's producers and epochs.
@@ -198,7 +198,7 @@ func (plan *restartPlan) emptyLocked(p *Partition, logStart, offset int64) error
 
 // completeRestart carries out the plan that Open has found.
 func (p opener) completeRestart() error {
-	text, err := vfs.ReadFile(p.in.FS, filepath.Join(p.in.Dir, restartFile))
+	text, err := vfs.ReadFile(p.log.fs(), p.log.path(restartFile))
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func (p editor) retention(now time.Time) retention {
 // mayExpireTier reports whether the first segment may decide about the records that are only in the tier, if there are any. A segment
 // below the local start may not. If a crash has interrupted the drop of offsets 0 to 99, their segment goes, but the log still starts at 0.
 func (p editor) mayExpireTier() bool {
-	return !p.partlyRemote() || (p.by.CoversTier() && p.log.CountBelow(p.LocalStart()) == 0)
+	return !p.log.partlyRemote() || (p.by.CoversTier() && p.log.CountBelow(p.LocalStart()) == 0)
 }
 
 func (p editor) Retain(now time.Time) (freed int64, err error) {
@@ -42,7 +42,7 @@ func (p editor) Retain(now time.Time) (freed int64, err error) {
 		segs, end := p.log.Segments(), p.LogEndOffset()
 		n, err := p.retention(now).countExpired(p.Partition, segs, end)
 		if err != nil {
-			return p.ioFailed(err)
+			return p.log.ioFailed(err)
 		}
 		if n == len(segs) {
 			rolled, err := p.rollAt(end)
@@ -84,7 +84,7 @@ func (p editor) rollAt(end int64) (rolled bool, err error) {
 		return false, nil
 	}
 	if err := p.rollLocked(end); err != nil {
-		return false, p.ioFailed(err)
+		return false, p.log.ioFailed(err)
 	}
 	return true, nil
 }
@@ -146,7 +146,7 @@ func (keep retention) due(p *Partition, s *segment.Segment, excess int64) (bool,
 // The timestamps of a local segment do not show that: with a limit of a week, offsets 0 to 99 in the tier may be from yesterday, and
 // offsets 100 to 199 on the disk an import of last year's records. The last write to the segment does.
 func (keep retention) tierHasExpired(p *Partition, s *segment.Segment) (bool, error) {
-	if !p.partlyRemote() {
+	if !p.log.partlyRemote() {
 		return true, nil
 	}
 	written, err := p.writtenAt(s)

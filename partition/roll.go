@@ -67,7 +67,7 @@ func (p *Partition) ageLocked(s *segment.Segment, maxTime int64) (time.Duration,
 // rollLocked snapshots the producers, seals the active segment and starts a new one. It does not sync; Flush does that
 // later. base must be where the last record ends.
 func (p *Partition) rollLocked(base int64) error {
-	if err := p.snapshots.take(p.log, p.LogEndOffset(), &p.mu.producers); err != nil {
+	if err := p.snapshots.take(&p.mu.producers); err != nil {
 		return err
 	}
 	if err := p.log.Roll(base); err != nil {
@@ -75,7 +75,7 @@ func (p *Partition) rollLocked(base int64) error {
 	}
 	p.mu.rollBase = time.Now().UnixMilli()
 	p.mu.jitter = rand.Float32()
-	p.publishLocked(func(b *bounds) { b.activeBase, b.endPos = base, 0 })
+	p.log.publishLocked(func(b *bounds) { b.activeBase, b.endPos = base, 0 })
 	return nil
 }
 
@@ -86,14 +86,4 @@ func (p *Partition) rollIntoGapLocked(base int64) error {
 		return err
 	}
 	return p.log.SyncProvisional()
-}
-
-// unrollLocked removes a new segment after its first write has failed. The caller holds changing.
-func (p *Partition) unrollLocked() error {
-	if err := p.log.DropProvisional(len(p.log.Segments()) - 1); err != nil {
-		return err
-	}
-	s := p.log.Active()
-	p.publishLocked(func(b *bounds) { b.activeBase, b.endPos = s.Base(), s.Size() })
-	return nil
 }

@@ -135,7 +135,7 @@ func (p opener) adoptSamples(m *manifest) {
 		return
 	}
 	found := samples{}
-	swapped, _ := m.Swap.outcome(p.log)
+	swapped, _ := m.Swap.outcome(&p.log)
 	for _, listed := range append(m.compacted(), swapped...) {
 		if s := p.log.From(listed.Base)[0]; len(listed.Samples) > 0 && listed.describes(s) {
 			found[s] = listed.Samples

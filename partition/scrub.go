@@ -46,7 +46,7 @@ func (p *Partition) Scrub(c *ScrubCursor, maxBytes int64) (res ScrubResult, err 
 	}
 	if c.pass == nil || c.pass.p != p {
 		o := p.Offsets()
-		c.pass = &scrubPass{p: p, goal: o.LogEnd, shape: p.checks.shape.Load(), next: p.FirstSegmentBase()}
+		c.pass = &scrubPass{p: p, goal: o.LogEnd, shape: p.log.editCount(), next: p.FirstSegmentBase()}
 		c.pass.fromStart = c.Offset <= p.LocalStart()
 	}
 	for ; !res.Done && res.Bytes < max(1, maxBytes); res.Bytes = max(res.Bytes, 1) {
@@ -57,7 +57,7 @@ func (p *Partition) Scrub(c *ScrubCursor, maxBytes int64) (res ScrubResult, err 
 		s := c.pass.s
 		c.pass.s, c.pass.fromStart = nil, false // the segment is begun again
 		if !errors.Is(err, seglog.ErrChanged) && !s.Retired() && (!errors.Is(err, fs.ErrNotExist) || !p.markLost()) {
-			return res, p.ioFailed(err)
+			return res, p.log.ioFailed(err)
 		}
 		break
 	}
@@ -80,7 +80,7 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 			return err
 		}
 	}
-	x, ok := p.in.Owner.Expect(w.s)
+	x, ok := (segmentOwner{p}).Expect(w.s)
 	if !ok {
 		return seglog.ErrChanged
 	}
@@ -148,7 +148,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	defer p.updateManifest()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !w.fromStart || w.shape != p.checks.shape.Load() || len(p.Damage()) > 0 || p.Err() != nil {
+	if !w.fromStart || w.shape != p.log.editCount() || len(p.Damage()) > 0 || p.Err() != nil {
 		return 0, nil
 	}
 	if w.next < w.goal {
@@ -162,7 +162,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	}
 	if _, some := w.epochs.First(); w.epochsDiffer && some {
 		if err := (points{p}).discardLocked(everywhere); err != nil {
-			return 0, p.ioFailed(err)
+			return 0, p.log.ioFailed(err)
 		}
 		for _, e := range p.mu.epochs.Entries() {
 			if latest, _ := w.epochs.Latest(); e.Start >= w.next && e.Epoch > latest.Epoch {
@@ -173,7 +173,8 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 		remote := p.mu.epochs.Clone()
 		remote.TruncateFromEnd(p.LocalStart())
 		w.epochs.Precede(remote)
-		p.mu.epochs, p.mu.epochsUnsaved, p.mu.dirty, rebuilt = w.epochs, true, true, 1
+		p.mu.epochs, p.mu.epochsUnsaved, rebuilt = w.epochs, true, 1
+		p.log.markDirtyLocked()
 		p.checks.manifestDue.Store(true)
 	}
 	p.mu.epochsFrom = 0

@@ -48,7 +48,7 @@ func (d durability) BeginVolumeFlush(v interface{ Holds(vfs.File) bool }, attach
 		}
 	}
 	p.mu.Lock()
-	f.generation, f.point, f.end, f.last = p.log.Generation(), p.journal.point.Load(), p.bounds.Load(), p.log.Active()
+	f.generation, f.point, f.end, f.last = p.log.Generation(), p.journal.point.Load(), p.log.bounds(), p.log.Active()
 	from := p.RecoveryPoint()
 	unsynced := p.log.Unsynced(from)
 	if p.mu.epochsUnsaved {
@@ -72,7 +72,7 @@ func (d durability) BeginVolumeFlush(v interface{ Holds(vfs.File) bool }, attach
 // meets any other error again.
 func (f *volumeFlush) succeeded(err error) bool {
 	if errors.Is(err, segment.ErrSync) {
-		_ = f.p.fail(err) // That Flush returns it.
+		_ = f.p.log.fail(err) // That Flush returns it.
 	}
 	return err == nil
 }
@@ -93,7 +93,7 @@ func (f *volumeFlush) beginAttach() bool {
 }
 
 func (f *volumeFlush) writeEpochs() bool {
-	return f.epochs == nil || (vfs.WriteFile(f.p.in.FS, f.epochPath, f.epochs) == nil && f.p.in.PrepareSync(f.epochPath) == nil)
+	return f.epochs == nil || (vfs.WriteFile(f.p.log.fs(), f.epochPath, f.epochs) == nil && f.p.log.prepareSync(f.epochPath) == nil)
 }
 
 // appliesLocked reports whether the log still has the records that the first sync has covered.
@@ -119,7 +119,7 @@ func (f *volumeFlush) Rename() bool {
 	if f.manifest != nil {
 		p.manifest.draft(f.manifest)
 	}
-	f.epochsRenamed = ok && currentEpochs && p.in.FS.Rename(f.epochPath, p.epochPath()) == nil
+	f.epochsRenamed = ok && currentEpochs && p.log.fs().Rename(f.epochPath, p.epochPath()) == nil
 	return ok
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/producer"
-	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -24,7 +22,7 @@ const (
 
 // snapshotFiles keeps the snapshots of a log's producers. Its lock guards only the list, and is never held across I/O.
 type snapshotFiles struct {
-	in      *segment.Folder
+	log     *localLog
 	mu      sync.Mutex
 	offsets []int64 // ascending
 	// synced is the offset of a snapshot that is known to be durable, or 0. removals counts those that have left the list.
@@ -32,7 +30,7 @@ type snapshotFiles struct {
 }
 
 func (f *snapshotFiles) path(offset int64) string {
-	return filepath.Join(f.in.Dir, segment.FileName(offset, snapshotSuffix))
+	return f.log.path(segment.FileName(offset, snapshotSuffix))
 }
 
 // find lists the snapshots among the files of the folder.
@@ -71,7 +69,7 @@ func (f *snapshotFiles) between(first, last int64) (offsets []int64) {
 
 // load reads a snapshot. One that is missing or damaged is not usable, and no error.
 func (f *snapshotFiles) load(offset int64, into *producer.State, nowMs, expirationMs int64) (usable bool, err error) {
-	b, err := vfs.ReadFile(f.in.FS, f.path(offset))
+	b, err := vfs.ReadFile(f.log.fs(), f.path(offset))
 	if err == nil {
 		err = into.Load(b, nowMs, expirationMs)
 	}
@@ -92,21 +90,22 @@ func (f *snapshotFiles) at(offset int64) (*producer.State, error) {
 
 // take saves the producers at the log end, before a roll or a clean stop. An empty log needs no snapshot. The file is not synced:
 // after a power failure Open detects the damage by its checksum and replays from the previous snapshot.
-func (f *snapshotFiles) take(log *seglog.Log, end int64, producers *producer.State) error {
+func (f *snapshotFiles) take(producers *producer.State) error {
+	end := f.log.end()
 	if end == 0 || len(f.between(end, end)) > 0 {
 		return nil
 	}
-	if err := vfs.WriteFile(f.in.FS, f.path(end), producers.AppendSnapshot(nil)); err != nil {
+	if err := vfs.WriteFile(f.log.fs(), f.path(end), producers.AppendSnapshot(nil)); err != nil {
 		return err
 	}
 	f.setListed(end, true)
-	f.prune(log, 1) // only one can have become obsolete
+	f.prune(1) // only one can have become obsolete
 	return nil
 }
 
 // store durably writes a snapshot.
 func (f *snapshotFiles) store(offset int64, data []byte) error {
-	err := vfs.WriteFileAtomic(f.in.FS, f.path(offset), data)
+	err := vfs.WriteFileAtomic(f.log.fs(), f.path(offset), data)
 	if err == nil {
 		f.setListed(offset, true)
 	}
@@ -128,7 +127,7 @@ func (f *snapshotFiles) unsynced(from int64) (offsets []int64, removals int64) {
 func (f *snapshotFiles) prepareSync(from int64) error {
 	offsets, _ := f.unsynced(from)
 	for _, o := range offsets {
-		if err := f.in.PrepareSync(f.path(o)); err != nil {
+		if err := f.log.prepareSync(f.path(o)); err != nil {
 			return err
 		}
 	}
@@ -142,11 +141,11 @@ func (f *snapshotFiles) sync(from int64) error {
 		return nil
 	}
 	for _, o := range offsets {
-		if err := unlessMissing(vfs.SyncFile(f.in.FS, f.path(o))); err != nil { // it may be gone by now
+		if err := unlessMissing(vfs.SyncFile(f.log.fs(), f.path(o))); err != nil { // it may be gone by now
 			return fmt.Errorf("%w: %w", segment.ErrSync, err)
 		}
 	}
-	if err := syncFolder(f.in); err != nil {
+	if err := f.log.syncFolder(); err != nil {
 		return err
 	}
 	f.markSynced(offsets, removals)
@@ -163,13 +162,13 @@ func (f *snapshotFiles) markSynced(offsets []int64, removals int64) {
 }
 
 // prune looks at the n snapshots before the newest, and removes those that are not at a segment base. Recovery never starts from them.
-func (f *snapshotFiles) prune(log *seglog.Log, n int) {
+func (f *snapshotFiles) prune(n int) {
 	f.mu.Lock()
 	end := max(0, len(f.offsets)-newestSnapshots)
 	candidates := slices.Clone(f.offsets[max(0, end-n):end])
 	f.mu.Unlock()
 	for _, o := range candidates {
-		if log.From(o)[0].Base() != o {
+		if f.log.From(o)[0].Base() != o {
 			_ = f.remove(o) // it stays listed, and is tried again
 		}
 	}
@@ -186,12 +185,12 @@ func (f *snapshotFiles) dropAbove(offset int64) error {
 			return err
 		}
 	}
-	return f.in.FS.SyncDir(f.in.Dir)
+	return f.log.fs().SyncDir(f.log.dir())
 }
 
 // remove does not sync the directory.
 func (f *snapshotFiles) remove(offset int64) error {
-	err := unlessMissing(f.in.FS.Remove(f.path(offset)))
+	err := unlessMissing(f.log.fs().Remove(f.path(offset)))
 	if err == nil {
 		f.setListed(offset, false)
 	}

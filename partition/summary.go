@@ -62,7 +62,7 @@ func (p opener) lostTails(below int64) (lost []segment.Hole) {
 	for segs := p.log.Segments(); len(segs) > 1 && segs[1].Base() <= below && !segs[1].Provisional(); segs = segs[1:] {
 		offset, ok := segs[0].LostTail()
 		if offset < 0 && p.manifest.summary != "" {
-			_, err := p.in.FS.Stat(segs[0].Path(segment.TimeSuffix))
+			_, err := p.log.fs().Stat(segs[0].Path(segment.TimeSuffix))
 			offset, ok = segs[1].Base()-1, errors.Is(err, fs.ErrNotExist)
 		}
 		if ok && offset < segs[1].Base() {

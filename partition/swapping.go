@@ -3,7 +3,6 @@ package partition
 import (
 	"slices"
 
-	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -42,7 +41,7 @@ func listFiles(segs []*segment.Segment, end int64, sampled samples) (list []list
 }
 
 // outcome returns the list that the log's files agree with. ok is false if there is none.
-func (w *listedSwap) outcome(log *seglog.Log) (list []listedSegment, ok bool) {
+func (w *listedSwap) outcome(log *localLog) (list []listedSegment, ok bool) {
 	var found []*segment.Segment
 	for segs := log.From(w.From); len(segs) > 0 && segs[0].Base() < w.To; segs = segs[1:] {
 		if s := segs[0]; s.Base() >= w.From && s.Size() > 0 {

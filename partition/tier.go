@@ -19,28 +19,11 @@ import (
 var ErrBelowLocalStart = fmt.Errorf("the offset is not on this broker's disk: %w", kerr.OffsetMovedToTieredStorage)
 
 // TierMark returns what the log has recorded about its tier. ok is false if it has none. It takes no lock.
-func (p *Partition) TierMark() (mark seglog.TierMark, ok bool) {
-	if m := p.manifest.mark.Load(); m != nil {
-		return *m, true
-	}
-	return mark, false
-}
+func (p *Partition) TierMark() (mark seglog.TierMark, ok bool) { return p.log.tierMark() }
 
 // LocalStart is the first offset that can be read from the disk. It is above the log start if the offsets between them
 // are only in tiered storage.
-func (p *Partition) LocalStart() int64 { return p.localStart(p.bounds.Load()) }
-
-func (p *Partition) localStart(b *bounds) int64 {
-	if m := p.manifest.mark.Load(); m != nil {
-		return max(m.LocalStart, b.LogStart)
-	}
-	return b.LogStart
-}
-
-func (p *Partition) partlyRemote() bool {
-	b := p.bounds.Load()
-	return p.localStart(b) > b.LogStart
-}
+func (p *Partition) LocalStart() int64 { return p.log.localStart() }
 
 // FetchFloor is the offset below which no other replica may copy this log, because compaction may have removed
 // tombstones or markers there that it has missed.
@@ -56,7 +39,7 @@ func (p *Partition) RaiseFetchFloor(offset int64) error {
 	}
 	return p.commit(removal.None(), func(c *change) error {
 		if offset > c.mark.End {
-			return fmt.Errorf("%s: offset %d is not known to be in the tier, which ends at %d", p.tp, offset, c.mark.End)
+			return fmt.Errorf("%s: offset %d is not known to be in the tier, which ends at %d", p.log.name(), offset, c.mark.End)
 		}
 		c.mark.FetchFloor = max(c.mark.FetchFloor, offset)
 		return nil
@@ -67,7 +50,7 @@ func (p *Partition) RaiseFetchFloor(offset int64) error {
 // older versions refuse the log (partition.P10).
 func (p *Partition) NoteTier(tier model.UUID, generation, end int64) error {
 	return p.commit(removal.None(), func(c *change) error {
-		err := c.joinTier(p.tp, tier)
+		err := c.joinTier(p.log.name(), tier)
 		c.mark.Generation, c.mark.End = max(c.mark.Generation, generation), max(c.mark.End, end)
 		return err
 	})
@@ -81,11 +64,11 @@ func (p *Partition) LocalExpiry(now time.Time) (int64, error) {
 	if err := p.Err(); err != nil {
 		return 0, err
 	}
-	segs, end, tier := p.log.Segments(), p.LogEndOffset(), &p.cfg.Load().Tier
+	segs, end, tier := p.log.Segments(), p.LogEndOffset(), &p.Config().Tier
 	n, err := retention{now: now, age: tier.LocalRetention, bytes: tier.LocalRetentionBytes, local: true}.countExpired(p, segs, end)
 	switch {
 	case err != nil:
-		return 0, p.ioFailed(err)
+		return 0, p.log.ioFailed(err)
 	case n == len(segs):
 		return end, nil
 	}
@@ -110,7 +93,7 @@ func (p *Partition) DropLocal(below int64) (freed int64, err error) {
 		// The producers and the epochs could not be derived again. A full disk is no error, because the drop is what makes room.
 		err := errors.Join(e.keepSnapshotAt(base), p.saveEpochs())
 		if err != nil && (!vfs.IsTransient(err) || errors.Is(err, segment.ErrSync)) {
-			return p.ioFailed(err)
+			return p.log.ioFailed(err)
 		}
 		return nil
 	})
@@ -122,7 +105,7 @@ func (p editor) keepSnapshotAt(base int64) error {
 		return err
 	}
 	if saved != nil {
-		return vfs.SyncFile(p.in.FS, p.snapshots.path(base))
+		return vfs.SyncFile(p.log.fs(), p.snapshots.path(base))
 	}
 	producers, err := p.producersForStart(base)
 	if err != nil {

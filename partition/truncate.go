@@ -15,8 +15,8 @@ func (p committer) truncateLocked(to int64) error {
 		}
 		return nil
 	}
-	p.mu.dirty = true
-	p.checks.shape.Add(1)
+	p.log.markDirtyLocked()
+	p.log.noteEdit()
 	m := p.describeLocked(min(p.RecoveryPoint(), p.log.From(max(0, to-1))[0].Base()))
 	m.Damage = slices.DeleteFunc(m.Damage, func(d [2]int64) bool { return d[0] >= to })
 	for i := range m.Damage {
@@ -24,10 +24,10 @@ func (p committer) truncateLocked(to int64) error {
 	}
 	m.Damaged = slices.DeleteFunc(m.Damaged, func(listed listedSegment) bool { return listed.End > m.End })
 	if err := p.manifest.weaken(m); err != nil {
-		return p.ioFailed(err)
+		return p.log.ioFailed(err)
 	}
 	// Lower the bounds first, so that no reader is sent to removed bytes.
-	p.publishLocked(func(b *bounds) {
+	p.log.publishLocked(func(b *bounds) {
 		b.HighWatermark, b.LastStable, b.LogEnd = min(b.HighWatermark, to), min(b.LastStable, to), to
 		b.endPos = -1
 	})
@@ -45,7 +45,7 @@ func (p committer) truncateLocked(to int64) error {
 		err = p.snapshots.dropAbove(to)
 	}
 	if err != nil {
-		return p.fail(err)
+		return p.log.fail(err)
 	}
 	if p.mu.epochs.TruncateFromEnd(to) {
 		if err := p.mustSaveEpochsLocked(); err != nil {
@@ -59,11 +59,11 @@ func (p committer) truncateLocked(to int64) error {
 		err = p.persistLogEndLocked(to) // with a snapshot of the producers as they are now
 	}
 	if err != nil {
-		return p.fail(err)
+		return p.log.fail(err)
 	}
 	active := p.log.Active()
 	hw := p.HighWatermark()
-	p.publishLocked(func(b *bounds) {
+	p.log.publishLocked(func(b *bounds) {
 		b.activeBase, b.endPos = active.Base(), active.Size()
 		b.LastStable = max(b.LogStart, p.mu.producers.LastStable(hw))
 	})
@@ -78,7 +78,7 @@ func (p *Partition) mayBeCompactedBeyond(offset, cleanUpTo int64) bool {
 	if min(offset, changedBelow) <= p.LocalStart() || offset >= p.LogEndOffset() {
 		return false
 	}
-	activeBase := p.bounds.Load().activeBase
+	activeBase := p.log.bounds().activeBase
 	if offset < max(changedBelow, activeBase) {
 		return true
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"math"
-	"path/filepath"
 	"slices"
 	"sync"
 
@@ -211,7 +210,7 @@ func (u *Unverified) save() {
 // renameFile removes the file if the name is empty. It needs no sync: until the next manifest has synced the folder, another recovery
 // would skip the same offsets. A failure, as on a full disk, must not stop the log, and the next step tries again.
 func (u *Unverified) renameFile(name string) {
-	fsys, old, path := u.p.in.FS, filepath.Join(u.p.in.Dir, u.file), filepath.Join(u.p.in.Dir, name)
+	fsys, old, path := u.p.log.fs(), u.p.log.path(u.file), u.p.log.path(name)
 	var err error
 	switch {
 	case name == u.file:

@@ -49,7 +49,7 @@ func (r *verifiedRead) run(p *Partition) error {
 		r.reset()
 		examineErr := r.withFile(s, func(f io.ReaderAt) error { return s.Examine(f, p.withEpochs()) })
 		if examineErr != nil && !s.Retired() {
-			return p.ioFailed(examineErr)
+			return p.log.ioFailed(examineErr)
 		}
 		if p.checks.found.Load() == found && !s.Retired() {
 			return err
@@ -84,7 +84,7 @@ func (r *verifiedRead) read(v *view, s *segment.Segment, epochs func(*segment.Ex
 	if err != nil {
 		return err
 	}
-	x, _ := v.p.in.Owner.Expect(s)
+	x, _ := (segmentOwner{v.p}).Expect(s)
 	epochs(&x)
 	end := min(want.to, x.End, v.b.LogEnd)
 	if damage := v.p.damageIn(want.from, end); len(damage) > 0 {
